@@ -11,7 +11,8 @@ BENCHFLAGS  ?=
 PEERSFLAGS  ?=
 
 # These packages start real processes. They run one after the other, and without the
-# test cache, which does not know the programs that they build.
+# test cache, which does not know the programs that they build. The tests of test/e2e mostly
+# wait, so four of them run at a time.
 PROCESSES = ./test/e2e ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
 
 .DEFAULT_GOAL := help
@@ -48,7 +49,8 @@ test: ## run all tests, the long ones in a short form
 	@$(MAKE) -s fault-deps || echo 'The tests that need network namespaces will be skipped.'
 	@$(MAKE) -s disk-deps || echo 'The tests that need a failing disk will be skipped.'
 	$(GO) test $(TESTFLAGS) $$($(GO) list ./... | grep -v -x -F $(patsubst ./%,-e lockd/%,$(PROCESSES)))
-	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(PROCESSES)
+	$(GO) test -parallel 4 -count=1 $(TESTFLAGS) ./test/e2e
+	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(filter-out ./test/e2e,$(PROCESSES))
 	cd bench && $(GO) test $(TESTFLAGS) ./...
 
 race: ## run all tests with the race detector
@@ -87,7 +89,7 @@ soak: ## run the simulation for an hour (SOAK=4h for more), then 100 hours of vi
 mutants: ## break the product on purpose and check that a test notices
 	test/mutants/run.sh
 
-lint: ## run gofmt, vet, staticcheck and internal/archtest
+lint: ## run gofmt, vet, staticcheck, govulncheck and internal/archtest
 	@unformatted=$$(gofmt -l .) || exit 1; \
 		if [ -n "$$unformatted" ]; then echo "gofmt -w these:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet ./...
@@ -96,6 +98,7 @@ lint: ## run gofmt, vet, staticcheck and internal/archtest
 	$(GO) run $(STATICCHECK) ./...
 	cd bench && $(GO) run $(STATICCHECK) ./...
 	$(GO) test -count=1 ./internal/archtest
+	scripts/vulncheck.sh
 
 fuzz: ## run every fuzz test for FUZZTIME (30s)
 	@$(GO) list -f '{{.Dir}}' ./... | while read -r folder; do \

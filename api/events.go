@@ -36,8 +36,10 @@ type Event struct {
 	Kind EventKind `json:"kind"`
 	At   time.Time `json:"at"`
 	// Key or Ref is the name that has changed, if the event concerns a name.
-	Key     string `json:"key,omitzero"`
-	Ref     string `json:"ref,omitzero"`
+	Key string `json:"key,omitzero"`
+	Ref string `json:"ref,omitzero"`
+	// User owns the run or the session.
+	User    string `json:"user,omitzero"`
 	RunID   string `json:"run_id,omitzero"`
 	Session string `json:"session,omitzero"`
 	Mode    Mode   `json:"mode,omitzero"`
@@ -45,7 +47,8 @@ type Event struct {
 	// Token is the hold's token. A moved hold has a new one.
 	Token  uint64 `json:"token,omitzero"`
 	Reason string `json:"reason,omitzero"`
-	// Actor is who broke a hold.
+	// By is the user who broke a hold, and Actor the address that the break came from.
+	By    string `json:"by,omitzero"`
 	Actor string `json:"actor,omitzero"`
 	// Leader is the new leader of a leader event.
 	Leader *Leader `json:"leader,omitzero"`

@@ -19,6 +19,7 @@ type History struct {
 
 // Ending is how one grant of a name ended. Its times are for display.
 type Ending struct {
+	User  string `json:"user,omitzero"`
 	RunID string `json:"run_id"`
 	Token uint64 `json:"token"`
 	Mode  Mode   `json:"mode"`
@@ -37,7 +38,23 @@ type Ending struct {
 
 // BrokenBy is who broke a hold, and why.
 type BrokenBy struct {
-	Reason string `json:"reason"`
+	// User and Address are as the node has seen them.
+	User    string `json:"user,omitzero"`
+	Address string `json:"address,omitzero"`
+	Reason  string `json:"reason"`
 	// Client is what the break said about its client, or the host that it came from.
 	Client *Client `json:"client,omitzero"`
+}
+
+// Break is a hold that was broken.
+type Break struct {
+	Name
+	Ending
+}
+
+// BreakList is a page of GET /v1/breaks, the newest break first.
+type BreakList struct {
+	Breaks []Break `json:"breaks"`
+	// Next is the parameter after of the next page. It is absent on the last page.
+	Next string `json:"next,omitzero"`
 }

@@ -118,7 +118,9 @@ type LockState struct {
 	Ref string `json:"ref"`
 	HoldersAndWaiters
 	// CoveredBy has the first tree holds on references above this one.
-	CoveredBy []Hold `json:"covered_by"`
+	CoveredBy []NamedHold `json:"covered_by"`
+	// WaitingAbove has the first requests for trees above this reference, without their blockers.
+	WaitingAbove []NamedWait `json:"waiting_above,omitzero"`
 }
 
 // LockList is a page of GET /v1/locks, sorted by reference.

@@ -14,6 +14,10 @@ info:
     Every answer has the headers Lockd-Node, Lockd-Index and Lockd-Request-Id, and Lockd-Leader if the node knows a
     leader. A client may choose the request id. Answers with status 429 and 503 have Retry-After. A header of more than 32 KiB,
     with cookies and tokens, is `431 header_too_large`.
+
+    A closed cluster needs the token of a user, and lists show what that user may read. An open one, which listens on
+    loopback only, needs none. See rule 16 in docs/RULES.md.
+security: [{bearer: []}, {basic: []}, {}]
 servers:
   - url: http://127.0.0.1:7410
 tags:
@@ -21,6 +25,7 @@ tags:
   - {name: locks, description: References with modes and scopes}
   - {name: runs, description: What a run holds and waits for}
   - {name: sessions, description: Leases that end when their client stops renewing them}
+  - {name: users, description: 'Who may do what. All but GET /v1/access and GET /v1/can are for admins'}
   - {name: cluster, description: Nodes and their health}
   - {name: members, description: 'Who belongs to the cluster. These paths work only through the Unix socket of a node'}
   - {name: events, description: The changes of the lock table}
@@ -60,6 +65,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Queued'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
         "409": {$ref: '#/components/responses/Refused'}
@@ -89,6 +95,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/KeyReleased'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
         "409": {$ref: '#/components/responses/Refused'}
@@ -115,6 +122,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Broken'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
         "409": {$ref: '#/components/responses/Refused'}
@@ -147,6 +155,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/KeyListOrKey'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
@@ -169,6 +178,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Key'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
@@ -199,6 +209,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Queued'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
         "409": {$ref: '#/components/responses/Refused'}
@@ -228,6 +239,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/LockReleased'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
         "409": {$ref: '#/components/responses/Refused'}
@@ -256,6 +268,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/LockAcquired'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
         "409": {$ref: '#/components/responses/Refused'}
@@ -282,6 +295,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Broken'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
         "409": {$ref: '#/components/responses/Refused'}
@@ -312,6 +326,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/LockListOrLock'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
@@ -334,6 +349,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Lock'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
@@ -358,6 +374,31 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/History'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/breaks:
+    get:
+      tags: [locks]
+      operationId: listBreaks
+      summary: Show who has broken locks
+      description: The cluster remembers the last 4096 breaks
+      parameters:
+        - $ref: '#/components/parameters/Prefix'
+        - $ref: '#/components/parameters/After'
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        "200":
+          description: A page of breaks, the newest first.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BreakList'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
@@ -382,6 +423,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Checked'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "413": {$ref: '#/components/responses/TooLarge'}
         "415": {$ref: '#/components/responses/UnsupportedMediaType'}
@@ -397,6 +439,7 @@ paths:
         - $ref: '#/components/parameters/RunParam'
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/UserParam'
         - $ref: '#/components/parameters/Consistency'
       responses:
         "200":
@@ -406,7 +449,9 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Run'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/UserNotFound'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -426,6 +471,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/ReleasedCount'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
@@ -439,6 +485,7 @@ paths:
         - $ref: '#/components/parameters/RunPath'
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/UserParam'
         - $ref: '#/components/parameters/Consistency'
       responses:
         "200":
@@ -448,7 +495,9 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Run'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/UserNotFound'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -468,6 +517,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/ReleasedCount'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
@@ -490,6 +540,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/SessionOpened'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "413": {$ref: '#/components/responses/TooLarge'}
         "415": {$ref: '#/components/responses/UnsupportedMediaType'}
@@ -512,6 +563,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/SessionList'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
@@ -534,6 +586,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/KeptAlive'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "413": {$ref: '#/components/responses/TooLarge'}
         "415": {$ref: '#/components/responses/UnsupportedMediaType'}
@@ -564,6 +617,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/SessionKept'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
         "413": {$ref: '#/components/responses/TooLarge'}
@@ -587,6 +641,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Session'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
         "429": {$ref: '#/components/responses/Overloaded'}
@@ -606,8 +661,226 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/ReleasedCount'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/SessionNotFound'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/access:
+    get:
+      tags: [users]
+      operationId: getAccess
+      summary: Show who you are, and whether the cluster needs tokens
+      parameters:
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        "200":
+          description: The caller.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Access'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/access/close:
+    post:
+      tags: [users]
+      operationId: closeAccess
+      summary: Refuse requests without a token, for good
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Empty'}
+      responses:
+        "200":
+          description: The change is made.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AccessChanged'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/can:
+    get:
+      tags: [users]
+      operationId: can
+      summary: Ask whether a user may do something
+      description: Send `key` or `ref`, unless the verb is admin. Only admins may ask about other users
+      parameters:
+        - $ref: '#/components/parameters/UserParam'
+        - {name: verb, in: query, required: true, schema: {type: string, enum: [read, lock, break, admin]}}
+        - {name: key, in: query, schema: {type: string}}
+        - {name: ref, in: query, schema: {type: string}}
+      responses:
+        "200":
+          description: The answer.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Permission'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/UserNotFound'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/users:
+    get:
+      tags: [users]
+      operationId: listUsers
+      summary: List the users
+      parameters:
+        - $ref: '#/components/parameters/After'
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        "200":
+          description: A page of users, sorted by name.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/UserList'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+    post:
+      tags: [users]
+      operationId: addUser
+      summary: Add a user
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/UserAdd'}
+      responses:
+        "200":
+          description: The credentials. The cluster keeps only a hash of the token.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Credentials'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/UsersRefused'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/users/{name}:
+    get:
+      tags: [users]
+      operationId: getUser
+      summary: Show a user
+      parameters:
+        - $ref: '#/components/parameters/UserPath'
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        "200":
+          description: The user.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/User'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/UserNotFound'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+    delete:
+      tags: [users]
+      operationId: removeUser
+      summary: Remove a user
+      description: The user's sessions expire. Holds without a session stay until they are broken
+      parameters:
+        - $ref: '#/components/parameters/UserPath'
+      responses:
+        "200":
+          description: The change is made.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AccessChanged'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/UserNotFound'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/users/{name}/rules:
+    post:
+      tags: [users]
+      operationId: setRules
+      summary: Replace all rules of a user
+      parameters:
+        - $ref: '#/components/parameters/UserPath'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/UserRules'}
+      responses:
+        "200":
+          description: The change is made.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AccessChanged'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/UserNotFound'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/users/{name}/rotate:
+    post:
+      tags: [users]
+      operationId: rotateToken
+      summary: Give a user a new token
+      parameters:
+        - $ref: '#/components/parameters/UserPath'
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/UserRotate'}
+      responses:
+        "200":
+          description: The credentials. The cluster keeps only a hash of the token.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Credentials'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/UserNotFound'}
+        "409": {$ref: '#/components/responses/UsersRefused'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -624,9 +897,11 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Status'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/leader:
     get:
       tags: [cluster]
@@ -640,7 +915,9 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Leader'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v1/leader/transfer:
@@ -662,6 +939,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Leader'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "413": {$ref: '#/components/responses/TooLarge'}
         "415": {$ref: '#/components/responses/UnsupportedMediaType'}
@@ -681,8 +959,11 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/MemberList'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/NotLocal'}
+        "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/members/invite:
     post:
       tags: [members]
@@ -702,11 +983,14 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Invitation'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/NotLocal'}
         "409": {$ref: '#/components/responses/MembersRefused'}
         "413": {$ref: '#/components/responses/TooLarge'}
         "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/members/remove:
     post:
       tags: [members]
@@ -726,6 +1010,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/MembersRemoved'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/NotLocal'}
         "409": {$ref: '#/components/responses/MembersRefused'}
         "413": {$ref: '#/components/responses/TooLarge'}
@@ -752,6 +1037,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Invitation'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/NotLocal'}
         "409": {$ref: '#/components/responses/MembersRefused'}
         "413": {$ref: '#/components/responses/TooLarge'}
@@ -772,8 +1058,11 @@ paths:
             application/pem-certificate-chain:
               schema: {type: string}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/NotLocal'}
+        "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/events:
     get:
       tags: [events]
@@ -795,10 +1084,12 @@ paths:
             text/event-stream:
               schema: {type: string}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "410": {$ref: '#/components/responses/TooOld'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/stream:
     get:
       tags: [stream]
@@ -813,6 +1104,7 @@ paths:
           description: The connection is now a stream.
           headers: *headers
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "426":
           description: 'upgrade_required: the request does not ask for a WebSocket over HTTP/1.1'
@@ -844,11 +1136,15 @@ paths:
             application/yaml:
               schema: {type: string}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /livez:
     get:
       tags: [cluster]
+      security: []
       operationId: live
       summary: Report whether the process runs
       responses:
@@ -863,6 +1159,7 @@ paths:
   /readyz:
     get:
       tags: [cluster]
+      security: []
       operationId: ready
       summary: Report whether the node can serve, with a linearizable read
       responses:
@@ -879,6 +1176,7 @@ paths:
   /leader:
     get:
       tags: [cluster]
+      security: []
       operationId: isLeader
       summary: Answer 200 on the leader only, for load balancers
       responses:
@@ -904,9 +1202,14 @@ paths:
             text/plain:
               schema: {type: string}
         "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
 components:
+  securitySchemes:
+    bearer: {type: http, scheme: bearer}
+    basic: {type: http, scheme: basic, description: The token is the password. The name does not count}
   headers:
     Node: {description: The name of the node that answered, required: true, schema: {type: string, minLength: 1}}
     Index: {description: The log index at which the answer holds, required: true, schema: {type: integer, minimum: 0}}
@@ -918,6 +1221,8 @@ components:
     RefPath: {name: ref, in: path, required: true, description: The reference. It may contain slashes, schema: {type: string, minLength: 1}}
     RunPath: {name: run_id, in: path, required: true, description: 'The run id. Write a slash in it as %2F. Some proxies decode that: then use /v1/runs?run_id=', schema: {type: string, minLength: 1, maxLength: 128}}
     RunParam: {name: run_id, in: query, required: true, description: The run id, schema: {type: string, minLength: 1, maxLength: 128}}
+    UserPath: {name: name, in: path, required: true, description: The name of the user, schema: {type: string}}
+    UserParam: {name: user, in: query, description: 'The name of a user, or nobody. The default is the caller', schema: {type: string}}
     SessionPath: {name: id, in: path, required: true, description: The session's id, schema: {type: string, minLength: 1}}
     KeyParam: {name: key, in: query, description: 'Show this key instead of a page of keys. `after` and `limit` then choose a page of its holders and waiting requests', schema: {type: string, minLength: 1, maxLength: 512}}
     RefParam: {name: ref, in: query, description: 'Show this reference instead of a page of references. `after` and `limit` then choose a page of its holders and waiting requests', schema: {type: string, minLength: 1}}
@@ -940,7 +1245,8 @@ components:
               - {properties: {code: {enum: [invalid_request]}}}
     Forbidden:
       description: |
-        forbidden: a web page of another origin sent the request, or the header Host has a name that the node does not know. It
+        forbidden: the user has no rule for this, or does not own the session. Without the field `user`,
+        a web page of another origin sent the request, or the header Host has a name that the node does not know. It
         knows IP addresses, names without a dot, those in its certificate, and those in the flags --advertise and --allow-host.
       headers: *headers
       content:
@@ -949,6 +1255,33 @@ components:
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [forbidden]}}}
+    Unauthenticated:
+      description: 'unauthenticated: the request has no token, or the token has ended'
+      headers: *headers
+      content:
+        application/problem+json:
+          schema:
+            allOf:
+              - {$ref: '#/components/schemas/Problem'}
+              - {properties: {code: {enum: [unauthenticated]}}}
+    UserNotFound:
+      description: 'user_not_found: no user has this name'
+      headers: *headers
+      content:
+        application/problem+json:
+          schema:
+            allOf:
+              - {$ref: '#/components/schemas/Problem'}
+              - {properties: {code: {enum: [user_not_found]}}}
+    UsersRefused:
+      description: 'users_refused: the name or the token is taken, or there are too many users'
+      headers: *headers
+      content:
+        application/problem+json:
+          schema:
+            allOf:
+              - {$ref: '#/components/schemas/Problem'}
+              - {properties: {code: {enum: [users_refused]}}}
     NotLocal:
       description: 'forbidden: the request did not come through the Unix socket of the node'
       headers: *headers
@@ -1092,6 +1425,7 @@ components:
       description: "What a run holds. run_id is absent during a lock delay, scope for keys, and expires_in_ms if the leader did not answer"
       required: [token, mode, acquired_at, held_ms, client]
       properties:
+        user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         session: {$ref: '#/components/schemas/SessionId'}
         token: {$ref: '#/components/schemas/Token'}
@@ -1112,6 +1446,11 @@ components:
       required: [run_id, session, mode, position, waited_ms, blocked_by, client]
       additionalProperties: false
       properties:
+        reason: {type: string, description: Only in waiting_above}
+        ref: {type: string, description: Only in waiting_above}
+        hidden: {$ref: '#/components/schemas/Hidden'}
+        blocked_by_users: {type: array, items: {type: string}, description: 'The user of each run in blocked_by. Absent if all are nobody'}
+        user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         session: {$ref: '#/components/schemas/SessionId'}
         mode: {$ref: '#/components/schemas/Mode'}
@@ -1334,7 +1673,8 @@ components:
         holder_count: {$ref: '#/components/schemas/HolderCount'}
         waiter_count: {$ref: '#/components/schemas/WaiterCount'}
         next: {type: string}
-        covered_by: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/Hold'}}
+        covered_by: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/NamedHold'}}
+        waiting_above: {type: array, maxItems: 10, description: 'The first requests for trees above, without their blockers', items: {$ref: '#/components/schemas/Wait'}}
     LockList:
       type: object
       description: 'Sorted by name. Send `next` as `after` to get the next page'
@@ -1384,6 +1724,9 @@ components:
       required: [run_id, token, mode, end, acquired_at, ended_at, held_ms]
       additionalProperties: false
       properties:
+        key: {type: string, description: Only in a list of breaks}
+        ref: {type: string, description: Only in a list of breaks}
+        user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {$ref: '#/components/schemas/Token'}
         mode: {$ref: '#/components/schemas/Mode'}
@@ -1401,6 +1744,8 @@ components:
       required: [reason]
       additionalProperties: false
       properties:
+        address: {type: string}
+        user: {$ref: '#/components/schemas/Owner'}
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/Client'}
     Check:
@@ -1436,6 +1781,8 @@ components:
       additionalProperties: false
       oneOf: [{required: [key]}, {required: [refs]}]
       properties:
+        hidden: {$ref: '#/components/schemas/Hidden'}
+        blocked_by_users: {type: array, items: {type: string}, description: 'The user of each run in blocked_by. Absent if all are nobody'}
         key: {$ref: '#/components/schemas/KeyName'}
         limit: {type: integer, minimum: 1}
         refs: {type: array, items: {$ref: '#/components/schemas/LockWant'}}
@@ -1453,6 +1800,8 @@ components:
       required: [run_id, holds, hold_count]
       additionalProperties: false
       properties:
+        hidden: {$ref: '#/components/schemas/Hidden'}
+        user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         holds: {type: array, items: {$ref: '#/components/schemas/NamedHold'}}
         hold_count: {type: integer, minimum: 0, description: How many holds the run has on all pages}
@@ -1517,6 +1866,7 @@ components:
       required: [id, ttl_ms, lock_delay_ms, private, opened_at, holds, requests, lost, client]
       additionalProperties: false
       properties:
+        user: {$ref: '#/components/schemas/Owner'}
         id: {$ref: '#/components/schemas/SessionId'}
         ttl_ms: {$ref: '#/components/schemas/Milliseconds'}
         lock_delay_ms: {$ref: '#/components/schemas/Milliseconds'}
@@ -1535,6 +1885,83 @@ components:
       properties:
         sessions: {type: array, items: {$ref: '#/components/schemas/Session'}}
         index: {type: integer, minimum: 0}
+        next: {type: string}
+    Owner: {type: string, description: The name of the user. Absent for requests without a token}
+    Hidden: {type: boolean, description: Something is left out because you may not read it}
+    Rules: {type: array, maxItems: 32, items: {type: string}, examples: [['lock prod', 'read *', 'break key:deploy*'], [admin]]}
+    NewToken: {type: string, description: 'Leave it out, and the node makes the token. lockctl sends its own, so that it can repeat the request'}
+    User:
+      type: object
+      required: [name, allow, former_token]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        allow: {$ref: '#/components/schemas/Rules'}
+        former_token: {type: boolean, description: The token from before the last rotation still works}
+    UserList:
+      type: object
+      required: [users]
+      additionalProperties: false
+      properties:
+        users: {type: array, items: {$ref: '#/components/schemas/User'}}
+        next: {type: string}
+    UserAdd:
+      type: object
+      required: [name, allow]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        allow: {$ref: '#/components/schemas/Rules'}
+        token: {$ref: '#/components/schemas/NewToken'}
+    UserRules:
+      type: object
+      required: [allow]
+      additionalProperties: false
+      properties:
+        allow: {$ref: '#/components/schemas/Rules'}
+    UserRotate:
+      type: object
+      additionalProperties: false
+      properties:
+        now: {type: boolean, description: End the former token at once instead of at the next rotation}
+        token: {$ref: '#/components/schemas/NewToken'}
+    Credentials:
+      type: object
+      required: [user, token, addresses]
+      additionalProperties: false
+      properties:
+        user: {type: string}
+        token: {type: string}
+        addresses: {type: array, items: {type: string}}
+        ca: {type: string, description: 'The authority of the nodes'' certificates, in PEM form'}
+    AccessChanged:
+      type: object
+      required: [detail]
+      additionalProperties: false
+      properties:
+        detail: {type: string}
+    Access:
+      type: object
+      required: [closed, user, allow]
+      additionalProperties: false
+      properties:
+        closed: {type: boolean}
+        user: {type: string}
+        allow: {$ref: '#/components/schemas/Rules'}
+    Permission:
+      type: object
+      required: [allowed, allow]
+      additionalProperties: false
+      properties:
+        allowed: {type: boolean}
+        rule: {type: string, description: The rule that allows it}
+        allow: {$ref: '#/components/schemas/Rules'}
+    BreakList:
+      type: object
+      required: [breaks]
+      additionalProperties: false
+      properties:
+        breaks: {type: array, items: {$ref: '#/components/schemas/Ending'}}
         next: {type: string}
     Leader:
       type: object
@@ -1674,6 +2101,8 @@ components:
       required: [kind, at]
       additionalProperties: false
       properties:
+        by: {type: string, description: The user who broke the hold}
+        user: {$ref: '#/components/schemas/Owner'}
         kind: {type: string, enum: [acquired, released, expired, broken, moved, queued, left, session_opened, session_closed, session_expired, leader]}
         at: {$ref: '#/components/schemas/Time'}
         key: {$ref: '#/components/schemas/KeyName'}
@@ -1733,9 +2162,9 @@ components:
         - {if: {properties: {status: {const: 400}}}, then: {properties: {code: {enum: [invalid_request]}}}}
         - {if: {properties: {status: {const: 401}}}, then: {properties: {code: {enum: [unauthenticated]}}}}
         - {if: {properties: {status: {const: 403}}}, then: {properties: {code: {enum: [forbidden]}}}}
-        - {if: {properties: {status: {const: 404}}}, then: {properties: {code: {enum: [session_not_found, not_found]}}}}
+        - {if: {properties: {status: {const: 404}}}, then: {properties: {code: {enum: [session_not_found, user_not_found, not_found]}}}}
         - {if: {properties: {status: {const: 405}}}, then: {properties: {code: {enum: [method_not_allowed]}}}}
-        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused, members_refused]}}}}
+        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused, members_refused, users_refused]}}}}
         - {if: {properties: {status: {const: 410}}}, then: {properties: {code: {enum: [too_old]}}}}
         - {if: {properties: {status: {const: 413}}}, then: {properties: {code: {enum: [too_large]}}}}
         - {if: {properties: {status: {const: 415}}}, then: {properties: {code: {enum: [unsupported_media_type]}}}}
@@ -1749,11 +2178,13 @@ components:
         - {if: {properties: {code: {const: deadlock}}}, then: {required: [result], properties: {result: {const: deadlock}}}, else: {not: {required: [cycle]}}}
         - {if: {properties: {code: {const: limit_mismatch}}}, then: {required: [limit]}, else: {not: {required: [limit]}}}
       properties:
+        user: {type: string, description: 'The caller, if the request is forbidden to that user. Every node would then say the same'}
+        hidden: {$ref: '#/components/schemas/Hidden'}
         type: {type: string, pattern: '^urn:lockd:problem:[a-z_]+$'}
         title: {type: string, minLength: 1}
         status: {type: integer, enum: [400, 401, 403, 404, 405, 409, 410, 413, 415, 426, 429, 431, 500, 503]}
         detail: {type: string, minLength: 1, description: What is wrong and what to do about it}
-        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused, members_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down]}
+        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused, members_refused, users_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down]}
         retryable: {type: boolean, description: Whether the same request may succeed if sent again}
         applied: {type: string, enum: ["no", unknown]}
         result: {type: string, enum: [occupied, not_held, deadlock]}

@@ -21,6 +21,8 @@ const (
 	CodeStaleRequest         Code = "stale_request"
 	CodeSeqReused            Code = "seq_reused"
 	CodeMembersRefused       Code = "members_refused"
+	CodeUsersRefused         Code = "users_refused"
+	CodeUserNotFound         Code = "user_not_found"
 	CodeTooOld               Code = "too_old"
 	CodeTooLarge             Code = "too_large"
 	CodeUnsupportedMediaType Code = "unsupported_media_type"
@@ -56,6 +58,7 @@ var codes = map[Code]codeFacts{
 	CodeUnauthenticated:      {401, "The caller is not authenticated", false, AppliedNo},
 	CodeForbidden:            {403, "The caller may not do this", false, AppliedNo},
 	CodeSessionNotFound:      {404, "No such session", false, AppliedNo},
+	CodeUserNotFound:         {404, "No such user", false, AppliedNo},
 	CodeNotFound:             {404, "No such path", false, AppliedNo},
 	CodeMethodNotAllowed:     {405, "The path does not take this method", false, AppliedNo},
 	CodeOccupied:             {409, "Held by another run", true, AppliedNo},
@@ -66,6 +69,7 @@ var codes = map[Code]codeFacts{
 	CodeStaleRequest:         {409, "The answer to this seq was acknowledged", false, AppliedNo},
 	CodeSeqReused:            {409, "The seq was used with another body", false, AppliedNo},
 	CodeMembersRefused:       {409, "The members cannot change like this", false, AppliedNo},
+	CodeUsersRefused:         {409, "The users cannot change like this", false, AppliedNo},
 	CodeTooOld:               {410, "The events asked for are gone", false, AppliedNo},
 	CodeTooLarge:             {413, "The body is too large", false, AppliedNo},
 	CodeUnsupportedMediaType: {415, "The body is not JSON", false, AppliedNo},
@@ -111,6 +115,8 @@ type Problem struct {
 	Retryable bool    `json:"retryable"`
 	Applied   Applied `json:"applied"`
 
+	// User is the caller, if the request is forbidden to that user. Every node would then say the same.
+	User string `json:"user,omitzero"`
 	// Result is Occupied, NotHeld or Deadlock, if the code is.
 	Result Result `json:"result,omitzero"`
 	// Key is the key of an occupied or not_held key.
@@ -134,6 +140,8 @@ type Problem struct {
 	Refs            []string `json:"refs,omitzero"`
 	// Cycle has the runs of a deadlock. Each waits for the next; the last is the first.
 	Cycle []string `json:"cycle,omitzero"`
+	// Hidden says that Cycle is left out, because it leads through names that the caller may not read.
+	Hidden bool `json:"hidden,omitzero"`
 	// Limit is the present limit of a key, for limit_mismatch.
 	Limit uint32 `json:"limit,omitzero"`
 }

@@ -24,15 +24,18 @@ type RunRequest struct {
 
 // RunState is one run: the answer to GET /v1/runs/{run_id}.
 type RunState struct {
+	User  string `json:"user,omitzero"`
 	RunID string `json:"run_id"`
 	// Holds is a page of the run's holds, keys before references, sorted by name.
 	Holds []NamedHold `json:"holds"`
-	// HoldCount counts all of them.
+	// HoldCount counts all of them, hidden ones included.
 	HoldCount int `json:"hold_count"`
 	// Next is the parameter after of the next page. It is absent on the last page.
 	Next string `json:"next,omitzero"`
 	// Request is nil unless the run waits.
 	Request *RunRequest `json:"request,omitzero"`
+	// Hidden says that the run holds or wants names that the caller may not read. They are left out.
+	Hidden bool `json:"hidden,omitzero"`
 }
 
 // ReleasedCount is the answer to DELETE of a run or a session.

@@ -48,6 +48,7 @@ type KeptAlive struct {
 // SessionState is one session: the answer to GET /v1/sessions/{id}.
 type SessionState struct {
 	ID          string `json:"id"`
+	User        string `json:"user,omitzero"`
 	TTLMS       int64  `json:"ttl_ms"`
 	LockDelayMS int64  `json:"lock_delay_ms"`
 	// ExpiresInMS is absent if the leader did not answer.

@@ -69,6 +69,8 @@ type Once struct {
 
 // Hold is one run's hold on one name.
 type Hold struct {
+	// User owns the run. It is absent without a token, and during a lock delay.
+	User string `json:"user,omitzero"`
 	// RunID is empty during a lock delay.
 	RunID   string `json:"run_id,omitzero"`
 	Session string `json:"session,omitzero"`
@@ -102,6 +104,7 @@ type HoldersAndWaiters struct {
 
 // Wait is one waiting request, as seen at one name.
 type Wait struct {
+	User    string `json:"user,omitzero"`
 	RunID   string `json:"run_id"`
 	Session string `json:"session"`
 	Mode    Mode   `json:"mode"`
@@ -114,12 +117,23 @@ type Wait struct {
 	Client Client `json:"client"`
 }
 
+// NamedWait is a waiting request with the reference that it wants.
+type NamedWait struct {
+	Ref string `json:"ref"`
+	Wait
+	Reason string `json:"reason,omitzero"`
+}
+
 // Blockers are the runs for which a request waits.
 type Blockers struct {
 	// BlockedBy has the first runs: those that hold, then those that came before.
 	BlockedBy []string `json:"blocked_by"`
+	// BlockedByUsers has the user of each of these runs. It is absent if all are UserNobody.
+	BlockedByUsers []string `json:"blocked_by_users,omitzero"`
 	// MoreBlockers says that there are more.
 	MoreBlockers bool `json:"more_blockers,omitzero"`
+	// Hidden says that the request also wants names that the caller may not read.
+	Hidden bool `json:"hidden,omitzero"`
 }
 
 // Previous says that the last holder of a name ended badly.

@@ -79,6 +79,7 @@ func parse(args []string, stderr io.Writer) (*options, error) {
 	flags.StringVar((*string)(&c.Through), "nodes", string(c.Through), "`nodes` that clients talk to: all, leader or followers")
 	path := flags.String("lockd", "../bin/lockd", "lockd `binary`")
 	stream := flags.Bool("stream", false, "all clients of a node share one stream, and W8 renews one session at a time; otherwise each client has an HTTP connection")
+	user := flags.Bool("user", false, "all clients send the token of one user")
 	nodeArgs := flags.String("node-args", "", "additional `arguments` of every node, separated by spaces")
 	format := flags.String("o", "table", "output: table or json")
 	flags.DurationVar(&o.timeout, "timeout", 30*time.Minute, "stop after this `time`")
@@ -91,7 +92,7 @@ func parse(args []string, stderr io.Writer) (*options, error) {
 	if flags.NArg() > 0 {
 		return nil, fmt.Errorf("unexpected argument %q: bench takes flags only", flags.Arg(0))
 	}
-	return o, o.validate(*ids, *format, lockd.Driver{Path: *path, Args: strings.Fields(*nodeArgs), Stream: *stream})
+	return o, o.validate(*ids, *format, lockd.Driver{Path: *path, Args: strings.Fields(*nodeArgs), Stream: *stream, User: *user})
 }
 
 func (o *options) validate(ids, format string, driver lockd.Driver) (err error) {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -50,6 +51,12 @@ func Stale(age *time.Duration) ReadOption {
 // empty.
 func Most(n int) ReadOption {
 	return func(r *read) { r.most = n }
+}
+
+// OfUser makes RunGet read a run of that user instead of one of the client's own. An empty name is
+// api.UserNobody, as in the answers of the API.
+func OfUser(name string) ReadOption {
+	return func(r *read) { r.query.Set("user", cmp.Or(name, api.UserNobody)) }
 }
 
 // getAll reads pages until they have p.Limit entries: the server ends a page early when that
@@ -231,6 +238,16 @@ func (c *Client) History(ctx context.Context, name api.Name, opts ...ReadOption)
 	return get[api.History](ctx, c, "/v1/history", opts, "key", name.Key, "ref", name.Ref)
 }
 
+// Breaks reads who has broken locks, the newest break first.
+func (c *Client) Breaks(ctx context.Context, p Page, opts ...ReadOption) (*api.BreakList, error) {
+	return getAll(ctx, c, "/v1/breaks", p, opts, func(all, page *api.BreakList) (int, string) {
+		if all != page {
+			all.Breaks, all.Next = append(all.Breaks, page.Breaks...), page.Next
+		}
+		return len(all.Breaks), all.Next
+	})
+}
+
 // Check reports whether a token belongs to a present hold.
 func (c *Client) Check(ctx context.Context, r api.Check) (*api.Checked, error) {
 	return post[api.Checked](ctx, c, "/v1/check", r, true, 0)
@@ -280,7 +297,7 @@ func (c *Client) SessionList(ctx context.Context, p Page, opts ...ReadOption) (*
 func (c *Client) RunGet(ctx context.Context, run string, opts ...ReadOption) (*api.RunState, error) {
 	return getAll(ctx, c, "/v1/runs", partOf(opts), opts, func(all, page *api.RunState) (int, string) {
 		if all != page {
-			all.Holds, all.Next = append(all.Holds, page.Holds...), page.Next
+			all.Holds, all.Next, all.Hidden = append(all.Holds, page.Holds...), page.Next, all.Hidden || page.Hidden
 		}
 		return len(all.Holds), all.Next
 	}, "run_id", run)

@@ -42,6 +42,10 @@ type Client struct {
 // first lock opens a session. The caller must Close the client. Errors wrap
 // ErrConfig.
 func New(cfg Config) (*Client, error) {
+	cfg, err := cfg.withCredentials()
+	if err != nil {
+		return nil, err
+	}
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -50,7 +54,7 @@ func New(cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := wire.ReadToken(cfg.TokenFile); err != nil {
+	if _, err := cfg.token(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	return newClient(cfg, tlsConfig, newClock()), nil
@@ -73,7 +77,7 @@ func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Cli
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	c.wire = wire.New(wire.Config{
 		UserAgent: strings.ReplaceAll(printable(cfg.Name, maxNameBytes), " ", "-"),
-		TokenFile: cfg.TokenFile, TLS: tlsConfig, DialContext: cfg.DialContext,
+		Token:     cfg.token, TLS: tlsConfig, DialContext: cfg.DialContext,
 		PlainHTTP: cfg.PlainHTTP, OnLoss: c.onLoss,
 	})
 	return c

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -20,6 +21,10 @@ import (
 
 // Config configures a client. A field that is zero has its default value.
 type Config struct {
+	// Credentials is the name of a file that "lockctl user add" has written, or its content. It has
+	// what Addrs, TokenFile and CACert say; each of these wins if it is set. The client uses a new
+	// token as soon as the file has it.
+	Credentials string
 	// Addrs are the client URLs of all nodes. The client sends requests to no other
 	// node, even if it leads. On the machine of a node, unix:/run/lockd/lockd.sock is its
 	// Unix socket. The default is the local cluster: ports 7410, 7420 and
@@ -64,6 +69,9 @@ type Config struct {
 	Logger *slog.Logger
 	// DialContext makes connections. The default is that of a net.Dialer.
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
+
+	// authority has the certificates in Credentials.
+	authority string
 }
 
 // DefaultConfig returns the configuration of a client of the local cluster.
@@ -77,12 +85,13 @@ func DefaultConfig() Config {
 	}
 }
 
-// ConfigFromEnv returns DefaultConfig with the settings of the environment: LOCKD_ADDR
+// ConfigFromEnv returns DefaultConfig with the settings of the environment: LOCKD_CREDENTIALS, LOCKD_ADDR
 // (client URLs, separated by commas) and the file names LOCKD_TOKEN_FILE, LOCKD_CACERT,
 // LOCKD_CLIENT_CERT and LOCKD_CLIENT_KEY.
 func ConfigFromEnv() Config {
 	cfg := DefaultConfig()
-	if addrs := SplitAddrs(os.Getenv("LOCKD_ADDR")); len(addrs) > 0 {
+	cfg.Credentials = os.Getenv("LOCKD_CREDENTIALS")
+	if addrs := SplitAddrs(os.Getenv("LOCKD_ADDR")); len(addrs) > 0 || cfg.Credentials != "" {
 		cfg.Addrs = addrs
 	}
 	cfg.TokenFile = os.Getenv("LOCKD_TOKEN_FILE")
@@ -133,8 +142,8 @@ func (c Config) Validate() error {
 		if u.User != nil {
 			return fmt.Errorf("%w: address %s contains a password: nodes know only tokens", ErrConfig, u.Redacted())
 		}
-		if c.TokenFile != "" && u.Scheme == "http" && !isLoopback(u.Hostname()) {
-			return fmt.Errorf("%w: everybody on the way to %s could read the token in %s: use https:// in the address, or no token file", ErrConfig, addr, c.TokenFile)
+		if (c.TokenFile != "" || c.Credentials != "") && u.Scheme == "http" && !isLoopback(u.Hostname()) {
+			return fmt.Errorf("%w: everybody on the way to %s could read the token: use https:// in the address", ErrConfig, addr)
 		}
 	}
 	switch {
@@ -169,14 +178,17 @@ func (c *Config) margin(ttl time.Duration) time.Duration {
 // tls reads the certificate files.
 func (c *Config) tls() (*tls.Config, error) {
 	t := &tls.Config{MinVersion: tls.VersionTLS12}
+	pem := []byte(c.authority)
 	if c.CACert != "" {
-		pem, err := wire.ReadFile(c.CACert)
-		if err != nil {
+		var err error
+		if pem, err = wire.ReadFile(c.CACert); err != nil {
 			return nil, fmt.Errorf("%w: CA certificates: %w", ErrConfig, err)
 		}
+	}
+	if c.CACert != "" || c.authority != "" {
 		t.RootCAs = x509.NewCertPool()
 		if !t.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%w: %s contains no PEM certificate", ErrConfig, c.CACert)
+			return nil, fmt.Errorf("%w: %s contains no PEM certificate", ErrConfig, cmp.Or(c.CACert, "ca in the credentials"))
 		}
 	}
 	if c.ClientCert == "" {

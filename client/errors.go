@@ -109,6 +109,8 @@ const (
 	ErrStaleRequest    = codeError(api.CodeStaleRequest)
 	ErrSeqReused       = codeError(api.CodeSeqReused)
 	ErrMembersRefused  = codeError(api.CodeMembersRefused)
+	ErrUsersRefused    = codeError(api.CodeUsersRefused)
+	ErrUserNotFound    = codeError(api.CodeUserNotFound)
 	ErrTooOld          = codeError(api.CodeTooOld)
 	ErrTooLarge        = codeError(api.CodeTooLarge)
 	ErrOverloaded      = codeError(api.CodeOverloaded)
@@ -220,6 +222,17 @@ func (n nodeErrors) permanent() int {
 	count := 0
 	for _, e := range n {
 		if e.outcome.permanent {
+			count++
+		}
+	}
+	return count
+}
+
+// unauthenticated returns how many nodes have refused the token themselves.
+func (n nodeErrors) unauthenticated() int {
+	count := 0
+	for _, failure := range n {
+		if e, ok := errors.AsType[*Error](failure.outcome.err); ok && e.Node != "" && e.Problem.Code == api.CodeUnauthenticated {
 			count++
 		}
 	}

@@ -90,13 +90,14 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 	}
 }
 
-// givenUp returns why a call ends after a failure: because ctx is done, or because all nodes
-// have failed in a way that time does not mend. Otherwise it returns nil.
+// givenUp returns why a call ends after a failure: because ctx is done, because all nodes
+// have failed in a way that time does not mend, or because most have refused the token.
+// Otherwise it returns nil.
 func (c *Client) givenUp(ctx context.Context, failed nodeErrors) error {
 	switch {
 	case ctx.Err() != nil:
 		return ended(ctx)
-	case failed.permanent() == c.nodes.count():
+	case failed.permanent() == c.nodes.count(), 2*failed.unauthenticated() > c.nodes.count():
 		return errNoneAccepts
 	}
 	return nil
@@ -182,8 +183,10 @@ func isSuccess(response *wire.Response) bool {
 func concernsNode(e *Error) bool {
 	switch e.Problem.Code {
 	case api.CodeNoLeader, api.CodeOutcomeUnknown, api.CodeShuttingDown, api.CodeInternal,
-		api.CodeUnauthenticated, api.CodeForbidden, api.CodeNotFound, api.CodeMethodNotAllowed:
+		api.CodeUnauthenticated, api.CodeNotFound, api.CodeMethodNotAllowed:
 		return true
+	case api.CodeForbidden:
+		return e.Problem.User == ""
 	}
 	return e.Node == ""
 }

@@ -140,7 +140,7 @@ func command[T any](ctx context.Context, s *session, path string, poll time.Dura
 // the command would get the same answer.
 func isTableRefusal(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && e.Problem.Status == http.StatusConflict
+	return ok && (e.Problem.Status == http.StatusConflict || e.Problem.User != "")
 }
 
 // keepaliveLoop renews the lease each time that a third of the TTL has passed since the

@@ -41,7 +41,7 @@ func (n *Node) growth(command []byte) (grows, largeShare bool) {
 		return true, true
 	}
 	view, _ := n.fsm.View()
-	return view.Grows(cmd), view.HasLargeShare(cmd.Address())
+	return view.Grows(cmd), view.HasLargeShare(cmd)
 }
 
 // Memory returns how much memory this node has left.

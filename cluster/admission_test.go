@@ -49,7 +49,7 @@ func TestWhatAddsToTheTableIsRefusedWhileAMembersMemoryIsShort(t *testing.T) {
 				do(t, via, private, gate.Acquired) // renews the lease
 			}
 			do(t, others[1], release("run-1", "b"), gate.Released)
-			do(t, others[1], &gate.Command{Op: &gate.Break{Name: key("a"), Token: token, Actor: "me", Reason: "test"}}, gate.Broken)
+			do(t, others[1], &gate.Command{Op: &gate.Break{Name: key("a"), Token: token, Reason: "test"}}, gate.Broken)
 			do(t, others[1], &gate.Command{Session: session, Op: &gate.CloseSession{}}, gate.SessionClosed)
 			do(t, others[1], release("run-1", "private"), gate.Released)
 

@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,8 +17,8 @@ type proposal struct {
 	command []byte
 	// forwarded says that another node sent the command; it is not forwarded again.
 	forwarded bool
-	// client is the address of the client, as far as this node knows it.
-	client netip.Addr
+	// client is as in WithClient.
+	client string
 	// done receives the answer to the nth command of a batch, once. It must not
 	// block. If the request is queued, done must register with answer.waits, or
 	// cancel the reservation there.

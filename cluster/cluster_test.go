@@ -252,7 +252,7 @@ func late(t *testing.T, reply *Reply, limit time.Duration) Reply {
 // keepalive renews one session.
 func keepalive(t *testing.T, n *Node, id gate.SessionID) (Lease, error) {
 	t.Helper()
-	leases, err := n.Keepalive(within(t, 5*time.Second), []gate.SessionID{id})
+	leases, err := n.Keepalive(within(t, 5*time.Second), gate.Caller{}, []gate.SessionID{id})
 	if err != nil {
 		return Lease{}, err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/cluster/raftstore"
+	"lockd/fsm"
 	"lockd/fsm/membership"
 	"lockd/gate"
 
@@ -31,6 +32,8 @@ type Config struct {
 	// list. If it is empty, this node joins a cluster: it waits until a leader sends the log.
 	// A log that is not empty has the members itself.
 	Voters []string
+	// Closed says that a cluster which this node founds needs tokens from its first request on.
+	Closed bool
 	// JoinNonce is not zero if this node joined, or is to join, a cluster that others have founded. It
 	// is the Nonce of its membership.Join. While the node is no member, it asks the members whose ids
 	// KnownMembers returns to make it one.
@@ -68,6 +71,9 @@ type Config struct {
 	Clock func() time.Time
 	// Memory says whether this node may soon run out of memory.
 	Memory func() Memory
+	// OnApply, if it is not nil, is told what each log entry did, also when a restarted node applies
+	// the entry again. It must not block.
+	OnApply func(*fsm.Applied)
 	// OnFatal is called once, from any goroutine, when the node cannot go on safely.
 	// The process must then end. The error says what the operator should do.
 	OnFatal func(error)
@@ -75,7 +81,7 @@ type Config struct {
 
 // A Reader answers a query from one version of the table. lease returns how much of a
 // session's TTL is left; it is nil for Node.ReadStale. Reader must be safe for concurrent
-// use and must not keep query.
+// use and must not keep query. The query of Node.CatchUp is empty.
 type Reader func(view *gate.View, index uint64, lease func(gate.SessionID) (time.Duration, bool), query []byte) []byte
 
 // Timing has the durations that the node's behaviour depends on.

@@ -169,7 +169,7 @@ func (l *EventLog) add(e Event) {
 }
 
 func textBytes(e *Event) int {
-	return len(e.Name.Text) + len(e.Run) + len(e.Reason) + len(e.Actor) + len(e.Leader) + len(e.ClientURL)
+	return len(e.Name.Text) + len(e.Run) + len(e.Reason) + len(e.User) + len(e.By.User) + len(e.By.Address) + len(e.Leader) + len(e.ClientURL)
 }
 
 // restart drops all events, because a snapshot has replaced the table as of index.

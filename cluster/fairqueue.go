@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 )
 
@@ -16,7 +15,7 @@ type fairQueue struct {
 	forwarded clientQueue
 	// clients has the queues that are not empty, and turns the same ones. The next turn is that of
 	// turns[turn].
-	clients map[netip.Addr]*clientQueue
+	clients map[string]*clientQueue
 	turns   []*clientQueue
 	turn    int
 	// clientsTurn says that the next place is not for a forwarded command.
@@ -26,7 +25,7 @@ type fairQueue struct {
 }
 
 type clientQueue struct {
-	client    netip.Addr
+	client    string
 	proposals []*proposal
 	bytes     int
 }
@@ -34,7 +33,7 @@ type clientQueue struct {
 // hasRoom reports whether the queue may take a proposal and then has at most that many commands
 // and bytes. One client may fill half of it.
 func (q *fairQueue) hasRoom(p *proposal, commands, bytes int) bool {
-	if c := q.clients[p.client]; c != nil && p.client.IsValid() && (len(c.proposals) >= commands/2 || c.bytes+len(p.command) > bytes/2) {
+	if c := q.clients[p.client]; c != nil && p.client != "" && (len(c.proposals) >= commands/2 || c.bytes+len(p.command) > bytes/2) {
 		return false
 	}
 	return q.commands < commands && q.bytes+len(p.command) <= bytes
@@ -46,7 +45,7 @@ func (q *fairQueue) push(p *proposal) {
 		if c = q.clients[p.client]; c == nil {
 			c = &clientQueue{client: p.client}
 			if q.clients == nil {
-				q.clients = make(map[netip.Addr]*clientQueue)
+				q.clients = make(map[string]*clientQueue)
 			}
 			q.clients[p.client] = c
 			q.turns = append(q.turns, c)
@@ -94,14 +93,14 @@ func (q *fairQueue) pop() {
 
 type clientKey struct{}
 
-// WithClient returns a context for the commands of the client with that address. Clients take
-// turns when many commands wait. Those of the zero Addr count as one client.
-func WithClient(ctx context.Context, address netip.Addr) context.Context {
-	return context.WithValue(ctx, clientKey{}, address)
+// WithClient returns a context for the commands of one client: a user or an address. Clients take
+// turns when many commands wait. Those without a name count as one client.
+func WithClient(ctx context.Context, client string) context.Context {
+	return context.WithValue(ctx, clientKey{}, client)
 }
 
-// ClientOf returns the address that WithClient added, else the zero Addr.
-func ClientOf(ctx context.Context) netip.Addr {
-	address, _ := ctx.Value(clientKey{}).(netip.Addr)
-	return address
+// ClientOf returns the client that WithClient added, else "".
+func ClientOf(ctx context.Context) string {
+	client, _ := ctx.Value(clientKey{}).(string)
+	return client
 }

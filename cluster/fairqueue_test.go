@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 	"testing"
 )
@@ -16,7 +15,7 @@ func numbers(batch []*proposal) (numbers []int) {
 
 func TestClientsTakeTurns(t *testing.T) {
 	b, _ := testBatcher()
-	flood, other := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
+	flood, other := "10.0.0.1", "10.0.0.2"
 	for i := range 2 * MaxBatchCommands {
 		b.put(&proposal{client: flood, nth: i})
 	}
@@ -34,9 +33,9 @@ func TestClientsTakeTurns(t *testing.T) {
 
 func TestOneClientFillsHalfOfTheQueue(t *testing.T) {
 	b, _ := testBatcher()
-	flood, other := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
+	flood, other := "10.0.0.1", "10.0.0.2"
 	for _, size := range []int{0, 1 << 10} {
-		put := func(client netip.Addr) (err error) {
+		put := func(client string) (err error) {
 			b.put(&proposal{client: client, command: append([]byte("acquire"), make([]byte, size)...), done: func(_ int, a attemptResult) { err = a.err }})
 			return err
 		}
@@ -55,11 +54,11 @@ func TestOneClientFillsHalfOfTheQueue(t *testing.T) {
 }
 
 func TestCommandsKeepTheirClient(t *testing.T) {
-	client := netip.MustParseAddr("10.0.0.1")
+	client := "10.0.0.1"
 	if got := ClientOf(WithClient(context.Background(), client)); got != client {
 		t.Errorf("got %v", got)
 	}
-	if got := ClientOf(context.Background()); got.IsValid() {
+	if got := ClientOf(context.Background()); got != "" {
 		t.Errorf("got %v of no client", got)
 	}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"sync"
 	"time"
@@ -15,30 +16,54 @@ import (
 type Lease struct {
 	ID gate.SessionID
 	// Alive says that the session lives and has its whole TTL again. If it is
-	// false the session never existed, was closed or has expired, and the other
-	// fields are zero.
+	// false the other fields are zero, except Refusal.
 	Alive bool
-	TTL   time.Duration
+	// Refusal is gate.Unauthenticated if the caller's token has ended, and gate.Forbidden if the session
+	// is another user's. Otherwise a session that is not Alive never existed, was closed or has expired.
+	Refusal gate.Code
+	TTL     time.Duration
 	// Left is how much of the TTL was left when the leader answered.
 	Left time.Duration
 	// Lost counts the holds taken from the session by break or move so far.
 	Lost uint64
 }
 
-// Keepalive renews the sessions and returns one lease for each id, in order. Any node
+// Keepalive renews the caller's sessions and returns one lease for each id, in order. Any node
 // can be asked. A lease is alive only if the leader confirmed, after the keepalive
 // arrived, that it still leads, and if it has not proposed the session's expiry.
 // Errors: ErrNoLeader, ErrOverloaded, ErrShuttingDown, and the context's. After an
 // error the sessions may or may not have been renewed.
-func (n *Node) Keepalive(ctx context.Context, ids []gate.SessionID) ([]Lease, error) {
+func (n *Node) Keepalive(ctx context.Context, caller gate.Caller, ids []gate.SessionID) ([]Lease, error) {
 	if !n.calls.Add() {
 		return nil, ErrShuttingDown
 	}
 	defer n.calls.Done()
-	return n.keepalive(ctx, ids)
+	renewals := make([]renewal, len(ids))
+	for i, id := range ids {
+		renewals[i] = renewal{id, caller}
+	}
+	return n.keepalive(ctx, renewals)
 }
 
-func (n *Node) keepalive(ctx context.Context, ids []gate.SessionID) ([]Lease, error) {
+// renewal is the id of a session, and who wants to keep it alive.
+type renewal struct {
+	gate.SessionID
+	caller gate.Caller
+}
+
+// session returns the session if it lives and the caller may renew it. refusal is as in Lease.
+func (r *renewal) session(view *gate.View) (session *gate.Session, refusal gate.Code) {
+	switch session, lives := view.Session(r.SessionID); {
+	case !view.Policy().Accepts(r.caller):
+		return nil, gate.Unauthenticated
+	case lives && session.User != r.caller.User:
+		return nil, gate.Forbidden
+	default:
+		return session, 0
+	}
+}
+
+func (n *Node) keepalive(ctx context.Context, ids []renewal) ([]Lease, error) {
 	if len(ids) > MaxKeepaliveIDs {
 		return nil, fmt.Errorf("%w: %d sessions in one keepalive, at most %d", ErrOverloaded, len(ids), MaxKeepaliveIDs)
 	}
@@ -59,7 +84,7 @@ func (n *Node) keepalive(ctx context.Context, ids []gate.SessionID) ([]Lease, er
 
 // keepalive renews sessions on the leader. The deadlines move at once, because the
 // keepalive has arrived; the answer waits until leadership is confirmed.
-func (l *leaderState) keepalive(ctx context.Context, ids []gate.SessionID) ([]Lease, error) {
+func (l *leaderState) keepalive(ctx context.Context, ids []renewal) ([]Lease, error) {
 	if err := l.renew(ids); err != nil {
 		return nil, err
 	}
@@ -84,7 +109,7 @@ func (l *leaderState) keepalive(ctx context.Context, ids []gate.SessionID) ([]Le
 
 // renew gives the sessions their full TTL again. It fails once the next leader may have been
 // told what is left of them.
-func (l *leaderState) renew(ids []gate.SessionID) error {
+func (l *leaderState) renew(ids []renewal) error {
 	view, _ := l.node.fsm.View()
 	now := l.node.config.Clock()
 	l.mu.Lock()
@@ -93,7 +118,7 @@ func (l *leaderState) renew(ids []gate.SessionID) error {
 		return fmt.Errorf("%w: leadership lost", errNotApplied)
 	}
 	for _, id := range ids {
-		if _, lives := view.Session(id); lives {
+		if session, _ := id.session(view); session != nil {
 			l.timers.Keepalive(id.Number, now)
 		}
 	}
@@ -102,16 +127,16 @@ func (l *leaderState) renew(ids []gate.SessionID) error {
 
 // leases fills in the lease of each session. It returns false while an expiry of one
 // of them is proposed but not applied: neither answer would be true then.
-func (l *leaderState) leases(ids []gate.SessionID, leases []Lease) bool {
+func (l *leaderState) leases(ids []renewal, leases []Lease) bool {
 	now := l.node.config.Clock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// Take the view under the lock: an expiry is applied before it stops being proposed.
 	view, _ := l.node.fsm.View()
 	for i, id := range ids {
-		leases[i] = Lease{ID: id}
-		session, lives := view.Session(id)
-		if !lives {
+		session, refusal := id.session(view)
+		if session == nil {
+			leases[i] = Lease{ID: id.SessionID, Refusal: refusal}
 			continue
 		}
 		if l.timers.IsExpiring(id.Number) {
@@ -121,7 +146,7 @@ func (l *leaderState) leases(ids []gate.SessionID, leases []Lease) bool {
 		if !runs {
 			left = session.TTL
 		}
-		leases[i] = Lease{ID: id, Alive: true, TTL: session.TTL, Left: left, Lost: session.Lost}
+		leases[i] = Lease{ID: id.SessionID, Alive: true, TTL: session.TTL, Left: left, Lost: session.Lost}
 	}
 	return true
 }
@@ -140,7 +165,7 @@ type keepaliveSender struct {
 
 type keepaliveMessage struct {
 	peer raft.ServerID
-	ids  []gate.SessionID
+	ids  []renewal
 	// answered is closed once leases or err is set.
 	answered chan struct{}
 	leases   []Lease
@@ -148,7 +173,7 @@ type keepaliveMessage struct {
 }
 
 // send has the leader renew the sessions, once.
-func (s *keepaliveSender) send(ctx context.Context, peer raft.ServerID, ids []gate.SessionID) ([]Lease, error) {
+func (s *keepaliveSender) send(ctx context.Context, peer raft.ServerID, ids []renewal) ([]Lease, error) {
 	m, first, err := s.add(peer, ids)
 	if err != nil {
 		return nil, err
@@ -165,7 +190,7 @@ func (s *keepaliveSender) send(ctx context.Context, peer raft.ServerID, ids []ga
 }
 
 // add adds the ids to the next message, in which they begin at first.
-func (s *keepaliveSender) add(peer raft.ServerID, ids []gate.SessionID) (m *keepaliveMessage, first int, err error) {
+func (s *keepaliveSender) add(peer raft.ServerID, ids []renewal) (m *keepaliveMessage, first int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ids+len(ids) > MaxQueuedKeepaliveIDs {
@@ -202,12 +227,13 @@ func (s *keepaliveSender) deliver(m *keepaliveMessage) {
 	s.mu.Unlock()
 }
 
-func (n *Node) forwardKeepalive(peer raft.ServerID, ids []gate.SessionID) ([]Lease, error) {
+func (n *Node) forwardKeepalive(peer raft.ServerID, ids []renewal) ([]Lease, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), n.config.Timing.LeaderWait)
 	defer cancel()
 	var payload []byte
 	for _, id := range ids {
-		payload = appendSessionID(payload, id)
+		payload = appendBytes(appendSessionID(payload, id.SessionID), []byte(id.caller.User))
+		payload = binary.AppendUvarint(payload, id.caller.Serial)
 	}
 	response, err := n.call(ctx, peer, kindKeepalive, payload)
 	if err != nil {
@@ -228,10 +254,10 @@ func (n *Node) forwardKeepalive(peer raft.ServerID, ids []gate.SessionID) ([]Lea
 }
 
 func (n *Node) serveKeepalive(ctx context.Context, payload []byte) []byte {
-	var ids []gate.SessionID
+	var ids []renewal
 	d := &decoder{rest: payload}
 	for d.more() && len(ids) <= MaxKeepaliveIDs {
-		ids = append(ids, d.sessionID())
+		ids = append(ids, renewal{d.sessionID(), gate.Caller{User: gate.User(d.bytes()), Serial: d.number()}})
 	}
 	l := n.currentLeader().self
 	switch {

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"lockd/fsm"
+	"lockd/fsm/access"
 	"lockd/fsm/membership"
+	"lockd/gate"
 	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
@@ -157,6 +159,11 @@ func (l *leaderState) recordFounders() error {
 	}
 	if !isNew {
 		return nil
+	}
+	if n.config.Closed { // first, so that a leader that crashes in between comes here again
+		if _, err := n.commitAccess(&access.Command{Caller: gate.Caller{User: access.Root}, Op: &access.CloseAccess{}}); err != nil {
+			return err
+		}
 	}
 	result, err := l.commitMemberOp(&membership.Bootstrap{IDs: founders})
 	if err == nil && result.Code != membership.Accepted {

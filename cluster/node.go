@@ -48,6 +48,11 @@ type Node struct {
 	formerTerm atomic.Pointer[formerTerm]
 	// leaderChanged is notified when there may be another leader.
 	leaderChanged notifier
+	usersChanged  notifier
+	// usersIndex is the last entry that has changed the users.
+	usersIndex atomic.Uint64
+	// replayed is the last entry that was in the log when the node started.
+	replayed uint64
 
 	// joining says for what this node waits until it is a member; nil if it is one.
 	joining atomic.Pointer[string]
@@ -159,6 +164,9 @@ func (n *Node) startRaft(failed <-chan error) error {
 	if err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
+	if n.replayed, err = log.LastIndex(); err != nil {
+		return fmt.Errorf("read the log: %w", err)
+	}
 	cached, err := raft.NewLogCache(logCacheEntries, log)
 	if err != nil {
 		return fmt.Errorf("log cache: %w", err)
@@ -236,15 +244,23 @@ func (n *Node) applied(a *fsm.Applied) {
 	if l := n.leading.Load(); l != nil && l.term == a.Term {
 		l.applied(a)
 	}
+	if a.AccessChange != nil {
+		n.usersIndex.Store(a.Index)
+		n.usersChanged.notify()
+	}
+	if n.config.OnApply != nil {
+		n.config.OnApply(a)
+	}
 	n.events.publish(a)
 	for i := range a.Outcomes {
 		for j := range a.Outcomes[i].Events {
-			switch e := &a.Outcomes[i].Events[j]; e.Kind {
-			case gate.EventLeader:
+			switch e := &a.Outcomes[i].Events[j]; {
+			case e.Kind == gate.EventLeader:
 				n.beginTerm(term{number: e.Term, leader: e.Leader, clientURL: e.ClientURL})
-			case gate.EventBroken:
-				n.logger.Warn("hold broken by an operator", e.Name.Kind.String(), e.Name.Text, "run", e.Run,
-					"token", e.Token, "actor", e.Actor, "reason", e.Reason, "index", a.Index)
+			case e.Kind == gate.EventBroken && a.Index > n.replayed:
+				// A warning would be merged with the other breaks of the same minute.
+				n.logger.Info("hold broken by an operator", e.Name.Kind.String(), e.Name.Text, "run", e.Run,
+					"token", e.Token, "by", e.By.User.Name(), "address", e.By.Address, "reason", e.Reason, "index", a.Index)
 			}
 		}
 	}
@@ -254,6 +270,7 @@ func (n *Node) applied(a *fsm.Applied) {
 func (n *Node) restored(index uint64) {
 	n.bytesSinceSnapshot.Store(0)
 	n.events.restart(index)
+	n.usersChanged.notify()
 	view, _ := n.fsm.View()
 	if c := view.Counters(); c.Term > 0 {
 		n.beginTerm(term{number: c.Term, leader: c.Leader, clientURL: c.ClientURL})

@@ -120,7 +120,7 @@ func TestDeposedLeaderConfirmsNothing(t *testing.T) {
 				t.Fatal("a read was confirmed without any answer")
 			}
 			ctx := within(t, 20*time.Millisecond)
-			if _, err := old.Keepalive(ctx, []gate.SessionID{session}); err == nil {
+			if _, err := old.Keepalive(ctx, gate.Caller{}, []gate.SessionID{session}); err == nil {
 				t.Fatal("a keepalive was acknowledged without any answer")
 			}
 		}

@@ -46,7 +46,7 @@ const (
 	kindPropose byte = 1
 	// kindRead carries a query.
 	kindRead byte = 2
-	// kindKeepalive carries session ids.
+	// kindKeepalive carries session ids, each with its caller.
 	kindKeepalive byte = 3
 	// kindStatus is empty. The answer is about the member that is asked, in JSON.
 	kindStatus byte = 4
@@ -62,6 +62,8 @@ const (
 	kindMembers byte = 9
 	// kindHash asks for the hash of a member's table after a log entry.
 	kindHash byte = 10
+	// kindAccess carries a command for the registry of users.
+	kindAccess byte = 11
 )
 
 // The status of a request between nodes, as on the wire.
@@ -215,6 +217,8 @@ func (n *Node) Serve(ctx context.Context, kind byte, payload []byte, reply func(
 		n.serveCall(ctx, payload, reply, n.serveMemoryShort)
 	case kindMembers:
 		n.serveCall(ctx, payload, reply, n.serveMemberOp)
+	case kindAccess:
+		n.serveCall(ctx, payload, reply, n.serveAccess)
 	case kindHash:
 		n.serveCall(ctx, payload, reply, n.serveHash)
 	default:
@@ -313,7 +317,7 @@ func (d *decoder) sessionID() gate.SessionID {
 func appendLease(b []byte, l Lease) []byte {
 	b = appendSessionID(b, l.ID)
 	if !l.Alive {
-		return append(b, 0)
+		return append(b, 0, byte(l.Refusal))
 	}
 	b = append(b, 1)
 	b = binary.AppendUvarint(b, uint64(l.TTL))
@@ -324,6 +328,7 @@ func appendLease(b []byte, l Lease) []byte {
 func (d *decoder) lease() Lease {
 	l := Lease{ID: d.sessionID()}
 	if d.byte() == 0 {
+		l.Refusal = gate.Code(d.byte())
 		return l
 	}
 	l.Alive = true

@@ -104,7 +104,7 @@ func TestAFullMessageOfKeepalivesDoesNotWait(t *testing.T) {
 		var all sync.WaitGroup
 		for range 10 {
 			all.Go(func() {
-				if _, err := follower.Keepalive(within(t, time.Second), many); err != nil {
+				if _, err := follower.Keepalive(within(t, time.Second), gate.Caller{}, many); err != nil {
 					t.Error(err)
 				}
 			})
@@ -123,7 +123,7 @@ func TestKeepaliveReportsThatASessionIsGone(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		for _, n := range c.nodes {
 			forged := gate.SessionID{Number: 1 << 40, Nonce: 1}
-			leases, err := n.Keepalive(within(t, time.Second), []gate.SessionID{id, forged})
+			leases, err := n.Keepalive(within(t, time.Second), gate.Caller{}, []gate.SessionID{id, forged})
 			if err != nil || leases[0] != (Lease{ID: id}) || leases[1] != (Lease{ID: forged}) {
 				t.Errorf("%s: %+v, %v", n.config.ID, leases, err)
 			}
@@ -209,14 +209,14 @@ func TestKeepaliveIsNotAcknowledgedWhileAnExpiryIsProposed(t *testing.T) {
 		l.mu.Unlock()
 		for _, n := range c.nodes {
 			ctx := within(t, 500*time.Millisecond)
-			if leases, err := n.Keepalive(ctx, []gate.SessionID{id}); err == nil {
+			if leases, err := n.Keepalive(ctx, gate.Caller{}, []gate.SessionID{id}); err == nil {
 				t.Errorf("%s: acknowledged: %+v", n.config.ID, leases)
 			}
 		}
 		// Once the expiry is applied the answer is known.
 		answered := make(chan []Lease, 1)
 		go func() {
-			leases, _ := leader.Keepalive(within(t, time.Second), []gate.SessionID{id})
+			leases, _ := leader.Keepalive(within(t, time.Second), gate.Caller{}, []gate.SessionID{id})
 			answered <- leases
 		}()
 		time.Sleep(100 * time.Millisecond)

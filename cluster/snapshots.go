@@ -31,7 +31,8 @@ func (n *Node) takeSnapshots() {
 		last, err := strconv.ParseUint(n.raft.Stats()["last_snapshot_index"], 10, 64)
 		applied, now := n.fsm.Applied(), n.config.Clock()
 		due := applied >= last+n.config.SnapshotEntries || n.bytesSinceSnapshot.Load() >= n.config.SnapshotBytes ||
-			applied > last && now.Sub(taken) >= snapshotAge
+			applied > last && now.Sub(taken) >= snapshotAge ||
+			n.usersIndex.Load() > last // a node that starts without a quorum knows only the users of its snapshot
 		if err == nil && due {
 			if err = n.takeSnapshot(); err == nil {
 				taken = now

@@ -145,7 +145,7 @@ func TestAFormerLeaderRenewsNoSession(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-former.lost
-		wantError(t, former.renew([]gate.SessionID{id}), errNotApplied)
+		wantError(t, former.renew([]renewal{{SessionID: id}}), errNotApplied)
 		if left, _ := former.ttlLeft(id); left > 59*time.Second {
 			t.Errorf("%s are left", left)
 		}

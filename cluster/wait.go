@@ -236,7 +236,7 @@ func (w *waiter) renewSession(pause time.Duration) {
 	if ended {
 		return
 	}
-	if _, err := w.node.keepalive(context.Background(), []gate.SessionID{session}); err != nil {
+	if _, err := w.node.keepalive(context.Background(), []renewal{{session, w.cmd.Caller}}); err != nil {
 		w.node.logger.Debug("private session not renewed", "session", session.Number, "error", err)
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// AppendAccessOp appends the encoded operation on the registry of users to b.
-func AppendAccessOp(b []byte, x access.Op) []byte {
-	return encode(append(b, version), &x, accessOpFields)
+// AppendAccessCommand appends the encoded operation on the registry of users to b.
+func AppendAccessCommand(b []byte, x *access.Command) []byte {
+	return encode(append(b, version), x, accessCommandFields)
 }
 
 // AppendAccessResult appends the encoded result to b.
@@ -18,13 +18,9 @@ func AppendAccessResult(b []byte, x *access.Result) []byte {
 	return encode(append(b, version), x, accessResultFields)
 }
 
-// DecodeAccessOp decodes an operation. The error wraps ErrNewer or ErrMalformed.
-func DecodeAccessOp(b []byte) (access.Op, error) {
-	x, err := decodeVersioned("access operation", b, accessOpFields)
-	if err != nil {
-		return nil, err
-	}
-	return *x, nil
+// DecodeAccessCommand decodes a command. The error wraps ErrNewer or ErrMalformed.
+func DecodeAccessCommand(b []byte) (*access.Command, error) {
+	return decodeVersioned("access command", b, accessCommandFields)
 }
 
 // DecodeAccessResult decodes a result. The error wraps ErrNewer or ErrMalformed.
@@ -32,15 +28,15 @@ func DecodeAccessResult(b []byte) (*access.Result, error) {
 	return decodeVersioned("access result", b, accessResultFields)
 }
 
-func accessOpFields(c *coder, x *access.Op) {
+func accessCommandFields(c *coder, x *access.Command) {
+	message(c, 1, &x.Caller, callerFields)
 	before := len(c.buf)
-	operation(c, 1, x, addUserFields)
-	operation(c, 2, x, setRulesFields)
-	operation(c, 3, x, rotateTokenFields)
-	operation(c, 4, x, func(c *coder, x *access.RemoveUser) { text(c, 1, &x.Name) })
-	operation(c, 5, x, func(*coder, *access.OpenAccess) {})
-	operation(c, 6, x, func(*coder, *access.CloseAccess) {})
-	c.requireOperation(before, *x != nil)
+	operation(c, 2, &x.Op, addUserFields)
+	operation(c, 3, &x.Op, setRulesFields)
+	operation(c, 4, &x.Op, rotateTokenFields)
+	operation(c, 5, &x.Op, func(c *coder, x *access.RemoveUser) { text(c, 1, &x.Name) })
+	operation(c, 6, &x.Op, func(*coder, *access.CloseAccess) {})
+	c.requireOperation(before, x.Op != nil)
 }
 
 func addUserFields(c *coder, x *access.AddUser) {
@@ -87,7 +83,7 @@ func accessResultFields(c *coder, x *access.Result) {
 	text(c, 2, &x.Message)
 }
 
-// accessHeaderFields and userFields are records of a snapshot. The users come in the order of
+// accessHeaderFields and userFields are parts of a snapshot. The users come in the order of
 // Registry.All, and access.Load verifies them.
 
 func accessHeaderFields(c *coder, x *access.Header) {
@@ -101,12 +97,13 @@ func userFields(c *coder, x *access.User) {
 	tokenHash(c, 3, &x.Token)
 	tokenHash(c, 4, &x.Former)
 	ruleList(c, 5, &x.Rules)
+	integer(c, 6, &x.Serial)
 }
 
 // hashAccess returns a hash of all that the registry has, 0 if it is that of a new cluster.
 func hashAccess(r *access.Registry) uint64 {
 	header := r.Header()
-	if header == (access.Header{}) {
+	if header == access.Open().Header() {
 		return 0
 	}
 	sum, record := fnv.New64a(), encode(nil, &header, accessHeaderFields)

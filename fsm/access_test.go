@@ -1,12 +1,15 @@
 package fsm
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"testing"
 
 	"lockd/fsm/access"
+	"lockd/gate"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -39,26 +42,26 @@ func sampleRules(t testing.TB) access.Rules {
 	return rules
 }
 
-func sampleAccessOps(t testing.TB) map[string]access.Op {
-	return map[string]access.Op{
-		"add_user":     &access.AddUser{Name: "ci", Token: sampleToken(1), Rules: sampleRules(t)},
-		"set_rules":    &access.SetRules{Name: "ci", Rules: sampleRules(t)},
-		"rotate_token": &access.RotateToken{Name: "ci", Token: sampleToken(2), Now: true},
-		"remove_user":  &access.RemoveUser{Name: "ci"},
-		"open":         &access.OpenAccess{},
-		"close":        &access.CloseAccess{},
+func sampleAccessOps(t testing.TB) map[string]*access.Command {
+	root := gate.Caller{User: access.Root, Serial: 3, Address: "10.0.0.7"}
+	return map[string]*access.Command{
+		"add_user":     {Caller: root, Op: &access.AddUser{Name: "ci", Token: sampleToken(1), Rules: sampleRules(t)}},
+		"set_rules":    {Caller: root, Op: &access.SetRules{Name: "ci", Rules: sampleRules(t)}},
+		"rotate_token": {Caller: root, Op: &access.RotateToken{Name: "ci", Token: sampleToken(2), Now: true}},
+		"remove_user":  {Caller: root, Op: &access.RemoveUser{Name: "ci"}},
+		"close":        {Caller: root, Op: &access.CloseAccess{}},
 	}
 }
 
 func TestEncodingsOfAccessEqualTheGoldenFiles(t *testing.T) {
 	for name, want := range sampleAccessOps(t) {
-		b := AppendAccessOp(nil, want)
+		b := AppendAccessCommand(nil, want)
 		checkGolden(t, "access_"+name, b)
-		got, err := DecodeAccessOp(b)
+		got, err := DecodeAccessCommand(b)
 		if err != nil {
 			t.Fatal(err)
 		}
-		wantEqual(t, &got, &want)
+		wantEqual(t, got, want)
 	}
 	result := &access.Result{Code: access.TokenUsed, Message: "make a new one"}
 	b := AppendAccessResult(nil, result)
@@ -86,12 +89,12 @@ func TestUnreadableAccessOperationsAreRefused(t *testing.T) {
 		"no operation":                   {[]byte{version}, ErrMalformed},
 		"newer version":                  {[]byte{version + 1}, ErrNewer},
 		"newer operation":                {field(7), ErrNewer},
-		"a newer verb":                   {field(2, 2<<3|2, 2, 1<<3, 5), ErrNewer},
-		"a hash that is too short":       {field(1, 2<<3|2, 1, 7), ErrMalformed},
-		"a hash of 33 bytes":             {field(1, append([]byte{2<<3 | 2, 33}, strings.Repeat("x", 33)...)...), ErrMalformed},
-		"a rule with a name of new kind": {field(2, 2<<3|2, 4, 2<<3|2, 2, 1<<3, 3), ErrNewer},
+		"a newer verb":                   {field(3, 2<<3|2, 2, 1<<3, 5), ErrNewer},
+		"a hash that is too short":       {field(2, 2<<3|2, 1, 7), ErrMalformed},
+		"a hash of 33 bytes":             {field(2, append([]byte{2<<3 | 2, 33}, strings.Repeat("x", 33)...)...), ErrMalformed},
+		"a rule with a name of new kind": {field(3, 2<<3|2, 4, 2<<3|2, 2, 1<<3, 3), ErrNewer},
 	} {
-		if x, err := DecodeAccessOp(c.b); !errors.Is(err, c.want) {
+		if x, err := DecodeAccessCommand(c.b); !errors.Is(err, c.want) {
 			t.Errorf("%s: decoded %+v, %v", what, x, err)
 		}
 	}
@@ -99,8 +102,8 @@ func TestUnreadableAccessOperationsAreRefused(t *testing.T) {
 
 func TestEveryChangeOfAccessChangesTheHash(t *testing.T) {
 	ops := sampleAccessOps(t)
-	r, seen := new(access.Registry), []uint64{0}
-	for _, name := range []string{"open", "add_user", "close", "rotate_token", "remove_user"} {
+	r, seen := access.Open(), []uint64{0}
+	for _, name := range []string{"add_user", "close", "rotate_token", "remove_user"} {
 		r, _ = r.Apply(ops[name])
 		hash := hashAccess(r)
 		if slices.Contains(seen, hash) {
@@ -110,13 +113,28 @@ func TestEveryChangeOfAccessChangesTheHash(t *testing.T) {
 	}
 }
 
-func FuzzDecodeAccessOp(f *testing.F) {
+func FuzzDecodeAccessCommand(f *testing.F) {
 	for _, x := range sampleAccessOps(f) {
-		f.Add(AppendAccessOp(nil, x))
+		f.Add(AppendAccessCommand(nil, x))
 	}
-	decode := func(b []byte) (*access.Op, error) {
-		x, err := DecodeAccessOp(b)
-		return &x, err
+	fuzzDecode(f, DecodeAccessCommand, AppendAccessCommand)
+}
+
+func TestARestoredTableIsAsClosedAndCountsChangesAlike(t *testing.T) {
+	l := busyLog(t)
+	l.access(&access.CloseAccess{})
+	var file bytes.Buffer
+	restored := newLog(Config{})
+	if err := errors.Join(l.fsm.state().write(&file), restored.fsm.Restore(io.NopCloser(&file))); err != nil {
+		t.Fatal(err)
 	}
-	fuzzDecode(f, decode, func(b []byte, x *access.Op) []byte { return AppendAccessOp(b, *x) })
+	restored.entries = slices.Clone(l.entries)
+	commands := []*gate.Command{{Op: acquireKey("r", "new")}, {Caller: gate.Caller{User: "ci#1"}, Op: acquireKey("r", "new")}}
+	want, got := l.apply(commands...), restored.apply(commands...)
+	if got.Outcomes[0].Result.Code != gate.Unauthenticated || got.Outcomes[1].Result.Code != gate.Acquired {
+		t.Errorf("outcomes %+v", got.Outcomes)
+	}
+	if got.LastChange != want.LastChange || restored.hash() != l.hash() {
+		t.Errorf("change %d and hash %x, want %d and %x", got.LastChange, restored.hash(), want.LastChange, l.hash())
+	}
 }

@@ -218,14 +218,14 @@ func boolean(c *coder, num protowire.Number, x *bool) {
 	}
 }
 
-func text(c *coder, num protowire.Number, x *string) {
+func text[T ~string](c *coder, num protowire.Number, x *T) {
 	switch {
 	case !c.decoding:
 		if *x != "" {
-			c.buf = protowire.AppendString(protowire.AppendTag(c.buf, num, protowire.BytesType), *x)
+			c.buf = protowire.AppendString(protowire.AppendTag(c.buf, num, protowire.BytesType), string(*x))
 		}
 	case c.at(num):
-		*x = string(c.bytes())
+		*x = T(c.bytes())
 	}
 }
 

@@ -317,7 +317,7 @@ func sampleCommands() map[string]*gate.Command {
 		"release":     inSession(&gate.Release{Run: "run-1", Gives: []gate.Give{{Name: key, Token: 77}, {Name: ref}}}),
 		"downgrade":   inSession(&gate.Downgrade{Run: "run-1", Name: ref, Token: 77, Mode: gate.Shared, Scope: gate.Tree, KeepMode: true, KeepScope: true}),
 		"break": {Op: &gate.Break{
-			Name: ref, Token: 77, Reason: "host is gone", Actor: "10.0.0.7", Client: gate.Client{Name: "ann", Host: "admin-1", PID: 88},
+			Name: ref, Token: 77, Reason: "host is gone", Client: gate.Client{Name: "ann", Host: "admin-1", PID: 88},
 		}},
 		"open_session":  {Op: &gate.OpenSession{TTL: 10 * time.Second, LockDelay: time.Second, Client: sampleClient(), Nonce: 99}},
 		"close_session": {Session: session, Op: &gate.CloseSession{}},

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 
+	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
 
@@ -32,14 +34,22 @@ type Applied struct {
 	Time gate.Wall
 	// Bytes is the size of the entry.
 	Bytes uint64
-	// Outcomes are those of the batch's commands, in order.
+	// Outcomes are those of the batch's commands, in order, and then that of a change of the users.
 	Outcomes []gate.Outcome
 	// Members is the result of the batch's operation on the registry of members, nil if it
 	// has none.
 	Members *membership.Result
+	// Access is the result of the batch's command for the registry of users, nil if it has none.
+	Access *access.Result
+	// MemberChange and AccessChange are the operations that have changed the two registries, or nil.
+	MemberChange membership.Op
+	AccessChange *access.Command
+	// LastChange counts the changes since the cluster was founded, those of this entry included: each
+	// MemberChange, AccessChange and event. A record of the changes finds its gaps by it.
+	LastChange uint64
 }
 
-// FSM is the replicated lock table, together with the registry of members. Raft calls Apply, StoreConfiguration, Snapshot and
+// FSM is the replicated lock table, together with the registries of members and users. Raft calls Apply, StoreConfiguration, Snapshot and
 // Restore, one at a time. The other methods are safe for concurrent use.
 type FSM struct {
 	config Config
@@ -53,7 +63,11 @@ type FSM struct {
 	// members is never changed, but replaced, together with its hash.
 	members     *membership.Registry
 	membersHash uint64
-	hashes      hashLog
+	// users is the policy of table. Users reads it without mu, because each request needs it.
+	users     atomic.Pointer[access.Registry]
+	usersHash uint64
+	changes   uint64
+	hashes    hashLog
 	// configuration is the log entry that has raft's committed configuration.
 	configuration uint64
 	// applied is the last entry for which OnApply has returned.
@@ -78,7 +92,9 @@ func New(config Config) *FSM {
 	if config.OnRestore == nil {
 		config.OnRestore = func(uint64) {}
 	}
-	return &FSM{config: config, table: gate.New(), members: new(membership.Registry), hashes: newHashLog(), waiting: make(map[uint64]chan struct{})}
+	f := &FSM{config: config, table: gate.New(), members: new(membership.Registry), hashes: newHashLog(), waiting: make(map[uint64]chan struct{})}
+	f.users.Store(access.Open())
+	return f
 }
 
 // Apply applies a log entry, which is an encoded Batch, and returns an *Applied. It panics
@@ -96,9 +112,15 @@ func (f *FSM) Apply(entry *raft.Log) any {
 	f.mu.Lock()
 	done.Outcomes = f.table.ApplyEntry(e.commands, e.time)
 	if e.members != nil {
-		members, result := f.members.Apply(e.members)
-		f.members, f.membersHash, done.Members = members, hashMembers(members), &result
+		f.applyMembers(e.members, done)
 	}
+	if e.access != nil {
+		f.applyAccess(e.access, done)
+	}
+	for i := range done.Outcomes {
+		f.changes += uint64(len(done.Outcomes[i].Events))
+	}
+	done.LastChange = f.changes
 	f.view = nil
 	f.advance(entry.Index)
 	f.mu.Unlock()
@@ -108,11 +130,34 @@ func (f *FSM) Apply(entry *raft.Log) any {
 	return done
 }
 
-// decodedEntry is the content of a log entry. members is nil if it has no operation on them.
+func (f *FSM) applyMembers(op membership.Op, done *Applied) {
+	members, result := f.members.Apply(op)
+	f.members, done.Members = members, &result
+	if hash := hashMembers(members); hash != f.membersHash {
+		f.membersHash, done.MemberChange = hash, op
+		f.changes++
+	}
+}
+
+func (f *FSM) applyAccess(cmd *access.Command, done *Applied) {
+	users, result := f.Users().Apply(cmd)
+	if done.Access = &result; result.Code != access.Accepted {
+		return
+	}
+	if hash := hashAccess(users); hash != f.usersHash {
+		f.users.Store(users)
+		f.usersHash, done.AccessChange = hash, cmd
+		f.changes++
+		done.Outcomes = append(done.Outcomes, f.table.SetPolicy(users, done.Time))
+	}
+}
+
+// decodedEntry is the content of a log entry. members and access may be nil.
 type decodedEntry struct {
 	time     gate.Wall
 	commands []*gate.Command
 	members  membership.Op
+	access   *access.Command
 }
 
 func decodeEntry(entry []byte) (e decodedEntry, err error) {
@@ -128,6 +173,9 @@ func decodeEntry(entry []byte) (e decodedEntry, err error) {
 	}
 	if len(batch.Members) > 0 {
 		e.members, err = DecodeMemberOp(batch.Members)
+	}
+	if len(batch.Access) > 0 && err == nil {
+		e.access, err = DecodeAccessCommand(batch.Access)
 	}
 	return e, err
 }
@@ -182,6 +230,9 @@ func (f *FSM) Members() *membership.Registry {
 	defer f.mu.Unlock()
 	return f.members
 }
+
+// Users returns the registry of users. It never changes. The call does not wait for an entry.
+func (f *FSM) Users() *access.Registry { return f.users.Load() }
 
 // ConfigurationIndex returns the index of the log entry with raft's committed configuration.
 func (f *FSM) ConfigurationIndex() uint64 {
@@ -238,7 +289,7 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) { return f.state(), nil }
 func (f *FSM) state() *snapshot {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return &snapshot{view: f.viewLocked(), members: f.members, index: f.index, configuration: f.configuration}
+	return &snapshot{view: f.viewLocked(), members: f.members, index: f.index, configuration: f.configuration, changes: f.changes}
 }
 
 // Restore implements raft.FSM. It replaces the table after it has read and verified the whole
@@ -256,6 +307,8 @@ func (f *FSM) Restore(from io.ReadCloser) error {
 	f.mu.Lock()
 	f.table, f.view, f.members, f.membersHash = read.table, nil, read.members, hashMembers(read.members)
 	f.configuration, f.hashes = read.header.Configuration, newHashLog()
+	f.users.Store(read.users)
+	f.usersHash, f.changes = hashAccess(read.users), read.header.Changes
 	f.advance(read.header.Index)
 	f.mu.Unlock()
 	f.config.Logger.Info("table restored from snapshot", "index", read.header.Index)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
 
@@ -58,6 +59,13 @@ func acquireKey(run, name string) *gate.Acquire {
 	return &gate.Acquire{Run: run, Wants: []gate.Want{{Name: key(name)}}}
 }
 
+func (l *testLog) access(op access.Op) *Applied {
+	data := AppendBatch(nil, &Batch{Access: AppendAccessCommand(nil, &access.Command{Caller: gate.Caller{User: access.Root}, Op: op})})
+	entry := &raft.Log{Index: uint64(len(l.entries) + 1), Term: 1, Type: raft.LogCommand, Data: data}
+	l.entries = append(l.entries, entry)
+	return l.fsm.Apply(entry).(*Applied)
+}
+
 // busyLog returns a log whose table has something of every kind.
 func busyLog(t testing.TB) *testLog {
 	t.Helper()
@@ -80,8 +88,10 @@ func busyLog(t testing.TB) *testLog {
 		&gate.Command{Session: two, Seq: 2, Op: acquireKey("r3", "nightly")},
 		&gate.Command{Session: dying, Op: acquireKey("r4", "delayed")},
 	)
+	l.access(&access.AddUser{Name: "ci", Token: sampleToken(1), Rules: sampleRules(t)})
+	l.apply(&gate.Command{Caller: gate.Caller{User: "ci#1"}, Op: acquireKey("r1", "of a user")})
 	token := l.do(acquireKey("r5", "broken")).Grants[0].Token
-	l.do(&gate.Break{Name: key("broken"), Token: token, Reason: "gone", Actor: "ops"})
+	l.do(&gate.Break{Name: key("broken"), Token: token, Reason: "gone"})
 	l.do(&gate.Expire{Term: 1, Sessions: []uint64{dying.Number}})
 
 	view, _ := l.fsm.View()

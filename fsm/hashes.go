@@ -2,7 +2,7 @@ package fsm
 
 // HashVersion is a number for the way in which this build computes FSM.Hash. Only hashes with
 // the same number can be compared. Raise it when the same log gives another hash than before.
-const HashVersion = 1
+const HashVersion = 2
 
 // hashesKept is for how many entries an FSM remembers the hash. A node compares hashes that are
 // a fraction of a second old.
@@ -20,7 +20,7 @@ func (f *FSM) advance(index uint64) {
 	at.index, at.hash = index, f.hashLocked()
 }
 
-func (f *FSM) hashLocked() uint64 { return f.table.Hash() + f.membersHash }
+func (f *FSM) hashLocked() uint64 { return f.table.Hash() + f.membersHash + f.usersHash }
 
 // Hash returns a hash of everything that is replicated, and the last log entry that it
 // includes. Two nodes have the same hash at the same index.

@@ -11,7 +11,7 @@ import (
 // version is the first byte of every command, batch and result, and stands in the head of
 // every snapshot. Raise it when an older build would misread what this one writes, or
 // apply it differently: the older node then halts instead of diverging.
-const version = 2
+const version = 3
 
 // Batch is the content of one log entry: commands in the order in which they are
 // applied, each encoded by AppendCommand.
@@ -22,6 +22,8 @@ type Batch struct {
 	// Members is an operation on the registry of members, encoded by AppendMemberOp. It is
 	// nil if there is none.
 	Members []byte
+	// Access is a command for the registry of users, encoded by AppendAccessCommand, or nil.
+	Access []byte
 }
 
 // AppendCommand appends the encoded command to b.
@@ -82,6 +84,7 @@ func batchFields(c *coder, x *Batch) {
 	integer(c, 1, &x.Time)
 	encodedMessages(c, 2, &x.Commands)
 	encodedMessage(c, 3, &x.Members)
+	encodedMessage(c, 4, &x.Access)
 }
 
 func commandFields(c *coder, x *gate.Command) {
@@ -89,6 +92,7 @@ func commandFields(c *coder, x *gate.Command) {
 	integer(c, 2, &x.Seq)
 	integer(c, 3, &x.Acked)
 	integers(c, 4, &x.Done)
+	message(c, 5, &x.Caller, callerFields)
 	operationField(c, &x.Op)
 }
 
@@ -175,7 +179,6 @@ func breakFields(c *coder, x *gate.Break) {
 	requiredName(c, 1, &x.Name)
 	integer(c, 2, &x.Token)
 	text(c, 3, &x.Reason)
-	text(c, 4, &x.Actor)
 	message(c, 5, &x.Client, clientFields)
 }
 
@@ -221,6 +224,7 @@ func resultFields(c *coder, x *gate.Result) {
 	integer(c, 18, &x.LockDelay)
 	integer(c, 19, &x.Count)
 	boolean(c, 20, &x.More)
+	boolean(c, 21, &x.Hidden)
 }
 
 func grantFields(c *coder, x *gate.Grant) {
@@ -253,6 +257,12 @@ func requiredName(c *coder, num protowire.Number, x *gate.Name) {
 	c.require(x.Kind != 0, "kind of a name")
 }
 
+func callerFields(c *coder, x *gate.Caller) {
+	text(c, 1, &x.User)
+	integer(c, 2, &x.Serial)
+	text(c, 3, &x.Address)
+}
+
 func clientFields(c *coder, x *gate.Client) {
 	text(c, 1, &x.Name)
 	text(c, 2, &x.Host)
@@ -280,6 +290,7 @@ func holdFields(c *coder, x *gate.Hold) {
 	integer(c, 11, &x.Request)
 	enum(c, 12, &x.Ended, gate.EndReplaced)
 	integer(c, 13, &x.Delay)
+	text(c, 14, &x.User)
 }
 
 func endingFields(c *coder, x *gate.Ending) {
@@ -293,7 +304,7 @@ func endingFields(c *coder, x *gate.Ending) {
 
 func breakerFields(c *coder, x *gate.Breaker) {
 	text(c, 1, &x.Reason)
-	text(c, 2, &x.Actor)
+	message(c, 2, &x.Caller, callerFields)
 	message(c, 3, &x.Client, clientFields)
 }
 
@@ -303,6 +314,8 @@ func headerFields(c *coder, x *header) {
 	integer(c, 1, &x.Index)
 	message(c, 2, &x.Counters, countersFields)
 	integer(c, 3, &x.Configuration)
+	message(c, 4, &x.Access, accessHeaderFields)
+	integer(c, 5, &x.Changes)
 }
 
 func countersFields(c *coder, x *gate.Counters) {
@@ -325,6 +338,7 @@ func sessionFields(c *coder, x *gate.Session) {
 	integer(c, 6, &x.Lost)
 	integer(c, 7, &x.At)
 	integer(c, 8, &x.Restart)
+	text(c, 9, &x.User)
 }
 
 func acksFields(c *coder, x *gate.Acks) {
@@ -360,6 +374,7 @@ func requestFields(c *coder, x *gate.Request) {
 	})
 	message(c, 11, &x.Place, placeFields)
 	boolean(c, 12, &x.Persistent)
+	message(c, 13, &x.Caller, callerFields)
 	c.require(len(x.Wants) > 0, "names")
 }
 
@@ -378,4 +393,6 @@ func taskFields(c *coder, x *gate.Task) {
 		text(c, 3, &x.From)
 		message(c, 4, &x.After, placeFields)
 	})
+	integer(c, 5, &x.Recheck)
+	text(c, 6, &x.User)
 }

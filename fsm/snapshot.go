@@ -10,6 +10,7 @@ import (
 	"iter"
 	"slices"
 
+	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
 
@@ -37,6 +38,8 @@ const (
 	endingRecord  byte = 7
 	taskRecord    byte = 8
 	memberRecord  byte = 9
+	userRecord    byte = 10
+	breakRecord   byte = 11
 )
 
 const (
@@ -57,14 +60,17 @@ type header struct {
 	Counters gate.Counters
 	// Configuration is the log entry with raft's configuration.
 	Configuration uint64
+	Access        access.Header
+	// Changes counts the changes up to Index; see Applied.LastChange.
+	Changes uint64
 }
 
 // snapshot implements raft.FSMSnapshot. It never changes, so commands are applied while it is
 // written.
 type snapshot struct {
-	view                 *gate.View
-	members              *membership.Registry
-	index, configuration uint64
+	view                          *gate.View
+	members                       *membership.Registry
+	index, configuration, changes uint64
 }
 
 // Persist writes the snapshot to sink.
@@ -79,12 +85,15 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 func (s *snapshot) Release() {}
 
 func (s *snapshot) write(to io.Writer) error {
-	view := s.view
+	view, users := s.view, access.Of(s.view)
 	buffer, sum := bufio.NewWriterSize(to, snapshotBufferBytes), crc32.New(castagnoli)
 	w := snapshotWriter{to: io.MultiWriter(buffer, sum)}
 	w.write(append([]byte(snapshotMagic), version))
-	writeRecord(&w, headerRecord, &header{Index: s.index, Counters: view.Counters(), Configuration: s.configuration}, headerFields)
+	writeRecord(&w, headerRecord, &header{
+		Index: s.index, Counters: view.Counters(), Configuration: s.configuration, Access: users.Header(), Changes: s.changes,
+	}, headerFields)
 	writeRecords(&w, memberRecord, s.members.All(), memberFields)
+	writeRecords(&w, userRecord, users.All(), userFields)
 	writeRecords(&w, sessionRecord, view.AllSessions(), sessionFields)
 	writeRecords(&w, taskRecord, view.AllTasks(), taskFields)
 	writeRecords(&w, acksRecord, view.AllAcks(), acksFields)
@@ -92,6 +101,7 @@ func (s *snapshot) write(to io.Writer) error {
 	writeRecords(&w, holdRecord, view.AllHolds(), holdFields)
 	writeRecords(&w, requestRecord, view.AllRequests(), requestFields)
 	writeRecords(&w, endingRecord, view.AllEndings(), endingFields)
+	writeRecords(&w, breakRecord, view.AllBreaks(), endingFields)
 	writeRecord(&w, endRecord, &struct{}{}, func(*coder, *struct{}) {})
 	w.write(binary.LittleEndian.AppendUint32(nil, sum.Sum32()))
 	if w.err == nil {
@@ -153,7 +163,10 @@ func readSnapshot(from io.Reader) (*snapshotReader, error) {
 	if _, err := buffer.ReadByte(); !errors.Is(err, io.EOF) {
 		return nil, errors.Join(fmt.Errorf("snapshot: %w: data after the end", ErrMalformed), err)
 	}
-	r.table, err = r.loader.Table()
+	if r.users, err = access.Load(r.header.Access, r.loadedUsers); err == nil {
+		r.loader.Policy(r.users)
+		r.table, err = r.loader.Table()
+	}
 	if err == nil {
 		r.members, err = membership.Load(r.loaded)
 	}
@@ -167,18 +180,20 @@ func readSnapshot(from io.Reader) (*snapshotReader, error) {
 	return r, nil
 }
 
-// snapshotReader reads a snapshot. Its table, members and header are the content.
+// snapshotReader reads a snapshot. Its table, members, users and header are the content.
 type snapshotReader struct {
 	table   *gate.Table
 	members *membership.Registry
+	users   *access.Registry
 	header  *header
 
 	from io.Reader
 	buf  []byte
 	// coder decodes the current record. To allocate one for each would take longer.
-	coder  coder
-	loader *gate.Loader
-	loaded []membership.Member
+	coder       coder
+	loader      *gate.Loader
+	loaded      []membership.Member
+	loadedUsers []*access.User
 	// records counts the records that have a part in the size of the table.
 	records int
 }
@@ -232,7 +247,8 @@ func (r *snapshotReader) readRecords() error {
 
 // load decodes a record and gives it to the loader.
 func (r *snapshotReader) load(kind byte, record []byte) (err error) {
-	if kind != headerRecord && kind != acksRecord && kind != taskRecord && kind != memberRecord {
+	switch kind {
+	case sessionRecord, replyRecord, holdRecord, requestRecord, endingRecord:
 		r.records++
 	}
 	switch kind {
@@ -243,6 +259,10 @@ func (r *snapshotReader) load(kind byte, record []byte) (err error) {
 		return err
 	case memberRecord:
 		return loadRecord(r, record, memberFields, func(m *membership.Member) { r.loaded = append(r.loaded, *m) })
+	case userRecord:
+		return loadRecord(r, record, userFields, func(u *access.User) { r.loadedUsers = append(r.loadedUsers, u) })
+	case breakRecord:
+		return loadRecord(r, record, endingFields, r.loader.Break)
 	case sessionRecord:
 		return loadRecord(r, record, sessionFields, r.loader.Session)
 	case taskRecord:

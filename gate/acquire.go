@@ -22,6 +22,9 @@ func MergeWants(wants []Want) []Want {
 }
 
 func (t *Table) acquire(cmd *Command, op *Acquire) Result {
+	if refusal, ok := t.checkAcquire(cmd, op); !ok {
+		return refusal
+	}
 	r, presentLimit := t.newRequest(cmd, op)
 	if r == nil {
 		return Result{Code: LimitMismatch, Run: op.Run, Limit: presentLimit}
@@ -56,7 +59,7 @@ func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, presentLimit 
 		}
 	}
 	return &Request{
-		Place: atTheEnd, Run: op.Run, Session: cmd.Session, Wants: wants, Limit: limit, Wait: op.Wait, Reason: op.Reason,
+		Place: atTheEnd, Caller: cmd.Caller, Run: op.Run, Session: cmd.Session, Wants: wants, Limit: limit, Wait: op.Wait, Reason: op.Reason,
 		Persistent: op.Persistent,
 	}, presentLimit
 }
@@ -77,11 +80,11 @@ func (t *Table) take(op *Acquire, c claim) Result {
 			missing++
 		}
 	}
-	if missing > 0 && t.tooManyHolds(missing, op.Client.Address) || !t.enterSession(op, c.Request) {
+	if missing > 0 && t.tooManyHolds(missing, accountOf(c.Caller.User, &op.Client)) || !t.enterSession(op, c.Request) {
 		return Result{Code: Overloaded, Run: op.Run}
 	}
 	result := t.grant(c)
-	if waiting := t.requestOf(op.Run); waiting != nil && !result.Reentrant {
+	if waiting := t.requestOf(c.Owner()); waiting != nil && !result.Reentrant {
 		t.lineUpAgain(waiting)
 	}
 	return result
@@ -109,7 +112,7 @@ func (t *Table) grant(c claim) Result {
 // on the name, or nil. The new hold is then a copy of own that moves to another
 // session, is stronger, or both (rule 3).
 func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
-	h := &Hold{Name: w.Name, Run: r.Run, At: t.now}
+	h := &Hold{Name: w.Name, User: r.Caller.User, Run: r.Run, At: t.now}
 	if own != nil {
 		*h = *own
 	}
@@ -120,7 +123,7 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 	}
 	if own == nil {
 		t.putHold(h)
-		t.holdEvent(EventAcquired, h, h.Reason, "")
+		t.holdEvent(EventAcquired, h, h.Reason)
 		return h
 	}
 	stronger := own.strength() != w
@@ -131,11 +134,11 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 	t.remember(own, EndReplaced, nil)
 	t.putHold(h)
 	if h.Session != own.Session {
-		t.lossEvent(EventMoved, h, h.Reason, "", own.Session)
+		t.lossEvent(EventMoved, h, h.Reason, own.Session)
 		t.endIfIdle(own.Session)
 	}
 	if stronger {
-		t.holdEvent(EventAcquired, h, h.Reason, "")
+		t.holdEvent(EventAcquired, h, h.Reason)
 	}
 	return h
 }
@@ -164,7 +167,7 @@ func (t *Table) nextToken() uint64 {
 // resume answers a copy of an acquire that is known to have been queued. It
 // reports what became of the request and takes nothing.
 func (t *Table) resume(cmd *Command, op *Acquire, c claim) Result {
-	if r := t.request(op.Resume); r != nil && r.Run == op.Run {
+	if r := t.request(op.Resume); r != nil && r.Owner() == c.Owner() {
 		return t.rejoin(cmd, op, r)
 	}
 	if c.held() && grantedBy(c.own, op.Resume) {
@@ -194,7 +197,7 @@ func (s *state) occupied(c claim) Result {
 	r := Result{Code: Occupied, Run: c.Run, Limit: c.Limit}
 	left := MaxBlockers
 	for i, w := range c.joinedWants {
-		if c.has(i) {
+		if c.has(i) || !s.policy.Sees(c.Caller.User, Want{Name: w.Name}) {
 			continue
 		}
 		if left == 0 {
@@ -207,7 +210,7 @@ func (s *state) occupied(c claim) Result {
 				x.Holders = append(x.Holders, *h)
 			}
 		} else {
-			s.blockingHolds(c.Run, w, func(h *Hold) bool {
+			s.blockingHolds(c.Owner(), w, func(h *Hold) bool {
 				x.Holders = append(x.Holders, *h)
 				return len(x.Holders) < left
 			})
@@ -228,15 +231,18 @@ func (c *Command) RefusableByRead() bool {
 	return ok && op.Wait == 0 && op.Resume == 0 && c.Seq == 0 && c.Acked == 0 && len(c.Done) == 0
 }
 
-// Refusal returns Apply's answer to cmd if that is Occupied; refused is false otherwise.
+// Refusal returns Apply's answer to cmd if that is Occupied or Forbidden for a name; refused is false otherwise.
 // It panics unless cmd is RefusableByRead.
 func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 	if !cmd.RefusableByRead() {
 		panic("gate: Refusal of a command that must go through the log")
 	}
 	s := &v.state
-	if !cmd.Session.IsZero() && s.session(cmd.Session) == nil {
+	if _, ok := s.checkCaller(cmd); !ok {
 		return Result{}, false
+	}
+	if refusal, ok := s.checkAcquire(cmd, cmd.Op.(*Acquire)); !ok {
+		return refusal, true
 	}
 	r, _ := s.newRequest(cmd, cmd.Op.(*Acquire))
 	if r == nil {

@@ -14,6 +14,9 @@ func (t *Table) Check() error {
 	c.records()
 	c.indexes()
 	for r := range c.requestsByNumber.All {
+		if c.tasks.Len() == 0 && !c.mayWait(r) {
+			c.fail("request %d of %q is not allowed but waits", r.Number, r.Run)
+		}
 		if c.tasks.Len() == 0 && c.grantable(c.claimOf(r)) {
 			c.fail("request %d of %q is grantable but waits", r.Number, r.Run)
 		}
@@ -45,7 +48,7 @@ func (c *checker) fail(format string, args ...any) {
 
 // records verifies what the rules say of the records.
 func (c *checker) records() {
-	v := &View{*c.state}
+	v := &View{state: *c.state}
 	tokens := make([]uint64, 0, c.holdCount)
 	for h := range v.AllHolds() {
 		tokens = append(tokens, h.Token)
@@ -105,11 +108,11 @@ func (c *checker) hold(h *Hold) {
 		return // what it overlaps is exclusive and looks for it
 	}
 	// A lock delay may overlap what its former run still holds.
-	former := ""
-	c.blockingHolds(h.Run, h.strength(), func(other *Hold) bool {
+	former := Owner{}
+	c.blockingHolds(h.Owner(), h.strength(), func(other *Hold) bool {
 		switch {
-		case h.isDelay() && (former == "" || former == other.Run):
-			former = other.Run
+		case h.isDelay() && (former == Owner{} || former == other.Owner()):
+			former = other.Owner()
 		case !other.isDelay():
 			c.fail("%v: token %d of %q overlaps token %d of %q on %v", h.Name, h.Token, h.Run, other.Token, other.Run, other.Name)
 		}
@@ -137,7 +140,7 @@ func (c *checker) history(h *history) {
 // indexes rebuilds the table from its records and compares all that was derived
 // from them.
 func (c *checker) indexes() {
-	now, anew := c.state, &(&View{*c.state}).rebuilt().state
+	now, anew := c.state, &(&View{state: *c.state}).rebuilt().state
 	for _, x := range []struct {
 		what string
 		same bool

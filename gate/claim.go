@@ -20,7 +20,7 @@ type claim struct {
 func (s *state) claimOf(r *Request) claim {
 	c := claim{Request: r, joinedWants: r.Wants, own: make([]*Hold, len(r.Wants)), leftOver: s.isLeftOver(r.Session)}
 	for i, w := range r.Wants {
-		own := s.holdOf(r.Run, w.Name)
+		own := s.holdOf(r.Owner(), w.Name)
 		if c.own[i] = own; own == nil {
 			continue
 		}
@@ -65,7 +65,7 @@ func (s *state) blockedByHold(c claim) bool {
 		return s.slotsTaken(c.joinedWants[0].Name) >= c.Limit
 	}
 	for i, w := range c.joinedWants {
-		if !c.has(i) && s.hasBlockingHold(c.Run, w) {
+		if !c.has(i) && s.hasBlockingHold(c.Owner(), w) {
 			return true
 		}
 	}
@@ -96,12 +96,15 @@ func (s *state) firstInTheWay(c claim, w Want) *Request {
 		first, _ := s.requests[Key].first(w.Name.Text)
 		return first.Request
 	}
-	return s.firstRequest(c.Run, w)
+	return s.firstRequest(c.Owner(), w)
 }
 
 // grantable reports whether the claim of a waiting request may be granted now (rules 5
 // and 7).
-func (s *state) grantable(c claim) bool { return !s.blockedByHold(c) && !s.blockedByRequest(c) }
+func (s *state) grantable(c claim) bool {
+	// Without a task, all requests have been checked against the present policy.
+	return !s.blockedByHold(c) && !s.blockedByRequest(c) && (s.tasks.Len() == 0 || s.mayWait(c.Request))
+}
 
 // grantableAtOnce is grantable for a request that is not in the queue: it need not wait for
 // those that would stand behind it there.
@@ -112,7 +115,7 @@ func (s *state) grantableAtOnce(c claim, left *effort) bool {
 	if !s.blockedByRequest(c) {
 		return true
 	}
-	turn, known := s.turnOf(c.Run, left)
+	turn, known := s.turnOf(c.Owner(), left)
 	c.Place = frontOf(turn)
 	defer func() { c.Place = atTheEnd }()
 	return known && !s.blockedByRequest(c)
@@ -121,10 +124,10 @@ func (s *state) grantableAtOnce(c claim, left *effort) bool {
 // blockingHolds calls yield for the holds of other runs that conflict with a want.
 // yield returns whether to go on. blockingHolds returns false if yield stopped it, or if
 // it came across more than MaxSearch holds of the run itself.
-func (s *state) blockingHolds(run string, w Want, yield func(*Hold) bool) bool {
+func (s *state) blockingHolds(run Owner, w Want, yield func(*Hold) bool) bool {
 	own := 0
 	return s.holds[w.Name.Kind].conflicting(w, func(h *Hold) bool {
-		if h.Run != run {
+		if h.Owner() != run {
 			return yield(h)
 		}
 		own++
@@ -134,7 +137,7 @@ func (s *state) blockingHolds(run string, w Want, yield func(*Hold) bool) bool {
 
 // hasBlockingHold reports whether another run's hold conflicts with a want. It also says so
 // if there are too many holds of the run itself to find out.
-func (s *state) hasBlockingHold(run string, w Want) bool {
+func (s *state) hasBlockingHold(run Owner, w Want) bool {
 	return !s.blockingHolds(run, w, func(*Hold) bool { return false })
 }
 
@@ -146,8 +149,8 @@ func (s *state) holdsTooMuchBelow(c claim) bool {
 			continue
 		}
 		own, below := 0, w.Name.Text+"/"
-		for h := range s.holdsByRun.From(runKey{c.Run, Name{w.Name.Kind, below}}) {
-			if h.Run != c.Run || h.Name.Kind != w.Name.Kind || !strings.HasPrefix(h.Name.Text, below) {
+		for h := range s.holdsByRun.From(runKey{c.Owner(), Name{w.Name.Kind, below}}) {
+			if h.Owner() != c.Owner() || h.Name.Kind != w.Name.Kind || !strings.HasPrefix(h.Name.Text, below) {
 				break
 			}
 			if own++; own > MaxSearch {
@@ -160,11 +163,11 @@ func (s *state) holdsTooMuchBelow(c claim) bool {
 
 // firstRequest returns the first request in the queue that conflicts with a want and is
 // not the run's own, or nil.
-func (s *state) firstRequest(run string, w Want) (first *Request) {
+func (s *state) firstRequest(run Owner, w Want) (first *Request) {
 	if s.requestsByNumber.Len() == 0 {
 		return nil
 	}
-	own := func(x queueEntry) bool { return x.Run == run }
+	own := func(x queueEntry) bool { return x.Owner() == run }
 	consider := func(x queueEntry) bool {
 		if !own(x) && (first == nil || x.Place.before(first.Place)) {
 			first = x.Request

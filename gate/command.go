@@ -48,20 +48,16 @@ type Client struct {
 	Host string
 	PID  uint32
 	// Address is where the client called from, as a node saw it. The client's share of the
-	// table is counted under it; see Share. It is empty for a client without a share.
+	// table is counted under it; see Share. It is empty for a client without a share,
+	// and does not count for a user with a token.
 	Address string
-}
-
-func (c *Client) address() string {
-	if c == nil {
-		return ""
-	}
-	return c.Address
 }
 
 // Command asks the table for one operation. With Session and Seq it is applied once,
 // however often it is in the log (rule 12).
 type Command struct {
+	// Caller is zero in the leader's own commands.
+	Caller Caller
 	// Session is the session that the operation belongs to; zero for none.
 	Session SessionID
 	// Seq numbers the session's commands from 1. A command with seq zero is applied as
@@ -73,17 +69,6 @@ type Command struct {
 	Done []uint64
 	// Op is the operation; never nil.
 	Op Op
-}
-
-// Address is that of the client that asks for a session or for locks, if it is known.
-func (c *Command) Address() string {
-	switch op := c.Op.(type) {
-	case *Acquire:
-		return op.Client.Address
-	case *OpenSession:
-		return op.Client.Address
-	}
-	return ""
 }
 
 // Op is one of the operations below, always by pointer.
@@ -151,9 +136,7 @@ type Break struct {
 	Name   Name
 	Token  uint64
 	Reason string
-	// Actor is the address of the operator. Client is what the operator says about
-	// itself, or zero.
-	Actor  string
+	// Client is what the operator says about itself, or zero.
 	Client Client
 }
 
@@ -165,7 +148,8 @@ type OpenSession struct {
 	Nonce     uint64
 }
 
-// CloseSession ends Command.Session with its holds and requests.
+// CloseSession ends Command.Session with its holds and requests. A user who may break all
+// locks may close the sessions of others.
 type CloseSession struct{}
 
 // ReleaseRun ends all holds of Run and withdraws its request.

@@ -261,7 +261,7 @@ func (g *generator) breakHold() *gate.Command {
 		h.Token++
 	}
 	return g.in(&gate.Break{
-		Name: h.Name, Token: h.Token, Reason: "stuck", Actor: "op", Client: gate.Client{Name: g.word("c")},
+		Name: h.Name, Token: h.Token, Reason: "stuck", Client: gate.Client{Name: g.word("c")},
 	}, 70)
 }
 

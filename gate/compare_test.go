@@ -177,7 +177,7 @@ func eventsText(events []gate.Event) string {
 		}
 		to.add("%v at=%d %v %q run=%s session=%v %v %v token=%d request=%d reason=%q actor=%q term=%d leader=%s url=%s lost=%v/%d",
 			e.Kind, e.At, e.Name.Kind, e.Name.Text, e.Run, e.Session, e.Mode, e.Scope, e.Token, e.Request,
-			e.Reason, e.Actor, e.Term, e.Leader, e.ClientURL, e.LostBy, e.Lost)
+			e.Reason, e.By.Address, e.Term, e.Leader, e.ClientURL, e.LostBy, e.Lost)
 	}
 	return w.sorted() + "\n" + strings.Join(grants, "\n")
 }
@@ -225,8 +225,8 @@ func (p *pair) compareStates() error {
 		return differ("state", got, want)
 	}
 	for _, run := range p.runs {
-		holds, _ := v.RunHolds(run, gate.Name{}, math.MaxInt)
-		if got, want := runText(holds, v.RequestOf(run)), runText(p.model.run(run)); got != want {
+		holds, _ := v.RunHolds(gate.Owner{Run: run}, gate.Name{}, math.MaxInt)
+		if got, want := runText(holds, v.RequestOf(gate.Owner{Run: run})), runText(p.model.run(run)); got != want {
 			return differ("run "+run, got, want)
 		}
 	}
@@ -300,7 +300,7 @@ func lockText(l gate.Lock) string {
 	}
 	for _, x := range l.Waiters {
 		w.add("waits %s %v %v position=%d blocked_by=%v", requestLine(*x.Request), x.Mode, x.Scope, x.Position,
-			slices.Sorted(slices.Values(x.BlockedBy)))
+			slices.Sorted(slices.Values(runsOf(x.BlockedBy))))
 	}
 	for _, h := range slices.SortedFunc(slices.Values(l.CoveredBy), byName) {
 		w.add("covered by %s", holdLine(h))
@@ -356,6 +356,9 @@ func (p *pair) reload() error {
 	}
 	for e := range v.AllEndings() {
 		l.Ending(e)
+	}
+	for e := range v.AllBreaks() {
+		l.Break(e)
 	}
 	table, err := l.Table()
 	if err != nil {

@@ -19,7 +19,7 @@ func (v *View) Grows(cmd *Command) bool {
 	case *Acquire:
 		return op.Resume == 0 && (cmd.Seq > 0 || !s.renews(cmd, op))
 	case *Release:
-		result, _ := s.releasable(op)
+		result, _ := s.releasable(cmd.Caller.User, op)
 		return cmd.Seq > 0 && result.Code != Released
 	case *Break:
 		valid, _ := v.Valid(op.Name, op.Token)
@@ -37,6 +37,6 @@ func (s *state) renews(cmd *Command, op *Acquire) bool {
 	if r == nil {
 		return false
 	}
-	c, waiting := s.claimOf(r), s.requestOf(op.Run)
+	c, waiting := s.claimOf(r), s.requestOf(r.Owner())
 	return c.held() || waiting != nil && slices.Equal(waiting.Wants, r.Wants) && waiting.Limit == r.Limit
 }

@@ -43,6 +43,8 @@ func (h hasher) name(n Name) hasher { return h.word(uint64(n.Kind)).text(n.Text)
 
 func (h hasher) id(id SessionID) hasher { return h.word(id.Number).word(id.Nonce) }
 
+func (h hasher) caller(c Caller) hasher { return h.text(string(c.User)).word(c.Serial).text(c.Address) }
+
 func (h hasher) want(w Want) hasher {
 	return h.name(w.Name).word(uint64(w.Mode)<<8 | uint64(w.Scope))
 }
@@ -63,17 +65,17 @@ func (h hasher) sum() uint64 {
 	return x ^ x>>31
 }
 
-func hashText(s string) uint64 { return hashStart.text(s).sum() }
+func hashOwner(o Owner) uint64 { return hashStart.text(o.Run).sum() }
 
 func hashName(n Name) uint64 { return hashStart.name(n).sum() }
 
 func hashHold(x *Hold) uint64 {
-	return hashStart.word(1).want(x.strength()).word(uint64(x.Ended)<<32 | uint64(x.Limit)).text(x.Run).id(x.Session).
+	return hashStart.word(1).want(x.strength()).word(uint64(x.Ended)<<32 | uint64(x.Limit)).text(string(x.User)).text(x.Run).id(x.Session).
 		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).sum()
 }
 
 func hashRequest(r *Request) uint64 {
-	h := hashStart.word(2).word(r.Number).word(r.Place.Turn).word(r.Place.Ahead).text(r.Run).id(r.Session).flag(r.Persistent)
+	h := hashStart.word(2).word(r.Number).word(r.Place.Turn).word(r.Place.Ahead).caller(r.Caller).text(r.Run).id(r.Session).flag(r.Persistent)
 	for _, w := range r.Wants {
 		h = h.want(w)
 	}
@@ -85,7 +87,7 @@ func hashRequest(r *Request) uint64 {
 }
 
 func hashSession(x *Session) uint64 {
-	return hashStart.word(3).id(x.ID).word(uint64(x.TTL)).word(uint64(x.LockDelay)).client(x.Client).
+	return hashStart.word(3).id(x.ID).text(string(x.User)).word(uint64(x.TTL)).word(uint64(x.LockDelay)).client(x.Client).
 		flag(x.Private).word(x.Lost).word(uint64(x.At)).word(x.Restart).sum()
 }
 
@@ -116,14 +118,16 @@ func hashReply(x *Reply) uint64 {
 func hashEnding(e *Ending) uint64 {
 	h := hashStart.word(6).word(e.Hold.sum).word(uint64(e.End)).word(e.Order).word(uint64(e.EndedAt))
 	if by := e.By; by != nil {
-		h = h.text(by.Reason).text(by.Actor).client(&by.Client)
+		h = h.text(by.Reason).caller(by.Caller).client(&by.Client)
 	}
 	return h.sum()
 }
 
+func hashBreak(e *Ending) uint64 { return hashStart.word(9).word(hashEnding(e)).sum() }
+
 func hashTask(x *Task) uint64 {
-	return hashStart.word(8).word(x.Number).id(x.Session).word(uint64(x.LockDelay)).name(x.Queue.Name).flag(x.Queue.Tree).
-		text(x.Queue.From).word(x.Queue.After.Turn).word(x.Queue.After.Ahead).sum()
+	return hashStart.word(8).word(x.Number).text(string(x.User)).id(x.Session).word(uint64(x.LockDelay)).name(x.Queue.Name).flag(x.Queue.Tree).
+		text(x.Queue.From).word(x.Queue.After.Turn).word(x.Queue.After.Ahead).word(x.Recheck).sum()
 }
 
 func (s *state) stateHash() uint64 { return s.hash + hashCounters(&s.counters) }

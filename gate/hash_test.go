@@ -12,6 +12,7 @@ func TestTheHashOfARecordCoversEveryField(t *testing.T) {
 	everyFieldCounts(t, hashRequest)
 	everyFieldCounts(t, hashSession)
 	everyFieldCounts(t, hashAcks)
+	everyFieldCounts(t, hashTask)
 	everyFieldCounts(t, func(e *Ending) uint64 {
 		e.Hold.setSum()
 		return hashEnding(e)
@@ -100,7 +101,7 @@ func TestDigestsStayAsTheyAre(t *testing.T) {
 		0x5c4f7ab5d8ffe2fe: &Acquire{Run: "r", Wants: []Want{{Name: name}}, Limit: 2, Wait: 5, Reason: "why", Client: Client{Name: "c", Host: "h", PID: 1}},
 		0x59e7569cdcce58e0: &Release{Run: "r", Gives: []Give{{Name: name, Token: 7}}},
 		0xa9a5a99af2d276e9: &Downgrade{Run: "r", Name: name, Token: 7, Mode: Shared, Scope: Tree, KeepScope: true},
-		0x42b85d21057b5602: &Break{Name: name, Token: 7, Reason: "why", Actor: "a"},
+		0x42b85d21057b5602: &Break{Name: name, Token: 7, Reason: "why"},
 	} {
 		if got := digest(op); got != want {
 			t.Errorf("%T: digest %#x, want %#x", op, got, want)
@@ -110,7 +111,7 @@ func TestDigestsStayAsTheyAre(t *testing.T) {
 
 func TestABreakRepeatedThroughAnotherNodeIsTheSameCommand(t *testing.T) {
 	through := func(actor string) uint64 {
-		return digest(&Break{Name: Name{Kind: Key, Text: "k"}, Token: 7, Reason: "why", Actor: actor})
+		return digest(&Break{Name: Name{Kind: Key, Text: "k"}, Token: 7, Reason: "why", Client: Client{Address: actor}})
 	}
 	if through("10.0.0.9") != through("192.168.0.9") {
 		t.Error("the address under which a node sees the caller makes it another command")

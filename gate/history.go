@@ -53,7 +53,11 @@ func (h *history) evictionQueue() int {
 // holder is told however many others end well in between.
 func (t *Table) remember(h *Hold, end End, by *Breaker) {
 	t.counters.Ending++
-	t.putEnding(&Ending{Hold: h, End: end, Order: t.counters.Ending, EndedAt: t.now, By: by})
+	e := &Ending{Hold: h, End: end, Order: t.counters.Ending, EndedAt: t.now, By: by}
+	t.putEnding(e)
+	if end == EndBroken {
+		t.putBreak(e)
+	}
 	for i := range t.evictionQueues {
 		if t.evictionQueues[i].Len() > MaxHistories {
 			t.dropOldestHistory(i)
@@ -118,4 +122,15 @@ func (v *View) History(n Name) []*Ending {
 	list := slices.Clone(h.endings)
 	slices.Reverse(list)
 	return list[:min(len(list), MaxHistory)]
+}
+
+// putBreak remembers a broken hold apart from its name's history, which a busy name soon overwrites.
+func (s *state) putBreak(e *Ending) {
+	s.breaks.Set(e.Order, e)
+	s.hash += hashBreak(e)
+	if s.breaks.Len() > MaxBreaks {
+		oldest := first(1, s.breaks.All)[0]
+		s.breaks.Delete(oldest.Order)
+		s.hash -= hashBreak(oldest)
+	}
 }

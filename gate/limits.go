@@ -41,7 +41,7 @@ const (
 	MaxRequests = 1_000_000
 	// MaxQueue bounds the requests that wait at one name.
 	MaxQueue = 10_000
-	// Share is the part of these four limits that the clients of one address may use: one
+	// Share is the part of these four limits that one user, or without users one address, may use: one
 	// in Share. One client can then not shut out the others.
 	Share = 10
 	// MaxAnswers bounds the finished answers that a session keeps for repeats
@@ -60,6 +60,8 @@ const (
 	// well, and separately those whose last holder ended badly. The name that went
 	// longest without an ending is forgotten first.
 	MaxHistories = 16_384
+	// MaxBreaks bounds the broken holds that the table remembers, over all names.
+	MaxBreaks = 4096
 	// MaxSteps bounds the work that the commands of one log entry do for others: a step
 	// ends one hold, or looks at one name of a request that may be grantable. Later entries
 	// go on with the rest. A step takes 5 to 20 µs.

@@ -172,15 +172,15 @@ func TestAnAddressHasATenthOfEachLimit(t *testing.T) {
 		want                     Code
 	}{
 		"sessions": {
-			used: usageKey{address: greedy}, sessions: MaxSessions / Share,
+			used: usageKey{account: greedy}, sessions: MaxSessions / Share,
 			refused: func() Op { return &OpenSession{TTL: time.Minute, Nonce: 2} }, want: SessionOpened,
 		},
 		"holds": {
-			used: usageKey{address: greedy}, holds: MaxHolds/Share - 1,
+			used: usageKey{account: greedy}, holds: MaxHolds/Share - 1,
 			refused: func() Op { return take("r2", 0, "b", "c") }, want: Acquired,
 		},
 		"waiting requests": {
-			used: usageKey{address: greedy}, waiting: MaxRequests / Share,
+			used: usageKey{account: greedy}, waiting: MaxRequests / Share,
 			refused: func() Op { return take("r2", time.Minute, "a") }, want: Queued,
 		},
 		"waiting requests at a name": {

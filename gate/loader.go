@@ -3,8 +3,8 @@ package gate
 import "fmt"
 
 // Loader builds a table from the records of a View. They must come in the order of
-// the View's All methods: sessions and tasks first, then acks, replies, holds, requests
-// and endings. The Loader keeps what it is given.
+// the View's All methods: sessions and tasks first, then acks, replies, holds, requests,
+// endings and breaks. The Loader keeps what it is given.
 type Loader struct {
 	table *Table
 	// holds and requests are put into the table once all are known.
@@ -64,6 +64,15 @@ func (l *Loader) Ending(x *Ending) {
 	l.table.putEnding(x)
 }
 
+// Break adds a remembered break.
+func (l *Loader) Break(x *Ending) {
+	x.Hold.setSum()
+	l.table.putBreak(x)
+}
+
+// Policy sets the policy that the table had.
+func (l *Loader) Policy(p Policy) { l.table.policy = p }
+
 // alive reports whether there is a session with that number. If there is none, Table
 // returns an error.
 func (l *Loader) alive(session uint64, what string) bool {
@@ -118,6 +127,10 @@ func (v *View) rebuilt() *Table {
 	for x := range v.AllEndings() {
 		l.Ending(x)
 	}
+	for x := range v.AllBreaks() {
+		l.Break(x)
+	}
+	l.Policy(v.Policy())
 	l.finish()
 	return l.table
 }

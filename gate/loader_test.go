@@ -70,13 +70,13 @@ func TestHoldsAreLoadedUnlessTheyBreakARule(t *testing.T) {
 
 func TestCheckFindsIndexesThatDiffer(t *testing.T) {
 	for what, corrupt := range map[string]func(*Table, *Hold){
-		"a hold that its run lacks":            func(t *Table, h *Hold) { t.holdsByRun.Delete(runKey{h.Run, h.Name}) },
+		"a hold that its run lacks":            func(t *Table, h *Hold) { t.holdsByRun.Delete(runKey{h.Owner(), h.Name}) },
 		"a hold that the conflict index lacks": func(t *Table, h *Hold) { t.holds[Reference].remove(h.strength(), h) },
 		"a hold that its session lacks":        func(t *Table, h *Hold) { t.holdsBySession.Delete(sessionKey{3, 1}) },
 		"a hold that is a lock delay too":      func(t *Table, h *Hold) { t.lockDelays.Set(h.Token, h) },
 		"another hold under the run": func(t *Table, h *Hold) {
 			other := *h
-			t.holdsByRun.Set(runKey{h.Run, h.Name}, &other)
+			t.holdsByRun.Set(runKey{h.Owner(), h.Name}, &other)
 		},
 		"another hash":       func(t *Table, _ *Hold) { t.hash++ },
 		"a wrong count":      func(t *Table, _ *Hold) { t.replyCount++ },
@@ -86,7 +86,7 @@ func TestCheckFindsIndexesThatDiffer(t *testing.T) {
 		if err != nil || table.Check() != nil {
 			t.Fatal(err, table.Check())
 		}
-		if corrupt(table, table.holdOf("r1", ref("a"))); table.Check() == nil {
+		if corrupt(table, table.holdOf(Owner{Run: "r1"}, ref("a"))); table.Check() == nil {
 			t.Errorf("%s: not found", what)
 		}
 	}

@@ -102,7 +102,7 @@ func (m *model) breakHold(op *gate.Break) gate.Result {
 			s.Lost++
 			m.loser = *s
 		}
-		m.endHold(h, gate.EndBroken, &gate.Breaker{Reason: op.Reason, Actor: op.Actor, Client: op.Client})
+		m.endHold(h, gate.EndBroken, &gate.Breaker{Reason: op.Reason, Client: op.Client})
 		return gate.Result{
 			Code: gate.Broken, Run: h.Run, Session: h.Session,
 			Grants: []gate.Grant{{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token}},
@@ -138,7 +138,7 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 	}
 	switch {
 	case by != nil:
-		ended.Reason, ended.Actor = by.Reason, by.Actor
+		ended.Reason = by.Reason
 	case h.Run == "":
 		ended.Reason = h.Reason
 	}

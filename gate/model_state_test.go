@@ -39,7 +39,7 @@ func (m *model) Lock(name gate.Name) gate.Lock {
 		w := r.Wants[slices.IndexFunc(r.Wants, func(w gate.Want) bool { return w.Name == name })]
 		lock.Waiters = append(lock.Waiters, gate.QueuedRequest{
 			Request: &r, Mode: shownMode(w, r.Limit), Scope: w.Scope, Position: uint32(i + 1),
-			Blockers: gate.Blockers{BlockedBy: m.blockedBy(r)},
+			Blockers: gate.Blockers{BlockedBy: ownersOf(m.blockedBy(r))},
 		})
 	}
 	lock.HolderCount, lock.WaiterCount = len(lock.Holders), len(lock.Waiters)
@@ -326,4 +326,11 @@ func resultLine(r gate.Result) string {
 		}
 	}
 	return strings.Join(parts, " ")
+}
+
+func ownersOf(runs []string) (owners []gate.Owner) {
+	for _, run := range runs {
+		owners = append(owners, gate.Owner{Run: run})
+	}
+	return owners
 }

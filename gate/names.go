@@ -112,7 +112,7 @@ func parent(text string) (string, bool) {
 
 // SessionID names a session. Number comes from a replicated counter and is
 // unique for ever; Nonce was drawn by the node that proposed the session and
-// makes the id unguessable. The zero value means no session.
+// tells the id from those of other clusters. The zero value means no session.
 type SessionID struct {
 	Number uint64
 	Nonce  uint64

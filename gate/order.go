@@ -55,13 +55,13 @@ func (e *effort) spend(holds int) bool {
 
 // turnOf returns the earliest turn of the requests that wait for what the run holds, or
 // math.MaxUint64 if there is none. known is false if that takes too long to find out.
-func (s *state) turnOf(run string, left *effort) (turn uint64, known bool) {
+func (s *state) turnOf(run Owner, left *effort) (turn uint64, known bool) {
 	turn = math.MaxUint64
 	if s.requestsByNumber.Len() == 0 {
 		return turn, true
 	}
 	for h := range s.holdsByRun.From(runKey{run: run}) {
-		if h.Run != run {
+		if h.Owner() != run {
 			break
 		}
 		if !left.spend(1 + strings.Count(h.Name.Text, "/")) { // it looks at all references above, too
@@ -77,29 +77,36 @@ func (s *state) turnOf(run string, left *effort) (turn uint64, known bool) {
 // placing says where a request would go in the queue.
 type placing struct {
 	state *state
-	run   string
+	run   Owner
 	turn  uint64
 	// holders are the requests of this turn or a later one whose runs hold what the run
 	// would wait for, directly or through other runs. They must go ahead of it.
 	holders []*Request
-	// cycle is set if the run would wait for itself.
-	cycle []string
-	// cameFrom has the runs that were found, each with the one before it on the path.
-	cameFrom map[string]string
+	// cycle is set if the run would wait for itself. It has the holds for which one run after the
+	// other waits; the last is the run's own.
+	cycle []*Hold
+	// cameFrom has the runs that were found, each with the edge that led to it.
+	cameFrom map[Owner]edge
 	left     *effort
 	// moves counts the names of the holders' requests.
 	moves int
 }
 
+// edge says that a run waits for a hold.
+type edge struct {
+	waiting Owner
+	hold    *Hold
+}
+
 // placingOf finds the place of a request that is not in the queue. undecided says that it
 // takes too long.
 func (s *state) placingOf(c claim, left *effort) (p placing, undecided bool) {
-	turn, known := s.turnOf(c.Run, left)
-	p = placing{state: s, left: left, run: c.Run, turn: min(turn, c.Place.Turn)}
+	turn, known := s.turnOf(c.Owner(), left)
+	p = placing{state: s, left: left, run: c.Owner(), turn: min(turn, c.Place.Turn)}
 	if !known || p.turn == math.MaxUint64 {
 		return p, !known
 	}
-	p.cameFrom = make(map[string]string)
+	p.cameFrom = make(map[Owner]edge)
 	p.findHolders(c)
 	return p, p.cycle == nil && p.isTooLarge()
 }
@@ -110,7 +117,7 @@ func (p *placing) isTooLarge() bool { return *p.left < 0 || p.moves > MaxMoved }
 func (p *placing) findHolders(c claim) {
 	for next := 0; ; next++ {
 		for i, w := range c.joinedWants {
-			if !c.has(i) && !p.state.blockingHolds(c.Run, w, func(h *Hold) bool { return p.follow(c.Run, h.Run) }) {
+			if !c.has(i) && !p.state.blockingHolds(c.Owner(), w, func(h *Hold) bool { return p.follow(c.Owner(), h) }) {
 				return
 			}
 		}
@@ -123,19 +130,19 @@ func (p *placing) findHolders(c claim) {
 
 // follow notes that a waiting run waits for a hold of another. It returns false when the
 // search is over.
-func (p *placing) follow(waiting, holder string) bool {
+func (p *placing) follow(waiting Owner, h *Hold) bool {
+	holder := h.Owner()
 	p.left.spend(1)
 	if holder == p.run {
-		p.cycle = []string{p.run}
-		for run := waiting; run != p.run; run = p.cameFrom[run] {
-			p.cycle = append(p.cycle, run)
+		p.cycle = []*Hold{h}
+		for run := waiting; run != p.run; run = p.cameFrom[run].waiting {
+			p.cycle = append(p.cycle, p.cameFrom[run].hold)
 		}
-		p.cycle = append(p.cycle, p.run)
 		slices.Reverse(p.cycle)
 		return false
 	}
-	if _, seen := p.cameFrom[holder]; !seen && holder != "" { // a lock delay has no run
-		p.cameFrom[holder] = waiting
+	if _, seen := p.cameFrom[holder]; !seen && !h.isDelay() {
+		p.cameFrom[holder] = edge{waiting, h}
 		// Requests of earlier turns are ahead already, and so is all that they wait for.
 		if r := p.state.requestOf(holder); r != nil && r.Place.Turn >= p.turn {
 			p.holders = append(p.holders, r)
@@ -143,6 +150,22 @@ func (p *placing) follow(waiting, holder string) bool {
 		}
 	}
 	return !p.isTooLarge()
+}
+
+// cycleRuns returns the runs of the cycle, if there is one. hidden says that it leads through a
+// hold that the run's user may not see; runs is nil then.
+func (p *placing) cycleRuns() (runs []string, hidden bool) {
+	if p.cycle == nil {
+		return nil, false
+	}
+	runs = []string{p.run.Run}
+	for _, h := range p.cycle {
+		if h.User != p.run.User && !p.state.policy.Sees(p.run.User, h.strength()) {
+			return nil, true
+		}
+		runs = append(runs, h.Run)
+	}
+	return shortened(runs), false
 }
 
 // lineUp gives a request, which is not in the queue, the place that was found for it.

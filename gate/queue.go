@@ -9,19 +9,20 @@ import (
 // request that it is a copy of.
 func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 	r := c.Request
-	if waiting := t.requestOf(r.Run); waiting != nil {
+	if waiting := t.requestOf(r.Owner()); waiting != nil {
 		if !slices.Equal(waiting.Wants, r.Wants) || waiting.Limit != r.Limit {
 			return Result{Code: AlreadyWaiting, Run: r.Run, Request: waiting.Number}
 		}
 		return t.rejoin(cmd, op, waiting)
 	}
-	if t.tooManyRequests(r.Wants, op.Client.Address) || t.tooManyHolds(len(r.Wants), op.Client.Address) {
+	if t.tooManyRequests(r.Wants, cmd.account()) || t.tooManyHolds(len(r.Wants), cmd.account()) {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
 	p, undecided := t.placingOf(c, &t.effort)
 	switch {
 	case p.cycle != nil:
-		return Result{Code: Deadlock, Run: r.Run, Cycle: shortened(p.cycle)}
+		cycle, hidden := p.cycleRuns()
+		return Result{Code: Deadlock, Run: r.Run, Cycle: cycle, Hidden: hidden}
 	case undecided, !t.enterSession(op, r):
 		return Result{Code: Overloaded, Run: r.Run}
 	}
@@ -56,11 +57,12 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 		return Result{Code: Overloaded, Run: op.Run}
 	}
 	r := *old
+	r.Caller = cmd.Caller
 	if !cmd.Session.IsZero() {
 		r.Session = cmd.Session
 	}
 	if x := t.session(old.Session); op.TTL > 0 && (x == nil || !x.Private) {
-		entered := Request{}
+		entered := Request{Caller: r.Caller, Run: r.Run}
 		if !t.enterSession(op, &entered) {
 			return Result{Code: Overloaded, Run: op.Run}
 		}
@@ -69,7 +71,7 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 	if cmd.Seq != 0 {
 		r.Joins = append(slices.Clone(old.Joins), Join{cmd.Session.Number, cmd.Seq})
 	}
-	if r.Session != old.Session || cmd.Seq != 0 {
+	if r.Session != old.Session || r.Caller != old.Caller || cmd.Seq != 0 {
 		t.dropRequest(old)
 		t.putRequest(&r)
 		t.endIfIdle(old.Session)
@@ -97,7 +99,9 @@ func (t *Table) since(at Wall) time.Duration {
 // grantRequest ends a request by its grant.
 func (t *Table) grantRequest(r *Request) {
 	t.dropRequest(r)
+	t.caller = r.Caller
 	result := t.grant(t.claimOf(r))
+	t.caller = Caller{}
 	if x := t.session(r.Session); x != nil && x.Private {
 		t.restart(x)
 	}
@@ -110,11 +114,7 @@ func (t *Table) grantRequest(r *Request) {
 // Commands of other, living sessions that joined it are then told that it was
 // withdrawn.
 func (t *Table) leave(r *Request, code Code, withdrawn bool) {
-	for _, w := range r.Wants {
-		t.free(t.joined(r.Run, w))
-	}
-	t.dropRequest(r)
-	t.requestEvent(EventLeft, r)
+	t.dequeue(r)
 	if code == SessionNotFound && len(r.Joins) == 0 {
 		t.settle(r, Result{Code: code, Run: r.Run, Session: r.Session, Waited: t.since(r.At)}, Result{})
 		return
@@ -130,6 +130,15 @@ func (t *Table) leave(r *Request, code Code, withdrawn bool) {
 	t.endIfIdle(r.Session)
 }
 
+// dequeue takes a request out of the queue without a grant.
+func (t *Table) dequeue(r *Request) {
+	for _, w := range r.Wants {
+		t.free(t.joined(r.Owner(), w))
+	}
+	t.dropRequest(r)
+	t.requestEvent(EventLeft, r)
+}
+
 // settle answers the callers who wait for a request that ended, and stores the
 // reply of the commands that joined it.
 func (t *Table) settle(r *Request, answer, reply Result) {
@@ -143,7 +152,7 @@ func (t *Table) settle(r *Request, answer, reply Result) {
 func (t *Table) requestEvent(kind EventKind, r *Request) {
 	for _, w := range r.Wants {
 		t.event(Event{
-			Kind: kind, Name: w.Name, Run: r.Run, Session: r.Session, Mode: w.Mode, Scope: w.Scope,
+			Kind: kind, Name: w.Name, User: r.Caller.User, Run: r.Run, Session: r.Session, Mode: w.Mode, Scope: w.Scope,
 			Request: r.Number, Reason: r.Reason,
 		})
 	}

@@ -17,7 +17,8 @@ type Hold struct {
 	Ended End
 	// Limit is the key's limit; zero for references.
 	Limit uint32
-	// Run is empty for a lock delay, which excludes every run (rule 10).
+	// User and Run are empty for a lock delay, which excludes every run (rule 10).
+	User    User
 	Run     string
 	Session SessionID
 	Token   uint64
@@ -50,7 +51,9 @@ type Request struct {
 	// Number says in which order the requests of the cluster came.
 	Number uint64
 	// Place is where the request stands in the queue.
-	Place   Place
+	Place Place
+	// Caller sent the request, or its last copy.
+	Caller  Caller
 	Run     string
 	Session SessionID
 	// Persistent says that the holds will not belong to the session.
@@ -98,6 +101,7 @@ func (r *Request) names(n Name) bool {
 // Session is a client's lease on its holds and requests.
 type Session struct {
 	ID        SessionID
+	User      User
 	Client    *Client
 	TTL       time.Duration
 	LockDelay time.Duration
@@ -155,7 +159,7 @@ type Ending struct {
 // Breaker is who broke a hold, and why, as the Break said.
 type Breaker struct {
 	Reason string
-	Actor  string
+	Caller Caller
 	Client Client
 }
 
@@ -217,12 +221,15 @@ type Counters struct {
 type Task struct {
 	// Number orders the tasks.
 	Number uint64
-	// Session has expired, and its holds and requests are still to be ended. LockDelay is
-	// the session's.
+	// Session has expired, and its holds and requests are still to be ended. User and
+	// LockDelay are the session's.
+	User      User
 	Session   SessionID
 	LockDelay time.Duration
-	// Queue is looked at for requests that may be grantable, if Session is zero.
+	// Queue is looked at for requests that may be grantable, if Session and Recheck are zero.
 	Queue Stretch
+	// Recheck is the number of the next request to be checked against a new policy.
+	Recheck uint64
 }
 
 // Stretch is the part of the queue at one name or, with Tree, also at the names below it.

@@ -8,12 +8,12 @@ import (
 // release ends the run's holds on all names of op, or none. It also withdraws the run's
 // waiting request if that names any of it (rule 9).
 func (t *Table) release(session SessionID, op *Release) Result {
-	result, withdrawn := t.releasable(op)
+	result, withdrawn := t.releasable(t.caller.User, op)
 	if result.Code != Released {
 		return result
 	}
 	for _, g := range op.Gives {
-		if h := t.holdOf(op.Run, g.Name); h != nil {
+		if h := t.holdOf(Owner{t.caller.User, op.Run}, g.Name); h != nil {
 			t.endHold(h, EndReleased, 0, nil, t.loser(h, session))
 		}
 	}
@@ -24,11 +24,12 @@ func (t *Table) release(session SessionID, op *Release) Result {
 }
 
 // releasable returns the answer to a release, and the request that it withdraws, or nil.
-func (s *state) releasable(op *Release) (result Result, withdrawn *Request) {
-	request := s.requestOf(op.Run)
+func (s *state) releasable(user User, op *Release) (result Result, withdrawn *Request) {
+	run := Owner{user, op.Run}
+	request := s.requestOf(run)
 	result = Result{Code: Released, Run: op.Run, Grants: make([]Grant, 0, len(op.Gives))}
 	for _, g := range op.Gives {
-		h := s.holdOf(op.Run, g.Name)
+		h := s.holdOf(run, g.Name)
 		waits := request != nil && request.names(g.Name)
 		if waits {
 			withdrawn = request
@@ -51,12 +52,13 @@ func (s *state) releasable(op *Release) (result Result, withdrawn *Request) {
 // releaseRun ends the run's holds and withdraws its request. A run with more holds than
 // one command may end has the rest for the next one.
 func (t *Table) releaseRun(op *ReleaseRun) Result {
-	holds := t.firstHolds(t.holdsOf(op.Run))
+	run := Owner{t.caller.User, op.Run}
+	holds := t.firstHolds(t.holdsOf(run))
 	for _, h := range holds {
 		t.endHold(h, EndReleased, 0, nil, t.loser(h, SessionID{}))
 	}
-	result := Result{Code: RunReleased, Run: op.Run, Count: uint32(len(holds)), More: t.holdsAny(op.Run)}
-	if r := t.requestOf(op.Run); r != nil && !result.More {
+	result := Result{Code: RunReleased, Run: op.Run, Count: uint32(len(holds)), More: t.holdsAny(run)}
+	if r := t.requestOf(run); r != nil && !result.More {
 		t.leave(r, Occupied, true)
 	}
 	return result
@@ -71,7 +73,7 @@ func (t *Table) firstHolds(holds iter.Seq[*Hold]) []*Hold {
 
 // downgrade weakens a hold, which keeps its token.
 func (t *Table) downgrade(op *Downgrade) Result {
-	h := t.holdOf(op.Run, op.Name)
+	h := t.holdOf(Owner{t.caller.User, op.Run}, op.Name)
 	if h == nil || op.Token != 0 && op.Token != h.Token {
 		return Result{Code: NotHeld, Run: op.Run, Missing: []Name{op.Name}}
 	}
@@ -89,7 +91,9 @@ func (t *Table) downgrade(op *Downgrade) Result {
 		t.freeHold(h)
 		t.dropHold(h)
 		t.putHold(&weaker)
-		t.holdEvent(EventAcquired, &weaker, h.Reason, "")
+		e := eventOf(EventAcquired, &weaker, h.Reason)
+		e.FormerScope = h.Scope
+		t.event(e)
 	}
 	grant := grantOf(&weaker)
 	grant.Previous = t.previous(op.Name)
@@ -98,6 +102,9 @@ func (t *Table) downgrade(op *Downgrade) Result {
 
 // breakHold ends a hold if it still has the token that the operator saw.
 func (t *Table) breakHold(op *Break) Result {
+	if !t.policy.MayBreak(t.caller.User, op.Name) {
+		return Result{Code: Forbidden, Missing: []Name{op.Name}}
+	}
 	found := t.holdWith(op.Name, op.Token)
 	if found == nil {
 		return Result{Code: NotHeld, Missing: []Name{op.Name}}
@@ -106,7 +113,7 @@ func (t *Table) breakHold(op *Break) Result {
 	if x := t.session(found.Session); x != nil {
 		delay = x.LockDelay
 	}
-	t.endHold(found, EndBroken, delay, &Breaker{Reason: op.Reason, Actor: op.Actor, Client: op.Client}, found.Session)
+	t.endHold(found, EndBroken, delay, &Breaker{Reason: op.Reason, Caller: t.caller, Client: op.Client}, found.Session)
 	return Result{Code: Broken, Run: found.Run, Session: found.Session, Grants: []Grant{grantOf(found)}}
 }
 
@@ -130,15 +137,15 @@ func (t *Table) loser(h *Hold, released SessionID) SessionID {
 func (t *Table) endHold(h *Hold, end End, delay time.Duration, by *Breaker, loser SessionID) {
 	t.freeHold(h)
 	t.dropHold(h)
-	reason, actor := "", ""
+	reason := ""
 	if by != nil {
-		reason, actor = by.Reason, by.Actor
+		reason = by.Reason
 	}
-	t.lossEvent(endEvents[end], h, reason, actor, loser)
+	t.lossEvent(endEvents[end], h, reason, loser)
 	t.remember(h, end, by)
 	if end.bad() && delay > 0 && (h.Mode == Exclusive || h.Name.Kind == Key) {
 		closed := *h
-		closed.Run, closed.Session, closed.Client, closed.Request = "", SessionID{}, nil, 0
+		closed.User, closed.Run, closed.Session, closed.Client, closed.Request = Nobody, "", SessionID{}, nil, 0
 		closed.Ended, closed.Delay = end, delay
 		t.putHold(&closed)
 		t.timer(LockDelay, h.Token, delay)
@@ -154,7 +161,7 @@ func (t *Table) endDelay(token uint64) bool {
 		return false
 	}
 	t.dropHold(h)
-	t.holdEvent(EventReleased, h, h.Reason, "")
+	t.holdEvent(EventReleased, h, h.Reason)
 	t.timer(LockDelay, token, 0)
 	t.free(h.strength())
 	return true

@@ -19,13 +19,10 @@ type replyCache struct {
 
 // applyOnce carries out a command unless its session has sent it before.
 func (t *Table) applyOnce(cmd *Command) Result {
-	if cmd.Session.IsZero() {
-		return t.do(cmd)
+	if refusal, ok := t.checkCaller(cmd); !ok {
+		return refusal
 	}
-	if t.session(cmd.Session) == nil {
-		return Result{Code: SessionNotFound, Session: cmd.Session}
-	}
-	if cmd.Seq == 0 && cmd.Acked == 0 && len(cmd.Done) == 0 {
+	if cmd.Session.IsZero() || cmd.Seq == 0 && cmd.Acked == 0 && len(cmd.Done) == 0 {
 		return t.do(cmd)
 	}
 	cache := t.replyCache(cmd.Session.Number)
@@ -68,7 +65,7 @@ func (t *Table) repeat(cmd *Command, reply *Reply, digest uint64) Result {
 				result.Conflicts = t.occupied(c).Conflicts
 			} else {
 				p, _ := t.placingOf(c, &t.effort)
-				result.Cycle = shortened(p.cycle)
+				result.Cycle, result.Hidden = p.cycleRuns()
 			}
 		}
 	}

@@ -47,6 +47,11 @@ const (
 	TermStarted Code = 19
 	// Expired: Count sessions, requests and lock delays ended.
 	Expired Code = 20
+	// Unauthenticated: the caller's token has ended, or the cluster needs one; nothing changed.
+	Unauthenticated Code = 21
+	// Forbidden: the user has no rule for the name in Missing, does not own Session, or may
+	// open no session; nothing changed. With Withdrawn, a waiting request has ended.
+	Forbidden Code = 22
 )
 
 // Result is the answer to one command. Which fields are set depends on Code.
@@ -58,6 +63,8 @@ type Result struct {
 	// Withdrawn says that an Occupied request left the queue because its
 	// names were released or its session ended.
 	Withdrawn bool
+	// Hidden says that Cycle is left out, because it leads through holds that the user may not see.
+	Hidden    bool
 	Limit     uint32
 	Run       string
 	Session   SessionID
@@ -171,11 +178,15 @@ func (k EventKind) String() string { return eventWords[k] }
 
 // Event is one change of the table. Name is zero if the change concerns no name.
 type Event struct {
-	Kind    EventKind
-	Mode    Mode
-	Scope   Scope
-	At      Wall
-	Name    Name
+	Kind  EventKind
+	Mode  Mode
+	Scope Scope
+	// FormerScope is that of a hold before its downgrade.
+	FormerScope Scope
+	At          Wall
+	Name        Name
+	// User owns the run or the session.
+	User    User
 	Run     string
 	Session SessionID
 	// LostBy is the session from which a break or a move took the hold, and Lost how many
@@ -187,8 +198,8 @@ type Event struct {
 	// Request is the number of the request that was queued, left or granted.
 	Request uint64
 	Reason  string
-	// Actor is who broke a hold.
-	Actor string
+	// By is who asked for the change. It is zero for a change that time or a new policy brought about.
+	By Caller
 	// Term, Leader and ClientURL are those of a leader event.
 	Term      uint64
 	Leader    string

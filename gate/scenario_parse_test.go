@@ -92,7 +92,7 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 		return p.parseDowngrade()
 	case "break":
 		name, token, err := parseName(p.plain[0])
-		p.cmd.Op = &gate.Break{Name: name, Token: token, Reason: "stuck", Actor: "operator"}
+		p.cmd.Op = &gate.Break{Name: name, Token: token, Reason: "stuck"}
 		return err
 	case "release-run":
 		p.cmd.Op = &gate.ReleaseRun{Run: p.plain[0]}

@@ -200,7 +200,7 @@ func historySeen(endings []*gate.Ending) string {
 	for _, e := range endings {
 		part := fmt.Sprintf("%s%s %v", e.Run, tokenWord(e.Token), e.End)
 		if e.By != nil {
-			part += fmt.Sprintf(" by %s: %s", e.By.Actor, e.By.Reason)
+			part += ": " + e.By.Reason
 		}
 		parts = append(parts, part)
 	}
@@ -218,7 +218,7 @@ func (s *scenario) lockSeen(lock gate.Lock) string {
 	for _, x := range lock.Waiters {
 		part := fmt.Sprintf("%s waits at %d", x.Request.Run, x.Position)
 		if len(x.BlockedBy) > 0 {
-			part += " for " + strings.Join(x.BlockedBy, ",")
+			part += " for " + strings.Join(runsOf(x.BlockedBy), ",")
 		}
 		parts = append(parts, part)
 	}
@@ -272,4 +272,11 @@ func cutLast(text, sep string) (before, after string, found bool) {
 		return text[:i], text[i+len(sep):], true
 	}
 	return text, "", false
+}
+
+func runsOf(owners []gate.Owner) (runs []string) {
+	for _, o := range owners {
+		runs = append(runs, o.Run)
+	}
+	return runs
 }

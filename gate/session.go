@@ -3,6 +3,9 @@ package gate
 import "time"
 
 func (t *Table) openSession(op *OpenSession) Result {
+	if !t.policy.MayOpenSession(t.caller.User) {
+		return Result{Code: Forbidden}
+	}
 	x := t.newSession(Session{
 		ID: SessionID{Nonce: op.Nonce}, TTL: op.TTL, LockDelay: op.LockDelay, Client: clientOf(op.Client, nil),
 	})
@@ -15,13 +18,14 @@ func (t *Table) openSession(op *OpenSession) Result {
 // newSession opens a session and gives it its number. It returns nil when there
 // are MaxSessions.
 func (t *Table) newSession(x Session) *Session {
-	if t.tooManySessions(x.Client.address()) {
+	x.User = t.caller.User
+	if t.tooManySessions(accountOf(x.User, x.Client)) {
 		return nil
 	}
 	x.ID.Number, x.At = t.nextNumber(), t.now
 	t.putSession(&x)
 	t.out.Timers = append(t.out.Timers, x.timer())
-	t.event(Event{Kind: EventSessionOpened, Session: x.ID})
+	t.event(Event{Kind: EventSessionOpened, User: x.User, Session: x.ID})
 	return &x
 }
 
@@ -31,7 +35,7 @@ func (t *Table) newSession(x Session) *Session {
 func (t *Table) enterSession(op *Acquire, r *Request) bool {
 	x := t.session(r.Session)
 	if op.TTL > 0 {
-		if x = t.privateOf(op.Run, op.Wants); x != nil {
+		if x = t.privateOf(r.Owner(), op.Wants); x != nil {
 			t.restart(x)
 		} else {
 			x = t.newSession(Session{ID: SessionID{Nonce: op.Nonce}, TTL: op.TTL, Client: clientOf(op.Client, nil), Private: true})
@@ -47,16 +51,16 @@ func (t *Table) enterSession(op *Acquire, r *Request) bool {
 
 // privateOf returns the one private session in which run holds all of wants'
 // names, or nil.
-func (t *Table) privateOf(run string, wants []Want) *Session {
+func (s *state) privateOf(run Owner, wants []Want) *Session {
 	var id SessionID
 	for i, w := range wants {
-		own := t.holdOf(run, w.Name)
+		own := s.holdOf(run, w.Name)
 		if own == nil || i > 0 && own.Session != id {
 			return nil
 		}
 		id = own.Session
 	}
-	if x := t.session(id); x != nil && x.Private {
+	if x := s.session(id); x != nil && x.Private {
 		return x
 	}
 	return nil
@@ -125,7 +129,7 @@ func (t *Table) endSome(session uint64, end End, delay time.Duration) uint32 {
 // closeIdle ends a session that has neither holds nor requests.
 func (t *Table) closeIdle(x *Session) {
 	t.forgetSession(x)
-	t.event(Event{Kind: EventSessionClosed, Session: x.ID})
+	t.event(Event{Kind: EventSessionClosed, User: x.User, Session: x.ID})
 }
 
 func (t *Table) forgetSession(x *Session) {
@@ -157,7 +161,7 @@ func (t *Table) expire(op *Expire) Result {
 	for _, number := range op.Sessions {
 		if x, _ := t.sessions.Get(number); x != nil && x.Restart <= op.Seen {
 			t.forgetSession(x)
-			t.endExpired(&Task{Session: x.ID, LockDelay: x.LockDelay})
+			t.endExpired(&Task{User: x.User, Session: x.ID, LockDelay: x.LockDelay})
 			result.Count++
 		}
 	}

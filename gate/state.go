@@ -16,6 +16,7 @@ import (
 type state struct {
 	epoch    *cowtree.Epoch
 	counters Counters
+	policy   Policy
 
 	// holds and requests have one index for each kind of name.
 	holds    [3]conflictIndex[*Hold]
@@ -26,7 +27,7 @@ type state struct {
 	lockDelays     cowtree.Tree[uint64, *Hold] // by token
 
 	requestsByNumber  cowtree.Tree[uint64, *Request]
-	requestsByRun     cowtree.Tree[string, *Request]
+	requestsByRun     cowtree.Tree[Owner, *Request]
 	requestsBySession cowtree.Tree[sessionKey, *Request]
 
 	tasks cowtree.Tree[uint64, *Task]
@@ -39,6 +40,8 @@ type state struct {
 	// evictionQueues have the names of all histories, by the order of their newest
 	// ending. There is one queue for endedWell and one for endedBadly.
 	evictionQueues [2]cowtree.Tree[uint64, Name]
+	// breaks are the last MaxBreaks endings of broken holds, by order.
+	breaks cowtree.Tree[uint64, *Ending]
 
 	// holdCount, replyCount and endingCount count the records.
 	holdCount, replyCount, endingCount int
@@ -48,22 +51,22 @@ type state struct {
 
 // runKey is the key of a run's hold on a name. The empty name comes first.
 type runKey struct {
-	run  string
+	run  Owner
 	name Name
 }
 
 // sessionKey is the key of a session's hold or request. Number zero comes first.
 type sessionKey struct{ session, number uint64 }
 
-// usageKey says whose usage is counted: a name's, a client address's, or with both an
-// address's at a name.
+// usageKey says whose usage is counted: a name's, an account's, or with both an
+// account's at a name.
 type usageKey struct {
 	name    Name
-	address string
+	account string
 }
 
 // usage counts records. A name has its waiting requests and, if it is a key whose limit is
-// above one, its holds. An address has its sessions, holds and waiting requests, and its
+// above one, its holds. An account has its sessions, holds and waiting requests, and its
 // requests at each name. There is no usage without a count.
 type usage struct {
 	usageKey
@@ -79,6 +82,13 @@ func compareNames(a, b Name) int {
 	return strings.Compare(a.Text, b.Text)
 }
 
+func compareOwners(a, b Owner) int {
+	if c := strings.Compare(a.Run, b.Run); c != 0 {
+		return c
+	}
+	return cmp.Compare(a.User, b.User)
+}
+
 func ownRank(number uint64) uint64 { return number }
 
 var (
@@ -87,12 +97,13 @@ var (
 	byID      = &cowtree.Order[uint64, *Session]{Rank: ownRank}
 	inOrder   = &cowtree.Order[uint64, *Task]{Rank: ownRank}
 	bySession = &cowtree.Order[uint64, replyCache]{Rank: ownRank}
+	byBreak   = &cowtree.Order[uint64, *Ending]{Rank: ownRank}
 	byEnding  = &cowtree.Order[uint64, Name]{Rank: ownRank}
 
 	holdsOfRun = &cowtree.Order[runKey, *Hold]{
-		Rank: func(k runKey) uint64 { return hashText(k.run) },
+		Rank: func(k runKey) uint64 { return hashOwner(k.run) },
 		Compare: func(h *Hold, k runKey) int {
-			if c := strings.Compare(h.Run, k.run); c != 0 {
+			if c := compareOwners(h.Owner(), k.run); c != 0 {
 				return c
 			}
 			return compareNames(h.Name, k.name)
@@ -102,18 +113,18 @@ var (
 		Rank:    func(k sessionKey) uint64 { return k.session },
 		Compare: func(h *Hold, k sessionKey) int { return cmp.Compare(h.Token, k.number) },
 	}
-	requestOfRun = &cowtree.Order[string, *Request]{
-		Rank:    hashText,
-		Compare: func(r *Request, run string) int { return strings.Compare(r.Run, run) },
+	requestOfRun = &cowtree.Order[Owner, *Request]{
+		Rank:    hashOwner,
+		Compare: func(r *Request, run Owner) int { return compareOwners(r.Owner(), run) },
 	}
 	requestsOfSession = &cowtree.Order[sessionKey, *Request]{
 		Rank:    func(k sessionKey) uint64 { return k.session },
 		Compare: func(r *Request, k sessionKey) int { return cmp.Compare(r.Number, k.number) },
 	}
 	usageOrder = &cowtree.Order[usageKey, usage]{
-		Rank: func(k usageKey) uint64 { return hashStart.name(k.name).text(k.address).sum() },
+		Rank: func(k usageKey) uint64 { return hashStart.name(k.name).text(k.account).sum() },
 		Compare: func(u usage, k usageKey) int {
-			return cmp.Or(compareNames(u.name, k.name), strings.Compare(u.address, k.address))
+			return cmp.Or(compareNames(u.name, k.name), strings.Compare(u.account, k.account))
 		},
 	}
 	historyOfName = &cowtree.Order[Name, history]{
@@ -126,6 +137,8 @@ func newState() state {
 	epoch := new(cowtree.Epoch)
 	s := state{
 		epoch:             epoch,
+		policy:            allowAll{},
+		breaks:            cowtree.New(epoch, byBreak),
 		holdsByRun:        cowtree.New(epoch, holdsOfRun),
 		holdsBySession:    cowtree.New(epoch, holdsOfSession),
 		lockDelays:        cowtree.New(epoch, byToken),
@@ -156,7 +169,7 @@ func (s *state) dropHold(h *Hold) { s.changeHold(h, false) }
 // shows the run's request as what the run would hold once it is granted, so the
 // request is taken out before and put back after.
 func (s *state) changeHold(h *Hold, put bool) {
-	waiting := s.requestOf(h.Run)
+	waiting := s.requestOf(h.Owner())
 	if waiting != nil {
 		s.unlist(waiting, h.Name)
 	}
@@ -188,7 +201,7 @@ func (s *state) indexHold(h *Hold) {
 		s.lockDelays.Set(h.Token, h)
 		return
 	}
-	s.holdsByRun.Set(runKey{h.Run, h.Name}, h)
+	s.holdsByRun.Set(runKey{h.Owner(), h.Name}, h)
 	if !h.Session.IsZero() {
 		s.holdsBySession.Set(sessionKey{h.Session.Number, h.Token}, h)
 	}
@@ -200,7 +213,7 @@ func (s *state) putHolds(holds []*Hold) {
 	ofRuns := make([]*Hold, 0, len(holds))
 	ofSessions := make([]sessionHold, 0, len(holds))
 	var delays []*Hold
-	ofAddresses := make(map[string]int)
+	ofAccounts := make(map[string]int)
 	for _, h := range holds {
 		s.hash += h.setSum()
 		same := &conflicts[h.Name.Kind][h.Mode][h.Scope]
@@ -208,7 +221,7 @@ func (s *state) putHolds(holds []*Hold) {
 		if h.Limit > 1 {
 			s.count(usageKey{name: h.Name}, 0, 1, 0)
 		}
-		ofAddresses[h.Client.address()]++
+		ofAccounts[accountOf(h.User, h.Client)]++
 		if h.isDelay() {
 			delays = append(delays, h)
 			continue
@@ -219,8 +232,8 @@ func (s *state) putHolds(holds []*Hold) {
 		}
 	}
 	s.holdCount = len(holds)
-	for address, count := range ofAddresses { //archtest:any-order each has a usage of its own
-		s.count(usageKey{address: address}, 0, count, 0)
+	for account, count := range ofAccounts { //archtest:any-order each has a usage of its own
+		s.count(usageKey{account: account}, 0, count, 0)
 	}
 	for _, k := range kinds {
 		for m := range conflicts[k] {
@@ -229,7 +242,7 @@ func (s *state) putHolds(holds []*Hold) {
 			}
 		}
 	}
-	s.holdsByRun.Fill(ofRuns, func(h *Hold) runKey { return runKey{h.Run, h.Name} })
+	s.holdsByRun.Fill(ofRuns, func(h *Hold) runKey { return runKey{h.Owner(), h.Name} })
 	s.holdsBySession.Fill(sortedBySession(ofSessions), func(h *Hold) sessionKey { return sessionKey{h.Session.Number, h.Token} })
 	s.lockDelays.Fill(delays, func(h *Hold) uint64 { return h.Token })
 }
@@ -264,7 +277,7 @@ func (s *state) unindexHold(h *Hold) {
 		s.lockDelays.Delete(h.Token)
 		return
 	}
-	s.holdsByRun.Delete(runKey{h.Run, h.Name})
+	s.holdsByRun.Delete(runKey{h.Owner(), h.Name})
 	if !h.Session.IsZero() {
 		s.holdsBySession.Delete(sessionKey{h.Session.Number, h.Token})
 	}
@@ -276,7 +289,7 @@ func (s *state) putRequest(r *Request) {
 	}
 	s.countRequest(r, 1)
 	s.requestsByNumber.Set(r.Number, r)
-	s.requestsByRun.Set(r.Run, r)
+	s.requestsByRun.Set(r.Owner(), r)
 	s.requestsBySession.Set(sessionKey{r.Session.Number, r.Number}, r)
 	s.hash += hashRequest(r)
 }
@@ -287,7 +300,7 @@ func (s *state) dropRequest(r *Request) {
 	}
 	s.countRequest(r, -1)
 	s.requestsByNumber.Delete(r.Number)
-	s.requestsByRun.Delete(r.Run)
+	s.requestsByRun.Delete(r.Owner())
 	s.requestsBySession.Delete(sessionKey{r.Session.Number, r.Number})
 	s.hash -= hashRequest(r)
 }
@@ -296,13 +309,13 @@ func (s *state) dropRequest(r *Request) {
 // what its run would hold there.
 func (s *state) list(r *Request, n Name) {
 	if w, named := r.want(n); named {
-		s.requests[n.Kind].add(s.joined(r.Run, w), queueEntry{r, n.Text})
+		s.requests[n.Kind].add(s.joined(r.Owner(), w), queueEntry{r, n.Text})
 	}
 }
 
 func (s *state) unlist(r *Request, n Name) {
 	if w, named := r.want(n); named {
-		s.requests[n.Kind].remove(s.joined(r.Run, w), queueEntry{r, n.Text})
+		s.requests[n.Kind].remove(s.joined(r.Owner(), w), queueEntry{r, n.Text})
 	}
 }
 
@@ -310,14 +323,14 @@ func (s *state) putSession(x *Session) {
 	if old, replaced := s.sessions.Set(x.ID.Number, x); replaced {
 		s.hash -= hashSession(old)
 	} else {
-		s.count(usageKey{address: x.Client.address()}, 0, 0, 1)
+		s.count(usageKey{account: accountOf(x.User, x.Client)}, 0, 0, 1)
 	}
 	s.hash += hashSession(x)
 }
 
 func (s *state) dropSession(x *Session) {
 	s.sessions.Delete(x.ID.Number)
-	s.count(usageKey{address: x.Client.address()}, 0, 0, -1)
+	s.count(usageKey{account: accountOf(x.User, x.Client)}, 0, 0, -1)
 	s.hash -= hashSession(x)
 }
 
@@ -325,16 +338,16 @@ func (s *state) countHold(h *Hold, change int) {
 	if h.Limit > 1 {
 		s.count(usageKey{name: h.Name}, 0, change, 0)
 	}
-	s.count(usageKey{address: h.Client.address()}, 0, change, 0)
+	s.count(usageKey{account: accountOf(h.User, h.Client)}, 0, change, 0)
 }
 
 func (s *state) countRequest(r *Request, change int) {
-	address := r.Client.address()
-	s.count(usageKey{address: address}, change, 0, 0)
+	account := accountOf(r.Caller.User, r.Client)
+	s.count(usageKey{account: account}, change, 0, 0)
 	for _, w := range r.Wants {
 		s.count(usageKey{name: w.Name}, change, 0, 0)
-		if address != "" {
-			s.count(usageKey{w.Name, address}, change, 0, 0)
+		if account != "" {
+			s.count(usageKey{w.Name, account}, change, 0, 0)
 		}
 	}
 }
@@ -342,7 +355,7 @@ func (s *state) countRequest(r *Request, change int) {
 // count adds to a usage.
 func (s *state) count(k usageKey, waiting, holds, sessions int) {
 	if k == (usageKey{}) {
-		return // a client without an address
+		return // a client without an account
 	}
 	next := s.usageOf(k)
 	next.waiting += uint32(waiting)
@@ -373,7 +386,7 @@ func (s *state) firstTask() *Task {
 	return nil
 }
 
-// usageOf returns how much a name, an address, or an address at a name uses.
+// usageOf returns how much a name, an account, or an account at a name uses.
 func (s *state) usageOf(k usageKey) usage {
 	if u, found := s.usage.Get(k); found {
 		return u
@@ -387,7 +400,7 @@ func (s *state) waitingAt(n Name) uint32 { return s.usageOf(usageKey{name: n}).w
 func (s *state) slotsTaken(n Name) uint32 { return s.usageOf(usageKey{name: n}).holds }
 
 // holdOf returns run's hold on n, or nil.
-func (s *state) holdOf(run string, n Name) *Hold {
+func (s *state) holdOf(run Owner, n Name) *Hold {
 	h, _ := s.holdsByRun.Get(runKey{run, n})
 	return h
 }
@@ -405,20 +418,20 @@ func (s *state) holdWith(n Name, token uint64) *Hold {
 }
 
 // holdsOf yields run's holds by name.
-func (s *state) holdsOf(run string) iter.Seq[*Hold] {
+func (s *state) holdsOf(run Owner) iter.Seq[*Hold] {
 	return func(yield func(*Hold) bool) {
 		for h := range s.holdsByRun.From(runKey{run: run}) {
-			if h.Run != run || !yield(h) {
+			if h.Owner() != run || !yield(h) {
 				return
 			}
 		}
 	}
 }
 
-func (s *state) holdsAny(run string) bool { return len(first(1, s.holdsOf(run))) > 0 }
+func (s *state) holdsAny(run Owner) bool { return len(first(1, s.holdsOf(run))) > 0 }
 
 // joined returns w joined with what run holds on its name.
-func (s *state) joined(run string, w Want) Want {
+func (s *state) joined(run Owner, w Want) Want {
 	if own := s.holdOf(run, w.Name); own != nil {
 		return own.join(w)
 	}
@@ -426,7 +439,7 @@ func (s *state) joined(run string, w Want) Want {
 }
 
 // requestOf returns the request that run waits for, or nil.
-func (s *state) requestOf(run string) *Request {
+func (s *state) requestOf(run Owner) *Request {
 	r, _ := s.requestsByRun.Get(run)
 	return r
 }

@@ -19,6 +19,8 @@ type Table struct {
 	now   Wall
 	out   Outcome
 	woken wakeList
+	// caller is for whom the table acts. It is zero while the table does work that is left over.
+	caller Caller
 }
 
 // New returns an empty table.
@@ -39,7 +41,9 @@ func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
 	outcomes := make([]Outcome, len(commands))
 	for i, cmd := range commands {
 		t.out, t.effort = Outcome{}, max(t.effort, MaxSearch/100)
+		t.caller = cmd.Caller
 		result := t.applyOnce(cmd)
+		t.caller = Caller{}
 		t.wake()
 		t.doTasks()
 		t.out.Result = result
@@ -73,17 +77,17 @@ func (t *Table) do(cmd *Command) Result {
 }
 
 func (t *Table) event(e Event) {
-	e.At = t.now
+	e.At, e.By = t.now, t.caller
 	t.out.Events = append(t.out.Events, e)
 }
 
-func (t *Table) holdEvent(kind EventKind, h *Hold, reason, actor string) {
-	t.event(eventOf(kind, h, reason, actor))
+func (t *Table) holdEvent(kind EventKind, h *Hold, reason string) {
+	t.event(eventOf(kind, h, reason))
 }
 
 // lossEvent is holdEvent for a hold that was taken from a session, if that is not zero.
-func (t *Table) lossEvent(kind EventKind, h *Hold, reason, actor string, from SessionID) {
-	e := eventOf(kind, h, reason, actor)
+func (t *Table) lossEvent(kind EventKind, h *Hold, reason string, from SessionID) {
+	e := eventOf(kind, h, reason)
 	if x := t.session(from); x != nil {
 		next := *x
 		next.Lost++
@@ -93,10 +97,10 @@ func (t *Table) lossEvent(kind EventKind, h *Hold, reason, actor string, from Se
 	t.event(e)
 }
 
-func eventOf(kind EventKind, h *Hold, reason, actor string) Event {
+func eventOf(kind EventKind, h *Hold, reason string) Event {
 	return Event{
-		Kind: kind, Mode: h.Mode, Scope: h.Scope, Name: h.Name, Run: h.Run, Session: h.Session, Token: h.Token,
-		Request: h.Request, Reason: reason, Actor: actor,
+		Kind: kind, Mode: h.Mode, Scope: h.Scope, Name: h.Name, User: h.User, Run: h.Run, Session: h.Session, Token: h.Token,
+		Request: h.Request, Reason: reason,
 	}
 }
 

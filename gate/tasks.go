@@ -21,10 +21,13 @@ func (t *Table) doTasks() {
 			return
 		}
 		t.dropTask(x)
-		if x.Session.IsZero() {
-			t.grantAll(t.lookAt(x.Queue, nil))
-		} else {
+		switch {
+		case x.Recheck != 0:
+			t.recheck(x.Recheck)
+		case !x.Session.IsZero():
 			t.endExpired(x)
+		default:
+			t.grantAll(t.lookAt(x.Queue, nil))
 		}
 		t.wake()
 	}
@@ -40,7 +43,7 @@ func (t *Table) endExpired(x *Task) {
 		t.addTask(*x)
 		return
 	}
-	t.event(Event{Kind: EventSessionEnded, Session: x.Session})
+	t.event(Event{Kind: EventSessionEnded, User: x.User, Session: x.Session})
 }
 
 // isLeftOver reports whether a session has expired whose holds and requests are still to be

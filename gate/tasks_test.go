@@ -58,7 +58,7 @@ func TestTheWaitersBelowATreeAreGrantedInParts(t *testing.T) {
 	}
 	// Nobody overtakes a request that is still to be granted, and others need not wait. Their
 	// commands go on with the rest.
-	last := l.requestOf(fmt.Sprint("r", many-1)).Wants[0].Name.Text
+	last := l.requestOf(Owner{Run: fmt.Sprint("r", many-1)}).Wants[0].Name.Text
 	count(l.apply(take("late", 0, last), Occupied))
 	count(l.apply(take("other", 0, "test"), Acquired))
 	l.goOn(count)
@@ -151,7 +151,7 @@ func TestRequestsOfAnExpiredSessionAreNotGranted(t *testing.T) {
 	}
 	check(out)
 	l.goOn(check)
-	if l.holdOf(rescued, ref("a")) == nil {
+	if l.holdOf(Owner{Run: rescued}, ref("a")) == nil {
 		t.Errorf("%s has not got the lock", rescued)
 	}
 }

@@ -22,7 +22,7 @@ var ErrInvalid = errors.New("invalid command")
 // a rule here can make every replica panic, at each start. StartTerm and Expire are the
 // leader's own and never valid.
 func (c *Command) Validate() error {
-	err := c.validateOnce()
+	err := cmp.Or(c.Caller.Validate(), c.validateOnce())
 	if err == nil {
 		err = c.validateOp()
 	}
@@ -30,6 +30,11 @@ func (c *Command) Validate() error {
 		return fmt.Errorf("%w: %T: %w", ErrInvalid, c.Op, err)
 	}
 	return nil
+}
+
+// Validate returns an error if the caller has texts that the log must not have.
+func (c Caller) Validate() error {
+	return cmp.Or(validateText("user", string(c.User), MaxClientBytes), validateText("address", c.Address, MaxClientBytes))
 }
 
 // validateOnce checks the fields of exactly-once (rule 12). The highest seq is not used, so
@@ -63,8 +68,7 @@ func (c *Command) validateOp() error {
 	case *Downgrade:
 		return cmp.Or(CheckRun(op.Run), op.Name.validate(), validateToken(op.Token), validateStrength(op.Mode, op.Scope))
 	case *Break:
-		return cmp.Or(op.Name.validate(), validateToken(op.Token), validateText("reason", op.Reason, MaxReasonBytes),
-			validateText("actor", op.Actor, MaxClientBytes), op.Client.validate())
+		return cmp.Or(op.Name.validate(), validateToken(op.Token), validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
 	case *OpenSession:
 		return cmp.Or(validateDuration("TTL", op.TTL, MinTTL, MaxTTL),
 			validateDuration("lock delay", op.LockDelay, 0, MaxLockDelay), op.Client.validate())

@@ -7,8 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"lockd/gate"
 	"pgregory.net/rapid"
+
+	"lockd/gate"
 )
 
 func keyName(text string) gate.Name { return gate.Name{Kind: gate.Key, Text: text} }
@@ -31,7 +32,7 @@ func TestCommandsOfClientsAreValid(t *testing.T) {
 		"with a TTL":     {Op: &gate.Acquire{Run: "r", Wants: wants(refName("a")), TTL: gate.MinTTL, Wait: time.Second, Client: client}},
 		"release":        {Op: &gate.Release{Run: "r", Gives: []gate.Give{{Name: refName("b"), Token: 3}, {Name: refName("a")}}}},
 		"downgrade":      {Op: &gate.Downgrade{Run: "r", Name: refName("a"), Mode: gate.Shared, Scope: gate.Tree}},
-		"break":          {Op: &gate.Break{Name: keyName("k"), Token: gate.MaxToken - 1, Reason: "host is gone", Actor: "::1", Client: client}},
+		"break":          {Op: &gate.Break{Name: keyName("k"), Token: gate.MaxToken - 1, Reason: "host is gone", Client: client}},
 		"open a session": {Op: &gate.OpenSession{TTL: gate.MaxTTL, LockDelay: gate.MaxLockDelay, Client: client}},
 		"close it":       {Session: session, Seq: 8, Acked: 5, Done: []uint64{7}, Op: &gate.CloseSession{}},
 		"release a run":  {Op: &gate.ReleaseRun{Run: "r"}},
@@ -96,7 +97,7 @@ func TestCommandsThatTheTableCannotRelyOnAreInvalid(t *testing.T) {
 		"released token":        give(gate.Give{Name: refName("a"), Token: gate.MaxToken}),
 		"downgrade":             {Op: &gate.Downgrade{Run: "r", Name: refName("a"), Mode: 9}},
 		"break of nothing":      {Op: &gate.Break{Token: 1}},
-		"break by a long actor": {Op: &gate.Break{Name: refName("a"), Actor: strings.Repeat("x", gate.MaxClientBytes+1)}},
+		"a long address":        {Op: &gate.Break{Name: refName("a")}, Caller: gate.Caller{Address: strings.Repeat("x", gate.MaxClientBytes+1)}},
 		"session without TTL":   {Op: &gate.OpenSession{}},
 		"long lock delay":       {Op: &gate.OpenSession{TTL: time.Minute, LockDelay: gate.MaxLockDelay + 1}},
 		"run with a newline":    {Op: &gate.ReleaseRun{Run: "a\nb"}},

@@ -9,11 +9,34 @@ import (
 
 // View is one version of a table. It never changes, and any number of goroutines may
 // read it. Callers must not change what its methods return.
-type View struct{ state state }
+type View struct {
+	state state
+	// nextReadable is nil unless the view is Restricted.
+	nextReadable func(Name) (Name, bool)
+}
+
+// Restricted returns the view for a reader who may not read all names. Its methods Names, RunHolds and
+// BlockedBy leave out the others, without looking at each. nextReadable returns the first
+// name that the reader may read, at or after the given one, in the order of kind and text.
+func (v *View) Restricted(nextReadable func(Name) (Name, bool)) *View {
+	return &View{v.state, nextReadable}
+}
+
+func (v *View) seek(from Name) (Name, bool) {
+	if v.nextReadable == nil {
+		return from, true
+	}
+	return v.nextReadable(from)
+}
+
+func (v *View) mayRead(n Name) bool {
+	next, found := v.seek(n)
+	return found && next == n
+}
 
 // Snapshot returns the present version in constant time.
 func (t *Table) Snapshot() *View {
-	v := &View{t.state}
+	v := &View{state: t.state}
 	t.epoch.Advance()
 	return v
 }
@@ -32,7 +55,9 @@ type Lock struct {
 	Next Cursor
 	// CoveredBy are the tree holds on references above, at most MaxBlockers.
 	CoveredBy []Hold
-	Limit     uint32
+	// WaitingAbove are the first requests for trees above, at most MaxBlockers, without their Blockers.
+	WaitingAbove []QueuedRequest
+	Limit        uint32
 }
 
 // Cursor says where a part of a name's holders and waiters begins. The zero value is the
@@ -47,7 +72,8 @@ type Cursor struct {
 // QueuedRequest is one request in the queue of one name.
 type QueuedRequest struct {
 	Request *Request
-	// Mode and Scope are what it wants of this name.
+	// Name is that of the queue. Mode and Scope are what the request wants of it.
+	Name  Name
 	Mode  Mode
 	Scope Scope
 	// Position is the place in this name's queue, from 1.
@@ -59,9 +85,11 @@ type QueuedRequest struct {
 type Blockers struct {
 	// BlockedBy has each run once: first those that hold, then those that are ahead; at
 	// most MaxBlockers.
-	BlockedBy []string
+	BlockedBy []Owner
 	// More says that there are more, or that the search was ended because it took long.
 	More bool
+	// Hidden says that the request also waits at names that the reader may not read.
+	Hidden bool
 }
 
 // Size counts the records of a version.
@@ -105,7 +133,7 @@ func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
 		position++
 		want, _ := x.want(n)
 		l.Waiters = append(l.Waiters, QueuedRequest{
-			Request: x.Request, Mode: want.Mode, Scope: want.Scope, Position: uint32(position), Blockers: v.BlockedBy(x.Request),
+			Request: x.Request, Name: n, Mode: want.Mode, Scope: want.Scope, Position: uint32(position), Blockers: v.BlockedBy(x.Request),
 		})
 		next.Waiter = x.Place
 	}
@@ -119,6 +147,13 @@ func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
 					l.CoveredBy = append(l.CoveredBy, *h)
 				}
 				return len(l.CoveredBy) < MaxBlockers
+			})
+			scanText(&requests.trees[m][Tree], text, func(x queueEntry) bool {
+				if len(l.WaitingAbove) < MaxBlockers {
+					position := uint32(requests.countBefore(text, x.Place)) + 1
+					l.WaitingAbove = append(l.WaitingAbove, QueuedRequest{Request: x.Request, Name: Name{n.Kind, text}, Mode: Mode(m), Scope: Tree, Position: position})
+				}
+				return len(l.WaitingAbove) < MaxBlockers
 			})
 		}
 	}
@@ -134,13 +169,17 @@ func (v *View) BlockedBy(r *Request) Blockers {
 	s := &v.state
 	b := blockerSearch{claim: s.claimOf(r)}
 	for i, w := range b.joinedWants {
-		if !b.has(i) {
-			searchBlockers(&b, &s.holds[w.Name.Kind], w, atTheEnd, func(h *Hold) string { return h.Run })
+		switch {
+		case b.has(i):
+		case v.mayRead(w.Name):
+			searchBlockers(&b, &s.holds[w.Name.Kind], w, atTheEnd, (*Hold).Owner)
+		default:
+			b.found.Hidden = true
 		}
 	}
 	for i, w := range b.joinedWants {
-		if !b.has(i) {
-			searchBlockers(&b, &s.requests[w.Name.Kind], w, r.Place, func(x queueEntry) string { return x.Run })
+		if !b.has(i) && v.mayRead(w.Name) {
+			searchBlockers(&b, &s.requests[w.Name.Kind], w, r.Place, queueEntry.Owner)
 		}
 	}
 	return b.found
@@ -155,9 +194,9 @@ type blockerSearch struct {
 }
 
 // look adds a run, and reports whether the search goes on.
-func (b *blockerSearch) look(run string) bool {
+func (b *blockerSearch) look(run Owner) bool {
 	b.looks++
-	switch isNew := run != "" && run != b.Run && !slices.Contains(b.found.BlockedBy, run); { // a lock delay has no run
+	switch isNew := run.Run != "" && run != b.Owner() && !slices.Contains(b.found.BlockedBy, run); { // a lock delay has no run
 	case b.looks > maxLooks, isNew && len(b.found.BlockedBy) == MaxBlockers:
 		b.found.More = true
 	case isNew:
@@ -169,7 +208,7 @@ func (b *blockerSearch) look(run string) bool {
 // searchBlockers looks at the items that conflict with w and that stand before end.
 // It differs from conflictIndex.conflicting in that it passes over the later requests of a
 // long queue.
-func searchBlockers[T indexed](b *blockerSearch, x *conflictIndex[T], w Want, end Place, runOf func(T) string) {
+func searchBlockers[T indexed](b *blockerSearch, x *conflictIndex[T], w Want, end Place, runOf func(T) Owner) {
 	if b.semaphore() {
 		w.Mode = Exclusive // any holder, and any earlier request, may have its slot
 	}
@@ -182,7 +221,7 @@ func searchBlockers[T indexed](b *blockerSearch, x *conflictIndex[T], w Want, en
 				return false
 			}
 		}
-		return b.look("")
+		return b.look(Owner{})
 	}
 	for _, m := range conflictingModes(w.Mode) {
 		if !at(m, Node, w.Name.Text) || !at(m, Tree, w.Name.Text) {
@@ -196,7 +235,7 @@ func searchBlockers[T indexed](b *blockerSearch, x *conflictIndex[T], w Want, en
 	}
 	x.conflictingBelow(w, func(item T) bool {
 		if !item.indexKey().place.before(end) {
-			return b.look("")
+			return b.look(Owner{})
 		}
 		return b.look(runOf(item))
 	})
@@ -212,11 +251,16 @@ func (v *View) Names(kind Kind, prefix, after string) iter.Seq[Name] {
 			from = after + "\x00"
 		}
 		for {
+			readable, found := v.seek(Name{kind, from})
+			if !found || readable.Kind != kind {
+				return
+			}
+			from = readable.Text
 			text, found := s.holds[kind].next(from)
 			if other, also := s.requests[kind].next(from); also && (!found || other < text) {
 				text, found = other, true
 			}
-			if !found || !strings.HasPrefix(text, prefix) || !yield(Name{kind, text}) {
+			if !found || !strings.HasPrefix(text, prefix) || v.mayRead(Name{kind, text}) && !yield(Name{kind, text}) {
 				return
 			}
 			from = text + "\x00"
@@ -226,29 +270,33 @@ func (v *View) Names(kind Kind, prefix, after string) iter.Seq[Name] {
 
 // RunHolds returns the holds of a run whose names come after after, by name: at most most
 // of them, and whether there are more.
-func (v *View) RunHolds(run string, after Name, most int) (holds []*Hold, more bool) {
-	for h := range v.state.holdsByRun.From(runKey{run, after}) {
-		switch {
-		case h.Run != run:
+func (v *View) RunHolds(run Owner, after Name, most int) (holds []*Hold, more bool) {
+	for {
+		from, found := v.seek(Name{after.Kind, after.Text + "\x00"})
+		next := first(1, v.state.holdsByRun.From(runKey{run, from}))
+		if !found || len(next) == 0 || next[0].Owner() != run {
 			return holds, false
-		case h.Name == after:
-		case len(holds) == most:
-			return holds, true
-		default:
-			holds = append(holds, h)
+		}
+		if after = next[0].Name; v.mayRead(after) {
+			if len(holds) == most {
+				return holds, true
+			}
+			holds = append(holds, next[0])
 		}
 	}
-	return holds, false
 }
 
+// HoldOf returns the hold of a run on a name, or nil.
+func (v *View) HoldOf(run Owner, n Name) *Hold { return v.state.holdOf(run, n) }
+
 // CountRunHolds returns the number of a run's holds.
-func (v *View) CountRunHolds(run string) int {
+func (v *View) CountRunHolds(run Owner) int {
 	const afterAllKinds = math.MaxUint8
 	return v.state.holdsByRun.Count(runKey{run: run}, runKey{run, Name{Kind: afterAllKinds}})
 }
 
 // RequestOf returns the request that a run waits for, or nil.
-func (v *View) RequestOf(run string) *Request { return v.state.requestOf(run) }
+func (v *View) RequestOf(run Owner) *Request { return v.state.requestOf(run) }
 
 // Session returns a live session.
 func (v *View) Session(id SessionID) (*Session, bool) {
@@ -372,3 +420,6 @@ func (v *View) AllEndings() iter.Seq[*Ending] {
 		}
 	}
 }
+
+// AllBreaks yields the endings of the last MaxBreaks broken holds, oldest first.
+func (v *View) AllBreaks() iter.Seq[*Ending] { return v.state.breaks.All }

@@ -60,12 +60,12 @@ func TestTheHoldsOfARunComeInParts(t *testing.T) {
 	v := l.Snapshot()
 	for after, more := (Name{}), true; more; {
 		var holds []*Hold
-		holds, more = v.RunHolds("r", after, 2)
+		holds, more = v.RunHolds(Owner{Run: "r"}, after, 2)
 		for _, h := range holds {
 			names, after = append(names, h.Name.Text), h.Name
 		}
 	}
-	if count := v.CountRunHolds("r"); count != 3 || !slices.Equal(names, []string{"a", "b", "c"}) {
+	if count := v.CountRunHolds(Owner{Run: "r"}); count != 3 || !slices.Equal(names, []string{"a", "b", "c"}) {
 		t.Errorf("%q, %d in all", names, count)
 	}
 }
@@ -81,7 +81,7 @@ func TestBlockersAreBoundedInALongQueue(t *testing.T) {
 	}
 	waiters := l.Snapshot().LockAfter(ref("a"), Cursor{}, many).Waiters
 	for i, w := range waiters {
-		if w.BlockedBy[0] != "holder" || len(w.BlockedBy) != min(i+1, MaxBlockers) || w.More != (i >= MaxBlockers) {
+		if w.BlockedBy[0].Run != "holder" || len(w.BlockedBy) != min(i+1, MaxBlockers) || w.More != (i >= MaxBlockers) {
 			t.Fatalf("the request at %d waits for %q, more: %v", w.Position, w.BlockedBy, w.More)
 		}
 	}
@@ -98,9 +98,9 @@ func TestTheSearchForBlockersEnds(t *testing.T) {
 	}
 	tree := &Acquire{Run: "tree", Wants: []Want{{Name: ref("a"), Scope: Tree}}, Wait: time.Minute}
 	l.apply(tree, Queued)
-	search := blockerSearch{claim: l.claimOf(l.requestOf("tree"))}
-	searchBlockers(&search, &l.holds[Reference], tree.Wants[0], atTheEnd, func(h *Hold) string { return h.Run })
-	if search.looks > maxLooks+1 || !search.found.More || !slices.Equal(search.found.BlockedBy, []string{"one"}) {
+	search := blockerSearch{claim: l.claimOf(l.requestOf(Owner{Run: "tree"}))}
+	searchBlockers(&search, &l.holds[Reference], tree.Wants[0], atTheEnd, (*Hold).Owner)
+	if search.looks > maxLooks+1 || !search.found.More || !slices.Equal(search.found.BlockedBy, []Owner{{Run: "one"}}) {
 		t.Errorf("%+v after %d looks", search.found, search.looks)
 	}
 }

@@ -33,7 +33,7 @@ func (t *Table) free(w Want) { t.woken.freed = append(t.woken.freed, w) }
 // name, its request weakens too for the others, who saw it joined with the hold.
 func (t *Table) freeHold(h *Hold) {
 	t.free(h.strength())
-	if r := t.requestOf(h.Run); r != nil {
+	if r := t.requestOf(h.Owner()); r != nil {
 		if w, named := r.want(h.Name); named {
 			t.free(h.join(w))
 			t.woken.requests = append(t.woken.requests, r.Number)

@@ -5,3 +5,4 @@
 #listen: 10.0.0.1:7410
 #tls-cert: /etc/lockd/node.crt
 #tls-key: /etc/lockd/node.key
+#audit-log: /var/log/lockd/audit.jsonl

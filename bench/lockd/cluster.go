@@ -3,6 +3,8 @@ package lockd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -26,6 +28,8 @@ type Driver struct {
 	Args []string
 	// Stream makes all clients of a node share one stream, as with ClientOptions.Shared.
 	Stream bool
+	// User makes all clients send the token of one user.
+	User bool
 }
 
 // Name is the label.
@@ -51,7 +55,28 @@ func (d Driver) Start(ctx context.Context, site system.Site) (system.Service, er
 	if err != nil {
 		return nil, err
 	}
+	if d.User {
+		if err := c.addUser(); err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
+	}
 	return c, nil
+}
+
+// addUser adds a user whose last rule is the one that matches.
+func (c *cluster) addUser() error {
+	const user = `{"name":"bench","allow":["break staging","lock prod/*","lock *"]}`
+	answer, err := http.Post("http://"+c.address(0)+"/v1/users", "application/json", strings.NewReader(user))
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	var credentials struct{ Token string }
+	if err := json.NewDecoder(answer.Body).Decode(&credentials); err != nil || credentials.Token == "" {
+		return errors.Join(fmt.Errorf("add a user: %s", answer.Status), err)
+	}
+	c.authorization = "Bearer " + credentials.Token
+	return nil
 }
 
 // keyName is the file with the secret that the nodes share.
@@ -74,6 +99,8 @@ type cluster struct {
 	stream    bool
 	port      int
 	probe     *http.Client
+	// authorization is the value of that header, or empty.
+	authorization string
 
 	mu sync.Mutex
 	// streams are the shared streams, by preferred node.
@@ -142,7 +169,7 @@ func (c *cluster) sharedStream(node int) *sharedStream {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.streams[node] == nil {
-		s := &sharedStream{at: node}
+		s := &sharedStream{at: node, authorization: c.authorization}
 		for i := range nodes {
 			s.hosts = append(s.hosts, c.address(i))
 		}

@@ -10,7 +10,8 @@ import (
 
 // connection is a transport over one HTTP/1.1 connection. One goroutine may use it at a time.
 type connection struct {
-	hosts []string
+	hosts         []string
+	authorization string
 	// at is the index of the preferred host.
 	at int
 	// conn is nil after a failure.
@@ -22,7 +23,7 @@ type connection struct {
 
 // connect returns a connection that is opened by the first request.
 func (c *cluster) connect(node int) *connection {
-	n := &connection{at: node % nodes}
+	n := &connection{at: node % nodes, authorization: c.authorization}
 	for i := range nodes {
 		n.hosts = append(n.hosts, c.address(i))
 	}
@@ -41,7 +42,7 @@ func (n *connection) attempt(ctx context.Context, method, path string, body []by
 			n.close()
 		}
 	}()
-	n.request = appendRequest(n.request[:0], n.hosts[n.at], method, path, body)
+	n.request = appendRequest(n.request[:0], n.hosts[n.at], n.authorization, method, path, body)
 	if _, err := n.conn.Write(n.request); err != nil {
 		n.next()
 		return reply{}, true, err
@@ -83,9 +84,12 @@ func (n *connection) close() {
 }
 
 // appendRequest appends an HTTP/1.1 request. A nil body sends none.
-func appendRequest(b []byte, host, method, path string, body []byte) []byte {
+func appendRequest(b []byte, host, authorization, method, path string, body []byte) []byte {
 	b = append(append(append(append(b, method...), ' '), path...), " HTTP/1.1\r\nHost: "...)
 	b = append(append(b, host...), "\r\nUser-Agent: lockd-bench\r\n"...)
+	if authorization != "" {
+		b = append(append(append(b, "Authorization: "...), authorization...), "\r\n"...)
+	}
 	if body == nil {
 		return append(b, "\r\n"...)
 	}

@@ -65,7 +65,7 @@ func TestBrokenAnswersOfHTTPAreNoAnswers(t *testing.T) {
 // What is asked must be what net/http reads.
 func TestRequestsAreThoseOfHTTP(t *testing.T) {
 	for _, body := range [][]byte{nil, []byte(`{"key":"k"}`), {}} {
-		r, err := http.ReadRequest(bufio.NewReader(strings.NewReader(string(appendRequest(nil, "h:1", "POST", "/v1/x?y=z", body)))))
+		r, err := http.ReadRequest(bufio.NewReader(strings.NewReader(string(appendRequest(nil, "h:1", "", "POST", "/v1/x?y=z", body)))))
 		if err != nil {
 			t.Fatal(err)
 		}

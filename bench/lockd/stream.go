@@ -17,7 +17,8 @@ var errClosed = errors.New("the stream is closed")
 // sharedStream is a transport that many clients share: a stream to one node, or to the next one
 // after a failure.
 type sharedStream struct {
-	hosts []string
+	hosts         []string
+	authorization string
 
 	mu sync.Mutex
 	// at is the index of the preferred host, and current the stream to it or nil.
@@ -60,7 +61,7 @@ func (s *sharedStream) open(ctx context.Context) (*stream, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	conn, _, err := websocket.Dial(ctx, "ws://"+s.hosts[s.at]+"/v1/stream", nil)
+	conn, _, err := websocket.Dial(ctx, "ws://"+s.hosts[s.at]+"/v1/stream", &websocket.DialOptions{HTTPHeader: http.Header{"Authorization": {s.authorization}}})
 	if err != nil {
 		s.at = (s.at + 1) % len(s.hosts)
 		return nil, err

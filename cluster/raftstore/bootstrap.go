@@ -84,6 +84,8 @@ type Identity struct {
 	Cluster string `json:"cluster"`
 	// Founder says that the cluster began with this member alone.
 	Founder bool `json:"founder,omitempty"`
+	// Closed says that the member has founded its cluster to need tokens, whatever its addresses are.
+	Closed bool `json:"closed,omitempty"`
 	// Nonce tells the member from another machine that asks to join with the same id.
 	Nonce uint64 `json:"nonce,omitempty"`
 	// HasLog is set once the log has its first entry. A log that is empty later was lost,

@@ -83,8 +83,7 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 
 // confirmBreak asks the user to type the name.
 func (a *app) confirmBreak(ctx context.Context, n *nameState, reason string) error {
-	stdin, ok := a.stdin.(*os.File)
-	if len(n.Holders) > 1 || !ok || !term.IsTerminal(int(stdin.Fd())) {
+	if len(n.Holders) > 1 || !a.canAsk() {
 		text := "there is no terminal on which you could confirm: choose the hold by its token:"
 		if len(n.Holders) > 1 {
 			text = fmt.Sprintf("%s has %d holders: choose one by its token:", n.name, len(n.Holders))
@@ -94,16 +93,27 @@ func (a *app) confirmBreak(ctx context.Context, n *nameState, reason string) err
 		}
 		return usageError("%s", text)
 	}
-	fmt.Fprintf(a.stderr, "Type %s to break it: ", readableName(n.name))
+	return a.confirm(ctx, n.name, "break it", "nothing was broken")
+}
+
+func (a *app) canAsk() bool {
+	stdin, ok := a.stdin.(*os.File)
+	return ok && term.IsTerminal(int(stdin.Fd()))
+}
+
+// confirm asks the user to type word in order to do action. Any other answer is an error that ends
+// with otherwise.
+func (a *app) confirm(ctx context.Context, word, action, otherwise string) error {
+	fmt.Fprintf(a.stderr, "Type %s to %s: ", readableName(word), action)
 	line := make(chan string, 1)
 	go func() { // a read from a terminal cannot be interrupted: it ends with the process
-		text, _ := bufio.NewReader(stdin).ReadString('\n') // what was typed counts
+		text, _ := bufio.NewReader(a.stdin).ReadString('\n') // what was typed counts
 		line <- strings.TrimSpace(text)
 	}()
 	select {
 	case typed := <-line:
-		if typed != n.name {
-			return &exitError{exitRefused, fmt.Errorf("you did not type %s: nothing was broken", n.name)}
+		if typed != word {
+			return &exitError{exitRefused, fmt.Errorf("you did not type %s: %s", word, otherwise)}
 		}
 		return nil
 	case <-ctx.Done():

@@ -92,6 +92,8 @@ var refusalExitCodes = map[api.Code]int{
 	api.CodeStaleRequest:    exitRefused,
 	api.CodeSeqReused:       exitRefused,
 	api.CodeMembersRefused:  exitRefused,
+	api.CodeUsersRefused:    exitRefused,
+	api.CodeUserNotFound:    exitRefused,
 	api.CodeSessionNotFound: exitRefused,
 	api.CodeNoLeader:        exitNoQuorum,
 	api.CodeOutcomeUnknown:  exitNoQuorum,
@@ -163,7 +165,7 @@ func (a *app) refusal(err error) error {
 		}
 	}
 	text := refusalText(&refused.Problem)
-	if code == exitDenied {
+	if code == exitDenied && refused.Problem.User == "" {
 		text = err.Error() // each node, or a proxy before it, may say something else
 	}
 	return &exitError{code, errors.New(text)}

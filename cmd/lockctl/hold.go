@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"time"
@@ -94,15 +95,9 @@ func (a *app) release(ctx context.Context, r *request) error {
 	for _, ref := range r.args {
 		run := r.String("run-id")
 		if run == "" {
-			state, err := r.cluster.LockGet(ctx, ref)
-			if err != nil {
+			var err error
+			if run, err = holderAmong(ctx, r.cluster, own, ref); err != nil {
 				return err
-			}
-			run = userAtHost() // the refusal says who holds it
-			for _, h := range state.Holders {
-				if slices.Contains(own, h.RunID) {
-					run = h.RunID
-				}
 			}
 		}
 		runs[run] = append(runs[run], api.LockGive{Ref: ref})
@@ -118,6 +113,29 @@ func (a *app) release(ctx context.Context, r *request) error {
 		failed = append(failed, err)
 	}
 	return errors.Join(failed...)
+}
+
+// holderAmong returns the run in own that holds ref. If there is none, it returns a run whose release
+// is refused with the name of the holder.
+func holderAmong(ctx context.Context, cluster *client.Client, own []string, ref string) (string, error) {
+	state, err := cluster.LockGet(ctx, ref)
+	if errors.Is(err, client.ErrForbidden) { // a user who has lost the rule can still read the own runs
+		isRef := func(h api.NamedHold) bool { return "/"+h.Ref == path.Clean("/"+ref) }
+		for _, run := range own {
+			if state, err := cluster.RunGet(ctx, run); err == nil && slices.ContainsFunc(state.Holds, isRef) {
+				return run, nil
+			}
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	for _, h := range state.Holders {
+		if slices.Contains(own, h.RunID) {
+			return h.RunID, nil
+		}
+	}
+	return userAtHost(), nil
 }
 
 // runsFolder has an empty file for each run of "lockctl hold". It follows the XDG Base

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -41,6 +42,8 @@ type app struct {
 	output string
 	// screen describes stdout, errScreen stderr.
 	screen, errScreen screen
+	// socketDenied says that lockctl would have used the Unix socket of a node, if it were root.
+	socketDenied bool
 }
 
 // run does what args ask and returns the exit code.
@@ -52,7 +55,11 @@ func (a *app) run(ctx context.Context, args []string) int {
 	if text := explain(err); text != "" {
 		a.say("%s", text)
 	}
-	return exitCode(ctx, err)
+	code := exitCode(ctx, err)
+	if a.socketDenied && explain(err) != "" && (code == exitDenied || code == exitNoQuorum) {
+		a.say("a node runs on this machine. Set LOCKD_CREDENTIALS, or run: sudo %s", a.commandLine())
+	}
+	return code
 }
 
 // dispatch runs the command that args name, or completes args.
@@ -140,6 +147,10 @@ func (a *app) root() *cli.App {
 			group("leader", "the cluster's leader", a.leaderShow(), a.leaderTransfer()),
 			group("member", "who belongs to the cluster", a.memberList(), a.memberInvite(), a.memberRemove(), a.memberReplace()),
 			a.authorityCommand(),
+			group("user", "who may do what", a.userAdd(), a.userList(), a.userShow(), a.userSet(), a.userRotate(), a.userRemove()),
+			a.canCommand(),
+			group("access", "whether the cluster needs tokens", a.accessShow(), a.accessClose()),
+			group("audit", "the record of all changes", a.auditVerify()),
 			a.completionCommand(), a.manCommand(), supervisorCommand(),
 		},
 		OnUsageError:         badFlags,
@@ -154,9 +165,13 @@ func (a *app) root() *cli.App {
 	return root
 }
 
-const description = `LOCKD_ADDR names the client URLs of the nodes, separated by commas. The default is a
-local cluster on ports 7410, 7420 and 7430. Flags may stand anywhere before "--". A
-DURATION is 90s, 10m or 2h30m; a number alone is in seconds.`
+const description = `LOCKD_CREDENTIALS names the file that "lockctl user add" has written, or has its content.
+LOCKD_ADDR names the client URLs of the nodes, separated by commas. Without both, lockctl
+uses the Unix socket of a node on this machine, or else a local cluster on ports 7410, 7420
+and 7430.
+
+Flags may stand anywhere before "--". A DURATION is 90s, 10m or 2h30m; a number alone is
+in seconds.`
 
 func group(name, usage string, commands ...*cli.Command) *cli.Command {
 	return &cli.Command{Name: name, Usage: usage, Subcommands: commands, Action: needsCommand}
@@ -206,6 +221,7 @@ func badFlags(c *cli.Context, err error, _ bool) error {
 // commonFlags are those of every command.
 func (a *app) commonFlags() []cli.Flag {
 	return []cli.Flag{
+		&cli.StringFlag{Name: "credentials", Usage: "`FILE` with the addresses of the nodes, their authority and your token (LOCKD_CREDENTIALS)"},
 		&cli.StringFlag{Name: "addr", Usage: "client `URLS` of the nodes, separated by commas, or unix:PATH for the Unix socket of one (LOCKD_ADDR)"},
 		&cli.StringFlag{Name: "token-file", Usage: "`FILE` with the bearer token (LOCKD_TOKEN_FILE)"},
 		&cli.StringFlag{Name: "cacert", Usage: "`FILE` with the authorities that sign the nodes' certificates (LOCKD_CACERT)"},
@@ -236,11 +252,9 @@ func (a *app) connect(c *cli.Context, change func(*client.Config)) (*client.Clie
 	config := client.ConfigFromEnv()
 	config.Logger = slog.New(slog.DiscardHandler)
 	config.PlainHTTP = true // a WebSocket does not pay for a few requests
-	if addrs := client.SplitAddrs(c.String("addr")); len(addrs) > 0 {
-		config.Addrs = addrs
-	}
+	config.Addrs = client.SplitAddrs(cmp.Or(c.String("addr"), os.Getenv("LOCKD_ADDR")))
 	for flag, field := range map[string]*string{
-		"token-file": &config.TokenFile, "cacert": &config.CACert,
+		"credentials": &config.Credentials, "token-file": &config.TokenFile, "cacert": &config.CACert,
 		"client-cert": &config.ClientCert, "client-key": &config.ClientKey,
 	} {
 		if c.IsSet(flag) {
@@ -249,6 +263,14 @@ func (a *app) connect(c *cli.Context, change func(*client.Config)) (*client.Clie
 	}
 	if change != nil {
 		change(&config)
+	}
+	if len(config.Addrs) == 0 && config.Credentials == "" && config.TokenFile == "" {
+		switch path, err := a.findSocket(c); {
+		case err == nil:
+			config.Addrs = []string{"unix:" + path}
+		case exitCode(c.Context, err) == exitDenied:
+			a.socketDenied = true
+		}
 	}
 	return client.New(config)
 }

@@ -129,7 +129,7 @@ func TestCompletion(t *testing.T) {
 		"key rel":                "release",
 		"list --ho":              "--holders",
 		"key release --t":        "--timeout --token --token-file",
-		"leader show --":         "--addr --cacert --client-cert --client-key --help --output --timeout --token-file",
+		"leader show --":         "--addr --cacert --client-cert --client-key --credentials --help --output --timeout --token-file",
 		"-o ":                    "json plain table",
 		"status --output p":      "plain",
 		"watch --kind session_c": "session_closed",

@@ -1,11 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -17,9 +21,9 @@ import (
 	"lockd/internal/unixsocket"
 )
 
-// defaultSockets are the Unix sockets of an installed node, and of one that was started in this
+// defaultSockets are the Unix sockets of an installed node with and without systemd, and of one that was started in this
 // directory.
-var defaultSockets = []string{"/run/lockd/lockd.sock", "lockd-data/lockd.sock"}
+var defaultSockets = []string{"/run/lockd/lockd.sock", "/var/lib/lockd/lockd.sock", "lockd-data/lockd.sock"}
 
 // removalCheck is how often lockctl looks whether members have left.
 const removalCheck = 100 * time.Millisecond
@@ -138,6 +142,7 @@ Then run the first of these lines on all members, then the second on all, then t
   ` + round("old.key new.key") + `
   ` + round("new.key old.key") + `
   ` + round("new.key") + `
+Clients trust an authority that comes from this key. Before the second line, give each a new file: lockctl user rotate NAME.
 At last delete old.key and new.key everywhere. Without systemd, send each lockd a SIGHUP instead of the reload.`
 }
 
@@ -168,7 +173,9 @@ func (a *app) localCommand(c *cli.Command, least, most int, do func(context.Cont
 		if err != nil {
 			return nil, err
 		}
-		return a.connect(c, func(config *client.Config) { config.Addrs = []string{"unix:" + path} })
+		return a.connect(c, func(config *client.Config) {
+			config.Addrs, config.Credentials, config.TokenFile = []string{"unix:" + path}, "", ""
+		})
 	}, least, most, do)
 	return c
 }
@@ -177,10 +184,16 @@ func (a *app) localCommand(c *cli.Command, least, most int, do func(context.Cont
 // not make lockctl change another cluster.
 func (a *app) findSocket(c *cli.Context) (string, error) {
 	paths := defaultSockets
+	if path, found := strings.CutPrefix(cmp.Or(c.String("addr"), a.getenv("LOCKD_ADDR")), "unix:"); found {
+		paths = []string{path}
+	}
 	if path := c.String("socket"); path != "" {
 		paths = []string{path}
 	}
 	for _, path := range paths {
+		if len(paths) > 1 && !filepath.IsAbs(path) && !a.trusts(path) {
+			continue
+		}
 		conn, err := unixsocket.Dial(c.Context, path)
 		switch {
 		case err == nil:
@@ -195,6 +208,17 @@ func (a *app) findSocket(c *cli.Context) (string, error) {
 		return "", &exitError{exitNoQuorum, err}
 	}
 	return "", &exitError{exitNoQuorum, fmt.Errorf("there is no %s. Run this on a member of the cluster, or name the socket of its lockd with --socket", strings.Join(paths, " and no "))}
+}
+
+// trusts reports whether a file belongs to root or to the person who runs lockctl. In a directory such as
+// /tmp, another account could offer a socket that grants every lock.
+func (a *app) trusts(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil {
+		return true // no connection can be made, and that error says why
+	}
+	owner := int(info.Sys().(*syscall.Stat_t).Uid)
+	return owner == 0 || owner == os.Geteuid() || strconv.Itoa(owner) == a.getenv("SUDO_UID")
 }
 
 // commandLine returns this command line for a shell.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -23,7 +24,7 @@ type nameState struct {
 	name string
 	// HoldersAndWaiters is a part of answer.
 	*api.HoldersAndWaiters
-	coveredBy []api.Hold
+	coveredBy []api.NamedHold
 	// answer is the API's own form.
 	answer any
 }
@@ -199,16 +200,30 @@ func (a *app) pageCommand(k kind) *cli.Command {
 
 func (a *app) historyCommand() *cli.Command {
 	return &cli.Command{
-		Name: "history", Usage: "show how the last holds of a name ended", ArgsUsage: "NAME",
+		Name: "history", Usage: "show how the last holds of a name ended, or who has broken locks", ArgsUsage: "NAME | --breaks [PREFIX]",
 		Description: `The newest comes first: released, closed (with its session), expired, broken (by whom
 and why) or replaced (by a new token of the same run). The cluster remembers the last
-8 for each of the names that were used most recently.
+8 for each of the names that were used most recently, and the last 4096 breaks of all names.
 
   lockctl history prod/db
-  lockctl history --key deploy -o plain | cut -f1,2`,
-		Flags:        []cli.Flag{keyFlag(), staleFlag()},
+  lockctl history --key deploy -o plain | cut -f1,2
+  lockctl history --breaks prod/`,
+		Flags: []cli.Flag{
+			keyFlag(), staleFlag(),
+			&cli.BoolFlag{Name: "breaks", Usage: "show the breaks of all keys and references that begin with PREFIX"},
+		},
 		BashComplete: a.complete(completeKind),
-		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
+			if r.Bool("breaks") {
+				got, err := r.cluster.Breaks(ctx, client.Page{Prefix: strings.Join(r.args, ""), Limit: maxLines}, readOptions(r.Context)...)
+				if err != nil {
+					return err
+				}
+				return a.print(got, breaksTable(got))
+			}
+			if _, err := a.arguments(r.Context, 1, 1); err != nil {
+				return err
+			}
 			name := api.Name{Ref: r.args[0]}
 			if kindOf(r.Context) == key {
 				name = api.Name{Key: r.args[0]}

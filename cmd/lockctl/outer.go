@@ -46,16 +46,27 @@ func (a *app) outerLocks(ctx context.Context, cluster *client.Client, run string
 		return nil, nil // a run never waits for itself
 	}
 	names := make([]string, len(wants))
+	users := make(map[string]string) // of the runs in the way
 	for i, w := range wants {
 		state, err := k.get(ctx, cluster, w.Ref)
 		if err != nil {
 			return nil, err
 		}
 		names[i] = state.name // in its canonical form
+		for _, h := range state.Holders {
+			users[h.RunID] = h.User
+		}
+		for _, h := range state.coveredBy {
+			users[h.RunID] = h.User
+		}
 	}
 	var found []outerLock
 	for _, id := range outer {
-		state, err := cluster.RunGet(ctx, id)
+		var options []client.ReadOption
+		if user, known := users[id]; known { // after sudo it is another user's run
+			options = append(options, client.OfUser(user))
+		}
+		state, err := cluster.RunGet(ctx, id, options...)
 		if err != nil {
 			return nil, err
 		}

@@ -42,6 +42,19 @@ func (a *app) print(answer any, t *table) error {
 	return a.printTable(a.stdout, a.screen, t)
 }
 
+// printLines is print for an answer that people read as sentences.
+func (a *app) printLines(answer any, lines ...string) error {
+	if a.output == outputJSON {
+		return a.printJSON(answer)
+	}
+	for _, line := range lines {
+		if _, err := fmt.Fprintln(a.stdout, printable(line)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (a *app) printJSON(answer any) error {
 	text, err := indentedJSON(answer)
 	if err == nil {
@@ -100,9 +113,13 @@ func (t *table) add(cells ...any) {
 // readable returns the table for people.
 func (t *table) readable() *table {
 	readable := &table{columns: t.columns}
+	last := len(t.columns) - 1
+	if t.columns[last] == "USER" && !slices.ContainsFunc(t.rows, func(cells []string) bool { return cells[last] != "-" }) {
+		readable.columns = t.columns[:last] // an open cluster has no users
+	}
 	for _, cells := range t.rows {
-		row := make([]string, len(cells))
-		for i, c := range cells {
+		row := make([]string, len(readable.columns))
+		for i, c := range cells[:len(row)] {
 			row[i] = readableName(c)
 		}
 		readable.rows = append(readable.rows, row)

@@ -28,7 +28,7 @@ func exampleRef() *api.LockState {
 				RunID: "b", Session: "s2-cd", Mode: api.Shared, Scope: api.Node, Position: 1, WaitedMS: 3000, Blockers: blockedBy("deploy-42"),
 			}},
 		},
-		CoveredBy: []api.Hold{{RunID: "freeze", Token: 9, Mode: api.Exclusive, Scope: api.Tree, AcquiredAt: day, HeldMS: 300_000}},
+		CoveredBy: []api.NamedHold{{Ref: "prod", Hold: api.Hold{RunID: "freeze", Token: 9, Mode: api.Exclusive, Scope: api.Tree, AcquiredAt: day, HeldMS: 300_000}}},
 	}
 }
 
@@ -125,7 +125,7 @@ func TestPlainHasNoHeaderAndOneFieldForEachColumn(t *testing.T) {
 		t.Fatalf("%q", lines)
 	}
 	for _, line := range lines {
-		if fields := strings.Split(line, "\t"); len(fields) != 9 || fields[0] != "prod/db" || strings.ContainsAny(line, "…\x1b") {
+		if fields := strings.Split(line, "\t"); len(fields) != 10 || fields[0] != "prod/db" || strings.ContainsAny(line, "…\x1b") {
 			t.Errorf("%q", line)
 		}
 	}

@@ -6,18 +6,26 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
+	"lockd/client"
 )
 
 func (a *app) runsShow() *cli.Command {
 	return &cli.Command{
 		Name: "show", Usage: "show what a run holds and waits for", ArgsUsage: "RUN",
 		Description:  `  lockctl runs show "$BUILD_ID"`,
-		Flags:        []cli.Flag{staleFlag()},
+		Flags:        []cli.Flag{staleFlag(), &cli.StringFlag{Name: "user", DefaultText: "yours", Usage: "the run is one of the user `NAME`"}},
 		BashComplete: a.complete(completeRuns),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			got, err := r.cluster.RunGet(ctx, r.args[0], readOptions(r.Context)...)
+			options := readOptions(r.Context)
+			if r.IsSet("user") {
+				options = append(options, client.OfUser(r.String("user")))
+			}
+			got, err := r.cluster.RunGet(ctx, r.args[0], options...)
 			if err != nil {
 				return err
+			}
+			if got.Hidden {
+				a.say("the run also holds or wants names that you may not read")
 			}
 			return a.print(got, runTable(got))
 		}),
@@ -26,7 +34,7 @@ func (a *app) runsShow() *cli.Command {
 
 func (a *app) runsRelease() *cli.Command {
 	return &cli.Command{
-		Name: "release", Usage: "release all that a run holds, and end its waiting", ArgsUsage: "RUN",
+		Name: "release", Usage: "release all that a run of yours holds, and end its waiting", ArgsUsage: "RUN",
 		Description:  `  lockctl runs release "$BUILD_ID"`,
 		BashComplete: a.complete(completeRuns),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
@@ -49,4 +57,18 @@ func requestedNames(r *api.RunRequest) []string {
 		names[i] = want.Ref
 	}
 	return names
+}
+
+// runKey identifies a run. user is empty for a run without a token.
+type runKey struct{ user, id string }
+
+// blockingRuns returns the runs for which a request waits.
+func blockingRuns(b api.Blockers) []runKey {
+	runs := make([]runKey, len(b.BlockedBy))
+	for i, id := range b.BlockedBy {
+		if runs[i].id = id; i < len(b.BlockedByUsers) && b.BlockedByUsers[i] != api.UserNobody {
+			runs[i].user = b.BlockedByUsers[i]
+		}
+	}
+	return runs
 }

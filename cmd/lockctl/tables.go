@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +15,7 @@ import (
 // go to the end.
 
 // holdColumns are those of every table of holds and waiting requests.
-var holdColumns = []string{"NAME", "STATE", "RUN", "MODE", "TOKEN", "FOR", "LEASE", "CLIENT", "REASON"}
+var holdColumns = []string{"NAME", "STATE", "RUN", "MODE", "TOKEN", "FOR", "LEASE", "CLIENT", "REASON", "USER"}
 
 // holdsTable has a row for each hold and each waiting request of the names. For a
 // request, REASON says which runs come before it.
@@ -24,24 +26,24 @@ func holdsTable(names ...*nameState) *table {
 			t.addHold(n.name, "holds", h)
 		}
 		for _, w := range n.Waiters {
-			t.add(n.name, "waits", w.RunID, w.Mode, "", span(w.WaitedMS), "", clientText(w.Client), behindText(w.Blockers))
+			t.add(n.name, "waits", w.RunID, w.Mode, "", span(w.WaitedMS), "", clientText(w.Client), behindText(w.Blockers), w.User)
 		}
 	}
 	return t
 }
 
 func (t *table) addHold(name, state string, h api.Hold) {
-	t.add(name, state, runText(h.RunID), modeText(h), h.Token, span(h.HeldMS), optionalSpan(h.ExpiresInMS), clientText(h.Client), h.Reason)
+	t.add(name, state, runText(h.RunID), modeText(h), h.Token, span(h.HeldMS), optionalSpan(h.ExpiresInMS), clientText(h.Client), h.Reason, h.User)
 }
 
 // nameTable is holdsTable for one name, with the tree locks that cover it.
 func nameTable(n *nameState) *table {
 	t := holdsTable(n)
 	for _, h := range n.coveredBy {
-		t.addHold(n.name, "covers", h)
+		t.addHold(n.name, "covers", h.Hold)
 	}
 	if n.free() {
-		t.add(n.name, "free", "", "", "", "", "", "", "")
+		t.add(n.name, "free", "", "", "", "", "", "", "", "")
 	}
 	return t
 }
@@ -57,14 +59,14 @@ func queueTable(waiters []api.Wait) *table {
 
 // namesTable has one row for each name.
 func namesTable(names []*nameState) *table {
-	t := &table{columns: []string{"KIND", "NAME", "HOLDERS", "WAITING", "RUN", "FOR", "CLIENT", "REASON"}}
+	t := &table{columns: []string{"KIND", "NAME", "HOLDERS", "WAITING", "RUN", "FOR", "CLIENT", "REASON", "USER"}}
 	for _, n := range names {
 		if len(n.Holders) == 0 {
-			t.add(n.kind, n.name, 0, n.WaiterCount, "", "", "", "")
+			t.add(n.kind, n.name, 0, n.WaiterCount, "", "", "", "", "")
 			continue
 		}
 		h := n.Holders[0]
-		t.add(n.kind, n.name, n.HolderCount, n.WaiterCount, runText(h.RunID), span(h.HeldMS), clientText(h.Client), h.Reason)
+		t.add(n.kind, n.name, n.HolderCount, n.WaiterCount, runText(h.RunID), span(h.HeldMS), clientText(h.Client), h.Reason, h.User)
 	}
 	return t
 }
@@ -139,9 +141,9 @@ func sessionsKeptTable(got *api.KeptAlive) *table {
 }
 
 func sessionsTable(got *api.SessionList) *table {
-	t := &table{columns: []string{"SESSION", "TTL", "LEASE", "OPENED", "HOLDS", "WAITS", "LOST", "CLIENT"}}
+	t := &table{columns: []string{"SESSION", "TTL", "LEASE", "OPENED", "HOLDS", "WAITS", "LOST", "CLIENT", "USER"}}
 	for _, s := range got.Sessions {
-		t.add(s.ID, span(s.TTLMS), optionalSpan(s.ExpiresInMS), s.OpenedAt.Local().Format(time.DateTime), s.Holds, s.Requests, s.Lost, clientText(s.Client))
+		t.add(s.ID, span(s.TTLMS), optionalSpan(s.ExpiresInMS), s.OpenedAt.Local().Format(time.DateTime), s.Holds, s.Requests, s.Lost, clientText(s.Client), s.User)
 	}
 	return t
 }
@@ -181,7 +183,7 @@ func membersTable(got *api.MemberList) *table {
 }
 
 func historyTable(got *api.History) *table {
-	t := &table{columns: []string{"ENDED", "END", "RUN", "TOKEN", "HELD", "CLIENT", "BY", "REASON"}}
+	t := &table{columns: []string{"ENDED", "END", "RUN", "TOKEN", "HELD", "CLIENT", "BY", "REASON", "USER"}}
 	for _, e := range got.Endings {
 		holder, breaker, reason := "", "", e.Reason
 		if e.Client != nil {
@@ -192,10 +194,54 @@ func historyTable(got *api.History) *table {
 			if e.By.Client != nil {
 				breaker = clientText(*e.By.Client)
 			}
+			breaker = byText(e.By.User, breaker)
 		}
-		t.add(e.EndedAt.Local().Format(time.DateTime), e.End, runText(e.RunID), e.Token, span(e.HeldMS), holder, breaker, reason)
+		t.add(e.EndedAt.Local().Format(time.DateTime), e.End, runText(e.RunID), e.Token, span(e.HeldMS), holder, breaker, reason, e.User)
 	}
 	return t
+}
+
+func breaksTable(got *api.BreakList) *table {
+	t := &table{columns: []string{"BROKEN", "KIND", "NAME", "BREAKER", "FROM", "RUN", "TOKEN", "HELD", "REASON", "USER"}}
+	for _, b := range got.Breaks {
+		k := reference
+		if b.Key != "" {
+			k = key
+		}
+		t.add(b.EndedAt.Local().Format(time.DateTime), k, b.Key+b.Ref, cmp.Or(b.By.User, api.UserNobody), b.By.Address,
+			b.RunID, b.Token, span(b.HeldMS), b.By.Reason, b.User)
+	}
+	return t
+}
+
+// usersTable says under TOKENS how many of a user's tokens work.
+func usersTable(users ...api.User) *table {
+	t := &table{columns: []string{"USER", "TOKENS", "ALLOW"}}
+	for _, u := range users {
+		tokens := 1
+		if u.FormerToken {
+			tokens++
+		}
+		t.add(u.Name, tokens, strings.Join(u.Allow, "; "))
+	}
+	return t
+}
+
+func accessTable(got *api.Access) *table {
+	t, state := &table{columns: []string{"CLUSTER", "USER", "ALLOW"}}, "open"
+	if got.Closed {
+		state = "closed"
+	}
+	t.add(state, got.User, strings.Join(got.Allow, "; "))
+	return t
+}
+
+// byText says which user did something, and from where. Each may be unknown.
+func byText(user, from string) string {
+	if user == "" || from == "" {
+		return user + from
+	}
+	return user + " from " + from
 }
 
 // eventTable has one event. For one without a name, NAME is the leader or the session.
@@ -208,8 +254,8 @@ func eventTable(e client.Event) *table {
 	case name == "":
 		name = e.Session
 	}
-	if e.Actor != "" {
-		reason += " (by " + e.Actor + ")"
+	if by := byText(e.By, e.Actor); by != "" {
+		reason += " (by " + by + ")"
 	}
 	t.add(e.At.Local().Format("15:04:05.000"), e.Kind, name, e.RunID, tokenText(e.Token), reason)
 	return t
@@ -282,10 +328,14 @@ func tokenText(token uint64) string {
 }
 
 func behindText(b api.Blockers) string {
-	if len(b.BlockedBy) == 0 {
+	runs := b.BlockedBy
+	if b.Hidden {
+		runs = append(slices.Clip(runs), "(hidden)")
+	}
+	if len(runs) == 0 {
 		return ""
 	}
-	text := "behind " + strings.Join(b.BlockedBy, " ")
+	text := "behind " + strings.Join(runs, " ")
 	if b.MoreBlockers {
 		text += " ..."
 	}
@@ -298,7 +348,7 @@ func holdText(h api.Hold) string {
 	if h.RunID == "" {
 		text = "the lock delay of its last holder"
 	}
-	if from := clientText(h.Client); from != "" {
+	if from := byText(h.User, clientText(h.Client)); from != "" {
 		text += ", " + from
 	}
 	if h.Reason != "" {

@@ -117,8 +117,8 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 	if x.waitForever && x.timeout != defaultTimeout {
 		text += ". --timeout does not limit this: --wait does"
 	}
-	for _, id := range r.BlockedBy[:min(len(r.BlockedBy), maxBlockers)] {
-		if run, err := x.cluster.RunGet(ctx, id, client.Most(maxRead)); err == nil {
+	for _, blocker := range blockingRuns(r.Blockers)[:min(len(r.BlockedBy), maxBlockers)] {
+		if run, err := x.cluster.RunGet(ctx, blocker.id, client.OfUser(blocker.user), client.Most(maxRead)); err == nil {
 			text += "\n  " + blockerText(run, requestedNames(r))
 		}
 	}

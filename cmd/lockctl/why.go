@@ -77,6 +77,7 @@ type explanation struct {
 
 type treeRequest struct {
 	Ref   string `json:"ref"`
+	User  string `json:"user,omitempty"`
 	RunID string `json:"run_id"`
 }
 
@@ -97,8 +98,8 @@ func explainName(ctx context.Context, r *request) (*explanation, error) {
 		e.Key = answer
 	case *api.LockState:
 		e.Lock = answer
-		if err := e.findTreeRequests(ctx, r); err != nil {
-			return nil, err
+		for _, w := range answer.WaitingAbove {
+			e.Above = append(e.Above, treeRequest{Ref: w.Ref, User: w.User, RunID: w.RunID})
 		}
 	}
 	switch {
@@ -124,56 +125,46 @@ func explainName(ctx context.Context, r *request) (*explanation, error) {
 	return e, nil
 }
 
-// findTreeRequests looks at each reference above for requests that want its whole tree.
-func (e *explanation) findTreeRequests(ctx context.Context, r *request) error {
-	for at := strings.LastIndexByte(e.name, '/'); at > 0; at = strings.LastIndexByte(e.name[:at], '/') {
-		above, err := r.cluster.LockGet(ctx, e.name[:at], whyOptions(r.Context)...)
-		if err != nil {
-			return err
-		}
-		for _, w := range above.Waiters {
-			if w.Scope == api.Tree {
-				e.Above = append(e.Above, treeRequest{above.Ref, w.RunID})
-			}
-		}
-	}
-	return nil
-}
-
 // findRuns reads the runs that a new request would wait for, the runs that they wait
 // for, and so on.
 func (e *explanation) findRuns(ctx context.Context, r *request) error {
-	var queue []string
-	for _, h := range slices.Concat(e.Holders, e.coveredBy) {
-		queue = append(queue, h.RunID)
+	var queue []runKey
+	for _, h := range e.Holders {
+		queue = append(queue, runKey{h.User, h.RunID})
+	}
+	for _, h := range e.coveredBy {
+		queue = append(queue, runKey{h.User, h.RunID})
 	}
 	for _, w := range e.Waiters {
-		queue = append(queue, w.RunID)
+		queue = append(queue, runKey{w.User, w.RunID})
 	}
 	for _, t := range e.Above {
-		queue = append(queue, t.RunID)
+		queue = append(queue, runKey{t.User, t.RunID})
 	}
 	for ; len(queue) > 0 && len(e.Runs) < maxRuns; queue = queue[1:] {
-		if queue[0] == "" || e.run(queue[0]) != nil {
+		if queue[0].id == "" || e.run(queue[0]) != nil {
 			continue
 		}
-		run, err := r.cluster.RunGet(ctx, queue[0], whyOptions(r.Context)...)
+		run, err := r.cluster.RunGet(ctx, queue[0].id, append(whyOptions(r.Context), client.OfUser(queue[0].user))...)
+		if errors.Is(err, client.ErrUserNotFound) {
+			continue // the hold has outlived its user
+		}
 		if err != nil {
 			return err
 		}
 		e.Runs = append(e.Runs, run)
 		if run.Request != nil {
-			queue = append(queue, run.Request.BlockedBy...)
+			queue = append(queue, blockingRuns(run.Request.Blockers)...)
 		}
 	}
 	return nil
 }
 
-func (e *explanation) run(id string) *api.RunState { return findRun(e.Runs, id) }
+func (e *explanation) run(id runKey) *api.RunState { return findRun(e.Runs, id) }
 
-func findRun(runs []*api.RunState, id string) *api.RunState {
+func findRun(runs []*api.RunState, id runKey) *api.RunState {
 	for _, r := range runs {
-		if r.RunID == id {
+		if (runKey{r.User, r.RunID}) == id {
 			return r
 		}
 	}
@@ -182,14 +173,14 @@ func findRun(runs []*api.RunState, id string) *api.RunState {
 
 // findCircle finds runs that wait for each other. The cluster refuses a request that
 // would deadlock, except when it is about a slot of a key with a limit.
-func findCircle(runs []*api.RunState) []string {
-	var visit func(path []string, visited map[string]bool) []string
-	visit = func(path []string, visited map[string]bool) []string {
+func findCircle(runs []*api.RunState) (ids []string) {
+	var visit func(path []runKey, visited map[runKey]bool) []runKey
+	visit = func(path []runKey, visited map[runKey]bool) []runKey {
 		run := findRun(runs, path[len(path)-1])
 		if run == nil || run.Request == nil {
 			return nil
 		}
-		for _, next := range run.Request.BlockedBy {
+		for _, next := range blockingRuns(run.Request.Blockers) {
 			if next == path[0] {
 				return append(path, next)
 			}
@@ -203,8 +194,11 @@ func findCircle(runs []*api.RunState) []string {
 		return nil
 	}
 	for _, r := range runs {
-		if found := visit([]string{r.RunID}, make(map[string]bool)); found != nil {
-			return found
+		if found := visit([]runKey{{r.User, r.RunID}}, make(map[runKey]bool)); found != nil {
+			for _, run := range found {
+				ids = append(ids, run.id)
+			}
+			return ids
 		}
 	}
 	return nil
@@ -228,7 +222,11 @@ func (e *explanation) steps() []step {
 	}
 	for _, h := range e.coveredBy {
 		if h.RunID != "" {
-			all = append(all, step{"lockctl runs show " + pasteable(h.RunID), "see the tree lock that covers it"})
+			command := "lockctl runs show " + pasteable(h.RunID)
+			if h.User != "" {
+				command += " --user " + h.User
+			}
+			all = append(all, step{command, "see the tree lock that covers it"})
 		}
 	}
 	for _, t := range shown(e.Above) {
@@ -244,8 +242,8 @@ func (e *explanation) hintOtherKind(ctx context.Context, r *request) error {
 		other = reference
 	}
 	n, err := other.get(ctx, r.cluster, e.name, readOptions(r.Context)...)
-	if errors.Is(err, client.ErrInvalidRequest) {
-		return nil // not every key is a valid reference
+	if errors.Is(err, client.ErrInvalidRequest) || errors.Is(err, client.ErrForbidden) {
+		return nil // not every key is a valid reference, and a rule is for one kind
 	}
 	if err == nil && !n.free() {
 		e.Next = append(e.Next, step{"lockctl why " + other.flag() + pasteable(n.name), "the " + string(other) + " of that name is in use"})
@@ -337,7 +335,7 @@ func (e *explanation) facts(h api.Hold) [][2]string {
 	if h.Client.PID != 0 {
 		pid = fmt.Sprint(h.Client.PID)
 	}
-	if run := e.run(h.RunID); run != nil && run.Request != nil {
+	if run := e.run(runKey{h.User, h.RunID}); run != nil && run.Request != nil {
 		waits = "itself for " + strings.Join(requestedNames(run.Request), " ") + ", " + behindText(run.Request.Blockers)
 	}
 	switch {
@@ -350,7 +348,7 @@ func (e *explanation) facts(h api.Hold) [][2]string {
 	}
 	return [][2]string{
 		{"run", runText(h.RunID) + " (" + modeText(h) + ")"},
-		{"token", fmt.Sprint(h.Token)},
+		{"user", h.User}, {"token", fmt.Sprint(h.Token)},
 		{"host", h.Client.Host}, {"pid", pid}, {"program", h.Client.Name},
 		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + span(h.HeldMS) + " ago)"},
 		{"reason", h.Reason}, {"left", left}, {"waits", waits},
@@ -361,7 +359,7 @@ func (e *explanation) facts(h api.Hold) [][2]string {
 func (e *explanation) aboveLines() []string {
 	var lines []string
 	for _, h := range e.coveredBy {
-		lines = append(lines, fmt.Sprintf("the whole tree (%s, token %d) is held by %s", modeText(h), h.Token, holdText(h)))
+		lines = append(lines, fmt.Sprintf("the whole tree (%s, token %d) is held by %s", modeText(h.Hold), h.Token, holdText(h.Hold)))
 	}
 	for _, t := range e.Above {
 		lines = append(lines, fmt.Sprintf("run %s waits for all of %s: new requests wait behind it", t.RunID, t.Ref))
@@ -374,10 +372,13 @@ func (e *explanation) aboveLines() []string {
 func (e *explanation) elsewhereLines() []string {
 	var lines []string
 	for _, run := range e.Runs {
+		if run.Hidden {
+			lines = append(lines, fmt.Sprintf("run %s also holds or wants names that you may not read", run.RunID))
+		}
 		holdsIt := slices.ContainsFunc(e.Holders, func(h api.Hold) bool { return h.RunID == run.RunID })
 		for _, h := range run.Holds {
 			name := h.Key + h.Ref
-			told := name == e.name || slices.ContainsFunc(e.coveredBy, func(c api.Hold) bool { return c.Token == h.Token })
+			told := name == e.name || slices.ContainsFunc(e.coveredBy, func(c api.NamedHold) bool { return c.Token == h.Token })
 			if told || holdsIt && !strings.HasPrefix(name, e.name+"/") {
 				continue
 			}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,7 +125,7 @@ func (o *options) clientTLS(clusterKeys *keyFile) *tls.Config {
 		if keys == clusterKeys.Load() && now.Before(current.Leaf.NotAfter.Add(-derivedCertificateMargin)) {
 			return current, nil
 		}
-		next, err := clusterKeys.Load().ClientCertificate(o.hosts, now)
+		next, err := clusterKeys.Load().ClientCertificate(slices.Concat(o.hosts, []string{"localhost", "127.0.0.1", "::1"}), now)
 		if err == nil {
 			keys, current = clusterKeys.Load(), &next
 		}

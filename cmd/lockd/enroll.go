@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -63,10 +64,10 @@ func initialize(o *options) error {
 	if o.peerAdvertise == "" && o.peerListen == "" {
 		o.peerAdvertise = net.JoinHostPort(ownIP(), defaultPeerPort)
 	}
-	if err := o.setPeerAddresses(""); err != nil {
+	if err := o.setAddresses(""); err != nil {
 		return err
 	}
-	identity, err := foundAlone(o)
+	identity, err := foundAlone(o, true)
 	if err != nil {
 		return err
 	}
@@ -76,15 +77,15 @@ func initialize(o *options) error {
 	}
 	fmt.Fprintf(o.stdout, "This machine is %s, the first member of cluster %s.\nWithin an hour, run on the two other machines:\n\n",
 		memberid.Name(identity.ID), identity.Cluster)
-	for number := 2; number <= 3; number++ {
-		id, err := memberid.New(fmt.Sprintf("n%d", number), rand.Reader)
+	for _, name := range slices.DeleteFunc([]string{"n2", "n3", "n1"}, func(name string) bool { return name == o.name })[:2] {
+		id, err := memberid.New(name, rand.Reader)
 		if err != nil {
 			return err
 		}
 		line, _ := joinLine(o.peerAdvertise, keys, id)
 		fmt.Fprintf(o.stdout, "  %s\n", line)
 	}
-	fmt.Fprintln(o.stdout)
+	fmt.Fprint(o.stdout, "\nClients need a token. When the others have joined, make one:\n\n  sudo lockctl user add NAME --allow 'lock PREFIX' --file NAME.lockd\n\n")
 	return nil
 }
 
@@ -157,7 +158,7 @@ func join(ctx context.Context, o *options, args cli.Args, env []string) error {
 	if o.peerAdvertise == "" && o.peerListen == "" {
 		o.peerAdvertise = net.JoinHostPort(info.LocalIP, defaultPeerPort)
 	}
-	if err := o.setPeerAddresses(""); err != nil {
+	if err := o.setAddresses(""); err != nil {
 		return err
 	}
 	keys, err := clusterkey.Parse([]byte(info.Keys))

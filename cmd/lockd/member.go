@@ -27,6 +27,7 @@ const (
 	keyFileName   = "cluster.key"
 	addressesName = "addresses.json"
 	meetingsName  = "meetings.json"
+	auditName     = "audit.json"
 )
 
 // A member is what makes this node a member of a cluster: an identity, the cluster's key,
@@ -125,7 +126,7 @@ func openMember(ctx context.Context, o *options, logger hclog.Logger) (*member, 
 	}
 	// A member without a log may have asked a cluster that is gone. The others on the list know.
 	if identity == nil || !identity.HasBegun() && len(o.founders) > 1 {
-		if err := o.setPeerAddresses(""); err != nil {
+		if err := o.setAddresses(""); err != nil {
 			return nil, err
 		}
 		if identity, err = newMember(ctx, o, identity, logger); err != nil {
@@ -142,7 +143,7 @@ func openMember(ctx context.Context, o *options, logger hclog.Logger) (*member, 
 	if m.book, err = o.openBook(identity.ID); err != nil {
 		return nil, err
 	}
-	if err := o.setPeerAddresses(m.book.Address(identity.ID)); err != nil {
+	if err := o.setAddresses(m.book.Address(identity.ID)); err != nil {
 		return nil, err
 	}
 	return m, m.book.Announce(o.peerAdvertise)
@@ -156,7 +157,7 @@ func newMember(ctx context.Context, o *options, last *raftstore.Identity, logger
 		return nil, fmt.Errorf("%s is empty, so that this machine belongs to no cluster: run 'lockd init' on the first machine "+
 			"and 'lockd join' on the others, or mount the volume that has the data", o.node.DataDir)
 	case len(o.founders) <= 1:
-		return foundAlone(o)
+		return foundAlone(o, false)
 	}
 	keys := &keyFile{path: o.clusterKey}
 	if err := keys.read(); err != nil {
@@ -182,8 +183,8 @@ func newMember(ctx context.Context, o *options, last *raftstore.Identity, logger
 	return createMember(o, identity, nil, decision.Book)
 }
 
-// foundAlone makes this node the first member of a new cluster.
-func foundAlone(o *options) (*raftstore.Identity, error) {
+// foundAlone makes this node the first member of a new cluster. closed is as in raftstore.Identity.
+func foundAlone(o *options, closed bool) (*raftstore.Identity, error) {
 	id, err := memberid.New(o.name, rand.Reader)
 	if err != nil {
 		return nil, err
@@ -194,7 +195,7 @@ func foundAlone(o *options) (*raftstore.Identity, error) {
 			return nil, err
 		}
 	}
-	return createMember(o, raftstore.Identity{ID: id, Cluster: bootstrap.NewClusterID(), Founder: true}, keys, nil)
+	return createMember(o, raftstore.Identity{ID: id, Cluster: bootstrap.NewClusterID(), Founder: true, Closed: closed}, keys, nil)
 }
 
 // createMember writes the files of a new member, with the keys unless they are nil. The identity

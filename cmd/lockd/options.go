@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -57,6 +58,7 @@ type options struct {
 	peers               cli.StringSlice
 	clusterKey          string
 	tokenFile           string
+	auditLog            string
 	insecure            bool
 	tlsCert, tlsKey     string
 	logLevel, logFormat string
@@ -107,9 +109,9 @@ func (o *options) flags() []cli.Flag {
 		&cli.StringFlag{Name: "config", Destination: &o.configFile, Usage: "read settings from the YAML `FILE`"},
 		&cli.StringFlag{Name: "name", Destination: &o.name, Value: "n1", Usage: "the `NAME` of a new member: a to z, 0 to 9 and -, a letter first"},
 		&cli.StringFlag{Name: "data-dir", Destination: &n.DataDir, Value: "lockd-data", Usage: "keep the log and the snapshots in `DIR`"},
-		&cli.StringFlag{Name: "listen", Destination: &o.listen, Value: "127.0.0.1:7410", Usage: "serve clients on `HOST:PORT`"},
+		&cli.StringFlag{Name: "listen", Destination: &o.listen, Usage: "serve clients on `HOST:PORT` (default: 127.0.0.1:7410; port 7410 of all addresses if --peer-advertise is not loopback)"},
 		&cli.StringFlag{Name: "socket", Destination: &o.socket, Usage: "serve root and the user of lockd on the Unix socket `PATH` (default: /run/lockd/lockd.sock if lockd may write there, else lockd.sock in --data-dir)"},
-		&cli.StringFlag{Name: "advertise", Destination: &o.advertise, Usage: "the `URL` at which clients reach this node (default: that of --listen)"},
+		&cli.StringFlag{Name: "advertise", Destination: &o.advertise, Usage: "the `URL` at which clients reach this node (default: that of --listen, with the host of --peer-advertise if it names none)"},
 		&cli.StringSliceFlag{Name: "proxy", Destination: &o.proxies, Usage: "`ADDRESS` or network of a proxy or gateway with many clients behind it, which may use more than one client's share of the limits; repeatable"},
 		&cli.StringSliceFlag{Name: "allow-host", Destination: &o.allowHosts, Usage: "also serve requests whose Host header is `NAME`, such as a load balancer's, or *.example.com; repeatable (IP addresses, names without a dot, the name in --advertise, and all names over TLS are always served)"},
 		&cli.StringFlag{Name: "peer-listen", Destination: &o.peerListen, Usage: "serve the other nodes on `HOST:PORT` (default: the port of --peer-advertise, on all addresses if that is not loopback)"},
@@ -117,9 +119,10 @@ func (o *options) flags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "peer", Destination: &o.peers, Usage: "where another member is now, as `NAME=HOST:PORT`, if all have moved at once; repeatable"},
 		&cli.StringFlag{Name: "initial-cluster", Destination: &o.initialCluster, Usage: "found a cluster with the 1, 3 or 5 members of `LIST`, the same on each: n1=host:port,n2=host:port,n3=host:port (default: this node alone)"},
 		&cli.StringFlag{Name: "cluster-key", Destination: &o.clusterKey, Usage: "the `FILE` with the secret that all members share (default: cluster.key in --data-dir)"},
-		&cli.BoolFlag{Name: "insecure", DisableDefaultText: true, Destination: &o.insecure, Usage: "speak plain HTTP with clients beyond loopback, too"},
+		&cli.BoolFlag{Name: "insecure", DisableDefaultText: true, Destination: &o.insecure, Usage: "speak plain HTTP beyond loopback, too, for a proxy that ends TLS"},
 		&cli.StringFlag{Name: "tls-cert", Destination: &o.tlsCert, Usage: "certificate `FILE` (PEM) of the client port (default: none on loopback; beyond it, one of the cluster's own authority, which 'lockctl ca' prints)"},
 		&cli.StringFlag{Name: "tls-key", Destination: &o.tlsKey, Usage: "key `FILE` (PEM) of the client port"},
+		&cli.StringFlag{Name: "audit-log", Destination: &o.auditLog, Usage: "append every change of locks, sessions, users and members to `FILE`, as JSON lines; SIGHUP reopens it"},
 		&cli.StringFlag{Name: "log-level", Destination: &o.logLevel, Value: "info", Usage: "`LEVEL`: trace, debug, info, warn, error or off"},
 		&cli.StringFlag{Name: "log-format", Destination: &o.logFormat, Value: "text", Usage: "`FORMAT`: text or json"},
 		&cli.Float64Flag{Name: "timing-multiplier", Destination: &o.timingMultiplier, Value: 1, Usage: "stretch elections and heartbeats by `X` on slow machines or networks; the same on every node"},
@@ -178,29 +181,74 @@ func (o *options) checkValues() error {
 	return nil
 }
 
+// checkClientAddress checks what the operator has given. setClientAddress adds the defaults.
 func (o *options) checkClientAddress() error {
-	host, port, err := net.SplitHostPort(o.listen)
-	if err != nil {
+	if _, _, err := net.SplitHostPort(o.listen); o.listen != "" && err != nil {
 		return fmt.Errorf("--listen %q: HOST:PORT is needed, such as 127.0.0.1:7410", o.listen)
 	}
+	u, err := url.Parse(o.advertise)
+	if o.advertise != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "") {
+		return fmt.Errorf("--advertise %q: a URL is needed, such as https://n1.example.com:7410", o.advertise)
+	}
+	return nil
+}
+
+// setAddresses completes all addresses of this node. known is the peer address that this member
+// has announced before, if any. Further calls change nothing.
+func (o *options) setAddresses(known string) error {
+	if o.node.ClientURL != "" {
+		return nil
+	}
+	err := o.setPeerAddresses(known)
+	if err == nil {
+		err = o.setClientAddress()
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", errUsage, err)
+	}
+	return nil
+}
+
+// isExposed reports whether other machines reach this node or its cluster. Its clients then need tokens.
+func (o *options) isExposed() bool {
+	return !isLoopback(o.listen) || !isLoopback(o.peerAdvertise) ||
+		slices.ContainsFunc(o.founders, func(m bootstrap.Member) bool { return !isLoopback(m.Address) })
+}
+
+// setClientAddress completes --listen and --advertise: clients reach a node where the other nodes do.
+func (o *options) setClientAddress() error {
+	peerHost, _, _ := net.SplitHostPort(o.peerAdvertise)
+	if isLoopback(o.peerAdvertise) {
+		o.listen, peerHost = cmp.Or(o.listen, "127.0.0.1:7410"), ""
+	}
+	o.listen = cmp.Or(o.listen, ":7410")
+	host, port, _ := net.SplitHostPort(o.listen)
+	if isUnspecified(host) {
+		host = peerHost
+	}
 	if o.advertise == "" {
-		if isUnspecified(host) || port == "0" {
+		if host == "" || port == "0" {
 			return fmt.Errorf("--listen %s names no address that others can reach: give it with --advertise, such as https://n1.example.com:7410", o.listen)
 		}
 		scheme := "http"
 		if o.speaksTLS() {
 			scheme = "https"
 		}
-		o.advertise = scheme + "://" + o.listen
+		o.advertise = scheme + "://" + net.JoinHostPort(host, port)
 	}
 	u, err := url.Parse(o.advertise)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" {
-		return fmt.Errorf("--advertise %q: a URL is needed, such as https://n1.example.com:7410", o.advertise)
+	if err != nil {
+		return fmt.Errorf("--advertise: %w", err)
 	}
 	if u.Scheme == "http" && o.speaksTLS() {
 		return fmt.Errorf("--advertise %s: clients beyond loopback use TLS, so give https://%s, or let them speak plain HTTP with --insecure", o.advertise, u.Host)
 	}
 	o.node.ClientURL = u.Scheme + "://" + u.Host
+	for _, name := range []string{u.Hostname(), host, peerHost} {
+		if name = strings.ToLower(name); name != "" && !slices.Contains(o.hosts, name) {
+			o.hosts = append(o.hosts, name)
+		}
+	}
 	return nil
 }
 
@@ -289,19 +337,13 @@ func (o *options) setPeerAddresses(known string) error {
 	return nil
 }
 
-// checkHosts collects the names that this node was told it has.
+// checkHosts collects the names of --allow-host.
 func (o *options) checkHosts() error {
 	for _, name := range o.allowHosts.Value() {
 		if name == "" || strings.ContainsAny(name, ":/ ") || strings.Contains(strings.TrimPrefix(name, "*."), "*") {
 			return fmt.Errorf("--allow-host %q: a name without scheme and port is needed, such as locks.example.com", name)
 		}
 		o.hosts = append(o.hosts, strings.ToLower(name))
-	}
-	for _, address := range []string{strings.TrimPrefix(o.node.ClientURL, "https://"), o.listen, o.peerAdvertise} {
-		u := url.URL{Host: strings.TrimPrefix(address, "http://")}
-		if name := strings.ToLower(u.Hostname()); name != "" {
-			o.hosts = append(o.hosts, name)
-		}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,7 +25,10 @@ func parse(t *testing.T, file string, env []string, args ...string) (*options, e
 	}
 	o := newOptions()
 	o.installation.config = filepath.Join(t.TempDir(), "none")
-	return o, parseInto(o, env, args...)
+	if err := parseInto(o, env, args...); err != nil {
+		return o, err
+	}
+	return o, o.setAddresses("")
 }
 
 func parseInto(o *options, env []string, args ...string) error {
@@ -181,6 +185,22 @@ func TestHelpNamesNoFlagsDefaultTwice(t *testing.T) {
 	for line := range strings.Lines(stdout.String()) {
 		if strings.Count(line, "(default:") > 1 {
 			t.Error(line)
+		}
+	}
+}
+
+func TestAClusterIsOpenOnlyIfAllItsAddressesAreLoopback(t *testing.T) {
+	const list = "--cluster-key=k --initial-cluster=n1=127.0.0.1:1,n2=localhost:2,n3="
+	for args, want := range map[string]string{
+		"":                                "false 127.0.0.1:7410 http://127.0.0.1:7410",
+		list + "[::1]:3":                  "false 127.0.0.1:7410 http://127.0.0.1:7410",
+		list + "c:3":                      "true 127.0.0.1:7410 http://127.0.0.1:7410",
+		"--listen=a:1 --insecure":         "true a:1 http://a:1",
+		"--peer-advertise=[fd00::1]:7411": "true :7410 https://[fd00::1]:7410",
+	} {
+		o, err := parse(t, "", nil, strings.Fields(args)...)
+		if got := fmt.Sprintf("%v %s %s", o.isExposed(), o.listen, o.node.ClientURL); got != want {
+			t.Errorf("%s: %s, %v; want %s", args, got, err, want)
 		}
 	}
 }

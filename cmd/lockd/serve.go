@@ -63,6 +63,12 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 		}
 		return err
 	}
+	o.node.Closed = m.identity.Closed || o.isExposed()
+	closeAudit, err := o.openAudit(m, logger)
+	if err != nil {
+		return err
+	}
+	defer closeAudit()
 	fatal := make(chan error, 1)
 	s, err := start(ctx, o, m, logger, fatal)
 	if err != nil {
@@ -205,6 +211,7 @@ func newAPI(o *options, m memberAPI, logger hclog.Logger, node *cluster.Node) (*
 	config.NodeName = memberid.Name(m.identity.ID)
 	config.Hosts = o.hosts
 	config.Socket, config.Membership = o.socket, m
+	config.RequireToken, config.OwnAuthority = o.node.Closed, o.speaksTLS() && o.certificate == nil
 	config.Proxies = o.proxyNetworks
 	config.MaxConnections = connections
 	config.Logger = logger.Named("http")

@@ -4,11 +4,19 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"lockd/gate"
 )
 
 // Op is an operation on the registry. Operations are entries of the log.
 type Op interface {
 	apply(*Registry) (*Registry, Result)
+}
+
+// Command is an operation, and who asks for it.
+type Command struct {
+	Caller gate.Caller
+	Op     Op
 }
 
 // AddUser adds a user. The caller has made a new random token. So a repeated AddUser is known
@@ -38,10 +46,7 @@ type RemoveUser struct {
 	Name string
 }
 
-// OpenAccess lets requests without a token use all locks.
-type OpenAccess struct{}
-
-// CloseAccess refuses requests without a token.
+// CloseAccess refuses requests without a token from now on. Nothing opens a cluster again.
 type CloseAccess struct{}
 
 // Code says how an operation ended. The numbers are on the wire between nodes: never reuse
@@ -61,6 +66,10 @@ const (
 	Full Code = 5
 	// NotUser: no user has that name.
 	NotUser Code = 6
+	// Unauthenticated: the caller's token has ended.
+	Unauthenticated Code = 7
+	// Forbidden: the caller is no admin.
+	Forbidden Code = 8
 )
 
 // Result is the answer to an operation. If Code is not Accepted, nothing has changed.
@@ -74,9 +83,15 @@ func result(code Code, format string, args ...any) Result {
 	return Result{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// Apply returns the registry after the operation, and its result. r itself never changes.
-func (r *Registry) Apply(op Op) (*Registry, Result) {
-	after, result := op.apply(r)
+// Apply returns the registry after the command, and its result. r itself never changes.
+func (r *Registry) Apply(cmd *Command) (*Registry, Result) {
+	switch {
+	case !r.Accepts(cmd.Caller):
+		return r, Result{Code: Unauthenticated}
+	case !r.May(cmd.Caller.User, Admin, gate.Name{}):
+		return r, Result{Code: Forbidden}
+	}
+	after, result := cmd.Op.apply(r)
 	if result.Code != Accepted {
 		return r, result
 	}
@@ -94,13 +109,13 @@ func (op *AddUser) apply(r *Registry) (*Registry, Result) {
 		return r, result(Accepted, "%s is a user", op.Name)
 	case u != nil:
 		return nil, result(NameTaken, "%s is a user already. `lockctl user set %[1]s` changes the rules, and `lockctl user rotate %[1]s` makes a new token", op.Name)
-	case r.byToken[op.Token] != nil:
+	case r.byToken[op.Token].User != gate.Nobody:
 		return nil, tokenUsed()
 	case len(r.users) >= MaxUsers:
 		return nil, result(Full, "the cluster has %d users, which is the most. First run `lockctl user remove NAME`", MaxUsers)
 	}
 	header := r.header
-	header.LastNumber = max(header.LastNumber, Root) + 1
+	header.LastNumber++
 	added := &User{Name: op.Name, Number: header.LastNumber, Token: op.Token, Rules: slices.Clone(op.Rules)}
 	return newRegistry(header, append(slices.Clone(r.users), added)), result(Accepted, "%s is a user", op.Name)
 }
@@ -134,28 +149,29 @@ func (op *SetRules) apply(r *Registry) (*Registry, Result) {
 }
 
 func (op *RotateToken) apply(r *Registry) (*Registry, Result) {
-	u, owner := r.ByName(op.Name), r.byToken[op.Token]
+	u, owner := r.ByName(op.Name), r.byToken[op.Token].User
 	switch {
 	case u == nil:
 		return nil, notUser(op.Name)
 	case op.Token == Hash{}:
 		return nil, result(Invalid, "a user needs a token")
-	case owner != nil && (owner != u || u.Token != op.Token):
+	case owner != gate.Nobody && u.Token != op.Token:
 		// This may be an earlier rotation that comes late. It must not end the current token.
 		return nil, tokenUsed()
 	}
 	after := r.replace(op.Name, func(u *User) {
 		if u.Token != op.Token {
 			u.Token, u.Former = op.Token, u.Token
+			u.Serial++
 		}
 		if op.Now {
 			u.Former = Hash{}
 		}
 	})
 	if op.Now {
-		return after, result(Accepted, "%s has a new token, and the former one has ended", op.Name)
+		return after, result(Accepted, "%s has a new token, and all earlier ones have ended", op.Name)
 	}
-	return after, result(Accepted, "%s has a new token. The former one works until the next `lockctl user rotate %[1]s`, which ends it at once with --now", op.Name)
+	return after, result(Accepted, "%s has a new token. The former one works until the next `lockctl user rotate %[1]s`", op.Name)
 }
 
 func (op *RemoveUser) apply(r *Registry) (*Registry, Result) {
@@ -166,16 +182,8 @@ func (op *RemoveUser) apply(r *Registry) (*Registry, Result) {
 	return newRegistry(r.header, slices.Delete(slices.Clone(r.users), i, i+1)), result(Accepted, "%s is no longer a user", op.Name)
 }
 
-func (*OpenAccess) apply(r *Registry) (*Registry, Result) {
-	return r.setOpen(true), result(Accepted, "the cluster is open: requests need no token")
-}
-
 func (*CloseAccess) apply(r *Registry) (*Registry, Result) {
-	return r.setOpen(false), result(Accepted, "the cluster is closed: requests need a token")
-}
-
-func (r *Registry) setOpen(open bool) *Registry {
 	after := *r
-	after.header.Open = open
-	return &after
+	after.header.Open = false
+	return &after, result(Accepted, "the cluster is closed: requests need a token")
 }

@@ -21,7 +21,7 @@ func mustApply(t testing.TB, r *Registry, ops ...Op) *Registry {
 	t.Helper()
 	for _, op := range ops {
 		header, users := r.header, slices.Clone(r.users)
-		after, result := r.Apply(op)
+		after, result := r.Apply(&Command{Caller: gate.Caller{User: Root}, Op: op})
 		if result.Code != Accepted {
 			t.Fatalf("%T %+v: %+v", op, op, result)
 		}
@@ -36,7 +36,7 @@ func mustApply(t testing.TB, r *Registry, ops ...Op) *Registry {
 // wantRefused checks that a registry refuses an operation, does not change, and says part.
 func wantRefused(t *testing.T, what string, r *Registry, op Op, code Code, part string) {
 	t.Helper()
-	after, result := r.Apply(op)
+	after, result := r.Apply(&Command{Caller: gate.Caller{User: Root}, Op: op})
 	if result.Code != code || !strings.Contains(result.Message, part) {
 		t.Errorf("%s: result is %+v, want code %d and %q", what, result, code, part)
 	}
@@ -49,8 +49,8 @@ func wantRefused(t *testing.T, what string, r *Registry, op Op, code Code, part 
 func wantUser(t *testing.T, r *Registry, word, name string) {
 	t.Helper()
 	got := ""
-	if u := r.ByToken(token(word)); u != nil {
-		got = u.Name
+	if c, found := r.ByToken(token(word)); found && r.Accepts(c) {
+		got = c.User.Name()
 	}
 	if got != name {
 		t.Errorf("the token %s belongs to %q, want %q", word, got, name)
@@ -68,8 +68,8 @@ func TestAUserMayDoWhatTheRulesAllow(t *testing.T) {
 	wantUser(t, r, "ann-1", "ann")
 	wantUser(t, r, "ben-1", "")
 	wantUser(t, r, "", "")
-	ci := r.ByName("ci").Number
-	if rule, ok := r.RulesOf(ci).Allows(Lock, mustName(t, "prod/api")); !ok || r.ByNumber(ci).Name != "ci" {
+	ci := r.ByName("ci").ID()
+	if rule, ok := r.RulesOf(ci).Allows(Lock, mustName(t, "prod/api")); !ok || ci.Name() != "ci" {
 		t.Errorf("ci may not lock prod/api: %q", rule)
 	}
 	changed := mustApply(t, r, &SetRules{Name: "ci", Rules: mustRules(t, "read prod")})
@@ -84,17 +84,17 @@ func TestAUserMayDoWhatTheRulesAllow(t *testing.T) {
 
 func TestAUserWhoIsAddedAgainIsANewOne(t *testing.T) {
 	r := mustApply(t, new(Registry), add(t, "ann", "admin"), add(t, "ci", "lock prod"))
-	former := r.ByName("ci").Number
+	former := r.ByName("ci").ID()
 	r = mustApply(t, r, &RotateToken{Name: "ci", Token: token("ci-2")}, &RemoveUser{Name: "ci"})
 	wantUser(t, r, "ci-1", "")
 	wantUser(t, r, "ci-2", "")
-	if r.ByName("ci") != nil || r.ByNumber(former) != nil || r.RulesOf(former) != nil {
+	if r.ByName("ci") != nil || r.Accepts(gate.Caller{User: former}) || r.RulesOf(former) != nil {
 		t.Error("a removed user still has rules")
 	}
 	wantRefused(t, "remove nobody", r, &RemoveUser{Name: "ci"}, NotUser, `"ci" is not a user`)
 	r = mustApply(t, r, add(t, "ci", "lock prod"))
-	if now := r.ByName("ci").Number; now == former || r.ByNumber(former) != nil {
-		t.Errorf("the new user has the number %d, the former one had %d", now, former)
+	if now := r.ByName("ci").ID(); now == former || r.Accepts(gate.Caller{User: former}) {
+		t.Errorf("the new user has the id %s, the former one had %s", now, former)
 	}
 }
 
@@ -146,27 +146,24 @@ func TestTwoUsersNeverShareANameOrAToken(t *testing.T) {
 }
 
 func TestAnOpenClusterNeedsNoUsers(t *testing.T) {
-	name := mustName(t, "prod")
-	may := func(r *Registry, user uint64, verb Verb) bool {
-		_, ok := r.RulesOf(user).Allows(verb, name)
-		return ok
+	if !Open().May(gate.Nobody, Admin, gate.Name{}) {
+		t.Error("an open cluster needs a token")
 	}
-	closed := new(Registry)
-	open := mustApply(t, closed, &OpenAccess{})
-	if !open.Header().Open || !may(open, Nobody, Break) || may(open, Nobody, Admin) {
-		t.Error("in an open cluster, requests without a token may not use all locks, or administer the cluster")
-	}
-	for _, r := range []*Registry{closed, mustApply(t, open, &CloseAccess{})} {
-		if r.Header().Open || may(r, Nobody, Read) {
-			t.Error("in a closed cluster, requests without a token may do something")
-		}
-		if !may(r, Root, Admin) {
-			t.Error("root on a member is not admin")
+	for _, r := range []*Registry{new(Registry), mustApply(t, Open(), &CloseAccess{})} {
+		if r.Accepts(gate.Caller{}) || r.RulesOf(gate.Nobody) != nil || !r.May(Root, Admin, gate.Name{}) {
+			t.Error("a closed cluster lets nobody in, or keeps root out")
 		}
 	}
-	for _, r := range []*Registry{closed, open} {
-		if n := mustApply(t, r, add(t, "ci")).ByName("ci").Number; n == Nobody || n == Root {
-			t.Errorf("the first user has the number %d", n)
+}
+
+func TestOnlyAnAdminWithAValidTokenChangesUsers(t *testing.T) {
+	r := mustApply(t, new(Registry), add(t, "ann", "admin"), add(t, "ci", "break *"), &RotateToken{Name: "ann", Token: token("ann-2"), Now: true})
+	ann := r.ByName("ann").ID()
+	for caller, want := range map[gate.Caller]Code{
+		{}: Unauthenticated, {User: ann}: Unauthenticated, {User: r.ByName("ci").ID()}: Forbidden, {User: ann, Serial: 1}: Accepted,
+	} {
+		if _, got := r.Apply(&Command{Caller: caller, Op: &RemoveUser{Name: "ci"}}); got.Code != want {
+			t.Errorf("%v: code %d, want %d", caller, got.Code, want)
 		}
 	}
 }
@@ -205,9 +202,9 @@ func manyUsers(t testing.TB, n int) *Registry {
 	users := make([]*User, n)
 	for i := range users {
 		name := fmt.Sprintf("u%d", i)
-		users[i] = &User{Name: name, Number: Root + 1 + uint64(i), Token: token(name), Former: token(name + "-0")}
+		users[i] = &User{Name: name, Number: 1 + uint64(i), Token: token(name), Former: token(name + "-0")}
 	}
-	r, err := Load(Header{LastNumber: Root + uint64(n)}, users)
+	r, err := Load(Header{LastNumber: uint64(n)}, users)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -221,7 +218,7 @@ func TestTheNumberOfUsersIsLimited(t *testing.T) {
 }
 
 func TestLoadReturnsWhatTheRegistryHad(t *testing.T) {
-	r := mustApply(t, new(Registry), &OpenAccess{}, add(t, "ann"), add(t, "ci", "lock prod"), add(t, "ben", "admin"),
+	r := mustApply(t, Open(), add(t, "ann"), add(t, "ci", "lock prod"), add(t, "ben", "admin"),
 		&RotateToken{Name: "ci", Token: token("ci-2")}, &RemoveUser{Name: "ann"}, &RemoveUser{Name: "ben"})
 	if got, err := Load(r.Header(), slices.Collect(r.All())); err != nil || !reflect.DeepEqual(got, r) {
 		t.Errorf("loaded %+v, %v, want %+v", got, err, r)
@@ -236,7 +233,7 @@ func TestLoadReturnsWhatTheRegistryHad(t *testing.T) {
 	}
 	for what, users := range map[string][]*User{
 		"no name": {user("", 2, "a")}, "name twice": {user("a", 2, "a"), user("a", 3, "b")}, "number twice": {user("a", 2, "a"), user("b", 2, "b")},
-		"number of root": {user("a", Root, "a")}, "number after the last": {user("a", 10, "a")}, "no token": {user("a", 2, "")},
+		"number of root": {user("a", 0, "a")}, "number after the last": {user("a", 10, "a")}, "no token": {user("a", 2, "")},
 		"token twice": {user("a", 2, "a"), user("b", 3, "a")}, "former token twice": {user("a", 2, "a", "x"), user("b", 3, "b", "x")},
 		"bad rule": {{Name: "a", Number: 2, Token: token("a"), Rules: Rules{{}}}},
 		"too many": make([]*User, MaxUsers+1),

@@ -5,23 +5,18 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strconv"
 	"strings"
+
+	"lockd/gate"
 )
 
-// The users that every cluster has. They have no token and are not in the list of users.
-const (
-	// Nobody is the user of requests without a token. An open cluster lets it use all locks, a
-	// closed one nothing.
-	Nobody uint64 = 0
-	// Root is the administrator of a member's machine, who is admin.
-	Root uint64 = 1
-)
+// Root is the administrator of a member's machine, who is admin. Root has no token and is not in
+// the list of users.
+const Root gate.User = "root"
 
-// rootRules are those of Root, and openRules those of Nobody in an open cluster.
-var (
-	rootRules = Rules{{Verb: Admin, Prefix: true}}
-	openRules = Rules{{Verb: Break, Prefix: true}}
-)
+// adminRules are those of Root, and of gate.Nobody in an open cluster.
+var adminRules = Rules{{Verb: Admin, Prefix: true}}
 
 // Hash is the SHA-256 hash of a token. The zero value stands for no token.
 type Hash [32]byte
@@ -35,8 +30,13 @@ type User struct {
 	// Token is the hash of the current token. Former is that of the token before it, which
 	// works until the next rotation.
 	Token, Former Hash
-	Rules         Rules
+	// Serial counts the rotations. It is the serial of Token; that of Former is one less.
+	Serial uint64
+	Rules  Rules
 }
+
+// ID returns how the lock table knows the user.
+func (u *User) ID() gate.User { return gate.User(u.Name + "#" + strconv.FormatUint(u.Number, 10)) }
 
 // Header is what a registry has beside its users.
 type Header struct {
@@ -51,20 +51,33 @@ type Header struct {
 type Registry struct {
 	header Header
 	// users are in the order of their numbers.
-	users    []*User
-	byNumber map[uint64]*User
-	byToken  map[Hash]*User
+	users   []*User
+	byID    map[gate.User]*User
+	byToken map[Hash]gate.Caller
+}
+
+// Open returns the registry with which every log begins: it has no users, and requests need no
+// token. The founder of a closed cluster applies CloseAccess before it serves.
+func Open() *Registry { return &Registry{header: Header{Open: true}} }
+
+// Of returns the registry of a version of the lock table.
+func Of(view *gate.View) *Registry {
+	if r, ok := view.Policy().(*Registry); ok {
+		return r
+	}
+	return Open() // the table never had another policy
 }
 
 func newRegistry(header Header, users []*User) *Registry {
 	r := &Registry{
 		header: header, users: users,
-		byNumber: make(map[uint64]*User, len(users)), byToken: make(map[Hash]*User, len(users)),
+		byID: make(map[gate.User]*User, len(users)), byToken: make(map[Hash]gate.Caller, len(users)),
 	}
 	for _, u := range users {
-		r.byNumber[u.Number], r.byToken[u.Token] = u, u
+		id := u.ID()
+		r.byID[id], r.byToken[u.Token] = u, gate.Caller{User: id, Serial: u.Serial}
 		if u.Former != (Hash{}) {
-			r.byToken[u.Former] = u
+			r.byToken[u.Former] = gate.Caller{User: id, Serial: u.Serial - 1}
 		}
 	}
 	return r
@@ -76,7 +89,7 @@ func Load(header Header, users []*User) (*Registry, error) {
 	if len(users) > MaxUsers {
 		return nil, fmt.Errorf("%d users are more than %d", len(users), MaxUsers)
 	}
-	names, tokens, last := make(map[string]bool), 0, Root
+	names, tokens, last := make(map[string]bool), 0, uint64(0)
 	for _, u := range users {
 		err := errors.Join(checkName(u.Name), checkRules(u.Rules))
 		switch {
@@ -132,14 +145,25 @@ func (r *Registry) Header() Header { return r.header }
 // All returns the users in the order in which they were added.
 func (r *Registry) All() iter.Seq[*User] { return slices.Values(r.users) }
 
-// ByToken returns the user whose current or former token has the given hash, or nil.
+// ByToken returns who calls with the token of that hash, if it is a current or former one.
 //
 // The look-up need not take constant time. Its duration can at most tell parts of stored hashes,
 // and no token can be found from its hash.
-func (r *Registry) ByToken(token Hash) *User { return r.byToken[token] }
+func (r *Registry) ByToken(token Hash) (caller gate.Caller, found bool) {
+	caller, found = r.byToken[token]
+	return caller, found
+}
 
-// ByNumber returns the user with the given number, or nil.
-func (r *Registry) ByNumber(number uint64) *User { return r.byNumber[number] }
+// Lookup returns the id of the user with the given name, which may be root or nobody.
+func (r *Registry) Lookup(name string) (id gate.User, found bool) {
+	switch u := r.ByName(name); {
+	case u != nil:
+		return u.ID(), true
+	case name == Root.Name():
+		return Root, true
+	}
+	return gate.Nobody, name == "nobody"
+}
 
 // ByName returns the user with the given name, or nil.
 func (r *Registry) ByName(name string) *User {
@@ -153,17 +177,44 @@ func (r *Registry) index(name string) int {
 	return slices.IndexFunc(r.users, func(u *User) bool { return u.Name == name })
 }
 
-// RulesOf returns the rules of the user with the given number, including Nobody and Root. A user
-// who was removed has none.
-func (r *Registry) RulesOf(user uint64) Rules {
-	switch {
-	case user == Root:
-		return rootRules
-	case user == Nobody && r.header.Open:
-		return openRules
-	}
-	if u := r.byNumber[user]; u != nil {
+// RulesOf returns the rules of a user, including gate.Nobody and Root. A user who was removed has
+// none.
+func (r *Registry) RulesOf(user gate.User) Rules {
+	if u := r.byID[user]; u != nil {
 		return u.Rules
 	}
+	if r.Accepts(gate.Caller{User: user}) {
+		return adminRules
+	}
 	return nil
+}
+
+// Accepts implements gate.Policy.
+func (r *Registry) Accepts(c gate.Caller) bool {
+	if u := r.byID[c.User]; u != nil {
+		return c.Serial == u.Serial || c.Serial+1 == u.Serial && u.Former != Hash{}
+	}
+	return c.User == Root || c.User == gate.Nobody && r.header.Open
+}
+
+// May reports whether a rule of the user allows verb on name; see Rules.Allows.
+func (r *Registry) May(user gate.User, verb Verb, name gate.Name) bool {
+	_, ok := r.RulesOf(user).Allows(verb, name)
+	return ok
+}
+
+// MayOpenSession implements gate.Policy. A user who may lock nothing has no use for a session.
+func (r *Registry) MayOpenSession(user gate.User) bool {
+	return slices.ContainsFunc(r.RulesOf(user), func(r Rule) bool { return r.Verb >= Lock })
+}
+
+// MayLock implements gate.Policy.
+func (r *Registry) MayLock(user gate.User, name gate.Name) bool { return r.May(user, Lock, name) }
+
+// MayBreak implements gate.Policy.
+func (r *Registry) MayBreak(user gate.User, name gate.Name) bool { return r.May(user, Break, name) }
+
+// Sees implements gate.Policy.
+func (r *Registry) Sees(user gate.User, w gate.Want) bool {
+	return r.RulesOf(user).Sees(w.Name, w.Scope)
 }

@@ -201,3 +201,30 @@ func (rules Rules) Sees(name gate.Name, scope gate.Scope) bool {
 		return found && r.Name.Kind == gate.Reference && strings.HasPrefix(rest, "/")
 	})
 }
+
+// NextReadable returns the first name at or after from, in the order of kind and text, that the
+// rules allow to read. With it a list skips any number of hidden names in one step.
+func (rules Rules) NextReadable(from gate.Name) (next gate.Name, found bool) {
+	if _, ok := rules.Allows(Read, from); ok {
+		return from, true
+	}
+	before := func(a, b gate.Name) bool { return a.Kind < b.Kind || a.Kind == b.Kind && a.Text < b.Text }
+	for _, r := range rules {
+		// Other names, such as prod-2, stand between prod and the names below it.
+		for _, n := range []gate.Name{r.Name, {Kind: r.Name.Kind, Text: r.Name.Text + "/"}} {
+			if r.matches(n) && before(from, n) && (!found || before(n, next)) {
+				next, found = n, true
+			}
+		}
+	}
+	return next, found
+}
+
+// Strings returns the rules in the form that ParseRule reads.
+func (rules Rules) Strings() []string {
+	texts := make([]string, len(rules))
+	for i, r := range rules {
+		texts[i] = r.String()
+	}
+	return texts
+}

@@ -25,6 +25,7 @@ const (
 	memberid   = "internal/memberid"
 	waitgroup  = "internal/waitgroup"
 	socket     = "internal/unixsocket"
+	usertoken  = "internal/usertoken"
 )
 
 // nondeterminism lists the standard packages whose results differ between
@@ -45,7 +46,7 @@ var layers = map[string]layer{
 		never:   append([]string{"net/http", "encoding/json", "log", "log/slog", "os"}, nondeterminism...),
 	},
 	"cluster": {
-		inside:  []string{"cluster/parallelwrite", "cluster/raftstore", "cluster/readindex", "cluster/timekeeper", "fsm", "fsm/membership", "gate", memberid, waitgroup},
+		inside:  []string{"cluster/parallelwrite", "cluster/raftstore", "cluster/readindex", "cluster/timekeeper", "fsm", "fsm/access", "fsm/membership", "gate", memberid, waitgroup},
 		outside: []string{raft, hclog},
 		never:   []string{"net/http", "log", "log/slog"},
 	},
@@ -63,7 +64,7 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "log", "log/slog"},
 	},
 	"transport/httpapi": {
-		inside:  []string{"api", "cluster", "fsm/membership", "gate", memberid, waitgroup},
+		inside:  []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", memberid, usertoken, waitgroup},
 		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket"},
 		never:   []string{"log/slog"},
 	},
@@ -76,17 +77,18 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "os", "log", "log/slog"},
 	},
 	"client": {
-		inside:  []string{"api", socket, waitgroup},
+		inside:  []string{"api", socket, usertoken, waitgroup},
 		outside: []string{jsonv2, "github.com/coder/websocket", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockctl": {
-		inside:  []string{"api", "client", socket},
+		inside:  []string{"api", "client", "internal/auditlog", socket},
 		outside: []string{cli, "github.com/cpuguy83/go-md2man/v2", "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockd": {
-		inside: []string{"api", "cluster", "cluster/raftstore", "fsm", "gate", "internal/logdedupe", "internal/sdnotify", "transport/httpapi",
+		inside: []string{"api", "cluster", "cluster/raftstore", "fsm", "fsm/access", "fsm/membership", "gate",
+			"internal/auditlog", "internal/logdedupe", "internal/sdnotify", "transport/httpapi",
 			"transport/peer", "transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
 			clusterkey, memberid, socket, waitgroup},
 		outside: []string{cli, yaml, hclog, prom, raft, xsys},

@@ -11,12 +11,14 @@ import (
 	"strings"
 )
 
+// Prefix begins every token.
+const Prefix = "lockd_"
+
 const (
-	prefix        = "lockd_"
 	secretBytes   = 32
 	checksumBytes = 4
 	// textBytes is the length of a token.
-	textBytes = len(prefix) + (secretBytes+checksumBytes)*4/3
+	textBytes = len(Prefix) + (secretBytes+checksumBytes)*4/3
 )
 
 // New returns a new token. It returns an error if random fails.
@@ -26,16 +28,16 @@ func New(random io.Reader) (string, error) {
 		return "", fmt.Errorf("make a token: %w", err)
 	}
 	b = binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
-	return prefix + base64.RawURLEncoding.EncodeToString(b), nil
+	return Prefix + base64.RawURLEncoding.EncodeToString(b), nil
 }
 
 // Hash returns the hash under which the cluster knows a token. It ignores white space around
 // the token. If text is not a token, the error says why and does not repeat the text.
 func Hash(text string) (hash [sha256.Size]byte, err error) {
 	text = strings.TrimSpace(text)
-	encoded, found := strings.CutPrefix(text, prefix)
+	encoded, found := strings.CutPrefix(text, Prefix)
 	if !found {
-		return hash, errors.New("not a token: a token begins with " + prefix)
+		return hash, errors.New("not a token: a token begins with " + Prefix)
 	}
 	if missing := textBytes - len(text); missing > 0 {
 		return hash, fmt.Errorf("the token is cut off: %d of its %d characters are missing", missing, textBytes)

@@ -40,7 +40,7 @@ func TestABrokenTokenIsExplained(t *testing.T) {
 		{"n2-4f2a90c1.AAAA", "begins with lockd_"},
 		{token[1:], "begins with lockd_"},
 		{strings.ToUpper(token), "begins with lockd_"},
-		{prefix, "cut off: 48 of its 54 characters are missing"},
+		{Prefix, "cut off: 48 of its 54 characters are missing"},
 		{token[:53], "cut off: 1 of its 54 characters are missing"},
 		{token + "A", "typing error"},
 		{token + token, "typing error"},
@@ -58,7 +58,7 @@ func TestABrokenTokenIsExplained(t *testing.T) {
 
 func TestEveryWrongOrSwappedCharacterIsFound(t *testing.T) {
 	token := mustNew(t)
-	for i := len(prefix); i < len(token); i++ {
+	for i := len(Prefix); i < len(token); i++ {
 		for _, c := range []byte("Aa0-_ \n=") {
 			wrong := []byte(token)
 			wrong[i] = c
@@ -79,7 +79,7 @@ func checkTypingError(t *testing.T, token, wrong string) {
 
 func FuzzHash(f *testing.F) {
 	f.Add(mustNew(f))
-	f.Add(prefix)
+	f.Add(Prefix)
 	f.Fuzz(func(t *testing.T, text string) {
 		hash, err := Hash(text)
 		if err != nil {

@@ -18,7 +18,10 @@ import (
 // binaries are built once for all tests.
 var binaries real.Binaries
 
-func TestMain(m *testing.M) { os.Exit(real.BuildAndRun(m, &binaries, false)) }
+func TestMain(m *testing.M) {
+	real.KeepDataInMemory()
+	os.Exit(real.BuildAndRun(m, &binaries, false))
+}
 
 // runsPerKind is how often lockctl runs beside each kind. It asks a random node first.
 const runsPerKind = 2

@@ -80,6 +80,7 @@ func TestLocksSurviveTheKillOfAllNodes(t *testing.T) {
 }
 
 func TestAMinorityAnswersThatThereIsNoLeader(t *testing.T) {
+	t.Parallel()
 	c := real.Start(t, binaries, 3)
 	k := newCaller(t, c)
 	k.acquireKey("k", "holder")

@@ -60,7 +60,7 @@ func says(t *testing.T, n *real.Node, words ...string) {
 	t.Helper()
 	var status int
 	var body []byte
-	for deadline := time.Now().Add(foundingTime); ; {
+	for deadline := time.Now().Add(foundingTime); ; <-time.After(20 * time.Millisecond) {
 		status, body = n.Get("/readyz")
 		missing := slices.DeleteFunc(slices.Clone(words), func(word string) bool { return strings.Contains(string(body), word) })
 		if status == http.StatusServiceUnavailable && len(missing) == 0 {
@@ -112,6 +112,7 @@ func awaitOneCluster(t *testing.T, c *real.Cluster) {
 }
 
 func TestEmptiedDirectoriesNeverGrantAgain(t *testing.T) {
+	t.Parallel()
 	for set, emptied := range [][]int{{0}, {1}, {2}, {0, 1}, {0, 2}, {1, 2}} {
 		var names []string
 		for _, i := range emptied {
@@ -256,6 +257,7 @@ func TestNodesThatDisagreeFoundNothing(t *testing.T) {
 // Nodes are killed while they found the cluster and join it. They must then end up with three
 // voters without help.
 func TestNodesKilledWhileTheyFoundACluster(t *testing.T) {
+	t.Parallel()
 	for range 4 {
 		seed := rand.Uint64()
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
@@ -283,12 +285,13 @@ func TestNodesKilledWhileTheyFoundACluster(t *testing.T) {
 // The second and the third node are killed while they join with the lines that the first one has
 // printed, and the first one is killed, too. The operator runs the same commands again.
 func TestNodesKilledWhileTheyJoin(t *testing.T) {
+	t.Parallel()
 	for range 3 {
 		seed := rand.Uint64()
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))
-			c := real.New(t, binaries, 3)
+			c := real.NewClosed(t, binaries, 3)
 			first := c.Nodes[0]
 			commands := map[*real.Node][]string{first: {"init"}}
 			launch := func(n *real.Node) {
@@ -300,6 +303,7 @@ func TestNodesKilledWhileTheyJoin(t *testing.T) {
 			}
 			launch(first)
 			c.Await(foundingTime, "n1 founds a cluster", first.Ready)
+			c.AddAdmin()
 			text, err := os.ReadFile(first.Log)
 			if err != nil {
 				t.Fatal(err)

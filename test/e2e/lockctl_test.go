@@ -73,6 +73,7 @@ func TestLockctlShowsAndMovesTheLeader(t *testing.T) {
 }
 
 func TestLockctlExitCodesTellWrongUsageFromAnUnreachableCluster(t *testing.T) {
+	t.Parallel()
 	c := real.New(t, binaries, 3) // of which no node runs
 	k := newTool(t, c)
 	for _, args := range [][]string{

@@ -23,5 +23,6 @@ func prepared(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
+	real.KeepDataInMemory()
 	return real.BuildAndRun(m, &binaries, raceDetector)
 }

@@ -40,6 +40,8 @@ type pageProgram struct {
 	tools []string
 	// work is the command of a program that runs one.
 	work []string
+	// token is that of a user, or empty.
+	token string
 }
 
 // pagePrograms returns the programs in docs/HTTP.md. It skips those whose tools are missing.
@@ -95,7 +97,7 @@ func (p *pageProgram) missingTool() string {
 func (p *pageProgram) start(t *testing.T, key, urls string) *holding {
 	t.Helper()
 	cmd := exec.Command(p.tools[0], append([]string{p.file, key}, p.work...)...)
-	cmd.Env = append(os.Environ(), "LOCKD_ADDR="+urls)
+	cmd.Env = append(os.Environ(), "LOCKD_ADDR="+urls, "LOCKD_TOKEN="+p.token)
 	return start(t, cmd)
 }
 
@@ -158,13 +160,14 @@ func TestThePagesProgramsHoldTheLockWhileTheyWork(t *testing.T) {
 	k := newCaller(t, c)
 	urls := loseAnswers(t, c.Nodes[0])
 	for _, p := range pagePrograms(t) {
+		p.token = read[api.Credentials](k.post(http.StatusOK, "/v1/users", api.UserAdd{Name: p.name, Allow: []string{"lock *"}})).Token
 		first := p.hold(t, p.name, urls)
 		second := p.start(t, p.name, urls)
 		c.Await(maxGap, "the second program waits", func() bool { return len(k.key(p.name).Waiters) == 1 })
 		first.finish(t)
 		second.awaitLine(t)
-		if got := k.key(p.name); !got.Occupied {
-			t.Errorf("%s works without the lock", p.name)
+		if got := k.key(p.name); !got.Occupied || got.Holders[0].User != p.name {
+			t.Errorf("%s works without the lock, or without its token", p.name)
 		}
 		second.finish(t)
 		if got := k.key(p.name); got.Occupied {
@@ -209,6 +212,7 @@ func TestThePagesProgramsEndTheirWorkBeforeTheLeaseIsOver(t *testing.T) {
 }
 
 func TestThePagesProgramsSurviveTheLossOfTheLeader(t *testing.T) {
+	t.Parallel()
 	for name, signal := range map[string]syscall.Signal{"killed": syscall.SIGKILL, "frozen": syscall.SIGSTOP} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

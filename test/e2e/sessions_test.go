@@ -31,6 +31,7 @@ func TestASessionExpiresAfterItsTTLAndNotMuchLater(t *testing.T) {
 }
 
 func TestASessionThatIsKeptAliveOutlivesItsTTLAndTheLeader(t *testing.T) {
+	t.Parallel()
 	c := real.Start(t, binaries, 3)
 	k := newCaller(t, c)
 	const ttl = 3 * time.Second

@@ -14,6 +14,7 @@ import (
 
 	"lockd/api"
 	"lockd/test/history"
+	"lockd/test/real"
 )
 
 // An answer is the result of one attempt.
@@ -31,10 +32,10 @@ type answer struct {
 type caller struct{ http *http.Client }
 
 func newCaller() *caller {
-	return &caller{http: &http.Client{Transport: &http.Transport{
+	return &caller{http: &http.Client{Transport: real.Authenticate(&http.Transport{
 		DialContext:         (&net.Dialer{Timeout: 500 * time.Millisecond}).DialContext,
 		MaxIdleConnsPerHost: 16,
-	}}}
+	})}}
 }
 
 // send makes one attempt. A body that can be read only once keeps net/http from repeating

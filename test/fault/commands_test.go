@@ -3,10 +3,14 @@ package fault
 import (
 	"bufio"
 	"bytes"
+	"crypto/tls"
+	"fmt"
 	"io"
 	"net/http"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,7 +24,8 @@ func TestThreeCommandsMakeACluster(t *testing.T) {
 	needNamespaces(t)
 	net := newNetwork(t, 3)
 	began := time.Now()
-	lines := net.run(t, 0, "init")
+	homes := []string{t.TempDir(), t.TempDir(), t.TempDir()}
+	lines := net.run(t, 0, homes[0], "init")
 	joins := regexp.MustCompile(`sudo lockd (join \S+ \S+)\n`)
 	var commands [][]string
 	for len(commands) < 2 {
@@ -33,11 +38,13 @@ func TestThreeCommandsMakeACluster(t *testing.T) {
 		}
 	}
 	for i, command := range commands {
-		net.run(t, i+1, command...)
+		net.run(t, i+1, homes[i+1], command...)
 	}
 	said := ""
 	lockctl := func(node int, args ...string) bool {
-		out, err := exec.Command("ip", append([]string{"netns", "exec", net.space(node), binaries.Lockctl()}, args...)...).CombinedOutput()
+		cmd := exec.Command("ip", append([]string{"netns", "exec", net.space(node), binaries.Lockctl()}, args...)...)
+		cmd.Dir = homes[node]
+		out, err := cmd.CombinedOutput()
 		said = string(out)
 		return err == nil
 	}
@@ -54,21 +61,46 @@ func TestThreeCommandsMakeACluster(t *testing.T) {
 	if !lockctl(1, "key", "acquire", "k", "--run-id", "a") || lockctl(2, "key", "acquire", "k", "--run-id", "b") {
 		t.Errorf("the cluster does not lock: %s", said)
 	}
-	outside := http.Client{Timeout: 5 * time.Second}
-	for _, port := range []string{":7410", ":7411"} {
-		if answer, err := outside.Get("http://" + net.address(1) + port + "/readyz"); err == nil {
-			t.Errorf("plain HTTP is answered at %s: %s", port, answer.Status)
+	if !lockctl(1, "user", "add", "ci", "--allow", "lock prod", "--file", "ci.lockd") {
+		t.Fatal(said)
+	}
+	checkFromOutside(t, net, filepath.Join(homes[1], "ci.lockd"))
+}
+
+// checkFromOutside checks that a client on another machine needs the credentials file and nothing else.
+func checkFromOutside(t *testing.T, net *network, credentials string) {
+	t.Setenv("LOCKD_CREDENTIALS", credentials)
+	for ref, want := range map[string]int{"prod/api": 0, "staging": 77} {
+		run := exec.Command(binaries.Lockctl(), "run", ref, "--", "true")
+		if out, _ := run.CombinedOutput(); run.ProcessState.ExitCode() != want {
+			t.Errorf("run %s: %v, want %d: %s", ref, run.ProcessState, want, out)
+		}
+	}
+	stranger := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	defer stranger.CloseIdleConnections()
+	const noAnswer = 0
+	for url, want := range map[string][]int{
+		"http://%s:7410/readyz":    {noAnswer, http.StatusBadRequest}, // Go's server says to use HTTPS
+		"http://%s:7411/readyz":    {noAnswer},
+		"https://%s:7410/v1/locks": {http.StatusUnauthorized},
+	} {
+		status := noAnswer
+		if answer, err := stranger.Get(fmt.Sprintf(url, net.address(1))); err == nil {
+			status = answer.StatusCode
 			_ = answer.Body.Close()
+		}
+		if !slices.Contains(want, status) {
+			t.Errorf("%s: status %d, want %v", url, status, want)
 		}
 	}
 }
 
 // run runs lockd with args on a node, as an operator would, until the test ends. It returns the
 // output.
-func (n *network) run(t *testing.T, node int, args ...string) *bufio.Reader {
+func (n *network) run(t *testing.T, node int, dir string, args ...string) *bufio.Reader {
 	t.Helper()
 	cmd := exec.Command("ip", append([]string{"netns", "exec", n.space(node), binaries.Lockd()}, args...)...)
-	cmd.Dir = t.TempDir()
+	cmd.Dir = dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	log := new(bytes.Buffer)
 	cmd.Stderr = log

@@ -56,10 +56,10 @@ func (n *network) peerAddr(node int) string { return fmt.Sprintf("%s:%d", n.addr
 // cluster returns a cluster with its nodes in the namespaces. It does not start them.
 func (n *network) cluster(args ...string) *real.Cluster {
 	n.tb.Helper()
-	c := real.New(n.tb, binaries, n.nodes, append([]string{"--insecure"}, args...)...)
+	c := real.NewClosed(n.tb, binaries, n.nodes, args...)
 	for i, node := range c.Nodes {
 		node.Prefix = []string{"ip", "netns", "exec", n.space(i)}
-		node.URL = fmt.Sprintf("http://%s:%d", n.address(i+1), clientPort)
+		node.URL = fmt.Sprintf("https://%s:%d", n.address(i+1), clientPort)
 		node.PeerAddr = n.peerAddr(i)
 	}
 	return c

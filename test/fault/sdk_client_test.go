@@ -12,6 +12,7 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/test/history"
+	"lockd/test/real"
 )
 
 // An sdkClient uses the Go SDK, over a stream or over plain HTTP.
@@ -26,7 +27,8 @@ type sdkClient struct {
 func newSDKClient(name string, nodes []string, home int, plain bool, recorder *history.Recorder) (*sdkClient, error) {
 	turned := append(append([]string(nil), nodes[home%len(nodes):]...), nodes[:home%len(nodes)]...)
 	c, err := client.New(client.Config{
-		Addrs: turned, Name: name, TTL: sessionTTL, PlainHTTP: plain, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
+		Credentials: real.Credentials(),
+		Addrs:       turned, Name: name, TTL: sessionTTL, PlainHTTP: plain, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	})
 	if err != nil {
 		return nil, err

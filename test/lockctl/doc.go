@@ -24,5 +24,5 @@
 //	                         it is ready; NAME is n1, n2, n3, leader or all
 //
 // The condition [root] says that the tests run as root, and [namespaces] that they can also
-// create namespaces, as a container has.
+// create namespaces, as a container has. [installed] says that a node runs as a service here.
 package lockctl

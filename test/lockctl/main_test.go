@@ -16,7 +16,10 @@ const parallelScripts = 8
 // binaries are built once for all tests.
 var binaries real.Binaries
 
-func TestMain(m *testing.M) { os.Exit(prepared(m)) }
+func TestMain(m *testing.M) {
+	real.KeepDataInMemory()
+	os.Exit(prepared(m))
+}
 
 func prepared(m *testing.M) int {
 	flag.Parse()

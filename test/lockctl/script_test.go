@@ -35,6 +35,9 @@ func condition(name string) (bool, error) {
 	switch name {
 	case "root":
 		return os.Geteuid() == 0, nil
+	case "installed":
+		_, err := os.Stat("/var/lib/lockd")
+		return err == nil, nil
 	case "namespaces":
 		return exec.Command("unshare", "--pid", "--fork", "--mount-proc", "true").Run() == nil, nil
 	}

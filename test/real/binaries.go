@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 )
 
 // Binaries is a folder that contains lockd and lockctl.
@@ -22,6 +23,7 @@ func Build(dir string, race bool) (Binaries, error) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
+	syscall.Sync() // else the first fsyncs of the nodes wait for all that the build has written
 	return Binaries(dir), nil
 }
 

@@ -36,13 +36,15 @@ type Cluster struct {
 	// key is the file with the cluster key.
 	key  string
 	args []string
+	// closed is set by NewClosed.
+	closed bool
 }
 
 // New returns a cluster of size nodes that are not started yet. All nodes get args as further
 // flags.
 func New(tb testing.TB, binaries Binaries, size int, args ...string) *Cluster {
 	tb.Helper()
-	dir := tb.TempDir()
+	dir := clusterDir(tb)
 	c := &Cluster{tb: tb, binaries: binaries, key: filepath.Join(dir, "cluster.key"), args: args, HTTP: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 512}}}
 	NewKey(tb, c.key)
 	port := Ports(tb, 2*size)
@@ -86,6 +88,9 @@ func (c *Cluster) StartAll() {
 		}
 	}
 	c.AwaitReady(c.Nodes...)
+	if c.closed {
+		c.AddAdmin()
+	}
 	c.Await(readyTimeout, "all nodes vote", func() bool { return c.Nodes[0].Voters() == len(c.Nodes) })
 }
 

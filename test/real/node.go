@@ -116,7 +116,7 @@ func (n *Node) Copy(name string) *Node {
 	port := Ports(n.tb, 2)
 	c := &Node{
 		Name: n.Name, URL: "http://" + loopback(port), PeerAddr: loopback(port + 1), Args: []string{"--peer-advertise=" + loopback(port+1)},
-		Dir: filepath.Join(n.tb.TempDir(), name), Log: filepath.Join(filepath.Dir(n.Log), name+".log"), tb: n.tb, cluster: n.cluster,
+		Dir: filepath.Join(clusterDir(n.tb), name), Log: filepath.Join(filepath.Dir(n.Log), name+".log"), tb: n.tb, cluster: n.cluster,
 	}
 	if err := os.CopyFS(c.Dir, os.DirFS(n.Dir)); err != nil {
 		n.tb.Fatal(err)

@@ -299,7 +299,7 @@ func (x *worker) breakHold(lock gate.Lock) {
 		if h.Run == "" || !x.rng.chance(chance) {
 			continue
 		}
-		var op gate.Op = &gate.Break{Name: h.Name, Token: h.Token, Reason: "test", Actor: x.client.name}
+		var op gate.Op = &gate.Break{Name: h.Name, Token: h.Token, Reason: "test"}
 		if x.rng.chance(100) {
 			op = &gate.ReleaseRun{Run: h.Run}
 		}

@@ -26,7 +26,7 @@ const (
 const (
 	defaultSeeds      = 10_000
 	defaultOperations = 2000
-	defaultTime       = 40 * time.Second
+	defaultTime       = 20 * time.Second
 	defaultShrinkTime = 30 * time.Second
 	// checkEvery is the number of entries between two full checks of each table.
 	checkEvery = 512

@@ -105,7 +105,7 @@ func (s *monitor) examine(leader string, view *gate.View) {
 		w.counters.elections.Add(1)
 	}
 	for run, since := range s.waiting {
-		switch request := view.RequestOf(run); {
+		switch request := view.RequestOf(gate.Owner{Run: run}); {
 		case request != nil || calm.IsZero():
 			s.waiting[run] = time.Time{}
 		case since.Before(calm): // trouble may have come and gone unseen: without a leader nobody looks
@@ -163,6 +163,9 @@ func check(view *gate.View) error {
 	}
 	for x := range view.AllEndings() {
 		load.Ending(x)
+	}
+	for x := range view.AllBreaks() {
+		load.Break(x)
 	}
 	_, err := load.Table()
 	return err

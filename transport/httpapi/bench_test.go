@@ -16,6 +16,7 @@ import (
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/transport/httpapi"
 )
@@ -130,3 +131,8 @@ func (d discard) WriteHeader(status int) {
 		panic(status)
 	}
 }
+
+var openRegistry = access.Open()
+
+func (*tableNode) Users() *access.Registry       { return openRegistry }
+func (*tableNode) UsersChanged() <-chan struct{} { return nil }

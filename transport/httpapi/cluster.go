@@ -54,7 +54,7 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 func (s *Server) serveReady(x *exchange, _ *request) {
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
 	defer cancel()
-	x.send(s.query(ctx, &operation{query: &query{Op: queryReady}}))
+	x.send(s.query(ctx, &operation{who: &x.who, query: &query{Op: queryReady}}))
 }
 
 // serveIsLeader answers 200 on the leader only, for load balancers.

@@ -64,7 +64,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	c := &clientConn{Conn: conn, all: l.connections, isLocal: l.isLocal, address: l.connections.proxies.client(conn.RemoteAddr().String()), opened: time.Now().UnixNano()}
 	c.idleSince.Store(c.opened)
 	if surplus := l.connections.add(c); surplus != nil {
-		l.connections.log.report(surplus.address, l.connections.limit)
+		l.connections.log.report(surplus.address.String(), l.connections.limit)
 		_ = surplus.Close() // the server gets the error
 	}
 	return c, nil

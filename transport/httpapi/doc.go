@@ -3,7 +3,8 @@
 //
 // A request takes this way:
 //
-//   - routes.go lists every path with the function that decodes its requests.
+//   - routes.go lists every path with the right that it needs and the function that decodes its
+//     requests. auth.go finds out who the caller is.
 //   - request.go checks the values of a request. keys.go, locks.go and sessions.go
 //     make them into an operation: a command, a query or a keepalive.
 //   - exchange.go carries out one operation for an HTTP request. stream.go carries

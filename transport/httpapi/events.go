@@ -14,6 +14,7 @@ import (
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/memberid"
 )
@@ -21,13 +22,16 @@ import (
 // serveEvents streams the changes of the lock table as Server-Sent Events (WHATWG HTML,
 // section 9.2), from now on or after Last-Event-ID.
 func (s *Server) serveEvents(x *exchange, r *request) {
-	filter := eventFilter{prefix: r.nameParam("prefix"), kinds: r.eventKinds()}
+	filter := eventFilter{caller: x.who.Caller, prefix: r.nameParam("prefix"), kinds: r.eventKinds()}
 	after := r.lastEventID(x.r.Header.Get("Last-Event-Id"))
+	if r.problem == nil {
+		r.problem = x.check(filter.check)
+	}
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return
 	}
-	client := s.config.Proxies.client(x.r.RemoteAddr)
+	client := x.who.account
 	if !s.eventStreams.take(client) {
 		x.refuse(api.NewProblem(api.CodeOverloaded, "the node serves as many event streams as it can; try another node"))
 		return
@@ -87,8 +91,29 @@ func (r *request) lastEventID(text string) cluster.EventID {
 
 // eventFilter says which events a stream wants. Empty fields want all.
 type eventFilter struct {
+	caller gate.Caller
 	prefix string
 	kinds  []api.EventKind
+}
+
+// check returns the problem of a caller who may read no name with the prefix.
+func (f *eventFilter) check(users *access.Registry) *api.Problem {
+	if p := checkCaller(users, f.caller); p != nil {
+		return p
+	}
+	for _, kind := range []gate.Kind{gate.Key, gate.Reference} {
+		if next, found := users.RulesOf(f.caller.User).NextReadable(gate.Name{Kind: kind, Text: f.prefix}); found && strings.HasPrefix(next.Text, f.prefix) {
+			return nil
+		}
+	}
+	return forbidden(f.caller.User, access.Read, gate.Name{Kind: gate.Reference, Text: f.prefix + "*"})
+}
+
+// sees reports whether the caller may learn of an event. An event of another user's session has no
+// name, and so needs a rule for all names.
+func (f *eventFilter) sees(users *access.Registry, e *gate.Event) bool {
+	isOwn := e.User == f.caller.User || e.Kind == gate.EventLeader
+	return users.Accepts(f.caller) && (isOwn && e.Name.Kind == 0 || users.Sees(f.caller.User, gate.Want{Name: e.Name, Scope: max(e.Scope, e.FormerScope)}))
 }
 
 func (f *eventFilter) wants(e *gate.Event) bool {
@@ -107,13 +132,17 @@ type eventStream struct {
 	seen, sent cluster.EventID
 }
 
-// run copies events until the client leaves, the node drains, or the client is too slow.
+// run copies events until the client leaves, the node drains, or the client is too slow or loses its right.
 func (s *eventStream) run(subscription *cluster.Subscription) {
-	ctx, cancel := context.WithCancel(s.x.r.Context())
-	defer cancel()
-	defer context.AfterFunc(s.x.s.draining, cancel)()
-	for more := s.write([]byte(": lockd\n\n")); more; {
+	ctx, cancel := context.WithCancelCause(s.x.r.Context())
+	defer cancel(nil)
+	defer context.AfterFunc(s.x.s.draining, func() { cancel(nil) })()
+	defer s.x.s.watchAccess(s.filter.check, func(p *api.Problem) { cancel(p) })()
+	for more := s.write([]byte(": lockd\n\n")); more && ctx.Err() == nil; {
 		more = s.next(ctx, subscription)
+	}
+	if p, revoked := errors.AsType[*api.Problem](context.Cause(ctx)); revoked {
+		s.sendDropped(p)
 	}
 }
 
@@ -138,17 +167,18 @@ func (s *eventStream) next(ctx context.Context, subscription *cluster.Subscripti
 		return s.sendHeartbeat()
 	case errors.Is(err, cluster.ErrTooOld):
 		s.x.s.metrics.dropped.Inc()
-		s.sendDropped()
+		s.sendDropped(api.NewProblem(api.CodeTooOld, "this reader was too slow and events are gone from this node; read the state anew and start a stream without Last-Event-ID"))
 	}
 	return false
 }
 
 func (s *eventStream) sendEvents(events []cluster.Event) bool {
 	var message bytes.Buffer
+	users := s.x.s.node.Users()
 	for i := range events {
 		e := &events[i]
 		s.seen = e.ID
-		if s.filter.wants(&e.Event) {
+		if s.filter.wants(&e.Event) && s.filter.sees(users, &e.Event) {
 			s.sent = e.ID
 			message.Write(s.x.s.eventTexts.of(e))
 		}
@@ -197,9 +227,8 @@ func (s *eventStream) sendHeartbeat() bool {
 	return s.write([]byte(message))
 }
 
-// sendDropped tells a slow client why its stream ends.
-func (s *eventStream) sendDropped() {
-	p := api.NewProblem(api.CodeTooOld, "this reader was too slow and events are gone from this node; read the state anew and start a stream without Last-Event-ID")
+// sendDropped tells the client why its stream ends.
+func (s *eventStream) sendDropped(p *api.Problem) {
 	s.write(fmt.Appendf(nil, "event: %s\ndata: %s\n\n", api.EventDropped, marshal(p)))
 }
 
@@ -218,7 +247,10 @@ func eventID(id cluster.EventID) string { return fmt.Sprintf("%d-%d", id.Index, 
 func event(e *gate.Event) *api.Event {
 	described := &api.Event{
 		Kind: api.EventKind(e.Kind.String()), At: wallTime(e.At), RunID: e.Run, Session: e.Session.String(),
-		Token: e.Token, Reason: e.Reason, Actor: e.Actor,
+		Token: e.Token, Reason: e.Reason, User: e.User.Name(),
+	}
+	if e.Kind == gate.EventBroken {
+		described.By, described.Actor = e.By.User.Name(), e.By.Address
 	}
 	described.Key, described.Ref = keyAndRef(e.Name)
 	if e.Name.Kind != 0 {

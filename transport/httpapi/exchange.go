@@ -1,8 +1,10 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"io"
@@ -52,6 +54,7 @@ type exchange struct {
 	w     http.ResponseWriter
 	r     *http.Request
 	begun time.Time
+	who   identity
 	// route is the name of the request's route, for the metrics.
 	route     string
 	requestID string
@@ -149,7 +152,7 @@ func (x *exchange) carryOut(op *operation) {
 // the connection breaks (rule 9).
 func (x *exchange) command(op *operation) {
 	// The node keeps the session of a waiting request alive until this context ends.
-	ctx := cluster.WithClient(x.r.Context(), x.s.config.Proxies.client(x.r.RemoteAddr))
+	ctx := cluster.WithClient(x.r.Context(), x.who.account)
 	reply, err := x.s.node.Do(ctx, op.command)
 	if err != nil {
 		x.refuse(nodeProblem(err, op.command))
@@ -220,6 +223,12 @@ func (x *exchange) send(a response) {
 	switch a.status {
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		header.Set("Retry-After", strconv.Itoa(int(retryAfter.Seconds())))
+	case http.StatusUnauthorized:
+		header.Set("WWW-Authenticate", `Bearer realm="lockd"`)
+		if x.r.Header.Get("Sec-Fetch-Site") == "" { // a browser would ask for a password
+			header.Add("WWW-Authenticate", `Basic realm="lockd"`)
+		}
+		header.Set("Connection", "close")
 	case http.StatusRequestEntityTooLarge:
 		header.Set("Connection", "close")
 	}
@@ -288,7 +297,7 @@ func validRequestID(id string) bool {
 // bounds the time.
 func (s *Server) query(ctx context.Context, op *operation) response {
 	if op.query.isList() {
-		end, ok := s.lists.begin(ctx, op.remote)
+		end, ok := s.lists.begin(ctx, cmp.Or(op.who.account, op.who.Address))
 		if !ok {
 			return refusal(tooManyLists())
 		}
@@ -309,11 +318,9 @@ func (s *Server) query(ctx context.Context, op *operation) response {
 		return refusal(api.NewProblem(api.CodeNoLeader, "the node has heard of no leader and cannot say how old its version is; ask another node"))
 	case err != nil:
 		return refusal(nodeProblem(err, nil))
-	case len(body) > 0:
-		a.status, a.body = http.StatusOK, jsontext.Value(body)
+	case len(body) > 2:
+		a.status, a.body = int(binary.BigEndian.Uint16(body)), jsontext.Value(body[2:])
 		return a
-	case op.query.Op == querySession:
-		return refusal(noSession())
 	}
 	return refusal(api.NewProblem(api.CodeInternal, "the leader does not understand this read; let all nodes run the same version"))
 }

@@ -41,11 +41,11 @@ func (n *failingNode) Read(ctx context.Context, query []byte) ([]byte, uint64, e
 	return n.Node.Read(ctx, query)
 }
 
-func (n *failingNode) Keepalive(ctx context.Context, ids []gate.SessionID) ([]cluster.Lease, error) {
+func (n *failingNode) Keepalive(ctx context.Context, caller gate.Caller, ids []gate.SessionID) ([]cluster.Lease, error) {
 	if n.err != nil {
 		return nil, n.err
 	}
-	return n.Node.Keepalive(ctx, ids)
+	return n.Node.Keepalive(ctx, caller, ids)
 }
 
 func (n *failingNode) ReadStale(ctx context.Context, query []byte) ([]byte, uint64, time.Duration, error) {

@@ -34,6 +34,8 @@ type harness struct {
 	node    *cluster.Node
 	server  *httpapi.Server
 	checker *httpapitest.Checker
+	// token is sent with each request, unless it is empty.
+	token string
 }
 
 // withNode runs the test against a node that leads.
@@ -124,6 +126,7 @@ type answer struct {
 func (h *harness) call(ctx context.Context, method, path, body string, fields ...string) *answer {
 	h.t.Helper()
 	request := httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body))
+	request.Header = h.header()
 	if body != "" {
 		request.Header.Set("Content-Type", api.ContentJSON)
 	}
@@ -143,6 +146,13 @@ func (h *harness) call(ctx context.Context, method, path, body string, fields ..
 		h.t.Fatal(err)
 	}
 	return &answer{t: h.t, status: got.StatusCode, header: got.Header, body: text}
+}
+
+func (h *harness) header() http.Header {
+	if h.token == "" {
+		return http.Header{}
+	}
+	return http.Header{"Authorization": {"Bearer " + h.token}}
 }
 
 // aborts has the server handle a request. It reports whether the server cut the connection.

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -85,7 +86,7 @@ func (r *request) breakHold(name gate.Name, token uint64, reason string, client 
 		r.refuseField("reason", "is missing; say why, for the history of the lock")
 	}
 	r.checkText("reason", reason, gate.MaxReasonBytes)
-	op := &gate.Break{Name: name, Token: token, Reason: reason, Actor: r.callerHost()}
+	op := &gate.Break{Name: name, Token: token, Reason: reason}
 	if client != nil {
 		op.Client = r.client(client)
 	}
@@ -142,6 +143,17 @@ func getHistory(r *request) operation {
 	return r.ask(query{Op: queryHistory, Kind: name.Kind, Text: name.Text})
 }
 
+func listBreaks(r *request) operation {
+	q := query{Op: queryBreaks, Text: r.nameParam("prefix"), Limit: r.pageSize()}
+	if after := r.params.Get("after"); after != "" {
+		var err error
+		if q.Number, err = strconv.ParseUint(after, 10, 64); err != nil {
+			r.refuseField("after", "is not a place in the list of breaks; send next of the page before")
+		}
+	}
+	return r.ask(q)
+}
+
 func checkToken(r *request) operation {
 	var b api.Check
 	r.read(&b)
@@ -154,7 +166,7 @@ func checkToken(r *request) operation {
 }
 
 func getRun(r *request) operation {
-	q := query{Op: queryRun, Text: r.runArg(), Limit: r.pageSize()}
+	q := query{Op: queryRun, User: r.nameParam("user"), Text: r.runArg(), Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
 		name, ok := parseNameCursor(after)
 		if !ok {

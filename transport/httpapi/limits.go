@@ -69,6 +69,9 @@ const (
 	// once. A list of names shows no more of each name.
 	partSize = 10
 
+	// maxSessionsSeen is how many sessions the server looks at for one page. A page may be empty if all
+	// are other users'.
+	maxSessionsSeen = 10_000
 	// maxLists limits the lists that a node reads at the same time, and maxClientLists those
 	// for the clients of one address. A read waits for its turn for listWait at most.
 	maxLists       = 128

@@ -1,18 +1,18 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"hash/maphash"
-	"net"
 
 	"lockd/api"
 )
 
-// listLimiter limits the lists that a node reads at the same time. The clients of one address
+// listLimiter limits the lists that a node reads at the same time. The clients of one account
 // can have only a share of them, so that others can still look when one client asks for many.
 type listLimiter struct {
 	all chan struct{}
-	// shares has one semaphore for all addresses with the same hash.
+	// shares has one semaphore for all accounts with the same hash.
 	shares [listShares]chan struct{}
 	seed   maphash.Seed
 }
@@ -28,7 +28,7 @@ func newListLimiter() *listLimiter {
 // asList has a handler count as a list. It is for those that take longer than others.
 func (s *Server) asList(serve func(*exchange, *request)) func(*exchange, *request) {
 	return func(x *exchange, r *request) {
-		end, ok := s.lists.begin(x.r.Context(), x.r.RemoteAddr)
+		end, ok := s.lists.begin(x.r.Context(), cmp.Or(x.who.account, x.who.Address))
 		if !ok {
 			x.refuse(tooManyLists())
 			return
@@ -42,16 +42,12 @@ func tooManyLists() *api.Problem {
 	return api.NewProblem(api.CodeOverloaded, "too many lists are being read; try again after the time in Retry-After")
 }
 
-// begin waits until a client may read a list. remote is its address. begin returns false if that
+// begin waits until a client may read a list. begin returns false if that
 // takes longer than listWait, or if ctx ends. Otherwise the caller must call end.
-func (l *listLimiter) begin(ctx context.Context, remote string) (end func(), ok bool) {
+func (l *listLimiter) begin(ctx context.Context, client string) (end func(), ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, listWait)
 	defer cancel()
-	host, _, err := net.SplitHostPort(remote)
-	if err != nil {
-		host = remote
-	}
-	share := l.shares[maphash.String(l.seed, host)%listShares]
+	share := l.shares[maphash.String(l.seed, client)%listShares]
 	select {
 	case share <- struct{}{}:
 	case <-ctx.Done():

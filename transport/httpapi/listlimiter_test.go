@@ -12,15 +12,15 @@ func TestOneAddressCannotReadAllLists(t *testing.T) {
 		var end func()
 		for i := range maxClientLists {
 			var ok bool
-			if end, ok = begin("10.0.0.1:1"); !ok {
+			if end, ok = begin("10.0.0.1"); !ok {
 				t.Fatalf("refused after %d", i)
 			}
 		}
-		if _, ok := begin("10.0.0.1:2"); ok {
+		if _, ok := begin("10.0.0.1"); ok {
 			t.Error("no limit")
 		}
 		others := 0
-		for _, other := range []string{"10.0.0.2:1", "10.0.0.3:1", "10.0.0.4:1", "[::1]:1"} {
+		for _, other := range []string{"10.0.0.2", "10.0.0.3", "10.0.0.4", "[::1]"} {
 			if _, ok := begin(other); ok {
 				others++
 			}
@@ -29,7 +29,7 @@ func TestOneAddressCannotReadAllLists(t *testing.T) {
 			t.Error("others are refused")
 		}
 		end()
-		if _, ok := begin("10.0.0.1:2"); !ok {
+		if _, ok := begin("10.0.0.1"); !ok {
 			t.Error("refused although one has ended")
 		}
 	})

@@ -10,12 +10,14 @@ import (
 	"testing"
 
 	"lockd/cluster"
+	"lockd/fsm/access"
 	"lockd/fsm/membership"
 )
 
 // leaderless is a node that knows no leader.
 type leaderless struct{ Node }
 
+func (leaderless) Users() *access.Registry                                   { return access.Open() }
 func (leaderless) Leader() (name, clientURL string, term uint64, known bool) { return "", "", 0, false }
 func (leaderless) Events() *cluster.EventLog                                 { return new(cluster.EventLog) }
 func (leaderless) ListMembers() []membership.Listed                          { return nil }

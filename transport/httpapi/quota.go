@@ -1,8 +1,11 @@
 package httpapi
 
 import (
+	"net"
+	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// quota limits how many of something clients have at the same time. One address can have half of
+// quota limits how many of something clients have at the same time. One account can have half of
 // it, so that no client shuts out all others.
 type quota struct {
 	limit int
@@ -19,18 +22,18 @@ type quota struct {
 
 	mu      sync.Mutex
 	total   int
-	clients map[netip.Addr]int
+	clients map[string]int
 }
 
 func newQuota(limit int, log *limitLog) *quota {
-	return &quota{limit: limit, log: log, clients: make(map[netip.Addr]int)}
+	return &quota{limit: limit, log: log, clients: make(map[string]int)}
 }
 
 // take counts one more for the client. It returns false if that is too many. Otherwise the caller
 // must call giveBack.
-func (q *quota) take(client netip.Addr) bool {
+func (q *quota) take(client string) bool {
 	q.mu.Lock()
-	ok := q.total < q.limit && (!client.IsValid() || q.clients[client] < (q.limit+1)/2)
+	ok := q.total < q.limit && (client == "" || q.clients[client] < (q.limit+1)/2)
 	if ok {
 		q.total++
 		q.clients[client]++
@@ -42,7 +45,7 @@ func (q *quota) take(client netip.Addr) bool {
 	return ok
 }
 
-func (q *quota) giveBack(client netip.Addr) {
+func (q *quota) giveBack(client string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.total--
@@ -60,7 +63,7 @@ type limitLog struct {
 	logged  rareLog
 }
 
-func (l *limitLog) report(client netip.Addr, limit int) {
+func (l *limitLog) report(client string, limit int) {
 	l.refused.Inc()
 	if l.logged.due() {
 		l.logger.Warn("clients have too many "+l.what+"; the node refuses or closes some", "limit", limit, "client", client)
@@ -96,4 +99,28 @@ func (p Proxies) client(remote string) netip.Addr {
 		}
 	}
 	return address
+}
+
+// account is client as a text. It is empty for clients behind a proxy.
+func (p Proxies) account(remote string) string {
+	if address := p.client(remote); address.IsValid() {
+		return address.String()
+	}
+	return ""
+}
+
+// origin returns the address that a request came from, or "" for the Unix socket. For a request of a
+// proxy it is the last address in X-Forwarded-For, which the proxy has added itself.
+func (p Proxies) origin(r *http.Request) string {
+	host, _, err := net.SplitHostPort(r.RemoteAddr)
+	if err != nil {
+		return ""
+	}
+	if lines := r.Header["X-Forwarded-For"]; len(lines) > 0 && !p.client(r.RemoteAddr).IsValid() {
+		last := lines[len(lines)-1]
+		if address, err := netip.ParseAddr(strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:])); err == nil {
+			return address.WithZone("").String()
+		}
+	}
+	return host
 }

@@ -99,12 +99,12 @@ type queueNode struct {
 }
 
 func (n queueNode) Do(ctx context.Context, cmd *gate.Command) (*cluster.Reply, error) {
-	*n.clients = append(*n.clients, cluster.ClientOf(ctx).String())
+	*n.clients = append(*n.clients, cluster.ClientOf(ctx))
 	return n.Node.Do(ctx, cmd)
 }
 
 func (n queueNode) Submit(ctx context.Context, cmds []*gate.Command, done func(int, *cluster.Reply, error)) {
-	*n.clients = append(*n.clients, cluster.ClientOf(ctx).String())
+	*n.clients = append(*n.clients, cluster.ClientOf(ctx))
 	n.Node.Submit(ctx, cmds, done)
 }
 

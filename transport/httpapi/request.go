@@ -7,8 +7,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"net"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
@@ -32,10 +30,10 @@ type request struct {
 	// not find.
 	fields map[string]bool
 	absent []string
-	// agent and remote are the caller's User-Agent and address.
-	agent, remote string
-	// address is that of the client's share of the limits, or zero.
-	address netip.Addr
+	// who is the caller, agent its User-Agent, and need what the route needs of it.
+	who   *identity
+	agent string
+	need  right
 	// problem is the first thing that is wrong with the request. The methods below
 	// set it, so that a decode function can read the whole request first. The
 	// operation that it returns then counts only if problem is nil.
@@ -44,17 +42,18 @@ type request struct {
 
 // operation is a decoded request: exactly one of a command, a query and a keepalive.
 type operation struct {
+	who  *identity
+	need right
+
 	// command is about names of this kind. An HTTP answer to an acquire that waits
 	// is held back for at most poll.
 	command *gate.Command
 	kind    gate.Kind
 	poll    time.Duration
 
-	// query is answered by the leader, or from this node's own version if stale. remote is
-	// the caller's address.
-	query  *query
-	stale  bool
-	remote string
+	// query is answered by the leader, or from this node's own version if stale.
+	query *query
+	stale bool
 
 	keepalive *keepalive
 }
@@ -190,23 +189,15 @@ func (r *request) caller() gate.Client {
 	if len(program) > gate.MaxClientBytes || strings.ContainsFunc(program, unicode.IsControl) {
 		program = ""
 	}
-	return gate.Client{Name: program, Host: r.callerHost(), Address: r.share()}
+	return gate.Client{Name: program, Host: r.who.Address, Address: r.share()}
 }
 
-// share returns the address under which the lock table counts what the client uses.
+// share returns the address under which the lock table counts what a client without a token uses.
 func (r *request) share() string {
-	if !r.address.IsValid() {
+	if r.who.User != gate.Nobody {
 		return ""
 	}
-	return r.address.String()
-}
-
-func (r *request) callerHost() string {
-	host, _, err := net.SplitHostPort(r.remote)
-	if err != nil {
-		return ""
-	}
-	return host
+	return r.who.account
 }
 
 // command returns an operation that carries out op in the session, if there is one.
@@ -219,7 +210,7 @@ func (r *request) command(kind gate.Kind, op gate.Op, session string, once *api.
 	if i := slices.Index(once.Done, 0); i >= 0 {
 		r.refuseField(fmt.Sprintf("done[%d]", i), "is 0; seqs begin with 1")
 	}
-	cmd := &gate.Command{Op: op, Seq: once.Seq, Acked: once.Acked, Done: once.Done}
+	cmd := &gate.Command{Caller: r.who.Caller, Op: op, Seq: once.Seq, Acked: once.Acked, Done: once.Done}
 	if session == "" && r.has("session") {
 		r.refuseField("session", "is empty; send the id of a session or leave it out")
 	}
@@ -228,7 +219,7 @@ func (r *request) command(kind gate.Kind, op gate.Op, session string, once *api.
 	} else {
 		cmd.Session = r.session(session)
 	}
-	return operation{command: cmd, kind: kind}
+	return operation{who: r.who, need: r.need, command: cmd, kind: kind}
 }
 
 // checkNoOnce refuses the fields of exactly-once, which need a session.
@@ -254,7 +245,7 @@ func (r *request) session(text string) gate.SessionID {
 	return id
 }
 
-// newNonce makes a session id unguessable.
+// newNonce keeps a session id from naming a session of another cluster.
 func newNonce() uint64 {
 	var b [8]byte
 	// crypto/rand.Read never fails.
@@ -288,7 +279,8 @@ func (r *request) readParams(text string, allowed []string) {
 
 // ask returns the operation of a query.
 func (r *request) ask(q query) operation {
-	op := operation{query: &q, remote: r.remote}
+	q.Caller, q.NeedsAdmin = r.who.Caller, r.need == admin
+	op := operation{who: r.who, query: &q}
 	switch r.params.Get("consistency") {
 	case "stale":
 		op.stale = true

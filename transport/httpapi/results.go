@@ -17,7 +17,7 @@ func (s *Server) result(op *operation, reply *cluster.Reply) response {
 	a := response{status: http.StatusOK, index: reply.Index}
 	switch r.Code {
 	case gate.Queued:
-		return s.queued(reply)
+		return s.queued(op, reply)
 	case gate.Acquired, gate.Downgraded:
 		a.body = acquired(op.kind, r)
 	case gate.Released:
@@ -40,7 +40,7 @@ func (s *Server) result(op *operation, reply *cluster.Reply) response {
 }
 
 // queued returns the answer for a request that waits: its place as this node sees it now.
-func (s *Server) queued(reply *cluster.Reply) response {
+func (s *Server) queued(op *operation, reply *cluster.Reply) response {
 	r := reply.Result
 	waited := time.Duration(s.config.Clock().UnixMilli()-int64(r.At)) * time.Millisecond
 	body := api.QueuedAnswer{
@@ -49,7 +49,7 @@ func (s *Server) queued(reply *cluster.Reply) response {
 	}
 	a := response{status: http.StatusAccepted, index: reply.Index}
 	view, index, _, _ := s.node.Stale()
-	if request := view.RequestOf(r.Run); index >= a.index && request != nil && request.Number == r.Request {
+	if request := view.RequestOf(gate.Owner{User: op.who.User, Run: r.Run}); index >= a.index && request != nil && request.Number == r.Request {
 		body.Position, body.Waiting = view.Place(request)
 		a.index = index
 	}
@@ -106,11 +106,13 @@ func (s *Server) refused(op *operation, r *gate.Result) *api.Problem {
 		return notHeld(op.kind, r)
 	case gate.Deadlock:
 		why := strings.Join(r.Cycle, " waits for ")
-		if why == "" {
+		if r.Hidden {
+			why = "a run that holds what you want waits for your run, through locks that you may not read"
+		} else if why == "" {
 			why = "a run that holds what you want waited for your run when this command was first sent"
 		}
 		p := api.NewProblem(api.CodeDeadlock, "waiting would never end: "+why+"; release something first")
-		p.Result, p.Cycle = api.Deadlock, r.Cycle
+		p.Result, p.Cycle, p.Hidden = api.Deadlock, r.Cycle, r.Hidden
 		return p
 	case gate.AlreadyWaiting:
 		return api.NewProblem(api.CodeAlreadyWaiting, fmt.Sprintf(
@@ -125,9 +127,13 @@ func (s *Server) refused(op *operation, r *gate.Result) *api.Problem {
 		return api.NewProblem(api.CodeSeqReused, "this seq was used with another body; send the same body again, or use a new seq")
 	case gate.Overloaded:
 		return api.NewProblem(api.CodeOverloaded, "the lock table has no room for this: there are too many queued requests, holds, sessions or answers not yet acked, "+
-			"perhaps from your address alone; nothing was changed, so release what you do not need, and try again after the time in Retry-After")
+			"perhaps from your user or address alone; nothing was changed, so release what you do not need, and try again after the time in Retry-After")
 	case gate.SessionNotFound:
 		return noSession()
+	case gate.Unauthenticated:
+		return unauthenticated(op.who.User)
+	case gate.Forbidden:
+		return forbiddenCommand(op, r)
 	case gate.NotWeaker:
 		return badField("mode", "or scope asks for more than the run holds; a downgrade only weakens, so use acquire to strengthen")
 	}

@@ -11,6 +11,8 @@ type route struct {
 	// pattern is the method and the path. The path may contain one {name} for a segment, or
 	// end in {name...} for the rest.
 	pattern string
+	// need is what the caller must have, over HTTP and over a stream.
+	need right
 	// Either decode makes a request into an operation, which streams can carry,
 	// too, or serve answers the request over HTTP.
 	decode func(*request) operation
@@ -24,51 +26,62 @@ func (r *route) split() (method, path string) {
 	return method, path
 }
 
-// routes is the whole API.
+// routes is the whole API. The lines name no fields, so that one without its right does not compile.
 func (s *Server) routes() []route {
 	read := []string{"consistency"}
 	page := []string{"after", "limit", "consistency"}
 	keys := []string{"key", "prefix", "after", "limit", "consistency"}
 	locks := []string{"ref", "prefix", "after", "limit", "consistency"}
 	return []route{
-		{"POST /v1/keys/acquire", acquireKey, nil, nil},
-		{"POST /v1/keys/release", releaseKey, nil, nil},
-		{"POST /v1/keys/break", breakKey, nil, nil},
-		{"GET /v1/keys", listKeys, nil, keys},
-		{"GET /v1/keys/{key...}", getKey, nil, page},
-		{"POST /v1/locks/acquire", acquireLocks, nil, nil},
-		{"POST /v1/locks/release", releaseLocks, nil, nil},
-		{"POST /v1/locks/downgrade", downgradeLock, nil, nil},
-		{"POST /v1/locks/break", breakLock, nil, nil},
-		{"GET /v1/locks", listLocks, nil, locks},
-		{"GET /v1/locks/{ref...}", getLock, nil, page},
-		{"GET /v1/history", getHistory, nil, []string{"key", "ref", "consistency"}},
-		{"POST /v1/check", checkToken, nil, read},
-		{"GET /v1/runs", getRun, nil, []string{"run_id", "after", "limit", "consistency"}},
-		{"DELETE /v1/runs", releaseRun, nil, []string{"run_id"}},
-		{"GET /v1/runs/{run_id}", getRun, nil, page},
-		{"DELETE /v1/runs/{run_id}", releaseRun, nil, nil},
-		{"POST /v1/sessions", openSession, nil, nil},
-		{"GET /v1/sessions", listSessions, nil, page},
-		{"POST /v1/sessions/keepalive", keepSessionsAlive, nil, nil},
-		{"POST /v1/sessions/{id}/keepalive", keepSessionAlive, nil, nil},
-		{"GET /v1/sessions/{id}", getSession, nil, read},
-		{"DELETE /v1/sessions/{id}", closeSession, nil, nil},
-		{"GET /v1/status", nil, s.asList(s.serveStatus), nil},
-		{"GET /v1/leader", nil, s.serveLeader, nil},
-		{"POST /v1/leader/transfer", nil, s.transferLeadership, nil},
-		{"GET /v1/members", nil, localOnly(s.listMembers), nil},
-		{"POST /v1/members/invite", nil, localOnly(s.inviteMember), nil},
-		{"POST /v1/members/remove", nil, localOnly(s.removeMembers), nil},
-		{"POST /v1/members/replace", nil, localOnly(s.replaceMember), nil},
-		{"GET /v1/ca", nil, localOnly(s.serveClientAuthority), nil},
-		{"GET /v1/events", nil, s.serveEvents, []string{"prefix", "kind"}},
-		{"GET /v1/stream", nil, s.serveStream, nil},
-		{"GET /v1/openapi.yaml", nil, s.serveOpenAPI, nil},
-		{"GET /livez", nil, s.serveLive, nil},
-		{"GET /readyz", nil, s.asList(s.serveReady), nil},
-		{"GET /leader", nil, s.serveIsLeader, nil},
-		{"GET /metrics", nil, s.asList(s.serveMetrics), nil},
+		{"POST /v1/keys/acquire", mayLock, acquireKey, nil, nil},
+		{"POST /v1/keys/release", owner, releaseKey, nil, nil},
+		{"POST /v1/keys/break", mayBreak, breakKey, nil, nil},
+		{"GET /v1/keys", mayRead, listKeys, nil, keys},
+		{"GET /v1/keys/{key...}", mayRead, getKey, nil, page},
+		{"POST /v1/locks/acquire", mayLock, acquireLocks, nil, nil},
+		{"POST /v1/locks/release", owner, releaseLocks, nil, nil},
+		{"POST /v1/locks/downgrade", owner, downgradeLock, nil, nil},
+		{"POST /v1/locks/break", mayBreak, breakLock, nil, nil},
+		{"GET /v1/locks", mayRead, listLocks, nil, locks},
+		{"GET /v1/locks/{ref...}", mayRead, getLock, nil, page},
+		{"GET /v1/history", mayRead, getHistory, nil, []string{"key", "ref", "consistency"}},
+		{"GET /v1/breaks", mayRead, listBreaks, nil, []string{"prefix", "after", "limit", "consistency"}},
+		{"POST /v1/check", mayRead, checkToken, nil, read},
+		{"GET /v1/runs", mayRead, getRun, nil, []string{"run_id", "user", "after", "limit", "consistency"}},
+		{"DELETE /v1/runs", owner, releaseRun, nil, []string{"run_id"}},
+		{"GET /v1/runs/{run_id}", mayRead, getRun, nil, []string{"user", "after", "limit", "consistency"}},
+		{"DELETE /v1/runs/{run_id}", owner, releaseRun, nil, nil},
+		{"POST /v1/sessions", mayLock, openSession, nil, nil},
+		{"GET /v1/sessions", mayRead, listSessions, nil, page},
+		{"POST /v1/sessions/keepalive", owner, keepSessionsAlive, nil, nil},
+		{"POST /v1/sessions/{id}/keepalive", owner, keepSessionAlive, nil, nil},
+		{"GET /v1/sessions/{id}", mayRead, getSession, nil, read},
+		{"DELETE /v1/sessions/{id}", owner, closeSession, nil, nil},
+		{"GET /v1/access", anyUser, getAccess, nil, read},
+		{"GET /v1/can", anyUser, getPermission, nil, []string{"user", "verb", "key", "ref"}},
+		{"GET /v1/users", admin, listUsers, nil, page},
+		{"GET /v1/users/{name}", admin, getUser, nil, read},
+		{"POST /v1/users", admin, nil, s.addUser, nil},
+		{"POST /v1/users/{name}/rules", admin, nil, s.setRules, nil},
+		{"POST /v1/users/{name}/rotate", admin, nil, s.rotateToken, nil},
+		{"DELETE /v1/users/{name}", admin, nil, s.removeUser, nil},
+		{"POST /v1/access/close", admin, nil, s.closeAccess, nil},
+
+		{"GET /v1/status", anyUser, nil, s.asList(s.serveStatus), nil},
+		{"GET /v1/leader", anyUser, nil, s.serveLeader, nil},
+		{"POST /v1/leader/transfer", admin, nil, s.transferLeadership, nil},
+		{"GET /v1/members", viaSocket, nil, s.listMembers, nil},
+		{"POST /v1/members/invite", viaSocket, nil, s.inviteMember, nil},
+		{"POST /v1/members/remove", viaSocket, nil, s.removeMembers, nil},
+		{"POST /v1/members/replace", viaSocket, nil, s.replaceMember, nil},
+		{"GET /v1/ca", viaSocket, nil, s.serveClientAuthority, nil},
+		{"GET /v1/events", mayRead, nil, s.serveEvents, []string{"prefix", "kind"}},
+		{"GET /v1/stream", anyUser, nil, s.serveStream, nil},
+		{"GET /v1/openapi.yaml", anyUser, nil, s.serveOpenAPI, nil},
+		{"GET /livez", public, nil, s.serveLive, nil},
+		{"GET /readyz", public, nil, s.asList(s.serveReady), nil},
+		{"GET /leader", public, nil, s.serveIsLeader, nil},
+		{"GET /metrics", anyUser, nil, s.asList(s.serveMetrics), nil},
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
 	"lockd/internal/waitgroup"
@@ -32,7 +33,7 @@ type Node interface {
 	// ReadStale answers from the node's own version of the table, which has that age.
 	ReadStale(ctx context.Context, query []byte) (answer []byte, index uint64, age time.Duration, err error)
 	// Keepalive renews sessions and returns one lease for each id, in order.
-	Keepalive(ctx context.Context, ids []gate.SessionID) ([]cluster.Lease, error)
+	Keepalive(ctx context.Context, caller gate.Caller, ids []gate.SessionID) ([]cluster.Lease, error)
 	// Stale returns the node's own version of the table and its age. If the node
 	// cannot tell the age, known is false.
 	Stale() (view *gate.View, index uint64, age time.Duration, known bool)
@@ -50,6 +51,13 @@ type Node interface {
 	ListMembers() []membership.Listed
 	// ChangeMembers applies an operation on the registry.
 	ChangeMembers(ctx context.Context, op membership.Op) (membership.Result, error)
+	// Users is the node's own registry of users, and UsersChanged is closed at its next change.
+	Users() *access.Registry
+	UsersChanged() <-chan struct{}
+	// CatchUp returns when the node has applied all that the leader had.
+	CatchUp(ctx context.Context) error
+	// ChangeUsers applies a command for the registry of users.
+	ChangeUsers(ctx context.Context, cmd *access.Command) (access.Result, error)
 	// Events is the log of changes applied on this node.
 	Events() *cluster.EventLog
 }
@@ -75,6 +83,11 @@ type Config struct {
 	// Membership, without which the status lacks addresses.
 	Socket     string
 	Membership Membership
+	// OwnAuthority says that the certificate of the client port comes from Membership.ClientAuthority.
+	OwnAuthority bool
+	// RequireToken refuses requests without a token even if the cluster is open, and while the node
+	// has not yet applied the entry that closed it.
+	RequireToken bool
 	// Proxies are the networks of proxies and gateways. Each other client address has a share
 	// of the limits, which the clients behind one of these would have to divide.
 	Proxies Proxies
@@ -104,7 +117,7 @@ func (c Config) Validate() error {
 		return errors.Join(ErrBadConfig, errors.New("no NodeName"))
 	case c.Logger == nil || c.Clock == nil || c.Registry == nil:
 		return errors.Join(ErrBadConfig, errors.New("no Logger, Clock or Registry"))
-	case c.Socket != "" && c.Membership == nil:
+	case (c.Socket != "" || c.OwnAuthority) && c.Membership == nil:
 		return errors.Join(ErrBadConfig, errors.New("no Membership"))
 	case c.Heartbeat <= 0:
 		return errors.Join(ErrBadConfig, errors.New("no Heartbeat"))
@@ -125,6 +138,8 @@ type Server struct {
 	index   highestIndex
 	lists   *listLimiter
 	turns   *turns
+	// catchUps limits the requests for which the node asks the leader before it judges their tokens.
+	catchUps *listLimiter
 
 	connections *connections
 	// requests counts those that are being answered. HTTP/2 has many on one connection.
@@ -156,6 +171,7 @@ func New(config Config) (*Server, error) {
 	s := &Server{
 		config: config, node: config.Node, metrics: metrics, ids: newRequestIDs(),
 		lists:      newListLimiter(),
+		catchUps:   newListLimiter(),
 		turns:      newTurns(max(1, runtime.GOMAXPROCS(0)/2)),
 		eventTexts: eventTexts{texts: make(map[cluster.EventID][]byte)},
 	}
@@ -219,12 +235,6 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := &exchange{s: s, w: w, r: r, begun: time.Now(), route: unknownRoute}
 	x.setHeaders()
 	defer x.finish()
-	client := s.config.Proxies.client(r.RemoteAddr)
-	if !s.requests.take(client) {
-		x.refuse(api.NewProblem(api.CodeOverloaded, "too many requests of this client wait for answers; wait for some, or try another node"))
-		return
-	}
-	defer s.requests.giveBack(client)
 	if p := cmp.Or(checkHeader(r), s.checkHost(r)); p != nil {
 		x.refuse(p)
 		return
@@ -254,7 +264,16 @@ func (x *exchange) serve(route *route, arg string) {
 		x.refuse(api.NewProblem(api.CodeForbidden, "a web page of another origin may not change locks; send the request from your own server"))
 		return
 	}
-	r := &request{arg: arg, agent: x.r.UserAgent(), remote: x.r.RemoteAddr, address: x.s.config.Proxies.client(x.r.RemoteAddr)}
+	if p := x.admit(route.need); p != nil {
+		x.refuse(p)
+		return
+	}
+	if !x.s.requests.take(x.who.account) {
+		x.refuse(api.NewProblem(api.CodeOverloaded, "too many requests of this client wait for answers; wait for some, or try another node"))
+		return
+	}
+	defer x.s.requests.giveBack(x.who.account)
+	r := &request{arg: arg, who: &x.who, agent: x.r.UserAgent(), need: route.need}
 	r.readParams(x.r.URL.RawQuery, route.params)
 	if r.problem == nil && x.r.Method == http.MethodPost {
 		r.body, r.problem = x.readBody()
@@ -265,7 +284,7 @@ func (x *exchange) serve(route *route, arg string) {
 	}
 	var op operation
 	if r.problem == nil {
-		x.s.turns.take(r.address, func() { op = route.decode(r) })
+		x.s.turns.take(x.who.account, func() { op = route.decode(r) })
 	}
 	if r.problem != nil {
 		x.refuse(r.problem)

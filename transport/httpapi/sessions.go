@@ -61,7 +61,8 @@ func listSessions(r *request) operation {
 
 // keepalive renews sessions.
 type keepalive struct {
-	ids []gate.SessionID
+	caller gate.Caller
+	ids    []gate.SessionID
 	// unknown are the ids that no server can have given.
 	unknown []string
 	// single says that the path names the session, instead of the body a list.
@@ -70,7 +71,7 @@ type keepalive struct {
 
 func keepSessionAlive(r *request) operation {
 	r.readOptional(new(struct{}))
-	return operation{keepalive: &keepalive{ids: []gate.SessionID{r.sessionArg()}, single: true}}
+	return operation{keepalive: &keepalive{caller: r.who.Caller, ids: []gate.SessionID{r.sessionArg()}, single: true}}
 }
 
 func keepSessionsAlive(r *request) operation {
@@ -82,7 +83,7 @@ func keepSessionsAlive(r *request) operation {
 	case len(b.IDs) > api.MaxKeepalives:
 		r.refuseField("ids", fmt.Sprintf("has more than %d entries; split the request", api.MaxKeepalives))
 	}
-	k := &keepalive{ids: make([]gate.SessionID, 0, len(b.IDs))}
+	k := &keepalive{caller: r.who.Caller, ids: make([]gate.SessionID, 0, len(b.IDs))}
 	for _, text := range b.IDs {
 		if id, ok := gate.ParseSessionID(text); ok {
 			k.ids = append(k.ids, id)
@@ -98,8 +99,11 @@ func (s *Server) keepAlive(ctx context.Context, k *keepalive) (response, []clust
 	var leases []cluster.Lease
 	if len(k.ids) > 0 {
 		var err error
-		if leases, err = s.node.Keepalive(ctx, k.ids); err != nil {
+		if leases, err = s.node.Keepalive(ctx, k.caller, k.ids); err != nil {
 			return refusal(keepaliveProblem(err)), nil
+		}
+		if leases[0].Refusal == gate.Unauthenticated {
+			return refusal(unauthenticated(k.caller.User)), nil
 		}
 	}
 	if k.single {
@@ -107,6 +111,9 @@ func (s *Server) keepAlive(ctx context.Context, k *keepalive) (response, []clust
 			return response{status: http.StatusOK, body: api.SessionKept{
 				ID: l.ID.String(), TTLMS: l.TTL.Milliseconds(), ExpiresInMS: l.Left.Milliseconds(), Lost: l.Lost,
 			}}, leases
+		}
+		if leases[0].Refusal == gate.Forbidden {
+			return refusal(foreignSession(k.caller.User)), leases
 		}
 		return refusal(noSession()), leases
 	}

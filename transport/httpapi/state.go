@@ -1,13 +1,17 @@
 package httpapi
 
 import (
+	"encoding/binary"
 	"fmt"
+	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/fsm/access"
 	"lockd/gate"
 )
 
@@ -15,26 +19,37 @@ import (
 type queryOp string
 
 const (
-	queryName     queryOp = "name"
-	queryNames    queryOp = "names"
-	queryHistory  queryOp = "history"
-	queryCheck    queryOp = "check"
-	queryRun      queryOp = "run"
-	querySession  queryOp = "session"
-	querySessions queryOp = "sessions"
-	queryReady    queryOp = "ready"
+	queryName       queryOp = "name"
+	queryNames      queryOp = "names"
+	queryHistory    queryOp = "history"
+	queryCheck      queryOp = "check"
+	queryRun        queryOp = "run"
+	querySession    queryOp = "session"
+	querySessions   queryOp = "sessions"
+	queryReady      queryOp = "ready"
+	queryBreaks     queryOp = "breaks"
+	queryUser       queryOp = "user"
+	queryUsers      queryOp = "users"
+	queryAccess     queryOp = "access"
+	queryPermission queryOp = "permission"
 )
 
 // query is a read of the lock table, as a node sends it to the leader. Op decides which
 // other fields count.
 type query struct {
-	Op   queryOp   `json:"op"`
-	Kind gate.Kind `json:"kind,omitzero"`
+	Op queryOp `json:"op"`
+	// Caller sent the query. NeedsAdmin comes from its route.
+	Caller     gate.Caller `json:"caller"`
+	NeedsAdmin bool        `json:"needs_admin,omitzero"`
+	// User is the name of the user that the query is about, and Verb what that user might do.
+	User string      `json:"user,omitzero"`
+	Verb access.Verb `json:"verb,omitzero"`
+	Kind gate.Kind   `json:"kind,omitzero"`
 	// Text is a name, a run id or a prefix.
 	Text string `json:"text,omitzero"`
 	// Limit is the size of a page. A page of names begins after After, one of a run's holds
 	// after the name After of Kind, one of the holders and waiters of a name after Cursor, and
-	// one of sessions after Number.
+	// one of sessions or breaks after Number.
 	Limit  int         `json:"limit,omitzero"`
 	After  string      `json:"after,omitzero"`
 	Cursor gate.Cursor `json:"cursor,omitzero"`
@@ -45,12 +60,27 @@ type query struct {
 
 // isList reports whether the answer has a list that can fill a page.
 func (q *query) isList() bool {
-	return q.Op == queryName || q.Op == queryNames || q.Op == queryRun || q.Op == querySessions
+	return q.Op == queryName || q.Op == queryNames || q.Op == queryRun || q.Op == querySessions || q.Op == queryBreaks || q.Op == queryUsers
+}
+
+func (q *query) name() gate.Name { return gate.Name{Kind: q.Kind, Text: q.Text} }
+
+// check returns the problem of a query that its caller may not make.
+func (q *query) check(users *access.Registry) *api.Problem {
+	switch {
+	case q.Op == queryReady:
+		return nil
+	case q.NeedsAdmin:
+		return checkRule(users, q.Caller, access.Admin, gate.Name{})
+	case q.Op == queryName || q.Op == queryHistory || q.Op == queryCheck:
+		return checkRule(users, q.Caller, access.Read, q.name())
+	}
+	return checkCaller(users, q.Caller)
 }
 
 // NewReader returns the function that a node needs to answer the queries of this package. The
-// function returns the JSON of the answer. It returns nothing if the session asked for does
-// not exist, or if it does not know the query. It takes times from clock and is safe for
+// function returns the status of the answer in two bytes, and then its JSON. It returns
+// nothing if it does not know the query. It takes times from clock and is safe for
 // concurrent use.
 func NewReader(clock func() time.Time) cluster.Reader {
 	return func(view *gate.View, index uint64, lease func(gate.SessionID) (time.Duration, bool), asked []byte) []byte {
@@ -58,19 +88,27 @@ func NewReader(clock func() time.Time) cluster.Reader {
 		if err := api.Unmarshal(asked, &q); err != nil {
 			return nil
 		}
-		table := tableReader{view: view, index: index, lease: lease, now: clock()}
-		body := table.answer(&q)
-		if body == nil {
+		users := access.Of(view)
+		rules := users.RulesOf(q.Caller.User)
+		table := tableReader{view: view.Restricted(rules.NextReadable), whole: view, users: users, rules: rules, index: index, lease: lease, now: clock()}
+		body, status := table.answer(&q), http.StatusOK
+		switch body := body.(type) {
+		case nil:
 			return nil
+		case *api.Problem:
+			status = body.Status
 		}
-		return marshal(body)
+		return append(binary.BigEndian.AppendUint16(nil, uint16(status)), marshal(body)...)
 	}
 }
 
 // tableReader describes one version of the lock table in the types of the API.
 type tableReader struct {
-	view  *gate.View
-	index uint64
+	// view leaves out what the caller's rules do not allow to read. whole is for what the caller owns.
+	view, whole *gate.View
+	users       *access.Registry
+	rules       access.Rules
+	index       uint64
 	// lease returns what is left of a session's lease. It is nil on followers, which do
 	// not know the leases.
 	lease func(gate.SessionID) (time.Duration, bool)
@@ -91,7 +129,10 @@ func (t *tableReader) add(texts ...string) {
 func (t *tableReader) isFull() bool { return t.size >= maxPageBytes }
 
 func (t *tableReader) answer(q *query) any {
-	name := gate.Name{Kind: q.Kind, Text: q.Text}
+	if p := q.check(t.users); p != nil {
+		return p
+	}
+	name := q.name()
 	switch q.Op {
 	case queryName:
 		if q.Kind == gate.Key {
@@ -111,10 +152,20 @@ func (t *tableReader) answer(q *query) any {
 	case queryRun:
 		return t.run(q)
 	case querySession:
-		if session, found := t.view.Session(gate.SessionID{Number: q.Number, Nonce: q.Nonce}); found {
-			return t.session(session)
+		return t.oneSession(q)
+	case queryBreaks:
+		return t.breaks(q)
+	case queryUser:
+		if u := t.users.ByName(q.User); u != nil {
+			return describeUser(u)
 		}
-		return nil
+		return noUser(q.User)
+	case queryUsers:
+		return t.userList(q)
+	case queryAccess:
+		return api.Access{Closed: !t.users.Header().Open, User: userName(q.Caller.User), Allow: t.rules.Strings()}
+	case queryPermission:
+		return t.permission(q)
 	case querySessions:
 		return t.sessions(q)
 	case queryReady:
@@ -133,7 +184,16 @@ func (t *tableReader) key(name gate.Name, after gate.Cursor, most int) api.KeySt
 
 func (t *tableReader) lock(name gate.Name, after gate.Cursor, most int) api.LockState {
 	l, page := t.holdersAndWaiters(name, after, most)
-	return api.LockState{Ref: name.Text, HoldersAndWaiters: page, CoveredBy: t.holds(l.CoveredBy)}
+	state := api.LockState{Ref: name.Text, HoldersAndWaiters: page}
+	for i := range l.CoveredBy {
+		state.CoveredBy = append(state.CoveredBy, t.namedHold(&l.CoveredBy[i]))
+	}
+	for i, wait := range t.waiters(l.WaitingAbove) {
+		ref, reason := l.WaitingAbove[i].Name.Text, l.WaitingAbove[i].Request.Reason
+		t.size += len(ref) + len(reason)
+		state.WaitingAbove = append(state.WaitingAbove, api.NamedWait{Ref: ref, Wait: wait, Reason: reason})
+	}
+	return state
 }
 
 // holdersAndWaiters returns a page of the name's lists, and the name with the first part of
@@ -210,9 +270,28 @@ func (t *tableReader) history(name gate.Name) api.History {
 	return history
 }
 
+func (t *tableReader) breaks(q *query) api.BreakList {
+	var page api.BreakList
+	last := q.Number
+	for _, e := range slices.Backward(slices.Collect(t.view.AllBreaks())) {
+		if last != 0 && e.Order >= last || !strings.HasPrefix(e.Name.Text, q.Text) || !t.rules.Sees(e.Name, e.Scope) {
+			continue
+		}
+		if len(page.Breaks) == q.Limit || t.isFull() {
+			page.Next = strconv.FormatUint(last, 10)
+			break
+		}
+		broken, holder := api.Break{Ending: ending(e)}, client(e.Client)
+		broken.Key, broken.Ref = keyAndRef(e.Name)
+		t.add(e.Name.Text, e.Run, e.Reason, holder.Name, holder.Host, e.By.Reason, e.By.Client.Name, e.By.Client.Host)
+		page.Breaks, last = append(page.Breaks, broken), e.Order
+	}
+	return page
+}
+
 func ending(e *gate.Ending) api.Ending {
 	described := api.Ending{
-		RunID: e.Run, Token: e.Token, Mode: api.Mode(e.Mode.String()), End: api.End(e.End.String()),
+		User: e.User.Name(), RunID: e.Run, Token: e.Token, Mode: api.Mode(e.Mode.String()), End: api.End(e.End.String()),
 		AcquiredAt: wallTime(e.At), EndedAt: wallTime(e.EndedAt), HeldMS: max(0, int64(e.EndedAt-e.At)),
 		Reason: e.Reason, Client: clientOrNil(client(e.Client)),
 	}
@@ -222,9 +301,9 @@ func ending(e *gate.Ending) api.Ending {
 	if by := e.By; by != nil {
 		c := client(&by.Client)
 		if c == (api.Client{}) {
-			c.Host = by.Actor
+			c.Host = by.Caller.Address
 		}
-		described.By = &api.BrokenBy{Reason: by.Reason, Client: clientOrNil(c)}
+		described.By = &api.BrokenBy{User: by.Caller.User.Name(), Address: by.Caller.Address, Reason: by.Reason, Client: clientOrNil(c)}
 	}
 	return described
 }
@@ -250,31 +329,72 @@ func parseNameCursor(text string) (n gate.Name, ok bool) {
 	return gate.Name{}, false
 }
 
-func (t *tableReader) run(q *query) api.RunState {
-	state := api.RunState{RunID: q.Text, HoldCount: t.view.CountRunHolds(q.Text)}
-	holds, more := t.view.RunHolds(q.Text, gate.Name{Kind: q.Kind, Text: q.After}, q.Limit)
-	var last gate.Name
+// run shows a run of the caller in full, and of another user's run the names that the caller may read.
+func (t *tableReader) run(q *query) any {
+	user, found := t.userOf(q)
+	if !found {
+		return noUser(q.User)
+	}
+	run, isOwn := gate.Owner{User: user, Run: q.Text}, user == q.Caller.User
+	after := gate.Name{Kind: q.Kind, Text: q.After}
+	state := api.RunState{User: user.Name(), RunID: q.Text, HoldCount: t.whole.CountRunHolds(run)}
+	view := t.whole
+	if !isOwn {
+		view = t.view
+		// If this depended on the page, a caller could find a hidden name by bisection.
+		first, _ := t.whole.RunHolds(run, gate.Name{}, api.MaxListed)
+		state.Hidden = slices.ContainsFunc(first, func(h *gate.Hold) bool { return !t.rules.Sees(h.Name, h.Scope) })
+	}
+	holds, more := view.RunHolds(run, after, q.Limit)
 	for _, h := range holds {
 		if t.isFull() {
 			more = true
 			break
 		}
-		last = h.Name
-		named := api.NamedHold{Hold: t.hold(h)}
-		named.Key, named.Ref = keyAndRef(last)
-		t.add(last.Text)
-		state.Holds = append(state.Holds, named)
+		state.Holds, after = append(state.Holds, t.namedHold(h)), h.Name
 	}
 	if more {
-		state.Next = nameCursorText(last)
+		state.Next = nameCursorText(after)
 	}
-	if request := t.view.RequestOf(q.Text); request != nil {
-		state.Request = t.request(request)
+	if !isOwn && q.After == "" {
+		state.Holds = append(t.treesAbove(run), state.Holds...)
+	}
+	if request := t.view.RequestOf(run); request != nil {
+		wants := slices.DeleteFunc(slices.Clone(request.Wants), func(w gate.Want) bool { return !isOwn && !t.rules.Sees(w.Name, w.Scope) })
+		state.Hidden = state.Hidden || len(wants) < len(request.Wants)
+		if len(wants) > 0 {
+			state.Request = t.request(request, wants)
+		}
 	}
 	return state
 }
 
-func (t *tableReader) request(r *gate.Request) *api.RunRequest {
+// treesAbove returns the run's first tree holds on references that the caller may not read, but that
+// cover one that the caller may.
+func (t *tableReader) treesAbove(run gate.Owner) (holds []api.NamedHold) {
+	for _, rule := range t.rules {
+		for i, c := range rule.Name.Text {
+			if c != '/' || rule.Name.Kind != gate.Reference || len(holds) == gate.MaxBlockers {
+				continue
+			}
+			h := t.whole.HoldOf(run, gate.Name{Kind: gate.Reference, Text: rule.Name.Text[:i]})
+			if h != nil && h.Scope == gate.Tree && !t.rules.Sees(h.Name, gate.Node) &&
+				!slices.ContainsFunc(holds, func(listed api.NamedHold) bool { return listed.Token == h.Token }) {
+				holds = append(holds, t.namedHold(h))
+			}
+		}
+	}
+	return holds
+}
+
+func (t *tableReader) namedHold(h *gate.Hold) api.NamedHold {
+	named := api.NamedHold{Hold: t.hold(h)}
+	named.Key, named.Ref = keyAndRef(h.Name)
+	t.size += len(h.Name.Text)
+	return named
+}
+
+func (t *tableReader) request(r *gate.Request, wants []gate.Want) *api.RunRequest {
 	position, _ := t.view.Place(r)
 	state := &api.RunRequest{
 		Session: r.Session.String(), Position: position,
@@ -285,10 +405,26 @@ func (t *tableReader) request(r *gate.Request) *api.RunRequest {
 		state.Key, state.Limit = r.Wants[0].Name.Text, r.Limit
 		return state
 	}
-	for _, w := range r.Wants {
+	for _, w := range wants {
 		state.Refs = append(state.Refs, api.LockWant{Ref: w.Name.Text, Mode: api.Mode(w.Mode.String()), Scope: api.Scope(w.Scope.String())})
 	}
 	return state
+}
+
+// seesSession reports whether the caller owns the session or may read all names.
+func (t *tableReader) seesSession(q *query, s *gate.Session) bool {
+	return s.User == q.Caller.User || t.rules.Sees(gate.Name{}, gate.Node)
+}
+
+func (t *tableReader) oneSession(q *query) any {
+	session, found := t.view.Session(gate.SessionID{Number: q.Number, Nonce: q.Nonce})
+	switch {
+	case !found:
+		return noSession()
+	case !t.seesSession(q, session):
+		return foreignSession(q.Caller.User)
+	}
+	return t.session(session)
 }
 
 func (t *tableReader) session(s *gate.Session) api.SessionState {
@@ -296,23 +432,26 @@ func (t *tableReader) session(s *gate.Session) api.SessionState {
 	t.add(described.Name, described.Host)
 	holds, requests := t.view.SessionHolds(s.ID.Number)
 	return api.SessionState{
-		ID: s.ID.String(), TTLMS: s.TTL.Milliseconds(), LockDelayMS: s.LockDelay.Milliseconds(), ExpiresInMS: t.leaseLeft(s.ID),
+		ID: s.ID.String(), User: s.User.Name(), TTLMS: s.TTL.Milliseconds(), LockDelayMS: s.LockDelay.Milliseconds(), ExpiresInMS: t.leaseLeft(s.ID),
 		Private: s.Private, OpenedAt: wallTime(s.At), Holds: holds, Requests: requests, Lost: s.Lost, Client: described,
 	}
 }
 
 func (t *tableReader) sessions(q *query) api.SessionList {
-	sessions, more := t.view.Sessions(q.Number, q.Limit)
+	sessions, more := t.view.Sessions(q.Number, maxSessionsSeen)
 	page := api.SessionList{Index: t.index}
+	var last gate.SessionID
 	for _, s := range sessions {
-		if t.isFull() {
+		if len(page.Sessions) == q.Limit || t.isFull() {
 			more = true
 			break
 		}
-		page.Sessions = append(page.Sessions, t.session(s))
+		if last = s.ID; t.seesSession(q, s) {
+			page.Sessions = append(page.Sessions, t.session(s))
+		}
 	}
 	if more {
-		page.Next = page.Sessions[len(page.Sessions)-1].ID
+		page.Next = last.String()
 	}
 	return page
 }
@@ -327,7 +466,7 @@ func (t *tableReader) holds(holds []gate.Hold) []api.Hold {
 
 func (t *tableReader) hold(h *gate.Hold) api.Hold {
 	hold := api.Hold{
-		RunID: h.Run, Session: h.Session.String(), Token: h.Token, Mode: api.Mode(h.Mode.String()),
+		User: h.User.Name(), RunID: h.Run, Session: h.Session.String(), Token: h.Token, Mode: api.Mode(h.Mode.String()),
 		AcquiredAt: wallTime(h.At), HeldMS: t.since(h.At), Reason: h.Reason,
 		Client: client(h.Client), ExpiresInMS: t.leaseLeft(h.Session), Ended: api.End(h.Ended.String()),
 	}
@@ -342,7 +481,7 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 	list := make([]api.Wait, 0, len(waiters))
 	for _, w := range waiters {
 		wait := api.Wait{
-			RunID: w.Request.Run, Session: w.Request.Session.String(), Mode: api.Mode(w.Mode.String()),
+			User: w.Request.Caller.User.Name(), RunID: w.Request.Run, Session: w.Request.Session.String(), Mode: api.Mode(w.Mode.String()),
 			Position: w.Position, WaitedMS: t.since(w.Request.At), Blockers: blockers(w.Blockers),
 			Client: client(w.Request.Client),
 		}
@@ -356,7 +495,15 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 }
 
 func blockers(b gate.Blockers) api.Blockers {
-	return api.Blockers{BlockedBy: b.BlockedBy, MoreBlockers: b.More}
+	described := api.Blockers{MoreBlockers: b.More, Hidden: b.Hidden}
+	hasUsers := slices.ContainsFunc(b.BlockedBy, func(o gate.Owner) bool { return o.User != gate.Nobody })
+	for _, run := range b.BlockedBy {
+		described.BlockedBy = append(described.BlockedBy, run.Run)
+		if hasUsers {
+			described.BlockedByUsers = append(described.BlockedByUsers, userName(run.User))
+		}
+	}
+	return described
 }
 
 // since returns the milliseconds since a wall time, for display. The time may be that of

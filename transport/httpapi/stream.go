@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/base64"
 	"net/http"
-	"net/netip"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -19,6 +18,7 @@ import (
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/fsm/access"
 	"lockd/gate"
 )
 
@@ -34,7 +34,7 @@ func (s *Server) serveStream(x *exchange, _ *request) {
 		return
 	}
 	defer s.open.Done()
-	client := s.config.Proxies.client(x.r.RemoteAddr)
+	client := x.who.account
 	if !s.streams.take(client) {
 		x.refuse(api.NewProblem(api.CodeOverloaded, "the node serves as many streams as it can; try another node"))
 		return
@@ -51,7 +51,7 @@ func (s *Server) serveStream(x *exchange, _ *request) {
 	s.metrics.streams.Inc()
 	defer s.metrics.streams.Dec()
 	c := &connection{
-		s: s, conn: conn, agent: x.r.UserAgent(), remote: x.r.RemoteAddr, address: client,
+		s: s, conn: conn, agent: x.r.UserAgent(), who: &x.who,
 		waiting: make(map[uint64]*streamRequest), wake: make(chan struct{}, 1), writing: make(chan struct{}, 1),
 		answered: make(chan struct{}, 1),
 	}
@@ -95,10 +95,10 @@ func hasToken(lines []string, token string) bool {
 // writes all answers that are ready as one message. Commands need no goroutine: the node calls
 // handleReply with their results.
 type connection struct {
-	s             *Server
-	conn          *websocket.Conn
-	agent, remote string
-	address       netip.Addr
+	s     *Server
+	conn  *websocket.Conn
+	who   *identity
+	agent string
 	// ctx ends with the stream. The node then stops waiting on behalf of its requests.
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -171,6 +171,9 @@ func (c *connection) run() {
 	defer context.AfterFunc(c.s.draining, func() {
 		c.close(websocket.StatusGoingAway, "the node is shutting down; go on at another node with the same seqs")
 	})()
+	defer c.s.watchAccess(func(users *access.Registry) *api.Problem { return checkCaller(users, c.who.Caller) }, func(*api.Problem) {
+		c.close(websocket.StatusPolicyViolation, "the stream has no valid token any more; open another with a new token")
+	})()
 	var writer sync.WaitGroup
 	writer.Go(c.write)
 	c.read()
@@ -212,7 +215,7 @@ func (c *connection) read() {
 			return
 		}
 		c.awaitAnswers()
-		c.s.turns.take(c.address, func() { err = c.handleMessage(message.Bytes()) })
+		c.s.turns.take(c.who.account, func() { err = c.handleMessage(message.Bytes()) })
 		if err != nil {
 			reason := err.Error()
 			reason = strings.ToValidUTF8(reason[:min(len(reason), maxCloseReasonBytes)], "")
@@ -344,7 +347,7 @@ func (c *connection) decode(q *streamRequest, r *api.StreamRequest) *api.Problem
 		return bodyTooLarge()
 	}
 	q.route = route.pattern
-	decoding := &request{arg: arg, body: r.Body, agent: c.agent, remote: c.remote, address: c.address}
+	decoding := &request{arg: arg, body: r.Body, agent: c.agent, who: c.who, need: route.need}
 	decoding.readParams(params, route.params)
 	q.op = route.decode(decoding)
 	return decoding.problem
@@ -534,7 +537,7 @@ func (c *connection) sendAll(m *messageWriter, batch []outgoing) bool {
 		m.add(entry{StreamMessage: api.StreamMessage{Leader: leader}})
 	}
 	for {
-		c.s.turns.take(c.address, func() {
+		c.s.turns.take(c.who.account, func() {
 			for len(batch) > 0 && m.encoder.OutputOffset() < maxMessageBytes {
 				m.add(c.entry(&batch[0]))
 				batch = batch[1:]

@@ -34,7 +34,7 @@ type streamClient struct {
 // openStream opens a stream.
 func (s *served) openStream() *streamClient {
 	s.t.Helper()
-	conn, answer, err := websocket.Dial(s.t.Context(), "ws://n1/v1/stream", &websocket.DialOptions{HTTPClient: s.client})
+	conn, answer, err := websocket.Dial(s.t.Context(), "ws://n1/v1/stream", &websocket.DialOptions{HTTPClient: s.client, HTTPHeader: s.header()})
 	if err != nil {
 		s.t.Fatal(err)
 	}

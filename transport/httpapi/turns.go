@@ -2,14 +2,13 @@ package httpapi
 
 import (
 	"hash/maphash"
-	"net/netip"
 )
 
-// turns lets only a few goroutines compute for the clients of one address at the same time. The
+// turns lets only a few goroutines compute for the clients of one account at the same time. The
 // others wait for their turn. A client with many busy connections therefore leaves processors to
 // other clients and to the cluster.
 //
-// Addresses share turnGroups groups, which costs a request less than a record for each address.
+// Accounts share turnGroups groups, which costs a request less than a record for each account.
 // The seed is random, so that no client can choose whose turns it takes.
 type turns struct {
 	seed   maphash.Seed
@@ -24,14 +23,14 @@ func newTurns(each int) *turns {
 	return t
 }
 
-func (t *turns) groupOf(client netip.Addr) chan struct{} {
-	return t.groups[maphash.Comparable(t.seed, client)%turnGroups]
+func (t *turns) groupOf(client string) chan struct{} {
+	return t.groups[maphash.String(t.seed, client)%turnGroups]
 }
 
 // take calls work when it is the client's turn. work must only compute: it may not wait for
-// anything. The clients of the zero Addr do not wait for each other.
-func (t *turns) take(client netip.Addr, work func()) {
-	if client.IsValid() {
+// anything. Clients without an account do not wait for each other.
+func (t *turns) take(client string, work func()) {
+	if client != "" {
 		group := t.groupOf(client)
 		group <- struct{}{}
 		defer func() { <-group }()

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"net/netip"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -11,14 +10,14 @@ func TestTheClientsOfOneAddressTakeTurnsAndLeaveOthersAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := newTurns(2)
 		var mu sync.Mutex
-		working := make(map[netip.Addr]int)
+		working := make(map[string]int)
 		release := make(chan struct{})
 		var all sync.WaitGroup
-		busy, other, proxied := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2"), netip.Addr{}
+		busy, other, proxied := "10.0.0.1", "10.0.0.2", ""
 		for turns.groupOf(other) == turns.groupOf(busy) {
-			other = other.Next()
+			other += "0"
 		}
-		for _, client := range []netip.Addr{busy, busy, busy, busy, other, proxied, proxied, proxied} {
+		for _, client := range []string{busy, busy, busy, busy, other, proxied, proxied, proxied} {
 			all.Go(func() {
 				turns.take(client, func() {
 					mu.Lock()

@@ -99,7 +99,7 @@ func (t *Transport) openHTTP(ctx context.Context, node string, r *Request) (*Res
 // read, for example because it is being replaced, leaves the last token in use.
 func (t *Transport) header() http.Header {
 	h := http.Header{"User-Agent": {t.config.UserAgent}}
-	if token, err := ReadToken(t.config.TokenFile); err == nil {
+	if token, err := t.config.Token(); err == nil {
 		t.token.Store(&token)
 	}
 	if token := t.token.Load(); token != nil && *token != "" {

@@ -62,8 +62,8 @@ type Config struct {
 	// UserAgent names the program. A node shows it as the holder of a lock without
 	// a session.
 	UserAgent string
-	// TokenFile contains the bearer token; "" means none.
-	TokenFile string
+	// Token returns the bearer token; "" means none.
+	Token func() (string, error)
 	// TLS may be nil.
 	TLS *tls.Config
 	// DialContext makes connections; nil means that of a net.Dialer.

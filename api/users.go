@@ -1,0 +1,80 @@
+package api
+
+// The names of the users that every cluster has.
+const (
+	// UserRoot calls through the Unix socket of a node, and is admin.
+	UserRoot = "root"
+	// UserNobody calls without a token. Holds, requests and sessions of this user have no field user.
+	UserNobody = "nobody"
+)
+
+// User is the answer to GET /v1/users/{name}.
+type User struct {
+	Name string `json:"name"`
+	// Allow has the user's rules, such as "lock prod", in canonical form.
+	Allow []string `json:"allow"`
+	// FormerToken says that the token from before the last rotation still works.
+	FormerToken bool `json:"former_token"`
+}
+
+// UserList is a page of GET /v1/users, sorted by name.
+type UserList struct {
+	Users []User `json:"users"`
+	// Next is the parameter after of the next page. It is absent on the last page.
+	Next string `json:"next,omitzero"`
+}
+
+// UserAdd is the body of POST /v1/users.
+type UserAdd struct {
+	Name  string   `json:"name"`
+	Allow []string `json:"allow"`
+	// Token is made by the node if it is absent. A client that makes the token can repeat the
+	// request after a lost answer.
+	Token string `json:"token,omitzero"`
+}
+
+// UserRules is the body of POST /v1/users/{name}/rules. Allow replaces all rules of the user.
+type UserRules struct {
+	Allow []string `json:"allow"`
+}
+
+// UserRotate is the body of POST /v1/users/{name}/rotate.
+type UserRotate struct {
+	// Now ends the former token at once. Otherwise it works until the next rotation.
+	Now bool `json:"now,omitzero"`
+	// Token is as in UserAdd.
+	Token string `json:"token,omitzero"`
+}
+
+// Credentials are all that a client needs. They are the answer to UserAdd and UserRotate, and the
+// content of a credentials file. They are secret.
+type Credentials struct {
+	User  string `json:"user"`
+	Token string `json:"token"`
+	// Addresses are the client URLs of the members that answered when the credentials were made.
+	Addresses []string `json:"addresses"`
+	// CA has the certificates of the cluster's own authority, in PEM form. It is absent if the
+	// node has no certificate of that authority.
+	CA string `json:"ca,omitzero"`
+}
+
+// AccessChanged is the answer to the other changes of users, and to POST /v1/access/close.
+type AccessChanged struct {
+	Detail string `json:"detail"`
+}
+
+// Access is the answer to GET /v1/access: who the caller is.
+type Access struct {
+	// Closed says that requests need a token.
+	Closed bool     `json:"closed"`
+	User   string   `json:"user"`
+	Allow  []string `json:"allow"`
+}
+
+// Permission is the answer to GET /v1/can.
+type Permission struct {
+	Allowed bool `json:"allowed"`
+	// Rule is the rule that allows it, if there is one. Allow has all rules of the user.
+	Rule  string   `json:"rule,omitzero"`
+	Allow []string `json:"allow"`
+}

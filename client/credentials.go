@@ -1,0 +1,65 @@
+package client
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+
+	"lockd/api"
+	"lockd/client/internal/wire"
+	"lockd/internal/usertoken"
+)
+
+// readCredentials reads Config.Credentials. Its errors never repeat a token.
+func readCredentials(source string) (*api.Credentials, error) {
+	const advice = "use the whole file that `lockctl user add` has written, or its name"
+	text, what := []byte(strings.TrimPrefix(strings.TrimSpace(source), "\ufeff")), "the text given"
+	if !bytes.HasPrefix(text, []byte("{")) {
+		var err error
+		if text, err = wire.ReadFile(source); err != nil {
+			if strings.Contains(source, usertoken.Prefix) || len(source) > maxNameBytes {
+				err = errors.New("this is neither a file that can be read nor the content of one; " + advice)
+			}
+			return nil, fmt.Errorf("credentials: %w", err)
+		}
+		what = source
+	}
+	var credentials api.Credentials
+	if api.Unmarshal(text, &credentials) != nil {
+		return nil, fmt.Errorf("credentials: %s is cut off or something else; %s", what, advice)
+	}
+	if _, err := usertoken.Hash(credentials.Token); err != nil {
+		return nil, fmt.Errorf("credentials: %s: %w", what, err)
+	}
+	return &credentials, nil
+}
+
+// withCredentials returns c with the addresses and the authority of its credentials, unless it has
+// its own.
+func (c Config) withCredentials() (Config, error) {
+	if c.Credentials == "" {
+		return c, nil
+	}
+	credentials, err := readCredentials(c.Credentials)
+	if err != nil {
+		return c, fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	if len(c.Addrs) == 0 {
+		c.Addrs = credentials.Addresses
+	}
+	c.authority = credentials.CA
+	return c, nil
+}
+
+// token returns the token that the client has now, or "".
+func (c *Config) token() (string, error) {
+	if c.TokenFile != "" || c.Credentials == "" {
+		return wire.ReadToken(c.TokenFile)
+	}
+	credentials, err := readCredentials(c.Credentials)
+	if err != nil {
+		return "", err
+	}
+	return credentials.Token, nil
+}

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/internal/auditlog"
+)
+
+func (a *app) auditVerify() *cli.Command {
+	return &cli.Command{
+		Name: "verify", Usage: "compare the audit logs of several nodes", ArgsUsage: "FILE...",
+		Description: `It names each line that was changed, removed or added; the exit code is then 1. A FILE may be one
+part of a rotated log. The cluster is not asked.
+
+  sudo lockctl audit verify n1.jsonl n2.jsonl n3.jsonl`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "gaps", Usage: "accept marked gaps, which a full disk or a long outage leaves"},
+			&cli.BoolFlag{Name: "overlap", Usage: "accept files that begin or end at different changes, as those of a busy cluster do"},
+		},
+		Action: func(c *cli.Context) error {
+			names, err := a.arguments(c, 1, -1)
+			if err != nil {
+				return err
+			}
+			var files []auditlog.File
+			for _, name := range names {
+				file, err := os.Open(name)
+				if err != nil {
+					return err
+				}
+				defer file.Close()
+				files = append(files, auditlog.File{Name: name, Reader: file})
+			}
+			report, err := auditlog.Verify(files)
+			if err != nil {
+				return err
+			}
+			return a.printReport(report, c.Bool("overlap"), c.Bool("gaps"))
+		},
+	}
+}
+
+func (a *app) printReport(report *auditlog.Report, overlap, gaps bool) error {
+	summary := fmt.Sprintf("%d changes, %d of them in more than one file", report.Changes, report.Compared)
+	switch err := a.printLines(report, slices.Concat(report.Faults, report.Ends, report.Gaps, []string{summary})...); {
+	case err != nil:
+		return err
+	case len(report.Faults) > 0:
+		return &exitError{exitRefused, errors.New("lines were changed, removed or added")}
+	case len(report.Gaps) > 0 && !gaps:
+		return &exitError{exitRefused, errors.New("lines are missing where a gap is marked. If that node was down or its disk was full, add --gaps")}
+	case len(report.Ends) > 0 && !overlap:
+		return &exitError{exitRefused, errors.New("the files differ at their ends. If they were copied or rotated at different times, add --overlap")}
+	}
+	return nil
+}

@@ -1,0 +1,302 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/client"
+)
+
+// ruleList is the value of --allow. Unlike a cli.StringSlice it leaves commas in names alone.
+type ruleList []string
+
+func (l *ruleList) Set(rule string) error {
+	*l = append(*l, rule)
+	return nil
+}
+
+func (l *ruleList) String() string { return strings.Join(*l, "; ") }
+
+func allowFlag(rules *ruleList) cli.Flag {
+	return &cli.GenericFlag{Name: "allow", Value: rules, Usage: "allow `RULE`, such as 'lock prod'; repeatable"}
+}
+
+func fileFlag() cli.Flag {
+	return &cli.StringFlag{Name: "file", DefaultText: "NAME.lockd", Usage: "write the credentials to the new `FILE`, or with - to stdout"}
+}
+
+func (a *app) userAdd() *cli.Command {
+	var rules ruleList
+	return &cli.Command{
+		Name: "add", Usage: "add a user and write the credentials file", ArgsUsage: "NAME",
+		Description: `A rule is admin, or one of read, lock and break with a pattern: prod (it and all below it),
+prod/* (all below it), key:deploy, key:deploy* or * (everything). The file has all that a
+client needs: put its name or its content into LOCKD_CREDENTIALS.
+
+  sudo lockctl user add ci --allow 'lock prod' --file ci.lockd
+  sudo lockctl user add ann --allow 'read *' --allow 'break staging'`,
+		Flags: []cli.Flag{allowFlag(&rules), fileFlag()},
+		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			return a.writeCredentials(ctx, r, func() (*api.Credentials, error) { return r.cluster.UserAdd(ctx, r.args[0], rules...) })
+		}),
+	}
+}
+
+func (a *app) userRotate() *cli.Command {
+	return &cli.Command{
+		Name: "rotate", Usage: "give a user a new token and write a new credentials file", ArgsUsage: "NAME",
+		Description: `The former token works until the next rotation. Running clients use the new one as soon as
+their file has it. Locks and sessions stay.
+
+  sudo lockctl user rotate ci --file new.lockd`,
+		Flags: []cli.Flag{fileFlag(), &cli.BoolFlag{Name: "now", Usage: "end all earlier tokens at once, also the one in use"}},
+		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			return a.writeCredentials(ctx, r, func() (*api.Credentials, error) { return r.cluster.UserRotate(ctx, r.args[0], r.Bool("now")) })
+		}),
+	}
+}
+
+// writeCredentials creates the file before it calls issue, so that no token is lost for want of a file.
+func (a *app) writeCredentials(ctx context.Context, r *request, issue func() (*api.Credentials, error)) error {
+	path := cmp.Or(r.String("file"), r.args[0]+".lockd")
+	if path == "-" {
+		return a.printCredentials(ctx, r, issue, a.stdout)
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return &exitError{exitRefused, fmt.Errorf("%w. Nothing was changed: name a new file with --file", err)}
+	}
+	if uid, err := strconv.Atoi(a.getenv("SUDO_UID")); err == nil && os.Geteuid() == 0 {
+		_ = file.Chown(uid, -1) // otherwise it stays root's
+	}
+	if err := cmp.Or(a.printCredentials(ctx, r, issue, file), file.Sync(), file.Close()); err != nil {
+		_ = os.Remove(path) // it has nothing of use
+		return err
+	}
+	a.say("wrote the credentials of %s. Keep them secret, and use them with LOCKD_CREDENTIALS=%s", r.args[0], pasteable(path))
+	return nil
+}
+
+func (a *app) printCredentials(ctx context.Context, r *request, issue func() (*api.Credentials, error), to io.Writer) error {
+	if status, err := r.cluster.Status(ctx); err == nil {
+		for _, m := range status.Members {
+			if m.ClientURL == "" {
+				a.say("%s does not answer, so the credentials will lack its address", m.ID)
+			}
+		}
+	}
+	credentials, err := issue()
+	if err != nil {
+		return err
+	}
+	if err := (client.Config{Addrs: credentials.Addresses, Credentials: "these"}).Validate(); err != nil {
+		a.say("%v. Clients will need LOCKD_ADDR beside these credentials, unless the nodes get an --advertise with https", err)
+	}
+	if credentials.CA == "" { // the nodes have certificates of another authority, which this call may know
+		credentials.CA = certificatesIn(cmp.Or(r.String("cacert"), a.getenv("LOCKD_CACERT")))
+	}
+	text, err := api.Marshal(credentials)
+	if err == nil {
+		_, err = to.Write(append(text, '\n'))
+	}
+	if err != nil {
+		return fmt.Errorf("%w. The token is lost: make another with \"lockctl user rotate %s\"", err, credentials.User)
+	}
+	return nil
+}
+
+// certificatesIn returns the certificates in a PEM file, without any keys beside them.
+func certificatesIn(file string) (certificates string) {
+	text, _ := os.ReadFile(file) // the client has read it before, if there is one
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			certificates += string(pem.EncodeToMemory(block))
+		}
+	}
+	return certificates
+}
+
+func (a *app) userList() *cli.Command {
+	return &cli.Command{
+		Name: "list", Usage: "list the users with their rules", Description: "  sudo lockctl user list",
+		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
+			got, err := r.cluster.UserList(ctx)
+			if err != nil {
+				return err
+			}
+			return a.print(got, usersTable(got.Users...))
+		}),
+	}
+}
+
+func (a *app) userShow() *cli.Command {
+	return &cli.Command{
+		Name: "show", Usage: "show the rules of a user", ArgsUsage: "NAME", Description: "  sudo lockctl user show ci",
+		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			got, err := r.cluster.UserGet(ctx, r.args[0])
+			if err != nil {
+				return err
+			}
+			return a.print(got, usersTable(*got))
+		}),
+	}
+}
+
+func (a *app) userSet() *cli.Command {
+	var rules ruleList
+	return &cli.Command{
+		Name: "set", Usage: "replace all rules of a user", ArgsUsage: "NAME",
+		Description: `Waiting requests that the new rules do not allow end at once. The user keeps what is held, and
+can release it.
+
+  sudo lockctl user set ci --allow 'lock prod' --allow 'lock key:deploy'`,
+		Flags: []cli.Flag{allowFlag(&rules), &cli.BoolFlag{Name: "none", Usage: "take all rules away"}},
+		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			if r.Bool("none") != (len(rules) == 0) {
+				return usageError("%s: give --allow RULE for each rule that the user is to have, or else --none", r.Command.HelpName)
+			}
+			return a.printChange(r.cluster.UserSet(ctx, r.args[0], rules...))
+		}),
+	}
+}
+
+func (a *app) userRemove() *cli.Command {
+	return &cli.Command{
+		Name: "remove", Usage: "remove a user", ArgsUsage: "NAME",
+		Description: `The user's tokens end at once, so that the sessions expire. Holds without a session stay until
+you break them. A user who is added again under this name is a new one.
+
+  sudo lockctl user remove ci`,
+		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			return a.printChange(r.cluster.UserRemove(ctx, r.args[0]))
+		}),
+	}
+}
+
+func (a *app) printChange(got *api.AccessChanged, err error) error {
+	if err != nil {
+		return err
+	}
+	return a.printLines(got, got.Detail)
+}
+
+func (a *app) canCommand() *cli.Command {
+	return &cli.Command{
+		Name: "can", Usage: "say whether a user may do something, and by which rule", ArgsUsage: "USER VERB [NAME]",
+		Description: `VERB is read, lock, break, or admin, which takes no NAME. The exit code is 1 if the answer is no.
+
+  sudo lockctl can ci lock prod/x
+  sudo lockctl can ci lock key:deploy`,
+		Flags: []cli.Flag{keyFlag()},
+		Action: a.request(2, 3, func(ctx context.Context, r *request) error {
+			name := api.Name{Ref: strings.Join(r.args[2:], "")}
+			if text, found := strings.CutPrefix(name.Ref, "key:"); r.Bool("key") {
+				name = api.Name{Key: name.Ref}
+			} else if found {
+				name = api.Name{Key: text}
+			}
+			switch got, err := r.cluster.Can(ctx, r.args[0], r.args[1], name); {
+			case err != nil:
+				return err
+			case got.Allowed:
+				return a.printLines(got, "yes: "+got.Rule)
+			default:
+				text := fmt.Sprintf("no: no rule allows it. %s has: %s", r.args[0], cmp.Or(strings.Join(got.Allow, "; "), "none"))
+				return cmp.Or[error](a.printLines(got, text), &exitError{code: exitRefused})
+			}
+		}),
+	}
+}
+
+func (a *app) accessShow() *cli.Command {
+	return &cli.Command{
+		Name: "show", Usage: "show whether the cluster needs tokens, who you are and what you may do", Description: "  lockctl access show",
+		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
+			got, err := r.cluster.Access(ctx)
+			if err != nil {
+				return err
+			}
+			return a.print(got, accessTable(got))
+		}),
+	}
+}
+
+func (a *app) accessClose() *cli.Command {
+	return &cli.Command{
+		Name: "close", Usage: "make an open cluster refuse requests without a token, for good",
+		Description: `It lists what clients without a token have, and the users who keep their access. Then it asks.
+
+  sudo lockctl access close`,
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "yes", Usage: "do not ask"}},
+		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
+			if got, err := r.cluster.Access(ctx); err != nil || got.Closed {
+				return a.printChange(&api.AccessChanged{Detail: "the cluster is closed already"}, err)
+			}
+			if err := a.showWhatCloses(ctx, r); err != nil {
+				return err
+			}
+			if !r.Bool("yes") {
+				if !a.canAsk() {
+					return usageError("there is no terminal on which you could confirm: add --yes")
+				}
+				if err := a.confirm(r.Context.Context, "yes", "close the cluster", "nothing was changed"); err != nil {
+					return err
+				}
+			}
+			ctx, cancel := context.WithTimeout(r.Context.Context, r.Duration("timeout")) // the time to confirm does not count
+			defer cancel()
+			return a.printChange(r.cluster.AccessClose(ctx))
+		}),
+	}
+}
+
+// showWhatCloses lists what belongs to nobody, and the users: everybody could add one to an open cluster.
+func (a *app) showWhatCloses(ctx context.Context, r *request) error {
+	var names []*nameState
+	sessions, err := r.cluster.SessionList(ctx, client.Page{Limit: maxLines})
+	if err != nil {
+		return err
+	}
+	more := sessions.Next
+	for _, k := range []kind{key, reference} {
+		got, next, _, err := k.list(ctx, r.cluster, client.Page{Limit: maxLines})
+		if err != nil {
+			return err
+		}
+		names, more = append(names, got...), more+next
+	}
+	users, err := r.cluster.UserList(ctx)
+	if err = cmp.Or(err, a.readRest(ctx, r, names)); err != nil {
+		return err
+	}
+	for _, n := range names {
+		n.Holders = slices.DeleteFunc(n.Holders, func(h api.Hold) bool { return h.User != "" || h.RunID == "" })
+		n.Waiters = slices.DeleteFunc(n.Waiters, func(w api.Wait) bool { return w.User != "" })
+	}
+	sessions.Sessions = slices.DeleteFunc(sessions.Sessions, func(s api.SessionState) bool { return s.User != "" })
+	show := func(t *table, what, fate string) {
+		if len(t.rows) == 0 {
+			a.say("no %s", what)
+			return
+		}
+		a.say("these %s%s:", what, fate)
+		err = cmp.Or(err, a.printTable(a.stderr, a.errScreen, t))
+	}
+	show(holdsTable(names...), "holds or requests belong to nobody", ". Requests will end. Holds will end with their sessions, or stay until you break them")
+	show(sessionsTable(sessions), "sessions belong to nobody", " and will expire")
+	show(usersTable(users.Users...), "users will have access, beside root on the Unix socket of a node", "")
+	if more != "" {
+		a.say("there may be more: lockctl has looked at the first %d of each", maxLines)
+	}
+	return err
+}

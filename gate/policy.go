@@ -1,0 +1,160 @@
+package gate
+
+import (
+	"slices"
+	"strings"
+)
+
+// User identifies a user for ever: a name, and for all but the built-in users "#" and a
+// number. A user who is removed and added again has another number.
+type User string
+
+// Nobody is the user of requests without a token.
+const Nobody User = ""
+
+// Name returns the user's name, which is empty for Nobody.
+func (u User) Name() string {
+	name, _, _ := strings.Cut(string(u), "#")
+	return name
+}
+
+// Caller is who sent a command, as the node that took it has found out.
+type Caller struct {
+	User User
+	// Serial says which of the user's tokens the caller has shown.
+	Serial uint64
+	// Address is where the caller called from. It is only recorded.
+	Address string
+}
+
+// Owner identifies a run. Equal run ids of two users are two runs (rule 16).
+type Owner struct {
+	User User
+	Run  string
+}
+
+// Owner returns the run that has the hold. It is zero for a lock delay.
+func (h *Hold) Owner() Owner { return Owner{h.User, h.Run} }
+
+// Owner returns the run that waits.
+func (r *Request) Owner() Owner { return Owner{r.Caller.User, r.Run} }
+
+// Policy says what users may do. The table asks it while it applies a command, so a Policy must
+// be the same on all replicas and must never change.
+type Policy interface {
+	// Accepts reports whether the caller's token is valid.
+	Accepts(Caller) bool
+	MayOpenSession(User) bool
+	MayLock(User, Name) bool
+	// MayBreak takes the zero Name for all names.
+	MayBreak(User, Name) bool
+	// Sees reports whether the user may learn of a hold or request that covers the want.
+	Sees(User, Want) bool
+}
+
+// allowAll is the policy of a new table.
+type allowAll struct{}
+
+func (allowAll) Accepts(Caller) bool      { return true }
+func (allowAll) MayOpenSession(User) bool { return true }
+func (allowAll) MayLock(User, Name) bool  { return true }
+func (allowAll) MayBreak(User, Name) bool { return true }
+func (allowAll) Sees(User, Want) bool     { return true }
+
+// Policy returns the policy of this version.
+func (v *View) Policy() Policy { return v.state.policy }
+
+// SetPolicy replaces the policy, as a log entry of its own. Waiting requests that the new policy
+// does not allow are never granted, and end in this entry or in the next ones. Holds stay.
+func (t *Table) SetPolicy(p Policy, now Wall) Outcome {
+	t.policy, t.now, t.steps, t.out = p, now, t.maxSteps, Outcome{}
+	if t.requestsByNumber.Len() > 0 {
+		t.addTask(Task{Recheck: 1})
+	}
+	t.doTasks()
+	return t.out
+}
+
+// recheck ends the requests that the policy does not allow, from the one with that number on.
+func (t *Table) recheck(from uint64) {
+	for _, r := range first(t.steps+1, t.requestsByNumber.From(from)) {
+		if t.steps <= 0 {
+			t.addTask(Task{Recheck: r.Number})
+			return
+		}
+		t.steps -= len(r.Wants)
+		if t.mayWait(r) {
+			// An earlier policy may have kept it from its grant.
+			t.woken.requests = append(t.woken.requests, r.Number)
+			continue
+		}
+		t.dequeue(r)
+		// A repeat gets past Accepts only with a valid token, so it is told Forbidden.
+		reply := Result{Code: Forbidden, Run: r.Run, Missing: t.forbidden(r.Caller.User, r.Wants), Withdrawn: true}
+		answer := reply
+		if !t.policy.Accepts(r.Caller) {
+			answer = Result{Code: Unauthenticated}
+		}
+		t.settle(r, answer, reply)
+		t.endIfIdle(r.Session)
+	}
+}
+
+func (s *state) mayWait(r *Request) bool {
+	return s.policy.Accepts(r.Caller) && s.forbidden(r.Caller.User, r.Wants) == nil
+}
+
+// forbidden returns the first name of wants that the user may not lock, or nil.
+func (s *state) forbidden(user User, wants []Want) []Name {
+	for _, w := range wants {
+		if !s.policy.MayLock(user, w.Name) {
+			return []Name{w.Name}
+		}
+	}
+	return nil
+}
+
+// checkCaller refuses a command whose token has ended, or whose session is not the caller's.
+func (s *state) checkCaller(cmd *Command) (refusal Result, ok bool) {
+	switch cmd.Op.(type) {
+	case *StartTerm, *Expire:
+		return Result{}, true
+	}
+	if !s.policy.Accepts(cmd.Caller) {
+		return Result{Code: Unauthenticated}, false
+	}
+	if cmd.Session.IsZero() {
+		return Result{}, true
+	}
+	_, closes := cmd.Op.(*CloseSession)
+	switch x := s.session(cmd.Session); {
+	case x == nil:
+		return Result{Code: SessionNotFound, Session: cmd.Session}, false
+	case x.User == cmd.Caller.User, closes && s.policy.MayBreak(cmd.Caller.User, Name{}):
+		return Result{}, true
+	}
+	return Result{Code: Forbidden, Session: cmd.Session}, false
+}
+
+// checkAcquire refuses an acquire for which its user has no rule. A repeat needs none: it takes
+// nothing that the run does not have.
+func (s *state) checkAcquire(cmd *Command, op *Acquire) (refusal Result, ok bool) {
+	missing := s.forbidden(cmd.Caller.User, op.Wants)
+	if missing == nil || s.isRepeat(cmd, op) {
+		return Result{}, true
+	}
+	return Result{Code: Forbidden, Run: op.Run, Missing: missing}, false
+}
+
+// isRepeat reports whether the run holds all that it asks for, in the session that it asks for.
+func (s *state) isRepeat(cmd *Command, op *Acquire) bool {
+	r, _ := s.newRequest(cmd, op)
+	if r == nil {
+		return false
+	}
+	c, session := s.claimOf(r), r.holdSession()
+	if op.TTL > 0 && !op.Persistent {
+		return c.held() && s.privateOf(r.Owner(), r.Wants) != nil
+	}
+	return c.held() && (session.IsZero() || !slices.ContainsFunc(c.own, func(h *Hold) bool { return h.Session != session }))
+}

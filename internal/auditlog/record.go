@@ -1,0 +1,56 @@
+package auditlog
+
+import "time"
+
+const (
+	// maxQueued bounds the records that wait to be written. Further ones become a gap.
+	maxQueued = 16_384
+	// maxLineBytes bounds a line. The longest has the rules of a user.
+	maxLineBytes = 256 << 10
+	// syncInterval is how often the file is synced, and how often a failed write is tried again.
+	syncInterval = time.Second
+	// closeTimeout is how long Close waits for a disk that hangs.
+	closeTimeout = 2 * time.Second
+	// maxFindings bounds each list of a Report.
+	maxFindings = 100
+)
+
+const (
+	kindGap    = "gap"
+	kindLeader = "leader"
+)
+
+// Record is one line. docs/lockctl/audit.md describes the kinds.
+type Record struct {
+	// Seq numbers the changes of the cluster from 1. A gap stands for the changes From to Seq.
+	Seq  uint64 `json:"seq"`
+	From uint64 `json:"from,omitzero"`
+	// Index is the log entry, and Position the event's place in it, from 1. It is 0 for other changes.
+	Index    uint64    `json:"index"`
+	Position uint32    `json:"position"`
+	At       time.Time `json:"at,omitzero"`
+	Kind     string    `json:"kind"`
+	// User has asked for the change, from Address. Both are empty if the cluster acted by itself.
+	User    string `json:"user,omitzero"`
+	Address string `json:"address,omitzero"`
+	Reason  string `json:"reason,omitzero"`
+
+	Key   string `json:"key,omitzero"`
+	Ref   string `json:"ref,omitzero"`
+	Mode  string `json:"mode,omitzero"`
+	Scope string `json:"scope,omitzero"`
+	// Owner is the user of the run or the session.
+	Owner   string `json:"owner,omitzero"`
+	RunID   string `json:"run_id,omitzero"`
+	Session string `json:"session,omitzero"`
+	Token   uint64 `json:"token,omitzero"`
+
+	// Name is the user who was changed. Now says that a rotation has ended the former token.
+	Name   string   `json:"name,omitzero"`
+	Allow  []string `json:"allow,omitzero"`
+	Now    bool     `json:"now,omitzero"`
+	Member string   `json:"member,omitzero"`
+
+	// Cluster is set by the Log.
+	Cluster string `json:"cluster"`
+}

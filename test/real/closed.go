@@ -1,0 +1,76 @@
+package real
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"testing"
+
+	"lockd/api"
+	"lockd/internal/clusterkey"
+	"lockd/internal/unixsocket"
+	"lockd/internal/usertoken"
+)
+
+// closedKey and closedUser are the same for all closed clusters, so that each process of a test knows them.
+var (
+	closedKey  = must(clusterkey.New(rand.NewChaCha8([32]byte{1})))
+	closedUser = api.Credentials{User: "test", Token: must(usertoken.New(rand.NewChaCha8([32]byte{2}))), CA: string(must(closedKey.ClientAuthority()))}
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic("real: " + err.Error())
+	}
+	return value
+}
+
+// NewClosed is New for a cluster that needs a token, and beyond loopback TLS. StartAll
+// calls AddAdmin.
+func NewClosed(tb testing.TB, binaries Binaries, size int, args ...string) *Cluster {
+	tb.Helper()
+	c := New(tb, binaries, size, args...)
+	if err := closedKey.WriteFile(c.key); err != nil {
+		tb.Fatal(err)
+	}
+	c.closed, c.HTTP.Transport = true, Authenticate(c.HTTP.Transport.(*http.Transport))
+	return c
+}
+
+// Credentials returns the content of a credentials file, without addresses, for clusters of NewClosed.
+func Credentials() string { return string(must(api.Marshal(closedUser))) }
+
+// Authenticate makes t a client of the clusters of NewClosed.
+func Authenticate(t *http.Transport) http.RoundTripper {
+	t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+	t.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(closedUser.CA))
+	return withToken{t}
+}
+
+type withToken struct{ *http.Transport }
+
+func (t withToken) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set("Authorization", "Bearer "+closedUser.Token)
+	return t.Transport.RoundTrip(r)
+}
+
+// AddAdmin adds the user that Credentials and Authenticate stand for. The first node must run.
+func (c *Cluster) AddAdmin() {
+	c.tb.Helper()
+	c.Await(readyTimeout, "the tests have a user", c.addUser)
+}
+
+// addUser reports whether the cluster has closedUser now.
+func (c *Cluster) addUser() bool {
+	root := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return unixsocket.Dial(ctx, c.Nodes[0].Socket())
+	}}}
+	body := must(api.Marshal(api.UserAdd{Name: closedUser.User, Token: closedUser.Token, Allow: []string{"admin"}}))
+	answer, err := root.Post("http://localhost/v1/users", api.ContentJSON, bytes.NewReader(body))
+	return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
+}

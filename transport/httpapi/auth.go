@@ -1,0 +1,232 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+
+	"lockd/api"
+	"lockd/fsm/access"
+	"lockd/gate"
+	"lockd/internal/usertoken"
+)
+
+// right is what a route needs of its caller (rule 16). This node finds out who the caller is. For
+// commands, queries and keepalives, the lock table and the leader then decide: this node's own
+// registry of users may be behind.
+type right int
+
+const (
+	// public needs no token.
+	public right = iota + 1
+	// anyUser needs a token.
+	anyUser
+	// owner acts on the caller's own runs and sessions, and needs no rule.
+	owner
+	// mayRead needs read on the name that it asks for. A list shows the names that the caller may read.
+	mayRead
+	mayLock
+	mayBreak
+	admin
+	// viaSocket is for Root alone.
+	viaSocket
+)
+
+// identity is who sends a request.
+type identity struct {
+	gate.Caller
+	// account is the name under which the caller's share of each limit is counted: the user, or
+	// without a token the address. It is empty for clients without a token behind a proxy.
+	account string
+}
+
+// An accessCheck returns the problem of a request that the registry does not allow.
+type accessCheck func(*access.Registry) *api.Problem
+
+// isLocal reports whether the request came through LocalListener.
+func isLocal(r *http.Request) bool {
+	c, _ := r.Context().Value(connKey{}).(*clientConn)
+	return c != nil && c.isLocal
+}
+
+// admit sets x.who, and returns the problem of a caller who cannot have the right.
+func (x *exchange) admit(need right) *api.Problem {
+	x.who.Address = x.s.config.Proxies.origin(x.r)
+	if need != public {
+		if p := x.authenticate(need); p != nil {
+			return p
+		}
+	}
+	if x.who.account = string(x.who.User); x.who.User == gate.Nobody {
+		x.who.account = x.s.config.Proxies.account(x.r.RemoteAddr)
+	}
+	switch {
+	case need == viaSocket && x.who.User != access.Root:
+		return notLocal(x.s.config.Socket)
+	case need == admin && x.who.User != access.Root:
+		// An admin who was removed a moment ago must not act through a node that is behind.
+		return cmp.Or(x.catchUp(), checkRule(x.s.node.Users(), x.who.Caller, access.Admin, gate.Name{}))
+	}
+	return nil
+}
+
+// authenticate finds the user of the request's token.
+func (x *exchange) authenticate(need right) *api.Problem {
+	token := tokenOf(x.r)
+	if !strings.HasPrefix(token, usertoken.Prefix) { // any other token may be meant for a proxy
+		switch isOpen := !x.s.config.RequireToken && x.s.node.Users().Accepts(gate.Caller{}); {
+		// In an open cluster, a run is the same through the socket and through the port.
+		case isLocal(x.r) && (!isOpen || need == admin || need == viaSocket):
+			x.who.User = access.Root
+			return nil
+		case isOpen:
+			return nil
+		case token == "":
+			return unauthenticated(gate.Nobody)
+		}
+	}
+	hash, err := usertoken.Hash(token)
+	if err != nil {
+		return api.NewProblem(api.CodeUnauthenticated, err.Error())
+	}
+	return x.check(func(users *access.Registry) *api.Problem {
+		caller, found := users.ByToken(hash)
+		if !found {
+			return unknownToken()
+		}
+		x.who.User, x.who.Serial = caller.User, caller.Serial
+		return nil
+	})
+}
+
+// tokenOf returns the bearer token (RFC 6750) or the Basic password (RFC 7617), or "".
+func tokenOf(r *http.Request) string {
+	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		return strings.TrimSpace(token)
+	}
+	_, password, _ := r.BasicAuth()
+	return strings.TrimSpace(password)
+}
+
+// check refuses a request only after this node has caught up with the leader, because a follower
+// learns of a new token or rule some milliseconds after the admin.
+func (x *exchange) check(allowed accessCheck) *api.Problem {
+	if allowed(x.s.node.Users()) == nil {
+		return nil
+	}
+	return cmp.Or(x.catchUp(), allowed(x.s.node.Users()))
+}
+
+// catchUp makes this node's registry of users as new as the leader's.
+func (x *exchange) catchUp() *api.Problem {
+	limiter, client := x.s.lists, x.who.account
+	if x.who.User == gate.Nobody { // strangers must not keep an admin waiting
+		limiter, client = x.s.catchUps, cmp.Or(x.s.config.Proxies.account(x.r.RemoteAddr), x.who.Address)
+	}
+	end, ok := limiter.begin(x.r.Context(), client)
+	if !ok {
+		return api.NewProblem(api.CodeOverloaded, "too many tokens from your address are being checked; try again after the time in Retry-After")
+	}
+	defer end()
+	if err := x.s.node.CatchUp(x.r.Context()); err != nil {
+		return nodeProblem(err, nil)
+	}
+	return nil
+}
+
+// watchAccess calls revoke when the registry no longer allows a request that lasts. The caller must
+// call stop.
+func (s *Server) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (stop func()) {
+	stopped := make(chan struct{})
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for {
+			changed := s.node.UsersChanged()
+			if p := allowed(s.node.Users()); p != nil {
+				revoke(p)
+				return
+			}
+			select {
+			case <-changed:
+			case <-stopped:
+				return
+			}
+		}
+	})
+	return func() {
+		close(stopped)
+		watching.Wait()
+	}
+}
+
+// checkCaller returns the problem of a caller whose token has ended.
+func checkCaller(users *access.Registry, caller gate.Caller) *api.Problem {
+	if users.Accepts(caller) {
+		return nil
+	}
+	return unauthenticated(caller.User)
+}
+
+// checkRule also returns the problem of a caller who has no rule for verb on name.
+func checkRule(users *access.Registry, caller gate.Caller, verb access.Verb, name gate.Name) *api.Problem {
+	if p := checkCaller(users, caller); p != nil || users.May(caller.User, verb, name) {
+		return p
+	}
+	return forbidden(caller.User, verb, name)
+}
+
+func userName(user gate.User) string { return cmp.Or(user.Name(), api.UserNobody) }
+
+func unauthenticated(user gate.User) *api.Problem {
+	if user != gate.Nobody {
+		return unknownToken()
+	}
+	return api.NewProblem(api.CodeUnauthenticated, "this request needs a token; send it as `Authorization: Bearer TOKEN`, or give lockctl and the SDK "+
+		"a credentials file in LOCKD_CREDENTIALS. Root on a node makes one with `lockctl user add`")
+}
+
+func unknownToken() *api.Problem {
+	return api.NewProblem(api.CodeUnauthenticated, "the token was replaced, its user was removed, or it is another cluster's; "+
+		"an admin makes a new one with `lockctl user rotate` or `lockctl user add`")
+}
+
+func forbiddenTo(user gate.User, detail string) *api.Problem {
+	p := api.NewProblem(api.CodeForbidden, detail)
+	p.User = userName(user)
+	return p
+}
+
+// forbidden names the rule that is missing. The zero name stands for all names.
+func forbidden(user gate.User, verb access.Verb, name gate.Name) *api.Problem {
+	rule := access.Rule{Verb: verb, Name: name, Prefix: name == gate.Name{}}
+	return forbiddenTo(user, fmt.Sprintf(
+		"the user %s has no rule that allows %q; an admin changes the rules with `lockctl user set %[1]s`", userName(user), rule))
+}
+
+func foreignSession(user gate.User) *api.Problem {
+	return forbiddenTo(user, "the session belongs to another user; use the token of that user, or open a session of your own")
+}
+
+func notLocal(socket string) *api.Problem {
+	return api.NewProblem(api.CodeForbidden, "this works only through the Unix socket of a node; on the node's machine, as root or the user of lockd, "+
+		"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
+}
+
+// forbiddenCommand explains a result with the code gate.Forbidden.
+func forbiddenCommand(op *operation, r *gate.Result) *api.Problem {
+	user := op.command.Caller.User
+	switch {
+	case len(r.Missing) > 0 && op.need == mayBreak:
+		return forbidden(user, access.Break, r.Missing[0])
+	case len(r.Missing) > 0:
+		return forbidden(user, access.Lock, r.Missing[0])
+	case !r.Session.IsZero():
+		return foreignSession(user)
+	case r.Withdrawn:
+		return forbiddenTo(user, "the request has left the queue, because the token that it was sent with has ended; acquire again with a new seq")
+	}
+	return forbiddenTo(user, fmt.Sprintf(
+		"the user %s may lock nothing, and so may open no session; an admin changes the rules with `lockctl user set %[1]s`", userName(user)))
+}

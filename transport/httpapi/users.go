@@ -1,0 +1,215 @@
+package httpapi
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"lockd/api"
+	"lockd/cluster"
+	"lockd/fsm/access"
+	"lockd/gate"
+	"lockd/internal/usertoken"
+)
+
+func describeUser(u *access.User) api.User {
+	return api.User{Name: u.Name, Allow: u.Rules.Strings(), FormerToken: u.Former != access.Hash{}}
+}
+
+func noUser(name string) *api.Problem {
+	return api.NewProblem(api.CodeUserNotFound, fmt.Sprintf("%.100q is not a user; `lockctl user list` shows the users", name))
+}
+
+func listUsers(r *request) operation {
+	return r.ask(query{Op: queryUsers, After: r.nameParam("after"), Limit: r.pageSize()})
+}
+
+func (t *tableReader) userList(q *query) api.UserList {
+	var page api.UserList
+	for _, u := range slices.SortedFunc(t.users.All(), func(a, b *access.User) int { return strings.Compare(a.Name, b.Name) }) {
+		if u.Name <= q.After {
+			continue
+		}
+		if len(page.Users) == q.Limit || t.isFull() {
+			page.Next = page.Users[len(page.Users)-1].Name
+			break
+		}
+		described := describeUser(u)
+		t.add(described.Allow...)
+		page.Users = append(page.Users, described)
+	}
+	return page
+}
+
+func getUser(r *request) operation { return r.ask(query{Op: queryUser, User: r.userArg()}) }
+
+// userArg returns the name of the user in the path.
+func (r *request) userArg() string {
+	name, err := url.PathUnescape(r.arg)
+	if err != nil || len(name) > access.MaxNameBytes {
+		r.refuse(noUser(r.arg))
+	}
+	return name
+}
+
+func getAccess(r *request) operation { return r.ask(query{Op: queryAccess}) }
+
+func getPermission(r *request) operation {
+	verb, err := access.ParseVerb(r.params.Get("verb"))
+	if err != nil {
+		r.refuseField("verb", "must be read, lock, break or admin")
+	}
+	var name gate.Name
+	if verb != access.Admin {
+		name = r.keyOrRef(r.params.Get("key"), r.params.Get("ref"))
+	}
+	return r.ask(query{Op: queryPermission, User: r.nameParam("user"), Verb: verb, Kind: name.Kind, Text: name.Text})
+}
+
+// permission answers everybody about their own rules, and admins about those of others.
+func (t *tableReader) permission(q *query) any {
+	user, found := t.userOf(q)
+	if !found || user != q.Caller.User {
+		if p := checkRule(t.users, q.Caller, access.Admin, gate.Name{}); p != nil {
+			return p
+		}
+	}
+	if !found {
+		return noUser(q.User)
+	}
+	rules := t.users.RulesOf(user)
+	answer := api.Permission{Allow: rules.Strings()}
+	if rule, ok := rules.Allows(q.Verb, q.name()); ok {
+		answer.Allowed, answer.Rule = true, rule.String()
+	}
+	return answer
+}
+
+// userOf returns the user that a query is about. By default that is the caller.
+func (t *tableReader) userOf(q *query) (user gate.User, found bool) {
+	if q.User == "" {
+		return q.Caller.User, true
+	}
+	return t.users.Lookup(q.User)
+}
+
+func (s *Server) addUser(x *exchange, r *request) {
+	var b api.UserAdd
+	r.read(&b)
+	r.checkText("name", b.Name, access.MaxNameBytes)
+	token, hash := r.newToken(b.Token)
+	if s.changeUsers(x, r, &access.AddUser{Name: b.Name, Token: hash, Rules: r.rules(b.Allow)}) != nil {
+		s.sendCredentials(x, b.Name, token)
+	}
+}
+
+func (s *Server) rotateToken(x *exchange, r *request) {
+	var b api.UserRotate
+	r.readOptional(&b)
+	token, hash := r.newToken(b.Token)
+	if name := r.userArg(); s.changeUsers(x, r, &access.RotateToken{Name: name, Token: hash, Now: b.Now}) != nil {
+		s.sendCredentials(x, name, token)
+	}
+}
+
+func (s *Server) setRules(x *exchange, r *request) {
+	var b api.UserRules
+	r.read(&b)
+	s.serveChange(x, r, &access.SetRules{Name: r.userArg(), Rules: r.rules(b.Allow)})
+}
+
+func (s *Server) removeUser(x *exchange, r *request) {
+	s.serveChange(x, r, &access.RemoveUser{Name: r.userArg()})
+}
+
+func (s *Server) closeAccess(x *exchange, r *request) {
+	r.readOptional(new(struct{}))
+	s.serveChange(x, r, &access.CloseAccess{})
+}
+
+// rules reads the field allow. It drops rules that appear twice.
+func (r *request) rules(texts []string) (rules access.Rules) {
+	if texts == nil || len(texts) > access.MaxRules {
+		r.refuseField("allow", fmt.Sprintf(`must list at most %d rules; send a list such as ["lock prod"], or [] for none`, access.MaxRules))
+		return nil
+	}
+	for i, text := range texts {
+		rule, err := access.ParseRule(text)
+		if err != nil {
+			r.refuseField(fmt.Sprintf("allow[%d]", i), "is no rule; "+err.Error())
+		}
+		if !slices.Contains(rules, rule) {
+			rules = append(rules, rule)
+		}
+	}
+	return rules
+}
+
+// newToken returns the token that the client has made, or else a new one.
+func (r *request) newToken(token string) (string, access.Hash) {
+	if token == "" {
+		token, _ = usertoken.New(rand.Reader) // crypto/rand never fails
+	}
+	hash, err := usertoken.Hash(token)
+	if err != nil {
+		r.refuseField("token", "is not a token of lockd; leave it out, and the node makes one")
+	}
+	return strings.TrimSpace(token), hash
+}
+
+func (s *Server) serveChange(x *exchange, r *request, op access.Op) {
+	if result := s.changeUsers(x, r, op); result != nil {
+		x.send(response{status: http.StatusOK, body: api.AccessChanged{Detail: result.Message}})
+	}
+}
+
+// changeUsers returns the result of an operation that was accepted. Otherwise it refuses the request
+// and returns nil.
+func (s *Server) changeUsers(x *exchange, r *request, op access.Op) *access.Result {
+	if r.problem != nil {
+		x.refuse(r.problem)
+		return nil
+	}
+	switch result, err := s.node.ChangeUsers(x.r.Context(), &access.Command{Caller: x.who.Caller, Op: op}); {
+	case errors.Is(err, cluster.ErrOutcomeUnknown):
+		x.refuse(api.NewProblem(api.CodeOutcomeUnknown, "the change may have been made or may yet be; look with `lockctl user list` before you repeat it"))
+	case err != nil:
+		x.refuse(nodeProblem(err, nil))
+	case result.Code == access.Accepted:
+		_ = s.node.CatchUp(x.r.Context()) // so that the next request here finds the change; it is made anyway
+		return &result
+	case result.Code == access.Unauthenticated:
+		x.refuse(unauthenticated(x.who.User))
+	case result.Code == access.Forbidden:
+		x.refuse(forbidden(x.who.User, access.Admin, gate.Name{}))
+	case result.Code == access.Invalid:
+		x.refuse(api.NewProblem(api.CodeInvalidRequest, result.Message))
+	case result.Code == access.NotUser:
+		x.refuse(api.NewProblem(api.CodeUserNotFound, result.Message))
+	default:
+		x.refuse(api.NewProblem(api.CodeUsersRefused, result.Message))
+	}
+	return nil
+}
+
+func (s *Server) sendCredentials(x *exchange, user, token string) {
+	credentials := api.Credentials{User: user, Token: token}
+	for _, m := range s.node.Status(x.r.Context()).Members {
+		if m.ClientURL != "" {
+			credentials.Addresses = append(credentials.Addresses, m.ClientURL)
+		}
+	}
+	if s.config.OwnAuthority {
+		authority, err := s.config.Membership.ClientAuthority()
+		if err != nil {
+			x.refuse(nodeProblem(err, nil))
+			return
+		}
+		credentials.CA = string(authority)
+	}
+	x.send(response{status: http.StatusOK, body: credentials})
+}
