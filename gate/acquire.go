@@ -33,10 +33,10 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	switch {
 	case op.Resume != 0:
 		return t.resume(cmd, op, c)
+	case !t.effort.spend(t.ownBelow(c)):
+		return Result{Code: Overloaded, Run: op.Run}
 	case c.held() || t.grantableAtOnce(c, &t.effort):
 		return t.take(op, c)
-	case t.holdsTooMuchBelow(c):
-		return Result{Code: Overloaded, Run: op.Run}
 	case op.Wait == 0 || cmd.Session.IsZero() && op.TTL == 0:
 		return t.occupied(c)
 	}
@@ -192,16 +192,19 @@ func grantedBy(holds []*Hold, request uint64) bool {
 }
 
 // occupied refuses a claim and lists what is in its way, name by name, until it has listed
-// MaxBlockers holds.
+// MaxBlockers holds. It does not look below trees in which the run itself holds very much.
 func (s *state) occupied(c claim) Result {
 	r := Result{Code: Occupied, Run: c.Run, Limit: c.Limit}
-	left := MaxBlockers
+	left, looksBelow := MaxBlockers, s.ownBelow(c) <= maxLooks
 	for i, w := range c.joinedWants {
 		if c.has(i) || !s.policy.Sees(c.Caller.User, Want{Name: w.Name}) {
 			continue
 		}
 		if left == 0 {
 			break
+		}
+		if !looksBelow {
+			w.Scope = Node
 		}
 		x := Conflict{Name: w.Name, Waiting: s.waitingAt(w.Name)}
 		if c.semaphore() {
@@ -250,7 +253,7 @@ func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 	}
 	c := s.claimOf(r)
 	left := effort(MaxSearch)
-	if c.held() || s.grantableAtOnce(c, &left) || s.holdsTooMuchBelow(c) {
+	if !left.spend(s.ownBelow(c)) || c.held() || s.grantableAtOnce(c, &left) {
 		return Result{}, false
 	}
 	return s.occupied(c), true

@@ -161,6 +161,7 @@ func (c *checker) indexes() {
 		{"replies counted", now.replyCount == anew.replyCount},
 		{"endings counted", now.endingCount == anew.endingCount},
 		{"tasks", sameItems(now.tasks.All, anew.tasks.All)},
+		{"tasks by stretch", sameItems(now.tasksByStretch.All, anew.tasksByStretch.All)},
 		{"hash", now.hash == anew.hash},
 	} {
 		if !x.same {

@@ -2,7 +2,6 @@ package gate
 
 import (
 	"slices"
-	"strings"
 )
 
 // claim is a request beside what its run holds.
@@ -141,24 +140,24 @@ func (s *state) hasBlockingHold(run Owner, w Want) bool {
 	return !s.blockingHolds(run, w, func(*Hold) bool { return false })
 }
 
-// holdsTooMuchBelow reports whether the run holds more than MaxSearch names in a tree that it
-// wants: it could wait for that without an end.
-func (s *state) holdsTooMuchBelow(c claim) bool {
-	for _, w := range c.joinedWants {
-		if w.Scope != Tree {
-			continue
-		}
-		own, below := 0, w.Name.Text+"/"
-		for h := range s.holdsByRun.From(runKey{c.Owner(), Name{w.Name.Kind, below}}) {
-			if h.Owner() != c.Owner() || h.Name.Kind != w.Name.Kind || !strings.HasPrefix(h.Name.Text, below) {
-				break
-			}
-			if own++; own > MaxSearch {
-				return true
-			}
+// ownBelow counts the run's own holds below each tree that it claims. A search for what is
+// in the way of the claim must pass them all.
+func (s *state) ownBelow(c claim) (count int) {
+	for i, w := range c.joinedWants {
+		if w.Scope == Tree && !c.has(i) {
+			const afterSlash = string('/' + 1)
+			count += s.holdsByRun.Count(runKey{c.Owner(), Name{Reference, w.Name.Text + "/"}}, runKey{c.Owner(), Name{Reference, w.Name.Text + afterSlash}})
 		}
 	}
-	return false
+	return count
+}
+
+// stepsOf returns the steps that it takes to look at a waiting request, or to end it.
+func (s *state) stepsOf(r *Request) int {
+	if !s.holdsAny(r.Owner()) {
+		return len(r.Wants)
+	}
+	return len(r.Wants) + s.ownBelow(s.claimOf(r))*MaxSteps/MaxSearch
 }
 
 // firstRequest returns the first request in the queue that conflicts with a want and is

@@ -44,6 +44,23 @@ var costliest = map[string]costly{
 		},
 		op: give("freeze", "a"),
 	},
+	"end of a session with 250 requests of 63 names": {
+		fill: func(acquire func(string, time.Duration, ...Want)) {
+			for i := range 251 {
+				acquire(fmt.Sprint("r", i), time.Hour, crowd(Exclusive)...)
+			}
+		},
+		op: &CloseSession{},
+	},
+	"250 tries of a tree over 9999 own holds": {
+		fill: func(acquire func(string, time.Duration, ...Want)) {
+			acquire("other", 0, Want{Name: ref("z")})
+			for i := range 9999 {
+				acquire("big", 0, Want{Name: ref(fmt.Sprint(deep, i))})
+			}
+		},
+		op: &Acquire{Run: "big", Wants: []Want{{Name: ref("deep"), Scope: Tree}, {Name: ref("z")}}}, times: 250,
+	},
 	"wait of a run with 10000 holds": {
 		fill: func(acquire func(string, time.Duration, ...Want)) {
 			acquire("other", 0, Want{Name: ref("a")}, Want{Name: ref("b/b")})

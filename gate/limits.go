@@ -64,10 +64,11 @@ const (
 	MaxBreaks = 4096
 	// MaxSteps bounds the work that the commands of one log entry do for others: a step
 	// ends one hold, or looks at one name of a request that may be grantable. Later entries
-	// go on with the rest. A step takes 5 to 20 µs.
+	// go on with the rest. A command that finds them spent gets a hundredth of them.
+	// A step takes 5 to 20 µs.
 	MaxSteps = 250
 	// MaxSearch bounds the holds that the commands of one log entry look at to find places in
-	// the queue, and MaxMoved the names whose queues change for one request. An acquire beyond
+	// the queue or to pass a run's own holds in a tree, and MaxMoved the names whose queues change for one request. An acquire beyond
 	// that is refused as overloaded.
 	MaxSearch = 10_000
 	MaxMoved  = 500

@@ -124,7 +124,9 @@ func (p *placing) findHolders(c claim) {
 		if next == len(p.holders) {
 			return
 		}
-		c = p.state.claimOf(p.holders[next])
+		if c = p.state.claimOf(p.holders[next]); !p.left.spend(p.state.ownBelow(c)) {
+			return
+		}
 	}
 }
 

@@ -63,7 +63,7 @@ func (t *Table) repeat(cmd *Command, reply *Reply, digest uint64) Result {
 			c := t.claimOf(r)
 			if result.Code == Occupied {
 				result.Conflicts = t.occupied(c).Conflicts
-			} else {
+			} else if t.effort.spend(t.ownBelow(c)) {
 				p, _ := t.placingOf(c, &t.effort)
 				result.Cycle, result.Hidden = p.cycleRuns()
 			}

@@ -114,11 +114,16 @@ func (t *Table) closeSession(id SessionID) Result {
 // endSome ends a session's requests and then its holds, for as many steps as are left. It
 // returns the number of holds.
 func (t *Table) endSome(session uint64, end End, delay time.Duration) uint32 {
-	for _, r := range first(t.part(), t.sessionRequests(session)) {
+	left := t.part()
+	for _, r := range first(left, t.sessionRequests(session)) {
+		if left <= 0 {
+			break
+		}
+		left -= len(r.Wants)
 		t.steps -= len(r.Wants)
 		t.leave(r, SessionNotFound, false)
 	}
-	holds := first(t.part(), t.sessionHolds(session))
+	holds := first(left, t.sessionHolds(session))
 	for _, h := range holds {
 		t.steps--
 		t.endHold(h, end, delay, nil, SessionID{})
@@ -180,7 +185,7 @@ func (t *Table) expire(op *Expire) Result {
 				t.timer(RequestWait, number, 1) // the next Expire ends it
 				continue
 			}
-			left -= len(r.Wants)
+			left -= t.stepsOf(r)
 			if t.grantable(t.claimOf(r)) { // a task would have found it
 				t.grantRequest(r)
 			} else {

@@ -30,7 +30,8 @@ type state struct {
 	requestsByRun     cowtree.Tree[Owner, *Request]
 	requestsBySession cowtree.Tree[sessionKey, *Request]
 
-	tasks cowtree.Tree[uint64, *Task]
+	tasks          cowtree.Tree[uint64, *Task]
+	tasksByStretch cowtree.Tree[Stretch, *Task]
 
 	sessions cowtree.Tree[uint64, *Session]
 	replies  cowtree.Tree[uint64, replyCache] // by session
@@ -127,6 +128,12 @@ var (
 			return cmp.Or(compareNames(u.name, k.name), strings.Compare(u.account, k.account))
 		},
 	}
+	taskOfStretch = &cowtree.Order[Stretch, *Task]{
+		Rank: func(k Stretch) uint64 { return hashStart.name(k.Name).flag(k.Tree).sum() }, // differs if only Tree does
+		Compare: func(x *Task, k Stretch) int {
+			return cmp.Or(compareNames(x.Queue.Name, k.Name), strings.Compare(x.Queue.From, k.From), x.Queue.After.compare(k.After))
+		},
+	}
 	historyOfName = &cowtree.Order[Name, history]{
 		Rank:    hashName,
 		Compare: func(h history, n Name) int { return compareNames(h.name, n) },
@@ -146,6 +153,7 @@ func newState() state {
 		requestsByRun:     cowtree.New(epoch, requestOfRun),
 		requestsBySession: cowtree.New(epoch, requestsOfSession),
 		tasks:             cowtree.New(epoch, inOrder),
+		tasksByStretch:    cowtree.New(epoch, taskOfStretch),
 		sessions:          cowtree.New(epoch, byID),
 		replies:           cowtree.New(epoch, bySession),
 		usage:             cowtree.New(epoch, usageOrder),
@@ -370,11 +378,15 @@ func (s *state) count(k usageKey, waiting, holds, sessions int) {
 
 func (s *state) putTask(x *Task) {
 	s.tasks.Set(x.Number, x)
+	if x.Queue != (Stretch{}) {
+		s.tasksByStretch.Set(x.Queue, x)
+	}
 	s.hash += hashTask(x)
 }
 
 func (s *state) dropTask(x *Task) {
 	s.tasks.Delete(x.Number)
+	s.tasksByStretch.Delete(x.Queue)
 	s.hash -= hashTask(x)
 }
 

@@ -19,6 +19,8 @@ type Table struct {
 	now   Wall
 	out   Outcome
 	woken wakeList
+	// ownSteps are what it gets if others have spent the steps of the entry, so that a flood delays no plain hand-off.
+	ownSteps int
 	// caller is for whom the table acts. It is zero while the table does work that is left over.
 	caller Caller
 }
@@ -41,11 +43,16 @@ func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
 	outcomes := make([]Outcome, len(commands))
 	for i, cmd := range commands {
 		t.out, t.effort = Outcome{}, max(t.effort, MaxSearch/100)
+		if t.ownSteps = 0; t.steps <= 0 {
+			t.ownSteps = t.maxSteps / 100
+		}
 		t.caller = cmd.Caller
 		result := t.applyOnce(cmd)
 		t.caller = Caller{}
 		t.wake()
-		t.doTasks()
+		if i == len(commands)-1 { // new commands come before old work
+			t.doTasks()
+		}
 		t.out.Result = result
 		outcomes[i] = t.out
 	}

@@ -8,7 +8,12 @@ package gate
 // Nothing is granted wrongly meanwhile: a name stays closed until its hold has ended, and a
 // request that may be grantable keeps its place in the queue.
 
+// addTask leaves work for later. A stretch is looked at once, however often commands ask for it
+// meanwhile: otherwise they could add tasks faster than the table does them.
 func (t *Table) addTask(x Task) {
+	if _, pending := t.tasksByStretch.Get(x.Queue); pending {
+		return
+	}
 	x.Number = t.nextNumber()
 	t.putTask(&x)
 }
@@ -38,7 +43,9 @@ func (t *Table) doTasks() {
 
 // endExpired ends the holds and requests of a session that has expired.
 func (t *Table) endExpired(x *Task) {
-	t.endSome(x.Session.Number, EndExpired, x.LockDelay)
+	if t.steps > 0 {
+		t.endSome(x.Session.Number, EndExpired, x.LockDelay)
+	}
 	if !t.idle(x.Session.Number) {
 		t.addTask(*x)
 		return

@@ -234,7 +234,7 @@ func TestTheCommandsOfAnEntryShareItsSteps(t *testing.T) {
 	for _, out := range l.ApplyEntry(releases, 1) {
 		granted += len(out.EndedRequests)
 	}
-	if granted > MaxSteps {
+	if granted > MaxSteps+len(releases)*(MaxSteps/100) {
 		t.Errorf("one entry granted %d requests", granted)
 	}
 	l.goOn(func(out Outcome) { granted += len(out.EndedRequests) })
@@ -292,5 +292,63 @@ func TestRandomCommandsBetweenTheParts(t *testing.T) {
 		}
 		l.session = SessionID{}
 		l.goOn(func(Outcome) {})
+	}
+}
+
+func wide(prefix string, count int) (refs []string) {
+	for i := range count {
+		refs = append(refs, fmt.Sprintf("%s%02d", prefix, i))
+	}
+	return refs
+}
+
+func TestAFloodOfWakeUpsLeavesFewTasksAndDelaysNoHandOff(t *testing.T) {
+	l := newLimited(t)
+	l.apply(take("holder", 0, "busy", "honest"), Acquired)
+	l.apply(take("next", time.Hour, "honest"), Queued)
+	for above, ok := parent(deep); ok; above, ok = parent(above) {
+		l.apply(take(above[:min(len(above), 100)]+fmt.Sprint(len(above)), time.Hour, append([]string{"busy", above}, wide("w", 62)...)...), Queued)
+	}
+	var entry []*Command
+	for range 100 {
+		entry = append(entry, &Command{Op: take("flood", 0, deep+"x")}, &Command{Op: give("flood", deep+"x")})
+	}
+	outcomes := l.ApplyEntry(append(entry, &Command{Op: give("holder", "honest")}), 0)
+	if granted := len(outcomes[len(entry)].EndedRequests); l.tasks.Len() > MaxSegments || granted != 1 {
+		t.Errorf("%d tasks are left, and the last release granted %d requests", l.tasks.Len(), granted)
+	}
+	l.goOn(func(Outcome) {})
+}
+
+func TestManySessionsWithWideRequestsExpireInParts(t *testing.T) {
+	l := newLimited(t)
+	l.apply(take("holder", 0, "w00"), Acquired)
+	expiry := new(Expire)
+	for s := range 10 {
+		session := l.Apply(&Command{Op: &OpenSession{TTL: time.Minute}}, 0).Result.Session
+		expiry.Sessions = append(expiry.Sessions, session.Number)
+		for i := range 10 {
+			l.Apply(&Command{Session: session, Op: take(fmt.Sprint(s, "-", i), time.Hour, wide("w", MaxWants)...)}, 0)
+		}
+	}
+	if names := len(l.apply(expiry, Expired).EndedRequests) * MaxWants; names == 0 || names > MaxSteps+MaxWants {
+		t.Errorf("one entry ended requests for %d names", names)
+	}
+	if l.goOn(func(Outcome) {}); l.requestsByNumber.Len() > 0 {
+		t.Errorf("%d requests are left", l.requestsByNumber.Len())
+	}
+}
+
+func TestPassingARunsOwnHoldsCountsAsEffort(t *testing.T) {
+	l := newLimited(t)
+	l.apply(take("other", 0, "z"), Acquired)
+	for i := range MaxSearch * 2 / 3 {
+		l.apply(take("big", 0, fmt.Sprint("a/b/", i)), Acquired)
+	}
+	a, b, z := Want{Name: ref("a"), Scope: Tree}, Want{Name: ref("a/b"), Scope: Tree}, Want{Name: ref("z")}
+	l.apply(&Acquire{Run: "big", Wants: []Want{a, b, z}}, Overloaded)
+	once := &Command{Op: &Acquire{Run: "big", Wants: []Want{a, z}}}
+	if got := l.ApplyEntry([]*Command{once, once}, 0); got[0].Result.Code != Occupied || got[1].Result.Code != Overloaded {
+		t.Errorf("codes %d and %d", got[0].Result.Code, got[1].Result.Code)
 	}
 }

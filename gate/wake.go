@@ -79,11 +79,10 @@ func (t *Table) grantAll(candidates []*Request) {
 func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 	for {
 		for _, r := range t.firstInLine(Name{x.Name.Kind, x.From}, x.After) {
-			if t.steps <= 0 {
+			if !t.spendSteps(r) {
 				t.addTask(Task{Queue: x})
 				return candidates
 			}
-			t.steps -= len(r.Wants)
 			x.After = r.Place
 			candidates = append(candidates, r)
 		}
@@ -102,9 +101,22 @@ func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 	}
 }
 
+// spendSteps reports whether there are steps left to look at the request.
+func (t *Table) spendSteps(r *Request) bool {
+	switch {
+	case t.steps > 0:
+		t.steps -= t.stepsOf(r)
+	case len(r.Wants) <= t.ownSteps && t.stepsOf(r) == len(r.Wants):
+		t.ownSteps -= len(r.Wants)
+	default:
+		return false
+	}
+	return true
+}
+
 // firstInLine returns the requests at a name that may be grantable and stand after a place:
-// the shared ones before the first exclusive one, and that. It returns no more than there
-// are steps left, but one at least.
+// the shared ones before the first exclusive one, and that. It returns at most one more than
+// there are steps left.
 func (t *Table) firstInLine(n Name, after Place) []*Request {
 	trees := &t.requests[n.Kind].trees
 	var exclusive *Request
@@ -116,7 +128,7 @@ func (t *Table) firstInLine(n Name, after Place) []*Request {
 			return false
 		})
 	}
-	most := max(1, t.steps+1)
+	most := max(0, t.steps) + t.ownSteps + 1
 	if limit := t.keyLimit(n); n.Kind == Key && limit > 1 {
 		most = min(most, int(limit-t.slotsTaken(n)))
 	}
