@@ -63,6 +63,9 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		ask.Wait, ask.TTL, ask.Persistent = api.Duration(r.Duration("wait")), api.Duration(waitingTTL), true
 	}
 	got, err := r.cluster.LockAcquire(ctx, ask)
+	if cause, ok := errors.AsType[interrupted](context.Cause(ctx)); ok && err != nil && withdraw(ctx, r, ask.RunID) {
+		err = cause
+	}
 	if err != nil {
 		if !errors.Is(err, client.ErrOutcomeUnknown) && !r.IsSet("run-id") {
 			a.forgetRun(ask.RunID)
@@ -73,6 +76,28 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		a.say("run %s already held this", got.RunID)
 	}
 	return a.printAcquired(got)
+}
+
+// withdraw ends the request of a "hold" that was interrupted, which could otherwise be granted later, for
+// good. It reports whether nothing of the request is left.
+func withdraw(ctx context.Context, r *request, run string) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.Duration("timeout"))
+	defer cancel()
+	state, err := r.cluster.RunGet(ctx, run, client.Most(1))
+	if err != nil || state.Request == nil {
+		return false // it was granted, or is still on its way
+	}
+	if !r.IsSet("run-id") {
+		_, err = r.cluster.RunRelease(ctx, run)
+		return err == nil
+	}
+	// The run may hold other locks. The session is the request's own, and is gone after a grant.
+	session, err := r.cluster.SessionGet(ctx, state.Request.Session)
+	if err != nil || !session.Private || session.Holds > 0 {
+		return false
+	}
+	_, err = r.cluster.SessionClose(ctx, session.ID)
+	return err == nil
 }
 
 func (a *app) releaseCommand() *cli.Command {

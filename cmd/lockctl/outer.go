@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"lockd/api"
 	"lockd/client"
@@ -39,11 +40,11 @@ type outerLock struct {
 	covers bool
 }
 
-// outerLocks returns the locks of outer runs that overlap those that the run wants.
-func (a *app) outerLocks(ctx context.Context, cluster *client.Client, run string, k kind, wants []api.LockWant) ([]outerLock, error) {
+// outerLocks returns the locks of outer runs that overlap the wanted ones.
+func (a *app) outerLocks(ctx context.Context, cluster *client.Client, k kind, wants []api.LockWant) ([]outerLock, error) {
 	outer := a.outerRuns()
-	if len(outer) == 0 || slices.Contains(outer, run) {
-		return nil, nil // a run never waits for itself
+	if len(outer) == 0 {
+		return nil, nil
 	}
 	names := make([]string, len(wants))
 	users := make(map[string]string) // of the runs in the way
@@ -94,7 +95,10 @@ func compareLocks(h api.NamedHold, k kind, name string, w api.LockWant) (overlap
 
 // refuseOuterLocks returns an error if an outer run holds what the run wants.
 func (a *app) refuseOuterLocks(ctx context.Context, r *request, run string, k kind, wants []api.LockWant) error {
-	found, err := a.outerLocks(ctx, r.cluster, run, k, wants)
+	if slices.Contains(a.outerRuns(), run) {
+		return nil // a run never waits for itself
+	}
+	found, err := a.outerLocks(ctx, r.cluster, k, wants)
 	if err != nil || len(found) == 0 {
 		return err
 	}
@@ -117,7 +121,9 @@ func (x *execution) enterOuterLock(ctx context.Context) error {
 		wants[i] = x.want
 		wants[i].Ref = name
 	}
-	found, err := x.outerLocks(ctx, x.cluster, x.runID, k, wants)
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.timeout)
+	defer cancel()
+	found, err := x.outerLocks(ctx, x.cluster, k, wants)
 	if err != nil || len(found) == 0 {
 		return err
 	}

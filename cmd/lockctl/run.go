@@ -28,8 +28,8 @@ LOCKD_REF, LOCKD_RUN_ID and LOCKD_FENCE (the token) in its environment. With sev
 references, each has a line of its own, sorted by name. Pass the token to the resource
 that the lock protects.
 
-If the lock is lost, CMD and all that it has started, even daemons, get TERM and then KILL,
-and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
+If the lock is lost, CMD and all that it has started, on Linux even daemons, get TERM and then
+KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
 run can get the lock, even if lockctl itself is stopped or killed. If somebody breaks the
 lock, the next run gets it at once, while CMD is still ending: only the token protects you
 then.

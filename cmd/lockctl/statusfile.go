@@ -115,7 +115,7 @@ func (s *statusFile) write() error {
 		return fmt.Errorf("--status-file: %s is not a regular file", s.path)
 	}
 	name := filepath.Join(filepath.Dir(s.path), "."+filepath.Base(s.path)+"."+rand.Text())
-	draft, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666) // umask says who may read it
+	draft, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) // it has the arguments of CMD
 	if err != nil {
 		return fmt.Errorf("--status-file: %w", err)
 	}
