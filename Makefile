@@ -16,7 +16,7 @@ PEERSFLAGS  ?=
 PROCESSES = ./test/e2e ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
 
 .DEFAULT_GOAL := help
-.PHONY: help build man cluster demo test race load attack http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
+.PHONY: help build man cluster demo test race load attack members http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
 	bench bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
 
 help: ## list the targets
@@ -61,6 +61,9 @@ load: ## run 200 000 acquires and releases against nodes with the race detector
 
 attack: ## measure what other clients notice of all attacks (Linux, 45 minutes; ATTACK=typical: 15)
 	LOCKD_ATTACK=$(ATTACK) $(GO) test -count=1 -v -timeout 3h -run TestEveryAttack ./test/attack
+
+members: disk-deps ## kill nodes at each write of init and join, and empty directories in every order (root)
+	LOCKD_MEMBERS=all $(GO) test -count=1 -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
 
 http-deps: ## install the tools for the programs in docs/HTTP.md (Debian, root)
 	@scripts/install-tools.sh curl=curl python3=python3 node=nodejs

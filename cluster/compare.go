@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,6 +41,9 @@ import (
 // tableWrongKey is the key in the stable store of the reason why this node ended with
 // ErrTableWrong.
 const tableWrongKey = "table wrong"
+
+// disputeKey is the key of the members that this node is in dispute with, so that a restart settles nothing.
+const disputeKey = "dispute"
 
 // TableState is how a member's lock table compares with that of another one.
 type TableState string
@@ -221,14 +225,47 @@ func (n *Node) checkNotWrong() error {
 func (n *Node) setDispute(others []raft.ServerID) {
 	if len(others) == 0 {
 		if n.tables.dispute.Swap(nil) != nil {
+			n.storeDispute(nil)
 			n.logger.Info("the lock tables agree: locks can be granted again")
 		}
 		return
 	}
 	names := namesOf(append(others, n.id))
 	if last := n.tables.dispute.Swap(&names); last == nil || *last != names {
+		n.storeDispute(others)
 		n.logger.Error("no locks can be granted", "error", disputeError(names))
 	}
+}
+
+func (n *Node) storeDispute(others []raft.ServerID) {
+	text, err := json.Marshal(others)
+	if err == nil {
+		err = n.stores.Stable.Set([]byte(disputeKey), text)
+	}
+	if err != nil {
+		n.logger.Error("the state of the dispute will be lost at a restart", "error", err)
+	}
+}
+
+// loadDispute goes on with the dispute that this node had when it stopped.
+func (n *Node) loadDispute() {
+	var others []raft.ServerID
+	if text, err := n.stores.Stable.Get([]byte(disputeKey)); err != nil || json.Unmarshal(text, &others) != nil || len(others) == 0 {
+		return
+	}
+	for _, id := range others {
+		n.tables.others[id] = comparedTable{state: TableDiffers}
+	}
+	n.tables.dispute.Store(new(namesOf(append(others, n.id))))
+}
+
+// mayFreeLocks is false while the end of a hold could grant a waiting request from a disputed table.
+func (n *Node) mayFreeLocks() bool {
+	if n.tables.dispute.Load() == nil {
+		return true
+	}
+	view, _ := n.fsm.View()
+	return view.Size().Requests == 0
 }
 
 func namesOf(members []raft.ServerID) string {
@@ -250,11 +287,16 @@ func (e disputeError) Error() string {
 }
 
 // refuseGrants removes the acquires from the batch and refuses them, while it is unclear which
-// table is wrong. An acquire that resumes a request takes nothing.
+// table is wrong. An acquire that resumes a request takes nothing. While requests wait, it refuses
+// all commands: see mayFreeLocks.
 func (n *Node) refuseGrants(batch []*proposal) []*proposal {
 	names := n.tables.dispute.Load()
 	if names == nil {
 		return batch
+	}
+	if !n.mayFreeLocks() {
+		failAll(batch, disputeError(*names))
+		return nil
 	}
 	return slices.DeleteFunc(batch, func(p *proposal) bool {
 		cmd, err := fsm.DecodeCommand(p.command)

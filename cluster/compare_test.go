@@ -263,3 +263,29 @@ func TestNodesThatComputeOtherHashesAreNotCompared(t *testing.T) {
 		}
 	})
 }
+
+func TestADisputeOutlastsRestartsAndGrantsNoWaitingRequest(t *testing.T) {
+	inCheckedCluster(t, func(t *testing.T, c *testCluster, _ func() []string) {
+		held := acquire("run-1", "k")
+		held.Session = openSession(t, c.leader(), 20*time.Second)
+		do(t, c.leader(), held, gate.Acquired)
+		do(t, c.leader(), waitFor(openSession(t, c.leader(), time.Hour), "run-2", "k", time.Hour), gate.Queued).Close()
+		c.restartDamaged(n3, "run-3")
+		time.Sleep(3 * time.Second)
+		for _, id := range []string{n3, n2, n1} {
+			c.stop(id)
+		}
+		c.start(n1)
+		c.start(n2)
+		wantRefused(t, c.leader(), "n3")
+		_, err := c.leader().Do(t.Context(), release("run-1", "k"))
+		wantError(t, err, ErrTablesDiffer)
+		time.Sleep(time.Minute)
+		during := holder(t, c.leader(), "k")
+		c.change(&membership.Replace{Name: "n3"})
+		time.Sleep(30 * time.Second)
+		if after := holder(t, c.leader(), "k"); during != "run-1" || after != "run-2" {
+			t.Errorf("held by %q during the dispute and by %q after it", during, after)
+		}
+	})
+}

@@ -160,6 +160,7 @@ func (n *Node) startRaft(failed <-chan error) error {
 	if err := n.checkNotWrong(); err != nil {
 		return err
 	}
+	n.loadDispute()
 	log, err := parallelwrite.New(n.stores.Log)
 	if err != nil {
 		return fmt.Errorf("read the log: %w", err)

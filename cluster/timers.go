@@ -65,6 +65,10 @@ func (l *leaderState) runTimers() {
 				expiry = timekeeper.Expiry{}
 			}
 		}
+		if !l.node.mayFreeLocks() {
+			timer.Reset(timing.Tick)
+			continue
+		}
 		l.mu.Lock()
 		if expiry.Empty() {
 			expiry = l.timers.Due(clock(), MaxExpired)

@@ -58,7 +58,15 @@ func (o *options) tokenFileFlag() cli.Flag {
 // initialize is the command init: it makes this node the first member of a new cluster and prints
 // the join lines of two others.
 func initialize(o *options) error {
-	if err := refuseMember(o); err != nil {
+	identity, err := raftstore.ReadIdentity(o.node.DataDir)
+	// An init that was cut short before its node ran can be repeated.
+	isRepeat := err == nil && identity != nil && identity.Closed && !identity.HasLog
+	if isRepeat {
+		err = o.lockDataDir()
+	} else {
+		err = refuseMember(o)
+	}
+	if err != nil {
 		return err
 	}
 	if o.peerAdvertise == "" && o.peerListen == "" {
@@ -67,9 +75,10 @@ func initialize(o *options) error {
 	if err := o.setAddresses(""); err != nil {
 		return err
 	}
-	identity, err := foundAlone(o, true)
-	if err != nil {
-		return err
+	if !isRepeat {
+		if identity, err = foundAlone(o, true); err != nil {
+			return err
+		}
 	}
 	keys, err := clusterkey.ReadFile(o.keyPath())
 	if err != nil {
@@ -198,7 +207,7 @@ func redeemToken(ctx context.Context, address string, token *clusterkey.Token, n
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("%w: is lockd running there, and does the firewall let TCP through?", err)
+			return nil, fmt.Errorf("%w: does lockd run there, has its cluster a leader, and does the firewall let TCP through?", err)
 		case <-time.After(time.Second / 2):
 		}
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -35,6 +36,14 @@ func TestInitPrintsTheLinesForTheOthers(t *testing.T) {
 	identity, err := raftstore.ReadIdentity(o.node.DataDir)
 	if err != nil || !identity.Founder || identity.HasLog {
 		t.Errorf("%+v, %v", identity, err)
+	}
+	if err := initialize(o); err != nil || strings.Count(stdout.String(), identity.Cluster) != 2 {
+		t.Errorf("again before the node has run: %v: %s", err, &stdout)
+	}
+	identity.HasLog = true
+	text, _ := json.Marshal(identity)
+	if err := os.WriteFile(filepath.Join(o.node.DataDir, "cluster.json"), text, 0o600); err != nil {
+		t.Fatal(err)
 	}
 	if err := initialize(o); err == nil || !strings.Contains(err.Error(), identity.Cluster) {
 		t.Errorf("a second time: %v", err)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"syscall"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/urfave/cli/v2"
@@ -52,7 +54,7 @@ func (o *options) hasService() bool { return o.installed && o.installation.hasUn
 
 // startService starts the installed service with the data directory that this command has written.
 func (o *options) startService() error {
-	if err := o.installation.giveFiles(o.node.DataDir); err != nil {
+	if _, _, err := o.installation.giveFiles(o.node.DataDir); err != nil {
 		return fmt.Errorf("give the files in %s to the user %s: %w", o.node.DataDir, o.installation.user, err)
 	}
 	if err := o.node.DataDirLock.Close(); err != nil { // the service needs it now
@@ -66,18 +68,34 @@ func (o *options) startService() error {
 	return nil
 }
 
-// giveFiles makes the service's user the owner of the data directory.
-func (i *installation) giveFiles(dataDir string) error {
+// becomeServiceUser is for an installed node that root runs in the foreground. The service could not
+// read the files that root would write.
+func (o *options) becomeServiceUser() error {
+	if _, err := user.Lookup(o.installation.user); err != nil || !o.installed || os.Geteuid() != 0 {
+		return nil
+	}
+	uid, gid, err := o.installation.giveFiles(o.node.DataDir)
+	if err == nil {
+		err = cmp.Or(syscall.Setgroups(nil), syscall.Setgid(gid), syscall.Setuid(uid))
+	}
+	if err != nil {
+		return fmt.Errorf("become the user %s: %w", o.installation.user, err)
+	}
+	return nil
+}
+
+// giveFiles makes the service's user the owner of the data directory, and returns the user's ids.
+func (i *installation) giveFiles(dataDir string) (uid, gid int, err error) {
 	owner, err := user.Lookup(i.user)
 	if err != nil {
-		return err
+		return 0, 0, err
 	}
 	uid, uidErr := strconv.Atoi(owner.Uid)
 	gid, gidErr := strconv.Atoi(owner.Gid)
 	if err := errors.Join(uidErr, gidErr); err != nil {
-		return err
+		return 0, 0, err
 	}
-	return filepath.WalkDir(dataDir, func(path string, _ fs.DirEntry, err error) error {
+	return uid, gid, filepath.WalkDir(dataDir, func(path string, _ fs.DirEntry, err error) error {
 		return errors.Join(err, os.Lchown(path, uid, gid))
 	})
 }
@@ -95,7 +113,7 @@ func (o *options) useInstalledConfig(command string, flags []string) error {
 	switch {
 	case o.configFile != "" || !exists(o.installation.config):
 	case len(flags) == 0:
-		o.configFile = o.installation.config
+		o.configFile, o.isBare = o.installation.config, true
 	case isSetup && !slices.Contains(flags, "data-dir"):
 		return fmt.Errorf("the service reads %s and would not know --%s: write that setting into the file, or give --data-dir for a node apart from the service",
 			o.installation.config, flags[0])

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -152,10 +153,11 @@ func openMember(ctx context.Context, o *options, logger hclog.Logger) (*member, 
 // newMember gives an empty data directory its identity. If last is not nil, it is the identity
 // of a member that had not joined yet. It stays the same if its cluster still exists.
 func newMember(ctx context.Context, o *options, last *raftstore.Identity, logger hclog.Logger) (*raftstore.Identity, error) {
+	noCluster := fmt.Errorf("%s is empty, so that this machine belongs to no cluster: run 'lockd init' on the first machine "+
+		"and 'lockd join' on the others, or mount the volume that has the data", o.node.DataDir)
 	switch {
-	case o.installed:
-		return nil, fmt.Errorf("%s is empty, so that this machine belongs to no cluster: run 'lockd init' on the first machine "+
-			"and 'lockd join' on the others, or mount the volume that has the data", o.node.DataDir)
+	case o.installed && len(o.founders) <= 1:
+		return nil, noCluster
 	case len(o.founders) <= 1:
 		return foundAlone(o, false)
 	}
@@ -170,6 +172,9 @@ func newMember(ctx context.Context, o *options, last *raftstore.Identity, logger
 	decision, err := waitForOthers(ctx, o, id, keys, logger)
 	if err != nil {
 		return nil, err
+	}
+	if decision.Founds && o.isBare {
+		return nil, noCluster
 	}
 	if last != nil && last.Cluster == decision.ClusterID && memberid.Name(last.ID) == o.name {
 		return last, nil
@@ -260,6 +265,12 @@ func waitForOthers(ctx context.Context, o *options, id string, keys *keyFile, lo
 	if err != nil {
 		return nil, explainListen("--peer-listen", err)
 	}
+	// The service manager may start the next node only when this one is ready.
+	care := &upkeep{
+		logger: logger, manager: o.manager, hangups: o.hangups, reload: append(slices.Clip(o.reload), keys.read),
+		alive: func(context.Context) error { return nil },
+	}
+	defer care.begin()()
 	decision, err := bootstrap.Decide(ctx, peers, o.founders, o.name, func(reason string) {
 		if waiting.Swap("it waits for "+reason) != "it waits for "+reason {
 			logger.Info("waiting for the other nodes", "for", reason)

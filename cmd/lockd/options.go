@@ -88,8 +88,8 @@ type options struct {
 	certificate *certificateFiles
 	// reload reads files anew, each as upkeep.reload says.
 	reload []func() error
-	// installed says that the settings are those of the installed node.
-	installed bool
+	// installed says that the settings are those of the installed node, and isBare that no flag has named them.
+	installed, isBare bool
 	// hosts are the names by which clients may call this node, in lower case.
 	hosts []string
 	// proxyNetworks are those of --proxy.

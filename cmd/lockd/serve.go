@@ -63,6 +63,9 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 		}
 		return err
 	}
+	if err := o.becomeServiceUser(); err != nil {
+		return err
+	}
 	o.node.Closed = m.identity.Closed || o.isExposed()
 	closeAudit, err := o.openAudit(m, logger)
 	if err != nil {
@@ -159,10 +162,12 @@ func (s *services) startMember(ctx context.Context, o *options, m *member, logge
 		return ""
 	}
 	config.JoinRefusal = func(id string, nonce uint64) string {
-		if node := started.Load(); node != nil {
-			return node.JoinRefusal(id, nonce)
-		}
-		return ""
+		return started.Load().JoinRefusal(id, nonce) // after CatchUp
+	}
+	config.CatchUp = func() bool {
+		ctx, cancel := context.WithTimeout(ctx, config.DialTimeout/2)
+		defer cancel()
+		return started.Load() != nil && started.Load().CatchUp(ctx) == nil
 	}
 	if s.peers, err = peer.Listen(config); err != nil {
 		return nil, explainListen("--peer-listen", err)

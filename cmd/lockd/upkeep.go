@@ -29,6 +29,15 @@ type upkeep struct {
 // start says that the node serves, and begins the upkeep. The caller must call stop once, when
 // the node begins to stop.
 func (u *upkeep) start() (stop func()) {
+	end := u.begin()
+	return func() {
+		end()
+		u.tell(u.manager.Send(sdnotify.Stopping))
+	}
+}
+
+// begin is start for a phase after which the process goes on.
+func (u *upkeep) begin() (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var loops sync.WaitGroup
 	loops.Go(func() { u.reloadOnHangup(ctx) })
@@ -42,7 +51,6 @@ func (u *upkeep) start() (stop func()) {
 	return func() {
 		cancel()
 		loops.Wait()
-		u.tell(u.manager.Send(sdnotify.Stopping))
 	}
 }
 

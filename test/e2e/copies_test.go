@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,10 +10,18 @@ import (
 	"lockd/test/real"
 )
 
-// refused waits until a copy has ended and checks its last words.
+// refused waits until a copy has ended, without a grant, and checks its last words.
 func refused(t *testing.T, c *real.Node, words string) {
 	t.Helper()
-	real.Await(t, time.Minute, "the copy ends", func() bool { return !c.Running() })
+	real.Await(t, time.Minute, "the copy ends", func() bool {
+		caller := http.Client{Timeout: time.Second}
+		if answer, err := caller.Post(c.URL+"/v1/keys/acquire", api.ContentJSON, strings.NewReader(`{"key":"k","run_id":"of the copy"}`)); err == nil {
+			if _ = answer.Body.Close(); answer.StatusCode == http.StatusOK {
+				t.Error("the copy has granted a lock")
+			}
+		}
+		return !c.Running()
+	})
 	if c.ExitCode() != 1 || !c.Said(words) {
 		t.Errorf("the copy ended with %d and does not say %q", c.ExitCode(), words)
 	}

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -121,8 +120,10 @@ func TestEmptiedDirectoriesNeverGrantAgain(t *testing.T) {
 		t.Run(strings.Join(names, ","), func(t *testing.T) {
 			t.Parallel()
 			x := newEmptying(t)
-			for i := set % 3; i < len(orders); i += 3 { // one and two emptied directories each see all orders
-				x.check(emptied, orders[i])
+			for i, order := range orders {
+				if tryAll() || i%3 == set%3 { // one and two emptied directories each see all orders
+					x.check(emptied, order)
+				}
 			}
 		})
 	}
@@ -275,51 +276,6 @@ func TestNodesKilledWhileTheyFoundACluster(t *testing.T) {
 				}
 				for _, i := range victims {
 					c.Nodes[i].Launch()
-				}
-			}
-			awaitOneCluster(t, c)
-		})
-	}
-}
-
-// The second and the third node are killed while they join with the lines that the first one has
-// printed, and the first one is killed, too. The operator runs the same commands again.
-func TestNodesKilledWhileTheyJoin(t *testing.T) {
-	t.Parallel()
-	for range 3 {
-		seed := rand.Uint64()
-		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
-			t.Parallel()
-			random := rand.New(rand.NewPCG(seed, 0))
-			c := real.NewClosed(t, binaries, 3)
-			first := c.Nodes[0]
-			commands := map[*real.Node][]string{first: {"init"}}
-			launch := func(n *real.Node) {
-				n.Command, n.Args = "", []string{"--initial-cluster=", "--cluster-key=", "--peer-advertise=" + n.PeerAddr}
-				if identity, err := raftstore.ReadIdentity(n.Dir); err != nil || identity == nil || !identity.HasBegun() {
-					n.Command, n.Args = commands[n][0], append(n.Args, commands[n][1:]...)
-				}
-				n.Launch()
-			}
-			launch(first)
-			c.Await(foundingTime, "n1 founds a cluster", first.Ready)
-			c.AddAdmin()
-			text, err := os.ReadFile(first.Log)
-			if err != nil {
-				t.Fatal(err)
-			}
-			lines := regexp.MustCompile(`sudo lockd (join \S+ \S+)\n`).FindAllStringSubmatch(string(text), -1)
-			for i, n := range c.Nodes[1:] {
-				commands[n] = strings.Fields(lines[i][1])
-				launch(n)
-			}
-			for range 4 {
-				<-time.After(time.Duration(random.Int64N(int64(time.Second / 2))))
-				for _, i := range random.Perm(3)[:1+random.IntN(3)] {
-					if n := c.Nodes[i]; n.Running() {
-						n.Kill()
-						launch(n)
-					}
 				}
 			}
 			awaitOneCluster(t, c)

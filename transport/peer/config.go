@@ -40,6 +40,9 @@ type Config struct {
 	// JoinRefusal says why a newcomer with this id and nonce does not get the keys: another node has
 	// used the join token. It is empty for others. It is optional.
 	JoinRefusal func(id string, nonce uint64) string
+	// CatchUp reports whether this node knows all that the leader does, so that JoinRefusal knows each
+	// token that was used. It is optional.
+	CatchUp func() bool
 	// OnRemoved is called with that text when another member has refused this one as removed. It may
 	// be called more than once and must not block. It is optional.
 	OnRemoved func(error)

@@ -357,7 +357,7 @@ func (p *Peer) serves(purpose string) bool {
 	case purposeMeet:
 		return p.config.Checker != nil
 	case purposeJoin:
-		return p.config.ClusterID != ""
+		return p.config.ClusterID != "" && (p.config.CatchUp == nil || p.config.CatchUp())
 	}
 	return false
 }
