@@ -41,6 +41,8 @@ type coder struct {
 	typ      protowire.Type
 	// err is the first error. After it, every message looks as if it had no more fields.
 	err error
+	// recent is for sharedText. It may be nil.
+	recent *recentTexts
 }
 
 // noField is the number of the next field at the end of a message. It is higher
@@ -59,6 +61,16 @@ func decode[T any](b []byte, fields func(*coder, *T)) (*T, error) {
 	c, x := coder{decoding: true, buf: b}, new(T)
 	decodeBody(&c, len(b), x, fields)
 	return x, c.err
+}
+
+// decodeNext is decode for one of many messages. They share the coder and its recent texts.
+func decodeNext[T any](c *coder, b []byte, x *T, fields func(*coder, *T)) error {
+	if c.recent == nil {
+		c.recent = new(recentTexts)
+	}
+	*c = coder{decoding: true, buf: b, recent: c.recent}
+	decodeBody(c, len(b), x, fields)
+	return c.err
 }
 
 // decodeBody decodes a message of n bytes that starts at pos.
@@ -227,6 +239,30 @@ func text[T ~string](c *coder, num protowire.Number, x *T) {
 	case c.at(num):
 		*x = T(c.bytes())
 	}
+}
+
+// recentTexts has the last texts that sharedText has decoded.
+type recentTexts struct {
+	texts [8]string
+	next  int
+}
+
+// sharedText is a text that many commands of an entry, or records of a snapshot, have in common: a
+// user, an address. They share one copy, which saves time and the memory of each hold.
+func sharedText[T ~string](c *coder, num protowire.Number, x *T) {
+	if c.recent == nil || !c.at(num) {
+		text(c, num, x)
+		return
+	}
+	b, r := c.bytes(), c.recent
+	for i := range r.texts {
+		if r.texts[i] == string(b) {
+			*x = T(r.texts[i])
+			return
+		}
+	}
+	*x = T(b)
+	r.texts[r.next], r.next = string(*x), (r.next+1)%len(r.texts)
 }
 
 // message is a message that is left out if all its fields are zero.

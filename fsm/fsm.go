@@ -165,11 +165,9 @@ func decodeEntry(entry []byte) (e decodedEntry, err error) {
 	if err != nil {
 		return e, err
 	}
-	e.time, e.commands = batch.Time, make([]*gate.Command, len(batch.Commands))
-	for i, b := range batch.Commands {
-		if e.commands[i], err = DecodeCommand(b); err != nil {
-			return e, fmt.Errorf("%d of %d: %w", i+1, len(batch.Commands), err)
-		}
+	e.time = batch.Time
+	if e.commands, err = decodeCommands(batch.Commands); err != nil {
+		return e, err
 	}
 	if len(batch.Members) > 0 {
 		e.members, err = DecodeMemberOp(batch.Members)

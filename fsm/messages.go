@@ -44,6 +44,20 @@ func DecodeCommand(b []byte) (*gate.Command, error) {
 	return decodeVersioned("command", b, commandFields)
 }
 
+// decodeCommands is DecodeCommand for all commands of an entry.
+func decodeCommands(encoded [][]byte) ([]*gate.Command, error) {
+	var c coder
+	all, commands := make([]gate.Command, len(encoded)), make([]*gate.Command, len(encoded))
+	for i, b := range encoded {
+		commands[i] = &all[i]
+		if len(b) == 0 || b[0] != version || decodeNext(&c, b[1:], commands[i], commandFields) != nil {
+			_, err := DecodeCommand(b) // says what is wrong
+			return nil, fmt.Errorf("%d of %d: %w", i+1, len(encoded), err)
+		}
+	}
+	return commands, nil
+}
+
 // DecodeBatch decodes a batch. Its commands are slices of b and not decoded yet. The error
 // wraps ErrNewer or ErrMalformed.
 func DecodeBatch(b []byte) (*Batch, error) { return decodeVersioned("batch", b, batchFields) }
@@ -258,16 +272,16 @@ func requiredName(c *coder, num protowire.Number, x *gate.Name) {
 }
 
 func callerFields(c *coder, x *gate.Caller) {
-	text(c, 1, &x.User)
+	sharedText(c, 1, &x.User)
 	integer(c, 2, &x.Serial)
-	text(c, 3, &x.Address)
+	sharedText(c, 3, &x.Address)
 }
 
 func clientFields(c *coder, x *gate.Client) {
-	text(c, 1, &x.Name)
-	text(c, 2, &x.Host)
+	sharedText(c, 1, &x.Name)
+	sharedText(c, 2, &x.Host)
 	integer(c, 3, &x.PID)
-	text(c, 4, &x.Address)
+	sharedText(c, 4, &x.Address)
 }
 
 func wantFields(c *coder, x *gate.Want) {
@@ -290,7 +304,7 @@ func holdFields(c *coder, x *gate.Hold) {
 	integer(c, 11, &x.Request)
 	enum(c, 12, &x.Ended, gate.EndReplaced)
 	integer(c, 13, &x.Delay)
-	text(c, 14, &x.User)
+	sharedText(c, 14, &x.User)
 }
 
 func endingFields(c *coder, x *gate.Ending) {
@@ -338,7 +352,7 @@ func sessionFields(c *coder, x *gate.Session) {
 	integer(c, 6, &x.Lost)
 	integer(c, 7, &x.At)
 	integer(c, 8, &x.Restart)
-	text(c, 9, &x.User)
+	sharedText(c, 9, &x.User)
 }
 
 func acksFields(c *coder, x *gate.Acks) {
@@ -394,5 +408,5 @@ func taskFields(c *coder, x *gate.Task) {
 		message(c, 4, &x.After, placeFields)
 	})
 	integer(c, 5, &x.Recheck)
-	text(c, 6, &x.User)
+	sharedText(c, 6, &x.User)
 }

@@ -283,9 +283,7 @@ func (r *snapshotReader) load(kind byte, record []byte) (err error) {
 
 func loadRecord[T any](r *snapshotReader, record []byte, fields func(*coder, *T), load func(*T)) error {
 	x := new(T)
-	r.coder = coder{decoding: true, buf: record}
-	decodeBody(&r.coder, len(record), x, fields)
-	if r.coder.err == nil {
+	if decodeNext(&r.coder, record, x, fields) == nil {
 		load(x)
 	}
 	return r.coder.err

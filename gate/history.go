@@ -74,7 +74,7 @@ func (s *state) putEnding(e *Ending) {
 		h = s.histories.Update(e.Name)
 	} else {
 		s.evictionQueues[h.evictionQueue()].Delete(h.order())
-		h.endings = s.trimmed(append(slices.Clip(h.endings), e))
+		h.endings = s.trimmed(slices.Concat(h.endings, []*Ending{e}))
 	}
 	s.evictionQueues[h.evictionQueue()].Set(e.Order, e.Name)
 }

@@ -365,15 +365,17 @@ func (s *state) count(k usageKey, waiting, holds, sessions int) {
 	if k == (usageKey{}) {
 		return // a client without an account
 	}
-	next := s.usageOf(k)
+	next := s.usage.Update(k)
+	if next == nil {
+		s.usage.Set(k, usage{k, uint32(waiting), uint32(holds), uint32(sessions)})
+		return
+	}
 	next.waiting += uint32(waiting)
 	next.holds += uint32(holds)
 	next.sessions += uint32(sessions)
-	if next == (usage{usageKey: k}) {
+	if next.waiting|next.holds|next.sessions == 0 {
 		s.usage.Delete(k)
-		return
 	}
-	s.usage.Set(k, next)
 }
 
 func (s *state) putTask(x *Task) {
