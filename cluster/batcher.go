@@ -109,6 +109,9 @@ type batcher struct {
 	callers int
 	// lastTook is how long the last batch took.
 	lastTook time.Duration
+	// lastClient sent the last command of this node's own clients. contended is when it followed another.
+	lastClient string
+	contended  time.Time
 }
 
 // route leads to one leader as seen from this node, for as long as it leads.
@@ -280,11 +283,16 @@ func (b *batcher) take() []*proposal {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var batch []*proposal
-	size := 0
+	size, now := 0, b.clock()
+	used := make(map[string]int) // of MaxBatchBytes, by client
 	for b.queue.commands > 0 && len(batch) < MaxBatchCommands {
 		p := b.queue.first()
-		if len(batch) > 0 && size+len(p.command) > MaxBatchBytes {
+		// Clients take turns, so the others have had as many places as one that has had its share.
+		if len(batch) > 0 && size+len(p.command) > MaxBatchBytes || used[p.client] >= MaxBatchBytes/batchShare {
 			break
+		}
+		if p.client != "" && b.isContended(p.client, now) {
+			used[p.client] += max(len(p.command), MaxBatchBytes/MaxBatchCommands)
 		}
 		b.queue.pop()
 		if p.markSent() {
@@ -294,6 +302,15 @@ func (b *batcher) take() []*proposal {
 	}
 	b.inFlight += len(batch)
 	return batch
+}
+
+// isContended notes a command of client, and reports whether others have sent some of late.
+func (b *batcher) isContended(client string, now time.Time) bool {
+	if b.lastClient != client && b.lastClient != "" {
+		b.contended = now
+	}
+	b.lastClient = client
+	return now.Sub(b.contended) < contentionLasts
 }
 
 func (b *batcher) close() {

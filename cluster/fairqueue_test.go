@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
 )
 
 func numbers(batch []*proposal) (numbers []int) {
@@ -25,7 +26,10 @@ func TestClientsTakeTurns(t *testing.T) {
 	if want := []int{2001, 0, 2002, 1001, 2003, 1, 1002, 2, 3}; !slices.Equal(first[:len(want)], want) {
 		t.Errorf("got %v, want %v", first[:len(want)], want)
 	}
-	rest := slices.Concat(first[9:], numbers(b.take()), numbers(b.take()))
+	rest := first[9:]
+	for b.queue.commands > 0 {
+		rest = append(rest, numbers(b.take())...)
+	}
 	if len(rest) != 2*MaxBatchCommands-4 || !slices.IsSorted(rest) {
 		t.Errorf("%d more commands, in the wrong order or not all: %v", len(rest), rest)
 	}
@@ -60,5 +64,21 @@ func TestCommandsKeepTheirClient(t *testing.T) {
 	}
 	if got := ClientOf(context.Background()); got != "" {
 		t.Errorf("got %v of no client", got)
+	}
+}
+
+func TestAFloodHasShortBatchesWhileOthersWork(t *testing.T) {
+	now := time.Now()
+	b := newBatcher(func() time.Time { return now }, nil, nil, nil, nil)
+	for range 4 * MaxBatchCommands {
+		b.put(&proposal{client: "flood"})
+	}
+	alone := len(b.take())
+	b.put(&proposal{client: "other"})
+	b.take()
+	contended := len(b.take())
+	now = now.Add(contentionLasts)
+	if later := len(b.take()); alone != MaxBatchCommands || contended > MaxBatchCommands/batchShare+1 || later != alone {
+		t.Errorf("batches of %d alone, %d beside another client, and %d later", alone, contended, later)
 	}
 }

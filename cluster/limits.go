@@ -13,6 +13,10 @@ const (
 	// CPU time, and keepalives wait for two of them.
 	MaxBatchCommands = 500
 	MaxBatchBytes    = 64 << 10
+	// One client may fill one part in batchShare of a batch if another client has sent a command within
+	// contentionLasts. A command waits for two or three batches, so those of a flood must be short.
+	batchShare      = 8
+	contentionLasts = time.Second
 	// MaxFramesInFlight bounds the batches that a follower has sent and that are not
 	// answered, MaxEntriesInFlight the leader's entries that are not applied.
 	MaxFramesInFlight  = 3
