@@ -18,6 +18,10 @@ import (
 // These attacks use up connections, or what a node keeps for each of them.
 var connectionAttacks = []attack{
 	{
+		name: "handshakes", typical: true, tls: true, run: handshakes,
+		what: "200 connections at a time begin a TLS handshake and end",
+	},
+	{
 		name: "idle-connections", typical: true, short: true, run: idleConnections,
 		descriptors: 1024, flags: []string{"--snapshot-entries=1000", "--snapshot-interval=1s"},
 		what: "1 000 idle connections to each node, which may have 1 024 files open",
@@ -109,7 +113,8 @@ func unreadHTTP2(a *attacker) string {
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(attackerAddr)}}
 	client := &http.Client{Transport: &http.Transport{
 		DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true,
-		HTTP2: &http.HTTP2Config{MaxReceiveBufferPerConnection: 64 << 10, MaxReceiveBufferPerStream: 64 << 10},
+		MaxConnsPerHost: 1, // else each request begins a connection, which is the attack "handshakes"
+		HTTP2:           &http.HTTP2Config{MaxReceiveBufferPerConnection: 64 << 10, MaxReceiveBufferPerStream: 64 << 10},
 	}}
 	a.strike()
 	for range 250 {
@@ -276,6 +281,31 @@ func unfinishedMessages(a *attacker) string {
 		if w, err := conn.Writer(a.ctx, websocket.MessageText); err == nil {
 			_, _ = w.Write(part)
 		}
+	}
+	wait(a.ctx, 10*time.Second)
+	return ""
+}
+
+// handshakes replays one ClientHello. That costs the attacker nothing, and the node a key exchange and a signature.
+func handshakes(a *attacker) string {
+	near, far := net.Pipe()
+	a.running.Go(func() { _ = tls.Client(near, &tls.Config{InsecureSkipVerify: true}).Handshake() })
+	hello := make([]byte, 16<<10)
+	size, _ := far.Read(hello)
+	_ = far.Close()
+	a.strike()
+	for range 200 {
+		a.running.Go(func() {
+			for range 100 {
+				conn := a.dialAddr(strings.TrimPrefix(a.nodes[0].URL, "https://"))
+				if conn == nil {
+					return
+				}
+				_, _ = conn.Write(hello[:size])
+				_, _ = conn.Read(make([]byte, 1))
+				_ = conn.Close()
+			}
+		})
 	}
 	wait(a.ctx, 10*time.Second)
 	return ""

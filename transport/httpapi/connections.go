@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,8 @@ type connections struct {
 	limit   int
 	proxies Proxies
 	log     *limitLog
+	// turns are those of TLS handshakes.
+	turns *turns
 
 	mu      sync.Mutex
 	open    map[*clientConn]struct{}
@@ -26,7 +29,7 @@ type connections struct {
 
 func newConnections(limit int, proxies Proxies, log *limitLog) *connections {
 	return &connections{
-		limit: limit, proxies: proxies, log: log,
+		limit: limit, proxies: proxies, log: log, turns: newTurns(max(1, runtime.GOMAXPROCS(0)/2)),
 		open: make(map[*clientConn]struct{}), clients: make(map[netip.Addr]int),
 	}
 }
@@ -132,17 +135,45 @@ type clientConn struct {
 	// idleSince is 0 while the server answers a request.
 	idleSince atomic.Int64
 	reading   atomic.Bool
+	// hasRead is set by the first byte. handshaking is set from the client's first TLS record until the
+	// connection carries requests, and hasTurn while the server computes.
+	hasRead, handshaking, hasTurn atomic.Bool
 }
 
-// Read implements net.Conn.
+// Read implements net.Conn. The answer to a TLS ClientHello takes a key exchange and a signature, and
+// any stranger can ask for hundreds at once. So the server computes it in the client's turn, which
+// lasts until it next uses the connection.
 func (c *clientConn) Read(b []byte) (int, error) {
+	const handshakeRecord = 22 // RFC 8446, section 5.1
+	c.endTurn()
 	c.reading.Store(true)
 	defer c.reading.Store(false)
-	return c.Conn.Read(b)
+	n, err := c.Conn.Read(b)
+	if n > 0 && !c.hasRead.Swap(true) {
+		c.handshaking.Store(b[0] == handshakeRecord && c.address.IsValid())
+	}
+	if n > 0 && c.handshaking.Load() {
+		c.all.turns.groupOf(c.address.String()) <- struct{}{}
+		c.hasTurn.Store(true)
+	}
+	return n, err
+}
+
+// Write implements net.Conn.
+func (c *clientConn) Write(b []byte) (int, error) {
+	c.endTurn()
+	return c.Conn.Write(b)
+}
+
+func (c *clientConn) endTurn() {
+	if c.hasTurn.CompareAndSwap(true, false) {
+		<-c.all.turns.groupOf(c.address.String())
+	}
 }
 
 // Close implements net.Conn.
 func (c *clientConn) Close() error {
+	c.endTurn()
 	c.all.remove(c)
 	return c.Conn.Close()
 }
@@ -153,6 +184,8 @@ func noteState(conn net.Conn, state http.ConnState) {
 	switch {
 	case c == nil:
 	case state == http.StateActive:
+		c.handshaking.Store(false)
+		c.endTurn()
 		c.idleSince.Store(0)
 	case state == http.StateIdle:
 		c.idleSince.Store(time.Now().UnixNano())
