@@ -287,8 +287,14 @@ func (b *batcher) take() []*proposal {
 	used := make(map[string]int) // of MaxBatchBytes, by client
 	for b.queue.commands > 0 && len(batch) < MaxBatchCommands {
 		p := b.queue.first()
-		// Clients take turns, so the others have had as many places as one that has had its share.
-		if len(batch) > 0 && size+len(p.command) > MaxBatchBytes || used[p.client] >= MaxBatchBytes/batchShare {
+		if used[p.client] >= MaxBatchBytes/batchShare {
+			// Clients take turns, so the others have had as many places. Other nodes have limited theirs.
+			if !b.queue.skipToForwarded() {
+				break
+			}
+			p = b.queue.first()
+		}
+		if len(batch) > 0 && size+len(p.command) > MaxBatchBytes {
 			break
 		}
 		if p.client != "" && b.isContended(p.client, now) {

@@ -67,6 +67,12 @@ func (q *fairQueue) next() *clientQueue {
 	return q.turns[q.turn]
 }
 
+// skipToForwarded makes a forwarded command the first. It returns false if there is none.
+func (q *fairQueue) skipToForwarded() bool {
+	q.clientsTurn = false
+	return len(q.forwarded.proposals) > 0
+}
+
 // pop removes the first command.
 func (q *fairQueue) pop() {
 	c := q.next()
