@@ -5,6 +5,7 @@ TESTFLAGS   ?= -timeout 20m
 FUZZTIME    ?= 30s
 SOAK        ?= 1h
 ATTACK      ?= all
+LOAD        ?= 200000
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # More flags for the benchmarks: run "go run . -help" in bench/ and in bench/peers/.
 BENCHFLAGS  ?=
@@ -17,7 +18,7 @@ PROCESSES = ./test/e2e ./test/lockctl ./test/badnode ./test/load ./test/fault ./
 
 .DEFAULT_GOAL := help
 .PHONY: help build man cluster demo test race load attack members http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
-	bench bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
+	bench bench-test bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -44,20 +45,19 @@ cluster: ## start three nodes on this machine (PORT_BASE=7500 for other ports)
 demo: ## show what happens to locks when nodes fail, with explanations
 	@scripts/demo.sh
 
-test: ## run all tests, the long ones in a short form
+test: ## run the tests of the product, the long ones in a short form
 	@$(MAKE) -s http-deps || echo 'Programs in docs/HTTP.md will be skipped.'
 	@$(MAKE) -s fault-deps || echo 'The tests that need network namespaces will be skipped.'
 	@$(MAKE) -s disk-deps || echo 'The tests that need a failing disk will be skipped.'
 	$(GO) test $(TESTFLAGS) $$($(GO) list ./... | grep -v -x -F $(patsubst ./%,-e lockd/%,$(PROCESSES)))
 	$(GO) test -parallel 4 -count=1 $(TESTFLAGS) ./test/e2e
-	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(filter-out ./test/e2e,$(PROCESSES))
-	cd bench && $(GO) test $(TESTFLAGS) ./...
+	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(filter-out ./test/e2e ./test/load,$(PROCESSES))
 
 race: ## run all tests with the race detector
 	$(GO) test -race $(TESTFLAGS) ./...
 
 load: ## run 200 000 acquires and releases against nodes with the race detector
-	LOCKD_LOAD_OPERATIONS=200000 $(GO) test -count=1 -v -timeout 30m ./test/load
+	LOCKD_LOAD_OPERATIONS=$(LOAD) $(GO) test -count=1 -v -timeout 30m ./test/load
 
 attack: ## measure what other clients notice of all attacks (Linux, 45 minutes; ATTACK=typical: 15)
 	LOCKD_ATTACK=$(ATTACK) $(GO) test -count=1 -v -timeout 3h -run TestEveryAttack ./test/attack
@@ -113,6 +113,9 @@ fuzz: ## run every fuzz test for FUZZTIME (30s)
 
 bench: build ## measure three nodes: cycles, hand-offs, memory, failover
 	cd bench && $(GO) run . -lockd ../bin/lockd $(BENCHFLAGS)
+
+bench-test: ## test the benchmark program itself
+	cd bench && $(GO) test $(TESTFLAGS) ./...
 
 bench-check: ## compare the allocations of the hot paths with bench/check/baseline.txt
 	cd bench && $(GO) run ./check
