@@ -59,7 +59,7 @@ race: ## run all tests with the race detector
 load: ## run 200 000 acquires and releases against nodes with the race detector
 	LOCKD_LOAD_OPERATIONS=$(LOAD) $(GO) test -count=1 -v -timeout 30m ./test/load
 
-attack: ## measure what other clients notice of all attacks (Linux, 45 minutes; ATTACK=typical: 15)
+attack: ## measure what other clients notice of all attacks (Linux, 20 minutes; ATTACK=typical: 7)
 	LOCKD_ATTACK=$(ATTACK) $(GO) test -count=1 -v -timeout 3h -run TestEveryAttack ./test/attack
 
 members: disk-deps ## kill nodes at each write of init and join, and empty directories in every order (root)
