@@ -29,7 +29,7 @@ for patch in "$@"; do
 	command=$(header 'caught by' "$patch")
 	limit=$(header within "$patch")
 	limit=${limit%s}
-	layer=$(grep -oE '\./[a-z/]+' <<<"$command" | tail -n 1)
+	layer=$(grep -oE '\./[a-z0-9/]+' <<<"$command" | tail -n 1)
 	seconds=-
 	if ! (cd "$copy" && patch -p1 -s -f --no-backup-if-mismatch <"$patch") >"$log" 2>&1; then
 		verdict=STALE
