@@ -19,7 +19,9 @@ const (
 	variableRun   = "LOCKD_RUN_ID"
 	// variableOuterRuns has the runs of all "lockctl run" around a command, one in each line.
 	variableOuterRuns = "LOCKD_OUTER_RUNS"
-	variableSession   = "LOCKD_SESSION"
+	// variableOuterTokens has the fencing tokens of their locks, one in each line.
+	variableOuterTokens = "LOCKD_OUTER_FENCES"
+	variableSession     = "LOCKD_SESSION"
 )
 
 // lockVariables returns the variables as NAME=VALUE. Without a session LOCKD_SESSION

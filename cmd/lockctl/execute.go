@@ -210,7 +210,8 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 func (x *execution) processConfig(file *os.File) supervise.Config {
 	names, tokens := x.grants()
 	variables := append(lockVariables(x.guard.Run(), "", names, tokens),
-		variableOuterRuns+"="+strings.Join(append(x.outerRuns(), x.guard.Run()), "\n"))
+		variableOuterRuns+"="+strings.Join(append(x.outerRuns(), x.guard.Run()), "\n"),
+		variableOuterTokens+"="+strings.Join(append(x.outerTokens(), joined(tokens, "\n")), "\n"))
 	config := supervise.Config{
 		Path: x.path, Args: x.command, Env: withVariables(x.env, variables),
 		StopSignal: x.stopSignal, KillAfter: x.killAfter, Keep: file,

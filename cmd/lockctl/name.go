@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -27,6 +28,15 @@ type nameState struct {
 	coveredBy []api.NamedHold
 	// answer is the API's own form.
 	answer any
+}
+
+// coveringHolds returns the holds on the name and on the trees above it.
+func (n *nameState) coveringHolds() []api.Hold {
+	holds := slices.Clone(n.Holders)
+	for _, h := range n.coveredBy {
+		holds = append(holds, h.Hold)
+	}
+	return holds
 }
 
 func keyState(k *api.KeyState) *nameState {

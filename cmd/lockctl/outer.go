@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -18,16 +19,24 @@ import (
 // LOCKD_OUTER_RUNS and LOCKD_RUN_ID name.
 
 // outerRuns returns the runs under whose locks this process was started.
-func (a *app) outerRuns() []string {
-	text := a.getenv(variableOuterRuns)
+func (a *app) outerRuns() []string { return a.inherited(variableOuterRuns, variableRun) }
+
+// outerTokens returns the fencing tokens of those locks, in decimal.
+func (a *app) outerTokens() []string { return a.inherited(variableOuterTokens, variableToken) }
+
+// inherited returns the lines of two variables: one for all locks around this process, and one for the innermost.
+func (a *app) inherited(all, innermost string) []string {
+	text := a.getenv(all)
 	if text == "" {
-		text = supervise.LostVariable(variableOuterRuns)
+		text = supervise.LostVariable(all)
 	}
-	runs := strings.Split(text, "\n")
-	if own := a.getenv(variableRun); !slices.Contains(runs, own) {
-		runs = append(runs, own)
+	var lines []string
+	for line := range strings.SplitSeq(text+"\n"+a.getenv(innermost), "\n") {
+		if line != "" && !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
 	}
-	return slices.DeleteFunc(runs, func(run string) bool { return run == "" })
+	return lines
 }
 
 // outerLock is a lock that an outer run holds and that overlaps one that is wanted.
@@ -47,24 +56,24 @@ func (a *app) outerLocks(ctx context.Context, cluster *client.Client, k kind, wa
 		return nil, nil
 	}
 	names := make([]string, len(wants))
-	users := make(map[string]string) // of the runs in the way
+	// After sudo, an outer run is another user's. Only its token proves that: any user can choose the same run id.
+	users, tokens := make(map[string]string), a.outerTokens()
 	for i, w := range wants {
 		state, err := k.get(ctx, cluster, w.Ref)
 		if err != nil {
 			return nil, err
 		}
 		names[i] = state.name // in its canonical form
-		for _, h := range state.Holders {
-			users[h.RunID] = h.User
-		}
-		for _, h := range state.coveredBy {
-			users[h.RunID] = h.User
+		for _, h := range state.coveringHolds() {
+			if slices.Contains(tokens, strconv.FormatUint(h.Token, 10)) {
+				users[h.RunID] = h.User
+			}
 		}
 	}
 	var found []outerLock
 	for _, id := range outer {
 		var options []client.ReadOption
-		if user, known := users[id]; known { // after sudo it is another user's run
+		if user, known := users[id]; known {
 			options = append(options, client.OfUser(user))
 		}
 		state, err := cluster.RunGet(ctx, id, options...)

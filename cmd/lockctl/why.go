@@ -129,10 +129,7 @@ func explainName(ctx context.Context, r *request) (*explanation, error) {
 // for, and so on.
 func (e *explanation) findRuns(ctx context.Context, r *request) error {
 	var queue []runKey
-	for _, h := range e.Holders {
-		queue = append(queue, runKey{h.User, h.RunID})
-	}
-	for _, h := range e.coveredBy {
+	for _, h := range e.coveringHolds() {
 		queue = append(queue, runKey{h.User, h.RunID})
 	}
 	for _, w := range e.Waiters {
@@ -375,7 +372,7 @@ func (e *explanation) elsewhereLines() []string {
 		if run.Hidden {
 			lines = append(lines, fmt.Sprintf("run %s also holds or wants names that you may not read", run.RunID))
 		}
-		holdsIt := slices.ContainsFunc(e.Holders, func(h api.Hold) bool { return h.RunID == run.RunID })
+		holdsIt := slices.ContainsFunc(e.Holders, func(h api.Hold) bool { return h.User == run.User && h.RunID == run.RunID })
 		for _, h := range run.Holds {
 			name := h.Key + h.Ref
 			told := name == e.name || slices.ContainsFunc(e.coveredBy, func(c api.NamedHold) bool { return c.Token == h.Token })
