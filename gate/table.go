@@ -19,9 +19,10 @@ type Table struct {
 	now   Wall
 	out   Outcome
 	woken wakeList
-	// ownSteps are what it gets if others have spent the steps of the entry, so that a flood delays no plain hand-off.
+	// ownSteps is the command's reserve after earlier commands have spent the entry's steps. It keeps a
+	// flood from delaying a simple hand-off.
 	ownSteps int
-	// caller is for whom the table acts. It is zero while the table does work that is left over.
+	// caller sent the command or request that is being served. It is zero while the table does work that is left over.
 	caller Caller
 }
 

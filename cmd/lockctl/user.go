@@ -260,7 +260,8 @@ func (a *app) accessClose() *cli.Command {
 	}
 }
 
-// showWhatCloses lists what belongs to nobody, and the users: everybody could add one to an open cluster.
+// showWhatCloses lists what clients without a token have. It also lists the users, because any
+// client of an open cluster could have added one.
 func (a *app) showWhatCloses(ctx context.Context, r *request) error {
 	var names []*nameState
 	sessions, err := r.cluster.SessionList(ctx, client.Page{Limit: maxLines})

@@ -13,7 +13,7 @@ type Op interface {
 	apply(*Registry) (*Registry, Result)
 }
 
-// Command is an operation, and who asks for it.
+// Command is an operation with its caller.
 type Command struct {
 	Caller gate.Caller
 	Op     Op

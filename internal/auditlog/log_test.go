@@ -79,7 +79,7 @@ func TestARestartedNodeRepeatsNothing(t *testing.T) {
 
 func TestAFullDiskDelaysNoCallerAndLeavesAMarkedGap(t *testing.T) {
 	if _, err := os.Stat("/dev/full"); err != nil {
-		t.Skip("this system has no /dev/full")
+		t.Skip("this system has no /dev/full: run the test on Linux")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		config := newConfig(t)

@@ -209,7 +209,7 @@ func TestParentsAreListedBeforeTheirChildren(t *testing.T) {
 	p, _ := start(t, shellConfig(t, `sh -c 'sh -c "sleep 600 & sleep 600 & echo ready; wait"; true'; true`))
 	all, listed := descendants()
 	if !listed {
-		t.Skip("this system does not list processes")
+		t.Skip("this system does not list processes: run the test on Linux, with /proc mounted")
 	}
 	seen := map[int]bool{os.Getpid(): true}
 	for _, d := range all {
