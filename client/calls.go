@@ -318,9 +318,10 @@ func (c *Client) Leader(ctx context.Context) (*api.Leader, error) {
 	return get[api.Leader](ctx, c, "/v1/leader", nil)
 }
 
-// LeaderTransfer makes the node named to the leader. If to is "", the leader chooses.
+// LeaderTransfer makes the node named to the leader. If to is "", the leader chooses, and
+// the call is not repeated after its answer was lost, because leadership would move twice.
 func (c *Client) LeaderTransfer(ctx context.Context, to string) error {
-	_, err := post[struct{}](ctx, c, "/v1/leader/transfer", api.LeaderTransfer{To: to}, false, 0)
+	_, err := post[struct{}](ctx, c, "/v1/leader/transfer", api.LeaderTransfer{To: to}, to != "", 0)
 	return err
 }
 

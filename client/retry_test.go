@@ -109,6 +109,18 @@ func TestACommandWithoutSeqIsRepeatedWhenItWasNotApplied(t *testing.T) {
 	})
 }
 
+func TestATransferIsRepeatedOnlyIfItNamesTheNode(t *testing.T) {
+	for to, repeated := range map[string]bool{"n1": true, "": false} {
+		inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
+			f.react(firstTime("/v1/leader/transfer", reaction{cutAfter: true}))
+			err := c.LeaderTransfer(t.Context(), to)
+			if n := len(f.seen("/v1/leader/transfer")); n > 1 != repeated {
+				t.Errorf("the transfer to %q was sent %d times: %v", to, n, err)
+			}
+		})
+	}
+}
+
 func TestACommandWithSeqIsRepeated(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 		s, err := c.SessionOpen(t.Context(), api.SessionOpen{TTL: api.Duration(DefaultTTL)})
