@@ -2195,6 +2195,7 @@ components:
         conflicts: {type: array, description: The references that the acquire did not get. The list ends with the tenth hold in the way, items: {$ref: '#/components/schemas/Conflict'}}
         waited_ms: {$ref: '#/components/schemas/Milliseconds'}
         withdrawn: {type: boolean, description: 'The request left the queue because its names were released, or it was granted and lost before the node could tell'}
+        repeated: {type: boolean, description: 'An earlier copy of the command was refused. The answer names what is in the way now, which may be nothing'}
         attempting_run_id: {$ref: '#/components/schemas/RunId'}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
         cycle: {type: array, items: {$ref: '#/components/schemas/RunId'}, description: Each run waits for the next. A repeated command is answered without it if the runs no longer wait for each other.}

@@ -135,6 +135,9 @@ type Problem struct {
 	// node could tell.
 	WaitedMS  *int64 `json:"waited_ms,omitzero"`
 	Withdrawn bool   `json:"withdrawn,omitzero"`
+	// Repeated says that an earlier copy of the command was refused (rule 12). The answer names what is in
+	// the way now, which may be nothing.
+	Repeated bool `json:"repeated,omitzero"`
 	// AttemptingRunID is the run of a not_held request, and Refs what it does not hold.
 	AttemptingRunID string   `json:"attempting_run_id,omitzero"`
 	Refs            []string `json:"refs,omitzero"`

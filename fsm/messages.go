@@ -239,6 +239,7 @@ func resultFields(c *coder, x *gate.Result) {
 	integer(c, 19, &x.Count)
 	boolean(c, 20, &x.More)
 	boolean(c, 21, &x.Hidden)
+	boolean(c, 22, &x.Repeated)
 }
 
 func grantFields(c *coder, x *gate.Grant) {

@@ -306,8 +306,8 @@ func resultLine(r gate.Result) string {
 	var parts lines
 	parts.add("code=%d run=%s session=%v reentrant=%t withdrawn=%t at=%d limit=%d request=%d position=%d waiting=%d",
 		r.Code, r.Run, r.Session, r.Reentrant, r.Withdrawn, r.At, r.Limit, r.Request, r.Position, r.Waiting)
-	parts.add("wait=%v waited=%v ttl=%v delay=%v count=%d cycle=%v missing=%v",
-		r.Wait, r.Waited, r.TTL, r.LockDelay, r.Count, r.Cycle, r.Missing)
+	parts.add("wait=%v waited=%v ttl=%v delay=%v count=%d cycle=%v missing=%v repeated=%t",
+		r.Wait, r.Waited, r.TTL, r.LockDelay, r.Count, r.Cycle, r.Missing, r.Repeated)
 	for _, g := range r.Grants {
 		parts.add("granted %v %q %v %v token=%d", g.Name.Kind, g.Name.Text, g.Mode, g.Scope, g.Token)
 		if g.Previous != nil {

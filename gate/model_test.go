@@ -105,6 +105,7 @@ func (m *model) repeat(k *kept, cmd *gate.Command) gate.Result {
 	}
 	result := *k.result
 	result.Conflicts, result.Cycle = nil, nil
+	result.Repeated = result.Code == gate.Occupied || result.Code == gate.Deadlock
 	if a, ok := cmd.Op.(*gate.Acquire); ok {
 		limit, fits := m.limitFor(a)
 		switch {

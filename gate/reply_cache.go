@@ -59,6 +59,7 @@ func (t *Table) repeat(cmd *Command, reply *Reply, digest uint64) Result {
 	}
 	result := *reply.Result
 	if op, ok := cmd.Op.(*Acquire); ok && (result.Code == Occupied || result.Code == Deadlock) {
+		result.Repeated = true
 		if r, _ := t.newRequest(cmd, op); r != nil {
 			c := t.claimOf(r)
 			if result.Code == Occupied {

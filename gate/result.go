@@ -63,6 +63,9 @@ type Result struct {
 	// Withdrawn says that an Occupied request left the queue because its
 	// names were released or its session ended.
 	Withdrawn bool
+	// Repeated says that Occupied or Deadlock was decided for an earlier copy of the command. Conflicts
+	// and Cycle are those of now, and may be empty.
+	Repeated bool
 	// Hidden says that Cycle is left out, because it leads through holds that the user may not see.
 	Hidden    bool
 	Limit     uint32

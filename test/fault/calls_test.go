@@ -218,6 +218,7 @@ func addAnswer(op *history.Op, a answer, outcome history.Outcome) {
 	switch {
 	case outcome == history.Occupied:
 		p := a.problem()
+		op.Repeated = p.Repeated
 		for _, c := range p.Conflicts {
 			op.Holders = append(op.Holders, holders(history.Ref(c.Ref), c.Holders)...)
 		}

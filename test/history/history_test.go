@@ -112,6 +112,9 @@ func by(holders ...Holder) func(*Op) {
 	}
 }
 
+// repeated makes the answer that of a repeat. The first attempt was sent when the history began.
+func repeated(op *Op) { op.Repeated, op.Exact, op.Start = true, false, 0 }
+
 const a, b = Name("k:a"), Name("k:b")
 
 // expired returns a history in which the session of a hold on a has expired.
@@ -163,6 +166,7 @@ func TestGoodHistoriesAreAccepted(t *testing.T) {
 		"downgraded":       new(script).acquire("r:a", "x", 1).read("r:a", Holder{Run: "x", Token: 1}).downgrade("r:a", "x", 1, shared).read("r:a", Holder{Run: "x", Token: 1, Shared: true}).acquire("r:a", "y", 2, shared),
 		"downgraded, perhaps": new(script).acquire("r:a", "x", 1).downgrade("r:a", "x", 1, shared, unknown).
 			read("r:a", Holder{Run: "x", Token: 1}).acquire("r:a", "y", 2, shared),
+		"a repeated refusal":  new(script).acquire(a, "x", 1).release(a, "x", 1).acquire(a, "y", 0, by(), repeated),
 		"less of a tree":      new(script).acquire("r:a", "x", 1, tree).downgrade("r:a", "x", 1).acquire("r:a/b", "y", 2),
 		"downgraded too late": new(script).acquire("r:a", "x", 1).release("r:a", "x", 1).downgrade("r:a", "x", 1, shared, outcome(NotHeld)),
 		"private":             new(script).private(a, "x", 1).release(a, "x", 1).session(Keepalive, "px", outcome(Gone)).private(a, "y", 2),
@@ -192,6 +196,12 @@ func TestBadHistoriesAreRejected(t *testing.T) {
 		if wrong, undecided := Linearize(c.s.ops, time.Minute); !c.indexOnly && (!broken(wrong, NoOrder) || len(undecided) > 0) {
 			t.Errorf("%s: Linearize finds %v", c.name, wrong)
 		}
+	}
+}
+
+func TestARepeatedRefusalOfAKeyThatWasNeverHeldIsRejected(t *testing.T) {
+	if wrong, _ := Linearize(new(script).acquire(a, "x", 0, by(), repeated).ops, time.Minute); !broken(wrong, NoOrder) {
+		t.Errorf("Linearize finds %v", wrong)
 	}
 }
 
@@ -225,6 +235,8 @@ func badHistories() []badHistory {
 		{"stale read beside a new holder", new(script).acquire(a, "x", 1).release(a, "x", 1, unknown).acquire(a, "y", 2).read(a, Holder{Run: "x", Token: 1}), StaleRead, false},
 		{"a read shows a hold without an acquire", new(script).read(a, Holder{Run: "x", Token: 1}), Phantom, false},
 		{"refused without a holder", new(script).acquire(a, "x", 0, by()), Phantom, false},
+		{"a first refusal with seq and no holder", new(script).acquire(a, "x", 0, by(), resent), Phantom, false},
+		{"a repeated refusal hides the holder", new(script).acquire(a, "x", 1).acquire(a, "y", 0, by(), repeated), LostHold, true},
 		{"refused by one who never asked", new(script).acquire(a, "x", 0, by(Holder{Name: a, Run: "y", Token: 1})), Phantom, false},
 		{"refused by one who is gone", new(script).acquire(a, "x", 1).release(a, "x", 1).acquire(a, "y", 0, by(Holder{Name: a, Run: "x", Token: 1})), StaleRead, false},
 		{"out of order", new(script).acquire(a, "x", 1).pause(second).release(a, "x", 1).acquire(a, "z", 2).release(a, "z", 2).acquire(a, "y", 3, waiting(second/2), since(second)), Order, true},

@@ -106,6 +106,8 @@ type Op struct {
 	Delay time.Duration `json:"delay,omitempty"`
 	// Holders are the holds that a read or a refusal has returned. Only reads of references include modes and scopes.
 	Holders []Holder `json:"holders,omitempty"`
+	// Repeated is set if a refusal says that an earlier copy of the command was refused (rule 12).
+	Repeated bool `json:"repeated,omitempty"`
 	// Queued are the times at which answers said that the acquire was queued, in ascending order.
 	Queued []int64 `json:"queued,omitempty"`
 	// Note is only displayed.

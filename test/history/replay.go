@@ -316,7 +316,7 @@ const shownHolders = 10
 // checkRefusal checks the holders that a refusal names.
 func (r *replay) checkRefusal(op Op) {
 	if op.partition() != "" && op.Wants[0].Name.IsKey() && len(op.Holders) < min(max(op.Limit, 1), shownHolders) {
-		r.violated(Phantom, fmt.Sprintf("refused by %d holders", len(op.Holders)), op)
+		r.checkFreeSlot(op)
 	}
 	for _, h := range op.Holders {
 		switch g := r.holdOf(h); {
@@ -330,6 +330,21 @@ func (r *replay) checkRefusal(op Op) {
 			r.violated(StaleRead, h.Run+" is named as holder", g.grant, op)
 		case !g.blocks(op):
 			r.violated(Phantom, h.Run+" is named, but does not conflict", g.grant, op)
+		}
+	}
+}
+
+// checkFreeSlot checks the refusal of a key that has a free slot, by the holders that it names. Only the repeat of a
+// command may say that, and then it must name every holder. Linearize checks that the key was full at the first attempt.
+func (r *replay) checkFreeSlot(op Op) {
+	if !op.Repeated || op.Exact {
+		r.violated(Phantom, fmt.Sprintf("refused by %d holders", len(op.Holders)), op)
+		return
+	}
+	for _, g := range r.holds {
+		granted := g.grant.Outcome == OK && (g.grant.End < op.Start || g.grant.Index != 0 && g.grant.Index < op.Index)
+		if granted && g.want.Name == op.Wants[0].Name && !shows(op, g) && !g.mayBeOver(op.Index, op.End) {
+			r.violated(LostHold, g.grant.Run+" is not named", g.grant, op)
 		}
 	}
 }

@@ -321,7 +321,7 @@ type firstAnswer struct {
 // in its way at the time.
 func answerOf(r *gate.Result) []byte {
 	same := *r
-	same.Conflicts, same.Cycle = nil, nil
+	same.Conflicts, same.Cycle, same.Repeated = nil, nil, false
 	return fsm.AppendResult(nil, &same)
 }
 

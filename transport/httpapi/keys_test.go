@@ -82,6 +82,22 @@ func TestLookingAtAKeyTellsWhoHoldsItAndWhoWaits(t *testing.T) {
 	})
 }
 
+func TestARefusalSaysThatItIsRepeated(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		var session api.SessionOpened
+		h.post("/v1/sessions", `{"ttl":"1m"}`).is(201).read(&session)
+		try := `{"key":"k","run_id":"b","seq":1,"session":"` + session.ID + `"}`
+		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)
+		if p := h.post("/v1/keys/acquire", try).problem(api.CodeOccupied); p.Repeated || p.HolderRunID != "a" {
+			t.Errorf("the first answer: %+v", p)
+		}
+		h.post("/v1/keys/release", `{"key":"k","run_id":"a"}`).is(200)
+		if p := h.post("/v1/keys/acquire", try).problem(api.CodeOccupied); !p.Repeated || len(p.Holders) > 0 {
+			t.Errorf("the second answer: %+v", p)
+		}
+	})
+}
+
 func TestAWaitingRequestIsAnsweredWhenItIsGranted(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		h.post("/v1/keys/acquire", `{"key":"k","run_id":"a"}`).is(200)

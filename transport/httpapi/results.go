@@ -112,7 +112,7 @@ func (s *Server) refused(op *operation, r *gate.Result) *api.Problem {
 			why = "a run that holds what you want waited for your run when this command was first sent"
 		}
 		p := api.NewProblem(api.CodeDeadlock, "waiting would never end: "+why+"; release something first")
-		p.Result, p.Cycle, p.Hidden = api.Deadlock, r.Cycle, r.Hidden
+		p.Result, p.Cycle, p.Hidden, p.Repeated = api.Deadlock, r.Cycle, r.Hidden, r.Repeated
 		return p
 	case gate.AlreadyWaiting:
 		return api.NewProblem(api.CodeAlreadyWaiting, fmt.Sprintf(
@@ -162,12 +162,14 @@ func (s *Server) occupied(op *operation, r *gate.Result) *api.Problem {
 	if wasQueued {
 		p.WaitedMS = new(r.Waited.Milliseconds())
 	}
-	p.Withdrawn = r.Withdrawn
+	p.Withdrawn, p.Repeated = r.Withdrawn, r.Repeated
 	switch {
 	case r.Withdrawn:
 		p.Detail = "the request has left the queue: its names were released, or it was granted and lost before this node could tell; acquire again if that was not meant"
 	case wasQueued:
 		p.Detail = "the wait is over and the request has left the queue; try again, with a longer wait"
+	case r.Repeated:
+		p.Detail = "it was taken when this command was first sent; try again with a new seq"
 	default:
 		p.Detail = "another run holds it or is ahead in the queue; send wait, with a session or ttl, to queue for it, or try again later"
 	}
