@@ -154,10 +154,14 @@ func (s *state) ownBelow(c claim) (count int) {
 
 // stepsOf returns the steps that it takes to look at a waiting request, or to end it.
 func (s *state) stepsOf(r *Request) int {
-	if !s.holdsAny(r.Owner()) {
-		return len(r.Wants)
+	steps := len(r.Wants)
+	for i, j := range r.Joins {
+		steps += min(i, 1) + s.repliesOf(j.Session)/repliesPerStep
 	}
-	return len(r.Wants) + s.ownBelow(s.claimOf(r))*MaxSteps/MaxSearch
+	if !s.holdsAny(r.Owner()) {
+		return steps
+	}
+	return steps + s.ownBelow(s.claimOf(r))*MaxSteps/MaxSearch
 }
 
 // firstRequest returns the first request in the queue that conflicts with a want and is

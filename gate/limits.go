@@ -53,7 +53,11 @@ const (
 	// MaxDone bounds the sequence numbers that one command names as done.
 	MaxDone = 4096
 	// MaxJoins bounds the commands that wait for the answer of one request.
-	MaxJoins = 64
+	MaxJoins = 8
+	// MaxReplies bounds the numbered commands of one session that wait, together with its
+	// answers. Storing one more copies the list; repliesPerStep of them count as a step.
+	MaxReplies     = 10_000
+	repliesPerStep = 128
 	// MaxHistory bounds the endings that are remembered of one name.
 	MaxHistory = 8
 	// MaxHistories bounds the names with a history: those whose last holder ended
@@ -72,6 +76,8 @@ const (
 	// that is refused as overloaded.
 	MaxSearch = 10_000
 	MaxMoved  = 500
+	// requestEffort is how many holds a search could look at in the time for one name of a request.
+	requestEffort = 8
 	// MaxListed bounds the runs of a cycle and the lists of View.Lock.
 	MaxListed = 100
 	// MaxBlockers bounds the holds that a refusal lists for all its names together: thousands

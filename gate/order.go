@@ -149,6 +149,7 @@ func (p *placing) follow(waiting Owner, h *Hold) bool {
 		if r := p.state.requestOf(holder); r != nil && r.Place.Turn >= p.turn {
 			p.holders = append(p.holders, r)
 			p.moves += len(r.Wants)
+			p.left.spend(requestEffort * len(r.Wants))
 		}
 	}
 	return !p.isTooLarge()

@@ -9,6 +9,9 @@ import (
 // request that it is a copy of.
 func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 	r := c.Request
+	if cmd.Seq != 0 && t.repliesOf(cmd.Session.Number) >= MaxReplies {
+		return Result{Code: Overloaded, Run: r.Run}
+	}
 	if waiting := t.requestOf(r.Owner()); waiting != nil {
 		if !slices.Equal(waiting.Wants, r.Wants) || waiting.Limit != r.Limit {
 			return Result{Code: AlreadyWaiting, Run: r.Run, Request: waiting.Number}

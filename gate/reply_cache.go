@@ -131,6 +131,12 @@ func (s *state) replyCache(session uint64) *replyCache {
 	return s.replies.Update(session)
 }
 
+// repliesOf counts a session's replies, including those that wait for a request.
+func (s *state) repliesOf(session uint64) int {
+	cache, _ := s.replies.Get(session)
+	return len(cache.replies)
+}
+
 // putReply adds a reply to a cache, in place of the one with its seq.
 func (s *state) putReply(cache *replyCache, r *Reply) {
 	if r.Result != nil && len(r.Result.Conflicts)+len(r.Result.Cycle) > 0 {

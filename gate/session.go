@@ -119,8 +119,9 @@ func (t *Table) endSome(session uint64, end End, delay time.Duration) uint32 {
 		if left <= 0 {
 			break
 		}
-		left -= len(r.Wants)
-		t.steps -= len(r.Wants)
+		steps := t.stepsOf(r)
+		left -= steps
+		t.steps -= steps
 		t.leave(r, SessionNotFound, false)
 	}
 	holds := first(left, t.sessionHolds(session))

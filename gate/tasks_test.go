@@ -67,6 +67,26 @@ func TestTheWaitersBelowATreeAreGrantedInParts(t *testing.T) {
 	}
 }
 
+func TestStoringAnswersCountsAsWork(t *testing.T) {
+	l := newLimited(t)
+	session := l.open(0)
+	l.apply(&Acquire{Run: "freeze", Wants: []Want{{Name: ref("prod"), Scope: Tree}}}, Acquired)
+	for i := range MaxReplies + 1 {
+		op := &Acquire{Run: fmt.Sprint("r", i), Wait: time.Minute, Wants: []Want{{Name: ref(fmt.Sprint("prod/", i))}}}
+		want := Queued
+		if i == MaxReplies {
+			want = Overloaded
+		}
+		if got := l.Apply(&Command{Session: session, Seq: uint64(i + 1), Op: op}, 1).Result.Code; got != want {
+			t.Fatalf("command %d: code %d, want %d", i, got, want)
+		}
+	}
+	granted := len(l.apply(give("freeze", "prod"), Released).EndedRequests)
+	if most := MaxSteps*repliesPerStep/MaxReplies + 1; granted == 0 || granted > most {
+		t.Errorf("the release granted %d requests, want 1 to %d", granted, most)
+	}
+}
+
 func TestReadersAtOneNameAreGrantedInParts(t *testing.T) {
 	l := newLimited(t)
 	l.apply(take("writer", 0, "doc"), Acquired)

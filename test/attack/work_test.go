@@ -54,6 +54,10 @@ var workAttacks = []attack{
 		what: "2 000 waiting requests are repeated 60 times each, and are all granted by one release",
 	},
 	{
+		name: "numbered-waiters", run: numberedWaiters,
+		what: "50 000 numbered commands of one session would wait, and are all granted by one release",
+	},
+	{
 		name: "done-lists", run: doneLists,
 		what: "every command names 4 000 sequence numbers as done, with 1 000 gaps",
 	},
@@ -230,6 +234,17 @@ func joinedRequests(a *attacker) string {
 	})
 	a.strike()
 	s.send(1, func(int) request { return post("/v1/locks/release", `{"run_id":"attacker","ref":"tree"}`) })
+	return ""
+}
+
+func numberedWaiters(a *attacker) string {
+	session := a.session("10m")
+	a.ask(0, post("/v1/locks/acquire", `{"run_id":"attacker","ref":"tree","scope":"tree"}`))
+	a.stream(0).send(50_000, func(i int) request {
+		return post("/v1/locks/acquire", `{"run_id":"waiter-%d","session":%q,"seq":%d,"ref":"tree/%[1]d","wait":"10m"}`, i, session, i+1)
+	})
+	a.strike()
+	a.ask(0, post("/v1/locks/release", `{"run_id":"attacker","ref":"tree"}`))
 	return ""
 }
 
