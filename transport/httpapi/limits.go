@@ -77,6 +77,9 @@ const (
 	maxLists       = 128
 	maxClientLists = 32
 	listWait       = 500 * time.Millisecond
+	// reportPause is how long a status, a readiness check or the metrics still count after they were
+	// sent. One client therefore gets about 100 of them each second.
+	reportPause = 300 * time.Millisecond
 	// listShares is how many semaphores the addresses are spread over.
 	listShares = 64
 
@@ -105,8 +108,6 @@ const (
 	// maxMessageBytes is the size at which the server ends a message of answers and
 	// begins another.
 	maxMessageBytes = 256 << 10
-	// maxKeptBytes limits the buffers that a stream keeps for the next message.
-	maxKeptBytes = 32 << 10
 	// maxInFlightBytes is how long the bodies of a stream's unanswered requests may be before the node
 	// waits with the next message.
 	maxInFlightBytes = api.MaxStreamBytes

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"hash/maphash"
+	"time"
 
 	"lockd/api"
 )
@@ -25,15 +26,16 @@ func newListLimiter() *listLimiter {
 	return l
 }
 
-// asList has a handler count as a list. It is for those that take longer than others.
-func (s *Server) asList(serve func(*exchange, *request)) func(*exchange, *request) {
+// asReport limits how often a client is served by a handler that describes the node or the cluster.
+// Each call costs about as much as fifty commands, and monitoring needs only a few each second.
+func (s *Server) asReport(serve func(*exchange, *request)) func(*exchange, *request) {
 	return func(x *exchange, r *request) {
-		end, ok := s.lists.begin(x.r.Context(), cmp.Or(x.who.account, x.who.Address))
+		end, ok := s.reports.begin(x.r.Context(), cmp.Or(x.who.account, x.who.Address))
 		if !ok {
 			x.refuse(tooManyLists())
 			return
 		}
-		defer end()
+		defer time.AfterFunc(reportPause, end)
 		serve(x, r)
 	}
 }

@@ -67,7 +67,7 @@ func (s *Server) routes() []route {
 		{"DELETE /v1/users/{name}", admin, nil, s.removeUser, nil},
 		{"POST /v1/access/close", admin, nil, s.closeAccess, nil},
 
-		{"GET /v1/status", anyUser, nil, s.asList(s.serveStatus), nil},
+		{"GET /v1/status", anyUser, nil, s.asReport(s.serveStatus), nil},
 		{"GET /v1/leader", anyUser, nil, s.serveLeader, nil},
 		{"POST /v1/leader/transfer", admin, nil, s.transferLeadership, nil},
 		{"GET /v1/members", viaSocket, nil, s.listMembers, nil},
@@ -79,9 +79,9 @@ func (s *Server) routes() []route {
 		{"GET /v1/stream", anyUser, nil, s.serveStream, nil},
 		{"GET /v1/openapi.yaml", anyUser, nil, s.serveOpenAPI, nil},
 		{"GET /livez", public, nil, s.serveLive, nil},
-		{"GET /readyz", public, nil, s.asList(s.serveReady), nil},
+		{"GET /readyz", public, nil, s.asReport(s.serveReady), nil},
 		{"GET /leader", public, nil, s.serveIsLeader, nil},
-		{"GET /metrics", anyUser, nil, s.asList(s.serveMetrics), nil},
+		{"GET /metrics", anyUser, nil, s.asReport(s.serveMetrics), nil},
 	}
 }
 

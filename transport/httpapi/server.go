@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -137,6 +139,7 @@ type Server struct {
 	ids     *requestIDs
 	index   highestIndex
 	lists   *listLimiter
+	reports *listLimiter
 	turns   *turns
 	// catchUps limits the requests for which the node asks the leader before it judges their tokens.
 	catchUps *listLimiter
@@ -148,6 +151,8 @@ type Server struct {
 	// open counts the open streams of requests. http.Server does not know them.
 	open       waitgroup.Group
 	eventTexts eventTexts
+	// buffers has a *bytes.Buffer for each message that a stream reads or writes. Idle streams have none.
+	buffers sync.Pool
 	// watcher tells streams what their sessions lose.
 	watcher sessionWatcher
 
@@ -171,6 +176,7 @@ func New(config Config) (*Server, error) {
 	s := &Server{
 		config: config, node: config.Node, metrics: metrics, ids: newRequestIDs(),
 		lists:      newListLimiter(),
+		reports:    newListLimiter(),
 		catchUps:   newListLimiter(),
 		turns:      newTurns(max(1, runtime.GOMAXPROCS(0)/2)),
 		eventTexts: eventTexts{texts: make(map[cluster.EventID][]byte)},
@@ -181,6 +187,7 @@ func New(config Config) (*Server, error) {
 	s.eventStreams = newQuota(maxEventStreams, s.newLimitLog("event streams"))
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.closing, s.cutOff = context.WithCancel(context.Background())
+	s.buffers.New = func() any { return new(bytes.Buffer) }
 	s.watcher.node = config.Node
 	s.router = newRouter(s.routes())
 	return s, config.Registry.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

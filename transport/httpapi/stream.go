@@ -195,16 +195,13 @@ func (c *connection) read() {
 	// A client may be silent between messages, but not within one.
 	slow := time.AfterFunc(bodyTimeout, func() { c.conn.CloseNow() })
 	slow.Stop()
-	var message bytes.Buffer
 	for {
 		kind, reader, err := c.conn.Reader(context.Background())
 		if err == nil && kind != websocket.MessageText {
 			c.close(websocket.StatusUnsupportedData, "send text messages: an array of requests in JSON")
 			return
 		}
-		if message.Cap() > maxKeptBytes {
-			message = bytes.Buffer{}
-		}
+		message := c.s.buffers.Get().(*bytes.Buffer)
 		message.Reset()
 		if err == nil {
 			slow.Reset(bodyTimeout)
@@ -216,6 +213,7 @@ func (c *connection) read() {
 		}
 		c.awaitAnswers()
 		c.s.turns.take(c.who.account, func() { err = c.handleMessage(message.Bytes()) })
+		c.s.buffers.Put(message)
 		if err != nil {
 			reason := err.Error()
 			reason = strings.ToValidUTF8(reason[:min(len(reason), maxCloseReasonBytes)], "")
@@ -266,8 +264,8 @@ func (c *connection) handleMessage(message []byte) error {
 		return err
 	}
 	begun := time.Now()
-	var commands []*gate.Command
-	var senders []*streamRequest
+	commands := make([]*gate.Command, 0, len(requests))
+	senders := make([]*streamRequest, 0, len(requests))
 	for i := range requests {
 		r := &requests[i]
 		if r.Cancel {
@@ -466,7 +464,7 @@ func (c *connection) enqueue(o outgoing) {
 // write writes messages until the stream ends.
 func (c *connection) write() {
 	defer c.recover()
-	var m messageWriter
+	m := messageWriter{buf: new(bytes.Buffer)}
 	m.begin()
 	m.add(entry{StreamMessage: api.StreamMessage{Hello: &api.StreamHello{
 		Node: c.s.config.NodeName, MaxInFlight: api.MaxStreamInFlight,
@@ -480,7 +478,7 @@ func (c *connection) write() {
 		batch, closing := c.unsent, c.closing
 		c.unsent = nil
 		c.mu.Unlock()
-		if !c.sendAll(&m, batch) {
+		if !c.sendAll(batch) {
 			return
 		}
 		if closing != nil {
@@ -501,17 +499,14 @@ type entry struct {
 
 // messageWriter encodes the entries of one message after another into the same buffer.
 type messageWriter struct {
-	buf     bytes.Buffer
+	buf     *bytes.Buffer
 	encoder jsontext.Encoder
 	entries int
 }
 
 func (m *messageWriter) begin() {
-	if m.buf.Cap() > maxKeptBytes {
-		m.buf = bytes.Buffer{}
-	}
 	m.buf.Reset()
-	m.encoder.Reset(&m.buf, marshalOptions)
+	m.encoder.Reset(m.buf, marshalOptions)
 	m.entries = 0
 	m.must(m.encoder.WriteToken(jsontext.BeginArray))
 }
@@ -528,9 +523,11 @@ func (m *messageWriter) must(err error) {
 }
 
 // sendAll writes the entries as one message, or as several if they are long.
-func (c *connection) sendAll(m *messageWriter, batch []outgoing) bool {
+func (c *connection) sendAll(batch []outgoing) bool {
 	c.writing <- struct{}{}
 	defer func() { <-c.writing }()
+	m := &messageWriter{buf: c.s.buffers.Get().(*bytes.Buffer)}
+	defer c.s.buffers.Put(m.buf)
 	m.begin()
 	if leader := c.s.leader(); leader != nil && leader.Term != c.leaderTerm {
 		c.leaderTerm = leader.Term
