@@ -127,12 +127,17 @@ func numbered(op gate.Op) bool {
 	return false
 }
 
-// body is what must be equal in two commands with the same seq. Resume is not
-// the client's.
+// body is what must be equal in two commands with the same seq. Nodes add Resume and the
+// client's address.
 func body(op gate.Op) gate.Op {
-	if a, ok := op.(*gate.Acquire); ok {
-		plain := *a
-		plain.Resume = 0
+	switch op := op.(type) {
+	case *gate.Acquire:
+		plain := *op
+		plain.Resume, plain.Client.Address = 0, ""
+		return &plain
+	case *gate.Break:
+		plain := *op
+		plain.Client.Address = ""
 		return &plain
 	}
 	return op
