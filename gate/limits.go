@@ -70,7 +70,10 @@ const (
 	// ends one hold, or looks at one name of a request that may be grantable. Later entries
 	// go on with the rest. A command that finds them spent gets a hundredth of them.
 	// A step takes 5 to 20 µs.
-	MaxSteps = 250
+	MaxSteps = 100
+	// taskPause is how long the leader waits for a client's command before it adds an entry for the
+	// next steps. Without a pause, that work would keep a processor of every node busy.
+	taskPause = 5 * time.Millisecond
 	// MaxSearch bounds the holds that the commands of one log entry look at to find places in
 	// the queue or to pass a run's own holds in a tree, and MaxMoved the names whose queues change for one request. An acquire beyond
 	// that is refused as overloaded.

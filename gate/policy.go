@@ -67,7 +67,7 @@ func (v *View) Policy() Policy { return v.state.policy }
 // SetPolicy replaces the policy, as a log entry of its own. Waiting requests that the new policy
 // does not allow are never granted, and end in this entry or in the next ones. Holds stay.
 func (t *Table) SetPolicy(p Policy, now Wall) Outcome {
-	t.policy, t.now, t.steps, t.ownSteps, t.out = p, now, t.maxSteps, 0, Outcome{}
+	t.policy, t.now, t.steps, t.reserveSteps, t.out = p, now, t.maxSteps, 0, Outcome{}
 	if t.requestsByNumber.Len() > 0 {
 		t.addTask(Task{Recheck: 1})
 	}

@@ -123,7 +123,8 @@ var (
 		Compare: func(r *Request, k sessionKey) int { return cmp.Compare(r.Number, k.number) },
 	}
 	usageOrder = &cowtree.Order[usageKey, usage]{
-		Rank: func(k usageKey) uint64 { return hashStart.name(k.name).text(k.account).sum() },
+		// Names stay in order, so that waking the requests below a tree copies few nodes.
+		Rank: func(k usageKey) uint64 { return hashStart.text(k.account).sum() },
 		Compare: func(u usage, k usageKey) int {
 			return cmp.Or(compareNames(u.name, k.name), strings.Compare(u.account, k.account))
 		},

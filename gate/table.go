@@ -19,9 +19,9 @@ type Table struct {
 	now   Wall
 	out   Outcome
 	woken wakeList
-	// ownSteps is the command's reserve after earlier commands have spent the entry's steps. It keeps a
+	// reserveSteps is the command's reserve after earlier commands have spent the entry's steps. It keeps a
 	// flood from delaying a simple hand-off.
-	ownSteps int
+	reserveSteps int
 	// caller sent the command or request that is being served. It is zero while the table does work that is left over.
 	caller Caller
 }
@@ -44,8 +44,8 @@ func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
 	outcomes := make([]Outcome, len(commands))
 	for i, cmd := range commands {
 		t.out, t.effort = Outcome{}, max(t.effort, MaxSearch/100)
-		if t.ownSteps = 0; t.steps <= 0 {
-			t.ownSteps = t.maxSteps / 100
+		if t.reserveSteps = 0; t.steps <= 0 {
+			t.reserveSteps = t.maxSteps / 100
 		}
 		t.caller = cmd.Caller
 		result := t.applyOnce(cmd)

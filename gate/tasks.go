@@ -37,7 +37,7 @@ func (t *Table) doTasks() {
 		t.wake()
 	}
 	if t.tasks.Len() > 0 {
-		t.timer(Unfinished, 0, 1)
+		t.timer(Unfinished, 0, taskPause)
 	}
 }
 

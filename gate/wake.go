@@ -106,8 +106,8 @@ func (t *Table) spendSteps(r *Request) bool {
 	switch {
 	case t.steps > 0:
 		t.steps -= t.stepsOf(r)
-	case len(r.Wants) <= t.ownSteps && t.stepsOf(r) == len(r.Wants):
-		t.ownSteps -= len(r.Wants)
+	case len(r.Wants) <= t.reserveSteps && t.stepsOf(r) == len(r.Wants):
+		t.reserveSteps -= len(r.Wants)
 	default:
 		return false
 	}
@@ -128,7 +128,7 @@ func (t *Table) firstInLine(n Name, after Place) []*Request {
 			return false
 		})
 	}
-	most := max(0, t.steps) + t.ownSteps + 1
+	most := max(0, t.steps) + t.reserveSteps + 1
 	if limit := t.keyLimit(n); n.Kind == Key && limit > 1 {
 		most = min(most, int(limit-t.slotsTaken(n)))
 	}
