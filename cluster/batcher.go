@@ -15,6 +15,8 @@ import (
 // proposal is one encoded command on its way into the log.
 type proposal struct {
 	command []byte
+	// names counts its keys or references. Each costs the lock table as much as a small command.
+	names int
 	// forwarded says that another node sent the command; it is not forwarded again.
 	forwarded bool
 	// client is as in WithClient.
@@ -287,7 +289,7 @@ func (b *batcher) take() []*proposal {
 	used := make(map[string]int) // of MaxBatchBytes, by client
 	for b.queue.commands > 0 && len(batch) < MaxBatchCommands {
 		p := b.queue.first()
-		if used[p.client] >= MaxBatchBytes/batchShare {
+		if used[p.client] >= b.clientShare() {
 			// Clients take turns, so the others have had as many places. Other nodes have limited theirs.
 			if !b.queue.skipToForwarded() {
 				break
@@ -298,7 +300,7 @@ func (b *batcher) take() []*proposal {
 			break
 		}
 		if p.client != "" && b.isContended(p.client, now) {
-			used[p.client] += max(len(p.command), MaxBatchBytes/MaxBatchCommands)
+			used[p.client] += max(len(p.command), max(1, p.names)*(MaxBatchBytes/MaxBatchCommands))
 		}
 		b.queue.pop()
 		if p.markSent() {
@@ -308,6 +310,11 @@ func (b *batcher) take() []*proposal {
 	}
 	b.inFlight += len(batch)
 	return batch
+}
+
+// clientShare returns how many bytes of a batch one of several clients may fill.
+func (b *batcher) clientShare() int {
+	return int(MaxBatchBytes / batchShare * slowBatch / min(max(b.lastTook, slowBatch), 4*slowBatch))
 }
 
 // isContended notes a command of client, and reports whether others have sent some of late.

@@ -35,6 +35,21 @@ func TestClientsTakeTurns(t *testing.T) {
 	}
 }
 
+func TestEachNameCountsTowardsTheShareOfABatch(t *testing.T) {
+	b, _ := testBatcher()
+	b.put(&proposal{client: "10.0.0.2"})
+	for range 10 {
+		b.put(&proposal{client: "10.0.0.1", names: 32})
+	}
+	if got := len(b.take()); got != 3 {
+		t.Errorf("the batch has %d commands, want the small one and two with 32 names", got)
+	}
+	b.batchEnded(3, 3*slowBatch)
+	if got := len(b.take()); got != 1 {
+		t.Errorf("after a slow batch the next has %d commands, want 1", got)
+	}
+}
+
 func TestOneClientFillsHalfOfTheQueue(t *testing.T) {
 	b, _ := testBatcher()
 	flood, other := "10.0.0.1", "10.0.0.2"

@@ -15,8 +15,10 @@ const (
 	MaxBatchBytes    = 64 << 10
 	// One client may fill one part in batchShare of a batch if another client has sent a command within
 	// contentionLasts. A command waits for two or three batches, so those of a flood must be short.
+	// The part shrinks, down to a quarter, while batches take longer than slowBatch.
 	batchShare      = 8
 	contentionLasts = time.Second
+	slowBatch       = 10 * time.Millisecond
 	// MaxFramesInFlight bounds the batches that a follower has sent and that are not
 	// answered, MaxEntriesInFlight the leader's entries that are not applied.
 	MaxFramesInFlight  = 3

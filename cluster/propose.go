@@ -65,7 +65,7 @@ func (n *Node) Do(ctx context.Context, cmd *gate.Command) (*Reply, error) {
 			return reply, nil
 		}
 	}
-	a, err := n.proposeInParts(ctx, command, isRepeatable(cmd), nil, 0)
+	a, err := n.proposeInParts(ctx, cmd, command, nil, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +78,22 @@ func (n *Node) Do(ctx context.Context, cmd *gate.Command) (*Reply, error) {
 	return reply, err
 }
 
-// isRepeatable reports whether the table recognises a command that is applied twice.
-func isRepeatable(cmd *gate.Command) bool { return !cmd.Session.IsZero() && cmd.Seq > 0 }
+// isRepeatable reports whether it does no harm to apply a command twice.
+func isRepeatable(cmd *gate.Command) bool {
+	acquire, ok := cmd.Op.(*gate.Acquire)
+	return !cmd.Session.IsZero() && cmd.Seq > 0 || ok && acquire.Resume != 0
+}
+
+// countNames returns how many names a command acquires or releases.
+func countNames(cmd *gate.Command) int {
+	switch op := cmd.Op.(type) {
+	case *gate.Acquire:
+		return len(op.Wants)
+	case *gate.Release:
+		return len(op.Gives)
+	}
+	return 0
+}
 
 // newReply returns the reply to a command. If its request is queued, the reply has a
 // waiter that the caller must start.
@@ -145,7 +159,8 @@ func (s *submission) queueAll() {
 		begin := len(encoded)
 		encoded = fsm.AppendCommand(encoded, cmd)
 		p := &s.proposals[i]
-		p.command, p.client, p.nth, p.done = encoded[begin:len(encoded):len(encoded)], client, i, done
+		p.command, p.names = encoded[begin:len(encoded):len(encoded)], countNames(cmd)
+		p.client, p.nth, p.done = client, i, done
 		batch = append(batch, p)
 	}
 	s.limit = time.AfterFunc(s.node.config.Timing.Answer, func() { s.expire(batch) })
@@ -180,7 +195,7 @@ func (s *submission) firstAttemptDone(nth int, a attemptResult) {
 			count = a.result.Count
 		}
 		if s.node.spawn(func() {
-			a, err := s.node.proposeInParts(s.ctx, s.proposals[nth].command, repeatable, unknown, count)
+			a, err := s.node.proposeInParts(s.ctx, s.cmds[nth], s.proposals[nth].command, unknown, count)
 			a.err = err
 			s.reply(nth, a)
 		}) {
@@ -216,9 +231,9 @@ func (s *submission) finish(nth int, reply *Reply, err error) {
 
 // proposeInParts is proposeWithRetry for a command that the table may apply in parts, because
 // it ends very many holds. count is how many it has ended so far.
-func (n *Node) proposeInParts(ctx context.Context, command []byte, repeatable bool, unknown error, count uint32) (attemptResult, error) {
+func (n *Node) proposeInParts(ctx context.Context, cmd *gate.Command, command []byte, unknown error, count uint32) (attemptResult, error) {
 	for {
-		a, err := n.proposeWithRetry(ctx, command, repeatable, unknown)
+		a, err := n.proposeWithRetry(ctx, cmd, command, unknown)
 		switch {
 		case err != nil && count > 0:
 			return a, fmt.Errorf("%w: %d holds were ended: %v", ErrOutcomeUnknown, count, err)
@@ -236,21 +251,20 @@ func (n *Node) proposeInParts(ctx context.Context, command []byte, repeatable bo
 	}
 }
 
-// proposeWithRetry makes attempts until there is a result. repeatable says that the command may
-// be sent again while its outcome is unknown. unknown is the error of an earlier
-// attempt with an unknown outcome, nil if there was none.
-func (n *Node) proposeWithRetry(ctx context.Context, command []byte, repeatable bool, unknown error) (attemptResult, error) {
+// proposeWithRetry makes attempts until there is a result. command is cmd, encoded.
+// unknown is the error of an earlier attempt with an unknown outcome, nil if there was none.
+func (n *Node) proposeWithRetry(ctx context.Context, cmd *gate.Command, command []byte, unknown error) (attemptResult, error) {
 	clock, t := n.config.Clock, n.config.Timing
 	began := clock()
 	deadline, limit := began.Add(t.LeaderWait), began.Add(t.Resend)
 	for {
 		changed := n.leaderChanged.changed()
-		a := n.attempt(ctx, command)
+		a := n.attempt(ctx, cmd, command)
 		switch {
 		case a.err == nil:
 			return a, nil
 		case errors.Is(a.err, ErrOutcomeUnknown):
-			if !repeatable {
+			if !isRepeatable(cmd) {
 				return a, a.err
 			}
 			unknown, deadline = a.err, clock().Add(t.LeaderWait)
@@ -273,12 +287,12 @@ func (n *Node) proposeWithRetry(ctx context.Context, command []byte, repeatable 
 
 // attempt proposes the command once, here or at the leader. The answer's error tells
 // whether the command may have been applied.
-func (n *Node) attempt(ctx context.Context, command []byte) attemptResult {
+func (n *Node) attempt(ctx context.Context, cmd *gate.Command, command []byte) attemptResult {
 	if !n.currentLeader().isKnown() {
 		return attemptResult{err: fmt.Errorf("%w: no leader", errNotApplied)}
 	}
 	answered := make(chan attemptResult, 1)
-	p := &proposal{command: command, client: ClientOf(ctx), done: func(_ int, a attemptResult) { answered <- a }}
+	p := &proposal{command: command, names: countNames(cmd), client: ClientOf(ctx), done: func(_ int, a attemptResult) { answered <- a }}
 	n.batcher.put(p)
 	limit := time.NewTimer(n.config.Timing.Answer)
 	defer limit.Stop()

@@ -322,7 +322,7 @@ func (w *waiter) resume() {
 	command := fsm.AppendCommand(nil, &resumed)
 	for !w.hasEnded() {
 		changed := n.leaderChanged.changed()
-		a, err := n.proposeWithRetry(context.Background(), command, true, nil)
+		a, err := n.proposeWithRetry(context.Background(), &resumed, command, nil)
 		switch {
 		case err == nil && a.isQueued():
 			w.mu.Lock()
