@@ -164,7 +164,7 @@ func (x *exchange) command(op *operation) {
 	}
 	defer reply.Close()
 	if last := x.await(reply, op.poll-time.Since(x.begun)); last != nil {
-		x.send(x.s.result(op, last))
+		x.send(x.s.result(op, x.s.withPresentPlace(x.who.User, last)))
 	}
 }
 

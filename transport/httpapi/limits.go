@@ -78,8 +78,9 @@ const (
 	maxClientLists = 32
 	listWait       = 500 * time.Millisecond
 	// reportPause is how long a status, a readiness check or the metrics still count after they were
-	// sent. One client therefore gets about 100 of them each second.
+	// sent. One client therefore gets about 100 of them each second. A request waits for reportWait at most.
 	reportPause = 300 * time.Millisecond
+	reportWait  = 2 * time.Second
 	// listShares is how many semaphores the addresses are spread over.
 	listShares = 64
 

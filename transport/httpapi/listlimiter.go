@@ -16,10 +16,11 @@ type listLimiter struct {
 	// shares has one semaphore for all accounts with the same hash.
 	shares [listShares]chan struct{}
 	seed   maphash.Seed
+	wait   time.Duration
 }
 
-func newListLimiter() *listLimiter {
-	l := &listLimiter{all: make(chan struct{}, maxLists), seed: maphash.MakeSeed()}
+func newListLimiter(wait time.Duration) *listLimiter {
+	l := &listLimiter{all: make(chan struct{}, maxLists), seed: maphash.MakeSeed(), wait: wait}
 	for i := range l.shares {
 		l.shares[i] = make(chan struct{}, maxClientLists)
 	}
@@ -45,9 +46,9 @@ func tooManyLists() *api.Problem {
 }
 
 // begin waits until a client may read a list. begin returns false if that
-// takes longer than listWait, or if ctx ends. Otherwise the caller must call end.
+// takes longer than l.wait, or if ctx ends. Otherwise the caller must call end.
 func (l *listLimiter) begin(ctx context.Context, client string) (end func(), ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, listWait)
+	ctx, cancel := context.WithTimeout(ctx, l.wait)
 	defer cancel()
 	share := l.shares[maphash.String(l.seed, client)%listShares]
 	select {

@@ -17,7 +17,12 @@ func (s *Server) result(op *operation, reply *cluster.Reply) response {
 	a := response{status: http.StatusOK, index: reply.Index}
 	switch r.Code {
 	case gate.Queued:
-		return s.queued(op, reply)
+		waited := time.Duration(s.config.Clock().UnixMilli()-int64(r.At)) * time.Millisecond
+		a.status = http.StatusAccepted
+		a.body = api.QueuedAnswer{
+			Result: api.Queued, Position: r.Position, Waiting: r.Waiting,
+			WaitLeftMS: max(0, min(r.Wait, r.Wait-waited)).Milliseconds(), Session: r.Session.String(),
+		}
 	case gate.Acquired, gate.Downgraded:
 		a.body = acquired(op.kind, r)
 	case gate.Released:
@@ -39,22 +44,20 @@ func (s *Server) result(op *operation, reply *cluster.Reply) response {
 	return a
 }
 
-// queued returns the answer for a request that waits: its place as this node sees it now.
-func (s *Server) queued(op *operation, reply *cluster.Reply) response {
-	r := reply.Result
-	waited := time.Duration(s.config.Clock().UnixMilli()-int64(r.At)) * time.Millisecond
-	body := api.QueuedAnswer{
-		Result: api.Queued, Position: r.Position, Waiting: r.Waiting,
-		WaitLeftMS: max(0, min(r.Wait, r.Wait-waited)).Milliseconds(), Session: r.Session.String(),
+// withPresentPlace returns the reply to a request that still waits with its place as this node sees it
+// now. It returns other replies as they are.
+func (s *Server) withPresentPlace(user gate.User, reply *cluster.Reply) *cluster.Reply {
+	if reply.Result.Code != gate.Queued {
+		return reply
 	}
-	a := response{status: http.StatusAccepted, index: reply.Index}
+	r := *reply.Result
 	view, index, _, _ := s.node.Stale()
-	if request := view.RequestOf(gate.Owner{User: op.who.User, Run: r.Run}); index >= a.index && request != nil && request.Number == r.Request {
-		body.Position, body.Waiting = view.Place(request)
-		a.index = index
+	request := view.RequestOf(gate.Owner{User: user, Run: r.Run})
+	if index < reply.Index || request == nil || request.Number != r.Request {
+		return reply
 	}
-	a.body = body
-	return a
+	r.Position, r.Waiting = view.Place(request)
+	return &cluster.Reply{Result: &r, Index: index}
 }
 
 func acquired(kind gate.Kind, r *gate.Result) any {

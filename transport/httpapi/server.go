@@ -175,9 +175,9 @@ func New(config Config) (*Server, error) {
 	}
 	s := &Server{
 		config: config, node: config.Node, metrics: metrics, ids: newRequestIDs(),
-		lists:      newListLimiter(),
-		reports:    newListLimiter(),
-		catchUps:   newListLimiter(),
+		lists:      newListLimiter(listWait),
+		reports:    newListLimiter(reportWait),
+		catchUps:   newListLimiter(listWait),
 		turns:      newTurns(max(1, runtime.GOMAXPROCS(0)/2)),
 		eventTexts: eventTexts{texts: make(map[cluster.EventID][]byte)},
 	}

@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"maps"
 	"net/http"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -179,13 +181,19 @@ func (c *connection) run() {
 	c.read()
 	c.close(0, "")
 	writer.Wait()
+	c.cancelWaits()
 	c.cancel()
 	c.tasks.Wait()
 	c.s.watcher.forget(c)
+}
+
+// cancelWaits ends the waits one after the other. The end of c.ctx would start a goroutine for each.
+func (c *connection) cancelWaits() {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, q := range c.waiting {
-		c.advance(q, finished)
+	ids := slices.Collect(maps.Keys(c.waiting))
+	c.mu.Unlock()
+	for _, id := range ids {
+		c.cancelWait(id)
 	}
 }
 
