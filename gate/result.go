@@ -187,7 +187,9 @@ type Event struct {
 	// FormerScope is that of a hold before its downgrade.
 	FormerScope Scope
 	At          Wall
-	Name        Name
+	// Since is when a hold that has ended was granted.
+	Since Wall
+	Name  Name
 	// User owns the run or the session.
 	User    User
 	Run     string

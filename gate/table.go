@@ -96,6 +96,9 @@ func (t *Table) holdEvent(kind EventKind, h *Hold, reason string) {
 // lossEvent is holdEvent for a hold that was taken from a session, if that is not zero.
 func (t *Table) lossEvent(kind EventKind, h *Hold, reason string, from SessionID) {
 	e := eventOf(kind, h, reason)
+	if kind != EventMoved {
+		e.Since = h.At
+	}
 	if x := t.session(from); x != nil {
 		next := *x
 		next.Lost++

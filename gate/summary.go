@@ -1,0 +1,128 @@
+package gate
+
+import "strings"
+
+// Summary is a name in brief, for a list of many.
+type Summary struct {
+	Name Name
+	// Holder has the lowest token of the Holders. It is nil if there is none.
+	Holder  *Hold
+	Holders int
+	// Longest came first of the Waiters. It is nil if there is none.
+	Longest *Request
+	Waiters int
+	// Matches says that Search.Matches accepted one of the name's holds or requests.
+	Matches bool
+}
+
+// Search says which records Summaries looks at.
+type Search struct {
+	// Prefix is the beginning of the names.
+	Prefix string
+	// Most bounds the requests, and separately the holds.
+	Most int
+	// Matches judges a hold or request. The client may be nil.
+	Matches func(name Name, run Owner, client *Client, reason string) bool
+}
+
+// Summaries describes the names that are in use and that the reader may read, in no useful order. It
+// takes about a microsecond for each record. partial says that it has reached search.Most; the
+// names with waiting requests have their holders even then.
+func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
+	s := &v.state
+	byName := make(map[Name]*Summary)
+	of := func(n Name) *Summary {
+		x := byName[n]
+		if x == nil {
+			x = &Summary{Name: n}
+			byName[n], list = x, append(list, x)
+		}
+		return x
+	}
+	allRequests := scanReadable(v, &s.requests, search, func(n Name, r queueEntry) {
+		x := of(n)
+		if x.Longest == nil || r.Number < x.Longest.Number {
+			x.Longest = r.Request
+		}
+		x.Waiters++
+		x.Matches = x.Matches || search.Matches(n, r.Owner(), r.Client, r.Reason)
+	})
+	awaited := list
+	allHolds := scanReadable(v, &s.holds, search, func(n Name, h *Hold) {
+		x := of(n)
+		if x.Holder == nil || h.Token < x.Holder.Token {
+			x.Holder = h
+		}
+		x.Holders++
+		x.Matches = x.Matches || search.Matches(n, h.Owner(), h.Client, h.Reason)
+	})
+	if !allHolds {
+		for _, x := range awaited {
+			x.Holder, _ = s.holds[x.Name.Kind].first(x.Name.Text)
+			x.Holders = s.holds[x.Name.Kind].countBefore(x.Name.Text, atTheEnd)
+		}
+	}
+	return list, !allRequests || !allHolds
+}
+
+// scanReadable calls add for the items of a search, and reports whether it has reached the last.
+// Tree locks come first, because they are few and concern many.
+func scanReadable[T indexed](v *View, indexes *[3]conflictIndex[T], search Search, add func(Name, T)) bool {
+	left := search.Most
+	scan := func(kind Kind, m Mode, scope Scope) {
+		from, more := v.seek(Name{kind, search.Prefix})
+		for more && from.Kind == kind {
+			more = false
+			for item := range indexes[kind].trees[m][scope].From(indexKey{text: from.Text}) {
+				n := Name{kind, item.indexKey().text}
+				if !strings.HasPrefix(n.Text, search.Prefix) {
+					return
+				}
+				if !v.mayRead(n) {
+					from, more = v.seek(n)
+					break
+				}
+				if left--; left < 0 {
+					return
+				}
+				add(n, item)
+			}
+		}
+	}
+	for _, scope := range []Scope{Tree, Node} {
+		for _, kind := range kinds {
+			scan(kind, Exclusive, scope)
+			scan(kind, Shared, scope)
+		}
+	}
+	return left >= 0
+}
+
+// Extremes are what monitoring wants to know of a table. A time is zero if there is no such record.
+type Extremes struct {
+	OldestHold, OldestRequest Wall
+	// LongestQueue counts the requests at one name.
+	LongestQueue int
+	// Persistent counts the holds without a session.
+	Persistent int
+}
+
+// Extremes looks at every hold and every queue.
+func (v *View) Extremes() Extremes {
+	s := &v.state
+	x := Extremes{Persistent: s.holdsByRun.Len() - s.holdsBySession.Len()}
+	for h := range s.holdsByRun.All {
+		if x.OldestHold == 0 || h.At < x.OldestHold {
+			x.OldestHold = h.At
+		}
+	}
+	for _, r := range first(1, s.requestsByNumber.All) {
+		x.OldestRequest = r.At
+	}
+	for u := range s.usage.All {
+		if u.account == "" {
+			x.LongestQueue = max(x.LongestQueue, int(u.waiting))
+		}
+	}
+	return x
+}
