@@ -74,6 +74,8 @@ type Config struct {
 	// OnApply, if it is not nil, is told what each log entry did, also when a restarted node applies
 	// the entry again. It must not block.
 	OnApply func(*fsm.Applied)
+	// Observer is told of the node's work.
+	Observer Observer
 	// OnFatal is called once, from any goroutine, when the node cannot go on safely.
 	// The process must then end. The error says what the operator should do.
 	OnFatal func(error)
@@ -137,7 +139,7 @@ func DefaultTiming() Timing {
 func (t Timing) Scale(factor float64) Timing {
 	for _, d := range []*time.Duration{
 		&t.Heartbeat, &t.Election, &t.Lease, &t.Commit, &t.LeaderWait, &t.RetryPause,
-		&t.Answer, &t.Resend, &t.Stall, &t.StuckWrite,
+		&t.Answer, &t.Resend, &t.Tick, &t.Stall, &t.StuckWrite,
 	} {
 		*d = time.Duration(float64(*d) * factor)
 	}
@@ -154,6 +156,7 @@ func DefaultConfig() Config {
 		TrailingLogs:    16_384,
 		Logger:          hclog.NewNullLogger(),
 		Clock:           time.Now,
+		Observer:        noObserver{},
 		Memory:          func() Memory { return MemoryEnough },
 	}
 }
@@ -173,8 +176,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("%w: Transport does not offer pre-vote", ErrConfig)
 	case c.Link == nil && !slices.Equal(c.Voters, []string{c.ID}):
 		return fmt.Errorf("%w: Link is nil", ErrConfig)
-	case c.Reader == nil, c.Logger == nil, c.Clock == nil, c.Memory == nil, c.OnFatal == nil:
-		return fmt.Errorf("%w: Reader, Logger, Clock, Memory and OnFatal are needed", ErrConfig)
+	case c.Reader == nil, c.Logger == nil, c.Clock == nil, c.Memory == nil, c.Observer == nil, c.OnFatal == nil:
+		return fmt.Errorf("%w: Reader, Logger, Clock, Memory, Observer and OnFatal are needed", ErrConfig)
 	case c.JoinNonce != 0 && c.KnownMembers == nil:
 		return fmt.Errorf("%w: KnownMembers is needed to join", ErrConfig)
 	case c.SnapshotEntries == 0 || c.SnapshotBytes == 0:

@@ -214,8 +214,9 @@ func (l *leaderState) appendEntry(batch []*proposal, done func()) {
 		entry.Commands[i] = p.command
 		size += len(p.command) + binary.MaxVarintLen32 + 1
 	}
+	began := n.config.Clock()
 	future := n.raft.Apply(fsm.AppendBatch(make([]byte, 0, size), &entry), n.config.Timing.Answer)
-	if !n.spawn(func() { l.awaitEntry(batch, future, done) }) {
+	if !n.spawn(func() { l.awaitEntry(batch, future, began, done) }) {
 		done()
 		failAll(batch, ErrOutcomeUnknown)
 	}
@@ -223,7 +224,7 @@ func (l *leaderState) appendEntry(batch []*proposal, done func()) {
 
 // awaitEntry waits until the entry is applied and answers its commands. An entry that
 // was applied in another term fails: its queued requests are not in this registry.
-func (l *leaderState) awaitEntry(batch []*proposal, future raft.ApplyFuture, done func()) {
+func (l *leaderState) awaitEntry(batch []*proposal, future raft.ApplyFuture, began time.Time, done func()) {
 	applied, err := resultOf(future)
 	if err == nil && applied.Term != l.term {
 		err = fmt.Errorf("%w: applied in term %d, proposed in %d", ErrOutcomeUnknown, applied.Term, l.term)
@@ -233,6 +234,7 @@ func (l *leaderState) awaitEntry(batch []*proposal, future raft.ApplyFuture, don
 		failAll(batch, err)
 		return
 	}
+	l.node.config.Observer.Committed(len(batch), l.node.config.Clock().Sub(began))
 	if len(applied.Outcomes) != len(batch) {
 		panic(fmt.Sprintf("cluster: entry %d has %d outcomes of %d commands", applied.Index, len(applied.Outcomes), len(batch)))
 	}

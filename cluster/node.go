@@ -106,7 +106,7 @@ func Start(config Config) (*Node, error) {
 	failed := make(chan error, 1)
 	stores, err := raftstore.Open(raftstore.Config{
 		Dir: config.DataDir, Lock: config.DataDirLock, Stores: config.Stores, Node: config.ID, ClusterID: config.ClusterID, Voters: config.Voters,
-		SnapshotBytes: config.SnapshotBytes, WriteTimeout: config.Timing.StuckWrite, Logger: n.logger,
+		SnapshotBytes: config.SnapshotBytes, WriteTimeout: config.Timing.StuckWrite, Logger: n.logger, OnAppend: config.Observer.Appended,
 		OnFatal: func(err error) {
 			failed <- err
 			config.OnFatal(err)
@@ -252,6 +252,7 @@ func (n *Node) applied(a *fsm.Applied) {
 	if n.config.OnApply != nil {
 		n.config.OnApply(a)
 	}
+	n.config.Observer.Applied(a, a.Index <= n.replayed)
 	n.events.publish(a)
 	for i := range a.Outcomes {
 		for j := range a.Outcomes[i].Events {

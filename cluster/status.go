@@ -5,12 +5,15 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"lockd/cluster/raftstore"
+	"lockd/fsm"
 	"lockd/fsm/membership"
+	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
 )
@@ -211,4 +214,74 @@ func (n *Node) serveStatus(context.Context, []byte) []byte {
 		panic(errors.Join(errors.New("cluster: status has no JSON form"), err))
 	}
 	return text
+}
+
+// An Observer is told of a node's work, for metrics. Its methods must not block, and may be called
+// from any goroutine.
+type Observer interface {
+	// Applied gets each log entry, in order. replayed says that the entry was in the log when the node started.
+	Applied(entry *fsm.Applied, replayed bool)
+	// Committed says how long the leader took to commit and apply a batch of clients' commands.
+	Committed(commands int, took time.Duration)
+	// Appended says how long a write to the log took, fsync included.
+	Appended(took time.Duration)
+}
+
+type noObserver struct{}
+
+func (noObserver) Applied(*fsm.Applied, bool)   {}
+func (noObserver) Committed(int, time.Duration) {}
+func (noObserver) Appended(time.Duration)       {}
+
+// Health is what a node knows about itself and the cluster without asking another.
+type Health struct {
+	Term   uint64
+	Voters int
+	// Unapplied counts the entries that this node knows to be committed and has not applied.
+	Unapplied uint64
+	// Disk is nil if it is unknown.
+	Disk *Disk
+	// SnapshotAt is when the newest snapshot was taken, zero if there is none. SinceSnapshot counts the
+	// entries applied after it.
+	SnapshotAt    time.Time
+	SinceSnapshot uint64
+	// Disputed says that no locks can be granted, because the tables of the nodes differ.
+	Disputed bool
+
+	// Only the leader sets the rest. Reachable counts the voters that answer it, itself included.
+	Reachable int
+	// Lag is how many committed entries each other member lacks, by name.
+	Lag map[string]uint64
+}
+
+// Health reads from the disk, and not from the network.
+func (n *Node) Health() Health {
+	committed, applied := n.raft.CommitIndex(), n.fsm.Applied()
+	h := Health{
+		Term: n.raft.CurrentTerm(), Voters: len(n.voters()), Unapplied: committed - min(committed, applied), Disk: n.disk(),
+		SinceSnapshot: applied, Disputed: n.tables.dispute.Load() != nil,
+	}
+	if snapshots, _ := n.stores.Snapshots.List(); len(snapshots) > 0 { // the store logs an error
+		h.SinceSnapshot -= min(applied, snapshots[0].Index)
+		var term, index, ms int64
+		if _, err := fmt.Sscanf(snapshots[0].ID, "%d-%d-%d", &term, &index, &ms); err == nil { // only the name has the time
+			h.SnapshotAt = time.UnixMilli(ms)
+		}
+	}
+	l := n.currentLeader().self
+	if l == nil {
+		return h
+	}
+	h.Reachable, h.Lag = 1, make(map[string]uint64)
+	for _, server := range n.servers() {
+		if server.ID == n.id {
+			continue
+		}
+		known := l.progress.of(server.ID)
+		h.Lag[memberid.Display(string(server.ID))] = committed - min(committed, known.matched)
+		if server.Suffrage == raft.Voter && n.config.Clock().Sub(known.heard) <= n.config.Timing.LeaderWait {
+			h.Reachable++
+		}
+	}
+	return h
 }

@@ -90,7 +90,9 @@ type Config struct {
 	// OnFatal is called once, on any goroutine, when the process has to end: the
 	// error wraps ErrWriteFailed or ErrDamaged.
 	OnFatal func(error)
-	Logger  hclog.Logger
+	// OnAppend, if it is not nil, is told how long each write to the log took, fsync included.
+	OnAppend func(took time.Duration)
+	Logger   hclog.Logger
 }
 
 // Open opens the stores, reads everything that raft will rely on, and writes the
@@ -110,7 +112,7 @@ func Open(c Config) (*Stores, error) {
 		}
 		return nil, err
 	}
-	return watched(stores, &watchdog{limit: c.WriteTimeout, fatal: c.OnFatal, logger: c.Logger}), nil
+	return watched(stores, &watchdog{limit: c.WriteTimeout, fatal: c.OnFatal, onAppend: c.OnAppend, logger: c.Logger}), nil
 }
 
 // openFiles locks the directory and opens the stores in it.

@@ -18,10 +18,12 @@ import (
 // dropped the pages, and report success the next time. A leader whose write hangs
 // would keep its lease, because heartbeats need no disk, but commit nothing.
 type watchdog struct {
-	limit  time.Duration
-	fatal  func(error)
-	logger hclog.Logger
-	failed atomic.Bool
+	limit time.Duration
+	fatal func(error)
+	// onAppend may be nil.
+	onAppend func(time.Duration)
+	logger   hclog.Logger
+	failed   atomic.Bool
 }
 
 // write runs a write that must end within the limit.
@@ -114,6 +116,9 @@ func (l *watchedLog) GetLog(index uint64, entry *raft.Log) error {
 func (l *watchedLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
 func (l *watchedLog) StoreLogs(entries []*raft.Log) error {
+	if l.dog.onAppend != nil {
+		defer func(began time.Time) { l.dog.onAppend(time.Since(began)) }(time.Now())
+	}
 	return l.dog.write("appending to the log", func() error { return l.LogStore.StoreLogs(entries) })
 }
 
