@@ -30,6 +30,7 @@ tags:
   - {name: members, description: 'Who belongs to the cluster. These paths work only through the Unix socket of a node'}
   - {name: events, description: The changes of the lock table}
   - {name: stream, description: Many requests over one connection}
+  - {name: web, description: The web page and what it reads}
 paths:
   /v1/keys/acquire:
     post:
@@ -1141,6 +1142,161 @@ paths:
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/overview:
+    get:
+      tags: [web]
+      operationId: overview
+      summary: Search and sort keys and references
+      description: >-
+        The node answers from its own lock table, also without a leader. It looks at 30 000 holds and as many waiting requests at most.
+      parameters:
+        - {name: search, in: query, description: 'Only names where this text is in the name or in a run id, user, host or reason, in upper or lower case', schema: {type: string, maxLength: 512}}
+        - $ref: '#/components/parameters/Prefix'
+        - {name: order, in: query, description: '`tree` lists the next segment after the prefix, by name', schema: {type: string, enum: [contended, oldest, waiting, tree], default: contended}}
+        - {name: skip, in: query, description: How many names to leave out, schema: {type: integer, minimum: 0}}
+        - {name: limit, in: query, description: 'The size of the page, which ends early when it has about 128 KiB', schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+      responses:
+        "200":
+          description: A page of names.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Overview'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/activity:
+    get:
+      tags: [web]
+      operationId: activity
+      summary: Show the last hour of the cluster, and the elections of the last day
+      responses:
+        "200":
+          description: What this node remembers.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Activity'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/login:
+    post:
+      tags: [web]
+      security: []
+      operationId: login
+      summary: Sign a browser in
+      description: >-
+        The token goes into the HttpOnly cookie `lockd_NODE`, which counts like a bearer token in requests of the same origin.
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Login'}
+      responses:
+        "200":
+          description: The cookie is set.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AccessChanged'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+    delete:
+      tags: [web]
+      security: []
+      operationId: logout
+      summary: Sign a browser out
+      responses:
+        "200":
+          description: The cookie is deleted.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AccessChanged'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/login/link:
+    post:
+      tags: [web]
+      operationId: loginLink
+      summary: Make a link that opens the web page as the caller
+      description: >-
+        The code in the link works at this node, once and for a minute. A new link of the same user ends the one before.
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, additionalProperties: false}
+      responses:
+        "200":
+          description: The link.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/LoginLink'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /:
+    get:
+      tags: [web]
+      security: []
+      operationId: page
+      summary: The web page
+      responses:
+        "200":
+          description: The page.
+          headers: *headers
+          content:
+            text/html:
+              schema: {type: string}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /web/{file}:
+    get:
+      tags: [web]
+      security: []
+      operationId: pageFile
+      summary: A file of the web page
+      parameters:
+        - {name: file, in: path, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: The file.
+          headers: *headers
+          content:
+            text/css:
+              schema: {type: string}
+            text/javascript:
+              schema: {type: string}
+            image/svg+xml:
+              schema: {type: string}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /livez:
     get:
       tags: [cluster]
@@ -1446,7 +1602,7 @@ components:
       required: [run_id, session, mode, position, waited_ms, blocked_by, client]
       additionalProperties: false
       properties:
-        reason: {type: string, description: Only in waiting_above}
+        reason: {type: string, description: The first 128 bytes. GET /v1/runs has all}
         ref: {type: string, description: Only in waiting_above}
         hidden: {$ref: '#/components/schemas/Hidden'}
         blocked_by_users: {type: array, items: {type: string}, description: 'The user of each run in blocked_by. Absent if all are nobody'}
@@ -1948,6 +2104,78 @@ components:
         closed: {type: boolean}
         user: {type: string}
         allow: {$ref: '#/components/schemas/Rules'}
+    Overview:
+      type: object
+      required: [names, total]
+      additionalProperties: false
+      properties:
+        names: {type: array, items: {$ref: '#/components/schemas/Summary'}}
+        total: {type: integer, minimum: 0, description: 'How many names were found, on all pages'}
+        partial: {type: boolean, description: 'There were too many records to look at all'}
+        staleness_ms: {type: integer, minimum: 0, description: 'How old the table may be. Absent if the node cannot know'}
+    Summary:
+      type: object
+      required: [holder_count, waiter_count]
+      additionalProperties: false
+      properties:
+        key: {type: string}
+        ref: {type: string}
+        holder: {$ref: '#/components/schemas/Hold'}
+        holder_count: {$ref: '#/components/schemas/HolderCount'}
+        limit: {type: integer, minimum: 0}
+        longest: {$ref: '#/components/schemas/Waiter'}
+        waiter_count: {type: integer, minimum: 0}
+        below: {type: integer, minimum: 0, description: 'The references in use below a tree lock, or below any reference in the order `tree`'}
+        waiting_below: {type: integer, minimum: 0, description: 'Their waiting requests'}
+        covered_by: {type: string, description: 'The nearest reference above with a tree lock'}
+    Waiter:
+      type: object
+      required: [run_id, waited_ms]
+      additionalProperties: false
+      properties:
+        user: {$ref: '#/components/schemas/Owner'}
+        run_id: {$ref: '#/components/schemas/RunId'}
+        waited_ms: {$ref: '#/components/schemas/Milliseconds'}
+    Activity:
+      type: object
+      required: [since, samples, elections]
+      additionalProperties: false
+      properties:
+        since: {type: string, format: date-time, description: 'When the node started'}
+        samples: {type: array, items: {$ref: '#/components/schemas/Sample'}, description: 'Oldest first. The last is from now'}
+        elections: {type: array, items: {$ref: '#/components/schemas/Election'}}
+    Sample:
+      type: object
+      required: [at, commands, grants, losses, holds, waiting, sessions]
+      additionalProperties: false
+      properties:
+        at: {type: string, format: date-time}
+        commands: {type: integer, minimum: 0, description: 'Since the node started'}
+        grants: {type: integer, minimum: 0, description: 'Since the node started'}
+        losses: {type: integer, minimum: 0, description: 'Holds that expired or were broken since the node started'}
+        holds: {type: integer, minimum: 0}
+        waiting: {type: integer, minimum: 0}
+        sessions: {type: integer, minimum: 0}
+    Election:
+      type: object
+      required: [at, leader, term]
+      additionalProperties: false
+      properties:
+        at: {type: string, format: date-time}
+        leader: {type: string}
+        term: {type: integer, minimum: 0}
+    Login:
+      type: object
+      additionalProperties: false
+      properties:
+        token: {type: string}
+        code: {type: string}
+    LoginLink:
+      type: object
+      required: [url]
+      additionalProperties: false
+      properties:
+        url: {type: string}
     Permission:
       type: object
       required: [allowed, allow]

@@ -114,6 +114,7 @@ type Wait struct {
 	Position uint32 `json:"position"`
 	WaitedMS int64  `json:"waited_ms"`
 	Blockers
+	Reason string `json:"reason,omitzero"`
 	Client Client `json:"client"`
 }
 
@@ -121,7 +122,6 @@ type Wait struct {
 type NamedWait struct {
 	Ref string `json:"ref"`
 	Wait
-	Reason string `json:"reason,omitzero"`
 }
 
 // Blockers are the runs for which a request waits.

@@ -78,3 +78,16 @@ type Permission struct {
 	Rule  string   `json:"rule,omitzero"`
 	Allow []string `json:"allow"`
 }
+
+// Login is the body of POST /v1/login. Send either Token or the Code of a LoginLink.
+type Login struct {
+	Token string `json:"token,omitzero"`
+	Code  string `json:"code,omitzero"`
+}
+
+// LoginLink is the answer to POST /v1/login/link.
+type LoginLink struct {
+	// URL is that of the web page. If the caller has a token, its fragment has a code that signs in as the
+	// caller, once and within a minute.
+	URL string `json:"url"`
+}

@@ -99,9 +99,17 @@ func (c *certificateFiles) reload() error {
 	return nil
 }
 
+// expiry returns when the certificate expires, or zero if c is nil.
+func (c *certificateFiles) expiry() time.Time {
+	if c == nil {
+		return time.Time{}
+	}
+	return c.current.Load().Leaf.NotAfter
+}
+
 // warnIfExpired tells the log if clients have reason to refuse the certificate.
 func (c *certificateFiles) warnIfExpired() {
-	if expired := c.current.Load().Leaf.NotAfter; time.Now().After(expired) {
+	if expired := c.expiry(); time.Now().After(expired) {
 		c.logger.Warn("the certificate of the client port has expired, and clients refuse it: replace its files", "file", c.cert, "expired", expired)
 	}
 }

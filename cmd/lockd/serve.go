@@ -19,10 +19,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"lockd/api"
 	"lockd/cluster"
 	"lockd/cluster/raftstore"
+	"lockd/gate"
 	"lockd/internal/logdedupe"
 	"lockd/internal/memberid"
+	"lockd/metrics"
 	"lockd/transport/httpapi"
 	"lockd/transport/peer"
 	"lockd/transport/peer/clonecheck"
@@ -38,6 +41,8 @@ type services struct {
 	peers    *peer.Peer
 	node     *cluster.Node
 	api      *httpapi.Server
+	registry *prometheus.Registry
+	recorder *metrics.Recorder
 	http     *http.Server
 	listener net.Listener // for clients
 	socket   net.Listener // for administrators; nil if there is none
@@ -89,6 +94,7 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 	logger.Info("serving", "member", m.identity.ID, "cluster", m.identity.Cluster, "clients", o.node.ClientURL, "peers", o.peerAdvertise,
 		"dir", o.node.DataDir, "memory_mib", memory.limit>>20, "version", version)
 	care := &upkeep{logger: logger, manager: o.manager, hangups: o.hangups, reload: append(o.reload, m.reloadKeys(s.peers)), certificate: o.certificate, alive: s.node.Alive}
+	care.sample = func(ctx context.Context) { s.recorder.Run(ctx, s.tableSize) }
 	stopUpkeep := care.start()
 
 	select {
@@ -114,7 +120,9 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 // start opens both ports before it opens the log, so that a port in use is found
 // early.
 func start(ctx context.Context, o *options, m *member, logger hclog.Logger, fatal chan<- error) (s *services, err error) {
-	s = new(services)
+	s = &services{registry: prometheus.NewRegistry()}
+	s.recorder = metrics.NewRecorder(s.registry, o.node.Clock)
+	o.node.Observer = s.recorder
 	if s.listener, err = listenClients(o.listen); err != nil {
 		return nil, explainListen("--listen", err)
 	}
@@ -122,7 +130,7 @@ func start(ctx context.Context, o *options, m *member, logger hclog.Logger, fata
 		return nil, errors.Join(err, s.listener.Close())
 	}
 	if s.socket, err = o.listenLocal(logger); err == nil {
-		s.api, err = newAPI(o, memberAPI{m, s.peers}, logger, s.node)
+		s.api, err = s.newAPI(o, memberAPI{m, s.peers}, logger)
 	}
 	if err != nil {
 		if s.socket != nil {
@@ -206,13 +214,18 @@ func (s *services) stop(timeout time.Duration) error {
 	return errors.Join(err, s.closePeers())
 }
 
-func newAPI(o *options, m memberAPI, logger hclog.Logger, node *cluster.Node) (*httpapi.Server, error) {
+func (s *services) tableSize() gate.Size {
+	view, _, _, _ := s.node.Stale()
+	return view.Size()
+}
+
+func (s *services) newAPI(o *options, m memberAPI, logger hclog.Logger) (*httpapi.Server, error) {
 	connections, err := maxConnections()
 	if err != nil {
 		return nil, fmt.Errorf("read the limit of open files: %w", err)
 	}
 	config := httpapi.DefaultConfig()
-	config.Node = node
+	config.Node = s.node
 	config.NodeName = memberid.Name(m.identity.ID)
 	config.Hosts = o.hosts
 	config.Socket, config.Membership = o.socket, m
@@ -220,21 +233,12 @@ func newAPI(o *options, m memberAPI, logger hclog.Logger, node *cluster.Node) (*
 	config.Proxies = o.proxyNetworks
 	config.MaxConnections = connections
 	config.Logger = logger.Named("http")
-	config.Registry = prometheus.NewRegistry()
-	config.Registry.MustRegister(
+	config.ClientURL, config.Registry = o.node.ClientURL, s.registry
+	config.Activity = func() api.Activity { return s.recorder.Activity(s.tableSize()) }
+	s.registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "lockd_continuations_total", Help: "Log entries that this node, as the leader, had to add for work that was too much for one entry.",
-		}, func() float64 { return float64(node.Continuations()) }),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "lockd_memory_short", Help: "1 while the cluster refuses new holds, requests and sessions, first to clients that have many, because this node has too little memory, else 0.",
-		}, func() float64 {
-			if node.Memory() != cluster.MemoryEnough {
-				return 1
-			}
-			return 0
-		}),
+		&metrics.Gauges{Node: s.node, Version: version, Clock: o.node.Clock, CertificateExpiry: o.certificate.expiry},
 	)
 	return httpapi.New(config)
 }

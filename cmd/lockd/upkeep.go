@@ -24,6 +24,8 @@ type upkeep struct {
 	certificate *certificateFiles
 	// alive returns an error unless the node works.
 	alive func(context.Context) error
+	// sample keeps the history for the web page until its context ends. It may be nil.
+	sample func(context.Context)
 }
 
 // start says that the node serves, and begins the upkeep. The caller must call stop once, when
@@ -43,6 +45,9 @@ func (u *upkeep) begin() (end func()) {
 	loops.Go(func() { u.reloadOnHangup(ctx) })
 	if interval := u.manager.WatchdogInterval(); interval > 0 {
 		loops.Go(func() { u.feedWatchdog(ctx, interval/2) })
+	}
+	if u.sample != nil {
+		loops.Go(func() { u.sample(ctx) })
 	}
 	if u.certificate != nil {
 		loops.Go(func() { u.watchExpiry(ctx) })

@@ -64,7 +64,7 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "log", "log/slog"},
 	},
 	"transport/httpapi": {
-		inside:  []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", memberid, usertoken, waitgroup},
+		inside:  []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", memberid, usertoken, waitgroup},
 		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket"},
 		never:   []string{"log/slog"},
 	},
@@ -72,6 +72,8 @@ var layers = map[string]layer{
 		inside:  []string{"api"},
 		outside: []string{jsonSchema, yaml},
 	},
+	"metrics": {inside: []string{"api", "cluster", "fsm", "gate", memberid}, outside: []string{prom}},
+	"web":     {never: []string{"net/http"}},
 	"api": {
 		outside: []string{jsonv2},
 		never:   []string{"net/http", "os", "log", "log/slog"},
@@ -88,7 +90,7 @@ var layers = map[string]layer{
 	},
 	"cmd/lockd": {
 		inside: []string{"api", "cluster", "cluster/raftstore", "fsm", "fsm/access", "fsm/membership", "gate",
-			"internal/auditlog", "internal/logdedupe", "internal/sdnotify", "transport/httpapi",
+			"internal/auditlog", "internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi",
 			"transport/peer", "transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
 			clusterkey, memberid, socket, waitgroup},
 		outside: []string{cli, yaml, hclog, prom, raft, xsys},

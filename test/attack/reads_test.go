@@ -40,6 +40,10 @@ var readAttacks = []attack{
 		what: "messages with 60 keepalives of 1 000 sessions each, for 10 seconds",
 	},
 	{
+		name: "many-overviews", run: manyOverviews,
+		what: "50 connections to each node search and sort 100 000 holds, for 10 seconds",
+	},
+	{
 		name: "many-statuses", run: manyStatuses,
 		what: "300 connections to each node ask for its status, metrics and readiness, for 10 seconds",
 	},
@@ -150,6 +154,18 @@ func manyStatuses(a *attacker) string {
 				}
 			})
 		}
+	}
+	wait(a.ctx, 10*time.Second)
+	return ""
+}
+
+func manyOverviews(a *attacker) string {
+	hold(a.stream(0), a.session("10m"), "attacker", 100_000)
+	a.strike()
+	for i := range 50 * len(a.nodes) {
+		a.running.Go(func() {
+			a.goOn(10*time.Second, func() { a.ask(i%len(a.nodes), get("/v1/overview?search=attacker&limit=1000")) })
+		})
 	}
 	wait(a.ctx, 10*time.Second)
 	return ""

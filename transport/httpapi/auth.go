@@ -75,6 +75,9 @@ func (x *exchange) admit(need right) *api.Problem {
 // authenticate finds the user of the request's token.
 func (x *exchange) authenticate(need right) *api.Problem {
 	token := tokenOf(x.r)
+	if !strings.HasPrefix(token, usertoken.Prefix) {
+		token = cmp.Or(x.cookieToken(), token)
+	}
 	if !strings.HasPrefix(token, usertoken.Prefix) { // any other token may be meant for a proxy
 		switch isOpen := !x.s.config.RequireToken && x.s.node.Users().Accepts(gate.Caller{}); {
 		// In an open cluster, a run is the same through the socket and through the port.
@@ -87,6 +90,11 @@ func (x *exchange) authenticate(need right) *api.Problem {
 			return unauthenticated(gate.Nobody)
 		}
 	}
+	return x.identify(token)
+}
+
+// identify makes the user of a token the caller.
+func (x *exchange) identify(token string) *api.Problem {
 	hash, err := usertoken.Hash(token)
 	if err != nil {
 		return api.NewProblem(api.CodeUnauthenticated, err.Error())

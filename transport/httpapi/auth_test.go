@@ -104,7 +104,7 @@ func (h *harness) checkRight(route, body, user, way string, want int) {
 	locker.post("/v1/keys/acquire", `{"key":"prod/x","run_id":"r","session":"`+session.ID+`"}`).is(200)
 	locker.acquire(`"ref":"prod/x","run_id":"r","session":"` + session.ID + `"`).is(200)
 
-	fill := strings.NewReplacer("{id}", session.ID, "{name}", "locker", "{run_id}", "r", "{key...}", "prod/x", "{ref...}", "prod/x").Replace
+	fill := strings.NewReplacer("{id}", session.ID, "{name}", "locker", "{file}", "style.css", "{run_id}", "r", "{key...}", "prod/x", "{ref...}", "prod/x").Replace
 	method, path, _ := strings.Cut(fill(route), " ")
 	if body = fill(body); strings.HasPrefix(body, "?") {
 		path, body = path+body, ""

@@ -238,7 +238,7 @@ func TestABodyOver64KiBIsRefused(t *testing.T) {
 
 func TestUnknownPathsAndMethodsAreProblems(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
-		for _, path := range []string{"/", "/v1", "/v1/", "/v2/keys", "/v1/keysx", "//v1/keys", "/v1//keys", "/v1/sessions/", "/v1/runs/a/b", "/v1/sessions/a/b", "/favicon.ico"} {
+		for _, path := range []string{"/web/", "/web/none.js", "/web/..%2Fweb.go", "/v1", "/v1/", "/v2/keys", "/v1/keysx", "//v1/keys", "/v1//keys", "/v1/sessions/", "/v1/runs/a/b", "/v1/sessions/a/b", "/favicon.ico"} {
 			h.get(path).problem(api.CodeNotFound)
 		}
 		for _, c := range []struct{ method, path, allow string }{

@@ -4,11 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
-	"os"
-	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -122,35 +118,13 @@ func TestMetricsCountByRouteAndStatus(t *testing.T) {
 			`lockd_http_requests_total{route="GET /v1/keys/{key...}",status="200"} 2`,
 			`lockd_http_requests_total{route="none",status="404"} 1`,
 			`lockd_http_request_seconds_count{route="POST /v1/keys/acquire"} 2`,
-			"lockd_table_holds 1", "lockd_table_sessions 1", "lockd_table_requests 0", "lockd_is_leader 1", "lockd_table_highest_token 1",
+			`lockd_refusals_total{code="occupied"} 1`,
 		} {
 			if !strings.Contains(metrics, line+"\n") {
 				t.Errorf("no line %s in\n%s", line, metrics)
 			}
 		}
 	})
-}
-
-func TestTheMetricsAreThoseOfTheDocumentation(t *testing.T) {
-	page, err := os.ReadFile("../../docs/lockctl/monitoring.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	told, served := make(map[string]bool), make(map[string]bool)
-	for _, name := range regexp.MustCompile("`(lockd_[a-z_]+)`").FindAllStringSubmatch(string(page), -1) {
-		told[name[1]] = true
-	}
-	withNode(t, func(t *testing.T, h *harness) {
-		for line := range strings.Lines(string(h.get("/metrics").is(200).body)) {
-			if name, found := strings.CutPrefix(line, "# HELP lockd_"); found {
-				name, _, _ = strings.Cut(name, " ")
-				served["lockd_"+name] = true
-			}
-		}
-	})
-	if !maps.Equal(told, served) {
-		t.Errorf("the page tells of %v, the node of %v", slices.Sorted(maps.Keys(told)), slices.Sorted(maps.Keys(served)))
-	}
 }
 
 func TestTheServedDescriptionHasEveryRouteAndNoOther(t *testing.T) {

@@ -215,6 +215,7 @@ func (x *exchange) send(a response) {
 	if a.status >= http.StatusInternalServerError && x.r.Context().Err() != nil {
 		return // the request failed because the client is gone
 	}
+	x.s.metrics.countRefusal(&a)
 	header := x.w.Header()
 	contentType := api.ContentJSON
 	if a.status >= http.StatusBadRequest {

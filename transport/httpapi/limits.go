@@ -65,6 +65,8 @@ const (
 	// It estimates the size: recordBytes for each entry, and the length of its texts.
 	maxPageBytes = 128 << 10
 	recordBytes  = 250
+	// maxWaitReasonBytes is how much of its reason a queue shows of each request, so that a hundred fit a page.
+	maxWaitReasonBytes = 128
 	// partSize is how many holders and waiting requests of a name the server looks up at
 	// once. A list of names shows no more of each name.
 	partSize = 10
@@ -81,6 +83,12 @@ const (
 	// sent. One client therefore gets about 100 of them each second. A request waits for reportWait at most.
 	reportPause = 300 * time.Millisecond
 	reportWait  = 2 * time.Second
+	// maxSummarized limits the holds, and the waiting requests, that one overview looks at. After an overview
+	// the node pauses overviewPauses times as long as it took.
+	maxSummarized  = 30_000
+	overviewPauses = 3
+	// loginCodeLasts is how long the code in a link to the web page works.
+	loginCodeLasts = time.Minute
 	// listShares is how many semaphores the addresses are spread over.
 	listShares = 64
 

@@ -19,10 +19,11 @@ type listLimiter struct {
 	wait   time.Duration
 }
 
-func newListLimiter(wait time.Duration) *listLimiter {
-	l := &listLimiter{all: make(chan struct{}, maxLists), seed: maphash.MakeSeed(), wait: wait}
+// newListLimiter returns a limiter for that many lists in all and for each client.
+func newListLimiter(all, each int, wait time.Duration) *listLimiter {
+	l := &listLimiter{all: make(chan struct{}, all), seed: maphash.MakeSeed(), wait: wait}
 	for i := range l.shares {
-		l.shares[i] = make(chan struct{}, maxClientLists)
+		l.shares[i] = make(chan struct{}, each)
 	}
 	return l
 }

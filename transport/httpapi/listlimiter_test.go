@@ -7,7 +7,7 @@ import (
 
 func TestOneAddressCannotReadAllLists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newListLimiter(listWait)
+		l := newListLimiter(maxLists, maxClientLists, listWait)
 		begin := func(remote string) (func(), bool) { return l.begin(t.Context(), remote) }
 		var end func()
 		for i := range maxClientLists {

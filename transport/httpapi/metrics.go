@@ -23,16 +23,18 @@ type metrics struct {
 	dropped      prometheus.Counter
 	// refused counts, for each quota, what was refused or closed.
 	refused *prometheus.CounterVec
-	handler http.Handler
+	// refusals counts the answers with a problem, by its code.
+	refusals *prometheus.CounterVec
+	handler  http.Handler
 }
 
 // unknownRoute is the label of requests for unknown paths.
 const unknownRoute = "none"
 
-func newMetrics(registry *prometheus.Registry, node Node) (*metrics, error) {
+func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "lockd_http_requests_total", Help: "Requests answered, by route and status.",
+			Name: "lockd_http_requests_total", Help: "Requests answered, by route and status. The status is none if the client left first. Worry if 429 or 5xx go on.",
 		}, []string{"route", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "lockd_http_request_seconds", Help: "Time from a request's header to its answer, waits included, by route.",
@@ -48,14 +50,21 @@ func newMetrics(registry *prometheus.Registry, node Node) (*metrics, error) {
 			Name: "lockd_http_streams", Help: "Open streams of requests (WebSocket) on this node.",
 		}),
 		dropped: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "lockd_http_event_streams_dropped_total", Help: "Event streams that ended because the reader was too slow.",
+			Name: "lockd_http_event_streams_dropped_total", Help: "Event streams that ended because the reader was too slow. Worry if it grows: a watcher misses events.",
 		}),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "lockd_http_refused_total", Help: "What the node refused or closed because clients had too many, by limit.",
+			Name: "lockd_http_refused_total", Help: "What the node refused or closed because clients had too many, by limit. Worry if it grows: the log names the client.",
 		}, []string{"limit"}),
+		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "lockd_refusals_total", Help: "Requests that this node refused, by the code of the problem. Worry about overloaded, internal and deadlock; occupied is normal.",
+		}, []string{"code"}),
 		handler: promhttp.HandlerFor(oneAtATime{registry, make(chan struct{}, 1)}, promhttp.HandlerOpts{}),
 	}
-	for _, c := range []prometheus.Collector{m.requests, m.seconds, m.waiting, m.eventStreams, m.streams, m.dropped, m.refused, &tableCollector{node}} {
+	// Prometheus does not see the first increase of a series that was not there before.
+	for _, code := range []api.Code{api.CodeOverloaded, api.CodeInternal} {
+		m.refusals.WithLabelValues(string(code))
+	}
+	for _, c := range []prometheus.Collector{m.requests, m.seconds, m.waiting, m.eventStreams, m.streams, m.dropped, m.refused, m.refusals} {
 		if err := registry.Register(c); err != nil {
 			return nil, err
 		}
@@ -86,51 +95,15 @@ func (m *metrics) count(route string, status int, took time.Duration) {
 	m.seconds.WithLabelValues(route).Observe(took.Seconds())
 }
 
+// countRefusal counts an answer if it is a problem.
+func (m *metrics) countRefusal(a *response) {
+	if p, refused := a.body.(*api.Problem); refused {
+		m.refusals.WithLabelValues(string(p.Code)).Inc()
+	}
+}
+
 func (s *Server) serveMetrics(x *exchange, _ *request) {
 	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(s.index.atLeast(0), 10))
 	x.status = http.StatusOK
 	s.metrics.handler.ServeHTTP(x.w, x.r)
-}
-
-// tableCollector reads the size of this node's own version of the lock table.
-type tableCollector struct{ node Node }
-
-var (
-	descIndex    = prometheus.NewDesc("lockd_table_index", "Log index of this node's version of the lock table.", nil, nil)
-	descLeader   = prometheus.NewDesc("lockd_is_leader", "1 on the leader that serves, else 0.", nil, nil)
-	descTerm     = prometheus.NewDesc("lockd_term", "Term of the leader known to this node.", nil, nil)
-	descToken    = prometheus.NewDesc("lockd_table_highest_token", "Highest token granted.", nil, nil)
-	descHolds    = prometheus.NewDesc("lockd_table_holds", "Holds, lock delays included.", nil, nil)
-	descRequests = prometheus.NewDesc("lockd_table_requests", "Waiting requests.", nil, nil)
-	descSessions = prometheus.NewDesc("lockd_table_sessions", "Live sessions.", nil, nil)
-	descAnswers  = prometheus.NewDesc("lockd_table_answers", "Answers kept for repeats.", nil, nil)
-)
-
-// Describe sends the descriptions of what Collect sends.
-func (c *tableCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descIndex, descLeader, descTerm, descToken, descHolds, descRequests, descSessions, descAnswers} {
-		to <- d
-	}
-}
-
-// Collect sends the present values, all of one version.
-func (c *tableCollector) Collect(to chan<- prometheus.Metric) {
-	gauge := func(d *prometheus.Desc, value float64) {
-		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value)
-	}
-	view, index, _, _ := c.node.Stale()
-	_, _, term, _ := c.node.Leader()
-	isLeader := 0.0
-	if c.node.IsLeader() {
-		isLeader = 1
-	}
-	size := view.Size()
-	gauge(descIndex, float64(index))
-	gauge(descLeader, isLeader)
-	gauge(descTerm, float64(term))
-	gauge(descToken, float64(view.Counters().Token))
-	gauge(descHolds, float64(size.Holds))
-	gauge(descRequests, float64(size.Requests))
-	gauge(descSessions, float64(size.Sessions))
-	gauge(descAnswers, float64(size.Replies))
 }

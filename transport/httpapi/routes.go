@@ -66,6 +66,13 @@ func (s *Server) routes() []route {
 		{"POST /v1/users/{name}/rotate", admin, nil, s.rotateToken, nil},
 		{"DELETE /v1/users/{name}", admin, nil, s.removeUser, nil},
 		{"POST /v1/access/close", admin, nil, s.closeAccess, nil},
+		{"POST /v1/login", public, nil, s.login, nil},
+		{"DELETE /v1/login", public, nil, s.logout, nil},
+		{"POST /v1/login/link", anyUser, nil, s.serveLoginLink, nil},
+		{"GET /v1/overview", mayRead, nil, s.serveOverview, []string{"search", "prefix", "order", "skip", "limit"}},
+		{"GET /v1/activity", anyUser, nil, s.asReport(s.serveActivity), nil},
+		{"GET /", public, nil, s.serveFile, nil},
+		{"GET /web/{file}", public, nil, s.serveFile, nil},
 
 		{"GET /v1/status", anyUser, nil, s.asReport(s.serveStatus), nil},
 		{"GET /v1/leader", anyUser, nil, s.serveLeader, nil},

@@ -70,6 +70,10 @@ type Config struct {
 	// the header Lockd-Node; required.
 	Node     Node
 	NodeName string
+	// ClientURL is where clients reach this node.
+	ClientURL string
+	// Activity returns the answer to GET /v1/activity.
+	Activity func() api.Activity
 	// Logger gets the failures of the server. Requests are not logged.
 	Logger hclog.Logger
 	// Clock is the wall clock, for held_ms and the like.
@@ -103,7 +107,7 @@ func DefaultConfig() Config {
 	return Config{
 		Logger: hclog.NewNullLogger(), Clock: time.Now,
 		Registry: prometheus.NewRegistry(), Heartbeat: eventHeartbeat,
-		MaxConnections: MaxConnections,
+		MaxConnections: MaxConnections, Activity: func() api.Activity { return api.Activity{} },
 	}
 }
 
@@ -117,8 +121,8 @@ func (c Config) Validate() error {
 		return errors.Join(ErrBadConfig, errors.New("no Node"))
 	case c.NodeName == "":
 		return errors.Join(ErrBadConfig, errors.New("no NodeName"))
-	case c.Logger == nil || c.Clock == nil || c.Registry == nil:
-		return errors.Join(ErrBadConfig, errors.New("no Logger, Clock or Registry"))
+	case c.Logger == nil || c.Clock == nil || c.Registry == nil || c.Activity == nil:
+		return errors.Join(ErrBadConfig, errors.New("no Logger, Clock, Registry or Activity"))
 	case (c.Socket != "" || c.OwnAuthority) && c.Membership == nil:
 		return errors.Join(ErrBadConfig, errors.New("no Membership"))
 	case c.Heartbeat <= 0:
@@ -132,15 +136,17 @@ func (c Config) Validate() error {
 // Server is the HTTP API of one node. It is an http.Handler and safe for concurrent
 // use.
 type Server struct {
-	config  Config
-	node    Node
-	router  *router
-	metrics *metrics
-	ids     *requestIDs
-	index   highestIndex
-	lists   *listLimiter
-	reports *listLimiter
-	turns   *turns
+	config     Config
+	node       Node
+	router     *router
+	metrics    *metrics
+	ids        *requestIDs
+	index      highestIndex
+	lists      *listLimiter
+	reports    *listLimiter
+	overviews  *listLimiter
+	loginCodes loginCodes
+	turns      *turns
 	// catchUps limits the requests for which the node asks the leader before it judges their tokens.
 	catchUps *listLimiter
 
@@ -169,15 +175,17 @@ func New(config Config) (*Server, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
-	metrics, err := newMetrics(config.Registry, config.Node)
+	metrics, err := newMetrics(config.Registry)
 	if err != nil {
 		return nil, err
 	}
 	s := &Server{
 		config: config, node: config.Node, metrics: metrics, ids: newRequestIDs(),
-		lists:      newListLimiter(listWait),
-		reports:    newListLimiter(reportWait),
-		catchUps:   newListLimiter(listWait),
+		lists:      newListLimiter(maxLists, maxClientLists, listWait),
+		reports:    newListLimiter(maxLists, maxClientLists, reportWait),
+		overviews:  newListLimiter(1, 1, reportWait),
+		loginCodes: loginCodes{codes: make(map[string]loginCode)},
+		catchUps:   newListLimiter(maxLists, maxClientLists, listWait),
 		turns:      newTurns(max(1, runtime.GOMAXPROCS(0)/2)),
 		eventTexts: eventTexts{texts: make(map[cluster.EventID][]byte)},
 	}
@@ -191,7 +199,7 @@ func New(config Config) (*Server, error) {
 	s.watcher.node = config.Node
 	s.router = newRouter(s.routes())
 	return s, config.Registry.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "lockd_http_connections", Help: "Connections of clients.",
+		Name: "lockd_http_connections", Help: "Connections of clients. Worry if it grows steadily: a client leaks them.",
 	}, s.connections.count))
 }
 

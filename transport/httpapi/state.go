@@ -88,9 +88,8 @@ func NewReader(clock func() time.Time) cluster.Reader {
 		if err := api.Unmarshal(asked, &q); err != nil {
 			return nil
 		}
-		users := access.Of(view)
-		rules := users.RulesOf(q.Caller.User)
-		table := tableReader{view: view.Restricted(rules.NextReadable), whole: view, users: users, rules: rules, index: index, lease: lease, now: clock()}
+		table := newTableReader(view, q.Caller.User, clock())
+		table.index, table.lease = index, lease
 		body, status := table.answer(&q), http.StatusOK
 		switch body := body.(type) {
 		case nil:
@@ -115,6 +114,12 @@ type tableReader struct {
 	now   time.Time
 	// size is about how many bytes the answer has so far.
 	size int
+}
+
+func newTableReader(view *gate.View, user gate.User, now time.Time) *tableReader {
+	users := access.Of(view)
+	rules := users.RulesOf(user)
+	return &tableReader{view: view.Restricted(rules.NextReadable), whole: view, users: users, rules: rules, now: now}
 }
 
 // add counts a record that has the texts.
@@ -189,9 +194,9 @@ func (t *tableReader) lock(name gate.Name, after gate.Cursor, most int) api.Lock
 		state.CoveredBy = append(state.CoveredBy, t.namedHold(&l.CoveredBy[i]))
 	}
 	for i, wait := range t.waiters(l.WaitingAbove) {
-		ref, reason := l.WaitingAbove[i].Name.Text, l.WaitingAbove[i].Request.Reason
-		t.size += len(ref) + len(reason)
-		state.WaitingAbove = append(state.WaitingAbove, api.NamedWait{Ref: ref, Wait: wait, Reason: reason})
+		ref := l.WaitingAbove[i].Name.Text
+		t.size += len(ref)
+		state.WaitingAbove = append(state.WaitingAbove, api.NamedWait{Ref: ref, Wait: wait})
 	}
 	return state
 }
@@ -483,15 +488,23 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 		wait := api.Wait{
 			User: w.Request.Caller.User.Name(), RunID: w.Request.Run, Session: w.Request.Session.String(), Mode: api.Mode(w.Mode.String()),
 			Position: w.Position, WaitedMS: t.since(w.Request.At), Blockers: blockers(w.Blockers),
-			Client: client(w.Request.Client),
+			Reason: shortened(w.Request.Reason, maxWaitReasonBytes), Client: client(w.Request.Client),
 		}
 		if w.Request.Wants[0].Name.Kind == gate.Reference {
 			wait.Scope = api.Scope(w.Scope.String())
 		}
-		t.add(append([]string{wait.RunID, wait.Client.Name, wait.Client.Host}, wait.BlockedBy...)...)
+		t.add(append([]string{wait.RunID, wait.Reason, wait.Client.Name, wait.Client.Host}, wait.BlockedBy...)...)
 		list = append(list, wait)
 	}
 	return list
+}
+
+// shortened cuts a text that has more than most bytes.
+func shortened(text string, most int) string {
+	if len(text) <= most {
+		return text
+	}
+	return strings.ToValidUTF8(text[:most], "") + "…"
 }
 
 func blockers(b gate.Blockers) api.Blockers {

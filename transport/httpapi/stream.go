@@ -577,6 +577,7 @@ func (c *connection) entry(o *outgoing) entry {
 	if a.staleness != nil {
 		e.StalenessMS = *a.staleness
 	}
+	c.s.metrics.countRefusal(&a)
 	c.s.metrics.count(q.route, a.status, time.Since(q.begun))
 	return e
 }

@@ -1,0 +1,85 @@
+package api
+
+import "time"
+
+// Order is the order of an Overview.
+type Order string
+
+const (
+	// ByContention puts the names with the most waiting requests first, then the oldest holds.
+	ByContention Order = "contended"
+	// ByAge puts the oldest holds first.
+	ByAge Order = "oldest"
+	// ByWait puts the names with the oldest waiting requests first.
+	ByWait Order = "waiting"
+	// AsTree lists one level of references by name, with counts of what is below each.
+	AsTree Order = "tree"
+)
+
+// Overview is the answer to GET /v1/overview: keys and references in brief, for people. It comes from
+// the lock table of the node that was asked, and needs no leader.
+type Overview struct {
+	Names []Summary `json:"names"`
+	// Total counts the names that were found, on all pages.
+	Total int `json:"total"`
+	// Partial says that there were too many holds or requests to look at. A prefix narrows the search.
+	Partial bool `json:"partial,omitzero"`
+	// StalenessMS is how old the table may be. It is absent if the node cannot know.
+	StalenessMS *int64 `json:"staleness_ms,omitzero"`
+}
+
+// Summary is one name in an Overview.
+type Summary struct {
+	Name
+	// Holder is the first of HolderCount holds.
+	Holder      *Hold `json:"holder,omitzero"`
+	HolderCount int   `json:"holder_count"`
+	// Limit is that of a key.
+	Limit uint32 `json:"limit,omitzero"`
+	// Longest has waited longest of WaiterCount requests.
+	Longest     *Waiter `json:"longest,omitzero"`
+	WaiterCount int     `json:"waiter_count"`
+	// Below counts the references in use below this one, and WaitingBelow their waiting requests. They
+	// are set for tree locks, and in the order AsTree.
+	Below        int `json:"below,omitzero"`
+	WaitingBelow int `json:"waiting_below,omitzero"`
+	// CoveredBy is the nearest reference above with a tree lock.
+	CoveredBy string `json:"covered_by,omitzero"`
+}
+
+// Waiter is a waiting request in brief.
+type Waiter struct {
+	User     string `json:"user,omitzero"`
+	RunID    string `json:"run_id"`
+	WaitedMS int64  `json:"waited_ms"`
+}
+
+// Activity is the answer to GET /v1/activity: what the cluster did while one node was running.
+type Activity struct {
+	// Since is when the node started.
+	Since time.Time `json:"since"`
+	// Samples are those of the last hour, oldest first. The last one is from now.
+	Samples []Sample `json:"samples"`
+	// Elections are the newest of the last day, oldest first, as far as the node's log goes back.
+	Elections []Election `json:"elections"`
+}
+
+// Sample describes the cluster at one time.
+type Sample struct {
+	At time.Time `json:"at"`
+	// Commands, Grants and Losses count from Activity.Since. A loss is a hold that expired or was broken.
+	Commands uint64 `json:"commands"`
+	Grants   uint64 `json:"grants"`
+	Losses   uint64 `json:"losses"`
+	// Holds, Waiting and Sessions are the size of the lock table.
+	Holds    int `json:"holds"`
+	Waiting  int `json:"waiting"`
+	Sessions int `json:"sessions"`
+}
+
+// Election says that a leader began its term.
+type Election struct {
+	At     time.Time `json:"at"`
+	Leader string    `json:"leader"`
+	Term   uint64    `json:"term"`
+}

@@ -1,0 +1,103 @@
+# Alerts for lockd. Give each cluster a job of its own, with a name that begins with "lockd".
+# Put the address of your copy of the documentation before each runbook_url.
+groups:
+  - name: lockd
+    rules:
+      - alert: LockdNodeDown
+        expr: up{job=~"lockd.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus cannot read the metrics of a node.
+          runbook_url: docs/OPERATIONS.md#lockdnodedown
+      - alert: LockdNoLeader
+        expr: max_over_time(lockd_has_leader[1m]) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A node knows no leader and serves no locks.
+          runbook_url: docs/OPERATIONS.md#lockdnoleader
+      - alert: LockdNoFailureTolerance
+        expr: min by (job) (lockd_failure_tolerance and lockd_voters > 1) < 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster stops if one more node fails.
+          runbook_url: docs/OPERATIONS.md#lockdnofailuretolerance
+      - alert: LockdTablesDiffer
+        expr: max by (job) (lockd_tables_differ) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The lock tables of the nodes differ, and no locks are granted.
+          runbook_url: docs/OPERATIONS.md#lockdtablesdiffer
+      - alert: LockdFrequentElections
+        expr: max by (job) (increase(lockd_elections_total[15m])) > 8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The leader changes again and again.
+          runbook_url: docs/OPERATIONS.md#lockdfrequentelections
+      - alert: LockdMemberLags
+        expr: max by (job, member) (lockd_replication_lag_entries) > 1000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A member is far behind the leader.
+          runbook_url: docs/OPERATIONS.md#lockdmemberlags
+      - alert: LockdSlowDisk
+        expr: histogram_quantile(0.99, rate(lockd_fsync_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Writes to the log are slow.
+          runbook_url: docs/OPERATIONS.md#lockdslowdisk
+      - alert: LockdDiskFull
+        expr: lockd_disk_free_bytes / lockd_disk_size_bytes < 0.1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Less than a tenth of the disk is free.
+          runbook_url: docs/OPERATIONS.md#lockddiskfull
+      - alert: LockdMemoryShort
+        expr: lockd_memory_short == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster refuses new locks because a node has too little memory.
+          runbook_url: docs/OPERATIONS.md#lockdmemoryshort
+      - alert: LockdSnapshotsFail
+        expr: lockd_snapshot_lag_entries > 1e6
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A node takes no snapshots, and its log grows.
+          runbook_url: docs/OPERATIONS.md#lockdsnapshotsfail
+      - alert: LockdCertificateExpires
+        expr: lockd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of the client port expires within two weeks.
+          runbook_url: docs/OPERATIONS.md#lockdcertificateexpires
+      - alert: LockdRequestsFail
+        expr: sum by (job, code) (rate(lockd_refusals_total{code=~"overloaded|internal"}[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Requests are refused for a fault or a limit of the cluster.
+          runbook_url: docs/OPERATIONS.md#lockdrequestsfail
+      - alert: LockdHoldsExpire
+        expr: max by (job) (rate(lockd_expiries_total[5m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Holders keep losing their locks.
+          runbook_url: docs/OPERATIONS.md#lockdholdsexpire
+      - alert: LockdLongWait
+        expr: max by (job) (lockd_table_oldest_request_seconds) > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A request has waited for more than an hour.
+          runbook_url: docs/OPERATIONS.md#lockdlongwait

@@ -1,0 +1,158 @@
+# promtool test rules alerts_test.yaml
+# Each test has one value a minute, and lists all alerts that fired within 90 minutes.
+rule_files: [alerts.yaml]
+tests:
+  - name: Load, a rolling restart with its elections, a crashed client and cancelled streams
+    interval: 1m
+    input_series:
+      - {series: 'up{job="lockd",instance="n1"}', values: '1x10 0 1x80'}
+      - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x10 0 1 0 1 0 1x80'}
+      - {series: 'lockd_failure_tolerance{job="lockd",instance="n1"}', values: '1x10 0 0 0 1x80'}
+      - {series: 'lockd_voters{job="lockd",instance="n1"}', values: '3x95'}
+      - {series: 'lockd_tables_differ{job="lockd",instance="n1"}', values: '0x95'}
+      - {series: 'lockd_elections_total{job="lockd",instance="n1"}', values: '0x10 1 2 3 4x80'}
+      - {series: 'lockd_replication_lag_entries{job="lockd",instance="n1",member="n2"}', values: '2x10 50000 2x80'}
+      - {series: 'lockd_fsync_seconds_bucket{job="lockd",instance="n1",le="0.05"}', values: '0+999x95'}
+      - {series: 'lockd_fsync_seconds_bucket{job="lockd",instance="n1",le="0.5"}', values: '0+1000x95'}
+      - {series: 'lockd_fsync_seconds_bucket{job="lockd",instance="n1",le="+Inf"}', values: '0+1000x95'}
+      - {series: 'lockd_disk_free_bytes{job="lockd",instance="n1"}', values: '300x95'}
+      - {series: 'lockd_disk_size_bytes{job="lockd",instance="n1"}', values: '1000x95'}
+      - {series: 'lockd_memory_short{job="lockd",instance="n1"}', values: '0x95'}
+      - {series: 'lockd_snapshot_lag_entries{job="lockd",instance="n1"}', values: '32000x95'}
+      - {series: 'lockd_certificate_expiry_timestamp_seconds{job="lockd",instance="n1"}', values: '7776000x95'}
+      - {series: 'lockd_refusals_total{job="lockd",instance="n1",code="occupied"}', values: '0+900x95'}
+      - {series: 'lockd_refusals_total{job="lockd",instance="n1",code="no_leader"}', values: '0x10 40 80 120x80'}
+      - {series: 'lockd_refusals_total{job="lockd",instance="n1",code="overloaded"}', values: '0x10 7x80'}
+      - {series: 'lockd_http_requests_total{job="lockd",instance="n1",route="GET /v1/stream",status="none"}', values: '0+100x95'}
+      - {series: 'lockd_http_event_streams_dropped_total{job="lockd",instance="n1"}', values: '0+1x95'}
+      - {series: 'lockd_expiries_total{job="lockd",instance="n1"}', values: '0x20 500x70'}
+      - {series: 'lockd_table_oldest_request_seconds{job="lockd",instance="n1"}', values: '0+60x30 0+60x30 0x30'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: []
+  - name: A cluster of one
+    interval: 1m
+    input_series:
+      - {series: 'lockd_failure_tolerance{job="lockd",instance="n1"}', values: '0x95'}
+      - {series: 'lockd_voters{job="lockd",instance="n1"}', values: '1x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: []
+  - name: Prometheus cannot read the metrics of a node
+    interval: 1m
+    input_series:
+      - {series: 'up{job="lockd",instance="n1"}', values: '1x5 0x90'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdNodeDown"}', value: 1}]
+  - name: A node knows no leader and serves no locks
+    interval: 1m
+    input_series:
+      - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x5 0x90'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdNoLeader"}', value: 1}]
+  - name: The cluster stops if one more node fails
+    interval: 1m
+    input_series:
+      - {series: 'lockd_failure_tolerance{job="lockd",instance="n1"}', values: '1x5 0x90'}
+      - {series: 'lockd_voters{job="lockd",instance="n1"}', values: '3x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdNoFailureTolerance"}', value: 1}]
+  - name: The lock tables of the nodes differ, and no locks are granted
+    interval: 1m
+    input_series:
+      - {series: 'lockd_tables_differ{job="lockd",instance="n1"}', values: '0x5 1x90'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdTablesDiffer"}', value: 1}]
+  - name: The leader changes again and again
+    interval: 1m
+    input_series:
+      - {series: 'lockd_elections_total{job="lockd",instance="n1"}', values: '0+1x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdFrequentElections"}', value: 1}]
+  - name: A member is far behind the leader
+    interval: 1m
+    input_series:
+      - {series: 'lockd_replication_lag_entries{job="lockd",instance="n1",member="n2"}', values: '0+500x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdMemberLags"}', value: 1}]
+  - name: Writes to the log are slow
+    interval: 1m
+    input_series:
+      - {series: 'lockd_fsync_seconds_bucket{job="lockd",instance="n1",le="0.05"}', values: '0+50x95'}
+      - {series: 'lockd_fsync_seconds_bucket{job="lockd",instance="n1",le="0.5"}', values: '0+100x95'}
+      - {series: 'lockd_fsync_seconds_bucket{job="lockd",instance="n1",le="+Inf"}', values: '0+100x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdSlowDisk"}', value: 1}]
+  - name: Less than a tenth of the disk is free
+    interval: 1m
+    input_series:
+      - {series: 'lockd_disk_free_bytes{job="lockd",instance="n1"}', values: '100-1x95'}
+      - {series: 'lockd_disk_size_bytes{job="lockd",instance="n1"}', values: '1000x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdDiskFull"}', value: 1}]
+  - name: The cluster refuses new locks because a node has too little memory
+    interval: 1m
+    input_series:
+      - {series: 'lockd_memory_short{job="lockd",instance="n1"}', values: '0x5 1x90'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdMemoryShort"}', value: 1}]
+  - name: A node takes no snapshots, and its log grows
+    interval: 1m
+    input_series:
+      - {series: 'lockd_snapshot_lag_entries{job="lockd",instance="n1"}', values: '0+50000x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdSnapshotsFail"}', value: 1}]
+  - name: The certificate of the client port expires within two weeks
+    interval: 1m
+    input_series:
+      - {series: 'lockd_certificate_expiry_timestamp_seconds{job="lockd",instance="n1"}', values: '864000x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdCertificateExpires"}', value: 1}]
+  - name: Requests are refused for a fault or a limit of the cluster
+    interval: 1m
+    input_series:
+      - {series: 'lockd_refusals_total{job="lockd",instance="n1",code="overloaded"}', values: '0+5x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdRequestsFail"}', value: 1}]
+  - name: Holders keep losing their locks
+    interval: 1m
+    input_series:
+      - {series: 'lockd_expiries_total{job="lockd",instance="n1"}', values: '0+1x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdHoldsExpire"}', value: 1}]
+  - name: A request has waited for more than an hour
+    interval: 1m
+    input_series:
+      - {series: 'lockd_table_oldest_request_seconds{job="lockd",instance="n1"}', values: '0+60x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdLongWait"}', value: 1}]

@@ -1,0 +1,127 @@
+package metrics
+
+import (
+	"math"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockd/cluster"
+	"lockd/gate"
+)
+
+// scanPauses is how many times as long as it took a scan of the lock table stays in use.
+const scanPauses = 100
+
+// Gauges is a prometheus.Collector for the present state of a node. All fields are required.
+type Gauges struct {
+	Node    *cluster.Node
+	Version string
+	Clock   func() time.Time
+	// CertificateExpiry returns zero if the client port has no certificate that can expire.
+	CertificateExpiry func() time.Time
+
+	mu       sync.Mutex
+	extremes gate.Extremes
+	nextScan time.Time
+}
+
+// Describe describes nothing, because only the leader has some of the metrics.
+func (*Gauges) Describe(chan<- *prometheus.Desc) {}
+
+// collection receives metrics.
+type collection chan<- prometheus.Metric
+
+func (to collection) gauge(name string, value float64, help string) {
+	to.labelled(name, nil, value, help)
+}
+
+func (to collection) labelled(name string, labels prometheus.Labels, value float64, help string) {
+	to <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, labels), prometheus.GaugeValue, value)
+}
+
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
+	}
+	return 0
+}
+
+// timestamp returns Unix time in seconds, or otherwise for the zero time.
+func timestamp(at time.Time, otherwise float64) float64 {
+	if at.IsZero() {
+		return otherwise
+	}
+	return float64(at.Unix())
+}
+
+// Collect implements prometheus.Collector.
+func (g *Gauges) Collect(to chan<- prometheus.Metric) {
+	health := g.Node.Health()
+	g.collectTable(to)
+	g.collectCluster(to, &health)
+	g.collectNode(to, &health)
+}
+
+func (g *Gauges) collectTable(to collection) {
+	view, index, _, _ := g.Node.Stale()
+	size, extremes := view.Size(), g.scan(view)
+	age := func(at gate.Wall) float64 {
+		return oneIf(at != 0) * max(0, g.Clock().Sub(time.UnixMilli(int64(at))).Seconds())
+	}
+	to.gauge("lockd_table_index", float64(index), "The last log entry that this node has applied.")
+	to.gauge("lockd_table_highest_token", float64(view.Counters().Token), "The highest token granted.")
+	to.gauge("lockd_table_holds", float64(size.Holds), "Holds, lock delays included. Worry if it grows steadily: a client does not release.")
+	to.gauge("lockd_table_persistent_holds", float64(extremes.Persistent), "Holds without a session. Worry if you expect none: they stay when their owner dies.")
+	to.gauge("lockd_table_oldest_hold_seconds", age(extremes.OldestHold), "The age of the oldest hold. Worry if it is above that of your longest job.")
+	to.gauge("lockd_table_requests", float64(size.Requests), "Waiting requests.")
+	to.gauge("lockd_table_longest_queue", float64(extremes.LongestQueue), "The most requests that wait at one name. Worry if it nears 1000, the limit for one client.")
+	to.gauge("lockd_table_oldest_request_seconds", age(extremes.OldestRequest), "The longest present wait. Worry if it is above an hour: a holder may be stuck.")
+	to.gauge("lockd_table_sessions", float64(size.Sessions), "Live sessions. Worry if it grows steadily: a client leaks them.")
+	to.gauge("lockd_table_answers", float64(size.Replies), "Answers kept for repeats. Worry if it grows steadily: a client sends seq without acked.")
+}
+
+// scan returns the extremes of the table. Those of a million holds may be some seconds old.
+func (g *Gauges) scan(view *gate.View) gate.Extremes {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if began := g.Clock(); !began.Before(g.nextScan) {
+		g.extremes = view.Extremes()
+		g.nextScan = began.Add(scanPauses * g.Clock().Sub(began))
+	}
+	return g.extremes
+}
+
+func (g *Gauges) collectCluster(to collection, h *cluster.Health) {
+	_, _, _, hasLeader := g.Node.Leader()
+	to.gauge("lockd_is_leader", oneIf(h.Reachable > 0), "1 on the leader, else 0.")
+	to.gauge("lockd_has_leader", oneIf(hasLeader), "1 if this node knows a leader. Worry if it stays 0: the node serves no locks.")
+	to.gauge("lockd_term", float64(h.Term), "This node's Raft term.")
+	to.gauge("lockd_voters", float64(h.Voters), "Members with a vote.")
+	to.gauge("lockd_tables_differ", oneIf(h.Disputed), "1 while the lock tables of the nodes differ. Worry at once: no locks are granted.")
+	to.gauge("lockd_apply_lag_entries", float64(h.Unapplied), "Committed log entries that this node has not applied. Worry if it stays above 1000.")
+	if h.Reachable > 0 {
+		to.gauge("lockd_failure_tolerance", float64(h.Reachable-h.Voters/2-1), "How many more voters may fail. Only the leader has it. Worry if it is 0 with three or five voters.")
+	}
+	for member, lag := range h.Lag {
+		to.labelled("lockd_replication_lag_entries", prometheus.Labels{"member": member}, float64(lag),
+			"Committed log entries that a member lacks. Only the leader has it. Worry if it stays above 1000.")
+	}
+	to <- prometheus.MustNewConstMetric(prometheus.NewDesc("lockd_continuations_total",
+		"Log entries that this node, as the leader, added for work that was too much for one entry. Worry if it grows all the time: sessions or queues are very large.", nil, nil),
+		prometheus.CounterValue, float64(g.Node.Continuations()))
+}
+
+func (g *Gauges) collectNode(to collection, h *cluster.Health) {
+	to.labelled("lockd_build_info", prometheus.Labels{"version": g.Version, "go": runtime.Version()}, 1, "Always 1. Worry if the nodes have different versions for long.")
+	to.gauge("lockd_memory_short", oneIf(g.Node.Memory() != cluster.MemoryEnough), "1 while this node has too little memory. Worry at once: the cluster refuses new holds, requests and sessions.")
+	to.gauge("lockd_snapshot_timestamp_seconds", timestamp(h.SnapshotAt, 0), "When this node took its newest snapshot, or 0. An idle node takes none.")
+	to.gauge("lockd_snapshot_lag_entries", float64(h.SinceSnapshot), "Log entries after the newest snapshot. Worry if it is far above --snapshot-entries: snapshots fail.")
+	to.gauge("lockd_certificate_expiry_timestamp_seconds", timestamp(g.CertificateExpiry(), math.Inf(1)), "When the certificate of --tls-cert expires, or +Inf without one. Worry two weeks before.")
+	if h.Disk != nil {
+		to.gauge("lockd_disk_size_bytes", float64(h.Disk.Total), "The size of the file system with the data directory.")
+		to.gauge("lockd_disk_free_bytes", float64(h.Disk.Free), "Its free space. Worry below a tenth: a node with a full disk ends.")
+	}
+}

@@ -1,0 +1,141 @@
+package httpapi
+
+import (
+	"cmp"
+	"crypto/rand"
+	"maps"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"lockd/api"
+	"lockd/fsm/access"
+	"lockd/gate"
+	"lockd/internal/usertoken"
+	"lockd/web"
+)
+
+// serveFile serves the web page. Its files are public: all that it shows comes from the API.
+func (s *Server) serveFile(x *exchange, r *request) {
+	content, contentType, found := web.File(cmp.Or(r.arg, web.Index))
+	if !found {
+		x.refuse(unknownPath(x.r.URL.Path))
+		return
+	}
+	x.w.Header().Set("Content-Security-Policy", web.Policy)
+	x.w.Header().Set("X-Content-Type-Options", "nosniff")
+	x.w.Header().Set("Referrer-Policy", "same-origin")
+	x.write(http.StatusOK, 0, contentType, content)
+}
+
+// cookieName has the node's name, because nodes may share a host and cookies ignore ports.
+func (s *Server) cookieName() string { return "lockd_" + s.config.NodeName }
+
+// cookieToken returns the token that the node's own page has sent, or "". SameSite does not keep out a
+// page on another port of the same host.
+func (x *exchange) cookieToken() string {
+	cookie, err := x.r.Cookie(x.s.cookieName())
+	if err != nil || !sameOrigin(x.r) {
+		return ""
+	}
+	return cookie.Value
+}
+
+// setCookie keeps a token until the browser ends. An empty token deletes the cookie. It has no Path, so
+// that browsers send it below /v1, also behind a proxy that adds a prefix.
+func (x *exchange) setCookie(token string) {
+	cookie := &http.Cookie{
+		Name: x.s.cookieName(), Value: token, HttpOnly: true, SameSite: http.SameSiteStrictMode,
+		Secure: x.r.TLS != nil || strings.HasPrefix(x.r.Header.Get("Origin"), "https:"),
+	}
+	if token == "" {
+		cookie.MaxAge = -1
+	}
+	http.SetCookie(x.w, cookie)
+}
+
+func (s *Server) login(x *exchange, r *request) {
+	var b api.Login
+	if r.read(&b); (b.Token == "") == (b.Code == "") {
+		r.refuseField("token", "or code is needed; send one of the two")
+	}
+	token := strings.TrimSpace(b.Token)
+	if r.problem == nil && b.Code != "" {
+		if token = s.loginCodes.redeem(b.Code, time.Now()); token == "" {
+			r.refuse(api.NewProblem(api.CodeUnauthenticated, "this link was used before or is older than a minute; run `lockctl ui` again, or sign in with your token"))
+		}
+	}
+	if r.problem == nil {
+		r.problem = x.identify(token)
+	}
+	if r.problem != nil {
+		x.refuse(r.problem)
+		return
+	}
+	x.setCookie(token)
+	x.send(response{status: http.StatusOK, body: api.AccessChanged{Detail: "signed in as " + userName(x.who.User)}})
+}
+
+func (s *Server) logout(x *exchange, _ *request) {
+	x.setCookie("")
+	x.send(response{status: http.StatusOK, body: api.AccessChanged{Detail: "signed out"}})
+}
+
+// serveLoginLink answers with a link to this very node, because no other knows the code.
+func (s *Server) serveLoginLink(x *exchange, r *request) {
+	if r.readOptional(new(struct{})); x.who.User == access.Root {
+		r.refuse(forbiddenTo(x.who.User, "root has no token, and the web page needs one; add a user, for example with "+
+			"`lockctl user add ann --allow 'read *' --file ann.lockd`, and run `lockctl ui --credentials ann.lockd`"))
+	}
+	if r.problem != nil {
+		x.refuse(r.problem)
+		return
+	}
+	link := "http://" + x.r.Host + "/"
+	switch {
+	case isLocal(x.r), x.r.Header.Get("X-Forwarded-For") != "":
+		link = s.config.ClientURL + "/"
+	case x.r.TLS != nil:
+		link = "https://" + x.r.Host + "/"
+	}
+	// A cookie gets no code: a script in the page could otherwise pass the token on.
+	if token := tokenOf(x.r); strings.HasPrefix(token, usertoken.Prefix) {
+		link += "#code=" + s.loginCodes.issue(x.who.User, token, time.Now())
+	}
+	x.send(response{status: http.StatusOK, body: api.LoginLink{URL: link}})
+}
+
+// loginCodes stand for tokens in links, which other users of a machine may see in the list of processes
+// and which stay in a browser's history. Each user has one code at most.
+type loginCodes struct {
+	mu    sync.Mutex
+	codes map[string]loginCode
+}
+
+type loginCode struct {
+	user  gate.User
+	token string
+	until time.Time
+}
+
+func (l *loginCodes) issue(user gate.User, token string, now time.Time) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.codes, func(_ string, c loginCode) bool { return c.user == user || now.After(c.until) })
+	code := rand.Text()
+	l.codes[code] = loginCode{user, token, now.Add(loginCodeLasts)}
+	return code
+}
+
+// redeem returns the token of a code, once. Otherwise it returns "".
+func (l *loginCodes) redeem(code string, now time.Time) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c := l.codes[code]
+	delete(l.codes, code)
+	if now.After(c.until) {
+		return ""
+	}
+	return c.token
+}

@@ -1,0 +1,26 @@
+// The fragment of the address says what the page shows, so that links, reloads and Back work:
+//
+//   view=cluster           the cluster in place of the locks
+//   search, order, skip    the list
+//   open                   an open branch of the tree; it may be repeated
+//   key or ref, after      the chosen lock, and a page of its queue
+
+export const address = () => new URLSearchParams(location.hash.slice(1));
+
+// link returns the present address with some parameters changed. An empty value removes one.
+export function link(changes) {
+  const next = address();
+  for (const [name, values] of Object.entries(changes)) {
+    next.delete(name);
+    for (const value of [values].flat()) if (value) next.append(name, value);
+  }
+  return `#${next}`.replaceAll("%2F", "/");
+}
+
+export const linkToLock = ({ key, ref }) => link({ key, ref, after: "" });
+
+// chosenName returns {key} or {ref}, as the API takes a name, or null.
+export function chosenName() {
+  const { key, ref } = Object.fromEntries(address());
+  return key ? { key } : ref ? { ref } : null;
+}

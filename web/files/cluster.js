@@ -1,0 +1,66 @@
+// The cluster: its nodes, its last hour and its elections.
+
+import { get } from "./api.js";
+import { h, svg } from "./dom.js";
+import { bytes, count, duration, number, sub, table, time } from "./format.js";
+
+const shownElections = 10;
+
+// quorum says how many voters answer, and how many more may fail.
+export function quorum(status) {
+  const voters = status.members.filter((member) => member.suffrage === "voter");
+  const healthy = voters.filter((member) => member.healthy).length;
+  const spare = healthy - Math.floor(voters.length / 2) - 1;
+  const tolerance = spare < 0 ? "too few" : `${["none", "one", "two"][spare]} may fail`;
+  return { isWhole: healthy === voters.length, words: `${healthy} of ${count(voters.length, "node")}, ${tolerance}` };
+}
+
+// linkToNode opens the same view at another node.
+export const linkToNode = ({ client_url }, label) => /^https?:/.test(client_url) && h("a", { href: `${client_url}/${location.hash}` }, label);
+
+export async function cluster(status) {
+  const { since, samples, elections } = await get("activity");
+  const size = (field) => samples.map((sample) => ({ at: Date.parse(sample.at), value: sample[field] }));
+  const rate = (field, perMS) => size(field).flatMap(({ at, value }, i, all) => {
+    const before = all.slice(Math.max(0, i - 2), i).findLast((point) => at - point.at >= 5000) ?? all[0];
+    return i ? { at, value: ((value - before.value) * perMS) / Math.max(1000, at - before.at) } : [];
+  });
+  return [
+    h("h1", {}, quorum(status).words),
+    sub(status.leader ? `${status.leader.id} leads in term ${status.term}. ` : "There is no leader. ", `As ${status.node} sees it, which has run since `, time(since), "."),
+    h("h2", {}, "Nodes"),
+    h("div", { class: "wide" }, table("Nodes", ["Node", "Role", "Lag", "Disk free", "Version", "Clients", "Peers"], [], status.members.map(node))),
+    status.members.map((member) => member.trouble && h("p", { class: "sub" }, `${member.id}: ${member.trouble}`)),
+    h("h2", {}, "The last hour"),
+    h("div", { class: "charts" },
+      chart("Grants a second", rate("grants", 1000)), chart("Commands a second", rate("commands", 1000)),
+      chart("Expired or broken, a minute", rate("losses", 60000)),
+      chart("Holds", size("holds")), chart("Waiting requests", size("waiting")), chart("Sessions", size("sessions"))),
+    h("h2", {}, `${count(elections.length, "election")} in the last day, as far as ${status.node} remembers`),
+    h("ol", { class: "lines" }, elections.slice(-shownElections).reverse().map(({ at, leader, term }) =>
+      h("li", {}, h("div", {}, `${leader} began term ${term}`), h("span", { class: "sub" }, time(at))))),
+  ];
+}
+
+function node(member) {
+  const { id, healthy, disk } = member;
+  const percent = disk && Math.floor((100 * disk.free_bytes) / disk.total_bytes);
+  const changes = ["joining", "leaving"].includes(member.state) && member.state;
+  return h("tr", {},
+    h("th", { scope: "row" }, h("b", {}, id)),
+    h("td", { class: !healthy && "bad" }, changes || (!healthy ? "✕ does not answer" : member.suffrage === "voter" ? member.role : "without a vote")),
+    h("td", {}, healthy && number(member.applied_lag)),
+    h("td", { class: percent < 20 && "warn" }, disk && `${bytes(disk.free_bytes)}, ${percent < 20 ? "only " : ""}${percent} %`),
+    h("td", {}, member.version), h("td", {}, linkToNode(member, member.client_url)), h("td", {}, member.peer_addr));
+}
+
+function chart(label, points) {
+  if (points.length === 0) return false;
+  const first = points[0], last = points.at(-1), peak = Math.max(...points.map((point) => point.value));
+  const spanMS = Math.max(60000, last.at - first.at);
+  const line = points.map(({ at, value }) => `${100 - (100 * (last.at - at)) / spanMS},${100 - (100 * value) / (peak || 1)}`);
+  return h("figure", {},
+    h("figcaption", { class: "title" }, label, h("b", {}, number(last.value))),
+    svg("svg", { viewBox: "0 0 100 100", preserveAspectRatio: "none", "aria-hidden": "true" }, svg("polyline", { points: line.join(" ") })),
+    h("div", { class: "title sub" }, h("span", {}, `${duration(spanMS)} ago`), h("span", {}, `peak ${number(peak)}`)));
+}

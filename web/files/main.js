@@ -1,0 +1,185 @@
+// Signs in, shows the views that the address names, and keeps them up to date.
+
+import { address, chosenName, link, linkToLock } from "./address.js";
+import { get, send } from "./api.js";
+import { cluster, linkToNode, quorum } from "./cluster.js";
+import { byID, h, update } from "./dom.js";
+import { joined, nameText, time } from "./format.js";
+import { list, orders } from "./list.js";
+import { follow } from "./live.js";
+import { lock, title } from "./lock.js";
+
+// The page reads again after busyMS if there were events, and after idleMS without: a failed node
+// and a renewed lease make none.
+const busyMS = 1000, idleMS = 3000, typingMS = 150;
+
+const state = {
+  status: null, access: null, mustSignIn: false,
+  // failure is why the last round failed. readAt is when one succeeded last.
+  failure: null, readAt: null,
+  // round numbers the rounds of reading. Only the latest may change the page.
+  round: 0, isReading: false, hasChanged: false, endedAt: 0, timer: 0,
+  isStreaming: null,
+};
+
+function schedule() {
+  if (state.isReading) return;
+  clearTimeout(state.timer);
+  if (!document.hidden && !state.mustSignIn) state.timer = setTimeout(refresh, state.endedAt + (state.hasChanged ? busyMS : idleMS) - Date.now());
+}
+
+function noteChange() {
+  state.hasChanged = true;
+  showHeader();
+  schedule();
+}
+
+async function refresh() {
+  const round = ++state.round;
+  clearTimeout(state.timer);
+  Object.assign(state, { isReading: true, hasChanged: false });
+  const results = await Promise.allSettled(readViews((id, view) => round === state.round && update(id, view)));
+  if (round !== state.round) return;
+  const failure = results.find((result) => result.reason)?.reason;
+  Object.assign(state, { failure, isReading: false, endedAt: Date.now(), readAt: failure ? state.readAt : Date.now() });
+  if (failure?.code === "unauthenticated") return askToSignIn(state.access ? failure.message : "");
+  state.isStreaming ??= follow(noteChange);
+  showHeader();
+  schedule();
+}
+
+// readViews returns a promise for each part of the page, so that a slow one delays no other.
+function readViews(show) {
+  const status = get("status").then((answer) => {
+    state.status = answer;
+    showHeader();
+  });
+  const access = get("access", { consistency: "stale" }).then((answer) => (state.access = answer), () => {});
+  if (address().get("view") === "cluster") return [access, status.then(async () => show("cluster", await cluster(state.status)))];
+  const name = chosenName();
+  const showLock = async () => {
+    if (!state.status) await status;
+    show("lock", await lock(name, !state.status.leader && "stale").catch((error) => {
+      if (!["forbidden", "invalid_request"].includes(error.code)) throw error;
+      return [title(name), h("p", {}, error.message)];
+    }));
+  };
+  return [status, access, list().then((view) => show("list", view)), name && showLock()];
+}
+
+function showHeader() {
+  const { status, access, failure } = state;
+  if (state.mustSignIn) return;
+  const isLive = !failure && status?.leader && (state.isStreaming?.() ?? true);
+  const isUnreachable = failure && !failure.code;
+  const isWell = isLive && quorum(status).isWhole && !status.frozen;
+  if (status) {
+    update("health", h("span", { class: isWell ? "good" : "warn", "aria-hidden": "true" }, isWell ? "● " : "▲ "), joined(
+      !isUnreachable && joined(quorum(status).words, status.leader ? `${status.leader.id} leads` : "no leader"),
+      isLive ? "live" : h("b", { class: "warn" }, "not live")));
+  }
+  update("user", access && access.user !== "nobody" && [access.user, h("button", { class: "plain", onclick: signOut }, "Sign out")]);
+  update("banner", notices(isUnreachable).map((notice) => notice && h("p", {}, notice)));
+}
+
+function notices(isUnreachable) {
+  const { status, failure, readAt } = state;
+  const age = readAt && [" What you see is from ", time(readAt), "."];
+  if (isUnreachable || !status) {
+    const others = status?.members.filter((member) => member.id !== status.node && member.healthy) ?? [];
+    return [failure && [h("b", {}, failure.message), age, others.length > 0 && [" Go to ", joined(...others.map((member) => linkToNode(member, member.id)))]]];
+  }
+  return [
+    status.leader ? failure && [failure.message, age]
+      : [h("b", {}, "There is no leader."), ` ${status.node} can neither grant nor release locks, and shows what it knew last.`],
+    status.frozen && [h("b", {}, "The cluster is frozen"), " after a restore, and grants no locks. ", h("code", {}, "lockctl thaw"), " says what to do."],
+    status.members.some((member) => member.table === "differs") &&
+      [h("b", {}, "The lock tables of the nodes differ. "), h("code", {}, "lockctl status"), " says what to do."],
+  ];
+}
+
+// navigate shows what the address names.
+async function navigate() {
+  const code = address().get("code");
+  if (code) {
+    history.replaceState(null, "", link({ code: "" }));
+    return signIn({ code });
+  }
+  if (state.mustSignIn) return;
+  const isCluster = address().get("view") === "cluster", name = !isCluster && chosenName(), panel = byID("lock");
+  document.title = `${isCluster ? "Cluster" : name ? nameText(name) : "Locks"} · lockd`;
+  update("views", h("a", { href: link({ view: "" }), "aria-current": !isCluster && "page" }, "Locks"),
+    h("a", { href: link({ view: "cluster" }), "aria-current": isCluster && "page" }, "Cluster"));
+  update("orders", orders());
+  const search = address().get("search") ?? "";
+  if (byID("search").value.trim() !== search) byID("search").value = search;
+  const wasInPanel = panel.contains(document.activeElement);
+  showOnly(isCluster ? ["cluster"] : ["locks", name && "lock"]);
+  if (name && panel.dataset.name !== JSON.stringify(name)) {
+    update("lock", title(name));
+    panel.focus();
+  }
+  if (!name && wasInPanel) document.querySelector(".chosen .name")?.focus();
+  panel.dataset.name = JSON.stringify(name);
+  await refresh();
+}
+
+function showOnly(ids) {
+  for (const id of ["locks", "lock", "cluster", "login"]) byID(id).hidden = !ids.includes(id);
+}
+
+async function askToSignIn(why) {
+  Object.assign(state, { mustSignIn: true, access: null });
+  for (const id of ["views", "health", "user", "banner", "list", "lock", "cluster"]) update(id);
+  byID("break").close();
+  // The cookie may be that of an earlier cluster at this address, while this one is open.
+  if ((await fetch("v1/status", { credentials: "omit" }).catch(() => ({}))).ok) return signOut();
+  update("login-error", why);
+  showOnly(["login"]);
+  byID("token").focus();
+}
+
+async function signIn(login) {
+  try {
+    if (!isSecureContext) throw new Error("A token must not travel over plain HTTP. Open this page with https.");
+    await send("POST", "login", login);
+  } catch (error) {
+    return askToSignIn(error.message);
+  }
+  state.mustSignIn = false;
+  byID("login").reset();
+  await navigate();
+}
+
+async function signOut() {
+  await send("DELETE", "login");
+  location.reload();
+}
+
+byID("login").onsubmit = (event) => {
+  event.preventDefault();
+  const pasted = byID("token").value;
+  signIn({ token: pasted.match(/"token":\s*"([^"]+)"/)?.[1] ?? pasted });
+};
+
+let typing;
+byID("search").oninput = ({ target }) => {
+  history.replaceState(null, "", link({ search: target.value.trim(), skip: "" }));
+  clearTimeout(typing);
+  typing = setTimeout(navigate, typingMS);
+};
+
+document.onkeydown = (event) => {
+  if (byID("break").open || state.mustSignIn || event.ctrlKey || event.metaKey || event.altKey) return;
+  const stops = [byID("search"), ...document.querySelectorAll("#list .name")];
+  const at = stops.indexOf(event.target), step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+  if (step && at >= 0) stops[at + step]?.focus();
+  else if (event.key === "/" && at !== 0) stops[0].focus();
+  else if (event.key === "Escape" && at !== 0 && chosenName()) location.hash = linkToLock({});
+  else return;
+  event.preventDefault();
+};
+
+addEventListener("hashchange", navigate);
+document.addEventListener("visibilitychange", schedule);
+navigate();
