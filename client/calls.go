@@ -313,6 +313,22 @@ func (c *Client) Status(ctx context.Context) (*api.Status, error) {
 	return get[api.Status](ctx, c, "/v1/status", nil)
 }
 
+// Overview reads the first limit names in an order, from the table of one node. If search is not empty,
+// it must be in the name, or in a run id, user, host or reason.
+func (c *Client) Overview(ctx context.Context, search string, order api.Order, limit int) (*api.Overview, error) {
+	return get[api.Overview](ctx, c, "/v1/overview", nil, "search", search, "order", string(order), "limit", strconv.Itoa(limit))
+}
+
+// Activity reads what one node remembers of the cluster's last hour.
+func (c *Client) Activity(ctx context.Context) (*api.Activity, error) {
+	return get[api.Activity](ctx, c, "/v1/activity", nil)
+}
+
+// LoginLink makes a link that opens the web page as this client's user.
+func (c *Client) LoginLink(ctx context.Context) (*api.LoginLink, error) {
+	return post[api.LoginLink](ctx, c, "/v1/login/link", struct{}{}, true, 0)
+}
+
 // Leader reads which node leads.
 func (c *Client) Leader(ctx context.Context) (*api.Leader, error) {
 	return get[api.Leader](ctx, c, "/v1/leader", nil)

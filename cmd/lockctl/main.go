@@ -138,7 +138,7 @@ func (a *app) root() *cli.App {
 		Action:          needsCommand,
 		Commands: []*cli.Command{
 			a.runCommand(), a.holdCommand(), a.releaseCommand(), a.keepaliveCommand(),
-			a.whyCommand(), a.listCommand(), a.watchCommand(), a.breakCommand(), a.historyCommand(),
+			a.whyCommand(), a.listCommand(), a.topCommand(), a.uiCommand(), a.watchCommand(), a.breakCommand(), a.historyCommand(),
 			group("key", "concurrency keys", a.keyAcquire(), a.keyRelease(), a.getCommand(key), a.pageCommand(key)),
 			group("lock", "reference locks", a.lockAcquire(), a.lockRelease(), a.lockDowngrade(), a.getCommand(reference), a.pageCommand(reference)),
 			group("session", "sessions", a.sessionOpen(), a.sessionKeepalive(), a.sessionClose(), a.sessionList()),

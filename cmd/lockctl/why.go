@@ -28,7 +28,7 @@ way hold elsewhere and wait for themselves, and for runs that wait for each othe
 		Flags:        []cli.Flag{keyFlag(), staleFlag()},
 		BashComplete: a.complete(completeKind),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			e, err := explainName(ctx, r)
+			e, err := explainName(ctx, r, kindOf(r.Context), r.args[0])
 			if err != nil {
 				return err
 			}
@@ -87,8 +87,8 @@ type step struct {
 	Effect  string `json:"effect"`
 }
 
-func explainName(ctx context.Context, r *request) (*explanation, error) {
-	n, err := kindOf(r.Context).get(ctx, r.cluster, r.args[0], whyOptions(r.Context)...)
+func explainName(ctx context.Context, r *request, k kind, name string) (*explanation, error) {
+	n, err := k.get(ctx, r.cluster, name, whyOptions(r.Context)...)
 	if err != nil {
 		return nil, err
 	}
