@@ -17,7 +17,7 @@ PEERSFLAGS  ?=
 PROCESSES = ./test/e2e ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
 
 .DEFAULT_GOAL := help
-.PHONY: help build man cluster demo test race load attack members http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
+.PHONY: help build man cluster demo test race load attack members browser browser-deps metrics-deps http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
 	bench bench-test bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
 
 help: ## list the targets
@@ -41,12 +41,14 @@ cluster: ## start three nodes on this machine (PORT_BASE=7500 for other ports)
 		"bin/lockctl key get deploy" \
 		"bin/lockctl run prod/api --reason 'trying it' -- sh -c 'echo holding \$$LOCKD_REF with token \$$LOCKD_FENCE'"
 	@printf '\nscripts/local-cluster.sh down stops the cluster.\n'
+	@printf 'See the locks at %s/\n' "$$(scripts/local-cluster.sh addr | cut -d, -f1)"
 
 demo: ## show what happens to locks when nodes fail, with explanations
 	@scripts/demo.sh
 
 test: ## run the tests of the product, the long ones in a short form
 	@$(MAKE) -s http-deps || echo 'Programs in docs/HTTP.md will be skipped.'
+	@$(MAKE) -s metrics-deps || echo 'The tests of the alerts will be skipped.'
 	@$(MAKE) -s fault-deps || echo 'The tests that need network namespaces will be skipped.'
 	@$(MAKE) -s disk-deps || echo 'The tests that need a failing disk will be skipped.'
 	$(GO) test $(TESTFLAGS) $$($(GO) list ./... | grep -v -x -F $(patsubst ./%,-e lockd/%,$(PROCESSES)))
@@ -64,6 +66,15 @@ attack: ## measure what other clients notice of all attacks (Linux, 20 minutes; 
 
 members: disk-deps ## kill nodes at each write of init and join, and empty directories in every order (root)
 	LOCKD_MEMBERS=all $(GO) test -count=1 -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
+
+browser: browser-deps ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR keeps pictures)
+	cd test/browser && $(GO) test -count=1 $(TESTFLAGS) .
+
+browser-deps: ## install Chromium (Debian, root)
+	@scripts/install-tools.sh chromium=chromium
+
+metrics-deps: ## install promtool, for the tests of the alerts (Debian, root)
+	@scripts/install-tools.sh promtool=prometheus
 
 http-deps: ## install the tools for the programs in docs/HTTP.md (Debian, root)
 	@scripts/install-tools.sh curl=curl python3=python3 node=nodejs

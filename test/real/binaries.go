@@ -36,7 +36,7 @@ func (b Binaries) Lockd() string {
 // Lockctl returns the path of the command line tool.
 func (b Binaries) Lockctl() string { return filepath.Join(string(b), "lockctl") }
 
-// Root returns the root folder of this module: the nearest folder with a go.mod, from the
+// Root returns the root folder of this module: the nearest folder with cmd/lockd, from the
 // working directory upwards.
 func Root() string {
 	folder, err := os.Getwd()
@@ -44,12 +44,12 @@ func Root() string {
 		panic("real: " + err.Error())
 	}
 	for {
-		if _, err := os.Stat(filepath.Join(folder, "go.mod")); err == nil {
+		if _, err := os.Stat(filepath.Join(folder, "cmd", "lockd")); err == nil {
 			return folder
 		}
 		parent := filepath.Dir(folder)
 		if parent == folder {
-			panic("real: no go.mod above the working directory")
+			panic("real: no cmd/lockd above the working directory")
 		}
 		folder = parent
 	}
