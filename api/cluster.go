@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // Leader is a cluster's leader: the answer to GET /v1/leader.
 type Leader struct {
 	ID        string `json:"id"`
@@ -56,6 +58,8 @@ type Member struct {
 	Role    string `json:"role,omitzero"`
 	Term    uint64 `json:"term,omitzero"`
 	Version string `json:"version,omitzero"`
+	// MaxLevel is the highest level that its build knows (rule 18).
+	MaxLevel uint32 `json:"max_level,omitzero"`
 	// LastContactMS is the time since the member last heard from the leader. It is
 	// absent on the leader, and before the first contact.
 	LastContactMS *int64 `json:"last_contact_ms,omitzero"`
@@ -84,4 +88,17 @@ type Status struct {
 	StateHash    StateHash  `json:"state_hash"`
 	Members      []Member   `json:"members"`
 	Version      string     `json:"version"`
+	// Level is the one that the log has reached.
+	Level uint32 `json:"level,omitzero"`
+	// Frozen says that the cluster was restored and grants nothing yet (rule 17). Thawing says that it
+	// will by itself.
+	Frozen  bool `json:"frozen,omitzero"`
+	Thawing bool `json:"thawing,omitzero"`
+	// BackupAt is the time of the last backup. It is absent if there was none.
+	BackupAt time.Time `json:"backup_at,omitzero"`
+}
+
+// Thaw is the body of POST /v1/thaw. Now lets grants begin without a wait.
+type Thaw struct {
+	Now bool `json:"now,omitzero"`
 }

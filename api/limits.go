@@ -50,5 +50,6 @@ const (
 	ContentJSON    = "application/json"
 	ContentProblem = "application/problem+json"
 	ContentPEM     = "application/pem-certificate-chain"
+	ContentBackup  = "application/octet-stream"
 	ContentEvents  = "text/event-stream"
 )

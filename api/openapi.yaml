@@ -704,7 +704,7 @@ paths:
           headers: *headers
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/AccessChanged'}
+              schema: {$ref: '#/components/schemas/Confirmation'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -820,7 +820,7 @@ paths:
           headers: *headers
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/AccessChanged'}
+              schema: {$ref: '#/components/schemas/Confirmation'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -846,7 +846,7 @@ paths:
           headers: *headers
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/AccessChanged'}
+              schema: {$ref: '#/components/schemas/Confirmation'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -942,6 +942,132 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/snapshot:
+    get:
+      tags: [cluster]
+      operationId: snapshot
+      summary: Get a linearizable backup
+      description: >-
+        For admins. A node writes one backup at a time.
+      responses:
+        "200":
+          description: The file. Its last 32 bytes are the SHA-256 of the rest.
+          headers: *headers
+          content:
+            application/octet-stream:
+              schema: {type: string}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/snapshot/saved:
+    post:
+      tags: [cluster]
+      operationId: snapshotSaved
+      summary: Record that a backup is safely stored
+      description: >-
+        For admins.
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, additionalProperties: false}
+      responses:
+        "200":
+          description: It is recorded.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Confirmation'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/thaw:
+    post:
+      tags: [cluster]
+      operationId: thaw
+      summary: Let a restored cluster grant locks again
+      description: >-
+        For admins. It ends all sessions from before the restore.
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Thaw'}
+      responses:
+        "200":
+          description: When grants begin.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Confirmation'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/upgrade/finish:
+    post:
+      tags: [cluster]
+      operationId: finishUpgrade
+      summary: Raise the level to the highest that all members know
+      description: >-
+        For admins. Older builds cannot start afterwards.
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, additionalProperties: false}
+      responses:
+        "200":
+          description: The level.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Confirmation'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/UpgradeRefused'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/restart:
+    post:
+      tags: [members]
+      operationId: restart
+      summary: Have this node stop and execute its program again
+      description: >-
+        The node does not ask whether the others can go on without it. `lockd restart` does.
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, additionalProperties: false}
+      responses:
+        "200":
+          description: It will.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Confirmation'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/UpgradeRefused'}
         "413": {$ref: '#/components/responses/TooLarge'}
         "415": {$ref: '#/components/responses/UnsupportedMediaType'}
         "429": {$ref: '#/components/responses/Overloaded'}
@@ -1204,7 +1330,7 @@ paths:
           headers: *headers
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/AccessChanged'}
+              schema: {$ref: '#/components/schemas/Confirmation'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -1224,7 +1350,7 @@ paths:
           headers: *headers
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/AccessChanged'}
+              schema: {$ref: '#/components/schemas/Confirmation'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -1438,6 +1564,15 @@ components:
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [users_refused]}}}
+    UpgradeRefused:
+      description: 'upgrade_refused: a member is down or runs an older build, or the node cannot restart itself'
+      headers: *headers
+      content:
+        application/problem+json:
+          schema:
+            allOf:
+              - {$ref: '#/components/schemas/Problem'}
+              - {properties: {code: {enum: [upgrade_refused]}}}
     NotLocal:
       description: 'forbidden: the request did not come through the Unix socket of the node'
       headers: *headers
@@ -1525,14 +1660,14 @@ components:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [internal]}}}
     Unavailable:
-      description: 'no_leader and shutting_down: nothing was changed. outcome_unknown: the change may have been made'
+      description: 'no_leader, shutting_down and frozen: nothing was changed. outcome_unknown: the change may have been made'
       headers: *headersWithRetry
       content:
         application/problem+json:
           schema:
             allOf:
               - {$ref: '#/components/schemas/Problem'}
-              - {properties: {code: {enum: [no_leader, outcome_unknown, shutting_down]}}}
+              - {properties: {code: {enum: [no_leader, outcome_unknown, shutting_down, frozen]}}}
   schemas:
     Duration: {type: string, description: A Go duration string, pattern: '^[+-]?((0|([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+)$', examples: [30s, 1m30s, 250ms]}
     Milliseconds: {type: integer, minimum: 0}
@@ -2090,7 +2225,7 @@ components:
         token: {type: string}
         addresses: {type: array, items: {type: string}}
         ca: {type: string, description: 'The authority of the nodes'' certificates, in PEM form'}
-    AccessChanged:
+    Confirmation:
       type: object
       required: [detail]
       additionalProperties: false
@@ -2176,6 +2311,11 @@ components:
       additionalProperties: false
       properties:
         url: {type: string}
+    Thaw:
+      type: object
+      additionalProperties: false
+      properties:
+        now: {type: boolean, description: 'Grants begin at once, and not after the longest TTL'}
     Permission:
       type: object
       required: [allowed, allow]
@@ -2226,6 +2366,7 @@ components:
       properties:
         id: {type: string, description: 'The name. While a member is replaced, two have the same', example: n1}
         member_id: {type: string, description: Differs from that of every other member there ever was, example: n1-4f2a90c1}
+        max_level: {type: integer, minimum: 1, description: The highest level that its build knows}
         peer_addr: {type: string, description: Where the other members reach this one. Empty if that is not known}
         client_url: {type: string}
         suffrage: {type: string, enum: [voter, nonvoter]}
@@ -2321,6 +2462,10 @@ components:
         applied_index: {type: integer, minimum: 0}
         commit_index: {type: integer, minimum: 0}
         state_hash: {$ref: '#/components/schemas/StateHash'}
+        level: {type: integer, minimum: 1, description: The level of behaviour that the log has reached}
+        frozen: {type: boolean, description: The cluster was restored and grants nothing yet}
+        thawing: {type: boolean, description: Grants will begin by themselves}
+        backup_at: {$ref: '#/components/schemas/Time'}
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         version: {type: string}
     Event:
@@ -2392,7 +2537,7 @@ components:
         - {if: {properties: {status: {const: 403}}}, then: {properties: {code: {enum: [forbidden]}}}}
         - {if: {properties: {status: {const: 404}}}, then: {properties: {code: {enum: [session_not_found, user_not_found, not_found]}}}}
         - {if: {properties: {status: {const: 405}}}, then: {properties: {code: {enum: [method_not_allowed]}}}}
-        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused, members_refused, users_refused]}}}}
+        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused, members_refused, users_refused, upgrade_refused]}}}}
         - {if: {properties: {status: {const: 410}}}, then: {properties: {code: {enum: [too_old]}}}}
         - {if: {properties: {status: {const: 413}}}, then: {properties: {code: {enum: [too_large]}}}}
         - {if: {properties: {status: {const: 415}}}, then: {properties: {code: {enum: [unsupported_media_type]}}}}
@@ -2400,7 +2545,7 @@ components:
         - {if: {properties: {status: {const: 429}}}, then: {properties: {code: {enum: [overloaded]}}}}
         - {if: {properties: {status: {const: 431}}}, then: {properties: {code: {enum: [header_too_large]}}}}
         - {if: {properties: {status: {const: 500}}}, then: {properties: {code: {enum: [internal]}}}}
-        - {if: {properties: {status: {const: 503}}}, then: {properties: {code: {enum: [no_leader, outcome_unknown, shutting_down]}}}}
+        - {if: {properties: {status: {const: 503}}}, then: {properties: {code: {enum: [no_leader, outcome_unknown, shutting_down, frozen]}}}}
         - {if: {properties: {code: {const: occupied}}}, then: {required: [result], oneOf: [{required: [key, holders, waiting]}, {required: [conflicts]}], properties: {result: {const: occupied}}}, else: {not: {anyOf: [{required: [holders]}, {required: [conflicts]}, {required: [waited_ms]}, {required: [withdrawn]}]}}}
         - {if: {properties: {code: {const: not_held}}}, then: {required: [result], oneOf: [{required: [key]}, {required: [refs]}], properties: {result: {const: not_held}}}, else: {not: {anyOf: [{required: [refs]}, {required: [attempting_run_id]}]}}}
         - {if: {properties: {code: {const: deadlock}}}, then: {required: [result], properties: {result: {const: deadlock}}}, else: {not: {required: [cycle]}}}
@@ -2412,7 +2557,7 @@ components:
         title: {type: string, minLength: 1}
         status: {type: integer, enum: [400, 401, 403, 404, 405, 409, 410, 413, 415, 426, 429, 431, 500, 503]}
         detail: {type: string, minLength: 1, description: What is wrong and what to do about it}
-        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused, members_refused, users_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down]}
+        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
         retryable: {type: boolean, description: Whether the same request may succeed if sent again}
         applied: {type: string, enum: ["no", unknown]}
         result: {type: string, enum: [occupied, not_held, deadlock]}

@@ -22,6 +22,7 @@ const (
 	CodeSeqReused            Code = "seq_reused"
 	CodeMembersRefused       Code = "members_refused"
 	CodeUsersRefused         Code = "users_refused"
+	CodeUpgradeRefused       Code = "upgrade_refused"
 	CodeUserNotFound         Code = "user_not_found"
 	CodeTooOld               Code = "too_old"
 	CodeTooLarge             Code = "too_large"
@@ -33,6 +34,7 @@ const (
 	CodeNoLeader             Code = "no_leader"
 	CodeOutcomeUnknown       Code = "outcome_unknown"
 	CodeShuttingDown         Code = "shutting_down"
+	CodeFrozen               Code = "frozen"
 )
 
 // Applied says whether a failed request may have changed the lock table.
@@ -70,6 +72,7 @@ var codes = map[Code]codeFacts{
 	CodeSeqReused:            {409, "The seq was used with another body", false, AppliedNo},
 	CodeMembersRefused:       {409, "The members cannot change like this", false, AppliedNo},
 	CodeUsersRefused:         {409, "The users cannot change like this", false, AppliedNo},
+	CodeUpgradeRefused:       {409, "The upgrade cannot go on", false, AppliedNo},
 	CodeTooOld:               {410, "The events asked for are gone", false, AppliedNo},
 	CodeTooLarge:             {413, "The body is too large", false, AppliedNo},
 	CodeUnsupportedMediaType: {415, "The body is not JSON", false, AppliedNo},
@@ -79,6 +82,7 @@ var codes = map[Code]codeFacts{
 	CodeInternal:             {500, "The node failed to answer", false, AppliedUnknown},
 	CodeNoLeader:             {503, "No leader is known", true, AppliedNo},
 	CodeOutcomeUnknown:       {503, "The outcome is unknown", false, AppliedUnknown},
+	CodeFrozen:               {503, "The cluster is frozen after a restore", true, AppliedNo},
 	CodeShuttingDown:         {503, "The node is shutting down", true, AppliedNo},
 }
 

@@ -58,8 +58,8 @@ type Credentials struct {
 	CA string `json:"ca,omitzero"`
 }
 
-// AccessChanged is the answer to the other changes of users, and to POST /v1/access/close.
-type AccessChanged struct {
+// Done is the answer to a change that has no result but a sentence for people.
+type Done struct {
 	Detail string `json:"detail"`
 }
 

@@ -117,6 +117,8 @@ const (
 	ErrInternal        = codeError(api.CodeInternal)
 	ErrNoLeader        = codeError(api.CodeNoLeader)
 	ErrOutcomeUnknown  = codeError(api.CodeOutcomeUnknown)
+	ErrFrozen          = codeError(api.CodeFrozen)
+	ErrUpgradeRefused  = codeError(api.CodeUpgradeRefused)
 	ErrShuttingDown    = codeError(api.CodeShuttingDown)
 )
 

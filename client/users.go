@@ -32,13 +32,13 @@ func (c *Client) UserRotate(ctx context.Context, name string, now bool) (*api.Cr
 }
 
 // UserSet replaces all rules of a user.
-func (c *Client) UserSet(ctx context.Context, name string, allow ...string) (*api.AccessChanged, error) {
-	return post[api.AccessChanged](ctx, c, userPath(name)+"/rules", api.UserRules{Allow: allow}, true, 0)
+func (c *Client) UserSet(ctx context.Context, name string, allow ...string) (*api.Done, error) {
+	return post[api.Done](ctx, c, userPath(name)+"/rules", api.UserRules{Allow: allow}, true, 0)
 }
 
 // UserRemove removes a user. The user's sessions expire, and holds without a session stay.
-func (c *Client) UserRemove(ctx context.Context, name string) (*api.AccessChanged, error) {
-	return remove[api.AccessChanged](ctx, c, userPath(name))
+func (c *Client) UserRemove(ctx context.Context, name string) (*api.Done, error) {
+	return remove[api.Done](ctx, c, userPath(name))
 }
 
 // UserGet reads one user.
@@ -62,8 +62,8 @@ func (c *Client) Access(ctx context.Context) (*api.Access, error) {
 }
 
 // AccessClose makes the cluster refuse requests without a token, for good.
-func (c *Client) AccessClose(ctx context.Context) (*api.AccessChanged, error) {
-	return post[api.AccessChanged](ctx, c, "/v1/access/close", struct{}{}, false, 0)
+func (c *Client) AccessClose(ctx context.Context) (*api.Done, error) {
+	return post[api.Done](ctx, c, "/v1/access/close", struct{}{}, false, 0)
 }
 
 // Can reads whether a user may read, lock or break a name, or is admin. Only admins may ask about

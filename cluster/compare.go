@@ -213,8 +213,8 @@ func (n *Node) endWrong(index uint64, majority []raft.ServerID) {
 }
 
 // checkNotWrong returns ErrTableWrong if this node has ended with it before.
-func (n *Node) checkNotWrong() error {
-	if reason, err := n.stores.Stable.Get([]byte(tableWrongKey)); err == nil && len(reason) > 0 {
+func checkNotWrong(stable raft.StableStore) error {
+	if reason, err := stable.Get([]byte(tableWrongKey)); err == nil && len(reason) > 0 {
 		return fmt.Errorf("%w: %s", ErrTableWrong, reason)
 	}
 	return nil

@@ -287,7 +287,7 @@ func (n *Node) serveProposals(ctx context.Context, payload []byte, reply func([]
 		p.command, p.forwarded, p.nth, p.done = command, true, i, done
 		err := errNotApplied
 		if l != nil {
-			_, err = decodeForwarded(command)
+			_, err = n.decodeForwarded(command)
 		}
 		if err != nil {
 			p.finish(attemptResult{err: err})
@@ -303,12 +303,12 @@ func (n *Node) serveProposals(ctx context.Context, payload []byte, reply func([]
 
 // decodeForwarded decodes a command that another node sent for one of its clients. The
 // error wraps ErrInvalid.
-func decodeForwarded(command []byte) (*gate.Command, error) {
+func (n *Node) decodeForwarded(command []byte) (*gate.Command, error) {
 	cmd, err := fsm.DecodeCommand(command)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	return cmd, cmd.Validate()
+	return cmd, n.validate(cmd)
 }
 
 // recordAnswer records the answer to the i-th command. After the last answer it sends the

@@ -56,6 +56,8 @@ func (r *renewal) session(view *gate.View) (session *gate.Session, refusal gate.
 	switch session, lives := view.Session(r.SessionID); {
 	case !view.Policy().Accepts(r.caller):
 		return nil, gate.Unauthenticated
+	case view.Counters().IsFrozen(): // the client may count on holds that this table does not know
+		return nil, gate.Frozen
 	case lives && session.User != r.caller.User:
 		return nil, gate.Forbidden
 	default:

@@ -165,6 +165,9 @@ func (l *leaderState) recordFounders() error {
 			return err
 		}
 	}
+	if err := n.beginAtMaxLevel(); err != nil {
+		return err
+	}
 	result, err := l.commitMemberOp(&membership.Bootstrap{IDs: founders})
 	if err == nil && result.Code != membership.Accepted {
 		n.logger.Error("the members cannot change, because the first ones are not recorded", "reason", result.Message)
@@ -359,7 +362,7 @@ func (n *Node) explainNoLeader(ctx context.Context, members []raft.Server) strin
 		return "no member with the cluster's log answers: start those that have it"
 	}
 	return fmt.Sprintf("%s has the cluster's log, but there is no leader. If that lasts, start the other members that have the log; "+
-		"if their data is lost, see \"A lost majority\" in docs/RECOVERY.md", strings.Join(withLog, " and "))
+		"if their data is lost, stop it and run `lockd recover` there", strings.Join(withLog, " and "))
 }
 
 // JoinRefusal says that another node has joined with this id, as far as this node knows. It is empty

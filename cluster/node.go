@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,6 +60,7 @@ type Node struct {
 
 	continuations atomic.Uint64
 	memory        atomic.Int32
+	level         atomic.Uint32
 
 	routeMu    sync.Mutex
 	lastRoute  *route
@@ -157,7 +159,7 @@ func newNode(config Config) *Node {
 // startRaft starts raft, which writes the term before anything else. A write that
 // fails or hangs holds up its goroutine for good, so that raft has its own here.
 func (n *Node) startRaft(failed <-chan error) error {
-	if err := n.checkNotWrong(); err != nil {
+	if err := cmp.Or(checkNotWrong(n.stores.Stable), n.loadLevel()); err != nil {
 		return err
 	}
 	n.loadDispute()
@@ -242,6 +244,7 @@ func (n *Node) spawn(work func()) bool {
 // must not block.
 func (n *Node) applied(a *fsm.Applied) {
 	n.bytesSinceSnapshot.Add(a.Bytes)
+	n.noteLevel(a.Level)
 	if l := n.leading.Load(); l != nil && l.term == a.Term {
 		l.applied(a)
 	}
@@ -273,8 +276,9 @@ func (n *Node) restored(index uint64) {
 	n.bytesSinceSnapshot.Store(0)
 	n.events.restart(index)
 	n.usersChanged.notify()
-	view, _ := n.fsm.View()
-	if c := view.Counters(); c.Term > 0 {
+	c := n.fsm.Counters()
+	n.noteLevel(c.Level())
+	if c.Term > 0 {
 		n.beginTerm(term{number: c.Term, leader: c.Leader, clientURL: c.ClientURL})
 	}
 }

@@ -56,7 +56,7 @@ func (n *Node) Do(ctx context.Context, cmd *gate.Command) (*Reply, error) {
 		return nil, ErrShuttingDown
 	}
 	defer n.calls.Done()
-	if err := cmd.Validate(); err != nil {
+	if err := n.validate(cmd); err != nil {
 		return nil, err
 	}
 	command := fsm.AppendCommand(make([]byte, 0, usualCommandBytes), cmd)
@@ -152,7 +152,7 @@ func (s *submission) queueAll() {
 	done, client := s.firstAttemptDone, ClientOf(s.ctx)
 	encoded := make([]byte, 0, len(s.cmds)*usualCommandBytes)
 	for i, cmd := range s.cmds {
-		if err := cmd.Validate(); err != nil {
+		if err := s.node.validate(cmd); err != nil {
 			invalid[i] = err
 			continue
 		}

@@ -162,7 +162,7 @@ func (n *Node) forwardRefusal(ctx context.Context, peer raft.ServerID, encoded [
 
 // serveRefusal answers statusNotApplied unless the acquire is refused.
 func (n *Node) serveRefusal(ctx context.Context, encoded []byte) []byte {
-	cmd, err := decodeForwarded(encoded)
+	cmd, err := n.decodeForwarded(encoded)
 	l := n.currentLeader().self
 	if err != nil || l == nil || !cmd.RefusableByRead() {
 		return []byte{statusNotApplied}

@@ -13,6 +13,7 @@ import (
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
 	"lockd/fsm/membership"
+	"lockd/gate"
 	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
@@ -34,6 +35,8 @@ type Status struct {
 	// at the same index.
 	HashIndex uint64
 	Hash      uint64
+	// Counters are those of this node's table.
+	Counters gate.Counters
 	// Members are all members, sorted by ID.
 	Members []MemberStatus
 }
@@ -55,6 +58,8 @@ type MemberStatus struct {
 	// applied; zero if it did not answer.
 	AppliedLag uint64
 	Version    string
+	// Level is the one that the member has applied, and MaxLevel the highest that its build knows.
+	Level, MaxLevel uint32
 	// Role and Term are the member's own; empty and zero if it did not answer.
 	Role string
 	Term uint64
@@ -76,6 +81,8 @@ type Disk struct {
 type selfReport struct {
 	ClientURL string `json:"client_url"`
 	Version   string `json:"version"`
+	Level     uint32 `json:"level"`
+	MaxLevel  uint32 `json:"max_level"`
 	Applied   uint64 `json:"applied"`
 	Commit    uint64 `json:"commit"`
 	Role      string `json:"role"`
@@ -93,6 +100,7 @@ func (n *Node) Status(ctx context.Context) Status {
 	servers := n.servers()
 	reports := n.collectReports(ctx, servers)
 	s.Hash, s.HashIndex = n.fsm.Hash()
+	s.Counters = n.fsm.Counters()
 	s.AppliedIndex, s.CommitIndex = n.fsm.Applied(), n.raft.CommitIndex()
 	commit := s.CommitIndex
 	for _, r := range reports {
@@ -106,7 +114,7 @@ func (n *Node) Status(ctx context.Context) Status {
 		if r, answered := reports[server.ID]; answered {
 			m.Healthy, m.ClientURL, m.Version = true, r.ClientURL, r.Version
 			m.AppliedLag = commit - min(commit, r.Applied)
-			m.Role, m.Term, m.Disk = r.Role, r.Term, r.Disk
+			m.Role, m.Term, m.Disk, m.Level, m.MaxLevel = r.Role, r.Term, r.Disk, r.Level, r.MaxLevel
 			if r.ContactMS != nil {
 				m.LastContact, m.HasContact = time.Duration(*r.ContactMS)*time.Millisecond, true
 			}
@@ -148,7 +156,7 @@ func (n *Node) role() string {
 
 func (n *Node) report() selfReport {
 	r := selfReport{
-		ClientURL: n.config.ClientURL, Version: n.config.Version,
+		ClientURL: n.config.ClientURL, Version: n.config.Version, Level: n.Level(), MaxLevel: gate.MaxLevel,
 		Applied: n.fsm.Applied(), Commit: n.raft.CommitIndex(),
 		Role: n.role(), Term: n.raft.CurrentTerm(),
 	}

@@ -28,7 +28,7 @@ var (
 //	}
 //
 // A list names the fields in ascending order of their numbers. Encoding leaves out
-// zero values. Decoding skips fields that this build does not know.
+// zero values. Decoding fails with ErrNewer at a field that this build does not know.
 type coder struct {
 	decoding bool
 	// buf is the output so far, or the whole input.
@@ -79,8 +79,8 @@ func decodeBody[T any](c *coder, n int, x *T, fields func(*coder, *T)) {
 	c.end = c.pos + n
 	c.next()
 	fields(c, x)
-	for c.num != noField {
-		c.skip()
+	if c.num != noField {
+		c.failWith(fmt.Errorf("%w: unknown field %d", ErrNewer, c.num))
 	}
 	c.end = outer
 }
@@ -99,21 +99,10 @@ func (c *coder) next() {
 	c.num, c.typ, c.pos = num, typ, c.pos+n
 }
 
-// skip passes over a field that this build does not know.
-func (c *coder) skip() {
-	n := protowire.ConsumeFieldValue(c.num, c.typ, c.buf[c.pos:c.end])
-	if n < 0 {
-		c.fail(protowire.ParseError(n))
-		return
-	}
-	c.pos += n
-	c.next()
-}
-
-// at reports whether field num comes next, after any unknown fields.
+// at reports whether field num comes next.
 func (c *coder) at(num protowire.Number) bool {
-	for c.num < num {
-		c.skip()
+	if c.num < num {
+		c.failWith(fmt.Errorf("%w: unknown field %d", ErrNewer, c.num))
 	}
 	return c.num == num
 }

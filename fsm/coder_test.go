@@ -47,7 +47,7 @@ func anyOperation() *rapid.Generator[gate.Op] {
 	return rapid.OneOf(
 		generated[gate.Acquire](), generated[gate.Release](), generated[gate.Downgrade](), generated[gate.Break](),
 		generated[gate.OpenSession](), generated[gate.CloseSession](), generated[gate.ReleaseRun](),
-		generated[gate.StartTerm](), generated[gate.Expire](),
+		generated[gate.StartTerm](), generated[gate.Expire](), generated[gate.Thaw](), generated[gate.NoteBackup](), generated[gate.RaiseLevel](),
 	)
 }
 
@@ -120,7 +120,7 @@ func checkRoundTrip[T any](t *testing.T, what string, fields func(*coder, *T)) {
 var update = flag.Bool("update", false, "write the golden files")
 
 // Logs and snapshots on disk must stay readable. A golden file may change because its sample
-// has a new field. If it changes in any other way, version must be raised.
+// has a new field. If it changes in any other way, the change needs a level.
 func TestEncodingsEqualTheGoldenFiles(t *testing.T) {
 	for name, x := range sampleCommands() {
 		checkGolden(t, "command_"+name, AppendCommand(nil, x))
@@ -152,34 +152,17 @@ func checkGolden(t *testing.T, name string, encoded []byte) {
 	}
 }
 
-// An upgrade can add a field that is only displayed without raising the version.
-func TestUnknownFieldsAreSkipped(t *testing.T) {
-	want := &gate.Command{Seq: 3, Done: []uint64{4, 9}, Op: &gate.Release{Run: "r", Gives: []gate.Give{{Name: key("k"), Token: 5}}}}
-	operation := encode(nil, &gate.Command{Op: want.Op}, commandFields)
-	b := encode([]byte{version}, &gate.Command{Seq: want.Seq, Done: want.Done, Op: want.Op}, commandFields)
-	b = b[:len(b)-len(operation)]
-	b = protowire.AppendFixed32(protowire.AppendTag(b, 12, protowire.Fixed32Type), 1)
-	b = protowire.AppendFixed64(protowire.AppendTag(b, 13, protowire.Fixed64Type), 1)
-	b = protowire.AppendString(protowire.AppendTag(b, 14, protowire.BytesType), "text")
-	b = protowire.AppendVarint(protowire.AppendTag(b, 15, protowire.VarintType), 1<<40)
-	b = append(b, operation...)
-
-	got, err := DecodeCommand(b)
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantEqual(t, got, want)
-}
-
 func TestMessagesOfANewerBuildAreRefusedAsNewer(t *testing.T) {
 	field := func(num protowire.Number, body ...byte) []byte {
 		return protowire.AppendBytes(protowire.AppendTag([]byte{version}, num, protowire.BytesType), body)
 	}
 	for what, b := range map[string][]byte{
-		"version":              {version + 1},
-		"operation":            field(25),
-		"value of an enum":     field(18, 2<<3|2, 2, 1<<3, 1, 4<<3, byte(gate.Shared)+1),
-		"operation far beyond": field(1 << 20),
+		"version":               {version + 1},
+		"operation":             field(40),
+		"field of the command":  field(12),
+		"field of an operation": field(22, 1<<3|2, 1, 'r', 9<<3, 1),
+		"value of an enum":      field(18, 2<<3|2, 2, 1<<3, 1, 4<<3, byte(gate.Shared)+1),
+		"operation far beyond":  field(1 << 20),
 	} {
 		if _, err := DecodeCommand(b); !errors.Is(err, ErrNewer) {
 			t.Errorf("%s: error is %v", what, err)
@@ -320,6 +303,9 @@ func sampleCommands() map[string]*gate.Command {
 			Name: ref, Token: 77, Reason: "host is gone", Client: gate.Client{Name: "ann", Host: "admin-1", PID: 88},
 		}},
 		"open_session":  {Op: &gate.OpenSession{TTL: 10 * time.Second, LockDelay: time.Second, Client: sampleClient(), Nonce: 99}},
+		"thaw":          {Op: &gate.Thaw{Now: true}},
+		"note_backup":   {Op: &gate.NoteBackup{}},
+		"raise_level":   {Op: &gate.RaiseLevel{Level: 1}},
 		"close_session": {Session: session, Op: &gate.CloseSession{}},
 		"release_run":   {Op: &gate.ReleaseRun{Run: "run-1"}},
 		"start_term":    {Op: &gate.StartTerm{Term: 9, Leader: "n2", ClientURL: "http://127.0.0.1:7420"}},

@@ -47,6 +47,8 @@ type Applied struct {
 	// LastChange counts the changes since the cluster was founded, those of this entry included: each
 	// MemberChange, AccessChange and event. A record of the changes finds its gaps by it.
 	LastChange uint64
+	// Level is the one that the log has reached with this entry.
+	Level uint32
 }
 
 // FSM is the replicated lock table, together with the registries of members and users. Raft calls Apply, StoreConfiguration, Snapshot and
@@ -120,7 +122,7 @@ func (f *FSM) Apply(entry *raft.Log) any {
 	for i := range done.Outcomes {
 		f.changes += uint64(len(done.Outcomes[i].Events))
 	}
-	done.LastChange = f.changes
+	done.LastChange, done.Level = f.changes, f.table.Counters().Level()
 	f.view = nil
 	f.advance(entry.Index)
 	f.mu.Unlock()
@@ -220,6 +222,13 @@ func (f *FSM) viewLocked() *gate.View {
 		f.view = f.table.Snapshot()
 	}
 	return f.view
+}
+
+// Counters returns those of the current version of the table.
+func (f *FSM) Counters() gate.Counters {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.table.Counters()
 }
 
 // Members returns the registry of members. It never changes.

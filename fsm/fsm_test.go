@@ -149,6 +149,8 @@ func TestAnUnreadableEntryHaltsTheNodeAndChangesNothing(t *testing.T) {
 		kind   error
 		remedy string
 	}{
+		"newer level":       {AppendBatch(nil, &Batch{Commands: [][]byte{good, AppendCommand(nil, &gate.Command{Op: &gate.RaiseLevel{Level: gate.MaxLevel + 1}})}}), ErrNewer, "upgrade this node"},
+		"unknown field":     {append(AppendBatch(nil, &Batch{Commands: [][]byte{good}}), 9<<3, 1), ErrNewer, "upgrade this node"},
 		"newer batch":       {[]byte{version + 1}, ErrNewer, "upgrade this node"},
 		"newer command":     {AppendBatch(nil, &Batch{Commands: [][]byte{good, newer}}), ErrNewer, "upgrade this node"},
 		"unknown operation": {AppendBatch(nil, &Batch{Commands: [][]byte{good, unknown}}), ErrNewer, "upgrade this node"},

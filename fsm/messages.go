@@ -9,8 +9,8 @@ import (
 )
 
 // version is the first byte of every command, batch and result, and stands in the head of
-// every snapshot. Raise it when an older build would misread what this one writes, or
-// apply it differently: the older node then halts instead of diverging.
+// every snapshot. It names the encoding itself. New fields and new behaviour get a level
+// instead: see gate.MaxLevel.
 const version = 3
 
 // Batch is the content of one log entry: commands in the order in which they are
@@ -54,6 +54,9 @@ func decodeCommands(encoded [][]byte) ([]*gate.Command, error) {
 			_, err := DecodeCommand(b) // says what is wrong
 			return nil, fmt.Errorf("%d of %d: %w", i+1, len(encoded), err)
 		}
+		if op, raises := commands[i].Op.(*gate.RaiseLevel); raises && op.Level > gate.MaxLevel {
+			return nil, CheckLevel(op.Level)
+		}
 	}
 	return commands, nil
 }
@@ -79,6 +82,14 @@ func decodeVersioned[T any](what string, b []byte, fields func(*coder, *T)) (*T,
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	return x, nil
+}
+
+// CheckLevel returns an error that wraps ErrNewer if this build does not know a level.
+func CheckLevel(level uint32) error {
+	if level > gate.MaxLevel {
+		return fmt.Errorf("%w: the cluster has finished the upgrade to level %d, and this build knows level %d", ErrNewer, level, gate.MaxLevel)
+	}
+	return nil
 }
 
 func checkVersion(v byte) error {
@@ -123,6 +134,9 @@ func operationField(c *coder, x *gate.Op) {
 	operation(c, 22, x, func(c *coder, x *gate.ReleaseRun) { text(c, 1, &x.Run) })
 	operation(c, 23, x, startTermFields)
 	operation(c, 24, x, expireFields)
+	operation(c, 25, x, func(c *coder, x *gate.Thaw) { boolean(c, 1, &x.Now) })
+	operation(c, 26, x, func(*coder, *gate.NoteBackup) {})
+	operation(c, 27, x, func(c *coder, x *gate.RaiseLevel) { integer(c, 1, &x.Level) })
 	c.requireOperation(before, *x != nil)
 }
 
@@ -342,6 +356,10 @@ func countersFields(c *coder, x *gate.Counters) {
 	text(c, 6, &x.ClientURL)
 	integer(c, 7, &x.Restart)
 	integer(c, 8, &x.Ahead)
+	integer(c, 9, &x.Upgrades)
+	integer(c, 10, &x.BackupAt)
+	integer(c, 11, &x.Freeze.Wait)
+	boolean(c, 12, &x.Freeze.Thawing)
 }
 
 func sessionFields(c *coder, x *gate.Session) {

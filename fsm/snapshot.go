@@ -255,6 +255,7 @@ func (r *snapshotReader) load(kind byte, record []byte) (err error) {
 	case headerRecord:
 		if r.header, err = decode(record, headerFields); err == nil {
 			r.loader = gate.NewLoader(r.header.Counters)
+			err = CheckLevel(r.header.Counters.Level())
 		}
 		return err
 	case memberRecord:

@@ -234,7 +234,7 @@ func (c *Command) RefusableByRead() bool {
 	return ok && op.Wait == 0 && op.Resume == 0 && c.Seq == 0 && c.Acked == 0 && len(c.Done) == 0
 }
 
-// Refusal returns Apply's answer to cmd if that is Occupied or Forbidden for a name; refused is false otherwise.
+// Refusal returns Apply's answer to cmd if that is Occupied, Frozen or Forbidden for a name; refused is false otherwise.
 // It panics unless cmd is RefusableByRead.
 func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 	if !cmd.RefusableByRead() {

@@ -5,7 +5,7 @@ package gate
 // changes does not matter. It does not protect against deliberate collisions.
 
 // hasher hashes the fields of a record, eight bytes at a time. Snapshots contain
-// its digests, so a change of the algorithm needs a new snapshot version.
+// its digests, so a change of the algorithm needs a new level.
 type hasher uint64
 
 const (
@@ -134,7 +134,7 @@ func (s *state) stateHash() uint64 { return s.hash + hashCounters(&s.counters) }
 
 func hashCounters(c *Counters) uint64 {
 	return hashStart.word(7).word(c.Token).word(c.Number).word(c.Ahead).word(c.Ending).word(c.Restart).word(c.Term).
-		text(c.Leader).text(c.ClientURL).sum()
+		text(c.Leader).text(c.ClientURL).word(uint64(c.Upgrades)).word(uint64(c.BackupAt)).word(uint64(c.Freeze.Wait)).flag(c.Freeze.Thawing).sum()
 }
 
 // digest tells apart two commands with the same seq (rule 12). It leaves out what

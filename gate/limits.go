@@ -3,7 +3,7 @@ package gate
 import "time"
 
 // The limits of the lock table. Replicas with different limits would differ, so a
-// change needs a new format version.
+// change needs a new level.
 const (
 	// MaxNameBytes bounds a key and a canonical reference.
 	MaxNameBytes = 512

@@ -44,6 +44,7 @@ func (r *Request) Owner() Owner { return Owner{r.Caller.User, r.Run} }
 type Policy interface {
 	// Accepts reports whether the caller's token is valid.
 	Accepts(Caller) bool
+	IsAdmin(User) bool
 	MayOpenSession(User) bool
 	MayLock(User, Name) bool
 	// MayBreak takes the zero Name for all names.
@@ -56,6 +57,7 @@ type Policy interface {
 type allowAll struct{}
 
 func (allowAll) Accepts(Caller) bool      { return true }
+func (allowAll) IsAdmin(User) bool        { return true }
 func (allowAll) MayOpenSession(User) bool { return true }
 func (allowAll) MayLock(User, Name) bool  { return true }
 func (allowAll) MayBreak(User, Name) bool { return true }
@@ -136,9 +138,12 @@ func (s *state) checkCaller(cmd *Command) (refusal Result, ok bool) {
 	return Result{Code: Forbidden, Session: cmd.Session}, false
 }
 
-// checkAcquire refuses an acquire for which its user has no rule. A repeat needs none: it takes
-// nothing that the run does not have.
+// checkAcquire refuses an acquire if the table is frozen or its user has no rule. A repeat needs no rule:
+// it takes nothing that the run does not have.
 func (s *state) checkAcquire(cmd *Command, op *Acquire) (refusal Result, ok bool) {
+	if s.counters.IsFrozen() {
+		return Result{Code: Frozen, Run: op.Run}, false
+	}
 	missing := s.forbidden(cmd.Caller.User, op.Wants)
 	if missing == nil || s.isRepeat(cmd, op) {
 		return Result{}, true

@@ -215,6 +215,11 @@ type Counters struct {
 	Term      uint64
 	Leader    string
 	ClientURL string
+	// Upgrades counts the levels above the first that the log has reached.
+	Upgrades uint32
+	// BackupAt is the time of the last NoteBackup, or zero.
+	BackupAt Wall
+	Freeze   Freeze
 }
 
 // Task is work that would have taken one command too long. Later commands go on with it.

@@ -42,7 +42,7 @@ func (t *Table) applyOnce(cmd *Command) Result {
 		return Result{Code: Overloaded, Session: cmd.Session}
 	}
 	result := t.do(cmd)
-	if result.Code != Overloaded && result.Code != SessionNotFound && !result.More {
+	if result.Code != Overloaded && result.Code != Frozen && result.Code != SessionNotFound && !result.More {
 		t.keepReply(cmd, digest, result)
 	}
 	return result

@@ -52,6 +52,10 @@ const (
 	// Forbidden: the user has no rule for the name in Missing, does not own Session, or may
 	// open no session; nothing changed. With Withdrawn, a waiting request has ended.
 	Forbidden Code = 22
+	// Frozen: the table was restored and not thawed yet; nothing changed.
+	Frozen Code = 23
+	// Done: an admin's command was applied. A Thaw has ended Count sessions, and grants begin within Wait.
+	Done Code = 24
 )
 
 // Result is the answer to one command. Which fields are set depends on Code.

@@ -6,6 +6,9 @@ func (t *Table) openSession(op *OpenSession) Result {
 	if !t.policy.MayOpenSession(t.caller.User) {
 		return Result{Code: Forbidden}
 	}
+	if t.counters.IsFrozen() {
+		return Result{Code: Frozen}
+	}
 	x := t.newSession(Session{
 		ID: SessionID{Nonce: op.Nonce}, TTL: op.TTL, LockDelay: op.LockDelay, Client: clientOf(op.Client, nil),
 	})
@@ -138,6 +141,11 @@ func (t *Table) closeIdle(x *Session) {
 	t.event(Event{Kind: EventSessionClosed, User: x.User, Session: x.ID})
 }
 
+func (t *Table) expireSession(x *Session) {
+	t.forgetSession(x)
+	t.endExpired(&Task{User: x.User, Session: x.ID, LockDelay: x.LockDelay})
+}
+
 func (t *Table) forgetSession(x *Session) {
 	t.dropSession(x)
 	t.dropReplies(x.ID.Number)
@@ -166,13 +174,12 @@ func (t *Table) expire(op *Expire) Result {
 	}
 	for _, number := range op.Sessions {
 		if x, _ := t.sessions.Get(number); x != nil && x.Restart <= op.Seen {
-			t.forgetSession(x)
-			t.endExpired(&Task{User: x.User, Session: x.ID, LockDelay: x.LockDelay})
+			t.expireSession(x)
 			result.Count++
 		}
 	}
 	for _, token := range op.Delays {
-		if t.endDelay(token) {
+		if token == wholeTable && t.finishThaw() || t.endDelay(token) {
 			result.Count++
 		}
 	}

@@ -76,6 +76,8 @@ func (t *Table) do(cmd *Command) Result {
 		return t.closeSession(cmd.Session)
 	case *ReleaseRun:
 		return t.releaseRun(op)
+	case *Thaw, *NoteBackup, *RaiseLevel:
+		return t.administer(op)
 	case *StartTerm:
 		return t.startTerm(op)
 	case *Expire:

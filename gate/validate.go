@@ -72,7 +72,12 @@ func (c *Command) validateOp() error {
 	case *OpenSession:
 		return cmp.Or(validateDuration("TTL", op.TTL, MinTTL, MaxTTL),
 			validateDuration("lock delay", op.LockDelay, 0, MaxLockDelay), op.Client.validate())
-	case *CloseSession:
+	case *CloseSession, *Thaw, *NoteBackup:
+		return nil
+	case *RaiseLevel:
+		if op.Level > MaxLevel {
+			return fmt.Errorf("level %d, and this build knows %d", op.Level, MaxLevel)
+		}
 		return nil
 	case *ReleaseRun:
 		return CheckRun(op.Run)

@@ -338,8 +338,11 @@ func (v *View) Valid(n Name, token uint64) (valid bool, current []uint64) {
 // (rule 8).
 func (v *View) Timers() iter.Seq[Timer] {
 	return func(yield func(Timer) bool) {
+		if f := v.Counters().Freeze; f.Thawing && !yield(Timer{Kind: LockDelay, ID: wholeTable, After: f.Wait}) {
+			return
+		}
 		for x := range v.AllSessions() {
-			if !yield(x.timer()) {
+			if !v.Counters().IsFrozen() && !yield(x.timer()) {
 				return
 			}
 		}

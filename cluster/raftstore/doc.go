@@ -11,6 +11,6 @@
 //     node ends, and the other members go on (ErrWriteFailed);
 //   - a directory serves one process and one member.
 //
-// Open is the way in. DESIGN.md says why it is done this way, and docs/RECOVERY.md
+// Open is the way in. DESIGN.md says why it is done this way, and docs/OPERATIONS.md
 // what an operator does about each error.
 package raftstore

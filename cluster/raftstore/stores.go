@@ -26,12 +26,12 @@ var (
 	ErrWriteFailed = errors.New("write to the data directory failed")
 )
 
-// What an operator has to do; docs/RECOVERY.md says more.
+// What an operator has to do; docs/OPERATIONS.md says more.
 const (
 	restartRemedy = "the process ends so that the other members go on; check the disk (space, health, mount), then start the node again"
 	openRemedy    = "check the disk (space, health, mount, permissions), then start the node again"
 	replaceRemedy = "this node must not go on with it: move the whole directory away, run `lockctl member replace NAME` on another " +
-		"member, and here the command that it prints, or only start the node again if it has --initial-cluster (docs/RECOVERY.md)"
+		"member, and here the command that it prints, or only start the node again if it has --initial-cluster (docs/OPERATIONS.md)"
 )
 
 // Files of the data directory.

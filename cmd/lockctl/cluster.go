@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -194,7 +195,11 @@ func (t threshold) level(value int64) level {
 }
 
 // thresholds are in log entries, milliseconds, milliseconds, and percent that must be free.
-type thresholds struct{ lag, contact, read, disk threshold }
+type thresholds struct {
+	lag, contact, read, disk threshold
+	// backup is how old the last backup may be. Zero asks for none.
+	backup time.Duration
+}
 
 var defaultThresholds = thresholds{
 	lag: threshold{1000, 100_000}, contact: threshold{1000, 5000}, read: threshold{500, 3000}, disk: threshold{20, 10},
@@ -207,8 +212,9 @@ func (a *app) checkCommand() *cli.Command {
 		Name: "check", Usage: "say in one line whether the cluster is well, for monitoring",
 		Description: `The exit codes are those of Nagios plugins: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
 
-CRITICAL: no node answers, there is no leader, or a read that needs a quorum fails.
-WARNING: a voter does not answer, or the nodes run different versions.
+CRITICAL: no node answers, there is no leader, a read that needs a quorum fails, or the
+cluster is frozen.
+WARNING: a voter does not answer, an upgrade is not finished, or the last backup is too old.
 Either, by thresholds: how far a node lags behind, how long ago it heard from the leader,
 how much of its disk is free, and how long the read takes.
 UNKNOWN: lockctl has no access, or wrong flags.
@@ -216,6 +222,7 @@ UNKNOWN: lockctl has no access, or wrong flags.
   lockctl check
   lockctl check --disk-warning 30 --disk-critical 15 --timeout 8s`,
 		Flags: []cli.Flag{
+			&cli.DurationFlag{Name: "backup-age", DefaultText: "any", Usage: "the last backup is older than `DURATION`"},
 			&cli.Int64Flag{Name: "lag-warning", Value: d.lag.warning, Usage: "`N` log entries not applied"},
 			&cli.Int64Flag{Name: "lag-critical", Value: d.lag.critical, Usage: "`N` log entries not applied"},
 			&cli.DurationFlag{Name: "contact-warning", Value: duration(d.contact.warning), Usage: "a node heard nothing from the leader for `DURATION`"},
@@ -234,6 +241,7 @@ UNKNOWN: lockctl has no access, or wrong flags.
 				contact: threshold{c.Duration("contact-warning").Milliseconds(), c.Duration("contact-critical").Milliseconds()},
 				read:    threshold{c.Duration("read-warning").Milliseconds(), c.Duration("read-critical").Milliseconds()},
 				disk:    threshold{c.Int64("disk-warning"), c.Int64("disk-critical")},
+				backup:  c.Duration("backup-age"),
 			}
 			h := &health{Problems: []string{}, DiskFree: 100}
 			err := a.request(0, 0, func(ctx context.Context, r *request) error { return h.measure(ctx, r.cluster, limits) })(c)
@@ -351,7 +359,20 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 			"the lock table of %s is not that of %s", s.Node, strings.Join(differ, ", "))
 	}
 	if len(versions) > 1 {
-		add(levelWarning, "finish the upgrade", "the nodes run %d different versions", len(versions))
+		add(levelWarning, "upgrade the others", "the nodes run %d different versions", len(versions))
+	}
+	if slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.MaxLevel > s.Level }) {
+		add(levelWarning, "until then you can go back to the old build", "the cluster is still at level %d: when all nodes are upgraded, run `lockctl upgrade finish`", s.Level)
+	}
+	if s.Thawing {
+		add(levelCritical, "grants begin when the longest TTL is over", "the cluster is still frozen")
+	} else if s.Frozen {
+		add(levelCritical, "run: lockctl thaw", "the cluster is frozen after a restore")
+	}
+	if age := time.Since(s.BackupAt); limits.backup > 0 && s.BackupAt.IsZero() {
+		add(levelWarning, "run: lockctl snapshot save FILE", "there is no backup")
+	} else if limits.backup > 0 && age > limits.backup {
+		add(levelWarning, "run: lockctl snapshot save FILE", "the last backup is %s old", span(age.Milliseconds()))
 	}
 	return found
 }

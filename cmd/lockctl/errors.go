@@ -35,7 +35,7 @@ var exitCodes = []struct{ code, meaning string }{
 	{"0", "done"},
 	{"1", "refused: not held, a deadlock, another limit; for \"check\" a warning"},
 	{"64", "wrong flags or arguments"},
-	{"69", "no node answers, or the cluster has no quorum"},
+	{"69", "no node answers, or the cluster has no quorum or is frozen"},
 	{"75", "occupied, also after --wait"},
 	{"77", "access denied"},
 	{"79", "the lock was lost while CMD ran"},
@@ -93,11 +93,13 @@ var refusalExitCodes = map[api.Code]int{
 	api.CodeSeqReused:       exitRefused,
 	api.CodeMembersRefused:  exitRefused,
 	api.CodeUsersRefused:    exitRefused,
+	api.CodeUpgradeRefused:  exitRefused,
 	api.CodeUserNotFound:    exitRefused,
 	api.CodeSessionNotFound: exitRefused,
 	api.CodeNoLeader:        exitNoQuorum,
 	api.CodeOutcomeUnknown:  exitNoQuorum,
 	api.CodeShuttingDown:    exitNoQuorum,
+	api.CodeFrozen:          exitNoQuorum,
 	api.CodeOverloaded:      exitNoQuorum,
 }
 

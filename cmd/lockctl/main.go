@@ -146,6 +146,8 @@ func (a *app) root() *cli.App {
 			a.statusCommand(), a.checkCommand(),
 			group("leader", "the cluster's leader", a.leaderShow(), a.leaderTransfer()),
 			group("member", "who belongs to the cluster", a.memberList(), a.memberInvite(), a.memberRemove(), a.memberReplace()),
+			group("snapshot", "backups", a.snapshotSave(), a.snapshotInspect()), a.thawCommand(),
+			group("upgrade", "new behaviour after an upgrade", a.upgradeFinish()),
 			a.authorityCommand(),
 			group("user", "who may do what", a.userAdd(), a.userList(), a.userShow(), a.userSet(), a.userRotate(), a.userRemove()),
 			a.canCommand(),

@@ -183,7 +183,7 @@ you break them. A user who is added again under this name is a new one.
 	}
 }
 
-func (a *app) printChange(got *api.AccessChanged, err error) error {
+func (a *app) printChange(got *api.Done, err error) error {
 	if err != nil {
 		return err
 	}
@@ -240,7 +240,7 @@ func (a *app) accessClose() *cli.Command {
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "yes", Usage: "do not ask"}},
 		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
 			if got, err := r.cluster.Access(ctx); err != nil || got.Closed {
-				return a.printChange(&api.AccessChanged{Detail: "the cluster is closed already"}, err)
+				return a.printChange(&api.Done{Detail: "the cluster is closed already"}, err)
 			}
 			if err := a.showWhatCloses(ctx, r); err != nil {
 				return err

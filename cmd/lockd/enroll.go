@@ -17,6 +17,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/cluster/raftstore"
+	"lockd/gate"
+	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
 	"lockd/transport/peer"
@@ -58,35 +60,53 @@ func (o *options) tokenFileFlag() cli.Flag {
 // initialize is the command init: it makes this node the first member of a new cluster and prints
 // the join lines of two others.
 func initialize(o *options) error {
-	identity, err := raftstore.ReadIdentity(o.node.DataDir)
-	// An init that was cut short before its node ran can be repeated.
-	isRepeat := err == nil && identity != nil && identity.Closed && !identity.HasLog
+	identity, err := o.prepareFounder(raftstore.Identity{Cluster: clusterid.New(), Closed: true})
+	if err == nil {
+		err = o.printJoinLines(identity, usualNames(identity.ID))
+	}
+	if err == nil {
+		fmt.Fprint(o.stdout, "Clients need a token. When the others have joined, make one:\n\n  sudo lockctl user add NAME --allow 'lock PREFIX' --file NAME.lockd\n\n")
+	}
+	return err
+}
+
+// prepareFounder gives an empty data directory an identity like want, with a new id. If the same kind of
+// init was cut short before its node ran, the identity stays.
+func (o *options) prepareFounder(want raftstore.Identity) (*raftstore.Identity, error) {
+	found, err := raftstore.ReadIdentity(o.node.DataDir)
+	isRepeat := err == nil && found != nil && !found.HasLog && found.Closed == want.Closed && found.Unfinished == want.Unfinished
 	if isRepeat {
 		err = o.lockDataDir()
 	} else {
 		err = refuseMember(o)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if o.peerAdvertise == "" && o.peerListen == "" {
 		o.peerAdvertise = net.JoinHostPort(ownIP(), defaultPeerPort)
 	}
-	if err := o.setAddresses(""); err != nil {
-		return err
+	if err := o.setAddresses(""); err != nil || isRepeat {
+		return found, err
 	}
-	if !isRepeat {
-		if identity, err = foundAlone(o, true); err != nil {
-			return err
-		}
-	}
+	return foundAlone(o, want)
+}
+
+// usualNames returns the names of the two members that join the founder with that id.
+func usualNames(founder string) []string {
+	return slices.DeleteFunc([]string{"n2", "n3", "n1"}, func(name string) bool { return name == memberid.Name(founder) })[:2]
+}
+
+func (o *options) printJoinLines(founder *raftstore.Identity, names []string) error {
 	keys, err := clusterkey.ReadFile(o.keyPath())
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(o.stdout, "This machine is %s, the first member of cluster %s.\nWithin an hour, run on the two other machines:\n\n",
-		memberid.Name(identity.ID), identity.Cluster)
-	for _, name := range slices.DeleteFunc([]string{"n2", "n3", "n1"}, func(name string) bool { return name == o.name })[:2] {
+	fmt.Fprintf(o.stdout, "This machine is %s, the first member of cluster %s.\n", memberid.Name(founder.ID), founder.Cluster)
+	if len(names) > 0 {
+		fmt.Fprint(o.stdout, "Within an hour, run one of these on each other machine:\n\n")
+	}
+	for _, name := range slices.Sorted(slices.Values(names)) {
 		id, err := memberid.New(name, rand.Reader)
 		if err != nil {
 			return err
@@ -94,7 +114,7 @@ func initialize(o *options) error {
 		line, _ := joinLine(o.peerAdvertise, keys, id)
 		fmt.Fprintf(o.stdout, "  %s\n", line)
 	}
-	fmt.Fprint(o.stdout, "\nClients need a token. When the others have joined, make one:\n\n  sudo lockctl user add NAME --allow 'lock PREFIX' --file NAME.lockd\n\n")
+	fmt.Fprintln(o.stdout)
 	return nil
 }
 
@@ -109,7 +129,7 @@ func joinLine(address string, keys *clusterkey.Keys, id string) (line string, un
 func refuseMember(o *options) error {
 	found, err := raftstore.ReadIdentity(o.node.DataDir)
 	if err == nil && found != nil && found.HasBegun() {
-		err = fmt.Errorf("%s has the data of %s, a member of cluster %s: start it with lockd alone, or give another --data-dir",
+		err = fmt.Errorf("%s has the data of %s, a member of cluster %s: start it with lockd alone, move it away, or give another --data-dir",
 			o.node.DataDir, found.ID, found.Cluster)
 	}
 	if err == nil {
@@ -201,7 +221,7 @@ func redeemToken(ctx context.Context, address string, token *clusterkey.Token, n
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	for {
-		info, err := peer.RedeemToken(ctx, address, token, nonce)
+		info, err := peer.RedeemToken(ctx, address, token, nonce, gate.MaxLevel)
 		if err == nil || !mayRecover(err) {
 			return info, err
 		}

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/hashicorp/go-hclog"
@@ -60,10 +61,14 @@ func (o *options) startService() error {
 	if err := o.node.DataDirLock.Close(); err != nil { // the service needs it now
 		return err
 	}
-	start := exec.Command("systemctl", "enable", "--now", "lockd.service")
-	start.Stdout, start.Stderr = o.stdout, os.Stderr
-	if err := start.Run(); err != nil {
-		return fmt.Errorf("systemctl enable --now lockd.service: %w: see 'journalctl -u lockd'", err)
+	return o.systemctl("enable", "--now")
+}
+
+func (o *options) systemctl(args ...string) error {
+	command := exec.Command("systemctl", append(args, "lockd.service")...)
+	command.Stdout, command.Stderr = o.stdout, os.Stderr
+	if err := command.Run(); err != nil {
+		return fmt.Errorf("%s: %w: see 'journalctl -u lockd'", strings.Join(command.Args, " "), err)
 	}
 	return nil
 }
@@ -104,10 +109,10 @@ func (i *installation) giveFiles(dataDir string) (uid, gid int, err error) {
 // without flags. The flags of init and join that last, because they are written into the data
 // directory, do not count. Others are an error, because the service would not know them.
 func (o *options) useInstalledConfig(command string, flags []string) error {
-	isSetup := command == "init" || command == "join"
+	isSetup := command == "init" || command == "join" || command == "recover"
 	if isSetup {
 		flags = slices.DeleteFunc(flags, func(name string) bool {
-			return slices.Contains([]string{"name", "peer-advertise", "token-file"}, name)
+			return name == "name" || name == "peer-advertise" || slices.Contains(commandFlags, name)
 		})
 	}
 	switch {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"os/signal"
 	"syscall"
 
@@ -17,11 +18,12 @@ import (
 // version is set by the linker in a release.
 var version = "0.1.0-dev"
 
-// Exit codes. That of a usage error comes from sysexits.h.
+// Exit codes. Those above 1 come from sysexits.h.
 const (
 	exitOK     = 0
 	exitFailed = 1
 	exitUsage  = 64
+	exitLater  = 75
 )
 
 func main() {
@@ -44,9 +46,13 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // for good: SIGHUP must not end a node that stops, either
 	p := &program{env: env, stdout: stdout, log: log, hangups: hangups, manager: sdnotify.New(env, os.Getpid())}
+	p.path, _ = exec.LookPath(args[0]) // without one, the node cannot restart itself
 	switch err := p.app().RunContext(ctx, args); {
-	case err == nil:
+	case err == nil, errors.Is(err, errOnlyPlan):
 		return exitOK
+	case errors.Is(err, errNotRestarted):
+		fmt.Fprintf(log, "lockd: %v\n", err)
+		return exitLater
 	case errors.Is(err, errUsage):
 		fmt.Fprintf(log, "lockd: %v\nTry: lockd --help\n", err)
 		return exitUsage
@@ -58,6 +64,8 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 
 // program is one execution of lockd.
 type program struct {
+	// path is that of the program file, which an upgrade replaces.
+	path        string
 	env         []string
 	stdout, log io.Writer
 	hangups     <-chan os.Signal
@@ -66,11 +74,11 @@ type program struct {
 
 // app describes the command line. Each command has options of its own, which its flags fill.
 func (p *program) app() *cli.App {
-	node, founder, newcomer := p.newOptions(), p.newOptions(), p.newOptions()
+	node, founder, newcomer, survivor, restarted := p.newOptions(), p.newOptions(), p.newOptions(), p.newOptions(), p.newOptions()
 	return &cli.App{
 		Name:            "lockd",
 		Usage:           "one node of a replicated lock service",
-		UsageText:       "lockd [flags]\nlockd init [flags]\nlockd join [flags] ADDRESS [TOKEN]\nlockd key",
+		UsageText:       "lockd [flags]\nlockd init [flags]\nlockd join [flags] ADDRESS [TOKEN]\nlockd restart [flags]\nlockd recover [flags]\nlockd key",
 		Description:     description,
 		Version:         version,
 		Flags:           node.flags(),
@@ -83,14 +91,36 @@ func (p *program) app() *cli.App {
 		Commands: []*cli.Command{
 			{
 				Name: "init", Usage: "found a cluster with this node and print how others join it",
-				Flags: founder.flags(), OnUsageError: onUsageError,
-				Action: func(c *cli.Context) error { return p.enroll(c, founder, initialize) },
+				Flags: append(founder.flags(), &cli.StringFlag{Name: "from", Usage: "begin with the backup in `FILE`"}, founder.jumpsFlag()), OnUsageError: onUsageError,
+				Action: func(c *cli.Context) error {
+					if c.IsSet("from") {
+						return p.enroll(c, founder, func(o *options) error { return restore(o, c.String("from")) })
+					}
+					return p.enroll(c, founder, initialize)
+				},
 			},
 			{
 				Name: "join", Usage: "join a cluster with the line that 'lockd init' or 'lockctl member invite' has printed", ArgsUsage: "ADDRESS [TOKEN]",
 				Flags: append(newcomer.flags(), newcomer.tokenFileFlag()), OnUsageError: onUsageError,
 				Action: func(c *cli.Context) error {
 					return p.enroll(c, newcomer, func(o *options) error { return join(c.Context, o, c.Args(), p.env) })
+				},
+			},
+			{
+				Name: "restart", Usage: "restart the running node once the others can go on without it; exit code 75 if they cannot within a minute",
+				Flags: restarted.flags(), OnUsageError: onUsageError,
+				Action: func(c *cli.Context) error {
+					if err := restarted.complete(c, p.env); err != nil {
+						return fmt.Errorf("%w: %w", errUsage, err)
+					}
+					return restartInTurn(c.Context, restarted, c.IsSet("data-dir") && !restarted.installed)
+				},
+			},
+			{
+				Name: "recover", Usage: "go on with this stopped node alone, after most members have lost their data",
+				Flags: append(survivor.flags(), &cli.BoolFlag{Name: "apply", Usage: "carry the plan out"}, survivor.jumpsFlag()), OnUsageError: onUsageError,
+				Action: func(c *cli.Context) error {
+					return p.enroll(c, survivor, func(o *options) error { return recoverCluster(c.Context, o, c.Bool("apply")) })
 				},
 			},
 			{
@@ -113,15 +143,17 @@ func (p *program) newOptions() *options {
 
 // serve runs the node that the data directory describes.
 func (p *program) serve(c *cli.Context, o *options) error {
+	again := nodeArguments(c)
 	if err := o.complete(c, p.env); err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
-	return serve(c.Context, o, p.log)
+	return p.serveRestartably(c.Context, o, again)
 }
 
 // enroll has write make the data directory of a new member. Then it runs that node: as the
 // installed service if there is one, else in this process.
 func (p *program) enroll(c *cli.Context, o *options, write func(*options) error) error {
+	again := nodeArguments(c)
 	if err := o.complete(c, p.env); err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
@@ -131,5 +163,5 @@ func (p *program) enroll(c *cli.Context, o *options, write func(*options) error)
 	if o.hasService() {
 		return o.startService()
 	}
-	return serve(c.Context, o, p.log)
+	return p.serveRestartably(c.Context, o, again)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/cluster/raftstore"
+	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
 	"lockd/transport/httpapi"
@@ -134,6 +135,12 @@ func openMember(ctx context.Context, o *options, logger hclog.Logger) (*member, 
 			return nil, err
 		}
 	}
+	if identity.Unfinished {
+		return nil, fmt.Errorf("'lockd init --from' or 'lockd recover' was cut short in %s: run the same command again", o.node.DataDir)
+	}
+	if identity.Superseded != "" {
+		return nil, errors.New(identity.Superseded)
+	}
 	if name := memberid.Name(identity.ID); o.isNamed && o.name != name {
 		return nil, fmt.Errorf("%s has the data of %s, not of %s: correct --name or --data-dir", o.node.DataDir, name, o.name)
 	}
@@ -159,7 +166,7 @@ func newMember(ctx context.Context, o *options, last *raftstore.Identity, logger
 	case o.installed && len(o.founders) <= 1:
 		return nil, noCluster
 	case len(o.founders) <= 1:
-		return foundAlone(o, false)
+		return foundAlone(o, raftstore.Identity{Cluster: clusterid.New()})
 	}
 	keys := &keyFile{path: o.clusterKey}
 	if err := keys.read(); err != nil {
@@ -188,8 +195,8 @@ func newMember(ctx context.Context, o *options, last *raftstore.Identity, logger
 	return createMember(o, identity, nil, decision.Book)
 }
 
-// foundAlone makes this node the first member of a new cluster. closed is as in raftstore.Identity.
-func foundAlone(o *options, closed bool) (*raftstore.Identity, error) {
+// foundAlone makes this node the first member of a new cluster. It completes the identity.
+func foundAlone(o *options, identity raftstore.Identity) (*raftstore.Identity, error) {
 	id, err := memberid.New(o.name, rand.Reader)
 	if err != nil {
 		return nil, err
@@ -200,7 +207,8 @@ func foundAlone(o *options, closed bool) (*raftstore.Identity, error) {
 			return nil, err
 		}
 	}
-	return createMember(o, raftstore.Identity{ID: id, Cluster: bootstrap.NewClusterID(), Founder: true, Closed: closed}, keys, nil)
+	identity.ID, identity.Founder = id, true
+	return createMember(o, identity, keys, nil)
 }
 
 // createMember writes the files of a new member, with the keys unless they are nil. The identity

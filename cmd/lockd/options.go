@@ -58,6 +58,7 @@ type options struct {
 	peers               cli.StringSlice
 	clusterKey          string
 	tokenFile           string
+	jumps               uint64
 	auditLog            string
 	insecure            bool
 	tlsCert, tlsKey     string
@@ -72,6 +73,8 @@ type options struct {
 	socket string
 	// hangups has a SIGHUP for each time that the files of reload must be read anew.
 	hangups <-chan os.Signal
+	// restart has the node stop and the process execute lockd again. It is nil under a service manager.
+	restart func()
 	// manager is the service manager that has started lockd.
 	manager      *sdnotify.Notifier
 	installation installation

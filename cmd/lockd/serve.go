@@ -80,7 +80,7 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 	fatal := make(chan error, 1)
 	s, err := start(ctx, o, m, logger, fatal)
 	if err != nil {
-		return err
+		return o.noteSuperseded(err)
 	}
 	served := make(chan error, 1)
 	go func() { served <- s.http.Serve(s.listener) }()
@@ -113,13 +113,22 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 	case err = <-fatal:
 		// A failed disk can block a graceful stop for ever, so leave at once.
 		logger.Error("giving up", "error", err)
-		return err
+		return o.noteSuperseded(err)
 	}
+}
+
+// noteSuperseded returns the error with which the node ends. If the cluster has gone on without the node,
+// it must not start again: two old members would be a majority whenever they cannot reach the new cluster.
+func (o *options) noteSuperseded(err error) error {
+	if errors.Is(err, peer.ErrSuperseded) {
+		return errors.Join(err, raftstore.MarkSuperseded(o.node.DataDir, err.Error()))
+	}
+	return err
 }
 
 // start opens both ports before it opens the log, so that a port in use is found
 // early.
-func start(ctx context.Context, o *options, m *member, logger hclog.Logger, fatal chan<- error) (s *services, err error) {
+func start(ctx context.Context, o *options, m *member, logger hclog.Logger, fatal chan error) (s *services, err error) {
 	s = &services{registry: prometheus.NewRegistry()}
 	s.recorder = metrics.NewRecorder(s.registry, o.node.Clock)
 	o.node.Observer = s.recorder
@@ -152,7 +161,7 @@ func start(ctx context.Context, o *options, m *member, logger hclog.Logger, fata
 
 // startMember opens the peer port and starts the node once it has made sure that it is no copy
 // of a running one.
-func (s *services) startMember(ctx context.Context, o *options, m *member, logger hclog.Logger, fatal chan<- error) (node *cluster.Node, err error) {
+func (s *services) startMember(ctx context.Context, o *options, m *member, logger hclog.Logger, fatal chan error) (node *cluster.Node, err error) {
 	s.checker, err = clonecheck.New(clonecheck.Config{
 		ID: m.identity.ID, Store: clonecheck.File(filepath.Join(o.node.DataDir, meetingsName)),
 		OnFatal: func(err error) { giveUp(fatal, err) },
@@ -169,6 +178,12 @@ func (s *services) startMember(ctx context.Context, o *options, m *member, logge
 		}
 		return ""
 	}
+	config.Level = func() uint32 {
+		if node := started.Load(); node != nil {
+			return node.Level()
+		}
+		return 0
+	}
 	config.JoinRefusal = func(id string, nonce uint64) string {
 		return started.Load().JoinRefusal(id, nonce) // after CatchUp
 	}
@@ -180,7 +195,10 @@ func (s *services) startMember(ctx context.Context, o *options, m *member, logge
 	if s.peers, err = peer.Listen(config); err != nil {
 		return nil, explainListen("--peer-listen", err)
 	}
-	if err = s.peers.Meet(ctx); err == nil {
+	if err = s.peers.Meet(ctx); len(fatal) > 0 { // a member has refused this one, which has not voted yet
+		err = <-fatal
+	}
+	if err == nil {
 		node, err = cluster.Start(o.nodeConfig(m, logger, s.peers, fatal))
 	}
 	if err != nil {
@@ -227,6 +245,7 @@ func (s *services) newAPI(o *options, m memberAPI, logger hclog.Logger) (*httpap
 	config := httpapi.DefaultConfig()
 	config.Node = s.node
 	config.NodeName = memberid.Name(m.identity.ID)
+	config.ClusterID, config.Version, config.Restart = m.identity.Cluster, version, o.restart
 	config.Hosts = o.hosts
 	config.Socket, config.Membership = o.socket, m
 	config.RequireToken, config.OwnAuthority = o.node.Closed, o.speaksTLS() && o.certificate == nil
@@ -247,7 +266,7 @@ func (s *services) newAPI(o *options, m memberAPI, logger hclog.Logger) (*httpap
 func (o *options) peerConfig(logger hclog.Logger) peer.Config {
 	config := peer.DefaultConfig()
 	config.Addr = o.peerListen
-	config.Contacts = o.contacts
+	config.Contacts, config.MaxLevel = o.contacts, gate.MaxLevel
 	config.Logger = logger.Named("peer")
 	for _, d := range []*time.Duration{&config.PingEvery, &config.PingTimeout, &config.DialTimeout, &config.RPCTimeout} {
 		*d = time.Duration(float64(*d) * o.timingMultiplier)

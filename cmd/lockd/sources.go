@@ -57,10 +57,11 @@ func setFromFile(c *cli.Context, path string) error {
 	return nil
 }
 
+// flagNames returns the flags that a variable or a file may set.
 func flagNames(c *cli.Context) []string {
 	var names []string
 	for _, f := range c.Command.Flags {
-		if name := f.Names()[0]; name != "help" && name != "version" {
+		if name := f.Names()[0]; name != "help" && name != "version" && name != "apply" && name != "from" {
 			names = append(names, name)
 		}
 	}

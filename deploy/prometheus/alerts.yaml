@@ -101,3 +101,17 @@ groups:
         annotations:
           summary: A request has waited for more than an hour.
           runbook_url: docs/OPERATIONS.md#lockdlongwait
+      - alert: LockdBackupOld
+        expr: time() - max by (job) (lockd_backup_timestamp_seconds) > 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The last backup is older than two days, or there is none.
+          runbook_url: docs/OPERATIONS.md#lockdbackupold
+      - alert: LockdFrozen
+        expr: max by (job) (lockd_frozen) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster was restored and grants no locks yet.
+          runbook_url: docs/OPERATIONS.md#lockdfrozen

@@ -27,6 +27,8 @@ tests:
       - {series: 'lockd_http_event_streams_dropped_total{job="lockd",instance="n1"}', values: '0+1x95'}
       - {series: 'lockd_expiries_total{job="lockd",instance="n1"}', values: '0x20 500x70'}
       - {series: 'lockd_table_oldest_request_seconds{job="lockd",instance="n1"}', values: '0+60x30 0+60x30 0x30'}
+      - {series: 'lockd_backup_timestamp_seconds{job="lockd",instance="n1"}', values: '-86400x95'}
+      - {series: 'lockd_frozen{job="lockd",instance="n1"}', values: '0x95'}
     promql_expr_test:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
@@ -156,3 +158,19 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdLongWait"}', value: 1}]
+  - name: The last backup is older than two days, or there is none
+    interval: 1m
+    input_series:
+      - {series: 'lockd_backup_timestamp_seconds{job="lockd",instance="n1"}', values: '-200000x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdBackupOld"}', value: 1}]
+  - name: The cluster was restored and grants no locks yet
+    interval: 1m
+    input_series:
+      - {series: 'lockd_frozen{job="lockd",instance="n1"}', values: '1x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdFrozen"}', value: 1}]

@@ -208,6 +208,9 @@ func (r *Registry) MayOpenSession(user gate.User) bool {
 	return slices.ContainsFunc(r.RulesOf(user), func(r Rule) bool { return r.Verb >= Lock })
 }
 
+// IsAdmin implements gate.Policy.
+func (r *Registry) IsAdmin(user gate.User) bool { return r.May(user, Admin, gate.Name{}) }
+
 // MayLock implements gate.Policy.
 func (r *Registry) MayLock(user gate.User, name gate.Name) bool { return r.May(user, Lock, name) }
 

@@ -21,6 +21,8 @@ const (
 
 	jsonv2     = "github.com/go-json-experiment/json"
 	atomicfile = "internal/atomicfile"
+	backup     = "internal/backup"
+	clusterid  = "internal/clusterid"
 	clusterkey = "internal/clusterkey"
 	memberid   = "internal/memberid"
 	waitgroup  = "internal/waitgroup"
@@ -59,12 +61,12 @@ var layers = map[string]layer{
 	"cluster/readindex":  {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
 	"transport/peer": {
-		inside:  []string{"cluster", atomicfile, clusterkey, memberid, waitgroup},
+		inside:  []string{"cluster", atomicfile, clusterid, clusterkey, memberid, waitgroup},
 		outside: []string{raft, hclog, xsys},
 		never:   []string{"net/http", "log", "log/slog"},
 	},
 	"transport/httpapi": {
-		inside:  []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", memberid, usertoken, waitgroup},
+		inside:  []string{"api", "cluster", "fsm", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken, waitgroup},
 		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket"},
 		never:   []string{"log/slog"},
 	},
@@ -84,15 +86,15 @@ var layers = map[string]layer{
 		never:   []string{"log"},
 	},
 	"cmd/lockctl": {
-		inside:  []string{"api", "client", "internal/auditlog", socket},
+		inside:  []string{"api", "client", "internal/auditlog", atomicfile, backup, socket},
 		outside: []string{cli, "github.com/cpuguy83/go-md2man/v2", "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockd": {
-		inside: []string{"api", "cluster", "cluster/raftstore", "fsm", "fsm/access", "fsm/membership", "gate",
+		inside: []string{"api", "client", "cluster", "cluster/raftstore", "fsm", "fsm/access", "fsm/membership", "gate",
 			"internal/auditlog", "internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi",
 			"transport/peer", "transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
-			clusterkey, memberid, socket, waitgroup},
+			backup, clusterid, clusterkey, memberid, socket, waitgroup},
 		outside: []string{cli, yaml, hclog, prom, raft, xsys},
 		never:   []string{"log/slog"},
 	},

@@ -63,7 +63,8 @@ func Open(config Config) (*Log, error) {
 			l.appended = max(l.appended, r.Seq)
 		}
 	}
-	l.encoded = l.appended
+	// The file may end with the lines of the cluster that this one was restored from. A gap follows them.
+	l.encoded = max(l.appended, last.Seq)
 	go l.run()
 	return l, nil
 }

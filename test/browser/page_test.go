@@ -191,3 +191,19 @@ func TestTenThousandHoldsAndAQueueOfTenThousand(t *testing.T) {
 	b.click(`#lock p a`)
 	b.sees("#lock", "Waiting: 10,000 21 job")
 }
+
+func TestAFrozenClusterSaysSo(t *testing.T) {
+	c, b := newCluster(t), newBrowser(t)
+	c.withThreeLocks()
+	survivor := c.Leader()
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	survivor.Command, survivor.Args = "recover", []string{"--apply"}
+	survivor.Start()
+	b.open(c.link(survivor, real.Credentials()) + "&ref=prod/api")
+	b.sees("body", "The cluster is frozen.*lockctl thaw.*devices.*Take it away from ci-4711")
+	b.look("frozen")
+	c.post("/v1/thaw", `{"now":true}`)
+	b.sees("#banner, #list .name", "^devices$")
+}

@@ -3,12 +3,11 @@
 package disk
 
 import (
+	"net/http"
 	"os"
-	"path/filepath"
-	"regexp"
-	"strings"
 	"testing"
 
+	"lockd/api"
 	"lockd/test/real"
 )
 
@@ -37,7 +36,7 @@ func TestALostNodeComesBackWithAnEmptyDirectory(t *testing.T) {
 	x.AwaitEqualTables(agreeTime, x.Nodes...)
 }
 
-// The procedure is in docs/RECOVERY.md.
+// The procedure is in docs/OPERATIONS.md.
 func TestALostMajorityIsRestoredFromTheSurvivor(t *testing.T) {
 	x := newTrial(t, "--snapshot-entries=30", "--trailing-logs=10", "--snapshot-interval=100ms")
 	x.StartAll()
@@ -51,35 +50,12 @@ func TestALostMajorityIsRestoredFromTheSurvivor(t *testing.T) {
 		t.Error("a minority grants")
 	}
 	survivor.Stop()
-	addresses := readFile(t, filepath.Join(survivor.Dir, "addresses.json"))
-	ids := make(map[string]string) // by name
-	for _, n := range x.Nodes {
-		ids[n.Name] = regexp.MustCompile(n.Name + `-[0-9a-f]{8}`).FindString(addresses)
-	}
-	if err := os.Remove(filepath.Join(survivor.Dir, "meetings.json")); err != nil {
+	survivor.Command, survivor.Args = "recover", []string{"--apply"}
+	x.StartAll()
+	if err := x.call(survivor, http.MethodPost, "/v1/thaw", api.Thaw{Now: true}, new(api.Done)); err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range x.others(survivor) {
-		if err := os.CopyFS(n.Dir, os.DirFS(survivor.Dir)); err != nil {
-			t.Fatal(err)
-		}
-		path := filepath.Join(n.Dir, "cluster.json")
-		renamed := strings.Replace(readFile(t, path), ids[survivor.Name], ids[n.Name], 1)
-		if err := os.WriteFile(path, []byte(renamed), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	x.StartAll()
 	x.nothingLost(x.Nodes[0])
 	x.serves(x.Nodes...)
 	x.AwaitEqualTables(agreeTime, x.Nodes...)
-}
-
-func readFile(t *testing.T, path string) string {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
 }

@@ -171,7 +171,7 @@ func (x *emptying) check(emptied []int, order [3]int) {
 		if len(emptied) == 1 {
 			says(x.T, x.c.Nodes[i], "lockctl member replace "+x.c.Nodes[i].Name)
 		} else {
-			says(x.T, x.c.Nodes[i], "A lost majority")
+			says(x.T, x.c.Nodes[i], "lockd recover")
 		}
 	}
 	for i, n := range x.c.Nodes {
@@ -206,8 +206,8 @@ func TestThreeEmptiedDirectoriesFoundAnotherCluster(t *testing.T) {
 			n.Start()
 		}
 		if len(emptied) == 2 {
-			says(t, c.Nodes[1], "A lost majority")
-			says(t, c.Nodes[2], "A lost majority")
+			says(t, c.Nodes[1], "lockd recover")
+			says(t, c.Nodes[2], "lockd recover")
 		}
 	}
 	awaitOneCluster(t, c)

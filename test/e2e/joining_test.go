@@ -18,6 +18,7 @@ import (
 
 	"lockd/client"
 	"lockd/cluster/raftstore"
+	"lockd/gate"
 	"lockd/internal/clusterkey"
 	"lockd/test/real"
 	"lockd/transport/peer"
@@ -138,7 +139,7 @@ func TestAUsedJoinLineGetsNoKeyFromANodeThatIsBehind(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := peer.RedeemToken(t.Context(), o.c.Nodes[0].PeerAddr, token, 1); err == nil {
+	if _, err := peer.RedeemToken(t.Context(), o.c.Nodes[0].PeerAddr, token, 1, gate.MaxLevel); err == nil {
 		t.Error("the line has fetched the cluster key again")
 	}
 }

@@ -74,12 +74,12 @@ func (s *Server) login(x *exchange, r *request) {
 		return
 	}
 	x.setCookie(token)
-	x.send(response{status: http.StatusOK, body: api.AccessChanged{Detail: "signed in as " + userName(x.who.User)}})
+	x.done("signed in as %s", userName(x.who.User))
 }
 
 func (s *Server) logout(x *exchange, _ *request) {
 	x.setCookie("")
-	x.send(response{status: http.StatusOK, body: api.AccessChanged{Detail: "signed out"}})
+	x.done("signed out")
 }
 
 // serveLoginLink answers with a link to this very node, because no other knows the code.

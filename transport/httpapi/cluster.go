@@ -134,7 +134,10 @@ func (s *Server) serveStatus(x *exchange, _ *request) {
 		Node: memberid.Display(known.Node), Role: known.Role, Term: known.Term,
 		AppliedIndex: known.AppliedIndex, CommitIndex: known.CommitIndex,
 		StateHash: api.StateHash{Index: known.HashIndex, Hash: fmt.Sprintf("%016x", known.Hash)},
-		Version:   known.Version,
+		Version:   known.Version, Level: known.Counters.Level(), Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing,
+	}
+	if at := known.Counters.BackupAt; at != 0 {
+		status.BackupAt = wallTime(at)
 	}
 	if known.LeaderID != "" {
 		status.Leader = &api.LeaderRef{ID: memberid.Display(known.LeaderID), ClientURL: known.LeaderClientURL}
@@ -151,7 +154,7 @@ func member(m *cluster.MemberStatus) api.Member {
 	described := api.Member{
 		ID: memberid.Display(m.ID), MemberID: m.ID, ClientURL: m.ClientURL,
 		Suffrage: m.Suffrage, State: api.MemberState(m.State), Healthy: m.Healthy, Table: string(m.Table), AppliedLag: m.AppliedLag,
-		Role: m.Role, Term: m.Term, Version: m.Version,
+		Role: m.Role, Term: m.Term, Version: m.Version, MaxLevel: m.MaxLevel,
 	}
 	if m.HasContact {
 		described.LastContactMS = new(m.LastContact.Milliseconds())

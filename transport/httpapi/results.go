@@ -131,6 +131,8 @@ func (s *Server) refused(op *operation, r *gate.Result) *api.Problem {
 	case gate.Overloaded:
 		return api.NewProblem(api.CodeOverloaded, "the lock table has no room for this: there are too many queued requests, holds, sessions or answers not yet acked, "+
 			"perhaps from your user or address alone; nothing was changed, so release what you do not need, and try again after the time in Retry-After")
+	case gate.Frozen:
+		return frozen()
 	case gate.SessionNotFound:
 		return noSession()
 	case gate.Unauthenticated:

@@ -18,6 +18,7 @@ import (
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/fsm"
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
@@ -60,6 +61,8 @@ type Node interface {
 	CatchUp(ctx context.Context) error
 	// ChangeUsers applies a command for the registry of users.
 	ChangeUsers(ctx context.Context, cmd *access.Command) (access.Result, error)
+	// Backup returns a linearizable version of all that is replicated.
+	Backup(ctx context.Context) (fsm.State, error)
 	// Events is the log of changes applied on this node.
 	Events() *cluster.EventLog
 }
@@ -72,6 +75,10 @@ type Config struct {
 	NodeName string
 	// ClientURL is where clients reach this node.
 	ClientURL string
+	// ClusterID and Version describe backups.
+	ClusterID, Version string
+	// Restart has the process stop gracefully and start again. It must not block, and may be nil.
+	Restart func()
 	// Activity returns the answer to GET /v1/activity.
 	Activity func() api.Activity
 	// Logger gets the failures of the server. Requests are not logged.
@@ -158,7 +165,8 @@ type Server struct {
 	open       waitgroup.Group
 	eventTexts eventTexts
 	// buffers has a *bytes.Buffer for each message that a stream reads or writes. Idle streams have none.
-	buffers sync.Pool
+	buffers   sync.Pool
+	backingUp sync.Mutex
 	// watcher tells streams what their sessions lose.
 	watcher sessionWatcher
 

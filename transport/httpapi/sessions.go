@@ -102,8 +102,11 @@ func (s *Server) keepAlive(ctx context.Context, k *keepalive) (response, []clust
 		if leases, err = s.node.Keepalive(ctx, k.caller, k.ids); err != nil {
 			return refusal(keepaliveProblem(err)), nil
 		}
-		if leases[0].Refusal == gate.Unauthenticated {
+		switch leases[0].Refusal {
+		case gate.Unauthenticated:
 			return refusal(unauthenticated(k.caller.User)), nil
+		case gate.Frozen:
+			return refusal(frozen()), nil
 		}
 	}
 	if k.single {

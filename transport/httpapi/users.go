@@ -163,7 +163,7 @@ func (r *request) newToken(token string) (string, access.Hash) {
 
 func (s *Server) serveChange(x *exchange, r *request, op access.Op) {
 	if result := s.changeUsers(x, r, op); result != nil {
-		x.send(response{status: http.StatusOK, body: api.AccessChanged{Detail: result.Message}})
+		x.done("%s", result.Message)
 	}
 }
 

@@ -43,8 +43,12 @@ type Config struct {
 	// CatchUp reports whether this node knows all that the leader does, so that JoinRefusal knows each
 	// token that was used. It is optional.
 	CatchUp func() bool
-	// OnRemoved is called with that text when another member has refused this one as removed. It may
-	// be called more than once and must not block. It is optional.
+	// MaxLevel is the highest level that this build knows, and Level returns the one that the log has
+	// reached (rule 18). The port refuses nodes that do not know it. Both are optional.
+	MaxLevel uint32
+	Level    func() uint32
+	// OnRemoved is called when another node has refused this one for good: with ErrRemoved, ErrSuperseded
+	// or ErrBelowLevel. It may be called more than once and must not block. It is optional.
 	OnRemoved func(error)
 	// Logger is optional.
 	Logger hclog.Logger
@@ -113,6 +117,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.HasBegun == nil {
 		c.HasBegun = func() bool { return true }
+	}
+	if c.Level == nil {
+		c.Level = func() uint32 { return 0 }
 	}
 	if c.OnRemoved == nil {
 		c.OnRemoved = func(error) {}

@@ -26,6 +26,10 @@ var (
 	ErrOtherVersion = errors.New("other protocol version")
 	// ErrRemoved: one of the two nodes has been removed from the cluster.
 	ErrRemoved = errors.New("member removed")
+	// ErrSuperseded: a restored cluster has taken the place of the dialling node's.
+	ErrSuperseded = errors.New("the cluster has gone on without this node")
+	// ErrBelowLevel: the dialling node's build does not know the level of the cluster's log.
+	ErrBelowLevel = errors.New("this build is too old")
 	// ErrJoinRefused: the cluster does not take this newcomer.
 	ErrJoinRefused = errors.New("join refused")
 	// ErrNotMet: a node has not made sure yet that the other one is no copy of a member.

@@ -11,7 +11,9 @@ import (
 	"net"
 	"slices"
 
+	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
+	"lockd/internal/memberid"
 	"lockd/transport/peer/addressbook"
 	"lockd/transport/peer/clonecheck"
 )
@@ -36,6 +38,8 @@ type hello struct {
 	Version int    `json:"version"`
 	Purpose string `json:"purpose"`
 	Cluster string `json:"cluster,omitempty"`
+	// MaxLevel is as in Config.
+	MaxLevel uint32 `json:"max_level,omitempty"`
 	// Ticket shows that this process is the one that the other node has met.
 	Ticket string              `json:"ticket,omitempty"`
 	Book   []addressbook.Entry `json:"book,omitempty"`
@@ -73,6 +77,8 @@ const (
 	refusedCluster    = "other-cluster"
 	refusedExpired    = "expired"
 	refusedRemoved    = "removed"
+	refusedSuperseded = "superseded"
+	refusedLevel      = "below-level"
 	refusedJoin       = "join-refused"
 	refusedNotMet     = "not-met"
 	refusedNotServing = "not-serving"
@@ -83,6 +89,8 @@ var refusalErrors = map[string]error{
 	refusedCluster:    ErrOtherCluster,
 	refusedExpired:    clusterkey.ErrExpired,
 	refusedRemoved:    ErrRemoved,
+	refusedSuperseded: ErrSuperseded,
+	refusedLevel:      ErrBelowLevel,
 	refusedJoin:       ErrJoinRefused,
 	refusedNotMet:     ErrNotMet,
 	refusedNotServing: ErrNotServing,
@@ -238,9 +246,9 @@ func (p *Peer) dialAddress(ctx context.Context, address, id string, h hello) (*m
 	if err != nil {
 		return nil, nil, err
 	}
-	h.Version, h.Cluster = protocolVersion, p.config.ClusterID
+	h.Version, h.Cluster, h.MaxLevel = protocolVersion, p.config.ClusterID, p.config.MaxLevel
 	secure, w, err := exchange(ctx, raw, clusterkey.ClientConfig(p.config.Keys, p.config.ID, id), h)
-	if errors.Is(err, ErrRefused) && errors.Is(err, ErrRemoved) {
+	if errors.Is(err, ErrRefused) && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrSuperseded) || errors.Is(err, ErrBelowLevel)) {
 		p.config.OnRemoved(err)
 	}
 	if err != nil {
@@ -305,12 +313,18 @@ func (p *Peer) refuse(conn *memberConn, h *hello, expired error) (refusal, reaso
 	case h.Version != protocolVersion:
 		return refusedVersion, fmt.Sprintf("%s speaks peer protocol %d, %s speaks %d; run the same release on all nodes",
 			caller.ID, h.Version, self, protocolVersion)
+	case clusterid.Supersedes(p.config.ClusterID, h.Cluster):
+		return refusedSuperseded, fmt.Sprintf("it was restored as %s, to which %s belongs; move this node's data directory away, run `lockctl member invite %s` there, "+
+			"and here the `lockd join` that it prints, or only start this node again if it has --initial-cluster", p.config.ClusterID, self, memberid.Name(caller.ID))
 	case !isSameCluster:
 		return refusedCluster, fmt.Sprintf("%s belongs to cluster %q, %s to %q", caller.ID, h.Cluster, self, p.config.ClusterID)
 	case p.isRemoved(caller.ID):
 		return refusedRemoved, p.config.RemovalAdvice(caller.ID)
 	case caller.Newcomer != (h.Purpose == purposeJoin) || !p.serves(h.Purpose):
 		return refusedNotServing, fmt.Sprintf("%s does not serve %q connections now", self, h.Purpose)
+	case h.MaxLevel < p.config.Level():
+		return refusedLevel, fmt.Sprintf("the cluster has finished the upgrade to level %d, and %s knows level %d; install the version that the others run",
+			p.config.Level(), caller.ID, h.MaxLevel)
 	case caller.Newcomer && p.config.JoinRefusal(caller.ID, h.Nonce) != "":
 		return refusedJoin, p.config.JoinRefusal(caller.ID, h.Nonce)
 	case needsMeeting && !p.joinMeeting(conn, h.Ticket):

@@ -165,21 +165,21 @@ func TestAnInvitationIsGoodForJoiningOnly(t *testing.T) {
 		}
 		return token
 	}
-	info, err := RedeemToken(t.Context(), server.Addr(), invite(time.Hour), 7)
+	info, err := RedeemToken(t.Context(), server.Addr(), invite(time.Hour), 7, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if info.ClusterID != "blue" || info.Keys != string(keys().Text()) || info.Book[0].ID != server.config.ID {
 		t.Errorf("%+v", info)
 	}
-	if _, err := RedeemToken(t.Context(), server.Addr(), invite(-time.Hour), 7); !errors.Is(err, clusterkey.ErrExpired) {
+	if _, err := RedeemToken(t.Context(), server.Addr(), invite(-time.Hour), 7, 1); !errors.Is(err, clusterkey.ErrExpired) {
 		t.Errorf("an expired one: %v", err)
 	}
 	used = true
-	if _, err := RedeemToken(t.Context(), server.Addr(), invite(time.Hour), 7); err != nil {
+	if _, err := RedeemToken(t.Context(), server.Addr(), invite(time.Hour), 7, 1); err != nil {
 		t.Errorf("the same machine once more: %v", err)
 	}
-	if info, err := RedeemToken(t.Context(), server.Addr(), invite(time.Hour), 8); !errors.Is(err, ErrJoinRefused) || info != nil {
+	if info, err := RedeemToken(t.Context(), server.Addr(), invite(time.Hour), 8, 1); !errors.Is(err, ErrJoinRefused) || info != nil {
 		t.Errorf("another machine: %v", err)
 	}
 	for _, purpose := range []string{purposeRaft, purposeLink, purposeGreet, purposeMeet} {

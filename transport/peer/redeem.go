@@ -22,13 +22,13 @@ type ClusterInfo struct {
 // RedeemToken shows a join token to the member at address and returns what that member answers. It
 // changes nothing in the cluster. To become a member, the caller starts a cluster.Node, which asks
 // the leader with the same nonce. If a node has joined with this token and another nonce,
-// RedeemToken returns ErrJoinRefused.
-func RedeemToken(ctx context.Context, address string, token *clusterkey.Token, nonce uint64) (*ClusterInfo, error) {
+// RedeemToken returns ErrJoinRefused. maxLevel is as in Config.
+func RedeemToken(ctx context.Context, address string, token *clusterkey.Token, nonce uint64, maxLevel uint32) (*ClusterInfo, error) {
 	raw, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
-	conn, w, err := exchange(ctx, raw, token.ClientConfig(), hello{Version: protocolVersion, Purpose: purposeJoin, Nonce: nonce})
+	conn, w, err := exchange(ctx, raw, token.ClientConfig(), hello{Version: protocolVersion, Purpose: purposeJoin, Nonce: nonce, MaxLevel: maxLevel})
 	if err != nil {
 		return nil, fmt.Errorf("join at %s: %w", address, err)
 	}

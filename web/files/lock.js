@@ -65,7 +65,7 @@ function holdFacts(hold, onBreak) {
 
 function lease({ session, expires_in_ms }) {
   if (!session) return "none: it stays until it is released or broken";
-  return expires_in_ms === undefined ? "only a leader knows what is left" : `ends in ${duration(expires_in_ms)} unless it is renewed`;
+  return expires_in_ms === undefined ? "not known at present" : `ends in ${duration(expires_in_ms)} unless it is renewed`;
 }
 
 function waiter(wait, name) {

@@ -92,7 +92,8 @@ function notices(isUnreachable) {
   return [
     status.leader ? failure && [failure.message, age]
       : [h("b", {}, "There is no leader."), ` ${status.node} can neither grant nor release locks, and shows what it knew last.`],
-    status.frozen && [h("b", {}, "The cluster is frozen"), " after a restore, and grants no locks. ", h("code", {}, "lockctl thaw"), " says what to do."],
+    status.frozen && [h("b", {}, "The cluster is frozen"), " after a restore, and grants no locks. ",
+      status.thawing ? "Grants begin when the longest TTL is over." : [h("code", {}, "lockctl thaw"), " says what to do."]],
     status.members.some((member) => member.table === "differs") &&
       [h("b", {}, "The lock tables of the nodes differ. "), h("code", {}, "lockctl status"), " says what to do."],
   ];

@@ -2,13 +2,12 @@ package bootstrap
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"lockd/internal/clusterid"
 	"lockd/internal/memberid"
 	"lockd/transport/peer"
 	"lockd/transport/peer/addressbook"
@@ -36,13 +35,6 @@ type Decision struct {
 	Founds bool
 	// Book has the addresses of the cluster's members, if there are any.
 	Book []addressbook.Entry
-}
-
-// NewClusterID returns the id of a new cluster.
-func NewClusterID() string {
-	id := make([]byte, 8)
-	_, _ = rand.Read(id) // never fails
-	return hex.EncodeToString(id)
 }
 
 // Decide greets the other members on the list until it knows which cluster the node self, a
@@ -91,7 +83,7 @@ func round(ctx context.Context, greeter Greeter, list []Member, self string) (de
 	case len(missing) > 0:
 		return nil, strings.Join(missing, ", ")
 	case list[0].Name == self:
-		return &Decision{ClusterID: NewClusterID(), Founds: true}, ""
+		return &Decision{ClusterID: clusterid.New(), Founds: true}, ""
 	}
 	return nil, list[0].Name + ", which founds the cluster"
 }

@@ -1,0 +1,117 @@
+package raftstore
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+)
+
+// OpenCopy opens a temporary copy of the stores in dir, because opening writes to them. The caller must
+// have locked dir, and must call Close, which removes the copy. The errors are those of Open.
+func OpenCopy(dir string) (*Stores, error) {
+	copied, err := os.MkdirTemp("", "lockd-")
+	if err != nil {
+		return nil, err
+	}
+	state, err := os.ReadFile(filepath.Join(dir, stateFile))
+	err = errors.Join(err, os.WriteFile(filepath.Join(copied, stateFile), state, 0o600))
+	for _, folder := range []string{logFolder, snapshotsFolder} {
+		err = errors.Join(err, os.CopyFS(filepath.Join(copied, folder), os.DirFS(filepath.Join(dir, folder))))
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("copy %s to %s (TMPDIR names another place): %w", dir, copied, err), os.RemoveAll(copied))
+	}
+	c := &Config{Dir: copied, Logger: hclog.NewNullLogger()}
+	s, err := openFiles(c)
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(copied))
+	}
+	closeFiles := s.Close
+	s.Close = func() error { return errors.Join(closeFiles(), os.RemoveAll(copied)) }
+	if err := c.verify(s); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// Seed is the snapshot with which a restored cluster begins.
+type Seed struct {
+	// Index must be above that of every entry in the directory.
+	Index, Term uint64
+	Write       func(io.Writer) error
+	// Forget has the keys of the stable store that concern the former cluster.
+	Forget []string
+}
+
+// BeginAnew makes dir, which the caller has locked, that of the only member of a new cluster. The
+// directory may be that of a member or have no stores. A crash leaves it with Identity.Unfinished, and with
+// either the state that it had or the seed. cleanUp removes what the caller keeps of the former cluster.
+func BeginAnew(dir string, next Identity, seed Seed, cleanUp func() error) error {
+	next.Founder, next.Unfinished = true, true
+	if err := next.write(dir); err != nil {
+		return err
+	}
+	s, err := openFiles(&Config{Dir: dir, Lock: io.NopCloser(nil), Logger: hclog.NewNullLogger()})
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(s.install(next.ID, &seed), s.Close()); err != nil {
+		return fmt.Errorf("write the first snapshot: %w; %s", err, openRemedy)
+	}
+	if err := cleanUp(); err != nil {
+		return err
+	}
+	next.HasLog, next.Unfinished = true, false
+	return next.write(dir)
+}
+
+func (s *Stores) install(member string, seed *Seed) error {
+	term, err := s.term()
+	if err != nil {
+		return err
+	}
+	term = max(term, seed.Term) + 1 // so that this snapshot is the newest
+	err = s.Stable.SetUint64([]byte(currentTerm), term)
+	for _, key := range seed.Forget {
+		err = errors.Join(err, s.Stable.Set([]byte(key), nil))
+	}
+	if err != nil {
+		return err
+	}
+	alone := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(member), Address: raft.ServerAddress(member)}}}
+	_, addresses := raft.NewInmemTransport("") // the store only has it encode the address
+	sink, err := s.Snapshots.Create(raft.SnapshotVersionMax, seed.Index, term, alone, seed.Index, addresses)
+	if err != nil {
+		return err
+	}
+	if err := seed.Write(sink); err != nil {
+		return errors.Join(err, sink.Cancel())
+	}
+	if err := sink.Close(); err != nil {
+		return err
+	}
+	// Raft would fall back to an older snapshot if it could not read this one.
+	all, err := s.Snapshots.List()
+	for _, old := range all {
+		if old.ID != sink.ID() {
+			err = errors.Join(err, s.Discard(old.ID))
+		}
+	}
+	return errors.Join(err, s.finishInstall(seed.Index))
+}
+
+// MarkSuperseded records that another cluster has taken the place of this member's, unless the member
+// has no log.
+func MarkSuperseded(dir, reason string) error {
+	identity, err := ReadIdentity(dir)
+	if err != nil || identity == nil || !identity.HasLog {
+		return err
+	}
+	identity.Superseded = reason
+	return identity.write(dir)
+}

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/internal/atomicfile"
+	"lockd/internal/backup"
+)
+
+func (a *app) snapshotSave() *cli.Command {
+	return &cli.Command{
+		Name: "save", Usage: "write a backup of all locks and users", ArgsUsage: "FILE",
+		Description: `The backup has all that was acknowledged before. It replaces FILE only when it is whole and on
+disk. "lockd init --from FILE" restores it.
+
+  sudo lockctl snapshot save /var/backups/lockd.backup`,
+		Action: a.request(1, 1, func(_ context.Context, r *request) error {
+			info, err := saveBackup(r, r.args[0])
+			if err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(r.Context.Context, r.Duration("timeout")) // the time to save does not count
+			defer cancel()
+			if _, err := r.cluster.SnapshotSaved(ctx); err != nil {
+				a.say("the backup is saved, but monitoring does not know: %v", err)
+			}
+			return a.print(info, backupTable(info))
+		}),
+	}
+}
+
+func saveBackup(r *request, path string) (info backup.Info, err error) {
+	if old, err := os.Lstat(path); path == "-" || err == nil && !old.Mode().IsRegular() {
+		return info, usageError("%s is not a regular file: name the file for the backup", path)
+	}
+	file, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part*")
+	if err != nil {
+		return info, err
+	}
+	defer os.Remove(file.Name())
+	if err = r.cluster.Snapshot(r.Context.Context, file, r.Duration("timeout")); err == nil {
+		info, _, err = backup.Read(file)
+	}
+	if err := cmp.Or(err, file.Sync(), file.Close()); err != nil {
+		return info, err
+	}
+	return info, cmp.Or(os.Rename(file.Name(), path), atomicfile.SyncDirectory(filepath.Dir(path)))
+}
+
+func (a *app) snapshotInspect() *cli.Command {
+	return &cli.Command{
+		Name: "inspect", Usage: "verify a backup and say what is in it", ArgsUsage: "FILE",
+		Description: `The exit code is 1 if FILE is damaged. The cluster is not asked.
+
+  sudo lockctl snapshot inspect /var/backups/lockd.backup`,
+		Action: func(c *cli.Context) error {
+			args, err := a.arguments(c, 1, 1)
+			if err != nil {
+				return err
+			}
+			file, err := os.Open(args[0])
+			if err != nil {
+				return err
+			}
+			defer file.Close()
+			info, _, err := backup.Read(file)
+			if errors.Is(err, backup.ErrDamaged) {
+				return &exitError{exitRefused, err}
+			} else if err != nil {
+				return err
+			}
+			return a.print(info, backupTable(info))
+		},
+	}
+}
+
+func backupTable(b backup.Info) *table {
+	t := &table{columns: []string{"TAKEN", "HOLDS", "SESSIONS", "USERS", "INDEX", "TOKEN", "LEVEL", "CLUSTER", "VERSION"}}
+	t.add(b.TakenAt.Format(time.RFC3339), b.Holds, b.Sessions, b.Users, b.Index, b.HighestToken, b.Level, b.Cluster, b.Version)
+	return t
+}
+
+const thawAdvice = `the holds with a session will end, and the others stay. This table may lack the last changes, so make sure of this:
+  - No node of the lost cluster runs, or can start again.
+  - Clients of the lost cluster may still count on leases that this table does not know. Those are over after their TTL.
+  - Holds without a session that were taken later are missing: stop their work. Those that were released later are back: break them.
+  - Users and tokens that were removed later are back: see "lockctl user list".`
+
+func (a *app) thawCommand() *cli.Command {
+	return &cli.Command{
+		Name: "thaw", Usage: "let a restored cluster grant locks again",
+		Description: `It shows what is held and what to make sure of, and asks if there is a terminal. Then it ends
+the sessions from before. Grants begin when the longest of their TTLs is over.
+
+  sudo lockctl thaw`,
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still counts on a lease"}},
+		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
+			var held []*nameState
+			for _, k := range []kind{reference, key} { // first, because this waits for a leader
+				names, next, _, err := k.list(ctx, r.cluster, client.Page{Limit: api.DefaultListed})
+				if err != nil {
+					return err
+				}
+				if held = append(held, names...); next != "" {
+					a.say(`these are the first %ss; "lockctl list" shows all`, k)
+				}
+			}
+			if s, err := r.cluster.Status(ctx); err != nil || !s.Frozen {
+				return a.printChange(&api.Done{Detail: "the cluster is not frozen"}, err)
+			}
+			if err := a.printTable(a.stderr, a.errScreen, holdsTable(held...)); err != nil {
+				return err
+			}
+			a.say("%s", thawAdvice)
+			if a.canAsk() {
+				if err := a.confirm(r.Context.Context, "yes", "thaw the cluster", "it stays frozen"); err != nil {
+					return err
+				}
+			}
+			ctx, cancel := context.WithTimeout(r.Context.Context, r.Duration("timeout")) // the time to confirm does not count
+			defer cancel()
+			return a.printChange(r.cluster.Thaw(ctx, api.Thaw{Now: r.Bool("now")}))
+		}),
+	}
+}
+
+func (a *app) upgradeFinish() *cli.Command {
+	return &cli.Command{
+		Name: "finish", Usage: "switch on the behaviour of the build that all nodes run",
+		Description: `Until then the nodes behave as the old build did, and you can go back to it. Afterwards the old
+build no longer starts.
+
+  sudo lockctl upgrade finish`,
+		Action: a.request(0, 0, func(ctx context.Context, r *request) error { return a.printChange(r.cluster.UpgradeFinish(ctx)) }),
+	}
+}

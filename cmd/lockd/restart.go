@@ -1,0 +1,212 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/internal/unixsocket"
+)
+
+const (
+	// restartKey is the lock under which nodes restart one after the other.
+	restartKey = "lockd/restart"
+	// restartPatience limits the wait for a node's turn, and again the wait until it is back.
+	restartPatience = time.Minute
+	// restartTTL covers both: the lock's holder cannot renew it through a node that is down.
+	restartTTL  = 2*restartPatience + 30*time.Second
+	restartPoll = 200 * time.Millisecond
+	// maxRestartLag is how many entries a member may be behind and still count.
+	maxRestartLag = 1000
+)
+
+var (
+	errNotRestarted = errors.New("not restarted, and the old process runs on")
+	errRestart      = errors.New("restart")
+)
+
+// commandFlags belong to a command, and are no settings of the node.
+var commandFlags = []string{"token-file", "from", "jumps", "apply"}
+
+// nodeArguments returns the settings on the command line, before variables and files add theirs.
+func nodeArguments(c *cli.Context) (args []string) {
+	for _, name := range c.LocalFlagNames() {
+		value := c.Value(name)
+		if list, ok := value.(cli.StringSlice); ok {
+			value = strings.Join(list.Value(), ",")
+		}
+		if !slices.Contains(commandFlags, name) {
+			args = append(args, fmt.Sprintf("--%s=%v", name, value))
+		}
+	}
+	return args
+}
+
+// serveRestartably is serve. If 'lockd restart' asks for it, the process then executes lockd with args.
+func (p *program) serveRestartably(ctx context.Context, o *options, args []string) error {
+	serving, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	isManaged := slices.ContainsFunc(p.env, func(variable string) bool { return strings.HasPrefix(variable, "NOTIFY_SOCKET=") })
+	if p.path != "" && !isManaged {
+		o.restart = func() { stop(errRestart) }
+	}
+	err := serve(serving, o, p.log)
+	if !errors.Is(context.Cause(serving), errRestart) || ctx.Err() != nil {
+		return err
+	}
+	if o.isBare {
+		args = nil // any flag would keep lockd from reading the installed file
+	}
+	return fmt.Errorf("execute %s: %w", p.path, syscall.Exec(p.path, append([]string{p.path}, args...), p.env))
+}
+
+// runningSocket returns the Unix socket of the node with these settings. ownFirst prefers the one in its
+// data directory.
+func (o *options) runningSocket(ownFirst bool) (string, error) {
+	paths := []string{o.installation.socket, filepath.Join(o.node.DataDir, filepath.Base(o.installation.socket))}
+	if o.socket != "" {
+		paths = []string{o.socket}
+	} else if ownFirst {
+		slices.Reverse(paths)
+	}
+	var failed error
+	for _, path := range paths {
+		conn, err := unixsocket.Dial(context.Background(), path)
+		if err == nil {
+			return path, conn.Close()
+		}
+		failed = errors.Join(failed, err)
+	}
+	return "", fmt.Errorf("found no running node: start it, use sudo, or name its --socket: %w", failed)
+}
+
+// restartInTurn is the command restart.
+func restartInTurn(ctx context.Context, o *options, ownFirst bool) error {
+	socket, err := o.runningSocket(ownFirst)
+	if err != nil {
+		return err
+	}
+	node, err := client.New(client.Config{Addrs: []string{"unix:" + socket}, PlainHTTP: true})
+	if err != nil {
+		return err
+	}
+	run := "restart-" + rand.Text()
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.shutdownTimeout)
+		defer cancel()
+		_, _ = node.KeyRelease(ctx, api.KeyRelease{Key: restartKey, RunID: run}) // or it expires
+		_ = node.Close(ctx)
+	}()
+	var before *api.Activity
+	if err := o.retry(ctx, func(ctx context.Context) (err error) {
+		if err = takeTurn(ctx, node, run); err == nil {
+			before, err = node.Activity(ctx)
+		}
+		return err
+	}); err != nil {
+		return fmt.Errorf("%w: %w", errNotRestarted, err)
+	}
+	if o.hasService() {
+		err = o.systemctl("restart")
+	} else {
+		_, err = node.Restart(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if err := o.retry(ctx, func(ctx context.Context) error { return checkBack(ctx, node, before.Since) }); err != nil {
+		return fmt.Errorf("the node is not back: read its log: %w", err)
+	}
+	_, err = fmt.Fprintln(o.stdout, "The node has restarted and serves.")
+	return err
+}
+
+// retry repeats attempt for restartPatience, and says for what it waits.
+func (o *options) retry(ctx context.Context, attempt func(context.Context) error) (last error) {
+	ctx, cancel := context.WithTimeout(ctx, restartPatience)
+	defer cancel()
+	for {
+		err := attempt(ctx)
+		if err == nil {
+			return nil
+		}
+		if last == nil || ctx.Err() == nil && err.Error() != last.Error() {
+			fmt.Fprintln(o.stdout, "Waiting:", err)
+			last = err
+		}
+		select {
+		case <-ctx.Done():
+			return last
+		case <-time.After(restartPoll):
+		}
+	}
+}
+
+// takeTurn returns nil if the run holds restartKey, and the others can go on without the node.
+func takeTurn(ctx context.Context, node *client.Client, run string) error {
+	_, err := node.KeyAcquire(ctx, api.KeyAcquire{Key: restartKey, RunID: run, Limit: 1, TTL: api.Duration(restartTTL), Reason: "lockd restart"})
+	if errors.Is(err, client.ErrOccupied) {
+		return fmt.Errorf("another node restarts (lockctl why --key %s)", restartKey)
+	} else if err != nil {
+		return err
+	}
+	status, err := node.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return checkDispensable(status)
+}
+
+// checkDispensable returns an error unless a majority is well without the node. The only voter has no
+// others to wait for.
+func checkDispensable(s *api.Status) error {
+	voters, others := 0, 0
+	var unwell []string
+	for _, m := range s.Members {
+		if m.Suffrage != "voter" {
+			continue
+		}
+		switch voters++; {
+		case m.ID == s.Node:
+		case isWell(s, &m):
+			others++
+		default:
+			unwell = append(unwell, m.ID)
+		}
+	}
+	if voters > 1 && 2*others <= voters {
+		return fmt.Errorf("without %s there would be no majority; down or behind: %s", s.Node, strings.Join(unwell, ", "))
+	}
+	return nil
+}
+
+func isWell(s *api.Status, m *api.Member) bool {
+	follows := m.LastContactMS != nil && *m.LastContactMS < time.Second.Milliseconds()
+	return s.Leader != nil && m.Healthy && m.Term == s.Term && m.AppliedLag <= maxRestartLag && (m.Role == "leader" || m.Role == "follower" && follows)
+}
+
+// checkBack returns nil if the node is another process than the one that started at before, and is well.
+func checkBack(ctx context.Context, node *client.Client, before time.Time) error {
+	now, err := node.Activity(ctx)
+	if err != nil {
+		return err
+	}
+	s, err := node.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if now.Since.Equal(before) || !slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.ID == s.Node && isWell(s, &m) }) {
+		return errors.New("the node restarts and catches up")
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package fsm
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"slices"
+	"testing"
+	"time"
+
+	"lockd/gate"
+)
+
+// begunAnew returns busyLog after a restore, and its counters before.
+func begunAnew(t *testing.T) (*testLog, gate.Counters) {
+	old := busyLog(t)
+	old.do(&gate.Acquire{Run: "private", Wants: []gate.Want{{Name: key("nightly")}}, TTL: time.Minute, Wait: time.Minute, Nonce: 5})
+	before := old.fsm.Counters()
+	first, err := old.fsm.BeginAnew(gate.Jump, 1)
+	var file bytes.Buffer
+	l := newLog(Config{})
+	if err = cmp.Or(err, first.Write(&file), l.fsm.Restore(io.NopCloser(&file))); err != nil {
+		t.Fatal(err)
+	}
+	if size := first.View.Size(); size.Requests+size.Replies > 0 || l.fsm.Applied() != uint64(len(old.entries))+gate.Jump {
+		t.Fatalf("the new cluster begins at %d with %+v", l.fsm.Applied(), size)
+	}
+	return l, before
+}
+
+func TestARestoredTableGrantsNothingUntilItsLongestTTLAfterTheThaw(t *testing.T) {
+	l, before := begunAnew(t)
+	expect := func(op gate.Op, want gate.Code) gate.Result {
+		t.Helper()
+		got := l.do(op)
+		if err := l.fsm.table.Check(); got.Code != want || err != nil {
+			t.Fatalf("%T: code %d, want %d: %v", op, got.Code, want, err)
+		}
+		return got
+	}
+	timers := func() []gate.Timer { return slices.Collect(l.fsm.State().View.Timers()) }
+	over := &gate.Expire{Term: 1, Delays: []uint64{0}}
+	expect(over, gate.Expired)
+	expect(acquireKey("new", "unused"), gate.Frozen)
+	expect(acquireKey("r1", "nightly"), gate.Frozen)
+	expect(&gate.OpenSession{TTL: time.Minute}, gate.Frozen)
+	expect(&gate.Release{Run: "r1", Gives: []gate.Give{{Name: key("free")}}}, gate.Released)
+	expect(&gate.Break{Name: ref("prod/db"), Token: 1}, gate.Broken)
+	if slices.ContainsFunc(timers(), func(x gate.Timer) bool { return x.Kind == gate.SessionTTL }) {
+		t.Error("sessions expire before somebody has looked")
+	}
+	if got := expect(&gate.Thaw{}, gate.Done); got.Count != 2 || got.Wait != time.Hour {
+		t.Errorf("the thaw ended %d sessions and waits %v", got.Count, got.Wait)
+	}
+	expect(acquireKey("new", "unused"), gate.Frozen)
+	if !slices.Contains(timers(), gate.Timer{Kind: gate.LockDelay, After: time.Hour}) {
+		t.Error("a new leader would never finish the thaw")
+	}
+	expect(over, gate.Expired)
+	expect(acquireKey("new", "nightly"), gate.Occupied)
+	token := expect(acquireKey("new", "unused"), gate.Acquired).Grants[0].Token
+	session := expect(&gate.OpenSession{TTL: time.Minute}, gate.SessionOpened).Session
+	if token != before.Token+gate.Jump+1 || session.Number <= before.Number+gate.Jump {
+		t.Errorf("token %d and session %d follow %+v", token, session.Number, before)
+	}
+	if expect(&gate.Thaw{Now: true}, gate.Done).Count > 0 {
+		t.Error("a second thaw has ended a new session")
+	}
+}
+
+func TestTokensCannotJumpPastTheirLimit(t *testing.T) {
+	if _, err := busyLog(t).fsm.BeginAnew(gate.MaxToken-gate.Jump, 1); err == nil {
+		t.Error("they did")
+	}
+}

@@ -1,0 +1,142 @@
+package fsm
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"lockd/gate"
+)
+
+const recipe = `follow "A change of behaviour" in CONTRIBUTING.md`
+
+// Each level must do for ever what it did when it was released, whichever build applies it.
+func TestEachLevelBehavesAsItsGoldenFileSays(t *testing.T) {
+	for level := uint32(1); level <= gate.MaxLevel; level++ {
+		if !equalsLevelFile(t, level, "behaviour", behaviourAt(t, level)) {
+			t.Errorf("at level %d the same log now gives other results, events or snapshots: %s", level, recipe)
+		}
+	}
+}
+
+// A new field, operation or limit may not show in the random log.
+func TestFieldsAndLimitsAreThoseOfTheHighestLevelsGoldenFile(t *testing.T) {
+	var lines []string
+	for _, name := range []string{"messages.go", "members.go", "access.go", "../gate/limits.go"} {
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		function := ""
+		for node := range ast.Preorder(file) {
+			switch x := node.(type) {
+			case *ast.FuncDecl:
+				function = x.Name.Name
+			case *ast.ValueSpec:
+				if len(x.Values) == 1 {
+					lines = append(lines, x.Names[0].Name+" = "+types.ExprString(x.Values[0]))
+				}
+			case *ast.CallExpr:
+				if len(x.Args) > 2 && types.ExprString(x.Args[0]) == "c" {
+					lines = append(lines, function+": "+types.ExprString(x))
+				}
+			}
+		}
+	}
+	if !equalsLevelFile(t, gate.MaxLevel, "formats", strings.Join(lines, "\n")+"\n") {
+		t.Errorf("a field, an operation or a limit has changed: unless only its name has, %s", recipe)
+	}
+}
+
+// equalsLevelFile lets -update write the files of the highest level only.
+func equalsLevelFile(t *testing.T, level uint32, what, got string) bool {
+	path := fmt.Sprintf("testdata/level%d_%s.txt", level, what)
+	if *update && level == gate.MaxLevel {
+		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, _ := os.ReadFile(path)
+	return got == string(want)
+}
+
+// behaviourAt returns a digest of all that a random log does, which is always the same log.
+func behaviourAt(t *testing.T, level uint32) string {
+	l, random, sum := busyLog(t), rand.New(rand.NewPCG(1, 2)), sha256.New()
+	l.do(&gate.RaiseLevel{Level: level})
+	codes := make(map[gate.Code]int)
+	for i := range uint64(10_000) {
+		view, _ := l.fsm.View()
+		out := l.apply(randomCommand(random, view, i)).Outcomes[0]
+		codes[out.Result.Code]++
+		sum.Write(l.entries[len(l.entries)-1].Data)
+		sum.Write(AppendResult(nil, &out.Result))
+		for _, ended := range out.EndedRequests {
+			sum.Write(AppendResult(nil, &ended.Result))
+		}
+		for _, e := range out.Events {
+			fmt.Fprintln(sum, e.Kind, e.Name.Text, e.Run, e.Token)
+		}
+		if fmt.Fprintln(sum, l.hash()); i%100 == 0 {
+			sum.Write(l.snapshot(t))
+		}
+	}
+	return fmt.Sprintf("results by code: %v\ndigest: %x\n", codes, sum.Sum(nil))
+}
+
+func pick[T any](random *rand.Rand, items ...T) (item T) {
+	if len(items) > 0 {
+		item = items[random.IntN(len(items))]
+	}
+	return item
+}
+
+// randomCommand returns the i-th command of the log. To use a new field, it must look at the view's level.
+func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
+	session, hold := pick(random, slices.Collect(view.AllSessions())...), pick(random, slices.Collect(view.AllHolds())...)
+	run, what := fmt.Sprint("r", random.IntN(8)), random.IntN(20)
+	if session == nil || what < 2 {
+		return &gate.Command{Op: &gate.OpenSession{TTL: time.Minute, LockDelay: pick(random, 0, time.Second), Nonce: i + 1}}
+	}
+	cmd := &gate.Command{Session: session.ID, Seq: pick(random, 0, i+2, i+3), Acked: i}
+	switch {
+	case what < 11 || hold == nil:
+		op := randomAcquire(random, run)
+		if cmd.Op = op; what == 2 {
+			cmd, op.TTL, op.Nonce = &gate.Command{Op: op}, time.Minute, i+1
+		}
+	case hold.Run == "":
+		return &gate.Command{Op: &gate.Expire{Term: 1, Delays: []uint64{hold.Token}}}
+	case what < 14:
+		cmd.Op = &gate.Release{Run: pick(random, hold.Run, run), Gives: []gate.Give{{Name: hold.Name}}}
+	case what < 18:
+		cmd.Op = pick[gate.Op](random, &gate.Break{Name: hold.Name, Token: hold.Token}, &gate.CloseSession{}, &gate.ReleaseRun{Run: run},
+			&gate.Downgrade{Run: hold.Run, Name: hold.Name, Mode: gate.Shared})
+	default:
+		c := view.Counters()
+		return &gate.Command{Op: &gate.Expire{Term: 1, Seen: c.Restart, Sessions: []uint64{session.ID.Number}, Requests: []uint64{c.Number}}}
+	}
+	return cmd
+}
+
+func randomAcquire(random *rand.Rand, run string) *gate.Acquire {
+	op := &gate.Acquire{Run: run, Wait: pick(random, 0, time.Minute), Persistent: random.IntN(9) == 0}
+	if random.IntN(3) == 0 {
+		op.Wants, op.Limit = []gate.Want{{Name: key(pick(random, "k", "l"))}}, random.Uint32N(4)
+		return op
+	}
+	for range 1 + random.IntN(2) {
+		op.Wants = append(op.Wants, gate.Want{Name: ref(pick(random, "a", "a/b", "a/c", "d")), Mode: gate.Mode(random.IntN(2)), Scope: gate.Scope(random.IntN(2))})
+	}
+	op.Wants = gate.MergeWants(op.Wants)
+	return op
+}

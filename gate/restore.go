@@ -1,0 +1,112 @@
+package gate
+
+import (
+	"errors"
+	"slices"
+	"time"
+)
+
+// A table from a backup, or from the survivor of a lost majority, may lack the last changes (rule 17).
+// Its counters jump past all that the lost cluster can have given out, and it is frozen: it grants
+// nothing, opens no session and lets none expire, until an admin has thawed it.
+
+// Jump is what a restore adds to every counter. A cluster needs 127 days to count that far at
+// 100 000 grants a second, and 8 000 jumps fit below MaxToken.
+const Jump = 1 << 40
+
+// usualLease is how long a thaw waits if the table has no session to judge by.
+const usualLease = 15 * time.Second
+
+// wholeTable stands for the token in the timer of a thaw, which is a lock delay on all names.
+const wholeTable = 0
+
+// Freeze is zero unless the table is frozen.
+type Freeze struct {
+	// Wait is the longest TTL with its lock delay at the time of the restore.
+	Wait time.Duration
+	// Thawing says that grants begin when Wait is over.
+	Thawing bool
+}
+
+// IsFrozen reports whether the table grants nothing.
+func (c Counters) IsFrozen() bool { return c.Freeze.Wait > 0 }
+
+// Thaw ends all sessions of a frozen table as if they had expired. Grants begin after Freeze.Wait, or
+// with Now at once. It changes nothing in a table that is not frozen. Only admins may send it.
+type Thaw struct{ Now bool }
+
+// NoteBackup records that a backup is safely stored. Only admins may send it.
+type NoteBackup struct{}
+
+func (*Thaw) isOp()       {}
+func (*NoteBackup) isOp() {}
+
+// BeginAnew makes the table that of a new cluster. It adds jump to the counters, freezes the table, and
+// drops the waiting requests and the stored answers. It is no command: call it before the table is
+// replicated.
+func (t *Table) BeginAnew(jump uint64) error {
+	c := &t.counters
+	if jump >= MaxToken || c.Token+jump+Jump > MaxToken {
+		return errors.New("the tokens would pass 2^53")
+	}
+	for _, counter := range []*uint64{&c.Token, &c.Number, &c.Ahead, &c.Ending, &c.Restart} {
+		*counter += jump
+	}
+	c.BackupAt, c.Freeze.Thawing = 0, false
+	for _, r := range slices.Collect(t.requestsByNumber.All) {
+		t.dropRequest(r)
+	}
+	for _, x := range slices.Collect(t.sessions.All) {
+		c.Freeze.Wait = max(c.Freeze.Wait, x.TTL+x.LockDelay)
+		t.dropReplies(x.ID.Number)
+		t.endIfIdle(x.ID)
+	}
+	if c.Freeze.Wait == 0 {
+		c.Freeze.Wait = usualLease
+	}
+	return nil
+}
+
+// administer applies an operation that only admins may send.
+func (t *Table) administer(op Op) Result {
+	if !t.policy.IsAdmin(t.caller.User) {
+		return Result{Code: Forbidden}
+	}
+	switch op := op.(type) {
+	case *Thaw:
+		return t.thaw(op)
+	case *NoteBackup:
+		t.counters.BackupAt = t.now
+	case *RaiseLevel:
+		t.counters.Upgrades = max(t.counters.Level(), op.Level) - 1
+	}
+	return Result{Code: Done}
+}
+
+// thaw looks at all sessions in one command, beyond MaxSteps: no grant or keepalive waits for it.
+func (t *Table) thaw(op *Thaw) Result {
+	result, freeze := Result{Code: Done}, &t.counters.Freeze
+	if t.counters.IsFrozen() && !freeze.Thawing {
+		for _, x := range slices.Collect(t.sessions.All) {
+			t.expireSession(x)
+			result.Count++
+		}
+		freeze.Thawing = true
+		t.timer(LockDelay, wholeTable, freeze.Wait)
+	}
+	if op.Now {
+		t.finishThaw()
+	}
+	result.Wait = freeze.Wait
+	return result
+}
+
+// finishThaw lets grants begin. It returns false unless the table was thawing.
+func (t *Table) finishThaw() bool {
+	if !t.counters.Freeze.Thawing {
+		return false
+	}
+	t.counters.Freeze = Freeze{}
+	t.timer(LockDelay, wholeTable, 0)
+	return true
+}

@@ -1,0 +1,74 @@
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+)
+
+const magic = "lockd backup\n"
+
+// ErrDamaged is wrapped by the error for a file that is not as Write has made it.
+var ErrDamaged = errors.New("damaged, cut short, or no backup of lockd")
+
+// Info describes a backup.
+type Info struct {
+	Cluster string `json:"cluster"`
+	// Node has written the backup, with that Version of lockd.
+	Node    string    `json:"node"`
+	Version string    `json:"version"`
+	TakenAt time.Time `json:"taken_at"`
+	// Index is the last log entry in the backup, and Level the one that the log had reached.
+	Index        uint64 `json:"index"`
+	Level        uint32 `json:"level"`
+	HighestToken uint64 `json:"highest_token"`
+	Holds        int    `json:"holds"`
+	Sessions     int    `json:"sessions"`
+	Users        int    `json:"users"`
+}
+
+// Write writes a backup.
+func Write(to io.Writer, info Info, snapshot func(io.Writer) error) error {
+	sum := sha256.New()
+	summed := io.MultiWriter(to, sum)
+	description, err := json.Marshal(info)
+	if err == nil {
+		_, err = fmt.Fprintf(summed, "%s%s\n", magic, description)
+	}
+	if err == nil {
+		err = snapshot(summed)
+	}
+	if err == nil {
+		_, err = to.Write(sum.Sum(nil))
+	}
+	return err
+}
+
+// Read verifies the whole file. The snapshot can be read until the file is closed.
+func Read(file *os.File) (info Info, snapshot io.Reader, err error) {
+	size, err := file.Seek(0, io.SeekEnd)
+	if err != nil {
+		return info, nil, err
+	}
+	size = max(0, size-sha256.Size)
+	sum, stored := sha256.New(), make([]byte, sha256.Size)
+	if _, err := io.Copy(sum, io.NewSectionReader(file, 0, size)); err != nil {
+		return info, nil, err
+	}
+	// What cannot be read does not compare equal.
+	_, _ = file.ReadAt(stored, size)
+	content := bufio.NewReader(io.NewSectionReader(file, 0, size))
+	first, _ := content.ReadSlice('\n')
+	isBackup := string(first) == magic
+	description, _ := content.ReadSlice('\n')
+	if !isBackup || !bytes.Equal(stored, sum.Sum(nil)) || json.Unmarshal(description, &info) != nil {
+		return info, nil, fmt.Errorf("%s is %w; `lockctl snapshot save` makes one", file.Name(), ErrDamaged)
+	}
+	return info, content, nil
+}

@@ -1,0 +1,43 @@
+package backup
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestOnlyAWholeFileIsRead(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "backup")
+	read := func(content []byte) (Info, string, error) {
+		if err := os.WriteFile(path, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		file, _ := os.Open(path)
+		defer file.Close()
+		info, snapshot, err := Read(file)
+		if err != nil {
+			return info, "", err
+		}
+		text, err := io.ReadAll(snapshot)
+		return info, string(text), err
+	}
+	var whole bytes.Buffer
+	if err := Write(&whole, Info{Index: 7}, func(w io.Writer) error { _, err := io.WriteString(w, "the\nstate"); return err }); err != nil {
+		t.Fatal(err)
+	}
+	if info, text, err := read(whole.Bytes()); info.Index != 7 || text != "the\nstate" || err != nil {
+		t.Errorf("read %+v, %q, %v", info, text, err)
+	}
+	for i := range whole.Len() {
+		flipped := bytes.Clone(whole.Bytes())
+		flipped[i] ^= 1
+		for _, content := range [][]byte{flipped, flipped[:i]} {
+			if _, _, err := read(content); !errors.Is(err, ErrDamaged) {
+				t.Fatalf("%q: %v", content, err)
+			}
+		}
+	}
+}

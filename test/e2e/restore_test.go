@@ -1,0 +1,174 @@
+package e2e
+
+import (
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"lockd/api"
+	"lockd/gate"
+	"lockd/test/real"
+)
+
+// endsWith runs a command of lockd on a stopped node, and checks its exit code and its words.
+func endsWith(t *testing.T, n *real.Node, code int, words, command string, args ...string) {
+	t.Helper()
+	n.Command, n.Args = command, args
+	_ = os.Remove(n.Log) // there may be none
+	n.Launch()
+	n.Command, n.Args = "", nil
+	if got := n.ExitCode(); got != code || !n.Said(words) {
+		t.Fatalf("%s: lockd %s %s: exit code %d, want %d and %q", n.Name, command, args, got, code, words)
+	}
+}
+
+// listing has the size and the time of each file below dir.
+func listing(dir string) (text string) {
+	_ = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err == nil {
+			text += fmt.Sprintln(path, info.Size(), info.ModTime())
+		}
+		return err
+	})
+	return text
+}
+
+func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
+	t.Parallel()
+	old, file := real.Start(t, binaries, 3, "--timing-multiplier=3"), filepath.Join(t.TempDir(), "backup")
+	k, ctl := newCaller(t, old), newTool(t, old)
+	kept := k.acquireKey("kept", "first")
+	numbered := api.KeyAcquire{Key: "leased", RunID: "second", Session: k.openSession(time.Hour), Once: api.Once{Seq: 1}}
+	k.post(http.StatusOK, "/v1/keys/acquire", numbered)
+	check := []string{"check", "--backup-age=1h", "--disk-warning=0", "--disk-critical=0", "--read-warning=9s", "--addr", old.Followers()[0].URL}
+	ctl.run(1, check...)
+	ctl.run(0, "snapshot", "save", file, "--addr", old.Followers()[0].URL)
+	ctl.run(0, check...)
+	awaitMetrics(old, old.Leader(), "backup_timestamp_seconds .*e.09")
+	lost := k.acquireKey("lost", "third")
+	status, _ := old.Leader().Status()
+	content, _ := os.ReadFile(file)
+	if err := os.WriteFile(file+".short", content[:len(content)-1], 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ctl.run(0, "snapshot", "inspect", file)
+	ctl.run(1, "snapshot", "inspect", file+".short")
+
+	c := real.New(t, binaries, 3, "--timing-multiplier=3")
+	n1 := c.Nodes[0]
+	if endsWith(t, n1, 1, "cut short", "init", "--from", file+".short"); listing(n1.Dir) != "" {
+		t.Error("a damaged backup has left files")
+	}
+	n1.Command, n1.Args = "init", []string{"--from", file}
+	c.StartAll()
+	n1.Kill()
+	endsWith(t, n1, 1, "has the data of", "init", "--from", file)
+	c.StartAll()
+	k, ctl = newCaller(t, c), newTool(t, c)
+	for _, n := range c.Nodes {
+		for path, body := range map[string]any{"/v1/keys/acquire": numbered, "/v1/sessions/" + numbered.Session + "/keepalive": struct{}{}} {
+			if code, text := post(t, c, n, path, body); code != http.StatusServiceUnavailable || !strings.Contains(string(text), `"frozen"`) {
+				t.Errorf("%s: %s: %s", n.Name, path, text)
+			}
+		}
+		resume, _ := http.NewRequest(http.MethodGet, n.URL+"/v1/events", nil)
+		resume.Header.Set("Last-Event-ID", fmt.Sprint(status.AppliedIndex, "-1"))
+		if answer, err := c.HTTP.Do(resume); err != nil || answer.Body.Close() != nil || answer.StatusCode != http.StatusGone {
+			t.Errorf("%s resumes events of the lost future: %v", n.Name, err)
+		}
+	}
+	ctl.run(2, "check")
+	if _, said := ctl.run(69, "run", "x", "--", "true"); !strings.Contains(said, "lockctl thaw") {
+		t.Errorf("run says %s", said)
+	}
+	if _, said := ctl.run(0, "thaw", "--now"); !strings.Contains(said, "leased") || !strings.Contains(said, "does not know") {
+		t.Errorf("thaw says %s", said)
+	}
+	k.post(http.StatusNotFound, "/v1/keys/acquire", numbered)
+	if next := k.acquireKey("leased", "fourth"); next.Token != lost.Token+gate.Jump || k.key("kept").Holders[0].Token != kept.Token {
+		t.Errorf("token %d follows %d, and kept is %+v", next.Token, lost.Token, k.key("kept"))
+	}
+	c.AwaitEqualTables(10*time.Second, c.Nodes...)
+}
+
+func TestOldMembersStopAfterARecovery(t *testing.T) {
+	t.Parallel()
+	c := real.Start(t, binaries, 3, "--timing-multiplier=2")
+	n1, others, k := c.Nodes[0], c.Nodes[1:], newCaller(t, c)
+	k.acquireKey("kept", "first")
+	k.openSession(4 * time.Second)
+	c.AwaitEqualTables(10*time.Second, c.Nodes...)
+	n1.Kill()
+	before := listing(n1.Dir)
+	others[0].Kill()
+	endsWith(t, n1, 1, "answers at "+others[1].PeerAddr, "recover", "--apply")
+	others[1].Kill()
+	if endsWith(t, n1, 0, "with 1 holds", "recover"); listing(n1.Dir) != before {
+		t.Error("the directory has changed without --apply")
+	}
+	n1.Command, n1.Args = "recover", []string{"--apply"}
+	n1.Start()
+	c.AwaitReady(n1)
+	recovered, _ := n1.Status()
+	for _, n := range others {
+		log := listing(filepath.Join(n.Dir, "raft.db"))
+		if endsWith(t, n, 1, "lockd join", ""); listing(filepath.Join(n.Dir, "raft.db")) != log {
+			t.Errorf("%s has opened its votes", n.Name)
+		}
+	}
+	if now, _ := n1.Status(); now.StateHash != recovered.StateHash || !now.Frozen || now.AppliedIndex < gate.Jump {
+		t.Errorf("n1 went from %+v to %+v", recovered, now)
+	}
+	n1.Kill()
+	n1.Command, n1.Args = "", nil
+	for _, n := range others { // they remember
+		endsWith(t, n, 1, "gone on without this node", "")
+		if err := os.RemoveAll(n.Dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.StartAll()
+	thawed := time.Now()
+	newTool(t, c).run(0, "thaw")
+	c.Leader().Kill()
+	c.Await(time.Minute, "grants begin", func() bool { s, err := c.Leader().Status(); return err == nil && !s.Frozen })
+	k = k.only(c.Leader())
+	if took := time.Since(thawed); took < 4*time.Second || k.acquireKey("new", "r").Token < gate.Jump || k.key("kept").HolderRunID != "first" {
+		t.Errorf("grants began after %v, and kept is %+v", took, k.key("kept"))
+	}
+}
+
+func TestRecoverMayBeKilledAtEachWrite(t *testing.T) {
+	t.Parallel()
+	real.NeedRoot(t, "disk", "strace")
+	c := real.Start(t, binaries, 1)
+	n, k := c.Nodes[0], newCaller(t, c)
+	token := k.acquireKey("kept", "first").Token
+	writes := rand.Perm(14)
+	if !tryAll() {
+		writes = writes[:2]
+	}
+	for _, write := range writes {
+		n.Kill()
+		n.Command, n.Args = "recover", []string{"--apply"}
+		n.Prefix = []string{"strace", "-D", "-f", "-o/dev/null", "-etrace=fsync", fmt.Sprint("-einject=fsync:signal=KILL:when=", write+1)}
+		n.Launch()
+		c.Await(time.Minute, "recover ends or serves", func() bool { return !n.Running() || n.Ready() })
+		t.Logf("write %d: killed: %t", write+1, !n.Running())
+		if n.Prefix = nil; n.Running() {
+			_ = syscall.Kill(n.PID(), syscall.SIGKILL) // unless strace has been faster
+			n.ExitCode()
+		}
+		c.StartAll()
+		if k.key("kept").Holders[0].Token != token {
+			t.Fatalf("killed at write %d: %+v", write+1, k.key("kept"))
+		}
+	}
+}
