@@ -17,7 +17,7 @@ PEERSFLAGS  ?=
 PROCESSES = ./test/e2e ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
 
 .DEFAULT_GOAL := help
-.PHONY: help build man cluster demo test race load attack members browser browser-deps metrics-deps http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
+.PHONY: help build man cluster demo test race load attack operations members browser browser-deps metrics-deps http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
 	bench bench-test bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
 
 help: ## list the targets
@@ -64,7 +64,11 @@ load: ## run 200 000 acquires and releases against nodes with the race detector
 attack: ## measure what other clients notice of all attacks (Linux, 20 minutes; ATTACK=typical: 7)
 	LOCKD_ATTACK=$(ATTACK) $(GO) test -count=1 -v -timeout 3h -run TestEveryAttack ./test/attack
 
-members: disk-deps ## kill nodes at each write of init and join, and empty directories in every order (root)
+operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 2 minutes)
+	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
+	LOCKD_OPERATIONS=all $(GO) test -count=1 -parallel 3 $(TESTFLAGS) -run TestOperations ./test/fault
+
+members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
 	LOCKD_MEMBERS=all $(GO) test -count=1 -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
 
 browser: browser-deps ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR keeps pictures)

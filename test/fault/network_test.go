@@ -139,6 +139,6 @@ func removeOrphans(tb testing.TB) {
 		if _, err := os.Stat(fmt.Sprintf("/proc/%d", pid)); err == nil {
 			continue
 		}
-		(&network{nodes: 3, prefix: fmt.Sprintf("lk%d", pid)}).remove()
+		(&network{nodes: 5, prefix: fmt.Sprintf("lk%d", pid)}).remove()
 	}
 }

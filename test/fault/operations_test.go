@@ -1,0 +1,147 @@
+package fault
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"lockd/test/real"
+)
+
+// around has what the test runs before and after the commands of a section, as lines of that page.
+// A line with "?" in place of "$" is repeated until it succeeds.
+var around = map[string]struct{ before, after string }{
+	"Install":           {after: `n1$ lockctl key acquire kept --run-id first`},
+	"Add machines":      {after: `n5? lockctl status 2>&1 | grep '5 of 5 voters'`},
+	"Replace a machine": {before: `n3$ systemctl stop lockd`},
+	"Move to new addresses": {
+		before: `n3$ ip addr del 10.0.0.3/24 dev eth0 && ip addr add 10.0.0.13/24 dev eth0`,
+		after:  `n1$ lockctl member list | grep 10.0.0.13:7411`,
+	},
+	"Upgrade":                {before: `n1$ ln -sf $NEXT bin/lockd`, after: `n2$ test $(lockctl status | grep -c next-) = 3`},
+	"Rotate the cluster key": {after: `n4$ lockctl --credentials ci.lockd run prod/x -- true`},
+	"Rotate certificates": {
+		before: `n2$ for x in first node; do openssl req -x509 -newkey ed25519 -nodes -subj /CN=$x -addext subjectAltName=IP:10.0.0.2 -keyout $x.key -out $x.crt; done
+			n2$ for x in crt key; do install -o lockd first.$x /etc/lockd/node.$x; done
+			n2$ sed -i 's/^#tls-/tls-/' /etc/lockd/lockd.yaml && lockd restart`,
+		after: `n4? curl -f --noproxy '*' --cacert node.crt https://10.0.0.2:7410/readyz`,
+	},
+	"Lose the quorum": {before: `n2,n3$ systemctl stop lockd`, after: `n1$ lockctl thaw --now
+		n4$ lockctl --credentials ci.lockd run prod/x -- sh -c 'test $LOCKD_FENCE -gt $((1 << 40))'`},
+	"Restore": {before: `n1,n2,n3$ systemctl stop lockd; rm -r /var/lib/lockd`, after: `n1$ lockctl thaw --now
+		n4$ lockctl --credentials ci.lockd run prod/x -- sh -c 'test $LOCKD_FENCE -gt $((2 << 40))'`},
+}
+
+// machine is a shell in namespaces of its own. All that it has started ends with it.
+type machine struct {
+	in  io.Writer
+	out *bufio.Reader
+}
+
+// site is five machines. They share their working directory, which stands for copying files.
+type site struct {
+	t        *testing.T
+	net      *network
+	machines map[string]*machine
+	// joinLines were printed and not run yet.
+	joinLines []string
+}
+
+func newSite(t *testing.T) *site {
+	s := &site{t: t, net: newNetwork(t, 5), machines: make(map[string]*machine)}
+	home, next := t.TempDir(), buildNextLevel(t)
+	for i := range s.net.nodes {
+		name := fmt.Sprint("n", i+1)
+		cmd := exec.Command("ip", "netns", "exec", s.net.space(i), "unshare", "--mount-proc", "--pid", "--kill-child",
+			"bash", filepath.Join(real.Root(), "test/fault/testdata/machine.sh"))
+		cmd.Dir, cmd.Stderr, cmd.SysProcAttr = home, os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "NEXT=" + next, "LOCKD_TIMING_MULTIPLIER=3"}
+		in, _ := cmd.StdinPipe()
+		out, _ := cmd.StdoutPipe()
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		s.machines[name] = &machine{in, bufio.NewReader(out)}
+		t.Cleanup(func() {
+			if log, _ := s.machines[name].run("journalctl | tail"); t.Failed() {
+				t.Logf("%s:\n%s", name, log)
+			}
+			_ = in.Close()
+			_ = cmd.Wait()
+		})
+	}
+	s.run(fmt.Sprintf("n1$ mkdir bin && ln -s %s %s bin && ln -s %s/packaging .", binaries.Lockd(), binaries.Lockctl(), real.Root()))
+	return s
+}
+
+func (m *machine) run(command string) (output string, ok bool) {
+	fmt.Fprintf(m.in, "(%s\n) </dev/null 2>&1; printf ' %%d\\0' $?\n", command)
+	output, _ = m.out.ReadString(0)
+	return strings.CutSuffix(output, " 0\x00")
+}
+
+var (
+	promptedLine = regexp.MustCompile(`(?m)^\s*(n[\dn,]+)([$?]) (.*)$`)
+	joinLine     = regexp.MustCompile(`sudo lockd join \S+ \S+`)
+)
+
+// run runs each line with a prompt on the machines that the prompt names.
+func (s *site) run(lines string) {
+	for _, line := range promptedLine.FindAllStringSubmatch(strings.ReplaceAll(lines, "10.0.0.", s.net.subnet+"."), -1) {
+		for name := range strings.SplitSeq(line[1], ",") {
+			command, output, ok := line[3], "", false
+			if joinLine.MatchString(command) {
+				command, s.joinLines = s.joinLines[0], s.joinLines[1:]
+			}
+			end := time.Now().Add(30 * time.Second)
+			real.Await(s.t, 3*time.Minute, command, func() bool {
+				output, ok = s.machines[name].run(command)
+				return ok || line[2] == "$" || time.Now().After(end)
+			})
+			if s.t.Logf("%s$ %s\n%s", name, command, output); !ok {
+				s.t.FailNow()
+			}
+			if printed := joinLine.FindAllString(output, -1); !strings.Contains(command, "journalctl") {
+				s.joinLines = append(s.joinLines, printed...)
+			}
+		}
+	}
+}
+
+func TestOperationsPageWorksFromTopToBottom(t *testing.T) {
+	needOperations(t)
+	needNamespaces(t)
+	page, err := os.ReadFile(filepath.Join(real.Root(), "docs/OPERATIONS.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, unused := newSite(t), maps.Clone(around)
+	for section := range strings.SplitSeq(string(page), "\n## ") {
+		title, _, _ := strings.Cut(section, "\n")
+		if !promptedLine.MatchString(section) {
+			continue
+		}
+		delete(unused, title)
+		s.run(around[title].before)
+		began := time.Now()
+		s.run(section)
+		if title != "Add machines" {
+			s.run("n1,n2,n3? lockctl status 2>&1 | grep '3 of 3 voters'")
+		}
+		t.Logf("== %s: %v", title, time.Since(began))
+		s.run(around[title].after + "\nn3$ lockctl key get kept | grep first")
+	}
+	if len(unused) > 0 {
+		t.Errorf("the page lacks commands for %q", slices.Collect(maps.Keys(unused)))
+	}
+}
