@@ -10,11 +10,14 @@ import (
 	"lockd/fsm"
 )
 
+// Backup is one version of all that is replicated.
+type Backup = fsm.State
+
 // Backup returns a state with everything that was answered anywhere in the cluster before the call.
 // Writing it delays no command. The errors are those of Read.
-func (n *Node) Backup(ctx context.Context) (fsm.State, error) {
+func (n *Node) Backup(ctx context.Context) (Backup, error) {
 	if err := n.CatchUp(ctx); err != nil {
-		return fsm.State{}, err
+		return Backup{}, err
 	}
 	return n.fsm.State(), nil
 }

@@ -66,7 +66,7 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "log", "log/slog"},
 	},
 	"transport/httpapi": {
-		inside:  []string{"api", "cluster", "fsm", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken, waitgroup},
+		inside:  []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken, waitgroup},
 		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket"},
 		never:   []string{"log/slog"},
 	},

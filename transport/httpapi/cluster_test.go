@@ -16,6 +16,7 @@ import (
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/gate"
 	"lockd/transport/httpapi"
 )
 
@@ -31,6 +32,7 @@ func TestTheStatusDescribesTheCluster(t *testing.T) {
 		}
 		if len(status.Members) != 1 || status.Members[0] != (api.Member{
 			ID: "n1", MemberID: memberID, ClientURL: "http://n1.test", Suffrage: "voter", State: "voter", Healthy: true, Role: "leader", Term: status.Term, Version: status.Version,
+			MaxLevel: gate.MaxLevel,
 		}) {
 			t.Errorf("%+v", status.Members)
 		}

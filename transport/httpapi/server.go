@@ -18,7 +18,6 @@ import (
 
 	"lockd/api"
 	"lockd/cluster"
-	"lockd/fsm"
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
@@ -62,7 +61,7 @@ type Node interface {
 	// ChangeUsers applies a command for the registry of users.
 	ChangeUsers(ctx context.Context, cmd *access.Command) (access.Result, error)
 	// Backup returns a linearizable version of all that is replicated.
-	Backup(ctx context.Context) (fsm.State, error)
+	Backup(ctx context.Context) (cluster.Backup, error)
 	// Events is the log of changes applied on this node.
 	Events() *cluster.EventLog
 }
