@@ -10,14 +10,19 @@ type KeyAcquire struct {
 	// them.
 	Session string   `json:"session,omitzero"`
 	TTL     Duration `json:"ttl,omitzero"`
-	// Limit is the number of runs that can hold the key. Zero means the present limit of
-	// the key, or 1 if the key is free.
+	// Limit is the number of runs that may hold the key while this one does. Zero means 1, or
+	// the limit with which the run holds it already.
 	Limit uint32 `json:"limit,omitzero"`
 	// Wait is how long the request may wait in the queue. Zero means not at all.
 	Wait Duration `json:"wait,omitzero"`
 	// Persistent holds belong to no session: they stay until they are released. Session or
 	// TTL is then for the waiting request alone.
 	Persistent bool `json:"persistent,omitzero"`
+	// Latest ends the user's older waiting request with Latest for the same names. It needs Wait,
+	// Session and Seq.
+	Latest bool `json:"latest,omitzero"`
+	// MinHold keeps what is granted closed for that long after the grant, even if the hold ends sooner.
+	MinHold Duration `json:"min_hold,omitzero"`
 	// Poll limits how long the server holds back one answer. Nil means DefaultPoll.
 	Poll   *Duration `json:"poll,omitzero"`
 	Reason string    `json:"reason,omitzero"`
@@ -34,6 +39,8 @@ type KeyAcquired struct {
 	Reentrant  bool      `json:"reentrant"`
 	AcquiredAt time.Time `json:"acquired_at"`
 	Limit      uint32    `json:"limit"`
+	// Slot is the lowest number, from 0, that no other holder had.
+	Slot uint32 `json:"slot"`
 }
 
 // KeyRelease is the body of POST /v1/keys/release.
@@ -69,7 +76,7 @@ type KeyBreak struct {
 // BrokenAnswer is the 200 answer to KeyBreak and LockBreak.
 type BrokenAnswer struct {
 	Result Result `json:"result"`
-	// RunID is the run that held it. It is empty if the break ended a lock delay.
+	// RunID is the run that held it.
 	RunID string `json:"run_id"`
 	Token uint64 `json:"token"`
 }
@@ -81,6 +88,7 @@ type KeyState struct {
 	Occupied    bool   `json:"occupied"`
 	HolderRunID string `json:"holder_run_id,omitzero"`
 	HoldersAndWaiters
+	// Limit is the lowest of the holders' limits, or 1.
 	Limit uint32 `json:"limit"`
 }
 

@@ -26,6 +26,11 @@ type LockAcquire struct {
 	// Persistent holds belong to no session: they stay until they are released. Session or
 	// TTL is then for the waiting request alone.
 	Persistent bool `json:"persistent,omitzero"`
+	// Latest ends the user's older waiting request with Latest for the same names. It needs Wait,
+	// Session and Seq.
+	Latest bool `json:"latest,omitzero"`
+	// MinHold keeps what is granted closed for that long after the grant, even if the hold ends sooner.
+	MinHold Duration `json:"min_hold,omitzero"`
 	// Poll limits how long the server holds back one answer. Nil means DefaultPoll.
 	Poll   *Duration `json:"poll,omitzero"`
 	Reason string    `json:"reason,omitzero"`

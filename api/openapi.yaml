@@ -355,6 +355,65 @@ paths:
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/terraform/lock:
+    post:
+      tags: [locks]
+      operationId: terraformLock
+      summary: Lock a reference for Terraform's http backend
+      parameters:
+        - {name: ref, in: query, required: true, schema: {$ref: '#/components/schemas/Reference'}}
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/TerraformLock'}
+      responses:
+        "200":
+          description: Locked until it is unlocked or broken
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/LockAcquired'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+        "423":
+          description: Locked by another run
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/TerraformLock'}
+  /v1/terraform/unlock:
+    post:
+      tags: [locks]
+      operationId: terraformUnlock
+      summary: Unlock a reference for Terraform's http backend
+      parameters:
+        - {name: ref, in: query, required: true, schema: {$ref: '#/components/schemas/Reference'}}
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/TerraformLock'}
+      responses:
+        "200":
+          description: Unlocked
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/LockReleased'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/Refused'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/history:
     get:
       tags: [locks]
@@ -1608,7 +1667,7 @@ components:
           schema:
             allOf:
               - {$ref: '#/components/schemas/Problem'}
-              - {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused]}}}
+              - {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, stale_request, seq_reused]}}}
     TooOld:
       description: 'too_old: the events asked for are gone'
       headers: *headers
@@ -1688,6 +1747,7 @@ components:
     Seq: {type: integer, minimum: 1, description: 'The number of this command in its session, from 1. The cluster applies a command once, however often you send it'}
     Acked: {type: integer, minimum: 0, description: You have seen the answers to all seqs up to this one}
     Done: {type: array, maxItems: 4096, items: {type: integer, minimum: 1}, description: Later seqs whose answers you have seen}
+    Slot: {type: integer, minimum: 0, description: The lowest number that no other holder of the key had. It is below the limit}
     Reason: {type: string, maxLength: 512}
     Empty: {type: object, additionalProperties: false}
     Readiness:
@@ -1713,7 +1773,7 @@ components:
         end: {type: string, enum: [expired, broken]}
     HoldFields:
       type: object
-      description: "What a run holds. run_id is absent during a lock delay, scope for keys, and expires_in_ms if the leader did not answer"
+      description: "What a run holds. run_id is absent while a lock delay or min_hold keeps the name closed, scope for keys, limit and slot for references, and expires_in_ms if the leader did not answer"
       required: [token, mode, acquired_at, held_ms, client]
       properties:
         user: {$ref: '#/components/schemas/Owner'}
@@ -1727,7 +1787,10 @@ components:
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/Client'}
         expires_in_ms: {$ref: '#/components/schemas/Milliseconds'}
-        ended: {type: string, enum: [expired, broken]}
+        ended: {type: string, enum: [released, closed, expired, broken]}
+        limit: {type: integer, minimum: 1}
+        slot: {$ref: '#/components/schemas/Slot'}
+        min_hold_until: {$ref: '#/components/schemas/Time'}
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
       unevaluatedProperties: false
@@ -1739,6 +1802,8 @@ components:
       properties:
         reason: {type: string, description: The first 128 bytes. GET /v1/runs has all}
         ref: {type: string, description: Only in waiting_above}
+        limit: {type: integer, minimum: 1}
+        latest: {type: boolean}
         hidden: {$ref: '#/components/schemas/Hidden'}
         blocked_by_users: {type: array, items: {type: string}, description: 'The user of each run in blocked_by. Absent if all are nobody'}
         user: {$ref: '#/components/schemas/Owner'}
@@ -1777,6 +1842,8 @@ components:
         ttl: {$ref: '#/components/schemas/Duration', description: 'The lock ends this long after its last keepalive. Send one every third of this time'}
         wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may stand in the queue. Without it, the answer to a taken lock is `occupied`'}
         persistent: {type: boolean, default: false, description: 'The hold belongs to no session and stays until it is released or broken. session or ttl is then for the waiting request alone.'}
+        latest: {type: boolean, default: false, description: 'Once queued, the request ends your older waiting one that said latest and has the same names. That is answered `superseded`. Needs wait, session and seq'}
+        min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends sooner after its first grant, what it held exclusively, or its slot, stays closed to every run for the rest'}
         poll: {$ref: '#/components/schemas/Duration', description: 'After this time the answer is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
         reason: {$ref: '#/components/schemas/Reason'}
     KeyAcquire:
@@ -1786,10 +1853,10 @@ components:
       unevaluatedProperties: false
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
-        limit: {type: integer, minimum: 1, maximum: 10000}
+        limit: {type: integer, minimum: 1, maximum: 10000, description: 'How many runs may hold the key while this one does. If absent: 1, or the limit with which the run holds it already'}
     KeyAcquired:
       type: object
-      required: [result, key, run_id, token, reentrant, acquired_at, limit]
+      required: [result, key, run_id, token, reentrant, acquired_at, limit, slot]
       additionalProperties: false
       properties:
         result: {const: acquired}
@@ -1800,6 +1867,7 @@ components:
         reentrant: {type: boolean}
         acquired_at: {$ref: '#/components/schemas/Time'}
         limit: {type: integer, minimum: 1}
+        slot: {$ref: '#/components/schemas/Slot'}
         previous: {$ref: '#/components/schemas/Previous'}
     KeyRelease:
       type: object
@@ -1862,7 +1930,7 @@ components:
         holder_count: {$ref: '#/components/schemas/HolderCount'}
         waiter_count: {$ref: '#/components/schemas/WaiterCount'}
         next: {type: string}
-        limit: {type: integer, minimum: 1}
+        limit: {type: integer, minimum: 1, description: The lowest limit of a holder}
     KeyList:
       type: object
       description: 'Sorted by name. Send `next` as `after` to get the next page'
@@ -1913,6 +1981,15 @@ components:
         reentrant: {type: boolean}
         locks: {type: array, items: {$ref: '#/components/schemas/LockGrant'}}
         acquired_at: {$ref: '#/components/schemas/Time'}
+    TerraformLock:
+      type: object
+      required: [ID]
+      description: Other fields are ignored
+      properties:
+        ID: {$ref: '#/components/schemas/RunId'}
+        Operation: {type: string}
+        Who: {type: string}
+        Created: {type: string, format: date-time}
     LockGive:
       type: object
       required: [ref]
@@ -2537,7 +2614,7 @@ components:
         - {if: {properties: {status: {const: 403}}}, then: {properties: {code: {enum: [forbidden]}}}}
         - {if: {properties: {status: {const: 404}}}, then: {properties: {code: {enum: [session_not_found, user_not_found, not_found]}}}}
         - {if: {properties: {status: {const: 405}}}, then: {properties: {code: {enum: [method_not_allowed]}}}}
-        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused, members_refused, users_refused, upgrade_refused]}}}}
+        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, stale_request, seq_reused, members_refused, users_refused, upgrade_refused]}}}}
         - {if: {properties: {status: {const: 410}}}, then: {properties: {code: {enum: [too_old]}}}}
         - {if: {properties: {status: {const: 413}}}, then: {properties: {code: {enum: [too_large]}}}}
         - {if: {properties: {status: {const: 415}}}, then: {properties: {code: {enum: [unsupported_media_type]}}}}
@@ -2557,7 +2634,7 @@ components:
         title: {type: string, minLength: 1}
         status: {type: integer, enum: [400, 401, 403, 404, 405, 409, 410, 413, 415, 426, 429, 431, 500, 503]}
         detail: {type: string, minLength: 1, description: What is wrong and what to do about it}
-        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
+        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
         retryable: {type: boolean, description: Whether the same request may succeed if sent again}
         applied: {type: string, enum: ["no", unknown]}
         result: {type: string, enum: [occupied, not_held, deadlock]}
@@ -2572,4 +2649,5 @@ components:
         attempting_run_id: {$ref: '#/components/schemas/RunId'}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
         cycle: {type: array, items: {$ref: '#/components/schemas/RunId'}, description: Each run waits for the next. A repeated command is answered without it if the runs no longer wait for each other.}
-        limit: {type: integer, minimum: 1, description: The limit that the key has now}
+        limit: {type: integer, minimum: 1, description: The limit with which the run holds the key}
+        superseded_by: {$ref: '#/components/schemas/RunId', description: The run of the newer request}

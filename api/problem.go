@@ -18,6 +18,7 @@ const (
 	CodeDeadlock             Code = "deadlock"
 	CodeAlreadyWaiting       Code = "already_waiting"
 	CodeLimitMismatch        Code = "limit_mismatch"
+	CodeSuperseded           Code = "superseded"
 	CodeStaleRequest         Code = "stale_request"
 	CodeSeqReused            Code = "seq_reused"
 	CodeMembersRefused       Code = "members_refused"
@@ -67,7 +68,8 @@ var codes = map[Code]codeFacts{
 	CodeNotHeld:              {409, "Not held by this run", false, AppliedNo},
 	CodeDeadlock:             {409, "Waiting would close a cycle", false, AppliedNo},
 	CodeAlreadyWaiting:       {409, "The run waits for another request", false, AppliedNo},
-	CodeLimitMismatch:        {409, "The key is in use with another limit", false, AppliedNo},
+	CodeLimitMismatch:        {409, "The run holds the key with a higher limit", false, AppliedNo},
+	CodeSuperseded:           {409, "A newer request waits instead", false, AppliedNo},
 	CodeStaleRequest:         {409, "The answer to this seq was acknowledged", false, AppliedNo},
 	CodeSeqReused:            {409, "The seq was used with another body", false, AppliedNo},
 	CodeMembersRefused:       {409, "The members cannot change like this", false, AppliedNo},
@@ -149,8 +151,10 @@ type Problem struct {
 	Cycle []string `json:"cycle,omitzero"`
 	// Hidden says that Cycle is left out, because it leads through names that the caller may not read.
 	Hidden bool `json:"hidden,omitzero"`
-	// Limit is the present limit of a key, for limit_mismatch.
+	// Limit is that of the run's hold, for limit_mismatch.
 	Limit uint32 `json:"limit,omitzero"`
+	// SupersededBy is the run of the newer request.
+	SupersededBy string `json:"superseded_by,omitzero"`
 }
 
 // NewProblem returns a problem with this code and detail.

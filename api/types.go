@@ -69,9 +69,9 @@ type Once struct {
 
 // Hold is one run's hold on one name.
 type Hold struct {
-	// User owns the run. It is absent without a token, and during a lock delay.
+	// User owns the run. It is absent without a token.
 	User string `json:"user,omitzero"`
-	// RunID is empty during a lock delay.
+	// RunID is empty if the hold has ended, and a lock delay or MinHold keeps the name closed.
 	RunID   string `json:"run_id,omitzero"`
 	Session string `json:"session,omitzero"`
 	Token   uint64 `json:"token"`
@@ -85,8 +85,13 @@ type Hold struct {
 	// ExpiresInMS is the rest of the session's lease. It is absent without a session, and
 	// if the leader did not answer.
 	ExpiresInMS *int64 `json:"expires_in_ms,omitzero"`
-	// Ended says how the last run's hold ended, during a lock delay.
+	// Ended says how the last run's hold ended, if the name is closed.
 	Ended End `json:"ended,omitzero"`
+	// Limit and Slot are absent for references.
+	Limit uint32  `json:"limit,omitzero"`
+	Slot  *uint32 `json:"slot,omitzero"`
+	// MinHoldUntil is absent without MinHold, and when that is over.
+	MinHoldUntil time.Time `json:"min_hold_until,omitzero"`
 }
 
 // HoldersAndWaiters is one page of the holders and of the waiting requests of a name.
@@ -110,6 +115,9 @@ type Wait struct {
 	Mode    Mode   `json:"mode"`
 	// Scope is absent for keys.
 	Scope Scope `json:"scope,omitzero"`
+	// Limit is absent for references.
+	Limit  uint32 `json:"limit,omitzero"`
+	Latest bool   `json:"latest,omitzero"`
 	// Position in the queue, from 1.
 	Position uint32 `json:"position"`
 	WaitedMS int64  `json:"waited_ms"`

@@ -106,6 +106,7 @@ const (
 	ErrDeadlock        = codeError(api.CodeDeadlock)
 	ErrAlreadyWaiting  = codeError(api.CodeAlreadyWaiting)
 	ErrLimitMismatch   = codeError(api.CodeLimitMismatch)
+	ErrSuperseded      = codeError(api.CodeSuperseded)
 	ErrStaleRequest    = codeError(api.CodeStaleRequest)
 	ErrSeqReused       = codeError(api.CodeSeqReused)
 	ErrMembersRefused  = codeError(api.CodeMembersRefused)

@@ -28,6 +28,7 @@ type guardState struct {
 	s        *session
 	run      string
 	isKey    bool
+	slot     int
 	holds    []*hold
 	previous *api.Previous
 	ctx      context.Context
@@ -41,10 +42,10 @@ type guardState struct {
 
 // newGuard returns the guard of granted names. The caller must hold s.mu, and the session
 // must not have ended.
-func (s *session) newGuard(ctx context.Context, r *lockRequest, grants []api.LockGrant) *Guard {
-	g := &guardState{s: s, run: r.run, isKey: r.isKey, released: make(chan struct{})}
+func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired) *Guard {
+	g := &guardState{s: s, run: r.run, isKey: r.isKey, slot: granted.slot, released: make(chan struct{})}
 	g.ctx, g.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
-	for _, grant := range grants {
+	for _, grant := range granted.locks {
 		h := s.hold(holdName{run: r.run, isKey: r.isKey, name: grant.Ref})
 		h.guards++
 		h.token = max(h.token, grant.Token)
@@ -96,6 +97,9 @@ func (g *Guard) Tokens() map[string]uint64 {
 	}
 	return tokens
 }
+
+// Slot returns a number from 0 to below the Limit that no other holder of the key has. It is 0 for references.
+func (g *Guard) Slot() int { return g.state.slot }
 
 // Previous says who held the lock last, if that hold expired or was broken. What the lock
 // protects may then be in a bad state. Otherwise Previous returns nil.

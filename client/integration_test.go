@@ -130,8 +130,8 @@ func TestASemaphoreAdmitsAtMostItsLimit(t *testing.T) {
 		t.Errorf("%d inside", n)
 	}
 	defer release(t, must[*client.Guard](t)(c.AcquireKey(ctx, "semaphore", client.Limit(limit))))
-	if _, err := c.AcquireKey(ctx, "semaphore", client.Limit(2)); !errors.Is(err, client.ErrLimitMismatch) {
-		t.Errorf("error %v, want ErrLimitMismatch", err)
+	if _, err := c.AcquireKey(ctx, "semaphore", client.NoWait()); !errors.Is(err, client.ErrOccupied) {
+		t.Errorf("error %v, want ErrOccupied: without a limit a run is alone", err)
 	}
 }
 

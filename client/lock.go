@@ -88,6 +88,9 @@ func (r *lockRequest) remainingWait(ctx context.Context, began time.Time) time.D
 // canRepeat reports whether an acquire that failed with err can start again: because its
 // session ended, or because maxWait was over before ctx.
 func (r *lockRequest) canRepeat(err error) bool {
+	if r.latest {
+		return false
+	}
 	if errors.Is(err, errSessionOver) {
 		return true
 	}
@@ -108,13 +111,13 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	s.mu.Lock()
 	losses := s.losses
 	s.mu.Unlock()
-	grants, err := s.sendAcquire(ctx, r, wait)
+	granted, err := s.sendAcquire(ctx, r, wait)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var guard *Guard
 	if err == nil && s.ctx.Err() == nil {
-		guard = s.newGuard(ctx, r, grants)
+		guard = s.newGuard(ctx, r, granted)
 		if s.losses != losses {
 			s.requestAudit() // the last audit did not know of these holds
 		}
@@ -138,17 +141,23 @@ func mayBeGranted(err error) bool {
 // sendAcquire sends an acquire until it is granted in this session. A late copy of a
 // request that the same run has sent in an earlier session can move the waiting request
 // to that session. Asking again moves what was granted to this one.
-func (s *session) sendAcquire(ctx context.Context, r *lockRequest, wait time.Duration) ([]api.LockGrant, error) {
+func (s *session) sendAcquire(ctx context.Context, r *lockRequest, wait time.Duration) (acquired, error) {
 	for {
-		grants, session, err := s.sendAcquireOnce(ctx, r, wait)
-		if err != nil || session == s.id || session == "" {
-			return grants, err
+		granted, err := s.sendAcquireOnce(ctx, r, wait)
+		if err != nil || granted.session == s.id || granted.session == "" {
+			return granted, err
 		}
 	}
 }
 
-// sendAcquireOnce returns what was granted, and in which session.
-func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time.Duration) ([]api.LockGrant, string, error) {
+// acquired is the answer to an acquire of a key or of references.
+type acquired struct {
+	locks   []api.LockGrant
+	session string
+	slot    int
+}
+
+func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time.Duration) (acquired, error) {
 	poll := api.Duration(s.c.config.Poll)
 	held := min(wait, s.c.config.Poll)
 	if r.isKey {
@@ -156,21 +165,23 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 			return api.KeyAcquire{
 				Key: r.key, RunID: r.run, Session: s.id, Limit: r.limit,
 				Wait: api.Duration(wait), Poll: &poll, Reason: r.reason, Once: once,
+				Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
 			}
 		})
 		if err != nil {
-			return nil, "", err
+			return acquired{}, err
 		}
-		return []api.LockGrant{{Ref: granted.Key, Grant: granted.Grant}}, granted.Session, nil
+		return acquired{[]api.LockGrant{{Ref: granted.Key, Grant: granted.Grant}}, granted.Session, int(granted.Slot)}, nil
 	}
 	granted, err := command[api.LockAcquired](ctx, s, "/v1/locks/acquire", held, func(once api.Once) any {
 		return api.LockAcquire{
 			Refs: r.refs, RunID: r.run, Session: s.id,
 			Wait: api.Duration(wait), Poll: &poll, Reason: r.reason, Once: once,
+			Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
 		}
 	})
 	if err != nil {
-		return nil, "", err
+		return acquired{}, err
 	}
-	return granted.Locks, granted.Session, nil
+	return acquired{locks: granted.Locks, session: granted.Session}, nil
 }

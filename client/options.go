@@ -36,9 +36,19 @@ func NoWait() Option { return Wait(0) }
 // Reason is shown to users who ask who holds the lock.
 func Reason(text string) Option { return func(r *lockRequest) { r.reason = text } }
 
-// Limit lets n runs hold a key at the same time. All calls for one key must use the same
-// limit; the others fail with ErrLimitMismatch. References ignore it.
+// Limit lets n runs hold a key while this one does, as far as they allow it, too. The default is 1.
+// A run that holds the key with a higher limit gets ErrLimitMismatch. References ignore it.
 func Limit(n uint32) Option { return func(r *lockRequest) { r.limit = n } }
+
+// Latest lets only the newest call wait. An older one of the same user, with Latest and the same names,
+// fails with ErrSuperseded. A call that loses its place in the queue fails, too, because it
+// would come back as the newest.
+func Latest() Option { return func(r *lockRequest) { r.latest = true } }
+
+// MinHold keeps an exclusive lock, or the slot of a key, closed to every run until d after the grant, even if
+// it is released or this process dies. That includes a grant that comes as the call is cancelled.
+// d is at most 24 hours.
+func MinHold(d time.Duration) Option { return func(r *lockRequest) { r.minHold = d } }
 
 // TTL uses a session with that TTL in place of Config.TTL. All locks of a client with
 // the same TTL share one session.
@@ -54,12 +64,14 @@ type lockRequest struct {
 	key   string
 	refs  []Ref
 
-	run    string
-	mode   api.Mode  // for refs without one
-	scope  api.Scope // for refs without one
-	limit  uint32
-	reason string
-	ttl    time.Duration
+	run     string
+	mode    api.Mode  // for refs without one
+	scope   api.Scope // for refs without one
+	limit   uint32
+	reason  string
+	ttl     time.Duration
+	latest  bool
+	minHold time.Duration
 	// wait is used if waitLimited is set.
 	wait        time.Duration
 	waitLimited bool

@@ -12,13 +12,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// startTimers starts every timer of the table with its full duration. Entries that
+// startTimers starts every timer of the table. Entries that
 // are applied meanwhile wait in setTimers.
 func (l *leaderState) startTimers() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	view, _ := l.node.fsm.View()
-	l.timers = timekeeper.New(l.node.config.Clock(), l.node.config.Timing.Stall, view.Timers())
+	now := l.node.config.Clock()
+	l.timers = timekeeper.New(now, l.node.config.Timing.Stall, view.Timers(gate.Wall(now.UnixMilli())))
 }
 
 func (l *leaderState) setTimers(a *fsm.Applied) {
@@ -91,7 +92,7 @@ func (l *leaderState) expire(expiry timekeeper.Expiry, applied chan<- error) {
 	if expiry.Unfinished {
 		l.node.continuations.Add(1)
 	}
-	cmd := &gate.Command{Op: &gate.Expire{Term: l.term, Seen: expiry.Seen, Sessions: expiry.Sessions, Requests: expiry.Requests, Delays: expiry.Delays}}
+	cmd := &gate.Command{Op: &gate.Expire{Term: l.term, Seen: expiry.Seen, Sessions: expiry.Sessions, Requests: expiry.Requests, Delays: expiry.Delays, Windows: expiry.Windows}}
 	l.goroutines.Go(func() {
 		_, err := l.node.commitCommand(cmd)
 		if err != nil {

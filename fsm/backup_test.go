@@ -38,7 +38,7 @@ func TestARestoredTableGrantsNothingUntilItsLongestTTLAfterTheThaw(t *testing.T)
 		}
 		return got
 	}
-	timers := func() []gate.Timer { return slices.Collect(l.fsm.State().View.Timers()) }
+	timers := func() []gate.Timer { return slices.Collect(l.fsm.State().View.Timers(0)) }
 	over := &gate.Expire{Term: 1, Delays: []uint64{0}}
 	expect(over, gate.Expired)
 	expect(acquireKey("new", "unused"), gate.Frozen)

@@ -2,7 +2,7 @@ package fsm
 
 // HashVersion is a number for the way in which this build computes FSM.Hash. Only hashes with
 // the same number can be compared. Raise it when the same log gives another hash than before.
-const HashVersion = 3
+const HashVersion = 4
 
 // hashesKept is for how many entries an FSM remembers the hash. A node compares hashes that are
 // a fraction of a second old.

@@ -42,7 +42,7 @@ func TestTheHashOfTheLastEntryIsKnownAfterARestore(t *testing.T) {
 
 // Nodes of other releases compute the hash that they always did.
 func TestAnotherHashHasAnotherVersion(t *testing.T) {
-	if got := [2]uint64{HashVersion, busyLog(t).hash()}; got != [2]uint64{3, 0xbe911b7b5d26dd02} {
+	if got := [2]uint64{HashVersion, busyLog(t).hash()}; got != [2]uint64{4, 0x6aa109bf9c76978a} {
 		t.Errorf("version and hash are %d and %#x: if the hash has changed, raise HashVersion", got[0], got[1])
 	}
 }

@@ -114,6 +114,9 @@ func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
 		if cmd.Op = op; what == 2 {
 			cmd, op.TTL, op.Nonce = &gate.Command{Op: op}, time.Minute, i+1
 		}
+		op.Latest = cmd.Seq != 0 && op.Wait != 0 && what%2 == 0
+	case hold.Window != nil && what%3 == 0:
+		return &gate.Command{Op: &gate.Expire{Term: 1, Windows: []uint64{hold.Window.Token}}}
 	case hold.Run == "":
 		return &gate.Command{Op: &gate.Expire{Term: 1, Delays: []uint64{hold.Token}}}
 	case what < 14:
@@ -129,7 +132,7 @@ func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
 }
 
 func randomAcquire(random *rand.Rand, run string) *gate.Acquire {
-	op := &gate.Acquire{Run: run, Wait: pick(random, 0, time.Minute), Persistent: random.IntN(9) == 0}
+	op := &gate.Acquire{Run: run, Wait: pick(random, 0, time.Minute), Persistent: random.IntN(9) == 0, MinHold: pick(random, 0, 0, 0, time.Hour)}
 	if random.IntN(3) == 0 {
 		op.Wants, op.Limit = []gate.Want{{Name: key(pick(random, "k", "l"))}}, random.Uint32N(4)
 		return op

@@ -179,6 +179,8 @@ func acquireFields(c *coder, x *gate.Acquire) {
 	message(c, 8, &x.Client, clientFields)
 	integer(c, 9, &x.Resume)
 	boolean(c, 10, &x.Persistent)
+	boolean(c, 11, &x.Latest)
+	integer(c, 12, &x.MinHold)
 	c.require(len(x.Wants) > 0, "names")
 }
 
@@ -229,6 +231,7 @@ func expireFields(c *coder, x *gate.Expire) {
 	integers(c, 3, &x.Requests)
 	integers(c, 4, &x.Delays)
 	integer(c, 5, &x.Seen)
+	integers(c, 6, &x.Windows)
 }
 
 func resultFields(c *coder, x *gate.Result) {
@@ -254,6 +257,7 @@ func resultFields(c *coder, x *gate.Result) {
 	boolean(c, 20, &x.More)
 	boolean(c, 21, &x.Hidden)
 	boolean(c, 22, &x.Repeated)
+	text(c, 23, &x.SupersededBy)
 }
 
 func grantFields(c *coder, x *gate.Grant) {
@@ -262,6 +266,7 @@ func grantFields(c *coder, x *gate.Grant) {
 	enum(c, 3, &x.Scope, gate.Tree)
 	integer(c, 4, &x.Token)
 	pointer(c, 5, &x.Previous, endingFields)
+	integer(c, 6, &x.Slot)
 }
 
 func conflictFields(c *coder, x *gate.Conflict) {
@@ -320,6 +325,15 @@ func holdFields(c *coder, x *gate.Hold) {
 	enum(c, 12, &x.Ended, gate.EndReplaced)
 	integer(c, 13, &x.Delay)
 	sharedText(c, 14, &x.User)
+	integer(c, 15, &x.Slot)
+	pointer(c, 16, &x.Window, windowFields)
+}
+
+func windowFields(c *coder, x *gate.Window) {
+	integer(c, 1, &x.Token)
+	text(c, 2, &x.Run)
+	integer(c, 3, &x.Start)
+	integer(c, 4, &x.Length)
 }
 
 func endingFields(c *coder, x *gate.Ending) {
@@ -408,6 +422,8 @@ func requestFields(c *coder, x *gate.Request) {
 	message(c, 11, &x.Place, placeFields)
 	boolean(c, 12, &x.Persistent)
 	message(c, 13, &x.Caller, callerFields)
+	boolean(c, 14, &x.Latest)
+	integer(c, 15, &x.MinHold)
 	c.require(len(x.Wants) > 0, "names")
 }
 

@@ -25,9 +25,9 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	if refusal, ok := t.checkAcquire(cmd, op); !ok {
 		return refusal
 	}
-	r, presentLimit := t.newRequest(cmd, op)
+	r, heldLimit := t.newRequest(cmd, op)
 	if r == nil {
-		return Result{Code: LimitMismatch, Run: op.Run, Limit: presentLimit}
+		return Result{Code: LimitMismatch, Run: op.Run, Limit: heldLimit}
 	}
 	c := t.claimOf(r)
 	switch {
@@ -44,32 +44,26 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 }
 
 // newRequest returns the request that an acquire makes, at the end of the queue. It has no
-// client until it enters a session. If the acquire asks for another limit than the
-// key has at present, newRequest returns nil and presentLimit.
-func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, presentLimit uint32) {
+// client until it enters a session. If the acquire asks for a lower limit than the
+// run's hold has, newRequest returns nil and heldLimit.
+func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, heldLimit uint32) {
 	wants, limit := op.Wants, op.Limit
 	if name := wants[0].Name; name.Kind == Key {
-		presentLimit = s.keyLimit(name)
-		if presentLimit != 0 && limit != 0 && presentLimit != limit {
-			return nil, presentLimit
+		if own := s.holdOf(Owner{cmd.Caller.User, op.Run}, name); own != nil && !s.isLeftOver(own.Session) {
+			heldLimit = own.Limit
 		}
-		limit = max(presentLimit, limit, 1)
+		if limit != 0 && limit < heldLimit {
+			return nil, heldLimit
+		}
+		limit = cmp.Or(heldLimit, limit, 1)
 		if want := (Want{Name: name, Mode: keyMode(limit)}); want != wants[0] {
 			wants = []Want{want}
 		}
 	}
 	return &Request{
 		Place: atTheEnd, Caller: cmd.Caller, Run: op.Run, Session: cmd.Session, Wants: wants, Limit: limit, Wait: op.Wait, Reason: op.Reason,
-		Persistent: op.Persistent,
-	}, presentLimit
-}
-
-// keyMode makes a semaphore's holders overlap each other.
-func keyMode(limit uint32) Mode {
-	if limit > 1 {
-		return Shared
-	}
-	return Exclusive
+		Persistent: op.Persistent, Latest: op.Latest, MinHold: op.MinHold,
+	}, heldLimit
 }
 
 // take grants an acquire that need not wait.
@@ -122,6 +116,13 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 		h.Session = session
 	}
 	if own == nil {
+		if h.Limit > 1 {
+			h.Slot = t.freeSlot(h.Name)
+		}
+		if r.MinHold > 0 {
+			h.Window = &Window{Token: h.Token, Run: h.Run, Start: t.now, Length: r.MinHold}
+			t.timer(MinHold, h.Token, r.MinHold)
+		}
 		t.putHold(h)
 		t.holdEvent(EventAcquired, h, h.Reason)
 		return h
@@ -154,7 +155,9 @@ func (t *Table) acquired(c claim) Result {
 	return r
 }
 
-func grantOf(h *Hold) Grant { return Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token} }
+func grantOf(h *Hold) Grant {
+	return Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot}
+}
 
 func (t *Table) nextToken() uint64 {
 	t.counters.Token++
@@ -207,19 +210,12 @@ func (s *state) occupied(c claim) Result {
 			w.Scope = Node
 		}
 		x := Conflict{Name: w.Name, Waiting: s.waitingAt(w.Name)}
-		if c.semaphore() {
-			holders, _ := s.holds[Key].page(w.Name.Text, Place{}, left)
-			for _, h := range holders {
-				x.Holders = append(x.Holders, *h)
-			}
-		} else {
-			s.blockingHolds(c.Owner(), w, func(h *Hold) bool {
-				x.Holders = append(x.Holders, *h)
-				return len(x.Holders) < left
-			})
-		}
+		s.blockingHolds(c.Owner(), w.rivalry(), func(h *Hold) bool {
+			x.Holders = append(x.Holders, *h)
+			return len(x.Holders) < left
+		})
 		left -= len(x.Holders)
-		if first := s.firstInTheWay(c, w); len(x.Holders) > 0 || first != nil && first.Place.before(c.Place) {
+		if first := s.firstRequest(c.Owner(), w.rivalry()); len(x.Holders) > 0 || first != nil && first.Place.before(c.Place) {
 			r.Conflicts = append(r.Conflicts, x)
 		}
 	}

@@ -49,17 +49,22 @@ func (c *checker) fail(format string, args ...any) {
 // records verifies what the rules say of the records.
 func (c *checker) records() {
 	v := &View{state: *c.state}
-	tokens := make([]uint64, 0, c.holdCount)
+	tokens, closed := make([]uint64, 0, c.holdCount), 0
 	for h := range v.AllHolds() {
 		tokens = append(tokens, h.Token)
-		c.hold(h)
+		if c.hold(h); h.isClosed() {
+			closed++
+		}
 	}
 	slices.Sort(tokens)
 	if n := len(slices.Compact(tokens)); n != c.holdCount {
 		c.fail("%d holds have %d tokens", c.holdCount, n)
 	}
-	if c.holdsByRun.Len()+c.lockDelays.Len() != c.holdCount {
+	if c.holdsByRun.Len()+closed != c.holdCount {
 		c.fail("a run holds one name twice")
+	}
+	if c.slots.Len() != c.holds[Key].trees[Shared][Node].Len() {
+		c.fail("two holds have one slot")
 	}
 	for r := range v.AllRequests() {
 		if x := c.session(r.Session); r.Number > c.counters.Number || x == nil && c.tasks.Len() == 0 {
@@ -93,27 +98,29 @@ func (c *checker) hold(h *Hold) {
 	switch {
 	case h.Token == 0 || h.Token > c.counters.Token:
 		c.fail("%v: token %d is above the counter", h.Name, h.Token)
-	case h.isDelay() != (h.Ended != 0):
+	case h.isClosed() != (h.Ended != 0):
 		c.fail("%v: token %d has no run and no ending", h.Name, h.Token)
+	case h.isClosed() && h.Delay == 0 && h.Window == nil:
+		c.fail("%v: token %d keeps it closed for ever", h.Name, h.Token)
 	case !h.Session.IsZero() && c.session(h.Session) == nil && !c.isLeftOver(h.Session):
 		c.fail("%v: session %v of token %d is gone", h.Name, h.Session, h.Token)
 	case h.Name.Kind == Reference && h.Limit != 0:
 		c.fail("%v: a reference with a limit", h.Name)
 	case h.Name.Kind == Key && (h.Limit == 0 || h.Limit > MaxLimit || h.Mode != keyMode(h.Limit) || h.Scope != Node):
 		c.fail("%v: a key's hold with limit %d", h.Name, h.Limit)
-	case h.Limit > 1 && (h.Limit != c.keyLimit(h.Name) || c.slotsTaken(h.Name) > h.Limit):
-		c.fail("%v: two limits, or more holders than %d", h.Name, h.Limit)
+	case h.Slot >= max(h.Limit, 1) || h.Limit > 1 && c.slotsBelow(h.Name, MaxLimit) > int(h.Limit):
+		c.fail("%v: slot %d, or more holders than %d", h.Name, h.Slot, h.Limit)
 	}
-	if h.Mode == Shared && !h.isDelay() {
+	if h.Mode == Shared && !h.isClosed() {
 		return // what it overlaps is exclusive and looks for it
 	}
 	// A lock delay may overlap what its former run still holds.
 	former := Owner{}
 	c.blockingHolds(h.Owner(), h.strength(), func(other *Hold) bool {
 		switch {
-		case h.isDelay() && (former == Owner{} || former == other.Owner()):
+		case h.isClosed() && (former == Owner{} || former == other.Owner()):
 			former = other.Owner()
-		case !other.isDelay():
+		case !other.isClosed():
 			c.fail("%v: token %d of %q overlaps token %d of %q on %v", h.Name, h.Token, h.Run, other.Token, other.Run, other.Name)
 		}
 		return true
@@ -154,6 +161,9 @@ func (c *checker) indexes() {
 		{"holds on references", sameItems(now.holds[Reference].all, anew.holds[Reference].all)},
 		{"requests for keys", sameItems(now.requests[Key].all, anew.requests[Key].all)},
 		{"requests for references", sameItems(now.requests[Reference].all, anew.requests[Reference].all)},
+		{"slots", sameItems(now.slots.All, anew.slots.All)},
+		{"latest requests", sameItems(now.latestRequests.All, anew.latestRequests.All)},
+		{"windows", sameItems(now.windows.All, anew.windows.All)},
 		{"usage", sameItems(now.usage.All, anew.usage.All)},
 		{"histories that ended well", sameItems(now.evictionQueues[endedWell].All, anew.evictionQueues[endedWell].All)},
 		{"histories that ended badly", sameItems(now.evictionQueues[endedBadly].All, anew.evictionQueues[endedBadly].All)},

@@ -51,17 +51,13 @@ func (c claim) held() bool {
 	return true
 }
 
-// semaphore reports whether the claim is on a key that admits several holders. It then
-// waits for a free slot, not for other runs (rule 7).
-func (c claim) semaphore() bool { return c.Limit > 1 }
-
 // blockedByHold reports whether a hold of another run is in the way of the claim.
 func (s *state) blockedByHold(c claim) bool {
 	if c.leftOver {
 		return true
 	}
-	if c.semaphore() {
-		return s.slotsTaken(c.joinedWants[0].Name) >= c.Limit
+	if c.Limit > 1 && !c.has(0) {
+		return s.vacancies(c.Wants[0].Name, c.Limit) == 0
 	}
 	for i, w := range c.joinedWants {
 		if !c.has(i) && s.hasBlockingHold(c.Owner(), w) {
@@ -81,21 +77,11 @@ func (s *state) blockedByRequest(c claim) bool {
 		if c.has(i) {
 			continue
 		}
-		if first := s.firstInTheWay(c, w); first != nil && first.Place.before(c.Place) {
+		if first := s.firstRequest(c.Owner(), w.rivalry()); first != nil && first.Place.before(c.Place) {
 			return true
 		}
 	}
 	return false
-}
-
-// firstInTheWay returns the first request in the queue that conflicts with the claim at
-// one of its names, or nil. Those for one semaphore do, too: they are served in order.
-func (s *state) firstInTheWay(c claim, w Want) *Request {
-	if c.semaphore() {
-		first, _ := s.requests[Key].first(w.Name.Text)
-		return first.Request
-	}
-	return s.firstRequest(c.Owner(), w)
 }
 
 // grantable reports whether the claim of a waiting request may be granted now (rules 5
@@ -110,6 +96,9 @@ func (s *state) grantable(c claim) bool {
 func (s *state) grantableAtOnce(c claim, left *effort) bool {
 	if s.blockedByHold(c) {
 		return false
+	}
+	if own := s.requestOf(c.Owner()); own != nil && own.Limit != c.Limit && own.names(c.Wants[0].Name) {
+		return false // the request would be granted as a hold with another limit
 	}
 	if !s.blockedByRequest(c) {
 		return true

@@ -2,8 +2,7 @@ package gate
 
 import "time"
 
-// Wall is a wall-clock time in Unix milliseconds. It is stored for display only: no
-// decision depends on it.
+// Wall is a wall-clock time in Unix milliseconds. No decision of the table depends on it.
 type Wall int64
 
 // Mode says whether a hold excludes every other run or only the exclusive ones.
@@ -87,8 +86,8 @@ type Want struct {
 type Acquire struct {
 	Run   string
 	Wants []Want
-	// Limit is the number of holders a key admits; zero means the key's
-	// present value, else 1. Zero for references.
+	// Limit is the number of holders of a key that the run allows; zero means that of
+	// its hold, else 1. Zero for references.
 	Limit uint32
 	// Wait queues the request for at most that long; zero only tries.
 	Wait time.Duration
@@ -98,8 +97,12 @@ type Acquire struct {
 	Nonce uint64
 	// Persistent holds belong to no session: only the request ends with it.
 	Persistent bool
-	Reason     string
-	Client     Client
+	// Latest ends the user's older request with Latest for the same names (rule 19). It needs Wait and a seq.
+	Latest bool
+	// MinHold is the length of the window of each new hold (rule 20); zero for none.
+	MinHold time.Duration
+	Reason  string
+	Client  Client
 	// Resume is the number of the request that an earlier copy of this command
 	// queued, or zero. With it, the command joins that request or reports what became
 	// of it, and takes nothing.
@@ -176,6 +179,8 @@ type Expire struct {
 	Requests []uint64
 	// Delays are the tokens of the lock delays that are over.
 	Delays []uint64
+	// Windows are the tokens of the windows that are over.
+	Windows []uint64
 }
 
 func (*Acquire) isOp()      {}

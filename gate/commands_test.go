@@ -171,8 +171,8 @@ func (g *generator) acquire() *gate.Command {
 	}
 	if g.chance(30) {
 		a.Wants = []gate.Want{{Name: g.key()}}
-		if g.chance(60) {
-			a.Limit = uint32(1 + g.n(3))
+		if g.chance(85) {
+			a.Limit = uint32(1 + g.n(5))
 		}
 	} else {
 		for range 1 + g.n(3) {
@@ -181,10 +181,13 @@ func (g *generator) acquire() *gate.Command {
 		a.Wants = gate.MergeWants(a.Wants)
 	}
 	a.Persistent = g.chance(15)
+	if g.chance(15) {
+		a.MinHold = time.Duration(1+g.n(200)) * time.Millisecond
+	}
 	if g.chance(20) {
-		// As a run's waiting request, to join it.
-		if r, waits := g.model.waiting(a.Run); waits {
-			a.Wants, a.Limit = r.Wants, r.Limit
+		// As a waiting request, to join or supersede it.
+		if r, waits := g.model.waiting([]string{a.Run, g.run()}[g.n(2)]); waits {
+			a.Wants, a.Limit, a.MinHold = r.Wants, r.Limit, r.MinHold
 		}
 	}
 	if g.chance(20) {
@@ -197,6 +200,7 @@ func (g *generator) acquire() *gate.Command {
 	cmd := g.in(a, 15)
 	if !cmd.Session.IsZero() && g.chance(75) {
 		a.Wait = time.Duration(20+g.n(2)) * time.Second
+		a.Latest = cmd.Seq != 0 && g.chance(50)
 	}
 	return cmd
 }
@@ -276,7 +280,11 @@ func (g *generator) expire() *gate.Command {
 		op.Term--
 	}
 	for range 1 + g.n(2) {
-		switch g.n(4) {
+		switch g.n(6) {
+		case 4, 5:
+			if h, _ := g.hold(); h.Window != nil {
+				op.Windows = append(op.Windows, h.Window.Token)
+			}
 		case 0:
 			op.Sessions = append(op.Sessions, g.session().Number)
 		case 1, 2:

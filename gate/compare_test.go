@@ -27,8 +27,8 @@ type pair struct {
 	// thorough is after how many commands everything is compared that can be
 	// read, and not only outcomes, locks and the table's own check.
 	thorough int
-	// lastCode is that of the newest result.
-	lastCode gate.Code
+	// last is the newest outcome.
+	last gate.Outcome
 }
 
 func newPair(names []gate.Name, runs []string) *pair {
@@ -50,7 +50,7 @@ func (p *pair) apply(cmd *gate.Command, now gate.Wall) (gate.Outcome, error) {
 		return want, fmt.Errorf("%w: the table grew from %d to %d with a command that never lets it grow", errDiffer, before, after)
 	}
 	p.adopt(cmd, &want, got)
-	p.lastCode = got.Result.Code
+	p.last = got
 	p.run(got.Timers)
 	return want, errors.Join(compareOutcomes(got, want), compareRefusals(cmd, refused, refusal, got.Result), p.compareStates())
 }
@@ -280,7 +280,7 @@ func (p *pair) compareLists(v *gate.View) error {
 	for _, t := range p.model.timers() {
 		want[t] = true
 	}
-	for t := range v.Timers() {
+	for t := range v.Timers(0) {
 		got[t] = true
 	}
 	if !maps.Equal(got, want) {

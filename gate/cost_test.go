@@ -119,6 +119,14 @@ var costliest = map[string]costly{
 		},
 		op: &Acquire{Run: "me", Limit: 10_000, Wants: []Want{{Name: Name{Key, "slots"}}}}, times: 250,
 	},
+	"grant of the last slot of 10000": {
+		fill: func(acquire func(string, time.Duration, ...Want)) {
+			for i := range MaxLimit - 1 {
+				acquire(fmt.Sprint("r", i), 0, Want{Name: Name{Key, "slots"}})
+			}
+		},
+		op: &Acquire{Run: "me", Limit: MaxLimit, Wants: []Want{{Name: Name{Key, "slots"}}}},
+	},
 	// 1650 runs share 63 names, one wants them all and f, and a thousand wait for f.
 	"release that a thousand wait for": {
 		fill: func(acquire func(string, time.Duration, ...Want)) {

@@ -1,7 +1,5 @@
 package gate
 
-import "slices"
-
 // Grows reports whether the command could make the table larger. A node that runs out of
 // memory or of room in a queue refuses such commands first: what gives a lock back, or
 // renews it, must go on.
@@ -38,5 +36,5 @@ func (s *state) renews(cmd *Command, op *Acquire) bool {
 		return false
 	}
 	c, waiting := s.claimOf(r), s.requestOf(r.Owner())
-	return c.held() || waiting != nil && slices.Equal(waiting.Wants, r.Wants) && waiting.Limit == r.Limit
+	return c.held() || waiting != nil && r.mayJoin(waiting)
 }

@@ -56,6 +56,13 @@ func (h hasher) client(c *Client) hasher {
 	return h.text(c.Name).text(c.Host).word(uint64(c.PID)).text(c.Address)
 }
 
+func (h hasher) window(w *Window) hasher {
+	if w == nil {
+		return h
+	}
+	return h.word(w.Token).text(w.Run).word(uint64(w.Start)).word(uint64(w.Length))
+}
+
 // sum finishes a hash with the mixing steps of SplitMix64 (Steele, Lea and Flood,
 // 2014), so that sums of hashes do not cancel out.
 func (h hasher) sum() uint64 {
@@ -71,11 +78,12 @@ func hashName(n Name) uint64 { return hashStart.name(n).sum() }
 
 func hashHold(x *Hold) uint64 {
 	return hashStart.word(1).want(x.strength()).word(uint64(x.Ended)<<32 | uint64(x.Limit)).text(string(x.User)).text(x.Run).id(x.Session).
-		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).sum()
+		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).word(uint64(x.Slot)).window(x.Window).sum()
 }
 
 func hashRequest(r *Request) uint64 {
-	h := hashStart.word(2).word(r.Number).word(r.Place.Turn).word(r.Place.Ahead).caller(r.Caller).text(r.Run).id(r.Session).flag(r.Persistent)
+	h := hashStart.word(2).word(r.Number).word(r.Place.Turn).word(r.Place.Ahead).caller(r.Caller).text(r.Run).id(r.Session).
+		flag(r.Persistent).flag(r.Latest).word(uint64(r.MinHold))
 	for _, w := range r.Wants {
 		h = h.want(w)
 	}
@@ -148,7 +156,8 @@ func digest(op Op) uint64 {
 	}
 	switch op := op.(type) {
 	case *Acquire:
-		h = h.word(1).text(op.Run).word(uint64(op.Limit)).word(uint64(op.Wait)).flag(op.Persistent).text(op.Reason).client(anywhere(op.Client))
+		h = h.word(1).text(op.Run).word(uint64(op.Limit)).word(uint64(op.Wait)).flag(op.Persistent).flag(op.Latest).
+			word(uint64(op.MinHold)).text(op.Reason).client(anywhere(op.Client))
 		for _, w := range op.Wants {
 			h = h.want(w)
 		}

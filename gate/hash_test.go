@@ -98,7 +98,7 @@ func TestTheHashTellsTextsApart(t *testing.T) {
 func TestDigestsStayAsTheyAre(t *testing.T) {
 	name := Name{Kind: Key, Text: "nightly"}
 	for want, op := range map[uint64]Op{
-		0x5c4f7ab5d8ffe2fe: &Acquire{Run: "r", Wants: []Want{{Name: name}}, Limit: 2, Wait: 5, Reason: "why", Client: Client{Name: "c", Host: "h", PID: 1}},
+		0xd7b31131b86ef1d9: &Acquire{Run: "r", Wants: []Want{{Name: name}}, Limit: 2, Wait: 5, Reason: "why", Client: Client{Name: "c", Host: "h", PID: 1}},
 		0x59e7569cdcce58e0: &Release{Run: "r", Gives: []Give{{Name: name, Token: 7}}},
 		0xa9a5a99af2d276e9: &Downgrade{Run: "r", Name: name, Token: 7, Mode: Shared, Scope: Tree, KeepScope: true},
 		0x42b85d21057b5602: &Break{Name: name, Token: 7, Reason: "why"},

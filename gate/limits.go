@@ -28,6 +28,8 @@ const (
 	MaxTTL = 24 * time.Hour
 	// MaxWait bounds the wait of one request.
 	MaxWait = 24 * time.Hour
+	// MaxWindow bounds the MinHold of an acquire.
+	MaxWindow = 24 * time.Hour
 	// MaxLockDelay bounds a session's lock delay.
 	MaxLockDelay = 60 * time.Second
 

@@ -8,14 +8,14 @@ var loadedSession = SessionID{Number: 3, Nonce: 4}
 func heldBy(run, text string, mode Mode, scope Scope, token uint64) *Hold {
 	h := &Hold{Name: ref(text), Run: run, Mode: mode, Scope: scope, Token: token, Session: loadedSession}
 	if run == "" {
-		h.Session, h.Ended = SessionID{}, EndExpired
+		h.Session, h.Ended, h.Delay = SessionID{}, EndExpired, MaxLockDelay
 	}
 	return h
 }
 
 func keyHeldBy(run, text string, limit uint32, token uint64) *Hold {
 	h := heldBy(run, text, keyMode(limit), Node, token)
-	h.Name.Kind, h.Limit = Key, limit
+	h.Name.Kind, h.Limit, h.Slot = Key, limit, uint32(token-1)%limit
 	return h
 }
 
@@ -40,6 +40,7 @@ func TestHoldsAreLoadedUnlessTheyBreakARule(t *testing.T) {
 		{"none", nil, true},
 		{"keys", of(keyHeldBy("r1", "a", 1, 1), keyHeldBy("r2", "b", 1, 2)), true},
 		{"a semaphore", of(keyHeldBy("r1", "a", 3, 1), keyHeldBy("r2", "a", 3, 2), keyHeldBy("", "a", 3, 3)), true},
+		{"two limits", of(keyHeldBy("r1", "a", 2, 1), keyHeldBy("r2", "a", 3, 2)), true},
 		{"both kinds of names", of(keyHeldBy("r1", "a", 1, 1), heldBy("r2", "a", Exclusive, Tree, 2)), true},
 		{"shared holds", of(heldBy("r1", "a", Shared, Tree, 1), heldBy("r2", "a/b", Shared, Node, 2)), true},
 		{"below a node", of(heldBy("r1", "a", Exclusive, Node, 1), heldBy("r2", "a/b", Exclusive, Tree, 2)), true},
@@ -50,8 +51,8 @@ func TestHoldsAreLoadedUnlessTheyBreakARule(t *testing.T) {
 		{"a reader beside a writer", of(heldBy("r1", "a", Exclusive, Node, 1), heldBy("r2", "a", Shared, Node, 2)), false},
 		{"below a tree", of(heldBy("r1", "a", Exclusive, Tree, 1), heldBy("r2", "a/b/c", Shared, Node, 2)), false},
 		{"a lock delay that two runs overlap", of(heldBy("r1", "a/b", Shared, Node, 1), heldBy("r2", "a/c", Shared, Node, 2), heldBy("", "a", Exclusive, Tree, 3)), false},
-		{"too many holders", of(keyHeldBy("r1", "a", 2, 1), keyHeldBy("r2", "a", 2, 2), keyHeldBy("r3", "a", 2, 3)), false},
-		{"two limits", of(keyHeldBy("r1", "a", 2, 1), keyHeldBy("r2", "a", 3, 2)), false},
+		{"too many holders", of(keyHeldBy("r1", "a", 2, 1), keyHeldBy("r2", "a", 2, 2), keyHeldBy("r3", "a", 5, 3)), false},
+		{"one slot twice", of(keyHeldBy("r1", "a", 2, 1), keyHeldBy("r2", "a", 2, 3)), false},
 		{"a run twice on one key", of(keyHeldBy("r1", "a", 3, 1), keyHeldBy("r1", "a", 3, 2)), false},
 		{"one token twice", of(heldBy("r1", "a", Exclusive, Node, 1), heldBy("r2", "b", Exclusive, Node, 1)), false},
 		{"the same hold twice", of(heldBy("r1", "a", Exclusive, Node, 1), heldBy("r1", "a", Exclusive, Node, 1)), false},

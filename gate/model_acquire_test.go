@@ -16,8 +16,8 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 		return m.resume(session, a, limit)
 	}
 	request := gate.Request{
-		Persistent: a.Persistent,
-		Run:        a.Run, Session: session, Wants: a.Wants, Limit: limit, Wait: a.Wait, At: m.now,
+		Persistent: a.Persistent, Latest: a.Latest, MinHold: a.MinHold,
+		Run: a.Run, Session: session, Wants: a.Wants, Limit: limit, Wait: a.Wait, At: m.now,
 		Reason: a.Reason, Client: &a.Client,
 	}
 	if m.grantable(a.Run, a.Wants, limit, m.requests[:m.frontOf(m.turnOf(a.Run))]) {
@@ -40,7 +40,7 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 		return m.occupied(a.Run, a.Wants, limit, m.requests)
 	}
 	if own, waits := m.waiting(a.Run); waits {
-		if !reflect.DeepEqual(own.Wants, a.Wants) {
+		if !reflect.DeepEqual(own.Wants, a.Wants) || own.Limit != limit || own.Latest != a.Latest || own.MinHold != a.MinHold {
 			return gate.Result{Code: gate.AlreadyWaiting, Run: a.Run, Request: own.Number}
 		}
 		return m.join(own, session, seq, a)
@@ -61,7 +61,19 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 			Mode: shownMode(w, limit), Scope: w.Scope, Request: request.Number, Reason: a.Reason,
 		})
 	}
+	m.supersede(request)
 	return m.queued(request.Number)
+}
+
+// supersede is rule 19.
+func (m *model) supersede(newest gate.Request) {
+	for _, r := range slices.Clone(m.requests) {
+		sameNames := slices.EqualFunc(r.Wants, newest.Wants, func(a, b gate.Want) bool { return a.Name == b.Name })
+		if newest.Latest && r.Latest && r.Number < newest.Number && sameNames {
+			m.leave(r)
+			m.answer(r, gate.Result{Code: gate.Superseded, Run: r.Run, SupersededBy: newest.Run}, nil)
+		}
+	}
 }
 
 // sessionFor is where the acquire's holds or request go: the session it names,
@@ -137,7 +149,7 @@ func (m *model) restartPrivate(id gate.SessionID) {
 
 // granted tells of a hold what its run is told.
 func (m *model) granted(h gate.Hold) gate.Grant {
-	g := gate.Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token}
+	g := gate.Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot}
 	if e, known := m.lastEnding(h.Name); known && bad(e.End) {
 		g.Previous = &e
 	}
@@ -154,6 +166,14 @@ func (m *model) take(r gate.Request, full gate.Want, old gate.Hold, moved bool) 
 	var loser gate.Session
 	if r.Persistent {
 		h.Session = gate.SessionID{}
+	}
+	h.Slot, h.Window = old.Slot, old.Window
+	if old.Token == 0 {
+		h.Slot = m.freeSlot(h.Name)
+		if r.MinHold > 0 {
+			h.Window = &gate.Window{Token: h.Token, Run: h.Run, Start: m.now, Length: r.MinHold}
+			m.timer(gate.MinHold, h.Token, r.MinHold)
+		}
 	}
 	if old.Token != 0 {
 		m.removeHold(old)

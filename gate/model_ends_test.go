@@ -22,7 +22,7 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		case has && (give.Token == 0 || give.Token == h.Token):
 			given = append(given, h)
 			withdraw = withdraw || wanted
-			result.Grants = append(result.Grants, gate.Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token})
+			result.Grants = append(result.Grants, gate.Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot})
 		case !has && wanted && give.Token == 0:
 			withdraw = true
 			result.Grants = append(result.Grants, gate.Grant{Name: give.Name})
@@ -95,7 +95,7 @@ func (m *model) breakHold(op *gate.Break) gate.Result {
 	for _, h := range m.holds {
 		// A lock delay is not broken: a break sent twice would end the delay
 		// that the first one left behind.
-		if h.Name != op.Name || h.Token != op.Token || h.Run == "" {
+		if h.Name != op.Name || h.Token != op.Token || h.Run == "" && h.Window == nil {
 			continue
 		}
 		if s := m.session(h.Session); s != nil {
@@ -103,9 +103,13 @@ func (m *model) breakHold(op *gate.Break) gate.Result {
 			m.loser = *s
 		}
 		m.endHold(h, gate.EndBroken, &gate.Breaker{Reason: op.Reason, Client: op.Client})
+		if h.Run == "" {
+			h.Run = h.Window.Run
+			m.counters.Ending++ // in the list of breaks
+		}
 		return gate.Result{
 			Code: gate.Broken, Run: h.Run, Session: h.Session,
-			Grants: []gate.Grant{{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token}},
+			Grants: []gate.Grant{{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot}},
 		}
 	}
 	return gate.Result{Code: gate.NotHeld, Missing: []gate.Name{op.Name}}
@@ -150,9 +154,14 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 		return
 	}
 	m.remember(h, end, by)
-	if bad(end) && s.LockDelay > 0 && (h.Mode == gate.Exclusive || h.Name.Kind == gate.Key) {
-		h.Run, h.Session, h.Ended, h.Delay = "", gate.SessionID{}, end, s.LockDelay
-		h.Client, h.Request = nil, 0
+	if bad(end) {
+		h.Delay = s.LockDelay
+	}
+	if end == gate.EndBroken {
+		h.Window = nil
+	}
+	if (h.Delay > 0 || h.Window != nil) && (h.Mode == gate.Exclusive || h.Name.Kind == gate.Key) {
+		h.Run, h.Session, h.Ended, h.Request = "", gate.SessionID{}, end, 0
 		m.putHold(h)
 		m.timer(gate.LockDelay, h.Token, h.Delay)
 	}
@@ -227,12 +236,17 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 			}
 		}
 	}
-	for _, token := range op.Delays {
-		for _, h := range slices.Clone(m.holds) {
-			if h.Token == token && h.Run == "" {
-				m.endHold(h, gate.EndReleased, nil)
-				result.Count++
-			}
+	for _, h := range slices.Clone(m.holds) {
+		if h.Delay > 0 && slices.Contains(op.Delays, h.Token) {
+			h.Delay = 0
+			result.Count++
+		}
+		if h.Window != nil && slices.Contains(op.Windows, h.Window.Token) {
+			h.Window = nil
+			result.Count++
+		}
+		if m.putHold(h); h.Run == "" && h.Delay == 0 && h.Window == nil {
+			m.endHold(h, gate.EndReleased, nil)
 		}
 	}
 	m.settle()

@@ -66,7 +66,7 @@ func isSemaphore(wants []gate.Want, limit uint32) bool {
 
 // holdsInTheWay are the (a) of rule 5, those of no run included.
 func (m *model) holdsInTheWay(run string, wants []gate.Want, limit uint32) []gate.Hold {
-	if len(wants) == 0 || isSemaphore(wants, limit) {
+	if len(wants) == 0 {
 		return nil
 	}
 	var found []gate.Hold
@@ -150,8 +150,7 @@ func (m *model) excludes(r gate.Request, run string, wants []gate.Want, limit ui
 	return false
 }
 
-// holders lists the runs for whose holds a run waits: the (a) of rule 5. A run that waits
-// for a key with a limit above 1 waits for none: rule 7 decides its grant.
+// holders lists the runs for whose holds a run waits: the (a) of rule 5.
 func (m *model) holders(run string) []string {
 	r, ok := m.waiting(run)
 	if !ok {
@@ -202,20 +201,22 @@ func (m *model) grantable(run string, wants []gate.Want, limit uint32, ahead []g
 	if len(m.requestsInTheWay(run, wants, limit, ahead)) > 0 {
 		return false
 	}
-	if isSemaphore(wants, limit) {
-		return m.slotsTaken(wants[0].Name) < int(limit)
+	if key := wants[0].Name; key.Kind == gate.Key {
+		if own, waits := m.waiting(run); waits && own.Wants[0].Name == key && own.Limit != limit {
+			return false
+		}
+		holders := m.holdsOn(key)
+		with := uint32(len(holders) + 1)
+		return with <= limit && !slices.ContainsFunc(holders, func(h gate.Hold) bool { return with > h.Limit })
 	}
 	return len(m.holdsInTheWay(run, wants, limit)) == 0
 }
 
-func (m *model) slotsTaken(key gate.Name) int {
-	n := 0
-	for _, h := range m.holds {
-		if h.Name == key {
-			n++
-		}
+func (m *model) freeSlot(name gate.Name) (slot uint32) {
+	for name.Kind == gate.Key && slices.ContainsFunc(m.holdsOn(name), func(h gate.Hold) bool { return h.Slot == slot }) {
+		slot++
 	}
-	return n
+	return slot
 }
 
 // cycle is rule 6 for an acquire that would have to wait: the runs of a cycle
@@ -249,35 +250,25 @@ func (m *model) isCycle(cycle []string, run string, wants []gate.Want, limit uin
 	return true
 }
 
-// limitFor is the limit that an acquire asks for, or the key's present one if it does not fit
-// that.
+// limitFor is the limit that an acquire asks for, or that of the run's hold. fits is false if it asks for less.
 func (m *model) limitFor(a *gate.Acquire) (limit uint32, fits bool) {
 	if a.Wants[0].Name.Kind != gate.Key {
-		return a.Limit, true
+		return 0, true
 	}
-	present, used := m.limitOf(a.Wants[0].Name)
-	switch {
-	case used:
-		return present, a.Limit == 0 || a.Limit == present
-	case a.Limit == 0:
-		return 1, true
+	if h, holds := m.held(a.Run, a.Wants[0].Name); holds {
+		return h.Limit, a.Limit == 0 || a.Limit >= h.Limit
 	}
-	return a.Limit, true
+	return max(a.Limit, 1), true
 }
 
-// limitOf is the key's present limit; false if nobody holds it or waits for it.
-func (m *model) limitOf(key gate.Name) (uint32, bool) {
-	for _, h := range m.holds {
-		if h.Name == key {
-			return h.Limit, true
+// limitOf is the lowest limit of the key's holders; false if there is none.
+func (m *model) limitOf(key gate.Name) (limit uint32, held bool) {
+	for _, h := range m.holdsOn(key) {
+		if !held || h.Limit < limit {
+			limit, held = h.Limit, true
 		}
 	}
-	for _, r := range m.requests {
-		if r.Wants[0].Name == key {
-			return r.Limit, true
-		}
-	}
-	return 0, false
+	return limit, held
 }
 
 // queue lists the requests that wait at the very name, in order.

@@ -156,7 +156,10 @@ func (m *model) timers() []gate.Timer {
 		timers = append(timers, gate.Timer{Kind: gate.RequestWait, ID: r.Number, After: r.Wait})
 	}
 	for _, h := range m.holds {
-		if h.Run == "" {
+		if w := h.Window; w != nil {
+			timers = append(timers, gate.Timer{Kind: gate.MinHold, ID: w.Token, After: w.Length})
+		}
+		if h.Delay > 0 {
 			timers = append(timers, gate.Timer{Kind: gate.LockDelay, ID: h.Token, After: h.Delay})
 		}
 	}
@@ -239,9 +242,9 @@ func (w *lines) session(s gate.Session) {
 func (w *lines) hold(h gate.Hold) { w.add("%s", holdLine(h)) }
 
 func holdLine(h gate.Hold) string {
-	return fmt.Sprintf("hold %v %q %v %v run=%s session=%v token=%d at=%d reason=%q client=%v limit=%d request=%d ended=%v delay=%v",
+	return fmt.Sprintf("hold %v %q %v %v run=%s session=%v token=%d at=%d reason=%q client=%v limit=%d request=%d ended=%v delay=%v slot=%d window=%v",
 		h.Name.Kind, h.Name.Text, h.Mode, h.Scope, h.Run, h.Session, h.Token, h.At, h.Reason, clientOf(h.Client),
-		h.Limit, h.Request, h.Ended, h.Delay)
+		h.Limit, h.Request, h.Ended, h.Delay, h.Slot, h.Window)
 }
 
 func (w *lines) request(r gate.Request) { w.add("%s", requestLine(r)) }
@@ -306,10 +309,10 @@ func resultLine(r gate.Result) string {
 	var parts lines
 	parts.add("code=%d run=%s session=%v reentrant=%t withdrawn=%t at=%d limit=%d request=%d position=%d waiting=%d",
 		r.Code, r.Run, r.Session, r.Reentrant, r.Withdrawn, r.At, r.Limit, r.Request, r.Position, r.Waiting)
-	parts.add("wait=%v waited=%v ttl=%v delay=%v count=%d cycle=%v missing=%v repeated=%t",
-		r.Wait, r.Waited, r.TTL, r.LockDelay, r.Count, r.Cycle, r.Missing, r.Repeated)
+	parts.add("wait=%v waited=%v ttl=%v delay=%v count=%d cycle=%v missing=%v repeated=%t by=%s",
+		r.Wait, r.Waited, r.TTL, r.LockDelay, r.Count, r.Cycle, r.Missing, r.Repeated, r.SupersededBy)
 	for _, g := range r.Grants {
-		parts.add("granted %v %q %v %v token=%d", g.Name.Kind, g.Name.Text, g.Mode, g.Scope, g.Token)
+		parts.add("granted %v %q %v %v token=%d slot=%d", g.Name.Kind, g.Name.Text, g.Mode, g.Scope, g.Token, g.Slot)
 		if g.Previous != nil {
 			parts.add("previous run=%s %v", g.Previous.Run, g.Previous.End)
 		}

@@ -143,7 +143,7 @@ func (p *placing) follow(waiting Owner, h *Hold) bool {
 		slices.Reverse(p.cycle)
 		return false
 	}
-	if _, seen := p.cameFrom[holder]; !seen && !h.isDelay() {
+	if _, seen := p.cameFrom[holder]; !seen && !h.isClosed() {
 		p.cameFrom[holder] = edge{waiting, h}
 		// Requests of earlier turns are ahead already, and so is all that they wait for.
 		if r := p.state.requestOf(holder); r != nil && r.Place.Turn >= p.turn {

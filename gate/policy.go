@@ -33,7 +33,7 @@ type Owner struct {
 	Run  string
 }
 
-// Owner returns the run that has the hold. It is zero for a lock delay.
+// Owner returns the run that has the hold. Its Run is empty if the name is closed.
 func (h *Hold) Owner() Owner { return Owner{h.User, h.Run} }
 
 // Owner returns the run that waits.

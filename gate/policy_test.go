@@ -67,3 +67,17 @@ func TestTheTableRemembersTheLastBreaks(t *testing.T) {
 	}
 	l.check()
 }
+
+func TestAUserSupersedesNoRequestOfAnother(t *testing.T) {
+	l := newLimited(t)
+	l.apply(take("holder", 0, "x"), Acquired)
+	for i, user := range []User{"ci#1", "ann#2", "ci#1"} {
+		op := take(fmt.Sprint("r", i), time.Minute, "x")
+		op.TTL, op.Latest = time.Minute, true
+		l.Apply(&Command{Caller: Caller{User: user}, Op: op}, 0)
+	}
+	if l.requestOf(Owner{"ann#2", "r1"}) == nil || l.requestsByNumber.Len() != 2 {
+		t.Errorf("%d requests wait, want Ann's and the newest", l.requestsByNumber.Len())
+	}
+	l.check()
+}

@@ -13,7 +13,7 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
 	if waiting := t.requestOf(r.Owner()); waiting != nil {
-		if !slices.Equal(waiting.Wants, r.Wants) || waiting.Limit != r.Limit {
+		if !r.mayJoin(waiting) {
 			return Result{Code: AlreadyWaiting, Run: r.Run, Request: waiting.Number}
 		}
 		return t.rejoin(cmd, op, waiting)
@@ -34,10 +34,16 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 		r.Joins = []Join{{cmd.Session.Number, cmd.Seq}}
 	}
 	t.lineUp(r, p)
+	t.supersede(r)
 	t.putRequest(r)
 	t.requestEvent(EventQueued, r)
 	t.timer(RequestWait, r.Number, r.Wait)
 	return t.queuedResult(r)
+}
+
+// mayJoin reports whether the request asks for the same as the one that its run waits with.
+func (r *Request) mayJoin(waiting *Request) bool {
+	return slices.Equal(r.Wants, waiting.Wants) && r.Limit == waiting.Limit && r.Latest == waiting.Latest && r.MinHold == waiting.MinHold
 }
 
 // shortened cuts the middle out of a cycle of more than MaxListed runs.

@@ -1,6 +1,7 @@
 package gate_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -9,8 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"lockd/gate"
 	"pgregory.net/rapid"
+
+	"lockd/gate"
 )
 
 // roundsVar names the environment variable that multiplies the rounds of the
@@ -107,7 +109,10 @@ func TestTableAgreesWithModelOnSeededHistories(t *testing.T) {
 			if err := h.step(); err != nil {
 				t.Fatalf("seed %d after %d commands: %v\n%s", seed, h.applied, err, shortened(h.sent))
 			}
-			codes[h.lastCode]++
+			codes[h.last.Result.Code]++
+			for _, ended := range h.last.EndedRequests {
+				codes[ended.Result.Code]++
+			}
 		}
 		if err := h.checkOld(); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
@@ -115,8 +120,8 @@ func TestTableAgreesWithModelOnSeededHistories(t *testing.T) {
 		applied += h.applied
 	}
 	t.Logf("%d commands compared; results by code: %v", applied, codes)
-	for code := gate.Acquired; code <= gate.Expired; code++ {
-		if codes[code] == 0 && code != gate.Overloaded {
+	for code := range gate.Code(len(codeWords)) {
+		if codeWords[code] != "" && codes[code] == 0 && code != gate.Overloaded {
 			t.Errorf("no history led to a result with code %d", code)
 		}
 	}
@@ -241,7 +246,7 @@ func TestTheQueueNeverDeadlocks(t *testing.T) {
 					if request == nil {
 						cmd := &gate.Command{Op: &gate.ReleaseRun{Run: run}}
 						if run == "" {
-							cmd.Op = &gate.Expire{Term: h.pair.model.counters.Term, Delays: []uint64{hold.Token}}
+							cmd.Op = &gate.Expire{Term: h.pair.model.counters.Term, Delays: []uint64{hold.Token}, Windows: []uint64{cmp.Or(hold.Window, new(gate.Window)).Token}}
 						}
 						h.table.Apply(cmd, 1)
 						h.pair.model.Apply(cmd, 1)

@@ -6,18 +6,19 @@ import "time"
 // another record in place of the old one, so that versions can share them.
 
 // Hold is a run's lock on one name. When a hold moves, gets stronger or weaker, or
-// becomes a lock delay, the new record is a copy of the old one with some fields
+// leaves its name closed, the new record is a copy of the old one with some fields
 // changed, so that all others carry over.
 type Hold struct {
 	Name  Name
 	Mode  Mode
 	Scope Scope
-	// Ended says how the hold ended that left this lock delay behind; zero for a
+	// Ended says how the hold ended that left the name closed; zero for a
 	// hold that a run has.
 	Ended End
-	// Limit is the key's limit; zero for references.
-	Limit uint32
-	// User and Run are empty for a lock delay, which excludes every run (rule 10).
+	// Limit is how many holders of its key this one allows, and Slot its number among them, which is
+	// below Limit. Both are zero for references.
+	Limit, Slot uint32
+	// Run is empty if the hold has ended and keeps the name closed: see closed.go.
 	User    User
 	Run     string
 	Session SessionID
@@ -30,12 +31,14 @@ type Hold struct {
 	Request uint64
 	// Delay is the whole duration of a lock delay.
 	Delay time.Duration
+	// Window is nil if the hold has none, or if it is over.
+	Window *Window
 	// sum is the hash of all other fields, once the hold is in a table.
 	sum uint64
 }
 
-// isDelay reports whether the hold is a lock delay.
-func (h *Hold) isDelay() bool { return h.Run == "" }
+// isClosed reports whether the hold has ended and keeps its name closed.
+func (h *Hold) isClosed() bool { return h.Run == "" }
 
 // strength returns what the hold covers.
 func (h *Hold) strength() Want { return Want{Name: h.Name, Mode: h.Mode, Scope: h.Scope} }
@@ -58,6 +61,8 @@ type Request struct {
 	Session SessionID
 	// Persistent says that the holds will not belong to the session.
 	Persistent bool
+	Latest     bool
+	MinHold    time.Duration
 	Wants      []Want
 	Limit      uint32
 	Wait       time.Duration

@@ -106,14 +106,19 @@ func (t *Table) breakHold(op *Break) Result {
 		return Result{Code: Forbidden, Missing: []Name{op.Name}}
 	}
 	found := t.holdWith(op.Name, op.Token)
-	if found == nil {
+	// A mere lock delay stays: a break that is sent twice would end the one that it has left.
+	if found == nil || found.isClosed() && found.Window == nil {
 		return Result{Code: NotHeld, Missing: []Name{op.Name}}
+	}
+	by := &Breaker{Reason: op.Reason, Caller: t.caller, Client: op.Client}
+	if found.isClosed() {
+		return t.breakWindow(found, by)
 	}
 	delay := time.Duration(0)
 	if x := t.session(found.Session); x != nil {
 		delay = x.LockDelay
 	}
-	t.endHold(found, EndBroken, delay, &Breaker{Reason: op.Reason, Caller: t.caller, Client: op.Client}, found.Session)
+	t.endHold(found, EndBroken, delay, by, found.Session)
 	return Result{Code: Broken, Run: found.Run, Session: found.Session, Grants: []Grant{grantOf(found)}}
 }
 
@@ -132,8 +137,7 @@ func (t *Table) loser(h *Hold, released SessionID) SessionID {
 }
 
 // endHold ends a hold; by is nil unless it is broken. loser is the session from which it was
-// taken, if any. With a delay, what ended badly and was exclusive, or a key's slot, stays
-// closed to every run for that long (rule 10).
+// taken, if any. delay is zero unless the hold ends badly (rule 10).
 func (t *Table) endHold(h *Hold, end End, delay time.Duration, by *Breaker, loser SessionID) {
 	t.freeHold(h)
 	t.dropHold(h)
@@ -143,26 +147,6 @@ func (t *Table) endHold(h *Hold, end End, delay time.Duration, by *Breaker, lose
 	}
 	t.lossEvent(endEvents[end], h, reason, loser)
 	t.remember(h, end, by)
-	if end.bad() && delay > 0 && (h.Mode == Exclusive || h.Name.Kind == Key) {
-		closed := *h
-		closed.User, closed.Run, closed.Session, closed.Client, closed.Request = Nobody, "", SessionID{}, nil, 0
-		closed.Ended, closed.Delay = end, delay
-		t.putHold(&closed)
-		t.timer(LockDelay, h.Token, delay)
-	}
+	t.leaveClosed(h, end, delay)
 	t.endIfIdle(h.Session)
-}
-
-// endDelay opens what a lock delay kept closed. It returns false if there is none
-// with that token.
-func (t *Table) endDelay(token uint64) bool {
-	h, found := t.lockDelays.Get(token)
-	if !found {
-		return false
-	}
-	t.dropHold(h)
-	t.holdEvent(EventReleased, h, h.Reason)
-	t.timer(LockDelay, token, 0)
-	t.free(h.strength())
-	return true
 }

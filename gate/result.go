@@ -21,7 +21,7 @@ const (
 	Deadlock Code = 6
 	// AlreadyWaiting: the run waits for another request, whose number is Request.
 	AlreadyWaiting Code = 7
-	// LimitMismatch: the key is in use with Limit.
+	// LimitMismatch: the run holds the key with Limit, and asked for a lower one.
 	LimitMismatch Code = 8
 	// StaleRequest: the client has said that it saw this seq's answer.
 	StaleRequest Code = 9
@@ -56,6 +56,8 @@ const (
 	Frozen Code = 23
 	// Done: an admin's command was applied. A Thaw has ended Count sessions, and grants begin within Wait.
 	Done Code = 24
+	// Superseded: a newer request of the run SupersededBy has ended this one (rule 19).
+	Superseded Code = 25
 )
 
 // Result is the answer to one command. Which fields are set depends on Code.
@@ -79,6 +81,8 @@ type Result struct {
 	Conflicts []Conflict
 	Missing   []Name
 	Cycle     []string
+	// SupersededBy is a run of the same user.
+	SupersededBy string
 	// At is when the names were acquired, or the request was queued; for display.
 	At Wall
 	// Request, Position (from 1) and Waiting (requests at the name, this one
@@ -102,6 +106,7 @@ type Grant struct {
 	Name  Name
 	Mode  Mode
 	Scope Scope
+	Slot  uint32
 	Token uint64
 	// Previous is how the last holder ended, if it ended badly; else nil.
 	Previous *Ending
@@ -134,6 +139,8 @@ const (
 	LockDelay TimerKind = 3
 	// Unfinished has the leader propose an Expire, so that the table can go on with its tasks.
 	Unfinished TimerKind = 4
+	// MinHold ends the window with that token.
+	MinHold TimerKind = 5
 )
 
 // Timer tells the timekeeper to start or restart a timer. If After is zero, it tells

@@ -133,10 +133,11 @@ func (s *scenario) parseAcquire(p *parsed) error {
 		op.Nonce = uint64(s.applied)
 	}
 	_, op.Persistent = p.options["persistent"]
+	_, op.Latest = p.options["latest"]
 	if op.Resume, err = p.number("resume"); err != nil {
 		return err
 	}
-	return p.durations(map[string]*time.Duration{"ttl": &op.TTL, "wait": &op.Wait})
+	return p.durations(map[string]*time.Duration{"ttl": &op.TTL, "wait": &op.Wait, "min_hold": &op.MinHold})
 }
 
 func (p *parsed) parseDowngrade() error {
@@ -149,7 +150,7 @@ func (p *parsed) parseDowngrade() error {
 	return err
 }
 
-// parseExpire reads what is over: sessions, "#" requests, "@" delays.
+// parseExpire reads what is over: sessions, "#" requests, "@" delays, "~" windows.
 func (s *scenario) parseExpire(p *parsed) error {
 	op := &gate.Expire{Term: s.model.counters.Term, Seen: s.model.counters.Restart}
 	p.cmd.Op = op
@@ -171,12 +172,16 @@ func (s *scenario) parseExpire(p *parsed) error {
 		switch word[0] {
 		case '#':
 			op.Requests = append(op.Requests, s.request(word[1:]))
-		case '@':
+		case '@', '~':
 			token, err := strconv.ParseUint(word[1:], 10, 64)
 			if err != nil {
 				return err
 			}
-			op.Delays = append(op.Delays, token)
+			if word[0] == '@' {
+				op.Delays = append(op.Delays, token)
+			} else {
+				op.Windows = append(op.Windows, token)
+			}
 		default:
 			op.Sessions = append(op.Sessions, s.find(word).Number)
 		}

@@ -21,18 +21,19 @@ import (
 // and to the model beside it; both must do what the line says.
 //
 //	open SESSION [ttl=10s] [delay=5s]      close SESSION
-//	acquire RUN NAME... [limit=N] [wait=20s] [session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
+//	acquire RUN NAME... [limit=N] [latest=yes] [min_hold=10s] [wait=20s] [session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
 //	release RUN NAME[@TOKEN]... [session=S ...]
 //	downgrade RUN NAME [token=N]           break NAME@TOKEN
 //	release-run RUN                        term N
-//	expire [term=N] SESSION... #REQUEST... @DELAY...
+//	expire [term=N] SESSION... #REQUEST... @DELAY... ~WINDOW...
 //	show NAME                              check NAME@TOKEN
 //	history NAME
 //
 // NAME is a reference, with ":shared" and ":tree" behind it unless it is meant
 // exclusive and for the node alone, or key=KEY. A token stands behind "@". A
 // waiting request is meant by "#" and its number or its run, a lock delay by
-// "@" and the token of the hold that it came from. A session is meant by the
+// "@" and the token of the hold that it came from, a window by "~" and the token
+// of the first grant. A session is meant by the
 // name it was opened with, or by "s" and its number.
 //
 // What comes of a step is its result and then, behind ";", what became of each
@@ -111,10 +112,6 @@ func (s *scenario) step(text string) (string, error) {
 		return "", err
 	}
 	s.mention(p.cmd)
-	waiting := map[uint64]string{}
-	for _, r := range s.model.requests {
-		waiting[r.Number] = r.Run
-	}
 	out, err := s.apply(p.cmd, 1000)
 	if err != nil {
 		return "", err
@@ -122,7 +119,7 @@ func (s *scenario) step(text string) (string, error) {
 	if p.as != "" {
 		s.sessions[p.as] = out.Result.Session
 	}
-	return s.outcomeText(p.cmd, out, waiting), nil
+	return s.outcomeText(p.cmd, out), nil
 }
 
 // mention adds the command's names and runs to those that are compared.
@@ -140,7 +137,7 @@ func (s *scenario) mention(cmd *gate.Command) {
 	}
 }
 
-func (s *scenario) outcomeText(cmd *gate.Command, out gate.Outcome, waiting map[uint64]string) string {
+func (s *scenario) outcomeText(cmd *gate.Command, out gate.Outcome) string {
 	text := resultText(out.Result)
 	if out.Result.Code == gate.Queued {
 		if r, waits := s.model.waiting(out.Result.Run); waits {
@@ -152,7 +149,7 @@ func (s *scenario) outcomeText(cmd *gate.Command, out gate.Outcome, waiting map[
 	}
 	parts := []string{text}
 	for _, a := range out.EndedRequests {
-		parts = append(parts, waiting[a.Request]+" "+resultText(a.Result))
+		parts = append(parts, a.Result.Run+" "+resultText(a.Result))
 	}
 	for _, e := range out.Events {
 		switch {

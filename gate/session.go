@@ -179,7 +179,12 @@ func (t *Table) expire(op *Expire) Result {
 		}
 	}
 	for _, token := range op.Delays {
-		if token == wholeTable && t.finishThaw() || t.endDelay(token) {
+		if token == wholeTable && t.finishThaw() || t.endTimer(LockDelay, token) {
+			result.Count++
+		}
+	}
+	for _, token := range op.Windows {
+		if t.endTimer(MinHold, token) {
 			result.Count++
 		}
 	}

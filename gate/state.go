@@ -24,11 +24,14 @@ type state struct {
 
 	holdsByRun     cowtree.Tree[runKey, *Hold]
 	holdsBySession cowtree.Tree[sessionKey, *Hold]
-	lockDelays     cowtree.Tree[uint64, *Hold] // by token
+	lockDelays     cowtree.Tree[uint64, *Hold]  // by token
+	windows        cowtree.Tree[uint64, *Hold]  // by the token of the window
+	slots          cowtree.Tree[slotKey, *Hold] // holds with a limit above one
 
 	requestsByNumber  cowtree.Tree[uint64, *Request]
 	requestsByRun     cowtree.Tree[Owner, *Request]
 	requestsBySession cowtree.Tree[sessionKey, *Request]
+	latestRequests    cowtree.Tree[*Request, *Request]
 
 	tasks          cowtree.Tree[uint64, *Task]
 	tasksByStretch cowtree.Tree[Stretch, *Task]
@@ -66,8 +69,8 @@ type usageKey struct {
 	account string
 }
 
-// usage counts records. A name has its waiting requests and, if it is a key whose limit is
-// above one, its holds. An account has its sessions, holds and waiting requests, and its
+// usage counts records. A name has its waiting requests.
+// An account has its sessions, holds and waiting requests, and its
 // requests at each name. There is no usage without a count.
 type usage struct {
 	usageKey
@@ -149,10 +152,13 @@ func newState() state {
 		breaks:            cowtree.New(epoch, byBreak),
 		holdsByRun:        cowtree.New(epoch, holdsOfRun),
 		holdsBySession:    cowtree.New(epoch, holdsOfSession),
+		slots:             cowtree.New(epoch, bySlot),
+		windows:           cowtree.New(epoch, byToken),
 		lockDelays:        cowtree.New(epoch, byToken),
 		requestsByNumber:  cowtree.New(epoch, byNumber),
 		requestsByRun:     cowtree.New(epoch, requestOfRun),
 		requestsBySession: cowtree.New(epoch, requestsOfSession),
+		latestRequests:    cowtree.New(epoch, byUserAndNames),
 		tasks:             cowtree.New(epoch, inOrder),
 		tasksByStretch:    cowtree.New(epoch, taskOfStretch),
 		sessions:          cowtree.New(epoch, byID),
@@ -206,8 +212,11 @@ func (s *state) indexHold(h *Hold) {
 	s.hash += h.setSum()
 	s.holds[h.Name.Kind].add(h.strength(), h)
 	s.countHold(h, 1)
-	if h.isDelay() {
-		s.lockDelays.Set(h.Token, h)
+	if h.Limit > 1 {
+		s.slots.Set(h.slotKey(), h)
+	}
+	s.indexTimers(h)
+	if h.isClosed() {
 		return
 	}
 	s.holdsByRun.Set(runKey{h.Owner(), h.Name}, h)
@@ -216,23 +225,32 @@ func (s *state) indexHold(h *Hold) {
 	}
 }
 
+func (s *state) indexTimers(h *Hold) {
+	if h.Delay > 0 {
+		s.lockDelays.Set(h.Token, h)
+	}
+	if h.Window != nil {
+		s.windows.Set(h.Window.Token, h)
+	}
+}
+
 // putHolds is putHold for all holds of a table that has no requests yet.
 func (s *state) putHolds(holds []*Hold) {
 	var conflicts [3][2][2][]*Hold // by kind, mode and scope
 	ofRuns := make([]*Hold, 0, len(holds))
 	ofSessions := make([]sessionHold, 0, len(holds))
-	var delays []*Hold
+	var shared []*Hold
 	ofAccounts := make(map[string]int)
 	for _, h := range holds {
 		s.hash += h.setSum()
 		same := &conflicts[h.Name.Kind][h.Mode][h.Scope]
 		*same = append(*same, h)
 		if h.Limit > 1 {
-			s.count(usageKey{name: h.Name}, 0, 1, 0)
+			shared = append(shared, h)
 		}
 		ofAccounts[accountOf(h.User, h.Client)]++
-		if h.isDelay() {
-			delays = append(delays, h)
+		s.indexTimers(h)
+		if h.isClosed() {
 			continue
 		}
 		ofRuns = append(ofRuns, h)
@@ -253,7 +271,7 @@ func (s *state) putHolds(holds []*Hold) {
 	}
 	s.holdsByRun.Fill(ofRuns, func(h *Hold) runKey { return runKey{h.Owner(), h.Name} })
 	s.holdsBySession.Fill(sortedBySession(ofSessions), func(h *Hold) sessionKey { return sessionKey{h.Session.Number, h.Token} })
-	s.lockDelays.Fill(delays, func(h *Hold) uint64 { return h.Token })
+	s.slots.Fill(shared, (*Hold).slotKey)
 }
 
 type sessionHold struct {
@@ -282,7 +300,13 @@ func (s *state) unindexHold(h *Hold) {
 	s.hash -= h.sum
 	s.holds[h.Name.Kind].remove(h.strength(), h)
 	s.countHold(h, -1)
-	if h.isDelay() {
+	if h.Limit > 1 {
+		s.slots.Delete(h.slotKey())
+	}
+	if h.Window != nil {
+		s.windows.Delete(h.Window.Token)
+	}
+	if h.isClosed() {
 		s.lockDelays.Delete(h.Token)
 		return
 	}
@@ -300,6 +324,9 @@ func (s *state) putRequest(r *Request) {
 	s.requestsByNumber.Set(r.Number, r)
 	s.requestsByRun.Set(r.Owner(), r)
 	s.requestsBySession.Set(sessionKey{r.Session.Number, r.Number}, r)
+	if r.Latest {
+		s.latestRequests.Set(r, r)
+	}
 	s.hash += hashRequest(r)
 }
 
@@ -311,6 +338,9 @@ func (s *state) dropRequest(r *Request) {
 	s.requestsByNumber.Delete(r.Number)
 	s.requestsByRun.Delete(r.Owner())
 	s.requestsBySession.Delete(sessionKey{r.Session.Number, r.Number})
+	if r.Latest {
+		s.latestRequests.Delete(r)
+	}
 	s.hash -= hashRequest(r)
 }
 
@@ -344,9 +374,6 @@ func (s *state) dropSession(x *Session) {
 }
 
 func (s *state) countHold(h *Hold, change int) {
-	if h.Limit > 1 {
-		s.count(usageKey{name: h.Name}, 0, change, 0)
-	}
 	s.count(usageKey{account: accountOf(h.User, h.Client)}, 0, change, 0)
 }
 
@@ -411,20 +438,17 @@ func (s *state) usageOf(k usageKey) usage {
 
 func (s *state) waitingAt(n Name) uint32 { return s.usageOf(usageKey{name: n}).waiting }
 
-// slotsTaken returns the holds on a key whose limit is above one.
-func (s *state) slotsTaken(n Name) uint32 { return s.usageOf(usageKey{name: n}).holds }
-
 // holdOf returns run's hold on n, or nil.
 func (s *state) holdOf(run Owner, n Name) *Hold {
 	h, _ := s.holdsByRun.Get(runKey{run, n})
 	return h
 }
 
-// holdWith returns the hold on n with that token, or nil. A lock delay does not count.
+// holdWith returns the hold on n with that token, or nil.
 func (s *state) holdWith(n Name, token uint64) *Hold {
 	for m := range s.holds[n.Kind].trees {
 		for scope := range s.holds[n.Kind].trees[m] {
-			if h, found := s.holds[n.Kind].trees[m][scope].Get(indexKey{n.Text, Place{Turn: token}}); found && !h.isDelay() {
+			if h, found := s.holds[n.Kind].trees[m][scope].Get(indexKey{n.Text, Place{Turn: token}}); found {
 				return h
 			}
 		}
@@ -509,17 +533,6 @@ func first[T any](most int, items iter.Seq[T]) (list []T) {
 // idle reports whether the session has neither a hold nor a request.
 func (s *state) idle(number uint64) bool {
 	return len(first(1, s.sessionHolds(number))) == 0 && len(first(1, s.sessionRequests(number))) == 0
-}
-
-// keyLimit returns the limit that a key has at present; zero when it is unused.
-func (s *state) keyLimit(n Name) uint32 {
-	if h, found := s.holds[Key].first(n.Text); found {
-		return h.Limit
-	}
-	if w, found := s.requests[Key].first(n.Text); found {
-		return w.Limit
-	}
-	return 0
 }
 
 // place returns a request's position, from 1, in the longest of the queues that it

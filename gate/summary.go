@@ -1,6 +1,9 @@
 package gate
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // Summary is a name in brief, for a list of many.
 type Summary struct {
@@ -8,6 +11,8 @@ type Summary struct {
 	// Holder has the lowest token of the Holders. It is nil if there is none.
 	Holder  *Hold
 	Holders int
+	// Limit is the lowest of a key's holders.
+	Limit uint32
 	// Longest came first of the Waiters. It is nil if there is none.
 	Longest *Request
 	Waiters int
@@ -54,12 +59,16 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 			x.Holder = h
 		}
 		x.Holders++
+		x.Limit = min(cmp.Or(x.Limit, h.Limit), h.Limit)
 		x.Matches = x.Matches || search.Matches(n, h.Owner(), h.Client, h.Reason)
 	})
 	if !allHolds {
 		for _, x := range awaited {
 			x.Holder, _ = s.holds[x.Name.Kind].first(x.Name.Text)
 			x.Holders = s.holds[x.Name.Kind].countBefore(x.Name.Text, atTheEnd)
+			if x.Name.Kind == Key {
+				x.Limit = s.keyLimit(x.Name)
+			}
 		}
 	}
 	return list, !allRequests || !allHolds

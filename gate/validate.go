@@ -62,6 +62,9 @@ func (c *Command) validateOp() error {
 		if op.TTL != 0 && !c.Session.IsZero() {
 			return errors.New("a TTL and a session")
 		}
+		if op.Latest && (op.Wait == 0 || c.Seq == 0) {
+			return errors.New("latest without a wait and a seq")
+		}
 		return op.validate()
 	case *Release:
 		return op.validate()
@@ -87,7 +90,8 @@ func (c *Command) validateOp() error {
 
 func (op *Acquire) validate() error {
 	err := cmp.Or(CheckRun(op.Run), validateNames(op.Wants, func(w *Want) Name { return w.Name }),
-		validateDuration("wait", op.Wait, 0, MaxWait), validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
+		validateDuration("wait", op.Wait, 0, MaxWait), validateDuration("min hold", op.MinHold, 0, MaxWindow),
+		validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
 	if err == nil && op.TTL != 0 {
 		err = validateDuration("TTL", op.TTL, MinTTL, MaxTTL)
 	}

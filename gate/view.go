@@ -57,7 +57,8 @@ type Lock struct {
 	CoveredBy []Hold
 	// WaitingAbove are the first requests for trees above, at most MaxBlockers, without their Blockers.
 	WaitingAbove []QueuedRequest
-	Limit        uint32
+	// Limit is the lowest of a key's holders.
+	Limit uint32
 }
 
 // Cursor says where a part of a name's holders and waiters begins. The zero value is the
@@ -209,9 +210,7 @@ func (b *blockerSearch) look(run Owner) bool {
 // It differs from conflictIndex.conflicting in that it passes over the later requests of a
 // long queue.
 func searchBlockers[T indexed](b *blockerSearch, x *conflictIndex[T], w Want, end Place, runOf func(T) Owner) {
-	if b.semaphore() {
-		w.Mode = Exclusive // any holder, and any earlier request, may have its slot
-	}
+	w = w.rivalry()
 	at := func(m Mode, scope Scope, text string) bool {
 		for item := range x.trees[m][scope].From(indexKey{text: text}) {
 			if key := item.indexKey(); key.text != text || !key.place.before(end) {
@@ -327,16 +326,17 @@ func (v *View) SessionHolds(number uint64) (holds, requests int) {
 func (v *View) Valid(n Name, token uint64) (valid bool, current []uint64) {
 	first, _ := v.state.holds[n.Kind].page(n.Text, Place{}, MaxListed)
 	for _, h := range first {
-		if !h.isDelay() {
+		if !h.isClosed() {
 			current = append(current, h.Token)
 		}
 	}
-	return v.state.holdWith(n, token) != nil, current
+	h := v.state.holdWith(n, token)
+	return h != nil && !h.isClosed(), current
 }
 
 // Timers yields every timer that a new leader must run, with its full time
-// (rule 8).
-func (v *View) Timers() iter.Seq[Timer] {
+// (rule 8). Of a window it yields what is left at now, by the leader's clock (rule 20).
+func (v *View) Timers(now Wall) iter.Seq[Timer] {
 	return func(yield func(Timer) bool) {
 		if f := v.Counters().Freeze; f.Thawing && !yield(Timer{Kind: LockDelay, ID: wholeTable, After: f.Wait}) {
 			return
@@ -353,6 +353,11 @@ func (v *View) Timers() iter.Seq[Timer] {
 		}
 		for h := range v.state.lockDelays.All {
 			if !yield(Timer{Kind: LockDelay, ID: h.Token, After: h.Delay}) {
+				return
+			}
+		}
+		for h := range v.state.windows.All {
+			if !yield(h.Window.timer(now)) {
 				return
 			}
 		}

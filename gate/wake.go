@@ -13,8 +13,8 @@ import (
 //     left. free notes what that covered.
 //   - It went ahead of others, or asks for less. woken.requests has its number.
 //
-// A grant makes no other request grantable: what waited for the request now waits for the
-// hold. So one pass over the candidates is enough.
+// What waited for a request waits for its hold after the grant. Only at a key can a grant let the
+// next request in, and that is a later candidate. So one pass over the candidates is enough.
 
 // wakeList collects the candidates while a command is carried out.
 type wakeList struct {
@@ -129,8 +129,11 @@ func (t *Table) firstInLine(n Name, after Place) []*Request {
 		})
 	}
 	most := max(0, t.steps) + t.reserveSteps + 1
-	if limit := t.keyLimit(n); n.Kind == Key && limit > 1 {
-		most = min(most, int(limit-t.slotsTaken(n)))
+	if n.Kind == Key {
+		scanText(&trees[Shared][Node], n.Text, func(head queueEntry) bool {
+			most = min(most, t.vacancies(n, head.Limit))
+			return false
+		})
 	}
 	var list []*Request
 	for scope := range trees[Shared] {

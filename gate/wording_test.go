@@ -17,6 +17,8 @@ func commandText(cmd *gate.Command) string {
 		w.some("limit", op.Limit)
 		w.some("wait", op.Wait)
 		w.some("ttl", op.TTL)
+		w.some("min_hold", op.MinHold)
+		w.some("latest", op.Latest)
 		w.some("resume", op.Resume)
 	case *gate.Release:
 		w.add("release %s", op.Run)
@@ -43,6 +45,7 @@ func commandText(cmd *gate.Command) string {
 		w.each("s", op.Sessions)
 		w.each("#", op.Requests)
 		w.each("@", op.Delays)
+		w.each("~", op.Windows)
 	}
 	if !cmd.Session.IsZero() {
 		w.add("session=s%d", cmd.Session.Number)
@@ -57,7 +60,7 @@ func commandText(cmd *gate.Command) string {
 
 // some writes word=value unless the value is its type's zero.
 func (w *lines) some(word string, value any) {
-	if text := fmt.Sprint(value); text != "0" && text != "0s" {
+	if text := fmt.Sprint(value); text != "0" && text != "0s" && text != "false" {
 		w.add("%s=%s", word, text)
 	}
 }
@@ -104,6 +107,7 @@ var codeWords = [...]string{
 	gate.Overloaded: "overloaded", gate.SessionNotFound: "session_not_found", gate.NotWeaker: "not_weaker",
 	gate.Downgraded: "downgraded", gate.Broken: "broken", gate.SessionOpened: "opened",
 	gate.SessionClosed: "closed", gate.RunReleased: "released", gate.TermStarted: "started", gate.Expired: "expired",
+	gate.Superseded: "superseded",
 }
 
 // resultText writes what a scenario says of a result.
@@ -119,7 +123,7 @@ func resultText(r gate.Result) string {
 			w.add("%s", grantText(g))
 		}
 		if r.Code == gate.Acquired && r.Limit > 1 {
-			w.add("limit=%d", r.Limit)
+			w.add("limit=%d slot=%d", r.Limit, r.Grants[0].Slot)
 		}
 		if r.Reentrant {
 			w.add("reentrant")
@@ -138,6 +142,8 @@ func resultText(r gate.Result) string {
 		for _, name := range r.Missing {
 			w.add("%s", nameWord(name))
 		}
+	case gate.Superseded:
+		w.add("by %s", r.SupersededBy)
 	case gate.Deadlock:
 		w.add("%s", strings.Join(r.Cycle, ">"))
 	case gate.LimitMismatch:
@@ -184,7 +190,7 @@ func conflictText(c gate.Conflict) string {
 // runWord writes a run, or what stands for a hold of no run.
 func runWord(run string) string {
 	if run == "" {
-		return "(delay)"
+		return "(closed)"
 	}
 	return run
 }

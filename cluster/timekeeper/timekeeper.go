@@ -47,9 +47,9 @@ const startedHere = math.MaxUint64
 func (t *timer) isExpiring() bool { return t.position < 0 }
 
 // Expiry is one batch of timers that are over: the numbers of sessions and
-// requests, and the tokens of lock delays.
+// requests, and the tokens of lock delays and windows.
 type Expiry struct {
-	Sessions, Requests, Delays []uint64
+	Sessions, Requests, Delays, Windows []uint64
 	// Unfinished says that the table has tasks: any command, also an empty one, goes on with
 	// them.
 	Unfinished bool
@@ -60,7 +60,7 @@ type Expiry struct {
 
 // Empty reports whether no timer is over.
 func (e *Expiry) Empty() bool {
-	return len(e.Sessions)+len(e.Requests)+len(e.Delays) == 0 && !e.Unfinished
+	return len(e.Sessions)+len(e.Requests)+len(e.Delays)+len(e.Windows) == 0 && !e.Unfinished
 }
 
 // New returns a keeper that runs the timers of the table with their full durations.
@@ -208,6 +208,8 @@ func (k *Keeper) Due(now time.Time, most int) Expiry {
 			e.Requests = append(e.Requests, t.key.id)
 		case gate.LockDelay:
 			e.Delays = append(e.Delays, t.key.id)
+		case gate.MinHold:
+			e.Windows = append(e.Windows, t.key.id)
 		case gate.Unfinished:
 			e.Unfinished = true
 		}
@@ -228,6 +230,7 @@ func (k *Keeper) Settle(e Expiry) {
 	settle(gate.SessionTTL, e.Sessions)
 	settle(gate.RequestWait, e.Requests)
 	settle(gate.LockDelay, e.Delays)
+	settle(gate.MinHold, e.Windows)
 	settle(gate.Unfinished, []uint64{0})
 }
 

@@ -21,7 +21,7 @@ func (a *app) breakCommand() *cli.Command {
 		Description: `It shows who holds NAME and then breaks this hold, never a later one: either --token names
 it, or you confirm by typing NAME on the terminal. "lockctl run" notices and ends its command, but
 other holders may go on. So make sure that the holder is dead, or that the resource checks
-tokens. The reason is kept in "lockctl history".
+tokens. The reason is kept in "lockctl history". It also opens what --min-hold keeps closed.
 
   lockctl break prod/db --reason "build7 is gone"
   lockctl break prod/db --token 1234 --reason "build7 is gone"

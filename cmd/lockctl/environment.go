@@ -17,6 +17,8 @@ const (
 	// variableToken has their fencing tokens, in the same order.
 	variableToken = "LOCKD_FENCE"
 	variableRun   = "LOCKD_RUN_ID"
+	// variableSlot has the slot of the innermost key.
+	variableSlot = "LOCKD_SLOT"
 	// variableOuterRuns has the runs of all "lockctl run" around a command, one in each line.
 	variableOuterRuns = "LOCKD_OUTER_RUNS"
 	// variableOuterTokens has the fencing tokens of their locks, one in each line.

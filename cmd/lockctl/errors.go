@@ -33,10 +33,10 @@ const (
 // exitCodes explains the exit codes in --help and in the documentation.
 var exitCodes = []struct{ code, meaning string }{
 	{"0", "done"},
-	{"1", "refused: not held, a deadlock, another limit; for \"check\" a warning"},
+	{"1", "refused: not held, a deadlock, a lower limit; for \"check\" a warning"},
 	{"64", "wrong flags or arguments"},
 	{"69", "no node answers, or the cluster has no quorum or is frozen"},
-	{"75", "occupied, also after --wait"},
+	{"75", "occupied, also after --wait; or superseded"},
 	{"77", "access denied"},
 	{"79", "the lock was lost while CMD ran"},
 	{"124", "--max-hold was over"},
@@ -85,6 +85,7 @@ var refusalExitCodes = map[api.Code]int{
 	api.CodeUnauthenticated: exitDenied,
 	api.CodeForbidden:       exitDenied,
 	api.CodeOccupied:        exitOccupied,
+	api.CodeSuperseded:      exitOccupied,
 	api.CodeNotHeld:         exitRefused,
 	api.CodeDeadlock:        exitRefused,
 	api.CodeAlreadyWaiting:  exitRefused,
@@ -197,6 +198,9 @@ func conflictText(name string, holders []api.Hold) string {
 		return name + " has a queue, and others stand in it before you"
 	}
 	text := name + " is held by " + holdText(holders[0])
+	if holders[0].RunID == "" {
+		text = name + " is " + holdText(holders[0])
+	}
 	if more := len(holders) - 1; more > 0 {
 		text += fmt.Sprintf(" (and %d more)", more)
 	}

@@ -122,6 +122,9 @@ func (x *execution) lockAndRun(ctx context.Context, c *cli.Context) error {
 	x.grantedAt = time.Now()
 	names, tokens := x.grants()
 	x.status.granted(names, x.guard.Tokens())
+	if x.isKey {
+		x.status.Slot = new(x.guard.Slot())
+	}
 	x.sayPrevious(strings.Join(names, ", "), x.guard.Previous())
 	x.detail("run %s holds %s with token %s", x.runID, strings.Join(names, ", "), joined(tokens, ", "))
 	return x.runLocked(ctx, file)
@@ -197,7 +200,6 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 		return &exitError{code: exitMaxHold}
 	}
 	x.detail("%s ended with %d, %s before the end of the lease", x.command[0], code, span(margin.Milliseconds()))
-	x.awaitMinHold()
 	if !x.release(ctx) {
 		return &exitError{code: exitLost}
 	}
@@ -212,6 +214,9 @@ func (x *execution) processConfig(file *os.File) supervise.Config {
 	variables := append(lockVariables(x.guard.Run(), "", names, tokens),
 		variableOuterRuns+"="+strings.Join(append(x.outerRuns(), x.guard.Run()), "\n"),
 		variableOuterTokens+"="+strings.Join(append(x.outerTokens(), joined(tokens, "\n")), "\n"))
+	if x.isKey {
+		variables = append(variables, fmt.Sprint(variableSlot, "=", x.guard.Slot()))
+	}
 	config := supervise.Config{
 		Path: x.path, Args: x.command, Env: withVariables(x.env, variables),
 		StopSignal: x.stopSignal, KillAfter: x.killAfter, Keep: file,
@@ -287,24 +292,6 @@ func (x *execution) lost(killed bool) error {
 	}
 	x.say("%s", text)
 	return &exitError{code: exitLost}
-}
-
-// awaitMinHold keeps the lock until --min-hold is over. A machine whose clock is late
-// would otherwise run a short CMD again. A signal or the loss of the lock ends it early,
-// and neither is a failure, because CMD has ended.
-func (x *execution) awaitMinHold() {
-	left := time.Until(x.grantedAt.Add(x.minHold))
-	if left <= 0 || x.guard.Err() != nil {
-		return
-	}
-	ctx, stop := interruptible(x.guard.Context())
-	defer stop()
-	x.detail("lockctl keeps the lock for another %s (--min-hold)", span(left.Milliseconds()))
-	select {
-	case <-time.After(left):
-	case <-ctx.Done():
-		x.say("--min-hold ends %s early: %v", span(time.Until(x.grantedAt.Add(x.minHold)).Milliseconds()), context.Cause(ctx))
-	}
 }
 
 // release returns false if the lock had been lost before.

@@ -21,7 +21,7 @@ func (a *app) keyAcquire() *cli.Command {
 
   lockctl key acquire deploy --run-id "$BUILD_ID"
   lockctl key acquire licences --limit 5 --run-id "$BUILD_ID" --ttl 1m --wait 10m`,
-		Flags:        append(acquireFlags(), &cli.UintFlag{Name: "limit", Usage: "let `N` runs hold it at the same time; all must ask for the same N"}),
+		Flags:        append(acquireFlags(), &cli.UintFlag{Name: "limit", Usage: "let `N` runs hold it while this one does", DefaultText: "1"}),
 		BashComplete: a.complete(completeNames(key)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			run := r.String("run-id")
@@ -36,7 +36,7 @@ func (a *app) keyAcquire() *cli.Command {
 			}
 			got, err := r.cluster.KeyAcquire(ctx, api.KeyAcquire{
 				Key: r.args[0], RunID: run, Session: r.String("session"), TTL: api.Duration(r.Duration("ttl")),
-				Limit: limitOf(r.Context), Wait: api.Duration(r.Duration("wait")), Reason: r.String("reason"),
+				Limit: limitOf(r.Context), Wait: api.Duration(r.Duration("wait")), MinHold: api.Duration(r.Duration("min-hold")), Reason: r.String("reason"),
 			})
 			if err != nil {
 				return mayBeHeld(err, "key", "release", r.args[0], "--run-id", run)
@@ -74,6 +74,7 @@ func acquireFlags() []cli.Flag {
 		&cli.StringFlag{Name: "session", Usage: "hold it as long as session `ID` lives (\"lockctl session open\")"},
 		&cli.DurationFlag{Name: "ttl", Usage: "open a session for it, which ends `DURATION` after the last keepalive"},
 		&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait at most `DURATION`; needs --session or --ttl"},
+		minHoldFlag(),
 		reasonFlag(),
 	}
 }
@@ -84,6 +85,10 @@ func runFlag() cli.Flag {
 
 func tokenFlag() cli.Flag {
 	return &cli.Uint64Flag{Name: "token", Usage: "release it only if its token is still `N`"}
+}
+
+func minHoldFlag() cli.Flag {
+	return &cli.DurationFlag{Name: "min-hold", Usage: "let the cluster keep the lock closed until `DURATION` after the grant, even if the hold ends sooner"}
 }
 
 func reasonFlag() cli.Flag {

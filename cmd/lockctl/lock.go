@@ -58,7 +58,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	}
 	got, err := r.cluster.LockAcquire(ctx, api.LockAcquire{
 		Refs: wantedLocks(r), RunID: run, Session: r.String("session"), TTL: api.Duration(r.Duration("ttl")),
-		Wait: api.Duration(r.Duration("wait")), Reason: r.String("reason"),
+		Wait: api.Duration(r.Duration("wait")), MinHold: api.Duration(r.Duration("min-hold")), Reason: r.String("reason"),
 	})
 	release := slices.Concat([]string{"lock", "release", "--run-id", run}, r.args)
 	if err != nil {

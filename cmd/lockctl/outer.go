@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -150,5 +151,8 @@ func (x *execution) enterOuterLock(ctx context.Context) error {
 	}
 	names, values := sortedTokens(tokens)
 	env := withVariables(x.env, lockVariables(found[0].run, "", names, values))
+	if slot := found[0].Slot; slot != nil {
+		env = withVariables(env, []string{fmt.Sprint(variableSlot, "=", *slot)})
+	}
 	return cannotStart(syscall.Exec(x.path, x.command, env))
 }

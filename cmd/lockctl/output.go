@@ -110,19 +110,20 @@ func (t *table) add(cells ...any) {
 	t.rows = append(t.rows, row)
 }
 
+// optionalColumns are not shown to people while they are empty, as in a cluster without users.
+var optionalColumns = []string{"USER", "SLOT", "LIMIT"}
+
 // readable returns the table for people.
 func (t *table) readable() *table {
-	readable := &table{columns: t.columns}
-	last := len(t.columns) - 1
-	if t.columns[last] == "USER" && !slices.ContainsFunc(t.rows, func(cells []string) bool { return cells[last] != "-" }) {
-		readable.columns = t.columns[:last] // an open cluster has no users
-	}
-	for _, cells := range t.rows {
-		row := make([]string, len(readable.columns))
-		for i, c := range cells[:len(row)] {
-			row[i] = readableName(c)
+	readable := &table{rows: make([][]string, len(t.rows))}
+	for i, column := range t.columns {
+		if i > 0 && slices.Contains(optionalColumns, column) && !slices.ContainsFunc(t.rows, func(cells []string) bool { return cells[i] != "-" }) {
+			continue
 		}
-		readable.rows = append(readable.rows, row)
+		readable.columns = append(readable.columns, column)
+		for j, cells := range t.rows {
+			readable.rows[j] = append(readable.rows[j], readableName(cells[i]))
+		}
 	}
 	return readable
 }

@@ -26,7 +26,7 @@ func (a *app) runCommand() *cli.Command {
 a daemon running. It locks several references together or none of them. CMD finds
 LOCKD_REF, LOCKD_RUN_ID and LOCKD_FENCE (the token) in its environment. With several
 references, each has a line of its own, sorted by name. Pass the token to the resource
-that the lock protects.
+that the lock protects. With --key, LOCKD_SLOT has a number from 0 that no other holder has.
 
 If the lock is lost, CMD and all that it has started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
@@ -52,16 +52,17 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
 			&cli.BoolFlag{Name: "exclusive", Aliases: []string{"x", "e"}, Hidden: true}, // the default, which users of flock(1) write out
 			&cli.BoolFlag{Name: "tree", Usage: "lock everything below the reference, too"},
 			&cli.BoolFlag{Name: "key", Usage: "lock a concurrency key instead of references"},
-			&cli.UintFlag{Name: "limit", DefaultText: "the key's present limit, else 1", Usage: "let `N` runs hold the key at the same time"},
+			&cli.UintFlag{Name: "limit", DefaultText: "1", Usage: "let `N` runs hold the key while this one does"},
 			&cli.StringFlag{Name: "flock", Usage: "lock `FILE` with flock(2) first, against programs that do not know lockd; CMD does not inherit this lock"},
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
 			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, DefaultText: "as long as it takes", Usage: "wait at most `DURATION`"},
-			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exitOccupied, Usage: "exit with `N` if the lock is occupied"},
+			&cli.BoolFlag{Name: "latest", Usage: "give up waiting when you ask for the same lock with --latest again"},
+			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exitOccupied, Usage: "exit with `N` if the lock is occupied, or --latest gives up"},
 			reasonFlag(),
 			&cli.StringFlag{Name: "run-id", DefaultText: "a new one", Usage: "hold the lock as run `ID`"},
 			&cli.DurationFlag{Name: "ttl", Value: client.DefaultTTL, Usage: "let the cluster give the lock away `DURATION` after it last heard from lockctl"},
-			&cli.DurationFlag{Name: "min-hold", Usage: "keep the lock for at least `DURATION`, so that CMD runs only once in that time"},
+			minHoldFlag(),
 			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs", Usage: "end CMD after `DURATION`, and exit with 124"},
 			&cli.BoolFlag{Name: "with-parent", Usage: "end CMD when the process that started lockctl ends, such as the shell of a CI job, or sshd"},
 			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` happens to CMD when the lock is lost: stop or continue"},
@@ -149,7 +150,10 @@ func (a *app) runOptions(c *cli.Context) (*runOptions, error) {
 	if err := o.validate(c); err != nil {
 		return nil, fmt.Errorf("lockctl run: %w", err)
 	}
-	o.clientOptions = []client.Option{client.TTL(o.ttl), client.WithRun(o.runID), client.Reason(o.reason)}
+	o.clientOptions = []client.Option{client.TTL(o.ttl), client.WithRun(o.runID), client.Reason(o.reason), client.MinHold(o.minHold)}
+	if c.Bool("latest") {
+		o.clientOptions = append(o.clientOptions, client.Latest())
+	}
 	if o.shared {
 		o.clientOptions = append(o.clientOptions, client.Shared())
 	}
@@ -190,8 +194,12 @@ func (o *runOptions) validate(c *cli.Context) error {
 		return usageError("choose --nonblock or --wait, not both")
 	case o.wait < 0 || o.killAfter < 0 || o.minHold < 0 || o.maxHold < 0:
 		return usageError("a duration cannot be negative")
-	case c.IsSet("max-hold") && o.maxHold <= o.minHold:
-		return usageError("--max-hold %v must be longer than --min-hold %v", o.maxHold, o.minHold)
+	case c.IsSet("max-hold") && o.maxHold == 0:
+		return usageError("--max-hold must be longer than 0")
+	case o.shared && o.minHold > 0:
+		return usageError("--min-hold keeps only exclusive locks closed: leave out --shared")
+	case c.Bool("latest") && !o.waitForever && o.wait == 0:
+		return usageError("--latest is for a run that waits: leave out --nonblock, or give --wait a time")
 	case o.killAfter+minKillMargin > o.ttl/2:
 		return usageError("--kill-after %v needs a --ttl of at least %v", o.killAfter, 2*(o.killAfter+minKillMargin))
 	case o.exitCodeIfOccupied < 0 || o.exitCodeIfOccupied > 255:

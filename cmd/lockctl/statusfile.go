@@ -35,6 +35,7 @@ type statusFile struct {
 	RunID   string            `json:"run_id"`
 	Token   uint64            `json:"token,omitzero"`
 	Tokens  map[string]uint64 `json:"tokens,omitzero"`
+	Slot    *int              `json:"slot,omitzero"`
 	Reason  string            `json:"reason,omitzero"`
 	Command []string          `json:"command"`
 	// PID is CMD's.

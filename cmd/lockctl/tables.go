@@ -15,7 +15,7 @@ import (
 // go to the end.
 
 // holdColumns are those of every table of holds and waiting requests.
-var holdColumns = []string{"NAME", "STATE", "RUN", "MODE", "TOKEN", "FOR", "LEASE", "CLIENT", "REASON", "USER"}
+var holdColumns = []string{"NAME", "STATE", "RUN", "MODE", "TOKEN", "FOR", "LEASE", "CLIENT", "REASON", "USER", "SLOT", "LIMIT"}
 
 // holdsTable has a row for each hold and each waiting request of the names. For a
 // request, REASON says which runs come before it.
@@ -26,14 +26,18 @@ func holdsTable(names ...*nameState) *table {
 			t.addHold(n.name, "holds", h)
 		}
 		for _, w := range n.Waiters {
-			t.add(n.name, "waits", w.RunID, w.Mode, "", span(w.WaitedMS), "", clientText(w.Client), behindText(w.Blockers), w.User)
+			t.add(n.name, "waits", w.RunID, w.Mode, "", span(w.WaitedMS), "", clientText(w.Client), behindText(w.Blockers), w.User, "", limitText(w.Limit))
 		}
 	}
 	return t
 }
 
 func (t *table) addHold(name, state string, h api.Hold) {
-	t.add(name, state, runText(h.RunID), modeText(h), h.Token, span(h.HeldMS), optionalSpan(h.ExpiresInMS), clientText(h.Client), h.Reason, h.User)
+	if h.RunID == "" && state == "holds" {
+		state = "closed"
+	}
+	t.add(name, state, runText(h.RunID), modeText(h), h.Token, span(h.HeldMS), optionalSpan(h.ExpiresInMS), clientText(h.Client), h.Reason, h.User,
+		slotText(h), limitText(h.Limit))
 }
 
 // nameTable is holdsTable for one name, with the tree locks that cover it.
@@ -43,7 +47,7 @@ func nameTable(n *nameState) *table {
 		t.addHold(n.name, "covers", h.Hold)
 	}
 	if n.free() {
-		t.add(n.name, "free", "", "", "", "", "", "", "", "")
+		t.add(n.name, "free", "", "", "", "", "", "", "", "", "", "")
 	}
 	return t
 }
@@ -72,8 +76,8 @@ func namesTable(names []*nameState) *table {
 }
 
 func keyAcquiredTable(got *api.KeyAcquired) *table {
-	t := &table{columns: []string{"RESULT", "KEY", "RUN", "TOKEN", "SESSION"}}
-	t.add(got.Result, got.Key, got.RunID, got.Token, got.Session)
+	t := &table{columns: []string{"RESULT", "KEY", "RUN", "TOKEN", "SESSION", "SLOT"}}
+	t.add(got.Result, got.Key, got.RunID, got.Token, got.Session, got.Slot)
 	return t
 }
 
@@ -305,10 +309,10 @@ func clientText(c api.Client) string {
 	return text
 }
 
-// runText names the holder. A lock delay belongs to no run.
+// runText names the holder. A closed name belongs to no run.
 func runText(run string) string {
 	if run == "" {
-		return "(lock delay)"
+		return "(closed)"
 	}
 	return run
 }
@@ -318,6 +322,29 @@ func modeText(h api.Hold) string {
 		return string(h.Mode)
 	}
 	return string(h.Mode) + "/" + string(h.Scope)
+}
+
+// closedText says for how long a hold that has ended keeps its name closed.
+func closedText(h api.Hold) string {
+	if h.MinHoldUntil.IsZero() {
+		return "for the lock delay of its last holder"
+	}
+	return "until " + h.MinHoldUntil.Local().Format(time.DateTime) + " (--min-hold of its last holder)"
+}
+
+// limitText and slotText are empty unless the run allows other holders of a key.
+func limitText(limit uint32) string {
+	if limit <= 1 {
+		return ""
+	}
+	return fmt.Sprint(limit)
+}
+
+func slotText(h api.Hold) string {
+	if h.Slot == nil || h.Limit <= 1 {
+		return ""
+	}
+	return fmt.Sprint(*h.Slot)
 }
 
 func tokenText(token uint64) string {
@@ -346,7 +373,7 @@ func behindText(b api.Blockers) string {
 func holdText(h api.Hold) string {
 	text := fmt.Sprintf("run %s since %s (%s)", h.RunID, h.AcquiredAt.Local().Format(time.TimeOnly), span(h.HeldMS))
 	if h.RunID == "" {
-		text = "the lock delay of its last holder"
+		text = "closed " + closedText(h)
 	}
 	if from := byText(h.User, clientText(h.Client)); from != "" {
 		text += ", " + from

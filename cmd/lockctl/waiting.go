@@ -42,7 +42,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	stopNotices()
 	refused, ok := errors.AsType[*client.Error](err)
 	switch {
-	case ok && errors.Is(err, client.ErrOccupied):
+	case ok && refusalExitCodes[refused.Problem.Code] == exitOccupied:
 		return nil, &exitError{x.exitCodeIfOccupied, errors.New(refusalText(&refused.Problem))}
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, usageError("%s", refusalText(&refused.Problem))

@@ -61,7 +61,7 @@ type explanation struct {
 	// Either Key or Lock is the name as the API answers it.
 	Key  *api.KeyState  `json:"key,omitempty"`
 	Lock *api.LockState `json:"lock,omitempty"`
-	// State is free, held, delayed (by a lock delay), covered (by a tree lock above) or
+	// State is free, held, delayed (by a lock delay or min_hold), covered (by a tree lock above) or
 	// queued (not held, but others wait before you).
 	State string `json:"state"`
 	// Above lists requests for a whole tree above the reference. New requests below
@@ -215,6 +215,8 @@ func (e *explanation) steps() []step {
 	for _, h := range shown(e.Holders) {
 		if h.RunID != "" {
 			all = append(all, step{breakCommandLine(e.nameState, h, "WHY"), "take it away from " + h.RunID + ", if that is dead"})
+		} else if !h.MinHoldUntil.IsZero() {
+			all = append(all, step{breakCommandLine(e.nameState, h, "WHY"), "open it now"})
 		}
 	}
 	for _, h := range e.coveredBy {
@@ -315,7 +317,7 @@ func (e *explanation) headline(on screen) string {
 	case e.State == "covered":
 		return name + " is " + on.paint(yellow, "covered") + ": " + printable(runText(e.coveredBy[0].RunID)) + " holds a lock of a whole tree above it"
 	case e.State == "delayed":
-		return name + " is " + on.paint(yellow, "closed for a while") + ": its last holder expired or was broken, and the lock delay is not over"
+		return name + " is " + on.paint(yellow, "closed") + " " + closedText(e.Holders[0])
 	case e.State == "queued" && len(e.Waiters) == 0:
 		return name + " is not held, but run " + printable(e.Above[0].RunID) + " " + on.paint(yellow, "waits for all of "+printable(e.Above[0].Ref))
 	case e.State == "queued":
@@ -339,13 +341,13 @@ func (e *explanation) facts(h api.Hold) [][2]string {
 	case h.ExpiresInMS != nil:
 		left = span(*h.ExpiresInMS) + " of its lease, unless its client renews it"
 	case h.RunID == "":
-		left = "the rest of the lock delay"
+		left = "closed " + closedText(h)
 	case h.Session == "":
 		left = "no end: it has no session and stays until it is released or broken"
 	}
 	return [][2]string{
 		{"run", runText(h.RunID) + " (" + modeText(h) + ")"},
-		{"user", h.User}, {"token", fmt.Sprint(h.Token)},
+		{"user", h.User}, {"token", fmt.Sprint(h.Token)}, {"slot", slotText(h)}, {"limit", limitText(h.Limit)},
 		{"host", h.Client.Host}, {"pid", pid}, {"program", h.Client.Name},
 		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + span(h.HeldMS) + " ago)"},
 		{"reason", h.Reason}, {"left", left}, {"waits", waits},

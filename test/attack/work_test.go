@@ -50,6 +50,10 @@ var workAttacks = []attack{
 		what: "the waits of 10 000 requests for a semaphore with 10 000 holders end in the same second",
 	},
 	{
+		name: "closed-names", run: closedNames,
+		what: "50 000 keys are released within their min_hold, which ends for all at once",
+	},
+	{
 		name: "joined-requests", run: joinedRequests,
 		what: "2 000 waiting requests are repeated 60 times each, and are all granted by one release",
 	},
@@ -212,9 +216,21 @@ func semaphoreTimeouts(a *attacker) string {
 	})
 	a.strike()
 	s.send(holders, func(i int) request {
-		return post("/v1/keys/acquire", `{"run_id":"waiter-%d","session":%q,"key":"slots","wait":"4s"}`, i, session)
+		return post("/v1/keys/acquire", `{"run_id":"waiter-%d","session":%q,"key":"slots","limit":%d,"wait":"4s"}`, i, session, holders)
 	})
 	wait(a.ctx, 10*time.Second)
+	return ""
+}
+
+// closedNames leaves names closed, whose windows then end at about the same time.
+func closedNames(a *attacker) string {
+	session, end := a.session("10m"), time.Now().Add(8*time.Second)
+	a.stream(0).send(50_000, func(i int) request {
+		return post("/v1/keys/acquire", `{"run_id":"r","session":%q,"key":"once-%d","min_hold":%q}`, session, i, max(time.Second, time.Until(end)))
+	})
+	a.strike()
+	a.stream(0).send(50_000, func(i int) request { return post("/v1/keys/release", `{"run_id":"r","key":"once-%d"}`, i) })
+	wait(a.ctx, time.Until(end)+3*time.Second)
 	return ""
 }
 

@@ -26,7 +26,7 @@ func TestLockctlMakesOneCallOfTheAPI(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	k.run(75, "key", "acquire", "k", "--run-id", "b", "--ttl", "30s", "--wait", "200ms")
-	k.run(1, "key", "acquire", "k", "--run-id", "b", "--limit", "3")
+	k.run(75, "key", "acquire", "k", "--run-id", "b", "--limit", "3")
 	out, _ = k.run(0, "key", "list")
 	if !strings.Contains(out, "k ") {
 		t.Errorf("the list has no k: %s", out)

@@ -24,17 +24,23 @@ type step struct {
 	output *real.Block
 }
 
-// steps returns the blocks of commands of a page. Every other block must show the output
-// of the one before.
-func steps(t *testing.T, text string) []step {
-	t.Helper()
+// readSteps returns the blocks of commands of a page. Every other block must show the output
+// of the one before, or a file with its name in the first line.
+func readSteps(t *testing.T, page string) []step {
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
 	var all []step
-	for _, b := range real.Blocks(text) {
+	for _, b := range real.Blocks(string(text)) {
 		switch b.Language {
 		case "sh":
 			all = append(all, step{Block: b})
 		case "crontab":
 			b.Text = regexp.MustCompile(`(?m)^(\S+ +){5}`).ReplaceAllString(b.Text, "")
+			all = append(all, step{Block: b})
+		case "yaml", "ini", "hcl":
+			b.Text = fmt.Sprintf("cat >%s <<'EOF'\n%s\nEOF", filepath.Base(strings.Fields(b.Text)[1]), b.Text)
 			all = append(all, step{Block: b})
 		case "text":
 			if len(all) == 0 || all[len(all)-1].output != nil {
@@ -68,20 +74,15 @@ func TestTheDocumentationShowsRealOutput(t *testing.T) {
 	}
 	cluster := real.Start(t, binaries, 3)
 	for _, page := range pages {
-		t.Run(filepath.Base(page), func(t *testing.T) { runPage(t, cluster, page) })
+		t.Run(filepath.Base(page), func(t *testing.T) { runSteps(t, cluster, readSteps(t, page)) })
 	}
 }
 
 // diskWarning matches a message of lockctl on a machine with a nearly full disk.
 var diskWarning = regexp.MustCompile(`(?m)^lockctl: \w+: the disk of .*\n`)
 
-// runPage runs all commands of a page in one shell, as its reader would.
-func runPage(t *testing.T, cluster *real.Cluster, page string) {
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	all := steps(t, string(text))
+// runSteps runs all commands of a page in one shell, as its reader would.
+func runSteps(t *testing.T, cluster *real.Cluster, all []step) {
 	if len(all) == 0 {
 		return
 	}

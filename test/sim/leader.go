@@ -159,8 +159,8 @@ func (l *leaderState) commandApplied(p *proposal, result *gate.Result, index uin
 // left of them: test/virtual has the code that does.
 func (l *leaderState) becomeReady() {
 	n := l.node
-	l.keeper = timekeeper.New(n.time(), maxStall, n.view().Timers())
-	for t := range n.view().Timers() {
+	l.keeper = timekeeper.New(n.time(), maxStall, n.view().Timers(gate.Wall(n.wall())))
+	for t := range n.view().Timers(gate.Wall(n.wall())) {
 		n.w.checker.timerStarted(n, t)
 	}
 	l.ready = true

@@ -97,6 +97,9 @@ func (x *worker) acquire(wants []gate.Want, wait time.Duration) {
 	op := &gate.Acquire{Run: x.run, Wants: wants, Wait: wait}
 	if wants[0].Name.Kind == gate.Key && x.rng.chance(970) {
 		op.Limit = c.w.params.limit(wants[0].Name)
+		if x.rng.chance(100) {
+			op.Limit++
+		}
 	}
 	cmd := &gate.Command{Op: op}
 	switch {

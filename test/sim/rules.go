@@ -121,19 +121,19 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 // checkExclusion checks a new hold against all others (rules 1, 2 and 7). A hold that only moved to
 // another session may overlap the lock delay of a hold that was broken below it.
 func (k *checker) checkExclusion(h *hold, moved bool) {
-	holders := uint32(1)
+	holders, limit := uint32(1), h.limit
 	for i := range k.holds {
 		other := &k.holds[i]
 		if other.want.Name == h.want.Name {
-			holders++
+			holders, limit = holders+1, min(limit, other.limit)
 		}
 		if other.run != h.run && conflict(other.want, h.want) && !(moved && other.run == "") {
 			k.w.fail("exclusion", "token %d of %s on %s conflicts with token %d of %q on %s",
 				h.token, h.run, wantText(h.want), other.token, other.run, wantText(other.want))
 		}
 	}
-	if h.want.Name.Kind == gate.Key && holders > h.limit {
-		k.w.fail("exclusion", "%v has %d holders, its limit is %d", h.want.Name, holders, h.limit)
+	if h.want.Name.Kind == gate.Key && holders > limit {
+		k.w.fail("exclusion", "%v has %d holders, its limit is %d", h.want.Name, holders, limit)
 	}
 }
 
@@ -186,28 +186,13 @@ func (k *checker) queued(p *proposal, ev *gate.Event) {
 	}
 	limit := p.cmd.Op.(*gate.Acquire).Limit
 	if ev.Name.Kind == gate.Key {
-		limit = max(limit, k.keyLimit(ev.Name), 1)
+		limit = max(limit, 1)
 	}
 	k.requests = append(k.requests, request{number: ev.Request, run: ev.Run, wants: []gate.Want{w}, limit: limit, holder: k.holdsAny(ev.Run)})
 }
 
 func (k *checker) holdsAny(run string) bool {
 	return slices.ContainsFunc(k.holds, func(h hold) bool { return h.run == run })
-}
-
-// keyLimit returns the current limit of a key, or zero.
-func (k *checker) keyLimit(name gate.Name) uint32 {
-	for i := range k.holds {
-		if k.holds[i].want.Name == name {
-			return k.holds[i].limit
-		}
-	}
-	for i := range k.requests {
-		if k.requests[i].wants[0].Name == name {
-			return k.requests[i].limit
-		}
-	}
-	return 0
 }
 
 // left checks a request that ends without a grant. Each of its names has an event.
@@ -239,15 +224,12 @@ func (k *checker) checkOrder(p *proposal, ev *gate.Event) {
 		defer k.removeRequest(x.number)
 	} else if op, ok := p.cmd.Op.(*gate.Acquire); ok {
 		x = request{number: 1 << 63, run: op.Run, wants: op.Wants, limit: max(op.Limit, 1), holder: k.holdsAny(op.Run)}
-		if op.Wants[0].Name.Kind == gate.Key {
-			x.limit = max(x.limit, k.keyLimit(op.Wants[0].Name))
-		}
 	}
 	if x.run != ev.Run {
 		k.w.fail("order", "%s is granted %v without asking for it", ev.Run, ev.Name)
 		return
 	}
-	if x.limit > 1 && slices.ContainsFunc(k.holds, func(h hold) bool { return h.run == x.run && h.want.Name == ev.Name }) {
+	if ev.Name.Kind == gate.Key && slices.ContainsFunc(k.holds, func(h hold) bool { return h.run == x.run && h.want.Name == ev.Name }) {
 		return // the run has a slot of the key already
 	}
 	x.wants = k.strengthened(&x)

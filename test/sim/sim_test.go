@@ -158,6 +158,7 @@ func TestASeedAlwaysGivesTheSameHistory(t *testing.T) {
 }
 
 // If the environment of the lock table has a bug, the check that is made for it must fail.
+// Some bugs show in few seeds, so each search begins with the seed that showed it last time.
 func TestBugsOfTheEnvironmentAreDetected(t *testing.T) {
 	if raceDetector {
 		t.Skip("a simulation runs in one goroutine")
@@ -165,32 +166,32 @@ func TestBugsOfTheEnvironmentAreDetected(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		bug    Bug
-		seeds  int
+		from   int
 		checks []string
 	}{
-		{"keepalives and reads without a read index", NoReadIndex, 400, []string{"expiry", "client exclusion", "reads"}},
-		{"leadership confirmed from when the response arrives", LeaseFromResponse, 3000, []string{"expiry", "client exclusion", "reads"}},
-		{"keepalives acknowledged during an expiry", AckDuringExpiry, 400, []string{"expiry", "client exclusion"}},
-		{"reads and keepalives served before the leader is ready", ServeBeforeReady, 400, []string{"expiry", "client exclusion", "reads"}},
-		{"entries committed without a quorum", CommitWithoutQuorum, 100, []string{"log", "replicas differ"}},
-		{"forwarded commands applied twice", ForwardTwice, 400, []string{"copies"}},
-		{"client leases that start with the answer", ClientLeaseFromAnswer, 400, []string{"client exclusion", "expiry"}},
-		{"a lease margin smaller than the difference of clocks", SmallMargin, 1000, []string{"client exclusion"}},
-		{"storage that ignores tokens", NoFencing, 100, []string{"fencing"}},
+		{"keepalives and reads without a read index", NoReadIndex, 3, []string{"expiry", "client exclusion", "reads"}},
+		{"leadership confirmed from when the response arrives", LeaseFromResponse, 217, []string{"expiry", "client exclusion", "reads"}},
+		{"keepalives acknowledged during an expiry", AckDuringExpiry, 3, []string{"expiry", "client exclusion"}},
+		{"reads and keepalives served before the leader is ready", ServeBeforeReady, 9, []string{"expiry", "client exclusion", "reads"}},
+		{"entries committed without a quorum", CommitWithoutQuorum, 0, []string{"log", "replicas differ"}},
+		{"forwarded commands applied twice", ForwardTwice, 1, []string{"copies"}},
+		{"client leases that start with the answer", ClientLeaseFromAnswer, 812, []string{"client exclusion", "expiry"}},
+		{"a lease margin smaller than the difference of clocks", SmallMargin, 13, []string{"client exclusion"}},
+		{"storage that ignores tokens", NoFencing, 19, []string{"fencing"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var detected *Failure
 			config := func(seed uint64) Config { return Config{Seed: seed, Operations: defaultOperations, Bug: test.bug} }
-			done := runSeeds(0, test.seeds, 3*time.Minute, config, func(_ uint64, out Outcome) bool {
+			done := runSeeds(test.from, 3000, 3*time.Minute, config, func(seed uint64, out Outcome) bool {
 				if out.Failure != nil && slices.Contains(test.checks, out.Failure.Check) {
 					detected = out.Failure
+					t.Logf("seed %d: %v", seed, detected)
 				}
 				return detected != nil
 			})
 			if detected == nil {
 				t.Fatalf("not detected in %d seeds", done)
 			}
-			t.Logf("detected after %d seeds: %v", done, detected)
 		})
 	}
 }

@@ -107,7 +107,8 @@ func (h *harness) checkRight(route, body, user, way string, want int) {
 	fill := strings.NewReplacer("{id}", session.ID, "{name}", "locker", "{file}", "style.css", "{run_id}", "r", "{key...}", "prod/x", "{ref...}", "prod/x").Replace
 	method, path, _ := strings.Cut(fill(route), " ")
 	if body = fill(body); strings.HasPrefix(body, "?") {
-		path, body = path+body, ""
+		query, rest, _ := strings.Cut(body, "|")
+		path, body = path+query, rest
 	}
 	ctx, cancel := context.WithTimeout(h.t.Context(), 3*time.Second) // for the event stream
 	defer cancel()

@@ -15,15 +15,15 @@ func acquireKey(r *request) operation {
 	r.read(&b)
 	op := &gate.Acquire{Wants: []gate.Want{{Name: r.key("key", b.Key)}}, Limit: b.Limit}
 	checkRange(r, "limit", b.Limit, 1, gate.MaxLimit)
-	return r.acquire(gate.Key, op, acquireFields{b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.Poll, b.Persistent, &b.Once})
+	return r.acquire(gate.Key, op, acquireFields{b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once})
 }
 
 // acquireFields are the fields that both kinds of acquire have.
 type acquireFields struct {
 	run, session, reason string
-	ttl, wait            api.Duration
+	ttl, wait, minHold   api.Duration
 	poll                 *api.Duration
-	persistent           bool
+	persistent, latest   bool
 	once                 *api.Once
 }
 
@@ -34,12 +34,16 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	op.Run, op.Reason, op.TTL, op.Wait, op.Persistent = f.run, f.reason, time.Duration(f.ttl), time.Duration(f.wait), f.persistent
 	checkRange(r, "ttl", op.TTL, gate.MinTTL, gate.MaxTTL)
 	checkRange(r, "wait", op.Wait, 0, gate.MaxWait)
+	op.Latest, op.MinHold = f.latest, time.Duration(f.minHold)
+	checkRange(r, "min_hold", op.MinHold, 0, gate.MaxWindow)
 	poll := api.DefaultPoll
 	if f.poll != nil {
 		poll = time.Duration(*f.poll)
 		checkRange(r, "poll", poll, 0, api.MaxPoll)
 	}
 	switch {
+	case op.Latest && (op.Wait == 0 || f.session == "" || f.once.Seq == 0):
+		r.refuseField("latest", "needs wait, session and seq, so that a repeat cannot come back as the newest; send all three")
 	case op.TTL != 0 && f.session != "":
 		r.refuseField("ttl", "cannot be combined with session; send ttl to open a session for this lock alone, or the id of a session")
 	case op.TTL != 0 && f.once.Seq != 0:

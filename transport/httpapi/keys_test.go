@@ -205,8 +205,28 @@ func TestASemaphoreAdmitsAsManyAsItsLimit(t *testing.T) {
 		if p := h.post("/v1/keys/acquire", `{"key":"k","run_id":"c"}`).problem(api.CodeOccupied); len(p.Holders) != 2 || p.HolderRunID != "a" {
 			t.Errorf("occupied: %+v", p)
 		}
-		if p := h.post("/v1/keys/acquire", `{"key":"k","run_id":"c","limit":3}`).problem(api.CodeLimitMismatch); p.Limit != 2 {
+		if p := h.post("/v1/keys/acquire", `{"key":"k","run_id":"b","limit":1}`).problem(api.CodeLimitMismatch); p.Limit != 2 {
 			t.Errorf("limit_mismatch: %+v", p)
+		}
+	})
+}
+
+func TestLatestSupersedesAndMayThenBeGrantedAtOnce(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		var session api.SessionOpened
+		h.post("/v1/sessions", `{"ttl":"1m"}`).is(201).read(&session)
+		push := func(fields string) *answer {
+			return h.post("/v1/keys/acquire", `{"key":"k","latest":true,"session":"`+session.ID+`",`+fields+`}`)
+		}
+		h.post("/v1/keys/acquire", `{"key":"k","run_id":"holder","limit":2}`).is(200)
+		push(`"run_id":"a","seq":1`).problem(api.CodeInvalidRequest)
+		push(`"run_id":"a","wait":"1m"`).problem(api.CodeInvalidRequest)
+		const first = `"run_id":"a","wait":"1m","seq":1,"poll":"0s"`
+		push(first).is(202)
+		var granted api.KeyAcquired
+		push(`"run_id":"b","wait":"1m","seq":2,"limit":2`).is(200).read(&granted)
+		if p := push(first).problem(api.CodeSuperseded); p.SupersededBy != "b" || granted.Slot != 1 {
+			t.Errorf("%+v, %+v", p, granted)
 		}
 	})
 }

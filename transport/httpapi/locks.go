@@ -13,7 +13,7 @@ func acquireLocks(r *request) operation {
 	var b api.LockAcquire
 	r.read(&b)
 	op := &gate.Acquire{Wants: r.wants(&b)}
-	return r.acquire(gate.Reference, op, acquireFields{b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.Poll, b.Persistent, &b.Once})
+	return r.acquire(gate.Reference, op, acquireFields{b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once})
 }
 
 // wants returns the references that an acquire names, equal ones merged.

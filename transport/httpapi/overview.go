@@ -182,7 +182,7 @@ func (t *tableReader) summary(row overviewRow) api.Summary {
 	x.Key, x.Ref = keyAndRef(row.Name)
 	t.add(row.Name.Text, row.coveredBy)
 	if row.Holder != nil {
-		x.Holder, x.Limit = new(t.hold(row.Holder)), row.Holder.Limit
+		x.Holder, x.Limit = new(t.hold(row.Holder)), row.Limit
 	}
 	if r := row.Longest; r != nil {
 		x.Longest = &api.Waiter{User: r.Caller.User.Name(), RunID: r.Run, WaitedMS: t.since(r.At)}

@@ -64,7 +64,7 @@ func acquired(kind gate.Kind, r *gate.Result) any {
 	if kind == gate.Key {
 		return &api.KeyAcquired{
 			Result: api.Acquired, Key: r.Grants[0].Name.Text, RunID: r.Run, Session: r.Session.String(),
-			Reentrant: r.Reentrant, AcquiredAt: wallTime(r.At), Limit: r.Limit, Grant: granted(&r.Grants[0]),
+			Reentrant: r.Reentrant, AcquiredAt: wallTime(r.At), Limit: r.Limit, Slot: r.Grants[0].Slot, Grant: granted(&r.Grants[0]),
 		}
 	}
 	locks := make([]api.LockGrant, 0, len(r.Grants))
@@ -121,8 +121,12 @@ func (s *Server) refused(op *operation, r *gate.Result) *api.Problem {
 		return api.NewProblem(api.CodeAlreadyWaiting, fmt.Sprintf(
 			"run %q waits for another acquire; send that one again to join it, release its names to withdraw it, or use another run_id", r.Run))
 	case gate.LimitMismatch:
-		p := api.NewProblem(api.CodeLimitMismatch, fmt.Sprintf("the key is in use with limit %d; send that limit, or none", r.Limit))
+		p := api.NewProblem(api.CodeLimitMismatch, fmt.Sprintf("the run holds the key with limit %d and cannot lower it; send no limit, or release the key first", r.Limit))
 		p.Limit = r.Limit
+		return p
+	case gate.Superseded:
+		p := api.NewProblem(api.CodeSuperseded, fmt.Sprintf("run %q has asked for the same later; leave the work to it", r.SupersededBy))
+		p.SupersededBy = r.SupersededBy
 		return p
 	case gate.StaleRequest:
 		return api.NewProblem(api.CodeStaleRequest, "acked or done said that the answer to this seq was seen; use a new seq")
@@ -184,7 +188,7 @@ func (s *Server) occupied(op *operation, r *gate.Result) *api.Problem {
 func notHeld(kind gate.Kind, r *gate.Result) *api.Problem {
 	p := api.NewProblem(api.CodeNotHeld, "the run does not hold this, or not with this token; nothing was changed, so look who holds it before you go on")
 	if r.Run == "" { // a break
-		p.Detail = "no hold has this token any more; nothing was changed, so look who holds it now before you break that"
+		p.Detail = "no hold has this token any more, or only its lock delay is left, which ends by itself; nothing was changed, so look who holds it now before you break that"
 	}
 	p.Result, p.AttemptingRunID = api.NotHeld, r.Run
 	if kind == gate.Key {

@@ -27,7 +27,10 @@ func (r *route) split() (method, path string) {
 }
 
 // routes is the whole API. The lines name no fields, so that one without its right does not compile.
-func (s *Server) routes() []route {
+func (s *Server) routes() []route { return append(s.lockRoutes(), s.clusterRoutes()...) }
+
+// lockRoutes are for locks, their users, and the web page.
+func (s *Server) lockRoutes() []route {
 	read := []string{"consistency"}
 	page := []string{"after", "limit", "consistency"}
 	keys := []string{"key", "prefix", "after", "limit", "consistency"}
@@ -44,6 +47,8 @@ func (s *Server) routes() []route {
 		{"POST /v1/locks/break", mayBreak, breakLock, nil, nil},
 		{"GET /v1/locks", mayRead, listLocks, nil, locks},
 		{"GET /v1/locks/{ref...}", mayRead, getLock, nil, page},
+		{"POST /v1/terraform/lock", mayLock, nil, s.terraformLock, []string{"ref"}},
+		{"POST /v1/terraform/unlock", owner, terraformUnlock, nil, []string{"ref"}},
 		{"GET /v1/history", mayRead, getHistory, nil, []string{"key", "ref", "consistency"}},
 		{"GET /v1/breaks", mayRead, listBreaks, nil, []string{"prefix", "after", "limit", "consistency"}},
 		{"POST /v1/check", mayRead, checkToken, nil, read},
@@ -73,7 +78,11 @@ func (s *Server) routes() []route {
 		{"GET /v1/activity", anyUser, nil, s.asReport(s.serveActivity), nil},
 		{"GET /", public, nil, s.serveFile, nil},
 		{"GET /web/{file}", public, nil, s.serveFile, nil},
+	}
+}
 
+func (s *Server) clusterRoutes() []route {
+	return []route{
 		{"GET /v1/status", anyUser, nil, s.asReport(s.serveStatus), nil},
 		{"GET /v1/leader", anyUser, nil, s.serveLeader, nil},
 		{"POST /v1/leader/transfer", admin, nil, s.transferLeadership, nil},

@@ -478,6 +478,11 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 	t.add(hold.RunID, hold.Reason, hold.Client.Name, hold.Client.Host)
 	if h.Name.Kind == gate.Reference {
 		hold.Scope = api.Scope(h.Scope.String())
+	} else {
+		hold.Limit, hold.Slot = h.Limit, &h.Slot
+	}
+	if h.Window != nil {
+		hold.MinHoldUntil = wallTime(h.Window.End())
 	}
 	return hold
 }
@@ -488,7 +493,7 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 		wait := api.Wait{
 			User: w.Request.Caller.User.Name(), RunID: w.Request.Run, Session: w.Request.Session.String(), Mode: api.Mode(w.Mode.String()),
 			Position: w.Position, WaitedMS: t.since(w.Request.At), Blockers: blockers(w.Blockers),
-			Reason: shortened(w.Request.Reason, maxWaitReasonBytes), Client: client(w.Request.Client),
+			Reason: shortened(w.Request.Reason, maxWaitReasonBytes), Client: client(w.Request.Client), Limit: w.Request.Limit, Latest: w.Request.Latest,
 		}
 		if w.Request.Wants[0].Name.Kind == gate.Reference {
 			wait.Scope = api.Scope(w.Scope.String())
@@ -563,7 +568,7 @@ func keyAndRef(n gate.Name) (key, ref string) {
 	return "", ""
 }
 
-// firstRun returns the first holder that is a run and not a lock delay.
+// firstRun returns the first holder that is a run.
 func firstRun(holds []gate.Hold) string {
 	for i := range holds {
 		if holds[i].Run != "" {

@@ -46,7 +46,9 @@ export function holder({ run_id, user, client }) {
   return [h("b", {}, text(run_id)), user && ` (${user})`, client.host && [" on ", text(client.host)], client.pid && `, pid ${client.pid}`];
 }
 
-export const closedBecause = (hold) => (hold.ended === "broken" ? "its last hold was broken" : "its holder expired");
+export const closedBecause = ({ ended, min_hold_until }) =>
+  min_hold_until ? `its last holder has reserved it until ${new Date(min_hold_until).toLocaleString()}`
+    : ended === "broken" ? "its last hold was broken" : "its holder expired";
 
 // table takes the names of the columns. Those in numeric are aligned to the right.
 export function table(label, columns, numeric, rows) {

@@ -58,6 +58,7 @@ function holdFacts(hold, onBreak) {
       fact("Holder", holder(hold)),
       hold.reason && fact("Reason", text(hold.reason)),
       fact("Since", `${duration(hold.held_ms)} ago, `, time(hold.acquired_at)),
+      hold.limit > 1 && fact("Slot", `${hold.slot}, with a limit of ${hold.limit}`),
       fact("Lease", lease(hold)),
       fact("Token", joined(String(hold.token), hold.scope && hold.mode, hold.scope === "tree" && "and all below"))),
     onBreak && h("button", { class: "danger", onclick: () => onBreak(hold) }, "Take it away from ", text(hold.run_id), " …"));
@@ -73,7 +74,8 @@ function waiter(wait, name) {
   const hasMore = wait.more_blockers || wait.blocked_by.length > maxBlockers;
   return h("li", {}, h("span", { class: "sub" }, number(wait.position)),
     h("div", {}, text(wait.run_id), " ",
-      h("span", { class: "sub" }, joined(wait.user, text(wait.client.host), name.ref && wait.mode === "shared" && "shared", wait.scope === "tree" && "all below", text(wait.reason))),
+      h("span", { class: "sub" }, joined(wait.user, text(wait.client.host), name.ref && wait.mode === "shared" && "shared", wait.scope === "tree" && "all below",
+        wait.limit > 1 && `limit ${wait.limit}`, text(wait.reason))),
       sub(joined(blockers.length && ["behind ", text(blockers.join(", ")), hasMore && " and others"], wait.hidden && "also wants locks that you may not read"))),
     h("span", { class: "sub" }, time(Date.now() - wait.waited_ms, duration(wait.waited_ms))));
 }

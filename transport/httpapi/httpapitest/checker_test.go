@@ -13,7 +13,7 @@ import (
 
 const acquire = `{"key":"k","run_id":"r"}`
 
-const acquired = `{"result":"acquired","key":"k","run_id":"r","token":1,"reentrant":false,"acquired_at":"2026-01-02T03:04:05.678Z","limit":1}`
+const acquired = `{"result":"acquired","key":"k","run_id":"r","token":1,"reentrant":false,"acquired_at":"2026-01-02T03:04:05.678Z","limit":1,"slot":0}`
 
 func answer(status int, contentType, body string) *http.Response {
 	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body)), Header: http.Header{

@@ -1,0 +1,88 @@
+package gate
+
+import "time"
+
+// A hold that ends can leave its name closed: for its session's lock delay (rule 10), and for the rest of
+// its window (rule 20). It then stays as a hold of no run, which is in the way of every run. Each of the two
+// has a timer at the leader, and the name opens with the last. The hold counts for its user's share until then.
+
+// Window is the time after a first grant in which no other run gets what was granted.
+type Window struct {
+	// Token, Run and Start are those of the first grant.
+	Token  uint64
+	Run    string
+	Start  Wall
+	Length time.Duration
+}
+
+// End returns when the window is over, by the clock of the leader that granted it.
+func (w *Window) End() Wall { return w.Start + Wall(w.Length.Milliseconds()) }
+
+// timer returns the timer of a leader that begins at now. A clock that is behind adds at most Length.
+func (w *Window) timer(now Wall) Timer {
+	passed := time.Duration(min(max(now, w.Start), w.End())-w.Start) * time.Millisecond
+	return Timer{Kind: MinHold, ID: w.Token, After: max(1, w.Length-passed)}
+}
+
+// leaveClosed puts in what stays of a hold that has ended. delay is its session's lock delay.
+func (t *Table) leaveClosed(h *Hold, end End, delay time.Duration) {
+	excludes, window := h.Mode == Exclusive || h.Name.Kind == Key, h.Window
+	if window != nil && (!excludes || end == EndBroken) {
+		t.timer(MinHold, window.Token, 0)
+		window = nil
+	}
+	if !excludes || delay == 0 && window == nil {
+		return
+	}
+	closed := *h
+	closed.Run, closed.Session, closed.Request = "", SessionID{}, 0
+	closed.Ended, closed.Delay, closed.Window = end, delay, window
+	t.putHold(&closed)
+	if delay > 0 {
+		t.timer(LockDelay, h.Token, delay)
+	}
+}
+
+// endTimer ends the lock delay or the window with that token, and opens the name if nothing
+// else keeps it closed. It returns false if there is none.
+func (t *Table) endTimer(kind TimerKind, token uint64) bool {
+	index := &t.lockDelays
+	if kind == MinHold {
+		index = &t.windows
+	}
+	h, found := index.Get(token)
+	if !found {
+		return false
+	}
+	t.dropHold(h)
+	t.timer(kind, token, 0)
+	next := *h
+	if kind == MinHold {
+		next.Window = nil
+	} else {
+		next.Delay = 0
+	}
+	if next.isClosed() && next.Delay == 0 && next.Window == nil {
+		t.holdEvent(EventReleased, h, h.Reason)
+		t.free(h.strength())
+	} else {
+		t.putHold(&next)
+	}
+	return true
+}
+
+// breakWindow opens a name that a window keeps closed. The list of breaks has it, but the name's
+// history does not: the next holder is told how the last one has really ended.
+func (t *Table) breakWindow(h *Hold, by *Breaker) Result {
+	t.dropHold(h)
+	t.timer(MinHold, h.Window.Token, 0)
+	t.timer(LockDelay, h.Token, 0)
+	t.holdEvent(EventBroken, h, by.Reason)
+	t.free(h.strength())
+	former := *h
+	former.Run = h.Window.Run
+	former.setSum()
+	t.counters.Ending++
+	t.putBreak(&Ending{Hold: &former, End: EndBroken, Order: t.counters.Ending, EndedAt: t.now, By: by})
+	return Result{Code: Broken, Run: former.Run, Grants: []Grant{grantOf(h)}}
+}
