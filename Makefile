@@ -17,7 +17,7 @@ PEERSFLAGS  ?=
 PROCESSES = ./test/e2e ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
 
 .DEFAULT_GOAL := help
-.PHONY: help build man cluster demo test race load attack operations members browser browser-deps metrics-deps http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
+.PHONY: help build man cluster demo test race load attack operations recipes members browser browser-deps metrics-deps http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
 	bench bench-test bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
 
 help: ## list the targets
@@ -67,6 +67,12 @@ attack: ## measure what other clients notice of all attacks (Linux, 20 minutes; 
 operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 2 minutes)
 	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
 	LOCKD_OPERATIONS=all $(GO) test -count=1 -parallel 3 $(TESTFLAGS) -run TestOperations ./test/fault
+
+recipes: ## run docs/recipes, with Ansible from Debian and OpenTofu from conda-forge
+	@scripts/install-tools.sh ansible-playbook=ansible-core || echo 'The recipe for Ansible will be skipped.'
+	@command -v tofu || test -d build/tofu/bin || micromamba create -q -y -p "$(CURDIR)/build/tofu" -c conda-forge opentofu || \
+		echo 'The recipe for Terraform will be skipped: install OpenTofu or micromamba.'
+	PATH="$$PATH:$(CURDIR)/build/tofu/bin" $(GO) test -count=1 -v -run TestTheRecipesWork ./test/lockctl
 
 members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
 	LOCKD_MEMBERS=all $(GO) test -count=1 -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
