@@ -110,6 +110,7 @@ paths:
       tags: [keys]
       operationId: breakKey
       summary: Take a hold away from its run, as an operator
+      description: Also opens a name that min_hold keeps closed. A lock delay alone cannot be broken
       requestBody:
         required: true
         content:
@@ -283,6 +284,7 @@ paths:
       tags: [locks]
       operationId: breakLock
       summary: Take a hold away from its run, as an operator
+      description: Also opens a name that min_hold keeps closed. A lock delay alone cannot be broken
       requestBody:
         required: true
         content:
@@ -1818,7 +1820,7 @@ components:
         client: {$ref: '#/components/schemas/Client'}
     BlockedBy: {type: array, maxItems: 10, description: 'The first runs for which the request waits: those that hold, then those that came before', items: {$ref: '#/components/schemas/RunId'}}
     MoreBlockers: {type: boolean, description: There are more runs than `blocked_by` lists}
-    HolderCount: {type: integer, minimum: 0, description: 'How many holders there are on all pages, lock delays included'}
+    HolderCount: {type: integer, minimum: 0, description: 'How many holders there are on all pages, including ended holds that keep the name closed'}
     WaiterCount: {type: integer, minimum: 0, description: How many waiting requests there are on all pages}
     OnceFields:
       type: object

@@ -89,7 +89,7 @@ func (r *lockRequest) remainingWait(ctx context.Context, began time.Time) time.D
 // session ended, or because maxWait was over before ctx.
 func (r *lockRequest) canRepeat(err error) bool {
 	if r.latest {
-		return false
+		return false // it would supersede newer requests
 	}
 	if errors.Is(err, errSessionOver) {
 		return true

@@ -47,7 +47,7 @@ func TestARestoredTableGrantsNothingUntilItsLongestTTLAfterTheThaw(t *testing.T)
 	expect(&gate.Release{Run: "r1", Gives: []gate.Give{{Name: key("free")}}}, gate.Released)
 	expect(&gate.Break{Name: ref("prod/db"), Token: 1}, gate.Broken)
 	if slices.ContainsFunc(timers(), func(x gate.Timer) bool { return x.Kind == gate.SessionTTL }) {
-		t.Error("sessions expire before somebody has looked")
+		t.Error("sessions expire before the thaw")
 	}
 	if got := expect(&gate.Thaw{}, gate.Done); got.Count != 2 || got.Wait != time.Hour {
 		t.Errorf("the thaw ended %d sessions and waits %v", got.Count, got.Wait)

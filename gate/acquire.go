@@ -210,12 +210,12 @@ func (s *state) occupied(c claim) Result {
 			w.Scope = Node
 		}
 		x := Conflict{Name: w.Name, Waiting: s.waitingAt(w.Name)}
-		s.blockingHolds(c.Owner(), w.rivalry(), func(h *Hold) bool {
+		s.blockingHolds(c.Owner(), w.exclusiveIfKey(), func(h *Hold) bool {
 			x.Holders = append(x.Holders, *h)
 			return len(x.Holders) < left
 		})
 		left -= len(x.Holders)
-		if first := s.firstRequest(c.Owner(), w.rivalry()); len(x.Holders) > 0 || first != nil && first.Place.before(c.Place) {
+		if first := s.firstRequest(c.Owner(), w.exclusiveIfKey()); len(x.Holders) > 0 || first != nil && first.Place.before(c.Place) {
 			r.Conflicts = append(r.Conflicts, x)
 		}
 	}

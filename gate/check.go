@@ -114,7 +114,7 @@ func (c *checker) hold(h *Hold) {
 	if h.Mode == Shared && !h.isClosed() {
 		return // what it overlaps is exclusive and looks for it
 	}
-	// A lock delay may overlap what its former run still holds.
+	// A closed name may overlap other holds of its former run.
 	former := Owner{}
 	c.blockingHolds(h.Owner(), h.strength(), func(other *Hold) bool {
 		switch {

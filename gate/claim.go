@@ -77,7 +77,7 @@ func (s *state) blockedByRequest(c claim) bool {
 		if c.has(i) {
 			continue
 		}
-		if first := s.firstRequest(c.Owner(), w.rivalry()); first != nil && first.Place.before(c.Place) {
+		if first := s.firstRequest(c.Owner(), w.exclusiveIfKey()); first != nil && first.Place.before(c.Place) {
 			return true
 		}
 	}

@@ -24,7 +24,7 @@ func (w *Window) timer(now Wall) Timer {
 	return Timer{Kind: MinHold, ID: w.Token, After: max(1, w.Length-passed)}
 }
 
-// leaveClosed puts in what stays of a hold that has ended. delay is its session's lock delay.
+// leaveClosed keeps the name of an ended hold closed, if its window or the lock delay requires that.
 func (t *Table) leaveClosed(h *Hold, end End, delay time.Duration) {
 	excludes, window := h.Mode == Exclusive || h.Name.Kind == Key, h.Window
 	if window != nil && (!excludes || end == EndBroken) {

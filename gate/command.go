@@ -166,7 +166,7 @@ type StartTerm struct {
 	ClientURL string
 }
 
-// Expire ends the sessions, requests and lock delays whose time is over, as the
+// Expire ends the sessions, requests, lock delays and windows whose time is over, as the
 // leader's timekeeper found. It changes nothing unless Term is that of the last
 // StartTerm. Unknown numbers are ignored.
 type Expire struct {

@@ -45,7 +45,7 @@ const (
 	RunReleased Code = 18
 	// TermStarted: the term is ready.
 	TermStarted Code = 19
-	// Expired: Count sessions, requests and lock delays ended.
+	// Expired: Count sessions, requests, lock delays and windows ended.
 	Expired Code = 20
 	// Unauthenticated: the caller's token has ended, or the cluster needs one; nothing changed.
 	Unauthenticated Code = 21

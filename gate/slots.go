@@ -34,9 +34,9 @@ func keyMode(limit uint32) Mode {
 	return Exclusive
 }
 
-// rivalry returns a want that conflicts with all that may keep w waiting. At a key that is any holder
+// exclusiveIfKey returns a want that conflicts with all that may keep w waiting. At a key that is any holder
 // and any earlier request, whatever their limits.
-func (w Want) rivalry() Want {
+func (w Want) exclusiveIfKey() Want {
 	if w.Name.Kind == Key {
 		w.Mode = Exclusive
 	}

@@ -45,7 +45,7 @@ func (t *Table) Snapshot() *View {
 // holders, no waiters and, if it is a key, limit 1.
 type Lock struct {
 	Name Name
-	// Holders are in grant order. A lock delay has an empty Run.
+	// Holders are in grant order. A hold that keeps the name closed has an empty Run.
 	Holders []Hold
 	// Waiters are in queue order.
 	Waiters []QueuedRequest
@@ -197,7 +197,7 @@ type blockerSearch struct {
 // look adds a run, and reports whether the search goes on.
 func (b *blockerSearch) look(run Owner) bool {
 	b.looks++
-	switch isNew := run.Run != "" && run != b.Owner() && !slices.Contains(b.found.BlockedBy, run); { // a lock delay has no run
+	switch isNew := run.Run != "" && run != b.Owner() && !slices.Contains(b.found.BlockedBy, run); { // a closed name has no run
 	case b.looks > maxLooks, isNew && len(b.found.BlockedBy) == MaxBlockers:
 		b.found.More = true
 	case isNew:
@@ -210,7 +210,7 @@ func (b *blockerSearch) look(run Owner) bool {
 // It differs from conflictIndex.conflicting in that it passes over the later requests of a
 // long queue.
 func searchBlockers[T indexed](b *blockerSearch, x *conflictIndex[T], w Want, end Place, runOf func(T) Owner) {
-	w = w.rivalry()
+	w = w.exclusiveIfKey()
 	at := func(m Mode, scope Scope, text string) bool {
 		for item := range x.trees[m][scope].From(indexKey{text: text}) {
 			if key := item.indexKey(); key.text != text || !key.place.before(end) {
@@ -335,7 +335,7 @@ func (v *View) Valid(n Name, token uint64) (valid bool, current []uint64) {
 }
 
 // Timers yields every timer that a new leader must run, with its full time
-// (rule 8). Of a window it yields what is left at now, by the leader's clock (rule 20).
+// (rule 8). A window gets only its remaining time, computed from the leader's wall time now (rule 20).
 func (v *View) Timers(now Wall) iter.Seq[Timer] {
 	return func(yield func(Timer) bool) {
 		if f := v.Counters().Freeze; f.Thawing && !yield(Timer{Kind: LockDelay, ID: wholeTable, After: f.Wait}) {

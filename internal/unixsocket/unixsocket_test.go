@@ -56,7 +56,7 @@ func ask(t *testing.T, path string) (string, error) {
 
 func TestALongPathWorks(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("other systems have no /proc/self/fd for directories")
+		t.Skip("other systems have no /proc/self/fd for directories: run the test on Linux")
 	}
 	folder := filepath.Join(t.TempDir(), strings.Repeat("long/", 60))
 	if err := os.MkdirAll(folder, 0o700); err != nil {
