@@ -53,6 +53,7 @@ func (n *Node) watchMemory() {
 	ticker := time.NewTicker(memoryCheck)
 	defer ticker.Stop()
 	for {
+		applied := n.fsm.Applied()
 		select {
 		case <-ticker.C:
 		case <-n.stop:
@@ -61,6 +62,10 @@ func (n *Node) watchMemory() {
 		memory := n.config.Memory()
 		n.memory.Store(int32(memory))
 		if memory == MemoryEnough {
+			select { // an idle node's table does not grow
+			case <-n.fsm.WaitApplied(applied + 1):
+			case <-n.stop:
+			}
 			continue
 		}
 		switch leader := n.currentLeader(); {

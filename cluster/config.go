@@ -119,9 +119,9 @@ type Timing struct {
 // DefaultTiming returns the durations for machines in one data centre.
 func DefaultTiming() Timing {
 	return Timing{
-		Heartbeat:     200 * time.Millisecond,
-		Election:      200 * time.Millisecond,
-		Lease:         150 * time.Millisecond,
+		Heartbeat:     250 * time.Millisecond,
+		Election:      250 * time.Millisecond,
+		Lease:         250 * time.Millisecond,
 		Commit:        20 * time.Millisecond,
 		LeaderWait:    2 * time.Second,
 		RetryPause:    25 * time.Millisecond,

@@ -91,8 +91,11 @@ func (n *Node) establishLeadership(term uint64) *leaderState {
 		Voters: n.voters,
 		Clock:  n.config.Clock,
 		// Only the heartbeats that VerifyLeader sends matter, not its result.
-		Heartbeat: func() { n.raft.VerifyLeader() },
-		Lost:      l.lost,
+		Heartbeat: func() {
+			n.transport.pacer.Wake()
+			n.raft.VerifyLeader()
+		},
+		Lost: l.lost,
 	})
 	n.leading.Store(l)
 	l.goroutines.Go(l.readIndex.Run)
@@ -215,7 +218,7 @@ func (l *leaderState) appendEntry(batch []*proposal, done func()) {
 		size += len(p.command) + binary.MaxVarintLen32 + 1
 	}
 	began := n.config.Clock()
-	future := n.raft.Apply(fsm.AppendBatch(make([]byte, 0, size), &entry), n.config.Timing.Answer)
+	future := n.appendToLog(fsm.AppendBatch(make([]byte, 0, size), &entry))
 	if !n.spawn(func() { l.awaitEntry(batch, future, began, done) }) {
 		done()
 		failAll(batch, ErrOutcomeUnknown)
@@ -251,7 +254,12 @@ func (n *Node) commitCommand(cmd *gate.Command) (*fsm.Applied, error) {
 // commit proposes an entry and waits until it is applied.
 func (n *Node) commit(entry *fsm.Batch) (*fsm.Applied, error) {
 	entry.Time = gate.Wall(n.config.Clock().UnixMilli())
-	return resultOf(n.raft.Apply(fsm.AppendBatch(nil, entry), n.config.Timing.Answer))
+	return resultOf(n.appendToLog(fsm.AppendBatch(nil, entry)))
+}
+
+func (n *Node) appendToLog(entry []byte) raft.ApplyFuture {
+	n.transport.pacer.Wake()
+	return n.raft.Apply(entry, n.config.Timing.Answer)
 }
 
 // resultOf waits until an entry is applied and returns what it did.
@@ -341,6 +349,7 @@ func (l *leaderState) transfer(ctx context.Context, to raft.ServerID) error {
 	if n.config.Clock().Sub(l.progress.of(to).followed) > n.config.Timing.Heartbeat {
 		return fmt.Errorf("%w: %q does not follow the log", ErrTransferFailed, to)
 	}
+	n.transport.pacer.Wake()
 	future := n.raft.LeadershipTransferToServer(to, raft.ServerAddress(to))
 	ended := make(chan error, 1)
 	if !n.spawn(func() { ended <- future.Error() }) {

@@ -109,3 +109,6 @@ const (
 	// statusWait is how long Status waits for the other members.
 	statusWait = 300 * time.Millisecond
 )
+
+// restingMembersCheck is the time between two looks of the leader at members that all vote and follow.
+const restingMembersCheck = time.Second

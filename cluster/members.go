@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -259,6 +260,8 @@ func (l *leaderState) runMembers() {
 			if failed = l.carryOut(step, index); failed == nil {
 				continue
 			}
+		} else if !isEven && !slices.ContainsFunc(servers, func(s membership.Server) bool { return !s.Voter || !s.CaughtUp }) {
+			pause = restingMembersCheck
 		}
 		select {
 		case <-l.membersChanged:
@@ -284,6 +287,7 @@ func hasEvenVoters(servers []membership.Server) bool {
 // carryOut carries out a step if raft's latest configuration is the one at index.
 func (l *leaderState) carryOut(step membership.Step, index uint64) error {
 	r, id, addr, limit := l.node.raft, raft.ServerID(step.ID), raft.ServerAddress(step.ID), l.node.config.Timing.Answer
+	l.node.transport.pacer.Wake()
 	switch step.Kind {
 	case membership.AddNonvoter:
 		return r.AddNonvoter(id, addr, index, limit).Error()

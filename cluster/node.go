@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"lockd/cluster/parallelwrite"
+	"lockd/cluster/quiesce"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
 	"lockd/gate"
@@ -178,7 +179,7 @@ func (n *Node) startRaft(failed <-chan error) error {
 	n.freshness = &freshness{term: func() uint64 { return n.raft.CurrentTerm() }, applied: n.fsm.Applied}
 	n.transport = &transport{
 		Transport: n.config.Transport, prevote: n.config.Transport.(raft.WithPreVote),
-		log: log, now: n.config.Clock, check: n.checkRPC, logger: n.logger,
+		log: log, pacer: quiesce.New(n.config.Timing.Lease / 2), now: n.config.Clock, check: n.checkRPC, logger: n.logger,
 		accepted: n.accepted, heard: n.freshness.heard,
 		consumer: make(chan raft.RPC), stop: make(chan struct{}),
 	}

@@ -80,7 +80,10 @@ func (l *leaderState) runTimers() {
 			inFlight = true
 			l.expire(expiry, applied)
 		}
-		if !any || next > timing.Tick || inFlight {
+		if !any {
+			continue
+		}
+		if next > timing.Tick || inFlight {
 			next = timing.Tick
 		}
 		timer.Reset(next)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"lockd/cluster/parallelwrite"
+	"lockd/cluster/quiesce"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -18,6 +19,7 @@ type transport struct {
 	raft.Transport
 	prevote raft.WithPreVote
 	log     *parallelwrite.Log
+	pacer   *quiesce.Pacer
 	now     func() time.Time
 	// check returns an error if raft must not see a message of another node.
 	check  func(message any) error
@@ -75,10 +77,13 @@ func (t *transport) listen() {
 // reported as committed.
 func (t *transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	t.log.Lead(args.Term)
+	t.pacer.Wait(id, args)
 	request := *args
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.log.Durable())
 	sent := t.now()
-	if err := t.Transport.AppendEntries(id, addr, &request, resp); err != nil {
+	err := t.Transport.AppendEntries(id, addr, &request, resp)
+	t.pacer.Done(id, args, err == nil && resp.Success)
+	if err != nil {
 		return err
 	}
 	if resp.Success && resp.Term == args.Term && t.log.Leads(args.Term) {

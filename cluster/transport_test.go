@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"lockd/cluster/parallelwrite"
+	"lockd/cluster/quiesce"
 
 	"github.com/hashicorp/raft"
 )
@@ -45,7 +47,7 @@ func TestOnlySuccessCountsAndFromTheTimeOfSending(t *testing.T) {
 		must(t, err)
 		must(t, log.Stable(raft.NewInmemStore()).SetUint64([]byte("CurrentTerm"), 5))
 		trans := &transport{
-			Transport: inner, log: log, now: func() time.Time { return now },
+			Transport: inner, log: log, pacer: quiesce.New(time.Second), now: func() time.Time { return now },
 			accepted: func(_ *raft.AppendEntriesRequest, _ raft.ServerID, sent time.Time) { accepted = sent },
 		}
 		err = trans.AppendEntries(n2, n2, &raft.AppendEntriesRequest{Term: 5}, new(raft.AppendEntriesResponse))
@@ -56,4 +58,44 @@ func TestOnlySuccessCountsAndFromTheTimeOfSending(t *testing.T) {
 			t.Errorf("%s: accepted as of %v, want %v", x.name, accepted, x.want)
 		}
 	}
+}
+
+// countingTransport counts the AppendEntries that a node sends.
+type countingTransport struct {
+	raft.Transport
+	raft.WithPreVote
+	sent *atomic.Int64
+}
+
+func (c countingTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	c.sent.Add(1)
+	return c.Transport.AppendEntries(id, addr, args, resp)
+}
+
+func TestAnIdleLeaderSendsLittleAndAnswersAtOnce(t *testing.T) {
+	var sent atomic.Int64
+	inTunedCluster(t, func(config *Config) {
+		config.Transport = countingTransport{config.Transport, config.Transport.(raft.WithPreVote), &sent}
+	}, func(t *testing.T, c *testCluster) {
+		leader := c.leader()
+		term := leader.raft.CurrentTerm()
+		time.Sleep(time.Second)
+		sent.Store(0)
+		time.Sleep(time.Minute)
+		if each := sent.Load() / 60 / 2; each > 8 || leader.raft.CurrentTerm() != term {
+			t.Errorf("%d messages a second to each follower; term %d became %d", each, term, leader.raft.CurrentTerm())
+		}
+		for i := range 20 {
+			time.Sleep(time.Second + 13*time.Millisecond) // another moment of the interval each time
+			began := time.Now()
+			if i%2 == 0 {
+				openSession(t, leader, time.Hour)
+			} else {
+				holder(t, leader, "k")
+			}
+			if took := time.Since(began); took > 10*time.Millisecond {
+				t.Errorf("request %d took %v", i, took)
+			}
+		}
+	})
 }

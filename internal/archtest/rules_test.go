@@ -48,7 +48,7 @@ var layers = map[string]layer{
 		never:   append([]string{"net/http", "encoding/json", "log", "log/slog", "os"}, nondeterminism...),
 	},
 	"cluster": {
-		inside:  []string{"cluster/parallelwrite", "cluster/raftstore", "cluster/readindex", "cluster/timekeeper", "fsm", "fsm/access", "fsm/membership", "gate", memberid, waitgroup},
+		inside:  []string{"cluster/parallelwrite", "cluster/quiesce", "cluster/raftstore", "cluster/readindex", "cluster/timekeeper", "fsm", "fsm/access", "fsm/membership", "gate", memberid, waitgroup},
 		outside: []string{raft, hclog},
 		never:   []string{"net/http", "log", "log/slog"},
 	},
@@ -58,6 +58,7 @@ var layers = map[string]layer{
 		outside: []string{raft, "github.com/hashicorp/raft-boltdb/v2", "github.com/hashicorp/raft-wal", "go.etcd.io/bbolt", hclog, xsys},
 		never:   []string{"net", "log", "log/slog"},
 	},
+	"cluster/quiesce":    {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/readindex":  {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
 	"transport/peer": {

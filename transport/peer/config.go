@@ -56,7 +56,7 @@ type Config struct {
 	// PingEvery is the time between two pings on a link.
 	PingEvery time.Duration
 	// PingTimeout is the time without a byte after which a link ends. A write may take
-	// four times as long. It must be at least twice PingEvery, on all nodes.
+	// twice as long. It must be at least twice PingEvery, on all nodes.
 	PingTimeout time.Duration
 	// DialTimeout limits a dial with its handshake.
 	DialTimeout time.Duration
@@ -68,8 +68,8 @@ type Config struct {
 // fields.
 func DefaultConfig() Config {
 	return Config{
-		PingEvery:   250 * time.Millisecond,
-		PingTimeout: time.Second,
+		PingEvery:   time.Second,
+		PingTimeout: 2500 * time.Millisecond,
 		DialTimeout: 500 * time.Millisecond,
 		RPCTimeout:  time.Second,
 	}

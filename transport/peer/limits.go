@@ -35,9 +35,9 @@ const (
 
 	// writeChunkBytes is written under one deadline of writeTimeouts PingTimeouts.
 	writeChunkBytes = 256 << 10
-	writeTimeouts   = 4
+	writeTimeouts   = 2
 	// readAttempts is into how many deadlines a read divides PingTimeout.
-	readAttempts = 8
+	readAttempts = 2
 	// readBufferBytes is the size of a link's read buffer.
 	readBufferBytes = 64 << 10
 	// snapshotBytesPerTimeout is how much of a snapshot must arrive within one

@@ -20,7 +20,7 @@ const (
 	aliveEvery     = time.Second
 	silenceTimeout = 3 * time.Second
 	// readAttempts is into how many deadlines a read divides silenceTimeout, see connection.Read.
-	readAttempts = 4
+	readAttempts = 2
 	// writeTimeout limits one write.
 	writeTimeout = 3 * time.Second
 
