@@ -17,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/client"
+	"lockd/internal/buildinfo"
 )
 
 // defaultTimeout is how long a node may take to answer.
@@ -130,7 +131,7 @@ func (a *app) root() *cli.App {
 		Usage:       "take locks of a lockd cluster, and see who holds them",
 		UsageText:   "lockctl COMMAND [flags] [arguments]",
 		Description: description + "\n\nExit codes:\n\n" + exitCodeList(),
-		Version:     version,
+		Version:     buildinfo.Describe(version),
 		Writer:      a.stdout, ErrWriter: a.stderr,
 		HideHelpCommand: true,
 		ExitErrHandler:  func(*cli.Context, error) {},

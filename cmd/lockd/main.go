@@ -8,10 +8,12 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/internal/buildinfo"
 	"lockd/internal/sdnotify"
 )
 
@@ -81,7 +83,7 @@ func (p *program) app() *cli.App {
 		Usage:           "one node of a replicated lock service",
 		UsageText:       "lockd [flags]\nlockd init [flags]\nlockd join [flags] ADDRESS [TOKEN]\nlockd restart [flags]\nlockd recover [flags]\nlockd key",
 		Description:     description,
-		Version:         version,
+		Version:         buildinfo.Describe(version),
 		Flags:           node.flags(),
 		HideHelpCommand: true,
 		Writer:          p.stdout,
@@ -128,8 +130,19 @@ func (p *program) app() *cli.App {
 				Name: "key", Usage: "print a new cluster key, for --cluster-key", OnUsageError: onUsageError,
 				Action: func(*cli.Context) error { return printKey(p.stdout) },
 			},
+			{Name: "man", Hidden: true, Action: printManual},
 		},
 	}
+}
+
+// printManual prints the manual page, for the packages.
+func printManual(c *cli.Context) error {
+	c.App.Description = strings.ReplaceAll(description, "\n  ", "\n    ") // a block of code in Markdown
+	page, err := c.App.ToManWithSection(8)
+	if err == nil {
+		_, err = io.WriteString(c.App.Writer, page)
+	}
+	return err
 }
 
 func onUsageError(_ *cli.Context, err error, _ bool) error {

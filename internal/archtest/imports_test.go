@@ -62,7 +62,7 @@ func below(inner, folder string) bool {
 func (l layer) refuses(path string) string {
 	first, _, _ := strings.Cut(path, "/")
 	switch {
-	case first == module:
+	case below(path, module):
 		inner := strings.TrimPrefix(path, module+"/")
 		if !slices.Contains(l.inside, inner) {
 			return "not a neighbour of this layer"

@@ -87,13 +87,13 @@ var layers = map[string]layer{
 		never:   []string{"log"},
 	},
 	"cmd/lockctl": {
-		inside:  []string{"api", "client", "internal/auditlog", atomicfile, backup, socket},
+		inside:  []string{"internal/buildinfo", "api", "client", "internal/auditlog", atomicfile, backup, socket},
 		outside: []string{cli, "github.com/cpuguy83/go-md2man/v2", "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockd": {
 		inside: []string{"api", "client", "cluster", "cluster/raftstore", "fsm", "fsm/access", "fsm/membership", "gate",
-			"internal/auditlog", "internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi",
+			"internal/auditlog", "internal/buildinfo", "internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi",
 			"transport/peer", "transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
 			backup, clusterid, clusterkey, memberid, socket, waitgroup},
 		outside: []string{cli, yaml, hclog, prom, raft, xsys},

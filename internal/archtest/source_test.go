@@ -76,7 +76,7 @@ func allSources(t *testing.T) []*source {
 		}
 		name := entry.Name()
 		if entry.IsDir() {
-			if path != moduleRoot && (strings.HasPrefix(name, ".") || name == "testdata" || name == "bin") {
+			if path != moduleRoot && (strings.HasPrefix(name, ".") || name == "testdata" || name == "bin" || name == "build") {
 				return filepath.SkipDir
 			}
 			return nil

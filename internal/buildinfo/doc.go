@@ -1,0 +1,2 @@
+// Package buildinfo says which build of lockd or lockctl runs.
+package buildinfo
