@@ -222,6 +222,7 @@ UNKNOWN: lockctl has no access, or wrong flags.
   lockctl check
   lockctl check --disk-warning 30 --disk-critical 15 --timeout 8s`,
 		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "serving", Usage: "for a container's health check: exit with 0 if a read that needs a quorum succeeds, else with 1"},
 			&cli.DurationFlag{Name: "backup-age", DefaultText: "any", Usage: "the last backup is older than `DURATION`"},
 			&cli.Int64Flag{Name: "lag-warning", Value: d.lag.warning, Usage: "`N` log entries not applied"},
 			&cli.Int64Flag{Name: "lag-critical", Value: d.lag.critical, Usage: "`N` log entries not applied"},
@@ -253,10 +254,16 @@ UNKNOWN: lockctl has no access, or wrong flags.
 				h.add(p)
 			}
 			h.State, h.Exit = h.level.String(), int(h.level)
-			if err := a.printHealth(h, limits); err != nil || h.level == levelOK {
+			if c.Bool("serving") {
+				h.Exit = 0
+				if err != nil {
+					h.Exit = 1
+				}
+			}
+			if err := a.printHealth(h, limits); err != nil || h.Exit == 0 {
 				return err
 			}
-			return &exitError{code: int(h.level)}
+			return &exitError{code: h.Exit}
 		},
 	}
 }
