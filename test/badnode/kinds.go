@@ -55,13 +55,13 @@ func Kinds() []Kind {
 // beforeNode returns the kinds that pass some requests on to a good node.
 func beforeNode() []Kind {
 	return []Kind{
-		{"answers only probes", proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
+		{"answers only probes", Proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/livez" {
 				hang(r)
 			}
 			next.ServeHTTP(w, r)
 		})},
-		{"login page", proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
+		{"login page", Proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/livez" {
 				next.ServeHTTP(w, r)
 				return
@@ -69,7 +69,7 @@ func beforeNode() []Kind {
 			_, _ = io.WriteString(w, "<h1>Who are you?</h1>")
 		})},
 		{"lost answers", LosesAnswers(math.MaxInt32)},
-		{"WebSocket never accepted", proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
+		{"WebSocket never accepted", Proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
 			if r.Header.Get("Upgrade") != "" {
 				hang(r)
 			}
@@ -86,7 +86,7 @@ func beforeNode() []Kind {
 func LosesAnswers(count int32) func(testing.TB, string) string {
 	return func(t testing.TB, good string) string {
 		var lost atomic.Int32
-		return proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
+		return Proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPost && lost.Add(1) <= count {
 				next.ServeHTTP(httptest.NewRecorder(), r)
 				http.Error(w, "<h1>504</h1>", http.StatusGatewayTimeout)
@@ -107,7 +107,7 @@ func hang(r *http.Request) {
 // WebSocket, each after delay, and answers pings itself. Other requests pass. opened counts the
 // WebSockets, unless it is nil.
 func BadWebSocket(t testing.TB, good string, delivered int, delay time.Duration, opened *atomic.Int32) string {
-	return proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
+	return Proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") == "" {
 			next.ServeHTTP(w, r)
 			return
@@ -213,8 +213,8 @@ func Says(status int, contentType, body string) func(testing.TB, string) string 
 	}
 }
 
-// proxy returns a kind that decides about each request to a good node.
-func proxy(decide func(next http.Handler, w http.ResponseWriter, r *http.Request)) func(testing.TB, string) string {
+// Proxy returns a kind that decides about each request to a good node.
+func Proxy(decide func(next http.Handler, w http.ResponseWriter, r *http.Request)) func(testing.TB, string) string {
 	return func(t testing.TB, good string) string {
 		node, err := url.Parse(good)
 		if err != nil {

@@ -5,10 +5,15 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"lockd/api"
 	"lockd/internal/clusterkey"
@@ -73,4 +78,18 @@ func (c *Cluster) addUser() bool {
 	body := must(api.Marshal(api.UserAdd{Name: closedUser.User, Token: closedUser.Token, Allow: []string{"admin"}}))
 	answer, err := root.Post("http://localhost/v1/users", api.ContentJSON, bytes.NewReader(body))
 	return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
+}
+
+// ServeTLS lets the nodes of NewClosed speak TLS on loopback, too. They must not run yet.
+func (c *Cluster) ServeTLS() {
+	certificate := must(closedKey.ClientCertificate([]string{"127.0.0.1"}, time.Now()))
+	file := filepath.Join(c.tb.TempDir(), "node.pem")
+	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(certificate.PrivateKey))})...)
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		c.tb.Fatal(err)
+	}
+	for _, n := range c.Nodes {
+		n.URL, n.Args = strings.Replace(n.URL, "http:", "https:", 1), append(n.Args, "--tls-cert="+file, "--tls-key="+file)
+	}
 }

@@ -1,0 +1,13 @@
+/**
+ * Locks in a lockd cluster.
+ *
+ *     const client = new Client();
+ *     await using lock = await client.lock("prod/db");
+ *     await write(lock.token, { signal: lock.signal });
+ *
+ * docs/CLIENTS.md says what a lock promises.
+ * @module
+ */
+export { Client, type ClientOptions, type KeyOptions, type LockOptions } from "./client.js";
+export { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+export type { Lock } from "./lock.js";

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# Installs the clients in the folder $1 as their users do, checks their types, and builds the drivers there.
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+mkdir -p "$1"
+go build -o "$1/driver" "$here/testdata/driver.go"
+cd "$1"
+rm -rf python typescript site node_modules package-lock.json
+cp -r "$here"/../../clients/{python,typescript} "$here"/testdata/driver.{py,mts} .
+
+example() { sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{//!p}" "$here/../../docs/CLIENTS.md"; }
+example python >example.py
+example ts >example.mts
+mkdir -p testdata # which "go test ./..." passes over
+example go >testdata/example.go
+go build -o example testdata/example.go
+
+mypy --strict --python-version 3.9 python/lockd
+/usr/bin/python3 -m pip install --quiet --root-user-action ignore --no-index --no-build-isolation --target site ./python
+
+(cd typescript && rm -f ./*.tgz && npm ci --silent && npm pack --silent)
+echo '{}' >package.json
+npm install --silent ./typescript/lockd-*.tgz
+typescript/node_modules/.bin/tsc --strict --target es2022 --module nodenext --lib esnext --typeRoots typescript/node_modules/@types driver.mts example.mts

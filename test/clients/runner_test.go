@@ -1,0 +1,201 @@
+package clients
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/test/badnode"
+	"lockd/test/real"
+)
+
+var binaries real.Binaries
+
+// drivers is the folder that install.sh has filled.
+var drivers = os.Getenv("LOCKD_DRIVERS")
+
+func TestMain(m *testing.M) {
+	if drivers == "" {
+		os.Exit(m.Run())
+	}
+	real.KeepDataInMemory()
+	os.Exit(real.BuildAndRun(m, &binaries, false))
+}
+
+// patience limits each wait. It is below a third of longTTL, so that neither a keepalive nor an
+// expiry can do what a scenario expects at once.
+const (
+	patience = 40 * time.Second
+	longTTL  = 300
+)
+
+var languages = []struct {
+	name    string
+	command []string
+}{
+	{"Go", []string{"./driver"}},
+	{"Python", []string{"python3", "driver.py"}},
+	{"TypeScript", []string{"node", "driver.mjs"}},
+}
+
+func TestAllClientsKeepTheSamePromises(t *testing.T) {
+	needDrivers(t)
+	results := make([][]string, len(scenarios))
+	t.Cleanup(func() {
+		fmt.Println("| scenario | Go | Python | TypeScript |\n|---|---|---|---|")
+		for i, s := range scenarios {
+			fmt.Printf("| %s | %s |\n", s.name, strings.Join(results[i], " | "))
+		}
+	})
+	for i, s := range scenarios {
+		results[i] = make([]string, len(languages))
+		for j, language := range languages {
+			t.Run(s.name+"/"+language.name, func(t *testing.T) {
+				t.Parallel()
+				t.Cleanup(func() { results[i][j] = map[bool]string{false: "pass", true: "FAIL"}[t.Failed()] })
+				s.run(newTrial(t, language.command, s.closed))
+			})
+		}
+	}
+}
+
+func needDrivers(t *testing.T) {
+	if drivers == "" {
+		t.Skip("this test needs the installed clients: run 'make clients'")
+	}
+}
+
+// trial is one scenario in one language, with a cluster of its own.
+type trial struct {
+	*testing.T
+	*real.Cluster
+	command []string
+	// env has the variables of the next driver. Later ones win.
+	env   []string
+	admin *client.Client
+}
+
+func newTrial(t *testing.T, command []string, closed bool) *trial {
+	x, config := &trial{T: t, command: command}, client.Config{PlainHTTP: true}
+	if closed {
+		x.Cluster, config.Credentials = real.NewClosed(t, binaries, 3, "--timing-multiplier=2"), real.Credentials()
+		x.ServeTLS()
+	} else {
+		x.Cluster = real.New(t, binaries, 3, "--timing-multiplier=2")
+	}
+	x.StartAll()
+	x.env, config.Addrs = []string{"PYTHONPATH=site", "LOCKD_ADDR=" + x.URLs()}, client.SplitAddrs(x.URLs())
+	var err error
+	x.admin, err = client.New(config)
+	x.must(err)
+	t.Cleanup(func() { _ = x.admin.Close(context.Background()) })
+	return x
+}
+
+func (x *trial) must(err error) {
+	x.Helper()
+	if err != nil {
+		x.Fatal(err)
+	}
+}
+
+// job tells a driver what to lock. Times are seconds. With Limit, the name is a key.
+type job struct {
+	Names                   []string
+	Reason, Run             string
+	Shared, Tree, Latest    bool
+	Limit, Workers          int
+	TTL, LockDelay, MinHold float64
+	Wait                    *float64 `json:",omitempty"`
+}
+
+// name is what a job locks unless it says otherwise.
+const name = "prod/db"
+
+type driver struct {
+	x     *trial
+	cmd   *exec.Cmd
+	in    io.Writer
+	out   *os.File
+	lines *bufio.Scanner
+}
+
+func (x *trial) start(j job) *driver {
+	if j.TTL = cmp.Or(j.TTL, longTTL); j.Names == nil {
+		j.Names = []string{name}
+	}
+	text, err := json.Marshal(j)
+	x.must(err)
+	cmd := exec.CommandContext(x.Context(), x.command[0], slices.Concat(x.command[1:], []string{string(text)})...)
+	cmd.Dir, cmd.Env, cmd.Stderr = drivers, append(os.Environ(), x.env...), x.Output()
+	in, err := cmd.StdinPipe()
+	x.must(err)
+	out, err := cmd.StdoutPipe()
+	x.must(err)
+	x.must(cmd.Start())
+	x.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
+	return &driver{x, cmd, in, out.(*os.File), bufio.NewScanner(out)}
+}
+
+// hold starts a driver and waits until it has the lock.
+func (x *trial) hold(j job) *driver {
+	x.Helper()
+	d := x.start(j)
+	d.want("held .*")
+	return d
+}
+
+// next returns the driver's next line, or "exit" after the last.
+func (d *driver) next() string {
+	d.x.Helper()
+	d.x.must(d.out.SetReadDeadline(time.Now().Add(patience)))
+	if !d.lines.Scan() {
+		d.x.must(d.lines.Err())
+		return "exit"
+	}
+	return d.lines.Text()
+}
+
+func (d *driver) want(pattern string) {
+	d.x.Helper()
+	if line := d.next(); !regexp.MustCompile("^(" + pattern + ")$").MatchString(line) {
+		d.x.Fatalf("the driver says %q, want %q", line, pattern)
+	}
+}
+
+func (d *driver) tell(line string) *driver {
+	_, err := fmt.Fprintln(d.in, line)
+	d.x.must(err)
+	return d
+}
+
+func (d *driver) signal(s os.Signal) { d.x.must(d.cmd.Process.Signal(s)) }
+
+// await waits until name has that many holders and waiting requests.
+func (x *trial) await(holders, waiters int) (state *api.LockState) {
+	x.Helper()
+	x.Await(patience, fmt.Sprintf("%d hold and %d wait", holders, waiters), func() bool {
+		var err error
+		state, err = x.admin.LockGet(x.Context(), name)
+		return err == nil && len(state.Holders) == holders && len(state.Waiters) == waiters
+	})
+	return state
+}
+
+// useProxy gives the next drivers one address, of a proxy before the leader.
+func (x *trial) useProxy(serve func(node http.Handler, w http.ResponseWriter, r *http.Request)) {
+	x.env = append(x.env, "LOCKD_ADDR="+badnode.Proxy(serve)(x.T, x.Leader().URL))
+}

@@ -1,0 +1,326 @@
+package clients
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/test/badnode"
+	"lockd/test/real"
+)
+
+var scenarios = []struct {
+	name string
+	run  func(*trial)
+	// closed asks for a cluster with TLS and users.
+	closed bool
+}{
+	{name: "runs the example in docs/CLIENTS.md", run: runsExample},
+	{name: "waits in line and hands out the token", run: waitsInLine},
+	{name: "modes, trees, slots, latest and min_hold", run: passesOptions},
+	{name: "releases after an error or a cancelled wait", run: alwaysReleases},
+	{name: "keeps a lock beyond its TTL, until it dies", run: keepsAlive},
+	{name: "reports a break, a move and a closed session at once", run: reportsLosses},
+	{name: "reports a break without a stream", run: reportsWithoutStream},
+	{name: "reports a cut network before the lock is free", run: stopsInTime},
+	{name: "knows of the loss after a pause", run: noticesPause},
+	{name: "keeps lock and place when leaders die or hang", run: survivesLeaders},
+	{name: "threads exclude each other while leaders die", run: excludesUnderKills},
+	{name: "repeats a command exactly once", run: repeatsOnce},
+	{name: "follows the leader", run: followsLeader},
+	{name: "passes over bad nodes", run: passesBadNodes},
+	{name: "reads credentials, also rotated ones", run: readsCredentials, closed: true},
+}
+
+func runsExample(x *trial) {
+	x.command = strings.Fields(strings.Replace(strings.Join(x.command, " "), "driver", "example", 1))
+	x.start(job{}).want("writing with token 1")
+}
+
+func waitsInLine(x *trial) {
+	first := x.start(job{Reason: "Größe ✓"})
+	first.want("held 1 0 -")
+	x.start(job{Wait: new(0.0)}).want("refused occupied")
+	x.start(job{Wait: new(0.3)}).want("refused occupied")
+	x.start(job{Names: []string{"../up"}}).want("refused invalid_.*")
+	second := x.start(job{})
+	if holder := x.await(1, 1).Holders[0]; holder.Reason != "Größe ✓" || holder.Client.PID == 0 {
+		x.Errorf("the holder is shown as %+v", holder)
+	}
+	first.tell("release").want("released")
+	first.want("exit")
+	second.want("held 2 0 -")
+}
+
+func passesOptions(x *trial) {
+	x.hold(job{Names: []string{"prod"}, Shared: true, Tree: true})
+	x.hold(job{Names: []string{"/prod//db/", "cafe\u0301"}, Shared: true}).tell("release").want("released")
+	older := x.start(job{Latest: true})
+	x.await(0, 1)
+	x.start(job{Latest: true})
+	older.want("refused superseded")
+	x.start(job{Limit: 2}).want(`held \d 0 -`)
+	second := x.start(job{Limit: 2, MinHold: 300})
+	second.want(`held \d 1 -`)
+	second.tell("release").want("released")
+	x.start(job{Limit: 2, Wait: new(0.0)}).want("refused occupied")
+}
+
+func alwaysReleases(x *trial) {
+	holder, waiter := x.hold(job{}), x.start(job{})
+	x.await(1, 1)
+	waiter.signal(os.Interrupt)
+	waiter.want("cancelled")
+	x.await(1, 0)
+	holder.tell("throw").want("thrown")
+	x.await(0, 0)
+	if sessions, err := x.admin.SessionList(x.Context(), client.Page{}); err != nil || len(sessions.Sessions) > 0 {
+		x.Errorf("sessions are left: %+v, %v", sessions, err)
+	}
+}
+
+func keepsAlive(x *trial) {
+	holder := x.hold(job{TTL: 3})
+	x.start(job{TTL: 3, Wait: new(6.0)}).want("refused occupied")
+	holder.tell("check").want("valid 1")
+	holder.signal(os.Kill)
+	x.start(job{}).want("held 2 0 expired")
+}
+
+func (x *trial) breakLock() {
+	_, err := x.admin.LockBreak(x.Context(), api.LockBreak{Ref: name, Token: x.await(1, 0).Holders[0].Token, Reason: "test"})
+	x.must(err)
+}
+
+func reportsLosses(x *trial) {
+	former := x.hold(job{Run: "r"})
+	holder := x.hold(job{Run: "r"})
+	former.want("lost")
+	former.tell("release").want("lost")
+	_, err := x.admin.SessionClose(x.Context(), x.await(1, 0).Holders[0].Session)
+	x.must(err)
+	holder.want("lost")
+
+	holder = x.hold(job{LockDelay: 60})
+	x.start(job{Wait: new(1.0)}).want("refused occupied") // the holder's stream is open by now
+	x.breakLock()
+	holder.want("lost")
+	holder.tell("check").want("lost")
+	x.start(job{Wait: new(0.0)}).want("refused occupied")
+}
+
+// withoutStream is a proxy that does not pass on upgrades.
+func withoutStream(node http.Handler, w http.ResponseWriter, r *http.Request) {
+	r.Header.Del("Upgrade")
+	node.ServeHTTP(w, r)
+}
+
+func reportsWithoutStream(x *trial) {
+	x.useProxy(withoutStream)
+	holder := x.hold(job{TTL: 4})
+	x.breakLock()
+	holder.want("lost")
+	holder = x.hold(job{})
+	x.breakLock()
+	holder.tell("release").want("lost")
+}
+
+// stopsInTime delivers the last answer late. A client that counts its lease from the answer stops too late.
+func stopsInTime(x *trial) {
+	var keepalives atomic.Int32
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		switch {
+		case !strings.HasSuffix(r.URL.Path, "/keepalive"):
+			withoutStream(node, w, r)
+		case keepalives.Add(1) == 1:
+			node.ServeHTTP(w, r)
+			<-time.After(1500 * time.Millisecond) // the answer stays in the server's buffer
+		default:
+			<-x.Context().Done()
+		}
+	})
+	x.hold(job{TTL: 10}).want("lost")
+	if state, err := x.admin.LockGet(x.Context(), name); err != nil || len(state.Holders) != 1 {
+		x.Errorf("the lock was free before its holder knew: %v", err)
+	}
+}
+
+func noticesPause(x *trial) {
+	x.useProxy(withoutStream)
+	holder, waiter := x.hold(job{TTL: 3}), x.start(job{TTL: 3})
+	x.await(1, 1)
+	waiter.signal(syscall.SIGSTOP)
+	holder.signal(syscall.SIGSTOP)
+	x.await(0, 0)
+	holder.tell("check").signal(syscall.SIGCONT)
+	holder.want("lost")
+	waiter.signal(syscall.SIGCONT)
+	waiter.want("held .*") // in a new session, even if the old one had got the lock
+	waiter.tell("check").want(fmt.Sprint("valid ", x.await(1, 0).Holders[0].Token))
+}
+
+func (x *trial) killLeader() {
+	leader := x.Leader()
+	leader.Kill()
+	x.Leader()
+	leader.Start()
+	x.AwaitReady(leader)
+}
+
+func survivesLeaders(x *trial) {
+	holder, second := x.hold(job{TTL: 12}), x.start(job{TTL: 12})
+	x.await(1, 1)
+	third := x.start(job{TTL: 12})
+	x.await(1, 2)
+	x.killLeader()
+	hung := x.Leader()
+	hung.Signal(syscall.SIGSTOP)
+	defer hung.Signal(syscall.SIGCONT)
+	x.start(job{Wait: new(13.0)}).want("refused occupied")
+	holder.tell("release").want("released")
+	second.want("held 2 0 -")
+	second.tell("release").want("released")
+	third.want("held 3 0 -")
+}
+
+// excludesUnderKills wants every token once and in order: a gap would be a grant that no worker got.
+func excludesUnderKills(x *trial) {
+	d := x.start(job{Workers: 4})
+	for token := 1; ; token++ {
+		switch line := d.next(); {
+		case line == "released":
+			x.await(0, 0)
+			return
+		case line != fmt.Sprint("in ", token):
+			x.Fatalf("the driver says %q, want token %d", line, token)
+		}
+		d.want(fmt.Sprint("out ", token))
+		if token == 100 || token == 200 {
+			x.killLeader()
+		} else if token == 300 {
+			d.tell("stop")
+		}
+	}
+}
+
+// repeatsOnce loses the first answer to each command. A release that is applied twice reports a lost lock.
+func repeatsOnce(x *trial) {
+	var seen sync.Map
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		if _, isRepeat := seen.Swap(r.URL.Path, true); !isRepeat && r.Method != http.MethodGet {
+			node.ServeHTTP(httptest.NewRecorder(), r)
+			panic(http.ErrAbortHandler)
+		}
+		withoutStream(node, w, r)
+	})
+	d := x.start(job{})
+	d.want("held 1 0 -")
+	d.tell("release").want("released")
+	x.await(0, 0)
+}
+
+func followsLeader(x *trial) {
+	var asked atomic.Int32
+	follower := badnode.Proxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		asked.Add(1)
+		withoutStream(node, w, r)
+	})(x.T, x.Followers()[0].URL)
+	x.env = append(x.env, "LOCKD_ADDR="+follower+","+x.URLs())
+	for d := x.start(job{Workers: 1}); d.next() != "in 30"; d.want("out .*") {
+	}
+	if asked.Load() > 10 {
+		x.Errorf("%d requests went to a follower", asked.Load())
+	}
+}
+
+func passesBadNodes(x *trial) {
+	authority := filepath.Join(x.TempDir(), "ca.pem")
+	x.must(os.WriteFile(authority, badnode.Authority(), 0o600))
+	for kinds := range slices.Chunk(badnode.Kinds(), 4) {
+		var started []*driver
+		for _, kind := range kinds {
+			x.env = append(x.env, "LOCKD_CACERT="+authority, "LOCKD_ADDR="+kind.Start(x.T, x.Nodes[0].URL)+","+x.URLs())
+			started = append(started, x.start(job{Names: []string{kind.Name}}).tell("release"))
+		}
+		for _, d := range started {
+			d.want("held .*")
+			d.want("released")
+		}
+	}
+}
+
+func readsCredentials(x *trial) {
+	file := filepath.Join(x.TempDir(), "ci.lockd")
+	var own api.Credentials
+	x.must(api.Unmarshal([]byte(real.Credentials()), &own))
+	write := func(credentials *api.Credentials, err error) string {
+		x.must(err)
+		credentials.CA = own.CA // a node with --tls-cert does not know its authority
+		text, err := api.Marshal(credentials)
+		x.must(errors.Join(err, os.WriteFile(file, text, 0o600)))
+		return string(text)
+	}
+	content := write(x.admin.UserAdd(x.Context(), "ci", "lock prod"))
+	x.env = append(x.env, "LOCKD_ADDR=", "LOCKD_CREDENTIALS="+content)
+	x.start(job{Names: []string{"test"}}).want("refused forbidden")
+	x.env = append(x.env, "LOCKD_CREDENTIALS="+file)
+	holder := x.hold(job{})
+	x.breakLock()
+	holder.want("lost")
+
+	holder = x.hold(job{})
+	write(x.admin.UserRotate(x.Context(), "ci", true))
+	holder.tell("release").want("released")
+	x.await(0, 0)
+	x.env = append(x.env, "LOCKD_CREDENTIALS="+content)
+	x.start(job{}).want("refused unauthenticated")
+
+	x.must(os.WriteFile(file, badnode.Authority(), 0o600))
+	x.env = append(x.env, "LOCKD_CACERT="+file)
+	x.start(job{}).want("failed .*")
+	x.env = append(x.env, "LOCKD_ADDR=http://lockd.invalid:7410")
+	x.start(job{}).want("failed .*could read the token.*")
+	x.env = append(x.env, "LOCKD_CREDENTIALS="+content[:len(content)/2])
+	x.start(job{}).want("failed .*cut off.*")
+}
+
+func TestAForkedPythonProcessLeavesItsParentsLockAlone(t *testing.T) {
+	needDrivers(t)
+	t.Parallel()
+	x := newTrial(t, []string{"python3", "-uc", `
+import lockd, os, sys
+client = lockd.Client(ttl=300)
+with client.lock("parent"):
+    if os.fork() == 0:
+        client.lock("prod/db")  # never released
+        sys.exit()
+    print("child", os.wait()[1])
+print("released")`}, false)
+	d := x.start(job{})
+	d.want("child 0")
+	d.want("released")
+	x.await(0, 0)
+}
+
+func TestNodeReleasesAForgottenLockAndExits(t *testing.T) {
+	needDrivers(t)
+	t.Parallel()
+	x := newTrial(t, []string{"node", "--input-type=module", "-e", `
+import { Client } from "lockd";
+await new Client({ ttlMs: 300000 }).lock("prod/db");
+setTimeout(() => console.log("held on"), 500);`}, false)
+	x.hold(job{}).want("exit")
+	x.await(0, 0)
+}
