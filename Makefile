@@ -6,6 +6,8 @@ FUZZTIME    ?= 30s
 SOAK        ?= 1h
 ATTACK      ?= all
 LOAD        ?= 200000
+VERSION     = $(shell awk '/^.. [0-9]/ { print $$2; exit }' CHANGELOG.md)
+PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # More flags for the benchmarks: run "go run . -help" in bench/ and in bench/peers/.
 BENCHFLAGS  ?=
@@ -17,7 +19,7 @@ PEERSFLAGS  ?=
 PROCESSES = ./test/e2e ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
 
 .DEFAULT_GOAL := help
-.PHONY: help build man cluster demo test race load attack operations recipes members browser browser-deps metrics-deps http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
+.PHONY: help build man cluster demo test race load attack operations recipes clients install version dist image packages docs members browser browser-deps metrics-deps http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
 	bench bench-test bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
 
 help: ## list the targets
@@ -26,6 +28,26 @@ help: ## list the targets
 build: ## build bin/lockd and bin/lockctl, which run on any Linux
 	@mkdir -p bin
 	CGO_ENABLED=0 $(GO) build -o bin/ ./cmd/lockd ./cmd/lockctl
+
+install: ## after "make build", as root: install both programs and the service, and start nothing
+	sh packaging/install.sh
+
+version:
+	@echo $(VERSION)
+
+dist: ## build a release in dist: archives, .deb, .rpm, images, SBOMs and checksums
+	rm -rf dist
+	cd packaging && $(GO) run . -version $(VERSION) $(PLATFORMS)
+	@ls dist
+
+image: ## build the container image, and the rest of a release, for this machine alone
+	@$(MAKE) -s dist PLATFORMS=linux/$$($(GO) env GOARCH)
+
+docs: ## write the documentation as a site with a search, to build/docs
+	@/usr/bin/python3 -c 'import furo, myst_parser' 2>/dev/null || scripts/install-tools.sh furo=furo myst_parser=python3-myst-parser
+	/usr/bin/python3 -m sphinx -q -E -W --keep-going -c docs -d build/doctrees . build/docs
+	@echo '<meta http-equiv="refresh" content="0; url=docs/README.html">' >build/docs/index.html
+	@echo 'Open build/docs/index.html in a browser.'
 
 man: ## write the manual pages of lockctl to build/man/man1
 	$(GO) run ./cmd/lockctl man build/man/man1
@@ -51,7 +73,7 @@ test: ## run the tests of the product, the long ones in a short form
 	@$(MAKE) -s metrics-deps || echo 'The tests of the alerts will be skipped.'
 	@$(MAKE) -s fault-deps || echo 'The tests that need network namespaces will be skipped.'
 	@$(MAKE) -s disk-deps || echo 'The tests that need a failing disk will be skipped.'
-	$(GO) test $(TESTFLAGS) $$($(GO) list ./... | grep -v -x -F $(patsubst ./%,-e lockd/%,$(PROCESSES)))
+	$(GO) test $(TESTFLAGS) $$($(GO) list ./... | grep -v -x -F $(patsubst ./%,-e $(shell $(GO) list -m)/%,$(PROCESSES)))
 	$(GO) test -parallel 4 -count=1 $(TESTFLAGS) ./test/e2e
 	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(filter-out ./test/e2e ./test/load,$(PROCESSES))
 
@@ -73,6 +95,21 @@ recipes: ## run docs/recipes, with Ansible from Debian and OpenTofu from conda-f
 	@command -v tofu || test -d build/tofu/bin || micromamba create -q -y -p "$(CURDIR)/build/tofu" -c conda-forge opentofu || \
 		echo 'The recipe for Terraform will be skipped: install OpenTofu or micromamba.'
 	PATH="$$PATH:$(CURDIR)/build/tofu/bin" $(GO) test -count=1 -v -run TestTheRecipesWork ./test/lockctl
+
+clients: http-deps ## run the same scenarios against the clients for Go, Python and TypeScript
+	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip
+	test/clients/install.sh "$(CURDIR)/build/clients"
+	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(GO) test -count=1 -parallel 4 $(TESTFLAGS)
+
+packages: fault-deps build/.debian ## test the release, the packages under systemd, the image and the manifests (root)
+	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
+	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(GO) test -count=1 $(TESTFLAGS) .
+
+build/.debian:
+	@scripts/install-tools.sh debootstrap=debootstrap
+	rm -rf --one-file-system $@.new && mkdir -p build
+	debootstrap --variant=minbase --include=systemd,rpm,passwd trixie $@.new >/dev/null
+	mv $@.new $@
 
 members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
 	LOCKD_MEMBERS=all $(GO) test -count=1 -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
@@ -119,6 +156,7 @@ lint: ## run gofmt, vet, staticcheck, govulncheck and internal/archtest
 	$(GO) vet ./...
 	cd bench && $(GO) vet ./...
 	cd bench/peers && $(GO) vet ./...
+	cd packaging && $(GO) vet ./...
 	$(GO) run $(STATICCHECK) ./...
 	cd bench && $(GO) run $(STATICCHECK) ./...
 	$(GO) test -count=1 ./internal/archtest
@@ -158,4 +196,4 @@ bench-peers-test: build bench-peers-deps ## test the clients of the other servic
 
 clean: ## stop the local cluster and remove everything that was built
 	@if [ -d local-cluster ]; then scripts/local-cluster.sh down --purge; fi
-	rm -rf bin build coverage.out
+	rm -rf bin build dist coverage.out

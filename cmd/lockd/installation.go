@@ -61,7 +61,14 @@ func (o *options) startService() error {
 	if err := o.node.DataDirLock.Close(); err != nil { // the service needs it now
 		return err
 	}
-	return o.systemctl("enable", "--now")
+	if err := o.systemctl("enable", "--now"); err != nil {
+		return err
+	}
+	if o.systemctl("is-active", "--quiet") != nil { // systemd skips a unit whose conditions fail, without an error
+		return fmt.Errorf("systemd has not started the service: the comment on data-dir in %s says what the unit needs for %s",
+			o.installation.config, o.node.DataDir)
+	}
+	return nil
 }
 
 func (o *options) systemctl(args ...string) error {

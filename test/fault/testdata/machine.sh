@@ -31,6 +31,7 @@ enable | start) runs || start ;;
 restart) start ;;
 stop | disable) stop ;;
 reload) MAINPID=$(</run/lockd.pid) sh -c "$(unit ExecReload)" ;;
+is-active) runs ;;
 daemon-reload) ;;
 *) exit 64 ;;
 esac

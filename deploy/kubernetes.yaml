@@ -1,0 +1,100 @@
+# Three nodes on three machines of a Kubernetes cluster. See docs/CONTAINERS.md.
+apiVersion: v1
+kind: Service
+metadata:
+  name: lockd
+spec:
+  clusterIP: None
+  # No node is ready before it has found the others.
+  publishNotReadyAddresses: true
+  selector: {app: lockd}
+  ports:
+    - {name: client, port: 7410}
+    - {name: peer, port: 7411}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: lockd
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: lockd}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: lockd
+spec:
+  serviceName: lockd
+  replicas: 3
+  # One after the other, the first pod would wait for the second for ever.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {app: lockd}
+  template:
+    metadata:
+      labels: {app: lockd}
+    spec:
+      automountServiceAccountToken: false
+      # Variables such as LOCKD_PORT would look like settings.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: lockd}
+      containers:
+        - name: lockd
+          image: lockd:0.1.0
+          args:
+            - --name=$(POD)
+            - --advertise=https://$(POD).lockd.$(NAMESPACE).svc:7410
+            - --initial-cluster=lockd-0=lockd-0.lockd:7411,lockd-1=lockd-1.lockd:7411,lockd-2=lockd-2.lockd:7411
+            - --cluster-key=/etc/lockd/cluster.key
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+          ports:
+            - {name: client, containerPort: 7410}
+            - {name: peer, containerPort: 7411}
+          startupProbe:
+            httpGet: {path: /livez, port: 7410, scheme: HTTPS}
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: {path: /livez, port: 7410, scheme: HTTPS}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: 7410, scheme: HTTPS}
+            timeoutSeconds: 5
+          # No limit on CPU: a throttled leader loses its lease.
+          resources:
+            requests: {cpu: 250m, memory: 256Mi}
+            limits: {memory: 256Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/lockd}
+            - {name: socket, mountPath: /run/lockd}
+            - {name: key, mountPath: /etc/lockd, readOnly: true}
+      volumes:
+        - {name: socket, emptyDir: {medium: Memory}}
+        - {name: key, secret: {secretName: lockd, defaultMode: 0440}}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 2Gi}

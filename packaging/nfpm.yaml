@@ -1,0 +1,35 @@
+# The .deb and the .rpm. release.go fills in the variables.
+name: lockd
+version: ${VERSION}
+arch: ${ARCH}
+section: net
+maintainer: The lockd authors <lockd@localhost>
+license: MIT
+description: |-
+  replicated lock service
+  Three lockd nodes replicate one lock table through Raft. Services take
+  locks over HTTP, and scripts use lockctl.
+contents:
+  - {src: "${PROGRAMS}/*", dst: /usr/bin/, file_info: {mode: 0755}}
+  - {src: lockd.service, dst: /usr/lib/systemd/system/lockd.service, file_info: &text {mode: 0644}}
+  - {src: lockd.yaml, dst: /etc/lockd/lockd.yaml, type: config|noreplace, file_info: *text}
+  - {src: needrestart.conf, dst: /etc/needrestart/conf.d/lockd.conf, type: config|noreplace, packager: deb, file_info: *text}
+  - {src: "${MANUALS}/*.1.gz", dst: /usr/share/man/man1/, file_info: *text}
+  - {src: "${MANUALS}/lockd.8.gz", dst: /usr/share/man/man8/lockd.8.gz, file_info: *text}
+  - {src: "${MANUALS}/bash", dst: /usr/share/bash-completion/completions/lockctl, file_info: *text}
+  - {src: "${MANUALS}/fish", dst: /usr/share/fish/vendor_completions.d/lockctl.fish, file_info: *text}
+  - {src: "${MANUALS}/zsh", dst: /usr/share/zsh/vendor-completions/_lockctl, packager: deb, file_info: *text}
+  - {src: "${MANUALS}/zsh", dst: /usr/share/zsh/site-functions/_lockctl, packager: rpm, file_info: *text}
+  - {src: ../LICENSE, dst: /usr/share/doc/lockd/copyright, file_info: *text}
+  - {src: "${NOTICES}", dst: /usr/share/doc/lockd/NOTICES, file_info: *text}
+  - {src: ../CHANGELOG.md, dst: /usr/share/doc/lockd/CHANGELOG.md, file_info: *text}
+  - {src: ../docs/OPERATIONS.md, dst: /usr/share/doc/lockd/OPERATIONS.md, file_info: *text}
+scripts:
+  postinstall: scripts/postinstall.sh
+  preremove: scripts/preremove.sh
+  postremove: scripts/postremove.sh
+rpm:
+  buildhost: localhost
+overrides:
+  deb: {depends: [passwd]}
+  rpm: {depends: [/usr/sbin/useradd]}

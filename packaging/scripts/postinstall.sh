@@ -1,0 +1,16 @@
+#!/bin/sh
+# Runs after an installation and after an upgrade, for dpkg ("configure") and for rpm (a number).
+set -e
+case $1 in abort-*) exit 0 ;; esac
+getent group lockd >/dev/null || groupadd --system lockd
+getent passwd lockd >/dev/null || useradd --system --gid lockd --home-dir /var/lib/lockd --shell /usr/sbin/nologin lockd
+[ -d /run/systemd/system ] || exit 0
+systemctl daemon-reload
+if systemctl is-active --quiet lockd.service; then
+	# The nodes take turns. A cluster that cannot spare this one must not fail the upgrade of other packages.
+	/usr/bin/lockd restart || echo "lockd: WARNING: the new version is installed, but does not serve. When 'lockctl status' shows all nodes, run 'lockd restart'." >&2
+elif [ -e /var/lib/lockd/cluster.json ]; then
+	echo "lockd: this machine is a member, but its node does not run. Start it with 'systemctl enable --now lockd'."
+else
+	echo "lockd: nothing runs yet. Found a cluster with 'sudo lockd init', or run the 'lockd join' line of one."
+fi
