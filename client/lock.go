@@ -112,6 +112,7 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	losses := s.losses
 	s.mu.Unlock()
 	granted, err := s.sendAcquire(ctx, r, wait)
+	s.isAlive() // the answer may have waited in a buffer while this process was paused
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
