@@ -9,6 +9,8 @@ systemctl daemon-reload
 if systemctl is-active --quiet lockd.service; then
 	# The nodes take turns. A cluster that cannot spare this one must not fail the upgrade of other packages.
 	/usr/bin/lockd restart || echo "lockd: WARNING: the new version is installed, but does not serve. When 'lockctl status' shows all nodes, run 'lockd restart'." >&2
+elif [ "$(systemctl is-active lockd.service)" = activating ]; then
+	systemctl restart --no-block lockd.service # it does not serve yet, so the cluster can spare it
 elif [ -e /var/lib/lockd/cluster.json ]; then
 	echo "lockd: this machine is a member, but its node does not run. Start it with 'systemctl enable --now lockd'."
 else

@@ -302,10 +302,13 @@ func TestAForkedPythonProcessLeavesItsParentsLockAlone(t *testing.T) {
 	x := newTrial(t, []string{"python3", "-uc", `
 import lockd, os, sys
 client = lockd.Client(ttl=300)
-with client.lock("parent"):
+with client.lock("parent") as lock:
     if os.fork() == 0:
         client.lock("prod/db")  # never released
-        sys.exit()
+        try:
+            sys.exit(lock.token)
+        except lockd.LockLost:
+            sys.exit(0)
     print("child", os.wait()[1])
 print("released")`}, false)
 	d := x.start(job{})

@@ -11,11 +11,12 @@ import sys
 import threading
 import time
 import uuid
+import weakref
 from contextlib import suppress
 from typing import Any, Sequence
 
 from ._cluster import ATTEMPT, Cluster, now
-from ._errors import Error, LockLost, Refused
+from ._errors import Error, LockLost, Refused, Unavailable
 from ._stream import TICK, watch
 
 POLL = 5.0  # how long a node may hold back its answer to a waiting request
@@ -44,16 +45,16 @@ class Client:
 
     def __init__(self, addresses: str | Sequence[str] | None = None, *, credentials: str | os.PathLike[str] | None = None,
                  ttl: float = 15, lock_delay: float = 0, timeout: float = 30) -> None:
-        self._settings = addresses, os.fspath(credentials) if credentials else None, timeout
+        self._cluster = Cluster(addresses, os.fspath(credentials) if credentials else None, timeout)
         self._ttl, self._lock_delay = ttl, lock_delay
         self._start()
+        clients.add(self)
 
     def _start(self) -> None:
-        self._cluster = Cluster(*self._settings)
+        self._cluster.forget_connections()
         self._mutex = threading.Lock()  # guards the next two
         self._held: dict[str, Lock] = {}  # by session
         self._is_watching = False
-        self._pid = os.getpid()
 
     def lock(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
              reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0) -> Lock:
@@ -71,8 +72,6 @@ class Client:
         return self._acquire({"key": key, "limit": limit, "reason": reason, "min_hold": duration(min_hold)}, wait, run_id, latest)
 
     def _acquire(self, request: dict[str, Any], wait: float | None, run_id: str, latest: bool) -> Lock:
-        if self._pid != os.getpid():  # the connections and the locks are the parent's
-            self._start()
         deadline = now() + (math.inf if wait is None else wait)
         while True:
             lock = Lock(self, run_id or f"python-{uuid.uuid4().hex[:20]}")
@@ -84,7 +83,6 @@ class Client:
                     if not self._is_watching:
                         threading.Thread(target=self._watch, name="lockd watch", daemon=True).start()
                         self._is_watching = True
-                        atexit.register(self._release_all)
                 return lock
             except BaseException as error:
                 lock._end()
@@ -93,6 +91,9 @@ class Client:
                 waited_most = left > MAX_WAIT and "waited_ms" in problem and problem["code"] == "occupied" and "withdrawn" not in problem
                 if latest or not (has_no_session or waited_most):  # with latest, it would supersede newer requests
                     raise
+                if now() >= deadline:
+                    raise Unavailable("the cluster was too slow, or out of reach, to keep a session alive") from error
+            time.sleep(TICK)
 
     def _watch(self) -> None:
         def lose(session: str) -> None:
@@ -104,17 +105,12 @@ class Client:
             time.sleep(pause)
             with self._mutex:
                 if not self._held:
-                    atexit.unregister(self._release_all)
                     self._is_watching = False
                     return
             began = now()
             with suppress(OSError, ValueError):
                 watch(self._cluster, lambda: set(self._held.copy()), lose)
             pause = TICK if now() - began > 1 else min(2 * pause, ATTEMPT)
-
-    def _release_all(self) -> None:
-        for lock in self._held.copy().values():
-            lock._end()
 
 
 class Lock:
@@ -130,7 +126,8 @@ class Lock:
 
     def __init__(self, client: Client, run_id: str) -> None:
         self.run_id, self.tokens, self.slot, self.previous = run_id, {}, 0, None
-        self._client, self._cluster, self._pid = client, client._cluster, os.getpid()
+        self._client, self._cluster = client, client._cluster
+        self._pid, self._thread = os.getpid(), threading.current_thread()
         self._path = self._why_lost = ""
         self._lost, self._released, self._once = threading.Event(), threading.Event(), threading.Lock()
         opened = self._cluster.call("POST", "/v1/sessions", {
@@ -193,6 +190,8 @@ class Lock:
         self.previous = next((grant["previous"] for grant in grants if "previous" in grant), None)
 
     def _check_lease(self) -> None:
+        if self._pid != os.getpid():
+            raise LockLost("the lock belongs to the parent process; pass its token to the child")
         if self._released.is_set():
             raise self._loss()
         margin = min(self._ttl / 10, 2)  # for the work to stop
@@ -227,6 +226,7 @@ class Lock:
         if self._pid != os.getpid() or not self._once.acquire(blocking=False):
             return
         self._released.set()
+        self._lost.set()
         with self._client._mutex:
             self._client._held.pop(self._session, None)
         closer = threading.Thread(target=self._close_session, name="lockd release", daemon=True)
@@ -250,3 +250,27 @@ class Lock:
                 self._cluster.call("DELETE", "/v1/sessions/" + self._session)
         except Error as error:
             logging.getLogger("lockd").warning("lockd: run %s has not released its lock, which will expire: %s", self.run_id, error)
+
+
+clients: weakref.WeakSet[Client] = weakref.WeakSet()
+
+
+@atexit.register
+def release_forgotten() -> None:
+    """The locks of daemon threads that still work must expire instead, so that the next holder is warned."""
+    deadline = now() + RELEASE_WAIT
+    for client in list(clients):
+        client._cluster.timeout = RELEASE_WAIT
+        for lock in client._held.copy().values():
+            if now() < deadline and not (lock._thread.daemon and lock._thread.is_alive()):
+                lock._end()
+
+
+def forget_parent() -> None:
+    """A forked process must use neither the connections nor the locks of its parent."""
+    for client in clients:
+        client._start()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=forget_parent)

@@ -81,7 +81,7 @@ class Answer(NamedTuple):
 
 class Cluster:
     def __init__(self, addresses: str | Sequence[str] | None, credentials: str | None, timeout: float) -> None:
-        self._timeout = timeout
+        self.timeout = timeout
         self._credentials = credentials or os.getenv("LOCKD_CREDENTIALS")
         found = read_credentials(self._credentials) if self._credentials else {}
         self._token: str = found.get("token", "")
@@ -98,6 +98,9 @@ class Cluster:
         ca_file = os.getenv("LOCKD_CACERT") or None
         self._tls = ssl.create_default_context(cafile=ca_file, cadata=None if ca_file else found.get("ca"))
         self._leader = ""
+        self.forget_connections()
+
+    def forget_connections(self) -> None:
         self._mutex = threading.Lock()  # guards _idle
         self._idle: dict[str, list[http.client.HTTPConnection]] = {}
 
@@ -125,7 +128,7 @@ class Cluster:
              attempt: float = ATTEMPT, check: Callable[[], None] = lambda: None) -> Answer:
         """Sends the same bytes to one node after the other. `check` may raise to end that."""
         data = None if body is None else json.dumps({k: v for k, v in body.items() if v}).encode()
-        deadline, nodes, attempts = now() + self._timeout, len(self._failed_at), 0
+        deadline, nodes, attempts = now() + self.timeout, len(self._failed_at), 0
         failures: dict[str, Exception] = {}
         while True:
             check()

@@ -3,7 +3,7 @@ import { hostname } from "node:os";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ATTEMPT_MS, Cluster, duration, type Json, now } from "./cluster.js";
-import { isRefused, LockLost, Refused } from "./errors.js";
+import { isRefused, LockLost, Refused, Unavailable } from "./errors.js";
 import { Lock } from "./lock.js";
 import { TICK_MS, watch } from "./stream.js";
 
@@ -97,7 +97,9 @@ export class Client {
         const hasNoSession = error instanceof LockLost || isRefused(error, "session_not_found");
         const waitedMost = left > MAX_WAIT_MS && problem.code === "occupied" && "waited_ms" in problem && !problem.withdrawn;
         if (latest || !(hasNoSession || waitedMost)) throw error; // with latest, it would supersede newer requests
+        if (now() >= deadline) throw new Unavailable("the cluster was too slow, or out of reach, to keep a session alive", { cause: error });
       }
+      await sleep(TICK_MS);
     }
   }
 
