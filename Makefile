@@ -58,7 +58,7 @@ cluster: ## start three nodes on this machine (PORT_BASE=7500 for other ports)
 	@LOCKD_ADDR=$$(scripts/local-cluster.sh addr) bin/lockctl status
 	@printf '\nTry these:\n'
 	@printf '  %s\n' \
-		"export LOCKD_ADDR=$$(scripts/local-cluster.sh addr)" \
+		$(if $(PORT_BASE),"export LOCKD_ADDR=$$(scripts/local-cluster.sh addr)") \
 		"curl -s --json '{\"key\":\"deploy\",\"run_id\":\"me\"}' $$(scripts/local-cluster.sh addr | cut -d, -f2)/v1/keys/acquire" \
 		"bin/lockctl key get deploy" \
 		"bin/lockctl run prod/api --reason 'trying it' -- sh -c 'echo holding \$$LOCKD_REF with token \$$LOCKD_FENCE'"

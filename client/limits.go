@@ -47,6 +47,9 @@ const (
 	// minBackoff doubles with each failure in a row, up to maxBackoff.
 	minBackoff = 25 * time.Millisecond
 	maxBackoff = 2 * time.Second
+	// A call without a deadline logs after warnAfter that no node serves, and again every warnEvery.
+	warnAfter = 5 * time.Second
+	warnEvery = time.Minute
 	// resumePause is waited before an acquire is resumed that a node has answered with
 	// 202 at once, as a node does that shuts down.
 	resumePause = 100 * time.Millisecond

@@ -45,8 +45,12 @@ func (c *Client) do(ctx context.Context, r *call) (*wire.Response, error) {
 
 // doAfterClose is like do, but also works on a closed client.
 func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, error) {
-	failed := &unansweredError{}
+	failed, warnAt := &unansweredError{}, time.Now().Add(warnAfter)
 	for attempts, overloads := 0, 0; ; {
+		if _, ends := ctx.Deadline(); !ends && time.Now().After(warnAt) {
+			c.config.Logger.Warn("lockd: no node serves; still trying", "path", r.Path, "nodes", c.config.Addrs)
+			warnAt = time.Now().Add(warnEvery)
+		}
 		next, pause := c.nodes.pick(nil)
 		if failed.cause = r.pause(ctx, pause); failed.cause != nil {
 			return nil, failed

@@ -65,7 +65,7 @@ func restoreNewest(table *fsm.FSM, snapshots raft.SnapshotStore) (uint64, error)
 	return meta.Index, table.Restore(content)
 }
 
-// SeedOf returns what raftstore.BeginAnew needs to begin a cluster with a state of fsm.FSM.BeginAnew.
+// SeedOf returns what raftstore.InstallSeed needs to begin a cluster with a state of fsm.FSM.SuccessorState.
 func SeedOf(first fsm.State) raftstore.Seed {
 	return raftstore.Seed{Index: first.Index, Term: first.View.Counters().Term, Write: first.Write, Forget: []string{disputeKey}}
 }

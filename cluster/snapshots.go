@@ -18,6 +18,8 @@ import (
 // take the same snapshot again and again on a node that was sent one and no entry after
 // it: its log is empty, and raft subtracts the snapshot's index from that of the log's end
 // without a sign.
+//
+// It also ends a node whose log was deleted.
 func (n *Node) takeSnapshots() {
 	taken := n.config.Clock()
 	for {
@@ -28,10 +30,16 @@ func (n *Node) takeSnapshots() {
 			return
 		case <-time.After(pause + rand.N(pause)):
 		}
+		if n.stores.Check != nil {
+			if err := n.stores.Check(); err != nil {
+				n.config.OnFatal(err)
+				return
+			}
+		}
 		last, err := strconv.ParseUint(n.raft.Stats()["last_snapshot_index"], 10, 64)
 		applied, now := n.fsm.Applied(), n.config.Clock()
 		due := applied >= last+n.config.SnapshotEntries || n.bytesSinceSnapshot.Load() >= n.config.SnapshotBytes ||
-			applied > last && now.Sub(taken) >= snapshotAge ||
+			applied > last && now.Sub(taken) >= snapshotAge || n.hasLostSnapshot(last) ||
 			n.usersIndex.Load() > last // a node that starts without a quorum knows only the users of its snapshot
 		if err == nil && due {
 			if err = n.takeSnapshot(); err == nil {
@@ -99,4 +107,13 @@ func (t *lockTable) Restore(from io.ReadCloser) error {
 		}
 	}
 	return errors.Join(err, listing)
+}
+
+// hasLostSnapshot reports whether the snapshot at index was deleted. The node could not start without it.
+func (n *Node) hasLostSnapshot(index uint64) bool {
+	if index == 0 {
+		return false
+	}
+	newestFirst, err := n.stores.Snapshots.List()
+	return err == nil && (len(newestFirst) == 0 || newestFirst[0].Index < index)
 }

@@ -23,15 +23,15 @@ func (s *snapshot) export() State { return State{View: s.view, Index: s.index, W
 // State returns the current version in constant time.
 func (f *FSM) State() State { return f.state().export() }
 
-// BeginAnew returns the first state of a cluster that takes the place of this one: it has no members,
+// SuccessorState returns the first state of a cluster that takes the place of this one: it has no members,
 // its table is frozen, and all counters and the index are higher by jump (rule 17). The FSM must not
 // belong to a node, and is of no use afterwards.
-func (f *FSM) BeginAnew(jump uint64, now gate.Wall) (State, error) {
+func (f *FSM) SuccessorState(jump uint64, now gate.Wall) (State, error) {
 	header := f.Users().Header()
 	header.LastNumber += jump
 	users, err := access.Load(header, slices.Collect(f.Users().All()))
 	if err == nil {
-		err = f.table.BeginAnew(jump)
+		err = f.table.JumpAndFreeze(jump)
 	}
 	if err != nil {
 		return State{}, err

@@ -16,7 +16,7 @@ func begunAnew(t *testing.T) (*testLog, gate.Counters) {
 	old := busyLog(t)
 	old.do(&gate.Acquire{Run: "private", Wants: []gate.Want{{Name: key("nightly")}}, TTL: time.Minute, Wait: time.Minute, Nonce: 5})
 	before := old.fsm.Counters()
-	first, err := old.fsm.BeginAnew(gate.Jump, 1)
+	first, err := old.fsm.SuccessorState(gate.Jump, 1)
 	var file bytes.Buffer
 	l := newLog(Config{})
 	if err = cmp.Or(err, first.Write(&file), l.fsm.Restore(io.NopCloser(&file))); err != nil {
@@ -69,7 +69,7 @@ func TestARestoredTableGrantsNothingUntilItsLongestTTLAfterTheThaw(t *testing.T)
 }
 
 func TestTokensCannotJumpPastTheirLimit(t *testing.T) {
-	if _, err := busyLog(t).fsm.BeginAnew(gate.MaxToken-gate.Jump, 1); err == nil {
+	if _, err := busyLog(t).fsm.SuccessorState(gate.MaxToken-gate.Jump, 1); err == nil {
 		t.Error("they did")
 	}
 }

@@ -41,10 +41,10 @@ type NoteBackup struct{}
 func (*Thaw) isOp()       {}
 func (*NoteBackup) isOp() {}
 
-// BeginAnew makes the table that of a new cluster. It adds jump to the counters, freezes the table, and
+// JumpAndFreeze makes the table that of a new cluster. It adds jump to the counters, freezes the table, and
 // drops the waiting requests and the stored answers. It is no command: call it before the table is
 // replicated.
-func (t *Table) BeginAnew(jump uint64) error {
+func (t *Table) JumpAndFreeze(jump uint64) error {
 	c := &t.counters
 	if jump >= MaxToken || c.Token+jump+Jump > MaxToken {
 		return errors.New("the tokens would pass 2^53")

@@ -120,7 +120,8 @@ func TestTheLifeOfAPackage(t *testing.T) {
 
 	joins := regexp.MustCompile(`lockd join .*`).FindAllString(n1.run("lockd init"), -1)
 	n2.run(joins[0])
-	n3.run(joins[1])
+	want(t, n3.run("lockd init; mv /var/lib/lockd /mistake; ! "+joins[1]), "systemctl stop lockd")
+	n3.run("systemctl stop lockd; " + joins[1])
 	n1.run(eventually("lockctl status 2>&1 | grep '3 of 3 voters'"))
 	n1.run("lockctl user add ci --allow 'lock prod' --file /ci.lockd; systemctl reload lockd")
 	want(t, n1.run("stat -c %U /proc/$(systemctl show -P MainPID lockd); systemctl is-enabled lockd"), "^lockd\nenabled$")

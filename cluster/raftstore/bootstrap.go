@@ -91,7 +91,7 @@ type Identity struct {
 	// HasLog is set once the log has its first entry. A log that is empty later was lost,
 	// together with the member's votes.
 	HasLog bool `json:"has_log"`
-	// Unfinished says that BeginAnew was cut short. The node must not start.
+	// Unfinished says that InstallSeed was cut short. The node must not start.
 	Unfinished bool `json:"unfinished,omitempty"`
 	// Superseded says which cluster has taken the place of this one, if any. The node must not start.
 	Superseded string `json:"superseded,omitempty"`

@@ -33,6 +33,7 @@ import (
 type checksumLog struct {
 	*wal.WAL
 	state *stateStore
+	inUse *filesInUse
 }
 
 // openLog opens the log in that folder.
@@ -43,7 +44,8 @@ func openLog(folder string, state *stateStore, snapshotBytes uint64, logger hclo
 	if err := atomicfile.SyncDirectory(filepath.Dir(folder)); err != nil {
 		return nil, fmt.Errorf("log: %w; %s", err, openRemedy)
 	}
-	files := segment.NewFiler(folder, &segmentFiles{logger: logger})
+	segments := &segmentFiles{logger: logger}
+	files := segment.NewFiler(folder, segments)
 	size := int(min(max(snapshotBytes, minSegmentBytes), maxSegmentBytes))
 	log, err := wal.Open(folder, wal.WithMetaStore(state), wal.WithSegmentFiler(files), wal.WithSegmentSize(size), wal.WithLogger(logger))
 	if isRefused(err) {
@@ -59,7 +61,10 @@ func openLog(folder string, state *stateStore, snapshotBytes uint64, logger hclo
 	if err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
-	return &checksumLog{WAL: log, state: state}, nil
+	for _, s := range state.read().Segments.Segments {
+		segments.inUse.add(filepath.Join(folder, segment.FileName(s)))
+	}
+	return &checksumLog{WAL: log, state: state, inUse: &segments.inUse}, nil
 }
 
 // segmentFiles are the files of the write-ahead log, which would give up for good if the
@@ -67,6 +72,7 @@ func openLog(folder string, state *stateStore, snapshotBytes uint64, logger hclo
 type segmentFiles struct {
 	walfs.FS
 	logger hclog.Logger
+	inUse  filesInUse
 }
 
 // Create implements types.VFS. It waits while too many files are open. The watchdog ends
@@ -86,7 +92,14 @@ func (f *segmentFiles) Create(dir, name string, size uint64) (types.WritableFile
 	if err := f.retry(func() error { return atomicfile.SyncDirectory(dir) }); err != nil {
 		return nil, errors.Join(err, plain.Close())
 	}
+	f.inUse.add(filepath.Join(dir, name))
 	return plain, nil
+}
+
+// Delete implements types.VFS.
+func (f *segmentFiles) Delete(dir, name string) error {
+	f.inUse.remove(filepath.Join(dir, name))
+	return f.FS.Delete(dir, name)
 }
 
 func (f *segmentFiles) retry(open func() error) error {

@@ -48,10 +48,10 @@ type Seed struct {
 	Forget []string
 }
 
-// BeginAnew makes dir, which the caller has locked, that of the only member of a new cluster. The
+// InstallSeed makes dir, which the caller has locked, that of the only member of a new cluster. The
 // directory may be that of a member or have no stores. A crash leaves it with Identity.Unfinished, and with
 // either the state that it had or the seed. cleanUp removes what the caller keeps of the former cluster.
-func BeginAnew(dir string, next Identity, seed Seed, cleanUp func() error) error {
+func InstallSeed(dir string, next Identity, seed Seed, cleanUp func() error) error {
 	next.Founder, next.Unfinished = true, true
 	if err := next.write(dir); err != nil {
 		return err

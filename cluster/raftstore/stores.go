@@ -64,6 +64,9 @@ type Stores struct {
 	// Discard removes a snapshot, which must not be the only one that this node can
 	// restore. It may be nil.
 	Discard func(snapshot string) error
+	// Check returns an error that wraps ErrIncompleteDirectory if a file in use is gone. The process
+	// must then end. Check may be nil.
+	Check func() error
 	// Close is called when nothing uses the stores any more; it may be nil.
 	Close func() error
 }
@@ -142,8 +145,9 @@ func openFiles(c *Config) (*Stores, error) {
 	if err != nil {
 		return nil, errors.Join(err, state.Close(), lock.Close())
 	}
+	log.inUse.add(filepath.Join(c.Dir, stateFile))
 	closeAll := func() error { return errors.Join(log.Close(), lock.Close()) }
-	return &Stores{Log: log, Stable: state, Snapshots: snapshots, Discard: snapshots.remove, Close: closeAll}, nil
+	return &Stores{Log: log, Stable: state, Snapshots: snapshots, Discard: snapshots.remove, Check: log.inUse.check, Close: closeAll}, nil
 }
 
 // prepare checks what a former process has left, or begins a new cluster.

@@ -79,6 +79,9 @@ whether the cluster is well and what to do next. For monitoring there is "lockct
 				verdict = a.errScreen.paint(green, "ok") + ": "
 			}
 			a.say("%sleader %s in term %d; %d of %d voters are healthy", verdict, s.Leader.ID, s.Term, healthy, voters)
+			if voters == 1 && len(s.Members) == 2 {
+				a.say("no node may fail until a third one has joined")
+			}
 			return nil
 		}),
 	}

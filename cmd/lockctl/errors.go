@@ -146,7 +146,7 @@ func explain(err error) string {
 	case isOwn && own.code == exitUsage:
 		return text + "\nTry: lockctl --help"
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return text + "\nIs the cluster running? Does LOCKD_ADDR (or --addr) name its client URLs? cron, sudo and systemd do not pass it on. \"make cluster\" starts a local cluster."
+		return text + "\nIs the cluster running? Does LOCKD_ADDR (or --addr) name its client URLs? cron, sudo and systemd do not pass it on, and it wins over the addresses in credentials. \"make cluster\" starts a local cluster, and \"sudo lockd init\" an installed one."
 	}
 	return text
 }

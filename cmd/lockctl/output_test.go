@@ -125,7 +125,7 @@ func TestPlainHasNoHeaderAndOneFieldForEachColumn(t *testing.T) {
 		t.Fatalf("%q", lines)
 	}
 	for _, line := range lines {
-		if fields := strings.Split(line, "\t"); len(fields) != 12 || fields[0] != "prod/db" || strings.ContainsAny(line, "…\x1b") {
+		if fields := strings.Split(line, "\t"); len(fields) != len(nameTable(lockState(exampleRef())).columns) || fields[0] != "prod/db" || strings.ContainsAny(line, "…\x1b") {
 			t.Errorf("%q", line)
 		}
 	}

@@ -78,7 +78,7 @@ func (o *options) prepareFounder(want raftstore.Identity) (*raftstore.Identity, 
 	if isRepeat {
 		err = o.lockDataDir()
 	} else {
-		err = refuseMember(o)
+		err = lockUnusedDataDir(o)
 	}
 	if err != nil {
 		return nil, err
@@ -125,17 +125,20 @@ func joinLine(address string, keys *clusterkey.Keys, id string) (line string, un
 	return fmt.Sprintf("sudo lockd join %s %s", address, keys.Invite(id, until)), until
 }
 
-// refuseMember returns an error if this node is a member already.
-func refuseMember(o *options) error {
+// lockUnusedDataDir locks the data directory, unless this node is a member already.
+func lockUnusedDataDir(o *options) error {
 	found, err := raftstore.ReadIdentity(o.node.DataDir)
 	if err == nil && found != nil && found.HasBegun() {
-		err = fmt.Errorf("%s has the data of %s, a member of cluster %s: start it with lockd alone, move it away, or give another --data-dir",
+		err = fmt.Errorf("%s has the data of %s, a member of cluster %s: start it with lockd alone, stop its node and move it away, or give another --data-dir",
 			o.node.DataDir, found.ID, found.Cluster)
 	}
-	if err == nil {
-		err = o.lockDataDir()
+	if err != nil {
+		return err
 	}
-	return err
+	if o.hasService() && o.systemctl("is-active", "--quiet") == nil { // with a directory that was moved away
+		return errors.New("a node still runs on this machine: stop it with 'systemctl stop lockd'")
+	}
+	return o.lockDataDir()
 }
 
 // ownIP returns the address from which this machine reaches others, or that of loopback.
@@ -161,7 +164,7 @@ func join(ctx context.Context, o *options, args cli.Args, env []string) error {
 	if args.Len() < 1 || args.Len() > 2 {
 		return fmt.Errorf("%w: ADDRESS and TOKEN are needed, flags before them: run the line that 'lockd init' or 'lockctl member invite' has printed", errUsage)
 	}
-	if err := refuseMember(o); err != nil {
+	if err := lockUnusedDataDir(o); err != nil {
 		return err
 	}
 	text, err := readToken(o, args.Get(1), env)

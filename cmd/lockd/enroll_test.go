@@ -54,7 +54,7 @@ func TestInitPrintsTheLinesForTheOthers(t *testing.T) {
 func TestInitStartsTheInstalledService(t *testing.T) {
 	folder := t.TempDir()
 	called := filepath.Join(folder, "called")
-	script := "#!/bin/sh\necho \"$@\" >>" + called + "\n"
+	script := "#!/bin/sh\necho \"$@\" >>" + called + "\ngrep -q enable " + called + "\n"
 	if err := os.WriteFile(filepath.Join(folder, "systemctl"), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestInitStartsTheInstalledService(t *testing.T) {
 	if err := app.Run([]string{"lockd"}); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := os.ReadFile(called); err != nil || string(got) != "enable --now lockd.service\nis-active --quiet lockd.service\n" {
+	if got, err := os.ReadFile(called); err != nil || string(got) != "is-active --quiet lockd.service\nenable --now lockd.service\nis-active --quiet lockd.service\n" {
 		t.Errorf("systemctl got %q, %v", got, err)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/urfave/cli/v2"
@@ -64,7 +63,6 @@ type options struct {
 	tlsCert, tlsKey     string
 	logLevel, logFormat string
 	timingMultiplier    float64
-	shutdownTimeout     time.Duration
 	// node has the settings that the cluster package takes as they are.
 	node cluster.Config
 
@@ -133,7 +131,6 @@ func (o *options) flags() []cli.Flag {
 		&cli.Uint64Flag{Name: "snapshot-bytes", Destination: &n.SnapshotBytes, Value: n.SnapshotBytes, Usage: "take a snapshot after `N` bytes of log entries, if that comes first"},
 		&cli.Uint64Flag{Name: "trailing-logs", Destination: &n.TrailingLogs, Value: n.TrailingLogs, Usage: "keep `N` log entries behind a snapshot for nodes that lag, but no more than --snapshot-bytes"},
 		&cli.DurationFlag{Name: "snapshot-interval", Destination: &n.Timing.SnapshotCheck, Value: n.Timing.SnapshotCheck, Usage: "check every `DURATION` whether a snapshot is due"},
-		&cli.DurationFlag{Name: "shutdown-timeout", Destination: &o.shutdownTimeout, Value: 10 * time.Second, Usage: "give a graceful stop at most `DURATION`"},
 	}
 }
 
@@ -173,8 +170,6 @@ func (o *options) checkValues() error {
 		return errors.New("--data-dir is empty: name the folder for this node's files")
 	case o.timingMultiplier < minMultiplier || o.timingMultiplier > maxMultiplier:
 		return fmt.Errorf("--timing-multiplier %v: between %v and %v", o.timingMultiplier, minMultiplier, maxMultiplier)
-	case o.shutdownTimeout <= 0:
-		return fmt.Errorf("--shutdown-timeout %v: must be positive", o.shutdownTimeout)
 	case o.logFormat != "text" && o.logFormat != "json":
 		return fmt.Errorf("--log-format %q: text or json", o.logFormat)
 	}

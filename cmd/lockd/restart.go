@@ -102,7 +102,7 @@ func restartInTurn(ctx context.Context, o *options, ownFirst bool) error {
 	}
 	run := "restart-" + rand.Text()
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.shutdownTimeout)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 		defer cancel()
 		_, _ = node.KeyRelease(ctx, api.KeyRelease{Key: restartKey, RunID: run}) // or it expires
 		_ = node.Close(ctx)

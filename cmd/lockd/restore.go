@@ -44,11 +44,11 @@ func (o *options) jumpsFlag() cli.Flag {
 	}
 }
 
-func (o *options) beginAnew(table *fsm.FSM) (fsm.State, error) {
+func (o *options) successorState(table *fsm.FSM) (fsm.State, error) {
 	if o.jumps < 1 || o.jumps > maxJumps {
 		return fsm.State{}, fmt.Errorf("%w: --jumps %d: between 1 and %d", errUsage, o.jumps, maxJumps)
 	}
-	return table.BeginAnew(o.jumps*gate.Jump, gate.Wall(time.Now().UnixMilli()))
+	return table.SuccessorState(o.jumps*gate.Jump, gate.Wall(time.Now().UnixMilli()))
 }
 
 // restore is init with --from. It reads the whole backup before it writes anything.
@@ -66,7 +66,7 @@ func restore(o *options, path string) error {
 	if err := table.Restore(io.NopCloser(snapshot)); err != nil {
 		return fmt.Errorf("%s, of lockd %s: %w", path, info.Version, err)
 	}
-	first, err := o.beginAnew(table)
+	first, err := o.successorState(table)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func restore(o *options, path string) error {
 		return err
 	}
 	identity.Cluster = clusterid.Next(info.Cluster, o.jumps) // a first attempt may have had another file
-	if err := raftstore.BeginAnew(o.node.DataDir, *identity, cluster.SeedOf(first), func() error { return nil }); err != nil {
+	if err := raftstore.InstallSeed(o.node.DataDir, *identity, cluster.SeedOf(first), func() error { return nil }); err != nil {
 		return err
 	}
 	fmt.Fprintf(o.stdout, "Restored the backup of %s. Holds: %d. Users: %d.\n", info.TakenAt.Format(time.RFC3339), info.Holds, info.Users)
@@ -124,7 +124,7 @@ func recoverCluster(ctx context.Context, o *options, apply bool) error {
 	if err := o.refuseIfAnswered(ctx, identity, book); err != nil {
 		return err
 	}
-	first, err := o.beginAnew(table)
+	first, err := o.successorState(table)
 	if err = cmp.Or(err, o.setAddresses(book.Address(identity.ID))); err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func recoverCluster(ctx context.Context, o *options, apply bool) error {
 		return errOnlyPlan
 	}
 	next := raftstore.Identity{ID: identity.ID, Cluster: clusterid.Next(identity.Cluster, o.jumps), Closed: identity.Closed, HasLog: true}
-	err = raftstore.BeginAnew(dir, next, cluster.SeedOf(first), func() error { return forgetOthers(dir, book, identity.ID) })
+	err = raftstore.InstallSeed(dir, next, cluster.SeedOf(first), func() error { return forgetOthers(dir, book, identity.ID) })
 	if err != nil {
 		return err
 	}

@@ -31,6 +31,9 @@ import (
 	"lockd/transport/peer/clonecheck"
 )
 
+// shutdownTimeout limits a graceful stop. systemd and container engines must wait longer.
+const shutdownTimeout = 10 * time.Second
+
 // closeGrace is the time that open connections have to receive their last answer
 // after the node has stopped.
 const closeGrace = time.Second
@@ -99,9 +102,9 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 
 	select {
 	case <-ctx.Done():
-		logger.Info("stopping", "timeout", o.shutdownTimeout)
+		logger.Info("stopping", "timeout", shutdownTimeout)
 		stopUpkeep()
-		err = s.stop(o.shutdownTimeout)
+		err = s.stop(shutdownTimeout)
 		<-served
 		if err == nil {
 			logger.Info("stopped")
@@ -109,7 +112,7 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 		return err
 	case err = <-served:
 		stopUpkeep()
-		return errors.Join(fmt.Errorf("serve clients: %w", err), s.stop(o.shutdownTimeout))
+		return errors.Join(fmt.Errorf("serve clients: %w", err), s.stop(shutdownTimeout))
 	case err = <-fatal:
 		// A failed disk can block a graceful stop for ever, so leave at once.
 		logger.Error("giving up", "error", err)

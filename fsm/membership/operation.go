@@ -122,7 +122,7 @@ func (op *Join) apply(r *Registry) (*Registry, Result) {
 	if m := r.find(op.ID); m != nil {
 		switch {
 		case m.Nonce != op.Nonce:
-			return nil, result(Used, "this join line was used by another machine. Each machine needs its own: %s", r.HowToJoin(name))
+			return nil, result(Used, "this join line was used by another machine. Use the other line that `lockd init` has printed, or get one with `lockctl member invite NAME`. Only if that machine is lost: %s", r.HowToJoin(name))
 		case m.Removed:
 			return nil, result(Used, "%s was removed from the cluster, and an id joins once. To join again: %s", op.ID, r.HowToJoin(name))
 		}

@@ -15,7 +15,8 @@ import (
 
 // right is what a route needs of its caller (rule 16). This node finds out who the caller is. For
 // commands, queries and keepalives, the lock table and the leader then decide: this node's own
-// registry of users may be behind.
+// registry of users may be behind. So admit treats owner, mayRead, mayLock and mayBreak like anyUser, and a
+// handler that answers by itself must check the rule with exchange.check.
 type right int
 
 const (
