@@ -85,7 +85,7 @@ func TestAWrongStartSaysWhatToDo(t *testing.T) {
 		{"no mapping", "- name\n", nil, nil, "cannot"},
 		{"nested value", "name: {a: b}\n", nil, nil, "expected one value"},
 		{"bad value in the file", "timing-multiplier: fast\n", nil, nil, `"fast" is no value for --timing-multiplier`},
-		{"bad value in a variable", "", []string{"LOCKD_SHUTDOWN_TIMEOUT=soon"}, nil, `LOCKD_SHUTDOWN_TIMEOUT: "soon"`},
+		{"bad value in a variable", "", []string{"LOCKD_SNAPSHOT_INTERVAL=soon"}, nil, `LOCKD_SNAPSHOT_INTERVAL: "soon"`},
 		{"missing file", "", nil, []string{"--config", "/nonexistent/lockd.yaml"}, "no such file"},
 		{"half a TLS pair", "", nil, []string{"--tls-cert", "a.crt"}, "go together"},
 		{"no address to advertise", "", nil, []string{"--insecure", "--listen", "0.0.0.0:7410"}, "--advertise"},
