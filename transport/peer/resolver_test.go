@@ -79,6 +79,7 @@ func TestTheLastAnswerServesWhileTheNameServerIsDown(t *testing.T) {
 				t.Error(err)
 			}
 			time.Sleep(2 * lookupEvery)
+			synctest.Wait() // the lookup has read err
 		}
 		if _, got := r.addresses(t.Context(), "n2"); !errors.Is(got, down) {
 			t.Errorf("a name that was never known: %v", got)
