@@ -80,7 +80,7 @@ func (k *checker) entryApplied(n *node, e *entry, done *fsm.Applied) {
 		for i := range done.Outcomes {
 			k.commandApplied(e, e.proposals[i], &done.Outcomes[i])
 		}
-		k.checkRequestsAreBlocked()
+		k.checkRequestsAreBlocked(n)
 		k.w.stats.Entries++
 		k.w.stats.Commands += len(done.Outcomes)
 	case k.log[at] != e:

@@ -275,9 +275,13 @@ func wantsConflict(wants []gate.Want, w gate.Want) bool {
 }
 
 // checkRequestsAreBlocked checks after every 16th entry that each request has a blocker.
-func (k *checker) checkRequestsAreBlocked() {
+func (k *checker) checkRequestsAreBlocked(n *node) {
 	if len(k.log)%16 != 0 {
 		return
+	}
+	view, _ := n.fsm.View()
+	if len(slices.Collect(view.AllTasks())) > 0 {
+		return // the table has left work for later entries, which may include the grant
 	}
 	for _, x := range k.requests {
 		x.wants = k.strengthened(&x)
