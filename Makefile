@@ -103,7 +103,7 @@ clients: http-deps ## run the same scenarios against the clients for Go, Python 
 
 packages: fault-deps build/.debian ## test the release, the packages under systemd, the image and the manifests (root)
 	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
-	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(GO) test -count=1 $(TESTFLAGS) .
+	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(GO) test -count=1 $(TESTFLAGS)
 
 build/.debian:
 	@scripts/install-tools.sh debootstrap=debootstrap

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"debug/elf"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,7 +25,11 @@ const platform = "linux/" + runtime.GOARCH
 var dist, version, stem string
 
 func TestMain(m *testing.M) {
-	var err error
+	_, err := run(nil, "git", "rev-parse", "HEAD")
+	if err != nil {
+		fmt.Println("SKIP: a release names its commit, so these tests need a clone")
+		return
+	}
 	if dist, err = os.MkdirTemp("", "lockd-dist-"); err == nil {
 		defer os.RemoveAll(dist)
 		version, err = run(nil, "make", "-s", "--no-print-directory", "version")
