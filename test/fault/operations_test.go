@@ -80,7 +80,7 @@ func newSite(t *testing.T) *site {
 			_ = cmd.Wait()
 		})
 	}
-	s.run(fmt.Sprintf("n1$ mkdir bin && ln -s %s %s bin && ln -s %s/packaging .", binaries.Lockd(), binaries.Lockctl(), real.Root()))
+	s.run(fmt.Sprintf("n1$ mkdir bin && ln -s %s %s bin && ln -s %s/{packaging,Makefile} .", binaries.Lockd(), binaries.Lockctl(), real.Root()))
 	return s
 }
 
