@@ -105,7 +105,7 @@ type Timing struct {
 	Answer time.Duration
 	// Resend is how long a command with a sequence number is repeated.
 	Resend time.Duration
-	// Tick is the longest time between two looks of the leader at its timers. If more
+	// Tick is the longest time between two looks of the leader at running timers. If more
 	// than Stall has passed instead, the process was paused, and that time does not
 	// count.
 	Tick, Stall time.Duration

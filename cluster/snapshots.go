@@ -19,7 +19,7 @@ import (
 // it: its log is empty, and raft subtracts the snapshot's index from that of the log's end
 // without a sign.
 //
-// It also ends a node whose log was deleted.
+// It also replaces a snapshot that was deleted, and ends a node whose log was.
 func (n *Node) takeSnapshots() {
 	taken := n.config.Clock()
 	for {
