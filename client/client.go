@@ -27,6 +27,8 @@ type Client struct {
 	// Run ids are runPrefix and the next number.
 	runPrefix string
 	runs      atomic.Uint64
+	// quietUntil, on the clock now, is when the client may log again that no node serves.
+	quietUntil atomic.Int64
 
 	// ctx ends with Close. Its cause is then ErrClosed.
 	ctx    context.Context

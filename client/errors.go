@@ -74,7 +74,7 @@ func foreignProblem(response *wire.Response) api.Problem {
 	case p.Code != "":
 		advice = "check your token or client certificate"
 	case response.Status == http.StatusBadRequest && bytes.Contains(response.Body, []byte("HTTPS")): // as Go and nginx say
-		advice = "use https:// in the address"
+		who, advice = "a port with TLS", "use https:// in the address"
 	}
 	p.Detail = strings.TrimSpace(fmt.Sprintf("%s answered %d %s", who, response.Status, p.Title))
 	if advice != "" {

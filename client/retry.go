@@ -48,8 +48,7 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 	failed, warnAt := &unansweredError{}, time.Now().Add(warnAfter)
 	for attempts, overloads := 0, 0; ; {
 		if _, ends := ctx.Deadline(); !ends && time.Now().After(warnAt) {
-			c.config.Logger.Warn("lockd: no node serves; still trying", "path", r.Path, "nodes", c.config.Addrs)
-			warnAt = time.Now().Add(warnEvery)
+			c.warnNoNode(r)
 		}
 		next, pause := c.nodes.pick(nil)
 		if failed.cause = r.pause(ctx, pause); failed.cause != nil {
@@ -91,6 +90,14 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 				r.onOverload()
 			}
 		}
+	}
+}
+
+// warnNoNode logs one line in warnEvery, however many calls wait.
+func (c *Client) warnNoNode(r *call) {
+	now, until := c.now(), c.quietUntil.Load()
+	if int64(now) >= until && c.quietUntil.CompareAndSwap(until, int64(now+warnEvery)) {
+		c.config.Logger.Warn("lockd: no node serves; still trying", "path", r.Path, "nodes", c.config.Addrs)
 	}
 }
 

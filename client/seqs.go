@@ -15,8 +15,8 @@ type seqs struct {
 	last uint64
 	// open has the seqs of the commands without an answer, in ascending order.
 	open []uint64
-	// done has the seqs above open[0] that were answered and that the cluster may
-	// not know to be answered, in ascending order.
+	// done has the seqs that were answered and that no command reports yet. Only one command
+	// reports each: a thousand commands with the same long list would delay the keepalives.
 	done []uint64
 }
 
@@ -29,11 +29,12 @@ func (s *seqs) next() api.Once {
 	return s.report(s.last)
 }
 
-// renew returns the same seq with a new report.
-func (s *seqs) renew(seq uint64) api.Once {
+// renew returns the seq of once with a new report.
+func (s *seqs) renew(once api.Once) api.Once {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.report(seq)
+	s.done = append(s.done, once.Done...)
+	return s.report(once.Seq)
 }
 
 // report returns the seqs that are done. The caller must hold s.mu.
@@ -41,8 +42,10 @@ func (s *seqs) report(seq uint64) api.Once {
 	acked := s.open[0] - 1
 	s.done = slices.DeleteFunc(s.done, func(d uint64) bool { return d <= acked })
 	once := api.Once{Seq: seq, Acked: acked}
-	if len(s.done) > 0 {
-		once.Done = slices.Clone(s.done[:min(len(s.done), maxDone)])
+	if n := min(len(s.done), maxDone); n > 0 {
+		slices.Sort(s.done)
+		once.Done = slices.Clone(s.done[:n])
+		s.done = slices.Delete(s.done, 0, n)
 	}
 	return once
 }
@@ -55,13 +58,8 @@ func (s *seqs) finish(once api.Once, applied bool) {
 	if i, found := slices.BinarySearch(s.open, once.Seq); found {
 		s.open = slices.Delete(s.open, i, i+1)
 	}
-	if applied {
-		s.done = slices.DeleteFunc(s.done, func(d uint64) bool {
-			_, reported := slices.BinarySearch(once.Done, d)
-			return reported
-		})
+	if !applied {
+		s.done = append(s.done, once.Done...)
 	}
-	if i, found := slices.BinarySearch(s.done, once.Seq); !found {
-		s.done = slices.Insert(s.done, i, once.Seq)
-	}
+	s.done = append(s.done, once.Seq)
 }

@@ -28,9 +28,11 @@ func TestSeqsReportWhichAnswersArrived(t *testing.T) {
 	fifth := s.next()
 	expect("after 4", fifth, 0, 4)
 	s.finish(fifth, false) // it may not have read the report of 4
-	expect("after 5", s.renew(third.Seq), 0, 4, 5)
+	third = s.renew(third)
+	expect("after 5", third, 0, 4, 5)
+	expect("while 3 reports them", s.renew(first), 0)
 	s.finish(first, true)
-	expect("after 1", s.renew(third.Seq), 2, 4, 5)
+	expect("after 1", s.renew(third), 2, 4, 5)
 	s.finish(third, true)
 	expect("after 3", s.next(), 5)
 }

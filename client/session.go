@@ -118,7 +118,7 @@ func command[T any](ctx context.Context, s *session, path string, poll time.Dura
 	r.onOverload = func() {
 		// The cluster may keep too many answers for this session. Report the answers
 		// that have arrived since.
-		once = s.seqs.renew(once.Seq)
+		once = s.seqs.renew(once)
 		if raw, err := encode(body(once)); err == nil {
 			r.Body = raw
 		}
