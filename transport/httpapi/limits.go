@@ -117,9 +117,10 @@ const (
 	// maxMessageBytes is the size at which the server ends a message of answers and
 	// begins another.
 	maxMessageBytes = 256 << 10
-	// maxInFlightBytes is how long the bodies of a stream's unanswered requests may be before the node
-	// waits with the next message.
-	maxInFlightBytes = api.MaxStreamBytes
+	// maxBacklogBytes is how long the bodies of a client's unanswered requests may be before the node
+	// waits with the next message of its streams. Each stream may have reservedBacklogBytes in any case.
+	maxBacklogBytes      = api.MaxStreamBytes
+	reservedBacklogBytes = 4 << 10
 	// maxUnsent is how many entries may wait to be written to one stream before the node leaves
 	// out reports of losses. Answers have limits of their own: MaxStreamInFlight and
 	// MaxStreamWaiting.

@@ -153,6 +153,7 @@ type Server struct {
 	overviews  *listLimiter
 	loginCodes loginCodes
 	turns      *turns
+	backlogs   [turnGroups]backlog
 	// catchUps limits the requests for which the node asks the leader before it judges their tokens.
 	catchUps *listLimiter
 

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
@@ -55,7 +56,7 @@ func (s *Server) serveStream(x *exchange, _ *request) {
 	c := &connection{
 		s: s, conn: conn, agent: x.r.UserAgent(), who: &x.who,
 		waiting: make(map[uint64]*streamRequest), wake: make(chan struct{}, 1), writing: make(chan struct{}, 1),
-		answered: make(chan struct{}, 1),
+		backlog: s.backlogOf(client),
 	}
 	c.ctx, c.cancel = context.WithCancel(cluster.WithClient(context.Background(), client))
 	c.run()
@@ -110,12 +111,14 @@ type connection struct {
 	leaderTerm uint64
 	// writing has an element while the writer sends answers.
 	writing chan struct{}
+	// backlog has the bodies of the requests in the state running.
+	backlog streamBacklog
+	// isCut says that a message could not be written.
+	isCut atomic.Bool
 
 	mu sync.Mutex
-	// inFlight counts the requests in the state running, and inFlightBytes their bodies. answered
-	// has an element after one of them has left that state.
-	inFlight, inFlightBytes int
-	answered                chan struct{}
+	// inFlight counts the requests in the state running.
+	inFlight int
 	// waiting are the acquires that wait for a lock, or may have to, by id.
 	waiting map[uint64]*streamRequest
 	// unsent are the entries to be written.
@@ -169,6 +172,7 @@ type outgoing struct {
 // lock stay queued.
 func (c *connection) run() {
 	defer c.conn.CloseNow()
+	defer c.backlog.close()
 	defer context.AfterFunc(c.s.closing, func() { c.conn.CloseNow() })()
 	defer context.AfterFunc(c.s.draining, func() {
 		c.close(websocket.StatusGoingAway, "the node is shutting down; go on at another node with the same seqs")
@@ -219,8 +223,7 @@ func (c *connection) read() {
 		if err != nil {
 			return
 		}
-		c.awaitAnswers()
-		c.s.turns.take(c.who.account, func() { err = c.handleMessage(message.Bytes()) })
+		err = c.handleInTurn(message.Bytes())
 		c.s.buffers.Put(message)
 		if err != nil {
 			reason := err.Error()
@@ -231,20 +234,17 @@ func (c *connection) read() {
 	}
 }
 
-// awaitAnswers delays the next message while earlier requests have no answer and are large, or while
-// the client does not read its answers. The node then does no more work for it.
-func (c *connection) awaitAnswers() {
-	for c.isFull() {
-		<-c.answered
-	}
+// handleInTurn delays a message while the client does not read its answers, or while its backlog is
+// full. It drops the message if the connection was cut meanwhile.
+func (c *connection) handleInTurn(message []byte) (err error) {
 	c.writing <- struct{}{}
 	<-c.writing
-}
-
-func (c *connection) isFull() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.inFlightBytes > maxInFlightBytes
+	c.backlog.reserve(len(message))
+	defer c.backlog.add(-len(message)) // admit has added each request by then
+	if !c.isCut.Load() {
+		c.s.turns.take(c.who.account, func() { err = c.handleMessage(message) })
+	}
+	return err
 }
 
 // close has the writer end the stream. The first reason counts.
@@ -308,7 +308,7 @@ func (c *connection) handleMessage(message []byte) error {
 func (c *connection) admit(q *streamRequest, r *api.StreamRequest) *api.Problem {
 	c.mu.Lock()
 	c.inFlight++
-	c.inFlightBytes += q.size
+	c.backlog.add(q.size)
 	full := c.inFlight > api.MaxStreamInFlight
 	c.mu.Unlock()
 	if full {
@@ -447,11 +447,7 @@ func (c *connection) advance(q *streamRequest, to requestState) {
 	switch q.state {
 	case running:
 		c.inFlight--
-		c.inFlightBytes -= q.size
-		select {
-		case c.answered <- struct{}{}:
-		default:
-		}
+		c.backlog.add(-q.size)
 	case queuedForLock:
 		c.s.metrics.waiting.Dec()
 	}
@@ -589,6 +585,7 @@ func (c *connection) send(m *messageWriter) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), streamWriteTimeout)
 	defer cancel()
 	if c.conn.Write(ctx, websocket.MessageText, m.buf.Bytes()) != nil {
+		c.isCut.Store(true)
 		c.conn.CloseNow() // megabytes of requests may have arrived, which the reader must not begin
 		return false
 	}

@@ -23,9 +23,9 @@ func newTurns(each int) *turns {
 	return t
 }
 
-func (t *turns) groupOf(client string) chan struct{} {
-	return t.groups[maphash.String(t.seed, client)%turnGroups]
-}
+func (t *turns) indexOf(client string) uint64 { return maphash.String(t.seed, client) % turnGroups }
+
+func (t *turns) groupOf(client string) chan struct{} { return t.groups[t.indexOf(client)] }
 
 // take calls work when it is the client's turn. work must only compute: it may not wait for
 // anything. Clients without an account do not wait for each other.

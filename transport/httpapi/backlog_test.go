@@ -1,0 +1,42 @@
+package httpapi
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+)
+
+func TestTheStreamsOfAClientShareOneBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &Server{turns: newTurns(1)}
+		busy, other := "10.0.0.1", "10.0.0.2"
+		for s.turns.indexOf(other) == s.turns.indexOf(busy) {
+			other += "0"
+		}
+		read := func(client string, size int) *atomic.Bool {
+			done, stream := new(atomic.Bool), s.backlogOf(client)
+			go func() { stream.reserve(size); done.Store(true) }()
+			synctest.Wait()
+			return done
+		}
+		first := s.backlogOf(busy)
+		first.reserve(maxBacklogBytes)
+		second := read(busy, maxBacklogBytes)
+		if second.Load() {
+			t.Error("a second stream has doubled the client's backlog")
+		}
+		if !read(busy, 100).Load() {
+			t.Error("a keepalive waits for another stream")
+		}
+		for _, client := range []string{other, "", ""} {
+			if !read(client, maxBacklogBytes).Load() {
+				t.Errorf("%q waits for another client", client)
+			}
+		}
+		first.add(-maxBacklogBytes / 2)
+		first.close()
+		if synctest.Wait(); !second.Load() {
+			t.Error("the second stream still waits after the answers")
+		}
+	})
+}
