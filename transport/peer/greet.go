@@ -59,6 +59,7 @@ func (p *Peer) learn(cluster string, book []addressbook.Entry) {
 		p.config.Logger.Error("cannot keep the members' addresses", "error", err)
 	}
 	if isNew {
+		p.meetSoon()
 		p.greetSoon()
 	}
 }

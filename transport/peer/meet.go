@@ -4,7 +4,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"sync"
-	"time"
 
 	"lockd/transport/peer/addressbook"
 )
@@ -43,6 +42,7 @@ func (p *Peer) meetAll() {
 			mu.Lock()
 			defer mu.Unlock()
 			delete(meeting, at)
+			p.meetSoon()
 		})
 	}
 	for {
@@ -52,10 +52,18 @@ func (p *Peer) meetAll() {
 		select {
 		case caller := <-p.callers:
 			dial(caller)
-		case <-time.After(redialAfter):
+		case <-p.unmet:
 		case <-p.ctx.Done():
 			return
 		}
+	}
+}
+
+// meetSoon has meetAll look for members without a meeting.
+func (p *Peer) meetSoon() {
+	select {
+	case p.unmet <- struct{}{}:
+	default:
 	}
 }
 

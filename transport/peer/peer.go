@@ -44,6 +44,7 @@ type Peer struct {
 	running   waitgroup.Group // all goroutines
 
 	news    chan struct{}          // has a token if there is a reason to greet the others soon
+	unmet   chan struct{}          // has a token if a member may lack a meeting
 	callers chan addressbook.Entry // members that have just greeted this one
 
 	mu       sync.Mutex
@@ -68,7 +69,8 @@ func Listen(config Config) (*Peer, error) {
 		return nil, fmt.Errorf("listen for peers: %w", err)
 	}
 	p := &Peer{
-		config: config, listener: listener, news: make(chan struct{}, 1), callers: make(chan addressbook.Entry, maxAccepted), links: make(map[string]*link), conns: make(map[*memberConn]struct{}),
+		config: config, listener: listener, news: make(chan struct{}, 1), unmet: make(chan struct{}, 1),
+		callers: make(chan addressbook.Entry, maxAccepted), links: make(map[string]*link), conns: make(map[*memberConn]struct{}),
 		troubles: make(map[string]error), accepted: make(map[string]int),
 	}
 	p.ctx, p.end = context.WithCancelCause(context.Background())
