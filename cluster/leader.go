@@ -258,7 +258,6 @@ func (n *Node) commit(entry *fsm.Batch) (*fsm.Applied, error) {
 }
 
 func (n *Node) appendToLog(entry []byte) raft.ApplyFuture {
-	n.transport.pacer.Wake()
 	return n.raft.Apply(entry, n.config.Timing.Answer)
 }
 
@@ -349,7 +348,6 @@ func (l *leaderState) transfer(ctx context.Context, to raft.ServerID) error {
 	if n.config.Clock().Sub(l.progress.of(to).followed) > n.config.Timing.Heartbeat {
 		return fmt.Errorf("%w: %q does not follow the log", ErrTransferFailed, to)
 	}
-	n.transport.pacer.Wake()
 	future := n.raft.LeadershipTransferToServer(to, raft.ServerAddress(to))
 	ended := make(chan error, 1)
 	if !n.spawn(func() { ended <- future.Error() }) {

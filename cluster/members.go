@@ -287,7 +287,6 @@ func hasEvenVoters(servers []membership.Server) bool {
 // carryOut carries out a step if raft's latest configuration is the one at index.
 func (l *leaderState) carryOut(step membership.Step, index uint64) error {
 	r, id, addr, limit := l.node.raft, raft.ServerID(step.ID), raft.ServerAddress(step.ID), l.node.config.Timing.Answer
-	l.node.transport.pacer.Wake()
 	switch step.Kind {
 	case membership.AddNonvoter:
 		return r.AddNonvoter(id, addr, index, limit).Error()

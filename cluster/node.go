@@ -186,7 +186,7 @@ func (n *Node) startRaft(failed <-chan error) error {
 	var r *raft.Raft
 	started := make(chan struct{})
 	go func() {
-		r, err = raft.NewRaft(n.config.raftConfig(), log.FSM(&lockTable{n.fsm, n}), cached, log.Stable(n.stores.Stable), n.stores.Snapshots, n.transport)
+		r, err = raft.NewRaft(n.config.raftConfig(), log.FSM(&lockTable{n.fsm, n}), n.transport.pacer.Log(cached), log.Stable(n.stores.Stable), n.stores.Snapshots, n.transport)
 		close(started) // not deferred: a failed write ends this goroutine
 	}()
 	select {

@@ -65,7 +65,7 @@ func (n *Node) Do(ctx context.Context, cmd *gate.Command) (*Reply, error) {
 			return reply, nil
 		}
 	}
-	a, err := n.proposeInParts(ctx, cmd, command, nil, 0)
+	a, err := n.proposeInParts(ctx, cmd, command, attemptResult{})
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +77,17 @@ func (n *Node) Do(ctx context.Context, cmd *gate.Command) (*Reply, error) {
 	}
 	return reply, err
 }
+
+// allowsRetry reports whether the attempt has failed in a way that makes another one useful and safe.
+func (a attemptResult) allowsRetry(cmd *gate.Command) bool {
+	if errors.Is(a.err, ErrOutcomeUnknown) {
+		return isRepeatable(cmd)
+	}
+	return errors.Is(a.err, errNotApplied)
+}
+
+// isPart reports whether the table has applied only a part of the command.
+func (a attemptResult) isPart() bool { return a.err == nil && a.result != nil && a.result.More }
 
 // isRepeatable reports whether it does no harm to apply a command twice.
 func isRepeatable(cmd *gate.Command) bool {
@@ -181,28 +192,16 @@ func (s *submission) expire(batch []*proposal) {
 }
 
 // firstAttemptDone replies to a command, or makes further attempts if it may be repeated.
-func (s *submission) firstAttemptDone(nth int, a attemptResult) {
-	repeatable := isRepeatable(s.cmds[nth])
-	isUnknown := errors.Is(a.err, ErrOutcomeUnknown)
-	isPart := a.err == nil && a.result.More
-	if errors.Is(a.err, errNotApplied) || isUnknown && repeatable || isPart {
-		var unknown error
-		if isUnknown {
-			unknown = a.err
-		}
-		count := uint32(0)
-		if isPart {
-			count = a.result.Count
-		}
-		if s.node.spawn(func() {
-			a, err := s.node.proposeInParts(s.ctx, s.cmds[nth], s.proposals[nth].command, unknown, count)
-			a.err = err
-			s.reply(nth, a)
-		}) {
-			return
-		}
+func (s *submission) firstAttemptDone(nth int, first attemptResult) {
+	cmd := s.cmds[nth]
+	continued := (first.allowsRetry(cmd) || first.isPart()) && s.node.spawn(func() {
+		a, err := s.node.proposeInParts(s.ctx, cmd, s.proposals[nth].command, first)
+		a.err = err
+		s.reply(nth, a)
+	})
+	if !continued {
+		s.reply(nth, first)
 	}
-	s.reply(nth, a)
 }
 
 func (s *submission) reply(nth int, a attemptResult) {
@@ -230,8 +229,15 @@ func (s *submission) finish(nth int, reply *Reply, err error) {
 }
 
 // proposeInParts is proposeWithRetry for a command that the table may apply in parts, because
-// it ends very many holds. count is how many it has ended so far.
-func (n *Node) proposeInParts(ctx context.Context, cmd *gate.Command, command []byte, unknown error, count uint32) (attemptResult, error) {
+// it ends very many holds. earlier is the attempt that the caller has made, if any.
+func (n *Node) proposeInParts(ctx context.Context, cmd *gate.Command, command []byte, earlier attemptResult) (attemptResult, error) {
+	var unknown error
+	var count uint32 // of the holds that earlier parts have ended
+	if errors.Is(earlier.err, ErrOutcomeUnknown) {
+		unknown = earlier.err
+	} else if earlier.isPart() {
+		count = earlier.result.Count
+	}
 	for {
 		a, err := n.proposeWithRetry(ctx, cmd, command, unknown)
 		switch {
@@ -263,13 +269,10 @@ func (n *Node) proposeWithRetry(ctx context.Context, cmd *gate.Command, command 
 		switch {
 		case a.err == nil:
 			return a, nil
-		case errors.Is(a.err, ErrOutcomeUnknown):
-			if !isRepeatable(cmd) {
-				return a, a.err
-			}
-			unknown, deadline = a.err, clock().Add(t.LeaderWait)
-		case !errors.Is(a.err, errNotApplied) && unknown == nil:
+		case !a.allowsRetry(cmd) && unknown == nil:
 			return a, a.err
+		case errors.Is(a.err, ErrOutcomeUnknown):
+			unknown, deadline = a.err, clock().Add(t.LeaderWait)
 		}
 		err := n.pause(ctx, changed)
 		if now := clock(); err == nil && now.Before(deadline) && now.Before(limit) {

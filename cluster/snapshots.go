@@ -19,7 +19,7 @@ import (
 // it: its log is empty, and raft subtracts the snapshot's index from that of the log's end
 // without a sign.
 //
-// It also replaces a snapshot that was deleted, and ends a node whose log was.
+// It also replaces a snapshot that was deleted.
 func (n *Node) takeSnapshots() {
 	taken := n.config.Clock()
 	for {
@@ -29,12 +29,6 @@ func (n *Node) takeSnapshots() {
 		case <-n.stop:
 			return
 		case <-time.After(pause + rand.N(pause)):
-		}
-		if n.stores.Check != nil {
-			if err := n.stores.Check(); err != nil {
-				n.config.OnFatal(err)
-				return
-			}
 		}
 		last, err := strconv.ParseUint(n.raft.Stats()["last_snapshot_index"], 10, 64)
 		applied, now := n.fsm.Applied(), n.config.Clock()

@@ -84,8 +84,8 @@ func (p *Pacer) Done(to raft.ServerID, request *raft.AppendEntriesRequest, accep
 	}
 }
 
-// Wake lets all messages go at once. The leader calls it before it appends an entry or asks for
-// heartbeats, which would otherwise be late by up to one interval.
+// Wake lets all messages go at once. The leader calls it before it asks for heartbeats, which
+// would otherwise not be sent.
 func (p *Pacer) Wake() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -100,4 +100,18 @@ func (p *Pacer) wake(id raft.ServerID) {
 		f.overdue.Stop()
 	}
 	delete(p.followers, id)
+}
+
+// Log returns the log for raft. It calls Wake for each new entry, which would otherwise be sent
+// up to one interval late.
+func (p *Pacer) Log(inner *raft.LogCache) raft.LogStore { return &wakingLog{inner, p} }
+
+type wakingLog struct {
+	*raft.LogCache
+	pacer *Pacer
+}
+
+func (l *wakingLog) StoreLogs(entries []*raft.Log) error {
+	l.pacer.Wake()
+	return l.LogCache.StoreLogs(entries)
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+	"time"
 )
 
 // filesInUse remembers the files that the stores have open. Writes and fsyncs still succeed after
@@ -14,6 +15,8 @@ import (
 type filesInUse struct {
 	mu    sync.Mutex
 	files map[string]fs.FileInfo
+	// timer runs the next check. It is nil unless the files are watched.
+	timer *time.Timer
 }
 
 func (u *filesInUse) add(path string) {
@@ -33,15 +36,39 @@ func (u *filesInUse) remove(path string) {
 	delete(u.files, path)
 }
 
-// check implements Stores.Check. It leaves errors of the disk to the next write.
+// watch calls fail when a file is gone. It leaves errors of the disk to the next write.
+func (u *filesInUse) watch(fail func(error)) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.timer = time.AfterFunc(filesCheck, func() {
+		if err := u.check(); err != nil {
+			fail(err)
+		}
+	})
+}
+
+func (u *filesInUse) stopWatching() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.timer != nil {
+		u.timer.Stop()
+		u.timer = nil
+	}
+}
+
+// check sets the timer again if all files are there.
 func (u *filesInUse) check() error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if u.timer == nil {
+		return nil
+	}
 	for path, opened := range u.files {
 		if now, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(opened, now) {
 			return fmt.Errorf("%w: %s was deleted, moved or replaced while the node ran. If it was moved, put it back and start the node. Otherwise %s",
 				ErrIncompleteDirectory, path, replaceRemedy)
 		}
 	}
+	u.timer.Reset(filesCheck)
 	return nil
 }

@@ -51,6 +51,8 @@ const (
 	maxSegmentBytes = 16 << 20
 	// endInterval is how many entries the log grows by before its end is noted.
 	endInterval = 256
+	// filesCheck is the time between two checks that the open files are still in the directory.
+	filesCheck = 3 * time.Second
 	// descriptorPause is the time between two attempts to create a file while too many
 	// are open.
 	descriptorPause = 500 * time.Millisecond
@@ -64,9 +66,6 @@ type Stores struct {
 	// Discard removes a snapshot, which must not be the only one that this node can
 	// restore. It may be nil.
 	Discard func(snapshot string) error
-	// Check returns an error that wraps ErrIncompleteDirectory if a file in use is gone. The process
-	// must then end. Check may be nil.
-	Check func() error
 	// Close is called when nothing uses the stores any more; it may be nil.
 	Close func() error
 }
@@ -91,7 +90,7 @@ type Config struct {
 	// WriteTimeout is how long a single write may take.
 	WriteTimeout time.Duration
 	// OnFatal is called once, on any goroutine, when the process has to end: the
-	// error wraps ErrWriteFailed or ErrDamaged.
+	// error wraps ErrWriteFailed, ErrDamaged or ErrIncompleteDirectory.
 	OnFatal func(error)
 	// OnAppend, if it is not nil, is told how long each write to the log took, fsync included.
 	OnAppend func(took time.Duration)
@@ -115,7 +114,11 @@ func Open(c Config) (*Stores, error) {
 		}
 		return nil, err
 	}
-	return watched(stores, &watchdog{limit: c.WriteTimeout, fatal: c.OnFatal, onAppend: c.OnAppend, logger: c.Logger}), nil
+	dog := &watchdog{limit: c.WriteTimeout, fatal: c.OnFatal, onAppend: c.OnAppend, logger: c.Logger}
+	if log, ok := stores.Log.(*checksumLog); ok {
+		log.inUse.watch(dog.fail)
+	}
+	return watched(stores, dog), nil
 }
 
 // openFiles locks the directory and opens the stores in it.
@@ -146,8 +149,11 @@ func openFiles(c *Config) (*Stores, error) {
 		return nil, errors.Join(err, state.Close(), lock.Close())
 	}
 	log.inUse.add(filepath.Join(c.Dir, stateFile))
-	closeAll := func() error { return errors.Join(log.Close(), lock.Close()) }
-	return &Stores{Log: log, Stable: state, Snapshots: snapshots, Discard: snapshots.remove, Check: log.inUse.check, Close: closeAll}, nil
+	closeAll := func() error {
+		log.inUse.stopWatching()
+		return errors.Join(log.Close(), lock.Close())
+	}
+	return &Stores{Log: log, Stable: state, Snapshots: snapshots, Discard: snapshots.remove, Close: closeAll}, nil
 }
 
 // prepare checks what a former process has left, or begins a new cluster.
