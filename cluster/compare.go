@@ -13,6 +13,7 @@ import (
 
 	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/coalesce"
 	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
@@ -141,18 +142,18 @@ func (t *tables) stateOf(member raft.ServerID) TableState {
 
 // compareTables compares this node's table with the others, again and again.
 func (n *Node) compareTables() {
-	for n.sleep(compareEvery) {
+	for n.await(coalesce.Next(compareEvery)) {
 		_, index := n.fsm.Hash()
-		if !n.sleep(compareDelay) || !n.compareTablesAt(index) {
+		if !n.await(time.After(compareDelay)) || !n.compareTablesAt(index) {
 			return
 		}
 	}
 }
 
-// sleep returns false if the node stops.
-func (n *Node) sleep(d time.Duration) bool {
+// await returns false if the node stops.
+func (n *Node) await(timer <-chan time.Time) bool {
 	select {
-	case <-time.After(d):
+	case <-timer:
 		return true
 	case <-n.stop:
 		return false

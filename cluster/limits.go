@@ -98,7 +98,7 @@ const (
 	// compareEvery is the time between two comparisons of the lock tables. They compare the table
 	// as it was compareDelay before, so that all members have it.
 	compareEvery = time.Second
-	compareDelay = 200 * time.Millisecond
+	compareDelay = 250 * time.Millisecond
 	// joinPause is the time between two attempts of a newcomer to join.
 	joinPause = 200 * time.Millisecond
 	// minTermTime is how long a leader serves before it transfers leadership on request.

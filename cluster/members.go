@@ -13,6 +13,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
+	"lockd/internal/coalesce"
 	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
@@ -265,7 +266,7 @@ func (l *leaderState) runMembers() {
 		}
 		select {
 		case <-l.membersChanged:
-		case <-time.After(pause):
+		case <-coalesce.Next(pause):
 		case <-l.lost: // often because of the step
 			return
 		}

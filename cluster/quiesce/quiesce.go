@@ -4,6 +4,8 @@ import (
 	"sync"
 	"time"
 
+	"lockd/internal/coalesce"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -13,8 +15,6 @@ const quietAfter = 10
 // Pacer delays the messages to quiescent followers. It is safe for concurrent use.
 type Pacer struct {
 	interval time.Duration
-	// epoch aligns the intervals of all followers, so that the leader wakes up once for them.
-	epoch time.Time
 
 	mu        sync.Mutex
 	followers map[raft.ServerID]*follower
@@ -31,7 +31,7 @@ type follower struct {
 
 // New returns a Pacer. interval must be at most half of the leader's lease.
 func New(interval time.Duration) *Pacer {
-	return &Pacer{interval: interval, epoch: time.Now(), followers: make(map[raft.ServerID]*follower)}
+	return &Pacer{interval: interval, followers: make(map[raft.ServerID]*follower)}
 }
 
 // isHeartbeat tells raft's heartbeats from the messages that refer to the log.
@@ -54,7 +54,7 @@ func (p *Pacer) Wait(to raft.ServerID, request *raft.AppendEntriesRequest) {
 	default:
 		select {
 		case <-woken:
-		case <-time.After(p.interval - time.Since(p.epoch)%p.interval):
+		case <-coalesce.Next(p.interval):
 		}
 	}
 }

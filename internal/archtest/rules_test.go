@@ -22,6 +22,7 @@ const (
 	jsonv2     = "github.com/go-json-experiment/json"
 	atomicfile = "internal/atomicfile"
 	backup     = "internal/backup"
+	coalesce   = "internal/coalesce"
 	clusterid  = "internal/clusterid"
 	clusterkey = "internal/clusterkey"
 	memberid   = "internal/memberid"
@@ -48,7 +49,7 @@ var layers = map[string]layer{
 		never:   append([]string{"net/http", "encoding/json", "log", "log/slog", "os"}, nondeterminism...),
 	},
 	"cluster": {
-		inside:  []string{"cluster/parallelwrite", "cluster/quiesce", "cluster/raftstore", "cluster/readindex", "cluster/timekeeper", "fsm", "fsm/access", "fsm/membership", "gate", memberid, waitgroup},
+		inside:  []string{"cluster/parallelwrite", "cluster/quiesce", "cluster/raftstore", "cluster/readindex", "cluster/timekeeper", "fsm", "fsm/access", "fsm/membership", "gate", coalesce, memberid, waitgroup},
 		outside: []string{raft, hclog},
 		never:   []string{"net/http", "log", "log/slog"},
 	},
@@ -58,11 +59,11 @@ var layers = map[string]layer{
 		outside: []string{raft, "github.com/hashicorp/raft-boltdb/v2", "github.com/hashicorp/raft-wal", "go.etcd.io/bbolt", hclog, xsys},
 		never:   []string{"net", "log", "log/slog"},
 	},
-	"cluster/quiesce":    {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
+	"cluster/quiesce":    {inside: []string{coalesce}, outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/readindex":  {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
 	"transport/peer": {
-		inside:  []string{"cluster", atomicfile, clusterid, clusterkey, memberid, waitgroup},
+		inside:  []string{"cluster", atomicfile, clusterid, clusterkey, coalesce, memberid, waitgroup},
 		outside: []string{raft, hclog, xsys},
 		never:   []string{"net/http", "log", "log/slog"},
 	},

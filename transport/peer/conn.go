@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"lockd/internal/clusterkey"
+	"lockd/internal/coalesce"
 )
 
 // A memberConn is a connection to another node that has shown who it is.
@@ -84,14 +85,19 @@ func (c *linkConn) enqueue(f frame, limit int) error {
 	return nil
 }
 
-// write writes the queue until the connection ends. It sends a ping at each tick.
-func (c *linkConn) write(ticks <-chan time.Time) {
+// write writes the queue until the connection ends. It sends pings unless pingEvery is 0.
+func (c *linkConn) write(pingEvery time.Duration) {
+	var ping <-chan time.Time
+	if pingEvery > 0 {
+		ping = coalesce.Next(pingEvery)
+	}
 	for {
 		select {
 		case <-c.ctx.Done():
 			return
 		case <-c.wake:
-		case <-ticks:
+		case <-ping:
+			ping = coalesce.Next(pingEvery)
 			c.mu.Lock()
 			_ = c.enqueue(frame{typ: framePing}, maxAnswerQueueBytes) // a full queue needs no ping
 			c.mu.Unlock()
@@ -186,11 +192,7 @@ func newClientConn(c *linkConn, member string) *clientConn {
 // run serves the connection until it ends.
 func (c *clientConn) run(pingEvery time.Duration) {
 	var writing sync.WaitGroup
-	writing.Go(func() {
-		ticker := time.NewTicker(pingEvery)
-		defer ticker.Stop()
-		c.write(ticker.C)
-	})
+	writing.Go(func() { c.write(pingEvery) })
 	c.read(MaxAnswerBytes, c.deliver)
 	c.mu.Lock()
 	lost := c.answers
@@ -275,7 +277,7 @@ func newServerConn(c *linkConn, handler Handler) *serverConn {
 // run serves the connection until it ends and returns why.
 func (c *serverConn) run() error {
 	var writing sync.WaitGroup
-	writing.Go(func() { c.write(nil) })
+	writing.Go(func() { c.write(0) })
 	c.read(MaxRequestBytes, c.handle)
 	writing.Wait()
 	return c.cause()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockd/internal/clusterkey"
+	"lockd/internal/coalesce"
 	"lockd/transport/peer/addressbook"
 )
 
@@ -136,8 +137,13 @@ func (p *Peer) isRemoved(id string) bool { return p.config.RemovalAdvice(id) != 
 
 // forgetAllRemoved looks for members that have left the cluster until the port is closed.
 func (p *Peer) forgetAllRemoved() {
-	for p.sleep(forgetEvery) {
-		p.forgetRemoved()
+	for {
+		select {
+		case <-coalesce.Next(forgetEvery):
+			p.forgetRemoved()
+		case <-p.ctx.Done():
+			return
+		}
 	}
 }
 

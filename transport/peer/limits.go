@@ -59,8 +59,8 @@ const (
 	// redialAfter is the least time between two dials to the same address.
 	redialAfter = 100 * time.Millisecond
 	// greetEvery is the time between two greetings of a node, and greetRetry the time after
-	// a failed one.
-	greetEvery = 10 * time.Second
+	// a failed one. The end of a meeting and a new address start greetings at once.
+	greetEvery = time.Minute
 	greetRetry = time.Second
 	// forgetEvery is the time between two checks whether a member has left the cluster.
 	forgetEvery = time.Second

@@ -90,6 +90,7 @@ func (p *Peer) meet(entry addressbook.Entry) {
 		conn.address = entry.Address
 		err = p.config.Checker.Serve(p.ctx, entry.ID, conn)
 		p.config.Logger.Debug("a meeting ended", "member", entry.ID, "cause", err)
+		p.greetSoon() // which says why the member is gone
 	}
 	p.sleep(redialAfter/2 + rand.N(redialAfter))
 }

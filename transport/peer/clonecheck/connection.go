@@ -12,6 +12,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"lockd/internal/coalesce"
 )
 
 // A kind says what a message is for.
@@ -113,13 +115,13 @@ func (c *connection) send(m message) {
 }
 
 func (c *connection) write() {
-	alive := time.NewTicker(aliveEvery)
-	defer alive.Stop()
+	alive := coalesce.Next(aliveEvery)
 	for {
 		select {
 		case <-c.ctx.Done():
 			return
-		case <-alive.C:
+		case <-alive:
+			alive = coalesce.Next(aliveEvery)
 			c.send(message{Kind: kindAlive})
 		case text := <-c.queue:
 			err := c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
