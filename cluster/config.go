@@ -25,7 +25,7 @@ type Config struct {
 	// DataDir holds the log, the snapshots and cluster.json. Start creates it. It is
 	// unused if Stores is set.
 	DataDir string
-	// DataDirLock is what raftstore.LockDirectory has returned for DataDir. Without it, Start
+	// DataDirLock is what datadir.Lock has returned for DataDir. Without it, Start
 	// locks DataDir itself. The node closes it.
 	DataDirLock io.Closer
 	// Voters are the members that a new log begins with; every one of them needs the same

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"lockd/cluster/raftstore"
+	"lockd/cluster/datadir"
 	"lockd/fsm"
 	"lockd/fsm/membership"
 	"lockd/gate"
@@ -173,7 +173,7 @@ func (n *Node) disk() *Disk {
 	if n.config.Stores != nil {
 		return nil
 	}
-	total, free, ok := raftstore.DiskSpace(n.config.DataDir)
+	total, free, ok := datadir.DiskSpace(n.config.DataDir)
 	if !ok {
 		return nil
 	}

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/datadir"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -55,7 +57,7 @@ func writeSized(t *testing.T, path string, b []byte, size int64) {
 // logFile returns the only file of the log.
 func logFile(t *testing.T, dir string) string {
 	t.Helper()
-	found, err := filepath.Glob(filepath.Join(dir, logFolder, "*.wal"))
+	found, err := filepath.Glob(filepath.Join(dir, datadir.LogFolder, "*.wal"))
 	if err != nil || len(found) != 1 {
 		t.Fatal(found, err)
 	}
@@ -100,7 +102,7 @@ func TestAFlippedBitIsNeverTakenForTheTruth(t *testing.T) {
 	anywhere := func(size int) int { return random.IntN(size) }
 	// The pages of the votes' file are mostly empty: flip what stands at their beginnings.
 	startOfPage := func(size int) int { return random.IntN((size+4095)/4096)*4096 + random.IntN(200) }
-	for path, place := range map[string]func(size int) int{logFile(t, dir): anywhere, filepath.Join(dir, stateFile): startOfPage} {
+	for path, place := range map[string]func(size int) int{logFile(t, dir): anywhere, filepath.Join(dir, datadir.StateFile): startOfPage} {
 		refused, flips := 0, 200
 		if testing.Short() {
 			flips = 50
@@ -167,7 +169,7 @@ func TestADamagedSnapshotIsRefused(t *testing.T) {
 	name := takeSnapshot(t, stores, 23)
 	must(t, stores.Close())
 	for file, old := range map[string]string{"state.bin": "state", "meta.json": `"Index":23`} {
-		path := filepath.Join(dir, snapshotsFolder, name, file)
+		path := filepath.Join(dir, datadir.SnapshotsFolder, name, file)
 		content, err := os.ReadFile(path)
 		must(t, err)
 		for what, damaged := range map[string][]byte{
@@ -190,7 +192,7 @@ func TestWhatAKilledProcessLeavesOfSnapshotsIsRemoved(t *testing.T) {
 	fill(t, dir, 50)
 	stores := open(t, dir)
 	first := takeSnapshot(t, stores, 9)
-	folder := filepath.Join(dir, snapshotsFolder)
+	folder := filepath.Join(dir, datadir.SnapshotsFolder)
 	half := filepath.Join(folder, first) // removing it had begun
 	saved := t.TempDir()
 	must(t, os.CopyFS(saved, os.DirFS(half)))

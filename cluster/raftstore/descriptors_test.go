@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 
+	"lockd/cluster/datadir"
+
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
@@ -47,7 +49,7 @@ func TestALackOfDescriptorsFailsASnapshotOnly(t *testing.T) {
 	restore()
 
 	name := takeSnapshot(t, stores, 40)
-	if left, _ := filepath.Glob(filepath.Join(dir, snapshotsFolder, "*")); len(left) != 1 || filepath.Base(left[0]) != name {
+	if left, _ := filepath.Glob(filepath.Join(dir, datadir.SnapshotsFolder, "*")); len(left) != 1 || filepath.Base(left[0]) != name {
 		t.Errorf("snapshots on disk: %v", left)
 	}
 }

@@ -9,7 +9,7 @@
 //     them, and never given to raft (ErrDamaged);
 //   - nothing is written after a write that failed, or that took too long: the
 //     node ends, and the other members go on (ErrWriteFailed);
-//   - a directory serves one process and one member.
+//   - a directory serves one process and one member (package datadir).
 //
 // Open is the way in. DESIGN.md says why it is done this way, and docs/OPERATIONS.md
 // what an operator does about each error.

@@ -7,6 +7,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"lockd/cluster/datadir"
 )
 
 // filesInUse remembers the files that the stores have open. Writes and fsyncs still succeed after
@@ -66,7 +68,7 @@ func (u *filesInUse) check() error {
 	for path, opened := range u.files {
 		if now, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(opened, now) {
 			return fmt.Errorf("%w: %s was deleted, moved or replaced while the node ran. If it was moved, put it back and start the node. Otherwise %s",
-				ErrIncompleteDirectory, path, replaceRemedy)
+				datadir.ErrIncomplete, path, datadir.ReplaceRemedy)
 		}
 	}
 	u.timer.Reset(filesCheck)

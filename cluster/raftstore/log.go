@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"lockd/cluster/datadir"
 	"lockd/internal/atomicfile"
 
 	"github.com/hashicorp/go-hclog"
@@ -39,24 +40,24 @@ type checksumLog struct {
 // openLog opens the log in that folder.
 func openLog(folder string, state *stateStore, snapshotBytes uint64, logger hclog.Logger) (*checksumLog, error) {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
-		return nil, fmt.Errorf("log: %w; %s", err, openRemedy)
+		return nil, fmt.Errorf("log: %w; %s", err, datadir.OpenRemedy)
 	}
 	if err := atomicfile.SyncDirectory(filepath.Dir(folder)); err != nil {
-		return nil, fmt.Errorf("log: %w; %s", err, openRemedy)
+		return nil, fmt.Errorf("log: %w; %s", err, datadir.OpenRemedy)
 	}
 	segments := &segmentFiles{logger: logger}
 	files := segment.NewFiler(folder, segments)
 	size := int(min(max(snapshotBytes, minSegmentBytes), maxSegmentBytes))
 	log, err := wal.Open(folder, wal.WithMetaStore(state), wal.WithSegmentFiler(files), wal.WithSegmentSize(size), wal.WithLogger(logger))
 	if isRefused(err) {
-		return nil, fmt.Errorf("log: %w; %s", err, openRemedy)
+		return nil, fmt.Errorf("log: %w; %s", err, datadir.OpenRemedy)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, folder, err, replaceRemedy)
+		return nil, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, folder, err, datadir.ReplaceRemedy)
 	}
 	last, err := log.LastIndex()
 	if end := state.read().LogEnd; err == nil && last < end {
-		err = fmt.Errorf("%w: %s: the log ends at entry %d, and had entry %d; %s", ErrDamaged, folder, last, end, replaceRemedy)
+		err = fmt.Errorf("%w: %s: the log ends at entry %d, and had entry %d; %s", ErrDamaged, folder, last, end, datadir.ReplaceRemedy)
 	}
 	if err != nil {
 		return nil, errors.Join(err, log.Close())

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"lockd/cluster/datadir"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -13,7 +15,7 @@ func openChecksumLog(t *testing.T, dir string) *checksumLog {
 	t.Helper()
 	state, err := openState(dir)
 	must(t, err)
-	log, err := openLog(filepath.Join(dir, logFolder), state, 0, single(t, dir).Logger)
+	log, err := openLog(filepath.Join(dir, datadir.LogFolder), state, 0, single(t, dir).Logger)
 	must(t, err)
 	return log
 }

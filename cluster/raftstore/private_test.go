@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"lockd/cluster/datadir"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -35,7 +37,7 @@ func TestNobodyElseCanReadTheDirectory(t *testing.T) {
 }
 
 func TestNothingIsWrittenThroughASymbolicLink(t *testing.T) {
-	for _, name := range []string{identityFile + ".new", identityFile, stateFile, logFolder, snapshotsFolder, "snapshots/permTest"} {
+	for _, name := range []string{datadir.IdentityFile + ".new", datadir.IdentityFile, datadir.StateFile, datadir.LogFolder, datadir.SnapshotsFolder, "snapshots/permTest"} {
 		dir, elsewhere := t.TempDir(), filepath.Join(t.TempDir(), "elsewhere")
 		must(t, os.WriteFile(elsewhere, []byte("valuable"), 0o400))
 		must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))

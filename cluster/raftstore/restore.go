@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"lockd/cluster/datadir"
+
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
@@ -18,9 +20,9 @@ func OpenCopy(dir string) (*Stores, error) {
 	if err != nil {
 		return nil, err
 	}
-	state, err := os.ReadFile(filepath.Join(dir, stateFile))
-	err = errors.Join(err, os.WriteFile(filepath.Join(copied, stateFile), state, 0o600))
-	for _, folder := range []string{logFolder, snapshotsFolder} {
+	state, err := os.ReadFile(filepath.Join(dir, datadir.StateFile))
+	err = errors.Join(err, os.WriteFile(filepath.Join(copied, datadir.StateFile), state, 0o600))
+	for _, folder := range []string{datadir.LogFolder, datadir.SnapshotsFolder} {
 		err = errors.Join(err, os.CopyFS(filepath.Join(copied, folder), os.DirFS(filepath.Join(dir, folder))))
 	}
 	if err != nil {
@@ -49,11 +51,11 @@ type Seed struct {
 }
 
 // InstallSeed makes dir, which the caller has locked, that of the only member of a new cluster. The
-// directory may be that of a member or have no stores. A crash leaves it with Identity.Unfinished, and with
+// directory may be that of a member or have no stores. A crash leaves it with datadir.Identity.Unfinished, and with
 // either the state that it had or the seed. cleanUp removes what the caller keeps of the former cluster.
-func InstallSeed(dir string, next Identity, seed Seed, cleanUp func() error) error {
+func InstallSeed(dir string, next datadir.Identity, seed Seed, cleanUp func() error) error {
 	next.Founder, next.Unfinished = true, true
-	if err := next.write(dir); err != nil {
+	if err := next.Write(dir); err != nil {
 		return err
 	}
 	s, err := openFiles(&Config{Dir: dir, Lock: io.NopCloser(nil), Logger: hclog.NewNullLogger()})
@@ -61,13 +63,13 @@ func InstallSeed(dir string, next Identity, seed Seed, cleanUp func() error) err
 		return err
 	}
 	if err := errors.Join(s.install(next.ID, &seed), s.Close()); err != nil {
-		return fmt.Errorf("write the first snapshot: %w; %s", err, openRemedy)
+		return fmt.Errorf("write the first snapshot: %w; %s", err, datadir.OpenRemedy)
 	}
 	if err := cleanUp(); err != nil {
 		return err
 	}
 	next.HasLog, next.Unfinished = true, false
-	return next.write(dir)
+	return next.Write(dir)
 }
 
 func (s *Stores) install(member string, seed *Seed) error {
@@ -103,15 +105,4 @@ func (s *Stores) install(member string, seed *Seed) error {
 		}
 	}
 	return errors.Join(err, s.finishInstall(seed.Index))
-}
-
-// MarkSuperseded records that another cluster has taken the place of this member's, unless the member
-// has no log.
-func MarkSuperseded(dir, reason string) error {
-	identity, err := ReadIdentity(dir)
-	if err != nil || identity == nil || !identity.HasLog {
-		return err
-	}
-	identity.Superseded = reason
-	return identity.write(dir)
 }

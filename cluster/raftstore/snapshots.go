@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"lockd/cluster/datadir"
 	"lockd/internal/atomicfile"
 
 	"github.com/hashicorp/go-hclog"
@@ -35,7 +36,7 @@ func openSnapshots(dir string, logger hclog.Logger) (*snapshotStore, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshotStore{FileSnapshotStore: store, folder: filepath.Join(dir, snapshotsFolder)}
+	s := &snapshotStore{FileSnapshotStore: store, folder: filepath.Join(dir, datadir.SnapshotsFolder)}
 	return s, s.removeLeftovers()
 }
 
@@ -144,11 +145,11 @@ func (s *snapshotStore) checkDescriptions() error {
 	}
 	for _, name := range names {
 		if _, err := os.ReadFile(filepath.Join(s.folder, name, "meta.json")); isRefused(err) {
-			return fmt.Errorf("snapshot: %w; %s", err, openRemedy)
+			return fmt.Errorf("snapshot: %w; %s", err, datadir.OpenRemedy)
 		}
 		at := slices.IndexFunc(found, func(m *raft.SnapshotMeta) bool { return m.ID == name })
 		if at < 0 || !describes(found[at]) {
-			return fmt.Errorf("%w: %s: what meta.json says is wrong", ErrDamaged, filepath.Join(snapshotsFolder, name))
+			return fmt.Errorf("%w: %s: what meta.json says is wrong", ErrDamaged, filepath.Join(datadir.SnapshotsFolder, name))
 		}
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"lockd/cluster/datadir"
 	"lockd/internal/atomicfile"
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -55,23 +56,23 @@ const stateKey = "state"
 
 // openState opens the file in the data directory. A new directory has none.
 func openState(dir string) (*stateStore, error) {
-	path := filepath.Join(dir, stateFile)
-	segments, _ := os.ReadDir(filepath.Join(dir, logFolder))
-	isNew := !exists(path)
+	path := filepath.Join(dir, datadir.StateFile)
+	segments, _ := os.ReadDir(filepath.Join(dir, datadir.LogFolder))
+	isNew := !datadir.Exists(path)
 	if isNew && len(segments) > 0 {
 		// With an empty list of its files, the log would remove them all.
-		return nil, fmt.Errorf("%w: %s has a log but no %s; restore that file, or: %s", ErrIncompleteDirectory, dir, stateFile, replaceRemedy)
+		return nil, fmt.Errorf("%w: %s has a log but no %s; restore that file, or: %s", datadir.ErrIncomplete, dir, datadir.StateFile, datadir.ReplaceRemedy)
 	}
 	bolt, text, err := openBolt(path)
 	if failed := new(fs.PathError); errors.As(err, &failed) {
-		return nil, fmt.Errorf("open the votes: %w; %s", err, openRemedy)
+		return nil, fmt.Errorf("open the votes: %w; %s", err, datadir.OpenRemedy)
 	}
 	s := &stateStore{bolt: bolt}
 	if err == nil && (len(text) > 0 || len(segments) > 0) {
 		err = s.parse(text)
 	}
 	if err != nil {
-		err = fmt.Errorf("%w: votes: %s: %w; %s", ErrDamaged, path, err, replaceRemedy)
+		err = fmt.Errorf("%w: votes: %s: %w; %s", ErrDamaged, path, err, datadir.ReplaceRemedy)
 	} else if isNew {
 		err = atomicfile.SyncDirectory(dir) // BoltDB fsyncs the file only
 	}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"lockd/cluster/datadir"
 )
 
 // BoltDB begins its file with two meta pages. Each names the root of one of the last
@@ -18,7 +20,7 @@ func TestADamagedMetaPageForgetsNoVote(t *testing.T) {
 		must(t, s.Set([]byte("LastVoteCand"), []byte("n2")))
 		must(t, s.Close())
 
-		path := filepath.Join(dir, stateFile)
+		path := filepath.Join(dir, datadir.StateFile)
 		content, err := os.ReadFile(path)
 		must(t, err)
 		content[page*pageSize+insideMeta] ^= 1

@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"time"
+
+	"lockd/cluster/datadir"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -14,33 +15,14 @@ import (
 
 // The errors of this package. The message says what the operator has to do.
 var (
-	// ErrForeignDirectory: the directory belongs to another member or cluster.
-	ErrForeignDirectory = errors.New("data directory belongs to another node")
-	// ErrIncompleteDirectory: the directory has lost some of its files.
-	ErrIncompleteDirectory = errors.New("data directory is incomplete")
-	// ErrDirectoryInUse: another process has the directory open.
-	ErrDirectoryInUse = errors.New("data directory is in use")
 	// ErrDamaged: the disk returns other bytes than were stored.
 	ErrDamaged = errors.New("stored bytes are damaged")
 	// ErrWriteFailed: a write failed or hangs. The process must end.
 	ErrWriteFailed = errors.New("write to the data directory failed")
 )
 
-// What an operator has to do; docs/OPERATIONS.md says more.
-const (
-	restartRemedy = "the process ends so that the other members go on; check the disk (space, health, mount), then start the node again"
-	openRemedy    = "check the disk (space, health, mount, permissions), then start the node again"
-	replaceRemedy = "this node must not go on with it: move the whole directory away, run `lockctl member replace NAME` on another " +
-		"member, and here the command that it prints, or only start the node again if it has --initial-cluster (docs/OPERATIONS.md)"
-)
-
-// Files of the data directory.
-const (
-	identityFile    = "cluster.json"
-	stateFile       = "raft.db"
-	logFolder       = "wal"
-	snapshotsFolder = "snapshots"
-)
+// restartRemedy is what an operator has to do after a failed write.
+const restartRemedy = "the process ends so that the other members go on; check the disk (space, health, mount), then start the node again"
 
 const (
 	// snapshotsKept is how many snapshots stay on disk.
@@ -74,7 +56,7 @@ type Stores struct {
 type Config struct {
 	// Dir is the data directory. Open creates it if need be.
 	Dir string
-	// Lock is what LockDirectory has returned for Dir. Without it, Open locks Dir itself. It is
+	// Lock is what datadir.Lock has returned for Dir. Without it, Open locks Dir itself. It is
 	// closed with the stores.
 	Lock io.Closer
 	// Stores replace the files in Dir, for tests.
@@ -90,7 +72,7 @@ type Config struct {
 	// WriteTimeout is how long a single write may take.
 	WriteTimeout time.Duration
 	// OnFatal is called once, on any goroutine, when the process has to end: the
-	// error wraps ErrWriteFailed, ErrDamaged or ErrIncompleteDirectory.
+	// error wraps ErrWriteFailed, ErrDamaged or datadir.ErrIncomplete.
 	OnFatal func(error)
 	// OnAppend, if it is not nil, is told how long each write to the log took, fsync included.
 	OnAppend func(took time.Duration)
@@ -98,7 +80,7 @@ type Config struct {
 }
 
 // Open opens the stores, reads everything that raft will rely on, and writes the
-// first log entry if this node begins a cluster. The errors wrap one of those above, or come
+// first log entry if this node begins a cluster. The errors wrap one of those above or of datadir, or come
 // from the disk. Open sets the umask of the process to 077.
 func Open(c Config) (*Stores, error) {
 	stores := c.Stores
@@ -123,17 +105,17 @@ func Open(c Config) (*Stores, error) {
 
 // openFiles locks the directory and opens the stores in it.
 func openFiles(c *Config) (*Stores, error) {
-	if err := CreateDirectory(c.Dir); err != nil {
+	if err := datadir.Create(c.Dir); err != nil {
 		return nil, err
 	}
 	lock := c.Lock
 	if lock == nil {
 		var err error
-		if lock, err = LockDirectory(c.Dir); err != nil {
+		if lock, err = datadir.Lock(c.Dir); err != nil {
 			return nil, err
 		}
 	}
-	if err := makePrivate(c.Dir, c.Logger); err != nil {
+	if err := datadir.MakePrivate(c.Dir, c.Logger); err != nil {
 		return nil, errors.Join(fmt.Errorf("data directory: %w", err), lock.Close())
 	}
 	state, err := openState(c.Dir)
@@ -142,13 +124,13 @@ func openFiles(c *Config) (*Stores, error) {
 	}
 	snapshots, err := openSnapshots(c.Dir, c.Logger.Named("snapshot"))
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open snapshots in %s: %w; %s", c.Dir, err, openRemedy), state.Close(), lock.Close())
+		return nil, errors.Join(fmt.Errorf("open snapshots in %s: %w; %s", c.Dir, err, datadir.OpenRemedy), state.Close(), lock.Close())
 	}
-	log, err := openLog(filepath.Join(c.Dir, logFolder), state, c.SnapshotBytes, c.Logger.Named("wal"))
+	log, err := openLog(filepath.Join(c.Dir, datadir.LogFolder), state, c.SnapshotBytes, c.Logger.Named("wal"))
 	if err != nil {
 		return nil, errors.Join(err, state.Close(), lock.Close())
 	}
-	log.inUse.add(filepath.Join(c.Dir, stateFile))
+	log.inUse.add(filepath.Join(c.Dir, datadir.StateFile))
 	closeAll := func() error {
 		log.inUse.stopWatching()
 		return errors.Join(log.Close(), lock.Close())
@@ -182,21 +164,4 @@ func (c *Config) prepare(s *Stores) error {
 		return err
 	}
 	return c.writeIdentity(true)
-}
-
-// LockDirectory makes sure that no other process uses the data directory, until the result is
-// closed. It writes nothing. It returns an error that wraps ErrDirectoryInUse if there is another one.
-func LockDirectory(dir string) (io.Closer, error) {
-	file, err := os.Open(dir)
-	if err != nil {
-		return nil, fmt.Errorf("data directory: %w; %s", err, openRemedy)
-	}
-	switch err := lockFile(file); {
-	case errors.Is(err, errLocked):
-		err = fmt.Errorf("%w: another process has locked %s; stop it, or give this node a directory of its own", ErrDirectoryInUse, dir)
-		return nil, errors.Join(err, file.Close())
-	case err != nil:
-		return nil, errors.Join(fmt.Errorf("lock %s: %w; %s", dir, err, openRemedy), file.Close())
-	}
-	return file, nil
 }

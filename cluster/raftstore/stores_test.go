@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/datadir"
+
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
@@ -62,17 +64,17 @@ func TestADirectoryServesOneMemberOfOneCluster(t *testing.T) {
 	} {
 		c := single(t, dir)
 		change(&c)
-		if _, err := Open(c); !errors.Is(err, ErrForeignDirectory) {
+		if _, err := Open(c); !errors.Is(err, datadir.ErrForeign) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if found, err := ReadIdentity(dir); err != nil || *found != (Identity{Format: identityFormat, ID: "n1", Cluster: "c1", HasLog: true}) {
+	if found, err := datadir.ReadIdentity(dir); err != nil || *found != (datadir.Identity{Format: 1, ID: "n1", Cluster: "c1", HasLog: true}) {
 		t.Errorf("identity %+v, %v", found, err)
 	}
 }
 
 func TestADirectoryThatLacksAFileIsRefused(t *testing.T) {
-	for name, want := range map[string]error{identityFile: ErrIncompleteDirectory, stateFile: ErrIncompleteDirectory, logFolder: ErrDamaged} {
+	for name, want := range map[string]error{datadir.IdentityFile: datadir.ErrIncomplete, datadir.StateFile: datadir.ErrIncomplete, datadir.LogFolder: ErrDamaged} {
 		dir := t.TempDir()
 		fill(t, dir, 10)
 		must(t, os.RemoveAll(filepath.Join(dir, name)))
@@ -85,7 +87,7 @@ func TestADirectoryThatLacksAFileIsRefused(t *testing.T) {
 func TestADirectoryServesOneProcess(t *testing.T) {
 	dir := t.TempDir()
 	stores := open(t, dir)
-	if _, err := Open(single(t, dir)); !errors.Is(err, ErrDirectoryInUse) || !strings.Contains(err.Error(), dir) {
+	if _, err := Open(single(t, dir)); !errors.Is(err, datadir.ErrInUse) || !strings.Contains(err.Error(), dir) {
 		t.Errorf("opened twice: %v", err)
 	}
 	must(t, stores.Close())
@@ -143,7 +145,7 @@ func TestAMemberThatJoinedKeepsWhatItPromised(t *testing.T) {
 			}
 			must(t, stores.Stable.SetUint64([]byte(currentTerm), 7))
 			must(t, stores.Close())
-			if found, err := ReadIdentity(dir); err != nil || found.HasLog == crash {
+			if found, err := datadir.ReadIdentity(dir); err != nil || found.HasLog == crash {
 				t.Errorf("identity %+v, %v", found, err)
 			}
 			stores, err = openJoining(t, dir)
@@ -153,10 +155,10 @@ func TestAMemberThatJoinedKeepsWhatItPromised(t *testing.T) {
 			}
 			must(t, stores.Close())
 
-			for _, lost := range []string{stateFile, logFolder, snapshotsFolder} {
+			for _, lost := range []string{datadir.StateFile, datadir.LogFolder, datadir.SnapshotsFolder} {
 				must(t, os.RemoveAll(filepath.Join(dir, lost)))
 			}
-			if _, err := openJoining(t, dir); !errors.Is(err, ErrIncompleteDirectory) {
+			if _, err := openJoining(t, dir); !errors.Is(err, datadir.ErrIncomplete) {
 				t.Errorf("without its log: %v", err)
 			}
 		})
@@ -164,10 +166,10 @@ func TestAMemberThatJoinedKeepsWhatItPromised(t *testing.T) {
 }
 
 func TestDiskSpaceIsMeasured(t *testing.T) {
-	if total, free, ok := DiskSpace(t.TempDir()); !ok || total == 0 || free > total {
+	if total, free, ok := datadir.DiskSpace(t.TempDir()); !ok || total == 0 || free > total {
 		t.Errorf("%d of %d bytes are free, %t", free, total, ok)
 	}
-	if _, _, ok := DiskSpace(filepath.Join(t.TempDir(), "missing")); ok {
+	if _, _, ok := datadir.DiskSpace(filepath.Join(t.TempDir(), "missing")); ok {
 		t.Error("a directory that does not exist has a size")
 	}
 }

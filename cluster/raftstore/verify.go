@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"lockd/cluster/datadir"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -22,7 +24,7 @@ func (c *Config) verify(s *Stores) error {
 		err = s.finishInstall(snapshot)
 	}
 	if errors.Is(err, ErrDamaged) {
-		return fmt.Errorf("%s: %w; %s", c.Dir, err, replaceRemedy)
+		return fmt.Errorf("%s: %w; %s", c.Dir, err, datadir.ReplaceRemedy)
 	}
 	return err
 }
@@ -47,7 +49,7 @@ func (s *Stores) verifySnapshot() (index uint64, err error) {
 	}
 	meta, content, err := s.Snapshots.Open(snapshots[0].ID)
 	if isRefused(err) {
-		return 0, fmt.Errorf("snapshot: %w; %s", err, openRemedy)
+		return 0, fmt.Errorf("snapshot: %w; %s", err, datadir.OpenRemedy)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%w: snapshot %s: %w", ErrDamaged, snapshots[0].ID, err)
@@ -95,7 +97,7 @@ func (s *Stores) finishInstall(snapshot uint64) error {
 		return err
 	}
 	if err := s.Log.DeleteRange(first, last); err != nil {
-		return fmt.Errorf("clear the log: %w; %s", err, openRemedy)
+		return fmt.Errorf("clear the log: %w; %s", err, datadir.OpenRemedy)
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/cluster/datadir"
+
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
@@ -107,7 +109,7 @@ type watchedLog struct {
 func (l *watchedLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry)
 	if errors.Is(err, ErrDamaged) {
-		l.dog.fail(fmt.Errorf("log: %w; %s", err, replaceRemedy))
+		l.dog.fail(fmt.Errorf("log: %w; %s", err, datadir.ReplaceRemedy))
 		select {}
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/api"
+	"lockd/cluster/datadir"
 	"lockd/fsm"
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
@@ -17,21 +18,19 @@ import (
 	"lockd/internal/auditlog"
 )
 
-// openAudit has the node write its changes to the file of --audit-log, if there is one. The
-// caller must call stop after the node has stopped.
-func (o *options) openAudit(m *member, logger hclog.Logger) (stop func(), err error) {
+// openAudit opens the file of --audit-log. It returns nil if there is none. The caller must close
+// it after the node has stopped.
+func (o *options) openAudit(m *member, logger hclog.Logger) (*auditlog.Log, error) {
 	if o.auditLog == "" {
-		return func() {}, nil
+		return nil, nil
 	}
 	log, err := auditlog.Open(auditlog.Config{
-		Path: o.auditLog, Bookmark: filepath.Join(o.node.DataDir, auditName), Cluster: m.identity.Cluster, Logger: logger.Named("audit"),
+		Path: o.auditLog, Bookmark: filepath.Join(o.node.DataDir, datadir.AuditFile), Cluster: m.identity.Cluster, Logger: logger.Named("audit"),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("--audit-log: %w", err)
 	}
-	o.node.OnApply = func(a *fsm.Applied) { log.Append(auditRecords(a)) }
-	o.reload = append(o.reload, func() error { log.Reopen(); return nil })
-	return log.Close, nil
+	return log, nil
 }
 
 // auditRecords returns a record for each change that a log entry has made. All nodes must

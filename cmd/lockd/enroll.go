@@ -16,7 +16,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"lockd/cluster/raftstore"
+	"lockd/cluster/datadir"
 	"lockd/gate"
 	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
@@ -59,37 +59,40 @@ func (o *options) tokenFileFlag() cli.Flag {
 
 // initialize is the command init: it makes this node the first member of a new cluster and prints
 // the join lines of two others.
-func initialize(o *options) error {
-	identity, err := o.prepareFounder(raftstore.Identity{Cluster: clusterid.New(), Closed: true})
+func (p *program) initialize() error {
+	identity, err := p.prepareFounder(datadir.Identity{Cluster: clusterid.New(), Closed: true})
 	if err == nil {
-		err = o.printJoinLines(identity, usualNames(identity.ID))
+		err = p.printJoinLines(identity, usualNames(identity.ID))
 	}
 	if err == nil {
-		fmt.Fprint(o.stdout, "Clients need a token. When the others have joined, make one:\n\n  sudo lockctl user add NAME --allow 'lock PREFIX' --file NAME.lockd\n\n")
+		fmt.Fprint(p.stdout, "Clients need a token. When the others have joined, make one:\n\n  sudo lockctl user add NAME --allow 'lock PREFIX' --file NAME.lockd\n\n")
 	}
 	return err
 }
 
 // prepareFounder gives an empty data directory an identity like want, with a new id. If the same kind of
 // init was cut short before its node ran, the identity stays.
-func (o *options) prepareFounder(want raftstore.Identity) (*raftstore.Identity, error) {
-	found, err := raftstore.ReadIdentity(o.node.DataDir)
+func (p *program) prepareFounder(want datadir.Identity) (*datadir.Identity, error) {
+	found, err := datadir.ReadIdentity(p.node.DataDir)
 	isRepeat := err == nil && found != nil && !found.HasLog && found.Closed == want.Closed && found.Unfinished == want.Unfinished
 	if isRepeat {
-		err = o.lockDataDir()
+		err = p.lockDataDir()
 	} else {
-		err = lockUnusedDataDir(o)
+		err = p.lockUnusedDataDir()
 	}
 	if err != nil {
 		return nil, err
 	}
-	if o.peerAdvertise == "" && o.peerListen == "" {
-		o.peerAdvertise = net.JoinHostPort(ownIP(), defaultPeerPort)
+	if p.peerAdvertise == "" && p.peerListen == "" {
+		p.peerAdvertise = net.JoinHostPort(ownIP(), defaultPeerPort)
 	}
-	if err := o.setAddresses(""); err != nil || isRepeat {
+	if isRepeat && want.Unfinished {
+		found.Cluster = want.Cluster // the first attempt may have had another backup
+	}
+	if err := p.setAddresses(""); err != nil || isRepeat {
 		return found, err
 	}
-	return foundAlone(o, want)
+	return p.foundAlone(want)
 }
 
 // usualNames returns the names of the two members that join the founder with that id.
@@ -97,24 +100,24 @@ func usualNames(founder string) []string {
 	return slices.DeleteFunc([]string{"n2", "n3", "n1"}, func(name string) bool { return name == memberid.Name(founder) })[:2]
 }
 
-func (o *options) printJoinLines(founder *raftstore.Identity, names []string) error {
-	keys, err := clusterkey.ReadFile(o.keyPath())
+func (p *program) printJoinLines(founder *datadir.Identity, names []string) error {
+	keys, err := clusterkey.ReadFile(p.keyPath())
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(o.stdout, "This machine is %s, the first member of cluster %s.\n", memberid.Name(founder.ID), founder.Cluster)
+	fmt.Fprintf(p.stdout, "This machine is %s, the first member of cluster %s.\n", memberid.Name(founder.ID), founder.Cluster)
 	if len(names) > 0 {
-		fmt.Fprint(o.stdout, "Within an hour, run one of these on each other machine:\n\n")
+		fmt.Fprint(p.stdout, "Within an hour, run one of these on each other machine:\n\n")
 	}
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		id, err := memberid.New(name, rand.Reader)
 		if err != nil {
 			return err
 		}
-		line, _ := joinLine(o.peerAdvertise, keys, id)
-		fmt.Fprintf(o.stdout, "  %s\n", line)
+		line, _ := joinLine(p.peerAdvertise, keys, id)
+		fmt.Fprintf(p.stdout, "  %s\n", line)
 	}
-	fmt.Fprintln(o.stdout)
+	fmt.Fprintln(p.stdout)
 	return nil
 }
 
@@ -126,19 +129,19 @@ func joinLine(address string, keys *clusterkey.Keys, id string) (line string, un
 }
 
 // lockUnusedDataDir locks the data directory, unless this node is a member already.
-func lockUnusedDataDir(o *options) error {
-	found, err := raftstore.ReadIdentity(o.node.DataDir)
+func (p *program) lockUnusedDataDir() error {
+	found, err := datadir.ReadIdentity(p.node.DataDir)
 	if err == nil && found != nil && found.HasBegun() {
 		err = fmt.Errorf("%s has the data of %s, a member of cluster %s: start it with lockd alone, stop its node and move it away, or give another --data-dir",
-			o.node.DataDir, found.ID, found.Cluster)
+			p.node.DataDir, found.ID, found.Cluster)
 	}
 	if err != nil {
 		return err
 	}
-	if o.hasService() && o.systemctl("is-active", "--quiet") == nil { // with a directory that was moved away
+	if p.hasService() && p.systemctl("is-active", "--quiet") == nil { // with a directory that was moved away
 		return errors.New("a node still runs on this machine: stop it with 'systemctl stop lockd'")
 	}
-	return o.lockDataDir()
+	return p.lockDataDir()
 }
 
 // ownIP returns the address from which this machine reaches others, or that of loopback.
@@ -160,14 +163,14 @@ func ownIP() string {
 // join is the command join: it gets the cluster's key from the member at ADDRESS and writes the
 // data directory of a new member. When that node runs, it asks the leader to add it to the cluster
 // (cluster.Node).
-func join(ctx context.Context, o *options, args cli.Args, env []string) error {
+func (p *program) join(ctx context.Context, args cli.Args) error {
 	if args.Len() < 1 || args.Len() > 2 {
 		return fmt.Errorf("%w: ADDRESS and TOKEN are needed, flags before them: run the line that 'lockd init' or 'lockctl member invite' has printed", errUsage)
 	}
-	if err := lockUnusedDataDir(o); err != nil {
+	if err := p.lockUnusedDataDir(); err != nil {
 		return err
 	}
-	text, err := readToken(o, args.Get(1), env)
+	text, err := p.readToken(args.Get(1))
 	if err != nil {
 		return err
 	}
@@ -179,7 +182,7 @@ func join(ctx context.Context, o *options, args cli.Args, env []string) error {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		address = net.JoinHostPort(strings.Trim(address, "[]"), defaultPeerPort)
 	}
-	nonce, err := joinNonce(o.node.DataDir, token.ID)
+	nonce, err := joinNonce(p.node.DataDir, token.ID)
 	if err != nil {
 		return err
 	}
@@ -187,27 +190,27 @@ func join(ctx context.Context, o *options, args cli.Args, env []string) error {
 	if err != nil {
 		return err
 	}
-	if o.peerAdvertise == "" && o.peerListen == "" {
-		o.peerAdvertise = net.JoinHostPort(info.LocalIP, defaultPeerPort)
+	if p.peerAdvertise == "" && p.peerListen == "" {
+		p.peerAdvertise = net.JoinHostPort(info.LocalIP, defaultPeerPort)
 	}
-	if err := o.setAddresses(""); err != nil {
+	if err := p.setAddresses(""); err != nil {
 		return err
 	}
 	keys, err := clusterkey.Parse([]byte(info.Keys))
 	if err != nil {
 		return fmt.Errorf("cluster key from %s: %w", address, err)
 	}
-	if _, err = createMember(o, raftstore.Identity{ID: token.ID, Cluster: info.ClusterID, Nonce: nonce}, keys, info.Book); err != nil {
+	if _, err = p.createMember(datadir.Identity{ID: token.ID, Cluster: info.ClusterID, Nonce: nonce}, keys, info.Book); err != nil {
 		return err
 	}
-	fmt.Fprintf(o.stdout, "This machine is %s in cluster %s.\n", memberid.Name(token.ID), info.ClusterID)
+	fmt.Fprintf(p.stdout, "This machine is %s in cluster %s.\n", memberid.Name(token.ID), info.ClusterID)
 	return nil
 }
 
 // joinNonce returns the nonce with which this machine joins as the member id: the one in its data
 // directory, which the cluster may know already, or a new one.
 func joinNonce(dataDir, id string) (uint64, error) {
-	last, err := raftstore.ReadIdentity(dataDir)
+	last, err := datadir.ReadIdentity(dataDir)
 	if err != nil {
 		return 0, err
 	}
@@ -243,20 +246,20 @@ func mayRecover(err error) bool {
 }
 
 // readToken returns the token from the command line, or from where secrets are safer.
-func readToken(o *options, argument string, env []string) (string, error) {
+func (p *program) readToken(argument string) (string, error) {
 	if argument != "" {
 		return argument, nil
 	}
-	if o.tokenFile != "" {
-		text, err := os.ReadFile(o.tokenFile)
+	if p.tokenFile != "" {
+		text, err := os.ReadFile(p.tokenFile)
 		return string(text), err
 	}
-	for _, variable := range env {
+	for _, variable := range p.env {
 		if value, found := strings.CutPrefix(variable, tokenVariable+"="); found && value != "" {
 			return value, nil
 		}
 	}
-	fmt.Fprint(o.stdout, "Token: ")
+	fmt.Fprint(p.stdout, "Token: ")
 	line, err := bufio.NewReader(io.LimitReader(os.Stdin, 4096)).ReadString('\n')
 	if errors.Is(err, io.EOF) {
 		err = nil

@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"lockd/cluster/raftstore"
+	"lockd/cluster/datadir"
 	"lockd/internal/clusterkey"
 )
 
@@ -20,8 +20,8 @@ func TestInitPrintsTheLinesForTheOthers(t *testing.T) {
 	o := newOptions()
 	o.name, o.node.DataDir, o.peerAdvertise = "n1", filepath.Join(t.TempDir(), "data"), "10.0.0.1:7411"
 	var stdout bytes.Buffer
-	o.stdout = &stdout
-	if err := initialize(o); err != nil {
+	p := &program{options: o, stdout: &stdout}
+	if err := p.initialize(); err != nil {
 		t.Fatal(err)
 	}
 	lines := regexp.MustCompile(`(?m)^  sudo lockd join 10\.0\.0\.1:7411 (\S+)$`).FindAllStringSubmatch(stdout.String(), -1)
@@ -33,11 +33,11 @@ func TestInitPrintsTheLinesForTheOthers(t *testing.T) {
 			t.Errorf("%v, %v", token, err)
 		}
 	}
-	identity, err := raftstore.ReadIdentity(o.node.DataDir)
+	identity, err := datadir.ReadIdentity(o.node.DataDir)
 	if err != nil || !identity.Founder || identity.HasLog {
 		t.Errorf("%+v, %v", identity, err)
 	}
-	if err := initialize(o); err != nil || strings.Count(stdout.String(), identity.Cluster) != 2 {
+	if err := p.initialize(); err != nil || strings.Count(stdout.String(), identity.Cluster) != 2 {
 		t.Errorf("again before the node has run: %v: %s", err, &stdout)
 	}
 	identity.HasLog = true
@@ -45,7 +45,7 @@ func TestInitPrintsTheLinesForTheOthers(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(o.node.DataDir, "cluster.json"), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := initialize(o); err == nil || !strings.Contains(err.Error(), identity.Cluster) {
+	if err := p.initialize(); err == nil || !strings.Contains(err.Error(), identity.Cluster) {
 		t.Errorf("a second time: %v", err)
 	}
 }
@@ -61,8 +61,8 @@ func TestInitStartsTheInstalledService(t *testing.T) {
 	t.Setenv("PATH", folder+":"+os.Getenv("PATH"))
 	o := installed(t, "peer-advertise: 10.0.0.1:7411")
 	o.installation.user, o.installation.units, o.installation.systemd = "nobody", []string{o.installation.config}, folder
-	o.stdout = new(bytes.Buffer)
-	app := &cli.App{Flags: o.flags(), Action: func(c *cli.Context) error { return new(program).enroll(c, o, initialize) }}
+	p := &program{stdout: new(bytes.Buffer)}
+	app := &cli.App{Flags: o.flags(), Action: func(c *cli.Context) error { return p.enroll(c, o, p.initialize) }}
 	if err := app.Run([]string{"lockd"}); err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/urfave/cli/v2"
 
+	"lockd/cluster/datadir"
 	"lockd/internal/unixsocket"
 )
 
@@ -54,26 +55,26 @@ func exists(path string) bool {
 func (o *options) hasService() bool { return o.installed && o.installation.hasUnit() }
 
 // startService starts the installed service with the data directory that this command has written.
-func (o *options) startService() error {
-	if _, _, err := o.installation.giveFiles(o.node.DataDir); err != nil {
-		return fmt.Errorf("give the files in %s to the user %s: %w", o.node.DataDir, o.installation.user, err)
+func (p *program) startService() error {
+	if _, _, err := p.installation.giveFiles(p.node.DataDir); err != nil {
+		return fmt.Errorf("give the files in %s to the user %s: %w", p.node.DataDir, p.installation.user, err)
 	}
-	if err := o.node.DataDirLock.Close(); err != nil { // the service needs it now
+	if err := p.dataDirLock.Close(); err != nil { // the service needs it now
 		return err
 	}
-	if err := o.systemctl("enable", "--now"); err != nil {
+	if err := p.systemctl("enable", "--now"); err != nil {
 		return err
 	}
-	if o.systemctl("is-active", "--quiet") != nil { // systemd skips a unit whose conditions fail, without an error
+	if p.systemctl("is-active", "--quiet") != nil { // systemd skips a unit whose conditions fail, without an error
 		return fmt.Errorf("systemd has not started the service: the comment on data-dir in %s says what the unit needs for %s",
-			o.installation.config, o.node.DataDir)
+			p.installation.config, p.node.DataDir)
 	}
 	return nil
 }
 
-func (o *options) systemctl(args ...string) error {
+func (p *program) systemctl(args ...string) error {
 	command := exec.Command("systemctl", append(args, "lockd.service")...)
-	command.Stdout, command.Stderr = o.stdout, os.Stderr
+	command.Stdout, command.Stderr = p.stdout, os.Stderr
 	if err := command.Run(); err != nil {
 		return fmt.Errorf("%s: %w: see 'journalctl -u lockd'", strings.Join(command.Args, " "), err)
 	}
@@ -141,21 +142,28 @@ func (o *options) useInstalledFolder(c *cli.Context) {
 	}
 }
 
-// listenLocal makes the Unix socket and sets o.socket to its path. Without --socket, the node also
-// runs if it can have no socket: listenLocal then returns nil. The data directory must exist.
-func (o *options) listenLocal(logger hclog.Logger) (net.Listener, error) {
+// socketPaths returns the places for the Unix socket, the best one first.
+func (o *options) socketPaths() []string {
 	if o.socket != "" {
-		return unixsocket.Listen(o.socket, logger)
+		return []string{o.socket}
 	}
+	return []string{o.installation.socket, filepath.Join(o.node.DataDir, datadir.SocketFile)}
+}
+
+// listenLocal makes the Unix socket and returns its path. Without --socket, the node also runs if
+// it can have no socket: listenLocal then returns nil. The data directory must exist.
+func (o *options) listenLocal(logger hclog.Logger) (net.Listener, string, error) {
 	var failed error
-	for _, path := range []string{o.installation.socket, filepath.Join(o.node.DataDir, filepath.Base(o.installation.socket))} {
+	for _, path := range o.socketPaths() {
 		l, err := unixsocket.Listen(path, logger)
 		if err == nil {
-			o.socket = path
-			return l, nil
+			return l, path, nil
 		}
 		failed = errors.Join(failed, err)
 	}
+	if o.socket != "" {
+		return nil, "", failed
+	}
 	logger.Warn("no Unix socket for administrators: name one with --socket", "error", failed)
-	return nil, nil
+	return nil, "", nil
 }

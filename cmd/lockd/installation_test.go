@@ -109,21 +109,20 @@ func TestTheUnixSocketIsWhereLockdMayWrite(t *testing.T) {
 		if err := c.prepare(); err != nil {
 			t.Fatal(err)
 		}
-		o.socket = ""
-		l, err := o.listenLocal(hclog.NewNullLogger())
-		if err != nil || l == nil || o.socket != c.want {
-			t.Fatalf("%s: %v, %s, %v", c.name, l, o.socket, err)
+		l, path, err := o.listenLocal(hclog.NewNullLogger())
+		if err != nil || l == nil || path != c.want {
+			t.Fatalf("%s: %v, %s, %v", c.name, l, path, err)
 		}
 		if err := l.Close(); err != nil {
 			t.Error(err)
 		}
 	}
 	o.socket = o.installation.socket
-	if l, err := o.listenLocal(hclog.NewNullLogger()); err == nil {
+	if l, _, err := o.listenLocal(hclog.NewNullLogger()); err == nil {
 		t.Errorf("%v was taken from another node", l)
 	}
 	o.socket, o.node.DataDir = "", "/nonexistent"
-	if l, err := o.listenLocal(hclog.NewNullLogger()); l != nil || err != nil {
+	if l, _, err := o.listenLocal(hclog.NewNullLogger()); l != nil || err != nil {
 		t.Errorf("without a place for a socket: %v, %v", l, err)
 	}
 }

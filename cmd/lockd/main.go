@@ -67,6 +67,10 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 
 // program is one execution of lockd.
 type program struct {
+	// options are those of the command that runs.
+	*options
+	// dataDirLock is nil until lockDataDir has found the directory.
+	dataDirLock io.Closer
 	// path is that of the program file, which an upgrade replaces.
 	path        string
 	env         []string
@@ -77,7 +81,7 @@ type program struct {
 
 // app describes the command line. Each command has options of its own, which its flags fill.
 func (p *program) app() *cli.App {
-	node, founder, newcomer, survivor, restarted := p.newOptions(), p.newOptions(), p.newOptions(), p.newOptions(), p.newOptions()
+	node, founder, newcomer, survivor, restarted := newOptions(), newOptions(), newOptions(), newOptions(), newOptions()
 	return &cli.App{
 		Name:            "lockd",
 		Usage:           "one node of a replicated lock service",
@@ -97,33 +101,33 @@ func (p *program) app() *cli.App {
 				Flags: append(founder.flags(), &cli.StringFlag{Name: "from", Usage: "begin with the backup in `FILE`"}, founder.jumpsFlag()), OnUsageError: onUsageError,
 				Action: func(c *cli.Context) error {
 					if c.IsSet("from") {
-						return p.enroll(c, founder, func(o *options) error { return restore(o, c.String("from")) })
+						return p.enroll(c, founder, func() error { return p.restore(c.String("from")) })
 					}
-					return p.enroll(c, founder, initialize)
+					return p.enroll(c, founder, p.initialize)
 				},
 			},
 			{
 				Name: "join", Usage: "join a cluster with the line that 'lockd init' or 'lockctl member invite' has printed", ArgsUsage: "ADDRESS [TOKEN]",
 				Flags: append(newcomer.flags(), newcomer.tokenFileFlag()), OnUsageError: onUsageError,
 				Action: func(c *cli.Context) error {
-					return p.enroll(c, newcomer, func(o *options) error { return join(c.Context, o, c.Args(), p.env) })
+					return p.enroll(c, newcomer, func() error { return p.join(c.Context, c.Args()) })
 				},
 			},
 			{
 				Name: "restart", Usage: "restart the running node once the others can go on without it; exit code 75 if they cannot within a minute",
 				Flags: restarted.flags(), OnUsageError: onUsageError,
 				Action: func(c *cli.Context) error {
-					if err := restarted.complete(c, p.env); err != nil {
-						return fmt.Errorf("%w: %w", errUsage, err)
+					if err := p.configure(c, restarted); err != nil {
+						return err
 					}
-					return restartInTurn(c.Context, restarted, c.IsSet("data-dir") && !restarted.installed)
+					return p.restartInTurn(c.Context, c.IsSet("data-dir") && !restarted.installed)
 				},
 			},
 			{
 				Name: "recover", Usage: "go on with this stopped node alone, after most members have lost their data",
 				Flags: append(survivor.flags(), &cli.BoolFlag{Name: "apply", Usage: "carry the plan out"}, survivor.jumpsFlag()), OnUsageError: onUsageError,
 				Action: func(c *cli.Context) error {
-					return p.enroll(c, survivor, func(o *options) error { return recoverCluster(c.Context, o, c.Bool("apply")) })
+					return p.enroll(c, survivor, func() error { return p.recoverCluster(c.Context, c.Bool("apply")) })
 				},
 			},
 			{
@@ -149,33 +153,36 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 	return fmt.Errorf("%w: %w", errUsage, err)
 }
 
-func (p *program) newOptions() *options {
-	o := newOptions()
-	o.hangups, o.manager, o.stdout = p.hangups, p.manager, p.stdout
-	return o
+// configure completes o and makes it the options of the program.
+func (p *program) configure(c *cli.Context, o *options) error {
+	p.options = o
+	if err := o.complete(c, p.env); err != nil {
+		return fmt.Errorf("%w: %w", errUsage, err)
+	}
+	return nil
 }
 
 // serve runs the node that the data directory describes.
 func (p *program) serve(c *cli.Context, o *options) error {
 	again := nodeArguments(c)
-	if err := o.complete(c, p.env); err != nil {
-		return fmt.Errorf("%w: %w", errUsage, err)
+	if err := p.configure(c, o); err != nil {
+		return err
 	}
-	return p.serveRestartably(c.Context, o, again)
+	return p.serveRestartably(c.Context, again)
 }
 
 // enroll has write make the data directory of a new member. Then it runs that node: as the
 // installed service if there is one, else in this process.
-func (p *program) enroll(c *cli.Context, o *options, write func(*options) error) error {
+func (p *program) enroll(c *cli.Context, o *options, write func() error) error {
 	again := nodeArguments(c)
-	if err := o.complete(c, p.env); err != nil {
-		return fmt.Errorf("%w: %w", errUsage, err)
+	if err := p.configure(c, o); err != nil {
+		return err
 	}
-	if err := write(o); err != nil {
+	if err := write(); err != nil {
 		return err
 	}
 	if o.hasService() {
-		return o.startService()
+		return p.startService()
 	}
-	return p.serveRestartably(c.Context, o, again)
+	return p.serveRestartably(c.Context, again)
 }

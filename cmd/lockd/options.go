@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
@@ -17,7 +15,6 @@ import (
 
 	"lockd/cluster"
 	"lockd/internal/memberid"
-	"lockd/internal/sdnotify"
 	"lockd/transport/peer/bootstrap"
 )
 
@@ -59,6 +56,7 @@ type options struct {
 	tokenFile           string
 	jumps               uint64
 	auditLog            string
+	socket              string
 	insecure            bool
 	tlsCert, tlsKey     string
 	logLevel, logFormat string
@@ -66,15 +64,6 @@ type options struct {
 	// node has the settings that the cluster package takes as they are.
 	node cluster.Config
 
-	stdout io.Writer
-	// socket is the path of the Unix socket for administrators.
-	socket string
-	// hangups has a SIGHUP for each time that the files of reload must be read anew.
-	hangups <-chan os.Signal
-	// restart has the node stop and the process execute lockd again. It is nil under a service manager.
-	restart func()
-	// manager is the service manager that has started lockd.
-	manager      *sdnotify.Notifier
 	installation installation
 
 	// complete derives these.
@@ -87,8 +76,6 @@ type options struct {
 	contacts []string
 	// certificate is that of --tls-cert, or nil.
 	certificate *certificateFiles
-	// reload reads files anew, each as upkeep.reload says.
-	reload []func() error
 	// installed says that the settings are those of the installed node, and isBare that no flag has named them.
 	installed, isBare bool
 	// hosts are the names by which clients may call this node, in lower case.
@@ -99,7 +86,7 @@ type options struct {
 }
 
 func newOptions() *options {
-	return &options{node: cluster.DefaultConfig(), manager: new(sdnotify.Notifier), installation: defaultInstallation()}
+	return &options{node: cluster.DefaultConfig(), installation: defaultInstallation()}
 }
 
 // flags is the one list of settings. Variables and keys of the configuration file
@@ -387,6 +374,7 @@ func isLoopback(address string) bool {
 	ip, err := netip.ParseAddr(host)
 	return err == nil && ip.Unmap().IsLoopback()
 }
+
 func (o *options) checkTLS() error {
 	if o.tlsCert == "" && o.tlsKey == "" {
 		return nil
@@ -398,6 +386,6 @@ func (o *options) checkTLS() error {
 	if err != nil {
 		return err
 	}
-	o.certificate, o.reload = certificate, append(o.reload, certificate.reload)
+	o.certificate = certificate
 	return nil
 }

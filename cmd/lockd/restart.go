@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -52,19 +51,20 @@ func nodeArguments(c *cli.Context) (args []string) {
 	return args
 }
 
-// serveRestartably is serve. If 'lockd restart' asks for it, the process then executes lockd with args.
-func (p *program) serveRestartably(ctx context.Context, o *options, args []string) error {
+// serveRestartably is serveNode. If 'lockd restart' asks for it, the process then executes lockd with args.
+func (p *program) serveRestartably(ctx context.Context, args []string) error {
 	serving, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	isManaged := slices.ContainsFunc(p.env, func(variable string) bool { return strings.HasPrefix(variable, "NOTIFY_SOCKET=") })
+	var restart func()
 	if p.path != "" && !isManaged {
-		o.restart = func() { stop(errRestart) }
+		restart = func() { stop(errRestart) }
 	}
-	err := serve(serving, o, p.log)
+	err := p.serveNode(serving, restart)
 	if !errors.Is(context.Cause(serving), errRestart) || ctx.Err() != nil {
 		return err
 	}
-	if o.isBare {
+	if p.isBare {
 		args = nil // any flag would keep lockd from reading the installed file
 	}
 	return fmt.Errorf("execute %s: %w", p.path, syscall.Exec(p.path, append([]string{p.path}, args...), p.env))
@@ -73,10 +73,8 @@ func (p *program) serveRestartably(ctx context.Context, o *options, args []strin
 // runningSocket returns the Unix socket of the node with these settings. ownFirst prefers the one in its
 // data directory.
 func (o *options) runningSocket(ownFirst bool) (string, error) {
-	paths := []string{o.installation.socket, filepath.Join(o.node.DataDir, filepath.Base(o.installation.socket))}
-	if o.socket != "" {
-		paths = []string{o.socket}
-	} else if ownFirst {
+	paths := o.socketPaths()
+	if ownFirst {
 		slices.Reverse(paths)
 	}
 	var failed error
@@ -91,8 +89,8 @@ func (o *options) runningSocket(ownFirst bool) (string, error) {
 }
 
 // restartInTurn is the command restart.
-func restartInTurn(ctx context.Context, o *options, ownFirst bool) error {
-	socket, err := o.runningSocket(ownFirst)
+func (p *program) restartInTurn(ctx context.Context, ownFirst bool) error {
+	socket, err := p.runningSocket(ownFirst)
 	if err != nil {
 		return err
 	}
@@ -108,7 +106,7 @@ func restartInTurn(ctx context.Context, o *options, ownFirst bool) error {
 		_ = node.Close(ctx)
 	}()
 	var before *api.Activity
-	if err := o.retry(ctx, func(ctx context.Context) (err error) {
+	if err := p.retry(ctx, func(ctx context.Context) (err error) {
 		if err = takeTurn(ctx, node, run); err == nil {
 			before, err = node.Activity(ctx)
 		}
@@ -116,23 +114,23 @@ func restartInTurn(ctx context.Context, o *options, ownFirst bool) error {
 	}); err != nil {
 		return fmt.Errorf("%w: %w", errNotRestarted, err)
 	}
-	if o.hasService() {
-		err = o.systemctl("restart")
+	if p.hasService() {
+		err = p.systemctl("restart")
 	} else {
 		_, err = node.Restart(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	if err := o.retry(ctx, func(ctx context.Context) error { return checkBack(ctx, node, before.Since) }); err != nil {
+	if err := p.retry(ctx, func(ctx context.Context) error { return checkBack(ctx, node, before.Since) }); err != nil {
 		return fmt.Errorf("the node is not back: read its log: %w", err)
 	}
-	_, err = fmt.Fprintln(o.stdout, "The node has restarted and serves.")
+	_, err = fmt.Fprintln(p.stdout, "The node has restarted and serves.")
 	return err
 }
 
 // retry repeats attempt for restartPatience, and says for what it waits.
-func (o *options) retry(ctx context.Context, attempt func(context.Context) error) (last error) {
+func (p *program) retry(ctx context.Context, attempt func(context.Context) error) (last error) {
 	ctx, cancel := context.WithTimeout(ctx, restartPatience)
 	defer cancel()
 	for {
@@ -141,7 +139,7 @@ func (o *options) retry(ctx context.Context, attempt func(context.Context) error
 			return nil
 		}
 		if last == nil || ctx.Err() == nil && err.Error() != last.Error() {
-			fmt.Fprintln(o.stdout, "Waiting:", err)
+			fmt.Fprintln(p.stdout, "Waiting:", err)
 			last = err
 		}
 		select {

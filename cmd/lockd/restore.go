@@ -17,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/cluster"
+	"lockd/cluster/datadir"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
 	"lockd/gate"
@@ -52,7 +53,7 @@ func (o *options) successorState(table *fsm.FSM) (fsm.State, error) {
 }
 
 // restore is init with --from. It reads the whole backup before it writes anything.
-func restore(o *options, path string) error {
+func (p *program) restore(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -66,53 +67,52 @@ func restore(o *options, path string) error {
 	if err := table.Restore(io.NopCloser(snapshot)); err != nil {
 		return fmt.Errorf("%s, of lockd %s: %w", path, info.Version, err)
 	}
-	first, err := o.successorState(table)
+	first, err := p.successorState(table)
 	if err != nil {
 		return err
 	}
-	identity, err := o.prepareFounder(raftstore.Identity{Cluster: clusterid.Next(info.Cluster, o.jumps), Unfinished: true})
+	identity, err := p.prepareFounder(datadir.Identity{Cluster: clusterid.Next(info.Cluster, p.jumps), Unfinished: true})
 	if err != nil {
 		return err
 	}
-	identity.Cluster = clusterid.Next(info.Cluster, o.jumps) // a first attempt may have had another file
-	if err := raftstore.InstallSeed(o.node.DataDir, *identity, cluster.SeedOf(first), func() error { return nil }); err != nil {
+	if err := raftstore.InstallSeed(p.node.DataDir, *identity, cluster.SeedOf(first), func() error { return nil }); err != nil {
 		return err
 	}
-	fmt.Fprintf(o.stdout, "Restored the backup of %s. Holds: %d. Users: %d.\n", info.TakenAt.Format(time.RFC3339), info.Holds, info.Users)
-	if o.clusterKey == "" {
-		fmt.Fprintln(o.stdout, "The users' tokens still work, but the cluster has a new authority: see 'lockctl ca' and 'lockctl user rotate'.")
+	fmt.Fprintf(p.stdout, "Restored the backup of %s. Holds: %d. Users: %d.\n", info.TakenAt.Format(time.RFC3339), info.Holds, info.Users)
+	if p.clusterKey == "" {
+		fmt.Fprintln(p.stdout, "The users' tokens still work, but the cluster has a new authority: see 'lockctl ca' and 'lockctl user rotate'.")
 	}
-	return o.printRestored(identity, first, usualNames(identity.ID))
+	return p.printRestored(identity, first, usualNames(identity.ID))
 }
 
-func (o *options) printRestored(identity *raftstore.Identity, first fsm.State, others []string) error {
-	if err := o.printJoinLines(identity, others); err != nil {
+func (p *program) printRestored(identity *datadir.Identity, first fsm.State, others []string) error {
+	if err := p.printJoinLines(identity, others); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(o.stdout, "The cluster is frozen. Its next token is %d. When the others have joined, run:\n\n"+
+	_, err := fmt.Fprintf(p.stdout, "The cluster is frozen. Its next token is %d. When the others have joined, run:\n\n"+
 		"  sudo lockctl thaw\n  sudo lockctl snapshot save FILE   # to restore an older backup, you would need --jumps %d\n\n",
-		first.View.Counters().Token+1, o.jumps+1)
+		first.View.Counters().Token+1, p.jumps+1)
 	return err
 }
 
 // recoverCluster is the command recover: this member begins a new cluster with all that it has.
-func recoverCluster(ctx context.Context, o *options, apply bool) error {
-	dir := o.node.DataDir
-	if err := o.lockDataDir(); errors.Is(err, raftstore.ErrDirectoryInUse) {
+func (p *program) recoverCluster(ctx context.Context, apply bool) error {
+	dir := p.node.DataDir
+	if err := p.lockDataDir(); errors.Is(err, datadir.ErrInUse) {
 		return fmt.Errorf("the node in %s runs: stop it first, as with 'systemctl stop lockd'", dir)
 	} else if err != nil {
 		return err
 	}
-	identity, err := raftstore.ReadIdentity(dir)
+	identity, err := datadir.ReadIdentity(dir)
 	switch {
 	case err != nil:
 		return err
 	case identity == nil || !identity.HasLog:
 		return fmt.Errorf("%s has no log: run this on a member that has its data, or restore a backup with 'lockd init --from FILE'", dir)
-	case identity.Superseded != "" && o.jumps < 2:
+	case identity.Superseded != "" && p.jumps < 2:
 		return fmt.Errorf("%s. If that cluster is lost, too, add --jumps 2", identity.Superseded)
 	}
-	book, err := addressbook.Open(filepath.Join(dir, addressesName), identity.ID, "")
+	book, err := addressbook.Open(filepath.Join(dir, datadir.AddressesFile), identity.ID, "")
 	if err != nil {
 		return err
 	}
@@ -120,28 +120,28 @@ func recoverCluster(ctx context.Context, o *options, apply bool) error {
 	if err != nil {
 		return fmt.Errorf("use another member's data or a backup, because those in %s cannot be recovered: %w", dir, err)
 	}
-	others := o.printPlan(identity, book, table, last)
-	if err := o.refuseIfAnswered(ctx, identity, book); err != nil {
+	others := p.printPlan(identity, book, table, last)
+	if err := p.refuseIfAnswered(ctx, identity, book); err != nil {
 		return err
 	}
-	first, err := o.successorState(table)
-	if err = cmp.Or(err, o.setAddresses(book.Address(identity.ID))); err != nil {
+	first, err := p.successorState(table)
+	if err = cmp.Or(err, p.setAddresses(book.Address(identity.ID))); err != nil {
 		return err
 	}
 	if !apply {
-		fmt.Fprintln(o.stdout, "No other member answers. Nothing was changed. To go on, add --apply.")
+		fmt.Fprintln(p.stdout, "No other member answers. Nothing was changed. To go on, add --apply.")
 		return errOnlyPlan
 	}
-	next := raftstore.Identity{ID: identity.ID, Cluster: clusterid.Next(identity.Cluster, o.jumps), Closed: identity.Closed, HasLog: true}
+	next := datadir.Identity{ID: identity.ID, Cluster: clusterid.Next(identity.Cluster, p.jumps), Closed: identity.Closed, HasLog: true}
 	err = raftstore.InstallSeed(dir, next, cluster.SeedOf(first), func() error { return forgetOthers(dir, book, identity.ID) })
 	if err != nil {
 		return err
 	}
-	return o.printRestored(&next, first, others)
+	return p.printRestored(&next, first, others)
 }
 
 func forgetOthers(dir string, book *addressbook.Book, self string) error {
-	err := os.RemoveAll(filepath.Join(dir, meetingsName))
+	err := os.RemoveAll(filepath.Join(dir, datadir.MeetingsFile))
 	for _, entry := range book.Entries() {
 		if entry.ID != self {
 			err = errors.Join(err, book.Forget(entry.ID))
@@ -151,7 +151,7 @@ func forgetOthers(dir string, book *addressbook.Book, self string) error {
 }
 
 // printPlan returns the names of the other members.
-func (o *options) printPlan(identity *raftstore.Identity, book *addressbook.Book, table *fsm.FSM, last time.Time) (others []string) {
+func (p *program) printPlan(identity *datadir.Identity, book *addressbook.Book, table *fsm.FSM, last time.Time) (others []string) {
 	state, when := table.State(), ""
 	var lost []string
 	for m := range table.Members().All() {
@@ -163,7 +163,7 @@ func (o *options) printPlan(identity *raftstore.Identity, book *addressbook.Book
 		when = ", of " + last.UTC().Format(time.RFC3339)
 	}
 	size := state.View.Size()
-	fmt.Fprintf(o.stdout, `The plan for cluster %s:
+	fmt.Fprintf(p.stdout, `The plan for cluster %s:
   stays:        %s, as the only member of a new cluster, which is frozen until 'lockctl thaw'
   must join:    %s
   kept:         the log up to index %d (term %d%s), with %d holds and %d sessions
@@ -180,7 +180,7 @@ one with the highest term, and then index.
 
 // refuseIfAnswered returns an error if another node with the cluster's key has a log. It asks as a
 // node without a cluster, which changes nothing there.
-func (o *options) refuseIfAnswered(ctx context.Context, identity *raftstore.Identity, book *addressbook.Book) error {
+func (o *options) refuseIfAnswered(ctx context.Context, identity *datadir.Identity, book *addressbook.Book) error {
 	keys := &keyFile{path: o.keyPath()}
 	config := o.peerConfig(hclog.NewNullLogger())
 	config.Addr, config.ID, config.Keys, config.DialTimeout = "127.0.0.1:0", identity.ID, keys.Load, askTimeout

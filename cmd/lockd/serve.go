@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -21,8 +20,10 @@ import (
 
 	"lockd/api"
 	"lockd/cluster"
-	"lockd/cluster/raftstore"
+	"lockd/cluster/datadir"
+	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/auditlog"
 	"lockd/internal/logdedupe"
 	"lockd/internal/memberid"
 	"lockd/metrics"
@@ -40,6 +41,17 @@ const closeGrace = time.Second
 
 // services are the running parts of the process.
 type services struct {
+	program *program
+	member  *member
+	logger  hclog.Logger
+	memory  *memory
+	audit   *auditlog.Log // nil without --audit-log
+	// restart has the node stop and the process execute lockd again. It is nil under a service manager.
+	restart func()
+	// fatal gets the reason why the process must end.
+	fatal chan error
+
+	// start sets these.
 	checker  *clonecheck.Checker
 	peers    *peer.Peer
 	node     *cluster.Node
@@ -53,38 +65,41 @@ type services struct {
 	serving sync.WaitGroup
 }
 
-// serve runs the node until ctx ends, then stops it gracefully and returns nil. It
+// serveNode runs the node until ctx ends, then stops it gracefully and returns nil. It
 // returns an error if the node cannot start or cannot go on.
-func serve(ctx context.Context, o *options, log io.Writer) error {
-	logger := logdedupe.New(&hclog.LoggerOptions{
-		Name: "lockd", Level: o.level, JSONFormat: o.logFormat == "json", Output: log,
-	})
-	memory := limitMemory(availableMemory(os.DirFS("/")), os.Getenv)
-	o.node.Memory = memory.left
-	if o.certificate != nil {
-		o.certificate.logger = logger
+func (p *program) serveNode(ctx context.Context, restart func()) (err error) {
+	s := &services{
+		program: p, restart: restart, fatal: make(chan error, 1),
+		logger: logdedupe.New(&hclog.LoggerOptions{Name: "lockd", Level: p.level, JSONFormat: p.logFormat == "json", Output: p.log}),
+		memory: limitMemory(availableMemory(os.DirFS("/")), os.Getenv),
 	}
-	m, err := openMember(ctx, o, logger)
-	if err != nil {
+	if p.certificate != nil {
+		p.certificate.logger = s.logger
+	}
+	if s.member, err = p.openMember(ctx, s.logger); err != nil {
 		if ctx.Err() != nil { // it was stopped while it waited for the other nodes
 			return nil
 		}
 		return err
 	}
-	if err := o.becomeServiceUser(); err != nil {
+	if err := p.becomeServiceUser(); err != nil {
 		return err
 	}
-	o.node.Closed = m.identity.Closed || o.isExposed()
-	closeAudit, err := o.openAudit(m, logger)
-	if err != nil {
+	if s.audit, err = p.openAudit(s.member, s.logger); err != nil {
 		return err
 	}
-	defer closeAudit()
-	fatal := make(chan error, 1)
-	s, err := start(ctx, o, m, logger, fatal)
-	if err != nil {
-		return o.noteSuperseded(err)
+	if s.audit != nil {
+		defer s.audit.Close()
 	}
+	if err = s.start(ctx); err == nil {
+		err = s.run(ctx)
+	}
+	return p.noteSuperseded(err)
+}
+
+// run serves clients until ctx ends or the node has to give up.
+func (s *services) run(ctx context.Context) (err error) {
+	p, m, logger := s.program, s.member, s.logger
 	served := make(chan error, 1)
 	go func() { served <- s.http.Serve(s.listener) }()
 	if s.socket != nil {
@@ -94,10 +109,16 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 			}
 		})
 	}
-	logger.Info("serving", "member", m.identity.ID, "cluster", m.identity.Cluster, "clients", o.node.ClientURL, "peers", o.peerAdvertise,
-		"dir", o.node.DataDir, "memory_mib", memory.limit>>20, "version", version)
-	care := &upkeep{logger: logger, manager: o.manager, hangups: o.hangups, reload: append(o.reload, m.reloadKeys(s.peers)), certificate: o.certificate, alive: s.node.Alive}
-	care.sample = func(ctx context.Context) { s.recorder.Run(ctx, s.tableSize) }
+	logger.Info("serving", "member", m.identity.ID, "cluster", m.identity.Cluster, "clients", p.node.ClientURL, "peers", p.peerAdvertise,
+		"dir", p.node.DataDir, "memory_mib", s.memory.limit>>20, "version", version)
+	care := &upkeep{
+		logger: logger, manager: p.manager, hangups: p.hangups, certificate: p.certificate, alive: s.node.Alive,
+		reload: []func() error{m.reloadKeys(s.peers)},
+		sample: func(ctx context.Context) { s.recorder.Run(ctx, s.tableSize) },
+	}
+	if s.audit != nil {
+		care.reload = append(care.reload, func() error { s.audit.Reopen(); return nil })
+	}
 	stopUpkeep := care.start()
 
 	select {
@@ -113,10 +134,10 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 	case err = <-served:
 		stopUpkeep()
 		return errors.Join(fmt.Errorf("serve clients: %w", err), s.stop(shutdownTimeout))
-	case err = <-fatal:
+	case err = <-s.fatal:
 		// A failed disk can block a graceful stop for ever, so leave at once.
 		logger.Error("giving up", "error", err)
-		return o.noteSuperseded(err)
+		return err
 	}
 }
 
@@ -124,31 +145,32 @@ func serve(ctx context.Context, o *options, log io.Writer) error {
 // it must not start again: two old members would be a majority whenever they cannot reach the new cluster.
 func (o *options) noteSuperseded(err error) error {
 	if errors.Is(err, peer.ErrSuperseded) {
-		return errors.Join(err, raftstore.MarkSuperseded(o.node.DataDir, err.Error()))
+		return errors.Join(err, datadir.MarkSuperseded(o.node.DataDir, err.Error()))
 	}
 	return err
 }
 
 // start opens both ports before it opens the log, so that a port in use is found
 // early.
-func start(ctx context.Context, o *options, m *member, logger hclog.Logger, fatal chan error) (s *services, err error) {
-	s = &services{registry: prometheus.NewRegistry()}
+func (s *services) start(ctx context.Context) (err error) {
+	o, m := s.program.options, s.member
+	s.registry = prometheus.NewRegistry()
 	s.recorder = metrics.NewRecorder(s.registry, o.node.Clock)
-	o.node.Observer = s.recorder
 	if s.listener, err = listenClients(o.listen); err != nil {
-		return nil, explainListen("--listen", err)
+		return explainListen("--listen", err)
 	}
-	if s.node, err = s.startMember(ctx, o, m, logger, fatal); err != nil {
-		return nil, errors.Join(err, s.listener.Close())
+	if s.node, err = s.startMember(ctx); err != nil {
+		return errors.Join(err, s.listener.Close())
 	}
-	if s.socket, err = o.listenLocal(logger); err == nil {
-		s.api, err = s.newAPI(o, memberAPI{m, s.peers}, logger)
+	var socketPath string
+	if s.socket, socketPath, err = o.listenLocal(s.logger); err == nil {
+		s.api, err = s.newAPI(socketPath)
 	}
 	if err != nil {
 		if s.socket != nil {
 			err = errors.Join(err, s.socket.Close())
 		}
-		return nil, errors.Join(err, s.node.Shutdown(context.Background()), s.closePeers(), s.listener.Close())
+		return errors.Join(err, s.node.Shutdown(context.Background()), s.closePeers(), s.listener.Close())
 	}
 	s.http = s.api.HTTPServer()
 	s.http.Handler = httpapi.Waiting(memberid.Name(m.identity.ID), s.node.Joining, s.http.Handler)
@@ -159,20 +181,20 @@ func start(ctx context.Context, o *options, m *member, logger hclog.Logger, fata
 	if s.socket != nil {
 		s.socket = s.api.LocalListener(s.socket)
 	}
-	return s, nil
+	return nil
 }
 
 // startMember opens the peer port and starts the node once it has made sure that it is no copy
 // of a running one.
-func (s *services) startMember(ctx context.Context, o *options, m *member, logger hclog.Logger, fatal chan error) (node *cluster.Node, err error) {
+func (s *services) startMember(ctx context.Context) (node *cluster.Node, err error) {
 	s.checker, err = clonecheck.New(clonecheck.Config{
-		ID: m.identity.ID, Store: clonecheck.File(filepath.Join(o.node.DataDir, meetingsName)),
-		OnFatal: func(err error) { giveUp(fatal, err) },
+		ID: s.member.identity.ID, Store: clonecheck.File(filepath.Join(s.program.node.DataDir, datadir.MeetingsFile)),
+		OnFatal: s.giveUp,
 	})
 	if err != nil {
 		return nil, err
 	}
-	config := o.memberConfig(m, logger, fatal)
+	config := s.memberConfig()
 	config.Checker = s.checker
 	var started atomic.Pointer[cluster.Node]
 	config.RemovalAdvice = func(id string) string {
@@ -198,11 +220,11 @@ func (s *services) startMember(ctx context.Context, o *options, m *member, logge
 	if s.peers, err = peer.Listen(config); err != nil {
 		return nil, explainListen("--peer-listen", err)
 	}
-	if err = s.peers.Meet(ctx); len(fatal) > 0 { // a member has refused this one, which has not voted yet
-		err = <-fatal
+	if err = s.peers.Meet(ctx); len(s.fatal) > 0 { // a member has refused this one, which has not voted yet
+		err = <-s.fatal
 	}
 	if err == nil {
-		node, err = cluster.Start(o.nodeConfig(m, logger, s.peers, fatal))
+		node, err = cluster.Start(s.nodeConfig())
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.closePeers())
@@ -240,7 +262,11 @@ func (s *services) tableSize() gate.Size {
 	return view.Size()
 }
 
-func (s *services) newAPI(o *options, m memberAPI, logger hclog.Logger) (*httpapi.Server, error) {
+// requiresTokens reports whether clients need tokens even before the cluster has a user.
+func (s *services) requiresTokens() bool { return s.member.identity.Closed || s.program.isExposed() }
+
+func (s *services) newAPI(socketPath string) (*httpapi.Server, error) {
+	o, m := s.program.options, s.member
 	connections, err := maxConnections()
 	if err != nil {
 		return nil, fmt.Errorf("read the limit of open files: %w", err)
@@ -248,13 +274,13 @@ func (s *services) newAPI(o *options, m memberAPI, logger hclog.Logger) (*httpap
 	config := httpapi.DefaultConfig()
 	config.Node = s.node
 	config.NodeName = memberid.Name(m.identity.ID)
-	config.ClusterID, config.Version, config.Restart = m.identity.Cluster, version, o.restart
+	config.ClusterID, config.Version, config.Restart = m.identity.Cluster, version, s.restart
 	config.Hosts = o.hosts
-	config.Socket, config.Membership = o.socket, m
-	config.RequireToken, config.OwnAuthority = o.node.Closed, o.speaksTLS() && o.certificate == nil
+	config.Socket, config.Membership = socketPath, memberAPI{m, s.peers}
+	config.RequireToken, config.OwnAuthority = s.requiresTokens(), o.speaksTLS() && o.certificate == nil
 	config.Proxies = o.proxyNetworks
 	config.MaxConnections = connections
-	config.Logger = logger.Named("http")
+	config.Logger = s.logger.Named("http")
 	config.ClientURL, config.Registry = o.node.ClientURL, s.registry
 	config.Activity = func() api.Activity { return s.recorder.Activity(s.tableSize()) }
 	s.registry.MustRegister(
@@ -278,40 +304,47 @@ func (o *options) peerConfig(logger hclog.Logger) peer.Config {
 }
 
 // memberConfig returns what the peer port of a member needs.
-func (o *options) memberConfig(m *member, logger hclog.Logger, fatal chan<- error) peer.Config {
-	config := o.peerConfig(logger)
+func (s *services) memberConfig() peer.Config {
+	o, m := s.program.options, s.member
+	config := o.peerConfig(s.logger)
 	config.ID, config.ClusterID = m.identity.ID, m.identity.Cluster
 	config.Keys, config.Book = m.keys.Load, m.book
 	config.HasBegun = func() bool {
-		identity, err := raftstore.ReadIdentity(o.node.DataDir)
+		identity, err := datadir.ReadIdentity(o.node.DataDir)
 		return err != nil || identity == nil || identity.HasBegun()
 	}
-	config.OnRemoved = func(err error) { giveUp(fatal, err) }
+	config.OnRemoved = s.giveUp
 	return config
 }
 
 // giveUp ends the process because of err. The first reason is enough.
-func giveUp(fatal chan<- error, err error) {
+func (s *services) giveUp(err error) {
 	select {
-	case fatal <- err:
+	case s.fatal <- err:
 	default:
 	}
 }
 
-func (o *options) nodeConfig(m *member, logger hclog.Logger, peers *peer.Peer, fatal chan<- error) cluster.Config {
+func (s *services) nodeConfig() cluster.Config {
+	o, m := s.program.options, s.member
 	config := o.node
+	config.DataDirLock, config.Closed = s.program.dataDirLock, s.requiresTokens()
+	config.Memory, config.Observer = s.memory.left, s.recorder
+	if s.audit != nil {
+		config.OnApply = func(a *fsm.Applied) { s.audit.Append(auditRecords(a)) }
+	}
 	config.ID, config.ClusterID = m.identity.ID, m.identity.Cluster
 	if m.identity.Founder {
 		config.Voters = []string{m.identity.ID}
 	}
 	config.JoinNonce, config.KnownMembers = m.identity.Nonce, m.others
 	config.Version = version
-	config.Transport = peers.RaftTransport()
-	config.Link = peers
+	config.Transport = s.peers.RaftTransport()
+	config.Link = s.peers
 	config.Reader = cluster.Reader(httpapi.NewReader(config.Clock))
 	config.Timing = config.Timing.Scale(o.timingMultiplier)
-	config.Logger = logger
-	config.OnFatal = func(err error) { giveUp(fatal, err) }
+	config.Logger = s.logger
+	config.OnFatal = s.giveUp
 	return config
 }
 

@@ -18,7 +18,7 @@ type upkeep struct {
 	manager *sdnotify.Notifier
 	// hangups has a SIGHUP for each time that the files must be read anew.
 	hangups <-chan os.Signal
-	// reload reads files anew. A function that returns an error goes on with what it had.
+	// reload reads other files than the certificate anew. A function that returns an error goes on with what it had.
 	reload []func() error
 	// certificate is nil if the client port has none.
 	certificate *certificateFiles
@@ -42,7 +42,6 @@ func (u *upkeep) start() (stop func()) {
 func (u *upkeep) begin() (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var loops sync.WaitGroup
-	loops.Go(func() { u.reloadOnHangup(ctx) })
 	if interval := u.manager.WatchdogInterval(); interval > 0 {
 		loops.Go(func() { u.feedWatchdog(ctx, interval/2) })
 	}
@@ -50,8 +49,10 @@ func (u *upkeep) begin() (end func()) {
 		loops.Go(func() { u.sample(ctx) })
 	}
 	if u.certificate != nil {
+		u.reload = append(u.reload, u.certificate.reload)
 		loops.Go(func() { u.watchExpiry(ctx) })
 	}
+	loops.Go(func() { u.reloadOnHangup(ctx) })
 	u.tell(u.manager.Send(sdnotify.Ready))
 	return func() {
 		cancel()

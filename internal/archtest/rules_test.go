@@ -49,16 +49,17 @@ var layers = map[string]layer{
 		never:   append([]string{"net/http", "encoding/json", "log", "log/slog", "os"}, nondeterminism...),
 	},
 	"cluster": {
-		inside:  []string{"cluster/parallelwrite", "cluster/quiesce", "cluster/raftstore", "cluster/readindex", "cluster/timekeeper", "fsm", "fsm/access", "fsm/membership", "gate", coalesce, memberid, waitgroup},
+		inside:  []string{"cluster/datadir", "cluster/parallelwrite", "cluster/quiesce", "cluster/raftstore", "cluster/readindex", "cluster/timekeeper", "fsm", "fsm/access", "fsm/membership", "gate", coalesce, memberid, waitgroup},
 		outside: []string{raft, hclog},
 		never:   []string{"net/http", "log", "log/slog"},
 	},
 	"cluster/parallelwrite": {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/raftstore": {
-		inside:  []string{atomicfile},
+		inside:  []string{"cluster/datadir", atomicfile},
 		outside: []string{raft, "github.com/hashicorp/raft-boltdb/v2", "github.com/hashicorp/raft-wal", "go.etcd.io/bbolt", hclog, xsys},
 		never:   []string{"net", "log", "log/slog"},
 	},
+	"cluster/datadir":    {inside: []string{atomicfile}, outside: []string{hclog, xsys}, never: []string{"net", "log", "log/slog"}},
 	"cluster/quiesce":    {inside: []string{coalesce}, outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/readindex":  {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
@@ -93,7 +94,7 @@ var layers = map[string]layer{
 		never:   []string{"log"},
 	},
 	"cmd/lockd": {
-		inside: []string{"api", "client", "cluster", "cluster/raftstore", "fsm", "fsm/access", "fsm/membership", "gate",
+		inside: []string{"api", "client", "cluster", "cluster/datadir", "cluster/raftstore", "fsm", "fsm/access", "fsm/membership", "gate",
 			"internal/auditlog", "internal/buildinfo", "internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi",
 			"transport/peer", "transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
 			backup, clusterid, clusterkey, memberid, socket, waitgroup},

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"lockd/api"
-	"lockd/cluster/raftstore"
+	"lockd/cluster/datadir"
 	"lockd/test/real"
 )
 
@@ -44,7 +44,7 @@ func isEmpty(t *testing.T, n *real.Node) bool {
 // clusterOf returns the id of the cluster that the node's directory belongs to, or "".
 func clusterOf(t *testing.T, n *real.Node) string {
 	t.Helper()
-	identity, err := raftstore.ReadIdentity(n.Dir)
+	identity, err := datadir.ReadIdentity(n.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}

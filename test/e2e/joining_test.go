@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/cluster/raftstore"
+	"lockd/cluster/datadir"
 	"lockd/gate"
 	"lockd/internal/clusterkey"
 	"lockd/test/real"
@@ -44,7 +44,7 @@ func newOperator(t *testing.T) *operator {
 
 func (o *operator) launch(n *real.Node) {
 	n.Command, n.Prefix, n.Args = "", nil, []string{"--initial-cluster=", "--cluster-key=", "--peer-advertise=" + n.PeerAddr}
-	if identity, err := raftstore.ReadIdentity(n.Dir); err != nil || identity == nil || !identity.HasLog {
+	if identity, err := datadir.ReadIdentity(n.Dir); err != nil || identity == nil || !identity.HasLog {
 		n.Command, n.Args = o.commands[n][0], append(n.Args, o.commands[n][1:]...)
 	}
 	if n == o.victim {

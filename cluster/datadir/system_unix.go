@@ -1,6 +1,6 @@
 //go:build linux || darwin || freebsd
 
-package raftstore
+package datadir
 
 import (
 	"errors"
