@@ -1,6 +1,9 @@
 package httpapi
 
-import "sync"
+import (
+	"slices"
+	"sync"
+)
 
 // backlog counts the bytes of one client's requests that a node has read from streams and has not
 // answered. The node then decodes messages only as fast as the cluster applies their commands,
@@ -8,8 +11,8 @@ import "sync"
 type backlog struct {
 	mu    sync.Mutex
 	bytes int
-	// shrunk is closed when bytes falls. It is nil unless a stream waits.
-	shrunk chan struct{}
+	// waiting are the streams whose next message has no room yet, the oldest first.
+	waiting []*streamBacklog
 }
 
 // streamBacklog is one stream's part of a backlog.
@@ -18,24 +21,26 @@ type streamBacklog struct {
 	// client.mu guards these.
 	bytes  int
 	closed bool
+	// While the stream waits, wanted is the size of its message. admitted is closed when the wait ends.
+	wanted   int
+	admitted chan struct{}
 }
 
-// reserve waits until there is room for a message of that size, and adds it. A stream with few
-// requests always has room, so that its keepalives do not wait for the client's other streams.
+// reserve waits until there is room for a message of that size, and adds it. Streams wait in line,
+// except within reservedBacklogBytes, so that keepalives need not wait for the client's other streams.
+// The wait ends because the node answers or fails every request in time.
 func (s *streamBacklog) reserve(size int) {
 	b := s.client
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	for b.bytes >= maxBacklogBytes && s.bytes+size > reservedBacklogBytes {
-		if b.shrunk == nil {
-			b.shrunk = make(chan struct{})
-		}
-		shrunk := b.shrunk
+	if b.bytes < maxBacklogBytes || s.bytes+size <= reservedBacklogBytes {
+		s.addLocked(size)
 		b.mu.Unlock()
-		<-shrunk
-		b.mu.Lock()
+		return
 	}
-	s.addLocked(size)
+	admitted := make(chan struct{})
+	s.wanted, s.admitted, b.waiting = size, admitted, append(b.waiting, s)
+	b.mu.Unlock()
+	<-admitted
 }
 
 // add counts size more bytes, or fewer if size is negative. It does not wait.
@@ -60,9 +65,12 @@ func (s *streamBacklog) addLocked(size int) {
 	b := s.client
 	b.bytes += size
 	s.bytes += size
-	if size < 0 && b.shrunk != nil {
-		close(b.shrunk)
-		b.shrunk = nil
+	for len(b.waiting) > 0 && b.bytes < maxBacklogBytes {
+		next := b.waiting[0]
+		b.waiting = slices.Delete(b.waiting, 0, 1)
+		b.bytes += next.wanted
+		next.bytes += next.wanted
+		close(next.admitted)
 	}
 }
 

@@ -13,15 +13,17 @@ func TestTheStreamsOfAClientShareOneBacklog(t *testing.T) {
 		for s.turns.indexOf(other) == s.turns.indexOf(busy) {
 			other += "0"
 		}
+		var streams []*streamBacklog
 		read := func(client string, size int) *atomic.Bool {
 			done, stream := new(atomic.Bool), s.backlogOf(client)
+			streams = append(streams, &stream)
 			go func() { stream.reserve(size); done.Store(true) }()
 			synctest.Wait()
 			return done
 		}
 		first := s.backlogOf(busy)
 		first.reserve(maxBacklogBytes)
-		second := read(busy, maxBacklogBytes)
+		second, third := read(busy, maxBacklogBytes), read(busy, maxBacklogBytes)
 		if second.Load() {
 			t.Error("a second stream has doubled the client's backlog")
 		}
@@ -33,10 +35,13 @@ func TestTheStreamsOfAClientShareOneBacklog(t *testing.T) {
 				t.Errorf("%q waits for another client", client)
 			}
 		}
-		first.add(-maxBacklogBytes / 2)
 		first.close()
-		if synctest.Wait(); !second.Load() {
-			t.Error("the second stream still waits after the answers")
+		if synctest.Wait(); !second.Load() || third.Load() {
+			t.Errorf("with room for one: the second stream reads: %v, the third: %v", second.Load(), third.Load())
+		}
+		streams[0].add(-maxBacklogBytes)
+		if synctest.Wait(); !third.Load() {
+			t.Error("the third stream still waits after the answers")
 		}
 	})
 }

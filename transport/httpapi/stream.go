@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
@@ -113,8 +112,6 @@ type connection struct {
 	writing chan struct{}
 	// backlog has the bodies of the requests in the state running.
 	backlog streamBacklog
-	// isCut says that a message could not be written.
-	isCut atomic.Bool
 
 	mu sync.Mutex
 	// inFlight counts the requests in the state running.
@@ -235,13 +232,13 @@ func (c *connection) read() {
 }
 
 // handleInTurn delays a message while the client does not read its answers, or while its backlog is
-// full. It drops the message if the connection was cut meanwhile.
+// full. It drops the message if the stream is ending.
 func (c *connection) handleInTurn(message []byte) (err error) {
 	c.writing <- struct{}{}
 	<-c.writing
 	c.backlog.reserve(len(message))
 	defer c.backlog.add(-len(message)) // admit has added each request by then
-	if !c.isCut.Load() {
+	if !c.isClosing() {
 		c.s.turns.take(c.who.account, func() { err = c.handleMessage(message) })
 	}
 	return err
@@ -255,6 +252,12 @@ func (c *connection) close(code websocket.StatusCode, reason string) {
 		c.closing = &closeFrame{code, reason}
 	}
 	c.wakeWriter()
+}
+
+func (c *connection) isClosing() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.closing != nil
 }
 
 func (c *connection) wakeWriter() {
@@ -585,7 +588,7 @@ func (c *connection) send(m *messageWriter) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), streamWriteTimeout)
 	defer cancel()
 	if c.conn.Write(ctx, websocket.MessageText, m.buf.Bytes()) != nil {
-		c.isCut.Store(true)
+		c.close(0, "")
 		c.conn.CloseNow() // megabytes of requests may have arrived, which the reader must not begin
 		return false
 	}
