@@ -151,7 +151,7 @@ func TestStaleReportsTheAgeOfTheTable(t *testing.T) {
 		time.Sleep(time.Second)
 		for _, n := range c.nodes {
 			view, _, age, known := n.Stale()
-			if !known || age > 100*time.Millisecond {
+			if !known || age > 150*time.Millisecond { // an idle leader sends every 125 ms
 				t.Errorf("%s: age %s, known %t", n.config.ID, age, known)
 			}
 			if got := view.Lock(key("k")).Holders; len(got) != 1 {
