@@ -144,7 +144,7 @@ func (s *stream) send(n int, request func(i int) request) (accepted int) {
 
 // flush sends the requests that were added to the message.
 func (s *stream) flush() {
-	if s.message.Len() > 0 {
+	if s.conn != nil && s.message.Len() > 0 {
 		// An error means that the node has ended the stream.
 		_ = s.conn.Write(s.ctx, websocket.MessageText, []byte(s.message.String()+"]"))
 		s.message.Reset()

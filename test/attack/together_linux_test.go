@@ -1,0 +1,111 @@
+package attack
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"lockd/test/real"
+)
+
+// Several attacks run at the same time, while operators and machines do their worst. Ordinary clients
+// may be slow then, but they keep their sessions and their locks.
+func TestEverythingAtOnce(t *testing.T) {
+	if os.Getenv("LOCKD_ATTACK") != "all" {
+		t.Skip("run 'make attack' for this test")
+	}
+	x := &trial{flags: []string{"--snapshot-entries=500", "--snapshot-interval=1s"}}
+	c := x.cluster(t)
+	c.StartAll()
+	o := startOrdinary(c.Nodes)
+	defer o.stop()
+	c.Await(startTime, "the ordinary clients work", func() bool { return o.cycles() > startCycles })
+	status, token := acquireKept(t, c, "owner")
+	if status != http.StatusOK || token == 0 {
+		t.Fatalf("status %d, token %d", status, token)
+	}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	var hostile sync.WaitGroup
+	defer func() { cancel(); hostile.Wait() }()
+	for _, attack := range chosen("peer-noise,many-lists,unread-refusals,stored-refusals,million-sessions,many-statuses,unread-http1") {
+		a := &attacker{ctx: ctx, nodes: c.Nodes, http: newHTTP(attackerAddr), ordinary: o}
+		hostile.Go(func() {
+			attack.run(a) // its own verdict assumes healthy nodes
+			a.running.Wait()
+			a.http.CloseIdleConnections()
+		})
+	}
+	hostile.Go(func() {
+		for wait(ctx, cycleEvery) {
+			releaseFromAWebPage(ctx, c)
+		}
+	})
+	wait(ctx, 2*time.Second) // until the attacks have made their preparations
+	mistreat(t, c)
+	cancel()
+	hostile.Wait()
+	wait(t.Context(), aftermath)
+	o.stop()
+	if o.lost > 0 {
+		t.Errorf("%d sessions were lost", o.lost)
+	}
+
+	r := &result{name: "everything at once"}
+	r.restartAll(t, c, x)
+	r.check(t, maxP99)
+	if status, _ := acquireKept(t, c, "thief"); status != http.StatusConflict {
+		t.Errorf("another run got status %d for the lock", status)
+	}
+	if _, now := acquireKept(t, c, "owner"); now != token {
+		t.Errorf("the owner has token %d, and had %d", now, token)
+	}
+}
+
+// mistreat harms one node after the other, and leaves all of them running.
+func mistreat(t *testing.T, c *real.Cluster) {
+	image := c.Followers()[0].Copy("image")
+	for _, n := range c.Nodes {
+		n.Signal(syscall.SIGHUP)
+	}
+	paused := c.Leader() // its clock jumps, as in a virtual machine that was suspended
+	paused.Signal(syscall.SIGSTOP)
+	wait(t.Context(), time.Second)
+	paused.Signal(syscall.SIGCONT)
+	c.AwaitReady(c.Nodes...)
+
+	image.Launch()
+	c.Await(restartTime, "the old copy ends", func() bool { return !image.Running() && image.Said("this member runs elsewhere") })
+
+	full := c.Leader()
+	if err := unix.Prlimit(full.PID(), unix.RLIMIT_FSIZE, &unix.Rlimit{}, nil); err != nil {
+		t.Fatal(err)
+	}
+	c.Await(restartTime, "the leader that cannot write ends", func() bool { return !full.Running() })
+	full.Start()
+	c.AwaitReady(c.Nodes...)
+}
+
+func acquireKept(t *testing.T, c *real.Cluster, run string) (status int, token uint64) {
+	status, answer := send(t.Context(), c.HTTP, http.MethodPost, c.Nodes[0].URL+"/v1/keys/acquire", `{"key":"kept","run_id":"`+run+`"}`)
+	var grant struct{ Token uint64 }
+	_ = json.Unmarshal(answer, &grant) // a refusal has no token
+	return status, grant.Token
+}
+
+// releaseFromAWebPage sends what a page can send after DNS rebinding.
+func releaseFromAWebPage(ctx context.Context, c *real.Cluster) {
+	r, _ := http.NewRequestWithContext(ctx, http.MethodPost, c.Nodes[0].URL+"/v1/keys/release", strings.NewReader(`{"key":"kept","run_id":"owner"}`))
+	r.Host, r.Header = "evil.example", http.Header{"Origin": {"http://evil.example"}, "Content-Type": {"application/json"}}
+	if response, err := c.HTTP.Do(r); err == nil {
+		_ = response.Body.Close()
+	}
+}
