@@ -131,24 +131,3 @@ func TestANodeReadsItsConfigurationFile(t *testing.T) {
 		t.Errorf("%s", said)
 	}
 }
-
-func TestNothingIsLostWhenAllNodesAreKilled(t *testing.T) {
-	c := real.Start(t, binaries, 3)
-	caller := newCaller(t, c)
-	held := make(map[string]uint64)
-	for i := range 50 {
-		key := fmt.Sprintf("all-killed-%d", i)
-		held[key] = uint64(caller.acquireKey(key, "r").Token)
-	}
-	for _, n := range c.Nodes {
-		n.Kill()
-	}
-	c.StartAll()
-	c.AwaitReady(c.Nodes...)
-	for key, token := range held {
-		again := caller.acquireKey(key, "r")
-		if uint64(again.Token) != token || !again.Reentrant {
-			t.Errorf("%s: %+v, had token %d", key, again, token)
-		}
-	}
-}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -71,14 +70,6 @@ type holding struct {
 	err   *bytes.Buffer
 }
 
-// hold starts "lockctl run" and waits for the first line of its command.
-func (k *tool) hold(args ...string) *holding {
-	k.tb.Helper()
-	h := start(k.tb, k.command(append([]string{"run"}, args...)...))
-	h.awaitLine(k.tb)
-	return h
-}
-
 // start starts a program that writes a line when it holds its lock.
 func start(tb testing.TB, cmd *exec.Cmd) *holding {
 	tb.Helper()
@@ -118,13 +109,6 @@ func (h *holding) end() int {
 	_ = h.in.Close()                    // fails if the program has ended
 	_, _ = io.Copy(io.Discard, h.lines) // the last writer closes the pipe
 	return exit(h.cmd)
-}
-
-func (h *holding) signal(tb testing.TB, s syscall.Signal) {
-	tb.Helper()
-	if err := h.cmd.Process.Signal(s); err != nil {
-		tb.Fatal(err)
-	}
 }
 
 func parsed[T any](tb testing.TB, text string) T {
