@@ -41,8 +41,9 @@ const (
 	// MaxWaiting bounds the queued requests whose late answers a node waits for.
 	MaxWaiting = 262_144
 	// MaxResumes bounds the requests that are resumed at the same time after the loss
-	// of a leader.
-	MaxResumes = 512
+	// of a leader, and maxClientResumes those of one client.
+	MaxResumes       = 512
+	maxClientResumes = MaxResumes / 2
 
 	// MaxConfirmations bounds the reads and keepalives that wait until leadership is
 	// confirmed.

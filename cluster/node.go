@@ -68,6 +68,7 @@ type Node struct {
 	batcher    *batcher
 	forwarded  forwardedBatches
 	waiters    waiters
+	resumes    resumeQueues
 	keepalives keepaliveSender
 	tables     tables
 	// resuming has a token for each request that is being resumed, serving one for each

@@ -2,12 +2,10 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
 
-	"lockd/fsm"
 	"lockd/gate"
 )
 
@@ -158,6 +156,8 @@ type waiter struct {
 	cmd  *gate.Command
 	// done receives the one late reply. It must not block.
 	done func(Reply)
+	// client is as in WithClient. start sets it.
+	client string
 
 	mu           sync.Mutex
 	ended        bool
@@ -210,6 +210,7 @@ func (n *Node) closeWaiters() {
 
 // start begins the wait. The end of ctx ends it.
 func (w *waiter) start(ctx context.Context, waits *waitRegistry) {
+	w.client = ClientOf(ctx)
 	w.mu.Lock()
 	if !w.ended {
 		w.stopWatching = context.AfterFunc(ctx, w.close)
@@ -257,7 +258,7 @@ func (w *waiter) register(waits *waitRegistry) {
 // lost, it resumes the request at the next leader.
 func (w *waiter) requestEnded(a lateResult) {
 	if a.result == nil {
-		w.node.spawn(w.resume)
+		w.node.resumeInTurn(w)
 		return
 	}
 	w.finish(Reply{Result: a.result, Index: a.index})
@@ -301,43 +302,4 @@ func (w *waiter) end() bool {
 	defer w.node.waiters.mu.Unlock()
 	delete(w.node.waiters.all, w)
 	return true
-}
-
-// resume sends the request to the next leader until there is an answer. The command
-// joins the request, or returns how it ended, and never takes the names again. So it can
-// be repeated whatever happened to an earlier attempt.
-func (w *waiter) resume() {
-	n := w.node
-	select {
-	case n.resuming <- struct{}{}:
-		defer func() { <-n.resuming }()
-	case <-n.stop:
-		return
-	}
-	w.mu.Lock()
-	resumed, acquire := *w.cmd, *w.cmd.Op.(*gate.Acquire)
-	acquire.Resume = w.request
-	w.mu.Unlock()
-	resumed.Op = &acquire
-	command := fsm.AppendCommand(nil, &resumed)
-	for !w.hasEnded() {
-		changed := n.leaderChanged.changed()
-		a, err := n.proposeWithRetry(context.Background(), &resumed, command, nil)
-		switch {
-		case err == nil && a.isQueued():
-			w.mu.Lock()
-			w.request, w.session = a.result.Request, a.result.Session
-			w.mu.Unlock()
-			w.register(a.waits)
-			return
-		case err == nil:
-			w.finish(Reply{Result: a.result, Index: a.index})
-			return
-		case errors.Is(err, ErrShuttingDown):
-			return
-		}
-		if n.pause(context.Background(), changed) != nil {
-			return
-		}
-	}
 }

@@ -86,6 +86,7 @@ func (r *result) check(t *testing.T, maxP99 time.Duration) {
 func (r *result) try(t *testing.T, x *trial) {
 	t.Helper()
 	r.step = "start"
+	syscall.Sync() // the disk would otherwise stall in this trial for the files that the last one has deleted
 	c := x.cluster(t)
 	c.StartAll()
 	watches := x.watch(c)

@@ -34,6 +34,10 @@ var workAttacks = []attack{
 		what: "a tree lock with 99 000 requests below it is released",
 	},
 	{
+		name: "resumed-waiters", run: resumedWaiters,
+		what: "the leader changes while 99 000 requests wait",
+	},
+	{
 		name: "tree-comes-and-goes", run: treeComesAndGoes,
 		what: "a request for a tree with 20 000 locked and awaited references joins the queue and leaves it, 2 000 times",
 	},
@@ -139,7 +143,7 @@ func expireSession(a *attacker) string {
 	return ""
 }
 
-func releaseTree(a *attacker) string {
+func waitBelowATree(a *attacker) {
 	const waiters = 99_000
 	session := a.session("10m")
 	a.ask(0, post("/v1/locks/acquire", `{"run_id":"attacker","session":%q,"ref":"tree","scope":"tree"}`, session))
@@ -148,6 +152,18 @@ func releaseTree(a *attacker) string {
 			return post("/v1/locks/acquire", `{"run_id":"waiter-%d-%d","session":%q,"ref":"tree/%[1]d/%[2]d","wait":"10m"}`, node, i, session)
 		})
 	}
+}
+
+func resumedWaiters(a *attacker) string {
+	waitBelowATree(a)
+	a.strike()
+	a.ask(0, post("/v1/leader/transfer", `{}`))
+	wait(a.ctx, 15*time.Second)
+	return ""
+}
+
+func releaseTree(a *attacker) string {
+	waitBelowATree(a)
 	a.strike()
 	a.ask(0, post("/v1/locks/release", `{"run_id":"attacker","ref":"tree"}`))
 	return ""
