@@ -114,7 +114,7 @@ func (b *bench) measureRestart(ctx context.Context, held int) error {
 	if err != nil {
 		return err
 	}
-	b.line(fmt.Sprintf("%d held, measureRestart", held),
+	b.line(fmt.Sprintf("%d held, restart", held),
 		report.Of("until ready s", measure.Median, took.Seconds()),
 		report.Of("all bytes/lock then", measure.Median, float64(after[follower])/float64(held)))
 	return nil

@@ -35,7 +35,7 @@ func All() []Workload {
 		{"W6", "expiry: a holder with a session vanishes; until the next client has the lock", expiry},
 		{"W7", "leader killed with SIGKILL under load: until the first client, and until all clients, acquire again", leaderKill},
 		{"W8", "sessions: many live sessions are renewed through followers", sessions},
-		{"W9", "large table: memory, cost of a cycle, delay by snapshots, and measureRestart with many held locks", largeTable},
+		{"W9", "large table: memory, cost of a cycle, delay by snapshots, and restart with many held locks", largeTable},
 	}
 }
 

@@ -83,7 +83,7 @@ func TestWorkloadsMeasureWhatHappens(t *testing.T) {
 		{"W9", "20000 held, snapshots", "max ms", 6},
 		{"W9", "20000 held, snapshots", "snapshots", 3},
 		{"W9", "20000 held, snapshots", "longest snapshot s", 0.51},
-		{"W9", "20000 held, measureRestart", "until ready s", 1.5},
+		{"W9", "20000 held, restart", "until ready s", 1.5},
 	} {
 		found, err := run(t, newFake(faults{}), c.workload)
 		if err != nil {
