@@ -215,12 +215,17 @@ func (w *waiter) start(ctx context.Context, waits *waitRegistry) {
 	if !w.ended {
 		w.stopWatching = context.AfterFunc(ctx, w.close)
 		if a, ok := w.cmd.Op.(*gate.Acquire); ok && a.TTL > 0 {
-			w.renewal = time.AfterFunc(a.TTL/3, func() { w.renewSession(a.TTL / 3) })
+			pause := RenewalPause(a.TTL)
+			w.renewal = time.AfterFunc(pause, func() { w.renewSession(pause) })
 		}
 	}
 	w.mu.Unlock()
 	w.register(waits)
 }
+
+// RenewalPause returns how often a node renews the private session of a request that waits with that TTL.
+// Each renewal costs as much as a keepalive, so the caller of Do must limit such requests.
+func RenewalPause(ttl time.Duration) time.Duration { return ttl / 3 }
 
 // renewSession renews the private session and schedules the next renewal.
 func (w *waiter) renewSession(pause time.Duration) {

@@ -23,6 +23,7 @@ const (
 	atomicfile = "internal/atomicfile"
 	backup     = "internal/backup"
 	coalesce   = "internal/coalesce"
+	turns      = "internal/turns"
 	clusterid  = "internal/clusterid"
 	clusterkey = "internal/clusterkey"
 	memberid   = "internal/memberid"
@@ -64,13 +65,13 @@ var layers = map[string]layer{
 	"cluster/readindex":  {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
 	"transport/peer": {
-		inside:  []string{"cluster", atomicfile, clusterid, clusterkey, coalesce, memberid, waitgroup},
+		inside:  []string{"cluster", atomicfile, clusterid, clusterkey, coalesce, memberid, turns, waitgroup},
 		outside: []string{raft, hclog, xsys},
 		never:   []string{"net/http", "log", "log/slog"},
 	},
 	"transport/httpapi": {
-		inside:  []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken, waitgroup},
-		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket"},
+		inside:  []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, turns, usertoken, waitgroup},
+		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket", "golang.org/x/sync/semaphore"},
 		never:   []string{"log/slog"},
 	},
 	"transport/httpapi/httpapitest": {

@@ -4,22 +4,30 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
+
+	"lockd/api"
 )
 
 // These attacks use up connections, or what a node keeps for each of them.
 var connectionAttacks = []attack{
 	{
-		name: "handshakes", typical: true, tls: true, run: handshakes,
+		name: "handshakes", typical: true, tls: true, run: func(a *attacker) string { return handshakes(a, a.clientAddr(0)) },
 		what: "200 connections at a time begin a TLS handshake and end",
+	},
+	{
+		name: "peer-handshakes", run: func(a *attacker) string { return handshakes(a, a.nodes[0].PeerAddr) },
+		what: "200 connections to the peer port at a time begin a TLS handshake and end",
 	},
 	{
 		name: "idle-connections", typical: true, short: true, run: idleConnections,
@@ -55,6 +63,30 @@ var connectionAttacks = []attack{
 		what: "500 streams to a node with 96 MB send 250 KB of a message each, and never its end",
 	},
 	{
+		name: "pipelined-commands", run: func(a *attacker) string { return pipelined(a, post("/v1/keys/release", `{"key":"k","run_id":"r"}`)) },
+		what: "2 000 connections send commands without waiting for the answers",
+	},
+	{
+		name: "pipelined-tries", run: func(a *attacker) string { return pipelined(a, post("/v1/keys/acquire", `{"key":"k","run_id":"r"}`)) },
+		what: "2 000 connections try a lock that is taken, without waiting for the answers",
+	},
+	{
+		name: "pipelined-pages", run: func(a *attacker) string { return pipelined(a, get("/v1/openapi.yaml")) },
+		what: "2 000 connections ask for the description of the API, without waiting for the answers",
+	},
+	{
+		name: "pipelined-errors", run: func(a *attacker) string { return pipelined(a, get("/nowhere")) },
+		what: "2 000 connections ask for a path that does not exist, without waiting for the answers",
+	},
+	{
+		name: "busy-http2", run: busyHTTP2, tls: true,
+		what: "50 HTTP/2 connections ask for the description of the API, 100 times at once",
+	},
+	{
+		name: "pings", run: pings,
+		what: "400 streams send pings without waiting for the answers",
+	},
+	{
 		name: "half-closed", typical: true, short: true, run: halfClosed,
 		what: "a client closes its sending direction while its acquire waits",
 	},
@@ -74,6 +106,25 @@ func (a *attacker) open(addr string, n int, text string) (conns []*net.TCPConn) 
 	}
 	writeAll(conns, text)
 	return conns
+}
+
+// flood sends text again and again on n connections to a node, and throws the answers away.
+func (a *attacker) flood(node, n int, text string) {
+	for range n {
+		if conn := a.dialAddr(a.clientAddr(node)); conn != nil {
+			a.repeat(conn, text)
+		}
+	}
+}
+
+// repeat sends text again and again, and throws the answers away.
+func (a *attacker) repeat(conn net.Conn, text string) {
+	a.running.Go(func() { _, _ = io.Copy(io.Discard, conn) })
+	a.running.Go(func() {
+		for err := error(nil); err == nil; {
+			_, err = io.WriteString(conn, text)
+		}
+	})
 }
 
 // writeAll sends text on all connections. It passes over those that the node has closed.
@@ -287,7 +338,7 @@ func unfinishedMessages(a *attacker) string {
 }
 
 // handshakes replays one ClientHello. That costs the attacker nothing, and the node a key exchange and a signature.
-func handshakes(a *attacker) string {
+func handshakes(a *attacker, addr string) string {
 	near, far := net.Pipe()
 	a.running.Go(func() { _ = tls.Client(near, &tls.Config{InsecureSkipVerify: true}).Handshake() })
 	hello := make([]byte, 16<<10)
@@ -297,7 +348,7 @@ func handshakes(a *attacker) string {
 	for range 200 {
 		a.running.Go(func() {
 			for range 100 {
-				conn := a.dialAddr(strings.TrimPrefix(a.nodes[0].URL, "https://"))
+				conn := a.dialAddr(addr)
 				if conn == nil {
 					return
 				}
@@ -308,5 +359,63 @@ func handshakes(a *attacker) string {
 		})
 	}
 	wait(a.ctx, 10*time.Second)
+	return ""
+}
+
+func pipelined(a *attacker, r request) string {
+	a.ask(0, post("/v1/keys/acquire", `{"key":"k","run_id":"holder"}`))
+	a.flood(0, 2000, strings.Repeat(raw(r), 50))
+	wait(a.ctx, 10*time.Second)
+	return ""
+}
+
+func pings(a *attacker) string {
+	const upgrade = "GET /v1/stream HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
+		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
+	const ping = "\x89\x80\x00\x00\x00\x00" // RFC 6455, section 5.5.2
+	for _, conn := range a.open(a.clientAddr(0), 400, upgrade) {
+		if status, _ := bufio.NewReader(conn).ReadString('\n'); !strings.Contains(status, "101") {
+			return "this attack is blind: " + status
+		}
+		a.repeat(conn, strings.Repeat(ping, 1000))
+	}
+	wait(a.ctx, 10*time.Second)
+	return ""
+}
+
+// busyHTTP2 writes the frames itself (RFC 9113). Go's client would keep the ordinary clients of this process waiting.
+func busyHTTP2(a *attacker) string {
+	frame := func(kind, flags byte, stream uint32, payload string) string {
+		return string(binary.BigEndian.AppendUint32([]byte{0, 0, byte(len(payload)), kind, flags}, stream)) + payload
+	}
+	const headers, settings, windowUpdate, endBoth = 1, 4, 8, 5
+	const request = "\x82\x87\x01\x01a\x04\x10/v1/openapi.yaml" // GET, https, authority and path (RFC 7541)
+	greeting := "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(settings, 0, 0, "\x00\x04\x7f\xff\xff\xff") + frame(settings, 1, 0, "") +
+		frame(windowUpdate, 0, 0, "\x7f\x00\x00\x00")
+	var received atomic.Int64
+	for range 50 {
+		plain := a.dialAddr(a.clientAddr(0))
+		if plain == nil {
+			continue
+		}
+		conn := tls.Client(plain, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}})
+		a.running.Go(func() {
+			for text, id := greeting, uint32(1); ; text = "" {
+				for range 100 {
+					text, id = text+frame(headers, endBoth, id, request), id+2
+				}
+				if _, err := io.WriteString(conn, text); err != nil {
+					return
+				}
+				for range 100 {
+					n, _ := io.CopyN(io.Discard, conn, int64(len(api.OpenAPI())))
+					received.Add(n)
+				}
+			}
+		})
+	}
+	if wait(a.ctx, 10*time.Second); received.Load() < 1<<20 {
+		return "this attack is blind"
+	}
 	return ""
 }

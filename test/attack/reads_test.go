@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/coder/websocket"
 )
 
 // These attacks ask for long answers, or for answers that take long to find.
@@ -38,6 +40,33 @@ var readAttacks = []attack{
 	{
 		name: "many-keepalives", run: manyKeepalives,
 		what: "messages with 60 keepalives of 1 000 sessions each, for 10 seconds",
+	},
+	{
+		name: "keepalive-connections", run: keepaliveConnections,
+		what: "1 000 connections to a follower keep 1 000 sessions alive, again and again",
+	},
+	{
+		name: "bodiless-reads", run: func(a *attacker) string { return manyStreams(a, get("/v1/history?key=k")) },
+		what: "400 streams ask 4 000 times for a history, and an operator checks a token",
+	},
+	{
+		name: "bodiless-lists", run: func(a *attacker) string { return manyStreams(a, get("/v1/keys")) },
+		what: "400 streams ask 4 000 times for a list, and an operator checks a token",
+	},
+	{
+		name: "bodiless-commands", run: func(a *attacker) string { return manyStreams(a, request{http.MethodDelete, "/v1/runs/r", ""}) },
+		what: "400 streams release a run 4 000 times, and an operator checks a token",
+	},
+	{
+		name: "bodiless-keepalives",
+		run: func(a *attacker) string {
+			return manyStreams(a, post("/v1/sessions/"+a.session("10m")+"/keepalive", ""))
+		},
+		what: "400 streams keep a session alive 4 000 times, and an operator checks a token",
+	},
+	{
+		name: "many-backups", run: manyBackups,
+		what: "each node is asked for backups of 300 000 holds, again and again",
 	},
 	{
 		name: "many-overviews", run: manyOverviews,
@@ -142,18 +171,7 @@ func manyKeepalives(a *attacker) string {
 func manyStatuses(a *attacker) string {
 	text := strings.Repeat(raw(get("/v1/status"))+raw(get("/metrics"))+raw(get("/readyz")), 20)
 	for node := range a.nodes {
-		for range 300 {
-			conn := a.dialAddr(a.clientAddr(node))
-			if conn == nil {
-				continue
-			}
-			a.running.Go(func() { _, _ = io.Copy(io.Discard, conn) })
-			a.running.Go(func() {
-				for err := error(nil); err == nil; {
-					_, err = io.WriteString(conn, text)
-				}
-			})
-		}
+		a.flood(node, 300, text)
 	}
 	wait(a.ctx, 10*time.Second)
 	return ""
@@ -166,6 +184,54 @@ func manyOverviews(a *attacker) string {
 		a.running.Go(func() {
 			a.goOn(10*time.Second, func() { a.ask(i%len(a.nodes), get("/v1/overview?search=attacker&limit=1000")) })
 		})
+	}
+	wait(a.ctx, 10*time.Second)
+	return ""
+}
+
+func keepaliveConnections(a *attacker) string {
+	list := strings.Repeat(`"`+a.session("10m")+`",`, 999) + `"s1-1"`
+	a.flood(1, 1000, raw(post("/v1/sessions/keepalive", `{"ids":[%s]}`, list)))
+	wait(a.ctx, 10*time.Second)
+	return ""
+}
+
+// manyStreams sends the same message over many streams of a follower. It throws the answers away undecoded.
+func manyStreams(a *attacker, r request) string {
+	var m message
+	for i := 0; i < 4000 && m.Len() < maxMessageBytes; i++ {
+		m.add(r)
+	}
+	text := []byte(m.String() + "]")
+	var conns []*websocket.Conn
+	for range 400 {
+		if conn := a.dialStream(1); conn != nil {
+			conns = append(conns, conn)
+		}
+	}
+	a.strike()
+	for _, conn := range conns {
+		a.running.Go(func() { _ = conn.Write(a.ctx, websocket.MessageText, text) })
+		a.running.Go(func() { _, _ = io.Copy(io.Discard, websocket.NetConn(a.ctx, conn, websocket.MessageText)) })
+	}
+	operator, wrong := newHTTP(ordinaryAddr), ""
+	defer operator.CloseIdleConnections()
+	a.goOn(10*time.Second, func() {
+		due := time.Now()
+		if status, answer := send(a.ctx, operator, http.MethodPost, a.nodes[1].URL+"/v1/check", `{"key":"k","token":1}`); status != http.StatusOK {
+			wrong = fmt.Sprintf("a check was answered with status %d %.60s", status, answer)
+		}
+		a.ordinary.record(due)
+		wait(a.ctx, cycleEvery)
+	})
+	return wrong
+}
+
+func manyBackups(a *attacker) string {
+	hold(a.stream(0), a.session("10m"), "attacker", 300_000)
+	a.strike()
+	for node := range a.nodes {
+		a.flood(node, 2, raw(get("/v1/snapshot")))
 	}
 	wait(a.ctx, 10*time.Second)
 	return ""

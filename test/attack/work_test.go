@@ -38,6 +38,10 @@ var workAttacks = []attack{
 		what: "the leader changes while 99 000 requests wait",
 	},
 	{
+		name: "renewed-waiters", run: renewedWaiters,
+		what: "90 000 requests wait with a TTL of 1 s, so that the nodes must renew their sessions",
+	},
+	{
 		name: "tree-comes-and-goes", run: treeComesAndGoes,
 		what: "a request for a tree with 20 000 locked and awaited references joins the queue and leaves it, 2 000 times",
 	},
@@ -159,6 +163,18 @@ func resumedWaiters(a *attacker) string {
 	a.strike()
 	a.ask(0, post("/v1/leader/transfer", `{}`))
 	wait(a.ctx, 15*time.Second)
+	return ""
+}
+
+func renewedWaiters(a *attacker) string {
+	a.ask(0, post("/v1/locks/acquire", `{"run_id":"attacker","ref":"tree","scope":"tree"}`))
+	for node := range a.nodes {
+		a.stream(node).send(30_000, func(i int) request {
+			return post("/v1/locks/acquire", `{"run_id":"waiter-%d-%d","ttl":"1s","ref":"tree/%[1]d/%[2]d","wait":"10m"}`, node, i)
+		})
+	}
+	a.strike()
+	wait(a.ctx, 5*time.Second)
 	return ""
 }
 

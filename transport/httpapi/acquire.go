@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/cluster"
 	"lockd/gate"
 )
 
@@ -51,4 +52,17 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	done := r.command(kind, op, f.session, f.once)
 	done.poll = poll
 	return done
+}
+
+// renewalsOf returns how often in a minute the node renews a session while cmd waits.
+func renewalsOf(cmd *gate.Command) int {
+	if acquire, ok := cmd.Op.(*gate.Acquire); ok && acquire.Wait > 0 && acquire.TTL > 0 {
+		return int(max(1, time.Minute/cluster.RenewalPause(acquire.TTL)))
+	}
+	return 0
+}
+
+func tooManyRenewals() *api.Problem {
+	return api.NewProblem(api.CodeOverloaded, "too many requests with a short ttl wait at this node, which must keep their sessions alive; "+
+		"send a longer ttl, or open one session for all of them")
 }

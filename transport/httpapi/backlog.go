@@ -80,5 +80,5 @@ func (s *Server) backlogOf(client string) streamBacklog {
 	if client == "" {
 		return streamBacklog{client: new(backlog)}
 	}
-	return streamBacklog{client: &s.backlogs[s.turns.indexOf(client)]}
+	return streamBacklog{client: &s.backlogs[s.turns.GroupOf(client)]}
 }

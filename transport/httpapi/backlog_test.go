@@ -4,13 +4,15 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+
+	"lockd/internal/turns"
 )
 
 func TestTheStreamsOfAClientShareOneBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Server{turns: newTurns(1)}
+		s := &Server{turns: turns.New()}
 		busy, other := "10.0.0.1", "10.0.0.2"
-		for s.turns.indexOf(other) == s.turns.indexOf(busy) {
+		for s.turns.GroupOf(other) == s.turns.GroupOf(busy) {
 			other += "0"
 		}
 		var streams []*streamBacklog

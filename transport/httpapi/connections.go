@@ -5,12 +5,12 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
-	"net/netip"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"lockd/internal/turns"
 )
 
 // connections are those of all clients. If there are too many, the server closes one for each new
@@ -19,18 +19,19 @@ type connections struct {
 	limit   int
 	proxies Proxies
 	log     *limitLog
-	// turns are those of TLS handshakes.
-	turns *turns
+	// turns are taken after each read and before each write, because net/http, TLS and WebSockets compute
+	// for a client before any handler knows of it.
+	turns *turns.Turns
 
 	mu      sync.Mutex
 	open    map[*clientConn]struct{}
-	clients map[netip.Addr]int
+	clients map[string]int
 }
 
 func newConnections(limit int, proxies Proxies, log *limitLog) *connections {
 	return &connections{
-		limit: limit, proxies: proxies, log: log, turns: newTurns(max(1, runtime.GOMAXPROCS(0)/2)),
-		open: make(map[*clientConn]struct{}), clients: make(map[netip.Addr]int),
+		limit: limit, proxies: proxies, log: log, turns: turns.New(),
+		open: make(map[*clientConn]struct{}), clients: make(map[string]int),
 	}
 }
 
@@ -64,10 +65,10 @@ func (l *listener) Accept() (net.Conn, error) {
 		// An error means that the connection has ended.
 		_, _ = buffered.SetReadBuffer(socketBytes), buffered.SetWriteBuffer(socketBytes)
 	}
-	c := &clientConn{Conn: conn, all: l.connections, isLocal: l.isLocal, address: l.connections.proxies.client(conn.RemoteAddr().String()), opened: time.Now().UnixNano()}
+	c := &clientConn{Conn: conn, all: l.connections, isLocal: l.isLocal, account: l.connections.proxies.account(conn.RemoteAddr().String()), opened: time.Now().UnixNano()}
 	c.idleSince.Store(c.opened)
 	if surplus := l.connections.add(c); surplus != nil {
-		l.connections.log.report(surplus.address.String(), l.connections.limit)
+		l.connections.log.report(surplus.account, l.connections.limit)
 		_ = surplus.Close() // the server gets the error
 	}
 	return c, nil
@@ -78,7 +79,7 @@ func (l *connections) add(c *clientConn) *clientConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open[c] = struct{}{}
-	l.clients[c.address]++
+	l.clients[c.account]++
 	if len(l.open) <= l.limit {
 		return nil
 	}
@@ -100,7 +101,7 @@ func (l *connections) add(c *clientConn) *clientConn {
 // rank orders connections by how little it hurts to close them: idle ones before others, then those
 // of the address that has the most, then the longest idle or the newest.
 func (l *connections) rank(c *clientConn, now int64) [3]int64 {
-	siblings := int64(l.clients[c.address])
+	siblings := int64(l.clients[c.account])
 	if since := c.idleSince.Load(); since != 0 && now-since >= int64(idleGrace) {
 		return [3]int64{1, siblings, now - since}
 	}
@@ -114,8 +115,8 @@ func (l *connections) remove(c *clientConn) {
 		return
 	}
 	delete(l.open, c)
-	if l.clients[c.address]--; l.clients[c.address] == 0 {
-		delete(l.clients, c.address)
+	if l.clients[c.account]--; l.clients[c.account] == 0 {
+		delete(l.clients, c.account)
 	}
 }
 
@@ -128,52 +129,35 @@ func (l *connections) count() float64 {
 // clientConn is the connection of a client.
 type clientConn struct {
 	net.Conn
-	all     *connections
-	address netip.Addr
+	all *connections
+	// account is the address under which the connection is counted; see Proxies.account.
+	account string
 	isLocal bool  // through LocalListener
 	opened  int64 // in Unix nanoseconds, as idleSince
 	// idleSince is 0 while the server answers a request.
 	idleSince atomic.Int64
 	reading   atomic.Bool
-	// hasRead is set by the first byte. handshaking is set from the client's first TLS record until the
-	// connection carries requests, and hasTurn while the server computes.
-	hasRead, handshaking, hasTurn atomic.Bool
 }
 
-// Read implements net.Conn. The answer to a TLS ClientHello takes a key exchange and a signature, and
-// any stranger can ask for hundreds at once. So the server computes it in the client's turn, which
-// lasts until it next uses the connection.
+// Read implements net.Conn.
 func (c *clientConn) Read(b []byte) (int, error) {
-	const handshakeRecord = 22 // RFC 8446, section 5.1
-	c.endTurn()
 	c.reading.Store(true)
 	defer c.reading.Store(false)
 	n, err := c.Conn.Read(b)
-	if n > 0 && !c.hasRead.Swap(true) {
-		c.handshaking.Store(b[0] == handshakeRecord && c.address.IsValid())
-	}
-	if n > 0 && c.handshaking.Load() {
-		c.all.turns.groupOf(c.address.String()) <- struct{}{}
-		c.hasTurn.Store(true)
+	if n > 0 {
+		c.all.turns.Yield(c.account)
 	}
 	return n, err
 }
 
 // Write implements net.Conn.
 func (c *clientConn) Write(b []byte) (int, error) {
-	c.endTurn()
+	c.all.turns.Yield(c.account)
 	return c.Conn.Write(b)
-}
-
-func (c *clientConn) endTurn() {
-	if c.hasTurn.CompareAndSwap(true, false) {
-		<-c.all.turns.groupOf(c.address.String())
-	}
 }
 
 // Close implements net.Conn.
 func (c *clientConn) Close() error {
-	c.endTurn()
 	c.all.remove(c)
 	return c.Conn.Close()
 }
@@ -184,8 +168,6 @@ func noteState(conn net.Conn, state http.ConnState) {
 	switch {
 	case c == nil:
 	case state == http.StateActive:
-		c.handshaking.Store(false)
-		c.endTurn()
 		c.idleSince.Store(0)
 	case state == http.StateIdle:
 		c.idleSince.Store(time.Now().UnixNano())

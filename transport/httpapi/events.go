@@ -32,11 +32,11 @@ func (s *Server) serveEvents(x *exchange, r *request) {
 		return
 	}
 	client := x.who.account
-	if !s.eventStreams.take(client) {
+	if !s.eventStreams.take(client, 1) {
 		x.refuse(api.NewProblem(api.CodeOverloaded, "the node serves as many event streams as it can; try another node"))
 		return
 	}
-	defer s.eventStreams.giveBack(client)
+	defer s.eventStreams.giveBack(client, 1)
 	subscription, err := s.node.Events().Subscribe(after)
 	switch {
 	case errors.Is(err, cluster.ErrTooOld):

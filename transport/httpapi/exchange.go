@@ -140,7 +140,7 @@ func (x *exchange) carryOut(op *operation) {
 	case op.command != nil:
 		x.command(op)
 	case op.keepalive != nil:
-		a, _ := x.s.keepAlive(x.r.Context(), op.keepalive)
+		a, _ := x.s.keepAlive(x.r.Context(), &x.who, op.keepalive)
 		x.send(a)
 	default:
 		x.send(x.s.query(x.r.Context(), op))
@@ -151,6 +151,12 @@ func (x *exchange) carryOut(op *operation) {
 // when the request ends, or with 202 when poll is over. The request stays queued even if
 // the connection breaks (rule 9).
 func (x *exchange) command(op *operation) {
+	renewals := renewalsOf(op.command)
+	if !x.s.renewals.take(x.who.account, renewals) {
+		x.refuse(tooManyRenewals())
+		return
+	}
+	defer x.s.renewals.giveBack(x.who.account, renewals)
 	// The node keeps the session of a waiting request alive until this context ends.
 	ctx := cluster.WithClient(x.r.Context(), x.who.account)
 	reply, err := x.s.node.Do(ctx, op.command)
@@ -297,13 +303,15 @@ func validRequestID(id string) bool {
 // query has the leader answer a query, or this node if the query may be stale. The node
 // bounds the time.
 func (s *Server) query(ctx context.Context, op *operation) response {
+	limiter, client := s.reads, op.who.account
 	if op.query.isList() {
-		end, ok := s.lists.begin(ctx, cmp.Or(op.who.account, op.who.Address))
-		if !ok {
-			return refusal(tooManyLists())
-		}
-		defer end()
+		limiter, client = s.lists, cmp.Or(client, op.who.Address)
 	}
+	end, ok := limiter.begin(ctx, client)
+	if !ok {
+		return refusal(tooManyReads())
+	}
+	defer end()
 	var a response
 	var body []byte
 	var err error

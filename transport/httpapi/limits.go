@@ -74,6 +74,16 @@ const (
 	// maxSessionsSeen is how many sessions the server looks at for one page. A page may be empty if all
 	// are other users'.
 	maxSessionsSeen = 10_000
+	// maxCalls limits the reads other than lists that run at the same time, and apart from them the keepalives.
+	// maxClientCalls limits those of one client. A call waits for its turn for callWait at most.
+	// A keepalive counts once more for every idsPerCall sessions.
+	maxCalls       = 1 << 16
+	idsPerCall     = 32
+	maxClientCalls = 128
+	callWait       = 2 * time.Second
+	// maxRenewals limits how often in a minute the node renews the sessions of requests that wait with a ttl.
+	// One client has half of it: 1000 requests with a ttl of 1 s, or 30 000 with one of 30 s.
+	maxRenewals = 360_000
 	// maxLists limits the lists that a node reads at the same time, and maxClientLists those
 	// for the clients of one address. A read waits for its turn for listWait at most.
 	maxLists       = 128
@@ -89,8 +99,6 @@ const (
 	overviewPauses = 3
 	// loginCodeLasts is how long the code in a link to the web page works.
 	loginCodeLasts = time.Minute
-	// listShares is how many semaphores the addresses are spread over.
-	listShares = 64
 
 	// maxEventStreams limits the open event streams of one node.
 	maxEventStreams = 1024
@@ -105,9 +113,6 @@ const (
 	// come earlier.
 	eventWriteTimeout = 3 * eventHeartbeat
 
-	// turnGroups is how many groups of addresses take turns. Two busy addresses rarely meet in one.
-	turnGroups = 512
-
 	// maxStreams limits the open streams of requests of one node. With fewer than MaxConnections it is
 	// a quarter of them, because a message takes four times ConnectionBytes while it arrives.
 	maxStreams = 1024
@@ -117,10 +122,12 @@ const (
 	// maxMessageBytes is the size at which the server ends a message of answers and
 	// begins another.
 	maxMessageBytes = 256 << 10
-	// maxBacklogBytes is how long the bodies of a client's unanswered requests may be before the node
+	// maxBacklogBytes is how long a client's unanswered requests may be before the node
 	// waits with the next message of its streams. Each stream may have reservedBacklogBytes in any case.
 	maxBacklogBytes      = api.MaxStreamBytes
 	reservedBacklogBytes = 4 << 10
+	// requestBytes is what a request counts in a backlog besides its path and body.
+	requestBytes = 64
 	// maxUnsent is how many entries may wait to be written to one stream before the node leaves
 	// out reports of losses. Answers have limits of their own: MaxStreamInFlight and
 	// MaxStreamWaiting.

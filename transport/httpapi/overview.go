@@ -43,7 +43,7 @@ func (s *Server) serveOverview(x *exchange, r *request) {
 	}
 	end, ok := s.overviews.begin(x.r.Context(), cmp.Or(x.who.account, x.who.Address))
 	if !ok {
-		x.refuse(tooManyLists())
+		x.refuse(tooManyReads())
 		return
 	}
 	x.send(s.overview(x.who.User, &q, end))

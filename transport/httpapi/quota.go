@@ -29,14 +29,17 @@ func newQuota(limit int, log *limitLog) *quota {
 	return &quota{limit: limit, log: log, clients: make(map[string]int)}
 }
 
-// take counts one more for the client. It returns false if that is too many. Otherwise the caller
-// must call giveBack.
-func (q *quota) take(client string) bool {
+// take counts n more for the client. It returns false if that is too many. Otherwise the caller
+// must call giveBack with the same n.
+func (q *quota) take(client string, n int) bool {
+	if n == 0 {
+		return true
+	}
 	q.mu.Lock()
-	ok := q.total < q.limit && (client == "" || q.clients[client] < (q.limit+1)/2)
+	ok := q.total+n <= q.limit && (client == "" || q.clients[client]+n <= (q.limit+1)/2)
 	if ok {
-		q.total++
-		q.clients[client]++
+		q.total += n
+		q.clients[client] += n
 	}
 	q.mu.Unlock()
 	if !ok {
@@ -45,11 +48,14 @@ func (q *quota) take(client string) bool {
 	return ok
 }
 
-func (q *quota) giveBack(client string) {
+func (q *quota) giveBack(client string, n int) {
+	if n == 0 {
+		return
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.total--
-	if q.clients[client]--; q.clients[client] == 0 {
+	q.total -= n
+	if q.clients[client] -= n; q.clients[client] == 0 {
 		delete(q.clients, client)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"log"
 	"net/http"
-	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -21,6 +20,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
+	"lockd/internal/turns"
 	"lockd/internal/waitgroup"
 )
 
@@ -148,19 +148,23 @@ type Server struct {
 	metrics    *metrics
 	ids        *requestIDs
 	index      highestIndex
-	lists      *listLimiter
-	reports    *listLimiter
-	overviews  *listLimiter
+	reads      *limiter
+	lists      *limiter
+	keepalives *limiter
+	reports    *limiter
+	overviews  *limiter
 	loginCodes loginCodes
-	turns      *turns
-	backlogs   [turnGroups]backlog
+	turns      *turns.Turns
+	backlogs   [turns.Groups]backlog
 	// catchUps limits the requests for which the node asks the leader before it judges their tokens.
-	catchUps *listLimiter
+	catchUps *limiter
 
 	connections *connections
 	// requests counts those that are being answered. HTTP/2 has many on one connection.
 	requests, streams, eventStreams *quota
-	refusedHost                     rareLog
+	// renewals counts how often in a minute the node renews the sessions of requests that wait with a ttl.
+	renewals    *quota
+	refusedHost rareLog
 	// open counts the open streams of requests. http.Server does not know them.
 	open       waitgroup.Group
 	eventTexts eventTexts
@@ -189,18 +193,21 @@ func New(config Config) (*Server, error) {
 	}
 	s := &Server{
 		config: config, node: config.Node, metrics: metrics, ids: newRequestIDs(),
-		lists:      newListLimiter(maxLists, maxClientLists, listWait),
-		reports:    newListLimiter(maxLists, maxClientLists, reportWait),
-		overviews:  newListLimiter(1, 1, reportWait),
+		reads:      newLimiter(maxCalls, maxClientCalls, callWait),
+		keepalives: newLimiter(maxCalls, maxClientCalls, callWait),
+		lists:      newLimiter(maxLists, maxClientLists, listWait),
+		reports:    newLimiter(maxLists, maxClientLists, reportWait),
+		overviews:  newLimiter(1, 1, reportWait),
 		loginCodes: loginCodes{codes: make(map[string]loginCode)},
-		catchUps:   newListLimiter(maxLists, maxClientLists, listWait),
-		turns:      newTurns(max(1, runtime.GOMAXPROCS(0)/2)),
+		catchUps:   newLimiter(maxLists, maxClientLists, listWait),
+		turns:      turns.New(),
 		eventTexts: eventTexts{texts: make(map[cluster.EventID][]byte)},
 	}
 	s.connections = newConnections(config.MaxConnections, config.Proxies, s.newLimitLog("connections"))
 	s.requests = newQuota(2*config.MaxConnections, s.newLimitLog("requests"))
 	s.streams = newQuota(min(maxStreams, (config.MaxConnections+3)/4), s.newLimitLog("streams"))
 	s.eventStreams = newQuota(maxEventStreams, s.newLimitLog("event streams"))
+	s.renewals = newQuota(maxRenewals, s.newLimitLog("renewals"))
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.closing, s.cutOff = context.WithCancel(context.Background())
 	s.buffers.New = func() any { return new(bytes.Buffer) }
@@ -291,11 +298,11 @@ func (x *exchange) serve(route *route, arg string) {
 		x.refuse(p)
 		return
 	}
-	if !x.s.requests.take(x.who.account) {
+	if !x.s.requests.take(x.who.account, 1) {
 		x.refuse(api.NewProblem(api.CodeOverloaded, "too many requests of this client wait for answers; wait for some, or try another node"))
 		return
 	}
-	defer x.s.requests.giveBack(x.who.account)
+	defer x.s.requests.giveBack(x.who.account, 1)
 	r := &request{arg: arg, who: &x.who, agent: x.r.UserAgent(), need: route.need}
 	r.readParams(x.r.URL.RawQuery, route.params)
 	if r.problem == nil && x.r.Method == http.MethodPost {
@@ -307,7 +314,7 @@ func (x *exchange) serve(route *route, arg string) {
 	}
 	var op operation
 	if r.problem == nil {
-		x.s.turns.take(x.who.account, func() { op = route.decode(r) })
+		x.s.turns.Take(x.who.account, func() { op = route.decode(r) })
 	}
 	if r.problem != nil {
 		x.refuse(r.problem)

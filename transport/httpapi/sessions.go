@@ -61,8 +61,7 @@ func listSessions(r *request) operation {
 
 // keepalive renews sessions.
 type keepalive struct {
-	caller gate.Caller
-	ids    []gate.SessionID
+	ids []gate.SessionID
 	// unknown are the ids that no server can have given.
 	unknown []string
 	// single says that the path names the session, instead of the body a list.
@@ -71,7 +70,7 @@ type keepalive struct {
 
 func keepSessionAlive(r *request) operation {
 	r.readOptional(new(struct{}))
-	return operation{keepalive: &keepalive{caller: r.who.Caller, ids: []gate.SessionID{r.sessionArg()}, single: true}}
+	return operation{keepalive: &keepalive{ids: []gate.SessionID{r.sessionArg()}, single: true}}
 }
 
 func keepSessionsAlive(r *request) operation {
@@ -83,7 +82,7 @@ func keepSessionsAlive(r *request) operation {
 	case len(b.IDs) > api.MaxKeepalives:
 		r.refuseField("ids", fmt.Sprintf("has more than %d entries; split the request", api.MaxKeepalives))
 	}
-	k := &keepalive{caller: r.who.Caller, ids: make([]gate.SessionID, 0, len(b.IDs))}
+	k := &keepalive{ids: make([]gate.SessionID, 0, len(b.IDs))}
 	for _, text := range b.IDs {
 		if id, ok := gate.ParseSessionID(text); ok {
 			k.ids = append(k.ids, id)
@@ -95,16 +94,21 @@ func keepSessionsAlive(r *request) operation {
 }
 
 // keepAlive renews the sessions. It returns their leases with the answer.
-func (s *Server) keepAlive(ctx context.Context, k *keepalive) (response, []cluster.Lease) {
+func (s *Server) keepAlive(ctx context.Context, who *identity, k *keepalive) (response, []cluster.Lease) {
+	end, ok := s.keepalives.beginLarge(ctx, who.account, int64(1+len(k.ids)/idsPerCall))
+	if !ok {
+		return refusal(api.NewProblem(api.CodeOverloaded, "too many keepalives of this client wait for answers; send many ids in one POST /v1/sessions/keepalive")), nil
+	}
+	defer end()
 	var leases []cluster.Lease
 	if len(k.ids) > 0 {
 		var err error
-		if leases, err = s.node.Keepalive(ctx, k.caller, k.ids); err != nil {
+		if leases, err = s.node.Keepalive(ctx, who.Caller, k.ids); err != nil {
 			return refusal(keepaliveProblem(err)), nil
 		}
 		switch leases[0].Refusal {
 		case gate.Unauthenticated:
-			return refusal(unauthenticated(k.caller.User)), nil
+			return refusal(unauthenticated(who.User)), nil
 		case gate.Frozen:
 			return refusal(frozen()), nil
 		}
@@ -116,7 +120,7 @@ func (s *Server) keepAlive(ctx context.Context, k *keepalive) (response, []clust
 			}}, leases
 		}
 		if leases[0].Refusal == gate.Forbidden {
-			return refusal(foreignSession(k.caller.User)), leases
+			return refusal(foreignSession(who.User)), leases
 		}
 		return refusal(noSession()), leases
 	}

@@ -37,11 +37,11 @@ func (s *Server) serveStream(x *exchange, _ *request) {
 	}
 	defer s.open.Done()
 	client := x.who.account
-	if !s.streams.take(client) {
+	if !s.streams.take(client, 1) {
 		x.refuse(api.NewProblem(api.CodeOverloaded, "the node serves as many streams as it can; try another node"))
 		return
 	}
-	defer s.streams.giveBack(client)
+	defer s.streams.giveBack(client, 1)
 	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(s.index.atLeast(0), 10))
 	// checkUpgrade has checked the origin.
 	conn, err := websocket.Accept(x.w, x.r, &websocket.AcceptOptions{InsecureSkipVerify: true})
@@ -110,7 +110,7 @@ type connection struct {
 	leaderTerm uint64
 	// writing has an element while the writer sends answers.
 	writing chan struct{}
-	// backlog has the bodies of the requests in the state running.
+	// backlog has the requests in the state running.
 	backlog streamBacklog
 
 	mu sync.Mutex
@@ -239,7 +239,7 @@ func (c *connection) handleInTurn(message []byte) (err error) {
 	c.backlog.reserve(len(message))
 	defer c.backlog.add(-len(message)) // admit has added each request by then
 	if !c.isClosing() {
-		c.s.turns.take(c.who.account, func() { err = c.handleMessage(message) })
+		c.s.turns.Take(c.who.account, func() { err = c.handleMessage(message) })
 	}
 	return err
 }
@@ -282,7 +282,7 @@ func (c *connection) handleMessage(message []byte) error {
 		if r.Cancel {
 			continue
 		}
-		q := &streamRequest{id: r.ID, size: len(r.Body), begun: begun, route: unknownRoute}
+		q := &streamRequest{id: r.ID, size: requestBytes + len(r.Path) + len(r.Body), begun: begun, route: unknownRoute}
 		switch p := c.admit(q, r); {
 		case p != nil:
 			c.finish(q, outgoing{response: refusal(p)})
@@ -329,6 +329,12 @@ func (c *connection) admit(q *streamRequest, r *api.StreamRequest) *api.Problem 
 	if len(c.waiting) >= api.MaxStreamWaiting {
 		return api.NewProblem(api.CodeOverloaded, "too many requests of this stream wait for locks; wait for answers, or open another stream")
 	}
+	if c.waiting[q.id] != nil {
+		return badField("id", "is that of a request that still waits; use another id")
+	}
+	if !c.s.renewals.take(c.who.account, renewalsOf(q.op.command)) {
+		return tooManyRenewals()
+	}
 	c.waiting[q.id] = q
 	return nil
 }
@@ -368,7 +374,7 @@ func (c *connection) query(q *streamRequest) {
 		c.finish(q, outgoing{response: c.s.query(c.ctx, &q.op)})
 		return
 	}
-	a, leases := c.s.keepAlive(c.ctx, q.op.keepalive)
+	a, leases := c.s.keepAlive(c.ctx, c.who, q.op.keepalive)
 	for _, l := range leases {
 		if l.Alive {
 			c.s.watcher.watch(c, l.ID, l.Lost)
@@ -459,6 +465,7 @@ func (c *connection) advance(q *streamRequest, to requestState) {
 		c.s.metrics.waiting.Inc()
 	} else if c.waiting[q.id] == q {
 		delete(c.waiting, q.id)
+		c.s.renewals.giveBack(c.who.account, renewalsOf(q.op.command))
 	}
 }
 
@@ -541,7 +548,7 @@ func (c *connection) sendAll(batch []outgoing) bool {
 		m.add(entry{StreamMessage: api.StreamMessage{Leader: leader}})
 	}
 	for {
-		c.s.turns.take(c.who.account, func() {
+		c.s.turns.Take(c.who.account, func() {
 			for len(batch) > 0 && m.encoder.OutputOffset() < maxMessageBytes {
 				m.add(c.entry(&batch[0]))
 				batch = batch[1:]

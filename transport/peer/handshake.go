@@ -262,11 +262,17 @@ func (p *Peer) dialAddress(ctx context.Context, address, id string, h hello) (*m
 	return conn, w, nil
 }
 
-// acceptHandshake is the accepting node's part of the handshake.
-func (p *Peer) acceptHandshake(raw net.Conn) (*memberConn, *hello, error) {
+// acceptHandshake is the accepting node's part of the handshake with the IP address from.
+func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, acceptTimeout)
 	defer cancel()
-	secure, h := tls.Server(raw, clusterkey.ServerConfig(p.config.Keys, p.config.ID)), new(hello)
+	config := clusterkey.ServerConfig(p.config.Keys, p.config.ID)
+	// The answer to a ClientHello takes a key exchange and a signature, and any stranger can ask for it.
+	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		p.turns.Yield(from)
+		return nil, nil
+	}
+	secure, h := tls.Server(raw, config), new(hello)
 	var conn *memberConn
 	err := within(ctx, raw, func() (err error) {
 		if err := secure.HandshakeContext(ctx); err != nil {

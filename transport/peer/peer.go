@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"lockd/internal/turns"
 	"lockd/internal/waitgroup"
 	"lockd/transport/peer/addressbook"
 )
@@ -41,6 +42,7 @@ type Peer struct {
 	end       context.CancelCauseFunc
 	raft      *raftStream
 	transport *raftTransport
+	turns     *turns.Turns    // of handshakes
 	running   waitgroup.Group // all goroutines
 
 	news    chan struct{}          // has a token if there is a reason to greet the others soon
@@ -71,7 +73,7 @@ func Listen(config Config) (*Peer, error) {
 	p := &Peer{
 		config: config, listener: listener, news: make(chan struct{}, 1), unmet: make(chan struct{}, 1),
 		callers: make(chan addressbook.Entry, maxAccepted), links: make(map[string]*link), conns: make(map[*memberConn]struct{}),
-		troubles: make(map[string]error), accepted: make(map[string]int),
+		troubles: make(map[string]error), accepted: make(map[string]int), turns: turns.New(),
 	}
 	p.ctx, p.end = context.WithCancelCause(context.Background())
 	p.resolver = &resolver{ctx: p.ctx, hosts: make(map[string]*resolved), lookup: net.DefaultResolver.LookupNetIP, start: p.start}
@@ -215,7 +217,7 @@ func (p *Peer) serve(raw net.Conn) {
 		return
 	}
 	defer p.release(from)
-	conn, h, err := p.acceptHandshake(raw)
+	conn, h, err := p.acceptHandshake(raw, from)
 	if err != nil {
 		p.warnRefused(raw, err)
 		return

@@ -1,4 +1,4 @@
-package httpapi
+package turns
 
 import (
 	"sync"
@@ -14,12 +14,12 @@ func TestTheClientsOfOneAddressTakeTurnsAndLeaveOthersAlone(t *testing.T) {
 		release := make(chan struct{})
 		var all sync.WaitGroup
 		busy, other, proxied := "10.0.0.1", "10.0.0.2", ""
-		for turns.groupOf(other) == turns.groupOf(busy) {
+		for turns.GroupOf(other) == turns.GroupOf(busy) {
 			other += "0"
 		}
 		for _, client := range []string{busy, busy, busy, busy, other, proxied, proxied, proxied} {
 			all.Go(func() {
-				turns.take(client, func() {
+				turns.Take(client, func() {
 					mu.Lock()
 					working[client]++
 					mu.Unlock()
@@ -33,8 +33,8 @@ func TestTheClientsOfOneAddressTakeTurnsAndLeaveOthersAlone(t *testing.T) {
 		}
 		close(release)
 		all.Wait()
-		if working[busy] != 4 || len(turns.groupOf(busy)) != 0 {
-			t.Errorf("%d of 4 had their turn, and %d still have it", working[busy], len(turns.groupOf(busy)))
+		if working[busy] != 4 || len(turns.groups[turns.GroupOf(busy)]) != 0 {
+			t.Errorf("%d of 4 had their turn, and %d still have it", working[busy], len(turns.groups[turns.GroupOf(busy)]))
 		}
 	})
 }
