@@ -14,6 +14,9 @@ import (
 // holds, requests and sessions, and checks against them what nodes do and what clients rely on.
 // The files check_*.go have one group of checks each.
 type checker struct {
+	// hasTasks says that the last entry has left work for later entries.
+	hasTasks bool
+
 	w *world
 	// log has the entries that at least one node has applied, and effects what each must do.
 	log     []*entry
@@ -78,9 +81,11 @@ func (k *checker) entryApplied(n *node, e *entry, done *fsm.Applied) {
 		k.effects = append(k.effects, effect{outcomes: digest})
 		k.w.mix(digest)
 		for i := range done.Outcomes {
-			k.commandApplied(e, e.proposals[i], &done.Outcomes[i])
+			k.commandApplied(e, e.proposals[i], &done.Outcomes[i], k.hasTasks && i == len(done.Outcomes)-1)
 		}
-		k.checkRequestsAreBlocked(n)
+		view, _ := n.fsm.View()
+		k.hasTasks = len(slices.Collect(view.AllTasks())) > 0
+		k.checkRequestsAreBlocked()
 		k.w.stats.Entries++
 		k.w.stats.Commands += len(done.Outcomes)
 	case k.log[at] != e:

@@ -30,15 +30,20 @@ type request struct {
 	holder bool
 }
 
-// commandApplied checks the outcome of a command.
-func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome) {
+// commandApplied checks the outcome of a command. withTasks says that the outcome also has work that
+// earlier entries have left: the table does that after the last command of an entry.
+func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTasks bool) {
 	if a := p.attempt; a != nil && p.cmd == a.call.cmd {
 		if a.applied++; a.applied > 1 {
 			k.w.fail("copies", "a command that was sent once is applied twice: %s", commandText(p.cmd))
 		}
 	}
-	repeated := k.checkExactlyOnce(p, o)
-	if k.w.failure != nil || repeated {
+	hasEffect := len(o.Events)+len(o.EndedRequests) > 0
+	if withTasks {
+		hasEffect = slices.ContainsFunc(o.Events, func(ev gate.Event) bool { return !isOfTask(&ev) })
+	}
+	repeated := k.checkExactlyOnce(p, o, hasEffect)
+	if k.w.failure != nil || repeated && !withTasks {
 		return
 	}
 	if k.w.tracing() {
@@ -48,7 +53,7 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome) {
 	case *gate.StartTerm:
 		k.term = op.Term
 	case *gate.Expire:
-		if op.Term != k.term && len(o.Events) > 0 {
+		if op.Term != k.term && hasEffect {
 			k.w.fail("deposed leader", "an expiry of term %d has an effect in term %d", op.Term, k.term)
 		}
 	}
@@ -72,6 +77,11 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome) {
 	for i := range o.EndedRequests {
 		k.removeRequest(o.EndedRequests[i].Request)
 	}
+}
+
+// isOfTask reports whether a task can cause the event. Tasks end what expired sessions had, and grant requests.
+func isOfTask(ev *gate.Event) bool {
+	return ev.Kind == gate.EventExpired || ev.Kind == gate.EventSessionEnded || ev.Request != 0 && ev.Kind != gate.EventQueued
 }
 
 // granted checks a new, strengthened, moved or weakened hold.
@@ -164,11 +174,11 @@ func (k *checker) ended(p *proposal, ev *gate.Event) {
 	}
 	switch op := p.cmd.Op.(type) {
 	case *gate.Release:
-		if op.Run != h.run {
+		if op.Run != h.run && ev.Kind != gate.EventExpired {
 			k.w.fail("release", "%s releases token %d of %s", op.Run, h.token, h.run)
 		}
 	case *gate.Break, *gate.ReleaseRun:
-		k.revoked[h.token] = true
+		k.revoked[h.token] = k.revoked[h.token] || ev.Kind != gate.EventExpired
 	}
 	s := k.sessions[h.session]
 	if ev.Kind != gate.EventReleased && s != nil && s.lockDelay > 0 && (h.want.Mode == gate.Exclusive || h.want.Name.Kind == gate.Key) {
@@ -275,13 +285,9 @@ func wantsConflict(wants []gate.Want, w gate.Want) bool {
 }
 
 // checkRequestsAreBlocked checks after every 16th entry that each request has a blocker.
-func (k *checker) checkRequestsAreBlocked(n *node) {
-	if len(k.log)%16 != 0 {
+func (k *checker) checkRequestsAreBlocked() {
+	if len(k.log)%16 != 0 || k.hasTasks { // a task may include the grant
 		return
-	}
-	view, _ := n.fsm.View()
-	if len(slices.Collect(view.AllTasks())) > 0 {
-		return // the table has left work for later entries, which may include the grant
 	}
 	for _, x := range k.requests {
 		x.wants = k.strengthened(&x)
@@ -313,7 +319,7 @@ func answerOf(r *gate.Result) []byte {
 
 // checkExactlyOnce checks that a repeated command has no effect and the same answer as the first
 // copy (rule 12). It reports whether the command is repeated or refused.
-func (k *checker) checkExactlyOnce(p *proposal, o *gate.Outcome) bool {
+func (k *checker) checkExactlyOnce(p *proposal, o *gate.Outcome, hasEffect bool) bool {
 	k.requestsAnswered(o)
 	if p.cmd.Seq == 0 || p.cmd.Session.IsZero() {
 		return false
@@ -326,7 +332,7 @@ func (k *checker) checkExactlyOnce(p *proposal, o *gate.Outcome) bool {
 		refused = true
 	}
 	switch {
-	case len(o.Events)+len(o.EndedRequests) > 0 && (refused || first != nil):
+	case hasEffect && (refused || first != nil):
 		k.w.fail("exactly once", "a copy of seq %d in session %d has an effect: %s", key.seq, key.session, resultText(&o.Result))
 	case refused:
 		return true
