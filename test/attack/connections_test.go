@@ -75,7 +75,7 @@ var connectionAttacks = []attack{
 		what: "2 000 connections ask for the description of the API, without waiting for the answers",
 	},
 	{
-		name: "pipelined-errors", run: func(a *attacker) string { return pipelined(a, get("/nowhere")) },
+		name: "pipelined-errors", typical: true, short: true, run: func(a *attacker) string { return pipelined(a, get("/nowhere")) },
 		what: "2 000 connections ask for a path that does not exist, without waiting for the answers",
 	},
 	{
@@ -365,7 +365,7 @@ func handshakes(a *attacker, addr string) string {
 func pipelined(a *attacker, r request) string {
 	a.ask(0, post("/v1/keys/acquire", `{"key":"k","run_id":"holder"}`))
 	a.flood(0, 2000, strings.Repeat(raw(r), 50))
-	wait(a.ctx, 10*time.Second)
+	wait(a.ctx, time.Duration(a.size(50))*100*time.Millisecond+5*time.Second)
 	return ""
 }
 

@@ -38,7 +38,7 @@ var workAttacks = []attack{
 		what: "the leader changes while 99 000 requests wait",
 	},
 	{
-		name: "renewed-waiters", run: renewedWaiters,
+		name: "renewed-waiters", typical: true, run: renewedWaiters,
 		what: "90 000 requests wait with a TTL of 1 s, so that the nodes must renew their sessions",
 	},
 	{

@@ -126,8 +126,9 @@ const (
 	// waits with the next message of its streams. Each stream may have reservedBacklogBytes in any case.
 	maxBacklogBytes      = api.MaxStreamBytes
 	reservedBacklogBytes = 4 << 10
-	// requestBytes is what a request counts in a backlog besides its path and body.
-	requestBytes = 64
+	// minRequestBytes is the least that a request counts in a backlog. One stream can still have
+	// api.MaxStreamInFlight short requests.
+	minRequestBytes = 60
 	// maxUnsent is how many entries may wait to be written to one stream before the node leaves
 	// out reports of losses. Answers have limits of their own: MaxStreamInFlight and
 	// MaxStreamWaiting.

@@ -2,12 +2,14 @@ package httpapi_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -89,6 +91,75 @@ func TestANodeForFewConnectionsTakesFewStreams(t *testing.T) {
 			t.Errorf("a third stream of one address: %v", err)
 		}
 		_, _ = first.conn.CloseNow(), second.conn.CloseNow()
+	})
+}
+
+func TestANodeRenewsOnlySoManySessionsForOneClient(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		const most, waiter = 1000, `{"key":"k%d","run_id":"w%d","ttl":"1s","wait":"1h","poll":"0s"}`
+		k := h.serve().openStream()
+		defer k.conn.CloseNow()
+		ask := func(id int, body string, want int) {
+			t.Helper()
+			k.send(fmt.Sprintf(`[{"id":%d,"path":"/v1/keys/acquire","body":%s}]`, id, body))
+			k.is(uint64(id), want)
+		}
+		for key := range 2 { // a client has a tenth of each queue
+			ask(9000+key, fmt.Sprintf(`{"key":"k%d","run_id":"holder"}`, key), http.StatusOK)
+		}
+		for id := 1; id <= most; id++ {
+			ask(id, fmt.Sprintf(waiter, id%2, id), http.StatusAccepted)
+		}
+		ask(most+1, fmt.Sprintf(waiter, 0, most+1), http.StatusTooManyRequests)
+		for remote, want := range map[string]int{"127.0.0.1:1": http.StatusTooManyRequests, "10.0.0.2:1": http.StatusAccepted} {
+			request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/keys/acquire", strings.NewReader(fmt.Sprintf(waiter, 0, 0)))
+			request.RemoteAddr = remote
+			recorder := httptest.NewRecorder()
+			if h.aborts(recorder, request); recorder.Code != want {
+				t.Errorf("%s by HTTP: %d, want %d", remote, recorder.Code, want)
+			}
+		}
+		k.send(`[{"id":1,"cancel":true}]`)
+		ask(most+2, fmt.Sprintf(waiter, 0, most+2), http.StatusAccepted)
+	})
+}
+
+// slowReadNode holds reads and keepalives back until they are cancelled, and counts them.
+type slowReadNode struct {
+	*cluster.Node
+	reads, keepalives *atomic.Int32
+}
+
+func (n slowReadNode) Read(ctx context.Context, query []byte) ([]byte, uint64, error) {
+	if !strings.Contains(string(query), "history") {
+		return n.Node.Read(ctx, query)
+	}
+	n.reads.Add(1)
+	<-ctx.Done()
+	return nil, 0, ctx.Err()
+}
+
+func (n slowReadNode) Keepalive(ctx context.Context, _ gate.Caller, _ []gate.SessionID) ([]cluster.Lease, error) {
+	n.keepalives.Add(1)
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestOneClientHasOnlySoManyReadsAndKeepalivesInProgress(t *testing.T) {
+	var reads, keepalives atomic.Int32
+	withWrappedNode(t, func(n *cluster.Node) httpapi.Node { return slowReadNode{n, &reads, &keepalives} }, func(t *testing.T, h *harness) {
+		k := h.serve().openStream()
+		defer k.conn.CloseNow()
+		ids := strings.Repeat(`"s1-0000000000000001",`, 999) + `"s1-0000000000000001"`
+		for id := 1; id <= 200; id++ {
+			k.send(fmt.Sprintf(`[{"id":%d,"method":"GET","path":"/v1/history?key=k"}]`, id))
+		}
+		for id := 201; id <= 208; id++ {
+			k.send(fmt.Sprintf(`[{"id":%d,"path":"/v1/sessions/keepalive","body":{"ids":[%s]}}]`, id, ids))
+		}
+		if synctest.Wait(); reads.Load() != 128 || keepalives.Load() != 4 {
+			t.Errorf("%d reads and %d keepalives of 1000 sessions run, want 128 and 4", reads.Load(), keepalives.Load())
+		}
 	})
 }
 

@@ -282,7 +282,7 @@ func (c *connection) handleMessage(message []byte) error {
 		if r.Cancel {
 			continue
 		}
-		q := &streamRequest{id: r.ID, size: requestBytes + len(r.Path) + len(r.Body), begun: begun, route: unknownRoute}
+		q := &streamRequest{id: r.ID, size: max(minRequestBytes, len(r.Path)+len(r.Body)), begun: begun, route: unknownRoute}
 		switch p := c.admit(q, r); {
 		case p != nil:
 			c.finish(q, outgoing{response: refusal(p)})
