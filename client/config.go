@@ -37,7 +37,7 @@ type Config struct {
 	// CACert (PEM) contains the authorities that must have signed the certificates of
 	// the nodes. The default is those of the system.
 	CACert string
-	// ClientCert and ClientKey (PEM) authenticate the client to the nodes. They are read
+	// ClientCert and ClientKey (PEM) authenticate the client to a proxy that asks for them. They are read
 	// again for each connection.
 	ClientCert, ClientKey string
 
@@ -54,9 +54,6 @@ type Config struct {
 	// that the work under them can stop in time. The default is a tenth of the TTL, but
 	// at least 100 ms and at most 2 s.
 	Margin time.Duration
-	// Poll is how long a node may hold back its answer to a waiting request. The default
-	// is DefaultPoll.
-	Poll time.Duration
 
 	// PlainHTTP sends each request as an HTTP request of its own. By default all requests
 	// to a node share one stream, a WebSocket, over which the node also reports at once
@@ -80,7 +77,6 @@ func DefaultConfig() Config {
 		Addrs:  []string{"http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"},
 		Name:   filepath.Base(os.Args[0]),
 		TTL:    DefaultTTL,
-		Poll:   DefaultPoll,
 		Logger: slog.Default(),
 	}
 }
@@ -118,9 +114,6 @@ func (c Config) withDefaults() Config {
 	if c.TTL == 0 {
 		c.TTL = d.TTL
 	}
-	if c.Poll == 0 {
-		c.Poll = d.Poll
-	}
 	if c.Logger == nil {
 		c.Logger = d.Logger
 	}
@@ -153,8 +146,6 @@ func (c Config) Validate() error {
 		return fmt.Errorf("%w: the lock delay is %v; it must not be negative", ErrConfig, c.LockDelay)
 	case c.Margin < 0 || c.Margin > c.TTL/2:
 		return fmt.Errorf("%w: the margin is %v; it must be at most half of the TTL of %v", ErrConfig, c.Margin, c.TTL)
-	case c.Poll < 0 || c.Poll > api.MaxPoll:
-		return fmt.Errorf("%w: the poll is %v; it must be between 0 and %v", ErrConfig, c.Poll, api.MaxPoll)
 	case (c.ClientCert == "") != (c.ClientKey == ""):
 		return fmt.Errorf("%w: a client certificate needs its key, and a key its certificate", ErrConfig)
 	}

@@ -44,7 +44,6 @@ func TestABadConfigIsRefused(t *testing.T) {
 		"long TTL":          {TTL: 25 * time.Hour},
 		"negative delay":    {LockDelay: -1},
 		"margin":            {TTL: time.Second, Margin: 600 * time.Millisecond},
-		"poll":              {Poll: 2 * time.Hour},
 		"half a pair":       {ClientCert: "cert"},
 		"no CA file":        {CACert: missing},
 		"no CA in the file": {CACert: empty},

@@ -20,9 +20,9 @@ const (
 	// minKeepaliveTimeout bounds one attempt of a keepalive from below.
 	minKeepaliveTimeout = 250 * time.Millisecond
 
-	// DefaultPoll is the default of Config.Poll. The client notices that late that a
-	// node hangs while it holds back an answer.
-	DefaultPoll = 10 * time.Second
+	// lockPoll is how long a node may hold back its answer to a waiting request. Over plain HTTP, the
+	// client notices that late that the node hangs.
+	lockPoll = 10 * time.Second
 	// maxWait is the longest wait that the server accepts.
 	maxWait = 24 * time.Hour
 

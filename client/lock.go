@@ -159,8 +159,8 @@ type acquired struct {
 }
 
 func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time.Duration) (acquired, error) {
-	poll := api.Duration(s.c.config.Poll)
-	held := min(wait, s.c.config.Poll)
+	poll := api.Duration(lockPoll)
+	held := min(wait, lockPoll)
 	if r.isKey {
 		granted, err := command[api.KeyAcquired](ctx, s, "/v1/keys/acquire", held, func(once api.Once) any {
 			return api.KeyAcquire{
