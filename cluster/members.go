@@ -278,11 +278,13 @@ func (l *leaderState) runMembers() {
 }
 
 func hasEvenVoters(servers []membership.Server) bool {
-	isEven := true
+	voters := 0
 	for _, s := range servers {
-		isEven = isEven != s.Voter
+		if s.Voter {
+			voters++
+		}
 	}
-	return isEven
+	return voters%2 == 0
 }
 
 // carryOut carries out a step if raft's latest configuration is the one at index.

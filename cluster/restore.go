@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"lockd/cluster/datadir"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
 )
@@ -65,7 +66,9 @@ func restoreNewest(table *fsm.FSM, snapshots raft.SnapshotStore) (uint64, error)
 	return meta.Index, table.Restore(content)
 }
 
-// SeedOf returns what raftstore.InstallSeed needs to begin a cluster with a state of fsm.FSM.SuccessorState.
-func SeedOf(first fsm.State) raftstore.Seed {
-	return raftstore.Seed{Index: first.Index, Term: first.View.Counters().Term, Write: first.Write, Forget: []string{disputeKey}}
+// InstallSeed makes dir that of the only member of a new cluster, which begins with a state of
+// fsm.FSM.SuccessorState. The other parameters are those of raftstore.InstallSeed.
+func InstallSeed(dir string, next datadir.Identity, first fsm.State, cleanUp func() error) error {
+	seed := raftstore.Seed{Index: first.Index, Term: first.View.Counters().Term, Write: first.Write, Forget: []string{disputeKey}}
+	return raftstore.InstallSeed(dir, next, seed, cleanUp)
 }

@@ -23,10 +23,10 @@ type Identity struct {
 	Closed bool `json:"closed,omitempty"`
 	// Nonce tells the member from another machine that asks to join with the same id.
 	Nonce uint64 `json:"nonce,omitempty"`
-	// HasLog is set once the log has its first entry. A log that is empty later was lost,
+	// HasLog is set once the member has stored a term or an entry. A log that is empty later was lost,
 	// together with the member's votes.
 	HasLog bool `json:"has_log"`
-	// Unfinished says that raftstore.InstallSeed was cut short. The node must not start.
+	// Unfinished says that a restore or a recovery has not finished. The node must not start.
 	Unfinished bool `json:"unfinished,omitempty"`
 	// Superseded says which cluster has taken the place of this one, if any. The node must not start.
 	Superseded string `json:"superseded,omitempty"`

@@ -28,7 +28,7 @@ const (
 	tokenVariable = "LOCKD_JOIN_TOKEN"
 	// defaultPeerPort is that of members whose operator has chosen none.
 	defaultPeerPort = "7411"
-	// invitationLifetime is how long a join line can be used.
+	// invitationLifetime is how long a join line can be used. printJoinLines says so in words.
 	invitationLifetime = time.Hour
 	// joinTimeout is how long a newcomer tries to reach the member of its join line.
 	joinTimeout = 20 * time.Second
@@ -49,14 +49,6 @@ func printKey(stdout io.Writer) error {
 	return err
 }
 
-// tokenFileFlag is the flag that only join has.
-func (o *options) tokenFileFlag() cli.Flag {
-	return &cli.StringFlag{
-		Name: "token-file", Destination: &o.tokenFile,
-		Usage: "read TOKEN from `FILE` (default: the variable " + tokenVariable + ", else standard input)",
-	}
-}
-
 // initialize is the command init: it makes this node the first member of a new cluster and prints
 // the join lines of two others.
 func (p *program) initialize() error {
@@ -71,7 +63,7 @@ func (p *program) initialize() error {
 }
 
 // prepareFounder gives an empty data directory an identity like want, with a new id. If the same kind of
-// init was cut short before its node ran, the identity stays.
+// init was cut short before its node ran, the identity stays. init sets Closed, and init --from sets Unfinished.
 func (p *program) prepareFounder(want datadir.Identity) (*datadir.Identity, error) {
 	found, err := datadir.ReadIdentity(p.node.DataDir)
 	isRepeat := err == nil && found != nil && !found.HasLog && found.Closed == want.Closed && found.Unfinished == want.Unfinished
@@ -200,10 +192,28 @@ func (p *program) join(ctx context.Context, args cli.Args) error {
 	if err != nil {
 		return fmt.Errorf("cluster key from %s: %w", address, err)
 	}
+	if p.clusterKey != "" {
+		if err := checkKeyFile(p.clusterKey, keys); err != nil {
+			return err
+		}
+		keys = nil // the file is the operator's
+	}
 	if _, err = p.createMember(datadir.Identity{ID: token.ID, Cluster: info.ClusterID, Nonce: nonce}, keys, info.Book); err != nil {
 		return err
 	}
 	fmt.Fprintf(p.stdout, "This machine is %s in cluster %s.\n", memberid.Name(token.ID), info.ClusterID)
+	return nil
+}
+
+// checkKeyFile returns an error unless the file has the key that the cluster signs with.
+func checkKeyFile(path string, cluster *clusterkey.Keys) error {
+	own, err := clusterkey.ReadFile(path)
+	if err == nil && !slices.Contains(own.IDs(), cluster.IDs()[0]) {
+		err = fmt.Errorf("%s has the key of another cluster", path)
+	}
+	if err != nil {
+		return fmt.Errorf("--cluster-key: %w: copy the file of a member there, or leave the setting out, and join fetches the key", err)
+	}
 	return nil
 }
 
@@ -228,7 +238,7 @@ func redeemToken(ctx context.Context, address string, token *clusterkey.Token, n
 	defer cancel()
 	for {
 		info, err := peer.RedeemToken(ctx, address, token, nonce, gate.MaxLevel)
-		if err == nil || !mayRecover(err) {
+		if err == nil || !isRetryable(err) {
 			return info, err
 		}
 		select {
@@ -239,8 +249,8 @@ func redeemToken(ctx context.Context, address string, token *clusterkey.Token, n
 	}
 }
 
-// mayRecover reports whether the member was down, or has just started.
-func mayRecover(err error) bool {
+// isRetryable reports whether the member was down, or has just started.
+func isRetryable(err error) bool {
 	var failed *net.OpError
 	return errors.As(err, &failed) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, peer.ErrNotServing)
 }
@@ -250,17 +260,13 @@ func (p *program) readToken(argument string) (string, error) {
 	if argument != "" {
 		return argument, nil
 	}
-	if p.tokenFile != "" {
-		text, err := os.ReadFile(p.tokenFile)
-		return string(text), err
-	}
 	for _, variable := range p.env {
 		if value, found := strings.CutPrefix(variable, tokenVariable+"="); found && value != "" {
 			return value, nil
 		}
 	}
 	fmt.Fprint(p.stdout, "Token: ")
-	line, err := bufio.NewReader(io.LimitReader(os.Stdin, 4096)).ReadString('\n')
+	line, err := bufio.NewReader(io.LimitReader(p.stdin, 4096)).ReadString('\n')
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}

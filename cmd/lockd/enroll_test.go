@@ -88,6 +88,15 @@ func TestJoinAsksForALineThatWorks(t *testing.T) {
 	}
 }
 
+func TestJoinReadsItsTokenFromAVariableOrStandardInput(t *testing.T) {
+	for want, env := range map[string][]string{"variable": {"LOCKD_JOIN_TOKEN=variable"}, "piped": {"LOCKD_TOKEN_FILE=of-a-client"}} {
+		p := &program{env: env, stdin: strings.NewReader("piped"), stdout: new(bytes.Buffer)}
+		if got, err := p.readToken(""); got != want || err != nil {
+			t.Errorf("%v: %q, %v", env, got, err)
+		}
+	}
+}
+
 func TestAPrintedKeyCanBeRead(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cluster.key")
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o644)

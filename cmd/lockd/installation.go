@@ -43,12 +43,7 @@ func defaultInstallation() installation {
 
 // hasUnit reports whether lockd is installed as a service of a systemd that runs.
 func (i *installation) hasUnit() bool {
-	return slices.ContainsFunc(i.units, exists) && exists(i.systemd)
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return !errors.Is(err, fs.ErrNotExist)
+	return slices.ContainsFunc(i.units, datadir.Exists) && datadir.Exists(i.systemd)
 }
 
 // hasService reports whether the node with these settings is to run as the installed service.
@@ -114,8 +109,8 @@ func (i *installation) giveFiles(dataDir string) (uid, gid int, err error) {
 }
 
 // useInstalledConfig reads the installed configuration file if it exists and lockd was started
-// without flags. The flags of init and join that last, because they are written into the data
-// directory, do not count. Others are an error, because the service would not know them.
+// without flags. With init, join and recover, --name and --peer-advertise do not count, because the data
+// directory stores them. Other flags are an error, because the service would not know them.
 func (o *options) useInstalledConfig(command string, flags []string) error {
 	isSetup := command == "init" || command == "join" || command == "recover"
 	if isSetup {
@@ -124,7 +119,7 @@ func (o *options) useInstalledConfig(command string, flags []string) error {
 		})
 	}
 	switch {
-	case o.configFile != "" || !exists(o.installation.config):
+	case o.configFile != "" || !datadir.Exists(o.installation.config):
 	case len(flags) == 0:
 		o.configFile, o.isBare = o.installation.config, true
 	case isSetup && !slices.Contains(flags, "data-dir"):

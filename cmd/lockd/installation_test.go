@@ -69,7 +69,7 @@ func TestTheServiceIsNotSetUpWithFlagsThatItWouldNotKnow(t *testing.T) {
 	}{
 		{"init", []string{"name", "peer-advertise"}, true, ""},
 		{"init", []string{"listen"}, false, "--listen"},
-		{"join", []string{"token-file", "tls-cert"}, false, "--tls-cert"},
+		{"join", []string{"name", "tls-cert"}, false, "--tls-cert"},
 		{"init", []string{"listen", "data-dir"}, false, ""},
 		{"lockd", []string{"listen"}, false, ""},
 	} {

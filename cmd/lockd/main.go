@@ -48,7 +48,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	defer log.close()
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // for good: SIGHUP must not end a node that stops, either
-	p := &program{env: env, stdout: stdout, log: log, hangups: hangups, manager: sdnotify.New(env, os.Getpid())}
+	p := &program{env: env, stdin: os.Stdin, stdout: stdout, log: log, hangups: hangups, manager: sdnotify.New(env, os.Getpid())}
 	p.path, _ = exec.LookPath(args[0]) // without one, the node cannot restart itself
 	switch err := p.app().RunContext(ctx, args); {
 	case err == nil, errors.Is(err, errOnlyPlan):
@@ -74,6 +74,7 @@ type program struct {
 	// path is that of the program file, which an upgrade replaces.
 	path        string
 	env         []string
+	stdin       io.Reader
 	stdout, log io.Writer
 	hangups     <-chan os.Signal
 	manager     *sdnotify.Notifier
@@ -108,7 +109,8 @@ func (p *program) app() *cli.App {
 			},
 			{
 				Name: "join", Usage: "join a cluster with the line that 'lockd init' or 'lockctl member invite' has printed", ArgsUsage: "ADDRESS [TOKEN]",
-				Flags: append(newcomer.flags(), newcomer.tokenFileFlag()), OnUsageError: onUsageError,
+				Description: "Without TOKEN, lockd reads it from the variable " + tokenVariable + ", else from standard input.",
+				Flags:       newcomer.flags(), OnUsageError: onUsageError,
 				Action: func(c *cli.Context) error {
 					return p.enroll(c, newcomer, func() error { return p.join(c.Context, c.Args()) })
 				},
@@ -171,7 +173,7 @@ func (p *program) serve(c *cli.Context, o *options) error {
 	return p.serveRestartably(c.Context, again)
 }
 
-// enroll has write make the data directory of a new member. Then it runs that node: as the
+// enroll calls write to create the data directory of a new member. Then it runs that node: as the
 // installed service if there is one, else in this process.
 func (p *program) enroll(c *cli.Context, o *options, write func() error) error {
 	again := nodeArguments(c)

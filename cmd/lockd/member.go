@@ -101,7 +101,7 @@ func (o *options) openBook(id string) (*addressbook.Book, error) {
 
 // lockDataDir makes sure that no other process uses the data directory, if there is one.
 func (p *program) lockDataDir() (err error) {
-	if p.dataDirLock == nil && exists(p.node.DataDir) {
+	if p.dataDirLock == nil && datadir.Exists(p.node.DataDir) {
 		p.dataDirLock, err = datadir.Lock(p.node.DataDir)
 	}
 	return err
@@ -117,7 +117,7 @@ func (p *program) openMember(ctx context.Context, logger hclog.Logger) (*member,
 	if err != nil {
 		return nil, err
 	}
-	// A member without a log may have asked a cluster that is gone. The others on the list know.
+	// A member without a log may have tried to join a cluster that is gone, so ask the nodes in --initial-cluster again.
 	if identity == nil || !identity.HasBegun() && len(p.founders) > 1 {
 		if err := p.setAddresses(""); err != nil {
 			return nil, err
@@ -257,11 +257,11 @@ func (p *program) waitForOthers(ctx context.Context, id string, keys *keyFile, l
 		return nil, explainListen("--peer-listen", err)
 	}
 	// The service manager may start the next node only when this one is ready.
-	care := &upkeep{
+	upkeep := &upkeep{
 		logger: logger, manager: p.manager, hangups: p.hangups, reload: []func() error{keys.read}, certificate: p.certificate,
 		alive: func(context.Context) error { return nil },
 	}
-	defer care.begin()()
+	defer upkeep.begin()()
 	decision, err := bootstrap.Decide(ctx, peers, p.founders, p.name, func(reason string) {
 		if waiting.Swap("it waits for "+reason) != "it waits for "+reason {
 			logger.Info("waiting for the other nodes", "for", reason)

@@ -53,7 +53,6 @@ type options struct {
 	initialCluster      string
 	peers               cli.StringSlice
 	clusterKey          string
-	tokenFile           string
 	jumps               uint64
 	auditLog            string
 	socket              string
@@ -308,7 +307,7 @@ func (o *options) setPeerAddresses(known string) error {
 		case known != "":
 			o.peerAdvertise = known
 		case o.peerListen == "":
-			o.peerAdvertise = "127.0.0.1:7411"
+			o.peerAdvertise = "127.0.0.1:" + defaultPeerPort
 		default:
 			return fmt.Errorf("--peer-listen %s names no address that others can reach: give it with --peer-advertise", o.peerListen)
 		}

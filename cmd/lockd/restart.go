@@ -35,7 +35,7 @@ var (
 )
 
 // commandFlags belong to a command, and are no settings of the node.
-var commandFlags = []string{"token-file", "from", "jumps", "apply"}
+var commandFlags = []string{"from", "jumps", "apply"}
 
 // nodeArguments returns the settings on the command line, before variables and files add theirs.
 func nodeArguments(c *cli.Context) (args []string) {

@@ -18,7 +18,6 @@ import (
 
 	"lockd/cluster"
 	"lockd/cluster/datadir"
-	"lockd/cluster/raftstore"
 	"lockd/fsm"
 	"lockd/gate"
 	"lockd/internal/backup"
@@ -41,7 +40,7 @@ var errOnlyPlan = errors.New("nothing was changed")
 func (o *options) jumpsFlag() cli.Flag {
 	return &cli.Uint64Flag{
 		Name: "jumps", Destination: &o.jumps, Value: 1,
-		Usage: "raise tokens by `N` times 2^40: add one for each restore or recovery since these data were written",
+		Usage: "raise tokens by `N` times 2^40: 1, plus the jumps of every restore and recovery since these data were written",
 	}
 }
 
@@ -75,7 +74,7 @@ func (p *program) restore(path string) error {
 	if err != nil {
 		return err
 	}
-	if err := raftstore.InstallSeed(p.node.DataDir, *identity, cluster.SeedOf(first), func() error { return nil }); err != nil {
+	if err := cluster.InstallSeed(p.node.DataDir, *identity, first, func() error { return nil }); err != nil {
 		return err
 	}
 	fmt.Fprintf(p.stdout, "Restored the backup of %s. Holds: %d. Users: %d.\n", info.TakenAt.Format(time.RFC3339), info.Holds, info.Users)
@@ -90,8 +89,8 @@ func (p *program) printRestored(identity *datadir.Identity, first fsm.State, oth
 		return err
 	}
 	_, err := fmt.Fprintf(p.stdout, "The cluster is frozen. Its next token is %d. When the others have joined, run:\n\n"+
-		"  sudo lockctl thaw\n  sudo lockctl snapshot save FILE   # to restore an older backup, you would need --jumps %d\n\n",
-		first.View.Counters().Token+1, p.jumps+1)
+		"  sudo lockctl thaw\n  sudo lockctl snapshot save FILE   # an older backup needs a higher --jumps from now on\n\n",
+		first.View.Counters().Token+1)
 	return err
 }
 
@@ -133,7 +132,7 @@ func (p *program) recoverCluster(ctx context.Context, apply bool) error {
 		return errOnlyPlan
 	}
 	next := datadir.Identity{ID: identity.ID, Cluster: clusterid.Next(identity.Cluster, p.jumps), Closed: identity.Closed, HasLog: true}
-	err = raftstore.InstallSeed(dir, next, cluster.SeedOf(first), func() error { return forgetOthers(dir, book, identity.ID) })
+	err = cluster.InstallSeed(dir, next, first, func() error { return forgetOthers(dir, book, identity.ID) })
 	if err != nil {
 		return err
 	}

@@ -111,15 +111,15 @@ func (s *services) run(ctx context.Context) (err error) {
 	}
 	logger.Info("serving", "member", m.identity.ID, "cluster", m.identity.Cluster, "clients", p.node.ClientURL, "peers", p.peerAdvertise,
 		"dir", p.node.DataDir, "memory_mib", s.memory.limit>>20, "version", version)
-	care := &upkeep{
+	upkeep := &upkeep{
 		logger: logger, manager: p.manager, hangups: p.hangups, certificate: p.certificate, alive: s.node.Alive,
 		reload: []func() error{m.reloadKeys(s.peers)},
 		sample: func(ctx context.Context) { s.recorder.Run(ctx, s.tableSize) },
 	}
 	if s.audit != nil {
-		care.reload = append(care.reload, func() error { s.audit.Reopen(); return nil })
+		upkeep.reload = append(upkeep.reload, func() error { s.audit.Reopen(); return nil })
 	}
-	stopUpkeep := care.start()
+	stopUpkeep := upkeep.start()
 
 	select {
 	case <-ctx.Done():
@@ -209,13 +209,14 @@ func (s *services) startMember(ctx context.Context) (node *cluster.Node, err err
 		}
 		return 0
 	}
-	config.JoinRefusal = func(id string, nonce uint64) string {
-		return started.Load().JoinRefusal(id, nonce) // after CatchUp
-	}
-	config.CatchUp = func() bool {
+	config.CheckJoin = func(id string, nonce uint64) (refusal string, known bool) {
 		ctx, cancel := context.WithTimeout(ctx, config.DialTimeout/2)
 		defer cancel()
-		return started.Load() != nil && started.Load().CatchUp(ctx) == nil
+		node := started.Load()
+		if node == nil || node.CatchUp(ctx) != nil {
+			return "", false
+		}
+		return node.JoinRefusal(id, nonce), true
 	}
 	if s.peers, err = peer.Listen(config); err != nil {
 		return nil, explainListen("--peer-listen", err)
@@ -313,7 +314,7 @@ func (s *services) memberConfig() peer.Config {
 		identity, err := datadir.ReadIdentity(o.node.DataDir)
 		return err != nil || identity == nil || identity.HasBegun()
 	}
-	config.OnRemoved = s.giveUp
+	config.OnRefused = s.giveUp
 	return config
 }
 

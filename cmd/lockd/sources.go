@@ -61,7 +61,7 @@ func setFromFile(c *cli.Context, path string) error {
 func flagNames(c *cli.Context) []string {
 	var names []string
 	for _, f := range c.Command.Flags {
-		if name := f.Names()[0]; name != "help" && name != "version" && name != "apply" && name != "from" {
+		if name := f.Names()[0]; name != "help" && name != "version" && !slices.Contains(commandFlags, name) {
 			names = append(names, name)
 		}
 	}

@@ -1,7 +1,7 @@
 package membership
 
 // The limits of the registry. Replicas with different limits would differ, so a change needs
-// a new format version in package fsm.
+// a new level (rule 18).
 const (
 	// MaxVoters bounds the voters of a cluster at rest. More would make every write slower.
 	MaxVoters = 5

@@ -95,7 +95,7 @@ var layers = map[string]layer{
 		never:   []string{"log"},
 	},
 	"cmd/lockd": {
-		inside: []string{"api", "client", "cluster", "cluster/datadir", "cluster/raftstore", "fsm", "fsm/access", "fsm/membership", "gate",
+		inside: []string{"api", "client", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate",
 			"internal/auditlog", "internal/buildinfo", "internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi",
 			"transport/peer", "transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
 			backup, clusterid, clusterkey, memberid, socket, waitgroup},

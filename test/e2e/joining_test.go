@@ -144,6 +144,26 @@ func TestAUsedJoinLineGetsNoKeyFromANodeThatIsBehind(t *testing.T) {
 	}
 }
 
+func TestJoinLeavesTheKeyFileOfTheOperatorAlone(t *testing.T) {
+	t.Parallel()
+	c := real.NewClosed(t, binaries, 2)
+	first, second, file := c.Nodes[0], c.Nodes[1], filepath.Join(t.TempDir(), "other.key")
+	first.Command, first.Args = "init", []string{"--initial-cluster="}
+	first.Start()
+	c.AwaitReady(first)
+	log, _ := os.ReadFile(first.Log)
+	line := strings.Fields(regexp.MustCompile(`sudo lockd join (\S+ \S+)\n`).FindStringSubmatch(string(log))[1])
+	real.NewKey(t, file)
+	before := listing(file)
+	endsWith(t, second, 1, "the key of another cluster", "join", "--initial-cluster=", "--cluster-key="+file, line[0], line[1])
+	if listing(file) != before {
+		t.Error("the file has changed")
+	}
+	second.Command, second.Args = "join", []string{"--initial-cluster=", line[0], line[1]} // with the file of the first
+	second.Start()
+	c.AwaitReady(second)
+}
+
 func TestANodeThatWaitsForTheOthersIsReadyForItsServiceManager(t *testing.T) {
 	t.Parallel()
 	n := real.New(t, binaries, 3).Nodes[0]

@@ -66,7 +66,7 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 	if endsWith(t, n1, 1, "cut short", "init", "--from", file+".short"); listing(n1.Dir) != "" {
 		t.Error("a damaged backup has left files")
 	}
-	n1.Command, n1.Args = "init", []string{"--from", file}
+	n1.Command, n1.Args = "init", []string{"--from", file, "--jumps=3"}
 	c.StartAll()
 	n1.Kill()
 	endsWith(t, n1, 1, "has the data of", "init", "--from", file)
@@ -85,6 +85,7 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 		}
 	}
 	ctl.run(2, "check")
+	awaitMetrics(c, n1, "frozen 1")
 	if _, said := ctl.run(69, "run", "x", "--", "true"); !strings.Contains(said, "lockctl thaw") {
 		t.Errorf("run says %s", said)
 	}
@@ -92,7 +93,7 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 		t.Errorf("thaw says %s", said)
 	}
 	k.post(http.StatusNotFound, "/v1/keys/acquire", numbered)
-	if next := k.acquireKey("leased", "fourth"); next.Token != lost.Token+gate.Jump || k.key("kept").Holders[0].Token != kept.Token {
+	if next := k.acquireKey("leased", "fourth"); next.Token != lost.Token+3*gate.Jump || k.key("kept").Holders[0].Token != kept.Token {
 		t.Errorf("token %d follows %d, and kept is %+v", next.Token, lost.Token, k.key("kept"))
 	}
 	c.AwaitEqualTables(10*time.Second, c.Nodes...)

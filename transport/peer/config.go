@@ -24,7 +24,7 @@ type Config struct {
 	ClusterID string
 	// Founding has the names of the members that this node wants to found a cluster with.
 	Founding []string
-	// HasBegun reports whether this node has a part of the cluster's log. Without it, the node has.
+	// HasBegun reports whether this node has a part of the cluster's log. If it is nil, the node counts as having one.
 	HasBegun func() bool
 	// Keys returns the cluster's keys, at each handshake anew.
 	Keys func() *clusterkey.Keys
@@ -37,19 +37,17 @@ type Config struct {
 	// RemovalAdvice tells the operator of a member that was removed from the cluster what to do. It
 	// is empty for others. The port refuses the removed member with this text. It is optional.
 	RemovalAdvice func(id string) string
-	// JoinRefusal says why a newcomer with this id and nonce does not get the keys: another node has
-	// used the join token. It is empty for others. It is optional.
-	JoinRefusal func(id string, nonce uint64) string
-	// CatchUp reports whether this node knows all that the leader does, so that JoinRefusal knows each
-	// token that was used. It is optional.
-	CatchUp func() bool
+	// CheckJoin says why a newcomer with this id and nonce does not get the keys: another node has used
+	// the join token. refusal is empty for others. known is false if this node may be behind the leader,
+	// and so cannot tell. CheckJoin may block, and is optional.
+	CheckJoin func(id string, nonce uint64) (refusal string, known bool)
 	// MaxLevel is the highest level that this build knows, and Level returns the one that the log has
 	// reached (rule 18). The port refuses nodes that do not know it. Both are optional.
 	MaxLevel uint32
 	Level    func() uint32
-	// OnRemoved is called when another node has refused this one for good: with ErrRemoved, ErrSuperseded
+	// OnRefused is called when another node has refused this one for good: with ErrRemoved, ErrSuperseded
 	// or ErrBelowLevel. It may be called more than once and must not block. It is optional.
-	OnRemoved func(error)
+	OnRefused func(error)
 	// Logger is optional.
 	Logger hclog.Logger
 
@@ -112,8 +110,8 @@ func (c Config) withDefaults() Config {
 	if c.RemovalAdvice == nil {
 		c.RemovalAdvice = func(string) string { return "" }
 	}
-	if c.JoinRefusal == nil {
-		c.JoinRefusal = func(string, uint64) string { return "" }
+	if c.CheckJoin == nil {
+		c.CheckJoin = func(string, uint64) (string, bool) { return "", true }
 	}
 	if c.HasBegun == nil {
 		c.HasBegun = func() bool { return true }
@@ -121,8 +119,8 @@ func (c Config) withDefaults() Config {
 	if c.Level == nil {
 		c.Level = func() uint32 { return 0 }
 	}
-	if c.OnRemoved == nil {
-		c.OnRemoved = func(error) {}
+	if c.OnRefused == nil {
+		c.OnRefused = func(error) {}
 	}
 	return c
 }

@@ -39,8 +39,8 @@ func (p *Peer) Greet(ctx context.Context, address string) (*Greeting, error) {
 	return &Greeting{ID: conn.caller.ID, ClusterID: w.Cluster, Founding: w.Founding, HasBegun: w.HasBegun, Book: w.Book}, nil
 }
 
-// announcements returns the address book of a member. Who belongs to no cluster may have
-// another id tomorrow.
+// announcements returns the address book of a member. A node without a cluster announces nothing, because
+// its id may change.
 func (p *Peer) announcements() []addressbook.Entry {
 	if p.config.ClusterID == "" {
 		return nil

@@ -249,7 +249,7 @@ func (p *Peer) dialAddress(ctx context.Context, address, id string, h hello) (*m
 	h.Version, h.Cluster, h.MaxLevel = protocolVersion, p.config.ClusterID, p.config.MaxLevel
 	secure, w, err := exchange(ctx, raw, clusterkey.ClientConfig(p.config.Keys, p.config.ID, id), h)
 	if errors.Is(err, ErrRefused) && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrSuperseded) || errors.Is(err, ErrBelowLevel)) {
-		p.config.OnRemoved(err)
+		p.config.OnRefused(err)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("handshake with %s: %w", address, err)
@@ -331,10 +331,21 @@ func (p *Peer) refuse(conn *memberConn, h *hello, expired error) (refusal, reaso
 	case max(1, h.MaxLevel) < p.config.Level():
 		return refusedLevel, fmt.Sprintf("the cluster has finished the upgrade to level %d, and %s knows level %d; install the version that the others run",
 			p.config.Level(), caller.ID, h.MaxLevel)
-	case caller.Newcomer && p.config.JoinRefusal(caller.ID, h.Nonce) != "":
-		return refusedJoin, p.config.JoinRefusal(caller.ID, h.Nonce)
+	case caller.Newcomer:
+		return p.refuseNewcomer(caller.ID, h.Nonce)
 	case needsMeeting && !p.joinMeeting(conn, h.Ticket):
 		return refusedNotMet, fmt.Sprintf("%s has not made sure yet that %s is no copy", self, caller.ID)
+	}
+	return "", ""
+}
+
+// refuseNewcomer is refuse for a node with a valid join token.
+func (p *Peer) refuseNewcomer(id string, nonce uint64) (refusal, reason string) {
+	switch reason, known := p.config.CheckJoin(id, nonce); {
+	case !known:
+		return refusedNotServing, p.config.ID + " has not caught up with a leader"
+	case reason != "":
+		return refusedJoin, reason
 	}
 	return "", ""
 }
@@ -377,7 +388,7 @@ func (p *Peer) serves(purpose string) bool {
 	case purposeMeet:
 		return p.config.Checker != nil
 	case purposeJoin:
-		return p.config.ClusterID != "" && (p.config.CatchUp == nil || p.config.CatchUp())
+		return p.config.ClusterID != ""
 	}
 	return false
 }

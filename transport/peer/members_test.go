@@ -82,7 +82,7 @@ func TestARemovedMemberIsToldSo(t *testing.T) {
 		}
 	})
 	told := make(chan error, 9)
-	client := listen(t, func(c *Config) { c.OnRemoved = func(err error) { told <- err } })
+	client := listen(t, func(c *Config) { c.OnRefused = func(err error) { told <- err } })
 	removed = client.config.ID
 	if _, err := client.Send(at(client, server.Addr()), 1, nil, func([]byte, bool, error) {}); !errors.Is(err, ErrRemoved) {
 		t.Errorf("%v", err)
@@ -120,7 +120,7 @@ func TestAConnectedMemberSoonLearnsThatItWasRemoved(t *testing.T) {
 	told := make(chan error, 99)
 	second := listen(t, func(c *Config) {
 		checked(t, c)
-		c.OnRemoved = func(err error) { told <- err }
+		c.OnRefused = func(err error) { told <- err }
 	})
 	at(first, second.Addr())
 	at(second, first.Addr())
@@ -147,11 +147,11 @@ func TestAConnectedMemberSoonLearnsThatItWasRemoved(t *testing.T) {
 func TestAnInvitationIsGoodForJoiningOnly(t *testing.T) {
 	used := false
 	server := serve(t, handlerNever(t), func(c *Config) {
-		c.JoinRefusal = func(_ string, nonce uint64) string {
+		c.CheckJoin = func(_ string, nonce uint64) (string, bool) {
 			if used && nonce != 7 {
-				return "used by another machine"
+				return "used by another machine", true
 			}
-			return ""
+			return "", true
 		}
 	})
 	id, err := memberid.New("n9", rand.Reader)
