@@ -125,6 +125,6 @@ func (g *Gauges) collectNode(to collection, h *cluster.Health) {
 	to.gauge("lockd_certificate_expiry_timestamp_seconds", timestamp(g.CertificateExpiry(), math.Inf(1)), "When the certificate of --tls-cert expires, or +Inf without one. Worry two weeks before.")
 	if h.Disk != nil {
 		to.gauge("lockd_disk_size_bytes", float64(h.Disk.Total), "The size of the file system with the data directory.")
-		to.gauge("lockd_disk_free_bytes", float64(h.Disk.Free), "Its free space. Worry below a tenth: a node with a full disk ends.")
+		to.gauge("lockd_disk_free_bytes", float64(h.Disk.Free), "The free space of the file system with the data directory. Worry below a tenth: a node with a full disk ends.")
 	}
 }

@@ -84,7 +84,7 @@ func runFlag() cli.Flag {
 }
 
 func tokenFlag() cli.Flag {
-	return &cli.Uint64Flag{Name: "token", Usage: "release it only if its token is still `N`"}
+	return &cli.Uint64Flag{Name: "token", Usage: "change it only if its token is still `N`"}
 }
 
 func minHoldFlag() cli.Flag {

@@ -228,7 +228,7 @@ func (a *app) commonFlags() []cli.Flag {
 		&cli.StringFlag{Name: "addr", Usage: "client `URLS` of the nodes, separated by commas, or unix:PATH for the Unix socket of one (LOCKD_ADDR)"},
 		&cli.StringFlag{Name: "token-file", Usage: "`FILE` with the bearer token (LOCKD_TOKEN_FILE)"},
 		&cli.StringFlag{Name: "cacert", Usage: "`FILE` with the authorities that sign the nodes' certificates (LOCKD_CACERT)"},
-		&cli.StringFlag{Name: "client-cert", Usage: "`FILE` with your certificate (LOCKD_CLIENT_CERT)"},
+		&cli.StringFlag{Name: "client-cert", Usage: "`FILE` with your certificate, for a proxy that asks for one (LOCKD_CLIENT_CERT)"},
 		&cli.StringFlag{Name: "client-key", Usage: "`FILE` with the key of your certificate (LOCKD_CLIENT_KEY)"},
 		&cli.DurationFlag{Name: "timeout", Value: defaultTimeout, Usage: "give up after `DURATION` without an answer"},
 		&cli.StringFlag{

@@ -27,6 +27,7 @@ a daemon running. It locks several references together or none of them. CMD find
 LOCKD_REF, LOCKD_RUN_ID and LOCKD_FENCE (the token) in its environment. With several
 references, each has a line of its own, sorted by name. Pass the token to the resource
 that the lock protects. With --key, LOCKD_SLOT has a number from 0 that no other holder has.
+LOCKD_OUTER_RUNS and LOCKD_OUTER_FENCES tell a nested lockctl what is held around it.
 
 If the lock is lost, CMD and all that it has started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another

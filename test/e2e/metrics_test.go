@@ -61,7 +61,11 @@ func TestMetricsSayWhatHappensAndAreDocumented(t *testing.T) {
 	metrics := awaitMetrics(c, leader, "expiries_total 1", "grants_total 3", "breaks_total 1", `refusals_total{code="occupied"} 1`,
 		"hold_seconds_count 2", `hold_seconds_sum [1-9]\d?(\.\d*)?`, "wait_seconds_count 1", "table_holds 1", "table_persistent_holds 1", "table_requests 1",
 		"table_sessions 1", "table_highest_token 3", "table_longest_queue 1", `table_oldest_hold_seconds [1-9]\d?\.\d*`, `table_oldest_request_seconds [1-9]\d?\.\d*`,
-		"commit_seconds_count [1-9]", "batch_commands_sum [56]", "fsync_seconds_count [1-9].*", "snapshot_timestamp_seconds .*e.09", "is_leader 1", "failure_tolerance 1")
+		"commit_seconds_count [1-9]", "batch_commands_sum [56]", "fsync_seconds_count [1-9].*", "snapshot_timestamp_seconds .*e.09", "is_leader 1", "failure_tolerance 1",
+		"apply_lag_entries 0", `build_info{.*version=.*} 1`, `certificate_expiry_timestamp_seconds \+Inf`, "commands_total [1-9].*", "continuations_total 0",
+		"disk_free_bytes [1-9].*", "disk_size_bytes [1-9].*", "frozen 0", "http_connections [1-9]", "http_event_streams_dropped_total 0",
+		`http_refused_total{limit="renewals"} 0`, "http_streams 0", "http_waiting 0", "level 1", "memory_short 0", "session_expiries_total 1",
+		`snapshot_lag_entries \d`, "table_answers 0", "table_index [1-9].*", "table_overloads_total 0", "tables_differ 0", "term [1-9]", "voters 3")
 	if strings.Contains(metrics, "secret") {
 		t.Error("the metrics have the name of a lock")
 	}
