@@ -66,6 +66,10 @@ const (
 	// MaxExpired bounds the timers that one log entry expires, so that it takes 1 ms, and
 	// 20 ms if every session has gate.MaxAnswers answers.
 	MaxExpired = 128
+	// After an entry for left-over work, the leader pauses continuationPauses times as long as the entry
+	// took, and maxContinuationPause at most: expiries wait meanwhile.
+	continuationPauses   = 3
+	maxContinuationPause = 200 * time.Millisecond
 	// MaxTimersAsked bounds the timers of one answer to the next leader, which resumes them
 	// in about 10 ms.
 	MaxTimersAsked = 16_384

@@ -90,19 +90,29 @@ func (l *leaderState) runTimers() {
 	}
 }
 
-// expire proposes the expiry and sends the result to applied, after a pause if it failed.
+// expire proposes the expiry and sends the result to applied, after a pause if it failed. It also pauses
+// after work that the table had left over, longer on busy nodes, so that clients get most of their time.
 func (l *leaderState) expire(expiry timekeeper.Expiry, applied chan<- error) {
 	if expiry.Unfinished {
 		l.node.continuations.Add(1)
 	}
 	cmd := &gate.Command{Op: &gate.Expire{Term: l.term, Seen: expiry.Seen, Sessions: expiry.Sessions, Requests: expiry.Requests, Delays: expiry.Delays, Windows: expiry.Windows}}
+	timers := expiry
+	timers.Unfinished = false
+	onlyContinues := timers.Empty()
 	l.goroutines.Go(func() {
+		began, pause := l.node.config.Clock(), time.Duration(0)
 		_, err := l.node.commitCommand(cmd)
 		if err != nil {
 			l.node.logger.Warn("expiry not applied", "term", l.term, "error", err)
+			pause = l.node.config.Timing.RetryPause
+		} else if onlyContinues {
+			pause = min(continuationPauses*l.node.config.Clock().Sub(began), maxContinuationPause)
+		}
+		if pause > 0 {
 			select {
 			case <-l.lost:
-			case <-time.After(l.node.config.Timing.RetryPause):
+			case <-time.After(pause):
 			}
 		}
 		applied <- err
