@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"lockd/internal/turns"
 	"lockd/test/real"
 )
 
@@ -25,6 +26,8 @@ type attacker struct {
 	short bool
 	// running are the goroutines of the attack. They end with ctx.
 	running sync.WaitGroup
+	// turns keep thousands of them from delaying the ordinary clients, which run in the same process.
+	turns *turns.Turns
 	// struck is when the preparations were over.
 	struck time.Time
 }

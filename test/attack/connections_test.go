@@ -119,12 +119,22 @@ func (a *attacker) flood(node, n int, text string) {
 
 // repeat sends text again and again, and throws the answers away.
 func (a *attacker) repeat(conn net.Conn, text string) {
-	a.running.Go(func() { _, _ = io.Copy(io.Discard, conn) })
+	a.running.Go(func() { a.discard(conn) })
 	a.running.Go(func() {
 		for err := error(nil); err == nil; {
+			a.turns.Yield(attackerAddr)
 			_, err = io.WriteString(conn, text)
 		}
 	})
+}
+
+// discard reads until the connection ends.
+func (a *attacker) discard(conn io.Reader) {
+	buffer := make([]byte, 8<<10)
+	for err := error(nil); err == nil; {
+		_, err = conn.Read(buffer)
+		a.turns.Yield(attackerAddr)
+	}
 }
 
 // writeAll sends text on all connections. It passes over those that the node has closed.

@@ -2,7 +2,6 @@ package attack
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -211,8 +210,11 @@ func manyStreams(a *attacker, r request) string {
 	}
 	a.strike()
 	for _, conn := range conns {
-		a.running.Go(func() { _ = conn.Write(a.ctx, websocket.MessageText, text) })
-		a.running.Go(func() { _, _ = io.Copy(io.Discard, websocket.NetConn(a.ctx, conn, websocket.MessageText)) })
+		a.running.Go(func() {
+			a.turns.Yield(attackerAddr)
+			_ = conn.Write(a.ctx, websocket.MessageText, text)
+		})
+		a.running.Go(func() { a.discard(websocket.NetConn(a.ctx, conn, websocket.MessageText)) })
 	}
 	operator, wrong := newHTTP(ordinaryAddr), ""
 	defer operator.CloseIdleConnections()

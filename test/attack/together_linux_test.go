@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"lockd/internal/turns"
 	"lockd/test/real"
 )
 
@@ -37,7 +38,7 @@ func TestEverythingAtOnce(t *testing.T) {
 	var hostile sync.WaitGroup
 	defer func() { cancel(); hostile.Wait() }()
 	for _, attack := range chosen("peer-noise,many-lists,unread-refusals,stored-refusals,million-sessions,many-statuses,unread-http1") {
-		a := &attacker{ctx: ctx, nodes: c.Nodes, http: newHTTP(attackerAddr), ordinary: o}
+		a := &attacker{ctx: ctx, nodes: c.Nodes, http: newHTTP(attackerAddr), turns: turns.New(), ordinary: o}
 		hostile.Go(func() {
 			attack.run(a) // its own verdict assumes healthy nodes
 			a.running.Wait()

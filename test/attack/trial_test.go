@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"lockd/internal/turns"
 	"lockd/test/real"
 )
 
@@ -175,7 +176,7 @@ func (r *result) attack(c *real.Cluster, o *ordinary, x *trial, attack attack) (
 			nodes = append(nodes, n)
 		}
 	}
-	a := &attacker{nodes: nodes, http: newHTTP(attackerAddr), ordinary: o, short: x.short}
+	a := &attacker{nodes: nodes, http: newHTTP(attackerAddr), turns: turns.New(), ordinary: o, short: x.short}
 	var cancel context.CancelFunc
 	a.ctx, cancel = context.WithTimeout(context.Background(), attackTime)
 	began = time.Now()

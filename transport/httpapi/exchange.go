@@ -311,9 +311,9 @@ func (s *Server) query(ctx context.Context, op *operation) response {
 	if !ok {
 		return refusal(tooManyReads())
 	}
-	defer end()
 	var a response
 	var body []byte
+	defer func() { endAfterPage(len(body), end) }()
 	var err error
 	if op.stale {
 		var age time.Duration

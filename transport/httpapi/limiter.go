@@ -87,6 +87,16 @@ func acquireBy(ctx context.Context, s *semaphore.Weighted, n int64, deadline tim
 	return s.Acquire(ctx, n) == nil
 }
 
+// endAfterPage ends a read whose answer has size bytes. A large page still counts for a while, so that
+// one client cannot keep a processor busy with pages.
+func endAfterPage(size int, end func()) {
+	if size < largePageBytes {
+		end()
+		return
+	}
+	time.AfterFunc(pagePause*time.Duration(size)/maxPageBytes, end)
+}
+
 // asReport limits how often a client is served by a handler that describes the node or the cluster.
 // Each call costs about as much as fifty commands, and monitoring needs only a few each second.
 func (s *Server) asReport(serve func(*exchange, *request)) func(*exchange, *request) {

@@ -89,6 +89,10 @@ const (
 	maxLists       = 128
 	maxClientLists = 32
 	listWait       = 500 * time.Millisecond
+	// pagePause is how long a full page still counts after it was made. One client therefore gets about 100
+	// of them each second. Pages below largePageBytes have no pause.
+	pagePause      = 300 * time.Millisecond
+	largePageBytes = maxPageBytes / 8
 	// reportPause is how long a status, a readiness check or the metrics still count after they were
 	// sent. One client therefore gets about 100 of them each second. A request waits for reportWait at most.
 	reportPause = 300 * time.Millisecond
@@ -129,6 +133,12 @@ const (
 	// minRequestBytes is the least that a request counts in a backlog. One stream can still have
 	// api.MaxStreamInFlight short requests.
 	minRequestBytes = 60
+	// startBatch is how many queries of one message the node starts before it lets other goroutines run.
+	startBatch = 32
+	// When a stream ends, the node cancels cancelBatch of its waits after each cancelPause. Tens of
+	// thousands at once would keep a processor from other clients.
+	cancelBatch = 128
+	cancelPause = 2 * time.Millisecond
 	// maxUnsent is how many entries may wait to be written to one stream before the node leaves
 	// out reports of losses. Answers have limits of their own: MaxStreamInFlight and
 	// MaxStreamWaiting.

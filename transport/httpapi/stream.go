@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"maps"
 	"net/http"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -188,13 +189,16 @@ func (c *connection) run() {
 	c.s.watcher.forget(c)
 }
 
-// cancelWaits ends the waits one after the other. The end of c.ctx would start a goroutine for each.
+// cancelWaits ends the waits one after the other, with pauses. The end of c.ctx would start a goroutine for each.
 func (c *connection) cancelWaits() {
 	c.mu.Lock()
 	ids := slices.Collect(maps.Keys(c.waiting))
 	c.mu.Unlock()
-	for _, id := range ids {
+	for i, id := range ids {
 		c.cancelWait(id)
+		if (i+1)%cancelBatch == 0 {
+			wait(c.s.closing, cancelPause)
+		}
 	}
 }
 
@@ -294,6 +298,9 @@ func (c *connection) handleMessage(message []byte) error {
 				defer c.recover()
 				c.query(q)
 			})
+			if (i+1)%startBatch == 0 {
+				runtime.Gosched() // or other clients wait in the run queue behind thousands of these
+			}
 		}
 	}
 	if len(commands) > 0 {
