@@ -42,8 +42,8 @@ func Hash(text string) (hash [sha256.Size]byte, err error) {
 	if missing := textBytes - len(text); missing > 0 {
 		return hash, fmt.Errorf("the token is cut off: %d of its %d characters are missing", missing, textBytes)
 	}
-	b, err := base64.RawURLEncoding.DecodeString(encoded)
-	if err != nil || len(b) != secretBytes+checksumBytes ||
+	b, err := base64.RawURLEncoding.DecodeString(encoded) // skips line breaks
+	if err != nil || len(text) != textBytes || len(b) != secretBytes+checksumBytes ||
 		crc32.ChecksumIEEE(b[:secretBytes]) != binary.BigEndian.Uint32(b[secretBytes:]) {
 		return hash, errors.New("the token has a typing error: copy it again")
 	}

@@ -44,6 +44,7 @@ func TestABrokenTokenIsExplained(t *testing.T) {
 		{token[:53], "cut off: 1 of its 54 characters are missing"},
 		{token + "A", "typing error"},
 		{token + token, "typing error"},
+		{token[:20] + "\r" + token[20:], "typing error"},
 		{token[:20] + " " + token[21:], "typing error"},
 	} {
 		_, err := Hash(c.text)
