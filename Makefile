@@ -83,7 +83,7 @@ race: ## run all tests with the race detector
 load: ## run 200 000 acquires and releases against nodes with the race detector
 	LOCKD_LOAD_OPERATIONS=$(LOAD) $(GO) test -count=1 -v -timeout 30m ./test/load
 
-attack: ## measure what other clients notice of all attacks (Linux, 20 minutes; ATTACK=typical: 7)
+attack: ## measure what other clients notice of all attacks (Linux, 26 minutes; ATTACK=typical: 8)
 	LOCKD_ATTACK=$(ATTACK) $(GO) test -count=1 -v -timeout 3h -run TestEvery ./test/attack
 
 operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 2 minutes)
