@@ -20,6 +20,7 @@ func (p *Peer) Meet(ctx context.Context) error {
 			members = append(members, entry.ID)
 		}
 	}
+	p.meetSoon() // the book may have grown since Listen
 	return p.config.Checker.FirstRound(ctx, members)
 }
 
