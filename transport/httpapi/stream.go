@@ -278,7 +278,7 @@ func (c *connection) handleMessage(message []byte) error {
 	if err != nil {
 		return err
 	}
-	begun := time.Now()
+	begun, queries := time.Now(), 0
 	commands := make([]*gate.Command, 0, len(requests))
 	senders := make([]*streamRequest, 0, len(requests))
 	for i := range requests {
@@ -298,7 +298,7 @@ func (c *connection) handleMessage(message []byte) error {
 				defer c.recover()
 				c.query(q)
 			})
-			if (i+1)%startBatch == 0 {
+			if queries++; queries%startBatch == 0 {
 				runtime.Gosched() // or other clients wait in the run queue behind thousands of these
 			}
 		}

@@ -363,6 +363,17 @@ type stuckNode struct{ *cluster.Node }
 
 func (stuckNode) Submit(context.Context, []*gate.Command, func(int, *cluster.Reply, error)) {}
 
+func TestTheIDOfAWaitingRequestIsRefusedForAnotherWait(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		k := h.serve().openStream()
+		for i, want := range []int{http.StatusOK, http.StatusAccepted, http.StatusBadRequest} {
+			k.send(fmt.Sprintf(`[{"id":1,"path":"/v1/keys/acquire","body":{"key":"k","run_id":"r%d","ttl":"1m","wait":"1m"}}]`, i))
+			k.is(1, want)
+		}
+		_ = k.conn.CloseNow()
+	})
+}
+
 func TestTooManyRequestsInFlightAreRefused(t *testing.T) {
 	withWrappedNode(t, func(n *cluster.Node) httpapi.Node { return stuckNode{n} }, func(t *testing.T, h *harness) {
 		k := h.serve().openStream()
