@@ -208,3 +208,25 @@ func TestWhatAKilledProcessLeavesOfSnapshotsIsRemoved(t *testing.T) {
 		t.Errorf("%v, %v; want %v", left, err, want)
 	}
 }
+
+func TestAnOperatorsFolderAmongTheSnapshotsIsNamedAndKept(t *testing.T) {
+	for _, suffix := range []string{".bak", " (copy)", "-old.tmp"} {
+		dir := t.TempDir()
+		fill(t, dir, 50)
+		stores := open(t, dir)
+		original := filepath.Join(dir, datadir.SnapshotsFolder, takeSnapshot(t, stores, 9))
+		copied := original + suffix
+		must(t, os.CopyFS(copied, os.DirFS(original)))
+		for _, index := range []uint64{20, 30, 40} {
+			takeSnapshot(t, stores, index)
+		}
+		must(t, stores.Close())
+
+		_, err := Open(single(t, dir))
+		if err == nil || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), copied) {
+			t.Fatalf("with %s: %v; want an error that names the folder and is no damage", copied, err)
+		}
+		must(t, os.Rename(copied, filepath.Join(t.TempDir(), "moved")))
+		must(t, open(t, dir).Close())
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +20,9 @@ import (
 
 // unfinished ends the name of a snapshot that raft has not completed.
 const unfinished = ".tmp"
+
+// snapshotName matches the names that raft gives to snapshots: term, index and time.
+var snapshotName = regexp.MustCompile(`^\d+-\d+-\d+(\.tmp)?$`)
 
 // snapshotStore is raft's own, which fsyncs the files of a new snapshot but not the
 // directory that they are in: a power cut could leave that empty after the log was
@@ -85,7 +89,7 @@ func (s *snapshotSink) Cancel() error {
 // removeLeftovers removes what was not completed or not removed, for example by a killed
 // process: unfinished snapshots, and all but the newest.
 func (s *snapshotStore) removeLeftovers() error {
-	names, err := s.names()
+	names, _, err := s.names()
 	if err != nil {
 		return err
 	}
@@ -111,22 +115,26 @@ func (s *snapshotStore) removeLeftovers() error {
 // remove removes a snapshot.
 func (s *snapshotStore) remove(name string) error { return os.RemoveAll(filepath.Join(s.folder, name)) }
 
-func (s *snapshotStore) names() ([]string, error) {
+// names lists the snapshots, and the foreign folders beside them, such as an operator's copy.
+func (s *snapshotStore) names() (names, foreign []string, err error) {
 	entries, err := os.ReadDir(s.folder)
-	var names []string
 	for _, entry := range entries {
-		if entry.IsDir() {
+		switch {
+		case !entry.IsDir():
+		case snapshotName.MatchString(entry.Name()):
 			names = append(names, entry.Name())
+		default:
+			foreign = append(foreign, entry.Name())
 		}
 	}
-	return names, err
+	return names, foreign, err
 }
 
 // compareSnapshots orders names by age: raft makes them of the term, the index and the
 // time.
 func compareSnapshots(a, b string) int {
 	var x, y [3]uint64
-	_, _ = fmt.Sscanf(a, "%d-%d-%d", &x[0], &x[1], &x[2]) // another name has zeros, and is the oldest
+	_, _ = fmt.Sscanf(a, "%d-%d-%d", &x[0], &x[1], &x[2])
 	_, _ = fmt.Sscanf(b, "%d-%d-%d", &y[0], &y[1], &y[2])
 	return cmp.Or(slices.Compare(x[:], y[:]), cmp.Compare(a, b))
 }
@@ -135,9 +143,12 @@ func compareSnapshots(a, b string) int {
 // that it is that of this snapshot. Raft passes over one that it cannot read, and would
 // go on with an older state.
 func (s *snapshotStore) checkDescriptions() error {
-	names, err := s.names()
+	names, foreign, err := s.names()
 	if err != nil {
 		return err
+	}
+	if len(foreign) > 0 {
+		return fmt.Errorf("lockd did not write %s, and could take it for a snapshot: move it out of the data directory", filepath.Join(s.folder, foreign[0]))
 	}
 	found, err := s.List()
 	if err != nil {
