@@ -50,7 +50,7 @@ func (a *app) printLeader(ctx context.Context, r *request) error {
 
 func (a *app) statusCommand() *cli.Command {
 	return &cli.Command{
-		Name: "status", Usage: "show the cluster as one node sees it; exit code 69 without a leader",
+		Name: "status", Usage: "show the cluster as one node sees it; exit code 69 without a quorum",
 		Description: `One line for each node: its role, its term, how many log entries it has yet to apply, how
 long ago it heard from its leader, and how full its disk is. On stderr lockctl says
 whether the cluster is well and what to do next. For monitoring there is "lockctl check".
@@ -67,7 +67,7 @@ whether the cluster is well and what to do next. For monitoring there is "lockct
 				return err
 			}
 			healthy, voters := countVoters(s)
-			if s.Leader == nil {
+			if !hasQuorum(s) {
 				return noLeader(s)
 			}
 			problems := findProblems(s, defaultThresholds)
@@ -95,7 +95,7 @@ const electionTime = 2 * time.Second
 func statusAfterElection(ctx context.Context, cluster *client.Client) (*api.Status, error) {
 	for begin := time.Now(); ; {
 		s, err := cluster.Status(ctx)
-		if err != nil || s.Leader != nil || time.Since(begin) > electionTime {
+		if err != nil || hasQuorum(s) || time.Since(begin) > electionTime {
 			return s, err
 		}
 		select {
@@ -106,9 +106,20 @@ func statusAfterElection(ctx context.Context, cluster *client.Client) (*api.Stat
 	}
 }
 
+// hasQuorum reports whether there is a leader and a majority of the voters answers. An idle
+// leader notices only after a while that it has lost its followers.
+func hasQuorum(s *api.Status) bool {
+	healthy, voters := countVoters(s)
+	return s.Leader != nil && 2*healthy > voters
+}
+
 func noLeader(s *api.Status) error {
 	healthy, voters := countVoters(s)
-	text := fmt.Sprintf("%s knows no leader. It reaches %d of %d voters, and needs more than half", s.Node, healthy, voters)
+	state := "knows no leader"
+	if s.Leader != nil {
+		state = "has no quorum"
+	}
+	text := fmt.Sprintf("%s %s. It reaches %d of %d voters, and needs more than half", s.Node, state, healthy, voters)
 	if 2*healthy > voters {
 		text += ": wait for the election to end"
 	}

@@ -50,6 +50,7 @@ func TestWeighFindsWhatIsWrongWithTheMembers(t *testing.T) {
 
 func TestWithoutALeaderTheReasonsAreTold(t *testing.T) {
 	s := exampleStatus()
+	s.Leader = nil
 	want := "n1 knows no leader. It reaches 2 of 3 voters, and needs more than half: wait for the election to end; n3 does not answer (connection refused)"
 	if got := noLeader(s).Error(); got != want {
 		t.Errorf("%s, want %s", got, want)
@@ -58,6 +59,17 @@ func TestWithoutALeaderTheReasonsAreTold(t *testing.T) {
 	want = "n1 knows no leader. It reaches 1 of 3 voters, and needs more than half; n2 does not answer; n3 does not answer (connection refused)"
 	if got := noLeader(s).Error(); got != want {
 		t.Errorf("%s, want %s", got, want)
+	}
+}
+
+func TestALeaderWithoutFollowersIsNoQuorum(t *testing.T) {
+	s := exampleStatus()
+	if !hasQuorum(s) {
+		t.Error("two of three voters are no quorum")
+	}
+	s.Members[1].Healthy = false
+	if got := noLeader(s).Error(); hasQuorum(s) || !strings.HasPrefix(got, "n1 has no quorum. It reaches 1 of 3 voters") {
+		t.Errorf("one of three voters: quorum %v, %s", hasQuorum(s), got)
 	}
 }
 

@@ -57,7 +57,7 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
 			&cli.StringFlag{Name: "flock", Usage: "lock `FILE` with flock(2) first, against programs that do not know lockd; CMD does not inherit this lock"},
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
-			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, DefaultText: "as long as it takes", Usage: "wait at most `DURATION`"},
+			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, DefaultText: "as long as it takes, once a leader has answered", Usage: "wait at most `DURATION`"},
 			&cli.BoolFlag{Name: "latest", Usage: "give up waiting when you ask for the same lock with --latest again"},
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exitOccupied, Usage: "exit with `N` if the lock is occupied, or --latest gives up"},
 			reasonFlag(),
