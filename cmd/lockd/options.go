@@ -124,7 +124,7 @@ func (o *options) flags() []cli.Flag {
 // the command line, and checks them all. Its errors say what to do.
 func (o *options) complete(c *cli.Context, env []string) error {
 	if c.Args().Present() && c.Command.ArgsUsage == "" {
-		return fmt.Errorf("unexpected argument %q: only flags are allowed here", c.Args().First())
+		return fmt.Errorf("unexpected argument %q: only flags are allowed here. To take locks or to see the cluster, use lockctl", c.Args().First())
 	}
 	flags := c.LocalFlagNames() // later it also has those from env
 	if err := setFromEnv(c, env); err != nil {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -94,17 +96,17 @@ func (p *pageProgram) missingTool() string {
 }
 
 // start starts the program. It talks to the first of the URLs as long as that works.
-func (p *pageProgram) start(t *testing.T, key, urls string) *holding {
+func (p *pageProgram) start(t *testing.T, name, urls string) *holding {
 	t.Helper()
-	cmd := exec.Command(p.tools[0], append([]string{p.file, key}, p.work...)...)
+	cmd := exec.Command(p.tools[0], append([]string{p.file, name}, p.work...)...)
 	cmd.Env = append(os.Environ(), "LOCKD_ADDR="+urls, "LOCKD_TOKEN="+p.token)
 	return start(t, cmd)
 }
 
 // hold starts the program and waits until it works.
-func (p *pageProgram) hold(t *testing.T, key, urls string) *holding {
+func (p *pageProgram) hold(t *testing.T, name, urls string) *holding {
 	t.Helper()
-	h := p.start(t, key, urls)
+	h := p.start(t, name, urls)
 	h.awaitLine(t)
 	return h
 }
@@ -163,14 +165,16 @@ func TestThePagesProgramsHoldTheLockWhileTheyWork(t *testing.T) {
 		p.token = read[api.Credentials](k.post(http.StatusOK, "/v1/users", api.UserAdd{Name: p.name, Allow: []string{"lock *"}})).Token
 		first := p.hold(t, p.name, urls)
 		second := p.start(t, p.name, urls)
-		c.Await(maxGap, "the second program waits", func() bool { return len(k.key(p.name).Waiters) == 1 })
+		c.Await(maxGap, "the second program waits", func() bool { return len(k.lock(p.name).Waiters) == 1 })
 		first.finish(t)
-		second.awaitLine(t)
-		if got := k.key(p.name); !got.Occupied || got.Holders[0].User != p.name {
-			t.Errorf("%s works without the lock, or without its token", p.name)
+		line := second.awaitLine(t)
+		if got := k.lock(p.name); got.HolderCount == 0 || got.Holders[0].User != p.name {
+			t.Errorf("%s works without the lock, or without its user", p.name)
+		} else if token := got.Holders[0].Token; !regexp.MustCompile(fmt.Sprintf(`token %d\b`, token)).MatchString(line) {
+			t.Errorf("%s says %q; its token is %d", p.name, line, token)
 		}
 		second.finish(t)
-		if got := k.key(p.name); got.Occupied {
+		if got := k.lock(p.name); got.HolderCount > 0 {
 			t.Errorf("%s has not released the lock: %+v", p.name, got)
 		}
 	}
@@ -183,9 +187,9 @@ func TestThePagesProgramsEndTheirWorkWhenTheLockIsLost(t *testing.T) {
 	var all []*holding
 	for _, p := range pagePrograms(t) {
 		all = append(all, p.hold(t, p.name+"-broken", c.URLs()), p.hold(t, p.name+"-closed", c.URLs()))
-		k.post(http.StatusOK, "/v1/keys/break",
-			api.KeyBreak{Key: p.name + "-broken", Token: k.key(p.name + "-broken").Holders[0].Token, Reason: "test"})
-		k.call(http.StatusOK, http.MethodDelete, "/v1/sessions/"+k.key(p.name + "-closed").Holders[0].Session, nil)
+		k.post(http.StatusOK, "/v1/locks/break",
+			api.LockBreak{Ref: p.name + "-broken", Token: k.lock(p.name + "-broken").Holders[0].Token, Reason: "test"})
+		k.call(http.StatusOK, http.MethodDelete, "/v1/sessions/"+k.lock(p.name + "-closed").Holders[0].Session, nil)
 	}
 	deadline := time.Now().Add(pageKeepalive + pageGrace + slack)
 	for _, h := range all {
@@ -242,11 +246,11 @@ func surviveLossOfLeader(t *testing.T, signal syscall.Signal) {
 		return err == nil && r.status == http.StatusOK && !read[api.KeyState](r).Occupied
 	})
 	for name, h := range held {
-		if got := k.key(name); !got.Occupied {
+		if got := k.lock(name); got.HolderCount == 0 {
 			t.Errorf("%s has lost its lock", name)
 		}
 		h.finish(t)
-		if got := k.key(name); got.Occupied {
+		if got := k.lock(name); got.HolderCount > 0 {
 			t.Errorf("%s has not released the lock: %+v", name, got)
 		}
 	}
@@ -258,11 +262,11 @@ func TestThePagesProgramsDoNotWorkWhenTheyAreRefused(t *testing.T) {
 	k := newCaller(t, c)
 	for _, p := range pagePrograms(t) {
 		for _, run := range []string{"first", "second"} { // the refusal shows their sessions and tokens
-			k.post(http.StatusOK, "/v1/keys/acquire", api.KeyAcquire{Key: p.name, RunID: run, Limit: 2, TTL: api.Duration(time.Minute)})
+			k.post(http.StatusOK, "/v1/locks/acquire", api.LockAcquire{Ref: p.name, RunID: run, Mode: api.Shared, TTL: api.Duration(time.Minute)})
 		}
 		h := p.start(t, p.name, c.URLs())
-		c.Await(maxGap, "the program waits", func() bool { return len(k.key(p.name).Waiters) == 1 })
-		k.call(http.StatusOK, http.MethodDelete, "/v1/runs/"+k.key(p.name).Waiters[0].RunID, nil)
+		c.Await(maxGap, "the program waits", func() bool { return len(k.lock(p.name).Waiters) == 1 })
+		k.call(http.StatusOK, http.MethodDelete, "/v1/runs/"+k.lock(p.name).Waiters[0].RunID, nil)
 		if line, err := h.lines.ReadString('\n'); err == nil {
 			t.Errorf("%s works without the lock: %s", p.name, line)
 		}

@@ -96,11 +96,13 @@ func start(tb testing.TB, cmd *exec.Cmd) *holding {
 }
 
 // awaitLine waits for the next line of output.
-func (h *holding) awaitLine(tb testing.TB) {
+func (h *holding) awaitLine(tb testing.TB) string {
 	tb.Helper()
-	if _, err := h.lines.ReadString('\n'); err != nil {
+	line, err := h.lines.ReadString('\n')
+	if err != nil {
 		tb.Fatalf("%v: %s", err, h.err)
 	}
+	return line
 }
 
 // end closes stdin and waits until the program and all processes that share its stdout have
