@@ -19,7 +19,7 @@ PEERSFLAGS  ?=
 PROCESSES = ./test/e2e ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
 
 .DEFAULT_GOAL := help
-.PHONY: help build man cluster demo test race load attack operations recipes clients install version dist image packages docs members browser browser-deps metrics-deps http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
+.PHONY: help build man cluster demo test race load attack operations recipes clients install version dist image packages docs members browser browser-deps lockctl-deps metrics-deps http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
 	bench bench-test bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
 
 help: ## list the targets
@@ -59,17 +59,18 @@ cluster: ## start three nodes on this machine (PORT_BASE=7500 for other ports)
 	@printf '\nTry these:\n'
 	@printf '  %s\n' \
 		$(if $(PORT_BASE),"export LOCKD_ADDR=$$(scripts/local-cluster.sh addr)") \
-		"curl -s --json '{\"key\":\"deploy\",\"run_id\":\"me\"}' $$(scripts/local-cluster.sh addr | cut -d, -f2)/v1/keys/acquire" \
-		"bin/lockctl key get deploy" \
+		"curl -s --json '{\"ref\":\"prod/web\",\"run_id\":\"me\",\"ttl\":\"1m\"}' $$(scripts/local-cluster.sh addr | cut -d, -f2)/v1/locks/acquire" \
+		"bin/lockctl why prod/web" \
 		"bin/lockctl run prod/api --reason 'trying it' -- sh -c 'echo holding \$$LOCKD_REF with token \$$LOCKD_FENCE'"
 	@printf '\nscripts/local-cluster.sh down stops the cluster.\n'
-	@printf 'See the locks at %s/\n' "$$(scripts/local-cluster.sh addr | cut -d, -f1)"
+	@printf 'See the locks at %s/\n' "$$(scripts/local-cluster.sh addr | cut -d, -f2)"
 
 demo: ## show what happens to locks when nodes fail, with explanations
 	@scripts/demo.sh
 
 test: ## run the tests of the product, the long ones in a short form
 	@$(MAKE) -s http-deps || echo 'Programs in docs/HTTP.md will be skipped.'
+	@$(MAKE) -s lockctl-deps || echo 'The tests of lockctl that need these tools will be skipped.'
 	@$(MAKE) -s metrics-deps || echo 'The tests of the alerts will be skipped.'
 	@$(MAKE) -s fault-deps || echo 'The tests that need network namespaces will be skipped.'
 	@$(MAKE) -s disk-deps || echo 'The tests that need a failing disk will be skipped.'
@@ -119,6 +120,9 @@ browser: browser-deps ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR ke
 
 browser-deps: ## install Chromium (Debian, root)
 	@scripts/install-tools.sh chromium=chromium
+
+lockctl-deps: ## install the shells and tools that the tests of lockctl use (Debian, root)
+	@scripts/install-tools.sh jq=jq tmux=tmux less=less man=man-db zsh=zsh fish=fish ps=procps script=bsdutils
 
 metrics-deps: ## install promtool, for the tests of the alerts (Debian, root)
 	@scripts/install-tools.sh promtool=prometheus
