@@ -3,7 +3,9 @@ package gate_test
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"reflect"
 	"os"
 	"slices"
 	"strconv"
@@ -103,6 +105,7 @@ func TestTableAgreesWithModelOnSeededHistories(t *testing.T) {
 	const steps = 300
 	applied := 0
 	codes := map[gate.Code]int{}
+	var sent []*gate.Command
 	for seed := range rounds(t, 80) {
 		h := newHistory(seeded{rand.New(rand.NewPCG(uint64(seed), 1))})
 		for range steps {
@@ -118,13 +121,31 @@ func TestTableAgreesWithModelOnSeededHistories(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		applied += h.applied
+		sent = append(sent, h.sent...)
 	}
 	t.Logf("%d commands compared; results by code: %v", applied, codes)
+	if unset := unsetFields(sent); len(unset) > 0 {
+		t.Errorf("no history tries %v: give them values in commands_test.go", unset)
+	}
 	for code := range gate.Code(len(codeWords)) {
 		if codeWords[code] != "" && codes[code] == 0 && code != gate.Overloaded {
 			t.Errorf("no history led to a result with code %d", code)
 		}
 	}
+}
+
+// unsetFields names the fields of operations that are zero in all commands.
+func unsetFields(cmds []*gate.Command) []string {
+	isSet := map[string]bool{}
+	for _, cmd := range cmds {
+		op := reflect.ValueOf(cmd.Op).Elem()
+		for field, value := range op.Fields() {
+			name := op.Type().Name() + "." + field.Name
+			isSet[name] = isSet[name] || !value.IsZero()
+		}
+	}
+	maps.DeleteFunc(isSet, func(_ string, set bool) bool { return set })
+	return slices.Sorted(maps.Keys(isSet))
 }
 
 // shortened leaves out of a history that failed what it fails without, and
