@@ -61,7 +61,7 @@ func (n *Node) Do(ctx context.Context, cmd *gate.Command) (*Reply, error) {
 	}
 	command := fsm.AppendCommand(make([]byte, 0, usualCommandBytes), cmd)
 	if cmd.RefusableByRead() {
-		if reply := n.refusal(ctx, cmd, command); reply != nil {
+		if reply := n.refuseByRead(ctx, cmd, command); reply != nil {
 			return reply, nil
 		}
 	}

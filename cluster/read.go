@@ -108,20 +108,20 @@ func (n *Node) serveRead(ctx context.Context, query []byte) []byte {
 	return append(binary.AppendUvarint([]byte{statusOK}, index), answer...)
 }
 
-// refusal returns the leader's answer to an acquire that it refuses, or nil if the command
+// refuseByRead returns the leader's answer to an acquire that it refuses, or nil if the command
 // must go through the log. cmd must be RefusableByRead: its refusal changes nothing, so a
 // confirmed read can answer it without a log entry.
 //
 // This node's own table tells whether it is worth asking. It may be out of date: then
 // the leader's answer counts.
-func (n *Node) refusal(ctx context.Context, cmd *gate.Command, encoded []byte) *Reply {
+func (n *Node) refuseByRead(ctx context.Context, cmd *gate.Command, encoded []byte) *Reply {
 	view, _ := n.fsm.View()
 	if _, refused := view.Refusal(cmd); !refused {
 		return nil
 	}
 	switch leader := n.currentLeader(); {
 	case leader.self != nil:
-		return leader.self.refusal(ctx, cmd)
+		return leader.self.refuseByRead(ctx, cmd)
 	case leader.peer != "":
 		return n.forwardRefusal(ctx, leader.peer, encoded)
 	default:
@@ -129,7 +129,7 @@ func (n *Node) refusal(ctx context.Context, cmd *gate.Command, encoded []byte) *
 	}
 }
 
-func (l *leaderState) refusal(ctx context.Context, cmd *gate.Command) *Reply {
+func (l *leaderState) refuseByRead(ctx context.Context, cmd *gate.Command) *Reply {
 	if l.confirm(ctx, openShare(MaxConfirmations)) != nil {
 		return nil
 	}
@@ -167,7 +167,7 @@ func (n *Node) serveRefusal(ctx context.Context, encoded []byte) []byte {
 	if err != nil || l == nil || !cmd.RefusableByRead() {
 		return []byte{statusNotApplied}
 	}
-	reply := l.refusal(ctx, cmd)
+	reply := l.refuseByRead(ctx, cmd)
 	if reply == nil {
 		return []byte{statusNotApplied}
 	}

@@ -8,7 +8,8 @@ import (
 	"lockd/gate"
 )
 
-// acquireFields are the fields that both kinds of acquire have.
+// acquireFields are the fields that both kinds of acquire have. Callers fill it by position,
+// so that the compiler notices a forgotten field.
 type acquireFields struct {
 	run, session, reason string
 	ttl, wait, minHold   api.Duration

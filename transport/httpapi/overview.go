@@ -180,7 +180,7 @@ func (r *overviewRow) firstRequest() uint64 {
 func (t *tableReader) summary(row overviewRow) api.Summary {
 	x := api.Summary{HolderCount: row.Holders, WaiterCount: row.Waiters, Below: row.below, WaitingBelow: row.waitingBelow, CoveredBy: row.coveredBy}
 	x.Key, x.Ref = keyAndRef(row.Name)
-	t.add(row.Name.Text, row.coveredBy)
+	t.countBytes(row.Name.Text, row.coveredBy)
 	if row.Holder != nil {
 		x.Holder, x.Limit = new(t.hold(row.Holder)), row.Limit
 	}

@@ -122,8 +122,8 @@ func newTableReader(view *gate.View, user gate.User, now time.Time) *tableReader
 	return &tableReader{view: view.Restricted(rules.NextReadable), whole: view, users: users, rules: rules, now: now}
 }
 
-// add counts a record that has the texts.
-func (t *tableReader) add(texts ...string) {
+// countBytes adds a record with the texts to the size of the answer.
+func (t *tableReader) countBytes(texts ...string) {
 	t.size += recordBytes
 	for _, text := range texts {
 		t.size += len(text)
@@ -204,7 +204,7 @@ func (t *tableReader) lock(name gate.Name, after gate.Cursor, most int) api.Lock
 // holdersAndWaiters returns a page of the name's lists, and the name with the first part of
 // them.
 func (t *tableReader) holdersAndWaiters(name gate.Name, after gate.Cursor, most int) (first gate.Lock, page api.HoldersAndWaiters) {
-	t.add(name.Text)
+	t.countBytes(name.Text)
 	first = t.view.LockAfter(name, after, min(most, partSize))
 	part := first
 	for left := most; ; part = t.view.LockAfter(name, part.Next, min(left, partSize)) {
@@ -288,7 +288,7 @@ func (t *tableReader) breaks(q *query) api.BreakList {
 		}
 		broken, holder := api.Break{Ending: ending(e)}, client(e.Client)
 		broken.Key, broken.Ref = keyAndRef(e.Name)
-		t.add(e.Name.Text, e.Run, e.Reason, holder.Name, holder.Host, e.By.Reason, e.By.Client.Name, e.By.Client.Host)
+		t.countBytes(e.Name.Text, e.Run, e.Reason, holder.Name, holder.Host, e.By.Reason, e.By.Client.Name, e.By.Client.Host)
 		page.Breaks, last = append(page.Breaks, broken), e.Order
 	}
 	return page
@@ -434,7 +434,7 @@ func (t *tableReader) oneSession(q *query) any {
 
 func (t *tableReader) session(s *gate.Session) api.SessionState {
 	described := client(s.Client)
-	t.add(described.Name, described.Host)
+	t.countBytes(described.Name, described.Host)
 	holds, requests := t.view.SessionHolds(s.ID.Number)
 	return api.SessionState{
 		ID: s.ID.String(), User: s.User.Name(), TTLMS: s.TTL.Milliseconds(), LockDelayMS: s.LockDelay.Milliseconds(), ExpiresInMS: t.leaseLeft(s.ID),
@@ -475,7 +475,7 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 		AcquiredAt: wallTime(h.At), HeldMS: t.since(h.At), Reason: h.Reason,
 		Client: client(h.Client), ExpiresInMS: t.leaseLeft(h.Session), Ended: api.End(h.Ended.String()),
 	}
-	t.add(hold.RunID, hold.Reason, hold.Client.Name, hold.Client.Host)
+	t.countBytes(hold.RunID, hold.Reason, hold.Client.Name, hold.Client.Host)
 	if h.Name.Kind == gate.Reference {
 		hold.Scope = api.Scope(h.Scope.String())
 	} else {
@@ -498,7 +498,7 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 		if w.Request.Wants[0].Name.Kind == gate.Reference {
 			wait.Scope = api.Scope(w.Scope.String())
 		}
-		t.add(append([]string{wait.RunID, wait.Reason, wait.Client.Name, wait.Client.Host}, wait.BlockedBy...)...)
+		t.countBytes(append([]string{wait.RunID, wait.Reason, wait.Client.Name, wait.Client.Host}, wait.BlockedBy...)...)
 		list = append(list, wait)
 	}
 	return list

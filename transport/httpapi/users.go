@@ -39,7 +39,7 @@ func (t *tableReader) userList(q *query) api.UserList {
 			break
 		}
 		described := describeUser(u)
-		t.add(described.Allow...)
+		t.countBytes(described.Allow...)
 		page.Users = append(page.Users, described)
 	}
 	return page
