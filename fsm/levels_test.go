@@ -19,6 +19,9 @@ import (
 
 const recipe = `follow "A change of behaviour" in CONTRIBUTING.md`
 
+// releasedLevel is the highest level of the last release.
+const releasedLevel = 1
+
 // Each level must do for ever what it did when it was released, whichever build applies it.
 func TestEachLevelBehavesAsItsGoldenFileSays(t *testing.T) {
 	for level := uint32(1); level <= gate.MaxLevel; level++ {
@@ -53,14 +56,14 @@ func TestFieldsAndLimitsAreThoseOfTheHighestLevelsGoldenFile(t *testing.T) {
 		}
 	}
 	if !equalsLevelFile(t, gate.MaxLevel, "formats", strings.Join(lines, "\n")+"\n") {
-		t.Errorf("a field, an operation or a limit has changed: unless only its name has, %s", recipe)
+		t.Errorf("a field, an operation or a limit has changed: %s. If only a name has changed, edit testdata by hand", recipe)
 	}
 }
 
-// equalsLevelFile lets -update write the files of the highest level only.
+// equalsLevelFile lets -update write the files of the highest level only, and only before its release.
 func equalsLevelFile(t *testing.T, level uint32, what, got string) bool {
 	path := fmt.Sprintf("testdata/level%d_%s.txt", level, what)
-	if *update && level == gate.MaxLevel {
+	if *update && level == gate.MaxLevel && level > releasedLevel {
 		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
 		}
