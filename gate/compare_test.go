@@ -32,7 +32,7 @@ type pair struct {
 }
 
 func newPair(names []gate.Name, runs []string) *pair {
-	return &pair{table: gate.New(), model: newModel(), names: names, runs: runs, running: map[gate.Timer]bool{}, thorough: 1}
+	return &pair{table: gate.New().WithoutTasks(), model: newModel(), names: names, runs: runs, running: map[gate.Timer]bool{}, thorough: 1}
 }
 
 // apply returns the model's outcome, and an error if the table's is another.
@@ -367,6 +367,6 @@ func (p *pair) reload() error {
 	if got, want := table.Snapshot().Hash(), v.Hash(); got != want {
 		return fmt.Errorf("%w: hash %x after the reload, %x before", errDiffer, got, want)
 	}
-	p.table = table
+	p.table = table.WithoutTasks()
 	return p.compareStates()
 }
