@@ -273,7 +273,10 @@ func (r *snapshotReader) load(kind byte, record []byte) (err error) {
 	case replyRecord:
 		return loadRecord(r, record, replyFields, r.loader.Reply)
 	case holdRecord:
-		return loadRecord(r, record, holdFields, r.loader.Hold)
+		return loadRecord(r, record, holdFields, func(h *gate.Hold) {
+			r.loader.ShareClient(h)
+			r.loader.Hold(h)
+		})
 	case requestRecord:
 		return loadRecord(r, record, requestFields, r.loader.Request)
 	case endingRecord:

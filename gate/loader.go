@@ -41,12 +41,17 @@ func (l *Loader) Reply(x *Reply) {
 	}
 }
 
-// Hold adds a hold. Holds whose client is their session's share one record of it.
+// ShareClient saves memory: if the hold's client equals that of its session, it points the hold to the session's
+// record. It changes x, so x must not be in a table yet.
+func (l *Loader) ShareClient(x *Hold) {
+	if session := l.table.session(x.Session); session != nil && session.Client != nil && x.Client != nil && *x.Client == *session.Client {
+		x.Client = session.Client
+	}
+}
+
+// Hold adds a hold.
 func (l *Loader) Hold(x *Hold) {
 	if x.Session.IsZero() || l.table.isLeftOver(x.Session) || l.alive(x.Session.Number, "a hold") {
-		if session := l.table.session(x.Session); session != nil && session.Client != nil && x.Client != nil && *x.Client == *session.Client {
-			x.Client = session.Client
-		}
 		l.holds = append(l.holds, x)
 	}
 }
