@@ -288,7 +288,9 @@ func TestAcquiresAgainByOneRunAreToldSeparateAcquires(t *testing.T) {
 		"answered": new(script).read(a, Holder{Run: "x", Token: 1}).acquire(a, "y", 0, by(Holder{Name: a, Run: "x", Token: 1})).
 			acquire(a, "y2", 2).release(a, "y2", 2).acquire(a, "x", 3, again).read(a, Holder{Run: "x", Token: 3}),
 		"unanswered": new(script).acquire(a, "x", 0, unknown, again).read(a, Holder{Run: "x", Token: 1}).read(a, Holder{Run: "x", Token: 3}),
-		"broken":     new(script).read(a, Holder{Run: "x", Token: 1}).breaks(a, "x", 1).acquire(a, "x", 2, again),
+		"below a refused tree": new(script).acquire("r:top", "y", 0, func(op *Op) { op.Wants[0].Tree = true }, by(Holder{Name: "r:top", Run: "x", Token: 1})).
+			acquire("r:top/b", "x", 2, again),
+		"broken": new(script).read(a, Holder{Run: "x", Token: 1}).breaks(a, "x", 1).acquire(a, "x", 2, again),
 	} {
 		ops := SeparateAcquires(s.ops)
 		wrong, undecided := Linearize(ops, time.Minute)

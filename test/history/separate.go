@@ -1,6 +1,9 @@
 package history
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // SeparateAcquires gives the first of two acquires of one run a run of its own. It finds the runs with Again: a hold
 // with a smaller token than the last grant belongs to the first acquire, which was never answered and may have ended at
@@ -14,6 +17,9 @@ func SeparateAcquires(ops []Op) []Op {
 	earlier := make(map[string]Op)
 	first := func(p holdKey, token uint64) (string, bool) {
 		acquire, again := last[p]
+		if !again { // a refusal lists holders under the name that it was asked for, not under their own
+			acquire, again = last[holdKey{run: p.run}]
+		}
 		if !again || token == 0 || token >= acquire.token {
 			return "", false
 		}
@@ -55,6 +61,7 @@ type lastGrant struct {
 	token uint64
 }
 
+// lastTokens also has the lowest token of each run's last grant, under the empty name.
 func lastTokens(ops []Op) map[holdKey]lastGrant {
 	last := make(map[holdKey]lastGrant)
 	for _, op := range ops {
@@ -62,6 +69,8 @@ func lastTokens(ops []Op) map[holdKey]lastGrant {
 			for _, w := range op.Wants {
 				last[holdKey{op.Run, w.Name}] = lastGrant{op, w.Token}
 			}
+			lowest := slices.MinFunc(op.Wants, func(a, b Want) int { return cmp.Compare(a.Token, b.Token) })
+			last[holdKey{run: op.Run}] = lastGrant{op, lowest.Token}
 		}
 	}
 	for _, op := range ops {
