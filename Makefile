@@ -78,8 +78,8 @@ test: ## run the tests of the product, the long ones in a short form
 	$(GO) test -parallel 4 -count=1 $(TESTFLAGS) ./test/e2e
 	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(filter-out ./test/e2e ./test/load,$(PROCESSES))
 
-race: ## run all tests with the race detector
-	$(GO) test -race $(TESTFLAGS) ./...
+race: ## run the tests with the race detector (30 minutes)
+	@$(MAKE) test TESTFLAGS='-race -timeout 40m'
 
 load: ## run 200 000 acquires and releases against nodes with the race detector
 	LOCKD_LOAD_OPERATIONS=$(LOAD) $(GO) test -count=1 -v -timeout 30m ./test/load

@@ -23,7 +23,11 @@ func TestMain(m *testing.M) {
 
 func prepared(m *testing.M) int {
 	flag.Parse()
-	if err := flag.Set("test.parallel", strconv.Itoa(parallelScripts)); err != nil {
+	parallel := parallelScripts
+	if raceDetector { // its processes are too slow for that many short leases
+		parallel /= 2
+	}
+	if err := flag.Set("test.parallel", strconv.Itoa(parallel)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
