@@ -987,7 +987,9 @@ paths:
       tags: [cluster]
       operationId: transferLeadership
       summary: Transfer leadership to another node
-      description: A new leader first serves for a second. Sessions, waits and lock delays go on from where they were
+      description: >-
+        A new leader first serves for a second. Sessions, waits and lock delays go on from where they were.
+        The answer is 503 if the former leader wins the election, or another member than `to`.
       requestBody:
         required: false
         content:

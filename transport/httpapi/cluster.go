@@ -84,7 +84,8 @@ func (s *Server) leader() *api.Leader {
 	return &api.Leader{ID: memberid.Display(id), ClientURL: url, Term: term}
 }
 
-// transferLeadership answers once another leader serves.
+// transferLeadership answers once the next leader serves. A slow transferee can lose the election,
+// even to the former leader. That is a failure: the caller may be about to stop that node.
 func (s *Server) transferLeadership(x *exchange, r *request) {
 	var b api.LeaderTransfer
 	r.readOptional(&b)
@@ -97,8 +98,8 @@ func (s *Server) transferLeadership(x *exchange, r *request) {
 	}
 	ctx, cancel := context.WithTimeout(x.r.Context(), transferTimeout)
 	defer cancel()
-	_, _, before, _ := s.node.Leader()
-	isNew := func(id string, term uint64) bool { return term > before || id == b.To || memberid.Display(id) == b.To }
+	former, _, before, _ := s.node.Leader()
+	isNamed := func(id string) bool { return id == b.To || memberid.Display(id) == b.To }
 	switch err := s.node.TransferLeadership(ctx, b.To); {
 	case errors.Is(err, cluster.ErrUnknownMember):
 		x.refuse(badField("to", "names no member; GET /v1/status lists them"))
@@ -113,8 +114,13 @@ func (s *Server) transferLeadership(x *exchange, r *request) {
 	ticker := time.NewTicker(transferCheck)
 	defer ticker.Stop()
 	for {
-		if id, _, term, known := s.node.Leader(); known && isNew(id, term) {
+		switch id, _, term, known := s.node.Leader(); {
+		case !known:
+		case isNamed(id), b.To == "" && term > before && id != former:
 			s.serveLeader(x, r)
+			return
+		case term > before:
+			x.refuse(api.NewProblem(api.CodeNoLeader, memberid.Display(id)+" has won the election; try again"))
 			return
 		}
 		select {

@@ -119,6 +119,30 @@ func TestFailuresOfTheNodeSayWhetherTheChangeWasMade(t *testing.T) {
 	})
 }
 
+// electedAgain is a node that steps down and wins the election itself, because the transferee is slow.
+type electedAgain struct {
+	*cluster.Node
+	elections uint64
+}
+
+func (n *electedAgain) TransferLeadership(context.Context, string) error {
+	n.elections++
+	return nil
+}
+
+func (n *electedAgain) Leader() (string, string, uint64, bool) {
+	id, url, term, known := n.Node.Leader()
+	return id, url, term + n.elections, known
+}
+
+func TestATransferFailsIfTheWrongMemberWinsTheElection(t *testing.T) {
+	withWrappedNode(t, func(n *cluster.Node) httpapi.Node { return &electedAgain{Node: n} }, func(t *testing.T, h *harness) {
+		h.post("/v1/leader/transfer", "").problem(api.CodeNoLeader)
+		h.post("/v1/leader/transfer", `{"to":"n2"}`).problem(api.CodeNoLeader)
+		h.post("/v1/leader/transfer", `{"to":"n1"}`).is(200)
+	})
+}
+
 func TestAStaleReadIsRefusedWhenItsAgeIsUnknown(t *testing.T) {
 	withFailingNode(t, func(t *testing.T, h *harness, n *failingNode) {
 		n.ageless = true
