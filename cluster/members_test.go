@@ -359,3 +359,24 @@ func TestANameIsThatOfTheMemberThatStays(t *testing.T) {
 		servers = append(servers[1:], servers[0])
 	}
 }
+
+func TestAVoterThatMissedAChangeOfMembersVotesForTheNewOnes(t *testing.T) {
+	const n5 = "n5-00000005"
+	inCluster(t, func(t *testing.T, c *testCluster) {
+		do(t, c.leader(), acquire("run-1", "k"), gate.Acquired)
+		time.Sleep(time.Second)
+		c.stop(n3)
+		c.join(n4)
+		c.join(n5)
+		c.await(n1, n2, n3, n4, n5)
+		time.Sleep(time.Second)
+		c.stop(n1)
+		c.stop(n2)
+		behind := c.start(n3) // three of five voters run, but n3 knows neither of the others
+		c.await(n1, n2, n3, n4, n5)
+		time.Sleep(time.Second)
+		if got := holder(t, behind, "k"); got != "run-1" {
+			t.Errorf("held by %q", got)
+		}
+	})
+}

@@ -180,7 +180,7 @@ func (n *Node) startRaft(failed <-chan error) error {
 	n.freshness = &freshness{term: func() uint64 { return n.raft.CurrentTerm() }, applied: n.fsm.Applied}
 	n.transport = &transport{
 		Transport: n.config.Transport, prevote: n.config.Transport.(raft.WithPreVote),
-		log: log, pacer: quiesce.New(n.config.Timing.Lease / 2), now: n.config.Clock, check: n.checkRPC, logger: n.logger,
+		log: log, pacer: quiesce.New(n.config.Timing.Lease / 2), now: n.config.Clock, check: n.checkRPC, voters: n.voters, logger: n.logger,
 		accepted: n.accepted, heard: n.freshness.heard,
 		consumer: make(chan raft.RPC), stop: make(chan struct{}),
 	}

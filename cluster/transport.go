@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -22,7 +23,9 @@ type transport struct {
 	pacer   *quiesce.Pacer
 	now     func() time.Time
 	// check returns an error if raft must not see a message of another node.
-	check  func(message any) error
+	check func(message any) error
+	// voters returns those of raft's latest configuration.
+	voters func() []raft.ServerID
 	logger hclog.Logger
 	// accepted and heard must not block.
 	accepted func(request *raft.AppendEntriesRequest, member raft.ServerID, sent time.Time)
@@ -61,6 +64,7 @@ func (t *transport) listen() {
 			if entries, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
 				t.heard(entries.Term, entries.LeaderCommitIndex, t.now())
 			}
+			rpc.Command = t.withKnownCandidate(rpc.Command)
 			select {
 			case t.consumer <- rpc:
 			case <-t.stop:
@@ -70,6 +74,39 @@ func (t *transport) listen() {
 			return
 		}
 	}
+}
+
+// withKnownCandidate makes raft consider a candidate that is no voter in this node's configuration.
+// Raft refuses those, so a node that has missed a change of members could block every election.
+// A node must vote without consulting its configuration (Raft dissertation, §4.1).
+//
+// Raft uses the id in a request for that check alone. It records the vote under the address, which
+// stays the candidate's. Other messages are returned as they are.
+func (t *transport) withKnownCandidate(message any) any {
+	switch r := message.(type) {
+	case *raft.RequestVoteRequest:
+		if voter, needed := t.standIn(r.ID); needed {
+			known := *r
+			known.ID = voter
+			return &known
+		}
+	case *raft.RequestPreVoteRequest:
+		if voter, needed := t.standIn(r.ID); needed {
+			known := *r
+			known.ID = voter
+			return &known
+		}
+	}
+	return message
+}
+
+// standIn returns the id of any voter if raft would refuse the candidate's.
+func (t *transport) standIn(candidate []byte) (voter []byte, needed bool) {
+	voters := t.voters()
+	if len(voters) == 0 || slices.Contains(voters, raft.ServerID(candidate)) {
+		return nil, false
+	}
+	return []byte(voters[0]), true
 }
 
 // AppendEntries takes the time before it sends. An answer counts only if this node has
