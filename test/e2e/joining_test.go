@@ -213,3 +213,24 @@ func TestALivingMemberIsReplacedWithoutAFailedOperation(t *testing.T) {
 	next.Launch()
 	c.Await(foundingTime, "the new n3 votes, and the old one has ended", func() bool { return !old.Running() && next.Voters() == 3 })
 }
+
+func TestAMemberThatWasDownWhileOthersJoinedMakesAMajorityWithThem(t *testing.T) {
+	t.Parallel()
+	c := real.Start(t, binaries, 3, "--timing-multiplier=3")
+	newCaller(t, c).acquireKey("kept", "first")
+	behind, newcomers := c.Nodes[2], real.New(t, binaries, 5, "--timing-multiplier=3").Nodes[3:]
+	behind.Kill()
+	for _, n := range newcomers {
+		line, _ := newTool(t, c).run(0, "member", "invite", n.Name, "--socket", c.Nodes[0].Socket())
+		n.Command, n.Args = "join", append([]string{"--initial-cluster=", "--cluster-key="}, strings.Fields(line)[3:]...)
+		n.Launch()
+	}
+	c.Await(foundingTime, "five voters", func() bool { return newcomers[0].Voters() == 5 && newcomers[1].Voters() == 5 })
+	c.Nodes[0].Kill()
+	c.Nodes[1].Kill()
+	behind.Start()
+	c.AwaitReady(behind)
+	if got := newCaller(t, c).only(behind).key("kept"); !got.Occupied {
+		t.Errorf("the lock is gone: %+v", got)
+	}
+}
