@@ -66,7 +66,7 @@ type Config struct {
 	Waiters []int
 	// WarmUp precedes each Duration in which W1 to W4 are measured.
 	WarmUp, Duration time.Duration
-	// Held is the number of locks of W5, and Large the highest of W9.
+	// Held is the number of locks of W5, and Large the highest of W9. One address may hold a million, those of the cycles included.
 	Held, Large int
 	// Expiries is the number of holders that vanish in W6, and TTL that of their sessions.
 	Expiries int
@@ -93,7 +93,7 @@ const (
 func DefaultConfig() Config {
 	return Config{
 		Clients: []int{1, 16, 64, 256}, InFlight: []int{64, 1024}, Waiters: []int{16}, WarmUp: 500 * time.Millisecond, Duration: 3 * time.Second,
-		Held: 100_000, Large: 1_000_000, Expiries: 8, TTL: 2 * time.Second, Kills: 5, KillClients: 16,
+		Held: 100_000, Large: 999_000, Expiries: 8, TTL: 2 * time.Second, Kills: 5, KillClients: 16,
 		Sessions: 10_000, SessionTTL: 30 * time.Second, Renew: 10 * time.Second,
 		Through: AllNodes,
 	}
