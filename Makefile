@@ -80,6 +80,7 @@ test: ## run the tests of the product, the long ones in a short form
 
 race: ## run the tests with the race detector (30 minutes)
 	@$(MAKE) test TESTFLAGS='-race -timeout 40m'
+	$(GO) test -race -count=1 $(TESTFLAGS) ./test/load
 
 load: ## run 200 000 acquires and releases against nodes with the race detector
 	LOCKD_LOAD_OPERATIONS=$(LOAD) $(GO) test -count=1 -v -timeout 30m ./test/load

@@ -989,7 +989,7 @@ paths:
       summary: Transfer leadership to another node
       description: >-
         A new leader first serves for a second. Sessions, waits and lock delays go on from where they were.
-        The answer is 503 if the former leader wins the election, or another member than `to`.
+        The answer is 503 if a member other than `to` wins the election. Without `to`, it is 503 if the former leader wins.
       requestBody:
         required: false
         content:

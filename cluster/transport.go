@@ -24,7 +24,7 @@ type transport struct {
 	now     func() time.Time
 	// check returns an error if raft must not see a message of another node.
 	check func(message any) error
-	// voters returns those of raft's latest configuration.
+	// voters returns the voters in raft's latest configuration.
 	voters func() []raft.ServerID
 	logger hclog.Logger
 	// accepted and heard must not block.

@@ -69,7 +69,7 @@ parse_arguments() {
 			if [[ -z $command ]]; then
 				command=$1
 			elif [[ -z $number ]]; then
-				number=${1#n} # all output calls node 1 n1
+				number=${1#n} # accept n1 as well as 1
 			else
 				fail_usage "unexpected argument $1"
 			fi

@@ -66,7 +66,8 @@ type Config struct {
 	Waiters []int
 	// WarmUp precedes each Duration in which W1 to W4 are measured.
 	WarmUp, Duration time.Duration
-	// Held is the number of locks of W5, and Large the highest of W9. One address may hold a million, those of the cycles included.
+	// Held is the number of locks of W5, and Large the highest of W9.
+	// One address may hold a million locks, so Large must leave room for W9's cycles.
 	Held, Large int
 	// Expiries is the number of holders that vanish in W6, and TTL that of their sessions.
 	Expiries int
