@@ -380,3 +380,23 @@ func TestAVoterThatMissedAChangeOfMembersVotesForTheNewOnes(t *testing.T) {
 		}
 	})
 }
+
+func TestAVoterThatMissedAReplacementVotesForTheNewMember(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *testCluster) {
+		do(t, c.leader(), acquire("run-1", "k"), gate.Acquired)
+		time.Sleep(time.Second)
+		c.stop(n2)
+		c.change(&membership.Replace{Name: "n3"})
+		c.join(later3)
+		c.await(n1, n2, later3)
+		time.Sleep(time.Second)
+		c.stop(n1)
+		c.stop(n3)
+		behind := c.start(n2) // it still counts on n1 and the old n3
+		c.await(n1, n2, later3)
+		time.Sleep(time.Second)
+		if got := holder(t, behind, "k"); got != "run-1" {
+			t.Errorf("held by %q", got)
+		}
+	})
+}

@@ -234,3 +234,21 @@ func TestAMemberThatWasDownWhileOthersJoinedMakesAMajorityWithThem(t *testing.T)
 		t.Errorf("the lock is gone: %+v", got)
 	}
 }
+
+func TestAMemberThatWasDownWhileAnotherWasReplacedMakesAMajorityWithTheNewOne(t *testing.T) {
+	t.Parallel()
+	c := real.Start(t, binaries, 3, "--timing-multiplier=3")
+	newCaller(t, c).acquireKey("kept", "first")
+	behind, old, next := c.Nodes[1], c.Nodes[2], real.New(t, binaries, 3, "--timing-multiplier=3").Nodes[2]
+	behind.Kill()
+	line, _ := newTool(t, c).run(0, "member", "replace", "n3", "--socket", c.Nodes[0].Socket())
+	next.Command, next.Args = "join", append([]string{"--initial-cluster=", "--cluster-key="}, strings.Fields(line)[3:]...)
+	next.Launch()
+	c.Await(foundingTime, "the new n3 votes, and the old one has ended", func() bool { return !old.Running() && next.Voters() == 3 })
+	c.Nodes[0].Kill()
+	behind.Start()
+	c.AwaitReady(behind)
+	if got := newCaller(t, c).only(behind).key("kept"); !got.Occupied {
+		t.Errorf("the lock is gone: %+v", got)
+	}
+}
