@@ -90,6 +90,19 @@ func TestARestoredTableEqualsTheWrittenOne(t *testing.T) {
 	}
 }
 
+func TestARestoredHoldKeepsNoCopyOfItsSessionsClient(t *testing.T) {
+	f := New(Config{})
+	if err := restore(f, busyLog(t).snapshot(t)); err != nil {
+		t.Fatal(err)
+	}
+	view, _ := f.View()
+	hold := view.Lock(ref("prod/db")).Holders[0]
+	session, _ := view.Session(hold.Session)
+	if hold.Client == nil || hold.Client != session.Client {
+		t.Errorf("the hold's client is at %p, the session's at %p", hold.Client, session.Client)
+	}
+}
+
 func TestARestoreDoesNotChangeEarlierViews(t *testing.T) {
 	source, l := busyLog(t), wideLog()
 	old, _ := l.fsm.View()
