@@ -27,8 +27,9 @@ type Config struct {
 	// be no others. OnFatal must not wait for Close.
 	OnFatal func(reason error)
 
-	// Interval is the time between two replacements of the number that two members have in common: a
-	// directory that went back by more than this is recognised. The default is DefaultInterval.
+	// Interval is the time between two replacements of the number that two members have in common. A
+	// directory is recognised if it went back by more than this and the 3 s in which a silent connection
+	// ends. The default is DefaultInterval.
 	Interval time.Duration
 	// Random is optional. It may be read from several goroutines.
 	Random io.Reader

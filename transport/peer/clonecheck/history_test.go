@@ -179,7 +179,7 @@ func (s witnesses) look(w *world, x *machine) (id string) {
 			}
 			continue
 		}
-		if missed := last.at.Sub(x.process.state); last.process != x.process && missed > w.interval {
+		if missed := last.at.Sub(x.process.state); last.process != x.process && missed > w.interval+silenceTimeout {
 			w.t.Errorf("%s serves a process with a directory that misses %v", m.id, missed)
 		}
 		last.process, last.by, last.at, last.now = x.process, m.process, time.Now(), true

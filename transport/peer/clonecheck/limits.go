@@ -2,8 +2,9 @@ package clonecheck
 
 import "time"
 
-// DefaultInterval is a little less than the 10 s that users are promised, because disks take time.
-const DefaultInterval = 9 * time.Second
+// DefaultInterval is what remains of the 10 s that users are promised. Two members go on with their
+// number until they notice that their meeting has fallen silent, and disks get a second.
+const DefaultInterval = 10*time.Second - silenceTimeout - time.Second
 
 // The limits of a meeting.
 const (

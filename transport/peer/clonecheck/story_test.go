@@ -104,6 +104,34 @@ func TestACopyOfAStoppedNodeMayGoOnAndTheOriginalIsThenRefused(t *testing.T) {
 	})
 }
 
+// A firewall may forget the connection of a meeting and keep those of raft. The members then work
+// together, with the number that they have, until they notice the silence.
+func TestNoCopyMissesMoreThanTenSecondsWhenAMeetingFallsSilent(t *testing.T) {
+	for cut := 500 * time.Millisecond; cut < 12*time.Second; cut += time.Second {
+		inWorld(t, func(w *world) {
+			w.interval = DefaultInterval
+			x, p := w.machine(orders[0][0], "10.0.0.1"), w.machine(orders[0][1], "10.0.0.2")
+			x.start()
+			p.start()
+			w.pass(100 * time.Millisecond)
+			w.wantConnected(x, p)
+			y, copied := x.clone("10.0.0.9"), time.Now()
+			w.pass(cut)
+			w.block(x, p, true)
+			for connected(x.running(), p.running()) {
+				w.pass(10 * time.Millisecond)
+			}
+			missed := time.Since(copied)
+			x.kill(false)
+			y.start()
+			w.pass(5 * time.Second)
+			if missed > 10*time.Second && len(y.refused()) == 0 {
+				t.Errorf("silent after %v: a copy that misses %v goes on", cut, missed)
+			}
+		})
+	}
+}
+
 func TestAnOldCopyIsRefusedAfterManyRestartsWithAMemberDown(t *testing.T) {
 	story(t, func(w *world, x, p, q *machine) {
 		y := x.clone("10.0.0.9")

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -272,6 +273,7 @@ type cable struct {
 	net.Conn
 	owner, peer    *process
 	silent, closed atomic.Bool
+	abandoned      atomic.Bool // closed while it was silent
 }
 
 type address string
@@ -283,10 +285,13 @@ func (c *cable) RemoteAddr() net.Addr { return address(c.peer.machine.address) }
 
 func (c *cable) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if c.silent.Load() {
-		return 0, io.EOF
+	switch {
+	case !c.silent.Load():
+		return n, err
+	case errors.Is(err, os.ErrDeadlineExceeded) && !c.abandoned.Load():
+		return 0, err
 	}
-	return n, err
+	return 0, io.EOF
 }
 
 func (c *cable) Write(b []byte) (int, error) {
@@ -299,6 +304,7 @@ func (c *cable) Write(b []byte) (int, error) {
 
 func (c *cable) Close() error {
 	if c.silent.Load() {
+		c.abandoned.Store(true)
 		return c.Conn.SetDeadline(time.Now())
 	}
 	c.closed.Store(true)
