@@ -32,7 +32,11 @@ type pair struct {
 }
 
 func newPair(names []gate.Name, runs []string) *pair {
-	return &pair{table: gate.New().WithoutTasks(), model: newModel(), names: names, runs: runs, running: map[gate.Timer]bool{}, thorough: 1}
+	p := &pair{table: gate.New().WithoutTasks(), model: newModel(), names: names, runs: runs, running: map[gate.Timer]bool{}, thorough: 1}
+	// The model knows the highest level only.
+	p.table.Apply(&gate.Command{Op: &gate.RaiseLevel{Level: gate.MaxLevel}}, 0)
+	p.model.counters.Upgrades = gate.MaxLevel - 1
+	return p
 }
 
 // apply returns the model's outcome, and an error if the table's is another.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/gate"
 	"lockd/test/real"
 )
 
@@ -64,7 +65,7 @@ func TestMetricsSayWhatHappensAndAreDocumented(t *testing.T) {
 		"commit_seconds_count [1-9]", "batch_commands_sum [56]", "fsync_seconds_count [1-9].*", "snapshot_timestamp_seconds .*e.09", "is_leader 1", "failure_tolerance 1",
 		"apply_lag_entries 0", `build_info{.*version=.*} 1`, `certificate_expiry_timestamp_seconds \+Inf`, "commands_total [1-9].*", "continuations_total 0",
 		"disk_free_bytes [1-9].*", "disk_size_bytes [1-9].*", "frozen 0", "http_connections [1-9]", "http_event_streams_dropped_total 0",
-		`http_refused_total{limit="renewals"} 0`, "http_streams 0", "http_waiting 0", "level 1", "memory_short 0", "session_expiries_total 1",
+		`http_refused_total{limit="renewals"} 0`, "http_streams 0", "http_waiting 0", fmt.Sprint("level ", gate.MaxLevel), "memory_short 0", "session_expiries_total 1",
 		`snapshot_lag_entries \d`, "table_answers 0", "table_index [1-9].*", "table_overloads_total 0", "tables_differ 0", "term [1-9]", "voters 3")
 	if strings.Contains(metrics, "secret") {
 		t.Error("the metrics have the name of a lock")
