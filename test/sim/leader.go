@@ -116,15 +116,15 @@ func (l *leaderState) entryApplied(e *entry, done *fsm.Applied) {
 	}
 	for i := range done.Outcomes {
 		outcome := &done.Outcomes[i]
+		if e.term == l.term {
+			l.commandApplied(e.proposals[i], &outcome.Result, e.index)
+		}
 		for j := range outcome.EndedRequests {
 			a := &outcome.EndedRequests[j]
 			for _, p := range l.waiting[a.Request] {
 				n.reply(p.attempt, &a.Result, e.index)
 			}
 			delete(l.waiting, a.Request)
-		}
-		if e.term == l.term {
-			l.commandApplied(e.proposals[i], &outcome.Result, e.index)
 		}
 	}
 	if e.term == l.term {

@@ -320,7 +320,7 @@ func answerOf(r *gate.Result) []byte {
 // checkExactlyOnce checks that a repeated command has no effect and the same answer as the first
 // copy (rule 12). It reports whether the command is repeated or refused.
 func (k *checker) checkExactlyOnce(p *proposal, o *gate.Outcome, hasEffect bool) bool {
-	k.requestsAnswered(o)
+	defer k.requestsAnswered(o) // a task may end the request after the command has been answered Queued
 	if p.cmd.Seq == 0 || p.cmd.Session.IsZero() {
 		return false
 	}
