@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"lockd/fsm"
 	"lockd/gate"
 )
 
@@ -128,6 +129,20 @@ func TestAnAnswerBeforeItsWaiterRegistersIsNotLost(t *testing.T) {
 			do(t, leader, release("run-2", "k"), gate.Released)
 		}
 	})
+}
+
+// The table does its tasks after the last command of an entry, and adds what they end to its outcome.
+func TestARequestThatEndsInTheOutcomeOfItsCommandIsAnswered(t *testing.T) {
+	l := &leaderState{waits: newWaitRegistry()}
+	l.applied(&fsm.Applied{Outcomes: []gate.Outcome{{
+		Result:        gate.Result{Code: gate.Queued, Request: 3},
+		EndedRequests: []gate.EndedRequest{{Request: 3, Result: gate.Result{Code: gate.Acquired}}},
+	}}})
+	var got *gate.Result
+	l.waits.register(&registration{registry: l.waits, request: 3, tell: func(a lateResult) { got = a.result }})
+	if got == nil || got.Code != gate.Acquired {
+		t.Errorf("the waiter was told %+v", got)
+	}
 }
 
 func TestQueuedRequestsSurviveTheLossOfTheLeader(t *testing.T) {
