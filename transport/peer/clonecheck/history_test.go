@@ -56,6 +56,7 @@ func (w *world) cut() {
 	defer w.mu.Unlock()
 	for _, c := range w.cables {
 		if rand.N(4) == 0 {
+			w.unnoticed = silenceTimeout
 			c.silent.Store(true)
 		}
 	}
@@ -179,7 +180,7 @@ func (s witnesses) look(w *world, x *machine) (id string) {
 			}
 			continue
 		}
-		if missed := last.at.Sub(x.process.state); last.process != x.process && missed > w.interval+silenceTimeout {
+		if missed := last.at.Sub(x.process.state); last.process != x.process && missed > w.interval+w.unnoticed {
 			w.t.Errorf("%s serves a process with a directory that misses %v", m.id, missed)
 		}
 		last.process, last.by, last.at, last.now = x.process, m.process, time.Now(), true

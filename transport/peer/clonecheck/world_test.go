@@ -29,6 +29,8 @@ type world struct {
 	blocked  map[[2]*machine]bool // pairs that do not reach each other
 	mu       sync.Mutex           // guards all fields and those of the machines
 	running  sync.WaitGroup
+	// unnoticed is for how long two living processes may go on after a cut. It is zero before the first cut.
+	unnoticed time.Duration
 }
 
 // A machine has one data directory and runs at most one process on it.
