@@ -36,6 +36,9 @@ type Applied struct {
 	Bytes uint64
 	// Outcomes are those of the batch's commands, in order, and then that of a change of the users.
 	Outcomes []gate.Outcome
+	// Spans are those of the batch. They are nil, and Outcomes lacks the commands, if the batch was
+	// meant for another term.
+	Spans []Span
 	// Members is the result of the batch's operation on the registry of members, nil if it
 	// has none.
 	Members *membership.Result
@@ -107,8 +110,11 @@ func (f *FSM) Apply(entry *raft.Log) any {
 	if err != nil {
 		panic(fmt.Errorf("fsm: cannot apply entry %d of term %d: %w; %s", entry.Index, entry.Term, err, remedy(err)))
 	}
+	if e.term != 0 && e.term != entry.Term {
+		e.commands, e.spans = nil, nil
+	}
 	done := &Applied{
-		Index: entry.Index, Term: entry.Term, Time: e.time, Bytes: uint64(len(entry.Data)),
+		Index: entry.Index, Term: entry.Term, Time: e.time, Bytes: uint64(len(entry.Data)), Spans: e.spans,
 	}
 
 	f.mu.Lock()
@@ -160,6 +166,8 @@ type decodedEntry struct {
 	commands []*gate.Command
 	members  membership.Op
 	access   *access.Command
+	term     uint64
+	spans    []Span
 }
 
 func decodeEntry(entry []byte) (e decodedEntry, err error) {
@@ -167,7 +175,14 @@ func decodeEntry(entry []byte) (e decodedEntry, err error) {
 	if err != nil {
 		return e, err
 	}
-	e.time = batch.Time
+	e.time, e.term, e.spans = batch.Time, batch.Term, batch.Spans
+	left := uint64(len(batch.Commands))
+	for _, span := range e.spans {
+		if span.Count > left {
+			return e, fmt.Errorf("%w: the spans of a batch count more than its %d commands", ErrMalformed, len(batch.Commands))
+		}
+		left -= span.Count
+	}
 	if e.commands, err = decodeCommands(batch.Commands); err != nil {
 		return e, err
 	}

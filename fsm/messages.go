@@ -24,7 +24,16 @@ type Batch struct {
 	Members []byte
 	// Access is a command for the registry of users, encoded by AppendAccessCommand, or nil.
 	Access []byte
+	// Term, unless it is zero, is the only term in which Commands count. In an entry of another term
+	// they are skipped. It needs level 2.
+	Term uint64
+	// Spans say which node sent each of Commands, in order. They are optional, and need level 2.
+	Spans []Span
 }
+
+// A Span stands for Count commands in a row, which the process Origin has numbered from First on.
+// The table does not look at it.
+type Span struct{ Origin, First, Count uint64 }
 
 // AppendCommand appends the encoded command to b.
 func AppendCommand(b []byte, x *gate.Command) []byte {
@@ -110,6 +119,14 @@ func batchFields(c *coder, x *Batch) {
 	encodedMessages(c, 2, &x.Commands)
 	encodedMessage(c, 3, &x.Members)
 	encodedMessage(c, 4, &x.Access)
+	integer(c, 5, &x.Term)
+	messages(c, 6, &x.Spans, spanFields)
+}
+
+func spanFields(c *coder, x *Span) {
+	integer(c, 1, &x.Origin)
+	integer(c, 2, &x.First)
+	integer(c, 3, &x.Count)
 }
 
 func commandFields(c *coder, x *gate.Command) {

@@ -4,7 +4,7 @@ package gate
 // log has reached, whichever build applies it. CONTRIBUTING.md has the recipe for a new level.
 
 // MaxLevel is the highest level that this build knows.
-const MaxLevel = 1
+const MaxLevel = 2
 
 // RaiseLevel lets the behaviour of a higher level begin with the next command. Every member must know
 // that level. Only admins may send it.
