@@ -4,35 +4,50 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/hashicorp/raft"
 )
 
 // Alive returns nil if the node works, with or without a leader: raft's main loop answers, and
-// what is committed gets applied. Otherwise it returns an error when ctx ends. Then only a
+// what is committed gets applied. A node that waits for its disk counts as working, because a
+// restart would not help it. Otherwise Alive returns an error when ctx ends. Then only a
 // restart helps.
 func (n *Node) Alive(ctx context.Context) error {
-	answered := make(chan struct{})
-	if !n.spawn(func() {
-		_ = n.raft.VerifyLeader().Error() // any answer will do
-		close(answered)
-	}) {
-		return nil // Shutdown has a time limit of its own
-	}
 	committed, applied := n.raft.CommitIndex(), n.fsm.Applied()
-	select {
-	case <-answered:
-	case <-ctx.Done():
-		if sent := n.installing.Load(); sent != nil && n.fsm.Applied() < sent.LastLogIndex {
-			return nil // the main loop reads a snapshot of the leader, which can take minutes
+	for answered := false; ; {
+		if !answered {
+			step, cancel := context.WithTimeout(ctx, n.config.Timing.Tick)
+			answered = n.transport.ping(step) == nil
+			cancel()
 		}
-		return fmt.Errorf("raft's main loop does not answer: %w", ctx.Err())
-	}
-	for n.fsm.Applied() < committed && n.fsm.Applied() == applied {
+		if n.fsm.Applied() > applied && (answered || applied < committed) || answered && !n.hasUnapplied(applied, committed) || n.waitsForDisk() {
+			return nil
+		}
 		switch err := n.pause(ctx, nil); {
 		case errors.Is(err, ErrShuttingDown):
-			return nil
+			return nil // Shutdown has a time limit of its own
+		case err != nil && !answered:
+			return fmt.Errorf("raft's main loop does not answer: %w", err)
 		case err != nil:
 			return fmt.Errorf("log entry %d is committed and does not get applied: %w", applied+1, err)
 		}
 	}
-	return nil
+}
+
+// hasUnapplied reports whether an entry after applied, up to committed, is for the table. Raft keeps the
+// first entry of each term to itself.
+func (n *Node) hasUnapplied(applied, committed uint64) bool {
+	var entry raft.Log
+	for index := applied + 1; index <= committed; index++ {
+		if n.log.GetLog(index, &entry) != nil || entry.Type != raft.LogNoop {
+			return true
+		}
+	}
+	return false
+}
+
+// waitsForDisk reports whether a slow write, or a snapshot of the leader, may hold up raft.
+func (n *Node) waitsForDisk() bool {
+	sent := n.installing.Load()
+	return n.disk.Figures().Waiting >= n.config.Timing.Stall || sent != nil && n.fsm.Applied() < sent.LastLogIndex
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/cluster/internal/outcomes"
 	"lockd/gate"
 )
 
@@ -17,6 +18,12 @@ type proposal struct {
 	names int
 	// forwarded says that another node sent the command; it is not forwarded again.
 	forwarded bool
+	// repeatable is as in isRepeatable. It is not set for a forwarded command.
+	repeatable bool
+	// tag identifies this attempt in the log, and term is the only one in which it may be applied.
+	// They are zero below tagsLevel, and for a command of this node until it is sent.
+	tag  outcomes.Tag
+	term uint64
 	// client is as in WithClient.
 	client string
 	// done receives the answer to the nth command of a batch, once. It must not

@@ -48,7 +48,7 @@ type Config struct {
 	// not close it.
 	Transport raft.Transport
 	// Link carries requests between nodes. It may be nil in a cluster of one. The node
-	// is the LinkHandler for the other ends.
+	// is the LinkHandler for the other ends. A Link may also be a StopReporter.
 	Link Link
 	// Stores replaces the files in DataDir, for tests.
 	Stores *raftstore.Stores
@@ -88,20 +88,21 @@ type Reader func(view *gate.View, index uint64, lease func(gate.SessionID) (time
 
 // Timing has the durations that the node's behaviour depends on.
 type Timing struct {
-	// Heartbeat is how long a follower waits for the leader before it becomes a
-	// candidate, and Election how long a candidate waits for votes. Raft adds a random
-	// time of up to as much again.
+	// Heartbeat is how long a follower waits for a silent leader before it stands for
+	// election. Election is how long a candidate waits for votes, plus a random time of up to
+	// as much again. It waits longer while its voters write, and after failed elections.
 	Heartbeat, Election time.Duration
 	// Lease is how long a leader keeps leading without contact with a quorum.
 	Lease time.Duration
 	// Commit is how long an idle leader takes to tell its followers the commit index.
 	Commit time.Duration
-	// LeaderWait is how long a request waits for a leader.
+	// LeaderWait is how long a request waits for a leader while no election is under way.
 	LeaderWait time.Duration
 	// RetryPause is the pause between two attempts of a request. A change of leader
 	// ends it.
 	RetryPause time.Duration
-	// Answer is how long one attempt waits for the leader's answer.
+	// Answer is how long one attempt waits for the leader's answer at least. It waits longer
+	// while a leader is in contact, whose disks may be slow, but eight times as long at most.
 	Answer time.Duration
 	// Resend is how long a command with a sequence number is repeated.
 	Resend time.Duration
@@ -116,12 +117,13 @@ type Timing struct {
 	SnapshotCheck time.Duration
 }
 
-// DefaultTiming returns the durations for machines in one data centre.
+// DefaultTiming returns the durations for machines with an fsync of up to 2 s, a round trip of
+// up to 300 ms, and pauses of up to 900 ms.
 func DefaultTiming() Timing {
 	return Timing{
-		Heartbeat:     250 * time.Millisecond,
-		Election:      250 * time.Millisecond,
-		Lease:         250 * time.Millisecond,
+		Heartbeat:     1250 * time.Millisecond,
+		Election:      1250 * time.Millisecond,
+		Lease:         1250 * time.Millisecond,
 		Commit:        20 * time.Millisecond,
 		LeaderWait:    2 * time.Second,
 		RetryPause:    25 * time.Millisecond,
@@ -129,7 +131,7 @@ func DefaultTiming() Timing {
 		Resend:        10 * time.Second,
 		Tick:          50 * time.Millisecond,
 		Stall:         250 * time.Millisecond,
-		StuckWrite:    3 * time.Second,
+		StuckWrite:    5 * time.Minute,
 		SnapshotCheck: 5 * time.Second,
 	}
 }
@@ -145,6 +147,13 @@ func (t Timing) Scale(factor float64) Timing {
 	}
 	return t
 }
+
+// longestWait bounds the wait of a request, whatever it waits for.
+func (t *Timing) longestWait() time.Duration { return longestWaitAnswers * t.Answer }
+
+// overdue is how late a write to disk, or a part of the log from the leader, must be before a node
+// counts as unable to acknowledge entries.
+func (t *Timing) overdue() time.Duration { return 2 * t.Heartbeat }
 
 // DefaultConfig returns a Config with every value that has a sensible default.
 func DefaultConfig() Config {

@@ -14,6 +14,9 @@ var (
 	// ErrNoLeader: no leader was found in time. The command was not applied and never
 	// will be.
 	ErrNoLeader = errors.New("no leader")
+	// ErrStalled comes together with ErrNoLeader: there is a leader, but earlier commands have held up
+	// this one for too long.
+	ErrStalled = errors.New("the leader commits nothing")
 	// ErrOutcomeUnknown: the command may have been applied, or may still be.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
 	// ErrOverloaded: a queue is full or a member's memory is short. The command was not
@@ -46,6 +49,15 @@ var (
 
 // errNotApplied: this attempt did not apply the command, so it can be repeated.
 var errNotApplied = errors.New("not applied")
+
+// errNotInLog is the errNotApplied of a command whose answer was lost, and which the log does not have.
+var errNotInLog = fmt.Errorf("%w: the log does not have it", errNotApplied)
+
+// errNoAnswer: an attempt has waited as long as it may.
+var errNoAnswer = errors.New("no answer in time")
+
+// errExpiring: the expiry of a session in a keepalive is proposed and not applied yet.
+var errExpiring = errors.New("the expiry of a session is undecided")
 
 // errMalformed: a message from another node cannot be decoded.
 var errMalformed = errors.New("malformed message")

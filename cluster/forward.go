@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
+	"lockd/cluster/internal/outcomes"
 	"lockd/fsm"
 	"lockd/gate"
 
@@ -32,10 +32,12 @@ type forwardedBatch struct {
 	node  *Node
 	peer  raft.ServerID
 	batch []*proposal
+	// tracked is nil below tagsLevel.
+	tracked *trackedBatch
 	// done is called when the next batch may follow.
 	done  func()
 	waits *waitRegistry
-	limit *time.Timer
+	limit *limit
 
 	mu sync.Mutex
 	// term is this node's when it sent the batch, then that of the first answer.
@@ -46,21 +48,24 @@ type forwardedBatch struct {
 }
 
 // forward sends a batch to the leader. Its answers arrive on the link's goroutine.
-func (n *Node) forward(peer raft.ServerID, batch []*proposal, done func()) {
-	f := &forwardedBatch{node: n, peer: peer, batch: batch, done: done, waits: newWaitRegistry(), term: n.raft.CurrentTerm()}
-	size := 0
+func (n *Node) forward(leader leaderRef, batch []*proposal, done func()) {
+	peer := leader.peer
+	f := &forwardedBatch{node: n, peer: peer, batch: batch, done: done, waits: newWaitRegistry(), term: leader.term}
+	size := 3 * binary.MaxVarintLen64
 	for _, p := range batch {
 		size += len(p.command) + binary.MaxVarintLen32
 	}
-	payload := make([]byte, 0, size)
+	kind, payload := kindPropose, make([]byte, 0, size)
+	if f.tracked = n.track(leader.term, batch); f.tracked != nil {
+		kind, payload = kindProposeTagged, appendTag(payload, leader.term, batch[0].tag)
+	}
 	for _, p := range batch {
 		payload = appendBytes(payload, p.command)
 	}
-	f.limit = time.AfterFunc(n.config.Timing.Answer, func() {
-		f.fail(fmt.Errorf("%w: no answer from %s within %s", ErrOutcomeUnknown, peer, n.config.Timing.Answer))
-	})
+	f.limit = new(limit)
+	f.limit.start(n.answerDeadline, func() { f.fail(fmt.Errorf("%w: no answer from %s", ErrOutcomeUnknown, peer)) })
 	n.forwarded.add(f)
-	cancel, err := n.config.Link.Send(string(peer), kindPropose, payload, f.receive)
+	cancel, err := n.config.Link.Send(string(peer), kind, payload, f.receive)
 	if err != nil {
 		f.fail(fmt.Errorf("%w: %w", errNotApplied, err))
 		return
@@ -106,14 +111,20 @@ func (f *forwardedBatch) receiveFirst(d *decoder) {
 	if d.err != nil || !f.acceptAnswers(term) {
 		return
 	}
+	var unknown []*proposal
 	for i, p := range f.batch {
 		a := answers[i]
+		if errors.Is(a.err, ErrOutcomeUnknown) {
+			unknown = append(unknown, p)
+			continue
+		}
 		if a.isQueued() {
 			a.waits = f.waits
 			f.waits.reserve(a.result.Request)
 		}
 		p.finish(a)
 	}
+	f.tracked.fail(unknown, fmt.Errorf("%w: %s has lost its leadership", ErrOutcomeUnknown, f.peer))
 }
 
 func (d *decoder) attemptResult() attemptResult {
@@ -150,21 +161,21 @@ func (f *forwardedBatch) acceptAnswers(term uint64) bool {
 		return false
 	}
 	f.answered, f.term = true, term
-	f.limit.Stop()
+	f.limit.stop()
 	f.done()
 	return true
 }
 
-// fail ends the batch: unanswered commands get the error, and queued requests are
-// resumed at the next leader.
+// fail ends the batch: unanswered commands get the error or what the log says of them, and
+// queued requests are resumed at the next leader.
 func (f *forwardedBatch) fail(err error) {
 	f.mu.Lock()
 	unanswered := !f.answered
 	f.answered = true
 	f.mu.Unlock()
 	if unanswered {
-		f.limit.Stop()
-		failAll(f.batch, err)
+		f.limit.stop()
+		f.tracked.fail(f.batch, err)
 		f.done()
 	}
 	f.end()
@@ -265,9 +276,16 @@ type servedBatch struct {
 // serveProposals puts the commands of another node into this node's queue, if it leads. A
 // command that is not a valid one of a client is refused alone: in the log, it would end
 // every node that applies it.
-func (n *Node) serveProposals(ctx context.Context, payload []byte, reply func([]byte, bool)) {
-	var commands [][]byte
+func (n *Node) serveProposals(ctx context.Context, kind byte, payload []byte, reply func([]byte, bool)) {
+	var (
+		commands [][]byte
+		term     uint64
+		first    outcomes.Tag
+	)
 	d := &decoder{rest: payload}
+	if kind == kindProposeTagged {
+		term, first = d.tag()
+	}
 	for d.more() && len(commands) <= MaxBatchCommands {
 		commands = append(commands, d.bytes())
 	}
@@ -285,6 +303,9 @@ func (n *Node) serveProposals(ctx context.Context, payload []byte, reply func([]
 	for i, command := range commands {
 		p := &proposals[i]
 		p.command, p.forwarded, p.nth, p.done = command, true, i, done
+		if kind == kindProposeTagged {
+			p.term, p.tag = term, outcomes.Tag{Origin: first.Origin, Number: first.Number + uint64(i)}
+		}
 		err := errNotApplied
 		if l != nil {
 			_, err = n.decodeForwarded(command)

@@ -4,8 +4,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 func TestALaterTermSupersedesForwardedBatches(t *testing.T) {
@@ -59,7 +57,7 @@ func TestABatchCanFailWhileItIsBeingSent(t *testing.T) {
 		answers := make(chan attemptResult, 1)
 		for range 10_000 {
 			p := &proposal{command: []byte("x"), done: func(_ int, v attemptResult) { answers <- v }}
-			n.forward(raft.ServerID(n2), []*proposal{p}, func() {})
+			n.forward(leaderRef{peer: n2, term: n.raft.CurrentTerm()}, []*proposal{p}, func() {})
 			if v := <-answers; v.err == nil {
 				t.Fatal("an answer from nowhere")
 			}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -70,11 +71,15 @@ func (n *Node) keepalive(ctx context.Context, ids []renewal) ([]Lease, error) {
 		return nil, fmt.Errorf("%w: %d sessions in one keepalive, at most %d", ErrOverloaded, len(ids), MaxKeepaliveIDs)
 	}
 	var leases []Lease
-	err := n.retry(ctx, func(ctx context.Context, leader leaderRef) (err error) {
+	alone := false
+	err := n.retry(ctx, n.leaderDeadline, func(ctx context.Context, leader leaderRef) (err error) {
 		if leader.self != nil {
-			leases, err = leader.self.keepalive(ctx, ids)
+			leases, err = leader.self.keepalive(ctx, ids, 0)
+		} else if alone {
+			leases, err = n.forwardKeepalive(ctx, leader.peer, ids)
 		} else {
 			leases, err = n.keepalives.send(ctx, leader.peer, ids)
+			alone = errors.Is(err, errExpiring)
 		}
 		return err
 	})
@@ -85,8 +90,9 @@ func (n *Node) keepalive(ctx context.Context, ids []renewal) ([]Lease, error) {
 }
 
 // keepalive renews sessions on the leader. The deadlines move at once, because the
-// keepalive has arrived; the answer waits until leadership is confirmed.
-func (l *leaderState) keepalive(ctx context.Context, ids []renewal) ([]Lease, error) {
+// keepalive has arrived; the answer waits until leadership is confirmed. It returns
+// errExpiring if the expiry of a session is still undecided after patience, unless that is zero.
+func (l *leaderState) keepalive(ctx context.Context, ids []renewal, patience time.Duration) ([]Lease, error) {
 	if err := l.renew(ids); err != nil {
 		return nil, err
 	}
@@ -99,8 +105,14 @@ func (l *leaderState) keepalive(ctx context.Context, ids []renewal) ([]Lease, er
 		if l.leases(ids, leases) {
 			return leases, nil
 		}
+		var impatient <-chan time.Time
+		if patience > 0 {
+			impatient = time.After(patience)
+		}
 		select {
 		case <-expired:
+		case <-impatient:
+			return nil, errExpiring
 		case <-l.lost:
 			return nil, fmt.Errorf("%w: leadership lost", errNotApplied)
 		case <-ctx.Done():
@@ -222,16 +234,16 @@ func (s *keepaliveSender) deliver(m *keepaliveMessage) {
 		s.next = nil
 	}
 	s.mu.Unlock()
-	m.leases, m.err = s.node.forwardKeepalive(m.peer, m.ids)
+	ctx, cancel := context.WithTimeout(context.Background(), s.node.config.Timing.LeaderWait)
+	defer cancel()
+	m.leases, m.err = s.node.forwardKeepalive(ctx, m.peer, m.ids)
 	close(m.answered)
 	s.mu.Lock()
 	s.ids -= len(m.ids)
 	s.mu.Unlock()
 }
 
-func (n *Node) forwardKeepalive(peer raft.ServerID, ids []renewal) ([]Lease, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), n.config.Timing.LeaderWait)
-	defer cancel()
+func (n *Node) forwardKeepalive(ctx context.Context, peer raft.ServerID, ids []renewal) ([]Lease, error) {
 	var payload []byte
 	for _, id := range ids {
 		payload = appendBytes(appendSessionID(payload, id.SessionID), []byte(id.caller.User))
@@ -268,7 +280,8 @@ func (n *Node) serveKeepalive(ctx context.Context, payload []byte) []byte {
 	case l == nil:
 		return []byte{statusNotApplied}
 	}
-	leases, err := l.keepalive(ctx, ids)
+	// An expiry waits for the disks. The other sessions of the message must not wait with it.
+	leases, err := l.keepalive(ctx, ids, n.config.Timing.Stall)
 	response := []byte{statusOf(err)}
 	for _, lease := range leases {
 		response = appendLease(response, lease)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/readindex"
 	"lockd/cluster/timekeeper"
 	"lockd/fsm"
@@ -32,6 +33,9 @@ type leaderState struct {
 	// surveyed is closed once it is known which members are alive.
 	surveyed       chan struct{}
 	membersChanged chan struct{}
+	// fences has, by origin, the last number of the commands that are refused from now on.
+	// Node.appending guards it.
+	fences map[uint64]uint64
 
 	// mu guards timers, which is nil until the leader is ready.
 	mu            sync.Mutex
@@ -64,8 +68,9 @@ func (n *Node) monitorLeadership() {
 		select {
 		case leads := <-n.raft.LeaderCh():
 			stepDown()
-			if leads {
-				current = n.establishLeadership(n.raft.CurrentTerm())
+			// Raft may have gone on to a term in which it does not lead.
+			if term := n.raft.CurrentTerm(); leads && n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term {
+				current = n.establishLeadership(term)
 			}
 		case <-n.stop:
 			return
@@ -85,6 +90,7 @@ func (n *Node) establishLeadership(term uint64) *leaderState {
 
 		surveyed:       make(chan struct{}),
 		membersChanged: make(chan struct{}, 1),
+		fences:         make(map[uint64]uint64),
 	}
 	l.readIndex = readindex.New(readindex.Config{
 		Self:   n.id,
@@ -98,6 +104,8 @@ func (n *Node) establishLeadership(term uint64) *leaderState {
 		Lost: l.lost,
 	})
 	n.leading.Store(l)
+	n.transport.detector.Heard(n.id, term)
+	l.goroutines.Go(l.watchDisk)
 	l.goroutines.Go(l.readIndex.Run)
 	l.goroutines.Go(l.run)
 	return l
@@ -111,6 +119,8 @@ func (l *leaderState) stepDown() {
 	if l.ready.Load() {
 		l.node.freshness.confirmed(l.readIndex.ConfirmedUntil())
 	}
+	l.node.transport.detector.Heard(l.node.id, l.term) // requests wait for the next leader from now on
+	l.node.transport.detector.Lost(l.node.id)
 	l.node.leading.CompareAndSwap(l, nil)
 	l.node.leaderChanged.notify()
 	l.waits.close()
@@ -134,7 +144,7 @@ func (n *Node) accepted(request *raft.AppendEntriesRequest, member raft.ServerID
 		return
 	}
 	l.readIndex.Accepted(member, sent)
-	l.progress.accepted(request, member, sent)
+	l.progress.accepted(request, member, sent, n.config.Clock())
 }
 
 // run makes the leader ready and then runs its timers. Resuming the timers of a leader that
@@ -186,7 +196,9 @@ func (l *leaderState) start() bool {
 // and that the table has every entry that was committed then. It fails if mostWaiting calls
 // wait for that already.
 func (l *leaderState) confirm(ctx context.Context, mostWaiting int) error {
-	committed := l.node.raft.CommitIndex()
+	// No node has applied an entry that this leader's disk lacks (package parallelwrite), so reads and
+	// keepalives need not wait for the disk.
+	committed := min(l.node.raft.CommitIndex(), l.node.log.Durable())
 	switch err := l.readIndex.Confirm(ctx, mostWaiting); {
 	case errors.Is(err, readindex.ErrLeadershipLost):
 		return fmt.Errorf("%w: %w", errNotApplied, err)
@@ -207,19 +219,25 @@ func (l *leaderState) confirm(ctx context.Context, mostWaiting int) error {
 // the entry, so that entries keep their order; the answers follow later.
 func (l *leaderState) appendEntry(batch []*proposal, done func()) {
 	n := l.node
-	if batch = l.admit(batch); len(batch) == 0 {
+	n.appending <- struct{}{}
+	defer func() { <-n.appending }()
+	if batch = l.refuseFenced(l.admit(batch)); len(batch) == 0 {
 		done()
 		return
 	}
+	own := n.track(l.term, batch)
 	entry := fsm.Batch{Time: gate.Wall(n.config.Clock().UnixMilli()), Commands: make([][]byte, len(batch))}
-	size := binary.MaxVarintLen64 + 2
+	size := 2 * (binary.MaxVarintLen64 + 2)
 	for i, p := range batch {
 		entry.Commands[i] = p.command
 		size += len(p.command) + binary.MaxVarintLen32 + 1
+		if n.Level() >= tagsLevel {
+			entry.Term, entry.Spans = l.term, outcomes.AppendTag(entry.Spans, p.tag)
+		}
 	}
 	began := n.config.Clock()
-	future := n.appendToLog(fsm.AppendBatch(make([]byte, 0, size), &entry))
-	if !n.spawn(func() { l.awaitEntry(batch, future, began, done) }) {
+	future := n.appendToLog(fsm.AppendBatch(make([]byte, 0, size+len(entry.Spans)*usualSpanBytes), &entry))
+	if !n.spawn(func() { l.awaitEntry(batch, own, future, began, done) }) {
 		done()
 		failAll(batch, ErrOutcomeUnknown)
 	}
@@ -227,16 +245,17 @@ func (l *leaderState) appendEntry(batch []*proposal, done func()) {
 
 // awaitEntry waits until the entry is applied and answers its commands. An entry that
 // was applied in another term fails: its queued requests are not in this registry.
-func (l *leaderState) awaitEntry(batch []*proposal, future raft.ApplyFuture, began time.Time, done func()) {
+func (l *leaderState) awaitEntry(batch []*proposal, own *trackedBatch, future raft.ApplyFuture, began time.Time, done func()) {
 	applied, err := resultOf(future)
 	if err == nil && applied.Term != l.term {
 		err = fmt.Errorf("%w: applied in term %d, proposed in %d", ErrOutcomeUnknown, applied.Term, l.term)
 	}
 	done()
 	if err != nil {
-		failAll(batch, err)
+		own.fail(batch, err)
 		return
 	}
+	own.forget()
 	l.node.config.Observer.Committed(len(batch), l.node.config.Clock().Sub(began))
 	if len(applied.Outcomes) != len(batch) {
 		panic(fmt.Sprintf("cluster: entry %d has %d outcomes of %d commands", applied.Index, len(applied.Outcomes), len(batch)))
@@ -254,11 +273,15 @@ func (n *Node) commitCommand(cmd *gate.Command) (*fsm.Applied, error) {
 // commit proposes an entry and waits until it is applied.
 func (n *Node) commit(entry *fsm.Batch) (*fsm.Applied, error) {
 	entry.Time = gate.Wall(n.config.Clock().UnixMilli())
-	return resultOf(n.appendToLog(fsm.AppendBatch(nil, entry)))
+	n.appending <- struct{}{}
+	future := n.appendToLog(fsm.AppendBatch(nil, entry))
+	<-n.appending
+	return resultOf(future)
 }
 
+// appendToLog hands an entry to raft. The caller holds the token of appending.
 func (n *Node) appendToLog(entry []byte) raft.ApplyFuture {
-	return n.raft.Apply(entry, n.config.Timing.Answer)
+	return n.raft.Apply(entry, n.config.Timing.longestWait())
 }
 
 // resultOf waits until an entry is applied and returns what it did.
@@ -290,118 +313,4 @@ func (l *leaderState) applied(a *fsm.Applied) {
 	if timers {
 		l.setTimers(a)
 	}
-}
-
-// TransferLeadership has the leader transfer leadership to the member with the name or id to, or
-// to the most up-to-date one if to is empty. Any node can be asked. It returns nil when the old
-// leader has stepped down, or if that member leads already. Errors:
-// ErrUnknownMember, ErrTransferFailed (the caller may try again), ErrNoLeader,
-// ErrShuttingDown.
-func (n *Node) TransferLeadership(ctx context.Context, to string) error {
-	if !n.calls.Add() {
-		return ErrShuttingDown
-	}
-	defer n.calls.Done()
-	if to != "" {
-		id, found := findServer(to, n.servers(), n.fsm.Members())
-		if !found {
-			return fmt.Errorf("%w: %q", ErrUnknownMember, to)
-		}
-		to = string(id)
-	}
-	return n.retry(ctx, func(ctx context.Context, leader leaderRef) error {
-		switch {
-		case leader.self != nil:
-			return leader.self.transferOnRequest(ctx, raft.ServerID(to))
-		case string(leader.peer) == to:
-			return nil
-		default:
-			return n.forwardTransfer(ctx, leader.peer, to)
-		}
-	})
-}
-
-// transferOnRequest transfers leadership because somebody asked for it, maybe again and
-// again. Each leader first serves for a while, so that commands get through and timers end.
-func (l *leaderState) transferOnRequest(ctx context.Context, to raft.ServerID) error {
-	select {
-	case <-l.settled:
-		return l.transfer(ctx, to)
-	case <-l.lost:
-		return fmt.Errorf("%w: leadership lost", errNotApplied)
-	case <-ctx.Done():
-		return fmt.Errorf("%w: this leader has just begun: %w", ErrTransferFailed, ctx.Err())
-	}
-}
-
-// transfer transfers leadership away from this node. Raft refuses commands while it
-// tries, and goes on for as long as its messages to the transferee are unanswered. So
-// transfer refuses a member that does not follow the log closely.
-func (l *leaderState) transfer(ctx context.Context, to raft.ServerID) error {
-	n := l.node
-	if to == n.id {
-		return nil
-	}
-	if to == "" {
-		to = l.transferee()
-	}
-	if n.config.Clock().Sub(l.progress.of(to).followed) > n.config.Timing.Heartbeat {
-		return fmt.Errorf("%w: %q does not follow the log", ErrTransferFailed, to)
-	}
-	future := n.raft.LeadershipTransferToServer(to, raft.ServerAddress(to))
-	ended := make(chan error, 1)
-	if !n.spawn(func() { ended <- future.Error() }) {
-		return ErrShuttingDown
-	}
-	select {
-	case err := <-ended:
-		if err != nil {
-			return fmt.Errorf("%w: %w", ErrTransferFailed, err)
-		}
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("%w: %w", ErrTransferFailed, ctx.Err())
-	}
-}
-
-// transferee returns the voter that accepted a part of the log last.
-func (l *leaderState) transferee() raft.ServerID {
-	var best raft.ServerID
-	for _, id := range l.node.voters() {
-		if id != l.node.id && (best == "" || l.progress.of(id).followed.After(l.progress.of(best).followed)) {
-			best = id
-		}
-	}
-	return best
-}
-
-func (n *Node) forwardTransfer(ctx context.Context, peer raft.ServerID, to string) error {
-	response, err := n.call(ctx, peer, kindTransfer, []byte(to))
-	if err != nil {
-		return err
-	}
-	d := &decoder{rest: response}
-	switch status := d.byte(); {
-	case d.err != nil:
-		return d.err
-	case status == statusFailed:
-		return fmt.Errorf("%w: %s", ErrTransferFailed, d.rest)
-	default:
-		return errorOf(status)
-	}
-}
-
-func (n *Node) serveTransfer(ctx context.Context, payload []byte) []byte {
-	l := n.currentLeader().self
-	if l == nil {
-		return []byte{statusNotApplied}
-	}
-	to := raft.ServerID(payload)
-	if to != "" && !n.isMember(to) {
-		return append([]byte{statusFailed}, "no such member"...)
-	}
-	if err := l.transferOnRequest(ctx, to); err != nil {
-		return append([]byte{statusFailed}, err.Error()...)
-	}
-	return []byte{statusOK}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"time"
 
 	"lockd/fsm"
 	"lockd/fsm/access"
@@ -27,8 +28,14 @@ func (n *Node) loadLevel() error {
 // noteLevel is called on the goroutine that applies the log.
 func (n *Node) noteLevel(level uint32) {
 	if level > n.Level() {
-		_ = n.stores.Stable.SetUint64([]byte(levelKey), uint64(level)) // a failed write ends the node
 		n.level.Store(level)
+		n.transport.pacer.SetInterval(n.idleInterval())
+		// Reads and keepalives wait for this goroutine, so it must not wait for the disk. A failed write
+		// ends the node.
+		store := func() { _ = n.stores.Stable.SetUint64([]byte(levelKey), uint64(n.Level())) }
+		if !n.spawn(store) {
+			store()
+		}
 		n.logger.Info("the upgrade is finished", "level", level)
 	}
 }
@@ -48,4 +55,16 @@ func (n *Node) validate(cmd *gate.Command) error {
 			ErrInvalid, cmd.Level(), n.Level())
 	}
 	return cmd.Validate()
+}
+
+// tagsLevel is the level from which commands have tags (package outcomes), followers take messages with
+// maxSentEntries, and they are patient enough for fewer messages of an idle leader.
+const tagsLevel = 2
+
+// idleInterval returns the time between two messages of an idle leader.
+func (n *Node) idleInterval() time.Duration {
+	if n.Level() < tagsLevel {
+		return n.config.Timing.Lease / 10
+	}
+	return n.config.Timing.Lease / 5
 }

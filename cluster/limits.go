@@ -30,13 +30,14 @@ const (
 	// maxCommitDelay bounds that wait.
 	maxCommitDelay = time.Millisecond
 	// MaxQueuedCommands and MaxQueuedBytes bound the queue of commands. It must empty
-	// within Timing.Answer when it is full, or its last commands fail.
+	// within the longest wait when it is full, or its last commands fail.
 	MaxQueuedCommands = 32_768
 	MaxQueuedBytes    = 4 << 20
 	// usualCommandBytes and usualAnswerBytes are the initial sizes of buffers. Most
 	// encoded commands and answers are smaller.
 	usualCommandBytes = 96
 	usualAnswerBytes  = 96
+	usualSpanBytes    = 24
 
 	// MaxWaiting bounds the queued requests whose late answers a node waits for.
 	MaxWaiting = 262_144
@@ -85,8 +86,16 @@ const (
 	// logCacheEntries is the number of log entries that are cached in memory, for followers
 	// that are up to date. Raft keeps the results of an entry with it, up to 2 MB.
 	logCacheEntries = 8
-	// maxAppendEntries bounds the entries of one message to a follower.
+	// maxAppendEntries bounds the entries that raft puts into one message to a follower. The
+	// transport adds more, up to maxSentEntries and maxSentBytes.
 	maxAppendEntries = 64
+	maxSentEntries   = 2048
+	maxSentBytes     = 4 << 20
+	// maxFences bounds the processes whose fences a leader remembers.
+	maxFences = 1024
+	// longestWaitAnswers is the longest wait of a request, in units of Timing.Answer. A new file of
+	// the log takes about ten fsyncs.
+	longestWaitAnswers = 8
 	// maxTermLead bounds how far a term of another node may be ahead of this node's.
 	maxTermLead = 1 << 32
 	// minFreeBytes is the space that a leader's snapshot must leave on the disk.
@@ -110,9 +119,24 @@ const (
 	minTermTime = time.Second
 	// maxTransferTime bounds how long a node that shuts down tries to transfer its
 	// leadership.
-	maxTransferTime = time.Second
+	maxTransferTime = 3 * time.Second
 	// statusWait is how long Status waits for the other members.
 	statusWait = 300 * time.Millisecond
+	// statusRoundTrips is how many round trips to the farthest member it waits besides.
+	statusRoundTrips = 2
+
+	// healthCheck is the time between two checks of this node's own health. A node that has failed
+	// silentAfterChecks in a row sends and answers no heartbeats, and after hungAfterChecks it needs a restart.
+	healthCheck                        = time.Second
+	silentAfterChecks, hungAfterChecks = 2, 5
+	// slowSync and longRoundTrip are the figures from which the log names a disk or a link, once in
+	// slownessLogged.
+	slowSync, longRoundTrip = 100 * time.Millisecond, 100 * time.Millisecond
+	slownessLogged          = time.Minute
+	// A leader hands over when its disk has been slow for handOverAfter, if the disks of a majority
+	// without it are handOverFactor times as fast.
+	handOverAfter  = 1500 * time.Millisecond
+	handOverFactor = 3
 )
 
 // restingMembersCheck is the time between two looks of the leader at members that all vote and follow.

@@ -36,7 +36,7 @@ func (n *Node) ChangeMembers(ctx context.Context, op membership.Op) (membership.
 		result  membership.Result
 		unknown bool
 	)
-	err := n.retry(ctx, func(ctx context.Context, leader leaderRef) (err error) {
+	err := n.retry(ctx, n.answerDeadline, func(ctx context.Context, leader leaderRef) (err error) {
 		if leader.self != nil {
 			result, err = leader.self.changeMembers(op)
 		} else {
@@ -187,11 +187,14 @@ type memberProgress struct {
 	// heard is when the latest message was sent that the member accepted, and followed
 	// when that message had a part of the log. Heartbeats have none.
 	heard, followed time.Time
+	// answered is when the answer to that part of the log came, and took how long the last entries took.
+	answered time.Time
+	took     time.Duration
 	// matched is the last entry that the member has in common with the leader.
 	matched uint64
 }
 
-func (p *progress) accepted(request *raft.AppendEntriesRequest, member raft.ServerID, sent time.Time) {
+func (p *progress) accepted(request *raft.AppendEntriesRequest, member raft.ServerID, sent, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.members == nil {
@@ -202,7 +205,10 @@ func (p *progress) accepted(request *raft.AppendEntriesRequest, member raft.Serv
 		m.heard = sent
 	}
 	if request.PrevLogEntry > 0 {
-		m.followed, m.matched = sent, request.PrevLogEntry+uint64(len(request.Entries))
+		m.followed, m.answered, m.matched = sent, now, request.PrevLogEntry+uint64(len(request.Entries))
+	}
+	if len(request.Entries) > 0 {
+		m.took = now.Sub(sent)
 	}
 	p.members[member] = m
 }
@@ -224,7 +230,7 @@ func (l *leaderState) servers() []membership.Server {
 			known := l.progress.of(server.ID)
 			s.Alive = now.Sub(known.heard) <= n.config.Timing.Lease
 			// The rest of the log fits into one message.
-			s.CaughtUp = s.Alive && known.matched > 0 && known.matched+maxAppendEntries >= committed
+			s.CaughtUp = s.Alive && known.matched > 0 && known.matched+l.node.transport.mostEntries() >= committed
 		}
 		servers = append(servers, s)
 	}
@@ -300,9 +306,7 @@ func (l *leaderState) carryOut(step membership.Step, index uint64) error {
 	case membership.RemoveServer:
 		return r.RemoveServer(id, index, limit).Error()
 	case membership.TransferLeadership:
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
-		defer cancel()
-		return l.transferOnRequest(ctx, id)
+		return l.transferOnRequest(l.node.running, id)
 	}
 	panic(fmt.Sprintf("cluster: step of kind %d", step.Kind))
 }

@@ -13,7 +13,7 @@ import (
 
 const (
 	latency  = 200 * time.Microsecond
-	rpcLimit = 300 * time.Millisecond
+	rpcLimit = 2 * time.Second
 	noticed  = time.Second
 )
 

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +9,11 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"lockd/cluster/internal/diskwatch"
+	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/parallelwrite"
-	"lockd/cluster/quiesce"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
 	"lockd/gate"
@@ -34,10 +35,17 @@ type Node struct {
 	stores    *raftstore.Stores
 	log       *parallelwrite.Log
 	transport *transport
+	disk      diskwatch.Monitor
+	health    health
+	outcomes  *outcomes.Tracker
 	freshness *freshness
 	events    EventLog
 	// bytesSinceSnapshot is the size of the entries applied since the last snapshot.
 	bytesSinceSnapshot atomic.Uint64
+	// appending has a token while an entry is handed to raft, and during a transfer of leadership.
+	appending chan struct{}
+	// reloading is held while raft's configuration is changed.
+	reloading sync.Mutex
 	// installing is the last snapshot that another node has sent, nil if there was none.
 	installing atomic.Pointer[raft.InstallSnapshotRequest]
 
@@ -76,9 +84,11 @@ type Node struct {
 	// Config.Reader.
 	resuming, serving, reading chan struct{}
 
-	// stop ends the loops.
-	stop  chan struct{}
-	loops sync.WaitGroup
+	// running ends, and stop is closed, when the loops must end.
+	running  context.Context
+	stop     <-chan struct{}
+	endLoops context.CancelFunc
+	loops    sync.WaitGroup
 	// calls are the calls of the API in progress, tasks the goroutines of spawn.
 	calls waitgroup.Group
 	tasks waitgroup.Group
@@ -89,6 +99,8 @@ type term struct {
 	number    uint64
 	leader    string
 	clientURL string
+	// applied is when this node applied the term's first command.
+	applied time.Time
 	// previous is the term before, without its own previous; nil if it is not known.
 	previous *term
 }
@@ -107,22 +119,17 @@ func Start(config Config) (*Node, error) {
 	onFatal := config.OnFatal
 	config.OnFatal = func(err error) { ended.Do(func() { onFatal(err) }) }
 	n := newNode(config)
-	failed := make(chan error, 1)
 	stores, err := raftstore.Open(raftstore.Config{
 		Dir: config.DataDir, Lock: config.DataDirLock, Stores: config.Stores, Node: config.ID, ClusterID: config.ClusterID, Voters: config.Voters,
-		SnapshotBytes: config.SnapshotBytes, WriteTimeout: config.Timing.StuckWrite, Logger: n.logger, OnAppend: config.Observer.Appended,
-		OnFatal: func(err error) {
-			failed <- err
-			config.OnFatal(err)
-		},
+		SnapshotBytes: config.SnapshotBytes, WriteTimeout: config.Timing.StuckWrite, Logger: n.logger,
+		OnAppend: config.Observer.Appended, Watch: n.disk.Watch, OnFatal: config.OnFatal,
 	})
 	if err != nil {
 		return nil, err
 	}
 	n.stores = stores
-	if err := n.startRaft(failed); err != nil {
-		// After a failed write another one may hang, and Close with it.
-		if stores.Close != nil && !errors.Is(err, raftstore.ErrWriteFailed) {
+	if err := n.startRaft(); err != nil {
+		if stores.Close != nil {
 			err = errors.Join(err, stores.Close())
 		}
 		return nil, err
@@ -133,6 +140,7 @@ func Start(config Config) (*Node, error) {
 	n.batcher = newBatcher(n.config.Clock, n.currentRoute, &n.leaderChanged, n.grows, n.stop)
 	for _, loop := range []func(){
 		n.monitorLeadership, n.failSuperseded, n.batcher.run, n.takeSnapshots, n.watchMemory, n.compareTables, n.join,
+		n.watchHealth, n.watchStops, func() { n.transport.campaigner.Run(n.running) },
 	} {
 		n.loops.Go(loop)
 	}
@@ -147,8 +155,12 @@ func newNode(config Config) *Node {
 		resuming: make(chan struct{}, MaxResumes),
 		serving:  make(chan struct{}, MaxServed),
 		reading:  make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
-		stop:     make(chan struct{}),
+		outcomes: outcomes.NewTracker(),
+
+		appending: make(chan struct{}, 1),
 	}
+	n.running, n.endLoops = context.WithCancel(context.Background())
+	n.stop = n.running.Done()
 	n.waiters.all = make(map[*waiter]struct{})
 	n.keepalives.node = n
 	n.tables.run, n.tables.others = rand.Uint64(), make(map[raft.ServerID]comparedTable)
@@ -156,52 +168,6 @@ func newNode(config Config) *Node {
 		Logger: config.Logger.Named("fsm"), OnApply: n.applied, OnRestore: n.restored,
 	})
 	return n
-}
-
-// startRaft starts raft, which writes the term before anything else. A write that
-// fails or hangs holds up its goroutine for good, so that raft has its own here.
-func (n *Node) startRaft(failed <-chan error) error {
-	if err := cmp.Or(checkNotWrong(n.stores.Stable), n.loadLevel()); err != nil {
-		return err
-	}
-	n.loadDispute()
-	log, err := parallelwrite.New(n.stores.Log)
-	if err != nil {
-		return fmt.Errorf("read the log: %w", err)
-	}
-	if n.replayed, err = log.LastIndex(); err != nil {
-		return fmt.Errorf("read the log: %w", err)
-	}
-	cached, err := raft.NewLogCache(logCacheEntries, log)
-	if err != nil {
-		return fmt.Errorf("log cache: %w", err)
-	}
-	n.log = log
-	n.freshness = &freshness{term: func() uint64 { return n.raft.CurrentTerm() }, applied: n.fsm.Applied}
-	n.transport = &transport{
-		Transport: n.config.Transport, prevote: n.config.Transport.(raft.WithPreVote),
-		log: log, pacer: quiesce.New(n.config.Timing.Lease / 2), now: n.config.Clock, check: n.checkRPC, voters: n.voters, logger: n.logger,
-		accepted: n.accepted, heard: n.freshness.heard,
-		consumer: make(chan raft.RPC), stop: make(chan struct{}),
-	}
-	var r *raft.Raft
-	started := make(chan struct{})
-	go func() {
-		r, err = raft.NewRaft(n.config.raftConfig(), log.FSM(&lockTable{n.fsm, n}), n.transport.pacer.Log(cached), log.Stable(n.stores.Stable), n.stores.Snapshots, n.transport)
-		close(started) // not deferred: a failed write ends this goroutine
-	}()
-	select {
-	case <-started:
-	case err := <-failed:
-		return fmt.Errorf("start raft: %w", err)
-	}
-	if err != nil {
-		n.transport.close()
-		return fmt.Errorf("start raft: %w", err)
-	}
-	n.raft = r
-	n.transport.open()
-	return nil
 }
 
 // servers returns the members, as the latest configuration in this node's log has them. It
@@ -212,9 +178,11 @@ func (n *Node) isMember(id raft.ServerID) bool {
 	return slices.ContainsFunc(n.servers(), func(s raft.Server) bool { return s.ID == id })
 }
 
-func (n *Node) voters() []raft.ServerID {
+func (n *Node) voters() []raft.ServerID { return votersOf(n.raft) }
+
+func votersOf(r *raft.Raft) []raft.ServerID {
 	var ids []raft.ServerID
-	for _, server := range n.servers() {
+	for _, server := range r.GetConfiguration().Configuration().Servers {
 		if server.Suffrage == raft.Voter {
 			ids = append(ids, server.ID)
 		}
@@ -247,6 +215,7 @@ func (n *Node) spawn(work func()) bool {
 func (n *Node) applied(a *fsm.Applied) {
 	n.bytesSinceSnapshot.Add(a.Bytes)
 	n.noteLevel(a.Level)
+	n.outcomes.Applied(a)
 	if l := n.leading.Load(); l != nil && l.term == a.Term {
 		l.applied(a)
 	}
@@ -280,12 +249,14 @@ func (n *Node) restored(index uint64) {
 	n.usersChanged.notify()
 	c := n.fsm.Counters()
 	n.noteLevel(c.Level())
+	n.outcomes.Restored(c.Term)
 	if c.Term > 0 {
 		n.beginTerm(term{number: c.Term, leader: c.Leader, clientURL: c.ClientURL})
 	}
 }
 
 func (n *Node) beginTerm(t term) {
+	t.applied = time.Now()
 	if latest := n.latestTerm.Load(); latest != nil {
 		previous := *latest
 		if previous.number == t.number { // the leader proposed it twice
@@ -299,7 +270,7 @@ func (n *Node) beginTerm(t term) {
 	n.leaderChanged.notify()
 }
 
-// Shutdown refuses new calls, transfers leadership to another member within a second,
+// Shutdown refuses new calls, transfers leadership to another member within three seconds,
 // waits for the calls in progress, and closes the stores. Callers that wait for a late
 // reply get ErrShuttingDown; their requests stay queued. If ctx ends first, the node
 // stays half stopped and the process should end. Shutdown must be called once.
@@ -307,7 +278,7 @@ func (n *Node) Shutdown(ctx context.Context) error {
 	n.calls.Close()
 	n.closeWaiters()
 	n.transferAway(ctx)
-	close(n.stop)
+	n.endLoops()
 	if err := n.finishWork(ctx); err != nil {
 		return err
 	}
@@ -371,7 +342,7 @@ func (n *Node) stopRaft(ctx context.Context) error {
 	go func() {
 		err := future.Error()
 		// A write that failed has ended the node already.
-		_ = n.log.Flush()
+		_, _ = n.log.Flush(), n.transport.votes.Saved().Wait()
 		stopped <- err
 	}()
 	select {

@@ -45,9 +45,9 @@ func (r *Reply) Close() {
 //     it when the request is queued but this node cannot wait for its end.
 //
 // When the context ends early its error is wrapped too, together with one of these.
-// Do repeats a command that was certainly not applied for as long as
-// Timing.LeaderWait. It repeats one whose outcome is unknown only if Session and Seq
-// make that harmless.
+// Do repeats a command that was certainly not applied until no leader and no election
+// have been seen for Timing.LeaderWait. If the answer is lost, it repeats the command if
+// Session and Seq make that harmless, and otherwise looks for it in this node's log.
 //
 // If the result's code is Queued, the Reply has a Late channel. The caller must Close
 // that Reply, or end ctx. The caller must not change cmd after the call.
@@ -152,7 +152,7 @@ type submission struct {
 	done func(nth int, reply *Reply, err error)
 	// proposals are the first attempts, in the order of cmds.
 	proposals  []proposal
-	limit      *time.Timer
+	limit      limit
 	unanswered atomic.Int32
 }
 
@@ -171,10 +171,10 @@ func (s *submission) queueAll() {
 		encoded = fsm.AppendCommand(encoded, cmd)
 		p := &s.proposals[i]
 		p.command, p.names = encoded[begin:len(encoded):len(encoded)], countNames(cmd)
-		p.client, p.nth, p.done = client, i, done
+		p.client, p.repeatable, p.nth, p.done = client, isRepeatable(cmd), i, done
 		batch = append(batch, p)
 	}
-	s.limit = time.AfterFunc(s.node.config.Timing.Answer, func() { s.expire(batch) })
+	s.limit.start(s.node.answerDeadline, func() { s.expire(batch) })
 	for i, err := range invalid {
 		s.finish(i, nil, err)
 	}
@@ -183,9 +183,8 @@ func (s *submission) queueAll() {
 
 // expire ends the first attempts that have no answer yet.
 func (s *submission) expire(batch []*proposal) {
-	reason := fmt.Errorf("no answer within %s", s.node.config.Timing.Answer)
 	for _, p := range batch {
-		if a, abandoned := p.abandon(reason); abandoned {
+		if a, abandoned := p.abandon(errNoAnswer); abandoned {
 			s.firstAttemptDone(p.nth, a)
 		}
 	}
@@ -223,7 +222,7 @@ func (s *submission) reply(nth int, a attemptResult) {
 func (s *submission) finish(nth int, reply *Reply, err error) {
 	s.done(nth, reply, err)
 	if s.unanswered.Add(-1) == 0 {
-		s.limit.Stop()
+		s.limit.stop()
 		s.node.calls.Done()
 	}
 }
@@ -260,22 +259,27 @@ func (n *Node) proposeInParts(ctx context.Context, cmd *gate.Command, command []
 // proposeWithRetry makes attempts until there is a result. command is cmd, encoded.
 // unknown is the error of an earlier attempt with an unknown outcome, nil if there was none.
 func (n *Node) proposeWithRetry(ctx context.Context, cmd *gate.Command, command []byte, unknown error) (attemptResult, error) {
-	clock, t := n.config.Clock, n.config.Timing
-	began := clock()
-	deadline, limit := began.Add(t.LeaderWait), began.Add(t.Resend)
+	began := time.Now()
+	since := began // the wait for a leader counts from here
 	for {
 		changed := n.leaderChanged.changed()
-		a := n.attempt(ctx, cmd, command)
+		a := n.attempt(ctx, cmd, command, began)
 		switch {
 		case a.err == nil:
 			return a, nil
 		case !a.allowsRetry(cmd) && unknown == nil:
 			return a, a.err
 		case errors.Is(a.err, ErrOutcomeUnknown):
-			unknown, deadline = a.err, clock().Add(t.LeaderWait)
+			unknown, since = a.err, time.Now()
+		case errors.Is(a.err, errNotInLog):
+			since = time.Now()
+		}
+		limit := n.config.Timing.longestWait()
+		if unknown != nil && !n.isElecting() {
+			limit = min(limit, n.config.Timing.Resend)
 		}
 		err := n.pause(ctx, changed)
-		if now := clock(); err == nil && now.Before(deadline) && now.Before(limit) {
+		if now := time.Now(); err == nil && now.Before(n.leaderDeadline(since)) && now.Sub(began) < limit {
 			continue
 		}
 		if unknown != nil {
@@ -284,29 +288,42 @@ func (n *Node) proposeWithRetry(ctx context.Context, cmd *gate.Command, command 
 		if errors.Is(err, ErrShuttingDown) {
 			return a, err
 		}
+		if errors.Is(a.err, errNoAnswer) && n.currentLeader().isKnown() {
+			err = ErrStalled
+		}
 		return a, errors.Join(fmt.Errorf("%w: %w", ErrNoLeader, a.err), err)
 	}
 }
 
 // attempt proposes the command once, here or at the leader. The answer's error tells
-// whether the command may have been applied.
-func (n *Node) attempt(ctx context.Context, cmd *gate.Command, command []byte) attemptResult {
+// whether the command may have been applied. first is when the first attempt began.
+func (n *Node) attempt(ctx context.Context, cmd *gate.Command, command []byte, first time.Time) attemptResult {
 	if !n.currentLeader().isKnown() {
 		return attemptResult{err: fmt.Errorf("%w: no leader", errNotApplied)}
 	}
 	answered := make(chan attemptResult, 1)
-	p := &proposal{command: command, names: countNames(cmd), client: ClientOf(ctx), done: func(_ int, a attemptResult) { answered <- a }}
+	p := &proposal{
+		command: command, names: countNames(cmd), client: ClientOf(ctx), repeatable: isRepeatable(cmd),
+		done: func(_ int, a attemptResult) { answered <- a },
+	}
 	n.batcher.put(p)
-	limit := time.NewTimer(n.config.Timing.Answer)
-	defer limit.Stop()
+	began, last := time.Now(), first.Add(n.config.Timing.longestWait())
+	timer := time.NewTimer(n.config.Timing.Answer)
+	defer timer.Stop()
 	var err error
-	select {
-	case a := <-answered:
-		return a
-	case <-ctx.Done():
-		err = ctx.Err()
-	case <-limit.C:
-		err = fmt.Errorf("no answer within %s", n.config.Timing.Answer)
+	for err == nil {
+		select {
+		case a := <-answered:
+			return a
+		case <-ctx.Done():
+			err = ctx.Err()
+		case <-timer.C:
+			if left := min(time.Until(n.answerDeadline(began)), time.Until(last)); left > 0 {
+				timer.Reset(left)
+			} else {
+				err = errNoAnswer
+			}
+		}
 	}
 	if a, abandoned := p.abandon(err); abandoned {
 		return a

@@ -23,7 +23,7 @@ func (n *Node) Read(ctx context.Context, query []byte) (answer []byte, index uin
 		return nil, 0, ErrShuttingDown
 	}
 	defer n.calls.Done()
-	err = n.retry(ctx, func(ctx context.Context, leader leaderRef) (err error) {
+	err = n.retry(ctx, n.leaderDeadline, func(ctx context.Context, leader leaderRef) (err error) {
 		if leader.self != nil {
 			answer, index, err = leader.self.read(ctx, query)
 		} else {
@@ -199,8 +199,12 @@ func (n *Node) Leader() (id, clientURL string, term uint64, known bool) {
 	if t == nil {
 		return "", "", 0, false
 	}
-	_, leader := n.raft.LeaderWithID()
-	if string(leader) != t.leader || n.raft.CurrentTerm() != t.number {
+	s := n.transport.detector.State()
+	inContact := s.IsWaiting() && !s.IsCandidate
+	if s.Member == n.id {
+		inContact = n.raft.State() == raft.Leader
+	}
+	if !inContact || s.Term != t.number || n.transport.votes.Term() != t.number {
 		return "", "", 0, false
 	}
 	return t.leader, t.clientURL, t.number, true

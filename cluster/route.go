@@ -11,17 +11,20 @@ type leaderRef struct {
 	// self is set if this node leads and is ready, else peer names the leader.
 	self *leaderState
 	peer raft.ServerID
+	// term is that of peer.
+	term uint64
 }
 
 func (r leaderRef) isKnown() bool { return r != leaderRef{} }
 
-// currentLeader asks raft each time, so that the answer is never out of date.
+// currentLeader asks the detector and not raft, whose main loop may wait for the disk.
 func (n *Node) currentLeader() leaderRef {
-	if l := n.leading.Load(); l != nil && l.ready.Load() {
+	state := n.transport.detector.State()
+	if l := n.leading.Load(); l != nil && l.ready.Load() && l.term >= state.Term {
 		return leaderRef{self: l}
 	}
-	if _, id := n.raft.LeaderWithID(); id != "" && id != n.id {
-		return leaderRef{peer: id}
+	if !state.IsCandidate && state.Member != n.id && state.Term >= n.transport.votes.Term() && state.IsWaiting() {
+		return leaderRef{peer: state.Member, term: state.Term}
 	}
 	return leaderRef{}
 }
@@ -40,7 +43,7 @@ func (n *Node) currentRoute() *route {
 	case leader.self != nil:
 		r.slots, r.minCallers, r.send = make(chan struct{}, MaxEntriesInFlight), minLeaderCallers, leader.self.appendEntry
 	case leader.isKnown():
-		r.send = func(batch []*proposal, done func()) { n.sendToPeer(leader.peer, batch, done) }
+		r.send = func(batch []*proposal, done func()) { n.sendToPeer(leader, batch, done) }
 	default:
 		r.send = func(batch []*proposal, done func()) {
 			done()
@@ -54,16 +57,16 @@ func (n *Node) currentRoute() *route {
 // sendToPeer forwards a batch to the leader. Commands that another node forwarded here
 // go back: if two nodes took each other for the leader, a command could go round in
 // circles.
-func (n *Node) sendToPeer(peer raft.ServerID, batch []*proposal, done func()) {
+func (n *Node) sendToPeer(leader leaderRef, batch []*proposal, done func()) {
 	own := batch[:0]
 	for _, p := range batch {
 		if p.forwarded {
-			p.finish(attemptResult{err: fmt.Errorf("%w: %s leads", errNotApplied, peer)})
+			p.finish(attemptResult{err: fmt.Errorf("%w: %s leads", errNotApplied, leader.peer)})
 		} else {
 			own = append(own, p)
 		}
 	}
-	if len(own) == 0 || !n.spawn(func() { n.forward(peer, own, done) }) {
+	if len(own) == 0 || !n.spawn(func() { n.forward(leader, own, done) }) {
 		done()
 		failAll(own, errNotApplied)
 	}

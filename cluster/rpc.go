@@ -28,6 +28,14 @@ type Link interface {
 	Send(member string, kind byte, payload []byte, answer func(payload []byte, last bool, err error)) (cancel func(), err error)
 }
 
+// A StopReporter is a Link that can tell when the process of a member has stopped. The other members
+// then replace a leader at once, and not after Timing.Heartbeat.
+type StopReporter interface {
+	// Stopped delivers the id of a member whose port refuses connections. A wrong report costs
+	// nothing while a majority hears that member.
+	Stopped() <-chan string
+}
+
 // A LinkHandler serves the requests that other nodes send over their Link.
 // It is handed to the link when the link is made to serve.
 type LinkHandler interface {
@@ -64,6 +72,12 @@ const (
 	kindHash byte = 10
 	// kindAccess carries a command for the registry of users.
 	kindAccess byte = 11
+	// kindProposeTagged is kindPropose with a term and the tag of the first command before it.
+	kindProposeTagged byte = 12
+	// kindFence asks the leader of a term to refuse a node's commands up to a tag.
+	kindFence byte = 13
+	// kindDiskProbe asks a member whether an fsync takes less than some time. statusOK says that it does.
+	kindDiskProbe byte = 14
 )
 
 // The status of a request between nodes, as on the wire.
@@ -76,6 +90,8 @@ const (
 	statusInvalid    byte = 5
 	// statusDispute stands for ErrTablesDiffer. The names of the members follow.
 	statusDispute byte = 6
+	// statusExpiring stands for errExpiring. A node of level 1 takes it for statusUnknown, and asks again.
+	statusExpiring byte = 7
 )
 
 // statusOf returns the status that stands for the error.
@@ -87,6 +103,8 @@ func statusOf(err error) byte {
 		return statusOverloaded
 	case errors.Is(err, ErrTablesDiffer):
 		return statusDispute
+	case errors.Is(err, errExpiring):
+		return statusExpiring
 	case errors.Is(err, ErrInvalid):
 		return statusInvalid
 	case errors.Is(err, errNotApplied), errors.Is(err, ErrShuttingDown), errors.Is(err, ErrNoLeader):
@@ -106,6 +124,8 @@ func errorOf(status byte) error {
 		return fmt.Errorf("%w: at the leader", ErrOverloaded)
 	case statusNotApplied:
 		return fmt.Errorf("%w: the node asked does not lead", errNotApplied)
+	case statusExpiring:
+		return errExpiring
 	case statusInvalid:
 		return fmt.Errorf("%w: refused by the leader; run the same release on all nodes", ErrInvalid)
 	default:
@@ -113,11 +133,11 @@ func errorOf(status byte) error {
 	}
 }
 
-// retry calls attempt, which must be safe to repeat, until it succeeds or LeaderWait is
-// over. It returns ErrOverloaded, ErrInvalid, ErrUnknownMember and ErrTransferFailed at once.
+// retry calls attempt, which must be safe to repeat, until it succeeds or deadline has
+// passed. It returns ErrOverloaded, ErrInvalid, ErrUnknownMember and ErrTransferFailed at once.
 // After any other error it waits for a change of leader, or for a short pause.
-func (n *Node) retry(ctx context.Context, attempt func(ctx context.Context, leader leaderRef) error) error {
-	limited, cancel := context.WithTimeout(ctx, n.config.Timing.LeaderWait)
+func (n *Node) retry(ctx context.Context, deadline deadline, attempt func(context.Context, leaderRef) error) error {
+	limited, cancel := deadline.limit(ctx)
 	defer cancel()
 	for {
 		changed := n.leaderChanged.changed()
@@ -138,7 +158,7 @@ func (n *Node) retry(ctx context.Context, attempt func(ctx context.Context, lead
 			if errors.Is(stopped, ErrShuttingDown) {
 				return stopped
 			}
-			return fmt.Errorf("%w: within %s: %w", ErrNoLeader, n.config.Timing.LeaderWait, err)
+			return fmt.Errorf("%w: %w", ErrNoLeader, err)
 		}
 	}
 }
@@ -167,7 +187,7 @@ func (n *Node) call(ctx context.Context, peer raft.ServerID, kind byte, payload 
 		err     error
 	}
 	responses := make(chan response, 1)
-	term := n.raft.CurrentTerm()
+	term := n.transport.detector.State().Term
 	cancel, err := n.config.Link.Send(string(peer), kind, payload, func(payload []byte, _ bool, err error) {
 		select {
 		case responses <- response{payload, err}:
@@ -180,7 +200,7 @@ func (n *Node) call(ctx context.Context, peer raft.ServerID, kind byte, payload 
 	defer cancel()
 	for {
 		changed := n.leaderChanged.changed()
-		if t := n.latestTerm.Load(); kind != kindStatus && t != nil && t.number > term && t.leader != string(peer) {
+		if s := n.transport.detector.State(); kind != kindStatus && s.Term > term && !s.IsCandidate && s.Member != peer {
 			return nil, fmt.Errorf("%w: %w", ErrOutcomeUnknown, errSuperseded)
 		}
 		select {
@@ -199,8 +219,12 @@ func (n *Node) call(ctx context.Context, peer raft.ServerID, kind byte, payload 
 // Serve implements LinkHandler: it answers the requests of other nodes.
 func (n *Node) Serve(ctx context.Context, kind byte, payload []byte, reply func(payload []byte, last bool)) {
 	switch kind {
-	case kindPropose:
-		n.serveProposals(ctx, payload, reply)
+	case kindPropose, kindProposeTagged:
+		n.serveProposals(ctx, kind, payload, reply)
+	case kindFence:
+		n.serveCall(ctx, payload, reply, n.serveFence)
+	case kindDiskProbe:
+		n.serveCall(ctx, payload, reply, n.serveDiskProbe)
 	case kindRead:
 		n.serveRequest(ctx, payload, reply, n.serveRead)
 	case kindRefusal:
@@ -245,7 +269,7 @@ func (n *Node) serveCall(ctx context.Context, payload []byte, reply func([]byte,
 	}
 	started := n.spawn(func() {
 		defer func() { <-n.serving }()
-		ctx, cancel := context.WithTimeout(ctx, n.config.Timing.Answer)
+		ctx, cancel := context.WithTimeout(ctx, n.config.Timing.longestWait())
 		defer cancel()
 		reply(serve(ctx, payload), true)
 	})

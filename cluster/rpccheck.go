@@ -38,7 +38,7 @@ func (n *Node) checkRPC(message any) error {
 
 // checkTerm refuses terms from which the cluster could not count on.
 func (n *Node) checkTerm(term uint64) error {
-	if now := n.raft.CurrentTerm(); term > now && term-now > maxTermLead {
+	if now := n.transport.votes.Term(); term > now && term-now > maxTermLead {
 		return fmt.Errorf("%w: term %d after %d", errMalformed, term, now)
 	}
 	return nil
@@ -84,7 +84,7 @@ func (n *Node) checkSnapshot(r *raft.InstallSnapshotRequest) error {
 	if r.SnapshotVersion != raft.SnapshotVersionMax || r.Size < 0 {
 		return fmt.Errorf("%w: a snapshot of version %d with %d bytes", errMalformed, r.SnapshotVersion, r.Size)
 	}
-	if disk := n.disk(); disk != nil && uint64(r.Size)+minFreeBytes > disk.Free {
+	if disk := n.diskSpace(); disk != nil && uint64(r.Size)+minFreeBytes > disk.Free {
 		return fmt.Errorf("the leader's snapshot has %d bytes, and %d are free in %s: make space there", r.Size, disk.Free, n.config.DataDir)
 	}
 	n.installing.Store(r)

@@ -47,9 +47,8 @@ func (n *Node) takeSnapshots() {
 }
 
 func (n *Node) takeSnapshot() error {
-	conf := n.raft.ReloadableConfig()
-	conf.TrailingLogs = n.trailingLogs()
-	if err := n.raft.ReloadConfig(conf); err != nil {
+	trailing := n.trailingLogs()
+	if err := n.reloadRaft(func(c *raft.ReloadableConfig) { c.TrailingLogs = trailing }); err != nil {
 		return err
 	}
 	// Entries that are applied while the snapshot is written count for the next one.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"lockd/cluster/datadir"
@@ -69,6 +68,14 @@ type MemberStatus struct {
 	HasContact  bool
 	// Disk is the file system of the member's data directory; nil if that is unknown.
 	Disk *Disk
+	// Sync is how long an fsync takes on the member, zero if that is unknown. Stalled is how long an
+	// overdue write has been waiting there, zero if there is none.
+	Sync, Stalled time.Duration
+	// RoundTrip is that between the node that was asked and the member, zero if it is unknown.
+	RoundTrip time.Duration
+	// NotReady says why a member that has answered cannot acknowledge the next log entry. It is empty
+	// if the member can, or runs a build that does not tell.
+	NotReady string
 }
 
 // Disk is the size and the free space of a file system, in bytes.
@@ -90,6 +97,10 @@ type selfReport struct {
 	// ContactMS is how long ago the member heard from a leader; nil if it never did.
 	ContactMS *int64 `json:"contact_ms,omitempty"`
 	Disk      *Disk  `json:"disk,omitempty"`
+
+	Sync     time.Duration `json:"sync_ns,omitempty"`
+	Stalled  time.Duration `json:"stalled_ns,omitempty"`
+	NotReady string        `json:"not_ready,omitempty"`
 }
 
 // Status describes the cluster. It asks all members and waits for their answers a few
@@ -115,6 +126,7 @@ func (n *Node) Status(ctx context.Context) Status {
 			m.Healthy, m.ClientURL, m.Version = true, r.ClientURL, r.Version
 			m.AppliedLag = commit - min(commit, r.Applied)
 			m.Role, m.Term, m.Disk, m.Level, m.MaxLevel = r.Role, r.Term, r.Disk, r.Level, r.MaxLevel
+			m.Sync, m.Stalled, m.NotReady, m.RoundTrip = r.Sync, r.Stalled, r.NotReady, n.health.roundTrip(server.ID)
 			if r.ContactMS != nil {
 				m.LastContact, m.HasContact = time.Duration(*r.ContactMS)*time.Millisecond, true
 			}
@@ -160,16 +172,17 @@ func (n *Node) report() selfReport {
 		Applied: n.fsm.Applied(), Commit: n.raft.CommitIndex(),
 		Role: n.role(), Term: n.raft.CurrentTerm(),
 	}
-	if heard := n.raft.LastContact(); r.Role != "leader" && !heard.IsZero() {
-		// Raft reads the real clock, not config.Clock.
+	if heard := n.transport.detector.State().Heard; r.Role != "leader" && !heard.IsZero() {
+		// The detector reads the real clock, not config.Clock.
 		r.ContactMS = new(max(0, time.Since(heard).Milliseconds()))
 	}
-	r.Disk = n.disk()
+	r.Disk, r.NotReady = n.diskSpace(), n.notReady()
+	r.Sync, r.Stalled = n.diskTimes()
 	return r
 }
 
-// disk returns the space of the data directory's file system, nil if that is unknown.
-func (n *Node) disk() *Disk {
+// diskSpace returns the space of the data directory's file system, nil if that is unknown.
+func (n *Node) diskSpace() *Disk {
 	if n.config.Stores != nil {
 		return nil
 	}
@@ -192,27 +205,42 @@ func (n *Node) collectReports(ctx context.Context, servers []raft.Server) map[ra
 	return reports
 }
 
-// askAll sends a request to all other members and returns the answers that arrive within
-// statusWait.
+// askAll sends a request that needs no work to all other members, and returns the answers that arrive
+// within statusWait and statusRoundTrips. It measures the round trips, also those of later answers.
 func (n *Node) askAll(ctx context.Context, servers []raft.Server, kind byte, payload []byte) map[raft.ServerID][]byte {
-	ctx, cancel := context.WithTimeout(ctx, statusWait)
+	type response struct {
+		from    raft.ServerID
+		payload []byte
+		err     error
+	}
+	responses, asked, farthest := make(chan response, len(servers)), 0, time.Duration(0)
+	for _, server := range servers {
+		if server.ID != n.id && n.spawn(func() {
+			ctx, cancel := context.WithTimeout(n.running, n.config.Timing.Heartbeat)
+			defer cancel()
+			began := time.Now()
+			answer, err := n.call(ctx, server.ID, kind, payload)
+			if err == nil {
+				n.health.noteRoundTrip(server.ID, time.Since(began))
+			}
+			responses <- response{server.ID, answer, err}
+		}) {
+			asked, farthest = asked+1, max(farthest, n.health.roundTrip(server.ID))
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusWait+statusRoundTrips*farthest)
 	defer cancel()
 	answers := make(map[raft.ServerID][]byte)
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	for _, server := range servers {
-		if server.ID == n.id {
-			continue
-		}
-		asking.Go(func() {
-			if answer, err := n.call(ctx, server.ID, kind, payload); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				answers[server.ID] = answer
+	for range asked {
+		select {
+		case r := <-responses:
+			if r.err == nil {
+				answers[r.from] = r.payload
 			}
-		})
+		case <-ctx.Done():
+			return answers
+		}
 	}
-	asking.Wait()
 	return answers
 }
 
@@ -256,7 +284,12 @@ type Health struct {
 	// Disputed says that no locks can be granted, because the tables of the nodes differ.
 	Disputed bool
 
-	// Only the leader sets the rest. Reachable counts the voters that answer it, itself included.
+	// Sync and Stalled are as in MemberStatus. RoundTrips has those to the other members, by name.
+	Sync, Stalled time.Duration
+	RoundTrips    map[string]time.Duration
+
+	// Only the leader sets the rest. Reachable counts the voters that can acknowledge the next entry,
+	// itself included.
 	Reachable int
 	// Lag is how many committed entries each other member lacks, by name.
 	Lag map[string]uint64
@@ -266,7 +299,7 @@ type Health struct {
 func (n *Node) Health() Health {
 	committed, applied := n.raft.CommitIndex(), n.fsm.Applied()
 	h := Health{
-		Term: n.raft.CurrentTerm(), Voters: len(n.voters()), Unapplied: committed - min(committed, applied), Disk: n.disk(),
+		Term: n.raft.CurrentTerm(), Voters: len(n.voters()), Unapplied: committed - min(committed, applied), Disk: n.diskSpace(),
 		SinceSnapshot: applied, Disputed: n.tables.dispute.Load() != nil,
 	}
 	if snapshots, _ := n.stores.Snapshots.List(); len(snapshots) > 0 { // the store logs an error
@@ -276,18 +309,27 @@ func (n *Node) Health() Health {
 			h.SnapshotAt = time.UnixMilli(ms)
 		}
 	}
+	h.Sync, h.Stalled = n.diskTimes()
+	h.RoundTrips = make(map[string]time.Duration)
+	for _, server := range n.servers() {
+		if took := n.health.roundTrip(server.ID); took > 0 {
+			h.RoundTrips[memberid.Display(string(server.ID))] = took
+		}
+	}
 	l := n.currentLeader().self
 	if l == nil {
 		return h
 	}
-	h.Reachable, h.Lag = 1, make(map[string]uint64)
+	if h.Lag = make(map[string]uint64); h.Stalled == 0 {
+		h.Reachable = 1
+	}
 	for _, server := range n.servers() {
 		if server.ID == n.id {
 			continue
 		}
 		known := l.progress.of(server.ID)
 		h.Lag[memberid.Display(string(server.ID))] = committed - min(committed, known.matched)
-		if server.Suffrage == raft.Voter && n.config.Clock().Sub(known.heard) <= n.config.Timing.LeaderWait {
+		if server.Suffrage == raft.Voter && l.follows(server.ID) {
 			h.Reachable++
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/votestore"
 	"lockd/cluster/parallelwrite"
 	"lockd/cluster/quiesce"
 
@@ -45,9 +46,12 @@ func TestOnlySuccessCountsAndFromTheTimeOfSending(t *testing.T) {
 		inner := &slowTransport{took: func() { now = now.Add(time.Second) }, answer: x.answer, err: x.err}
 		log, err := parallelwrite.New(raft.NewInmemStore())
 		must(t, err)
-		must(t, log.Stable(raft.NewInmemStore()).SetUint64([]byte("CurrentTerm"), 5))
+		votes, err := votestore.New(raft.NewInmemStore(), nil)
+		must(t, err)
+		must(t, votes.SetUint64([]byte("CurrentTerm"), 5))
 		trans := &transport{
-			Transport: inner, log: log, pacer: quiesce.New(time.Second), now: func() time.Time { return now },
+			Transport: inner, log: log, votes: votes, pacer: quiesce.New(time.Second), now: func() time.Time { return now },
+			isSilent: func() bool { return false },
 			accepted: func(_ *raft.AppendEntriesRequest, _ raft.ServerID, sent time.Time) { accepted = sent },
 		}
 		err = trans.AppendEntries(n2, n2, &raft.AppendEntriesRequest{Term: 5}, new(raft.AppendEntriesResponse))
@@ -82,7 +86,7 @@ func TestAnIdleLeaderSendsLittleAndAnswersAtOnce(t *testing.T) {
 		time.Sleep(time.Second)
 		sent.Store(0)
 		time.Sleep(time.Minute)
-		if each := sent.Load() / 60 / 2; each > 8 || leader.raft.CurrentTerm() != term {
+		if each := sent.Load() / 60 / 2; each > 4 || leader.raft.CurrentTerm() != term {
 			t.Errorf("%d messages a second to each follower; term %d became %d", each, term, leader.raft.CurrentTerm())
 		}
 		for i := range 20 {

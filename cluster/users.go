@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"lockd/cluster/internal/diskwatch"
 	"lockd/fsm"
 	"lockd/fsm/access"
 )
@@ -26,7 +27,9 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.config.Timing.LeaderWait)
+	// This node's disk may have to write the entry first, and then the one that tells it of the commit.
+	disk, timing := n.disk.Figures(), &n.config.Timing
+	ctx, cancel := context.WithTimeout(ctx, min(timing.LeaderWait+diskwatch.MostSyncs*disk.Sync, timing.longestWait()))
 	defer cancel()
 	select {
 	case <-n.fsm.WaitApplied(index):
@@ -47,7 +50,7 @@ func (n *Node) ChangeUsers(ctx context.Context, cmd *access.Command) (access.Res
 		result  access.Result
 		unknown error
 	)
-	err := n.retry(ctx, func(ctx context.Context, leader leaderRef) (err error) {
+	err := n.retry(ctx, n.answerDeadline, func(ctx context.Context, leader leaderRef) (err error) {
 		if leader.self != nil {
 			result, err = n.commitAccess(cmd)
 		} else {

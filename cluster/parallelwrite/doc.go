@@ -13,7 +13,7 @@
 //  1. The leader applies an entry only when it is on the leader's own disk: Log.FSM.
 //  2. The leader tells its followers of no commit index beyond its own disk:
 //     Log.Durable, which the transport asks.
-//  3. Before raft stores a term or a vote, the whole log is on disk: Log.Stable.
+//  3. Before a term or a vote is stored, the whole log is on disk: Log.BeginTerm.
 //  4. Only commands are written late. A change of the members, which raft obeys as
 //     soon as it is in the log, is on disk first, after everything before it.
 //

@@ -10,7 +10,7 @@ import (
 )
 
 // Log is a raft.LogStore that writes a leader's commands in the background. Raft must
-// use it together with the stores that Stable and FSM return.
+// use it together with the state machine that FSM returns, and with Stable or BeginTerm.
 type Log struct {
 	raft.LogStore
 	// durable is the last entry on disk, from the first write on.
@@ -186,6 +186,16 @@ func (l *Log) IsMonotonic() bool {
 	return ok && inner.IsMonotonic()
 }
 
+// BeginTerm must be called, and return nil, before a term or a vote in it is stored. It
+// waits until the whole log is on disk.
+func (l *Log) BeginTerm(term uint64) error {
+	l.mu.Lock()
+	l.term = term
+	l.leading.Store(0)
+	l.mu.Unlock()
+	return l.Flush()
+}
+
 // Stable returns the store for raft's terms and votes. It stores a term only when the
 // whole log is on disk.
 func (l *Log) Stable(inner raft.StableStore) raft.StableStore { return &stable{inner, l} }
@@ -199,11 +209,7 @@ type stable struct {
 // ends the calling goroutine, which is raft's main loop, because raft would panic on an
 // error.
 func (s *stable) SetUint64(key []byte, term uint64) error {
-	s.log.mu.Lock()
-	s.log.term = term
-	s.log.leading.Store(0)
-	s.log.mu.Unlock()
-	if s.log.Flush() != nil {
+	if s.log.BeginTerm(term) != nil {
 		runtime.Goexit()
 	}
 	return s.StableStore.SetUint64(key, term)

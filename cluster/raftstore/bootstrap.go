@@ -3,6 +3,7 @@ package raftstore
 import (
 	"fmt"
 	"slices"
+	"sync"
 
 	"lockd/cluster/datadir"
 
@@ -58,12 +59,22 @@ func bootstrap(s *Stores, members []string) error {
 // one that seems to have lost its log.
 type firstTerm struct {
 	raft.StableStore
+	mu    sync.Mutex
 	begun func() error
 }
 
 // SetUint64 implements raft.StableStore.
 func (s *firstTerm) SetUint64(key []byte, value uint64) error {
-	if err := s.StableStore.SetUint64(key, value); err != nil || s.begun == nil || value <= firstLogTerm {
+	return s.stored(value, s.StableStore.SetUint64(key, value))
+}
+
+func (s *firstTerm) saveVote(v Vote) error { return s.stored(v.Term, SaveVote(s.StableStore, v)) }
+
+// stored follows the write of a term, which has returned err.
+func (s *firstTerm) stored(term uint64, err error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err != nil || s.begun == nil || term <= firstLogTerm {
 		return err
 	}
 	begun := s.begun

@@ -47,9 +47,14 @@ type state struct {
 // raft.StableStore, and types.MetaStore for the log.
 type stateStore struct {
 	bolt *raftboltdb.BoltStore
-	mu   sync.Mutex
-	now  state
+	// writing is held during a change. Reads do not wait for it, because the disk may be slow.
+	writing sync.Mutex
+	mu      sync.Mutex
+	now     state
 }
+
+// VoteSyncs is how many fsyncs a write to Stores.Stable takes, or SaveVote.
+const VoteSyncs = 4
 
 // stateKey is the key of the only value.
 const stateKey = "state"
@@ -117,9 +122,9 @@ func checksumLine(content []byte) string {
 
 // change stores the state as edit leaves it.
 func (s *stateStore) change(edit func(*state)) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	next := s.now
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	next := s.read()
 	edit(&next)
 	text, err := json.Marshal(next)
 	if err != nil {
@@ -134,6 +139,8 @@ func (s *stateStore) change(edit func(*state)) error {
 			return err
 		}
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.now = next
 	return nil
 }
@@ -146,12 +153,19 @@ func (s *stateStore) read() state {
 
 // Set implements raft.StableStore.
 func (s *stateStore) Set(key, value []byte) error {
+	return s.setAll(map[string][]byte{string(key): value})
+}
+
+// setAll stores all values in one change.
+func (s *stateStore) setAll(changed map[string][]byte) error {
 	return s.change(func(next *state) {
 		values := maps.Clone(next.Raft)
 		if values == nil {
 			values = make(map[string][]byte)
 		}
-		values[string(key)] = bytes.Clone(value)
+		for key, value := range changed {
+			values[key] = bytes.Clone(value)
+		}
 		next.Raft = values
 	})
 }

@@ -76,7 +76,10 @@ type Config struct {
 	OnFatal func(error)
 	// OnAppend, if it is not nil, is told how long each write to the log took, fsync included.
 	OnAppend func(took time.Duration)
-	Logger   hclog.Logger
+	// Watch, if it is not nil, runs each write to the log and to the votes, and returns its error. fsyncs
+	// is how many the write usually makes, or zero if that varies.
+	Watch  func(fsyncs int, write func() error) error
+	Logger hclog.Logger
 }
 
 // Open opens the stores, reads everything that raft will rely on, and writes the
@@ -96,7 +99,7 @@ func Open(c Config) (*Stores, error) {
 		}
 		return nil, err
 	}
-	dog := &watchdog{limit: c.WriteTimeout, fatal: c.OnFatal, onAppend: c.OnAppend, logger: c.Logger}
+	dog := &watchdog{limit: c.WriteTimeout, fatal: c.OnFatal, onAppend: c.OnAppend, measure: c.Watch, logger: c.Logger}
 	if log, ok := stores.Log.(*checksumLog); ok {
 		log.inUse.watch(dog.fail)
 	}

@@ -17,15 +17,24 @@ import (
 // watchdog ends the process when a write to disk fails or hangs.
 //
 // A failed write must not be tried again: after a failed fsync the kernel may have
-// dropped the pages, and report success the next time. A leader whose write hangs
-// would keep its lease, because heartbeats need no disk, but commit nothing.
+// dropped the pages, and report success the next time. A write that hangs may yet
+// succeed, so the limit should be minutes.
 type watchdog struct {
 	limit time.Duration
 	fatal func(error)
-	// onAppend may be nil.
+	// onAppend and measure may be nil.
 	onAppend func(time.Duration)
+	measure  func(fsyncs int, write func() error) error
 	logger   hclog.Logger
 	failed   atomic.Bool
+}
+
+// measured is write for a write that usually makes that many fsyncs, see Config.Watch.
+func (w *watchdog) measured(what string, fsyncs int, write func() error) error {
+	if w.measure == nil {
+		return w.write(what, write)
+	}
+	return w.measure(fsyncs, func() error { return w.write(what, write) })
 }
 
 // write runs a write that must end within the limit.
@@ -121,11 +130,11 @@ func (l *watchedLog) StoreLogs(entries []*raft.Log) error {
 	if l.dog.onAppend != nil {
 		defer func(began time.Time) { l.dog.onAppend(time.Since(began)) }(time.Now())
 	}
-	return l.dog.write("appending to the log", func() error { return l.LogStore.StoreLogs(entries) })
+	return l.dog.measured("appending to the log", 1, func() error { return l.LogStore.StoreLogs(entries) })
 }
 
 func (l *watchedLog) DeleteRange(from, to uint64) error {
-	return l.dog.write("truncating the log", func() error { return l.LogStore.DeleteRange(from, to) })
+	return l.dog.measured("truncating the log", 0, func() error { return l.LogStore.DeleteRange(from, to) })
 }
 
 // IsMonotonic implements raft.MonotonicLogStore.
@@ -139,17 +148,21 @@ type watchedStable struct {
 }
 
 func (s *watchedStable) Set(key, value []byte) error {
-	if s.dog.write("storing a vote", func() error { return s.StableStore.Set(key, value) }) != nil {
+	if s.dog.measured("storing a vote", VoteSyncs, func() error { return s.StableStore.Set(key, value) }) != nil {
 		runtime.Goexit()
 	}
 	return nil
 }
 
 func (s *watchedStable) SetUint64(key []byte, value uint64) error {
-	if s.dog.write("storing the term", func() error { return s.StableStore.SetUint64(key, value) }) != nil {
+	if s.dog.measured("storing the term", VoteSyncs, func() error { return s.StableStore.SetUint64(key, value) }) != nil {
 		runtime.Goexit()
 	}
 	return nil
+}
+
+func (s *watchedStable) saveVote(v Vote) error {
+	return s.dog.measured("storing the term", VoteSyncs, func() error { return SaveVote(s.StableStore, v) })
 }
 
 // watchedSnapshots sets no limit: the fsync of a large snapshot takes seconds. A disk that

@@ -187,16 +187,14 @@ func (s *services) start(ctx context.Context) (err error) {
 // startMember opens the peer port and starts the node once it has made sure that it is no copy
 // of a running one.
 func (s *services) startMember(ctx context.Context) (node *cluster.Node, err error) {
-	s.checker, err = clonecheck.New(clonecheck.Config{
-		ID: s.member.identity.ID, Store: clonecheck.File(filepath.Join(s.program.node.DataDir, datadir.MeetingsFile)),
-		OnFatal: s.giveUp,
-	})
+	var started atomic.Pointer[cluster.Node]
+	meetings := watchedStore{clonecheck.File(filepath.Join(s.program.node.DataDir, datadir.MeetingsFile)), &started}
+	s.checker, err = clonecheck.New(clonecheck.Config{ID: s.member.identity.ID, Store: meetings, OnFatal: s.giveUp})
 	if err != nil {
 		return nil, err
 	}
 	config := s.memberConfig()
 	config.Checker = s.checker
-	var started atomic.Pointer[cluster.Node]
 	config.RemovalAdvice = func(id string) string {
 		if node := started.Load(); node != nil {
 			return node.RemovalAdvice(id)
@@ -233,6 +231,20 @@ func (s *services) startMember(ctx context.Context) (node *cluster.Node, err err
 	started.Store(node)
 	s.peers.Serve(node)
 	return node, nil
+}
+
+// watchedStore tells the node of the writes to a file that changes every few seconds. An idle node
+// would otherwise not notice that its disk has become slow.
+type watchedStore struct {
+	clonecheck.Store
+	node *atomic.Pointer[cluster.Node]
+}
+
+func (w watchedStore) Save(text []byte) error {
+	if node := w.node.Load(); node != nil {
+		return node.WatchWrite(2, func() error { return w.Store.Save(text) }) // the file and its directory
+	}
+	return w.Store.Save(text)
 }
 
 func (s *services) closePeers() error {

@@ -22,8 +22,22 @@ func (s *Server) serveOpenAPI(x *exchange, _ *request) {
 	x.write(http.StatusOK, 0, "application/yaml", api.OpenAPI())
 }
 
-// serveLive answers whenever the process runs.
+// A HealthReporter is a Node that knows its own health; *cluster.Node is one. Its methods must not block.
+type HealthReporter interface {
+	// Hung returns an error if only a restart can mend the node.
+	Hung() error
+	// Ready returns an error unless the node can acknowledge the next log entry.
+	Ready() error
+}
+
+// serveLive answers 200 unless the node needs a restart.
 func (s *Server) serveLive(x *exchange, _ *request) {
+	if node, ok := s.node.(HealthReporter); ok {
+		if err := node.Hung(); err != nil {
+			x.refuse(api.NewProblem(api.CodeInternal, "this node hangs, restart it: "+err.Error()))
+			return
+		}
+	}
 	x.send(response{status: http.StatusOK, body: readiness{"live"}})
 }
 
@@ -50,11 +64,17 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 	})
 }
 
-// serveReady makes a linearizable read to find out whether the node can serve.
+// serveReady answers 200 if a linearizable read succeeds, and the node can acknowledge the next log entry.
 func (s *Server) serveReady(x *exchange, _ *request) {
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
 	defer cancel()
-	x.send(s.query(ctx, &operation{who: &x.who, query: &query{Op: queryReady}}))
+	read := s.query(ctx, &operation{who: &x.who, query: &query{Op: queryReady}})
+	if node, ok := s.node.(HealthReporter); ok && read.status == http.StatusOK {
+		if err := node.Ready(); err != nil {
+			read = refusal(api.NewProblem(api.CodeNoLeader, "this node cannot acknowledge the next log entry: "+err.Error()))
+		}
+	}
+	x.send(read)
 }
 
 // serveIsLeader answers 200 on the leader only, for load balancers.
@@ -105,7 +125,7 @@ func (s *Server) transferLeadership(x *exchange, r *request) {
 		x.refuse(badField("to", "names no member; GET /v1/status lists them"))
 		return
 	case errors.Is(err, cluster.ErrTransferFailed):
-		x.refuse(api.NewProblem(api.CodeNoLeader, "the leader did not change; try again, or name another member"))
+		x.refuse(api.NewProblem(api.CodeNoLeader, err.Error()+"; try again, or name another member"))
 		return
 	case err != nil:
 		x.refuse(nodeProblem(err, nil))

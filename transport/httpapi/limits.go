@@ -52,13 +52,13 @@ const (
 	// retryAfter is the Retry-After of answers with 429 and 503.
 	retryAfter = time.Second
 
-	// readyTimeout limits the read of /readyz.
-	readyTimeout = time.Second
+	// readyTimeout limits the read of /readyz, which may take three round trips.
+	readyTimeout = 1500 * time.Millisecond
 	// statusTimeout limits how long /v1/status waits for other members.
 	statusTimeout = 2 * time.Second
 	// transferTimeout limits a transfer of leadership, and transferCheck is how often the
 	// server looks for the new leader.
-	transferTimeout = 5 * time.Second
+	transferTimeout = 25 * time.Second
 	transferCheck   = 5 * time.Millisecond
 
 	// maxPageBytes is the size at which the server ends a page of a list, whatever limit says.

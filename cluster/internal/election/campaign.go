@@ -1,0 +1,230 @@
+package election
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+)
+
+// The limits of the package, as multiples and parts of Config.Timeout.
+const (
+	// pollTimeouts limits one poll, and so the age of the pre-votes that it counts.
+	pollTimeouts = 2
+	// A voter that has refused is asked again after firstPause at first, and after lastPause in the end.
+	firstPause, lastPause = 100, 5
+	// checksPerTimeout is how often a candidate looks at its campaign.
+	checksPerTimeout = 5
+	// A campaign waits patientTimeouts for voters that still write. After a refusal the vote may be
+	// split, and it waits for contestedTimeouts and for contestedSyncs of its own disk.
+	patientTimeouts, contestedTimeouts, contestedSyncs = 16, 2, 8
+	// maxDoublings is how often failed campaigns double those times.
+	maxDoublings = 3
+)
+
+// Config is what a Campaigner needs. All fields are required.
+type Config struct {
+	Self     raft.ServerID
+	Detector *Detector
+	Raft     *raft.Raft
+	// Timeout is raft's election timeout.
+	Timeout time.Duration
+	// Voters returns the voters of the latest configuration.
+	Voters func() []raft.ServerID
+	// LastEntry returns the end of the log.
+	LastEntry func() (index, term uint64)
+	// Disk returns the time of an fsync, and whether the disk is too busy for a campaign.
+	Disk func() (sync time.Duration, isBusy bool)
+	// PreVote sends a pre-vote to a voter.
+	PreVote func(raft.ServerID, *raft.RequestPreVoteRequest, *raft.RequestPreVoteResponse) error
+	// Deliver hands a message to this node's raft. It returns false if raft is too busy to handle it.
+	Deliver func(message any) bool
+	// Reload changes raft's configuration.
+	Reload func(func(*raft.ReloadableConfig))
+	Logger hclog.Logger
+}
+
+// Campaigner starts this node's campaigns, and keeps them going while votes are being written.
+type Campaigner struct {
+	config Config
+	header raft.RPCHeader
+	asking sync.WaitGroup
+
+	mu sync.Mutex
+	// abortPoll ends the poll in progress; nil if there is none.
+	abortPoll func()
+	// round is the latest round of pre-votes that raft has begun by itself, nil once it is decided.
+	round    *round
+	campaign campaign
+	// failures counts the campaigns since this node last knew a leader.
+	failures int
+}
+
+// round is a round of raft's own pre-votes. They are not sent, but wait for the result of a poll.
+type round struct {
+	request *raft.RequestPreVoteRequest
+	decided chan struct{}
+	granted bool
+}
+
+// campaign is this node's latest candidacy.
+type campaign struct {
+	term  uint64
+	began time.Time
+	// unanswered counts the requests for votes whose response raft does not have yet.
+	unanswered int
+	refused    bool
+}
+
+// NewCampaigner returns a Campaigner. Run must be running for raft to win an election.
+func NewCampaigner(config Config) *Campaigner {
+	self := []byte(config.Self)
+	return &Campaigner{config: config, header: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}}
+}
+
+// Run stands for election whenever this node and a majority have no leader, until ctx ends.
+func (c *Campaigner) Run(ctx context.Context) {
+	defer c.asking.Wait()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-timer.C:
+		case <-c.config.Detector.lost:
+		case <-ctx.Done():
+			return
+		}
+		timer.Reset(c.step(ctx))
+	}
+}
+
+// step does what is due, and returns the time until the next step.
+func (c *Campaigner) step(ctx context.Context) time.Duration {
+	state, role := c.config.Detector.State(), c.config.Raft.State()
+	if role == raft.Leader || state.IsWaiting() && !state.IsCandidate {
+		c.mu.Lock()
+		c.failures = 0
+		c.mu.Unlock()
+	}
+	check := c.config.Timeout / checksPerTimeout
+	switch {
+	case role == raft.Leader:
+		return c.config.Timeout
+	case role == raft.Candidate && c.prolong():
+		return check
+	case state.IsWaiting():
+		return time.Until(state.Until)
+	case !c.mayStand() || !c.config.Deliver(&raft.AppendEntriesRequest{RPCHeader: c.header}): // raft ignores term 0
+		return check
+	}
+	c.config.Detector.changed() // the leader's time may just have run out
+	term := c.config.Raft.CurrentTerm()
+	if c.poll(ctx, term+1) && c.mayStand() && c.config.Raft.CurrentTerm() == term {
+		c.stand(term+1, state.Member)
+	}
+	return c.config.Timeout / firstPause
+}
+
+// mayStand reports whether this node wants to begin a campaign, and raft is able to.
+func (c *Campaigner) mayStand() bool {
+	if _, isBusy := c.config.Disk(); isBusy || c.config.Detector.State().IsWaiting() {
+		return false
+	}
+	c.mu.Lock()
+	isPreVoting := c.round != nil && c.round.request.Term > c.config.Raft.CurrentTerm()
+	c.mu.Unlock()
+	role := c.config.Raft.State()
+	return (role == raft.Follower || role == raft.Candidate && isPreVoting) && slices.Contains(c.config.Voters(), c.config.Self)
+}
+
+// stand has raft ask for votes.
+func (c *Campaigner) stand(term uint64, lost raft.ServerID) {
+	c.config.Logger.Info("a majority has no leader: standing for election", "term", term, "last", lost)
+	if c.config.Raft.State() == raft.Follower {
+		c.config.Deliver(&raft.TimeoutNowRequest{RPCHeader: c.header})
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.decideRound(true)
+}
+
+// decideRound answers raft's own pre-votes. The caller holds mu.
+func (c *Campaigner) decideRound(granted bool) {
+	if c.round != nil {
+		c.round.granted = granted
+		close(c.round.decided)
+		c.round = nil
+	}
+}
+
+// AwaitPoll takes the place of a pre-vote that raft wants to send. It returns true once a poll has
+// succeeded, and false when raft has given up that round or ctx ends.
+func (c *Campaigner) AwaitPoll(ctx context.Context, request *raft.RequestPreVoteRequest) bool {
+	c.mu.Lock()
+	if c.round == nil || c.round.request != request { // raft passes the same request for each voter
+		c.decideRound(false)
+		c.round = &round{request: request, decided: make(chan struct{})}
+	}
+	r := c.round
+	c.mu.Unlock()
+	if state := c.config.Detector.State(); state.Term < request.Term {
+		c.config.Detector.Lost(c.config.Self)
+	}
+	c.config.Detector.wake()
+	select {
+	case <-r.decided:
+		return r.granted
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Asking records that raft asks a voter for its vote in term. The caller calls answered when it passes
+// the result to raft.
+func (c *Campaigner) Asking(term uint64) (answered func(refused bool)) {
+	c.mu.Lock()
+	if term > c.campaign.term {
+		c.campaign = campaign{term: term, began: time.Now()}
+		c.failures++
+	}
+	if term == c.campaign.term {
+		c.campaign.unanswered++
+	}
+	c.mu.Unlock()
+	c.config.Detector.Electing(c.config.Self, term)
+	c.config.Detector.wake()
+	return func(refused bool) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if term == c.campaign.term {
+			c.campaign.unanswered--
+			c.campaign.refused = c.campaign.refused || refused
+		}
+	}
+}
+
+// prolong restarts raft's election timer if votes are still to come, and reports whether it has.
+func (c *Campaigner) prolong() bool {
+	c.mu.Lock()
+	now, doublings := c.campaign, min(max(0, c.failures-1), maxDoublings)
+	c.mu.Unlock()
+	limit := patientTimeouts * c.config.Timeout
+	if sync, _ := c.config.Disk(); now.refused {
+		limit = contestedTimeouts*c.config.Timeout + contestedSyncs*sync
+	}
+	state := c.config.Detector.State()
+	hasLost := now.term != c.config.Raft.CurrentTerm() || state.Term >= now.term && !state.IsCandidate
+	if hasLost || now.unanswered == 0 || time.Since(now.began) >= limit<<doublings {
+		return false
+	}
+	c.config.Detector.Electing(c.config.Self, now.term)
+	// Raft looks at its configuration when the heartbeat timeout has fallen, and restarts the timer if
+	// the election timeout is another one.
+	c.config.Reload(func(r *raft.ReloadableConfig) { r.HeartbeatTimeout++; r.ElectionTimeout++ })
+	c.config.Reload(func(r *raft.ReloadableConfig) { r.HeartbeatTimeout-- })
+	return true
+}

@@ -1,0 +1,96 @@
+package election
+
+import (
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Detector knows which member this node waits for: a leader that it hears, or a candidate whose
+// election is under way. While there is one, the node neither stands for election nor encourages
+// another member to. Any goroutine may call its methods.
+type Detector struct {
+	timeout time.Duration
+	// changed is called, without mu, when State may name another member. It must not block.
+	changed func()
+	// lost has a token when the wait has ended before its time.
+	lost chan struct{}
+
+	mu    sync.Mutex
+	state State
+}
+
+// State is what a Detector knows.
+type State struct {
+	// Member leads in Term, or stands for election in it if IsCandidate is set.
+	Member      raft.ServerID
+	Term        uint64
+	IsCandidate bool
+	// Until is when the node stops, or has stopped, waiting for Member.
+	Until time.Time
+	// Heard is when the last message of any leader arrived, zero if none has.
+	Heard time.Time
+}
+
+// IsWaiting reports whether the node still counts on Member.
+func (s State) IsWaiting() bool { return time.Now().Before(s.Until) }
+
+// NewDetector returns a Detector that gives up a member after timeout without a sign of it.
+func NewDetector(timeout time.Duration, changed func()) *Detector {
+	return &Detector{timeout: timeout, changed: changed, lost: make(chan struct{}, 1)}
+}
+
+// State returns the present state.
+func (d *Detector) State() State {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.state
+}
+
+// Heard records a message from the leader of term. It reports whether that is the latest known leader.
+func (d *Detector) Heard(leader raft.ServerID, term uint64) bool { return d.await(leader, term, false) }
+
+// Electing records that the election of candidate in term is under way.
+func (d *Detector) Electing(candidate raft.ServerID, term uint64) { d.await(candidate, term, true) }
+
+func (d *Detector) await(member raft.ServerID, term uint64, isCandidate bool) bool {
+	now := time.Now()
+	d.mu.Lock()
+	was := d.state
+	hasOtherLeader := term == was.Term && !was.IsCandidate && (isCandidate || member != was.Member)
+	if term < was.Term || hasOtherLeader {
+		d.mu.Unlock()
+		return false
+	}
+	d.state = State{Member: member, Term: term, IsCandidate: isCandidate, Until: now.Add(d.timeout), Heard: was.Heard}
+	if !isCandidate {
+		d.state.Heard = now
+	}
+	d.mu.Unlock()
+	if term != was.Term || isCandidate != was.IsCandidate || !now.Before(was.Until) {
+		d.changed()
+	}
+	return true
+}
+
+// Lost ends the wait for member at once: its process has stopped, or it has given up its term.
+func (d *Detector) Lost(member raft.ServerID) {
+	d.mu.Lock()
+	waited := d.state.Member == member && d.state.IsWaiting()
+	if waited {
+		d.state.Until = time.Now()
+	}
+	d.mu.Unlock()
+	if waited {
+		d.wake()
+		d.changed()
+	}
+}
+
+func (d *Detector) wake() {
+	select {
+	case d.lost <- struct{}{}:
+	default:
+	}
+}

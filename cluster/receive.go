@@ -1,0 +1,224 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// following is a part of the log that this node has accepted from the leader of term.
+type following struct {
+	term uint64
+	at   time.Time
+	// lacks counts the committed entries that came after it.
+	lacks uint64
+}
+
+// open begins to pass on the messages of the other nodes. Raft must be running.
+func (t *transport) open() {
+	close(t.ready)
+	t.receiving.Go(t.listen)
+}
+
+// close ends the goroutines that receive; the inner transport stays open.
+func (t *transport) close() {
+	close(t.closed)
+	t.receiving.Wait()
+}
+
+// Consumer returns the messages for raft's main loop.
+func (t *transport) Consumer() <-chan raft.RPC { return t.consumer }
+
+// listen never waits for raft or for the disk. Raft sees no message that could end it.
+func (t *transport) listen() {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var logged time.Time
+	for {
+		select {
+		case rpc := <-t.Transport.Consumer():
+			if err := t.check(rpc.Command); err != nil {
+				rpc.Respond(nil, err)
+				if now := t.now(); now.Sub(logged) >= refusalsLogged {
+					t.logger.Error("refused a message of another node", "error", err)
+					logged = now
+				}
+			} else if response := t.answerAtOnce(rpc.Command); response != nil {
+				rpc.Respond(response, nil)
+			} else {
+				t.receiving.Go(func() { t.handle(ctx, rpc) })
+			}
+		case <-t.closed:
+			return
+		}
+	}
+}
+
+// answerAtOnce takes note of a message, and returns its response if raft is not needed for that.
+func (t *transport) answerAtOnce(message any) (response any) {
+	switch r := message.(type) {
+	case *raft.AppendEntriesRequest:
+		t.see(r.Term)
+		t.heard(r.Term, r.LeaderCommitIndex, t.now())
+		fromLeader := r.Term >= t.votes.Term() && t.detector.Heard(raft.ServerID(r.ID), r.Term)
+		// The response confirms reads and keepalives. DESIGN.md says why these conditions make that safe.
+		if fromLeader && isHeartbeat(r) && r.Term == t.votes.Term() && r.Term >= t.seen.Load() && !t.isSilent() {
+			select { // if raft is busy, it has contact with the leader anyway
+			case t.consumer <- raft.RPC{Command: r, RespChan: make(chan raft.RPCResponse, 1)}:
+			default:
+			}
+			return &raft.AppendEntriesResponse{RPCHeader: t.header(), Term: r.Term, LastLog: t.raft.LastIndex(), Success: true}
+		}
+	case *raft.InstallSnapshotRequest:
+		t.see(r.Term)
+	case *raft.RequestVoteRequest:
+		t.see(r.Term)
+	case *raft.RequestPreVoteRequest:
+		if r.Term > t.detector.State().Term { // the sender has given up the term that this node knows of
+			t.detector.Lost(raft.ServerID(r.ID))
+		}
+		if t.detector.State().IsWaiting() || t.raft.State() == raft.Leader {
+			return &raft.RequestPreVoteResponse{RPCHeader: t.header(), Term: t.votes.Term()}
+		}
+	}
+	return nil
+}
+
+// see records that a message of term has arrived. Only listen calls it.
+func (t *transport) see(term uint64) {
+	if term > t.seen.Load() {
+		t.seen.Store(term)
+	}
+}
+
+// handle has raft answer a message. The response leaves when the term and the vote are on disk. If that
+// takes too long for the sender's timeout, the response is errBusy. Raft may handle the message all the
+// same, and finds the work done when it comes again. A snapshot cannot come again, so its sender waits.
+func (t *transport) handle(ctx context.Context, rpc raft.RPC) {
+	if rpc.Reader == nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, t.timing.Heartbeat*2/5)
+		defer cancel()
+	}
+	seen := t.seen.Load()
+	r := t.deliver(ctx, raft.RPC{Command: t.withKnownCandidate(t.withoutLostLeader(rpc.Command)), Reader: rpc.Reader})
+	if r.Error == nil {
+		t.noteResponse(rpc.Command, r.Response, seen)
+		saved := t.votes.Saved()
+		select {
+		case <-saved.Done():
+			r.Error = saved.Wait()
+		case <-ctx.Done():
+			r.Error = errBusy
+		}
+	}
+	if r.Error != nil {
+		r.Response = nil
+	}
+	rpc.Respond(r.Response, r.Error)
+}
+
+// noteResponse records what raft has made of a message. seen is what t.seen was before.
+func (t *transport) noteResponse(message, response any, seen uint64) {
+	switch r := message.(type) {
+	case *raft.AppendEntriesRequest:
+		if !response.(*raft.AppendEntriesResponse).Success {
+			return
+		}
+		t.seen.CompareAndSwap(seen, r.Term) // raft has ignored the later term, if there was one
+		if end := r.PrevLogEntry + uint64(len(r.Entries)); end > 0 {
+			t.following.Store(&following{term: r.Term, at: time.Now(), lacks: r.LeaderCommitIndex - min(r.LeaderCommitIndex, end)})
+		}
+	case *raft.RequestVoteRequest:
+		if response.(*raft.RequestVoteResponse).Granted {
+			t.detector.Electing(raft.ServerID(r.ID), r.Term)
+		}
+	case *raft.RequestPreVoteRequest:
+		if response.(*raft.RequestPreVoteResponse).Granted {
+			t.campaigner.PreVoted(raft.ServerID(r.ID))
+		}
+	}
+}
+
+// deliver hands a message to raft's main loop and returns the response, or errBusy when ctx ends.
+func (t *transport) deliver(ctx context.Context, rpc raft.RPC) raft.RPCResponse {
+	responses := make(chan raft.RPCResponse, 1)
+	rpc.RespChan = responses
+	select {
+	case t.consumer <- rpc:
+	case <-ctx.Done():
+		return raft.RPCResponse{Error: errBusy}
+	}
+	select {
+	case r := <-responses:
+		return r
+	case <-ctx.Done():
+		return raft.RPCResponse{Error: errBusy}
+	}
+}
+
+// ping returns nil when raft's main loop has finished what it was doing. It has no effect on raft,
+// which ignores a message of term 0, unless raft has no term yet.
+func (t *transport) ping(ctx context.Context) error {
+	if t.votes.Term() == 0 {
+		return nil
+	}
+	return t.deliver(ctx, raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: t.header()}}).Error
+}
+
+// withoutLostLeader makes raft consider a candidate although raft still counts on a leader that the
+// detector has given up. Other messages are returned as they are.
+func (t *transport) withoutLostLeader(message any) any {
+	leader, id := t.raft.LeaderWithID()
+	if leader == "" || id == t.self {
+		return message
+	}
+	switch r := message.(type) {
+	case *raft.RequestVoteRequest:
+		if !t.detector.State().IsWaiting() {
+			changed := *r
+			changed.LeadershipTransfer = true
+			return &changed
+		}
+	case *raft.RequestPreVoteRequest: // answerAtOnce has asked the detector
+		changed := *r
+		changed.Addr = []byte(leader) // raft only compares it with its leader's
+		return &changed
+	}
+	return message
+}
+
+// withKnownCandidate makes raft consider a candidate that is no voter in this node's configuration.
+// Raft refuses those, so a node that has missed a change of members could block every election.
+// A node must vote without consulting its configuration (Raft dissertation, §4.1).
+//
+// Raft uses the id in a request for that check alone. It records the vote under the address, which
+// stays the candidate's. Other messages are returned as they are.
+func (t *transport) withKnownCandidate(message any) any {
+	switch r := message.(type) {
+	case *raft.RequestVoteRequest:
+		if voter, needed := t.standIn(r.ID); needed {
+			known := *r
+			known.ID = voter
+			return &known
+		}
+	case *raft.RequestPreVoteRequest:
+		if voter, needed := t.standIn(r.ID); needed {
+			known := *r
+			known.ID = voter
+			return &known
+		}
+	}
+	return message
+}
+
+// standIn returns the id of any voter if raft would refuse the candidate's.
+func (t *transport) standIn(candidate []byte) (voter []byte, needed bool) {
+	voters := votersOf(t.raft)
+	if len(voters) == 0 || slices.Contains(voters, raft.ServerID(candidate)) {
+		return nil, false
+	}
+	return []byte(voters[0]), true
+}
