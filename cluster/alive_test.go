@@ -3,8 +3,11 @@ package cluster
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"lockd/fsm"
 
 	"github.com/hashicorp/raft"
 )
@@ -23,23 +26,69 @@ func TestANodeWithoutAQuorumIsAlive(t *testing.T) {
 	})
 }
 
-func TestANodeWhoseLoopsHangIsNotAlive(t *testing.T) {
-	inFaultyCluster(t, nil, func(t *testing.T, c *testCluster, logs map[string]*faultyLog) {
-		leader := c.leader()
-		for _, n := range []*Node{leader, c.followers(leader)[0]} {
-			release := logs[n.config.ID].hold()
-			go func() { _, _ = c.leader().Do(within(t, time.Second), acquire("run-1", "k-"+n.config.ID)) }()
-			time.Sleep(time.Second)
-			if err := n.Alive(within(t, 10*time.Second)); !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("%s hangs, leader %v: %v", n.id, n == leader, err)
+// hangingTransport lets a test hang raft's main loop, which decodes the address of each candidate.
+type hangingTransport struct {
+	raft.Transport
+	raft.WithPreVote
+	release chan struct{}
+}
+
+func (h hangingTransport) DecodePeer(address []byte) raft.ServerAddress {
+	if string(address) == "hang" {
+		<-h.release
+	}
+	return h.Transport.DecodePeer(address)
+}
+
+func TestANodeWhoseMainLoopHangsIsFoundOut(t *testing.T) {
+	for _, role := range []string{"leader", "follower"} {
+		var release chan struct{}
+		inTunedCluster(t, func(config *Config) {
+			if release == nil {
+				release = make(chan struct{})
 			}
-			if n != leader {
-				n.installing.Store(&raft.InstallSnapshotRequest{LastLogIndex: n.fsm.Applied() + 1})
-				must(t, n.Alive(within(t, 10*time.Second)))
+			config.Transport = hangingTransport{config.Transport, config.Transport.(raft.WithPreVote), release}
+		}, func(t *testing.T, c *testCluster) {
+			leader := c.leader()
+			n := map[string]*Node{"leader": leader, "follower": c.followers(leader)[0]}[role]
+			header := n.transport.header()
+			header.Addr = []byte("hang")
+			go n.transport.deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: header}})
+			time.Sleep(time.Millisecond)
+			if err := n.Alive(within(t, 15*time.Second)); !errors.Is(err, context.DeadlineExceeded) || n.Hung() == nil || n.Ready() == nil {
+				t.Errorf("the %s hangs: alive: %v; hung: %v; ready: %v", role, err, n.Hung(), n.Ready())
 			}
-			release()
-			time.Sleep(10 * time.Second)
+			next := c.leader()
+			if heard := time.Since(next.leading.Load().progress.of(n.id).heard); next == n || heard < 5*time.Second {
+				t.Errorf("the %s hangs; %s leads, and heard it %v ago", role, next.id, heard)
+			}
+			n.installing.Store(&raft.InstallSnapshotRequest{LastLogIndex: n.fsm.Applied() + 1})
 			must(t, n.Alive(within(t, 10*time.Second)))
+			n.installing.Store(nil)
+			close(release)
+			time.Sleep(5 * time.Second)
+			must(t, errors.Join(n.Alive(within(t, 10*time.Second)), n.Hung(), n.Ready()))
+		})
+	}
+}
+
+func TestANodeThatAppliesNothingIsNotAlive(t *testing.T) {
+	var hangs atomic.Bool
+	var release chan struct{}
+	inTunedCluster(t, func(config *Config) {
+		config.OnApply = func(*fsm.Applied) {
+			if hangs.Load() {
+				<-release
+			}
+		}
+	}, func(t *testing.T, c *testCluster) {
+		leader := c.leader()
+		release = make(chan struct{})
+		defer close(release)
+		hangs.Store(true)
+		_, _ = leader.Do(within(t, time.Second), acquire("run-1", "k"))
+		for _, n := range c.nodes {
+			wantError(t, n.Alive(within(t, 10*time.Second)), context.DeadlineExceeded)
 		}
 	})
 }

@@ -131,6 +131,7 @@ func (c *testCluster) stop(name string) {
 	if err := n.Shutdown(ctx); err != nil {
 		c.t.Errorf("%s: shutdown: %v", name, err)
 	}
+	c.network.refuse(name)
 }
 
 // leader waits for a leader that all nodes in contact know, and returns it.

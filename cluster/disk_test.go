@@ -314,8 +314,9 @@ func TestAFormerLeaderIsSilentUntilItsLogIsOnDisk(t *testing.T) {
 
 		c.network.heal()
 		time.Sleep(2 * time.Second)
-		if now := old.raft.CurrentTerm(); now != term {
-			t.Errorf("it took part in term %d with entries of term %d in memory only", now, term)
+		stored, err := raftstore.LoadVote(c.stores[old.config.ID].Stable)
+		if matched := next.leading.Load().progress.of(old.id).matched; err != nil || stored.Term != term || matched > 0 {
+			t.Errorf("it stored term %d and acknowledged entry %d with entries of term %d in memory only: %v", stored.Term, matched, term, err)
 		}
 		release()
 		time.Sleep(2 * time.Second)

@@ -65,8 +65,9 @@ func one(cmd *gate.Command) (batch []*proposal, came chan attemptResult) {
 }
 
 // If leadership is lost and won again within a moment, the node sees one change. A
-// command that was proposed in the first term is then applied in the second.
-func TestCommandThatIsAppliedInALaterTermHasAnUnknownOutcome(t *testing.T) {
+// command that was proposed in the first term then enters the log in the second, where
+// the node that sent it may have given it up already.
+func TestCommandThatEntersTheLogInALaterTermIsNotApplied(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
 		former := leader.leading.Load()
@@ -81,7 +82,10 @@ func TestCommandThatIsAppliedInALaterTermHasAnUnknownOutcome(t *testing.T) {
 		}
 		batch, came := one(acquire("run-1", "k"))
 		former.appendEntry(batch, func() {})
-		wantError(t, (<-came).err, ErrOutcomeUnknown)
+		wantError(t, (<-came).err, errNotApplied)
+		if view, _ := leader.fsm.View(); view.Size().Holds > 0 {
+			t.Error("the command was applied")
+		}
 	})
 }
 
@@ -94,7 +98,7 @@ func TestSessionThatBeginsWhileALeaderStartsItsTimersEnds(t *testing.T) {
 		private := acquire("run-1", "k")
 		private.Op.(*gate.Acquire).TTL = 100 * time.Millisecond
 		batch, _ := one(private)
-		go (&leaderState{node: n}).appendEntry(batch, func() {}) // which reads the clock, too
+		go (&leaderState{node: n, term: n.raft.CurrentTerm()}).appendEntry(batch, func() {}) // which reads the clock, too
 		for held := false; !held; runtime.Gosched() {
 			view, _ := n.fsm.View()
 			held = len(view.Lock(key("k")).Holders) > 0

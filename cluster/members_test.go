@@ -105,6 +105,7 @@ func TestAMemberThatJoinsWaitsForALeaderAndKeepsItsLog(t *testing.T) {
 		c.change(&membership.Join{ID: n2, Nonce: 7})
 		c.await("("+n2+")", n1)
 		do(t, n, acquire("run-2", "other"), gate.Acquired)
+		must(t, n.CatchUp(t.Context()))
 		c.stop(n2)
 		n = c.start(n2)
 		if n.raft.LastIndex() == 0 || len(n.servers()) != 2 {

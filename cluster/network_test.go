@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,7 +14,7 @@ import (
 
 const (
 	latency  = 200 * time.Microsecond
-	rpcLimit = 2 * time.Second
+	rpcLimit = 900 * time.Millisecond
 	noticed  = time.Second
 )
 
@@ -27,10 +28,16 @@ type network struct {
 	handlers map[string]LinkHandler
 	inmem    map[string]*raft.InmemTransport
 	calls    map[*memCall]bool
+	// stopped has the channel of each node's StopReporter.
+	stopped map[string]chan string
+	// extra is added to the latency of each message, in nanoseconds.
+	extra atomic.Int64
 	// deadAfter is how long a connection that carries nothing goes unnoticed.
 	deadAfter time.Duration
 	// dropAnswers lets forwarded commands arrive and loses the answers.
 	dropAnswers bool
+	// holdCommands delays forwarded commands on their way to the leader by that long.
+	holdCommands time.Duration
 	// dropTimeoutNow loses the message with which a leader hands over.
 	dropTimeoutNow bool
 }
@@ -41,6 +48,7 @@ func newNetwork() *network {
 		handlers: make(map[string]LinkHandler),
 		inmem:    make(map[string]*raft.InmemTransport),
 		calls:    make(map[*memCall]bool),
+		stopped:  make(map[string]chan string),
 
 		deadAfter: noticed,
 	}
@@ -57,14 +65,39 @@ func (w *network) join(name string) (raft.Transport, Link) {
 			own.Connect(raft.ServerAddress(other), trans)
 		}
 	}
-	w.inmem[name] = own
-	return &memTransport{InmemTransport: own, network: w, self: name}, &memLink{network: w, self: name}
+	w.inmem[name], w.stopped[name] = own, make(chan string, 8)
+	return &memTransport{InmemTransport: own, network: w, self: name}, &memLink{network: w, self: name, stopped: w.stopped[name]}
 }
 
 func (w *network) serve(name string, handler LinkHandler) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.handlers[name] = handler
+}
+
+func (w *network) latency() time.Duration { return latency + time.Duration(w.extra.Load()) }
+
+// refuse makes the node's port refuse the messages of raft until the node joins again.
+func (w *network) refuse(name string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, trans := range w.inmem {
+		trans.Disconnect(raft.ServerAddress(name))
+	}
+}
+
+// reportStop tells the nodes that the process of name has stopped, and ends their calls to it.
+func (w *network) reportStop(name string, to ...string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for call := range w.calls {
+		if call.to == name && slices.Contains(to, call.from) {
+			call.lose()
+		}
+	}
+	for _, other := range to {
+		w.stopped[other] <- name
+	}
 }
 
 // cut cuts the direction from one node to another.
@@ -135,7 +168,7 @@ type memTransport struct {
 }
 
 func (t *memTransport) carry(to raft.ServerAddress, rpc func() error) error {
-	time.Sleep(latency)
+	time.Sleep(t.network.latency())
 	if t.network.isCut(t.self, string(to)) {
 		time.Sleep(rpcLimit)
 		return errCut
@@ -143,7 +176,7 @@ func (t *memTransport) carry(to raft.ServerAddress, rpc func() error) error {
 	if err := rpc(); err != nil {
 		return err
 	}
-	time.Sleep(latency)
+	time.Sleep(t.network.latency())
 	if t.network.isCut(string(to), t.self) {
 		time.Sleep(rpcLimit)
 		return errCut
@@ -183,7 +216,10 @@ func (t *memTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, args 
 type memLink struct {
 	network *network
 	self    string
+	stopped chan string
 }
+
+func (l *memLink) Stopped() <-chan string { return l.stopped }
 
 // memCall is one request and its answers, which a goroutine delivers in order.
 type memCall struct {
@@ -215,9 +251,13 @@ func (l *memLink) Send(addr string, kind byte, payload []byte, answer func([]byt
 		w.mu.Unlock()
 		return nil, errCut
 	}
+	isCommands, delay := kind == kindPropose || kind == kindProposeTagged, w.latency()
+	if isCommands {
+		delay += w.holdCommands
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	call := &memCall{
-		network: w, from: l.self, to: addr, answer: answer, end: cancel, mute: w.dropAnswers && kind == kindPropose,
+		network: w, from: l.self, to: addr, answer: answer, end: cancel, mute: w.dropAnswers && isCommands,
 		more: make(chan struct{}, 1), over: make(chan struct{}),
 	}
 	w.calls[call] = true
@@ -225,7 +265,7 @@ func (l *memLink) Send(addr string, kind byte, payload []byte, answer func([]byt
 	go call.deliver()
 	sent := slices.Clone(payload)
 	go func() {
-		time.Sleep(latency)
+		time.Sleep(delay)
 		handler.Serve(ctx, kind, sent, call.reply)
 	}()
 	if call.mute {
@@ -273,7 +313,7 @@ func (c *memCall) deliver() {
 		case <-c.over:
 			return
 		}
-		time.Sleep(latency)
+		time.Sleep(c.network.latency())
 		c.mu.Lock()
 		frames := c.frames
 		c.frames = nil

@@ -119,17 +119,23 @@ func Start(config Config) (*Node, error) {
 	onFatal := config.OnFatal
 	config.OnFatal = func(err error) { ended.Do(func() { onFatal(err) }) }
 	n := newNode(config)
+	failed := make(chan error, 1)
 	stores, err := raftstore.Open(raftstore.Config{
 		Dir: config.DataDir, Lock: config.DataDirLock, Stores: config.Stores, Node: config.ID, ClusterID: config.ClusterID, Voters: config.Voters,
 		SnapshotBytes: config.SnapshotBytes, WriteTimeout: config.Timing.StuckWrite, Logger: n.logger,
-		OnAppend: config.Observer.Appended, Watch: n.disk.Watch, OnFatal: config.OnFatal,
+		OnAppend: config.Observer.Appended, Watch: n.disk.Watch,
+		OnFatal: func(err error) {
+			failed <- err
+			config.OnFatal(err)
+		},
 	})
 	if err != nil {
 		return nil, err
 	}
 	n.stores = stores
-	if err := n.startRaft(); err != nil {
-		if stores.Close != nil {
+	if err := n.startRaft(failed); err != nil {
+		// After a failed write another one may hang, and Close with it.
+		if stores.Close != nil && !errors.Is(err, raftstore.ErrWriteFailed) {
 			err = errors.Join(err, stores.Close())
 		}
 		return nil, err

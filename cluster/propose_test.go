@@ -84,7 +84,7 @@ func TestMinorityAnswersNoLeaderAndTheMajorityLosesNothing(t *testing.T) {
 		session := openSession(t, old, 10*time.Second)
 		do(t, old, acquire("run-1", "k"), gate.Acquired)
 		c.network.isolate(old.config.ID)
-		time.Sleep(500 * time.Millisecond)
+		time.Sleep(2 * old.config.Timing.Lease)
 
 		began := time.Now()
 		_, err := old.Do(t.Context(), acquire("run-2", "other"))
@@ -152,10 +152,12 @@ func TestCommandWithSeqIsResentUntilItsAnswerIsKnown(t *testing.T) {
 	})
 }
 
-func TestCommandWithoutSeqIsNotResentOnceItsOutcomeIsUnknown(t *testing.T) {
+func TestAtLevel1ACommandWithoutSeqIsNotResentOnceItsOutcomeIsUnknown(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
 		follower := c.followers(leader)[0]
+		must(t, follower.CatchUp(t.Context()))
+		follower.level.Store(1)
 		c.network.loseAnswersFor(500 * time.Millisecond)
 		_, err := follower.Do(t.Context(), acquire("run-1", "k"))
 		wantError(t, err, ErrOutcomeUnknown)
@@ -191,7 +193,7 @@ func TestCommandAbandonedInTheQueueWasNotApplied(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		old := c.leader()
 		c.network.isolate(old.config.ID)
-		time.Sleep(time.Second)
+		time.Sleep(2 * old.config.Timing.Lease)
 		ctx := within(t, 100*time.Millisecond)
 		_, err := old.Do(ctx, acquire("run-1", "k"))
 		wantError(t, err, ErrNoLeader)
@@ -318,7 +320,7 @@ func TestEachSubmittedCommandGetsItsOwnError(t *testing.T) {
 			}
 		}
 		c.network.isolate(old.config.ID)
-		time.Sleep(500 * time.Millisecond)
+		time.Sleep(2 * old.config.Timing.Lease)
 		began := time.Now()
 		calls = submit(t.Context(), old, acquire("run", "a"), acquire("run", "b"))
 		for range 2 {

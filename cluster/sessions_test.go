@@ -230,7 +230,7 @@ func TestKeepaliveIsNotAcknowledgedWhileAnExpiryIsProposed(t *testing.T) {
 	})
 }
 
-func TestAFailedExpiryIsProposedAgain(t *testing.T) {
+func TestAFailedTransferDelaysAnExpiryOnlyBriefly(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
 		began := time.Now()

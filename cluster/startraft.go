@@ -16,8 +16,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// startRaft starts raft and begins to pass it the messages of the other nodes.
-func (n *Node) startRaft() error {
+// startRaft starts raft and begins to pass it the messages of the other nodes. It stores the term
+// first, so that a node whose disk takes no writes does not start. failed says that a write hangs.
+func (n *Node) startRaft(failed <-chan error) error {
 	if err := cmp.Or(checkNotWrong(n.stores.Stable), n.loadLevel()); err != nil {
 		return err
 	}
@@ -41,6 +42,14 @@ func (n *Node) startRaft() error {
 	})
 	if err != nil {
 		return fmt.Errorf("read the vote: %w", err)
+	}
+	select {
+	case <-votes.Saved().Done():
+		err = votes.Saved().Wait()
+	case err = <-failed:
+	}
+	if err != nil {
+		return fmt.Errorf("start raft: %w", err)
 	}
 	n.log = log
 	n.freshness = &freshness{term: votes.Term, applied: n.fsm.Applied}

@@ -69,21 +69,22 @@ func (l *leaderState) transfer(ctx context.Context, to raft.ServerID) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.config.Timing.Answer+2*l.progress.of(to).took)
+	// A transfer that fails must not hold up commands and expiries for long.
+	soon, cancel := context.WithTimeout(ctx, 2*n.config.Timing.Stall+3*l.progress.of(to).took)
 	defer cancel()
 	select {
 	case n.appending <- struct{}{}:
-		defer func() { <-n.appending }()
-	case <-ctx.Done():
-		return fmt.Errorf("%w: the leader is busy: %w", ErrTransferFailed, ctx.Err())
+		context.AfterFunc(soon, func() { <-n.appending })
+	case <-soon.Done():
+		return fmt.Errorf("%w: the leader is busy: %w", ErrTransferFailed, soon.Err())
 	}
 	// After the ping, raft's last index includes the last entry that it was handed.
-	err = n.transport.ping(ctx)
+	err = n.transport.ping(soon)
 	for err == nil && !l.isLost() && min(l.progress.of(to).matched, n.raft.CommitIndex()) < n.raft.LastIndex() {
 		select {
 		case <-time.After(n.config.Timing.RetryPause / 10):
-		case <-ctx.Done():
-			err = ctx.Err()
+		case <-soon.Done():
+			err = soon.Err()
 		}
 	}
 	if err != nil {

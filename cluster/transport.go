@@ -117,6 +117,10 @@ func (t *transport) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp
 	if t.isSilent() {
 		return errors.New("this node hangs")
 	}
+	// Shutdown waits for the entries in progress. If they cannot be committed, the lease must run out.
+	if t.running.Err() != nil && len(args.Entries) == 0 {
+		return ErrShuttingDown
+	}
 	request := *args
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.log.Durable())
 	sent := t.now()

@@ -51,7 +51,7 @@ func TestOnlySuccessCountsAndFromTheTimeOfSending(t *testing.T) {
 		must(t, votes.SetUint64([]byte("CurrentTerm"), 5))
 		trans := &transport{
 			Transport: inner, log: log, votes: votes, pacer: quiesce.New(time.Second), now: func() time.Time { return now },
-			isSilent: func() bool { return false },
+			isSilent: func() bool { return false }, running: t.Context(),
 			accepted: func(_ *raft.AppendEntriesRequest, _ raft.ServerID, sent time.Time) { accepted = sent },
 		}
 		err = trans.AppendEntries(n2, n2, &raft.AppendEntriesRequest{Term: 5}, new(raft.AppendEntriesResponse))

@@ -50,15 +50,14 @@ func (w *Write) Wait() error {
 	return w.err
 }
 
-// New returns a store that begins with what disk contains, and writes with save. save may end its
-// goroutine instead of returning an error.
+// New returns a store that begins with what disk contains, and writes with save. The first Saved
+// writes that again. save may end its goroutine instead of returning an error.
 func New(disk raft.StableStore, save func(raftstore.Vote) error) (*Store, error) {
 	vote, err := raftstore.LoadVote(disk)
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{save: save, vote: vote, latest: &Write{done: make(chan struct{}), started: true}}
-	close(s.latest.done)
+	s := &Store{save: save, vote: vote, latest: &Write{done: make(chan struct{})}}
 	s.term.Store(vote.Term)
 	return s, nil
 }
