@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"lockd/cluster/datadir"
@@ -33,24 +34,33 @@ import (
 // orderly stop.
 type checksumLog struct {
 	*wal.WAL
-	state *stateStore
-	inUse *filesInUse
+	state   *stateStore
+	inUse   *filesInUse
+	failure *firstError
 }
 
 // openLog opens the log in that folder.
 func openLog(folder string, state *stateStore, snapshotBytes uint64, logger hclog.Logger) (*checksumLog, error) {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
-		return nil, fmt.Errorf("log: %w; %s", err, datadir.OpenRemedy)
+		return nil, fmt.Errorf("log: %w; %s", err, diskRemedy(err))
 	}
 	if err := atomicfile.SyncDirectory(filepath.Dir(folder)); err != nil {
-		return nil, fmt.Errorf("log: %w; %s", err, datadir.OpenRemedy)
+		return nil, fmt.Errorf("log: %w; %s", err, diskRemedy(err))
 	}
 	segments := &segmentFiles{logger: logger}
 	files := segment.NewFiler(folder, segments)
 	size := int(min(max(snapshotBytes, minSegmentBytes), maxSegmentBytes))
-	log, err := wal.Open(folder, wal.WithMetaStore(state), wal.WithSegmentFiler(files), wal.WithSegmentSize(size), wal.WithLogger(logger))
-	if isRefused(err) {
-		return nil, fmt.Errorf("log: %w; %s", err, datadir.OpenRemedy)
+	repair := tailRepair{
+		folder: folder, files: files, state: state, logEnd: state.read().LogEnd, nextBytes: uint32(size), logger: logger,
+	}
+	var log *wal.WAL
+	err := repair.run()
+	if err == nil {
+		log, err = wal.Open(folder, wal.WithMetaStore(&segmentList{state, &segments.failure}),
+			wal.WithSegmentFiler(files), wal.WithSegmentSize(size), wal.WithLogger(logger))
+	}
+	if isRefused(err) || isDiskFailure(err) {
+		return nil, fmt.Errorf("log: %w; %s", err, diskRemedy(err))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, folder, err, datadir.ReplaceRemedy)
@@ -65,15 +75,39 @@ func openLog(folder string, state *stateStore, snapshotBytes uint64, logger hclo
 	for _, s := range state.read().Segments.Segments {
 		segments.inUse.add(filepath.Join(folder, segment.FileName(s)))
 	}
-	return &checksumLog{WAL: log, state: state, inUse: &segments.inUse}, nil
+	return &checksumLog{WAL: log, state: state, inUse: &segments.inUse, failure: &segments.failure}, nil
+}
+
+// firstError keeps the cause of a failed rotation. The write-ahead log rotates in the background,
+// and only logs the cause.
+type firstError struct{ err atomic.Pointer[error] }
+
+// keep returns err, which may be nil.
+func (f *firstError) keep(err error) error {
+	if err != nil {
+		f.err.CompareAndSwap(nil, &err)
+	}
+	return err
+}
+
+// segmentList is the list of the log's files.
+type segmentList struct {
+	types.MetaStore
+	failure *firstError
+}
+
+// CommitState implements types.MetaStore.
+func (l *segmentList) CommitState(list types.PersistentState) error {
+	return l.failure.keep(l.MetaStore.CommitState(list))
 }
 
 // segmentFiles are the files of the write-ahead log, which would give up for good if the
 // next one could not be created.
 type segmentFiles struct {
 	walfs.FS
-	logger hclog.Logger
-	inUse  filesInUse
+	logger  hclog.Logger
+	inUse   filesInUse
+	failure firstError
 }
 
 // Create implements types.VFS. It waits while too many files are open. The watchdog ends
@@ -85,13 +119,13 @@ func (f *segmentFiles) Create(dir, name string, size uint64) (types.WritableFile
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return nil, f.failure.keep(err)
 	}
 	// The file would fsync its directory at the first append, which must not need a
 	// descriptor.
 	plain := &file.(*walfs.File).File
 	if err := f.retry(func() error { return atomicfile.SyncDirectory(dir) }); err != nil {
-		return nil, errors.Join(err, plain.Close())
+		return nil, errors.Join(f.failure.keep(err), plain.Close())
 	}
 	f.inUse.add(filepath.Join(dir, name))
 	return plain, nil
@@ -131,9 +165,8 @@ func (l *checksumLog) StoreLogs(entries []*raft.Log) error {
 		stored[i] = &copies[i]
 	}
 	err := l.WAL.StoreLogs(stored)
-	if errors.Is(err, wal.ErrSealed) {
-		// The write-ahead log creates files in the background, and only logs the cause.
-		err = errors.New("the next file of the log could not be created; the message before has the cause")
+	if cause := l.failure.err.Load(); cause != nil && errors.Is(err, wal.ErrSealed) {
+		err = fmt.Errorf("the next file of the log could not be created: %w", *cause)
 	}
 	if err != nil {
 		return err

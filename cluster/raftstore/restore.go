@@ -63,7 +63,7 @@ func InstallSeed(dir string, next datadir.Identity, seed Seed, cleanUp func() er
 		return err
 	}
 	if err := errors.Join(s.install(next.ID, &seed), s.Close()); err != nil {
-		return fmt.Errorf("write the first snapshot: %w; %s", err, datadir.OpenRemedy)
+		return fmt.Errorf("write the first snapshot: %w; %s", err, diskRemedy(err))
 	}
 	if err := cleanUp(); err != nil {
 		return err

@@ -64,8 +64,8 @@ func openState(dir string) (*stateStore, error) {
 		return nil, fmt.Errorf("%w: %s has a log but no %s; restore that file, or: %s", datadir.ErrIncomplete, dir, datadir.StateFile, datadir.ReplaceRemedy)
 	}
 	bolt, text, err := openBolt(path)
-	if failed := new(fs.PathError); errors.As(err, &failed) {
-		return nil, fmt.Errorf("open the votes: %w; %s", err, datadir.OpenRemedy)
+	if failed := new(fs.PathError); errors.As(err, &failed) || isDiskFailure(err) {
+		return nil, fmt.Errorf("open the votes: %w; %s", err, diskRemedy(err))
 	}
 	s := &stateStore{bolt: bolt}
 	if err == nil && (len(text) > 0 || len(segments) > 0) {
@@ -74,7 +74,7 @@ func openState(dir string) (*stateStore, error) {
 	if err != nil {
 		err = fmt.Errorf("%w: votes: %s: %w; %s", ErrDamaged, path, err, datadir.ReplaceRemedy)
 	} else if isNew {
-		err = atomicfile.SyncDirectory(dir) // BoltDB fsyncs the file only
+		err = withRemedy(atomicfile.SyncDirectory(dir)) // BoltDB fsyncs the file only
 	}
 	if err != nil && bolt != nil {
 		err = errors.Join(err, bolt.Close())

@@ -118,7 +118,7 @@ func openFiles(c *Config) (*Stores, error) {
 	if err := datadir.MakePrivate(c.Dir, c.Logger); err != nil {
 		return nil, errors.Join(fmt.Errorf("data directory: %w", err), lock.Close())
 	}
-	state, err := openState(c.Dir)
+	state, err := repairAndOpenState(c.Dir)
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
