@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -41,6 +42,13 @@ func openSnapshots(dir string, logger hclog.Logger) (*snapshotStore, error) {
 		return nil, err
 	}
 	s := &snapshotStore{FileSnapshotStore: store, folder: filepath.Join(dir, datadir.SnapshotsFolder)}
+	if names, _, _ := s.names(); len(names) > 0 {
+		// A crash may have come between a snapshot's rename and its fsync, and the log is about to rely
+		// on that snapshot.
+		if err := atomicfile.SyncDirectory(s.folder); err != nil {
+			return nil, err
+		}
+	}
 	return s, s.removeLeftovers()
 }
 
@@ -112,8 +120,20 @@ func (s *snapshotStore) removeLeftovers() error {
 	return nil
 }
 
-// remove removes a snapshot.
-func (s *snapshotStore) remove(name string) error { return os.RemoveAll(filepath.Join(s.folder, name)) }
+// remove removes a snapshot, if it exists. It marks the snapshot as unfinished first: after a crash,
+// one that has lost some of its files would count as damaged.
+func (s *snapshotStore) remove(name string) error {
+	s.mu.Lock() // against removeLeftovers
+	defer s.mu.Unlock()
+	path := filepath.Join(s.folder, name)
+	if err := os.Rename(path, path+unfinished); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := atomicfile.SyncDirectory(s.folder); err != nil {
+		return err
+	}
+	return os.RemoveAll(path + unfinished)
+}
 
 // names lists the snapshots, and the foreign folders beside them, such as an operator's copy.
 func (s *snapshotStore) names() (names, foreign []string, err error) {

@@ -84,22 +84,40 @@ func (s *Stores) verifyLog(snapshot uint64) error {
 	return nil
 }
 
-// finishInstall clears a log that ends before the snapshot. Raft does so once it has
-// restored a snapshot of the leader's, but not at a start: after a crash in between, a
-// log that takes no gap would refuse every entry.
+// finishInstall clears a log that ends before the newest snapshot, or contradicts it. Raft does so
+// once it has restored a snapshot of the leader's, but not at a start. After a crash in between, a
+// log that takes no gap would refuse every entry, and `lockd recover` would apply entries of a
+// deposed leader to the snapshot.
 func (s *Stores) finishInstall(snapshot uint64) error {
 	first, err := s.Log.FirstIndex()
 	if err != nil {
 		return err
 	}
 	last, err := s.Log.LastIndex()
-	if err != nil || !monotonic(s.Log) || last == 0 || last >= snapshot {
+	if err != nil || !monotonic(s.Log) || last == 0 || first > snapshot {
 		return err
 	}
+	if last >= snapshot {
+		if agrees, err := s.logAgreesWithSnapshot(); err != nil || agrees {
+			return err
+		}
+	}
 	if err := s.Log.DeleteRange(first, last); err != nil {
-		return fmt.Errorf("clear the log: %w; %s", err, datadir.OpenRemedy)
+		return fmt.Errorf("clear the log: %w; %s", err, diskRemedy(err))
 	}
 	return nil
+}
+
+// logAgreesWithSnapshot reports whether the last entry of the newest snapshot has the same term in
+// the log, which must have an entry at that index.
+func (s *Stores) logAgreesWithSnapshot() (bool, error) {
+	snapshots, err := s.Snapshots.List()
+	if err != nil || len(snapshots) == 0 {
+		return true, err
+	}
+	var entry raft.Log
+	err = s.Log.GetLog(snapshots[0].Index, &entry)
+	return entry.Term == snapshots[0].Term, err
 }
 
 // monotonic reports whether the log takes no entry that leaves a gap.
