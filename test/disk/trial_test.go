@@ -25,6 +25,8 @@ type trial struct {
 	// tried counts the keys, and highest is the highest token so far.
 	tried   int
 	highest uint64
+	// reason is sent with each acquire.
+	reason string
 }
 
 type grant struct {
@@ -77,7 +79,8 @@ func (x *trial) hold(through *real.Node) error {
 	x.tried++
 	key, run := fmt.Sprintf("key-%d", x.tried), fmt.Sprintf("run-%d", x.tried)
 	var got api.KeyAcquired
-	if err := x.call(through, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: run}, &got); err != nil {
+	acquire := api.KeyAcquire{Key: key, RunID: run, Reason: x.reason}
+	if err := x.call(through, http.MethodPost, "/v1/keys/acquire", acquire, &got); err != nil {
 		return err
 	}
 	if got.Token <= x.highest {
