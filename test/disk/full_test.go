@@ -37,19 +37,23 @@ func TestNodesStartAgainAfterTheirLogsMetAFullDisk(t *testing.T) {
 				ballasts = append(ballasts, fill(t, filepath.Dir(n.Dir)))
 			}
 			first := x.holdUntilANodeExits()
-			x.said(first, ".wal: no space left on device", remedy)
-
-			// A supervisor starts it again before anybody has made room.
 			if size == 1 {
-				x.clearLog(first)
-				first.Launch()
-				x.said(x.holdUntilANodeExits(), "no space left on device")
+				x.said(first, ".wal: no space left on device", remedy)
+			} else { // a member may fail to write meetings.json first
+				x.said(first, "no space left on device", "start the node again")
 			}
-			for i, n := range x.Nodes {
-				if n.Running() {
-					n.Kill()
-				}
-				remove(t, ballasts[i])
+
+			// Supervisors start the nodes again before anybody has made room.
+			x.killAll()
+			for _, n := range x.Nodes {
+				x.clearLog(n)
+				n.Launch()
+			}
+			x.said(x.holdUntilANodeExits(), "no space left on device", "start the node again")
+
+			x.killAll()
+			for _, ballast := range ballasts {
+				remove(t, ballast)
 			}
 			x.StartAll()
 			x.holdMany(20, x.Nodes...)
@@ -69,4 +73,12 @@ func (x *trial) holdUntilANodeExits() *real.Node {
 	}
 	x.t.Fatalf("all nodes go on for %v", endTime)
 	return nil
+}
+
+func (x *trial) killAll() {
+	for _, n := range x.Nodes {
+		if n.Running() {
+			n.Kill()
+		}
+	}
 }
