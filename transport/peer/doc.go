@@ -25,6 +25,7 @@
 //   - The answers to a request arrive in the order in which they were given.
 //   - A node notices within Config.PingTimeout that another one has fallen
 //     silent. All its requests to that node then end with ErrConnectionLost.
+//   - Peer.Stopped reports a member whose meeting has ended and whose port refuses connections.
 //   - Every dial, handshake, read and write has a deadline, every queue a limit.
 //   - Bytes that no node sends end their connection and cost little memory, in
 //     messages of raft, too.

@@ -32,6 +32,8 @@ const (
 	maxAcceptedFrom = 96
 	// maxRaftPool limits the idle raft connections to each node.
 	maxRaftPool = 3
+	// maxStopped limits the reports that wait in Peer.Stopped.
+	maxStopped = 64
 
 	// writeChunkBytes is written under one deadline of writeTimeouts PingTimeouts.
 	writeChunkBytes = 256 << 10
@@ -76,3 +78,8 @@ const (
 	// warnEvery is the least time between two warnings about refused connections.
 	warnEvery = time.Second
 )
+
+// probePauses has the pause before each dial that looks for a stopped process, see Peer.Stopped.
+var probePauses = [...]time.Duration{
+	0, 10 * time.Millisecond, 20 * time.Millisecond, 40 * time.Millisecond, 80 * time.Millisecond, 100 * time.Millisecond,
+}

@@ -88,10 +88,18 @@ func (p *Peer) meet(entry addressbook.Entry) {
 	if err != nil {
 		p.config.Checker.Unreachable(entry.ID)
 	} else {
-		conn.address = entry.Address
-		err = p.config.Checker.Serve(p.ctx, entry.ID, conn)
-		p.config.Logger.Debug("a meeting ended", "member", entry.ID, "cause", err)
-		p.greetSoon() // which says why the member is gone
+		p.serveMeeting(conn, entry.Address)
 	}
 	p.sleep(redialAfter/2 + rand.N(redialAfter))
+}
+
+// serveMeeting returns when the meeting on conn has ended. The other process listens at address.
+func (p *Peer) serveMeeting(conn *memberConn, address string) {
+	defer conn.Close()
+	member := conn.caller.ID
+	conn.address = address
+	err := p.config.Checker.Serve(p.ctx, member, conn)
+	p.start(func() { p.probe(member, address) })
+	p.config.Logger.Debug("a meeting ended", "member", member, "cause", err)
+	p.greetSoon() // which says why the member is gone
 }

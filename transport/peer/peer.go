@@ -48,6 +48,7 @@ type Peer struct {
 	news    chan struct{}          // has a token if there is a reason to greet the others soon
 	unmet   chan struct{}          // has a token if a member may lack a meeting
 	callers chan addressbook.Entry // members that have just greeted this one
+	stopped chan string            // see Stopped
 
 	mu       sync.Mutex
 	handler  Handler
@@ -74,6 +75,7 @@ func Listen(config Config) (*Peer, error) {
 		config: config, listener: listener, news: make(chan struct{}, 1), unmet: make(chan struct{}, 1),
 		callers: make(chan addressbook.Entry, maxAccepted), links: make(map[string]*link), conns: make(map[*memberConn]struct{}),
 		troubles: make(map[string]error), accepted: make(map[string]int), turns: turns.New(),
+		stopped: make(chan string, maxStopped),
 	}
 	p.ctx, p.end = context.WithCancelCause(context.Background())
 	p.resolver = &resolver{ctx: p.ctx, hosts: make(map[string]*resolved), lookup: net.DefaultResolver.LookupNetIP, start: p.start}
@@ -228,10 +230,7 @@ func (p *Peer) serve(raw net.Conn) {
 		p.raft.serve(conn)
 	case purposeMeet:
 		entry, _ := h.announced(conn.caller.ID)
-		conn.address = entry.Address
-		err = p.config.Checker.Serve(p.ctx, conn.caller.ID, conn)
-		p.config.Logger.Debug("a meeting ended", "member", conn.caller.ID, "cause", err)
-		p.greetSoon() // which says why the member is gone
+		p.serveMeeting(conn, entry.Address)
 	case purposeLink:
 		logger := p.config.Logger.With("from", conn.caller.ID, "remote", raw.RemoteAddr())
 		logger.Debug("peer link accepted")

@@ -1,0 +1,63 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"net"
+	"syscall"
+)
+
+// Stopped delivers the id of a member whose process has probably exited: the meeting with the
+// member has ended, and its address refuses a new TCP connection. A closed connection alone, a
+// timeout and a dial that succeeds are not reported.
+//
+// One exit is reported up to len(probePauses) times within about 250 ms, because a late message of
+// the dead process may make the receiver discard the first report. The reports stop when the member
+// has met this node again. They are dropped while the channel is full. The channel is never closed.
+//
+// A firewall that rejects connections looks the same, so safety must not depend on a report.
+func (p *Peer) Stopped() <-chan string { return p.stopped }
+
+// probe dials a member whose meeting has just ended, and reports each refusal. It dials several
+// times, because a process that is exiting may still accept a connection. No dial waits for another.
+func (p *Peer) probe(member, address string) {
+	hasMet := func() bool { return p.config.Checker.Met(member) != nil }
+	for _, pause := range probePauses {
+		if !p.sleep(pause) || hasMet() {
+			return
+		}
+		p.start(func() {
+			ctx, cancel := context.WithTimeout(p.ctx, p.config.DialTimeout)
+			defer cancel()
+			if !p.resolver.refuses(ctx, address) || hasMet() {
+				return
+			}
+			select {
+			case p.stopped <- member:
+			default:
+			}
+		})
+	}
+}
+
+// refuses reports whether every IP address of a HOST:PORT refuses a TCP connection.
+func (r *resolver) refuses(ctx context.Context, address string) bool {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return false
+	}
+	addresses, err := r.addresses(ctx, host)
+	if err != nil {
+		return false
+	}
+	for _, ip := range addresses {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(ip.String(), port))
+		if err == nil {
+			_ = conn.Close()
+		}
+		if !errors.Is(err, syscall.ECONNREFUSED) {
+			return false
+		}
+	}
+	return true
+}
