@@ -15,6 +15,9 @@ func (c *Checker) place(m *Meeting) error {
 		old := c.meetings[m.member]
 		if old == nil {
 			c.meetings[m.member] = m
+			if c.former[m.member].process != m.process {
+				delete(c.former, m.member)
+			}
 			c.mu.Unlock()
 			return nil
 		}

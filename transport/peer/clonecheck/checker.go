@@ -27,9 +27,9 @@ type Config struct {
 	// be no others. OnFatal must not wait for Close.
 	OnFatal func(reason error)
 
-	// Interval is the time between two replacements of the number that two members have in common. A
-	// directory is recognised if it went back by more than this and the 3 s in which a silent connection
-	// ends. The default is DefaultInterval.
+	// Interval is the time from the start of one replacement of the number that two members have in
+	// common to the start of the next. The package comment says how far a directory can go back
+	// unnoticed. The default is DefaultInterval.
 	Interval time.Duration
 	// Random is optional. It may be read from several goroutines.
 	Random io.Reader
@@ -49,6 +49,8 @@ type Checker struct {
 	mu sync.Mutex
 	// meetings has at most one meeting with each member.
 	meetings map[string]*Meeting
+	// former has the last complete meeting with each member, until another process takes its place.
+	former map[string]formerMeeting
 	// unreachable lists the members that could not be reached since the start, and tried those whose
 	// connection has ended.
 	unreachable, tried map[string]bool
@@ -66,14 +68,14 @@ func New(config Config) (*Checker, error) {
 	if config.Random == nil {
 		config.Random = rand.Reader
 	}
-	records, err := loadRecords(config.Store)
-	if err != nil {
-		return nil, err
-	}
 	c := &Checker{
-		config: config, records: records,
+		config:   config,
 		meetings: make(map[string]*Meeting), unreachable: make(map[string]bool), tried: make(map[string]bool),
-		heard: make(chan struct{}), changed: make(chan struct{}),
+		former: make(map[string]formerMeeting), heard: make(chan struct{}), changed: make(chan struct{}),
+	}
+	var err error
+	if c.records, err = loadRecords(config.Store, c.fatal); err != nil {
+		return nil, err
 	}
 	c.process = fmt.Sprintf("%016x", c.random())
 	c.ctx, c.end = context.WithCancelCause(context.Background())
@@ -108,9 +110,6 @@ func (c *Checker) Serve(ctx context.Context, member string, conn net.Conn) error
 	c.remove(m)
 	if refused := (refusal{}); errors.As(err, &refused) {
 		err = m.refuse(refused)
-	}
-	if errors.Is(err, ErrStore) {
-		c.fatal(err)
 	}
 	m.end(err)
 	m.tasks.Wait()
@@ -154,7 +153,8 @@ func (c *Checker) Unreachable(member string) {
 // member that it has not met yet may know another process with the id of one that it has met.
 //
 // FirstRound gives up on a member after 5 s. The caller tells it at once whom it cannot reach, see
-// Unreachable.
+// Unreachable. The search for copies needs no disk, so it fits into that time. With slow disks a
+// meeting may become complete only after FirstRound has returned.
 func (c *Checker) FirstRound(ctx context.Context, members []string) error {
 	soon, cancel := context.WithTimeout(ctx, firstRoundTimeout)
 	defer cancel()
@@ -191,9 +191,11 @@ func (c *Checker) await(ctx context.Context, members []string, done func(string,
 // Forget ends the meeting with a member that was removed from the cluster. Serve returns ErrRemoved
 // for this member from then on, also after a restart.
 func (c *Checker) Forget(member string) error {
-	if err := c.records.forget(member); err != nil {
-		return err
+	if !c.serving.Add() {
+		return ErrClosed
 	}
+	defer c.serving.Done()
+	saved := c.records.forget(member)
 	c.mu.Lock()
 	m := c.meetings[member]
 	c.mu.Unlock()
@@ -201,13 +203,15 @@ func (c *Checker) Forget(member string) error {
 		m.end(ErrRemoved)
 		<-m.gone
 	}
-	return nil
+	<-saved.done
+	return saved.err
 }
 
-// Close ends all meetings and waits until each Serve has returned.
+// Close ends all meetings and waits until each Serve has returned and the store is no longer used.
 func (c *Checker) Close() {
 	c.end(ErrClosed)
 	_ = c.serving.Wait(context.Background()) // this context does not end
+	c.records.wait()
 }
 
 // fatal ends all meetings for good.
@@ -224,6 +228,9 @@ func (c *Checker) remove(m *Meeting) {
 	defer c.mu.Unlock()
 	if c.meetings[m.member] == m {
 		delete(c.meetings, m.member)
+		if m.ticket != (number{}) {
+			c.former[m.member] = formerMeeting{process: m.process, ticket: m.ticket, tickets: m.tickets}
+		}
 	}
 	c.tried[m.member] = true
 	c.notify()

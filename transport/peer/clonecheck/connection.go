@@ -32,7 +32,7 @@ const (
 	// kindRefused may come instead of any step.
 	kindRefused kind = "refused" // Outdated, Text
 
-	kindAlive  kind = "alive"  // a sign of life
+	kindAlive  kind = "alive"  // a sign of life; Slow
 	kindPing   kind = "ping"   // Question
 	kindWho    kind = "who"    // Question, Member, Process
 	kindAnswer kind = "answer" // Question; to kindWho also Process, Age and Address
@@ -50,6 +50,7 @@ type message struct {
 	Age      time.Duration `json:"age,omitempty"`
 	Address  string        `json:"address,omitempty"`
 	Outdated bool          `json:"outdated,omitempty"`
+	Slow     bool          `json:"slow,omitempty"` // the sender waits for its disk; 0.1.0 ignores it
 	Text     string        `json:"text,omitempty"`
 }
 
@@ -62,8 +63,10 @@ type connection struct {
 	steps chan message
 	queue chan []byte
 	// who answers a question about another member.
-	who   func(message) message
-	tasks sync.WaitGroup
+	who func(message) message
+	// onSlow is called when the other side says that it waits for its disk.
+	onSlow func()
+	tasks  sync.WaitGroup
 
 	mu           sync.Mutex
 	lastQuestion uint64
@@ -71,9 +74,9 @@ type connection struct {
 	answering    int                     // questions that the other side asked
 }
 
-func newConnection(ctx context.Context, conn net.Conn, who func(message) message) *connection {
+func newConnection(ctx context.Context, conn net.Conn, who func(message) message, onSlow func()) *connection {
 	c := &connection{
-		conn: conn, who: who,
+		conn: conn, who: who, onSlow: onSlow,
 		steps: make(chan message, maxQueued), queue: make(chan []byte, maxQueued),
 		questions: make(map[uint64]chan message),
 	}
@@ -189,6 +192,9 @@ func readMessage(in io.Reader) (message, error) {
 func (c *connection) handle(m message) error {
 	switch m.Kind {
 	case kindAlive:
+		if m.Slow {
+			c.onSlow()
+		}
 	case kindPing:
 		c.send(message{Kind: kindAnswer, Question: m.Question})
 	case kindWho:

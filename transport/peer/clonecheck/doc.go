@@ -9,7 +9,9 @@
 //   - A process that another member serves is the only one with its id, as long as the other members
 //     reach each other. A second process is refused while the first one answers any of them.
 //   - A process is refused if its data directory went back by more than 10 s, by the first member that
-//     knows better.
+//     knows better. Slow disks stretch this bound, see below.
+//   - A meeting lasts for as long as the other process gives signs of life, whatever the disks do. Its
+//     tickets stay valid. Met, Admit and the search for copies never wait for a disk.
 //   - Without a copy no node is refused, however often nodes crash, in the middle of a write, too. A
 //     node that comes back after a power loss waits up to 2 s, until its last process is forgotten.
 //   - A member that was not copied is never refused.
@@ -33,6 +35,30 @@
 //
 // The side that finds a copy refuses it and says why. The copy then ends (Config.OnFatal). Raft's
 // connections and all others show a ticket, which only the process that was met has.
+//
+// # Slow disks
+//
+// A replacement of the number takes a round trip and three writes, one after the other. A write has
+// two fsyncs, and may first wait for the write before it. All meetings of a node share their writes,
+// so the number of members does not matter. If an fsync takes up to f and a round trip r, a
+// replacement takes at most
+//
+//	T = 12f + r
+//
+// A meeting with a new process is complete after its first replacement, which may be one that an
+// earlier process has begun. The next replacement starts 6 s after the start of the last, or at once
+// if that took longer. A copy is outdated when the first replacement that began after the copy was
+// made is over, and a silent meeting goes on for 3 s. So a member refuses a copy if it has since
+// worked with the original for more than
+//
+//	max(6 s, T) + T + 3 s
+//
+// That is 10 s up to T = 1 s, 15.6 s for f = 500 ms and r = 300 ms, and 51.6 s for f = 2 s. A disk
+// that stands still extends the bound by as long, for the meetings of its own node only.
+//
+// If two processes lose their connection and meet again, they do not wait for a slow disk
+// (resume.go). Each such meeting adds to the bound: a few round trips, and 3 s if it falls silent. A
+// member that runs 0.1.0 does wait, and ends a meeting if one step takes 10 s.
 //
 // # What the caller must do
 //

@@ -36,9 +36,12 @@ const (
 	agreeEvery   = 50 * time.Millisecond
 	agreeTimeout = 3 * time.Second
 
-	// stepTimeout limits the wait for the other side's next message, which may need a slow disk
-	// or answers from other members.
+	// stepTimeout limits the wait for the other side's next message, which may need answers from
+	// other members. The wait for a message that needs a disk has no limit.
 	stepTimeout = 10 * time.Second
+	// slowWrite is how long a write takes before two processes that have met earlier stop waiting for
+	// it, see Meeting.resume.
+	slowWrite = 100 * time.Millisecond
 	// refusalTimeout is how long a connection stays open to deliver a refusal.
 	refusalTimeout = time.Second
 	// firstRoundTimeout limits FirstRound.

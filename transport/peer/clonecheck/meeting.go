@@ -15,12 +15,13 @@ type Meeting struct {
 	checker *Checker
 	member  string
 	process string        // of the other side
-	gone    chan struct{} // is closed once this meeting writes no more records
+	gone    chan struct{} // is closed once this meeting changes no more records
 	lost    chan refusal  // tells serve to refuse the other process
 
 	// Guarded by Checker.mu.
 	verified bool      // the other side has no old copy of a directory
 	since    time.Time // when this side accepted the other process; zero before
+	isSlow   bool      // a write of either side has taken slowWrite
 	tickets  []number  // the newest numbers of this meeting
 	ticket   number    // the newest one that both sides have written; zero before the first one
 }
@@ -65,6 +66,7 @@ func (m *Meeting) serve() error {
 	}
 	m.checker.mu.Lock()
 	m.since = time.Now()
+	m.resume()
 	m.checker.mu.Unlock()
 	if m.checker.config.ID > m.member {
 		return m.lead()
@@ -72,17 +74,23 @@ func (m *Meeting) serve() error {
 	return m.follow()
 }
 
-// next waits for the next step of the other side.
-func (m *Meeting) next(want kind) (message, error) { return m.nextWithin(want, stepTimeout) }
+// next waits for a step that the other side takes without its disk.
+func (m *Meeting) next(want kind) (message, error) {
+	timer := time.NewTimer(stepTimeout)
+	defer timer.Stop()
+	return m.nextBefore(want, timer.C)
+}
 
-func (m *Meeting) nextWithin(want kind, timeout time.Duration) (message, error) {
+// nextAfterWrite waits for a step that needs the other side's disk, for as long as the other process
+// gives signs of life.
+func (m *Meeting) nextAfterWrite(want kind) (message, error) { return m.nextBefore(want, nil) }
+
+func (m *Meeting) nextBefore(want kind, timeout <-chan time.Time) (message, error) {
 	select {
 	case r := <-m.lost: // takes precedence over a step that has arrived, too
 		return message{}, r
 	default:
 	}
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
 	select {
 	case r := <-m.lost:
 		return message{}, r
@@ -94,8 +102,8 @@ func (m *Meeting) nextWithin(want kind, timeout time.Duration) (message, error) 
 			return got, nil
 		}
 		return message{}, fmt.Errorf("%w: %s instead of %s", ErrProtocol, got.Kind, want)
-	case <-timer.C:
-		return message{}, fmt.Errorf("%w: no %s message for %v", ErrSilent, want, timeout)
+	case <-timeout:
+		return message{}, fmt.Errorf("%w: no %s message for %v", ErrSilent, want, stepTimeout)
 	case <-m.ctx.Done():
 		return message{}, context.Cause(m.ctx)
 	}
@@ -136,11 +144,12 @@ func (m *Meeting) lead() error {
 		}
 	}
 	for {
+		began := time.Now()
 		next := number{count: c.records.get(m.member).Number.count + 1, random: c.random()}
 		if err := m.replace(next); err != nil {
 			return err
 		}
-		if err := m.rest(c.config.Interval); err != nil {
+		if err := rest(m, time.After(c.config.Interval-time.Since(began))); err != nil {
 			return err
 		}
 	}
@@ -149,16 +158,15 @@ func (m *Meeting) lead() error {
 // replace writes the next number on both sides. This side accepts the last one, too, until the other
 // side has written the next one.
 func (m *Meeting) replace(next number) error {
-	c := m.checker
-	if err := c.records.set(m.member, c.records.get(m.member).Number, next); err != nil {
+	if err := m.save(m.checker.records.get(m.member).Number, next); err != nil {
 		return err
 	}
 	m.addTicket(next)
 	m.send(message{Kind: kindNext, Number: next})
-	if _, err := m.next(kindWritten); err != nil {
+	if _, err := m.nextAfterWrite(kindWritten); err != nil {
 		return err
 	}
-	if err := c.records.set(m.member, next, number{}); err != nil {
+	if err := m.save(next, number{}); err != nil {
 		return err
 	}
 	m.confirm(next)
@@ -166,12 +174,26 @@ func (m *Meeting) replace(next number) error {
 	return nil
 }
 
-// rest waits for the next replacement of the number.
-func (m *Meeting) rest(interval time.Duration) error {
-	timer := time.NewTimer(interval)
-	defer timer.Stop()
+// save returns when the numbers are on disk. If the meeting ends first, the write goes on without it.
+func (m *Meeting) save(common, next number) error {
+	saved, err := m.checker.records.set(m.member, common, next)
+	if err != nil {
+		return err
+	}
+	defer time.AfterFunc(slowWrite, func() {
+		m.send(message{Kind: kindAlive, Slow: true})
+		m.noteSlow()
+	}).Stop()
+	if err := rest(m, saved.done); err != nil {
+		return err
+	}
+	return saved.err
+}
+
+// rest waits for over, at a time when the other side has no step to take but a refusal.
+func rest[T any](m *Meeting, over <-chan T) error {
 	select {
-	case <-timer.C:
+	case <-over:
 		return nil
 	case r := <-m.lost:
 		return r
@@ -189,19 +211,19 @@ func (m *Meeting) rest(interval time.Duration) error {
 func (m *Meeting) follow() error {
 	c := m.checker
 	for {
-		got, err := m.nextWithin(kindNext, c.config.Interval+stepTimeout)
+		got, err := m.nextAfterWrite(kindNext)
 		if err != nil {
 			return err
 		}
 		if known := c.records.get(m.member).Number; got.Number != known && got.Number.count <= known.count {
 			return fmt.Errorf("%w: the number %v follows %v", ErrProtocol, got.Number, known)
 		}
-		if err := c.records.set(m.member, got.Number, number{}); err != nil {
+		if err := m.save(got.Number, number{}); err != nil {
 			return err
 		}
 		m.addTicket(got.Number)
 		m.send(message{Kind: kindWritten})
-		if _, err := m.next(kindConfirmed); err != nil {
+		if _, err := m.nextAfterWrite(kindConfirmed); err != nil {
 			return err
 		}
 		m.confirm(got.Number)
@@ -228,11 +250,9 @@ func (m *Meeting) refuse(r refusal) error {
 }
 
 func newMeeting(ctx context.Context, c *Checker, member string, conn net.Conn) *Meeting {
-	return &Meeting{
-		connection: newConnection(ctx, conn, c.who),
-		checker:    c, member: member,
-		gone: make(chan struct{}), lost: make(chan refusal, 1),
-	}
+	m := &Meeting{checker: c, member: member, gone: make(chan struct{}), lost: make(chan refusal, 1)}
+	m.connection = newConnection(ctx, conn, c.who, m.noteSlow)
+	return m
 }
 
 // hasTicket reports whether the text is one of the newest numbers. The caller holds Checker.mu.
@@ -277,7 +297,9 @@ func (m *Meeting) pause(d time.Duration) error {
 func (m *Meeting) addTicket(n number) {
 	m.checker.mu.Lock()
 	defer m.checker.mu.Unlock()
-	m.tickets = append(m.tickets[max(0, len(m.tickets)-2):], n)
+	if !slices.Contains(m.tickets, n) {
+		m.tickets = append(m.tickets[max(0, len(m.tickets)-2):], n)
+	}
 }
 
 // confirm notes that both members have written a number. The first one completes the meeting.

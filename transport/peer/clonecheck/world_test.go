@@ -25,10 +25,12 @@ type world struct {
 	t        *testing.T
 	machines []*machine
 	interval time.Duration
-	cables   []*cable
-	blocked  map[[2]*machine]bool // pairs that do not reach each other
-	mu       sync.Mutex           // guards all fields and those of the machines
-	running  sync.WaitGroup
+	// roundTrip is that of all connections. Set it before a process starts.
+	roundTrip time.Duration
+	cables    []*cable
+	blocked   map[[2]*machine]bool // pairs that do not reach each other
+	mu        sync.Mutex           // guards all fields and those of the machines
+	running   sync.WaitGroup
 	// unnoticed is for how long two living processes may go on after a cut. It is zero before the first cut.
 	unnoticed time.Duration
 }
@@ -228,6 +230,7 @@ func (p *process) dial(q *process) {
 		blocked := w.blocked[[2]*machine{p.machine, q.machine}]
 		w.mu.Unlock()
 		if !blocked {
+			time.Sleep(3 * w.roundTrip) // TCP, TLS and the hello
 			near, far := w.connect(p, q)
 			w.running.Go(func() { _ = q.Serve(context.Background(), p.machine.id, far) })
 			if err := p.Serve(context.Background(), q.machine.id, near); errors.Is(err, ErrProtocol) {
@@ -246,7 +249,7 @@ func (p *process) dial(q *process) {
 
 // connect opens a connection between two processes.
 func (w *world) connect(p, q *process) (near, far net.Conn) {
-	a, b := net.Pipe()
+	a, b := w.pipe()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	x, y := &cable{Conn: a, owner: p, peer: q}, &cable{Conn: b, owner: q, peer: p}
@@ -255,6 +258,58 @@ func (w *world) connect(p, q *process) (near, far net.Conn) {
 		_ = a.Close()
 	}
 	return x, y
+}
+
+// pipe returns the ends of a connection on which bytes take half a round trip.
+func (w *world) pipe() (a, b net.Conn) {
+	a, nearA := net.Pipe()
+	if w.roundTrip == 0 {
+		return a, nearA
+	}
+	b, nearB := net.Pipe()
+	w.delay(nearA, nearB)
+	w.delay(nearB, nearA)
+	return a, b
+}
+
+// delay copies from one connection to the other, half a round trip later.
+func (w *world) delay(from, to net.Conn) {
+	type packet struct {
+		bytes []byte
+		due   time.Time
+	}
+	packets := make(chan packet, 1024)
+	w.running.Go(func() {
+		defer close(packets)
+		for b := make([]byte, maxMessageBytes); ; {
+			n, err := from.Read(b)
+			if err != nil {
+				return
+			}
+			packets <- packet{slices.Clone(b[:n]), time.Now().Add(w.roundTrip / 2)}
+		}
+	})
+	w.running.Go(func() {
+		defer to.Close()
+		for p := range packets {
+			time.Sleep(time.Until(p.due))
+			_ = to.SetWriteDeadline(time.Now().Add(time.Minute)) // a process without power does not read
+			if _, err := to.Write(p.bytes); err != nil {
+				return
+			}
+		}
+	})
+}
+
+// reset closes all connections, as a proxy does that is restarted.
+func (w *world) reset() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, c := range w.cables {
+		if !c.silent.Load() {
+			_ = c.Conn.Close()
+		}
+	}
 }
 
 // block interrupts the network between two machines, or repairs it.
@@ -318,6 +373,33 @@ type disk struct {
 	mu    sync.Mutex
 	text  []byte
 	crash float64
+	fsync func() time.Duration // how long the next one takes; nil if no time
+	thaw  time.Time            // until then no fsync returns
+}
+
+// slow makes each fsync take as long as fsync returns.
+func (d *disk) slow(fsync func() time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.fsync = fsync
+}
+
+// stall makes the disk stand still.
+func (d *disk) stall(length time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.thaw = time.Now().Add(length)
+}
+
+// sync takes the time of one fsync.
+func (d *disk) sync() {
+	d.mu.Lock()
+	wait := max(0, time.Until(d.thaw))
+	if d.fsync != nil {
+		wait += d.fsync()
+	}
+	d.mu.Unlock()
+	time.Sleep(wait)
 }
 
 func (d *disk) content() []byte {
@@ -342,6 +424,8 @@ type mount struct {
 func (m *mount) Load() ([]byte, error) { return m.disk.content(), nil }
 
 func (m *mount) Save(text []byte) error {
+	m.disk.sync()       // the file
+	defer m.disk.sync() // its directory
 	m.disk.mu.Lock()
 	crash := rand.Float64() < m.disk.crash
 	m.disk.mu.Unlock()
