@@ -37,19 +37,23 @@ func (e *Entry) isValid() bool {
 }
 
 // A Book has the announcements that one member knows, its own included. Any goroutine may
-// call its methods.
+// call its methods. Entries, Address and Learn never wait for the disk.
 type Book struct {
-	self string
-	path string
+	self    string
+	path    string
+	replace func(path string, content []byte) error // writes the file
+
+	saving sync.Mutex // held while the file is written; taken before mu
 
 	mu      sync.Mutex
 	entries map[string]Entry
+	unsaved bool // entries has changed since the last write began, or that write has failed
 }
 
 // Open reads the book at path, if that exists, and announces address for the member self. If
 // address is empty, the member is where it was. A book without a path is lost with the process.
 func Open(path, self, address string) (*Book, error) {
-	b := &Book{self: self, path: path, entries: make(map[string]Entry)}
+	b := &Book{self: self, path: path, replace: atomicfile.Replace, entries: make(map[string]Entry)}
 	if path != "" {
 		text, err := os.ReadFile(path)
 		if err == nil {
@@ -65,13 +69,11 @@ func Open(path, self, address string) (*Book, error) {
 // Announce changes the address of this member, if it is another one.
 func (b *Book) Announce(address string) error {
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	own := b.entries[b.self]
-	if address == "" || own.Address == address {
-		return nil
+	if own := b.entries[b.self]; address != "" && own.Address != address {
+		b.entries[b.self], b.unsaved = Entry{ID: b.self, Address: address, Change: own.Change + 1}, true
 	}
-	b.entries[b.self] = Entry{ID: b.self, Address: address, Change: own.Change + 1}
-	return b.write()
+	b.mu.Unlock()
+	return b.Save()
 }
 
 // Entries returns all announcements, sorted by id.
@@ -88,10 +90,18 @@ func (b *Book) Address(id string) string {
 	return b.entries[id].Address
 }
 
-// Merge adds the announcements that another member knows, if they are newer, and reports
-// whether there were any. It returns an error if it cannot write the file; the book then has
-// them all the same.
+// Merge calls Learn and, if that changes the book, Save. It returns an error if it cannot write the
+// file; the book then has the announcements all the same.
 func (b *Book) Merge(others []Entry) (changed bool, err error) {
+	if !b.Learn(others) {
+		return false, nil
+	}
+	return true, b.Save()
+}
+
+// Learn adds the announcements that another member knows, if they are newer, and reports
+// whether there were any. It does not write the file, see Save.
+func (b *Book) Learn(others []Entry) (changed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, other := range others {
@@ -113,34 +123,41 @@ func (b *Book) Merge(others []Entry) (changed bool, err error) {
 			continue // a copy of the member announced both: all must decide alike
 		}
 		b.entries[other.ID] = other
-		changed = true
+		changed, b.unsaved = true, true
 	}
-	if changed {
-		err = b.write()
-	}
-	return changed, err
+	return changed
 }
 
 // Forget removes a member that has left the cluster.
 func (b *Book) Forget(id string) error {
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	if _, found := b.entries[id]; !found || id == b.self {
-		return nil
+	if _, found := b.entries[id]; found && id != b.self {
+		delete(b.entries, id)
+		b.unsaved = true
 	}
-	delete(b.entries, id)
-	return b.write()
+	b.mu.Unlock()
+	return b.Save()
 }
 
-func (b *Book) write() error {
-	if b.path == "" {
+// Save returns when all earlier changes are on disk.
+func (b *Book) Save() error {
+	b.saving.Lock()
+	defer b.saving.Unlock()
+	b.mu.Lock()
+	entries, unsaved := maps.Clone(b.entries), b.unsaved
+	b.unsaved = false
+	b.mu.Unlock()
+	if !unsaved || b.path == "" {
 		return nil
 	}
-	text, err := json.MarshalIndent(b.entries, "", "  ")
+	text, err := json.MarshalIndent(entries, "", "  ")
 	if err == nil {
-		err = atomicfile.Replace(b.path, text)
+		err = b.replace(b.path, text)
 	}
 	if err != nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.unsaved = true
 		return fmt.Errorf("write the members' addresses: %w; check the disk (space, health, mount)", err)
 	}
 	return nil

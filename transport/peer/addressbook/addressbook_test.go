@@ -1,6 +1,7 @@
 package addressbook
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -111,4 +112,29 @@ func TestABookSurvivesARestartAndForgets(t *testing.T) {
 	if _, err := Open(path, n1, "a:1"); err == nil {
 		t.Error("a damaged book was taken")
 	}
+}
+
+func TestAStalledWriteDelaysOnlyThoseWhoSave(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "addresses")
+	b := open(t, path, n1, "a:1")
+	replace, writing, thaw := b.replace, make(chan struct{}, 2), make(chan struct{})
+	b.replace = func(path string, content []byte) error {
+		writing <- struct{}{}
+		<-thaw
+		return replace(path, content)
+	}
+	merged := make(chan error)
+	go func() {
+		_, err := b.Merge([]Entry{{ID: n2, Address: "b:1", Change: 1}})
+		merged <- err
+	}()
+	<-writing
+	b.Learn([]Entry{{ID: n3, Address: "c:1", Change: 1}})
+	expect(t, b, n2, "b:1")
+	expect(t, b, n3, "c:1")
+	close(thaw)
+	if err := errors.Join(<-merged, b.Save()); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, open(t, path, n1, ""), n3, "c:1")
 }
