@@ -30,8 +30,11 @@ const (
 	defaultPeerPort = "7411"
 	// invitationLifetime is how long a join line can be used. printJoinLines says so in words.
 	invitationLifetime = time.Hour
-	// joinTimeout is how long a newcomer tries to reach the member of its join line.
+	// joinTimeout is how long a newcomer tries to reach the member of its join line, and limits each try.
 	joinTimeout = 20 * time.Second
+	// checkJoinTimeout is how long that member tries to catch up with the leader before it answers. With
+	// a slow disk this takes several fsyncs. The rest of joinTimeout is for the network.
+	checkJoinTimeout = joinTimeout - 5*time.Second
 )
 
 // printKey is the command key.
@@ -232,27 +235,31 @@ func joinNonce(dataDir, id string) (uint64, error) {
 	return binary.LittleEndian.Uint64(nonce[:]), nil
 }
 
-// redeemToken tries until the member at address answers, or for joinTimeout.
+// redeemToken tries until the member at address answers, or for joinTimeout. The last try is not cut
+// short, because a member with a slow disk answers late.
 func redeemToken(ctx context.Context, address string, token *clusterkey.Token, nonce uint64) (*peer.ClusterInfo, error) {
-	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
-	defer cancel()
+	trying, stop := context.WithTimeout(ctx, joinTimeout)
+	defer stop()
 	for {
-		info, err := peer.RedeemToken(ctx, address, token, nonce, gate.MaxLevel)
+		try, cancel := context.WithTimeout(ctx, joinTimeout)
+		info, err := peer.RedeemToken(try, address, token, nonce, gate.MaxLevel)
+		cancel()
 		if err == nil || !isRetryable(err) {
 			return info, err
 		}
 		select {
-		case <-ctx.Done():
+		case <-trying.Done():
 			return nil, fmt.Errorf("%w: does lockd run there, has its cluster a leader, and does the firewall let TCP through?", err)
 		case <-time.After(time.Second / 2):
 		}
 	}
 }
 
-// isRetryable reports whether the member was down, or has just started.
+// isRetryable reports whether the member was down or silent, or has just started.
 func isRetryable(err error) bool {
 	var failed *net.OpError
-	return errors.As(err, &failed) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, peer.ErrNotServing)
+	return errors.As(err, &failed) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, peer.ErrNotServing)
 }
 
 // readToken returns the token from the command line, or from where secrets are safer.

@@ -182,7 +182,8 @@ one with the highest term, and then index.
 func (o *options) refuseIfAnswered(ctx context.Context, identity *datadir.Identity, book *addressbook.Book) error {
 	keys := &keyFile{path: o.keyPath()}
 	config := o.peerConfig(hclog.NewNullLogger())
-	config.Addr, config.ID, config.Keys, config.DialTimeout = "127.0.0.1:0", identity.ID, keys.Load, askTimeout
+	config.Addr, config.ID, config.Keys = "127.0.0.1:0", identity.ID, keys.Load
+	config.DialTimeout, config.ConnectTimeout = askTimeout, askTimeout
 	var err error
 	config.Book, err = addressbook.Open("", identity.ID, config.Addr)
 	if err := cmp.Or(err, keys.read()); err != nil {

@@ -208,7 +208,7 @@ func (s *services) startMember(ctx context.Context) (node *cluster.Node, err err
 		return 0
 	}
 	config.CheckJoin = func(id string, nonce uint64) (refusal string, known bool) {
-		ctx, cancel := context.WithTimeout(ctx, config.DialTimeout/2)
+		ctx, cancel := context.WithTimeout(ctx, checkJoinTimeout)
 		defer cancel()
 		node := started.Load()
 		if node == nil || node.CatchUp(ctx) != nil {
@@ -310,7 +310,9 @@ func (o *options) peerConfig(logger hclog.Logger) peer.Config {
 	config.Addr = o.peerListen
 	config.Contacts, config.MaxLevel = o.contacts, gate.MaxLevel
 	config.Logger = logger.Named("peer")
-	for _, d := range []*time.Duration{&config.PingEvery, &config.PingTimeout, &config.DialTimeout, &config.RPCTimeout} {
+	for _, d := range []*time.Duration{
+		&config.PingEvery, &config.PingTimeout, &config.DialTimeout, &config.ConnectTimeout, &config.RPCTimeout,
+	} {
 		*d = time.Duration(float64(*d) * o.timingMultiplier)
 	}
 	return config

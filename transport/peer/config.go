@@ -39,7 +39,7 @@ type Config struct {
 	RemovalAdvice func(id string) string
 	// CheckJoin says why a newcomer with this id and nonce does not get the keys: another node has used
 	// the join token. refusal is empty for others. known is false if this node may be behind the leader,
-	// and so cannot tell. CheckJoin may block, and is optional.
+	// and so cannot tell. CheckJoin may block, but must limit the time itself. It is optional.
 	CheckJoin func(id string, nonce uint64) (refusal string, known bool)
 	// MaxLevel is the highest level that this build knows, and Level returns the one that the log has
 	// reached (rule 18). The port refuses nodes that do not know it. Both are optional.
@@ -56,20 +56,25 @@ type Config struct {
 	// PingTimeout is the time without a byte after which a link ends. A write may take
 	// twice as long. It must be at least twice PingEvery, on all nodes.
 	PingTimeout time.Duration
-	// DialTimeout limits a dial with its handshake.
+	// DialTimeout limits a dial with its handshake, which takes three round trips.
 	DialTimeout time.Duration
-	// RPCTimeout limits a raft RPC. A snapshot has this time for every 64 KiB.
+	// ConnectTimeout limits the first of them, which opens the TCP connection. A machine that is
+	// switched off costs a dial only this time.
+	ConnectTimeout time.Duration
+	// RPCTimeout limits a raft RPC. The sender of a large message allows this time again for every
+	// 256 KiB. The sender of a snapshot waits for minutes, unless the meeting with the receiver ends.
 	RPCTimeout time.Duration
 }
 
-// DefaultConfig returns the timing for nodes in one region. The caller sets the other
+// DefaultConfig returns a timing that allows round trips of 300 ms. The caller sets the other
 // fields.
 func DefaultConfig() Config {
 	return Config{
-		PingEvery:   time.Second,
-		PingTimeout: 2500 * time.Millisecond,
-		DialTimeout: 500 * time.Millisecond,
-		RPCTimeout:  time.Second,
+		PingEvery:      time.Second,
+		PingTimeout:    2500 * time.Millisecond,
+		DialTimeout:    3 * time.Second,
+		ConnectTimeout: time.Second,
+		RPCTimeout:     2 * time.Second,
 	}
 }
 
@@ -84,8 +89,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("%w: ClusterID has %d bytes, %d are allowed", ErrConfig, len(c.ClusterID), MaxClusterIDBytes)
 	case c.Keys == nil || c.Book == nil:
 		return fmt.Errorf("%w: Keys and Book are needed", ErrConfig)
-	case c.PingEvery <= 0 || c.DialTimeout <= 0 || c.RPCTimeout <= 0:
-		return fmt.Errorf("%w: PingEvery, DialTimeout and RPCTimeout must be positive", ErrConfig)
+	case c.PingEvery <= 0 || c.DialTimeout <= 0 || c.ConnectTimeout <= 0 || c.RPCTimeout <= 0:
+		return fmt.Errorf("%w: PingEvery, DialTimeout, ConnectTimeout and RPCTimeout must be positive", ErrConfig)
 	case c.PingTimeout < 2*c.PingEvery:
 		return fmt.Errorf("%w: PingTimeout %v is less than twice PingEvery %v", ErrConfig, c.PingTimeout, c.PingEvery)
 	}
@@ -98,6 +103,7 @@ func (c Config) withDefaults() Config {
 		{&c.PingEvery, &d.PingEvery},
 		{&c.PingTimeout, &d.PingTimeout},
 		{&c.DialTimeout, &d.DialTimeout},
+		{&c.ConnectTimeout, &d.ConnectTimeout},
 		{&c.RPCTimeout, &d.RPCTimeout},
 	} {
 		if *f.field == 0 {

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -132,8 +133,8 @@ func (c *linkConn) flush(batch []byte) error {
 
 // read passes each frame to handle until the connection ends or handle fails. A frame's
 // payload has at most limit bytes.
-func (c *linkConn) read(limit uint32, handle func(frame) error) {
-	frames := bufio.NewReaderSize(c, readBufferBytes)
+func (c *linkConn) read(from io.Reader, limit uint32, handle func(frame) error) {
+	frames := bufio.NewReaderSize(from, readBufferBytes)
 	for {
 		f, err := readFrame(frames, limit)
 		if err == nil {
@@ -193,7 +194,7 @@ func newClientConn(c *linkConn, member string) *clientConn {
 func (c *clientConn) run(pingEvery time.Duration) {
 	var writing sync.WaitGroup
 	writing.Go(func() { c.write(pingEvery) })
-	c.read(MaxAnswerBytes, c.deliver)
+	c.read(c, MaxAnswerBytes, c.deliver)
 	c.mu.Lock()
 	lost := c.answers
 	c.answers = nil
@@ -268,17 +269,18 @@ type serverConn struct {
 	*linkConn
 	handler  Handler
 	requests map[uint64]context.CancelFunc // unanswered ones, guarded by linkConn.mu
+	ponged   time.Time                     // when the last pong was queued; used by the reading goroutine only
 }
 
 func newServerConn(c *linkConn, handler Handler) *serverConn {
-	return &serverConn{linkConn: c, handler: handler, requests: make(map[uint64]context.CancelFunc)}
+	return &serverConn{linkConn: c, handler: handler, requests: make(map[uint64]context.CancelFunc), ponged: time.Now()}
 }
 
 // run serves the connection until it ends and returns why.
 func (c *serverConn) run() error {
 	var writing sync.WaitGroup
 	writing.Go(func() { c.write(0) })
-	c.read(MaxRequestBytes, c.handle)
+	c.read(c, MaxRequestBytes, c.handle)
 	writing.Wait()
 	return c.cause()
 }
@@ -298,11 +300,26 @@ func (c *serverConn) handle(f frame) error {
 		c.finish(f.id)
 		return nil
 	case framePing:
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return c.enqueue(frame{typ: framePong}, maxAnswerQueueBytes)
+		return c.pong()
 	}
 	return fmt.Errorf("%w: frame type %d from the dialling node", ErrProtocol, f.typ)
+}
+
+// Read reads from the connection. If bytes arrive and a ping is overdue, it sends a pong unasked: on a
+// long link the ping may wait behind large requests for longer than the other node waits for its pong.
+func (c *serverConn) Read(b []byte) (int, error) {
+	n, err := c.linkConn.Read(b)
+	if err == nil && time.Since(c.ponged) > c.timeout/2 {
+		err = c.pong()
+	}
+	return n, err
+}
+
+func (c *serverConn) pong() error {
+	c.ponged = time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.enqueue(frame{typ: framePong}, maxAnswerQueueBytes)
 }
 
 // register returns the context of a new request.

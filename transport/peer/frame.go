@@ -17,7 +17,7 @@ const (
 	frameFailure                      // from the accepting node, the payload says why there is no answer
 	frameCancel                       // from the dialling node, which gives the request up
 	framePing                         // from the dialling node
-	framePong                         // from the accepting node, answers a ping
+	framePong                         // from the accepting node, answers a ping or other bytes
 	frameTypes                        // the number of types, zero included
 )
 

@@ -55,19 +55,33 @@ func (p *Peer) learn(cluster string, book []addressbook.Entry) {
 		return
 	}
 	book = slices.DeleteFunc(slices.Clone(book), func(e addressbook.Entry) bool { return p.isRemoved(e.ID) })
-	isNew, err := p.config.Book.Merge(book)
-	if err != nil {
-		p.config.Logger.Error("cannot keep the members' addresses", "error", err)
-	}
-	if isNew {
+	if p.config.Book.Learn(book) {
+		notify(p.unsaved)
 		p.meetSoon()
 		p.greetSoon()
 	}
 }
 
-func (p *Peer) greetSoon() {
+// saveBook writes the address book after each change, so that no handshake waits for the disk.
+func (p *Peer) saveBook() {
+	for isOpen := true; isOpen; {
+		select {
+		case <-p.unsaved:
+		case <-p.ctx.Done():
+			isOpen = false
+		}
+		if err := p.config.Book.Save(); err != nil {
+			p.config.Logger.Error("cannot keep the members' addresses", "error", err)
+		}
+	}
+}
+
+func (p *Peer) greetSoon() { notify(p.news) }
+
+// notify puts a token into c, unless c is full.
+func notify(c chan<- struct{}) {
 	select {
-	case p.news <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"time"
 
 	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
@@ -183,7 +184,7 @@ func (w *welcome) check(cluster string) error {
 }
 
 // dial opens a connection for raft or a link to a member, within DialTimeout and while ctx
-// lives.
+// and the meeting with the member live.
 func (p *Peer) dial(ctx context.Context, id, purpose string) (*memberConn, error) {
 	if p.isRemoved(id) {
 		return nil, fmt.Errorf("%w: %s", ErrRemoved, id)
@@ -201,6 +202,9 @@ func (p *Peer) dial(ctx context.Context, id, purpose string) (*memberConn, error
 	}
 	h := hello{Purpose: purpose}
 	if meeting != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = p.during(ctx, meeting)
+		defer cancel()
 		h.Ticket = meeting.Ticket()
 		// A copy of the member may have announced another address.
 		if met, ok := meeting.Conn().(*memberConn); ok && met.address != "" {
@@ -226,6 +230,19 @@ func (p *Peer) meetingWith(id string) (*clonecheck.Meeting, error) {
 	return nil, fmt.Errorf("%w: %s", ErrNotMet, id)
 }
 
+// during returns a context that is also cancelled when the meeting ends.
+func (p *Peer) during(ctx context.Context, meeting *clonecheck.Meeting) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	p.start(func() {
+		select {
+		case <-meeting.Done():
+			cancel(fmt.Errorf("%w: the meeting has ended", ErrNotMet))
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() { cancel(nil) }
+}
+
 // closeAfter closes a connection when the meeting that it depends on has ended.
 func (p *Peer) closeAfter(conn *memberConn, meeting *clonecheck.Meeting) {
 	p.start(func() {
@@ -242,7 +259,7 @@ func (p *Peer) closeAfter(conn *memberConn, meeting *clonecheck.Meeting) {
 func (p *Peer) dialAddress(ctx context.Context, address, id string, h hello) (*memberConn, *welcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.config.DialTimeout)
 	defer cancel()
-	raw, err := p.resolver.connect(ctx, address)
+	raw, err := p.resolver.connect(ctx, address, p.config.ConnectTimeout)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -264,8 +281,10 @@ func (p *Peer) dialAddress(ctx context.Context, address, id string, h hello) (*m
 
 // acceptHandshake is the accepting node's part of the handshake with the IP address from.
 func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, error) {
-	ctx, cancel := context.WithTimeout(p.ctx, acceptTimeout)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(p.ctx)
+	defer cancel(nil)
+	timeout := time.AfterFunc(acceptTimeout, func() { cancel(context.DeadlineExceeded) })
+	defer timeout.Stop()
 	config := clusterkey.ServerConfig(p.config.Keys, p.config.ID)
 	// The answer to a ClientHello takes a key exchange and a signature, and any stranger can ask for it.
 	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
@@ -287,10 +306,12 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 		if err := readMessage(conn, h); err != nil {
 			return err
 		}
+		timeout.Stop() // Config.CheckJoin may wait for a slow disk
 		w := welcome{Version: protocolVersion, Cluster: p.config.ClusterID}
 		if w.Refusal, w.Reason = p.refuse(conn, h, expired); w.Refusal == "" {
 			p.answer(conn, h, &w)
 		}
+		timeout.Reset(acceptTimeout)
 		if err := writeMessage(conn, w); err != nil {
 			return err
 		}

@@ -42,21 +42,29 @@ const (
 	readAttempts = 2
 	// readBufferBytes is the size of a link's read buffer.
 	readBufferBytes = 64 << 10
-	// snapshotBytesPerTimeout is how much of a snapshot must arrive within one
+	// snapshotBytesPerTimeout is how much of a message of raft must arrive within one
 	// RPCTimeout.
 	snapshotBytesPerTimeout = 64 << 10
+	// sentBytesPerTimeout is for how much of a message the sender allows one more RPCTimeout. A new
+	// TCP connection needs five round trips for it.
+	sentBytesPerTimeout = 256 << 10
+	// snapshotPatience is how long the sender of a snapshot waits for the receiver to read on, and
+	// for its response. The receiver's disk may stand still for minutes.
+	snapshotPatience = 5 * time.Minute
 	// maxDescriptionBytes limits what precedes a snapshot, and maxRPCBytes every other
-	// message of raft. The largest has 64 log entries.
+	// message of raft.
 	maxDescriptionBytes = 64 << 10
 	maxRPCBytes         = 8 << 20
-	// maxRPCValues limits the values in a message: an entry has about 15.
-	maxRPCValues = 4096
-	// maxLargeRPCs limits the messages with more than largeRPCBytes that arrive at the
-	// same time. A node gets such messages from the leader only, one after the other.
-	maxLargeRPCs  = 8
-	largeRPCBytes = 256 << 10
+	// maxRPCValues limits the values in a message. It may have 2048 log entries of 13 values each.
+	maxRPCValues = 32 << 10
+	// maxLargeRPCs limits the messages with more than largeRPCBytes or largeRPCValues that arrive at
+	// the same time. A node gets such messages from the leader only, one after the other.
+	maxLargeRPCs   = 8
+	largeRPCBytes  = 256 << 10
+	largeRPCValues = 4096
 
-	// acceptTimeout limits the handshake of an accepted connection.
+	// acceptTimeout limits the two round trips up to the hello of an accepted connection, and then
+	// the write of the welcome.
 	acceptTimeout = 2 * time.Second
 	// redialAfter is the least time between two dials to the same address.
 	redialAfter = 100 * time.Millisecond
@@ -70,8 +78,8 @@ const (
 	// again. A look-up may take lookupTimeout.
 	lookupEvery   = 10 * time.Second
 	lookupTimeout = 30 * time.Second
-	// meetAgain is enough time for two members to connect again.
-	meetAgain = 2 * time.Second
+	// meetAgain is enough time for two members to connect again, with round trips of 300 ms.
+	meetAgain = 3 * time.Second
 	// acceptRetry is the pause after a failed accept, for example when the process
 	// has no file descriptors left.
 	acceptRetry = 50 * time.Millisecond

@@ -22,7 +22,8 @@ type link struct {
 // If Send returns an error, the request was not sent and answer will not be called.
 // Possible causes are a failed dial, a recent failed dial (ErrRedial), a payload
 // that is too large, and a full queue. Send blocks only while it dials, for at most
-// Config.DialTimeout.
+// Config.DialTimeout. The end of the meeting with a silent member interrupts the dial, and later
+// calls fail at once.
 //
 // If Send returns nil, one goroutine calls answer with each answer in turn, perhaps
 // before Send returns. last marks the final call. If err is not nil, the connection

@@ -61,12 +61,7 @@ func (p *Peer) meetAll() {
 }
 
 // meetSoon has meetAll look for members without a meeting.
-func (p *Peer) meetSoon() {
-	select {
-	case p.unmet <- struct{}{}:
-	default:
-	}
-}
+func (p *Peer) meetSoon() { notify(p.unmet) }
 
 // meetCaller has meetAll dial a member that has greeted this one, at the address that it has
 // announced. The address book may have another one by now, if the member has a copy.

@@ -183,7 +183,7 @@ func TestAnInvitationIsGoodForJoiningOnly(t *testing.T) {
 		t.Errorf("another machine: %v", err)
 	}
 	for _, purpose := range []string{purposeRaft, purposeLink, purposeGreet, purposeMeet} {
-		raw, err := server.resolver.connect(t.Context(), server.Addr())
+		raw, err := server.resolver.connect(t.Context(), server.Addr(), testTimeout)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -47,6 +47,7 @@ type Peer struct {
 
 	news    chan struct{}          // has a token if there is a reason to greet the others soon
 	unmet   chan struct{}          // has a token if a member may lack a meeting
+	unsaved chan struct{}          // has a token if the address book has changed
 	callers chan addressbook.Entry // members that have just greeted this one
 	stopped chan string            // see Stopped
 
@@ -75,13 +76,14 @@ func Listen(config Config) (*Peer, error) {
 		config: config, listener: listener, news: make(chan struct{}, 1), unmet: make(chan struct{}, 1),
 		callers: make(chan addressbook.Entry, maxAccepted), links: make(map[string]*link), conns: make(map[*memberConn]struct{}),
 		troubles: make(map[string]error), accepted: make(map[string]int), turns: turns.New(),
-		stopped: make(chan string, maxStopped),
+		stopped: make(chan string, maxStopped), unsaved: make(chan struct{}, 1),
 	}
 	p.ctx, p.end = context.WithCancelCause(context.Background())
 	p.resolver = &resolver{ctx: p.ctx, hosts: make(map[string]*resolved), lookup: net.DefaultResolver.LookupNetIP, start: p.start}
 	p.raft = newRaftStream(p)
 	p.transport = newRaftTransport(p.raft, config)
 	p.start(p.accept)
+	p.start(p.saveBook)
 	if config.ClusterID != "" {
 		p.start(p.greetAll)
 		p.start(p.forgetAllRemoved)

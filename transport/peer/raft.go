@@ -13,10 +13,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A raftTransport is raft's own network transport, except that a vote does not fail
-// because of an old connection. The transport keeps idle connections without
-// watching them. When another node has restarted, each of them would cost a vote and
-// delay the election.
+// A raftTransport is raft's own network transport, except that a vote or AppendEntries does not
+// fail because of an old connection. The transport keeps idle connections without watching them.
+// When another node has restarted, each of them would cost a vote and delay the election, or
+// double the pause that raft makes before it replicates again.
 type raftTransport struct{ *raft.NetworkTransport }
 
 func newRaftTransport(stream *raftStream, config Config) *raftTransport {
@@ -27,8 +27,14 @@ func newRaftTransport(stream *raftStream, config Config) *raftTransport {
 		Timeout:         config.RPCTimeout,
 		Logger:          config.Logger.Named("raft-net"),
 	})
-	t.TimeoutScale = snapshotBytesPerTimeout
 	return &raftTransport{t}
+}
+
+// AppendEntries implements raft.Transport.
+func (t *raftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress,
+	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	return retryClosed(func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) })
 }
 
 // RequestVote implements raft.Transport.
@@ -41,17 +47,28 @@ func (t *raftTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddre
 	return retryClosed(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
 }
 
-// retryClosed repeats an RPC while it fails on a connection that the other node has
+// retryClosed repeats an RPC while it fails on a connection that either node has
 // closed. The transport drops such a connection, and dials when it has no other.
 func retryClosed(call func() error) error {
 	err := call()
 	for range maxRaftPool {
-		if !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
+		if !isClosed(err) {
 			break
 		}
 		err = call()
 	}
 	return err
+}
+
+// isClosed reports whether an RPC has failed because its connection was closed.
+func isClosed(err error) bool {
+	// The errors of raft's codec have no Unwrap method.
+	var coded interface{ Cause() error }
+	for errors.As(err, &coded) {
+		err = coded.Cause()
+	}
+	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) ||
+		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 // Close implements raft.WithClose. It closes the idle connections too.
@@ -99,7 +116,7 @@ func (s *raftStream) Accept() (net.Conn, error) {
 	}
 }
 
-// Close implements net.Listener. It also ends the accepted connections.
+// Close implements net.Listener. It also closes the accepted and the dialled connections.
 func (s *raftStream) Close() error {
 	s.end()
 	return nil
@@ -120,7 +137,52 @@ func (s *raftStream) Dial(to raft.ServerAddress, _ time.Duration) (net.Conn, err
 	if err != nil {
 		return nil, err // not a nil *memberConn
 	}
-	return conn, nil
+	stop := context.AfterFunc(s.ctx, func() { _ = conn.Close() })
+	return &dialledConn{Conn: conn, timeout: s.peer.config.RPCTimeout, closed: stop}, nil
+}
+
+// A dialledConn is a raft connection on which this node sends RPCs. It replaces the transport's
+// deadline, which depends neither on the size of a message nor on the receiver's disk.
+//
+// The long deadlines do not hide a silent member, because the end of the meeting closes the
+// connection.
+type dialledConn struct {
+	net.Conn
+	timeout time.Duration
+	closed  func() bool
+
+	// Of the present RPC:
+	began      time.Time
+	sent       int // bytes
+	isSnapshot bool
+}
+
+// SetDeadline implements net.Conn. The transport calls it at the start of each RPC.
+func (c *dialledConn) SetDeadline(time.Time) error {
+	c.began, c.sent = time.Now(), 0
+	return nil
+}
+
+// Write implements net.Conn. It sets the deadline for the write and for the response.
+func (c *dialledConn) Write(b []byte) (int, error) {
+	if c.sent == 0 && len(b) > 0 {
+		c.isSnapshot = b[0] == rpcInstallSnapshot
+	}
+	c.sent += len(b)
+	deadline := time.Now().Add(snapshotPatience)
+	if !c.isSnapshot {
+		deadline = c.began.Add(c.timeout + c.timeout/sentBytesPerTimeout*time.Duration(c.sent))
+	}
+	if err := c.Conn.SetDeadline(deadline); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(b)
+}
+
+// Close implements net.Conn.
+func (c *dialledConn) Close() error {
+	c.closed()
+	return c.Conn.Close()
 }
 
 // A raftConn is an accepted raft connection. The transport reads it without
@@ -193,7 +255,7 @@ func (c *raftConn) check(arrived []byte) error {
 		return fmt.Errorf("%w: a message of raft has more than %d bytes", ErrTooLarge, most)
 	case len(rest) > 0 && !c.isSnapshot:
 		return fmt.Errorf("%w: a message of raft before the last one was answered", ErrProtocol)
-	case size <= largeRPCBytes || c.isLarge:
+	case size <= largeRPCBytes && c.scanner.values() <= largeRPCValues || c.isLarge:
 		return nil
 	}
 	select {

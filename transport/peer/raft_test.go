@@ -191,7 +191,7 @@ func TestAMessageOfRaftIsWorthItsMemory(t *testing.T) {
 		{"text of 4 GiB", "\x00\x81\xa4Addr\xdb" + huge, 0},
 		{"4 billion entries", "\x00\x81\xa7Entries\xdd" + huge, 0},
 		{"4 billion fields", "\x00\xdf" + huge, 0},
-		{"many small values", "\x00" + strings.Repeat("\x91", 2*maxRPCValues), 0},
+		{"many small values", "\x00" + strings.Repeat("\x91", 2*maxRPCValues), maxRPCValues},
 		{"two messages", "\x00\x80\x00\x80", 0},
 		{"a large description", "\x02\x81\xadConfiguration\xc6\x00\x7f\xff\x00", maxDescriptionBytes},
 		{"a snapshot", "\x02\x81\xa4Size\xce" + huge, 2 * maxRPCBytes},

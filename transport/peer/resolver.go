@@ -82,8 +82,9 @@ func (r *resolver) refresh(host string, h *resolved, running chan struct{}) {
 	close(running)
 }
 
-// connect opens a TCP connection to one of the addresses of a HOST:PORT.
-func (r *resolver) connect(ctx context.Context, address string) (net.Conn, error) {
+// connect opens a TCP connection to one of the addresses of a HOST:PORT. Each of them has at most
+// timeout.
+func (r *resolver) connect(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -94,7 +95,7 @@ func (r *resolver) connect(ctx context.Context, address string) (net.Conn, error
 	}
 	var failed error
 	for i, ip := range addresses {
-		if conn, err := dialShare(ctx, net.JoinHostPort(ip.String(), port), len(addresses)-i); err == nil {
+		if conn, err := dialShare(ctx, net.JoinHostPort(ip.String(), port), len(addresses)-i, timeout); err == nil {
 			return conn, nil
 		} else {
 			failed = errors.Join(failed, err)
@@ -103,12 +104,13 @@ func (r *resolver) connect(ctx context.Context, address string) (net.Conn, error
 	return nil, failed
 }
 
-// dialShare dials within the time that is left for it and the addresses after it.
-func dialShare(ctx context.Context, address string, left int) (net.Conn, error) {
+// dialShare dials within timeout, and within its share of the time that is left for it and the
+// addresses after it.
+func dialShare(ctx context.Context, address string, left int, timeout time.Duration) (net.Conn, error) {
 	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/time.Duration(left))
-		defer cancel()
+		timeout = min(timeout, time.Until(deadline)/time.Duration(left))
 	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }

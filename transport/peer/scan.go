@@ -32,6 +32,9 @@ func newMessageScanner() messageScanner { return messageScanner{missing: 2} }
 // isComplete reports whether the message has ended.
 func (s *messageScanner) isComplete() bool { return s.missing == 0 && s.digits == 0 && s.skip == 0 }
 
+// values returns how many values the message is known to have.
+func (s *messageScanner) values() int { return s.begun + s.missing }
+
 // scan reads b up to the end of the message and returns what is left.
 func (s *messageScanner) scan(b []byte) (rest []byte, err error) {
 	for len(b) > 0 && !s.isComplete() {
@@ -50,8 +53,8 @@ func (s *messageScanner) scan(b []byte) (rest []byte, err error) {
 			s.begin(b[0])
 		}
 		b = b[1:]
-		if s.begun+s.missing > maxRPCValues || s.skip > maxRPCBytes {
-			return nil, fmt.Errorf("%w: a message of raft has %d values, and one of them %d bytes or more", ErrTooLarge, s.begun+s.missing, s.skip)
+		if s.values() > maxRPCValues || s.skip > maxRPCBytes {
+			return nil, fmt.Errorf("%w: a message of raft has %d values, and one of them %d bytes or more", ErrTooLarge, s.values(), s.skip)
 		}
 	}
 	return b, nil
