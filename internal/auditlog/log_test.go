@@ -1,6 +1,7 @@
 package auditlog
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -95,6 +97,27 @@ func TestAFullDiskDelaysNoCallerAndLeavesAMarkedGap(t *testing.T) {
 		time.Sleep(2 * syncInterval)
 		wantLines(t, config.Path, maxQueued+2, fmt.Sprintf("%d %d-%d", maxQueued+1, maxQueued+2, 2*maxQueued))
 	})
+}
+
+// A pipe that is not read blocks a write as a stalled disk does.
+func TestAStalledFileDelaysNoCallerAndLosesNoQueuedLine(t *testing.T) {
+	config := newConfig(t)
+	must(t, syscall.Mkfifo(config.Path, 0o600))
+	l, err := Open(config)
+	must(t, err)
+	defer l.Close()
+	for seq := uint64(1); seq <= maxQueued; seq++ { // many times what the pipe holds
+		l.Append(changes(seq, seq))
+	}
+	pipe, err := os.Open(config.Path)
+	must(t, err)
+	defer pipe.Close()
+	lines := bufio.NewScanner(pipe)
+	for seq := uint64(1); seq <= maxQueued; seq++ {
+		if !lines.Scan() || parse(lines.Bytes()).Seq != seq {
+			t.Fatalf("line %d is %q", seq, lines.Text())
+		}
+	}
 }
 
 func TestAFileOfAnotherKindIsLeftAlone(t *testing.T) {
