@@ -89,5 +89,6 @@ const (
 
 // probePauses has the pause before each dial that looks for a stopped process, see Peer.Stopped.
 var probePauses = [...]time.Duration{
-	0, 10 * time.Millisecond, 20 * time.Millisecond, 40 * time.Millisecond, 80 * time.Millisecond, 100 * time.Millisecond,
+	0, 10 * time.Millisecond, 20 * time.Millisecond, 40 * time.Millisecond,
+	80 * time.Millisecond, 100 * time.Millisecond,
 }

@@ -214,7 +214,8 @@ func TestAppendEntriesSurvivesClosedIdleConnections(t *testing.T) {
 			p.mu.Unlock()
 			answerRPCs(t, to, &raft.AppendEntriesResponse{Success: true})
 			request := &raft.AppendEntriesRequest{Entries: []*raft.Log{{Data: make([]byte, size)}}}
-			err := from.RaftTransport().AppendEntries("n2", raft.ServerAddress(to.config.ID), request, new(raft.AppendEntriesResponse))
+			target := raft.ServerAddress(to.config.ID)
+			err := from.RaftTransport().AppendEntries("n2", target, request, new(raft.AppendEntriesResponse))
 			if err != nil {
 				t.Errorf("closed by %s, %d bytes: %v", closer, size, err)
 			}

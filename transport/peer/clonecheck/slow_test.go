@@ -107,6 +107,10 @@ func TestASilentProcessIsNoticedDuringAStall(t *testing.T) {
 	stalls(t, func(w *world, x, p, _ *machine) {
 		w.pass(time.Minute)
 		meeting := x.running().Met(p.id)
+		if meeting == nil {
+			w.t.Error("the stall has ended the meeting")
+			return
+		}
 		p.kill(true)
 		w.pass(silenceTimeout)
 		select {
