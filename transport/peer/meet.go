@@ -61,12 +61,7 @@ func (p *Peer) meetAll() {
 }
 
 // meetSoon has meetAll look for members without a meeting.
-func (p *Peer) meetSoon() {
-	select {
-	case p.unmet <- struct{}{}:
-	default:
-	}
-}
+func (p *Peer) meetSoon() { notify(p.unmet) }
 
 // meetCaller has meetAll dial a member that has greeted this one, at the address that it has
 // announced. The address book may have another one by now, if the member has a copy.
@@ -88,10 +83,18 @@ func (p *Peer) meet(entry addressbook.Entry) {
 	if err != nil {
 		p.config.Checker.Unreachable(entry.ID)
 	} else {
-		conn.address = entry.Address
-		err = p.config.Checker.Serve(p.ctx, entry.ID, conn)
-		p.config.Logger.Debug("a meeting ended", "member", entry.ID, "cause", err)
-		p.greetSoon() // which says why the member is gone
+		p.serveMeeting(conn, entry.Address)
 	}
 	p.sleep(redialAfter/2 + rand.N(redialAfter))
+}
+
+// serveMeeting returns when the meeting on conn has ended. The other process listens at address.
+func (p *Peer) serveMeeting(conn *memberConn, address string) {
+	defer conn.Close()
+	member := conn.caller.ID
+	conn.address = address
+	err := p.config.Checker.Serve(p.ctx, member, conn)
+	p.start(func() { p.probe(member, address) })
+	p.config.Logger.Debug("a meeting ended", "member", member, "cause", err)
+	p.greetSoon() // which says why the member is gone
 }
