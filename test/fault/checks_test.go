@@ -16,6 +16,7 @@ import (
 
 	"lockd/api"
 	"lockd/test/history"
+	"lockd/test/real"
 )
 
 // untilSIGTERM returns a context that ends with SIGTERM.
@@ -70,7 +71,7 @@ func (r *trial) awaitFirstGrant(healed time.Time) time.Duration {
 					granted <- time.Since(healed)
 					return
 				}
-				pause(ctx, 10*time.Millisecond)
+				real.Pause(ctx, 10*time.Millisecond)
 			}
 		})
 	}
@@ -101,7 +102,7 @@ func (r *trial) awaitAllFree() time.Duration {
 		if left = r.listHeld(); len(left) == 0 {
 			return time.Since(began)
 		}
-		pause(context.Background(), 50*time.Millisecond)
+		real.Pause(context.Background(), 50*time.Millisecond)
 	}
 	r.Errorf("%v after the clients stopped there is still: %s", drainTime, strings.Join(left, "; "))
 	return time.Since(began)

@@ -11,6 +11,7 @@ import (
 
 	"lockd/api"
 	"lockd/test/history"
+	"lockd/test/real"
 )
 
 const (
@@ -185,7 +186,7 @@ func (p *prober) waited(key string) (from, to time.Time, err error) {
 	}
 	given := make(chan error, 1)
 	go func() {
-		pause(context.Background(), probeTTL*5/2)
+		real.Pause(context.Background(), probeTTL*5/2)
 		from = time.Now()
 		given <- p.ask(2, "/v1/keys/release", api.KeyRelease{Key: key, RunID: first.RunID}, nil)
 	}()

@@ -205,7 +205,7 @@ func update(token uint64, n int) error {
 	if ok, err := touch(http.MethodGet, token, "", nil, &set); !ok {
 		return err
 	}
-	pause(context.Background(), writerWork)
+	real.Pause(context.Background(), writerWork)
 	element := fmt.Sprintf("%s-%d", os.Getenv(writerVariable), n)
 	_, err := touch(http.MethodPut, token, element, append(set, element), nil)
 	return err

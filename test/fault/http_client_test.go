@@ -11,6 +11,7 @@ import (
 
 	"lockd/api"
 	"lockd/test/history"
+	"lockd/test/real"
 )
 
 // An httpClient is one client that uses the HTTP API without the SDK.
@@ -52,7 +53,7 @@ func (c *httpClient) run(ctx context.Context) {
 	defer c.keepers.Wait()
 	for ctx.Err() == nil {
 		if c.session == nil && !c.open(ctx) {
-			pause(ctx, c.randomTime(10*maxThink))
+			real.Pause(ctx, c.randomTime(10*maxThink))
 			continue
 		}
 		switch chance := c.random.IntN(100); {
@@ -69,7 +70,7 @@ func (c *httpClient) run(ctx context.Context) {
 		default:
 			c.close()
 		}
-		pause(ctx, c.randomTime(maxThink))
+		real.Pause(ctx, c.randomTime(maxThink))
 	}
 	if c.session != nil {
 		c.close()
@@ -177,7 +178,7 @@ func (c *httpClient) open(ctx context.Context) bool {
 			if _, outcome := keeper.once(op, http.MethodPost, "/v1/sessions/"+id+"/keepalive", nil); outcome == history.Gone {
 				return
 			}
-			pause(alive, keepEvery)
+			real.Pause(alive, keepEvery)
 		}
 	})
 	return true
@@ -228,7 +229,7 @@ func (c *httpClient) cycle(ctx context.Context) {
 	outcome := c.command(&op, wait > 0, func(once api.Once) (string, any) { return acquireBody(&op, wait, once) })
 	c.finish(op, outcome)
 	if outcome == history.OK {
-		pause(ctx, c.randomTime(maxHold))
+		real.Pause(ctx, c.randomTime(maxHold))
 		if c.random.IntN(3) == 0 {
 			outcome = c.downgrade(ctx, op)
 		}
@@ -303,7 +304,7 @@ func (c *httpClient) command(op *history.Op, waits bool, body func(api.Once) (pa
 			return history.None
 		}
 		if failed {
-			pause(context.Background(), c.randomTime(2*maxThink))
+			real.Pause(context.Background(), c.randomTime(2*maxThink))
 		}
 	}
 }
@@ -333,7 +334,7 @@ func (c *httpClient) downgrade(ctx context.Context, acquired history.Op) history
 		op.Run = acquired.Run
 		outcome := c.command(&op, false, func(once api.Once) (string, any) { return downgradeBody(&op, once) })
 		c.finish(op, outcome)
-		pause(ctx, c.randomTime(maxHold))
+		real.Pause(ctx, c.randomTime(maxHold))
 		if outcome == history.None {
 			return history.OK // nothing has changed
 		}
@@ -417,13 +418,13 @@ func (c *httpClient) acquireWithTTL(ctx context.Context) {
 	case 0:
 		return
 	case 1:
-		pause(ctx, privateTTL*2/3)
+		real.Pause(ctx, privateTTL*2/3)
 		keep := c.op(history.Keepalive, nil)
 		keep.Session = op.Session
 		c.once(keep, http.MethodPost, "/v1/sessions/"+id+"/keepalive", nil)
-		pause(ctx, privateTTL*2/3)
+		real.Pause(ctx, privateTTL*2/3)
 	default:
-		pause(ctx, c.randomTime(maxHold))
+		real.Pause(ctx, c.randomTime(maxHold))
 	}
 	give := c.op(history.Release, op.Wants)
 	give.Run, give.Session = op.Run, ""
@@ -456,6 +457,6 @@ func watch(ctx context.Context, name, node string, recorder *history.Recorder) {
 			})
 		default: // enough reads are under way
 		}
-		pause(ctx, watchEvery)
+		real.Pause(ctx, watchEvery)
 	}
 }

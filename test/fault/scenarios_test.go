@@ -121,15 +121,15 @@ func stopLeader(r *trial, n int) func() {
 	times := []time.Duration{electionTimeout / 2, 2 * electionTimeout, 10 * electionTimeout}
 	leader := r.cluster.Leader()
 	leader.Signal(syscall.SIGSTOP)
-	pause(r.Context(), times[n%len(times)])
+	real.Pause(r.Context(), times[n%len(times)])
 	leader.Signal(syscall.SIGCONT)
 	return func() {}
 }
 
 func stopClient(r *trial, _ int) func() {
-	pause(r.Context(), faultEvery/3)
+	real.Pause(r.Context(), faultEvery/3)
 	r.outside.signal(syscall.SIGSTOP)
-	pause(r.Context(), sessionTTL+sessionTTL/2)
+	real.Pause(r.Context(), sessionTTL+sessionTTL/2)
 	r.outside.signal(syscall.SIGCONT)
 	return func() {}
 }
@@ -171,9 +171,9 @@ func flap(r *trial, n int) func() {
 	leader := r.indexOf(r.cluster.Leader())
 	for range flaps {
 		r.network.isolate(leader)
-		pause(r.Context(), electionTimeout+time.Duration(n%3)*electionTimeout/2)
+		real.Pause(r.Context(), electionTimeout+time.Duration(n%3)*electionTimeout/2)
 		r.network.heal()
-		pause(r.Context(), electionTimeout/2)
+		real.Pause(r.Context(), electionTimeout/2)
 	}
 	return func() {}
 }
@@ -186,14 +186,14 @@ func lose(r *trial, _ int) func() {
 // delay slows all links down, and every other time stalls one in the middle of a frame.
 func delay(r *trial, n int) func() {
 	for _, p := range r.proxies {
-		p.slow(75*time.Millisecond, 50*time.Millisecond)
+		p.Delay(75*time.Millisecond, 50*time.Millisecond)
 	}
 	stalled := r.proxies[n%len(r.proxies)]
-	stalled.stalled.Store(n%2 == 1)
+	stalled.Stall(n%2 == 1)
 	return func() {
-		stalled.stalled.Store(false)
+		stalled.Stall(false)
 		for _, p := range r.proxies {
-			p.slow(0, 0)
+			p.Delay(0, 0)
 		}
 	}
 }

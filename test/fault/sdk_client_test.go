@@ -52,7 +52,7 @@ func (g *sdkClient) run(ctx context.Context) {
 		default:
 			g.breakAnyHold()
 		}
-		pause(ctx, time.Duration(rand.Int64N(int64(maxThink))))
+		real.Pause(ctx, time.Duration(rand.Int64N(int64(maxThink))))
 	}
 }
 
@@ -99,7 +99,7 @@ func (g *sdkClient) unknown(op history.Op, from int64) {
 
 func (g *sdkClient) holdAndRelease(ctx context.Context, guard *client.Guard, op history.Op) {
 	sure := op.End
-	pause(ctx, time.Duration(rand.Int64N(int64(maxHold))))
+	real.Pause(ctx, time.Duration(rand.Int64N(int64(maxHold))))
 	// Read the clock first: if Err is nil after that, the lock was held at that time.
 	if now := history.Now(); guard.Err() == nil {
 		sure = now
@@ -147,7 +147,7 @@ func (g *sdkClient) downgrade(ctx context.Context, guard *client.Guard, acquired
 	defer cancel()
 	mode, scope := modeAndScope(kept)
 	g.record(op, guard.Downgrade(within, mode, scope))
-	pause(ctx, time.Duration(rand.Int64N(int64(maxHold))))
+	real.Pause(ctx, time.Duration(rand.Int64N(int64(maxHold))))
 }
 
 // record records a single call with its outcome.
@@ -236,7 +236,7 @@ func (g *sdkClient) acquireWithTTL(ctx context.Context) {
 	if err != nil || rand.IntN(8) == 0 {
 		return
 	}
-	pause(ctx, time.Duration(rand.Int64N(int64(maxHold))))
+	real.Pause(ctx, time.Duration(rand.Int64N(int64(maxHold))))
 	give := history.Op{Client: g.name, Kind: history.Release, Start: history.Now(), Wants: op.Wants, Run: op.Run}
 	within, cancel = context.WithTimeout(context.Background(), patience)
 	defer cancel()

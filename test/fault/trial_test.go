@@ -24,7 +24,7 @@ type trial struct {
 	*testing.T
 	network  *network
 	cluster  *real.Cluster
-	proxies  []*proxy
+	proxies  []*real.Proxy
 	recorder *history.Recorder
 	// multiplier is the nodes' --timing-multiplier.
 	multiplier int
@@ -65,8 +65,7 @@ func newTrial(t *testing.T, s scenario) *trial {
 	r.cluster = r.network.cluster(append(s.args, fmt.Sprintf("--timing-multiplier=%d", r.multiplier))...)
 	if s.proxied {
 		for i, n := range r.cluster.Nodes {
-			n.PeerListen, n.PeerAddr = n.PeerAddr, r.network.hub(peerPort+1+i)
-			r.proxies = append(r.proxies, newProxy(t, n.PeerAddr, n.PeerListen))
+			r.proxies = append(r.proxies, n.AddProxy(r.network.hub(peerPort+1+i)))
 		}
 	}
 	if s.logPipes {
@@ -145,7 +144,7 @@ func (r *trial) holdForever(ctx context.Context) {
 		op.Node, op.Index, op.Exact = a.node, a.index, true
 		addAnswer(&op, a, outcome)
 		w.finish(op, outcome)
-		pause(ctx, 200*time.Millisecond)
+		real.Pause(ctx, 200*time.Millisecond)
 	}
 }
 
@@ -153,15 +152,15 @@ func (r *trial) holdForever(ctx context.Context) {
 // next, and returns when the last one was healed.
 func (r *trial) injectFaults(s scenario, length time.Duration) (healed time.Time) {
 	ctx := context.Background()
-	pause(ctx, faultEvery/2)
+	real.Pause(ctx, faultEvery/2)
 	for end := time.Now().Add(length); time.Now().Before(end); r.faults++ {
 		next := time.Now().Add(faultEvery)
 		heal := s.fault(r, r.faults)
-		pause(ctx, faultEvery/2)
+		real.Pause(ctx, faultEvery/2)
 		heal()
 		healed = time.Now()
 		if time.Until(end) > faultEvery {
-			pause(ctx, time.Until(next))
+			real.Pause(ctx, time.Until(next))
 		}
 	}
 	return healed
@@ -169,9 +168,10 @@ func (r *trial) injectFaults(s scenario, length time.Duration) (healed time.Time
 
 // A process runs clients of the cluster, from this test's binary.
 type process struct {
-	t    *testing.T
-	cmd  *exec.Cmd
-	file string
+	t      *testing.T
+	cmd    *exec.Cmd
+	file   string
+	exited <-chan struct{}
 }
 
 // The environment of such a process.
@@ -190,15 +190,12 @@ func startProcess(t *testing.T, role string, nodes []string, file string, more .
 	p.cmd.Env = append(append(os.Environ(), roleVariable+"="+role,
 		nodesVariable+"="+strings.Join(nodes, ","), fileVariable+"="+file), more...)
 	p.cmd.Stderr = os.Stderr
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := p.cmd.Start(); err != nil {
+	if p.exited, err = real.Spawn(p.cmd); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if p.cmd.ProcessState == nil {
-			_ = p.cmd.Process.Kill() // the test has failed before finish
-			_ = p.cmd.Wait()
-		}
+		_ = p.cmd.Process.Kill() // it has exited, unless the test failed before finish
+		<-p.exited
 	})
 	return p
 }
@@ -214,8 +211,8 @@ func (p *process) signal(s syscall.Signal) {
 func (p *process) finish() {
 	p.t.Helper()
 	p.signal(syscall.SIGTERM)
-	if err := p.cmd.Wait(); err != nil {
-		p.t.Fatal(err)
+	if <-p.exited; !p.cmd.ProcessState.Success() {
+		p.t.Fatal(p.cmd.ProcessState)
 	}
 }
 

@@ -33,8 +33,10 @@ func (b Binaries) Lockd() string {
 	return cmp.Or(os.Getenv("LOCKD_BINARY"), filepath.Join(string(b), "lockd"))
 }
 
-// Lockctl returns the path of the command line tool.
-func (b Binaries) Lockctl() string { return filepath.Join(string(b), "lockctl") }
+// Lockctl returns the path of the command line tool. It is that in LOCKCTL_BINARY, if that is set.
+func (b Binaries) Lockctl() string {
+	return cmp.Or(os.Getenv("LOCKCTL_BINARY"), filepath.Join(string(b), "lockctl"))
+}
 
 // Root returns the root folder of this module: the nearest folder with cmd/lockd, from the
 // working directory upwards.

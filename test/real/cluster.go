@@ -112,15 +112,23 @@ func (c *Cluster) Await(within time.Duration, what string, done func() bool) {
 // says what it was waiting for.
 func Await(tb testing.TB, within time.Duration, what string, done func() bool) {
 	tb.Helper()
+	if !Poll(within, done) {
+		tb.Fatalf("not within %v: %s", within, what)
+	}
+}
+
+// Poll waits until done returns true, and reports whether it did so in time.
+func Poll(within time.Duration, done func() bool) bool {
 	deadline := time.Now().Add(within)
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for !done() {
 		if time.Now().After(deadline) {
-			tb.Fatalf("not within %v: %s", within, what)
+			return false
 		}
 		<-ticker.C
 	}
+	return true
 }
 
 // Replace lets a node that has lost its data join again. Another node must serve.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -40,11 +41,15 @@ type Node struct {
 	Args []string
 	// Output gets the output in place of Log, unless it is nil.
 	Output *os.File
+	// Program is the whole command line in place of that of lockd, unless it is nil.
+	Program []string
+	// Fsync delays the fsyncs of the process, unless it is nil.
+	Fsync *Fsync
 
 	tb      testing.TB
 	cluster *Cluster
 	cmd     *exec.Cmd
-	ended   chan struct{}
+	ended   <-chan struct{}
 }
 
 // Start starts the process and waits until it answers requests. It needs no quorum.
@@ -73,20 +78,51 @@ func (n *Node) Launch() {
 	}
 	defer log.Close()
 	command := slices.Concat(n.Prefix, []string{n.cluster.binaries.Lockd()}, n.args())
+	if n.Program != nil {
+		command = slices.Concat(n.Prefix, n.Program)
+	}
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, tied()
+	cmd.Stdout, cmd.Stderr = log, log
 	if n.Output != nil {
 		cmd.Stdout, cmd.Stderr = n.Output, n.Output
 	}
-	if err := cmd.Start(); err != nil {
+	start := Spawn
+	if n.Fsync != nil {
+		start = n.Fsync.spawn
+	}
+	ended, err := start(cmd)
+	if err != nil {
 		n.tb.Fatal(err)
 	}
-	ended := make(chan struct{})
 	n.cmd, n.ended = cmd, ended
+}
+
+// Spawn starts cmd, which is killed if the process of the test dies. The channel is closed when
+// cmd has exited and its ProcessState is set.
+func Spawn(cmd *exec.Cmd) (<-chan struct{}, error) {
+	return spawn(cmd, func() (func(), error) { return func() {}, nil })
+}
+
+// spawn runs prepare on the thread that then starts cmd, and finish when cmd has exited.
+func spawn(cmd *exec.Cmd, prepare func() (finish func(), err error)) (<-chan struct{}, error) {
+	cmd.SysProcAttr = tied()
+	started, ended := make(chan error), make(chan struct{})
 	go func() {
+		// The kernel kills a tied process when the thread that started it exits. So no other
+		// goroutine may get this thread: it could lock the thread and exit with it.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
 		defer close(ended)
-		_ = cmd.Wait() // ProcessState has the result
+		finish, err := prepare()
+		if err == nil {
+			defer finish()
+			err = cmd.Start()
+		}
+		if started <- err; err == nil {
+			_ = cmd.Wait() // ProcessState has the result
+		}
 	}()
+	return ended, <-started
 }
 
 func (n *Node) args() []string {

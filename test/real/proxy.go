@@ -1,4 +1,4 @@
-package fault
+package real
 
 import (
 	"context"
@@ -11,29 +11,38 @@ import (
 	"time"
 )
 
-// A proxy forwards connections to the peer port of one node, with a delay or stalled. It
-// loses no bytes and keeps their order.
-type proxy struct {
-	listener  net.Listener
-	firstHold string
+// A Proxy forwards connections to the peer port of one node. It can delay, stall and reset them.
+// It keeps the order of the bytes.
+type Proxy struct {
+	listener net.Listener
+	target   string
 	// delay and jitter apply to every chunk, in both directions.
 	delay, jitter atomic.Int64
-	// stalled holds back everything after the next byte while it is true.
-	stalled atomic.Bool
+	stalled       atomic.Bool
+	// open contains both ends of every connection, as keys of the type *net.TCPConn.
+	open sync.Map
 
 	ctx  context.Context
 	stop context.CancelFunc
 	all  sync.WaitGroup
 }
 
-// newProxy listens at address until the test ends.
-func newProxy(tb testing.TB, address, firstHold string) *proxy {
+// AddProxy lets the other nodes reach n through a proxy, which listens at address until the test
+// ends. No node of the cluster may have run yet.
+func (n *Node) AddProxy(address string) *Proxy {
+	n.tb.Helper()
+	n.PeerListen, n.PeerAddr = n.PeerAddr, address
+	return NewProxy(n.tb, address, n.PeerListen)
+}
+
+// NewProxy forwards connections from address to target until the test ends.
+func NewProxy(tb testing.TB, address, target string) *Proxy {
 	tb.Helper()
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	p := &proxy{listener: listener, firstHold: firstHold}
+	p := &Proxy{listener: listener, target: target}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.all.Go(p.accept)
 	tb.Cleanup(func() {
@@ -44,12 +53,29 @@ func newProxy(tb testing.TB, address, firstHold string) *proxy {
 	return p
 }
 
-func (p *proxy) slow(delay, jitter time.Duration) {
+// Delay holds back all bytes for delay, plus or minus jitter, in each direction. A new connection
+// waits one more round trip, as for the handshake of TCP.
+func (p *Proxy) Delay(delay, jitter time.Duration) {
 	p.delay.Store(int64(delay))
 	p.jitter.Store(int64(jitter))
 }
 
-func (p *proxy) accept() {
+// Stall holds back everything after the next byte of each connection, until Stall(false).
+func (p *Proxy) Stall(stalled bool) { p.stalled.Store(stalled) }
+
+// Reset resets all connections and returns their number. The proxy still accepts new ones.
+func (p *Proxy) Reset() int {
+	ends := 0
+	for end := range p.open.Range {
+		conn := end.(*net.TCPConn)
+		_ = conn.SetLinger(0) // it may be closed already
+		_ = conn.Close()
+		ends++
+	}
+	return (ends + 1) / 2
+}
+
+func (p *Proxy) accept() {
 	for {
 		near, err := p.listener.Accept()
 		if err != nil {
@@ -59,9 +85,10 @@ func (p *proxy) accept() {
 	}
 }
 
-func (p *proxy) serve(near net.Conn) {
+func (p *Proxy) serve(near net.Conn) {
 	defer near.Close()
-	far, err := (&net.Dialer{Timeout: time.Second}).DialContext(p.ctx, "tcp", p.firstHold)
+	Pause(p.ctx, 2*time.Duration(p.delay.Load()))
+	far, err := (&net.Dialer{Timeout: time.Second}).DialContext(p.ctx, "tcp", p.target)
 	if err != nil {
 		return
 	}
@@ -74,6 +101,8 @@ func (p *proxy) serve(near net.Conn) {
 	var both sync.WaitGroup
 	for _, way := range [][2]net.Conn{{near, far}, {far, near}} {
 		both.Go(func() {
+			p.open.Store(way[0], nil)
+			defer p.open.Delete(way[0])
 			p.carry(way[0], way[1])
 			_ = way[0].Close()
 			_ = way[1].Close()
@@ -89,7 +118,7 @@ type piece struct {
 }
 
 // carry forwards bytes in one direction.
-func (p *proxy) carry(from, to net.Conn) {
+func (p *Proxy) carry(from, to net.Conn) {
 	pieces := make(chan piece, 1024)
 	var reader sync.WaitGroup
 	reader.Go(func() {
@@ -125,23 +154,23 @@ func (p *proxy) carry(from, to net.Conn) {
 
 // deliver writes a piece when it is due. A stall lets one byte through, so that the receiver
 // waits in the middle of a frame.
-func (p *proxy) deliver(x piece, to io.Writer) error {
-	pause(p.ctx, time.Until(x.due))
+func (p *Proxy) deliver(x piece, to io.Writer) error {
+	Pause(p.ctx, time.Until(x.due))
 	if p.stalled.Load() {
 		if _, err := to.Write(x.bytes[:1]); err != nil {
 			return err
 		}
 		x.bytes = x.bytes[1:]
 		for p.stalled.Load() && p.ctx.Err() == nil {
-			pause(p.ctx, 5*time.Millisecond)
+			Pause(p.ctx, 5*time.Millisecond)
 		}
 	}
 	_, err := to.Write(x.bytes)
 	return err
 }
 
-// pause returns after d, or when ctx is done.
-func pause(ctx context.Context, d time.Duration) {
+// Pause returns after d, or when ctx is done.
+func Pause(ctx context.Context, d time.Duration) {
 	if d <= 0 {
 		return
 	}
