@@ -6,6 +6,7 @@ FUZZTIME    ?= 30s
 SOAK        ?= 1h
 ATTACK      ?= all
 LOAD        ?= 200000
+ROW         ?=
 VERSION     = $(shell awk '/^.. [0-9]/ { print $$2; exit }' CHANGELOG.md)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -15,11 +16,11 @@ PEERSFLAGS  ?=
 
 # These packages start real processes. They run one after the other, and without the
 # test cache, which does not know the programs that they build. The tests of test/e2e mostly
-# wait, so four of them run at a time.
-PROCESSES = ./test/e2e ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
+# wait, so four of them run at a time, and eight of test/slow.
+PROCESSES = ./test/e2e ./test/slow ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
 
 .DEFAULT_GOAL := help
-.PHONY: help build man cluster demo test race load attack operations recipes clients install version dist image packages docs members browser browser-deps lockctl-deps metrics-deps http-deps fault fault-deps margin disk disk-deps soak mutants lint fuzz \
+.PHONY: help build man cluster demo test race load attack operations recipes clients install version dist image packages docs members browser browser-deps lockctl-deps metrics-deps http-deps fault fault-deps slow margin disk disk-deps soak mutants lint fuzz \
 	bench bench-test bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
 
 help: ## list the targets
@@ -76,7 +77,8 @@ test: ## run the tests of the product, the long ones in a short form
 	@$(MAKE) -s disk-deps || echo 'The tests that need a failing disk will be skipped.'
 	$(GO) test $(TESTFLAGS) $$($(GO) list ./... | grep -v -x -F $(patsubst ./%,-e $(shell $(GO) list -m)/%,$(PROCESSES)))
 	$(GO) test -parallel 4 -count=1 $(TESTFLAGS) ./test/e2e
-	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(filter-out ./test/e2e ./test/load,$(PROCESSES))
+	$(GO) test -parallel 8 -count=1 $(TESTFLAGS) ./test/slow
+	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(filter-out ./test/e2e ./test/slow ./test/load,$(PROCESSES))
 
 race: ## run the tests with the race detector (30 minutes)
 	@$(MAKE) test TESTFLAGS='-race -timeout 40m'
@@ -135,7 +137,11 @@ fault: fault-deps ## run every fault scenario in full length (root, 12 minutes)
 	LOCKD_FAULT=all $(GO) test -count=1 -v -timeout 40m ./test/fault
 
 fault-deps: ## install the tools for the fault tests (Debian, root)
-	@scripts/install-tools.sh ip=iproute2 iptables=iptables
+	@scripts/install-tools.sh ip=iproute2 iptables=iptables mkfs.ext4=e2fsprogs fsfreeze=util-linux mount=mount
+
+slow: ## print what slow disks, stalls, pauses and long links cost, beside etcd (root, 20 minutes; ROW=fsync-2s: one row)
+	@$(MAKE) -s fault-deps || echo 'The rows that freeze a disk will be skipped.'
+	LOCKD_SLOW=all $(GO) test -count=1 -v -timeout 1h -run 'TestRows/$(ROW)' ./test/slow
 
 margin: ## measure how early lockctl run stops its command when a lock is lost (80 s)
 	LOCKD_MARGIN=100 $(GO) test -count=1 -v -timeout 10m -run TestWhatALostLock ./test/lockctl
