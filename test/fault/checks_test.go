@@ -55,7 +55,7 @@ func (r *trial) checkAll(healed time.Time) {
 // the last fault was healed.
 func (r *trial) awaitFirstGrant(healed time.Time) time.Duration {
 	r.Helper()
-	limit := (2*electionTime)*time.Duration(r.multiplier) + graceTime
+	const limit = firstGrantTime
 	c := newCaller()
 	defer c.http.CloseIdleConnections()
 	granted := make(chan time.Duration, len(r.cluster.Nodes))
@@ -87,7 +87,7 @@ func (r *trial) awaitFirstGrant(healed time.Time) time.Duration {
 		r.Errorf("only %d of %d nodes serve %v after all was healed", count, len(r.cluster.Nodes), limit+drainTime)
 	}
 	if first > limit {
-		r.Errorf("the first grant came %v after all was healed, later than two elections and a second (%v)", first, limit)
+		r.Errorf("the first grant came %v after all was healed, later than %v", first, limit)
 	}
 	return first
 }

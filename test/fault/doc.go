@@ -2,7 +2,8 @@
 // it, and checks that every answer keeps the promises.
 //
 // Each node runs in its own network namespace, so that the tests can cut links in either
-// direction. A proxy delays and stalls the links between nodes. Clients use all nodes, some
+// direction. A proxy delays and stalls the links between nodes. Disks become slow or stand still,
+// and nodes pause, also together with other faults. Clients use all nodes, some
 // with the HTTP API and some with the Go SDK. At the end of a scenario all faults are
 // healed. Then a grant must come soon, abandoned holds must expire, all nodes must have the
 // same table, and the recorded history must pass all checks of lockd/test/history.

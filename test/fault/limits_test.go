@@ -41,16 +41,19 @@ const (
 
 // The scenarios and their checks.
 const (
-	faultEvery = 3 * time.Second
-	// electionTimeout is the nodes' default.
-	electionTimeout = 200 * time.Millisecond
-	// electionTime is the longest time of an undisturbed election: a follower notices
-	// within two timeouts, and is elected within two more.
-	electionTime = 4 * electionTimeout
-	graceTime    = time.Second
-	drainTime    = 10 * time.Second
-	endingTries  = 3
-	linearizeFor = 30 * time.Second
+	// electionTimeout is the silence after which the nodes elect another leader.
+	electionTimeout = 1250 * time.Millisecond
+	// A fault lasts for faultLasts at least, so that the others elect a leader and use it.
+	faultLasts    = 2 * electionTimeout
+	betweenFaults = 1500 * time.Millisecond
+	// fullCount is the number of faults of a scenario in "make fault".
+	fullCount = 10
+	// firstGrantTime is how soon a grant must come after the last fault was healed.
+	firstGrantTime = 2600 * time.Millisecond
+	graceTime      = time.Second
+	drainTime      = 10 * time.Second
+	endingTries    = 3
+	linearizeFor   = 30 * time.Second
 	// lagTime is how long the nodes may take to truncate the log beyond what a follower has.
 	// That needs droppedAfter entries: those in the leader's cache, and those between two
 	// snapshots.

@@ -1,11 +1,16 @@
 package fault
 
 import (
+	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"lockd/test/real"
 )
@@ -13,6 +18,7 @@ import (
 const (
 	clientPort = 7410
 	peerPort   = 7411
+	proxyPort  = 7412
 )
 
 // A network has a network namespace for each node. A bridge connects them with each other
@@ -63,6 +69,31 @@ func (n *network) cluster(args ...string) *real.Cluster {
 		node.PeerAddr = n.peerAddr(i)
 	}
 	return c
+}
+
+// listen opens a port in the namespace of a node, so that cuts apply to it as to the node's ports.
+func (n *network) listen(node, port int) net.Listener {
+	n.tb.Helper()
+	runtime.LockOSThread() // the thread is discarded if the test fails in between
+	home, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		n.tb.Fatal(err)
+	}
+	defer home.Close()
+	space, err := os.Open("/run/netns/" + n.space(node))
+	if err != nil {
+		n.tb.Fatal(err)
+	}
+	defer space.Close()
+	if err := unix.Setns(int(space.Fd()), unix.CLONE_NEWNET); err != nil {
+		n.tb.Fatal(err)
+	}
+	listener, err := net.Listen("tcp", fmt.Sprintf("%s:%d", n.address(node+1), port))
+	if err := errors.Join(err, unix.Setns(int(home.Fd()), unix.CLONE_NEWNET)); err != nil {
+		n.tb.Fatal(err)
+	}
+	runtime.UnlockOSThread()
+	return listener
 }
 
 // cut drops all packets from one node to another.

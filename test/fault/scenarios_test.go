@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"cmp"
 	"os"
 	"slices"
 	"syscall"
@@ -17,9 +18,12 @@ type scenario struct {
 	// short is the number of faults in an ordinary test run. It is 0 if the scenario is
 	// part of "make fault" only.
 	short int
-	// args are further flags of the nodes, and multiplier is their --timing-multiplier.
-	args       []string
-	multiplier int
+	// full is the number of faults in "make fault", if that is not fullCount.
+	full int
+	// args are further flags of the nodes.
+	args []string
+	// disks gives each node a disk that can be slowed down and frozen.
+	disks bool
 	// proxied puts a proxy before each node's peer port, outside starts clients in a
 	// separate process, and logPipes sends the logs to pipes that nothing reads.
 	proxied, outside, logPipes bool
@@ -29,21 +33,19 @@ type scenario struct {
 	after func(r *trial)
 }
 
-const fullLength = 30 * time.Second
-
 func TestFaults(t *testing.T) {
 	for _, s := range scenarios() {
 		t.Run(s.name, func(t *testing.T) {
-			length := fullLength
+			count := cmp.Or(s.full, fullCount)
 			if !fullRun() {
 				if s.short == 0 {
 					t.Skip("part of 'make fault'")
 				}
-				length = time.Duration(s.short)*faultEvery - faultEvery/2
+				count = s.short
 			}
 			r := newTrial(t, s)
 			r.begin(s)
-			r.checkAll(r.injectFaults(s, length))
+			r.checkAll(r.injectFaults(s, count))
 			if s.after != nil {
 				s.after(r)
 			}
@@ -64,7 +66,12 @@ func scenarios() []scenario {
 		{name: "a bridge", fault: bridge},
 		{name: "flapping", fault: flap},
 		{name: "a fifth is lost", fault: lose},
-		{name: "delays and stalls", proxied: true, multiplier: 5, fault: delay},
+		{name: "delays and stalls", proxied: true, fault: delay},
+		{name: "long links", proxied: true, fault: longLinks},
+		{name: "slow disks", disks: true, fault: slowDisks},
+		{name: "stalled disks", disks: true, fault: stallDisks},
+		{name: "pauses", fault: pauseNodes},
+		{name: "two at once", short: 4, full: 2 * len(pairs), disks: true, proxied: true, fault: twoFaults},
 		{name: "a snapshot is installed", short: 2, fault: cutFollower, after: checkSnapshotInstalled,
 			args: []string{"--snapshot-entries=200", "--trailing-logs=32", "--snapshot-interval=200ms"}},
 		{name: "rolling restart", fault: restart},
@@ -116,9 +123,9 @@ func replaceMachine(r *trial, n int) func() {
 	}
 }
 
-// stopLeader stops the leader for half, twice and ten times the election timeout.
+// stopLeader stops the leader for half, twice and four times the election timeout.
 func stopLeader(r *trial, n int) func() {
-	times := []time.Duration{electionTimeout / 2, 2 * electionTimeout, 10 * electionTimeout}
+	times := []time.Duration{electionTimeout / 2, 2 * electionTimeout, 4 * electionTimeout}
 	leader := r.cluster.Leader()
 	leader.Signal(syscall.SIGSTOP)
 	real.Pause(r.Context(), times[n%len(times)])
@@ -127,7 +134,7 @@ func stopLeader(r *trial, n int) func() {
 }
 
 func stopClient(r *trial, _ int) func() {
-	real.Pause(r.Context(), faultEvery/3)
+	real.Pause(r.Context(), sessionTTL/3)
 	r.outside.signal(syscall.SIGSTOP)
 	real.Pause(r.Context(), sessionTTL+sessionTTL/2)
 	r.outside.signal(syscall.SIGCONT)
@@ -167,7 +174,7 @@ func bridge(r *trial, n int) func() {
 }
 
 func flap(r *trial, n int) func() {
-	const flaps = 4
+	const flaps = 3
 	leader := r.indexOf(r.cluster.Leader())
 	for range flaps {
 		r.network.isolate(leader)

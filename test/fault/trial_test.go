@@ -26,8 +26,8 @@ type trial struct {
 	cluster  *real.Cluster
 	proxies  []*real.Proxy
 	recorder *history.Recorder
-	// multiplier is the nodes' --timing-multiplier.
-	multiplier int
+	// volumes has the file system of each node, if the scenario needs disks.
+	volumes []*real.Volume
 	// outside is a separate process with clients, if the scenario has one.
 	outside *process
 	// pipes has the reading ends if the nodes write their logs to pipes.
@@ -61,11 +61,14 @@ func (r *trial) indexOf(node *real.Node) int {
 // newTrial starts the cluster of a scenario.
 func newTrial(t *testing.T, s scenario) *trial {
 	needNamespaces(t)
-	r := &trial{T: t, network: newNetwork(t, 3), recorder: new(history.Recorder), multiplier: max(s.multiplier, 1)}
-	r.cluster = r.network.cluster(append(s.args, fmt.Sprintf("--timing-multiplier=%d", r.multiplier))...)
-	if s.proxied {
-		for i, n := range r.cluster.Nodes {
-			r.proxies = append(r.proxies, n.AddProxy(r.network.hub(peerPort+1+i)))
+	r := &trial{T: t, network: newNetwork(t, 3), recorder: new(history.Recorder)}
+	r.cluster = r.network.cluster(s.args...)
+	for i, n := range r.cluster.Nodes {
+		if s.proxied {
+			r.proxies = append(r.proxies, n.AddProxy(r.network.listen(i, proxyPort)))
+		}
+		if s.disks {
+			n.Fsync, r.volumes = real.NewFsync(t), append(r.volumes, n.AddVolume("fault"))
 		}
 	}
 	if s.logPipes {
@@ -148,22 +151,17 @@ func (r *trial) holdForever(ctx context.Context) {
 	}
 }
 
-// injectFaults injects the scenario's faults for that long. It heals each one before the
-// next, and returns when the last one was healed.
-func (r *trial) injectFaults(s scenario, length time.Duration) (healed time.Time) {
-	ctx := context.Background()
-	real.Pause(ctx, faultEvery/2)
-	for end := time.Now().Add(length); time.Now().Before(end); r.faults++ {
-		next := time.Now().Add(faultEvery)
+// injectFaults injects count faults of the scenario. It heals each one before the next, and returns
+// when the last one was healed.
+func (r *trial) injectFaults(s scenario, count int) (healed time.Time) {
+	for ; r.faults < count; r.faults++ {
+		real.Pause(r.Context(), betweenFaults)
+		began := time.Now()
 		heal := s.fault(r, r.faults)
-		real.Pause(ctx, faultEvery/2)
+		real.Pause(r.Context(), faultLasts-time.Since(began))
 		heal()
-		healed = time.Now()
-		if time.Until(end) > faultEvery {
-			real.Pause(ctx, time.Until(next))
-		}
 	}
-	return healed
+	return time.Now()
 }
 
 // A process runs clients of the cluster, from this test's binary.

@@ -11,8 +11,8 @@ import (
 const dataVariable = "LOCKD_TEST_DATA"
 
 // KeepDataInMemory has all clusters keep their files in /dev/shm, if that has room. It is for the
-// TestMain of tests that expect each request to succeed at once: on a shared disk, one slow fsync
-// costs the leader its lease.
+// TestMain of tests that expect each request to succeed at once: on a shared disk, one fsync can
+// take seconds.
 func KeepDataInMemory() {
 	const dir, needed = "/dev/shm", 2 << 30
 	var space syscall.Statfs_t

@@ -7,7 +7,6 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 )
 
@@ -27,25 +26,14 @@ type Proxy struct {
 	all  sync.WaitGroup
 }
 
-// AddProxy lets the other nodes reach n through a proxy, which listens at address until the test
-// ends. No node of the cluster may have run yet.
-func (n *Node) AddProxy(address string) *Proxy {
-	n.tb.Helper()
-	n.PeerListen, n.PeerAddr = n.PeerAddr, address
-	return NewProxy(n.tb, address, n.PeerListen)
-}
-
-// NewProxy forwards connections from address to target until the test ends.
-func NewProxy(tb testing.TB, address, target string) *Proxy {
-	tb.Helper()
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	p := &Proxy{listener: listener, target: target}
+// AddProxy lets the other nodes reach n through a proxy, which serves listener until the test ends.
+// No node of the cluster may have run yet.
+func (n *Node) AddProxy(listener net.Listener) *Proxy {
+	n.PeerListen, n.PeerAddr = n.PeerAddr, listener.Addr().String()
+	p := &Proxy{listener: listener, target: n.PeerListen}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.all.Go(p.accept)
-	tb.Cleanup(func() {
+	n.tb.Cleanup(func() {
 		p.stop()
 		_ = listener.Close()
 		p.all.Wait()

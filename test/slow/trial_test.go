@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -65,7 +66,11 @@ func (r *trial) setUp() {
 			r.volumes[n] = n.AddVolume("fault")
 		}
 		if r.row.needs&proxies != 0 {
-			r.proxies = append(r.proxies, n.AddProxy(fmt.Sprint("127.0.0.1:", real.Ports(r.T, 1))))
+			listener, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				r.Fatal(err)
+			}
+			r.proxies = append(r.proxies, n.AddProxy(listener))
 		}
 	}
 	r.service.prepare(r)
