@@ -81,6 +81,16 @@ type upgraded struct {
 	bin real.Binaries
 }
 
+// newUpgraded returns an upgraded that has lockd installed, and no cluster yet.
+func newUpgraded(t *testing.T, lockd string) *upgraded {
+	if os.Getenv("LOCKD_BINARY") != "" {
+		t.Skip("the test replaces the program file, so it cannot use LOCKD_BINARY")
+	}
+	u := &upgraded{t: t, bin: real.Binaries(t.TempDir())}
+	u.install(lockd)
+	return u
+}
+
 func (u *upgraded) install(lockd string) {
 	_ = os.Remove(u.bin.Lockd()) // there is none at first
 	if err := os.Symlink(lockd, u.bin.Lockd()); err != nil {
@@ -172,8 +182,7 @@ func (u *upgraded) load() (stop func()) {
 func TestOperationsUpgradeGoBackAndFinishUnderLoad(t *testing.T) {
 	needOperations(t)
 	old, next := binaries.Lockd(), buildNextLevel(t)
-	u := &upgraded{t: t, bin: real.Binaries(t.TempDir())}
-	u.install(old)
+	u := newUpgraded(t, old)
 	// Each start reads a snapshot of the other build, and a node that was away is sent one.
 	u.Cluster = real.Start(t, u.bin, 3, "--timing-multiplier=3", "--snapshot-entries=50", "--trailing-logs=100", "--snapshot-interval=200ms", "--proxy=10.9.9.1", "--proxy=10.9.9.2")
 	n1, file := u.Nodes[0], filepath.Join(t.TempDir(), "backup")
