@@ -173,7 +173,7 @@ func (u *upgraded) load() (stop func()) {
 		defer cancel()
 		stopped.Store(true)
 		all.Wait()
-		if err := cmp.Or(kept.Context().Err(), sdk.Close(ctx)); err != nil || token.Load() < 100 {
+		if err := cmp.Or(kept.Context().Err(), kept.Release(ctx), sdk.Close(ctx)); err != nil || token.Load() < 100 {
 			u.t.Errorf("after token %d: %v", token.Load(), err)
 		}
 	})
