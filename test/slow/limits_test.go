@@ -12,9 +12,12 @@ const (
 	retryPause = 10 * time.Millisecond
 	shortThink = 50 * time.Millisecond
 	// sessionTTL is the default of lockctl run.
-	sessionTTL       = 15 * time.Second
-	keepaliveEvery   = 250 * time.Millisecond
-	keepaliveTimeout = 5 * time.Second
+	sessionTTL     = 15 * time.Second
+	keepaliveEvery = 250 * time.Millisecond
+	// While disks are slow or stand still, no more than keepaliveGap passes between two keepalives.
+	keepaliveGap = 1500 * time.Millisecond
+	// statusTimeout is for questions to etcd about its leader.
+	statusTimeout = 3 * time.Second
 	// shownFailures is how many kinds of failures a row lists.
 	shownFailures = 5
 )

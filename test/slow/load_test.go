@@ -155,7 +155,7 @@ func (l *load) command(ctx context.Context, client int, request func(caller) err
 func (l *load) keepAlive(ctx context.Context, session string) {
 	renewed := time.Now()
 	for n := 0; ctx.Err() == nil; n++ {
-		err := l.send(n, keepaliveTimeout, func(c caller) error { return l.service.keepAlive(c, session) })
+		err := l.send(n, sessionTTL, func(c caller) error { return l.service.keepAlive(c, session) })
 		l.mu.Lock()
 		l.longestGap = max(l.longestGap, time.Since(renewed))
 		if err == nil {

@@ -14,6 +14,8 @@ type row struct {
 	elections int
 	// refusesCalls and refusesKeepalives allow the status 503.
 	refusesCalls, refusesKeepalives bool
+	// steadyKeepalives means that the fault must not even delay keepalives.
+	steadyKeepalives bool
 
 	// clients is the number of clients, if that is not defaultClients.
 	clients int
@@ -50,19 +52,26 @@ func rows() []row {
 			args:       []string{"--snapshot-entries=200", "--trailing-logs=32", "--snapshot-interval=200ms"},
 			notForEtcd: "it has no such commands"},
 		{name: "stall-long", what: "all disks stand still for " + byForm("60 s", "20 s"),
-			needs: volumes, fault: stallAll(longStall(), 0), elections: unlimited, refusesCalls: true},
+			needs: volumes, fault: stallAll(longStall(), 0), elections: unlimited, refusesCalls: true,
+			steadyKeepalives: true},
 		{name: "stall-staggered", what: "the same, and the leader's disk stops 50 ms before the others",
-			needs: volumes, fault: stallAll(longStall(), 50*ms), elections: unlimited, refusesCalls: true},
+			needs: volumes, fault: stallAll(longStall(), 50*ms), elections: unlimited, refusesCalls: true,
+			steadyKeepalives: true},
 		{name: "follower-returns", what: "a follower returns after 21 s, and the other one stops when it is ready",
 			fault: followerReturns},
 		{name: "stall-4s", what: "all disks stand still for 4 s",
-			needs: volumes, fault: stallAll(4*time.Second, 0), elections: unlimited, refusesCalls: true},
+			needs: volumes, fault: stallAll(4*time.Second, 0), elections: unlimited, refusesCalls: true,
+			steadyKeepalives: true},
 		{name: "stall-leader", what: "the leader's disk stands still",
 			needs: volumes, fault: stallLeader, elections: 1, refusesCalls: true, refusesKeepalives: true},
-		{name: "fsync-350ms", what: "each fsync takes 350 ms on all nodes", needs: fsyncs, fault: slowAll(350 * ms)},
-		{name: "fsync-1700ms", what: "1.7 s on all nodes", needs: fsyncs, fault: slowAll(1700 * ms)},
-		{name: "fsync-2s", what: "2 s on all nodes", needs: fsyncs, fault: slowAll(2000 * ms)},
-		{name: "fsync-follower", what: "700 ms on one follower", needs: fsyncs, fault: slowFollower},
+		{name: "fsync-350ms", what: "each fsync takes 350 ms on all nodes",
+			needs: fsyncs, steadyKeepalives: true, fault: slowAll(350 * ms)},
+		{name: "fsync-1700ms", what: "1.7 s on all nodes",
+			needs: fsyncs, steadyKeepalives: true, fault: slowAll(1700 * ms)},
+		{name: "fsync-2s", what: "2 s on all nodes",
+			needs: fsyncs, steadyKeepalives: true, fault: slowAll(2000 * ms)},
+		{name: "fsync-follower", what: "700 ms on one follower",
+			needs: fsyncs, steadyKeepalives: true, fault: slowFollower},
 		{name: "fsync-leader", what: "700 ms on the leader alone", needs: fsyncs, fault: slowLeader, elections: 1},
 		{name: "kill-slow", what: "each fsync takes 40 ms, and the leader is killed",
 			needs: fsyncs, fault: killSlowLeader, elections: unlimited},

@@ -188,7 +188,7 @@ type etcdStatus struct {
 }
 
 func (etcd) status(n *real.Node) (status etcdStatus) {
-	c := caller{http.DefaultClient, n, keepaliveTimeout}
+	c := caller{http.DefaultClient, n, statusTimeout}
 	_ = c.post("/v3/maintenance/status", object{}, &status) // the zero value stands for no answer
 	return status
 }

@@ -212,6 +212,8 @@ func (r *trial) check() {
 	r.expect(len(untrue) == 0, "%d answers are not true: %v", len(untrue), untrue)
 	r.expect(len(failed) == 0, "%d calls failed: %v", len(failed), failed)
 	r.expect(len(keepalivesFailed) == 0, "%d keepalives failed: %v", len(keepalivesFailed), keepalivesFailed)
+	r.expect(!r.row.steadyKeepalives || l.longestGap <= byForm(keepaliveGap, sessionTTL/3),
+		"no keepalive succeeded for %v", l.longestGap)
 	if l.sessionLost() {
 		r.note("the session is lost")
 	}
@@ -240,4 +242,3 @@ func (r *trial) checkHeldKeys() {
 		after, more = "&after="+page.Next, page.Next != ""
 	}
 }
-
