@@ -16,6 +16,7 @@ import (
 
 	"lockd/api"
 	"lockd/test/history"
+	"lockd/test/real"
 )
 
 // untilSIGTERM returns a context that ends with SIGTERM.
@@ -54,7 +55,7 @@ func (r *trial) checkAll(healed time.Time) {
 // the last fault was healed.
 func (r *trial) awaitFirstGrant(healed time.Time) time.Duration {
 	r.Helper()
-	limit := (2*electionTime)*time.Duration(r.multiplier) + graceTime
+	const limit = firstGrantTime
 	c := newCaller()
 	defer c.http.CloseIdleConnections()
 	granted := make(chan time.Duration, len(r.cluster.Nodes))
@@ -70,7 +71,7 @@ func (r *trial) awaitFirstGrant(healed time.Time) time.Duration {
 					granted <- time.Since(healed)
 					return
 				}
-				pause(ctx, 10*time.Millisecond)
+				real.Pause(ctx, 10*time.Millisecond)
 			}
 		})
 	}
@@ -86,7 +87,7 @@ func (r *trial) awaitFirstGrant(healed time.Time) time.Duration {
 		r.Errorf("only %d of %d nodes serve %v after all was healed", count, len(r.cluster.Nodes), limit+drainTime)
 	}
 	if first > limit {
-		r.Errorf("the first grant came %v after all was healed, later than two elections and a second (%v)", first, limit)
+		r.Errorf("the first grant came %v after all was healed, later than %v", first, limit)
 	}
 	return first
 }
@@ -101,7 +102,7 @@ func (r *trial) awaitAllFree() time.Duration {
 		if left = r.listHeld(); len(left) == 0 {
 			return time.Since(began)
 		}
-		pause(context.Background(), 50*time.Millisecond)
+		real.Pause(context.Background(), 50*time.Millisecond)
 	}
 	r.Errorf("%v after the clients stopped there is still: %s", drainTime, strings.Join(left, "; "))
 	return time.Since(began)

@@ -24,10 +24,10 @@ type trial struct {
 	*testing.T
 	network  *network
 	cluster  *real.Cluster
-	proxies  []*proxy
+	proxies  []*real.Proxy
 	recorder *history.Recorder
-	// multiplier is the nodes' --timing-multiplier.
-	multiplier int
+	// volumes has the file system of each node, if the scenario needs disks.
+	volumes []*real.Volume
 	// outside is a separate process with clients, if the scenario has one.
 	outside *process
 	// pipes has the reading ends if the nodes write their logs to pipes.
@@ -61,12 +61,14 @@ func (r *trial) indexOf(node *real.Node) int {
 // newTrial starts the cluster of a scenario.
 func newTrial(t *testing.T, s scenario) *trial {
 	needNamespaces(t)
-	r := &trial{T: t, network: newNetwork(t, 3), recorder: new(history.Recorder), multiplier: max(s.multiplier, 1)}
-	r.cluster = r.network.cluster(append(s.args, fmt.Sprintf("--timing-multiplier=%d", r.multiplier))...)
-	if s.proxied {
-		for i, n := range r.cluster.Nodes {
-			n.PeerListen, n.PeerAddr = n.PeerAddr, r.network.hub(peerPort+1+i)
-			r.proxies = append(r.proxies, newProxy(t, n.PeerAddr, n.PeerListen))
+	r := &trial{T: t, network: newNetwork(t, 3), recorder: new(history.Recorder)}
+	r.cluster = r.network.cluster(s.args...)
+	for i, n := range r.cluster.Nodes {
+		if s.proxied {
+			r.proxies = append(r.proxies, n.AddProxy(r.network.listen(i, proxyPort)))
+		}
+		if s.disks {
+			n.Fsync, r.volumes = real.NewFsync(t), append(r.volumes, n.AddVolume("fault"))
 		}
 	}
 	if s.logPipes {
@@ -145,33 +147,29 @@ func (r *trial) holdForever(ctx context.Context) {
 		op.Node, op.Index, op.Exact = a.node, a.index, true
 		addAnswer(&op, a, outcome)
 		w.finish(op, outcome)
-		pause(ctx, 200*time.Millisecond)
+		real.Pause(ctx, 200*time.Millisecond)
 	}
 }
 
-// injectFaults injects the scenario's faults for that long. It heals each one before the
-// next, and returns when the last one was healed.
-func (r *trial) injectFaults(s scenario, length time.Duration) (healed time.Time) {
-	ctx := context.Background()
-	pause(ctx, faultEvery/2)
-	for end := time.Now().Add(length); time.Now().Before(end); r.faults++ {
-		next := time.Now().Add(faultEvery)
+// injectFaults injects count faults of the scenario. It heals each one before the next, and returns
+// when the last one was healed.
+func (r *trial) injectFaults(s scenario, count int) (healed time.Time) {
+	for ; r.faults < count; r.faults++ {
+		real.Pause(r.Context(), betweenFaults)
+		began := time.Now()
 		heal := s.fault(r, r.faults)
-		pause(ctx, faultEvery/2)
+		real.Pause(r.Context(), faultLasts-time.Since(began))
 		heal()
-		healed = time.Now()
-		if time.Until(end) > faultEvery {
-			pause(ctx, time.Until(next))
-		}
 	}
-	return healed
+	return time.Now()
 }
 
 // A process runs clients of the cluster, from this test's binary.
 type process struct {
-	t    *testing.T
-	cmd  *exec.Cmd
-	file string
+	t      *testing.T
+	cmd    *exec.Cmd
+	file   string
+	exited <-chan struct{}
 }
 
 // The environment of such a process.
@@ -190,15 +188,12 @@ func startProcess(t *testing.T, role string, nodes []string, file string, more .
 	p.cmd.Env = append(append(os.Environ(), roleVariable+"="+role,
 		nodesVariable+"="+strings.Join(nodes, ","), fileVariable+"="+file), more...)
 	p.cmd.Stderr = os.Stderr
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := p.cmd.Start(); err != nil {
+	if p.exited, err = real.Spawn(p.cmd); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if p.cmd.ProcessState == nil {
-			_ = p.cmd.Process.Kill() // the test has failed before finish
-			_ = p.cmd.Wait()
-		}
+		_ = p.cmd.Process.Kill() // it has exited, unless the test failed before finish
+		<-p.exited
 	})
 	return p
 }
@@ -214,8 +209,8 @@ func (p *process) signal(s syscall.Signal) {
 func (p *process) finish() {
 	p.t.Helper()
 	p.signal(syscall.SIGTERM)
-	if err := p.cmd.Wait(); err != nil {
-		p.t.Fatal(err)
+	if <-p.exited; !p.cmd.ProcessState.Success() {
+		p.t.Fatal(p.cmd.ProcessState)
 	}
 }
 
