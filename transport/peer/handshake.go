@@ -212,6 +212,9 @@ func (p *Peer) dial(ctx context.Context, id, purpose string) (*memberConn, error
 		}
 	}
 	conn, _, err := p.dialAddress(ctx, address, id, h)
+	if err != nil && ctx.Err() != nil { // package net does not report the cause
+		return nil, context.Cause(ctx)
+	}
 	if err == nil && meeting != nil {
 		p.closeAfter(conn, meeting)
 	}
