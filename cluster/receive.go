@@ -103,7 +103,8 @@ func (t *transport) handle(ctx context.Context, rpc raft.RPC) {
 		defer cancel()
 	}
 	seen := t.seen.Load()
-	r := t.deliver(ctx, raft.RPC{Command: t.withKnownCandidate(t.withoutLostLeader(rpc.Command)), Reader: rpc.Reader})
+	message := withinMatch(t.withKnownCandidate(t.withoutLostLeader(rpc.Command)))
+	r := t.deliver(ctx, raft.RPC{Command: message, Reader: rpc.Reader})
 	if r.Error == nil {
 		t.noteResponse(rpc.Command, r.Response, seen)
 		saved := t.votes.Saved()
@@ -166,6 +167,19 @@ func (t *transport) ping(ctx context.Context) error {
 		return nil
 	}
 	return t.deliver(ctx, raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: t.header()}}).Error
+}
+
+// withinMatch limits the commit index of an AppendEntries to the entries that the message shows to be
+// the leader's. Raft would commit up to the end of this node's log, which may have entries of a former
+// leader. A message that is repeated after errBusy can have such a commit index.
+func withinMatch(message any) any {
+	r, ok := message.(*raft.AppendEntriesRequest)
+	if !ok || r.LeaderCommitIndex <= r.PrevLogEntry+uint64(len(r.Entries)) {
+		return message
+	}
+	limited := *r
+	limited.LeaderCommitIndex = r.PrevLogEntry + uint64(len(r.Entries))
+	return &limited
 }
 
 // withoutLostLeader makes raft consider a candidate although raft still counts on a leader that the

@@ -96,6 +96,7 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *
 	err := t.send(id, request, resp)
 	for isBusy(err) && t.pauseWhileLeading(id, args.Term, 0) {
 		// The follower takes a message for proof that its table was current when the message arrived.
+		// Only a follower that has withinMatch answers errBusy.
 		if commit := t.raft.CommitIndex(); t.votes.Term() == args.Term {
 			request.LeaderCommitIndex = commit
 		}
@@ -191,11 +192,20 @@ func (t *transport) pauseWhileLeading(id raft.ServerID, term uint64, pause time.
 func (t *transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
-	err := t.Transport.InstallSnapshot(id, addr, args, resp, data)
-	if err != nil {
-		t.awaitFollower(id, args.RPCHeader, args.Term)
+	var response raft.InstallSnapshotResponse
+	sent := make(chan error, 1)
+	// A follower may take minutes, and raft's shutdown waits for this call. The goroutine ends with the inner
+	// transport.
+	go func() { sent <- t.Transport.InstallSnapshot(id, addr, args, &response, data) }()
+	select {
+	case err := <-sent:
+		if *resp = response; err != nil {
+			t.awaitFollower(id, args.RPCHeader, args.Term)
+		}
+		return err
+	case <-t.running.Done():
+		return ErrShuttingDown
 	}
-	return err
 }
 
 // RequestVote implements raft.Transport. This node writes its own vote while the voter writes its.

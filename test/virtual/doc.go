@@ -2,8 +2,8 @@
 //
 // Three real raft nodes with the project's own cluster package and its HTTP
 // handlers run in a testing/synctest bubble, joined by a network and on disks
-// that the tests break: partitions of every shape, delay and loss, slow, hanging
-// and failing stores, crashes that forget what was not synced, restarts, leader
+// that the tests break: partitions of every shape, delay and loss, long links, pauses, slow, stalled, hanging
+// and failing stores, killed processes, crashes that forget what was not synced, restarts, leader
 // transfers and snapshots. Several clients use the HTTP API, and a checker compares
 // every answer with all answers before it.
 //

@@ -48,8 +48,17 @@ func faults() []fault {
 		{"rolling restart", 1, false, (*world).rollingRestart},
 		{"transfer", 2, false, func(w *world, a, b, _ string) { w.transfer(a, b); w.letItLast() }},
 		{"slow store", 2, false, func(w *world, a, _, _ string) { w.slow(a, 20*time.Millisecond, 300*time.Millisecond); w.letItLast() }},
+		{"slow stores", 3, false, (*world).slowAll},
+		{"stall", 2, false, (*world).stallAll},
+		{"stall of one", 2, false, func(w *world, a, _, _ string) { w.stall(a); w.letItLast(); w.letItLast() }},
+		{"pause", 2, false, func(w *world, a, _, _ string) { w.pauseOften(a) }},
+		{"pause of all", 1, false, func(w *world, a, b, c string) { w.pauseOften(a, b, c) }},
+		{"long links", 2, false, func(w *world, _, _, _ string) { w.lengthenLinks(); w.letItLast() }},
+		{"kill", 4, false, func(w *world, a, _, _ string) { w.kill(a); w.letItLast() }},
+		{"kill during a vote", 3, false, (*world).killDuringVote},
+		{"reset", 3, false, (*world).resetOften},
 		{"failing store", 2, false, (*world).failStore},
-		{"hanging store", 2, false, (*world).hangStore},
+		{"hanging store", 1, false, (*world).hangStore},
 		{"replace", 4, false, (*world).replace},
 		{"shrink and grow", 2, false, (*world).shrink},
 	}
@@ -96,7 +105,7 @@ func (w *world) isolateAndCrash(a, b, _ string) {
 // isolateBusy isolates a leader whose main loop is busy, so that it steps down late.
 // The others elect a new leader meanwhile.
 func (w *world) isolateBusy(a, b, c string) {
-	busy := w.timing.StuckWrite * 9 / 10
+	busy := time.Duration(w.scale) * busyLoop
 	w.blockRaft(a, busy)
 	w.shortPause()
 	w.isolate(a)
@@ -120,7 +129,7 @@ func (w *world) blockRaft(name string, long time.Duration) {
 // crashLagging crashes a leader during a write that one follower has received. The
 // leader restarts and elects the next one together with the other follower.
 func (w *world) crashLagging(a, b, c string) {
-	stall := w.timing.StuckWrite * 9 / 10
+	stall := time.Duration(w.scale) * busyLoop
 	w.isolate(c)
 	w.shortPause()
 	w.disks[a].slow(func() time.Duration { return stall })
@@ -187,6 +196,102 @@ func (w *world) slow(name string, least, most time.Duration) {
 	})
 }
 
+// slowAll gives each node an fsync of up to 2 s.
+func (w *world) slowAll(a, b, c string) {
+	for _, name := range []string{a, b, c} {
+		most := []time.Duration{50 * time.Millisecond, 500 * time.Millisecond, 2 * time.Second}[w.rng.IntN(3)]
+		w.slow(name, most/2, most)
+	}
+	w.letItLast()
+	w.letItLast()
+}
+
+// stall lets the node's disk stand still until it is mended.
+func (w *world) stall(name string) {
+	w.disks[name].slow(func() time.Duration { return time.Hour })
+}
+
+// stallAll lets all disks stand still, a few moments apart. A session that is kept alive must survive.
+func (w *world) stallAll(a, b, c string) {
+	w.awaitVoters()
+	w.sleep(2 * w.election()) // until the earlier faults have had their effects
+	l := w.openSession(a, time.Duration(w.scale)*3*time.Second)
+	for _, name := range []string{a, b, c} {
+		w.stall(name)
+		w.sleep(time.Duration(w.rng.IntN(100)) * time.Millisecond)
+	}
+	for end := time.Now().Add(time.Duration(w.rng.Int64N(int64(longestStall)))); l != nil && time.Now().Before(end); {
+		node := w.members[w.rng.IntN(3)]
+		k := w.send(node, http.MethodPost, "/v1/sessions/"+l.id+"/keepalive", nil, time.Second)
+		if w.checker.kept(l, k.sent, k.ok()); !k.ok() {
+			w.violated("a keepalive through %s fails while the disks stand still: %s", node, k.body)
+		}
+		if !w.sleep(time.Second) {
+			return
+		}
+	}
+}
+
+// openSession returns nil if the node opens none.
+func (w *world) openSession(node string, ttl time.Duration) *lease {
+	a := w.send(node, http.MethodPost, "/v1/sessions", api.SessionOpen{TTL: api.Duration(ttl)}, time.Second)
+	if !a.ok() {
+		return nil
+	}
+	var s api.SessionOpened
+	a.into(w, &s)
+	return w.checker.opened(s.ID, ttl, a.sent)
+}
+
+// pauseOften pauses the nodes a few times, for shorter and for longer than the others wait. A paused
+// node sends and receives nothing, and nothing is lost. Its timers run on.
+func (w *world) pauseOften(names ...string) {
+	for range 1 + w.rng.IntN(4) {
+		long := time.Duration(w.rng.Int64N(int64(2 * w.timing.Heartbeat)))
+		w.network.pause(long, names...)
+		w.sleep(long)
+		w.shortPause()
+	}
+}
+
+// lengthenLinks gives all links a round trip of about 300 ms.
+func (w *world) lengthenLinks() { w.network.worsen(0, 140*time.Millisecond, 160*time.Millisecond) }
+
+// killDuringVote kills a node while the others are slow, and then one of those while it may write its vote.
+func (w *world) killDuringVote(a, b, c string) {
+	w.slow(b, time.Millisecond, 400*time.Millisecond)
+	w.slow(c, time.Millisecond, 400*time.Millisecond)
+	w.kill(a)
+	w.shortPause()
+	w.kill(b)
+	w.start(a)
+	w.start(b)
+	w.letItLast()
+}
+
+// resetOften breaks the connections of a node again and again. Some look like the end of its process.
+func (w *world) resetOften(a, b, c string) {
+	for range 1 + w.rng.IntN(10) {
+		w.network.reset(a)
+		w.network.reportStop(w.id(a), []string{b, c}[:w.rng.IntN(3)]...)
+		w.shortPause()
+	}
+}
+
+// mixIn may add slow disks or long links to the next fault.
+func (w *world) mixIn() {
+	switch w.rng.IntN(12) {
+	case 0:
+		w.trace("with long links")
+		w.lengthenLinks()
+	case 1, 2:
+		w.trace("with slow disks")
+		for _, name := range w.members {
+			w.slow(name, time.Millisecond, []time.Duration{40 * time.Millisecond, 500 * time.Millisecond}[w.rng.IntN(2)])
+		}
+	}
+}
+
 func (w *world) failStore(a, _, _ string) {
 	w.disks[a].failNext()
 	w.endNode(a, "failed write")
@@ -236,6 +341,9 @@ func (w *world) injectFaults(length time.Duration) {
 		}
 		w.setHealthy(false)
 		w.trace("%s %v, leader %s", menu[i].name, order, w.leader())
+		if menu[i].name != "stall" { // which expects keepalives of a cluster that is otherwise well
+			w.mixIn()
+		}
 		menu[i].do(w, order[0], order[1], order[2])
 		w.counters.faults.Add(1)
 		if menu[i].partition {

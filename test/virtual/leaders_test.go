@@ -82,12 +82,9 @@ func TestDeposedLeaderThatIsBusyAcknowledgesNoKeepalive(t *testing.T) {
 
 // takeKeyInShortSession acquires the key in a session with a TTL of a second.
 func (w *world) takeKeyInShortSession(node, key string) *lease {
-	a := w.send(node, http.MethodPost, "/v1/sessions", api.SessionOpen{TTL: api.Duration(time.Second)}, time.Second)
-	var s api.SessionOpened
-	a.into(w, &s)
-	l := w.checker.opened(s.ID, time.Second, a.sent)
+	l := w.openSession(node, time.Second)
 	from, run := w.checker.begin(), w.run("sleeper")
-	a = w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: run, Session: s.ID}, time.Second)
+	a := w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: run, Session: l.id}, time.Second)
 	var g api.KeyAcquired
 	a.into(w, &g)
 	w.checker.granted(from, a.index, &hold{name: name{key, 1}, run: run, token: g.Token, lease: l})
@@ -115,14 +112,14 @@ func TestAnswersOfBeforeTheElectionConfirmNoRead(t *testing.T) {
 func (w *world) readBehindTheElection() int {
 	old := w.leader()
 	others, key := w.followers(old), w.run("k")
-	w.network.delay(others[0], old, 850*time.Millisecond)
-	w.network.delay(others[1], old, 920*time.Millisecond)
-	w.blockRaft(old, 900*time.Millisecond)
+	w.network.delay(others[0], old, 1700*time.Millisecond)
+	w.network.delay(others[1], old, 1850*time.Millisecond)
+	w.blockRaft(old, 1800*time.Millisecond)
 	began := time.Now()
-	w.sleep(60 * time.Millisecond)
+	w.sleep(260 * time.Millisecond)
 	w.isolate(old)
-	for time.Since(began) < 840*time.Millisecond {
-		if w.takeKey(others[0], key, 850*time.Millisecond-time.Since(began)) {
+	for time.Since(began) < 1690*time.Millisecond {
+		if w.takeKey(others[0], key, 1700*time.Millisecond-time.Since(began)) {
 			w.sleep(time.Millisecond)
 			w.readKey(old, key, time.Second)
 			return 1
@@ -173,8 +170,8 @@ func TestForwardedReleaseWhoseAnswerIsLostIsNotSentAgain(t *testing.T) {
 			w.network.heal()
 		})
 		give := api.KeyRelease{Key: take.Key, RunID: take.RunID}
-		if a := w.send(follower, http.MethodPost, "/v1/keys/release", give, requestLimit); a.code != api.CodeOutcomeUnknown || a.status == 0 {
-			t.Errorf("answer %d %s, want %s", a.status, a.code, api.CodeOutcomeUnknown)
+		if a := w.send(follower, http.MethodPost, "/v1/keys/release", give, requestLimit); !a.ok() {
+			t.Errorf("answer %d %s, want that of the first copy", a.status, a.code)
 		}
 	})
 }

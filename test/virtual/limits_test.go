@@ -6,12 +6,21 @@ const (
 	// usualLeast and usualMost bound the delay of a message.
 	usualLeast, usualMost = 100 * time.Microsecond, 2 * time.Millisecond
 	// rpcLimit bounds one message of raft with its answer, and dialLimit the opening of
-	// a connection. Nodes notice after silenceNoticed that a connection is cut.
-	rpcLimit       = time.Second
+	// a connection. Nodes notice after silenceNoticed that a connection is cut. A snapshot
+	// that has arrived has snapshotLimit.
+	rpcLimit       = 2 * time.Second
+	snapshotLimit  = time.Minute
 	dialLimit      = 500 * time.Millisecond
 	silenceNoticed = time.Second
 	// retransmit is the delay that a lost packet causes.
 	retransmit = 200 * time.Millisecond
+
+	// longestStall bounds the time for which disks stand still. A node exits after stuckWrite, which
+	// is shorter than by default, to leave time for other faults.
+	longestStall = 40 * time.Second
+	stuckWrite   = 50 * time.Second
+	// busyLoop is how long a fault keeps raft's main loop busy: longer than an election takes.
+	busyLoop = 2700 * time.Millisecond
 
 	// Snapshots are frequent and the log behind them is short, so that a node that was
 	// away needs a snapshot. The log must be longer than one message of raft (64
@@ -59,4 +68,4 @@ const (
 )
 
 // scales are the timing multipliers of the runs, in turn.
-var scales = []int{1, 4, 4, 4}
+var scales = []int{1, 2, 2, 2}

@@ -201,6 +201,7 @@ func (p *pipe) push(deliver func()) {
 	if lost {
 		delay += w.scale * retransmit
 	}
+	delay += w.pauseLeft(p.from, p.to)
 	p.mu.Lock()
 	p.queue = append(p.queue, frame{time.Now().Add(delay), healed, deliver})
 	p.mu.Unlock()

@@ -28,6 +28,8 @@ type network struct {
 	// late is an extra delay of raft's answers from one node to another.
 	late  map[[2]string]time.Duration
 	conns map[[2]string]*conn
+	// paused has, by node, until when its messages wait.
+	paused map[string]time.Time
 	// healed is closed at the next repair.
 	healed chan struct{}
 }
@@ -40,12 +42,10 @@ type port struct {
 	dead     chan struct{}
 	raft     *raftTransport
 	listener *listener
+	stopped  chan string
 	mu       sync.Mutex
 	handler  linkHandler
 	deadOnce sync.Once
-	// inbox has the latest messages of raft.
-	inbox    [8]any
-	received int
 }
 
 func newNetwork(seed uint64, scale int) *network {
@@ -54,6 +54,7 @@ func newNetwork(seed uint64, scale int) *network {
 		ports:  make(map[string]*port),
 		cuts:   make(map[[2]string]bool),
 		conns:  make(map[[2]string]*conn),
+		paused: make(map[string]time.Time),
 		scale:  time.Duration(scale),
 		healed: make(chan struct{}),
 	}
@@ -64,7 +65,7 @@ func newNetwork(seed uint64, scale int) *network {
 // connectNode returns the port of a new process.
 func (w *network) connectNode(id string) *port {
 	name := memberid.Name(id)
-	p := &port{network: w, name: name, id: id, dead: make(chan struct{}), listener: newListener()}
+	p := &port{network: w, name: name, id: id, dead: make(chan struct{}), listener: newListener(), stopped: make(chan string, 8)}
 	p.raft = newRaftTransport(p)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -118,6 +119,51 @@ func (w *network) member(id string) *port {
 		return p
 	}
 	return nil
+}
+
+// Stopped implements cluster.StopReporter.
+func (p *port) Stopped() <-chan string { return p.stopped }
+
+// reportStop tells the nodes that the port of the member id refuses connections.
+func (w *network) reportStop(id string, nodes ...string) {
+	for _, name := range nodes {
+		if p := w.port(name); p != nil {
+			delay, _ := w.nextDelay()
+			time.AfterFunc(3*delay, func() {
+				select {
+				case p.stopped <- id:
+				default:
+				}
+			})
+		}
+	}
+}
+
+// reset breaks the links of a node. New ones can be opened at once.
+func (w *network) reset(name string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, c := range w.conns {
+		if c.from.name == name || c.to.name == name {
+			c.die()
+		}
+	}
+}
+
+// pause holds the messages from and to the nodes for that long.
+func (w *network) pause(long time.Duration, names ...string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, name := range names {
+		w.paused[name] = time.Now().Add(long)
+	}
+}
+
+// pauseLeft returns for how long messages between two nodes are still held.
+func (w *network) pauseLeft(a, b string) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return max(0, time.Until(w.paused[a]), time.Until(w.paused[b]))
 }
 
 // cut cuts the direction from one node to another.

@@ -3,6 +3,7 @@ package virtual
 import (
 	"bytes"
 	"io"
+	"strings"
 	"time"
 
 	"lockd/internal/memberid"
@@ -20,10 +21,9 @@ func newRaftTransport(p *port) *raftTransport {
 	return &raftTransport{port: p, consumer: make(chan raft.RPC)}
 }
 
-func (t *raftTransport) Consumer() <-chan raft.RPC                 { return t.consumer }
-func (t *raftTransport) LocalAddr() raft.ServerAddress             { return raft.ServerAddress(t.port.id) }
-func (t *raftTransport) SetHeartbeatHandler(func(raft.RPC))        {}
-func (t *raftTransport) DecodePeer(addr []byte) raft.ServerAddress { return raft.ServerAddress(addr) }
+func (t *raftTransport) Consumer() <-chan raft.RPC          { return t.consumer }
+func (t *raftTransport) LocalAddr() raft.ServerAddress      { return raft.ServerAddress(t.port.id) }
+func (t *raftTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 func (t *raftTransport) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte {
 	return []byte(addr)
 }
@@ -66,11 +66,11 @@ func (t *raftTransport) InstallSnapshot(_ raft.ServerID, to raft.ServerAddress, 
 func call[R any](t *raftTransport, to raft.ServerAddress, command any, reader io.Reader, resp *R) error {
 	w := t.port.network
 	limit := w.scale * rpcLimit
-	over := make(chan struct{})
-	timer := time.AfterFunc(limit, func() { close(over) })
-	defer timer.Stop()
+	over, stop := closeAfter(limit)
+	defer stop()
 	answers := make(chan raft.RPCResponse, 1)
 	delay, lost := w.nextDelay()
+	delay += w.pauseLeft(t.port.name, memberid.Name(string(to)))
 	if delay < limit {
 		time.Sleep(delay)
 		if !lost && !t.hand(string(to), raft.RPC{Command: command, Reader: reader, RespChan: answers}, over) {
@@ -82,6 +82,15 @@ func call[R any](t *raftTransport, to raft.ServerAddress, command any, reader io
 		})
 	}
 	var answer raft.RPCResponse
+	if other := w.member(string(to)); reader != nil && other != nil && !lost && delay < limit {
+		answer = t.awaitInstall(other, answers)
+		if answer.Response == nil && answer.Error == nil {
+			return errSilence
+		}
+		answers <- answer
+		over, stop = closeAfter(limit)
+		defer stop()
+	}
 	select {
 	case answer = <-answers:
 	case <-over:
@@ -92,7 +101,7 @@ func call[R any](t *raftTransport, to raft.ServerAddress, command any, reader io
 	if delay, lost = w.nextDelay(); lost || w.isCut(memberid.Name(string(to)), t.port.name) {
 		delay = limit
 	}
-	delay += w.answerDelay(memberid.Name(string(to)), t.port.name)
+	delay += w.answerDelay(memberid.Name(string(to)), t.port.name) + w.pauseLeft(t.port.name, memberid.Name(string(to)))
 	select {
 	case <-over:
 		return errSilence
@@ -107,25 +116,49 @@ func call[R any](t *raftTransport, to raft.ServerAddress, command any, reader io
 	return nil
 }
 
-// block keeps raft's main loop busy: it sends a message of an old term and does not
-// take the answer.
+func closeAfter(d time.Duration) (over chan struct{}, stop func() bool) {
+	over = make(chan struct{})
+	return over, time.AfterFunc(d, func() { close(over) }).Stop
+}
+
+// awaitInstall waits for the answer to a snapshot while the receiver lives and is in reach. Otherwise
+// it returns no answer.
+func (t *raftTransport) awaitInstall(other *port, answers <-chan raft.RPCResponse) raft.RPCResponse {
+	w := t.port.network
+	for began := time.Now(); time.Since(began) < snapshotLimit; {
+		wasCut := w.isCut(t.port.name, other.name) || w.isCut(other.name, t.port.name)
+		select {
+		case answer := <-answers:
+			return answer
+		case <-time.After(w.scale * silenceNoticed):
+		}
+		if wasCut || other.isDead() || t.port.isDead() {
+			break
+		}
+	}
+	return raft.RPCResponse{}
+}
+
+// blockAddress begins an address that takes DecodePeer as long as the rest says.
+const blockAddress = "block for "
+
+func (t *raftTransport) DecodePeer(addr []byte) raft.ServerAddress {
+	if text, blocks := strings.CutPrefix(string(addr), blockAddress); blocks {
+		long, _ := time.ParseDuration(text)
+		select {
+		case <-time.After(long):
+		case <-t.port.dead:
+		}
+	}
+	return raft.ServerAddress(addr)
+}
+
+// block keeps raft's main loop busy, which decodes the address of a candidate even in an old term.
 func (t *raftTransport) block(long time.Duration) {
-	answer := make(chan raft.RPCResponse)
-	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.port.id)}
-	old := &raft.AppendEntriesRequest{RPCHeader: header}
-	over := time.After(long)
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.port.id), Addr: []byte(blockAddress + long.String())}
 	select {
-	case t.consumer <- raft.RPC{Command: old, RespChan: answer}:
+	case t.consumer <- raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: header}, RespChan: make(chan raft.RPCResponse, 1)}:
 	case <-t.port.dead:
-		return
-	}
-	select {
-	case <-over:
-	case <-t.port.dead:
-	}
-	select {
-	case <-answer:
-	case <-time.After(shutdownLimit):
 	}
 }
 
@@ -138,7 +171,6 @@ func (t *raftTransport) hand(to string, rpc raft.RPC, over <-chan struct{}) bool
 	if other == nil {
 		return false
 	}
-	other.recordReceived(rpc.Command)
 	select {
 	case other.raft.consumer <- rpc:
 	case <-over:
@@ -146,32 +178,4 @@ func (t *raftTransport) hand(to string, rpc raft.RPC, over <-chan struct{}) bool
 	case <-t.port.dead:
 	}
 	return true
-}
-
-// recordReceived records a message that the node is about to get.
-func (p *port) recordReceived(command any) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.inbox[p.received%len(p.inbox)] = command
-	p.received++
-}
-
-// invalidateInbox invalidates the messages that a dead node has not handled. Its store
-// hangs on every vote after a failed write, and then the bubble could never end. The write
-// races with the dead node's reads on purpose: that node can neither send nor store any more.
-//
-//go:norace
-func (p *port) invalidateInbox() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, command := range p.inbox {
-		switch c := command.(type) {
-		case *raft.AppendEntriesRequest:
-			c.Term = 0
-		case *raft.RequestVoteRequest:
-			c.Term = 0
-		case *raft.InstallSnapshotRequest:
-			c.Term = 0
-		}
-	}
 }

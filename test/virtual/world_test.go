@@ -89,6 +89,7 @@ func newWorld(t *testing.T, seed uint64, scale int, log io.Writer) *world {
 
 		replaced: make(map[string]int),
 	}
+	w.timing.StuckWrite = stuckWrite
 	w.checker = &checker{world: w, sessions: make(map[string]*lease)}
 	w.monitor = newMonitor(w)
 	w.http = &http.Client{Transport: &http.Transport{
@@ -111,7 +112,7 @@ func (w *world) startAll() {
 }
 
 // election is the longest time that an election without a split vote takes.
-func (w *world) election() time.Duration { return 2 * (w.timing.Heartbeat + w.timing.Election) }
+func (w *world) election() time.Duration { return w.timing.Heartbeat + w.timing.Election/2 }
 
 // start starts the node with the contents of its disk.
 func (w *world) start(name string) {
@@ -172,7 +173,6 @@ func (w *world) fatal(p *process, err error) {
 		w.violated("%s gave up without reason: %v", p.name, err)
 	}
 	p.port.disconnect()
-	p.port.invalidateInbox()
 	w.crashed.Go(func() {
 		if w.process(p.name) == p {
 			w.crash(p.name)
@@ -214,10 +214,15 @@ func (w *world) crash(name string) {
 		return
 	}
 	p.port.disconnect()
-	p.port.invalidateInbox()
 	w.disks[name].crash()
 	w.trace("crash %s", name)
 	w.crashed.Go(func() { w.finishCrashed(p) })
+}
+
+// kill is crash for a process whose machine goes on: the others find that its port refuses connections.
+func (w *world) kill(name string) {
+	w.crash(name)
+	w.network.reportStop(w.id(name), w.followers(name)...)
 }
 
 func (w *world) finishCrashed(p *process) {
