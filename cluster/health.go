@@ -121,7 +121,7 @@ func (n *Node) notReady() string {
 		return "it has no leader"
 	case last == nil || last.term != leader.term || time.Since(last.at) > overdue+max(disk.Waiting, diskwatch.MostSyncs*disk.Sync):
 		return "it does not get the leader's log yet"
-	case last.lacks > n.transport.mostEntries():
+	case last.lacks > 0:
 		return fmt.Sprintf("it lacks %d log entries", last.lacks)
 	}
 	return ""
@@ -131,8 +131,8 @@ func (n *Node) notReady() string {
 func (l *leaderState) follows(member raft.ServerID) bool {
 	n, known := l.node, l.progress.of(member)
 	now, timing := n.config.Clock(), &n.config.Timing
-	return known.matched > 0 && known.matched+n.transport.mostEntries() >= n.raft.CommitIndex() &&
-		now.Sub(known.heard) <= timing.Heartbeat && now.Sub(known.answered) <= timing.overdue()+diskwatch.MostSyncs*known.took
+	return l.hasCaughtUp(known) && now.Sub(known.heard) <= timing.Heartbeat &&
+		now.Sub(known.answered) <= timing.overdue()+diskwatch.MostSyncs*known.took
 }
 
 // diskTimes returns the time of an fsync, and how long an overdue write has been waiting.

@@ -144,7 +144,7 @@ func (n *Node) accepted(request *raft.AppendEntriesRequest, member raft.ServerID
 		return
 	}
 	l.readIndex.Accepted(member, sent)
-	l.progress.accepted(request, member, sent, n.config.Clock())
+	l.progress.accepted(request, n.transport.isFull(request), member, sent, n.config.Clock())
 }
 
 // run makes the leader ready and then runs its timers. Resuming the timers of a leader that

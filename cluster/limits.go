@@ -89,7 +89,7 @@ const (
 	// maxAppendEntries bounds the entries that raft puts into one message to a follower. The
 	// transport adds more, up to maxSentEntries and maxSentBytes.
 	maxAppendEntries = 64
-	maxSentEntries   = 2048
+	maxSentEntries   = 8192
 	maxSentBytes     = 4 << 20
 	// maxFences bounds the processes whose fences a leader remembers.
 	maxFences = 1024

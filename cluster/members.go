@@ -184,17 +184,19 @@ type progress struct {
 }
 
 type memberProgress struct {
-	// heard is when the latest message was sent that the member accepted, and followed
-	// when that message had a part of the log. Heartbeats have none.
-	heard, followed time.Time
-	// answered is when the answer to that part of the log came, and took how long the last entries took.
+	// heard is when the latest message was sent that the member accepted.
+	heard time.Time
+	// answered is when it last accepted a part of the log, which heartbeats do not have. took is how long
+	// the last entries took.
 	answered time.Time
 	took     time.Duration
 	// matched is the last entry that the member has in common with the leader.
 	matched uint64
+	// wasFull says that the message which ended there had no room for more.
+	wasFull bool
 }
 
-func (p *progress) accepted(request *raft.AppendEntriesRequest, member raft.ServerID, sent, now time.Time) {
+func (p *progress) accepted(request *raft.AppendEntriesRequest, isFull bool, member raft.ServerID, sent, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.members == nil {
@@ -204,8 +206,8 @@ func (p *progress) accepted(request *raft.AppendEntriesRequest, member raft.Serv
 	if sent.After(m.heard) {
 		m.heard = sent
 	}
-	if request.PrevLogEntry > 0 {
-		m.followed, m.answered, m.matched = sent, now, request.PrevLogEntry+uint64(len(request.Entries))
+	if !isHeartbeat(request) {
+		m.answered, m.matched, m.wasFull = now, request.PrevLogEntry+uint64(len(request.Entries)), isFull
 	}
 	if len(request.Entries) > 0 {
 		m.took = now.Sub(sent)
@@ -219,18 +221,26 @@ func (p *progress) of(member raft.ServerID) memberProgress {
 	return p.members[member]
 }
 
+// hasCaughtUp reports whether the rest of the log fits into one message to the member.
+func (l *leaderState) hasCaughtUp(m memberProgress) bool {
+	room := l.node.transport.mostEntries()
+	if m.wasFull {
+		room = maxAppendEntries
+	}
+	return m.matched > 0 && m.matched+room >= l.node.raft.CommitIndex()
+}
+
 // servers returns raft's latest configuration, as this leader sees the servers.
 func (l *leaderState) servers() []membership.Server {
 	n := l.node
-	now, committed := n.config.Clock(), n.raft.CommitIndex()
+	now := n.config.Clock()
 	var servers []membership.Server
 	for _, server := range n.servers() {
 		s := membership.Server{ID: string(server.ID), Voter: server.Suffrage == raft.Voter, Alive: true, CaughtUp: true}
 		if server.ID != n.id {
 			known := l.progress.of(server.ID)
 			s.Alive = now.Sub(known.heard) <= n.config.Timing.Lease
-			// The rest of the log fits into one message.
-			s.CaughtUp = s.Alive && known.matched > 0 && known.matched+l.node.transport.mostEntries() >= committed
+			s.CaughtUp = s.Alive && l.hasCaughtUp(known)
 		}
 		servers = append(servers, s)
 	}

@@ -12,7 +12,7 @@ import (
 type following struct {
 	term uint64
 	at   time.Time
-	// lacks counts the committed entries that came after it.
+	// lacks counts the committed entries that came after it, if they need more than one message.
 	lacks uint64
 }
 
@@ -130,7 +130,11 @@ func (t *transport) noteResponse(message, response any, seen uint64) {
 		}
 		t.seen.CompareAndSwap(seen, r.Term) // raft has ignored the later term, if there was one
 		if end := r.PrevLogEntry + uint64(len(r.Entries)); end > 0 {
-			t.following.Store(&following{term: r.Term, at: time.Now(), lacks: r.LeaderCommitIndex - min(r.LeaderCommitIndex, end)})
+			lacks := r.LeaderCommitIndex - min(r.LeaderCommitIndex, end)
+			if lacks <= t.mostEntries() && !t.isFull(r) {
+				lacks = 0
+			}
+			t.following.Store(&following{term: r.Term, at: time.Now(), lacks: lacks})
 		}
 	case *raft.RequestVoteRequest:
 		if response.(*raft.RequestVoteResponse).Granted {

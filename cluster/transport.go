@@ -141,10 +141,7 @@ func (t *transport) fill(args *raft.AppendEntriesRequest) *raft.AppendEntriesReq
 	if len(args.Entries) < maxAppendEntries {
 		return &request
 	}
-	entries, size := slices.Clone(args.Entries), 0
-	for _, entry := range entries {
-		size += len(entry.Data)
-	}
+	entries, size := slices.Clone(args.Entries), bytesOf(args.Entries)
 	for size < maxSentBytes && uint64(len(entries)) < t.mostEntries() {
 		next := new(raft.Log)
 		if t.entries.GetLog(args.PrevLogEntry+uint64(len(entries))+1, next) != nil {
@@ -156,6 +153,18 @@ func (t *transport) fill(args *raft.AppendEntriesRequest) *raft.AppendEntriesReq
 		request.Entries = entries
 	}
 	return &request
+}
+
+// isFull reports whether a message has as many entries as fit, so that more are probably waiting.
+func (t *transport) isFull(r *raft.AppendEntriesRequest) bool {
+	return uint64(len(r.Entries)) >= t.mostEntries() || bytesOf(r.Entries) >= maxSentBytes
+}
+
+func bytesOf(entries []*raft.Log) (size int) {
+	for _, entry := range entries {
+		size += len(entry.Data)
+	}
+	return size
 }
 
 // mostEntries returns how many entries one message may have.

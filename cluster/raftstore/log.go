@@ -171,10 +171,15 @@ func (l *checksumLog) StoreLogs(entries []*raft.Log) error {
 	if err != nil {
 		return err
 	}
-	if last := entries[len(entries)-1].Index; last >= l.state.read().LogEnd+endInterval {
-		return l.noteEnd(last)
+	if l.notesEnd(entries) {
+		return l.noteEnd(entries[len(entries)-1].Index)
 	}
 	return nil
+}
+
+// notesEnd reports whether an append of entries also changes the state.
+func (l *checksumLog) notesEnd(entries []*raft.Log) bool {
+	return len(entries) > 0 && entries[len(entries)-1].Index >= l.state.read().LogEnd+endInterval
 }
 
 // GetLog implements raft.LogStore. The error wraps ErrDamaged if the entry is not as

@@ -130,7 +130,11 @@ func (l *watchedLog) StoreLogs(entries []*raft.Log) error {
 	if l.dog.onAppend != nil {
 		defer func(began time.Time) { l.dog.onAppend(time.Since(began)) }(time.Now())
 	}
-	return l.dog.measured("appending to the log", 1, func() error { return l.LogStore.StoreLogs(entries) })
+	fsyncs := 1
+	if files, ok := l.LogStore.(*checksumLog); ok && files.notesEnd(entries) {
+		fsyncs += VoteSyncs
+	}
+	return l.dog.measured("appending to the log", fsyncs, func() error { return l.LogStore.StoreLogs(entries) })
 }
 
 func (l *watchedLog) DeleteRange(from, to uint64) error {

@@ -55,8 +55,8 @@ const (
 	// message of raft.
 	maxDescriptionBytes = 64 << 10
 	maxRPCBytes         = 8 << 20
-	// maxRPCValues limits the values in a message. It may have 2048 log entries of 13 values each.
-	maxRPCValues = 32 << 10
+	// maxRPCValues limits the values in a message. It may have 8192 log entries of 13 values each.
+	maxRPCValues = 128 << 10
 	// maxLargeRPCs limits the messages with more than largeRPCBytes or largeRPCValues that arrive at
 	// the same time. A node gets such messages from the leader only, one after the other.
 	maxLargeRPCs   = 8

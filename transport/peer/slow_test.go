@@ -223,11 +223,11 @@ func TestAppendEntriesSurvivesClosedIdleConnections(t *testing.T) {
 	}
 }
 
-func TestAMessageWith2048EntriesArrives(t *testing.T) {
+func TestAMessageWith8192EntriesArrives(t *testing.T) {
 	from, to := listen(t, nil), listen(t, nil)
 	answerRPCs(t, to, &raft.AppendEntriesResponse{Success: true})
 	request := new(raft.AppendEntriesRequest)
-	for i := range uint64(2048) {
+	for i := range uint64(8192) {
 		request.Entries = append(request.Entries, &raft.Log{Index: i, Data: make([]byte, 100), AppendedAt: time.Now()})
 	}
 	target := raft.ServerAddress(at(from, to.Addr()))
