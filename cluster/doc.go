@@ -17,6 +17,7 @@
 //
 // Start reading at Do in propose.go. A command goes through batcher.go, and from there
 // either into the log (leader.go) or to the leader (forward.go). The answer to a request
-// that has to wait comes through wait.go. members.go changes the members. DESIGN.md says
-// why the package is built this way.
+// that has to wait comes through wait.go. members.go changes the members. transport.go
+// and receive.go stand between raft and the network. DESIGN.md says why the package is built
+// this way.
 package cluster

@@ -56,7 +56,7 @@ const (
 	maxLatency = 8 * time.Millisecond
 	maxDelay   = 3 * time.Second
 
-	// The timing of a node equals cluster.DefaultTiming.
+	// The timers are those of cluster.DefaultTiming. Elections come sooner, so that a run has many.
 	maxStall        = 250 * time.Millisecond
 	tick            = 50 * time.Millisecond
 	electionTimeout = 200 * time.Millisecond
