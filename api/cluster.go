@@ -65,7 +65,21 @@ type Member struct {
 	LastContactMS *int64 `json:"last_contact_ms,omitzero"`
 	// Disk is absent if the member cannot find out.
 	Disk *Disk `json:"disk,omitzero"`
+	// FsyncMS is how long an fsync takes on the member. It is absent until the member has measured it.
+	FsyncMS float64 `json:"fsync_ms,omitzero"`
+	// StalledMS is how long an overdue write has been waiting for the member's disk. It is absent
+	// if there is none.
+	StalledMS int64 `json:"stalled_ms,omitzero"`
+	// RoundTripMS is the round trip between the node asked and the member. It is absent for that node.
+	RoundTripMS float64 `json:"round_trip_ms,omitzero"`
+	// NotReady says why the member cannot acknowledge the next log entry. It is absent if the member
+	// can. Version 0.1.0 reports none of these four fields.
+	NotReady string `json:"not_ready,omitzero"`
 }
+
+// IsReady reports whether the member has answered, and knows no reason why it could not acknowledge
+// the next log entry.
+func (m Member) IsReady() bool { return m.Healthy && m.NotReady == "" }
 
 // Disk describes the file system with a node's files.
 type Disk struct {

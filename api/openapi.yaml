@@ -988,6 +988,7 @@ paths:
       operationId: transferLeadership
       summary: Transfer leadership to another node
       description: >-
+        Only a voter that has caught up can become the leader; for another member the answer is 503.
         A new leader first serves for a second. Sessions, waits and lock delays go on from where they were.
         The answer is 503 if a member other than `to` wins the election. Without `to`, it is 503 if the former leader wins.
       requestBody:
@@ -1491,10 +1492,14 @@ paths:
       tags: [cluster]
       security: []
       operationId: live
-      summary: Report whether the process runs
+      summary: Report whether the node works or needs a restart
+      description: >-
+        The answer comes at once. It is 500 if the node has hung for about ten seconds, and not because of
+        its disk: only a restart helps then. A node without a leader answers 200, and so does a node whose
+        disk stands still. Use this path for a liveness probe.
       responses:
         "200":
-          description: It runs.
+          description: A restart would not help the node.
           headers: *headers
           content:
             application/json:
@@ -1506,10 +1511,18 @@ paths:
       tags: [cluster]
       security: []
       operationId: ready
-      summary: Report whether the node can serve, with a linearizable read
+      summary: Report whether the node can serve and acknowledge the next log entry
+      description: >-
+        The node makes a linearizable read. The answer is 503 if that fails, if the node is still catching
+        up, or if its disk stands still; `detail` says which. Wait for 200 before you stop another node.
+
+
+        While all disks stand still, all nodes answer 503, although keepalives and reads still work. A load
+        balancer must go on sending requests then, or holders lose their locks. If it cannot, have it check
+        `/leader`.
       responses:
         "200":
-          description: It can serve.
+          description: It can serve, and counts towards the majority that commits.
           headers: *headers
           content:
             application/json:
@@ -1524,6 +1537,7 @@ paths:
       security: []
       operationId: isLeader
       summary: Answer 200 on the leader only, for load balancers
+      description: The leader goes on answering 200 while all disks stand still.
       responses:
         "200":
           description: This node is the leader.
@@ -2470,6 +2484,24 @@ components:
           type: integer
           minimum: 0
         disk: {$ref: '#/components/schemas/Disk'}
+        fsync_ms:
+          description: How long an fsync takes on the member. Absent until the member has measured it
+          type: number
+          minimum: 0
+        stalled_ms:
+          description: How long an overdue write has been waiting for the member's disk. Absent if there is none
+          type: integer
+          minimum: 1
+        round_trip_ms:
+          description: The round trip between the node asked and the member. Absent for that node
+          type: number
+          minimum: 0
+        not_ready:
+          description: >-
+            Why the member cannot acknowledge the next log entry. Absent if it can. Version 0.1.0 reports
+            none of these four fields
+          type: string
+          minLength: 1
     MemberState:
       type: string
       description: |

@@ -181,6 +181,8 @@ func member(m *cluster.MemberStatus) api.Member {
 		ID: memberid.Display(m.ID), MemberID: m.ID, ClientURL: m.ClientURL,
 		Suffrage: m.Suffrage, State: api.MemberState(m.State), Healthy: m.Healthy, Table: string(m.Table), AppliedLag: m.AppliedLag,
 		Role: m.Role, Term: m.Term, Version: m.Version, MaxLevel: m.MaxLevel,
+		FsyncMS: float64(m.Sync.Microseconds()) / 1000, RoundTripMS: float64(m.RoundTrip.Microseconds()) / 1000,
+		StalledMS: m.Stalled.Milliseconds(), NotReady: m.NotReady,
 	}
 	if m.HasContact {
 		described.LastContactMS = new(m.LastContact.Milliseconds())

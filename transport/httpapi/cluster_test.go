@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -35,6 +36,76 @@ func TestTheStatusDescribesTheCluster(t *testing.T) {
 			MaxLevel: gate.MaxLevel,
 		}) {
 			t.Errorf("%+v", status.Members)
+		}
+	})
+}
+
+// ailingNode is a node whose health the test sets.
+type ailingNode struct {
+	*cluster.Node
+	hung, notReady error
+}
+
+var _, _ httpapi.HealthReporter = (*cluster.Node)(nil), (*ailingNode)(nil)
+
+func (n *ailingNode) Hung() error  { return n.hung }
+func (n *ailingNode) Ready() error { return n.notReady }
+
+func (n *ailingNode) Status(ctx context.Context) cluster.Status {
+	s := n.Node.Status(ctx)
+	m := &s.Members[0]
+	m.Sync, m.Stalled, m.RoundTrip = 350250*time.Microsecond, 12*time.Second, 80*time.Microsecond
+	if n.notReady != nil {
+		m.NotReady = n.notReady.Error()
+	}
+	return s
+}
+
+func withAilingNode(t *testing.T, test func(t *testing.T, h *harness, n *ailingNode)) {
+	n := new(ailingNode)
+	wrap := func(node *cluster.Node) httpapi.Node {
+		n.Node = node
+		return n
+	}
+	withWrappedNode(t, wrap, func(t *testing.T, h *harness) { test(t, h, n) })
+}
+
+func TestTheStatusHasTheFiguresOfDisksAndLinks(t *testing.T) {
+	withAilingNode(t, func(t *testing.T, h *harness, n *ailingNode) {
+		n.notReady = errors.New("it lacks 9000 log entries")
+		var status api.Status
+		h.get("/v1/status").is(200).read(&status)
+		m := status.Members[0]
+		if m.FsyncMS != 350.25 || m.StalledMS != 12_000 || m.RoundTripMS != 0.08 {
+			t.Errorf("the figures: %+v", m)
+		}
+		if m.NotReady != n.notReady.Error() || !m.Healthy || m.IsReady() {
+			t.Errorf("a member that answers and is not ready: %+v", m)
+		}
+	})
+}
+
+func TestANodeThatCannotAcknowledgeIsNotReadyButLivesAndKeepsSessions(t *testing.T) {
+	withAilingNode(t, func(t *testing.T, h *harness, n *ailingNode) {
+		session := h.open("1m")
+		n.notReady = errors.New("its disk has not finished a write for 12s")
+		if p := h.get("/readyz").problem(api.CodeNoLeader); !strings.Contains(p.Detail, n.notReady.Error()) {
+			t.Errorf("the reason is missing: %s", p.Detail)
+		}
+		h.get("/livez").is(200)
+		h.get("/leader").is(200)
+		h.post("/v1/sessions/"+session+"/keepalive", "").is(200)
+		n.notReady = nil
+		h.get("/readyz").is(200)
+	})
+}
+
+func TestANodeThatHangsAsksForARestart(t *testing.T) {
+	withAilingNode(t, func(t *testing.T, h *harness, n *ailingNode) {
+		h.get("/livez").is(200)
+		n.hung = errors.New("raft's main loop does not answer")
+		if p := h.get("/livez").problem(api.CodeInternal); !strings.Contains(p.Detail, "restart it: "+n.hung.Error()) {
+			t.Errorf("the remedy or the reason is missing: %s", p.Detail)
 		}
 	})
 }
