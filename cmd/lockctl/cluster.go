@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -52,8 +53,9 @@ func (a *app) statusCommand() *cli.Command {
 	return &cli.Command{
 		Name: "status", Usage: "show the cluster as one node sees it; exit code 69 without a quorum",
 		Description: `One line for each node: its role, its term, how many log entries it has yet to apply, how
-long ago it heard from its leader, and how full its disk is. On stderr lockctl says
-whether the cluster is well and what to do next. For monitoring there is "lockctl check".
+long ago it heard from its leader, how full its disk is, how long an fsync and a round trip
+take, and whether it can acknowledge the next log entry. On stderr lockctl says whether the
+cluster is well and what to do next. For monitoring there is "lockctl check".
 
   lockctl status
   lockctl status -o plain | awk -F'\t' '$2 == "down" {print $1}'
@@ -66,7 +68,7 @@ whether the cluster is well and what to do next. For monitoring there is "lockct
 			if err := a.print(s, statusTable(s)); err != nil {
 				return err
 			}
-			healthy, voters := countVoters(s)
+			healthy, voters := countVoters(s, api.Member.IsReady)
 			if !hasQuorum(s) {
 				return noLeader(s)
 			}
@@ -78,7 +80,8 @@ whether the cluster is well and what to do next. For monitoring there is "lockct
 			if len(problems) == 0 {
 				verdict = a.errScreen.paint(green, "ok") + ": "
 			}
-			a.say("%sleader %s in term %d; %d of %d voters are healthy", verdict, s.Leader.ID, s.Term, healthy, voters)
+			leader, term := leaderOf(s)
+			a.say("%sleader %s in term %d; %d of %d voters are healthy", verdict, leader, term, healthy, voters)
 			if voters == 1 && len(s.Members) == 2 {
 				a.say("no node may fail until a third one has joined")
 			}
@@ -87,34 +90,67 @@ whether the cluster is well and what to do next. For monitoring there is "lockct
 	}
 }
 
-// electionTime is how long an election may take until all nodes know the leader.
-const electionTime = 2 * time.Second
+const (
+	// An election may take electionTime and electionSyncs fsyncs, until all nodes know the leader. The
+	// candidate and then its voters store a vote, and the winner commits two entries.
+	electionTime  = 3 * time.Second
+	electionSyncs = 12
+	electionPoll  = 100 * time.Millisecond
+)
 
 // statusAfterElection gives an election time to end before it reports that there is
 // no leader.
 func statusAfterElection(ctx context.Context, cluster *client.Client) (*api.Status, error) {
-	for begin := time.Now(); ; {
-		s, err := cluster.Status(ctx)
-		if err != nil || hasQuorum(s) || time.Since(begin) > electionTime {
-			return s, err
-		}
+	begin := time.Now()
+	s, err := cluster.Status(ctx)
+	for err == nil && !hasQuorum(s) && time.Since(begin) <= longestElection(s) {
 		select {
-		case <-time.After(electionTime / 20):
+		case <-time.After(electionPoll):
 		case <-ctx.Done():
 			return s, nil
 		}
+		last := s
+		if s, err = cluster.Status(ctx); err != nil && ctx.Err() != nil {
+			return last, nil
+		}
 	}
+	return s, err
+}
+
+// longestElection returns how long an election may take with the disks of these members.
+func longestElection(s *api.Status) time.Duration {
+	slowest := 0.0
+	for _, m := range s.Members {
+		slowest = max(slowest, m.FsyncMS)
+	}
+	return electionTime + time.Duration(electionSyncs*slowest)*time.Millisecond
 }
 
 // hasQuorum reports whether there is a leader and a majority of the voters answers. An idle
 // leader notices only after a while that it has lost its followers.
 func hasQuorum(s *api.Status) bool {
-	healthy, voters := countVoters(s)
-	return s.Leader != nil && 2*healthy > voters
+	leader, _ := leaderOf(s)
+	return leader != "" && isMajority(s, answers)
+}
+
+// leaderOf returns "" if there is no leader. A node whose disk stands still cannot store a new term,
+// and so knows no leader, although the others have one. Their reports count then.
+func leaderOf(s *api.Status) (name string, term uint64) {
+	if s.Leader != nil {
+		return s.Leader.ID, s.Term
+	}
+	isStalled := slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.ID == s.Node && m.StalledMS > 0 })
+	for _, m := range s.Members {
+		follows := func(voter api.Member) bool { return voter.IsReady() && voter.Term == m.Term }
+		if isStalled && m.Role == "leader" && isMajority(s, follows) {
+			return m.ID, m.Term
+		}
+	}
+	return "", 0
 }
 
 func noLeader(s *api.Status) error {
-	healthy, voters := countVoters(s)
+	healthy, voters := countVoters(s, answers)
 	state := "knows no leader"
 	if s.Leader != nil {
 		state = "has no quorum"
@@ -126,6 +162,8 @@ func noLeader(s *api.Status) error {
 	for _, m := range s.Members {
 		if m.Suffrage == "voter" && !m.Healthy {
 			text += "; " + unansweredText(m)
+		} else if m.StalledMS > 0 {
+			text += "; " + stalledText(m)
 		}
 	}
 	return &exitError{exitNoQuorum, errors.New(text)}
@@ -139,16 +177,29 @@ func unansweredText(m api.Member) string {
 	return fmt.Sprintf("%s does not answer (%s)", m.ID, m.Trouble)
 }
 
-func countVoters(s *api.Status) (healthy, all int) {
+func stalledText(m api.Member) string {
+	return fmt.Sprintf("the disk of %s has stood still for %s", m.ID, span(m.StalledMS))
+}
+
+func answers(m api.Member) bool { return m.Healthy }
+
+// countVoters returns how many voters meet the condition, and how many there are.
+func countVoters(s *api.Status, condition func(api.Member) bool) (meet, all int) {
 	for _, m := range s.Members {
 		if m.Suffrage == "voter" {
 			all++
-			if m.Healthy {
-				healthy++
+			if condition(m) {
+				meet++
 			}
 		}
 	}
-	return healthy, all
+	return meet, all
+}
+
+// isMajority reports whether more than half of the voters meet the condition.
+func isMajority(s *api.Status, condition func(api.Member) bool) bool {
+	meet, all := countVoters(s, condition)
+	return 2*meet > all
 }
 
 // roleText says what a member does, as far as it is known.
@@ -208,56 +259,84 @@ func (t threshold) level(value int64) level {
 	return levelOK
 }
 
-// thresholds are in log entries, milliseconds, milliseconds, and percent that must be free.
 type thresholds struct {
-	lag, contact, read, disk threshold
+	// lag is in log entries, and disk in percent that must be free.
+	lag, disk threshold
+	// These are in milliseconds.
+	contact, read, fsync, roundTrip threshold
 	// backup is how old the last backup may be. Zero asks for none.
 	backup time.Duration
 }
 
 var defaultThresholds = thresholds{
-	lag: threshold{1000, 100_000}, contact: threshold{1000, 5000}, read: threshold{500, 3000}, disk: threshold{20, 10},
+	lag: threshold{1000, 100_000}, disk: threshold{20, 10}, read: threshold{500, 3000},
+	contact: threshold{1250, 5000}, // a follower waits 1.25 s for its leader
+	fsync:   threshold{100, 3000}, roundTrip: threshold{100, 1000},
+}
+
+// wholeMS rounds up, so that a measurement reaches a threshold as soon as it is above it.
+func wholeMS(ms float64) int64 { return int64(math.Ceil(ms)) }
+
+func thresholdFlags() []cli.Flag {
+	d := defaultThresholds
+	numbers := func(name string, t threshold, usage string) []cli.Flag {
+		return []cli.Flag{
+			&cli.Int64Flag{Name: name + "-warning", Value: t.warning, Usage: usage},
+			&cli.Int64Flag{Name: name + "-critical", Value: t.critical, Usage: usage},
+		}
+	}
+	durations := func(name string, t threshold, usage string) []cli.Flag {
+		return []cli.Flag{
+			&cli.DurationFlag{Name: name + "-warning", Value: time.Duration(t.warning) * time.Millisecond, Usage: usage},
+			&cli.DurationFlag{Name: name + "-critical", Value: time.Duration(t.critical) * time.Millisecond, Usage: usage},
+		}
+	}
+	return slices.Concat(
+		numbers("lag", d.lag, "`N` log entries not applied"),
+		durations("contact", d.contact, "a node heard nothing from the leader for `DURATION`"),
+		durations("read", d.read, "a read takes `DURATION`"),
+		numbers("disk", d.disk, "less than `PERCENT` of a node's disk is free"),
+		durations("fsync", d.fsync, "an fsync takes `DURATION`"),
+		durations("round-trip", d.roundTrip, "a round trip to another node takes `DURATION`"),
+	)
+}
+
+func readThresholds(c *cli.Context) thresholds {
+	numbers := func(name string) threshold { return threshold{c.Int64(name + "-warning"), c.Int64(name + "-critical")} }
+	durations := func(name string) threshold {
+		return threshold{c.Duration(name + "-warning").Milliseconds(), c.Duration(name + "-critical").Milliseconds()}
+	}
+	return thresholds{
+		lag: numbers("lag"), disk: numbers("disk"), contact: durations("contact"), read: durations("read"),
+		fsync: durations("fsync"), roundTrip: durations("round-trip"), backup: c.Duration("backup-age"),
+	}
 }
 
 func (a *app) checkCommand() *cli.Command {
-	d := defaultThresholds
-	duration := func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
 	return &cli.Command{
 		Name: "check", Usage: "say in one line whether the cluster is well, for monitoring",
 		Description: `The exit codes are those of Nagios plugins: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
 
-CRITICAL: no node answers, there is no leader, a read that needs a quorum fails, or the
-cluster is frozen.
-WARNING: a voter does not answer, an upgrade is not finished, or the last backup is too old.
+CRITICAL: no node answers, there is no leader, no majority can acknowledge the next log
+entry, a read that needs a quorum fails, or the cluster is frozen.
+WARNING: a node does not answer or cannot acknowledge the next log entry, for example because
+its disk stands still; an upgrade is not finished; or the last backup is too old.
 Either, by thresholds: how far a node lags behind, how long ago it heard from the leader,
-how much of its disk is free, and how long the read takes.
+how much of its disk is free, and how long an fsync, a round trip and the read take. A slow
+fsync is only a warning while a majority is faster than --fsync-critical.
 UNKNOWN: lockctl has no access, or wrong flags.
 
   lockctl check
   lockctl check --disk-warning 30 --disk-critical 15 --timeout 8s`,
-		Flags: []cli.Flag{
+		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "serving", Usage: "for a container's health check: exit with 0 if a read that needs a quorum succeeds, else with 1"},
 			&cli.DurationFlag{Name: "backup-age", DefaultText: "any", Usage: "the last backup is older than `DURATION`"},
-			&cli.Int64Flag{Name: "lag-warning", Value: d.lag.warning, Usage: "`N` log entries not applied"},
-			&cli.Int64Flag{Name: "lag-critical", Value: d.lag.critical, Usage: "`N` log entries not applied"},
-			&cli.DurationFlag{Name: "contact-warning", Value: duration(d.contact.warning), Usage: "a node heard nothing from the leader for `DURATION`"},
-			&cli.DurationFlag{Name: "contact-critical", Value: duration(d.contact.critical), Usage: "a node heard nothing from the leader for `DURATION`"},
-			&cli.DurationFlag{Name: "read-warning", Value: duration(d.read.warning), Usage: "a read takes `DURATION`"},
-			&cli.DurationFlag{Name: "read-critical", Value: duration(d.read.critical), Usage: "a read takes `DURATION`"},
-			&cli.Int64Flag{Name: "disk-warning", Value: d.disk.warning, Usage: "less than `PERCENT` of a node's disk is free"},
-			&cli.Int64Flag{Name: "disk-critical", Value: d.disk.critical, Usage: "less than `PERCENT` of a node's disk is free"},
-		},
+		}, thresholdFlags()...),
 		OnUsageError: func(_ *cli.Context, err error, _ bool) error {
 			return &exitError{int(levelUnknown), err}
 		},
 		Action: func(c *cli.Context) error {
-			limits := thresholds{
-				lag:     threshold{c.Int64("lag-warning"), c.Int64("lag-critical")},
-				contact: threshold{c.Duration("contact-warning").Milliseconds(), c.Duration("contact-critical").Milliseconds()},
-				read:    threshold{c.Duration("read-warning").Milliseconds(), c.Duration("read-critical").Milliseconds()},
-				disk:    threshold{c.Int64("disk-warning"), c.Int64("disk-critical")},
-				backup:  c.Duration("backup-age"),
-			}
+			limits := readThresholds(c)
 			h := &health{Problems: []string{}, DiskFree: 100}
 			err := a.request(0, 0, func(ctx context.Context, r *request) error { return h.measure(ctx, r.cluster, limits) })(c)
 			if err != nil {
@@ -290,12 +369,16 @@ type health struct {
 	Leader   string   `json:"leader,omitempty"`
 	Term     uint64   `json:"term,omitempty"`
 	Voters   int      `json:"voters"`
-	Healthy  int      `json:"healthy"`
-	// Lag and ContactMS are the largest of all nodes, DiskFree is the smallest.
-	Lag       int64  `json:"lag"`
-	ContactMS int64  `json:"contact_ms"`
-	DiskFree  uint64 `json:"disk_free_percent"`
-	ReadMS    int64  `json:"read_ms"`
+	// Healthy counts the voters that can acknowledge the next log entry.
+	Healthy int `json:"healthy"`
+	// DiskFree is the smallest of all nodes. The other figures of nodes are the largest.
+	Lag         int64  `json:"lag"`
+	ContactMS   int64  `json:"contact_ms"`
+	DiskFree    uint64 `json:"disk_free_percent"`
+	ReadMS      int64  `json:"read_ms"`
+	FsyncMS     int64  `json:"fsync_ms"`
+	RoundTripMS int64  `json:"round_trip_ms"`
+	StalledMS   int64  `json:"stalled_ms"`
 
 	level level
 }
@@ -315,13 +398,13 @@ func (h *health) measure(ctx context.Context, cluster *client.Client, limits thr
 	if err != nil {
 		return err
 	}
-	h.Healthy, h.Voters = countVoters(s)
-	if s.Leader == nil {
+	h.Healthy, h.Voters = countVoters(s, api.Member.IsReady)
+	if h.Leader, h.Term = leaderOf(s); h.Leader == "" {
 		return noLeader(s)
 	}
-	h.Leader, h.Term = s.Leader.ID, s.Term
 	for _, m := range s.Members {
-		h.Lag = max(h.Lag, int64(m.AppliedLag))
+		h.Lag, h.StalledMS = max(h.Lag, int64(m.AppliedLag)), max(h.StalledMS, m.StalledMS)
+		h.FsyncMS, h.RoundTripMS = max(h.FsyncMS, wholeMS(m.FsyncMS)), max(h.RoundTripMS, wholeMS(m.RoundTripMS))
 		if m.LastContactMS != nil {
 			h.ContactMS = max(h.ContactMS, *m.LastContactMS)
 		}
@@ -365,6 +448,7 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 			continue
 		}
 		versions[m.Version] = true
+		found = append(found, findDelays(s, m, limits)...)
 		add(limits.lag.level(int64(m.AppliedLag)), "look at its load and its disk", "%s is %d log entries behind", m.ID, m.AppliedLag)
 		if m.LastContactMS != nil {
 			add(limits.contact.level(*m.LastContactMS), "look at the network between the nodes", "%s has not heard from the leader for %s", m.ID, span(*m.LastContactMS))
@@ -374,6 +458,10 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 			l := threshold{-limits.disk.warning, -limits.disk.critical}.level(-int64(free))
 			add(l, "free some space: a node with a full disk stops", "the disk of %s is %d%% full, %s are free", m.ID, 100-free, byteText(m.Disk.FreeBytes))
 		}
+	}
+	if ready, voters := countVoters(s, api.Member.IsReady); 2*ready <= voters {
+		add(levelCritical, "stop no other node",
+			"commands wait, because only %d of %d voters can acknowledge them", ready, voters)
 	}
 	if len(differ) > 0 {
 		add(levelCritical, "see the nodes' logs, then name the wrong one with `lockctl member replace NAME`",
@@ -398,6 +486,28 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 	return found
 }
 
+// findDelays looks at the disk, the link and the readiness of a member that has answered.
+func findDelays(s *api.Status, m api.Member, limits thresholds) (found []problem) {
+	if m.StalledMS > 0 {
+		found = append(found, problem{levelWarning, stalledText(m), "look at its storage: a restart does not help"})
+	} else if m.NotReady != "" {
+		what := fmt.Sprintf("%s cannot acknowledge the next log entry: %s", m.ID, m.NotReady)
+		found = append(found, problem{levelWarning, what, "stop no other node, and read its log if that lasts"})
+	}
+	if l := limits.fsync.level(wholeMS(m.FsyncMS)); l != levelOK {
+		if isMajority(s, func(m api.Member) bool { return m.IsReady() && wholeMS(m.FsyncMS) <= limits.fsync.critical }) {
+			l = levelWarning // commands need not wait for this disk
+		}
+		what := fmt.Sprintf("the disk of %s is slow: an fsync takes %s", m.ID, measuredSpan(m.FsyncMS))
+		found = append(found, problem{l, what, "find what else writes to it, or give lockd a faster one"})
+	}
+	if l := limits.roundTrip.level(wholeMS(m.RoundTripMS)); l != levelOK {
+		what := fmt.Sprintf("a round trip from %s to %s takes %s", s.Node, m.ID, measuredSpan(m.RoundTripMS))
+		found = append(found, problem{l, what, "look at the network between them, and at their load"})
+	}
+	return found
+}
+
 // printHealth writes one line in the format of Nagios plugins. Behind the bar comes
 // what Nagios calls performance data.
 func (a *app) printHealth(h *health, limits thresholds) error {
@@ -417,6 +527,9 @@ func (a *app) printHealth(h *health, limits thresholds) error {
 		line += fmt.Sprintf(" | read=%dms;%d;%d healthy=%d;;;0;%d lag=%d;%d;%d contact=%dms;%d;%d disk_free=%d%%;%d:;%d:",
 			h.ReadMS, limits.read.warning, limits.read.critical, h.Healthy, h.Voters, h.Lag, limits.lag.warning, limits.lag.critical,
 			h.ContactMS, limits.contact.warning, limits.contact.critical, h.DiskFree, limits.disk.warning, limits.disk.critical)
+		line += fmt.Sprintf(" fsync=%dms;%d;%d round_trip=%dms;%d;%d stalled=%dms",
+			h.FsyncMS, limits.fsync.warning, limits.fsync.critical,
+			h.RoundTripMS, limits.roundTrip.warning, limits.roundTrip.critical, h.StalledMS)
 	}
 	_, err := io.WriteString(a.stdout, line+"\n")
 	return err

@@ -4,9 +4,25 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"lockd/api"
 )
+
+// wellStatus is exampleStatus with three voters that have no problem.
+func wellStatus() *api.Status {
+	s := exampleStatus()
+	s.Members[2] = s.Members[1]
+	s.Members[2].ID = "n3"
+	for i := range s.Members {
+		s.Members[i].Disk = &api.Disk{TotalBytes: 1000, FreeBytes: 900}
+	}
+	return s
+}
+
+func stall(m *api.Member) {
+	m.StalledMS, m.NotReady = 12_000, "its disk has not finished a write for 12s"
+}
 
 func TestWeighFindsWhatIsWrongWithTheMembers(t *testing.T) {
 	for _, c := range []struct {
@@ -21,7 +37,15 @@ func TestWeighFindsWhatIsWrongWithTheMembers(t *testing.T) {
 		{"joining", func(m *api.Member) { *m = api.Member{ID: "n2", Suffrage: "nonvoter", State: api.MemberJoining} }, levelOK, ""},
 		{"lag", func(m *api.Member) { m.AppliedLag = 1001 }, levelWarning, "n2 is 1001 log entries behind"},
 		{"much lag", func(m *api.Member) { m.AppliedLag = 100_001 }, levelCritical, "n2 is 100001"},
-		{"silence", func(m *api.Member) { m.LastContactMS = new(int64(1001)) }, levelWarning, "n2 has not heard from the leader for 1s"},
+		{"silence", func(m *api.Member) { m.LastContactMS = new(int64(1251)) }, levelWarning, "n2 has not heard from the leader for 1.3s"},
+		{"a pause", func(m *api.Member) { m.LastContactMS = new(int64(1150)) }, levelOK, ""},
+		{"fast enough", func(m *api.Member) { m.FsyncMS, m.RoundTripMS = 99.9, 99.9 }, levelOK, ""},
+		{"slow disk", func(m *api.Member) { m.FsyncMS = 100.1 }, levelWarning, "disk of n2 is slow: an fsync takes 100ms"},
+		{"one very slow disk", func(m *api.Member) { m.FsyncMS = 4000 }, levelWarning, "an fsync takes 4s"},
+		{"stall", stall, levelWarning, "the disk of n2 has stood still for 12s"},
+		{"not ready", func(m *api.Member) { m.NotReady = "it has no leader" }, levelWarning, "log entry: it has no leader"},
+		{"long link", func(m *api.Member) { m.RoundTripMS = 180 }, levelWarning, "round trip from n1 to n2 takes 180ms"},
+		{"very long link", func(m *api.Member) { m.RoundTripMS = 1100 }, levelCritical, "to n2 takes 1.1s"},
 		{"long silence", func(m *api.Member) { m.LastContactMS = new(int64(5001)) }, levelCritical, "n2 has not heard"},
 		{"full disk", func(m *api.Member) { m.Disk.FreeBytes = 199 }, levelWarning, "the disk of n2 is 81% full, 199B are free"},
 		{"at the threshold", func(m *api.Member) { m.Disk.FreeBytes = 200 }, levelOK, ""},
@@ -30,11 +54,8 @@ func TestWeighFindsWhatIsWrongWithTheMembers(t *testing.T) {
 		{"other table", func(m *api.Member) { m.Table = "differs" }, levelCritical, "the lock table of n1 is not that of n2"},
 		{"version", func(m *api.Member) { m.Version = "0.2.0" }, levelWarning, "2 different versions"},
 	} {
-		s := exampleStatus()
-		s.Members = s.Members[:2]
-		m := &s.Members[1]
-		m.Disk = &api.Disk{TotalBytes: 1000, FreeBytes: 900}
-		c.change(m)
+		s := wellStatus()
+		c.change(&s.Members[1])
 		found := findProblems(s, defaultThresholds)
 		if c.want == levelOK {
 			if len(found) != 0 {
@@ -45,6 +66,55 @@ func TestWeighFindsWhatIsWrongWithTheMembers(t *testing.T) {
 		if len(found) != 1 || found[0].level != c.want || !strings.Contains(found[0].what, c.part) || found[0].remedy == "" {
 			t.Errorf("%s: %+v", c.name, found)
 		}
+	}
+}
+
+func TestItIsCriticalIfCommandsMustWaitForATroubledVoter(t *testing.T) {
+	down := func(m *api.Member) { *m = api.Member{ID: m.ID, Suffrage: "voter"} }
+	crawl := func(m *api.Member) { m.FsyncMS = 3001 }
+	for _, c := range []struct {
+		name   string
+		n2, n3 func(*api.Member)
+		part   string
+	}{
+		{"two stalls", stall, stall, "only 1 of 3 voters can acknowledge"},
+		{"a stall and a dead node", stall, down, "only 1 of 3 voters can acknowledge"},
+		{"two very slow disks", crawl, crawl, "the disk of n2 is slow"},
+		{"a very slow disk and a dead node", crawl, down, "the disk of n2 is slow"},
+	} {
+		s := wellStatus()
+		c.n2(&s.Members[1])
+		c.n3(&s.Members[2])
+		found := findProblems(s, defaultThresholds)
+		isIt := func(p problem) bool { return p.level == levelCritical && strings.Contains(p.what, c.part) }
+		if !slices.ContainsFunc(found, isIt) || !hasQuorum(s) {
+			t.Errorf("%s: quorum %v, %+v", c.name, hasQuorum(s), found)
+		}
+	}
+}
+
+func TestAStalledNodeReportsTheLeaderOfTheOthers(t *testing.T) {
+	s := wellStatus()
+	s.Leader, s.Members[0].Role, s.Members[1].Role = nil, "follower", "leader"
+	s.Members[1].Term, s.Members[2].Term = 8, 8
+	if hasQuorum(s) {
+		t.Error("a node with a working disk knows no leader, and that goes unreported")
+	}
+	stall(&s.Members[0])
+	if name, term := leaderOf(s); name != "n2" || term != 8 {
+		t.Errorf("the leader is %q in term %d", name, term)
+	}
+	s.Members[2].NotReady = "it has no leader"
+	if got := noLeader(s).Error(); hasQuorum(s) || !strings.Contains(got, "the disk of n1 has stood still for 12s") {
+		t.Errorf("a leader without a follower: quorum %v, %s", hasQuorum(s), got)
+	}
+}
+
+func TestAnElectionGetsMoreTimeOnSlowDisks(t *testing.T) {
+	s := wellStatus()
+	s.Members[2].FsyncMS = 500
+	if got := longestElection(s); got != 9*time.Second {
+		t.Errorf("%v with an fsync of 500 ms", got)
 	}
 }
 

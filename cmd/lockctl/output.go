@@ -111,7 +111,7 @@ func (t *table) add(cells ...any) {
 }
 
 // optionalColumns are not shown to people while they are empty, as in a cluster without users.
-var optionalColumns = []string{"USER", "SLOT", "LIMIT"}
+var optionalColumns = []string{"USER", "SLOT", "LIMIT", "STALLED"}
 
 // readable returns the table for people.
 func (t *table) readable() *table {
@@ -208,6 +208,7 @@ var (
 // enough, leaves out. The least important column comes first.
 var shrinkable = []string{
 	"REASON", "PEERS", "CLIENT", "SESSION", "CLIENTS", "BY", "VERSION", "OPENED", "DISK", "LEASE", "MODE", "TERM", "HELD",
+	"RTT", "FSYNC",
 }
 
 const (

@@ -60,10 +60,12 @@ func exampleStatus() *api.Status {
 			{
 				ID: "n1", MemberID: "n1-00000001", State: "voter", PeerAddr: "10.0.0.1:7411", ClientURL: "http://10.0.0.1:7410", Suffrage: "voter", Healthy: true, Role: "leader",
 				Term: 7, Version: "0.1.0", Disk: &api.Disk{TotalBytes: 100 << 30, FreeBytes: 62 << 30},
+				FsyncMS: 1.42,
 			},
 			{
 				ID: "n2", MemberID: "n2-00000002", State: "voter", PeerAddr: "10.0.0.2:7411", ClientURL: "http://10.0.0.2:7410", Suffrage: "voter", Healthy: true, AppliedLag: 3, Role: "follower",
 				Term: 7, Version: "0.1.0", LastContactMS: new(int64(12)), Disk: &api.Disk{TotalBytes: 100 << 30, FreeBytes: 5 << 30},
+				FsyncMS: 12.6, RoundTripMS: 0.31,
 			},
 			{ID: "n3", MemberID: "n3-00000003", State: "voter", PeerAddr: "10.0.0.3:7411", Suffrage: "voter", Trouble: "connection refused"},
 		},

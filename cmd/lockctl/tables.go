@@ -159,17 +159,23 @@ func leaderTable(got *api.Leader) *table {
 }
 
 func statusTable(s *api.Status) *table {
-	t := &table{columns: []string{"NODE", "ROLE", "TERM", "LAG", "CONTACT", "VERSION", "DISK", "CLIENTS", "PEERS"}}
+	t := &table{columns: []string{
+		"NODE", "ROLE", "TERM", "LAG", "CONTACT", "VERSION", "DISK", "CLIENTS", "PEERS", "FSYNC", "RTT", "READY", "STALLED",
+	}}
 	for _, m := range s.Members {
 		if !m.Healthy {
-			t.add(m.ID, roleText(m), "", "", "", "", "", m.ClientURL, m.PeerAddr)
+			t.add(m.ID, roleText(m), "", "", "", "", "", m.ClientURL, m.PeerAddr, "", "", "no", "")
 			continue
 		}
-		disk := ""
+		disk, ready := "", "no"
+		if m.IsReady() {
+			ready = "yes"
+		}
 		if free, known := freePercent(m.Disk); known {
 			disk = fmt.Sprintf("%d%% used, %s free", 100-free, byteText(m.Disk.FreeBytes))
 		}
-		t.add(m.ID, roleText(m), m.Term, m.AppliedLag, optionalSpan(m.LastContactMS), m.Version, disk, m.ClientURL, m.PeerAddr)
+		t.add(m.ID, roleText(m), m.Term, m.AppliedLag, optionalSpan(m.LastContactMS), m.Version, disk, m.ClientURL, m.PeerAddr,
+			measuredSpan(m.FsyncMS), measuredSpan(m.RoundTripMS), ready, measuredSpan(float64(m.StalledMS)))
 	}
 	return t
 }
@@ -275,6 +281,17 @@ func span(ms int64) string {
 		return d.Round(100 * time.Millisecond).String()
 	}
 	return d.Round(time.Second).String()
+}
+
+// measuredSpan is span with tenths for short times. Zero means that nothing was measured.
+func measuredSpan(ms float64) string {
+	switch {
+	case ms == 0:
+		return ""
+	case ms < 10:
+		return fmt.Sprintf("%.1fms", max(ms, 0.1))
+	}
+	return span(int64(ms))
 }
 
 func optionalSpan(ms *int64) string {
