@@ -116,7 +116,9 @@ func (p *program) app() *cli.App {
 				},
 			},
 			{
-				Name: "restart", Usage: "restart the running node once the others can go on without it; exit code 75 if they cannot within a minute",
+				Name: "restart",
+				Usage: "restart the running node once the others can go on without it; " +
+					"exit code 75 if they cannot within a minute, or up to four on slow disks",
 				Flags: restarted.flags(), OnUsageError: onUsageError,
 				Action: func(c *cli.Context) error {
 					if err := p.configure(c, restarted); err != nil {

@@ -20,13 +20,22 @@ import (
 const (
 	// restartKey is the lock under which nodes restart one after the other.
 	restartKey = "lockd/restart"
-	// restartPatience limits the wait for a node's turn, and again the wait until it is back.
+	// The wait for a node's turn, and again the wait until it is back, may take restartPatience and
+	// restartSyncs fsyncs. One restart takes about 20, and four other nodes may come first.
 	restartPatience = time.Minute
-	// restartTTL covers both: the lock's holder cannot renew it through a node that is down.
-	restartTTL  = 2*restartPatience + 30*time.Second
-	restartPoll = 200 * time.Millisecond
+	restartSyncs    = 60
+	// releaseSyncs is how many fsyncs the release of restartKey may take, beyond shutdownTimeout.
+	releaseSyncs = 10
+	// maxRestartSync bounds the time of an fsync in those sums.
+	maxRestartSync = 3 * time.Second
+	// restartMargin is how much longer than both waits the lock lasts. Its holder cannot renew it
+	// through a node that is down.
+	restartMargin = 30 * time.Second
+	restartPoll   = 200 * time.Millisecond
 	// maxRestartLag is how many entries a member may be behind and still count.
 	maxRestartLag = 1000
+	// maxRestartContact is how long ago it may have heard from the leader, which sends every 250 ms.
+	maxRestartContact = time.Second
 )
 
 var (
@@ -98,16 +107,22 @@ func (p *program) restartInTurn(ctx context.Context, ownFirst bool) error {
 	if err != nil {
 		return err
 	}
-	run := "restart-" + rand.Text()
+	run, fsync := "restart-"+rand.Text(), time.Duration(0)
+	asking, cancel := context.WithTimeout(ctx, shutdownTimeout)
+	if status, err := node.Status(asking); err == nil { // takeTurn reports a node that does not answer
+		fsync = slowestSync(status)
+	}
+	cancel()
+	patience := restartPatience + restartSyncs*fsync
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout+releaseSyncs*fsync)
 		defer cancel()
 		_, _ = node.KeyRelease(ctx, api.KeyRelease{Key: restartKey, RunID: run}) // or it expires
 		_ = node.Close(ctx)
 	}()
 	var before *api.Activity
-	if err := p.retry(ctx, func(ctx context.Context) (err error) {
-		if err = takeTurn(ctx, node, run); err == nil {
+	if err := p.retry(ctx, patience, func(ctx context.Context) (err error) {
+		if err = takeTurn(ctx, node, run, 2*patience+restartMargin); err == nil {
 			before, err = node.Activity(ctx)
 		}
 		return err
@@ -122,16 +137,25 @@ func (p *program) restartInTurn(ctx context.Context, ownFirst bool) error {
 	if err != nil {
 		return err
 	}
-	if err := p.retry(ctx, func(ctx context.Context) error { return checkBack(ctx, node, before.Since) }); err != nil {
+	isBack := func(ctx context.Context) error { return checkBack(ctx, node, before.Since) }
+	if err := p.retry(ctx, patience, isBack); err != nil {
 		return fmt.Errorf("the node is not back: read its log: %w", err)
 	}
 	_, err = fmt.Fprintln(p.stdout, "The node has restarted and serves.")
 	return err
 }
 
-// retry repeats attempt for restartPatience, and says for what it waits.
-func (p *program) retry(ctx context.Context, attempt func(context.Context) error) (last error) {
-	ctx, cancel := context.WithTimeout(ctx, restartPatience)
+// slowestSync returns the longest time of an fsync among the members, up to maxRestartSync.
+func slowestSync(s *api.Status) (slowest time.Duration) {
+	for _, m := range s.Members {
+		slowest = max(slowest, time.Duration(m.FsyncMS)*time.Millisecond)
+	}
+	return min(slowest, maxRestartSync)
+}
+
+// retry repeats attempt for the time patience, and says for what it waits.
+func (p *program) retry(ctx context.Context, patience time.Duration, attempt func(context.Context) error) (last error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
 		err := attempt(ctx)
@@ -151,8 +175,10 @@ func (p *program) retry(ctx context.Context, attempt func(context.Context) error
 }
 
 // takeTurn returns nil if the run holds restartKey, and the others can go on without the node.
-func takeTurn(ctx context.Context, node *client.Client, run string) error {
-	_, err := node.KeyAcquire(ctx, api.KeyAcquire{Key: restartKey, RunID: run, Limit: 1, TTL: api.Duration(restartTTL), Reason: "lockd restart"})
+func takeTurn(ctx context.Context, node *client.Client, run string, ttl time.Duration) error {
+	_, err := node.KeyAcquire(ctx, api.KeyAcquire{
+		Key: restartKey, RunID: run, Limit: 1, TTL: api.Duration(ttl), Reason: "lockd restart",
+	})
 	if errors.Is(err, client.ErrOccupied) {
 		return fmt.Errorf("another node restarts (lockctl why --key %s)", restartKey)
 	} else if err != nil {
@@ -178,6 +204,8 @@ func checkDispensable(s *api.Status) error {
 		case m.ID == s.Node:
 		case isWell(s, &m):
 			others++
+		case m.StalledMS > 0:
+			unwell = append(unwell, m.ID+" (its disk stands still)")
 		default:
 			unwell = append(unwell, m.ID)
 		}
@@ -188,9 +216,12 @@ func checkDispensable(s *api.Status) error {
 	return nil
 }
 
+// isWell reports whether the member can acknowledge the next log entry. Version 0.1.0 neither reports
+// nor passes on NotReady, so the term, the lag and the contact count as well.
 func isWell(s *api.Status, m *api.Member) bool {
-	follows := m.LastContactMS != nil && *m.LastContactMS < time.Second.Milliseconds()
-	return s.Leader != nil && m.Healthy && m.Term == s.Term && m.AppliedLag <= maxRestartLag && (m.Role == "leader" || m.Role == "follower" && follows)
+	follows := m.LastContactMS != nil && *m.LastContactMS < maxRestartContact.Milliseconds()
+	return s.Leader != nil && m.IsReady() && m.Term == s.Term && m.AppliedLag <= maxRestartLag &&
+		(m.Role == "leader" || m.Role == "follower" && follows)
 }
 
 // checkBack returns nil if the node is another process than the one that started at before, and is well.
