@@ -6,13 +6,16 @@ import { bytes, count, duration, number, sub, table, time } from "./format.js";
 
 const shownElections = 10;
 
-// quorum says how many voters answer, and how many more may fail.
+// slowMS is the time from which an fsync or a round trip is marked, as in the log and in lockctl check.
+const slowMS = 100;
+
+// quorum says how many voters can acknowledge the next log entry, and how many more may fail.
 export function quorum(status) {
   const voters = status.members.filter((member) => member.suffrage === "voter");
-  const healthy = voters.filter((member) => member.healthy).length;
+  const healthy = voters.filter((member) => member.healthy && !member.not_ready).length;
   const spare = healthy - Math.floor(voters.length / 2) - 1;
   const tolerance = spare < 0 ? "too few" : `${["none", "one", "two"][spare]} may fail`;
-  return { isWhole: healthy === voters.length, words: `${healthy} of ${count(voters.length, "node")}, ${tolerance}` };
+  return { isWhole: healthy === voters.length, canCommit: spare >= 0, words: `${healthy} of ${count(voters.length, "node")}, ${tolerance}` };
 }
 
 // linkToNode opens the same view at another node.
@@ -29,7 +32,9 @@ export async function cluster(status) {
     h("h1", {}, quorum(status).words),
     sub(status.leader ? `${status.leader.id} leads in term ${status.term}. ` : "There is no leader. ", `As ${status.node} sees it, which has run since `, time(since), "."),
     h("h2", {}, "Nodes"),
-    h("div", { class: "wide" }, table("Nodes", ["Node", "Role", "Lag", "Disk free", "Version", "Clients", "Peers"], [], status.members.map(node))),
+    h("div", { class: "wide" }, table("Nodes",
+      ["Node", "Role", "Lag", "Disk free", "Fsync", "Round trip", "Version", "Clients", "Peers"], [], status.members.map(node))),
+    status.members.map(({ id, not_ready }) => not_ready && h("p", { class: "warn" }, `${id} cannot acknowledge commands: ${not_ready}.`)),
     status.members.map((member) => member.trouble && h("p", { class: "sub" }, `${member.id}: ${member.trouble}`)),
     h("h2", {}, "The last hour"),
     h("div", { class: "charts" },
@@ -51,7 +56,15 @@ function node(member) {
     h("td", { class: !healthy && "bad" }, changes || (!healthy ? "✕ does not answer" : member.suffrage === "voter" ? member.role : "without a vote")),
     h("td", {}, healthy && number(member.applied_lag)),
     h("td", { class: percent < 20 && "warn" }, disk && `${bytes(disk.free_bytes)}, ${percent < 20 ? "only " : ""}${percent} %`),
+    member.stalled_ms ? h("td", { class: "bad" }, `✕ stands still for ${duration(member.stalled_ms)}`) : delay(member.fsync_ms, "slow"),
+    delay(member.round_trip_ms, "long"),
     h("td", {}, member.version), h("td", {}, linkToNode(member, member.client_url)), h("td", {}, member.peer_addr));
+}
+
+// delay returns the cell for a measured time. It has the word if the time is too long.
+function delay(ms, word) {
+  const isSlow = ms >= slowMS;
+  return h("td", { class: isSlow && "warn" }, ms > 0 && `${number(Math.max(ms, 0.1))} ms${isSlow ? `, ${word}` : ""}`);
 }
 
 function chart(label, points) {
