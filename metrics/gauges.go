@@ -99,14 +99,21 @@ func (g *Gauges) scan(view *gate.View) gate.Extremes {
 
 func (g *Gauges) collectCluster(to collection, h *cluster.Health) {
 	_, _, _, hasLeader := g.Node.Leader()
-	to.gauge("lockd_is_leader", oneIf(h.Reachable > 0), "1 on the leader, else 0.")
+	isLeader := h.Lag != nil // h.Reachable is 0 on a leader, too, while all disks stand still
+	to.gauge("lockd_is_leader", oneIf(isLeader), "1 on the leader, else 0.")
 	to.gauge("lockd_has_leader", oneIf(hasLeader), "1 if this node knows a leader. Worry if it stays 0: the node serves no locks.")
 	to.gauge("lockd_term", float64(h.Term), "This node's Raft term.")
 	to.gauge("lockd_voters", float64(h.Voters), "Members with a vote.")
 	to.gauge("lockd_tables_differ", oneIf(h.Disputed), "1 while the lock tables of the nodes differ. Worry at once: no locks are granted.")
 	to.gauge("lockd_apply_lag_entries", float64(h.Unapplied), "Committed log entries that this node has not applied. Worry if it stays above 1000.")
-	if h.Reachable > 0 {
-		to.gauge("lockd_failure_tolerance", float64(h.Reachable-h.Voters/2-1), "How many more voters may fail. Only the leader has it. Worry if it is 0 with three or five voters.")
+	if isLeader {
+		to.gauge("lockd_failure_tolerance", float64(h.Reachable-h.Voters/2-1),
+			"How many more voters may fail, of those that can acknowledge the next entry. Only the leader has it. "+
+				"Worry if it is 0 with three or five voters. Below 0, commands wait.")
+	}
+	for member, took := range h.RoundTrips {
+		to.labelled("lockd_peer_round_trip_seconds", prometheus.Labels{"member": member}, took.Seconds(),
+			"The round trip from this node to a member, as last measured. Worry from 0.1 s on: commands and reads wait for it.")
 	}
 	for member, lag := range h.Lag {
 		to.labelled("lockd_replication_lag_entries", prometheus.Labels{"member": member}, float64(lag),
@@ -123,6 +130,10 @@ func (g *Gauges) collectNode(to collection, h *cluster.Health) {
 	to.gauge("lockd_snapshot_timestamp_seconds", timestamp(h.SnapshotAt, 0), "When this node took its newest snapshot, or 0. An idle node takes none.")
 	to.gauge("lockd_snapshot_lag_entries", float64(h.SinceSnapshot), "Log entries after the newest snapshot. Worry if it is far above --snapshot-entries: snapshots fail.")
 	to.gauge("lockd_certificate_expiry_timestamp_seconds", timestamp(g.CertificateExpiry(), math.Inf(1)), "When the certificate of --tls-cert expires, or +Inf without one. Worry two weeks before.")
+	to.gauge("lockd_disk_fsync_seconds", h.Sync.Seconds(),
+		"How long an fsync takes on this node now, also in an idle cluster. Worry from 0.1 s on: commands wait for it.")
+	to.gauge("lockd_disk_stalled_seconds", h.Stalled.Seconds(),
+		"How long an overdue write has been waiting for this node's disk, or 0. Worry above 0: the node exits at 300.")
 	if h.Disk != nil {
 		to.gauge("lockd_disk_size_bytes", float64(h.Disk.Total), "The size of the file system with the data directory.")
 		to.gauge("lockd_disk_free_bytes", float64(h.Disk.Free), "The free space of the file system with the data directory. Worry below a tenth: a node with a full disk ends.")

@@ -11,12 +11,22 @@ groups:
           summary: Prometheus cannot read the metrics of a node.
           runbook_url: docs/OPERATIONS.md#lockdnodedown
       - alert: LockdNoLeader
-        expr: max_over_time(lockd_has_leader[1m]) == 0
+        # A node whose disk stands still cannot follow a new leader. LockdDiskStalled names that node.
+        expr: >-
+          max_over_time(lockd_has_leader[1m]) == 0
+          unless (lockd_disk_stalled_seconds > 0 and on (job) lockd_is_leader == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A node knows no leader and serves no locks.
           runbook_url: docs/OPERATIONS.md#lockdnoleader
+      - alert: LockdCommandsWait
+        expr: max by (job) (lockd_failure_tolerance) < 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No majority can acknowledge commands, so no lock is granted or released.
+          runbook_url: docs/OPERATIONS.md#lockdcommandswait
       - alert: LockdNoFailureTolerance
         expr: min by (job) (lockd_failure_tolerance and lockd_voters > 1) < 1
         for: 5m
@@ -46,12 +56,32 @@ groups:
           summary: A member is far behind the leader.
           runbook_url: docs/OPERATIONS.md#lockdmemberlags
       - alert: LockdSlowDisk
-        expr: histogram_quantile(0.99, rate(lockd_fsync_seconds_bucket[5m])) > 0.1
+        # The histogram shows rare slow writes, but is empty in an idle cluster.
+        expr: >-
+          avg_over_time(lockd_disk_fsync_seconds[5m]) >= 0.1
+          or histogram_quantile(0.99, rate(lockd_fsync_seconds_bucket[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: Writes to the log are slow.
+          description: An fsync on {{ $labels.instance }} takes {{ $value | humanizeDuration }}.
           runbook_url: docs/OPERATIONS.md#lockdslowdisk
+      - alert: LockdDiskStalled
+        expr: lockd_disk_stalled_seconds > 30
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of a node stands still.
+          description: A write on {{ $labels.instance }} has waited for {{ $value | humanizeDuration }}.
+          runbook_url: docs/OPERATIONS.md#lockddiskstalled
+      - alert: LockdLongRoundTrip
+        expr: avg_over_time(lockd_peer_round_trip_seconds[5m]) >= 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The round trip between two nodes is long.
+          description: >-
+            A round trip from {{ $labels.instance }} to {{ $labels.member }} takes {{ $value | humanizeDuration }}.
+          runbook_url: docs/OPERATIONS.md#lockdlongroundtrip
       - alert: LockdDiskFull
         expr: lockd_disk_free_bytes / lockd_disk_size_bytes < 0.1
         for: 5m

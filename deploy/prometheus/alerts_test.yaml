@@ -33,6 +33,18 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: []
+  - name: A stall of 25 s, one slow fsync and one slow round trip
+    interval: 1m
+    input_series:
+      - {series: 'lockd_disk_stalled_seconds{job="lockd",instance="n1"}', values: '0x10 25 0x80'}
+      - {series: 'lockd_failure_tolerance{job="lockd",instance="n1"}', values: '1x10 -2 1x80'}
+      - {series: 'lockd_voters{job="lockd",instance="n1"}', values: '3x95'}
+      - {series: 'lockd_disk_fsync_seconds{job="lockd",instance="n1"}', values: '0.05x11 12 0.05x80'}
+      - {series: 'lockd_peer_round_trip_seconds{job="lockd",instance="n1",member="n2"}', values: '0.05x11 1 0.05x80'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: []
   - name: A cluster of one
     interval: 1m
     input_series:
@@ -101,6 +113,87 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdSlowDisk"}', value: 1}]
+  - name: A slow disk in an idle cluster
+    interval: 1m
+    input_series:
+      - {series: 'lockd_disk_fsync_seconds{job="lockd",instance="n1"}', values: '0.5x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdSlowDisk"}', value: 1}]
+    alert_rule_test:
+      - alertname: LockdSlowDisk
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockd, instance: n1}
+            exp_annotations:
+              summary: Writes to the log are slow.
+              description: An fsync on n1 takes 500ms.
+              runbook_url: docs/OPERATIONS.md#lockdslowdisk
+  - name: The disk of one node stands still, and another node leads
+    interval: 1m
+    input_series:
+      - {series: 'lockd_disk_stalled_seconds{job="lockd",instance="n1"}', values: '0x5 20 80 140 200 0x80'}
+      - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x5 0x3 1x80'}
+      - {series: 'lockd_is_leader{job="lockd",instance="n2"}', values: '0x5 1x90'}
+      - {series: 'lockd_failure_tolerance{job="lockd",instance="n2"}', values: '1x5 0x3 1x80'}
+      - {series: 'lockd_voters{job="lockd",instance="n2"}', values: '3x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdDiskStalled"}', value: 1}]
+    alert_rule_test:
+      - alertname: LockdDiskStalled
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockd, instance: n1}
+            exp_annotations:
+              summary: The disk of a node stands still.
+              description: A write on n1 has waited for 1m 20s.
+              runbook_url: docs/OPERATIONS.md#lockddiskstalled
+  - name: All disks stand still under a leader
+    interval: 1m
+    input_series:
+      - {series: 'lockd_disk_stalled_seconds{job="lockd",instance="n1"}', values: '0x5 20 80 140 200 0x80'}
+      - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x95'}
+      - {series: 'lockd_is_leader{job="lockd",instance="n1"}', values: '1x95'}
+      - {series: 'lockd_failure_tolerance{job="lockd",instance="n1"}', values: '1x5 -2x3 1x80'}
+      - {series: 'lockd_voters{job="lockd",instance="n1"}', values: '3x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdDiskStalled"}', value: 1}
+          - {labels: '{alertname="LockdCommandsWait"}', value: 1}
+  - name: All disks stand still, and no node leads
+    interval: 1m
+    input_series:
+      - {series: 'lockd_disk_stalled_seconds{job="lockd",instance="n1"}', values: '0x5 20 80 140 200 0x80'}
+      - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x5 0x3 1x80'}
+      - {series: 'lockd_is_leader{job="lockd",instance="n1"}', values: '1x5 0x3 1x80'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdDiskStalled"}', value: 1}
+          - {labels: '{alertname="LockdNoLeader"}', value: 1}
+  - name: The round trip between two nodes is long
+    interval: 1m
+    input_series:
+      - {series: 'lockd_peer_round_trip_seconds{job="lockd",instance="n1",member="n2"}', values: '0.25x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdLongRoundTrip"}', value: 1}]
+    alert_rule_test:
+      - alertname: LockdLongRoundTrip
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockd, instance: n1, member: n2}
+            exp_annotations:
+              summary: The round trip between two nodes is long.
+              description: A round trip from n1 to n2 takes 250ms.
+              runbook_url: docs/OPERATIONS.md#lockdlongroundtrip
   - name: Less than a tenth of the disk is free
     interval: 1m
     input_series:
