@@ -5,7 +5,8 @@ metadata:
   name: lockd
 spec:
   clusterIP: None
-  # No node is ready before it has found the others.
+  # Keep this, and set it in any other Service for these pods. No node is ready before it has found
+  # the others. None is ready while all disks stand still either, and keepalives must still arrive.
   publishNotReadyAddresses: true
   selector: {app: lockd}
   ports:
@@ -69,10 +70,12 @@ spec:
             httpGet: {path: /livez, port: 7410, scheme: HTTPS}
             periodSeconds: 2
             failureThreshold: 300
+          # /livez stays 200 without a leader and while the disk stands still. Never use /readyz here.
           livenessProbe:
             httpGet: {path: /livez, port: 7410, scheme: HTTPS}
             timeoutSeconds: 5
             failureThreshold: 6
+          # This holds up evictions and rolling updates until the pod can acknowledge log entries.
           readinessProbe:
             httpGet: {path: /readyz, port: 7410, scheme: HTTPS}
             timeoutSeconds: 5
