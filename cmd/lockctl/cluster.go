@@ -461,7 +461,7 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 	}
 	if ready, voters := countVoters(s, api.Member.IsReady); 2*ready <= voters {
 		add(levelCritical, "stop no other node",
-			"commands wait, because only %d of %d voters can acknowledge them", ready, voters)
+			"commands wait: %d of %d voters can acknowledge them, which is no majority", ready, voters)
 	}
 	if len(differ) > 0 {
 		add(levelCritical, "see the nodes' logs, then name the wrong one with `lockctl member replace NAME`",

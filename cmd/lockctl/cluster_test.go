@@ -77,8 +77,8 @@ func TestItIsCriticalIfCommandsMustWaitForATroubledVoter(t *testing.T) {
 		n2, n3 func(*api.Member)
 		part   string
 	}{
-		{"two stalls", stall, stall, "only 1 of 3 voters can acknowledge"},
-		{"a stall and a dead node", stall, down, "only 1 of 3 voters can acknowledge"},
+		{"two stalls", stall, stall, "1 of 3 voters can acknowledge"},
+		{"a stall and a dead node", stall, down, "1 of 3 voters can acknowledge"},
 		{"two very slow disks", crawl, crawl, "the disk of n2 is slow"},
 		{"a very slow disk and a dead node", crawl, down, "the disk of n2 is slow"},
 	} {
