@@ -23,11 +23,11 @@ const (
 	// The wait for a node's turn, and again the wait until it is back, may take restartPatience and
 	// restartSyncs fsyncs. One restart takes about 20, and four other nodes may come first.
 	restartPatience = time.Minute
-	restartSyncs    = 60
+	restartSyncs    = 90
 	// releaseSyncs is how many fsyncs the release of restartKey may take, beyond shutdownTimeout.
 	releaseSyncs = 10
 	// maxRestartSync bounds the time of an fsync in those sums.
-	maxRestartSync = 3 * time.Second
+	maxRestartSync = 2 * time.Second
 	// restartMargin is how much longer than both waits the lock lasts. Its holder cannot renew it
 	// through a node that is down.
 	restartMargin = 30 * time.Second

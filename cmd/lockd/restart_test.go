@@ -42,7 +42,7 @@ func TestANodeRestartsOnlyIfTheOthersCanAcknowledgeTheNextEntry(t *testing.T) {
 }
 
 func TestTheSlowestDiskStretchesARestartUpToALimit(t *testing.T) {
-	for ms, want := range map[float64]time.Duration{0: 0, 2000: 2 * time.Second, 60_000: maxRestartSync} {
+	for ms, want := range map[float64]time.Duration{0: 0, 1000: time.Second, 60_000: maxRestartSync} {
 		s := threeVoters()
 		s.Members[1].FsyncMS = ms
 		if got := slowestSync(s); got != want {
