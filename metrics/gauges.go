@@ -113,7 +113,8 @@ func (g *Gauges) collectCluster(to collection, h *cluster.Health) {
 	}
 	for member, took := range h.RoundTrips {
 		to.labelled("lockd_peer_round_trip_seconds", prometheus.Labels{"member": member}, took.Seconds(),
-			"The round trip from this node to a member, as last measured. Worry from 0.1 s on: commands and reads wait for it.")
+			"The round trip from this node to a member, as last measured. "+
+				"Worry from 0.1 s on: commands and reads wait for it.")
 	}
 	for member, lag := range h.Lag {
 		to.labelled("lockd_replication_lag_entries", prometheus.Labels{"member": member}, float64(lag),

@@ -49,7 +49,8 @@ func NewRecorder(registry prometheus.Registerer, clock func() time.Time) *Record
 	r.wait = histogram("lockd_wait_seconds", long, "How long requests were in the queue, whether they were granted or not. Worry if it nears the wait that your clients allow.")
 	r.hold = histogram("lockd_hold_seconds", long, "How long holds lasted.")
 	r.commit = histogram("lockd_commit_seconds", short, "How long this node, as the leader, took to commit and apply a batch. Worry if the p99 is above 0.25 s: look at disks and network.")
-	r.fsync = histogram("lockd_fsync_seconds", short, "How long a write to this node's log took, fsync included. Worry if the p99 is above 0.1 s: commands wait for the disk.")
+	r.fsync = histogram("lockd_fsync_seconds", short, "How long a write to this node's log took, fsync included. "+
+		"Worry if the p99 is above 0.1 s: commands wait for the disk.")
 	r.batch = histogram("lockd_batch_commands", []float64{1, 2, 4, 8, 16, 32, 64, 128, 256}, "Commands in each log entry that this node wrote as the leader. Worry if most have more than 256: the cluster is at its limit.")
 	counter := func(name string, count *uint64, help string) {
 		registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 {

@@ -285,10 +285,11 @@ func thresholdFlags() []cli.Flag {
 			&cli.Int64Flag{Name: name + "-critical", Value: t.critical, Usage: usage},
 		}
 	}
+	duration := func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
 	durations := func(name string, t threshold, usage string) []cli.Flag {
 		return []cli.Flag{
-			&cli.DurationFlag{Name: name + "-warning", Value: time.Duration(t.warning) * time.Millisecond, Usage: usage},
-			&cli.DurationFlag{Name: name + "-critical", Value: time.Duration(t.critical) * time.Millisecond, Usage: usage},
+			&cli.DurationFlag{Name: name + "-warning", Value: duration(t.warning), Usage: usage},
+			&cli.DurationFlag{Name: name + "-critical", Value: duration(t.critical), Usage: usage},
 		}
 	}
 	return slices.Concat(

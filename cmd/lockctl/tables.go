@@ -160,7 +160,8 @@ func leaderTable(got *api.Leader) *table {
 
 func statusTable(s *api.Status) *table {
 	t := &table{columns: []string{
-		"NODE", "ROLE", "TERM", "LAG", "CONTACT", "VERSION", "DISK", "CLIENTS", "PEERS", "FSYNC", "RTT", "READY", "STALLED",
+		"NODE", "ROLE", "TERM", "LAG", "CONTACT", "VERSION", "DISK", "CLIENTS", "PEERS",
+		"FSYNC", "RTT", "READY", "STALLED",
 	}}
 	for _, m := range s.Members {
 		if !m.Healthy {
@@ -174,8 +175,9 @@ func statusTable(s *api.Status) *table {
 		if free, known := freePercent(m.Disk); known {
 			disk = fmt.Sprintf("%d%% used, %s free", 100-free, byteText(m.Disk.FreeBytes))
 		}
-		t.add(m.ID, roleText(m), m.Term, m.AppliedLag, optionalSpan(m.LastContactMS), m.Version, disk, m.ClientURL, m.PeerAddr,
-			measuredSpan(m.FsyncMS), measuredSpan(m.RoundTripMS), ready, measuredSpan(float64(m.StalledMS)))
+		t.add(m.ID, roleText(m), m.Term, m.AppliedLag, optionalSpan(m.LastContactMS), m.Version, disk,
+			m.ClientURL, m.PeerAddr, measuredSpan(m.FsyncMS), measuredSpan(m.RoundTripMS), ready,
+			measuredSpan(float64(m.StalledMS)))
 	}
 	return t
 }

@@ -15,7 +15,8 @@ export function quorum(status) {
   const healthy = voters.filter((member) => member.healthy && !member.not_ready).length;
   const spare = healthy - Math.floor(voters.length / 2) - 1;
   const tolerance = spare < 0 ? "too few" : `${["none", "one", "two"][spare]} may fail`;
-  return { isWhole: healthy === voters.length, canCommit: spare >= 0, words: `${healthy} of ${count(voters.length, "node")}, ${tolerance}` };
+  const words = `${healthy} of ${count(voters.length, "node")}, ${tolerance}`;
+  return { isWhole: healthy === voters.length, canCommit: spare >= 0, words };
 }
 
 // linkToNode opens the same view at another node.
@@ -33,8 +34,10 @@ export async function cluster(status) {
     sub(status.leader ? `${status.leader.id} leads in term ${status.term}. ` : "There is no leader. ", `As ${status.node} sees it, which has run since `, time(since), "."),
     h("h2", {}, "Nodes"),
     h("div", { class: "wide" }, table("Nodes",
-      ["Node", "Role", "Lag", "Disk free", "Fsync", "Round trip", "Version", "Clients", "Peers"], [], status.members.map(node))),
-    status.members.map(({ id, not_ready }) => not_ready && h("p", { class: "warn" }, `${id} cannot acknowledge commands: ${not_ready}.`)),
+      ["Node", "Role", "Lag", "Disk free", "Fsync", "Round trip", "Version", "Clients", "Peers"], [],
+      status.members.map(node))),
+    status.members.map(({ id, not_ready }) =>
+      not_ready && h("p", { class: "warn" }, `${id} cannot acknowledge commands: ${not_ready}.`)),
     status.members.map((member) => member.trouble && h("p", { class: "sub" }, `${member.id}: ${member.trouble}`)),
     h("h2", {}, "The last hour"),
     h("div", { class: "charts" },
@@ -56,7 +59,8 @@ function node(member) {
     h("td", { class: !healthy && "bad" }, changes || (!healthy ? "✕ does not answer" : member.suffrage === "voter" ? member.role : "without a vote")),
     h("td", {}, healthy && number(member.applied_lag)),
     h("td", { class: percent < 20 && "warn" }, disk && `${bytes(disk.free_bytes)}, ${percent < 20 ? "only " : ""}${percent} %`),
-    member.stalled_ms ? h("td", { class: "bad" }, `✕ stands still for ${duration(member.stalled_ms)}`) : delay(member.fsync_ms, "slow"),
+    member.stalled_ms ? h("td", { class: "bad" }, `✕ stands still for ${duration(member.stalled_ms)}`)
+      : delay(member.fsync_ms, "slow"),
     delay(member.round_trip_ms, "long"),
     h("td", {}, member.version), h("td", {}, linkToNode(member, member.client_url)), h("td", {}, member.peer_addr));
 }

@@ -92,8 +92,8 @@ function notices(isUnreachable) {
   return [
     status.leader ? failure && [failure.message, age]
       : [h("b", {}, "There is no leader."), ` ${status.node} can neither grant nor release locks, and shows what it knew last.`],
-    status.leader && !quorum(status).canCommit &&
-      [h("b", {}, "Commands wait."), " Too few nodes can acknowledge them. ", h("code", {}, "lockctl status"), " says why."],
+    status.leader && !quorum(status).canCommit && [h("b", {}, "Commands wait."),
+      " Too few nodes can acknowledge them. ", h("code", {}, "lockctl status"), " says why."],
     status.frozen && [h("b", {}, "The cluster is frozen"), " after a restore, and grants no locks. ",
       status.thawing ? "Grants begin when the longest TTL is over." : [h("code", {}, "lockctl thaw"), " says what to do."]],
     status.members.some((member) => member.table === "differs") &&
