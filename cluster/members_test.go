@@ -373,7 +373,8 @@ func TestAVoterThatMissedAChangeOfMembersVotesForTheNewOnes(t *testing.T) {
 		time.Sleep(time.Second)
 		c.stop(n1)
 		c.stop(n2)
-		behind := c.start(n3) // three of five voters run, but n3 knows neither of the others
+		time.Sleep(5 * time.Second) // until neither of the others leads
+		behind := c.start(n3)       // three of five voters run, but n3 knows neither of the others
 		c.await(n1, n2, n3, n4, n5)
 		time.Sleep(time.Second)
 		if got := holder(t, behind, "k"); got != "run-1" {

@@ -103,7 +103,7 @@ func (t *transport) handle(ctx context.Context, rpc raft.RPC) {
 		defer cancel()
 	}
 	seen := t.seen.Load()
-	message := withinMatch(t.withKnownCandidate(t.withoutLostLeader(rpc.Command)))
+	message := t.afterSnapshot(withinMatch(t.withKnownCandidate(t.withoutLostLeader(rpc.Command))))
 	r := t.deliver(ctx, raft.RPC{Command: message, Reader: rpc.Reader})
 	if r.Error == nil {
 		t.noteResponse(rpc.Command, r.Response, seen)
@@ -184,6 +184,23 @@ func withinMatch(message any) any {
 	limited := *r
 	limited.LeaderCommitIndex = r.PrevLogEntry + uint64(len(r.Entries))
 	return &limited
+}
+
+// afterSnapshot removes the applied entries from an AppendEntries whose previous entry is only in this
+// node's snapshot, and spares raft the comparison with that entry. Applied entries are committed, so
+// every leader has the same. Raft would refuse the message, and be sent a snapshot again and again.
+func (t *transport) afterSnapshot(message any) any {
+	r, ok := message.(*raft.AppendEntriesRequest)
+	if !ok || r.PrevLogEntry == 0 {
+		return message
+	}
+	applied := t.applied()
+	if r.PrevLogEntry > applied || t.entries.GetLog(r.PrevLogEntry, new(raft.Log)) == nil {
+		return message
+	}
+	rest := *r
+	rest.PrevLogEntry, rest.PrevLogTerm, rest.Entries = 0, 0, r.Entries[min(applied-r.PrevLogEntry, uint64(len(r.Entries))):]
+	return &rest
 }
 
 // withoutLostLeader makes raft consider a candidate although raft still counts on a leader that the

@@ -285,6 +285,9 @@ func TestALeaderWhoseDiskAloneHangsHandsOverAndServesThroughTheNext(t *testing.T
 				if err := old.Ready(); err == nil || !strings.Contains(err.Error(), "disk") || old.IsLeader() {
 					t.Errorf("ready: %v; leads: %t", err, old.IsLeader())
 				}
+				if got := old.Status(t.Context()).LeaderID; got != c.leader().config.ID {
+					t.Errorf("its status names the leader %q", got)
+				}
 				time.Sleep(time.Minute)
 				must(t, old.Ready())
 			})
@@ -446,5 +449,26 @@ func TestLeadershipGoesOnlyToVotersThatHaveCaughtUp(t *testing.T) {
 		}
 		wait()
 		time.Sleep(5 * time.Second)
+	})
+}
+
+// The first entries after the snapshot take so long that they are sent twice. The entry before them is
+// then neither the follower's last one nor in its log.
+func TestASlowFollowerGoesOnAfterASnapshot(t *testing.T) {
+	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
+		leader, away := c.all()[0], c.all()[1].config.ID
+		c.stop(away)
+		c.work(time.Second, leader)()
+		must(t, leader.reloadRaft(func(r *raft.ReloadableConfig) { r.TrailingLogs = 0 }))
+		must(t, leader.raft.Snapshot().Error())
+		do(t, leader, acquire("run-1", "k"), gate.Acquired)
+		c.disks[raft.ServerID(away)].setSync(700 * time.Millisecond)
+		back := c.start(away)
+		time.Sleep(3 * time.Second)
+		sent := back.installing.Load()
+		time.Sleep(3 * time.Second)
+		if sent == nil || back.installing.Load() != sent || back.Ready() != nil || back.fsm.Applied() != leader.fsm.Applied() {
+			t.Errorf("snapshots %p and %p; applied %d; ready: %v", sent, back.installing.Load(), back.fsm.Applied(), back.Ready())
+		}
 	})
 }

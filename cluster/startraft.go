@@ -70,7 +70,7 @@ func (n *Node) newTransport(entries raft.LogStore, votes *votestore.Store) *tran
 		Transport: n.config.Transport, prevote: n.config.Transport.(raft.WithPreVote), self: n.id, timing: n.config.Timing,
 		log: n.log, entries: entries, votes: votes, pacer: quiesce.New(n.idleInterval()), now: n.config.Clock,
 		detector: election.NewDetector(n.config.Timing.Heartbeat, n.leaderChanged.notify),
-		check:    n.checkRPC, level: n.Level, isSilent: n.health.isSilent, logger: n.logger,
+		check:    n.checkRPC, level: n.Level, applied: n.fsm.Applied, isSilent: n.health.isSilent, logger: n.logger,
 		accepted: n.accepted, heard: n.freshness.heard,
 		consumer: make(chan raft.RPC), running: n.running, closed: make(chan struct{}), ready: make(chan struct{}),
 	}

@@ -110,6 +110,10 @@ func (n *Node) Status(ctx context.Context) Status {
 	s.LeaderID, s.LeaderClientURL, _, _ = n.Leader()
 	servers := n.servers()
 	reports := n.collectReports(ctx, servers)
+	if leader := n.currentLeader(); s.LeaderID == "" && reports[n.id].Stalled > 0 && leader.peer != "" {
+		// This node cannot apply the leader's first command, but serves through that leader.
+		s.LeaderID, s.LeaderClientURL = string(leader.peer), reports[leader.peer].ClientURL
+	}
 	s.Hash, s.HashIndex = n.fsm.Hash()
 	s.Counters = n.fsm.Counters()
 	s.AppliedIndex, s.CommitIndex = n.fsm.Applied(), n.raft.CommitIndex()

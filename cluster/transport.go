@@ -40,6 +40,8 @@ type transport struct {
 	detector *election.Detector
 	now      func() time.Time
 	level    func() uint32
+	// applied returns the last entry that the table contains.
+	applied func() uint64
 	// check returns an error if raft must not see a message of another node.
 	check func(message any) error
 	// isSilent reports whether the node hangs, and must not seem healthy to others.
