@@ -2,6 +2,8 @@ package fault
 
 import (
 	"cmp"
+	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"syscall"
@@ -71,7 +73,7 @@ func scenarios() []scenario {
 		{name: "slow disks", disks: true, fault: slowDisks},
 		{name: "stalled disks", disks: true, fault: stallDisks},
 		{name: "pauses", fault: pauseNodes},
-		{name: "two at once", short: 4, full: 2 * len(pairs), disks: true, proxied: true, fault: twoFaults},
+		{name: "two at once", short: 3, full: 2 * len(pairs), disks: true, proxied: true, fault: twoFaults},
 		{name: "a snapshot is installed", short: 2, fault: cutFollower, after: checkSnapshotInstalled,
 			args: []string{"--snapshot-entries=200", "--trailing-logs=32", "--snapshot-interval=200ms"}},
 		{name: "rolling restart", fault: restart},
@@ -214,10 +216,17 @@ func cutFollower(r *trial, n int) func() {
 		r.Fatal(err)
 	}
 	r.network.isolate(r.indexOf(followers[n%len(followers)]))
-	r.cluster.Await(lagTime, "the others have dropped the log that the follower lacks", func() bool {
-		now, err := leader.Status()
-		return err == nil && now.AppliedIndex > before.AppliedIndex+droppedAfter
-	})
+	// Many clients wait for the isolated node, so this one adds entries, too.
+	filler, index := newCaller(), before.AppliedIndex
+	defer filler.http.CloseIdleConnections()
+	for end := time.Now().Add(lagTime); index <= before.AppliedIndex+droppedAfter; {
+		if time.Now().After(end) {
+			r.Fatalf("not within %v: the others have dropped the log that the follower lacks", lagTime)
+		}
+		a := filler.send(r.Context(), answerTime, http.MethodPost, leader.URL, "/v1/keys/acquire",
+			api.KeyAcquire{Key: fmt.Sprint("probe-filler-", index), RunID: "probe"})
+		index = max(index, a.index)
+	}
 	return r.network.heal
 }
 

@@ -240,7 +240,7 @@ func farJoining(r *trial) {
 		n.Args = append([]string{"--initial-cluster=", "--cluster-key=", "--peer-advertise=" + n.PeerAddr}, args...)
 		n.Launch()
 	}
-	r.setFar(true)
+	r.setFar(fullRun()) // the short form has no time for a slow init
 	launch(first, "init")
 	r.note("founded after %s", seconds(r.await(farPatience, "the first node is ready", first.Ready)))
 
