@@ -281,7 +281,7 @@ func badEndings() []badHistory {
 }
 
 // A client that loses its session within a call may be granted what it asks for
-// twice. What was shown before the second grant is of the first.
+// several times. What was shown before the last grant is of an earlier one.
 func TestAcquiresAgainByOneRunAreToldSeparateAcquires(t *testing.T) {
 	again := func(op *Op) { op.Again = true; op.Start = 0 }
 	for name, s := range map[string]*script{
@@ -291,6 +291,8 @@ func TestAcquiresAgainByOneRunAreToldSeparateAcquires(t *testing.T) {
 		"below a refused tree": new(script).acquire("r:top", "y", 0, func(op *Op) { op.Wants[0].Tree = true }, by(Holder{Name: "r:top", Run: "x", Token: 1})).
 			acquire("r:top/b", "x", 2, again),
 		"broken": new(script).read(a, Holder{Run: "x", Token: 1}).breaks(a, "x", 1).acquire(a, "x", 2, again),
+		"three times": new(script).read(a, Holder{Run: "x", Token: 1}).read(a, Holder{Run: "x", Token: 2}).
+			acquire(a, "x", 3, again),
 	} {
 		ops := SeparateAcquires(s.ops)
 		wrong, undecided := Linearize(ops, time.Minute)
@@ -301,6 +303,10 @@ func TestAcquiresAgainByOneRunAreToldSeparateAcquires(t *testing.T) {
 	later := new(script).acquire(a, "x", 3, again).read(a, Holder{Run: "x", Token: 4})
 	if wrong := Replay(SeparateAcquires(later.ops)); !broken(wrong, Tokens) {
 		t.Errorf("a larger token than the last: %v", wrong)
+	}
+	back := new(script).read(a, Holder{Run: "x", Token: 2}).read(a, Holder{Run: "x", Token: 1}).acquire(a, "x", 3, again)
+	if wrong := Replay(SeparateAcquires(back.ops)); len(wrong) == 0 {
+		t.Error("the first grant is shown after the second, and nothing is wrong")
 	}
 }
 

@@ -2,12 +2,13 @@ package history
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 )
 
-// SeparateAcquires gives the first of two acquires of one run a run of its own. It finds the runs with Again: a hold
-// with a smaller token than the last grant belongs to the first acquire, which was never answered and may have ended at
-// any time. SeparateAcquires does not change ops.
+// SeparateAcquires gives each acquire of one run but the last a run of its own. It finds the runs with Again: a hold
+// with a smaller token than the last grant belongs to an earlier acquire, which was never answered and may have ended
+// at any time. SeparateAcquires does not change ops.
 func SeparateAcquires(ops []Op) []Op {
 	last := lastTokens(ops)
 	if len(last) == 0 {
@@ -15,6 +16,8 @@ func SeparateAcquires(ops []Op) []Op {
 	}
 	ops = slices.Clone(ops)
 	earlier := make(map[string]Op)
+	// seen has one token of each earlier acquire of a run. The tokens of one acquire are adjacent.
+	seen := make(map[string][]uint64)
 	first := func(p holdKey, token uint64) (string, bool) {
 		acquire, again := last[p]
 		if !again { // a refusal lists holders under the name that it was asked for, not under their own
@@ -23,8 +26,12 @@ func SeparateAcquires(ops []Op) []Op {
 		if !again || token == 0 || token >= acquire.token {
 			return "", false
 		}
-		run := p.run + " before"
 		op := acquire.op
+		nth := slices.IndexFunc(seen[p.run], func(t uint64) bool { return max(t, token)-min(t, token) < uint64(len(op.Wants)) })
+		if nth < 0 {
+			nth, seen[p.run] = len(seen[p.run]), append(seen[p.run], token)
+		}
+		run := fmt.Sprint(p.run, " before ", nth+1)
 		op.Run, op.Outcome, op.End, op.Index, op.Exact, op.Queued = run, Unknown, Never, 0, false, nil
 		op.Wants = slices.Clone(op.Wants)
 		for i := range op.Wants {
