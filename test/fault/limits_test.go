@@ -54,9 +54,9 @@ const (
 	drainTime      = 10 * time.Second
 	endingTries    = 3
 	linearizeFor   = 30 * time.Second
-	// lagTime is how long the nodes may take to truncate the log beyond what a follower has.
-	// That needs droppedAfter entries: those in the leader's cache, and those between two
-	// snapshots.
-	lagTime      = 20 * time.Second
+	// lagTime is how long a test waits for the nodes to make progress.
+	lagTime = 20 * time.Second
+	// After droppedAfter entries, the nodes have truncated the log beyond what a follower has:
+	// those in the leader's cache, and those between two snapshots.
 	droppedAfter = 512 + 200 + 32
 )

@@ -219,13 +219,15 @@ func cutFollower(r *trial, n int) func() {
 	// Many clients wait for the isolated node, so this one adds entries, too.
 	filler, index := newCaller(), before.AppliedIndex
 	defer filler.http.CloseIdleConnections()
-	for end := time.Now().Add(lagTime); index <= before.AppliedIndex+droppedAfter; {
-		if time.Now().After(end) {
-			r.Fatalf("not within %v: the others have dropped the log that the follower lacks", lagTime)
+	for grown := time.Now(); index <= before.AppliedIndex+droppedAfter; {
+		if time.Since(grown) > lagTime {
+			r.Fatalf("%s has committed nothing for %v", leader.Name, lagTime)
 		}
 		a := filler.send(r.Context(), answerTime, http.MethodPost, leader.URL, "/v1/keys/acquire",
 			api.KeyAcquire{Key: fmt.Sprint("probe-filler-", index), RunID: "probe"})
-		index = max(index, a.index)
+		if a.index > index {
+			index, grown = a.index, time.Now()
+		}
 	}
 	return r.network.heal
 }
