@@ -90,7 +90,7 @@ load: ## run 200 000 acquires and releases against nodes with the race detector
 attack: ## measure what other clients notice of all attacks (Linux, 26 minutes; ATTACK=typical: 8)
 	LOCKD_ATTACK=$(ATTACK) $(GO) test -count=1 -v -timeout 3h -run TestEvery ./test/attack
 
-operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 2 minutes)
+operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 5 minutes)
 	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
 	LOCKD_OPERATIONS=all $(GO) test -count=1 -parallel 3 $(TESTFLAGS) -run TestOperations ./test/fault
 
@@ -133,7 +133,7 @@ metrics-deps: ## install promtool, for the tests of the alerts (Debian, root)
 http-deps: ## install the tools for the programs in docs/HTTP.md (Debian, root)
 	@scripts/install-tools.sh curl=curl python3=python3 node=nodejs
 
-fault: fault-deps ## run every fault scenario in full length (root, 12 minutes)
+fault: fault-deps ## run every fault scenario in full length (root, 25 minutes)
 	LOCKD_FAULT=all $(GO) test -count=1 -v -timeout 40m ./test/fault
 
 fault-deps: ## install the tools for the fault tests (Debian, root)
