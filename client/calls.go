@@ -130,17 +130,25 @@ func (p Page) query() []string {
 
 // post sends a command and waits until it is decided.
 func post[T any](ctx context.Context, c *Client, path string, body any, repeatable bool, poll time.Duration) (*T, error) {
-	raw, err := encode(body)
+	r, err := newPost(path, body)
 	if err != nil {
-		return nil, fmt.Errorf("client: %s: %w", path, err)
+		return nil, err
 	}
-	response, err := c.doUntilDecided(ctx, &call{
-		Request: wire.Request{Method: http.MethodPost, Path: path, Body: raw, Poll: poll}, repeatable: repeatable,
-	})
+	r.repeatable, r.Poll = repeatable, poll
+	response, err := c.doUntilDecided(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	return decode[T](response)
+}
+
+// newPost returns a POST that may be repeated.
+func newPost(path string, body any) (*call, error) {
+	raw, err := encode(body)
+	if err != nil {
+		return nil, fmt.Errorf("client: %s: %w", path, err)
+	}
+	return &call{Request: wire.Request{Method: http.MethodPost, Path: path, Body: raw}, repeatable: true}, nil
 }
 
 // remove sends a DELETE without a seq.
@@ -250,7 +258,12 @@ func (c *Client) Breaks(ctx context.Context, p Page, opts ...ReadOption) (*api.B
 
 // Check reports whether a token belongs to a present hold.
 func (c *Client) Check(ctx context.Context, r api.Check) (*api.Checked, error) {
-	return post[api.Checked](ctx, c, "/v1/check", r, true, 0)
+	check, err := newPost("/v1/check", r)
+	if err != nil {
+		return nil, err
+	}
+	check.isCheck = true
+	return fetch[api.Checked](ctx, c, check)
 }
 
 // SessionOpen opens a session, which the caller must keep alive and close. If the answer
@@ -262,14 +275,23 @@ func (c *Client) SessionOpen(ctx context.Context, r api.SessionOpen) (*api.Sessi
 // SessionKeepalive renews a session. Its lease counts from before the call, not from the
 // answer.
 func (c *Client) SessionKeepalive(ctx context.Context, id string) (*api.SessionKept, error) {
-	return fetch[api.SessionKept](ctx, c, &call{
-		Request: wire.Request{Method: http.MethodPost, Path: sessionPath(id) + "/keepalive"}, repeatable: true,
-	})
+	return fetch[api.SessionKept](ctx, c, newKeepalive(id))
+}
+
+func newKeepalive(id string) *call {
+	return &call{
+		Request: wire.Request{Method: http.MethodPost, Path: sessionPath(id) + "/keepalive", Urgent: true}, repeatable: true,
+	}
 }
 
 // SessionKeepalives renews up to api.MaxKeepalives sessions.
 func (c *Client) SessionKeepalives(ctx context.Context, ids []string) (*api.KeptAlive, error) {
-	return post[api.KeptAlive](ctx, c, "/v1/sessions/keepalive", api.KeepAlive{IDs: ids}, true, 0)
+	keepalive, err := newPost("/v1/sessions/keepalive", api.KeepAlive{IDs: ids})
+	if err != nil {
+		return nil, err
+	}
+	keepalive.Urgent = true
+	return fetch[api.KeptAlive](ctx, c, keepalive)
 }
 
 // SessionClose closes a session and releases its holds.

@@ -134,8 +134,8 @@ func (c *Client) onLoss(loss *api.StreamLoss) {
 // locks while this process still works under them.
 //
 // If the cluster does not answer before ctx is done or the TTL is over, Close returns
-// an error, and the locks are released when their session expires. Later calls
-// return nil.
+// an error, and the locks are released when their session expires. It waits up to 30 s beyond
+// the TTL while a node is working on the request. Later calls return nil.
 func (c *Client) Close(ctx context.Context) error {
 	c.background.Close()
 	open := c.openSessions()

@@ -41,6 +41,10 @@
 // sent. A refusal is an [*Error]; test for it with errors.Is and constants such as
 // [ErrOccupied].
 //
+// A command waits for the disks of the cluster, which may take many seconds. The client stays
+// with a node for up to 30 s while that node answers probes, and sends no copy meanwhile.
+// Keepalives need no disk and do not queue behind commands.
+//
 // # The HTTP API
 //
 // Methods such as [Client.KeyAcquire] make one call of the HTTP API each. They are for tools.

@@ -86,7 +86,7 @@ func (s *subscription) connect(ctx context.Context) error {
 	if err := sleep(ctx, pause); err != nil {
 		return err
 	}
-	at := s.c.aliveNode(ctx, next, &s.failed)
+	at := s.c.aliveNode(ctx, next, false, &s.failed)
 	if at == nil {
 		return s.givenUp(ctx)
 	}

@@ -143,7 +143,7 @@ func (g *Guard) Lease() time.Duration { return g.state.s.leaseLeft() + g.state.s
 func (g *Guard) Release(ctx context.Context) error {
 	g.cleanup.Stop()
 	defer runtime.KeepAlive(g)
-	g.state.releaseOnce.Do(g.state.startRelease)
+	g.state.releaseOnce.Do(func() { g.state.startRelease(context.WithoutCancel(ctx)) })
 	select {
 	case <-g.state.released:
 		return g.state.err
@@ -157,7 +157,8 @@ func (g *Guard) Release(ctx context.Context) error {
 	}
 }
 
-func (g *guardState) startRelease() {
+// startRelease releases the lock in the background. ctx must never be done.
+func (g *guardState) startRelease(ctx context.Context) {
 	s := g.s
 	s.isAlive()
 	s.mu.Lock()
@@ -172,7 +173,7 @@ func (g *guardState) startRelease() {
 	s.mu.Unlock()
 	started := s.c.goBackground(func() {
 		defer close(g.released)
-		if err := s.release(unused); err != nil && g.err == nil {
+		if err := s.release(ctx, unused); err != nil && g.err == nil {
 			g.err = fmt.Errorf("client: release %s: %w", g.names(), err)
 		}
 	})

@@ -108,13 +108,13 @@ func (s *session) takeUnused(h *hold) []*hold {
 // release releases holds of one run and one kind that takeUnused has returned. It
 // waits for the answer or for the end of the session. It returns ErrTaken if the
 // cluster had taken one of them.
-func (s *session) release(holds []*hold) error {
+func (s *session) release(ctx context.Context, holds []*hold) error {
 	if len(holds) == 0 {
 		return nil
 	}
-	err := s.sendRelease(holds)
+	err := s.sendRelease(ctx, holds)
 	if errors.Is(err, ErrNotHeld) {
-		err = s.releaseRemaining(holds, err)
+		err = s.releaseRemaining(ctx, holds, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,7 +129,7 @@ func (s *session) release(holds []*hold) error {
 
 // releaseRemaining is called when the cluster has released none of the holds because it
 // does not have all of them.
-func (s *session) releaseRemaining(holds []*hold, notHeld error) error {
+func (s *session) releaseRemaining(ctx context.Context, holds []*hold, notHeld error) error {
 	if len(holds) == 1 {
 		if holds[0].token == 0 {
 			return nil // it was never granted
@@ -139,16 +139,16 @@ func (s *session) releaseRemaining(holds []*hold, notHeld error) error {
 	var failed error
 	for i := range holds {
 		one := holds[i : i+1]
-		err := s.sendRelease(one)
+		err := s.sendRelease(ctx, one)
 		if errors.Is(err, ErrNotHeld) {
-			err = s.releaseRemaining(one, err)
+			err = s.releaseRemaining(ctx, one, err)
 		}
 		failed = errors.Join(failed, err)
 	}
 	return failed
 }
 
-func (s *session) sendRelease(holds []*hold) error {
+func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
 	// A release names the token, so that it does not end what another process has
 	// acquired for the same run.
 	token := func(h *hold) uint64 {
@@ -170,7 +170,7 @@ func (s *session) sendRelease(holds []*hold) error {
 			return api.KeyRelease{Key: first.name.name, RunID: first.name.run, Token: token(first), Session: s.id, Once: once}
 		}
 	}
-	_, err := command[struct{}](context.Background(), s, path, 0, body)
+	_, err := command[struct{}](ctx, s, path, 0, body)
 	return err
 }
 
@@ -180,7 +180,7 @@ func (s *session) releaseInBackground(holds []*hold) {
 		return
 	}
 	s.c.goBackground(func() {
-		if err := s.release(holds); err != nil && s.ctx.Err() == nil {
+		if err := s.release(context.Background(), holds); err != nil && s.ctx.Err() == nil {
 			s.c.config.Logger.Error("lockd: an abandoned lock may stay held until its session ends",
 				"name", holds[0].name.name, "run", holds[0].name.run, "session", s.id, "error", err)
 		}

@@ -26,10 +26,11 @@ const (
 	// maxWait is the longest wait that the server accepts.
 	maxWait = 24 * time.Hour
 
-	// requestTimeout bounds one attempt at one node, in addition to the poll.
+	// requestTimeout bounds one attempt at one node, in addition to the poll. For a command, it
+	// counts from the node's last sign of life, up to wire.CommandTimeout.
 	requestTimeout = 5 * time.Second
 	// firstTimeout is used instead for the first attempt of a call at each node, so
-	// that a node that hangs costs little. Later attempts give a slow cluster time.
+	// that a node that hangs costs little. Later attempts give a slow node time.
 	firstTimeout = 2500 * time.Millisecond
 	// probeInterval is how long a node has to show that it is alive before the client
 	// asks another one, too.

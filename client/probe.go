@@ -20,7 +20,8 @@ type probed struct {
 // aliveNode returns a node that answers at the moment. It asks the best one first, and
 // another one whenever one fails or probeInterval is over, so that a node that hangs costs
 // little. It returns nil if all nodes have failed. It adds what was wrong to failed.
-func (c *Client) aliveNode(ctx context.Context, first *node, failed *nodeErrors) *node {
+// With hurry it also asks nodes that are paused.
+func (c *Client) aliveNode(ctx context.Context, first *node, hurry bool, failed *nodeErrors) *node {
 	if c.nodes.isAlive(first) {
 		return first
 	}
@@ -41,7 +42,7 @@ func (c *Client) aliveNode(ctx context.Context, first *node, failed *nodeErrors)
 	}
 	askNext := func() bool {
 		next, pause := c.nodes.pick(asked)
-		if next == nil || pause > 0 || ctx.Err() != nil {
+		if next == nil || pause > 0 && !hurry || ctx.Err() != nil {
 			return false
 		}
 		ask(next)

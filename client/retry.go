@@ -9,6 +9,7 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
+	"lockd/internal/patience"
 )
 
 // call is one request, however many attempts it takes.
@@ -21,11 +22,16 @@ type call struct {
 	// repeatable says that a second copy does no harm: the request is a read, or the
 	// cluster recognises copies by their seq.
 	repeatable bool
+	// isCheck marks a POST that only reads.
+	isCheck bool
 	// onOverload is called before the attempt after a 429. It may be nil.
 	onOverload func()
 	// sent is set before each attempt, by the clock of the client.
 	sent time.Duration
 }
+
+// isCommand reports whether the answer to r waits for the disks of the cluster.
+func (r *call) isCommand() bool { return r.Method != http.MethodGet && !r.Urgent && !r.isCheck }
 
 // do sends r to one node after the other until one answers with success or with a
 // refusal that another attempt would not change. It ends early when ctx is done, when
@@ -51,10 +57,15 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 			c.warnNoNode(r)
 		}
 		next, pause := c.nodes.pick(nil)
+		// Nodes are also paused for refusing commands, and may well renew a session meanwhile.
+		hurry := r.Urgent && len(failed.nodes) == 0
+		if hurry {
+			pause = 0
+		}
 		if failed.cause = r.pause(ctx, pause); failed.cause != nil {
 			return nil, failed
 		}
-		at := c.aliveNode(ctx, next, &failed.nodes)
+		at := c.aliveNode(ctx, next, hurry, &failed.nodes)
 		if at == nil {
 			if failed.cause = c.givenUp(ctx, failed.nodes); failed.cause != nil {
 				return nil, failed
@@ -133,10 +144,19 @@ func (c *Client) attempt(ctx context.Context, at *node, r *call, first bool) (*w
 	if !r.repeatable {
 		timeout = requestTimeout + decisionTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout+r.Poll)
-	defer cancel()
 	r.sent = c.now()
-	return c.wire.Do(ctx, at.url, &r.Request)
+	if !r.isCommand() {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return c.wire.Do(ctx, at.url, &r.Request)
+	}
+	// A copy at another node would wait for the same disks.
+	r.Silence = timeout
+	response, err := c.wire.Do(ctx, at.url, &r.Request)
+	if err == nil && isSuccess(response) {
+		patience.From(ctx).Progress(time.Now())
+	}
+	return response, err
 }
 
 // outcome says what one attempt means for its call.

@@ -294,7 +294,7 @@ func TestACommandWithoutSeqIsNotSentToAFrozenNode(t *testing.T) {
 	})
 }
 
-func TestASlowClusterGetsMoreTimeInLaterAttempts(t *testing.T) {
+func TestASlowNodeGetsMoreTimeInLaterAttempts(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 		f.react(func(r *request) reaction {
 			slow := make(chan struct{})

@@ -10,6 +10,7 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
+	"lockd/internal/patience"
 )
 
 // sessionSlot holds the current session with one TTL.
@@ -67,6 +68,9 @@ func (c *Client) session(ctx context.Context, ttl time.Duration) (*session, erro
 		return slot.session, nil
 	}
 	s, err := c.openSession(ctx, ttl)
+	for errors.Is(err, ErrSessionNotFound) { // it expired before its answer arrived
+		s, err = c.openSession(ctx, ttl)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("client: open a session: %w", err)
 	}
@@ -82,7 +86,8 @@ func (c *Client) session(ctx context.Context, ttl time.Duration) (*session, erro
 }
 
 // openSession opens a session. If the answer is lost it asks again, and the first
-// session expires unused.
+// session expires unused. If the answer is so late that a keepalive is due, openSession sends it:
+// the session has no guards yet, so its lease may begin with that keepalive.
 func (c *Client) openSession(ctx context.Context, ttl time.Duration) (*session, error) {
 	body, err := encode(api.SessionOpen{
 		TTL: api.Duration(ttl), LockDelay: api.Duration(c.config.LockDelay), Client: c.config.self(),
@@ -100,9 +105,22 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration) (*session, 
 		guards: make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
 	}
 	s.margin = c.config.margin(s.ttl)
-	s.leaseEnd = r.sent + s.ttl - s.margin
+	if c.now()-r.sent >= s.ttl/3 {
+		r = s.newKeepalive()
+		if _, err := fetch[api.SessionKept](ctx, c, r); err != nil {
+			return nil, err
+		}
+	}
+	s.renewLease(r.sent)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s, nil
+}
+
+// newKeepalive returns a keepalive whose attempts and pauses are short enough for the TTL.
+func (s *session) newKeepalive() *call {
+	r := newKeepalive(s.id)
+	r.timeout, r.maxPause = min(max(s.ttl/4, minKeepaliveTimeout), requestTimeout), s.ttl/10
+	return r
 }
 
 // command sends a command that the cluster applies exactly once, and waits until it is
@@ -146,23 +164,20 @@ func isTableRefusal(err error) bool {
 // keepaliveLoop renews the lease each time that a third of the TTL has passed since the
 // last acknowledged keepalive was sent.
 func (s *session) keepaliveLoop() {
-	for sent, failures := s.c.now(), 0; ; {
-		pause := sent + s.ttl/3 - s.c.now()
+	for failures := 0; ; {
+		pause := s.leaseLeft() + s.margin - (s.ttl - s.ttl/3)
 		if failures > 0 {
 			pause = min(backoff(failures), s.ttl/10)
 		}
 		if sleep(s.ctx, pause) != nil {
 			return
 		}
-		r := &call{
-			Request: wire.Request{Method: http.MethodPost, Path: sessionPath(s.id) + "/keepalive"},
-			timeout: min(max(s.ttl/4, minKeepaliveTimeout), requestTimeout), maxPause: s.ttl / 10, repeatable: true,
-		}
+		r := s.newKeepalive()
 		kept, err := fetch[api.SessionKept](s.ctx, s.c, r)
 		switch {
 		case err == nil:
-			sent, failures = r.sent, 0
-			s.renewLease(sent)
+			failures = 0
+			s.renewLease(r.sent)
 			s.reportLosses(kept.Lost)
 		case errors.Is(err, ErrSessionNotFound):
 			s.end(ErrSessionEnded)
@@ -223,9 +238,9 @@ func (s *session) end(cause error) {
 }
 
 // close closes the session in the cluster, which releases all its locks. It gives up
-// when the session must have expired.
+// when the session must have expired, unless a node is still working on the command.
 func (s *session) close(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, s.ttl)
+	ctx, cancel := patience.WithTimeout(ctx, s.ttl, requestTimeout, s.ttl+wire.CommandTimeout)
 	defer cancel()
 	_, err := s.c.doAfterClose(ctx, &call{
 		Request: wire.Request{Method: http.MethodDelete, Path: sessionPath(s.id)}, repeatable: true,

@@ -28,6 +28,7 @@ const (
 	clusterkey = "internal/clusterkey"
 	memberid   = "internal/memberid"
 	waitgroup  = "internal/waitgroup"
+	patience   = "internal/patience"
 	socket     = "internal/unixsocket"
 	usertoken  = "internal/usertoken"
 )
@@ -94,12 +95,12 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "os", "log", "log/slog"},
 	},
 	"client": {
-		inside:  []string{"api", socket, usertoken, waitgroup},
+		inside:  []string{"api", patience, socket, usertoken, waitgroup},
 		outside: []string{jsonv2, "github.com/coder/websocket", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockctl": {
-		inside:  []string{"internal/buildinfo", "api", "client", "internal/auditlog", atomicfile, backup, socket},
+		inside:  []string{"internal/buildinfo", "api", "client", "internal/auditlog", atomicfile, backup, patience, socket},
 		outside: []string{cli, "github.com/cpuguy83/go-md2man/v2", "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},

@@ -32,6 +32,7 @@ func New(config Config) *Transport {
 	t := &Transport{
 		config:  config,
 		streams: make(map[string]*streamSlot),
+		routes:  make(map[string]*route),
 		http: &http.Client{
 			Transport: &http.Transport{
 				Proxy:                  proxyFor,

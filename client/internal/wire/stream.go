@@ -151,6 +151,9 @@ type stream struct {
 	late atomic.Bool
 	// enqueued (capacity 1) wakes writeLoop.
 	enqueued chan struct{}
+	route    route
+	// unanswered is the size of the requests that wait for their first answer.
+	unanswered atomic.Int64
 
 	mu     sync.Mutex
 	leader string
@@ -172,6 +175,9 @@ func newStream(ctx context.Context, conn *websocket.Conn, greeting *Response, on
 		lastUsed: time.Now(), lastHeard: time.Now(),
 	}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
+	s.route.probe = func(ctx context.Context) (*Response, error) {
+		return s.do(ctx, &Request{Method: http.MethodGet, Path: streamProbePath})
+	}
 	return s
 }
 
@@ -196,6 +202,9 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 	if err != nil {
 		return nil, &SendError{Err: err, NotSent: true}
 	}
+	size := int64(requestBytes + len(r.Path) + len(r.Body))
+	s.unanswered.Add(size)
+	defer func() { s.unanswered.Add(-size) }()
 	var queued *Response
 	var pollOver <-chan time.Time
 	for {
@@ -207,18 +216,32 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 			if m.Status != http.StatusAccepted {
 				return s.response(&m), nil
 			}
+			s.unanswered.Add(-size)
+			size = 0
 			queued, pollOver = s.response(&m), time.After(r.Poll)
 		case <-pollOver:
 			s.abandon(id)
 			return queued, nil
 		case <-ctx.Done():
 			s.abandon(id)
-			if queued == nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(began) > streamPatience {
+			err := ctxError(ctx)
+			if queued == nil && errors.Is(err, context.DeadlineExceeded) && time.Since(began) > streamPatience {
 				s.late.Store(true)
 			}
-			return nil, &SendError{Err: ctx.Err()}
+			return nil, &SendError{Err: err}
 		}
 	}
+}
+
+// isCongested reports whether the node may read no further request until it has answered some.
+func (s *stream) isCongested() bool { return s.unanswered.Load() > maxBytesAhead }
+
+// post sends a request and ignores its answer.
+func (s *stream) post(r *Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastID++
+	s.push(api.StreamRequest{ID: s.lastID, Method: r.Method, Path: r.Path, Body: r.Body})
 }
 
 // ping asks for a sign of life.

@@ -55,6 +55,22 @@ const (
 	// streamRetryInterval is how long requests go by HTTP after a node, or a proxy
 	// before it, has refused a stream or delivered nothing over it.
 	streamRetryInterval = time.Minute
+	// maxBytesAhead is how many bytes of unanswered requests a keepalive may follow on a stream.
+	// With twice as many, a node may stop reading the stream until it has answered some.
+	// A request counts requestBytes more than its path and body.
+	maxBytesAhead = 2 << 10
+	requestBytes  = 60
+
+	// CommandTimeout is how long a command waits for a node that shows that it is alive, in
+	// addition to its poll. A node gives up after 25 s.
+	CommandTimeout = 30 * time.Second
+	// The probes begin when a command is silenceTimeout late. A route gets one in each
+	// probePause at most, and each may take probeTimeout.
+	probePause   = 750 * time.Millisecond
+	probeTimeout = 5 * time.Second
+	// refusalTime is longer than a node without a leader takes to refuse a command. A node that
+	// keeps a command longer is waiting for an election that is under way.
+	refusalTime = 4 * time.Second
 )
 
 // Config says how to reach the nodes, and as which client.
@@ -85,6 +101,12 @@ type Request struct {
 	LastEventID string
 	// Poll is how long the node may hold back its answer to a waiting acquire.
 	Poll time.Duration
+	// Silence is set for commands, which wait for disks. Do gives up a command when its poll is
+	// over and the node has answered no probe for Silence, or after CommandTimeout. Meanwhile it
+	// reports progress to the patience.Timeout of its context.
+	Silence time.Duration
+	// Urgent is set for keepalives. They do not queue behind commands.
+	Urgent bool
 }
 
 // Response is an answer, whatever its status.
@@ -132,17 +154,29 @@ type Transport struct {
 
 	mu      sync.Mutex
 	streams map[string]*streamSlot // by the URL of the node
-	// background counts the goroutines of streams. It grows under mu and before Close only.
+	routes  map[string]*route      // by HTTP; by the URL of the node
+	// background counts the goroutines of streams and probes. It grows under mu and before Close only.
 	background sync.WaitGroup
 }
 
 // Do sends r to the node with that URL and returns the response. Every error is a
 // *SendError.
 func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response, error) {
+	var s *stream
 	if fitsStream(r.Path) {
-		if s := t.stream(ctx, node); s != nil {
-			return s.do(ctx, r)
-		}
+		s = t.stream(ctx, node)
+	}
+	if r.Silence > 0 {
+		var stop func()
+		ctx, stop = t.watch(ctx, node, s, r)
+		defer stop()
+	}
+	if s != nil && r.Urgent && s.isCongested() {
+		s.post(r) // the node reports the losses of sessions that were kept alive over the stream
+		s = nil
+	}
+	if s != nil {
+		return s.do(ctx, r)
 	}
 	return t.doHTTP(ctx, node, r)
 }

@@ -1,0 +1,79 @@
+package wire
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"lockd/api"
+)
+
+// stalledNode answers all but POSTs over a stream, and everything by HTTP. It passes the path of
+// each POST of the stream to posts.
+func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.HeaderNode, "n1")
+		if r.URL.Path != "/v1/stream" {
+			return
+		}
+		conn, err := websocket.Accept(w, r, nil)
+		for err == nil {
+			var message []byte
+			_, message, err = conn.Read(r.Context())
+			requests, _ := api.UnmarshalStreamRequests(message) // none after an error
+			for _, request := range requests {
+				if request.Method == http.MethodPost {
+					posts <- request.Path
+				} else if !request.Cancel {
+					answer, _ := api.Marshal([]api.StreamMessage{{ID: request.ID, Status: http.StatusOK}})
+					err = conn.Write(r.Context(), websocket.MessageText, answer)
+				}
+			}
+		}
+	}))
+	t.Cleanup(server.Close)
+	transport := New(Config{Token: func() (string, error) { return "", nil }})
+	t.Cleanup(transport.Close)
+	for transport.stream(t.Context(), server.URL) == nil {
+	}
+	return transport, server.URL
+}
+
+func TestACommandStaysOnAStreamThatAnswersProbes(t *testing.T) {
+	transport, node := stalledNode(t, make(chan string, 1))
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+	defer cancel()
+	command := &Request{Method: http.MethodPost, Path: "/v1/keys/acquire", Silence: 2500 * time.Millisecond}
+	if _, err := transport.Do(ctx, node, command); ctx.Err() == nil {
+		t.Errorf("the command ended before its context: %v", err)
+	}
+}
+
+func TestAKeepaliveOvertakesTheCommandsOfACongestedStream(t *testing.T) {
+	posts := make(chan string, 2)
+	transport, node := stalledNode(t, posts)
+	var pending sync.WaitGroup
+	defer pending.Wait()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	pending.Go(func() {
+		path := "/v1/keys/" + strings.Repeat("k", maxBytesAhead)
+		_, _ = transport.Do(ctx, node, &Request{Method: http.MethodPost, Path: path}) // ends with ctx
+	})
+	<-posts
+	keepalive := &Request{Method: http.MethodPost, Path: "/v1/sessions/s1/keepalive", Urgent: true}
+	if _, err := transport.Do(ctx, node, keepalive); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case <-posts:
+	case <-ctx.Done():
+		t.Error("the stream got no copy, so it would not report the losses of the session")
+	}
+}

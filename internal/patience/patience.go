@@ -1,0 +1,55 @@
+package patience
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// Timeout cancels a context. Its methods may be called from any goroutine, and on nil.
+type Timeout struct {
+	grace time.Duration
+	// outer is the Timeout of the parent context, or nil.
+	outer *Timeout
+
+	mu    sync.Mutex
+	end   time.Time
+	timer *time.Timer
+}
+
+type contextKey struct{}
+
+// WithTimeout returns a context that is done after first, or grace after the latest progress if
+// that is later. It is done after limit in any case, and reports that time as its deadline. After
+// either timeout, its cause is context.DeadlineExceeded.
+func WithTimeout(ctx context.Context, first, grace, limit time.Duration) (context.Context, context.CancelFunc) {
+	t := &Timeout{grace: grace, outer: From(ctx), end: time.Now().Add(first)}
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, contextKey{}, t), limit)
+	ctx, expire := context.WithCancelCause(ctx)
+	t.timer = time.AfterFunc(first, func() { expire(context.DeadlineExceeded) })
+	return ctx, func() {
+		cancel()
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.timer.Stop()
+	}
+}
+
+// From returns the Timeout of ctx, or nil.
+func From(ctx context.Context) *Timeout {
+	t, _ := ctx.Value(contextKey{}).(*Timeout)
+	return t
+}
+
+// Progress records that the cluster was working on a command at that time. It also extends the
+// timeouts of the parent contexts.
+func (t *Timeout) Progress(at time.Time) {
+	for ; t != nil; t = t.outer {
+		t.mu.Lock()
+		if end := at.Add(t.grace); end.After(t.end) && t.timer.Stop() {
+			t.end = end
+			t.timer.Reset(time.Until(end))
+		}
+		t.mu.Unlock()
+	}
+}
