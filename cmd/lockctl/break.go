@@ -72,7 +72,7 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 		}
 		token = n.Holders[0].Token
 	}
-	ctx, cancel = context.WithTimeout(ctx, c.Duration("timeout"))
+	ctx, cancel = withTimeout(ctx, c, 0)
 	defer cancel()
 	broken, err := breakToken(ctx, cluster, n, token, c.String("reason"))
 	if err != nil {

@@ -20,12 +20,8 @@ import (
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
-const (
-	// releaseTimeout bounds the release at the end.
-	releaseTimeout = 5 * time.Second
-	// parentInterval is how often --with-parent looks for lockctl's parent.
-	parentInterval = 200 * time.Millisecond
-)
+// parentInterval is how often --with-parent looks for lockctl's parent.
+const parentInterval = 200 * time.Millisecond
 
 // errParentEnded is the cause of a context that --with-parent has cancelled.
 var errParentEnded = &exitError{exitSignal + int(syscall.SIGHUP), errors.New("the process that started lockctl has ended (--with-parent)")}
@@ -116,7 +112,7 @@ func (x *execution) lockAndRun(ctx context.Context, c *cli.Context) error {
 		return err
 	}
 	defer file.Close() // nil is allowed, and nothing was written
-	if x.guard, err = x.acquire(ctx); err != nil {
+	if x.guard, err = x.acquire(ctx, c); err != nil {
 		return err
 	}
 	x.grantedAt = time.Now()
@@ -132,7 +128,7 @@ func (x *execution) lockAndRun(ctx context.Context, c *cli.Context) error {
 
 // closeSession also withdraws a request that still waits.
 func (x *execution) closeSession(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+	ctx, cancel := forCleanup(ctx, maxCleanupTime)
 	defer cancel()
 	if err := x.cluster.Close(ctx); err != nil {
 		x.say("%v", err)
@@ -296,7 +292,7 @@ func (x *execution) lost(killed bool) error {
 
 // release returns false if the lock had been lost before.
 func (x *execution) release(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+	ctx, cancel := forCleanup(ctx, maxReleaseTime)
 	defer cancel()
 	err := x.guard.Release(ctx)
 	switch {

@@ -81,7 +81,7 @@ func (a *app) hold(ctx context.Context, r *request) error {
 // withdraw ends the request of a "hold" that was interrupted, which could otherwise be granted later, for
 // good. It reports whether nothing of the request is left.
 func withdraw(ctx context.Context, r *request, run string) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.Duration("timeout"))
+	ctx, cancel := withTimeout(context.WithoutCancel(ctx), r.Context, 0)
 	defer cancel()
 	state, err := r.cluster.RunGet(ctx, run, client.Most(1))
 	if err != nil || state.Request == nil {

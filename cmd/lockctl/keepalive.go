@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"lockd/client"
+	"lockd/internal/patience"
 )
 
 // maxKeepalivePause bounds the time between two keepalives of a long session.
@@ -120,19 +121,19 @@ func keepWhileRunning(ctx context.Context, cluster *client.Client, session strin
 	pause := min(ttl/3, maxKeepalivePause)
 	look := time.NewTicker(min(ttl/10, time.Second))
 	defer look.Stop()
+	var closed chan error // nil while the owner runs
 	for {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
+		case err := <-closed:
+			return err
 		case <-look.C:
 		}
-		if hasEnded(owner) {
-			closing, cancel := context.WithTimeout(ctx, ttl)
-			defer cancel()
-			if _, err := cluster.SessionClose(closing, session); err != nil && !errors.Is(err, client.ErrSessionNotFound) {
-				return fmt.Errorf("session %s could not be closed, so its locks stay until it expires: %w", session, err)
-			}
-			return nil
+		if closed == nil && hasEnded(owner) {
+			// The keepalives go on, or the session would expire while the disks stand still.
+			closed = make(chan error, 1)
+			go func() { closed <- closeKeptSession(ctx, cluster, session, ttl) }()
 		}
 		now := wallTime()
 		if now.Sub(sent) < pause {
@@ -144,10 +145,27 @@ func keepWhileRunning(ctx context.Context, cluster *client.Client, session strin
 		switch {
 		case err == nil:
 			sent = now
+		case closed != nil: // its outcome counts
 		case errors.Is(err, client.ErrSessionNotFound) && now.Sub(sent) < ttl:
 			return nil // it cannot have expired yet, so it ended with the release of its last lock
 		case errors.Is(err, client.ErrSessionNotFound):
 			return &exitError{exitLost, fmt.Errorf("session %s has expired: its locks are lost", session)}
+		}
+	}
+}
+
+// closeKeptSession closes the session. It repeats a command whose outcome is unknown, because a
+// session ends only once.
+func closeKeptSession(ctx context.Context, cluster *client.Client, session string, ttl time.Duration) error {
+	ctx, cancel := patience.WithTimeout(ctx, max(ttl, defaultTimeout), defaultTimeout, max(ttl, maxReleaseTime))
+	defer cancel()
+	for {
+		_, err := cluster.SessionClose(ctx, session)
+		switch {
+		case err == nil, errors.Is(err, client.ErrSessionNotFound):
+			return nil
+		case ctx.Err() != nil, !errors.Is(err, client.ErrOutcomeUnknown):
+			return fmt.Errorf("session %s could not be closed, so its locks stay until it expires: %w", session, err)
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
@@ -19,9 +18,6 @@ import (
 	"lockd/client"
 	"lockd/internal/buildinfo"
 )
-
-// defaultTimeout is how long a node may take to answer.
-const defaultTimeout = 5 * time.Second
 
 // version is set by the linker in a release.
 var version = "0.1.0-dev"
@@ -230,7 +226,10 @@ func (a *app) commonFlags() []cli.Flag {
 		&cli.StringFlag{Name: "cacert", Usage: "`FILE` with the authorities that sign the nodes' certificates (LOCKD_CACERT)"},
 		&cli.StringFlag{Name: "client-cert", Usage: "`FILE` with your certificate, for a proxy that asks for one (LOCKD_CLIENT_CERT)"},
 		&cli.StringFlag{Name: "client-key", Usage: "`FILE` with the key of your certificate (LOCKD_CLIENT_KEY)"},
-		&cli.DurationFlag{Name: "timeout", Value: defaultTimeout, Usage: "give up after `DURATION` without an answer"},
+		&cli.DurationFlag{
+			Name: "timeout", Value: defaultTimeout, Usage: "give up after `DURATION` without an answer",
+			DefaultText: "5s, or up to 1m while a node is working on the command",
+		},
 		&cli.StringFlag{
 			Name: "output", Aliases: []string{"o"}, Value: outputTable, Destination: &a.output,
 			Usage: "answer in `FORMAT`: table, json, or plain (tabs and no header, for cut and awk)",
@@ -303,7 +302,7 @@ func (a *app) requestOver(connect func(*cli.Context) (*client.Client, error), le
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(c.Context, c.Duration("wait")+c.Duration("timeout"))
+		ctx, cancel := withTimeout(c.Context, c, c.Duration("wait"))
 		defer cancel()
 		defer func() { _ = cluster.Close(ctx) }() // it has no session that could fail to end
 		return a.refusal(do(ctx, &request{c, args, cluster}))

@@ -28,7 +28,7 @@ disk. "lockd init --from FILE" restores it.
 			if err != nil {
 				return err
 			}
-			ctx, cancel := context.WithTimeout(r.Context.Context, r.Duration("timeout")) // the time to save does not count
+			ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // the time to save does not count
 			defer cancel()
 			if _, err := r.cluster.SnapshotSaved(ctx); err != nil {
 				a.say("the backup is saved, but monitoring does not know: %v", err)
@@ -126,7 +126,7 @@ the sessions from before. Grants begin when the longest of their TTLs is over.
 					return err
 				}
 			}
-			ctx, cancel := context.WithTimeout(r.Context.Context, r.Duration("timeout")) // the time to confirm does not count
+			ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // the time to confirm does not count
 			defer cancel()
 			return a.printChange(r.cluster.Thaw(ctx, api.Thaw{Now: r.Bool("now")}))
 		}),

@@ -253,7 +253,7 @@ func (a *app) accessClose() *cli.Command {
 					return err
 				}
 			}
-			ctx, cancel := context.WithTimeout(r.Context.Context, r.Duration("timeout")) // the time to confirm does not count
+			ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // the time to confirm does not count
 			defer cancel()
 			return a.printChange(r.cluster.AccessClose(ctx))
 		}),

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/urfave/cli/v2"
+
 	"lockd/api"
 	"lockd/client"
 )
@@ -24,7 +26,7 @@ const (
 
 // acquire waits for the lock. Without --wait it fails early if the cluster does not answer:
 // the wait itself has no end.
-func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
+func (x *execution) acquire(ctx context.Context, c *cli.Context) (*client.Guard, error) {
 	leader, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.timeout)
 	defer cancel()
 	if _, err := x.cluster.Leader(leader); err != nil {
@@ -34,7 +36,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	if !x.waitUntil.IsZero() {
 		wait := max(time.Until(x.waitUntil), 0)
 		options = append(slices.Clone(options), client.Wait(wait))
-		ctx, cancel = context.WithTimeout(ctx, wait+x.timeout)
+		ctx, cancel = withTimeout(ctx, c, wait)
 		defer cancel()
 	}
 	stopNotices := x.showNotices(ctx)

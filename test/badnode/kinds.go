@@ -1,6 +1,7 @@
 package badnode
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"math"
@@ -95,6 +96,22 @@ func LosesAnswers(count int32) func(testing.TB, string) string {
 			next.ServeHTTP(w, r)
 		})(t, good)
 	}
+}
+
+// SlowDisks returns a proxy without WebSockets that calls wait before it passes on a command. It
+// drops the command if its client has gone by then. Reads and keepalives pass at once.
+func SlowDisks(wait func(command *http.Request)) func(testing.TB, string) string {
+	return Proxy(func(next http.Handler, w http.ResponseWriter, r *http.Request) {
+		r.Header.Del("Upgrade")
+		if r.Method != http.MethodGet && !strings.HasSuffix(r.URL.Path, "/keepalive") {
+			body, _ := io.ReadAll(r.Body) // the node refuses a part
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			wait(r)
+		}
+		if r.Context().Err() == nil {
+			next.ServeHTTP(w, r)
+		}
+	})
 }
 
 // hang returns when the client has gone. A server notices that only after it has read the body.

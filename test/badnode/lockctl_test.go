@@ -3,6 +3,7 @@ package badnode_test
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -48,6 +49,65 @@ func TestLockctlRunsACommandBesideOneBadNode(t *testing.T) {
 		}
 	}
 	all.Wait()
+}
+
+// Each command takes longer than the default of --timeout, and than the TTL.
+func TestLockctlWaitsForSlowDisksUnlessItHasATimeout(t *testing.T) {
+	t.Parallel()
+	good := real.Start(t, binaries, 1).Nodes[0].URL
+	direct := []string{"LOCKD_ADDR=" + good}
+	slow := []string{"HOME=" + t.TempDir(), "LOCKD_ADDR=" + badnode.SlowDisks(func(*http.Request) {
+		<-time.After(6 * time.Second)
+	})(t, good)}
+	var all sync.WaitGroup
+	expect := func(want int, args string) {
+		if code, output := lockctl(t, slow, strings.Fields(args)...); code != want {
+			t.Errorf("%s: exit code %d, want %d: %s", args, code, want, output)
+		}
+	}
+	wasReleased := func(name string) {
+		if _, output := lockctl(t, direct, "history", name, "-o", "plain"); !strings.Contains(output, "released") {
+			t.Errorf("%s was not released: %s", name, output)
+		}
+	}
+	all.Go(func() {
+		expect(0, "run --nonblock --ttl 4s job -- true")
+		wasReleased("job")
+	})
+	all.Go(func() {
+		expect(0, "hold --reason why --run-id r held")
+		expect(75, "lock acquire --run-id other --ttl 1m --wait 1s held")
+		expect(0, "release --run-id r held")
+	})
+	all.Go(func() { expect(69, "key acquire --run-id r --timeout 5s impatient") })
+	all.Go(func() {
+		script := exec.CommandContext(t.Context(), "sh", "-ec", `eval "$("$0" lock acquire kept --ttl 4s --export)"
+			"$0" keepalive --background --addr "$1"`, binaries.Lockctl(), strings.TrimPrefix(slow[1], "LOCKD_ADDR="))
+		script.Env = direct
+		if output, err := script.CombinedOutput(); err != nil { // returns when the background process has exited
+			t.Errorf("keepalive: %v: %s", err, output)
+		}
+		if _, output := lockctl(t, direct, "history", "kept", "-o", "plain"); !strings.Contains(output, "closed") {
+			t.Errorf("the session of keepalive was not closed: %s", output)
+		}
+	})
+	all.Wait()
+}
+
+func TestLockctlDoesNotWaitForAClusterWithoutALeader(t *testing.T) {
+	t.Parallel()
+	cluster := real.Start(t, binaries, 3)
+	survivor := cluster.Followers()[0]
+	for _, n := range cluster.Nodes {
+		if n != survivor {
+			n.Kill()
+		}
+	}
+	began := time.Now()
+	code, output := lockctl(t, []string{"LOCKD_ADDR=" + cluster.URLs()}, "key", "acquire", "--run-id", "r", "k")
+	if took := time.Since(began); code != 69 || took > 15*time.Second {
+		t.Errorf("exit code %d after %v: %s", code, took, output)
+	}
 }
 
 // A machine without a clock battery starts with an old date.
