@@ -27,6 +27,7 @@ var scenarios = []struct {
 	// closed asks for a cluster with TLS and users.
 	closed bool
 }{
+	{name: "waits for slow disks, and keeps the lock meanwhile", run: waitsForSlowDisks},
 	{name: "runs the example in docs/CLIENTS.md", run: runsExample},
 	{name: "waits in line and hands out the token", run: waitsInLine},
 	{name: "modes, trees, slots, latest and min_hold", run: passesOptions},
@@ -229,6 +230,28 @@ func repeatsOnce(x *trial) {
 	d.want("held 1 0 -")
 	d.tell("release").want("released")
 	x.await(0, 0)
+}
+
+// waitsForSlowDisks delays each command for longer than the TTL, than an attempt at a silent node,
+// and than a release that no node works on. The session's answer comes after its first lease is over.
+func waitsForSlowDisks(x *trial) {
+	const ttl, delay = 4, 5500 * time.Millisecond
+	var seen sync.Map
+	x.env = append(x.env, "LOCKD_ADDR="+badnode.SlowDisks(func(command *http.Request) {
+		if _, isCopy := seen.Swap(command.URL.Path, true); isCopy {
+			x.Errorf("%s was sent again", command.URL.Path)
+		}
+		if command.Method != http.MethodDelete {
+			<-time.After(delay)
+		}
+	})(x.T, x.Leader().URL))
+	d := x.hold(job{TTL: ttl, Wait: new(0.0)})
+	d.tell("release").want("released")
+	d.want("exit")
+	history, err := x.admin.History(x.Context(), api.Name{Ref: name})
+	if x.must(err); len(history.Endings) != 1 || history.Endings[0].End != "released" {
+		x.Errorf("the history is %+v", history)
+	}
 }
 
 func followsLeader(x *trial) {

@@ -13,15 +13,15 @@ import time
 import uuid
 import weakref
 from contextlib import suppress
-from typing import Any, Sequence
+from typing import Any, Callable, Sequence
 
-from ._cluster import ATTEMPT, Cluster, now
+from ._cluster import ATTEMPT, Answer, Cluster, now
 from ._errors import Error, LockLost, Refused, Unavailable
 from ._stream import TICK, watch
 
 POLL = 5.0  # how long a node may hold back its answer to a waiting request
 MAX_WAIT = 24 * 3600.0  # the longest wait that the cluster accepts
-RELEASE_WAIT = 5.0  # after that, a release goes on in the background
+RELEASE_WAIT = 5.0  # if no node works on a release for that long, it goes on in the background
 TAKEN = "it was broken or taken over, or its session has ended"
 
 
@@ -40,11 +40,12 @@ class Client:
     addresses: the nodes' URLs. The default is LOCKD_ADDR, else those in the credentials, else the local cluster.
     ttl: how long the locks of a process stay after it has died, 1 s to 24 h.
     lock_delay: how long they stay closed after that, and after a break, up to 60 s.
-    timeout: how long a call goes on while no node serves it.
+    timeout: how long a call goes on while no node serves it. The default is 30 s, not counting up to
+        5 minutes in which a node is working on the command.
     """
 
     def __init__(self, addresses: str | Sequence[str] | None = None, *, credentials: str | os.PathLike[str] | None = None,
-                 ttl: float = 15, lock_delay: float = 0, timeout: float = 30) -> None:
+                 ttl: float = 15, lock_delay: float = 0, timeout: float | None = None) -> None:
         self._cluster = Cluster(addresses, os.fspath(credentials) if credentials else None, timeout)
         self._ttl, self._lock_delay = ttl, lock_delay
         self._start()
@@ -130,6 +131,8 @@ class Lock:
         self._pid, self._thread = os.getpid(), threading.current_thread()
         self._path = self._why_lost = ""
         self._lost, self._released, self._once = threading.Event(), threading.Event(), threading.Lock()
+        self._needs_no_session = threading.Event()  # set after the release, which may outlast the TTL
+        self._release_until = 0.0  # when `_end` stops waiting
         opened = self._cluster.call("POST", "/v1/sessions", {
             "ttl": duration(client._ttl), "lock_delay": duration(client._lock_delay),
             "client": {"name": printable(os.path.basename(sys.argv[0])), "host": printable(socket.gethostname()), "pid": self._pid}})
@@ -175,6 +178,9 @@ class Lock:
             self._end()  # the block's own exception goes on
 
     def _acquire(self, request: dict[str, Any]) -> None:
+        if now() >= self._renewed + self._ttl / 3:
+            # The session was slow to open. Nothing relies on its lease yet, so that may begin anew.
+            self._renewed = self._send_keepalive(lambda: None).sent
         threading.Thread(target=self._keep_alive, name="lockd keepalive", daemon=True).start()
         self._path = "/v1/keys" if "key" in request else "/v1/locks"
         request.update(run_id=self.run_id, session=self._session, seq=1, poll=duration(POLL))
@@ -194,6 +200,9 @@ class Lock:
             raise LockLost("the lock belongs to the parent process; pass its token to the child")
         if self._released.is_set():
             raise self._loss()
+        self._check_clock()
+
+    def _check_clock(self) -> None:
         margin = min(self._ttl / 10, 2)  # for the work to stop
         if now() >= self._renewed + self._ttl - margin:
             self._lose("no keepalive was answered in time")
@@ -207,12 +216,15 @@ class Lock:
             self._why_lost = self._why_lost or why
             self._lost.set()
 
+    def _send_keepalive(self, check: Callable[[], None]) -> Answer:
+        return self._cluster.call("POST", f"/v1/sessions/{self._session}/keepalive",
+                                  attempt=min(self._ttl / 4, ATTEMPT), is_command=False, check=check)
+
     def _keep_alive(self) -> None:
-        while not self._released.wait(max(self._renewed + self._ttl / 3 - now(), min(self._ttl / 20, 1))):
+        while not self._needs_no_session.wait(max(self._renewed + self._ttl / 3 - now(), min(self._ttl / 20, 1))):
             try:
-                kept = self._cluster.call("POST", f"/v1/sessions/{self._session}/keepalive",
-                                          attempt=min(self._ttl / 4, ATTEMPT), check=self._check_lease)
-                self._check_lease()  # a lease that has ended stays so
+                kept = self._send_keepalive(self._check_clock)
+                self._check_clock()  # a lease that has ended stays so
                 self._renewed = kept.sent
                 if kept.body.get("lost"):
                     self._lose(TAKEN)
@@ -229,12 +241,18 @@ class Lock:
         self._lost.set()
         with self._client._mutex:
             self._client._held.pop(self._session, None)
+        self._release_until = now() + RELEASE_WAIT
         closer = threading.Thread(target=self._close_session, name="lockd release", daemon=True)
         try:
             closer.start()
         except RuntimeError:  # Python 3.12 starts no thread while it exits
             return self._close_session()
-        closer.join(RELEASE_WAIT)
+        while closer.is_alive() and (left := self._release_until - now()) > 0:
+            closer.join(left)
+
+    def _extend_release(self) -> None:
+        if self.tokens:  # a caller whose acquire has failed or was interrupted does not wait longer
+            self._release_until = now() + RELEASE_WAIT
 
     def _close_session(self) -> None:
         gives = [{"key" if self._path == "/v1/keys" else "ref": name, "token": token} for name, token in self.tokens.items()]
@@ -242,12 +260,16 @@ class Lock:
             try:
                 if gives:
                     names: dict[str, Any] = gives[0] if len(gives) == 1 else {"refs": gives}
-                    self._cluster.call("POST", self._path + "/release", {**names, "run_id": self.run_id, "session": self._session, "seq": 2})
+                    body = {**names, "run_id": self.run_id, "session": self._session, "seq": 2}
+                    self._cluster.call("POST", self._path + "/release", body, on_progress=self._extend_release)
+                    self._extend_release()
             except Refused as refusal:
                 if refusal.code in ("not_held", "session_not_found"):
                     self._why_lost = self._why_lost or TAKEN
+            finally:
+                self._needs_no_session.set()
             with suppress(Refused):
-                self._cluster.call("DELETE", "/v1/sessions/" + self._session)
+                self._cluster.call("DELETE", "/v1/sessions/" + self._session, on_progress=self._extend_release)
         except Error as error:
             logging.getLogger("lockd").warning("lockd: run %s has not released its lock, which will expire: %s", self.run_id, error)
 
@@ -264,6 +286,7 @@ def release_forgotten() -> None:
         for lock in client._held.copy().values():
             if now() < deadline and not (lock._thread.daemon and lock._thread.is_alive()):
                 lock._end()
+                deadline = max(deadline, lock._release_until)
 
 
 def forget_parent() -> None:

@@ -13,14 +13,20 @@ import ssl
 import threading
 import time
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
-from typing import Any, Callable, NamedTuple, Sequence
+from typing import Any, Callable, NamedTuple, Sequence, cast
 from urllib.parse import urlsplit
 
 from ._errors import Error, Refused, Unavailable
 
 LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"]
 ATTEMPT = 2.5  # for one node to answer; twice as long once all have been tried
+COMMAND = 30.0  # for a node that answers probes to answer a command; it gives up after 25 s
+PROBE = 1.5  # how long before the end of an attempt its node is probed
+TIMEOUT = 30.0  # the default of Client's timeout
+MAX_STALL = 300.0  # how long that default can be extended; nodes exit after such a stall
+MAX_IDLE = 60.0  # after that, a firewall may have forgotten a connection
 AVOID = 10.0  # how long a leader that has failed is asked only after the others
 MAX_ANSWER_BYTES = 8 << 20
 MAX_IDLE_CONNECTIONS = 16
@@ -52,26 +58,33 @@ def is_loopback(host: str) -> bool:
 
 
 class DeadlineReader(io.RawIOBase):
-    """Limits the time for a whole answer. A socket's timeout starts again with each byte."""
+    """Limits the time for a whole answer. A socket's timeout starts again with each byte.
 
-    def __init__(self, source: socket.socket) -> None:
-        self._source, self._file = source, source.makefile("rb", 0)
-        self._deadline = now() + (source.gettimeout() or ATTEMPT)
+    Shortly before the deadline it calls `extend` with it, which returns the new deadline.
+    """
+
+    def __init__(self, source: socket.socket, extend: Callable[[float], float] | None) -> None:
+        self._source, self._file = source, source.makefile("rb", 0)  # the file keeps the socket open
+        self._deadline, self._extend = now() + (source.gettimeout() or ATTEMPT), extend
 
     def readable(self) -> bool:
         return True
 
-    def readinto(self, buffer: Any) -> int | None:
-        if (left := self._deadline - now()) <= 0:
-            raise TimeoutError("timed out")
-        self._source.settimeout(left)
-        return self._file.readinto(buffer)
+    def readinto(self, buffer: Any) -> int:
+        while (left := self._deadline - now()) > 0:
+            self._source.settimeout(max(left - PROBE, min(left, PROBE / 6)) if self._extend else left)
+            with suppress(socket.timeout):
+                return self._source.recv_into(buffer)
+            if self._extend:
+                self._deadline = self._extend(self._deadline)
+        raise TimeoutError("timed out")
 
 
 class Response(http.client.HTTPResponse):
-    def __init__(self, source: socket.socket, *args: Any, **kwargs: Any) -> None:
+    def __init__(self, source: socket.socket, *args: Any, extend: Callable[[float], float] | None,
+                 **kwargs: Any) -> None:
         super().__init__(source, *args, **kwargs)
-        self.fp = io.BufferedReader(DeadlineReader(source))
+        self.fp = io.BufferedReader(DeadlineReader(source, extend))
 
 
 class Answer(NamedTuple):
@@ -80,8 +93,8 @@ class Answer(NamedTuple):
 
 
 class Cluster:
-    def __init__(self, addresses: str | Sequence[str] | None, credentials: str | None, timeout: float) -> None:
-        self.timeout = timeout
+    def __init__(self, addresses: str | Sequence[str] | None, credentials: str | None, timeout: float | None) -> None:
+        self.timeout, self._is_patient = TIMEOUT if timeout is None else timeout, timeout is None
         self._credentials = credentials or os.getenv("LOCKD_CREDENTIALS")
         found = read_credentials(self._credentials) if self._credentials else {}
         self._token: str = found.get("token", "")
@@ -98,11 +111,12 @@ class Cluster:
         ca_file = os.getenv("LOCKD_CACERT") or None
         self._tls = ssl.create_default_context(cafile=ca_file, cadata=None if ca_file else found.get("ca"))
         self._leader = ""
+        self._probed: dict[str, tuple[float, bool]] = {}  # when a node answered, and whether it knew a leader
         self.forget_connections()
 
     def forget_connections(self) -> None:
         self._mutex = threading.Lock()  # guards _idle
-        self._idle: dict[str, list[http.client.HTTPConnection]] = {}
+        self._idle: dict[str, list[tuple[http.client.HTTPConnection, float]]] = {}  # and since when
 
     def pick(self) -> str:
         """Returns the leader, or else the node whose last failure is the oldest."""
@@ -125,16 +139,34 @@ class Cluster:
         return {"Authorization": "Bearer " + self._token}
 
     def call(self, method: str, path: str, body: dict[str, Any] | None = None, *,
-             attempt: float = ATTEMPT, check: Callable[[], None] = lambda: None) -> Answer:
-        """Sends the same bytes to one node after the other. `check` may raise to end that."""
+             attempt: float = ATTEMPT, is_command: bool = True, check: Callable[[], None] = lambda: None,
+             on_progress: Callable[[], None] = lambda: None) -> Answer:
+        """Sends the same bytes to one node after the other. `check` may raise to end that.
+
+        A command waits for disks, and so would a copy. It therefore stays with a node that answers
+        probes. `on_progress` is called while that node knows a leader.
+        """
         data = None if body is None else json.dumps({k: v for k, v in body.items() if v}).encode()
-        deadline, nodes, attempts = now() + self.timeout, len(self._failed_at), 0
+        began, nodes, attempts = now(), len(self._failed_at), 0
+        deadline = began + self.timeout
         failures: dict[str, Exception] = {}
+
+        def extend(end: float) -> float:
+            nonlocal deadline
+            check()
+            heard, knows_leader = self._probe(address, end - now())
+            if knows_leader:
+                on_progress()
+                if self._is_patient:
+                    deadline = max(deadline, min(heard + self.timeout, began + MAX_STALL))
+            return max(end, min(heard + ATTEMPT, sent + attempt + COMMAND, deadline))
+
         while True:
             check()
             address, sent = self.pick(), now()
+            timeout = attempt * (1 if attempts < nodes else 2)
             try:
-                return Answer(self._send(address, method, path, data, attempt * (1 if attempts < nodes else 2)), sent)
+                return Answer(self._send(address, method, path, data, timeout, extend if is_command else None), sent)
             except Refused as refusal:
                 is_wrong_host = refusal.code == "forbidden" and "user" not in refusal.problem
                 if refusal.code not in RETRY_CODES and not is_wrong_host:
@@ -152,10 +184,37 @@ class Cluster:
             if attempts >= nodes:
                 time.sleep(min(0.02 * attempts, attempt / 2, 1) * random.uniform(0.5, 1))
 
-    def _send(self, address: str, method: str, path: str, data: bytes | None, timeout: float) -> dict[str, Any]:
+    def _probe(self, address: str, timeout: float) -> tuple[float, bool]:
+        """Returns when the node last answered a probe, and whether it knows a leader. Threads share probes.
+
+        It does not ask for /livez, which a proxy may pass although it delivers nothing else.
+        """
+        heard, knows_leader = self._probed.get(address, (-ATTEMPT, False))
+        if now() - heard < PROBE / 2:
+            return heard, knows_leader
+        try:
+            self._send(address, "GET", "/v1/leader", None, max(timeout, 0.01), None)
+            knows_leader = True
+        except Refused:
+            knows_leader = False
+        except (OSError, ValueError, http.client.HTTPException):
+            return heard, False
+        self._probed[address] = found = now(), knows_leader
+        return found
+
+    def _take_connection(self, address: str, timeout: float) -> http.client.HTTPConnection:
         with self._mutex:
-            connection = self._idle[address].pop() if self._idle.get(address) else self.connect(address, timeout)
-        connection.response_class, is_kept = Response, False
+            while self._idle.get(address):
+                connection, since = self._idle[address].pop()
+                if now() - since < MAX_IDLE:
+                    return connection
+                connection.close()
+        return self.connect(address, timeout)
+
+    def _send(self, address: str, method: str, path: str, data: bytes | None, timeout: float,
+              extend: Callable[[float], float] | None) -> dict[str, Any]:
+        connection, is_kept = self._take_connection(address, timeout), False
+        connection.response_class = cast(Any, partial(Response, extend=extend))
         try:
             if connection.sock:
                 connection.sock.settimeout(timeout)
@@ -167,7 +226,7 @@ class Cluster:
             with self._mutex:
                 idle = self._idle.setdefault(address, [])
                 if is_kept := connection.sock is not None and len(idle) < MAX_IDLE_CONNECTIONS:
-                    idle.append(connection)
+                    idle.append((connection, now()))
         finally:
             if not is_kept:
                 connection.close()
@@ -179,5 +238,5 @@ class Cluster:
     def close_idle(self) -> None:
         with self._mutex:
             while self._idle:
-                for connection in self._idle.popitem()[1]:
+                for connection, _ in self._idle.popitem()[1]:
                     connection.close()

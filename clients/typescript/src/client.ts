@@ -4,7 +4,7 @@ import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ATTEMPT_MS, Cluster, duration, type Json, now } from "./cluster.js";
 import { isRefused, LockLost, Refused, Unavailable } from "./errors.js";
-import { Lock } from "./lock.js";
+import { Lock, sendKeepalive } from "./lock.js";
 import { TICK_MS, watch } from "./stream.js";
 
 /** The longest wait that the cluster accepts. */
@@ -19,7 +19,10 @@ export interface ClientOptions {
   ttlMs?: number;
   /** How long they stay closed after that, and after a break, up to 60 s. */
   lockDelayMs?: number;
-  /** How long a call goes on while no node serves it. The default is 30 s. */
+  /**
+   * How long a call goes on while no node serves it. The default is 30 s, not counting up to 5 minutes
+   * in which a node is working on the command.
+   */
   timeoutMs?: number;
 }
 
@@ -60,7 +63,7 @@ export class Client {
   readonly #held = new Map<string, Lock>();
   #isWatching = false;
 
-  constructor({ addresses, credentials, ttlMs = 15_000, lockDelayMs, timeoutMs = 30_000 }: ClientOptions = {}) {
+  constructor({ addresses, credentials, ttlMs = 15_000, lockDelayMs, timeoutMs }: ClientOptions = {}) {
     this.#cluster = new Cluster(addresses, credentials, timeoutMs);
     const client = { name: printable(basename(process.argv[1] ?? "node")), host: printable(hostname()), pid: process.pid };
     this.#newSession = { ttl: duration(ttlMs), lock_delay: duration(lockDelayMs), client };
@@ -83,7 +86,7 @@ export class Client {
   async #acquire(names: Json, { waitMs = Infinity, signal, reason, runId, latest, minHoldMs }: AcquireOptions): Promise<Lock> {
     const deadline = now() + waitMs;
     for (;;) {
-      const opened = await this.#cluster.call("POST", "/v1/sessions", this.#newSession, signal);
+      const opened = await this.#openSession(signal);
       const lock = new Lock(this.#cluster, runId || `node-${randomBytes(10).toString("hex")}`, opened, () => this.#held.delete(opened.body.id));
       const left = deadline - now();
       try {
@@ -100,6 +103,19 @@ export class Client {
         if (now() >= deadline) throw new Unavailable("the cluster was too slow, or out of reach, to keep a session alive", { cause: error });
       }
       await sleep(TICK_MS);
+    }
+  }
+
+  /** If the session is slow to open, its lease begins with a keepalive. Nothing relies on the lease yet. */
+  async #openSession(signal?: AbortSignal): Promise<{ body: Json; sent: number }> {
+    for (;;) {
+      const { body, sent } = await this.#cluster.call("POST", "/v1/sessions", this.#newSession, { signal });
+      if (now() < sent + body.ttl_ms / 3) return { body, sent };
+      try {
+        return { body, sent: (await sendKeepalive(this.#cluster, body.id, body.ttl_ms, signal)).sent };
+      } catch (error) {
+        if (!isRefused(error, "session_not_found")) throw error;
+      }
     }
   }
 

@@ -9,6 +9,12 @@ import { isRefused, LockdError, Refused, Unavailable } from "./errors.js";
 const LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"];
 /** For one node to answer; twice as long once all have been tried. */
 export const ATTEMPT_MS = 2500;
+/** For a node that answers probes to answer a command. It gives up after 25 s. */
+const COMMAND_MS = 30_000;
+/** How long before the end of an attempt its node is probed. */
+const PROBE_MS = 1500;
+/** The default of ClientOptions.timeoutMs, and how long it can be extended. Nodes exit after such a stall. */
+const [TIMEOUT_MS, MAX_STALL_MS] = [30_000, 300_000];
 /** How long a leader that has failed is asked only after the others. */
 const AVOID_MS = 10_000;
 const MAX_ANSWER_LENGTH = 8 << 20;
@@ -16,6 +22,15 @@ const MAX_ANSWER_LENGTH = 8 << 20;
 const RETRY_CODES = ["no_leader", "outcome_unknown", "shutting_down", "internal", "overloaded", "unauthenticated", "not_found", "method_not_allowed"];
 
 export type Json = Record<string, any>;
+
+interface CallOptions {
+  signal?: AbortSignal;
+  attemptMs?: number;
+  /** A command waits for disks, and so would a copy. It therefore stays with a node that answers probes. */
+  isCommand?: boolean;
+  /** Is called while that node knows a leader. */
+  onProgress?: () => void;
+}
 
 /** Reads a monotonic clock, in ms, that also runs while the machine is suspended (rule 8). */
 export const now = (): number => (process.platform === "linux" ? uptime() * 1000 : performance.now());
@@ -33,16 +48,45 @@ function readCredentials(source: string): Json {
   throw new LockdError(`credentials: ${why}; use the file that \`lockctl user add\` has written, or its content`);
 }
 
+/**
+ * Calls onTimeout after timeoutMs, unless the returned function is called first. Shortly before, it calls
+ * extend, which may return a later time by the clock `now`.
+ */
+function startTimer(onTimeout: () => void, timeoutMs: number, extend?: () => Promise<number>): () => void {
+  let [end, isStopped] = [now() + timeoutMs, false];
+  let timer = setTimeout(onTimeout, timeoutMs);
+  let asker: NodeJS.Timeout | undefined;
+  const askLater = () => {
+    asker = setTimeout(async () => {
+      const later = await extend!();
+      if (isStopped) return;
+      if (later > end) {
+        clearTimeout(timer);
+        [end, timer] = [later, setTimeout(onTimeout, later - now())];
+      }
+      askLater();
+    }, Math.max(end - now() - PROBE_MS, PROBE_MS / 6));
+  };
+  if (extend) askLater();
+  return () => {
+    isStopped = true;
+    clearTimeout(timer);
+    clearTimeout(asker);
+  };
+}
+
 export class Cluster {
   readonly #credentials?: string;
-  readonly #timeoutMs: number;
+  readonly #timeoutMs?: number;
+  /** The probes that are under way, by node. Calls share them. */
+  readonly #probes = new Map<string, Promise<"serves" | "leaderless" | "silent">>();
   readonly #failedAt = new Map<string, number>();
   readonly #plain = new http.Agent({ keepAlive: true });
   readonly #tls: https.Agent;
   #token?: string;
   #leader = "";
 
-  constructor(addresses: string[] | undefined, credentials: string | undefined, timeoutMs: number) {
+  constructor(addresses: string[] | undefined, credentials: string | undefined, timeoutMs?: number) {
     const { LOCKD_ADDR, LOCKD_CACERT, LOCKD_CREDENTIALS } = process.env;
     this.#timeoutMs = timeoutMs;
     this.#credentials = credentials || LOCKD_CREDENTIALS;
@@ -77,9 +121,11 @@ export class Cluster {
   }
 
   /** Sends the same bytes to one node after the other. `sent` is a moment before the attempt that was answered. */
-  async call(method: string, path: string, body?: Json, signal?: AbortSignal, attemptMs = ATTEMPT_MS): Promise<{ body: Json; sent: number }> {
+  async call(method: string, path: string, body?: Json, options: CallOptions = {}): Promise<{ body: Json; sent: number }> {
+    const { signal, attemptMs = ATTEMPT_MS, isCommand = true, onProgress } = options;
     const data = JSON.stringify(body);
-    const deadline = now() + this.#timeoutMs;
+    const began = now();
+    let deadline = began + (this.#timeoutMs ?? TIMEOUT_MS);
     const nodes = this.#failedAt.size;
     const failures = new Map<string, NodeJS.ErrnoException>();
     const count = (code: RegExp) => [...failures.values()].filter((failure) => code.test(failure.code ?? "")).length;
@@ -87,8 +133,18 @@ export class Cluster {
       signal?.throwIfAborted();
       const address = this.pick();
       const sent = now();
+      const extend = async () => {
+        const found = await this.#probe(address);
+        if (found === "serves") {
+          onProgress?.();
+          if (this.#timeoutMs === undefined) deadline = Math.min(now() + TIMEOUT_MS, began + MAX_STALL_MS);
+        }
+        return found === "silent" ? 0 : Math.min(now() + ATTEMPT_MS, sent + attemptMs + COMMAND_MS, deadline);
+      };
       try {
-        return { body: await this.#send(method, address + path, data, attemptMs * (attempts > nodes ? 2 : 1), signal), sent };
+        const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
+        const answer = await this.#send(method, address + path, data, timeoutMs, signal, isCommand ? extend : undefined);
+        return { body: answer, sent };
       } catch (error) {
         signal?.throwIfAborted();
         failures.set(address, error as Error);
@@ -105,10 +161,22 @@ export class Cluster {
     }
   }
 
-  async #send(method: string, url: string, data: string | undefined, timeoutMs: number, signal?: AbortSignal): Promise<Json> {
+  /** It does not ask for /livez, which a proxy may pass although it delivers nothing else. */
+  #probe(address: string) {
+    const probe = this.#probes.get(address) ?? this.#send("GET", address + "/v1/leader", undefined, PROBE_MS)
+      .then(() => "serves" as const, (error) => (error instanceof Refused ? "leaderless" : "silent"))
+      .finally(() => this.#probes.delete(address));
+    this.#probes.set(address, probe);
+    return probe;
+  }
+
+  async #send(
+    method: string, url: string, data: string | undefined, timeoutMs: number,
+    signal?: AbortSignal, extend?: () => Promise<number>,
+  ): Promise<Json> {
     const request = this.request(method, url, { "Content-Type": "application/json" });
     const abort = () => request.destroy(new Error("no answer"));
-    const timer = setTimeout(abort, timeoutMs);
+    const stopTimer = startTimer(abort, timeoutMs, extend);
     signal?.addEventListener("abort", abort);
     try {
       const response = await new Promise<http.IncomingMessage>((resolve, reject) => request.on("response", resolve).on("error", reject).end(data));
@@ -124,7 +192,7 @@ export class Cluster {
       if (response.statusCode! >= 300) throw new Refused(JSON.parse(text));
       return JSON.parse(text);
     } finally {
-      clearTimeout(timer);
+      stopTimer();
       signal?.removeEventListener("abort", abort);
     }
   }

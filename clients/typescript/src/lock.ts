@@ -5,8 +5,14 @@ import { isRefused, LockLost, Refused } from "./errors.js";
 
 /** How long a node may hold back its answer to a waiting request. */
 const POLL_MS = 5000;
-/** After that, a release goes on in the background. */
+/** If no node works on a release for that long, it goes on in the background. */
 const RELEASE_WAIT_MS = 5000;
+
+/** @internal */
+export function sendKeepalive(cluster: Cluster, session: string, ttlMs: number, signal?: AbortSignal) {
+  const options = { signal, attemptMs: Math.min(ttlMs / 4, ATTEMPT_MS), isCommand: false };
+  return cluster.call("POST", `/v1/sessions/${session}/keepalive`, undefined, options);
+}
 
 /** A lock that Client has acquired. Declare it with `await using`, or call release. */
 export class Lock {
@@ -22,7 +28,7 @@ export class Lock {
   readonly #session: string;
   readonly #ttlMs: number;
   readonly #work = new AbortController();
-  /** Ends the keepalives. They outlast #work if one of several names is broken. */
+  /** Ends the keepalives. They outlast #work if one of several names is broken, and during the release. */
   readonly #lease = new AbortController();
   readonly #onEnd: () => void;
   #renewed: number;
@@ -77,7 +83,8 @@ export class Lock {
     this.#path = "key" in request ? "/v1/keys" : "/v1/locks";
     const body = { ...request, run_id: this.runId, session: this.#session, seq: 1, poll: duration(POLL_MS) };
     const either = AbortSignal.any(signal ? [signal, this.signal] : [this.signal]);
-    const send = () => this.#cluster.call("POST", this.#path + "/acquire", body, either, ATTEMPT_MS + (request.wait ? POLL_MS : 0));
+    const attemptMs = ATTEMPT_MS + (request.wait ? POLL_MS : 0);
+    const send = () => this.#cluster.call("POST", this.#path + "/acquire", body, { signal: either, attemptMs });
     let answer: Json;
     while ((answer = (await send()).body).result === "queued") await sleep(20); // a node that shuts down answers at once
     if (answer.session !== this.#session) this.lose();
@@ -99,9 +106,13 @@ export class Lock {
   end(): Promise<void> {
     if (!this.#ended) {
       const warn = (error: Error) => process.emitWarning(`lockd: run ${this.runId} has not released its lock, which will expire: ${error.message}`);
-      this.#ended = Promise.race([this.#closeSession().catch(warn), sleep(RELEASE_WAIT_MS, undefined, { ref: false })]);
+      this.#ended = new Promise((resolve) => {
+        const timer = setTimeout(resolve, RELEASE_WAIT_MS).unref();
+        // A caller whose acquire has failed or was aborted does not wait longer.
+        const onProgress = () => void (this.tokens.size > 0 && timer.refresh());
+        void this.#closeSession(onProgress).catch(warn).then(resolve);
+      });
       this.#onEnd();
-      this.#lease.abort();
       this.#work.abort(new LockLost("the lock was released"));
     }
     return this.#ended;
@@ -111,7 +122,7 @@ export class Lock {
     const margin = Math.min(this.#ttlMs / 10, 2000); // for the work to stop
     if (!this.#lease.signal.aborted && now() >= this.#renewed + this.#ttlMs - margin) {
       this.#lease.abort();
-      this.lose("no keepalive was answered in time");
+      if (!this.#ended) this.lose("no keepalive was answered in time");
     }
     return !this.#lease.signal.aborted;
   }
@@ -123,28 +134,31 @@ export class Lock {
     while (this.#hasLease()) {
       try {
         await sleep(Math.max(this.#renewed + ttl / 3 - now(), Math.min(ttl / 20, 1000)), undefined, { signal, ref: false });
-        const kept = await this.#cluster.call("POST", `/v1/sessions/${this.#session}/keepalive`, undefined, signal, Math.min(ttl / 4, ATTEMPT_MS));
+        const kept = await sendKeepalive(this.#cluster, this.#session, ttl, signal);
         if (this.#hasLease()) this.#renewed = kept.sent;
-        if (kept.body.lost) this.lose();
+        if (kept.body.lost && !this.#ended) this.lose();
       } catch (error) {
         if (!isRefused(error, "session_not_found")) continue;
         this.#lease.abort();
-        this.lose();
+        if (!this.#ended) this.lose();
       }
     }
     clearInterval(ticker);
   }
 
-  async #closeSession(): Promise<void> {
+  async #closeSession(onProgress: () => void): Promise<void> {
     const unlessRefused = (error: unknown) => {
       if (!(error instanceof Refused)) throw error;
     };
     const gives = [...this.tokens].map(([name, token]) => ({ [this.#path === "/v1/keys" ? "key" : "ref"]: name, token }));
     if (gives.length > 0) {
       const body = { ...(gives.length === 1 ? gives[0] : { refs: gives }), run_id: this.runId, session: this.#session, seq: 2 };
-      await this.#cluster.call("POST", this.#path + "/release", body)
-        .catch((error) => (isRefused(error, "not_held", "session_not_found") ? this.lose() : unlessRefused(error)));
+      await this.#cluster.call("POST", this.#path + "/release", body, { onProgress })
+        .catch((error) => (isRefused(error, "not_held", "session_not_found") ? this.lose() : unlessRefused(error)))
+        .finally(() => this.#lease.abort());
+      onProgress();
     }
-    await this.#cluster.call("DELETE", `/v1/sessions/${this.#session}`).catch(unlessRefused);
+    this.#lease.abort();
+    await this.#cluster.call("DELETE", `/v1/sessions/${this.#session}`, undefined, { onProgress }).catch(unlessRefused);
   }
 }
