@@ -279,9 +279,8 @@ func (c *Client) SessionKeepalive(ctx context.Context, id string) (*api.SessionK
 }
 
 func newKeepalive(id string) *call {
-	return &call{
-		Request: wire.Request{Method: http.MethodPost, Path: sessionPath(id) + "/keepalive", Urgent: true}, repeatable: true,
-	}
+	path := sessionPath(id) + "/keepalive"
+	return &call{Request: wire.Request{Method: http.MethodPost, Path: path, Urgent: true}, repeatable: true}
 }
 
 // SessionKeepalives renews up to api.MaxKeepalives sessions.

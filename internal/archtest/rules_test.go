@@ -100,7 +100,8 @@ var layers = map[string]layer{
 		never:   []string{"log"},
 	},
 	"cmd/lockctl": {
-		inside:  []string{"internal/buildinfo", "api", "client", "internal/auditlog", atomicfile, backup, patience, socket},
+		inside: []string{"internal/buildinfo", "api", "client", "internal/auditlog",
+			atomicfile, backup, patience, socket},
 		outside: []string{cli, "github.com/cpuguy83/go-md2man/v2", "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},

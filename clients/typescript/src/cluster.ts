@@ -121,7 +121,9 @@ export class Cluster {
   }
 
   /** Sends the same bytes to one node after the other. `sent` is a moment before the attempt that was answered. */
-  async call(method: string, path: string, body?: Json, options: CallOptions = {}): Promise<{ body: Json; sent: number }> {
+  async call(
+    method: string, path: string, body?: Json, options: CallOptions = {},
+  ): Promise<{ body: Json; sent: number }> {
     const { signal, attemptMs = ATTEMPT_MS, isCommand = true, onProgress } = options;
     const data = JSON.stringify(body);
     const began = now();
@@ -143,8 +145,8 @@ export class Cluster {
       };
       try {
         const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
-        const answer = await this.#send(method, address + path, data, timeoutMs, signal, isCommand ? extend : undefined);
-        return { body: answer, sent };
+        const url = address + path;
+        return { body: await this.#send(method, url, data, timeoutMs, signal, isCommand ? extend : undefined), sent };
       } catch (error) {
         signal?.throwIfAborted();
         failures.set(address, error as Error);
