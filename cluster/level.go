@@ -36,7 +36,7 @@ func (n *Node) noteLevel(level uint32) {
 		if !n.spawn(store) {
 			store()
 		}
-		n.logger.Info("the upgrade is finished", "level", level)
+		n.logger.Info("the log has reached a new level", "level", level)
 	}
 }
 

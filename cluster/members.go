@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"lockd/cluster/internal/diskwatch"
 	"lockd/fsm"
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
@@ -115,8 +116,8 @@ func (n *Node) serveMemberOp(_ context.Context, payload []byte) []byte {
 func (l *leaderState) changeMembers(op membership.Op) (membership.Result, error) {
 	select {
 	case <-l.surveyed:
-	default:
-		return membership.Result{}, fmt.Errorf("%w: this leader has just begun", errNotApplied)
+	case <-l.lost:
+		return membership.Result{}, fmt.Errorf("%w: leadership lost", errNotApplied)
 	}
 	switch x := op.(type) {
 	case *membership.Bootstrap:
@@ -355,7 +356,7 @@ func (n *Node) join() {
 
 // askToJoin asks one member after the other until the leader has answered.
 func (n *Node) askToJoin() membership.Result {
-	ctx, cancel := context.WithTimeout(context.Background(), n.config.Timing.Answer)
+	ctx, cancel := context.WithTimeout(n.running, n.config.Timing.Answer+diskwatch.MostSyncs*n.disk.Figures().Sync)
 	defer cancel()
 	var servers []raft.Server
 	for _, member := range n.config.KnownMembers() {
@@ -366,7 +367,7 @@ func (n *Node) askToJoin() membership.Result {
 		}
 		servers = append(servers, raft.Server{ID: id})
 	}
-	return membership.Result{Message: n.explainNoLeader(ctx, servers)}
+	return membership.Result{Message: n.explainNoLeader(n.running, servers)}
 }
 
 // explainNoLeader says which members have the log, and what to do.
@@ -374,6 +375,9 @@ func (n *Node) explainNoLeader(ctx context.Context, members []raft.Server) strin
 	var withLog []string
 	reports := n.collectReports(ctx, members)
 	for _, member := range members {
+		if reports[member.ID].Role == "leader" {
+			return memberid.Display(string(member.ID)) + " leads, and has not answered yet"
+		}
 		if reports[member.ID].Term > 0 { // the first entry has term 1
 			withLog = append(withLog, string(member.ID))
 		}

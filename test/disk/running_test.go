@@ -28,6 +28,8 @@ type fault struct {
 	// lingers means that the process cannot end before the repair: the kernel waits for the
 	// disk, and keeps the sockets of the process open.
 	lingers bool
+	// waits is how long the node gives its disk before it exits.
+	waits time.Duration
 	// selected faults are part of an ordinary test run.
 	selected bool
 	args     []string
@@ -52,7 +54,10 @@ func faults() []fault {
 			args: []string{"--snapshot-entries=40", "--snapshot-interval=200ms"},
 		},
 		{name: "failed write", says: "input/output error", strike: injected("pwrite64", "error=EIO")},
-		{name: "hanging sync", says: "hangs for more than 3s", lingers: true, selected: true, strike: injected("fsync", "delay_enter=600000000")},
+		{
+			name: "hanging sync", says: "hangs for more than 2m30s", lingers: true, strike: injected("fsync", "delay_enter=600000000"),
+			args: []string{"--timing-multiplier=0.5"}, waits: 150 * time.Second,
+		},
 		{
 			// A sync that was under way fails with an input/output error instead.
 			name: "read-only", says: "appending to the log", selected: true,
@@ -143,8 +148,8 @@ func strikes(t *testing.T, f fault, leads bool) {
 
 	began, last, gap := time.Now(), time.Now(), time.Duration(0)
 	for victim.Running() && !(f.lingers && victim.Said(remedy)) {
-		if time.Since(began) > endTime {
-			t.Fatalf("%s goes on for %v", victim.Name, endTime)
+		if time.Since(began) > f.waits+endTime {
+			t.Fatalf("%s goes on for %v", victim.Name, f.waits+endTime)
 		}
 		if x.hold(others[x.tried%2]) == nil {
 			gap, last = max(gap, time.Since(last)), time.Now()

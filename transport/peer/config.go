@@ -42,7 +42,7 @@ type Config struct {
 	// and so cannot tell. CheckJoin may block, but must limit the time itself. It is optional.
 	CheckJoin func(id string, nonce uint64) (refusal string, known bool)
 	// MaxLevel is the highest level that this build knows, and Level returns the one that the log has
-	// reached (rule 18). The port refuses nodes that do not know it. Both are optional.
+	// reached (rule 18). The port refuses nodes that state a lower MaxLevel. Both are optional.
 	MaxLevel uint32
 	Level    func() uint32
 	// OnRefused is called when another node has refused this one for good: with ErrRemoved, ErrSuperseded

@@ -352,7 +352,7 @@ func (p *Peer) refuse(conn *memberConn, h *hello, expired error) (refusal, reaso
 		return refusedRemoved, p.config.RemovalAdvice(caller.ID)
 	case caller.Newcomer != (h.Purpose == purposeJoin) || !p.serves(h.Purpose):
 		return refusedNotServing, fmt.Sprintf("%s does not serve %q connections now", self, h.Purpose)
-	case max(1, h.MaxLevel) < p.config.Level():
+	case h.MaxLevel != 0 && h.MaxLevel < p.config.Level():
 		return refusedLevel, fmt.Sprintf("the cluster has finished the upgrade to level %d, and %s knows level %d; install the version that the others run",
 			p.config.Level(), caller.ID, h.MaxLevel)
 	case caller.Newcomer:
