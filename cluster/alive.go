@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/hashicorp/raft"
 )
@@ -14,16 +15,27 @@ import (
 // restart helps.
 func (n *Node) Alive(ctx context.Context) error {
 	committed, applied := n.raft.CommitIndex(), n.fsm.Applied()
-	for answered := false; ; {
-		if !answered {
-			step, cancel := context.WithTimeout(ctx, n.config.Timing.Tick)
-			answered = n.transport.ping(step) == nil
-			cancel()
+	ctx, cancel := context.WithCancel(ctx)
+	pinged := make(chan struct{})
+	var pinging sync.WaitGroup
+	defer pinging.Wait()
+	defer cancel()
+	pinging.Go(func() {
+		if n.transport.ping(ctx) == nil {
+			close(pinged)
 		}
-		if n.fsm.Applied() > applied && (answered || applied < committed) || answered && !n.hasUnapplied(applied, committed) || n.waitsForDisk() {
+	})
+	for waitsForPing := pinged; ; {
+		select {
+		case <-waitsForPing:
+			waitsForPing = nil
+		default:
+		}
+		answered, advanced := waitsForPing == nil, n.fsm.Applied() > applied
+		if advanced || answered && !n.hasUnapplied(applied, committed) || n.waitsForDisk() {
 			return nil
 		}
-		switch err := n.pause(ctx, nil); {
+		switch err := n.pause(ctx, waitsForPing); {
 		case errors.Is(err, ErrShuttingDown):
 			return nil // Shutdown has a time limit of its own
 		case err != nil && !answered:

@@ -132,7 +132,7 @@ func (l *leaderState) follows(member raft.ServerID) bool {
 	n, known := l.node, l.progress.of(member)
 	now, timing := n.config.Clock(), &n.config.Timing
 	return l.hasCaughtUp(known) && now.Sub(known.heard) <= timing.Heartbeat &&
-		now.Sub(known.answered) <= timing.overdue()+diskwatch.MostSyncs*known.took
+		now.Sub(known.answered) <= timing.overdue()+diskwatch.MostSyncs*n.transport.appendTime(member)
 }
 
 // diskTimes returns the time of an fsync, and how long an overdue write has been waiting.

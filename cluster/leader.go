@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -228,10 +229,12 @@ func (l *leaderState) appendEntry(batch []*proposal, done func()) {
 	own := n.track(l.term, batch)
 	entry := fsm.Batch{Time: gate.Wall(n.config.Clock().UnixMilli()), Commands: make([][]byte, len(batch))}
 	size := 2 * (binary.MaxVarintLen64 + 2)
+	// A follower may have applied the entry that raises the level a moment before this node.
+	isTagged := slices.ContainsFunc(batch, func(p *proposal) bool { return p.term != 0 })
 	for i, p := range batch {
 		entry.Commands[i] = p.command
 		size += len(p.command) + binary.MaxVarintLen32 + 1
-		if n.Level() >= tagsLevel {
+		if isTagged {
 			entry.Term, entry.Spans = l.term, outcomes.AppendTag(entry.Spans, p.tag)
 		}
 	}

@@ -187,10 +187,8 @@ type progress struct {
 type memberProgress struct {
 	// heard is when the latest message was sent that the member accepted.
 	heard time.Time
-	// answered is when it last accepted a part of the log, which heartbeats do not have. took is how long
-	// the last entries took.
+	// answered is when it last accepted a part of the log, which heartbeats do not have.
 	answered time.Time
-	took     time.Duration
 	// matched is the last entry that the member has in common with the leader.
 	matched uint64
 	// wasFull says that the message which ended there had no room for more.
@@ -209,9 +207,6 @@ func (p *progress) accepted(request *raft.AppendEntriesRequest, isFull bool, mem
 	}
 	if !isHeartbeat(request) {
 		m.answered, m.matched, m.wasFull = now, request.PrevLogEntry+uint64(len(request.Entries)), isFull
-	}
-	if len(request.Entries) > 0 {
-		m.took = now.Sub(sent)
 	}
 	p.members[member] = m
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"io"
 	"slices"
 	"time"
 
@@ -104,8 +105,12 @@ func (t *transport) handle(ctx context.Context, rpc raft.RPC) {
 	}
 	seen := t.seen.Load()
 	message := t.afterSnapshot(withinMatch(t.withKnownCandidate(t.withoutLostLeader(rpc.Command))))
-	r := t.deliver(ctx, raft.RPC{Command: message, Reader: rpc.Reader})
-	if r.Error == nil {
+	r, isNeedless := t.skipSnapshot(ctx, rpc)
+	if !isNeedless {
+		r = t.deliver(ctx, raft.RPC{Command: message, Reader: rpc.Reader})
+	}
+	// The response to TimeoutNow promises nothing, and would wait for the vote that it causes.
+	if _, isTimeoutNow := rpc.Command.(*raft.TimeoutNowRequest); r.Error == nil && !isTimeoutNow {
 		t.noteResponse(rpc.Command, r.Response, seen)
 		saved := t.votes.Saved()
 		select {
@@ -119,6 +124,27 @@ func (t *transport) handle(ctx context.Context, rpc raft.RPC) {
 		r.Response = nil
 	}
 	rpc.Respond(r.Response, r.Error)
+}
+
+// skipSnapshot answers a snapshot whose last entry this node has already, and reports whether it has done
+// so. The leader may send one after fill, or after a lost response. Raft would install it and delete the
+// whole log, with entries that this node has acknowledged.
+func (t *transport) skipSnapshot(ctx context.Context, rpc raft.RPC) (r raft.RPCResponse, skipped bool) {
+	sent, ok := rpc.Command.(*raft.InstallSnapshotRequest)
+	// After the ping, raft's last index includes entries that it was still writing.
+	if !ok || t.ping(ctx) != nil || sent.LastLogIndex > t.raft.LastIndex() {
+		return r, false
+	}
+	r = t.deliver(ctx, raft.RPC{Command: t.afterSnapshot(&raft.AppendEntriesRequest{
+		RPCHeader: sent.RPCHeader, Term: sent.Term, Leader: sent.Leader,
+		PrevLogEntry: sent.LastLogIndex, PrevLogTerm: sent.LastLogTerm, LeaderCommitIndex: sent.LastLogIndex,
+	})})
+	if r.Error != nil || !r.Response.(*raft.AppendEntriesResponse).Success {
+		return r, false
+	}
+	_, r.Error = io.Copy(io.Discard, rpc.Reader)
+	r.Response = &raft.InstallSnapshotResponse{RPCHeader: t.header(), Term: sent.Term, Success: true}
+	return r, true
 }
 
 // noteResponse records what raft has made of a message. seen is what t.seen was before.

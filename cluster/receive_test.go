@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -151,5 +152,28 @@ func TestANodeThatPollsLearnsOfALaterTerm(t *testing.T) {
 			rpc.Respond(&raft.RequestPreVoteResponse{Term: 7}, nil)
 		}
 		t.Errorf("it stays in term %d", s.node.raft.CurrentTerm())
+	})
+}
+
+func TestASnapshotReplacesNoLogThatHasItsLastEntry(t *testing.T) {
+	withScriptedPeers(t, func(t *testing.T, s *scripted) {
+		second, third := secondEntry(2), secondEntry(2)
+		third.PrevLogEntry, third.PrevLogTerm, third.Entries[0].Index = 2, 2, 3
+		if !s.accepts(n2, second) || !s.accepts(n2, third) {
+			t.Fatal("the entries are refused")
+		}
+		table, state := fsm.New(fsm.Config{}), new(bytes.Buffer)
+		table.Apply(second.Entries[0])
+		must(t, table.State().Write(state))
+		var response raft.InstallSnapshotResponse
+		must(t, s.peers.InstallSnapshot(n1, n1, &raft.InstallSnapshotRequest{
+			RPCHeader: headerOf(n2), SnapshotVersion: raft.SnapshotVersionMax, Term: 2, LastLogIndex: 2, LastLogTerm: 2,
+			Configuration: raft.EncodeConfiguration(raft.Configuration{Servers: s.node.servers()}), ConfigurationIndex: 1,
+			Size: int64(state.Len()),
+		}, &response, state))
+		synctest.Wait()
+		if last, _ := s.disk.LastIndex(); !response.Success || last != 3 || s.node.fsm.Applied() != 2 {
+			t.Errorf("%+v; the log ends at %d, and entry %d is applied", response, last, s.node.fsm.Applied())
+		}
 	})
 }

@@ -36,6 +36,9 @@ func (d *slowDisk) write(thirds int64) {
 	time.Sleep(time.Until(time.Unix(0, d.stalledUntil.Load())))
 }
 
+// IsMonotonic has raft delete the whole log when it installs a snapshot, as in a data directory.
+func (d *slowDisk) IsMonotonic() bool { return true }
+
 func (d *slowDisk) StoreLogs(entries []*raft.Log) error {
 	d.write(3)
 	return d.LogStore.StoreLogs(entries)
@@ -341,6 +344,36 @@ func TestOneElectionIsEnoughWithAnFsyncOfTwoSeconds(t *testing.T) {
 			}
 			c.kill(nodes[0])
 			do(t, nodes[1], acquire("run-1", "k"), gate.Acquired)
+		})
+	}
+}
+
+// The former leader says for ever that it is busy, and the only other voter misses the first request.
+func TestAnElectionOutlastsALostRequestForAVote(t *testing.T) {
+	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
+		nodes := c.all()
+		c.disks[nodes[0].id].stall(time.Minute)
+		c.network.cut(nodes[1].config.ID, nodes[2].config.ID)
+		must(t, nodes[0].TransferLeadership(t.Context(), nodes[1].config.ID))
+		time.Sleep(100 * time.Millisecond)
+		c.network.heal()
+		if _, after := c.awaitLeader(nodes[1:]...); after > 2*time.Second {
+			t.Errorf("a leader after %v", after)
+		}
+		time.Sleep(time.Minute)
+	})
+}
+
+func TestLeadershipIsTransferredUnderLoadOnSlowDisks(t *testing.T) {
+	for offset := range 4 {
+		inSlowCluster(t, func(t *testing.T, c *slowCluster) {
+			nodes := c.all()
+			for _, d := range c.disks {
+				d.setSync(1600 * time.Millisecond)
+			}
+			defer c.work(6*time.Second, nodes...)()
+			time.Sleep(4*time.Second + time.Duration(offset)*400*time.Millisecond)
+			must(t, nodes[0].TransferLeadership(t.Context(), nodes[1].config.ID))
 		})
 	}
 }

@@ -70,7 +70,7 @@ func (l *leaderState) transfer(ctx context.Context, to raft.ServerID) error {
 		return err
 	}
 	// A transfer that fails must not hold up commands and expiries for long.
-	soon, cancel := context.WithTimeout(ctx, 2*n.config.Timing.Stall+3*l.progress.of(to).took)
+	soon, cancel := context.WithTimeout(ctx, 2*n.config.Timing.Stall+3*n.transport.appendTime(to))
 	defer cancel()
 	select {
 	case n.appending <- struct{}{}:

@@ -60,6 +60,8 @@ type transport struct {
 
 	// ahead has, by follower, the position up to which fill has sent it the log.
 	ahead sync.Map
+	// took has, by follower, the time.Duration that the last entries took.
+	took sync.Map
 	// seen is the latest term of a message that raft may not have handled yet.
 	seen atomic.Uint64
 	// following is the last part of the log that this node has accepted, nil before the first.
@@ -94,7 +96,7 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *
 			return nil
 		}
 	}
-	request := t.fill(args)
+	request, began := t.fill(args), time.Now()
 	err := t.send(id, request, resp)
 	for isBusy(err) && t.pauseWhileLeading(id, args.Term, 0) {
 		// The follower takes a message for proof that its table was current when the message arrived.
@@ -105,12 +107,22 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *
 		err = t.send(id, request, resp)
 	}
 	t.pacer.Done(id, args, err == nil && resp.Success)
+	if err == nil && len(args.Entries) > 0 {
+		t.took.Store(id, min(time.Since(began), t.timing.Answer))
+	}
 	if err != nil {
 		t.awaitFollower(id, args.RPCHeader, args.Term)
 	} else if resp.Success && len(request.Entries) > len(args.Entries) {
 		t.ahead.Store(id, position{args.Term, args.PrevLogEntry + uint64(len(request.Entries))})
 	}
 	return err
+}
+
+// appendTime returns how long a follower took for the last entries, Timing.Answer at most.
+func (t *transport) appendTime(id raft.ServerID) time.Duration {
+	stored, _ := t.took.Load(id)
+	took, _ := stored.(time.Duration)
+	return took
 }
 
 // send sends one AppendEntries. It takes the time before it sends. An answer counts only if this
@@ -188,13 +200,17 @@ func (t *transport) awaitFollower(id raft.ServerID, header raft.RPCHeader, term 
 	}
 }
 
+func (t *transport) pause(long time.Duration) {
+	select {
+	case <-time.After(long):
+	case <-t.running.Done():
+	}
+}
+
 // pauseWhileLeading waits, and then reports whether this node still leads in term and id is a member.
 func (t *transport) pauseWhileLeading(id raft.ServerID, term uint64, pause time.Duration) bool {
 	<-t.ready
-	select {
-	case <-time.After(pause):
-	case <-t.running.Done():
-	}
+	t.pause(pause)
 	isMember := slices.ContainsFunc(t.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 	return isMember && t.running.Err() == nil && t.votes.Term() == term && t.raft.State() == raft.Leader
 }
@@ -223,23 +239,30 @@ func (t *transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, a
 // Raft has counted the own vote already, so it gets no other before that is on disk.
 func (t *transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, args *raft.RequestVoteRequest,
 	resp *raft.RequestVoteResponse,
-) (err error) {
+) error {
 	<-t.ready
 	answered := t.campaigner.Asking(args.Term)
-	defer func() { answered(err == nil && !resp.Granted) }()
 	// Raft asks some voters before it votes for itself. Its next turn comes after that.
 	if err := t.ping(t.running); err != nil {
+		answered(false)
 		return err
 	}
 	t.votes.Saved()
-	err = t.Transport.RequestVote(id, addr, args, resp)
-	for isBusy(err) && t.running.Err() == nil && t.votes.Term() == args.Term && t.raft.State() == raft.Candidate {
-		err = t.Transport.RequestVote(id, addr, args, resp)
+	for {
+		err := t.Transport.RequestVote(id, addr, args, resp)
+		if err == nil {
+			defer answered(!resp.Granted)
+			return t.votes.Saved().Wait()
+		}
+		if !isBusy(err) { // the campaign does not wait for this voter, but may last for another one
+			answered(false)
+			t.pause(t.timing.Heartbeat / 10)
+		}
+		if t.running.Err() != nil || !t.campaigner.IsStanding(args.Term) {
+			answered(false)
+			return err
+		}
 	}
-	if err != nil {
-		return err
-	}
-	return t.votes.Saved().Wait()
 }
 
 // RequestPreVote implements raft.WithPreVote. The campaigner asks the voters in raft's place.

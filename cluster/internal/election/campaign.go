@@ -183,8 +183,8 @@ func (c *Campaigner) AwaitPoll(ctx context.Context, request *raft.RequestPreVote
 	}
 }
 
-// Asking records that raft asks a voter for its vote in term. The caller calls answered when it passes
-// the result to raft.
+// Asking records that raft asks a voter for its vote in term. The caller calls answered when it no
+// longer waits for that voter. Only the first call counts.
 func (c *Campaigner) Asking(term uint64) (answered func(refused bool)) {
 	c.mu.Lock()
 	if term > c.campaign.term {
@@ -197,14 +197,24 @@ func (c *Campaigner) Asking(term uint64) (answered func(refused bool)) {
 	c.mu.Unlock()
 	c.config.Detector.Electing(c.config.Self, term)
 	c.config.Detector.wake()
+	waits := true
 	return func(refused bool) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if term == c.campaign.term {
+		if waits && term == c.campaign.term {
+			waits = false
 			c.campaign.unanswered--
 			c.campaign.refused = c.campaign.refused || refused
 		}
 	}
+}
+
+// IsStanding reports whether raft still counts votes in term.
+func (c *Campaigner) IsStanding(term uint64) bool {
+	c.mu.Lock()
+	hasGivenUp := c.round != nil && c.round.request.Term > term
+	c.mu.Unlock()
+	return !hasGivenUp && c.config.Raft.CurrentTerm() == term && c.config.Raft.State() == raft.Candidate
 }
 
 // prolong restarts raft's election timer if votes are still to come, and reports whether it has.

@@ -9,7 +9,7 @@
 // Raft needs its term and vote on disk before another node, or its own disk, can show that it has
 // acted on them. The caller therefore waits for Saved
 //
-//  1. before it sends any response of raft's;
+//  1. before it sends raft's response to entries, a snapshot or a request for a vote;
 //  2. before it passes the response to a request for votes to raft, which has counted its own vote;
 //  3. before raft writes to the log or begins a snapshot: Log and Snapshots do that.
 //
