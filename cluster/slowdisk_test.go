@@ -348,6 +348,21 @@ func TestOneElectionIsEnoughWithAnFsyncOfTwoSeconds(t *testing.T) {
 	}
 }
 
+// The voter's write takes longer than the first campaign waits.
+func TestTheElectionTimeoutGrowsAfterAFailedElection(t *testing.T) {
+	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
+		nodes := c.all()
+		term := nodes[0].raft.CurrentTerm()
+		for _, n := range nodes[1:] {
+			c.disks[n.id].setSync(7 * time.Second)
+		}
+		c.kill(nodes[0])
+		if next, _ := c.awaitLeader(nodes[1:]...); next.raft.CurrentTerm() < term+2 {
+			t.Errorf("the first election, of term %d, was long enough", next.raft.CurrentTerm())
+		}
+	})
+}
+
 // The former leader says for ever that it is busy, and the only other voter misses the first request.
 func TestAnElectionOutlastsALostRequestForAVote(t *testing.T) {
 	inSlowCluster(t, func(t *testing.T, c *slowCluster) {

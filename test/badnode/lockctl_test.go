@@ -29,7 +29,7 @@ const runsPerKind = 2
 
 // CMD runs for longer than the TTL, so that the lock must be kept alive.
 func TestLockctlRunsACommandBesideOneBadNode(t *testing.T) {
-	cluster := real.Start(t, binaries, 3, "--timing-multiplier=5")
+	cluster := real.Start(t, binaries, 3)
 	leader := cluster.Leader()
 	ca := authority(t)
 	var all sync.WaitGroup

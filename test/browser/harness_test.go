@@ -41,7 +41,7 @@ type cluster struct {
 }
 
 func newCluster(t *testing.T) *cluster {
-	c := &cluster{real.NewClosed(t, binaries, 3, "--timing-multiplier=4"), t} // the browser takes much of the machine
+	c := &cluster{real.NewClosed(t, binaries, 3), t}
 	c.StartAll()
 	c.post("/v1/access/close", "{}")
 	return c

@@ -158,7 +158,7 @@ func TestTenTabsShareOneStream(t *testing.T) {
 
 func TestTenThousandHoldsAndAQueueOfTenThousand(t *testing.T) {
 	const many = 10_000
-	c := &cluster{real.Start(t, binaries, 3, "--timing-multiplier=4", "--proxy=127.0.0.1"), t} // behind a proxy, one address may fill a queue
+	c := &cluster{real.Start(t, binaries, 3, "--proxy=127.0.0.1"), t} // behind a proxy, one address may fill a queue
 	var session api.SessionOpened
 	_ = api.Unmarshal(c.post("/v1/sessions", `{"ttl":"10m","client":{"host":"worker-7"}}`), &session)
 	for i := range many / 50 {

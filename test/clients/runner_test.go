@@ -91,10 +91,10 @@ type trial struct {
 func newTrial(t *testing.T, command []string, closed bool) *trial {
 	x, config := &trial{T: t, command: command}, client.Config{PlainHTTP: true}
 	if closed {
-		x.Cluster, config.Credentials = real.NewClosed(t, binaries, 3, "--timing-multiplier=2"), real.Credentials()
+		x.Cluster, config.Credentials = real.NewClosed(t, binaries, 3), real.Credentials()
 		x.ServeTLS()
 	} else {
-		x.Cluster = real.New(t, binaries, 3, "--timing-multiplier=2")
+		x.Cluster = real.New(t, binaries, 3)
 	}
 	x.StartAll()
 	x.env, config.Addrs = []string{"PYTHONPATH=site", "LOCKD_ADDR=" + x.URLs()}, client.SplitAddrs(x.URLs())

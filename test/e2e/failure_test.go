@@ -112,8 +112,7 @@ func TestAMinorityAnswersThatThereIsNoLeader(t *testing.T) {
 }
 
 func TestANodeBehindTheLogCatchesUpFromASnapshot(t *testing.T) {
-	// The timing multiplier keeps the leader from stepping down if the disk is busy.
-	c := real.Start(t, binaries, 3, "--snapshot-entries=50", "--trailing-logs=10", "--snapshot-interval=100ms", "--timing-multiplier=5")
+	c := real.Start(t, binaries, 3, "--snapshot-entries=50", "--trailing-logs=10", "--snapshot-interval=100ms")
 	k := newCaller(t, c)
 	k.acquireKey("before", "holder")
 	behind := c.Followers()[0]

@@ -216,9 +216,9 @@ func TestALivingMemberIsReplacedWithoutAFailedOperation(t *testing.T) {
 
 func TestAMemberThatWasDownWhileOthersJoinedMakesAMajorityWithThem(t *testing.T) {
 	t.Parallel()
-	c := real.Start(t, binaries, 3, "--timing-multiplier=3")
+	c := real.Start(t, binaries, 3)
 	newCaller(t, c).acquireKey("kept", "first")
-	behind, newcomers := c.Nodes[2], real.New(t, binaries, 5, "--timing-multiplier=3").Nodes[3:]
+	behind, newcomers := c.Nodes[2], real.New(t, binaries, 5).Nodes[3:]
 	behind.Kill()
 	for _, n := range newcomers {
 		line, _ := newTool(t, c).run(0, "member", "invite", n.Name, "--socket", c.Nodes[0].Socket())
@@ -237,9 +237,9 @@ func TestAMemberThatWasDownWhileOthersJoinedMakesAMajorityWithThem(t *testing.T)
 
 func TestAMemberThatWasDownWhileAnotherWasReplacedMakesAMajorityWithTheNewOne(t *testing.T) {
 	t.Parallel()
-	c := real.Start(t, binaries, 3, "--timing-multiplier=3")
+	c := real.Start(t, binaries, 3)
 	newCaller(t, c).acquireKey("kept", "first")
-	behind, old, next := c.Nodes[1], c.Nodes[2], real.New(t, binaries, 3, "--timing-multiplier=3").Nodes[2]
+	behind, old, next := c.Nodes[1], c.Nodes[2], real.New(t, binaries, 3).Nodes[2]
 	behind.Kill()
 	line, _ := newTool(t, c).run(0, "member", "replace", "n3", "--socket", c.Nodes[0].Socket())
 	next.Command, next.Args = "join", append([]string{"--initial-cluster=", "--cluster-key="}, strings.Fields(line)[3:]...)

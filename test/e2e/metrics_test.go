@@ -42,7 +42,7 @@ func awaitMetrics(c *real.Cluster, n *real.Node, lines ...string) string {
 
 func TestMetricsSayWhatHappensAndAreDocumented(t *testing.T) {
 	t.Parallel()
-	c := real.Start(t, binaries, 3, "--timing-multiplier=3", "--snapshot-entries=5", "--snapshot-interval=200ms")
+	c := real.Start(t, binaries, 3, "--snapshot-entries=5", "--snapshot-interval=200ms")
 	leader, followers := c.Leader(), c.Followers()
 	for _, request := range []string{
 		`acquire {"key":"secret","run_id":"broken"}`,

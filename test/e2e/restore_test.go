@@ -42,7 +42,7 @@ func listing(dir string) (text string) {
 
 func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 	t.Parallel()
-	old, file := real.Start(t, binaries, 3, "--timing-multiplier=3"), filepath.Join(t.TempDir(), "backup")
+	old, file := real.Start(t, binaries, 3), filepath.Join(t.TempDir(), "backup")
 	k, ctl := newCaller(t, old), newTool(t, old)
 	kept := k.acquireKey("kept", "first")
 	numbered := api.KeyAcquire{Key: "leased", RunID: "second", Session: k.openSession(time.Hour), Once: api.Once{Seq: 1}}
@@ -61,7 +61,7 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 	ctl.run(0, "snapshot", "inspect", file)
 	ctl.run(1, "snapshot", "inspect", file+".short")
 
-	c := real.New(t, binaries, 3, "--timing-multiplier=3")
+	c := real.New(t, binaries, 3)
 	n1 := c.Nodes[0]
 	if endsWith(t, n1, 1, "cut short", "init", "--from", file+".short"); listing(n1.Dir) != "" {
 		t.Error("a damaged backup has left files")
@@ -101,7 +101,7 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 
 func TestOldMembersStopAfterARecovery(t *testing.T) {
 	t.Parallel()
-	c := real.Start(t, binaries, 3, "--timing-multiplier=2")
+	c := real.Start(t, binaries, 3)
 	n1, others, k := c.Nodes[0], c.Nodes[1:], newCaller(t, c)
 	k.acquireKey("kept", "first")
 	k.openSession(4 * time.Second)

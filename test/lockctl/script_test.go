@@ -51,8 +51,7 @@ func stateOf(ts *testscript.TestScript) *scriptState { return ts.Value(stateKey{
 // scripts returns parameters for scripts as doc.go describes them.
 func scripts(t *testing.T) testscript.Params {
 	t.Helper()
-	// Slow timers prevent elections on a busy machine.
-	shared := real.Start(t, binaries, 3, "--timing-multiplier=5")
+	shared := real.Start(t, binaries, 3)
 	return testscript.Params{
 		RequireUniqueNames: true,
 		Cmds:               commands(),
