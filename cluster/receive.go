@@ -147,7 +147,7 @@ func (t *transport) skipSnapshot(ctx context.Context, rpc raft.RPC) (r raft.RPCR
 	return r, true
 }
 
-// noteResponse records what raft has made of a message. seen is what t.seen was before.
+// noteResponse records what raft has made of a message, and may withdraw a pre-vote. seen is what t.seen was before.
 func (t *transport) noteResponse(message, response any, seen uint64) {
 	switch r := message.(type) {
 	case *raft.AppendEntriesRequest:
@@ -167,9 +167,8 @@ func (t *transport) noteResponse(message, response any, seen uint64) {
 			t.detector.Electing(raft.ServerID(r.ID), r.Term)
 		}
 	case *raft.RequestPreVoteRequest:
-		if response.(*raft.RequestPreVoteResponse).Granted {
-			t.campaigner.PreVoted(raft.ServerID(r.ID))
-		}
+		answer := response.(*raft.RequestPreVoteResponse)
+		answer.Granted = answer.Granted && t.campaigner.MayGrant(raft.ServerID(r.ID))
 	}
 }
 

@@ -348,6 +348,26 @@ func TestOneElectionIsEnoughWithAnFsyncOfTwoSeconds(t *testing.T) {
 	}
 }
 
+// Both followers got the leader's last message at the same time, and messages take no time. So the
+// order of their steps is up to the scheduler.
+func TestFollowersThatLoseTheirLeaderInTheSameMomentDoNotSplitTheVote(t *testing.T) {
+	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
+		c.network.extra.Store(int64(-latency))
+		for range 200 {
+			nodes := c.all()
+			term := nodes[0].raft.CurrentTerm()
+			c.kill(nodes[0])
+			if next, _ := c.awaitLeader(nodes[1:]...); next.raft.CurrentTerm() != term+1 {
+				t.Fatalf("term %d follows %d", next.raft.CurrentTerm(), term)
+			}
+			c.stop(nodes[0].config.ID)
+			c.network.heal()
+			c.start(nodes[0].config.ID)
+			time.Sleep(time.Second)
+		}
+	})
+}
+
 // The voter's write takes longer than the first campaign waits.
 func TestTheElectionTimeoutGrowsAfterAFailedElection(t *testing.T) {
 	inSlowCluster(t, func(t *testing.T, c *slowCluster) {

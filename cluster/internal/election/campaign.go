@@ -16,6 +16,8 @@ const (
 	pollTimeouts = 2
 	// A voter that has refused is asked again after firstPause at first, and after lastPause in the end.
 	firstPause, lastPause = 100, 5
+	// yieldPart is the part of the timeout for which a decision of MayGrant or of a poll holds.
+	yieldPart = 10
 	// checksPerTimeout is how often a candidate looks at its campaign.
 	checksPerTimeout = 5
 	// A campaign waits patientTimeouts for voters that still write. After a refusal the vote may be
@@ -56,6 +58,8 @@ type Campaigner struct {
 	mu sync.Mutex
 	// abortPoll ends the poll in progress; nil if there is none.
 	abortPoll func()
+	// stood is when the last poll succeeded, and yielded when this node last gave way to another.
+	stood, yielded time.Time
 	// round is the latest round of pre-votes that raft has begun by itself, nil once it is decided.
 	round    *round
 	campaign campaign
@@ -122,7 +126,7 @@ func (c *Campaigner) step(ctx context.Context) time.Duration {
 	}
 	c.config.Detector.changed() // the leader's time may just have run out
 	term := c.config.Raft.CurrentTerm()
-	if c.poll(ctx, term+1) && c.mayStand() && c.config.Raft.CurrentTerm() == term {
+	if c.poll(ctx, term+1) {
 		c.stand(term+1, state.Member)
 	}
 	return c.config.Timeout / firstPause

@@ -8,13 +8,17 @@ import (
 )
 
 // poll asks the other voters again and again whether they would vote for this node in term. It returns
-// true as soon as a majority would.
+// true as soon as a majority would. The node then counts as a candidate.
 func (c *Campaigner) poll(ctx context.Context, term uint64) bool {
 	ctx, abort := context.WithTimeout(ctx, pollTimeouts*c.config.Timeout)
 	defer abort()
 	c.mu.Lock()
 	c.abortPoll = abort
+	yields := time.Since(c.yielded) < c.config.Timeout/yieldPart
 	c.mu.Unlock()
+	if yields {
+		return false
+	}
 
 	request := &raft.RequestPreVoteRequest{RPCHeader: c.header, Term: term}
 	request.LastLogIndex, request.LastLogTerm = c.config.LastEntry()
@@ -36,7 +40,16 @@ func (c *Campaigner) poll(ctx context.Context, term uint64) bool {
 			return false
 		}
 	}
-	return ctx.Err() == nil
+	if !c.mayStand() || c.config.Raft.CurrentTerm() >= term {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if ctx.Err() != nil {
+		return false
+	}
+	c.stood = time.Now() // the detector learns of the campaign only when raft has begun it
+	return true
 }
 
 // ask returns true when the voter has granted its pre-vote. It calls abort if the poll has lost its purpose.
@@ -69,12 +82,20 @@ func (c *Campaigner) adoptTerm(term uint64) {
 	c.config.Deliver(&raft.RequestVoteRequest{RPCHeader: c.header, Term: term, LeadershipTransfer: true})
 }
 
-// PreVoted records that this node has granted its pre-vote to candidate. Of two members that poll at the
-// same time, the one with the higher id gives way, so that they do not split the vote.
-func (c *Campaigner) PreVoted(candidate raft.ServerID) {
+// MayGrant decides whether the pre-vote that raft has granted to candidate may leave. Two members that have
+// lost their leader in the same moment would split the vote. So a node that stands for election grants
+// none, and a node that grants one to a lower id drops its own poll and pauses.
+func (c *Campaigner) MayGrant(candidate raft.ServerID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.abortPoll != nil && candidate < c.config.Self {
-		c.abortPoll()
+	if c.config.Detector.State().IsWaiting() || time.Since(c.stood) < c.config.Timeout/yieldPart {
+		return false
 	}
+	if candidate < c.config.Self {
+		c.yielded = time.Now()
+		if c.abortPoll != nil {
+			c.abortPoll()
+		}
+	}
+	return true
 }
