@@ -82,7 +82,8 @@ func call[R any](t *raftTransport, to raft.ServerAddress, command any, reader io
 		})
 	}
 	var answer raft.RPCResponse
-	if other := w.member(string(to)); reader != nil && other != nil && !lost && delay < limit {
+	other := w.member(string(to))
+	if reader != nil && other != nil && !lost && delay < limit {
 		answer = t.awaitInstall(other, answers)
 		if answer.Response == nil && answer.Error == nil {
 			return errSilence
@@ -98,7 +99,8 @@ func call[R any](t *raftTransport, to raft.ServerAddress, command any, reader io
 	case <-t.port.dead:
 		return errSilence
 	}
-	if delay, lost = w.nextDelay(); lost || w.isCut(memberid.Name(string(to)), t.port.name) {
+	// What is left of a crashed process goes on, with a disk that forgets. Its answers must not count.
+	if delay, lost = w.nextDelay(); lost || other == nil || other.isDead() || w.isCut(memberid.Name(string(to)), t.port.name) {
 		delay = limit
 	}
 	delay += w.answerDelay(memberid.Name(string(to)), t.port.name) + w.pauseLeft(t.port.name, memberid.Name(string(to)))

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"lockd/cluster"
+
+	"github.com/hashicorp/raft"
 )
 
 // The tests of this file reproduce what random seeds have found.
@@ -54,5 +56,23 @@ func TestAFollowerWhoseAnswersAreLostKeepsTheEntriesThatTheLeaderNeeds(t *testin
 			time.Sleep(500 * time.Millisecond)
 		}
 		w.network.heal()
+	})
+}
+
+// A node that crashes while it writes its vote must not have told the candidate. It could otherwise vote
+// again after its restart.
+func TestACrashDuringAVoteLeavesNoGrantBehind(t *testing.T) {
+	inWorld(t, untuned, func(w *world) {
+		leader := w.leader()
+		voter, candidate := w.followers(leader)[0], w.followers(leader)[1]
+		w.stall(voter)
+		w.work.Go(func() { w.sleep(100 * time.Millisecond); w.crash(voter) })
+		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(w.id(candidate)), Addr: []byte(w.id(candidate))}
+		request := &raft.RequestVoteRequest{RPCHeader: header, Term: 9, LastLogTerm: 8, LeadershipTransfer: true}
+		var response raft.RequestVoteResponse
+		if w.process(candidate).port.raft.RequestVote("", raft.ServerAddress(w.id(voter)), request, &response) == nil && response.Granted {
+			t.Error("the vote was granted after the crash")
+		}
+		w.recover("the crash")
 	})
 }
