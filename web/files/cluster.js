@@ -10,9 +10,10 @@ const shownElections = 10;
 const slowMS = 100;
 
 // quorum says how many voters can acknowledge the next log entry, and how many more may fail.
+// Without a leader none can, so it counts those that answer.
 export function quorum(status) {
   const voters = status.members.filter((member) => member.suffrage === "voter");
-  const healthy = voters.filter((member) => member.healthy && !member.not_ready).length;
+  const healthy = voters.filter((member) => member.healthy && !(status.leader && member.not_ready)).length;
   const spare = healthy - Math.floor(voters.length / 2) - 1;
   const tolerance = spare < 0 ? "too few" : `${["none", "one", "two"][spare]} may fail`;
   const words = `${healthy} of ${count(voters.length, "node")}, ${tolerance}`;
