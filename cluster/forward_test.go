@@ -39,9 +39,8 @@ func (silentLink) Send(string, byte, []byte, func([]byte, bool, error)) (func(),
 // Found by 100 hours of virtual time: a node that was killed gave up a batch that
 // it was just about to send, whose timer was not set yet.
 func TestABatchCanFailWhileItIsBeingSent(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *testCluster) {
+	inClusterOf(t, 1, func(config *Config) { config.Link = silentLink{} }, func(t *testing.T, c *testCluster) {
 		n := c.leader()
-		n.config.Link = silentLink{}
 		stop := make(chan struct{})
 		var givingUp sync.WaitGroup
 		givingUp.Go(func() {
