@@ -136,7 +136,7 @@ func (t *transport) skipSnapshot(ctx context.Context, rpc raft.RPC) (r raft.RPCR
 		return r, false
 	}
 	r = t.deliver(ctx, raft.RPC{Command: t.afterSnapshot(&raft.AppendEntriesRequest{
-		RPCHeader: sent.RPCHeader, Term: sent.Term, Leader: sent.Leader,
+		RPCHeader: sent.RPCHeader, Term: sent.Term,
 		PrevLogEntry: sent.LastLogIndex, PrevLogTerm: sent.LastLogTerm, LeaderCommitIndex: sent.LastLogIndex,
 	})})
 	if r.Error != nil || !r.Response.(*raft.AppendEntriesResponse).Success {
