@@ -55,7 +55,8 @@ func TestANodeWhoseMainLoopHangsIsFoundOut(t *testing.T) {
 			header.Addr = []byte("hang")
 			go n.transport.deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: header}})
 			time.Sleep(time.Millisecond)
-			if err := n.Alive(within(t, 15*time.Second)); !errors.Is(err, context.DeadlineExceeded) || n.Hung() == nil || n.Ready() == nil {
+			if err := n.Alive(within(t, 15*time.Second)); !errors.Is(err, context.DeadlineExceeded) ||
+				n.Hung() == nil || n.Ready() == nil {
 				t.Errorf("the %s hangs: alive: %v; hung: %v; ready: %v", role, err, n.Hung(), n.Ready())
 			}
 			next := c.leader()

@@ -315,8 +315,10 @@ func TestAFormerLeaderIsSilentUntilItsLogIsOnDisk(t *testing.T) {
 		c.network.heal()
 		time.Sleep(2 * time.Second)
 		stored, err := raftstore.LoadVote(c.stores[old.config.ID].Stable)
-		if matched := next.leading.Load().progress.of(old.id).matched; err != nil || stored.Term != term || matched > 0 {
-			t.Errorf("it stored term %d and acknowledged entry %d with entries of term %d in memory only: %v", stored.Term, matched, term, err)
+		if matched := next.leading.Load().progress.of(old.id).matched; err != nil || stored.Term != term ||
+			matched > 0 {
+			t.Errorf("it stored term %d and acknowledged entry %d with entries of term %d in memory only: %v",
+				stored.Term, matched, term, err)
 		}
 		release()
 		time.Sleep(2 * time.Second)

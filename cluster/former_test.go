@@ -98,7 +98,8 @@ func TestSessionThatBeginsWhileALeaderStartsItsTimersEnds(t *testing.T) {
 		private := acquire("run-1", "k")
 		private.Op.(*gate.Acquire).TTL = 100 * time.Millisecond
 		batch, _ := one(private)
-		go (&leaderState{node: n, term: n.raft.CurrentTerm()}).appendEntry(batch, func() {}) // which reads the clock, too
+		go (&leaderState{node: n, term: n.raft.CurrentTerm()}).appendEntry(batch,
+			func() {}) // which reads the clock, too
 		for held := false; !held; runtime.Gosched() {
 			view, _ := n.fsm.View()
 			held = len(view.Lock(key("k")).Holders) > 0

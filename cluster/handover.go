@@ -126,7 +126,8 @@ func (n *Node) serveDiskProbe(_ context.Context, payload []byte) []byte {
 func (l *leaderState) handOver(to raft.ServerID) {
 	n, disk := l.node, l.node.disk.Figures()
 	n.logger.Warn("this node's disk is slow and the others' are not: handing over leadership",
-		"fsync", disk.Sync.Round(time.Millisecond), "waiting", disk.Waiting.Round(time.Millisecond), "to", memberid.Display(string(to)))
+		"fsync", disk.Sync.Round(time.Millisecond), "waiting", disk.Waiting.Round(time.Millisecond),
+		"to", memberid.Display(string(to)))
 	ctx, cancel := context.WithTimeout(n.running, n.config.Timing.Stall)
 	defer cancel()
 	var err error

@@ -63,13 +63,15 @@ func (n *Node) watchHealth() {
 	for name := memberid.Display(n.config.ID); n.await(coalesce.Next(healthCheck)); {
 		n.checkAlive()
 		if sync, stalled := n.diskTimes(); stalled > 0 {
-			warn("the disk of "+name+" stands still: commands that need it wait", "for", stalled.Round(time.Millisecond))
+			warn("the disk of "+name+" stands still: commands that need it wait",
+				"for", stalled.Round(time.Millisecond))
 		} else if sync >= slowSync {
 			warn("the disk of "+name+" is slow", "fsync", sync.Round(time.Millisecond))
 		}
 		for _, server := range n.servers() {
 			if took := n.health.roundTrip(server.ID); took >= longRoundTrip {
-				warn("the round trip to "+memberid.Display(string(server.ID))+" is long", "round_trip", took.Round(time.Millisecond))
+				warn("the round trip to "+memberid.Display(string(server.ID))+" is long",
+					"round_trip", took.Round(time.Millisecond))
 			}
 		}
 	}
@@ -119,7 +121,8 @@ func (n *Node) notReady() string {
 		return ""
 	case !leader.isKnown():
 		return "it has no leader"
-	case last == nil || last.term != leader.term || time.Since(last.at) > overdue+max(disk.Waiting, diskwatch.MostSyncs*disk.Sync):
+	case last == nil || last.term != leader.term ||
+		time.Since(last.at) > overdue+max(disk.Waiting, diskwatch.MostSyncs*disk.Sync):
 		return "it does not get the leader's log yet"
 	case last.lacks > 0:
 		return fmt.Sprintf("it lacks %d log entries", last.lacks)

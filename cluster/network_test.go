@@ -66,7 +66,8 @@ func (w *network) join(name string) (raft.Transport, Link) {
 		}
 	}
 	w.inmem[name], w.stopped[name] = own, make(chan string, 8)
-	return &memTransport{InmemTransport: own, network: w, self: name}, &memLink{network: w, self: name, stopped: w.stopped[name]}
+	return &memTransport{InmemTransport: own, network: w, self: name}, &memLink{network: w, self: name,
+		stopped: w.stopped[name]}
 }
 
 func (w *network) serve(name string, handler LinkHandler) {

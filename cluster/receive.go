@@ -70,7 +70,9 @@ func (t *transport) answerAtOnce(message any) (response any) {
 			case t.consumer <- raft.RPC{Command: r, RespChan: make(chan raft.RPCResponse, 1)}:
 			default:
 			}
-			return &raft.AppendEntriesResponse{RPCHeader: t.header(), Term: r.Term, LastLog: t.raft.LastIndex(), Success: true}
+			return &raft.AppendEntriesResponse{
+				RPCHeader: t.header(), Term: r.Term, LastLog: t.raft.LastIndex(), Success: true,
+			}
 		}
 	case *raft.InstallSnapshotRequest:
 		t.see(r.Term)
@@ -224,7 +226,8 @@ func (t *transport) afterSnapshot(message any) any {
 		return message
 	}
 	rest := *r
-	rest.PrevLogEntry, rest.PrevLogTerm, rest.Entries = 0, 0, r.Entries[min(applied-r.PrevLogEntry, uint64(len(r.Entries))):]
+	rest.PrevLogEntry, rest.PrevLogTerm = 0, 0
+	rest.Entries = r.Entries[min(applied-r.PrevLogEntry, uint64(len(r.Entries))):]
 	return &rest
 }
 

@@ -45,7 +45,8 @@ func (s *scripted) accepts(from string, request raft.AppendEntriesRequest) bool 
 
 func (s *scripted) votesFor(candidate string, term uint64) bool {
 	var response raft.RequestVoteResponse
-	request := &raft.RequestVoteRequest{RPCHeader: headerOf(candidate), Term: term, LastLogIndex: 99, LastLogTerm: term - 1, LeadershipTransfer: true}
+	request := &raft.RequestVoteRequest{RPCHeader: headerOf(candidate), Term: term, LastLogIndex: 99,
+		LastLogTerm: term - 1, LeadershipTransfer: true}
 	return s.peers.RequestVote(n1, n1, request, &response) == nil && response.Granted
 }
 
@@ -73,7 +74,8 @@ func TestHeartbeatsAreAnsweredWhileTheDiskStandsStillUntilALaterTermIsSeen(t *te
 			if s.accepts(n2, secondEntry(2)) {
 				t.Error("an entry was acknowledged before it was on disk")
 			}
-			if !s.accepts(n2, heartbeat) || s.accepts(n3, heartbeat) || s.accepts(n2, raft.AppendEntriesRequest{Term: 1}) {
+			if !s.accepts(n2, heartbeat) || s.accepts(n3, heartbeat) ||
+				s.accepts(n2, raft.AppendEntriesRequest{Term: 1}) {
 				t.Error("only the heartbeat of this term's leader must be accepted")
 			}
 			if later(s); s.accepts(n2, heartbeat) {
@@ -89,7 +91,8 @@ func TestANodeThatHasBegunALaterTermAcceptsNoHeartbeatOfTheLast(t *testing.T) {
 		s.accepts(n2, heartbeat)
 		s.disk.stall(30 * time.Second)
 		// As after a response from a later term: the transport has seen no message of it.
-		s.node.transport.deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: headerOf(n1), Term: 3, LeadershipTransfer: true}})
+		s.node.transport.deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: headerOf(n1),
+			Term: 3, LeadershipTransfer: true}})
 		if s.accepts(n2, heartbeat) {
 			t.Error("the heartbeat was accepted")
 		}
@@ -168,8 +171,9 @@ func TestASnapshotReplacesNoLogThatHasItsLastEntry(t *testing.T) {
 		var response raft.InstallSnapshotResponse
 		must(t, s.peers.InstallSnapshot(n1, n1, &raft.InstallSnapshotRequest{
 			RPCHeader: headerOf(n2), SnapshotVersion: raft.SnapshotVersionMax, Term: 2, LastLogIndex: 2, LastLogTerm: 2,
-			Configuration: raft.EncodeConfiguration(raft.Configuration{Servers: s.node.servers()}), ConfigurationIndex: 1,
-			Size: int64(state.Len()),
+			Configuration:      raft.EncodeConfiguration(raft.Configuration{Servers: s.node.servers()}),
+			ConfigurationIndex: 1,
+			Size:               int64(state.Len()),
 		}, &response, state))
 		synctest.Wait()
 		if last, _ := s.disk.LastIndex(); !response.Success || last != 3 || s.node.fsm.Applied() != 2 {

@@ -200,7 +200,8 @@ func (n *Node) call(ctx context.Context, peer raft.ServerID, kind byte, payload 
 	defer cancel()
 	for {
 		changed := n.leaderChanged.changed()
-		if s := n.transport.detector.State(); kind != kindStatus && s.Term > term && !s.IsCandidate && s.Member != peer {
+		if s := n.transport.detector.State(); kind != kindStatus && s.Term > term && !s.IsCandidate &&
+			s.Member != peer {
 			return nil, fmt.Errorf("%w: %w", ErrOutcomeUnknown, errSuperseded)
 		}
 		select {

@@ -105,7 +105,8 @@ func (c *slowCluster) work(long time.Duration, nodes ...*Node) (wait func()) {
 }
 
 func (c *slowCluster) want(n *Node, cmd *gate.Command, code gate.Code) {
-	if reply, err := n.Do(context.Background(), cmd); err != nil || reply.Result.Code != code || reply.Result.Reentrant {
+	if reply, err := n.Do(context.Background(), cmd); err != nil || reply.Result.Code != code ||
+		reply.Result.Reentrant {
 		c.t.Errorf("%s: %T: %+v, %v", n.id, cmd.Op, reply, err)
 	}
 }
@@ -193,7 +194,8 @@ func TestSlowDisksFailNoCallAndStartNoElection(t *testing.T) {
 				wait := c.work(15*time.Second, nodes...)
 				time.Sleep(14 * time.Second)
 				for i, m := range nodes[0].Status(t.Context()).Members {
-					if want := time.Duration(c.disks[raft.ServerID(m.ID)].sync.Load()); m.Sync != want || m.NotReady != "" || m.Stalled > 0 {
+					if want := time.Duration(c.disks[raft.ServerID(m.ID)].sync.Load()); m.Sync != want ||
+						m.NotReady != "" || m.Stalled > 0 {
 						t.Errorf("member %d has an fsync of %v: %+v", i, want, m)
 					}
 				}
@@ -220,11 +222,13 @@ func TestHoldersKeepTheirLocksWhileAllDisksStandStill(t *testing.T) {
 			c.disks[nodes[1].id].stall(90*time.Second - leaderFirstBy)
 			c.disks[nodes[2].id].stall(90*time.Second - leaderFirstBy)
 			time.Sleep(80*time.Second - leaderFirstBy)
-			if err := errors.Join(<-answers, <-answers); !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, ErrStalled) {
+			if err := errors.Join(<-answers, <-answers); !errors.Is(err, ErrOutcomeUnknown) ||
+				!errors.Is(err, ErrStalled) {
 				t.Errorf("the commands: %v", err)
 			}
 			for _, n := range nodes {
-				if got := holder(t, n, "k"); got != "run-1" || n.Ready() == nil || n.Hung() != nil || n.Alive(within(t, time.Second)) != nil {
+				if got := holder(t, n, "k"); got != "run-1" || n.Ready() == nil || n.Hung() != nil ||
+					n.Alive(within(t, time.Second)) != nil {
 					t.Errorf("%s: held by %q; ready: %v; hung: %v", n.id, got, n.Ready(), n.Hung())
 				}
 			}
@@ -323,7 +327,8 @@ func TestALostLeaderIsReplacedAndEachCallGetsItsTrueAnswer(t *testing.T) {
 					} else {
 						c.kill(nodes[0])
 					}
-					if next, after := c.awaitLeader(nodes[1:]...); after > x.within || next.raft.CurrentTerm() != term+1 {
+					if next, after := c.awaitLeader(nodes[1:]...); after > x.within ||
+						next.raft.CurrentTerm() != term+1 {
 						t.Errorf("term %d follows %d after %v", next.raft.CurrentTerm(), term, after)
 					}
 					wait()
@@ -443,7 +448,8 @@ func TestAClusterIsFoundedAndJoinedOnSlowDisksAndLongLinks(t *testing.T) {
 			c.wantTerm(2)
 			c.work(5*time.Second, c.nodes[n2], c.nodes[n3], leader)()
 			for _, m := range c.nodes[n2].Status(t.Context()).Members {
-				if m.Suffrage != "voter" || !m.Healthy || m.ID != n2 && m.RoundTrip.Round(10*time.Millisecond) != 300*time.Millisecond {
+				if m.Suffrage != "voter" || !m.Healthy || m.ID != n2 &&
+					m.RoundTrip.Round(10*time.Millisecond) != 300*time.Millisecond {
 					t.Errorf("%+v", m)
 				}
 			}
@@ -510,7 +516,8 @@ func TestLeadershipGoesOnlyToVotersThatHaveCaughtUp(t *testing.T) {
 		for range 4 {
 			time.Sleep(time.Second)
 			for id, want := range map[string]string{n4: "has no vote", behind.config.ID: ""} {
-				if err := nodes[2].TransferLeadership(t.Context(), id); !errors.Is(err, ErrTransferFailed) || !strings.Contains(err.Error(), want) {
+				if err := nodes[2].TransferLeadership(t.Context(), id); !errors.Is(err, ErrTransferFailed) ||
+					!strings.Contains(err.Error(), want) {
 					t.Errorf("to %s: %v", id, err)
 				}
 			}
@@ -535,8 +542,10 @@ func TestASlowFollowerGoesOnAfterASnapshot(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		sent := back.installing.Load()
 		time.Sleep(3 * time.Second)
-		if sent == nil || back.installing.Load() != sent || back.Ready() != nil || back.fsm.Applied() != leader.fsm.Applied() {
-			t.Errorf("snapshots %p and %p; applied %d; ready: %v", sent, back.installing.Load(), back.fsm.Applied(), back.Ready())
+		if sent == nil || back.installing.Load() != sent || back.Ready() != nil ||
+			back.fsm.Applied() != leader.fsm.Applied() {
+			t.Errorf("snapshots %p and %p; applied %d; ready: %v", sent, back.installing.Load(), back.fsm.Applied(),
+				back.Ready())
 		}
 	})
 }

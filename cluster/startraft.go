@@ -55,8 +55,8 @@ func (n *Node) startRaft(failed <-chan error) error {
 	n.freshness = &freshness{term: votes.Term, applied: n.fsm.Applied}
 	t := n.newTransport(cached, votes)
 	n.transport = t
-	n.raft, err = raft.NewRaft(n.config.raftConfig(), log.FSM(&lockTable{n.fsm, n}), votes.Log(t.pacer.Log(cached)), votes,
-		votes.Snapshots(n.stores.Snapshots), t)
+	n.raft, err = raft.NewRaft(n.config.raftConfig(), log.FSM(&lockTable{n.fsm, n}), votes.Log(t.pacer.Log(cached)),
+		votes, votes.Snapshots(n.stores.Snapshots), t)
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
@@ -67,8 +67,9 @@ func (n *Node) startRaft(failed <-chan error) error {
 
 func (n *Node) newTransport(entries raft.LogStore, votes *votestore.Store) *transport {
 	return &transport{
-		Transport: n.config.Transport, prevote: n.config.Transport.(raft.WithPreVote), self: n.id, timing: n.config.Timing,
-		log: n.log, entries: entries, votes: votes, pacer: quiesce.New(n.idleInterval()), now: n.config.Clock,
+		Transport: n.config.Transport, prevote: n.config.Transport.(raft.WithPreVote), self: n.id,
+		timing: n.config.Timing,
+		log:    n.log, entries: entries, votes: votes, pacer: quiesce.New(n.idleInterval()), now: n.config.Clock,
 		detector: election.NewDetector(n.config.Timing.Heartbeat, n.leaderChanged.notify),
 		check:    n.checkRPC, level: n.Level, applied: n.fsm.Applied, isSilent: n.health.isSilent, logger: n.logger,
 		accepted: n.accepted, heard: n.freshness.heard,
@@ -79,12 +80,14 @@ func (n *Node) newTransport(entries raft.LogStore, votes *votestore.Store) *tran
 func (n *Node) newCampaigner() *election.Campaigner {
 	t, timing := n.transport, &n.config.Timing
 	return election.NewCampaigner(election.Config{
-		Self: n.id, Detector: t.detector, Raft: n.raft, Timeout: timing.Election, Voters: n.voters, LastEntry: n.lastEntry,
+		Self: n.id, Detector: t.detector, Raft: n.raft, Timeout: timing.Election, Voters: n.voters,
+		LastEntry: n.lastEntry,
 		Disk: func() (time.Duration, bool) {
 			disk := n.disk.Figures()
 			return disk.Sync, disk.IsStalled(timing.Heartbeat) || t.votes.IsSaving()
 		},
-		PreVote: func(to raft.ServerID, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
+		PreVote: func(to raft.ServerID, request *raft.RequestPreVoteRequest,
+			response *raft.RequestPreVoteResponse) error {
 			return t.prevote.RequestPreVote(to, raft.ServerAddress(to), request, response)
 		},
 		Deliver: func(message any) bool {

@@ -303,7 +303,8 @@ type Health struct {
 func (n *Node) Health() Health {
 	committed, applied := n.raft.CommitIndex(), n.fsm.Applied()
 	h := Health{
-		Term: n.raft.CurrentTerm(), Voters: len(n.voters()), Unapplied: committed - min(committed, applied), Disk: n.diskSpace(),
+		Term: n.raft.CurrentTerm(), Voters: len(n.voters()), Unapplied: committed - min(committed, applied),
+		Disk:          n.diskSpace(),
 		SinceSnapshot: applied, Disputed: n.tables.dispute.Load() != nil,
 	}
 	if snapshots, _ := n.stores.Snapshots.List(); len(snapshots) > 0 { // the store logs an error

@@ -88,7 +88,8 @@ func (l *leaderState) transfer(ctx context.Context, to raft.ServerID) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %s does not have the last entry yet: %w", ErrTransferFailed, memberid.Display(string(to)), err)
+		return fmt.Errorf("%w: %s does not have the last entry yet: %w", ErrTransferFailed,
+			memberid.Display(string(to)), err)
 	}
 	return l.resignTo(ctx, to)
 }
@@ -99,7 +100,8 @@ func (l *leaderState) resignTo(ctx context.Context, to raft.ServerID) error {
 		return nil
 	}
 	t := l.node.transport
-	err := t.TimeoutNow(to, raft.ServerAddress(to), &raft.TimeoutNowRequest{RPCHeader: t.header()}, new(raft.TimeoutNowResponse))
+	err := t.TimeoutNow(to, raft.ServerAddress(to), &raft.TimeoutNowRequest{RPCHeader: t.header()},
+		new(raft.TimeoutNowResponse))
 	if err == nil {
 		select {
 		case <-l.lost:
@@ -121,7 +123,9 @@ func (l *leaderState) transferee(wanted raft.ServerID) (raft.ServerID, error) {
 	if wanted != "" && !slices.Contains(voters, wanted) {
 		return "", fmt.Errorf("%w: %s has no vote", ErrTransferFailed, name)
 	}
-	voters = slices.DeleteFunc(voters, func(id raft.ServerID) bool { return !l.follows(id) || wanted != "" && id != wanted })
+	voters = slices.DeleteFunc(voters, func(id raft.ServerID) bool {
+		return !l.follows(id) || wanted != "" && id != wanted
+	})
 	switch {
 	case len(voters) == 0 && wanted != "":
 		return "", fmt.Errorf("%w: %s does not answer, or has not caught up", ErrTransferFailed, name)
@@ -144,7 +148,8 @@ func (n *Node) forwardTransfer(ctx context.Context, peer raft.ServerID, to strin
 	case d.err != nil:
 		return d.err
 	case status == statusFailed:
-		return fmt.Errorf("%w: %s", ErrTransferFailed, strings.TrimPrefix(string(d.rest), ErrTransferFailed.Error()+": "))
+		return fmt.Errorf("%w: %s", ErrTransferFailed, strings.TrimPrefix(string(d.rest),
+			ErrTransferFailed.Error()+": "))
 	default:
 		return errorOf(status)
 	}

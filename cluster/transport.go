@@ -211,7 +211,8 @@ func (t *transport) pause(long time.Duration) {
 func (t *transport) pauseWhileLeading(id raft.ServerID, term uint64, pause time.Duration) bool {
 	<-t.ready
 	t.pause(pause)
-	isMember := slices.ContainsFunc(t.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
+	isMember := slices.ContainsFunc(t.raft.GetConfiguration().Configuration().Servers,
+		func(s raft.Server) bool { return s.ID == id })
 	return isMember && t.running.Err() == nil && t.votes.Term() == term && t.raft.State() == raft.Leader
 }
 

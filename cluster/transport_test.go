@@ -50,7 +50,8 @@ func TestOnlySuccessCountsAndFromTheTimeOfSending(t *testing.T) {
 		must(t, err)
 		must(t, votes.SetUint64([]byte("CurrentTerm"), 5))
 		trans := &transport{
-			Transport: inner, log: log, votes: votes, pacer: quiesce.New(time.Second), now: func() time.Time { return now },
+			Transport: inner, log: log, votes: votes, pacer: quiesce.New(time.Second),
+			now:      func() time.Time { return now },
 			isSilent: func() bool { return false }, running: t.Context(),
 			accepted: func(_ *raft.AppendEntriesRequest, _ raft.ServerID, sent time.Time) { accepted = sent },
 		}

@@ -179,7 +179,8 @@ func decodeEntry(entry []byte) (e decodedEntry, err error) {
 	left := uint64(len(batch.Commands))
 	for _, span := range e.spans {
 		if span.Count > left {
-			return e, fmt.Errorf("%w: the spans of a batch count more than its %d commands", ErrMalformed, len(batch.Commands))
+			return e, fmt.Errorf("%w: the spans of a batch count more than its %d commands", ErrMalformed,
+				len(batch.Commands))
 		}
 		left -= span.Count
 	}

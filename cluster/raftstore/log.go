@@ -51,7 +51,8 @@ func openLog(folder string, state *stateStore, snapshotBytes uint64, logger hclo
 	files := segment.NewFiler(folder, segments)
 	size := int(min(max(snapshotBytes, minSegmentBytes), maxSegmentBytes))
 	repair := tailRepair{
-		folder: folder, files: files, state: state, logEnd: state.read().LogEnd, nextBytes: uint32(size), logger: logger,
+		folder: folder, files: files, state: state, logEnd: state.read().LogEnd, nextBytes: uint32(size),
+		logger: logger,
 	}
 	var log *wal.WAL
 	err := repair.run()

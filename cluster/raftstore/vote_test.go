@@ -9,7 +9,8 @@ import (
 )
 
 func TestAVoteIsOneChangeUnderTheKeysOfRaft(t *testing.T) {
-	config := Config{Dir: t.TempDir(), Node: "n1-00000001", ClusterID: "c", WriteTimeout: time.Minute, Logger: hclog.NewNullLogger()}
+	config := Config{Dir: t.TempDir(), Node: "n1-00000001", ClusterID: "c", WriteTimeout: time.Minute,
+		Logger: hclog.NewNullLogger()}
 	fsyncs := 0
 	config.Watch = func(n int, write func() error) error { fsyncs += n; return write() }
 	want := Vote{Term: 7, VoteTerm: 7, Candidate: []byte("n2-00000002")}

@@ -159,7 +159,9 @@ func (s *watchedStable) Set(key, value []byte) error {
 }
 
 func (s *watchedStable) SetUint64(key []byte, value uint64) error {
-	if s.dog.measured("storing the term", VoteSyncs, func() error { return s.StableStore.SetUint64(key, value) }) != nil {
+	if s.dog.measured("storing the term", VoteSyncs, func() error {
+		return s.StableStore.SetUint64(key, value)
+	}) != nil {
 		runtime.Goexit()
 	}
 	return nil

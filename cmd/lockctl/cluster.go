@@ -496,7 +496,10 @@ func findDelays(s *api.Status, m api.Member, limits thresholds) (found []problem
 		found = append(found, problem{levelWarning, what, "stop no other node, and read its log if that lasts"})
 	}
 	if l := limits.fsync.level(wholeMS(m.FsyncMS)); l != levelOK {
-		if isMajority(s, func(m api.Member) bool { return m.IsReady() && wholeMS(m.FsyncMS) <= limits.fsync.critical }) {
+		if isMajority(s, func(m api.Member) bool {
+			return m.IsReady() &&
+				wholeMS(m.FsyncMS) <= limits.fsync.critical
+		}) {
 			l = levelWarning // commands need not wait for this disk
 		}
 		what := fmt.Sprintf("the disk of %s is slow: an fsync takes %s", m.ID, measuredSpan(m.FsyncMS))

@@ -53,7 +53,8 @@ var layers = map[string]layer{
 	"cluster": {
 		inside: []string{
 			"cluster/datadir", "cluster/parallelwrite", "cluster/quiesce", "cluster/raftstore", "cluster/readindex",
-			"cluster/timekeeper", "cluster/internal/diskwatch", "cluster/internal/election", "cluster/internal/outcomes",
+			"cluster/timekeeper", "cluster/internal/diskwatch", "cluster/internal/election",
+			"cluster/internal/outcomes",
 			"cluster/internal/votestore", "fsm", "fsm/access", "fsm/membership", "gate", coalesce, memberid, waitgroup,
 		},
 		outside: []string{raft, hclog},
@@ -62,7 +63,8 @@ var layers = map[string]layer{
 	"cluster/internal/diskwatch": {never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/internal/election":  {outside: []string{raft, hclog}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/internal/outcomes":  {inside: []string{"fsm", "gate"}, never: []string{"net", "os", "log", "log/slog"}},
-	"cluster/internal/votestore": {inside: []string{"cluster/raftstore"}, outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
+	"cluster/internal/votestore": {inside: []string{"cluster/raftstore"}, outside: []string{raft},
+		never: []string{"net", "os", "log", "log/slog"}},
 
 	"cluster/parallelwrite": {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/raftstore": {

@@ -55,7 +55,8 @@ func faults() []fault {
 		},
 		{name: "failed write", says: "input/output error", strike: injected("pwrite64", "error=EIO")},
 		{
-			name: "hanging sync", says: "hangs for more than 2m30s", lingers: true, strike: injected("fsync", "delay_enter=600000000"),
+			name: "hanging sync", says: "hangs for more than 2m30s", lingers: true, strike: injected("fsync",
+				"delay_enter=600000000"),
 			args: []string{"--timing-multiplier=0.5"}, waits: 150 * time.Second,
 		},
 		{

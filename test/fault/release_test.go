@@ -32,10 +32,12 @@ const (
 func buildRelease(t *testing.T) string {
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "source.tar")
-	if out, err := exec.Command("git", "-C", real.Root(), "archive", "-o", archive, releaseCommit).CombinedOutput(); err != nil {
+	if out, err := exec.Command("git", "-C", real.Root(), "archive", "-o", archive,
+		releaseCommit).CombinedOutput(); err != nil {
 		t.Skipf("this clone lacks the commit of 0.1.0 (try 'git fetch --unshallow'): %v: %s", err, out)
 	}
-	for _, args := range [][]string{{"tar", "-xf", archive}, {"go", "build", "-buildvcs=false", "-o", "bin/", "./cmd/lockd"}} {
+	for _, args := range [][]string{{"tar", "-xf", archive}, {"go", "build", "-buildvcs=false", "-o", "bin/",
+		"./cmd/lockd"}} {
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {

@@ -304,7 +304,8 @@ func TestAcquiresAgainByOneRunAreToldSeparateAcquires(t *testing.T) {
 	if wrong := Replay(SeparateAcquires(later.ops)); !broken(wrong, Tokens) {
 		t.Errorf("a larger token than the last: %v", wrong)
 	}
-	back := new(script).read(a, Holder{Run: "x", Token: 2}).read(a, Holder{Run: "x", Token: 1}).acquire(a, "x", 3, again)
+	back := new(script).read(a, Holder{Run: "x", Token: 2}).read(a, Holder{Run: "x", Token: 1}).acquire(a, "x", 3,
+		again)
 	if wrong := Replay(SeparateAcquires(back.ops)); len(wrong) == 0 {
 		t.Error("the first grant is shown after the second, and nothing is wrong")
 	}

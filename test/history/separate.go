@@ -27,7 +27,10 @@ func SeparateAcquires(ops []Op) []Op {
 			return "", false
 		}
 		op := acquire.op
-		nth := slices.IndexFunc(seen[p.run], func(t uint64) bool { return max(t, token)-min(t, token) < uint64(len(op.Wants)) })
+		nth := slices.IndexFunc(seen[p.run], func(t uint64) bool {
+			return max(t, token)-min(t,
+				token) < uint64(len(op.Wants))
+		})
 		if nth < 0 {
 			nth, seen[p.run] = len(seen[p.run]), append(seen[p.run], token)
 		}

@@ -66,7 +66,8 @@ func filterThread() (listener int, err error) {
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	// As with a real disk, only a fatal signal interrupts the wait.
 	const flags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
-	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program)))
+	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags,
+		uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {
 		return 0, fmt.Errorf("seccomp: %w", errno)
 	}
@@ -111,7 +112,8 @@ func (f *Fsync) serve(ctx context.Context, listener int) {
 		calls.Go(func() {
 			Pause(ctx, delay)
 			proceed := response{id: call.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
-			_ = ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&proceed)) // fails if the process was killed
+			_ = ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND,
+				unsafe.Pointer(&proceed)) // fails if the process was killed
 		})
 	}
 }

@@ -184,7 +184,8 @@ func stallLeader(r *trial) {
 	defer thaw()
 	r.measured("another node leads after", r.awaitOtherLeader(leader), 3*time.Second)
 	r.awaitAnswer(patience)
-	r.note("/readyz fails %s later", seconds(r.await(patience, "/readyz fails", func() bool { return !leader.Ready() })))
+	r.note("/readyz fails %s later", seconds(r.await(patience, "/readyz fails",
+		func() bool { return !leader.Ready() })))
 	r.wait(length())
 	r.expect(!leader.Ready(), "%s is ready while its disk stands still", leader.Name)
 	r.expectAllRun()

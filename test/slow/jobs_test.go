@@ -49,7 +49,8 @@ func (r *trial) startJob(name string) *job {
 		r.Fatal(err)
 	}
 	defer log.Close()
-	j.cmd = exec.Command(binaries.Lockctl(), "--addr", r.cluster.URLs(), "run", name, "--", "sh", "-c", "echo holding; cat")
+	j.cmd = exec.Command(binaries.Lockctl(), "--addr", r.cluster.URLs(), "run", name, "--", "sh", "-c",
+		"echo holding; cat")
 	j.cmd.Stdout, j.cmd.Stderr = log, log
 	if j.input, err = j.cmd.StdinPipe(); err != nil {
 		r.Fatal(err)

@@ -37,7 +37,8 @@ func TestRows(t *testing.T) {
 	lines := make([]string, len(all)*len(services))
 	t.Cleanup(func() {
 		fmt.Print("\n| row | what happens | service | answered | failed | elections | keepalives failed |",
-			" longest gap between them | figure |\n|---|---|---|--:|--:|--:|--:|--:|---|\n", strings.Join(lines, ""), "\n")
+			" longest gap between them | figure |\n|---|---|---|--:|--:|--:|--:|--:|---|\n", strings.Join(lines, ""),
+			"\n")
 	})
 	for i, row := range all {
 		t.Run(row.name, func(t *testing.T) {

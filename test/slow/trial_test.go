@@ -179,7 +179,10 @@ func (r *trial) others(node *real.Node) []*real.Node {
 // awaitOtherLeader returns the time until a node other than old leads.
 func (r *trial) awaitOtherLeader(old *real.Node) time.Duration {
 	r.Helper()
-	return r.await(patience, "another node leads", func() bool { return slices.ContainsFunc(r.others(old), r.service.leads) })
+	return r.await(patience, "another node leads", func() bool {
+		return slices.ContainsFunc(r.others(old),
+			r.service.leads)
+	})
 }
 
 // term returns the highest term of the nodes, or 0 if none answers.
@@ -217,7 +220,8 @@ func (r *trial) check() {
 	if l.sessionLost() {
 		r.note("the session is lost")
 	}
-	if r.row.needs&fsyncs != 0 && !slices.ContainsFunc(r.cluster.Nodes, func(n *real.Node) bool { return n.Fsync.Delayed() > 0 }) {
+	if r.row.needs&fsyncs != 0 &&
+		!slices.ContainsFunc(r.cluster.Nodes, func(n *real.Node) bool { return n.Fsync.Delayed() > 0 }) {
 		r.Error("no fsync was delayed: the row tests nothing")
 	}
 	if r.isLockd() {

@@ -287,7 +287,8 @@ func (w *world) mixIn() {
 	case 1, 2:
 		w.trace("with slow disks")
 		for _, name := range w.members {
-			w.slow(name, time.Millisecond, []time.Duration{40 * time.Millisecond, 500 * time.Millisecond}[w.rng.IntN(2)])
+			w.slow(name, time.Millisecond, []time.Duration{40 * time.Millisecond,
+				500 * time.Millisecond}[w.rng.IntN(2)])
 		}
 	}
 }

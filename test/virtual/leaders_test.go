@@ -84,7 +84,8 @@ func TestDeposedLeaderThatIsBusyAcknowledgesNoKeepalive(t *testing.T) {
 func (w *world) takeKeyInShortSession(node, key string) *lease {
 	l := w.openSession(node, time.Second)
 	from, run := w.checker.begin(), w.run("sleeper")
-	a := w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: run, Session: l.id}, time.Second)
+	a := w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: run, Session: l.id},
+		time.Second)
 	var g api.KeyAcquired
 	a.into(w, &g)
 	w.checker.granted(from, a.index, &hold{name: name{key, 1}, run: run, token: g.Token, lease: l})

@@ -65,7 +65,8 @@ func newNetwork(seed uint64, scale int) *network {
 // connectNode returns the port of a new process.
 func (w *network) connectNode(id string) *port {
 	name := memberid.Name(id)
-	p := &port{network: w, name: name, id: id, dead: make(chan struct{}), listener: newListener(), stopped: make(chan string, 8)}
+	p := &port{network: w, name: name, id: id, dead: make(chan struct{}), listener: newListener(),
+		stopped: make(chan string, 8)}
 	p.raft = newRaftTransport(p)
 	w.mu.Lock()
 	defer w.mu.Unlock()

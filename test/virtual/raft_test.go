@@ -100,7 +100,8 @@ func call[R any](t *raftTransport, to raft.ServerAddress, command any, reader io
 		return errSilence
 	}
 	// What is left of a crashed process goes on, with a disk that forgets. Its answers must not count.
-	if delay, lost = w.nextDelay(); lost || other == nil || other.isDead() || w.isCut(memberid.Name(string(to)), t.port.name) {
+	if delay, lost = w.nextDelay(); lost || other == nil || other.isDead() ||
+		w.isCut(memberid.Name(string(to)), t.port.name) {
 		delay = limit
 	}
 	delay += w.answerDelay(memberid.Name(string(to)), t.port.name) + w.pauseLeft(t.port.name, memberid.Name(string(to)))
@@ -157,9 +158,11 @@ func (t *raftTransport) DecodePeer(addr []byte) raft.ServerAddress {
 
 // block keeps raft's main loop busy, which decodes the address of a candidate even in an old term.
 func (t *raftTransport) block(long time.Duration) {
-	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.port.id), Addr: []byte(blockAddress + long.String())}
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.port.id),
+		Addr: []byte(blockAddress + long.String())}
 	select {
-	case t.consumer <- raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: header}, RespChan: make(chan raft.RPCResponse, 1)}:
+	case t.consumer <- raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: header},
+		RespChan: make(chan raft.RPCResponse, 1)}:
 	case <-t.port.dead:
 	}
 }

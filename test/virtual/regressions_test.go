@@ -67,10 +67,12 @@ func TestACrashDuringAVoteLeavesNoGrantBehind(t *testing.T) {
 		voter, candidate := w.followers(leader)[0], w.followers(leader)[1]
 		w.stall(voter)
 		w.work.Go(func() { w.sleep(100 * time.Millisecond); w.crash(voter) })
-		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(w.id(candidate)), Addr: []byte(w.id(candidate))}
+		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(w.id(candidate)),
+			Addr: []byte(w.id(candidate))}
 		request := &raft.RequestVoteRequest{RPCHeader: header, Term: 9, LastLogTerm: 8, LeadershipTransfer: true}
 		var response raft.RequestVoteResponse
-		if w.process(candidate).port.raft.RequestVote("", raft.ServerAddress(w.id(voter)), request, &response) == nil && response.Granted {
+		if w.process(candidate).port.raft.RequestVote("", raft.ServerAddress(w.id(voter)), request,
+			&response) == nil && response.Granted {
 			t.Error("the vote was granted after the crash")
 		}
 		w.recover("the crash")

@@ -71,7 +71,8 @@ func (s *Server) serveReady(x *exchange, _ *request) {
 	read := s.query(ctx, &operation{who: &x.who, query: &query{Op: queryReady}})
 	if node, ok := s.node.(HealthReporter); ok && read.status == http.StatusOK {
 		if err := node.Ready(); err != nil {
-			read = refusal(api.NewProblem(api.CodeNoLeader, "this node cannot acknowledge the next log entry: "+err.Error()))
+			read = refusal(api.NewProblem(api.CodeNoLeader,
+				"this node cannot acknowledge the next log entry: "+err.Error()))
 		}
 	}
 	x.send(read)

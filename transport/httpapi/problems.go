@@ -40,8 +40,9 @@ func nodeProblem(err error, cmd *gate.Command) *api.Problem {
 	case errors.Is(err, cluster.ErrOutcomeUnknown) && cmd != nil:
 		return unknownOutcome(cmd)
 	case errors.Is(err, cluster.ErrStalled):
-		return api.NewProblem(api.CodeNoLeader, "the leader commits nothing, probably because disks stand still (see `lockctl status`); "+
-			"nothing was changed, so try again later")
+		return api.NewProblem(api.CodeNoLeader,
+			"the leader commits nothing, probably because disks stand still (see `lockctl status`); "+
+				"nothing was changed, so try again later")
 	case errors.Is(err, cluster.ErrNoLeader):
 		return api.NewProblem(api.CodeNoLeader, "no leader answered; nothing was changed, so try again shortly, on any node")
 	case errors.Is(err, cluster.ErrOverloaded):

@@ -86,7 +86,8 @@ type campaign struct {
 // NewCampaigner returns a Campaigner. Run must be running for raft to win an election.
 func NewCampaigner(config Config) *Campaigner {
 	self := []byte(config.Self)
-	return &Campaigner{config: config, header: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}}
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}
+	return &Campaigner{config: config, header: header}
 }
 
 // Run stands for election whenever this node and a majority have no leader, until ctx ends.
@@ -141,7 +142,8 @@ func (c *Campaigner) mayStand() bool {
 	isPreVoting := c.round != nil && c.round.request.Term > c.config.Raft.CurrentTerm()
 	c.mu.Unlock()
 	role := c.config.Raft.State()
-	return (role == raft.Follower || role == raft.Candidate && isPreVoting) && slices.Contains(c.config.Voters(), c.config.Self)
+	return (role == raft.Follower || role == raft.Candidate && isPreVoting) &&
+		slices.Contains(c.config.Voters(), c.config.Self)
 }
 
 // stand has raft ask for votes.
