@@ -66,7 +66,17 @@ func Lock(dir string) (io.Closer, error) {
 	case err != nil:
 		return nil, errors.Join(fmt.Errorf("lock %s: %w; %s", dir, err, OpenRemedy), file.Close())
 	}
-	return file, nil
+	return lock{file}, nil
+}
+
+// lock is a locked directory.
+type lock struct{ file *os.File }
+
+// Close unlocks first. A child process shares the lock between its fork and its exec, so closing the
+// file alone could leave the directory locked for a moment.
+func (l lock) Close() error {
+	unlockFile(l.file)
+	return l.file.Close()
 }
 
 // makeDirectory creates the directory and fsyncs the parents of what it has created,

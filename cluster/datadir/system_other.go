@@ -12,6 +12,8 @@ var errLocked = errors.New("locked")
 // lockFile is not available: two processes could write to one directory.
 func lockFile(*os.File) error { return errors.ErrUnsupported }
 
+func unlockFile(*os.File) {}
+
 // keepFilesPrivate is not available: the directory's own rights protect the files.
 func keepFilesPrivate() {}
 

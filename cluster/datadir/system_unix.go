@@ -20,6 +20,9 @@ func lockFile(file *os.File) error {
 	}
 }
 
+// unlockFile ignores errors: closing the file unlocks it, too.
+func unlockFile(file *os.File) { _ = unix.Flock(int(file.Fd()), unix.LOCK_UN) }
+
 // keepFilesPrivate sets the process's umask, because raft's stores choose the modes of
 // their files themselves.
 func keepFilesPrivate() { unix.Umask(0o077) }
