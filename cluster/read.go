@@ -19,6 +19,30 @@ import (
 // The caller owns the answer. Errors: ErrNoLeader, ErrOverloaded, ErrShuttingDown,
 // and the context's together with ErrNoLeader.
 func (n *Node) Read(ctx context.Context, query []byte) (answer []byte, index uint64, err error) {
+	return n.Query(ctx, encodedQuery{query, n.config.Reader})
+}
+
+// A Query is a read that this node can answer without Config.Reader, and so without encoding it.
+type Query interface {
+	// Encode returns the query as the Config.Reader of another node takes it.
+	Encode() []byte
+	// Answer returns what Config.Reader would return for the encoded query.
+	Answer(view *gate.View, index uint64, lease func(gate.SessionID) (time.Duration, bool)) []byte
+}
+
+type encodedQuery struct {
+	query  []byte
+	reader Reader
+}
+
+func (q encodedQuery) Encode() []byte { return q.query }
+
+func (q encodedQuery) Answer(view *gate.View, index uint64, lease func(gate.SessionID) (time.Duration, bool)) []byte {
+	return q.reader(view, index, lease, q.query)
+}
+
+// Query is Read for a query that is encoded only if another node leads.
+func (n *Node) Query(ctx context.Context, query Query) (answer []byte, index uint64, err error) {
 	if !n.calls.Add() {
 		return nil, 0, ErrShuttingDown
 	}
@@ -27,7 +51,7 @@ func (n *Node) Read(ctx context.Context, query []byte) (answer []byte, index uin
 		if leader.self != nil {
 			answer, index, err = leader.self.read(ctx, query)
 		} else {
-			answer, index, err = n.forwardRead(ctx, leader.peer, query)
+			answer, index, err = n.forwardRead(ctx, leader.peer, query.Encode())
 		}
 		return err
 	})
@@ -37,7 +61,7 @@ func (n *Node) Read(ctx context.Context, query []byte) (answer []byte, index uin
 	return answer, index, nil
 }
 
-func (l *leaderState) read(ctx context.Context, query []byte) ([]byte, uint64, error) {
+func (l *leaderState) read(ctx context.Context, query Query) ([]byte, uint64, error) {
 	if err := l.confirm(ctx, openShare(MaxConfirmations)); err != nil {
 		return nil, 0, err
 	}
@@ -47,13 +71,18 @@ func (l *leaderState) read(ctx context.Context, query []byte) ([]byte, uint64, e
 	}
 	defer end()
 	view, index := l.node.fsm.View()
-	return l.node.config.Reader(view, index, l.ttlLeft, query), index, nil
+	return query.Answer(view, index, l.ttlLeft), index, nil
 }
 
 // ReadStale is Read without asking the leader: it answers from this node's own version of
 // the table. age bounds how long ago that version was the cluster's latest. The call returns
 // ErrNoLeader if the version may be arbitrarily old.
 func (n *Node) ReadStale(ctx context.Context, query []byte) (answer []byte, index uint64, age time.Duration, err error) {
+	return n.QueryStale(ctx, encodedQuery{query, n.config.Reader})
+}
+
+// QueryStale is ReadStale for a Query.
+func (n *Node) QueryStale(ctx context.Context, q Query) (answer []byte, index uint64, age time.Duration, err error) {
 	end, err := n.beginReading(ctx)
 	if err != nil {
 		return nil, 0, 0, err
@@ -63,7 +92,7 @@ func (n *Node) ReadStale(ctx context.Context, query []byte) (answer []byte, inde
 	if !known {
 		return nil, 0, 0, ErrNoLeader
 	}
-	return n.config.Reader(view, index, nil, query), index, age, nil
+	return q.Answer(view, index, nil), index, age, nil
 }
 
 // beginReading waits until Config.Reader may run. Half of the processors are left for
@@ -101,7 +130,7 @@ func (n *Node) serveRead(ctx context.Context, query []byte) []byte {
 	if l == nil {
 		return []byte{statusNotApplied}
 	}
-	answer, index, err := l.read(ctx, query)
+	answer, index, err := l.read(ctx, encodedQuery{query, n.config.Reader})
 	if err != nil {
 		return []byte{statusOf(err)}
 	}
