@@ -6,8 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/leader"
 	"lockd/gate"
 )
+
+const shortageLasts = leader.ShortageLasts
 
 func TestWhatAddsToTheTableIsRefusedWhileAMembersMemoryIsShort(t *testing.T) {
 	var short atomic.Pointer[string]

@@ -51,21 +51,21 @@ func TestANodeWhoseMainLoopHangsIsFoundOut(t *testing.T) {
 		}, func(t *testing.T, c *testCluster) {
 			leader := c.leader()
 			n := map[string]*Node{"leader": leader, "follower": c.followers(leader)[0]}[role]
-			header := n.transport.header()
+			header := n.replica.Transport.Header()
 			header.Addr = []byte("hang")
-			go n.transport.deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: header}})
+			go n.replica.Transport.Deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: header}})
 			time.Sleep(time.Millisecond)
 			if err := n.Alive(within(t, 15*time.Second)); !errors.Is(err, context.DeadlineExceeded) ||
 				n.Hung() == nil || n.Ready() == nil {
 				t.Errorf("the %s hangs: alive: %v; hung: %v; ready: %v", role, err, n.Hung(), n.Ready())
 			}
 			next := c.leader()
-			if heard := time.Since(next.leading.Load().progress.of(n.id).heard); next == n || heard < 5*time.Second {
-				t.Errorf("the %s hangs; %s leads, and heard it %v ago", role, next.id, heard)
+			if heard := time.Since(next.leadership.Current().Progress.Of(n.env.ID).Heard); next == n || heard < 5*time.Second {
+				t.Errorf("the %s hangs; %s leads, and heard it %v ago", role, next.env.ID, heard)
 			}
-			n.installing.Store(&raft.InstallSnapshotRequest{LastLogIndex: n.fsm.Applied() + 1})
+			n.replica.Transport.Installing.Store(&raft.InstallSnapshotRequest{LastLogIndex: n.replica.FSM.Applied() + 1})
 			must(t, n.Alive(within(t, 10*time.Second)))
-			n.installing.Store(nil)
+			n.replica.Transport.Installing.Store(nil)
 			close(release)
 			time.Sleep(5 * time.Second)
 			must(t, errors.Join(n.Alive(within(t, 10*time.Second)), n.Hung(), n.Ready()))

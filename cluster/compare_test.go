@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/compare"
+	"lockd/cluster/internal/rpc"
 	"lockd/fsm"
 	"lockd/fsm/membership"
 	"lockd/gate"
@@ -47,7 +49,7 @@ func inCheckedCluster(t *testing.T, test func(t *testing.T, c *testCluster, wron
 func damaged(t *testing.T, n *Node, run string) io.ReadCloser {
 	t.Helper()
 	table := fsm.New(fsm.Config{})
-	must(t, table.Restore(snapshotOf(t, n.fsm)))
+	must(t, table.Restore(snapshotOf(t, n.replica.FSM)))
 	_, index := table.Hash()
 	command := fsm.AppendCommand(nil, acquire(run, "damage"))
 	table.Apply(&raft.Log{Index: index, Data: fsm.AppendBatch(nil, &fsm.Batch{Commands: [][]byte{command}})})
@@ -68,13 +70,13 @@ func snapshotOf(t *testing.T, table *fsm.FSM) io.ReadCloser {
 }
 
 // damage changes the node's table while it runs.
-func damage(t *testing.T, n *Node) { must(t, n.fsm.Restore(damaged(t, n, "damaged"))) }
+func damage(t *testing.T, n *Node) { must(t, n.replica.FSM.Restore(damaged(t, n, "damaged"))) }
 
 // restartDamaged restarts the node with a damaged snapshot on its disk: there, run holds a lock.
 func (c *testCluster) restartDamaged(id, run string) {
 	c.t.Helper()
 	n := c.nodes[id]
-	must(c.t, n.raft.Snapshot().Error())
+	must(c.t, n.replica.Raft.Snapshot().Error())
 	file := damaged(c.t, n, run)
 	c.stop(id)
 	latest, err := c.stores[id].Snapshots.List()
@@ -93,7 +95,7 @@ func wantRefused(t *testing.T, n *Node, names string) {
 	_, err := n.Do(t.Context(), acquire("run-9", "refused"))
 	wantError(t, err, ErrTablesDiffer)
 	if !strings.Contains(err.Error(), names) || !strings.Contains(err.Error(), "lockctl member replace") {
-		t.Errorf("%s: %v", n.id, err)
+		t.Errorf("%s: %v", n.env.ID, err)
 	}
 }
 
@@ -106,11 +108,11 @@ func TestANodeWithAWrongTableEndsForGood(t *testing.T) {
 					n = c.followers(n)[0]
 				}
 				do(t, n, acquire("run-1", "k"), gate.Acquired)
-				time.Sleep(2 * (compareEvery + compareDelay))
+				time.Sleep(2 * (compare.Interval + compare.Delay))
 				damage(t, n)
-				time.Sleep(2 * (compareEvery + compareDelay))
+				time.Sleep(2 * (compare.Interval + compare.Delay))
 				if got := wrong(); !slices.Equal(got, []string{n.config.ID}) {
-					t.Fatalf("%v ended, want %s", got, n.id)
+					t.Fatalf("%v ended, want %s", got, n.env.ID)
 				}
 				c.stop(n.config.ID)
 				c.network.heal()
@@ -144,7 +146,7 @@ func TestNothingIsGrantedIfANodeDiffersFromItsStart(t *testing.T) {
 				want = TableDiffers
 			}
 			if m.Table != want {
-				t.Errorf("at %s: the table of %s %s", leader.id, m.ID, m.Table)
+				t.Errorf("at %s: the table of %s %s", leader.env.ID, m.ID, m.Table)
 			}
 		}
 		do(t, leader, release("run-1", "k"), gate.Released)
@@ -240,8 +242,8 @@ func TestANodeThatNeverStoppedStaysIfTheOthersComeBackWithOtherTables(t *testing
 type otherRelease struct{ *Node }
 
 func (n otherRelease) Serve(ctx context.Context, kind byte, payload []byte, reply func([]byte, bool)) {
-	if kind == kindHash {
-		reply([]byte{statusOK, fsm.HashVersion + 1, 7, 7}, true)
+	if kind == rpc.KindHash {
+		reply([]byte{rpc.StatusOK, fsm.HashVersion + 1, 7, 7}, true)
 		return
 	}
 	n.Node.Serve(ctx, kind, payload, reply)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"lockd/cluster/internal/env"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
 	"lockd/fsm/membership"
@@ -86,36 +87,26 @@ type Config struct {
 // use and must not keep query. The query of Node.CatchUp is empty.
 type Reader func(view *gate.View, index uint64, lease func(gate.SessionID) (time.Duration, bool), query []byte) []byte
 
-// Timing has the durations that the node's behaviour depends on.
-type Timing struct {
-	// Heartbeat is how long a follower waits for a silent leader before it stands for
-	// election. Election is how long a candidate waits for votes, plus a random time of up to
-	// as much again. It waits longer while its voters write, and after failed elections.
-	Heartbeat, Election time.Duration
-	// Lease is how long a leader keeps leading without contact with a quorum.
-	Lease time.Duration
-	// Commit is how long an idle leader takes to tell its followers the commit index.
-	Commit time.Duration
-	// LeaderWait is how long a request waits for a leader while no election is under way.
-	LeaderWait time.Duration
-	// RetryPause is the pause between two attempts of a request. A change of leader
-	// ends it.
-	RetryPause time.Duration
-	// Answer is how long one attempt waits for the leader's answer at least. It waits longer
-	// while a leader is in contact, whose disks may be slow, but eight times as long at most.
-	Answer time.Duration
-	// Resend is how long a command with a sequence number is repeated.
-	Resend time.Duration
-	// Tick is the longest time between two looks of the leader at running timers. If more
-	// than Stall has passed instead, the process was paused, and that time does not
-	// count.
-	Tick, Stall time.Duration
-	// StuckWrite is how long a write to disk may take before the node ends.
-	StuckWrite time.Duration
-	// SnapshotCheck is the time between two checks whether a snapshot is due. The node
-	// adds a random time of up to as much again.
-	SnapshotCheck time.Duration
+// An Observer is told of a node's work, for metrics. Its methods must not block, and may be called
+// from any goroutine.
+type Observer interface {
+	// Applied gets each log entry, in order. replayed says that the entry was in the log when the node started.
+	Applied(entry *fsm.Applied, replayed bool)
+	// Committed says how long the leader took to commit and apply a batch of clients' commands.
+	Committed(commands int, took time.Duration)
+	// Appended says how long a write to the log took, fsync included.
+	Appended(took time.Duration)
 }
+
+type noObserver struct{}
+
+func (noObserver) Applied(*fsm.Applied, bool)   {}
+func (noObserver) Committed(int, time.Duration) {}
+func (noObserver) Appended(time.Duration)       {}
+
+// Timing contains the durations that the node's behaviour depends on. `go doc ./cluster/internal/env Timing`
+// describes them.
+type Timing env.Timing
 
 // DefaultTiming returns the durations for machines with an fsync of up to 2 s, a round trip of
 // up to 300 ms, and pauses of up to 900 ms.
@@ -147,13 +138,6 @@ func (t Timing) Scale(factor float64) Timing {
 	}
 	return t
 }
-
-// longestWait bounds the wait of a request, whatever it waits for.
-func (t *Timing) longestWait() time.Duration { return longestWaitAnswers * t.Answer }
-
-// overdue is how late a write to disk, or a part of the log from the leader, must be before a node
-// counts as unable to acknowledge entries.
-func (t *Timing) overdue() time.Duration { return 2 * t.Heartbeat }
 
 // DefaultConfig returns a Config with every value that has a sensible default.
 func DefaultConfig() Config {
@@ -226,32 +210,4 @@ func (t *Timing) validate() error {
 		return fmt.Errorf("%w: Timing.Stall must be at least twice Timing.Tick", ErrConfig)
 	}
 	return nil
-}
-
-// raftConfig returns raft's configuration.
-func (c *Config) raftConfig() *raft.Config {
-	conf := raft.DefaultConfig()
-	conf.LocalID = raft.ServerID(c.ID)
-	conf.HeartbeatTimeout = c.Timing.Heartbeat
-	conf.ElectionTimeout = c.Timing.Election
-	conf.LeaderLeaseTimeout = c.Timing.Lease
-	conf.CommitTimeout = c.Timing.Commit
-	// A follower whose answers are lost gets the same entries again and again, and cuts
-	// its log meanwhile. It must keep the entry before them. Otherwise the leader would
-	// send it a snapshot older than its own.
-	conf.TrailingLogs = max(c.TrailingLogs, minTrailingLogs)
-	conf.MaxAppendEntries = int(min(maxAppendEntries, conf.TrailingLogs-1))
-	// With a buffered channel, an entry could be appended after Apply's timeout.
-	conf.BatchApplyCh = false
-	// Only the Node stops raft, after all work in progress has ended.
-	conf.ShutdownOnRemove = false
-	// Without pre-vote, a member that comes back from a partition would depose a
-	// healthy leader.
-	conf.PreVoteDisabled = false
-	// Raft would otherwise report each metric of a peer under two names.
-	conf.NoLegacyTelemetry = true
-	// takeSnapshots decides instead, because raft does not count bytes.
-	conf.SnapshotInterval = rareSnapshots
-	conf.Logger = c.Logger.Named("raft")
-	return conf
 }

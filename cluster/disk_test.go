@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/replica"
 	"lockd/cluster/raftstore"
 	"lockd/fsm/membership"
 	"lockd/gate"
@@ -53,7 +54,7 @@ func TestHoldersSurviveARestart(t *testing.T) {
 	stop()
 	n, stop = startAlone(t, alone(t, dir))
 	do(t, n, acquire("run-2", "k"), gate.Occupied)
-	must(t, n.raft.Snapshot().Error())
+	must(t, n.replica.Raft.Snapshot().Error())
 	do(t, n, acquire("run-2", "after the snapshot"), gate.Acquired)
 	stop()
 	n, _ = startAlone(t, alone(t, dir))
@@ -85,11 +86,11 @@ func TestAMemberThatJoinedFindsItsLogOnDisk(t *testing.T) {
 		t.Fatal(result, err)
 	}
 	do(t, n, acquire("run-1", "k"), gate.Acquired)
-	<-n.fsm.WaitApplied(founder.fsm.Applied())
+	<-n.replica.FSM.WaitApplied(founder.replica.FSM.Applied())
 	stop()
 	n, _ = start(n2, nil)
-	if n.raft.LastIndex() == 0 || len(n.servers()) != 2 {
-		t.Errorf("its log ends at %d, with the members %v", n.raft.LastIndex(), n.servers())
+	if n.replica.Raft.LastIndex() == 0 || len(n.replica.Servers()) != 2 {
+		t.Errorf("its log ends at %d, with the members %v", n.replica.Raft.LastIndex(), n.replica.Servers())
 	}
 	if got := holder(t, n, "k"); got != "run-1" {
 		t.Errorf("held by %q", got)
@@ -246,7 +247,7 @@ func TestAnEntryTakesEffectWhenItIsOnTheLeadersDisk(t *testing.T) {
 		leader := c.leader()
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
 		time.Sleep(time.Second)
-		before := leader.fsm.Applied()
+		before := leader.replica.FSM.Applied()
 		release := logs[leader.config.ID].hold()
 		defer release()
 		answered := make(chan error, 1)
@@ -256,11 +257,11 @@ func TestAnEntryTakesEffectWhenItIsOnTheLeadersDisk(t *testing.T) {
 		}()
 		time.Sleep(time.Second)
 		for _, n := range c.nodes {
-			if last := n.raft.LastIndex(); last <= before {
-				t.Errorf("%s was not sent the command: its log ends at %d", n.id, last)
+			if last := n.replica.Raft.LastIndex(); last <= before {
+				t.Errorf("%s was not sent the command: its log ends at %d", n.env.ID, last)
 			}
-			if applied := n.fsm.Applied(); applied > before {
-				t.Errorf("%s applied entry %d, which is not on the leader's disk", n.id, applied)
+			if applied := n.replica.FSM.Applied(); applied > before {
+				t.Errorf("%s applied entry %d, which is not on the leader's disk", n.env.ID, applied)
 			}
 		}
 		if len(answered) > 0 {
@@ -270,8 +271,8 @@ func TestAnEntryTakesEffectWhenItIsOnTheLeadersDisk(t *testing.T) {
 		must(t, <-answered)
 		time.Sleep(time.Second)
 		for _, n := range c.nodes {
-			if n.fsm.Applied() <= before {
-				t.Errorf("%s applied nothing afterwards", n.id)
+			if n.replica.FSM.Applied() <= before {
+				t.Errorf("%s applied nothing afterwards", n.env.ID)
 			}
 		}
 	})
@@ -302,7 +303,7 @@ func TestAFormerLeaderIsSilentUntilItsLogIsOnDisk(t *testing.T) {
 	inFaultyCluster(t, nil, func(t *testing.T, c *testCluster, logs map[string]*faultyLog) {
 		old := c.leader()
 		do(t, old, acquire("run-1", "k"), gate.Acquired)
-		term := old.raft.CurrentTerm()
+		term := old.replica.Raft.CurrentTerm()
 		release := logs[old.config.ID].hold()
 		defer release()
 		go func() { _, _ = old.Do(within(t, time.Second), acquire("run-2", "other")) }()
@@ -315,7 +316,7 @@ func TestAFormerLeaderIsSilentUntilItsLogIsOnDisk(t *testing.T) {
 		c.network.heal()
 		time.Sleep(2 * time.Second)
 		stored, err := raftstore.LoadVote(c.stores[old.config.ID].Stable)
-		if matched := next.leading.Load().progress.of(old.id).matched; err != nil || stored.Term != term ||
+		if matched := next.leadership.Current().Progress.Of(old.env.ID).Matched; err != nil || stored.Term != term ||
 			matched > 0 {
 			t.Errorf("it stored term %d and acknowledged entry %d with entries of term %d in memory only: %v",
 				stored.Term, matched, term, err)
@@ -336,9 +337,9 @@ func TestASnapshotIsTakenAfterEnoughEntries(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second)
 		for _, n := range c.nodes {
-			taken, err := n.stores.Snapshots.List()
-			if err != nil || len(taken) == 0 || n.fsm.Applied()-taken[0].Index >= 150 {
-				t.Errorf("%s applied entry %d; snapshots: %+v, %v", n.config.ID, n.fsm.Applied(), taken, err)
+			taken, err := n.replica.Stores.Snapshots.List()
+			if err != nil || len(taken) == 0 || n.replica.FSM.Applied()-taken[0].Index >= 150 {
+				t.Errorf("%s applied entry %d; snapshots: %+v, %v", n.config.ID, n.replica.FSM.Applied(), taken, err)
 			}
 		}
 	})
@@ -353,7 +354,7 @@ func TestASnapshotIsTakenAfterEnoughBytes(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		first := make(map[string]string)
 		for name, n := range c.nodes {
-			taken, err := n.stores.Snapshots.List()
+			taken, err := n.replica.Stores.Snapshots.List()
 			if err != nil || len(taken) == 0 {
 				t.Fatalf("%s: snapshots: %+v, %v", name, taken, err)
 			}
@@ -362,7 +363,7 @@ func TestASnapshotIsTakenAfterEnoughBytes(t *testing.T) {
 		do(t, leader, acquire("run-1", "a few bytes"), gate.Acquired)
 		time.Sleep(20 * time.Second)
 		for name, n := range c.nodes {
-			if taken, err := n.stores.Snapshots.List(); err != nil || taken[0].ID != first[name] {
+			if taken, err := n.replica.Stores.Snapshots.List(); err != nil || taken[0].ID != first[name] {
 				t.Errorf("%s took another snapshot after a few bytes: %+v, %v", name, taken, err)
 			}
 		}
@@ -378,12 +379,12 @@ func TestTheLogBehindASnapshotIsBoundedByBytes(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second)
 		for name, n := range c.nodes {
-			first, err := n.log.FirstIndex()
+			first, err := n.replica.Log.FirstIndex()
 			must(t, err)
 			size := 0
-			for i := first; i <= n.raft.LastIndex(); i++ {
+			for i := first; i <= n.replica.Raft.LastIndex(); i++ {
 				var entry raft.Log
-				must(t, n.log.GetLog(i, &entry))
+				must(t, n.replica.Log.GetLog(i, &entry))
 				size += len(entry.Data)
 			}
 			if size > limit || size < limit/2 {
@@ -400,7 +401,7 @@ func TestASnapshotIsTakenEachDayIfAnythingChanged(t *testing.T) {
 		n := c.leader()
 		newest := func() (id string) {
 			time.Sleep(20 * time.Second)
-			found, err := n.stores.Snapshots.List()
+			found, err := n.replica.Stores.Snapshots.List()
 			must(t, err)
 			for _, s := range found {
 				id = s.ID
@@ -411,12 +412,12 @@ func TestASnapshotIsTakenEachDayIfAnythingChanged(t *testing.T) {
 		if newest() != "" {
 			t.Error("a snapshot was taken at once")
 		}
-		later.Add(int64(snapshotAge))
+		later.Add(int64(replica.SnapshotAge))
 		first := newest()
 		if first == "" {
 			t.Error("no snapshot was taken after a day")
 		}
-		later.Add(int64(snapshotAge))
+		later.Add(int64(replica.SnapshotAge))
 		if newest() != first {
 			t.Error("the same snapshot was taken again")
 		}
@@ -425,7 +426,7 @@ func TestASnapshotIsTakenEachDayIfAnythingChanged(t *testing.T) {
 
 // Raft's own rule would take the snapshot again and again.
 func TestANodeThatWasSentASnapshotDoesNotTakeTheSame(t *testing.T) {
-	tune := func(c *Config) { c.TrailingLogs, c.SnapshotEntries = minTrailingLogs, 30 }
+	tune := func(c *Config) { c.TrailingLogs, c.SnapshotEntries = replica.MinTrailingLogs, 30 }
 	inTunedCluster(t, tune, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
 		away := c.followers(leader)[0].config.ID
@@ -433,7 +434,7 @@ func TestANodeThatWasSentASnapshotDoesNotTakeTheSame(t *testing.T) {
 		for i := range 50 {
 			do(t, leader, acquire("run-1", fmt.Sprint(i)), gate.Acquired)
 		}
-		must(t, leader.raft.Snapshot().Error())
+		must(t, leader.replica.Raft.Snapshot().Error())
 		c.start(away)
 		newest := func() string {
 			found, err := c.stores[away].Snapshots.List()

@@ -15,9 +15,6 @@
 // Package gate defines what a command does, and package fsm how it is encoded. The
 // implementations of Link and raft.Transport carry messages to other nodes.
 //
-// Start reading at Do in propose.go. A command goes through batcher.go, and from there
-// either into the log (leader.go) or to the leader (forward.go). The answer to a request
-// that has to wait comes through wait.go. members.go changes the members. transport.go
-// and receive.go stand between raft and the network. DESIGN.md says why the package is built
-// this way.
+// A Node only connects the packages below internal, which do the work: node.go lists them. Start
+// reading at Do in commands.go, or at Read in read.go. DESIGN.md says why the parts are built this way.
 package cluster

@@ -8,6 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/batcher"
+	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/reads"
+	"lockd/cluster/internal/router"
 	"lockd/fsm"
 	"lockd/gate"
 
@@ -20,7 +24,7 @@ import (
 func TestALeaderThatVotedForAnotherConfirmsNothing(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		old := c.leader()
-		term := old.raft.CurrentTerm()
+		term := old.replica.Raft.CurrentTerm()
 		next, away := c.followers(old)[0], c.followers(old)[1]
 		do(t, old, acquire("run-1", "k"), gate.Acquired)
 		time.Sleep(time.Second)
@@ -31,9 +35,8 @@ func TestALeaderThatVotedForAnotherConfirmsNothing(t *testing.T) {
 		for !next.IsLeader() {
 			time.Sleep(10 * time.Millisecond)
 		}
-		late := old.establishLeadership(term)
-		defer late.stepDown()
-		late.ready.Store(true)
+		late := old.leadership.Begin(term)
+		defer old.leadership.StepDown(late)
 
 		do(t, next, release("run-1", "k"), gate.Released)
 		do(t, next, acquire("run-2", "k"), gate.Acquired)
@@ -43,25 +46,27 @@ func TestALeaderThatVotedForAnotherConfirmsNothing(t *testing.T) {
 		go func() {
 			name := []byte(old.config.ID)
 			var answer raft.AppendEntriesResponse
-			err := old.transport.AppendEntries(away.id, raft.ServerAddress(away.id), &raft.AppendEntriesRequest{
+			err := old.replica.Transport.AppendEntries(away.env.ID, raft.ServerAddress(away.env.ID), &raft.AppendEntriesRequest{
 				RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: name, Addr: name}, Term: term,
 			}, &answer)
 			if err != nil || !answer.Success {
 				t.Errorf("the heartbeat was refused: %+v, %v", answer, err)
 			}
 		}()
-		if holder, _, err := late.read(within(t, 100*time.Millisecond), []byte("k")); err == nil && string(holder) != "run-2" {
-			t.Errorf("the former leader says that %s holds the lock", holder)
+		holder, err := late.Read(within(t, 100*time.Millisecond), reads.Request{Encoded: []byte("k")})
+		if err == nil && string(holder.Answer) != "run-2" {
+			t.Errorf("the former leader says that %s holds the lock", holder.Answer)
 		}
 	})
 }
 
 // one is a batch of one command, as the batcher sends it.
-func one(cmd *gate.Command) (batch []*proposal, came chan attemptResult) {
-	came = make(chan attemptResult, 1)
-	p := &proposal{command: fsm.AppendCommand(nil, cmd), done: func(_ int, v attemptResult) { came <- v }}
-	p.markSent()
-	return []*proposal{p}, came
+func one(cmd *gate.Command) (batch []*batcher.Proposal, came chan batcher.Result) {
+	came = make(chan batcher.Result, 1)
+	p := &batcher.Proposal{Command: cmd, Encoded: fsm.AppendCommand(nil, cmd)}
+	p.Done = func(_ int, v batcher.Result) { came <- v }
+	p.MarkSent()
+	return []*batcher.Proposal{p}, came
 }
 
 // If leadership is lost and won again within a moment, the node sees one change. A
@@ -70,9 +75,10 @@ func one(cmd *gate.Command) (batch []*proposal, came chan attemptResult) {
 func TestCommandThatEntersTheLogInALaterTermIsNotApplied(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
-		former := leader.leading.Load()
-		former.goroutines.Add(1) // delays stepDown, and with it the later term
-		defer former.goroutines.Done()
+		former := leader.leadership.Current()
+		over := make(chan struct{})
+		former.Go(func() { <-over }) // delays the later term
+		defer close(over)
 		next := c.followers(leader)[0]
 		for _, way := range [][2]*Node{{leader, next}, {next, leader}} {
 			if err := way[0].TransferLeadership(within(t, 5*time.Second), way[1].config.ID); err != nil {
@@ -81,9 +87,9 @@ func TestCommandThatEntersTheLogInALaterTermIsNotApplied(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		batch, came := one(acquire("run-1", "k"))
-		former.appendEntry(batch, func() {})
-		wantError(t, (<-came).err, errNotApplied)
-		if view, _ := leader.fsm.View(); view.Size().Holds > 0 {
+		leader.proposer.RouteTo(router.Leader{Self: former}).Send(batch, func() {})
+		wantError(t, (<-came).Err, errs.ErrNotApplied)
+		if view, _ := leader.replica.FSM.View(); view.Size().Holds > 0 {
 			t.Error("the command was applied")
 		}
 	})
@@ -97,16 +103,14 @@ func TestSessionThatBeginsWhileALeaderStartsItsTimersEnds(t *testing.T) {
 		n := <-started
 		private := acquire("run-1", "k")
 		private.Op.(*gate.Acquire).TTL = 100 * time.Millisecond
-		batch, _ := one(private)
-		go (&leaderState{node: n, term: n.raft.CurrentTerm()}).appendEntry(batch,
-			func() {}) // which reads the clock, too
+		go n.replica.CommitCommand(private) // which reads the clock, too
 		for held := false; !held; runtime.Gosched() {
-			view, _ := n.fsm.View()
+			view, _ := n.replica.FSM.View()
 			held = len(view.Lock(key("k")).Holders) > 0
 		}
 	})
 	config.Clock = func() time.Time {
-		if bytes.Contains(debug.Stack(), []byte("(*leaderState).startTimers(")) {
+		if bytes.Contains(debug.Stack(), []byte("expiry.(*Timers).Start(")) {
 			begin()
 		}
 		return time.Now()

@@ -4,30 +4,9 @@ import (
 	"sync"
 	"testing"
 	"time"
-)
 
-func TestALaterTermSupersedesForwardedBatches(t *testing.T) {
-	for _, x := range []struct {
-		name     string
-		answered bool
-		term     uint64
-		leader   string
-		want     bool
-	}{
-		{"an earlier term that is applied late", false, 4, n1, false},
-		{"the term of the call", false, 5, n2, false},
-		{"the same leader again, no answer yet", false, 6, n2, false},
-		{"the same leader again, which forgot who waits", true, 6, n2, true},
-		{"another leader", false, 6, n3, true},
-		{"another leader, after the answer", true, 6, n3, true},
-		{"the term of the answer", true, 5, n2, false},
-	} {
-		f := &forwardedBatch{peer: n2, term: 5, answered: x.answered}
-		if got := f.isSuperseded(x.term, x.leader); got != x.want {
-			t.Errorf("%s: %t", x.name, got)
-		}
-	}
-}
+	"lockd/cluster/internal/router"
+)
 
 // silentLink takes everything and answers nothing.
 type silentLink struct{}
@@ -49,22 +28,23 @@ func TestABatchCanFailWhileItIsBeingSent(t *testing.T) {
 				case <-stop:
 					return
 				default:
-					n.forwarded.failIf(func(*forwardedBatch) bool { return true }, ErrShuttingDown)
+					n.proposer.FailForwarded()
 				}
 			}
 		})
-		answers := make(chan attemptResult, 1)
+		route := n.proposer.RouteTo(router.Leader{Peer: n2, Term: n.replica.Raft.CurrentTerm()})
 		for range 10_000 {
-			p := &proposal{command: []byte("x"), done: func(_ int, v attemptResult) { answers <- v }}
-			n.forward(leaderRef{peer: n2, term: n.raft.CurrentTerm()}, []*proposal{p}, func() {})
-			if v := <-answers; v.err == nil {
+			batch, answers := one(release("run-1", "k"))
+			batch[0].Command.Session.Number, batch[0].Command.Seq = 1, 1 // so that it does not wait for the log
+			route.Send(batch, func() {})
+			if v := <-answers; v.Err == nil {
 				t.Fatal("an answer from nowhere")
 			}
 		}
 		close(stop)
 		givingUp.Wait()
 		time.Sleep(n.config.Timing.Answer)
-		if left := len(n.forwarded.all); left != 0 {
+		if left := n.proposer.Forwarded(); left != 0 {
 			t.Errorf("%d calls are never forgotten", left)
 		}
 	})

@@ -4,149 +4,111 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"lockd/cluster/internal/diskwatch"
-	"lockd/internal/coalesce"
 	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
 )
 
-// health is what a node has measured of itself and of its links. The zero value is ready to use.
-type health struct {
-	// failed counts the checks of Node.Alive that have failed in a row, and failure is the last error.
-	failed  atomic.Int32
-	failure atomic.Pointer[error]
+// Health is what a node knows about itself and the cluster without asking another.
+type Health struct {
+	Term   uint64
+	Voters int
+	// Unapplied counts the entries that this node knows to be committed and has not applied.
+	Unapplied uint64
+	// Disk is nil if it is unknown.
+	Disk *Disk
+	// SnapshotAt is when the newest snapshot was taken, zero if there is none. SinceSnapshot counts the
+	// entries applied after it.
+	SnapshotAt    time.Time
+	SinceSnapshot uint64
+	// Disputed says that no locks can be granted, because the tables of the nodes differ.
+	Disputed bool
 
-	mu sync.Mutex
-	// roundTrips has the last ones to each member, the newest first.
-	roundTrips map[raft.ServerID][3]time.Duration
+	// Sync and Stalled are as in MemberStatus. RoundTrips has those to the other members, by name.
+	Sync, Stalled time.Duration
+	RoundTrips    map[string]time.Duration
+
+	// Only the leader sets the rest. Reachable counts the voters that can acknowledge the next entry,
+	// itself included.
+	Reachable int
+	// Lag is how many committed entries each other member lacks, by name.
+	Lag map[string]uint64
 }
 
-func (h *health) isSilent() bool { return h.failed.Load() >= silentAfterChecks }
-
-func (h *health) noteRoundTrip(member raft.ServerID, took time.Duration) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.roundTrips == nil {
-		h.roundTrips = make(map[raft.ServerID][3]time.Duration)
+// Health reads from the disk, and not from the network.
+func (n *Node) Health() Health {
+	committed, applied := n.replica.Raft.CommitIndex(), n.replica.FSM.Applied()
+	h := Health{
+		Term: n.replica.Raft.CurrentTerm(), Voters: len(n.replica.Voters()),
+		Unapplied:     committed - min(committed, applied),
+		Disk:          (*Disk)(n.replica.Space()),
+		SinceSnapshot: applied, Disputed: n.tables.Dispute() != nil,
 	}
-	last, known := h.roundTrips[member]
-	if !known {
-		last = [3]time.Duration{took, took}
-	}
-	h.roundTrips[member] = [3]time.Duration{took, last[0], last[1]}
-}
-
-// roundTrip returns the shortest of the last round trips, because a busy node or a new connection adds
-// to some. It is zero if there was none.
-func (h *health) roundTrip(member raft.ServerID) time.Duration {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	last := h.roundTrips[member]
-	return slices.Min(last[:])
-}
-
-// watchHealth finds out whether this node hangs, and logs a slow disk or a long round trip.
-func (n *Node) watchHealth() {
-	logged := make(map[string]time.Time)
-	warn := func(message string, args ...any) {
-		if time.Since(logged[message]) >= slownessLogged {
-			logged[message] = time.Now()
-			n.logger.Warn(message, args...)
+	if snapshots, _ := n.replica.Stores.Snapshots.List(); len(snapshots) > 0 { // the store logs an error
+		h.SinceSnapshot -= min(applied, snapshots[0].Index)
+		var term, index, ms int64 // only the name contains the time
+		if _, err := fmt.Sscanf(snapshots[0].ID, "%d-%d-%d", &term, &index, &ms); err == nil {
+			h.SnapshotAt = time.UnixMilli(ms)
 		}
 	}
-	for name := memberid.Display(n.config.ID); n.await(coalesce.Next(healthCheck)); {
-		n.checkAlive()
-		if sync, stalled := n.diskTimes(); stalled > 0 {
-			warn("the disk of "+name+" stands still: commands that need it wait",
-				"for", stalled.Round(time.Millisecond))
-		} else if sync >= slowSync {
-			warn("the disk of "+name+" is slow", "fsync", sync.Round(time.Millisecond))
-		}
-		for _, server := range n.servers() {
-			if took := n.health.roundTrip(server.ID); took >= longRoundTrip {
-				warn("the round trip to "+memberid.Display(string(server.ID))+" is long",
-					"round_trip", took.Round(time.Millisecond))
-			}
+	h.Sync, h.Stalled = n.replica.DiskTimes()
+	h.RoundTrips = make(map[string]time.Duration)
+	for _, server := range n.replica.Servers() {
+		if took := n.peers.RoundTrip(server.ID); took > 0 {
+			h.RoundTrips[memberid.Display(string(server.ID))] = took
 		}
 	}
+	l := n.router.Leader().Self
+	if l == nil {
+		return h
+	}
+	if h.Lag = make(map[string]uint64); h.Stalled == 0 {
+		h.Reachable = 1
+	}
+	for _, server := range n.replica.Servers() {
+		if server.ID == n.env.ID {
+			continue
+		}
+		known := l.Progress.Of(server.ID)
+		h.Lag[memberid.Display(string(server.ID))] = committed - min(committed, known.Matched)
+		if server.Suffrage == raft.Voter && l.Progress.Follows(server.ID) {
+			h.Reachable++
+		}
+	}
+	return h
 }
 
-func (n *Node) checkAlive() {
-	ctx, cancel := context.WithTimeout(context.Background(), n.config.Timing.Heartbeat)
-	defer cancel()
-	err := n.Alive(ctx)
-	if err == nil {
-		n.health.failed.Store(0)
-		return
-	}
-	n.health.failure.Store(&err)
-	if n.health.failed.Add(1) == silentAfterChecks {
-		n.logger.Error("this node hangs, and not because of its disk: restart it if that lasts", "error", err)
-	}
-}
+// Alive returns nil if the node works, with or without a leader: raft's main loop responds, and what is
+// committed gets applied. A node that waits for its disk counts as working, because a restart would not
+// help it. Otherwise Alive returns an error when ctx is done. Then only a restart helps.
+func (n *Node) Alive(ctx context.Context) error { return n.monitor.Alive(ctx) }
 
-// Hung returns an error if the node has failed Alive for about ten seconds, so that only a restart can
-// mend it. It does not block.
-func (n *Node) Hung() error {
-	if n.health.failed.Load() < hungAfterChecks {
-		return nil
-	}
-	return *n.health.failure.Load()
-}
+// Hung returns an error if the node has failed Alive for about ten seconds. It does not block.
+func (n *Node) Hung() error { return n.monitor.Hung() }
 
 // Ready returns nil if this node can acknowledge the next log entry, and otherwise says why not. It does
 // not block, and does not ask whether the leader has a quorum: Read does.
 func (n *Node) Ready() error {
-	if reason := n.notReady(); reason != "" {
+	if reason := n.monitor.NotReady(); reason != "" {
 		return errors.New(reason)
 	}
 	return nil
 }
 
-func (n *Node) notReady() string {
-	disk, overdue := n.disk.Figures(), n.config.Timing.overdue()
-	leader, last := n.currentLeader(), n.transport.following.Load()
-	switch {
-	case disk.IsStalled(overdue):
-		return fmt.Sprintf("its disk has not finished a write for %v", disk.Waiting.Round(100*time.Millisecond))
-	case n.health.isSilent():
-		return (*n.health.failure.Load()).Error()
-	case leader.self != nil:
-		return ""
-	case !leader.isKnown():
-		return "it has no leader"
-	case last == nil || last.term != leader.term ||
-		time.Since(last.at) > overdue+max(disk.Waiting, diskwatch.MostSyncs*disk.Sync):
-		return "it does not get the leader's log yet"
-	case last.lacks > 0:
-		return fmt.Sprintf("it lacks %d log entries", last.lacks)
-	}
-	return ""
-}
-
-// follows reports whether another member can acknowledge the next entry, as far as this leader sees.
-func (l *leaderState) follows(member raft.ServerID) bool {
-	n, known := l.node, l.progress.of(member)
-	now, timing := n.config.Clock(), &n.config.Timing
-	return l.hasCaughtUp(known) && now.Sub(known.heard) <= timing.Heartbeat &&
-		now.Sub(known.answered) <= timing.overdue()+diskwatch.MostSyncs*n.transport.appendTime(member)
-}
-
-// diskTimes returns the time of an fsync, and how long an overdue write has been waiting.
-func (n *Node) diskTimes() (sync, stalled time.Duration) {
-	disk := n.disk.Figures()
-	if disk.IsStalled(n.config.Timing.overdue()) {
-		stalled = disk.Waiting
-	}
-	return disk.Sync, stalled
-}
-
 // WatchWrite runs a write that another part of the process makes to the data directory, and returns its
 // error. fsyncs is how many the write makes. Such writes keep the disk's figures current in an idle cluster.
-func (n *Node) WatchWrite(fsyncs int, write func() error) error { return n.disk.Watch(fsyncs, write) }
+func (n *Node) WatchWrite(fsyncs int, write func() error) error {
+	return n.replica.Disk.Watch(fsyncs, write)
+}
+
+// Memory returns how much memory this node has left.
+func (n *Node) Memory() Memory { return Memory(n.memory.last.Load()) }
+
+// Level returns the level that the log has reached, as far as this node has applied it (rule 18).
+func (n *Node) Level() uint32 { return n.replica.Level() }
+
+// Continuations returns how often this node, as the leader, had to propose that the table goes
+// on with work that was too much for one log entry.
+func (n *Node) Continuations() uint64 { return n.leadership.Continuations.Load() }

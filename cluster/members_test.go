@@ -68,7 +68,7 @@ func (c *testCluster) join(id string) *Node {
 // members describes the members in their order: (n2) has no vote.
 func (n *Node) describeMembers() string {
 	var all []string
-	for _, s := range n.servers() {
+	for _, s := range n.replica.Servers() {
 		if s.Suffrage == raft.Voter {
 			all = append(all, string(s.ID))
 		} else {
@@ -99,7 +99,7 @@ func TestAMemberThatJoinsWaitsForALeaderAndKeepsItsLog(t *testing.T) {
 		do(t, c.leader(), acquire("run-1", "k"), gate.Acquired)
 		n := c.start(n2)
 		time.Sleep(time.Minute)
-		if term, servers := n.raft.CurrentTerm(), n.servers(); term > 0 || len(servers) > 0 {
+		if term, servers := n.replica.Raft.CurrentTerm(), n.replica.Servers(); term > 0 || len(servers) > 0 {
 			t.Errorf("it began term %d with the members %v", term, servers)
 		}
 		c.change(&membership.Join{ID: n2, Nonce: 7})
@@ -108,8 +108,8 @@ func TestAMemberThatJoinsWaitsForALeaderAndKeepsItsLog(t *testing.T) {
 		must(t, n.CatchUp(t.Context()))
 		c.stop(n2)
 		n = c.start(n2)
-		if n.raft.LastIndex() == 0 || len(n.servers()) != 2 {
-			t.Errorf("after a restart its log ends at %d; members %v", n.raft.LastIndex(), n.servers())
+		if n.replica.Raft.LastIndex() == 0 || len(n.replica.Servers()) != 2 {
+			t.Errorf("after a restart its log ends at %d; members %v", n.replica.Raft.LastIndex(), n.replica.Servers())
 		}
 		if got := holder(t, n, "k"); got != "run-1" {
 			t.Errorf("held by %q", got)
@@ -158,7 +158,7 @@ func TestAClusterGrowsFromOneVoterToThree(t *testing.T) {
 		}
 		must(t, c.nodes[n3].TransferLeadership(within(t, 5*time.Second), "n2"))
 		if leader := c.leader(); leader.config.ID != n2 {
-			t.Errorf("%s leads", leader.id)
+			t.Errorf("%s leads", leader.env.ID)
 		}
 		c.stop(n1)
 		if got := holder(t, c.leader(), "k"); got != "run-1" {
@@ -174,12 +174,12 @@ func TestAPromotionIsTakenBackIfItStalls(t *testing.T) {
 		c.change(&membership.Join{ID: n3, Nonce: 7}) // and it does not start
 		leader := c.await("("+n2+")", "("+n3+")", n1)
 		time.Sleep(time.Second)
-		term := leader.raft.CurrentTerm()
+		term := leader.replica.Raft.CurrentTerm()
 		c.network.isolate(n2)
-		must(t, leader.raft.AddVoter(n2, n2, 0, time.Second).Error())
+		must(t, leader.replica.Raft.AddVoter(n2, n2, 0, time.Second).Error())
 		time.Sleep(time.Second)
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
-		if now := leader.raft.CurrentTerm(); now != term || leader.describeMembers() != "("+n2+") ("+n3+") "+n1 {
+		if now := leader.replica.Raft.CurrentTerm(); now != term || leader.describeMembers() != "("+n2+") ("+n3+") "+n1 {
 			t.Errorf("term %d after %d, members %s", now, term, leader.describeMembers())
 		}
 		c.network.heal()
@@ -198,13 +198,13 @@ func underLoad(t *testing.T, nodes []*Node, test func()) {
 			for ; ctx.Err() == nil; count++ {
 				for _, cmd := range []*gate.Command{acquire(run, run), release(run, run)} {
 					if _, err := n.Do(t.Context(), cmd); err != nil {
-						t.Errorf("%s: operation %d: %v", n.id, count, err)
+						t.Errorf("%s: operation %d: %v", n.env.ID, count, err)
 					}
 				}
 				time.Sleep(time.Millisecond)
 			}
 			if count < 100 {
-				t.Errorf("%s: %d operations only", n.id, count)
+				t.Errorf("%s: %d operations only", n.env.ID, count)
 			}
 		})
 	}

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/cluster/internal/rpc"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -252,7 +254,7 @@ func (l *memLink) Send(addr string, kind byte, payload []byte, answer func([]byt
 		w.mu.Unlock()
 		return nil, errCut
 	}
-	isCommands, delay := kind == kindPropose || kind == kindProposeTagged, w.latency()
+	isCommands, delay := kind == rpc.KindPropose || kind == rpc.KindProposeTagged, w.latency()
 	if isCommands {
 		delay += w.holdCommands
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/proposer"
+	"lockd/cluster/internal/rpc"
 	"lockd/fsm"
 	"lockd/gate"
 
@@ -34,7 +36,7 @@ func ask(t *testing.T, n *Node, kind byte, payload []byte) []byte {
 
 func batchOf(commands ...[]byte) (payload []byte) {
 	for _, c := range commands {
-		payload = appendBytes(payload, c)
+		payload = rpc.AppendBytes(payload, c)
 	}
 	return payload
 }
@@ -48,33 +50,33 @@ func TestTheLeaderRefusesBadCommandsOfPeersAndTakesTheOthers(t *testing.T) {
 		unsorted := &gate.Acquire{Run: "run-2", Wants: []gate.Want{
 			{Name: gate.Name{Kind: gate.Reference, Text: "b"}}, {Name: gate.Name{Kind: gate.Reference, Text: "a"}},
 		}}
-		term := leader.raft.CurrentTerm()
-		answer := ask(t, leader, kindPropose, batchOf(
+		term := leader.replica.Raft.CurrentTerm()
+		answer := ask(t, leader, rpc.KindPropose, batchOf(
 			[]byte("noise"), nil, good, fsm.AppendCommand(nil, &gate.Command{Op: unsorted}),
 			fsm.AppendCommand(nil, &gate.Command{Op: &gate.Expire{Term: term, Sessions: []uint64{session.Number}}}),
 			fsm.AppendCommand(nil, &gate.Command{Op: &gate.StartTerm{Term: term + 1, Leader: n9}}),
 		))
-		d := &decoder{rest: answer}
-		if d.byte() != frameFirst || d.number() != term {
+		d := rpc.NewDecoder(answer)
+		if d.Byte() != 1 || d.Number() != term { // the first frame
 			t.Fatalf("the answer is %x", answer)
 		}
 		for i := range 6 {
-			a := d.attemptResult()
+			a := proposer.DecodeResult(d)
 			switch {
-			case d.err != nil:
-				t.Fatalf("answer %d: %v", i, d.err)
+			case d.Err != nil:
+				t.Fatalf("answer %d: %v", i, d.Err)
 			case i == 2:
-				if a.err != nil || a.result.Code != gate.Acquired {
+				if a.Err != nil || a.Result.Code != gate.Acquired {
 					t.Errorf("the good command: %+v", a)
 				}
-			case !errors.Is(a.err, ErrInvalid):
+			case !errors.Is(a.Err, ErrInvalid):
 				t.Errorf("command %d: %+v", i, a)
 			}
 		}
 		time.Sleep(time.Second)
 		for _, n := range c.nodes {
 			if lease, err := keepalive(t, n, session); err != nil || !lease.Alive {
-				t.Errorf("%s: the session was ended by a peer: %+v, %v", n.id, lease, err)
+				t.Errorf("%s: the session was ended by a peer: %+v, %v", n.env.ID, lease, err)
 			}
 		}
 	})
@@ -83,11 +85,11 @@ func TestTheLeaderRefusesBadCommandsOfPeersAndTakesTheOthers(t *testing.T) {
 func TestNoiseOfPeersEndsNoNode(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
-		for _, kind := range []byte{0, kindPropose, kindRead, kindKeepalive, kindStatus, kindTransfer, kindRefusal, 99} {
+		for _, kind := range []byte{0, rpc.KindPropose, rpc.KindRead, rpc.KindKeepalive, rpc.KindStatus, rpc.KindTransfer, rpc.KindRefusal, 99} {
 			for _, noise := range [][]byte{nil, {0}, {0xff}, []byte("noise"), make([]byte, 1<<20)} {
 				for _, n := range c.nodes {
 					if answer := ask(t, n, kind, noise); len(answer) > 1<<20 {
-						t.Errorf("%s answers %d bytes to %d bytes of kind %d", n.id, len(answer), len(noise), kind)
+						t.Errorf("%s answers %d bytes to %d bytes of kind %d", n.env.ID, len(answer), len(noise), kind)
 					}
 				}
 			}
@@ -125,8 +127,8 @@ func TestRaftSeesNoMessageThatWouldEndIt(t *testing.T) {
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
 		time.Sleep(time.Second)
 		node, intruder := c.followers(leader)[0], c.network.intruder()
-		term, last := leader.raft.CurrentTerm(), node.raft.LastIndex()
-		member := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.id), Addr: []byte(leader.id)}
+		term, last := leader.replica.Raft.CurrentTerm(), node.replica.Raft.LastIndex()
+		member := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.env.ID), Addr: []byte(leader.env.ID)}
 		entry := func(e raft.Log) *raft.AppendEntriesRequest {
 			e.Index, e.Term = max(e.Index, last+1), max(e.Term, term)
 			return &raft.AppendEntriesRequest{RPCHeader: member, Term: term, PrevLogEntry: last, PrevLogTerm: term, Entries: []*raft.Log{&e}, LeaderCommitIndex: last + 9}
@@ -147,16 +149,16 @@ func TestRaftSeesNoMessageThatWouldEndIt(t *testing.T) {
 			"no members":      entry(raft.Log{Type: raft.LogConfiguration, Data: []byte("noise")}),
 			"the last term":   {RPCHeader: member, Term: math.MaxUint64},
 		} {
-			if err := intruder.AppendEntries(node.id, raft.ServerAddress(node.id), message, new(raft.AppendEntriesResponse)); err == nil {
+			if err := intruder.AppendEntries(node.env.ID, raft.ServerAddress(node.env.ID), message, new(raft.AppendEntriesResponse)); err == nil {
 				t.Errorf("%s: accepted", name)
 			}
 		}
 		vote := &raft.RequestVoteRequest{RPCHeader: member, Term: math.MaxUint64, LeadershipTransfer: true}
-		if err := intruder.RequestVote(node.id, raft.ServerAddress(node.id), vote, new(raft.RequestVoteResponse)); err == nil {
+		if err := intruder.RequestVote(node.env.ID, raft.ServerAddress(node.env.ID), vote, new(raft.RequestVoteResponse)); err == nil {
 			t.Error("a vote in the last term: accepted")
 		}
 		do(t, node, acquire("run-1", "other"), gate.Acquired)
-		if now := node.raft.CurrentTerm(); now != term {
+		if now := node.replica.Raft.CurrentTerm(); now != term {
 			t.Errorf("the term changed from %d to %d", term, now)
 		}
 	})
@@ -169,14 +171,14 @@ func TestSnapshotsThatCannotBeReadDoNotDisplaceGoodOnes(t *testing.T) {
 	config.Transport, config.Link = w.join(n1)
 	n, stop := startAlone(t, config)
 	do(t, n, acquire("run-1", "k"), gate.Acquired)
-	must(t, n.raft.Snapshot().Error())
+	must(t, n.replica.Raft.Snapshot().Error())
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n1), Addr: []byte(n1)}
 	intruder := w.intruder()
 	for i := range uint64(3) {
 		noise := []byte("noise")
 		err := intruder.InstallSnapshot(n1, n1, &raft.InstallSnapshotRequest{
-			RPCHeader: header, SnapshotVersion: raft.SnapshotVersionMax, Term: n.raft.CurrentTerm(), Size: int64(len(noise)),
-			LastLogIndex: 1000 + i, LastLogTerm: n.raft.CurrentTerm(), Configuration: configurationOf(config.Voters), ConfigurationIndex: 1,
+			RPCHeader: header, SnapshotVersion: raft.SnapshotVersionMax, Term: n.replica.Raft.CurrentTerm(), Size: int64(len(noise)),
+			LastLogIndex: 1000 + i, LastLogTerm: n.replica.Raft.CurrentTerm(), Configuration: configurationOf(config.Voters), ConfigurationIndex: 1,
 		}, new(raft.InstallSnapshotResponse), bytes.NewReader(noise))
 		if err == nil {
 			t.Error("noise was installed")

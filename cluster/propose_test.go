@@ -2,40 +2,13 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"lockd/gate"
-
-	"github.com/hashicorp/raft"
 )
-
-func TestRaftErrorsAreNotAppliedOrUnknown(t *testing.T) {
-	for err, want := range map[error]error{
-		raft.ErrNotLeader:                    errNotApplied,
-		raft.ErrLeadershipTransferInProgress: errNotApplied,
-		raft.ErrEnqueueTimeout:               errNotApplied,
-		raft.ErrLeadershipLost:               ErrOutcomeUnknown,
-		raft.ErrRaftShutdown:                 ErrOutcomeUnknown,
-		raft.ErrAbortedByRestore:             ErrOutcomeUnknown,
-		errors.New("disk on fire"):           ErrOutcomeUnknown,
-	} {
-		if got := classify(err); !errors.Is(got, want) || !errors.Is(got, err) {
-			t.Errorf("%v: %v", err, got)
-		}
-		if got := errorOf(statusOf(classify(err))); !errors.Is(got, want) {
-			t.Errorf("%v over the wire: %v", err, got)
-		}
-	}
-	for _, err := range []error{ErrOverloaded} {
-		if got := errorOf(statusOf(err)); !errors.Is(got, err) {
-			t.Errorf("%v over the wire: %v", err, got)
-		}
-	}
-}
 
 func TestAcquireThroughAnyNodeGivesTheSameAnswer(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
@@ -157,7 +130,7 @@ func TestAtLevel1ACommandWithoutSeqIsNotResentOnceItsOutcomeIsUnknown(t *testing
 		leader := c.leader()
 		follower := c.followers(leader)[0]
 		must(t, follower.CatchUp(t.Context()))
-		follower.level.Store(1)
+		follower.replica.SetLevel(1)
 		c.network.loseAnswersFor(500 * time.Millisecond)
 		_, err := follower.Do(t.Context(), acquire("run-1", "k"))
 		wantError(t, err, ErrOutcomeUnknown)
@@ -275,7 +248,7 @@ func TestAClosedReplyGetsNoLateReply(t *testing.T) {
 		<-ended
 		cancel()
 		synctest.Wait()
-		if waiting := len(leader.waiters.all); waiting != 0 {
+		if waiting := leader.waiters.Len(); waiting != 0 {
 			t.Errorf("%d still wait", waiting)
 		}
 		do(t, leader, release("run-1", "k"), gate.Released)
@@ -348,4 +321,14 @@ func TestShutdownAnswersSubmittedCommands(t *testing.T) {
 		}
 		wantError(t, (<-submit(t.Context(), node, acquire("run", "x"))).err, ErrShuttingDown)
 	})
+}
+
+func TestCommandsKeepTheirClient(t *testing.T) {
+	client := "10.0.0.1"
+	if got := ClientOf(WithClient(context.Background(), client)); got != client {
+		t.Errorf("got %v", got)
+	}
+	if got := ClientOf(context.Background()); got != "" {
+		t.Errorf("got %v of no client", got)
+	}
 }

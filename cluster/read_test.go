@@ -1,37 +1,13 @@
 package cluster
 
 import (
+	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"lockd/gate"
 )
-
-func TestATableIsAsFreshAsTheLastAppliedCommitIndex(t *testing.T) {
-	at := func(s int) time.Time { return time.Unix(int64(s), 0) }
-	applied, term := uint64(0), uint64(3)
-	f := &freshness{term: func() uint64 { return term }, applied: func() uint64 { return applied }}
-	check := func(what string, want time.Time) {
-		t.Helper()
-		if got := f.at(); !got.Equal(want) {
-			t.Errorf("%s: as of %v, want %v", what, got, want)
-		}
-	}
-	check("at the start", time.Time{})
-	f.heard(3, 0, at(1))
-	check("a heartbeat says nothing", time.Time{})
-	f.heard(2, 5, at(2))
-	check("a former leader says nothing", time.Time{})
-	f.heard(3, 5, at(3))
-	f.heard(3, 6, at(4))
-	check("not applied yet", time.Time{})
-	applied = 5
-	check("applied", at(3))
-	f.heard(3, 5, at(5))
-	check("nothing new", at(5))
-	f.confirmed(at(4))
-	check("never back", at(5))
-}
 
 func TestARefusedTryWritesNoLogEntry(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
@@ -39,15 +15,15 @@ func TestARefusedTryWritesNoLogEntry(t *testing.T) {
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
 		for _, n := range append(c.followers(leader), leader) {
 			do(t, n, acquire("run-2", "k"), gate.Occupied)
-			before := leader.raft.LastIndex()
+			before := leader.replica.Raft.LastIndex()
 			for range 5 {
 				reply := do(t, n, acquire("run-2", "k"), gate.Occupied)
 				if h := reply.Result.Conflicts[0].Holders; len(h) != 1 || h[0].Run != "run-1" || reply.Index == 0 {
 					t.Errorf("%+v at %d", h, reply.Index)
 				}
 			}
-			if after := leader.raft.LastIndex(); after != before {
-				t.Errorf("%d entries for tries through %s", after-before, n.id)
+			if after := leader.replica.Raft.LastIndex(); after != before {
+				t.Errorf("%d entries for tries through %s", after-before, n.env.ID)
 			}
 		}
 	})
@@ -72,7 +48,7 @@ func TestADeposedLeaderDoesNotAnswerTries(t *testing.T) {
 		old := c.leader()
 		do(t, old, acquire("run-1", "k"), gate.Acquired)
 		do(t, old, acquire("run-2", "k"), gate.Occupied)
-		c.network.isolate(string(old.id))
+		c.network.isolate(string(old.env.ID))
 		answer := make(chan error, 1)
 		go func() {
 			_, err := old.Do(within(t, 30*time.Second), acquire("run-2", "k"))
@@ -88,11 +64,51 @@ func TestReadsGoOnAfterAChangeOfTheMembers(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
-		if err := leader.raft.AddNonvoter(n4, n4, 0, time.Second).Error(); err != nil {
+		if err := leader.replica.Raft.AddNonvoter(n4, n4, 0, time.Second).Error(); err != nil {
 			t.Fatal(err)
 		}
 		if got := holder(t, leader, "k"); got != "run-1" {
 			t.Errorf("held by %q", got)
+		}
+	})
+}
+
+// blockingQuery runs until it receives a value.
+type blockingQuery chan struct{}
+
+func (q blockingQuery) Encode() []byte { return nil }
+
+func (q blockingQuery) Answer(*gate.View, uint64, func(gate.SessionID) (time.Duration, bool)) []byte {
+	<-q
+	return nil
+}
+
+// holderQuery is a query of holderReader that counts how often it is encoded.
+type holderQuery struct{ encoded int }
+
+func (q *holderQuery) Encode() []byte {
+	q.encoded++
+	return []byte("k")
+}
+
+func (q *holderQuery) Answer(view *gate.View, index uint64, left func(gate.SessionID) (time.Duration, bool)) []byte {
+	return holderReader(view, index, left, []byte("k"))
+}
+
+func TestAQueryIsEncodedOnlyForAnotherNode(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *testCluster) {
+		leader := c.leader()
+		do(t, leader, acquire("run-1", "k"), gate.Acquired)
+		time.Sleep(time.Second)
+		for n, want := range map[*Node]int{leader: 0, c.followers(leader)[0]: 1} {
+			var q holderQuery
+			current, _, err := n.Query(t.Context(), &q)
+			must(t, err)
+			stale, _, _, err := n.QueryStale(t.Context(), &q)
+			must(t, err)
+			if string(current) != "run-1" || string(stale) != "run-1" || q.encoded != want {
+				t.Errorf("held by %q and %q; encoded %d times, want %d", current, stale, q.encoded, want)
+			}
 		}
 	})
 }
@@ -102,16 +118,19 @@ func TestReadsBeyondTheLimitAreOverloaded(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
-		for range cap(leader.reading) {
-			leader.reading <- struct{}{}
+		blocked := make(blockingQuery)
+		defer close(blocked)
+		for range max(1, runtime.GOMAXPROCS(0)/2) {
+			go leader.QueryStale(t.Context(), blocked)
 		}
+		synctest.Wait()
 		for _, n := range append(c.followers(leader), leader) {
 			_, _, err := n.Read(within(t, 30*time.Second), []byte("k"))
 			wantError(t, err, ErrOverloaded)
 		}
 		_, _, _, err := leader.ReadStale(within(t, 30*time.Second), []byte("k"))
 		wantError(t, err, ErrOverloaded)
-		<-leader.reading
+		blocked <- struct{}{}
 		for _, n := range append(c.followers(leader), leader) {
 			if got := holder(t, n, "k"); got != "run-1" {
 				t.Errorf("held by %q", got)

@@ -91,7 +91,7 @@ func TestANodeThatHasBegunALaterTermAcceptsNoHeartbeatOfTheLast(t *testing.T) {
 		s.accepts(n2, heartbeat)
 		s.disk.stall(30 * time.Second)
 		// As after a response from a later term: the transport has seen no message of it.
-		s.node.transport.deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: headerOf(n1),
+		s.node.replica.Transport.Deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: headerOf(n1),
 			Term: 3, LeadershipTransfer: true}})
 		if s.accepts(n2, heartbeat) {
 			t.Error("the heartbeat was accepted")
@@ -138,7 +138,7 @@ func TestAFollowerCommitsNoEntryThatItsLeaderHasNotMatched(t *testing.T) {
 		if !s.accepts(n3, raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: 3}) {
 			t.Fatal("the next leader is refused")
 		}
-		if commit := s.node.raft.CommitIndex(); commit != 1 {
+		if commit := s.node.replica.Raft.CommitIndex(); commit != 1 {
 			t.Errorf("entry %d is committed, and entry 2 is one of the former leader", commit)
 		}
 	})
@@ -154,7 +154,7 @@ func TestANodeThatPollsLearnsOfALaterTerm(t *testing.T) {
 			}
 			rpc.Respond(&raft.RequestPreVoteResponse{Term: 7}, nil)
 		}
-		t.Errorf("it stays in term %d", s.node.raft.CurrentTerm())
+		t.Errorf("it stays in term %d", s.node.replica.Raft.CurrentTerm())
 	})
 }
 
@@ -171,13 +171,13 @@ func TestASnapshotReplacesNoLogThatHasItsLastEntry(t *testing.T) {
 		var response raft.InstallSnapshotResponse
 		must(t, s.peers.InstallSnapshot(n1, n1, &raft.InstallSnapshotRequest{
 			RPCHeader: headerOf(n2), SnapshotVersion: raft.SnapshotVersionMax, Term: 2, LastLogIndex: 2, LastLogTerm: 2,
-			Configuration:      raft.EncodeConfiguration(raft.Configuration{Servers: s.node.servers()}),
+			Configuration:      raft.EncodeConfiguration(raft.Configuration{Servers: s.node.replica.Servers()}),
 			ConfigurationIndex: 1,
 			Size:               int64(state.Len()),
 		}, &response, state))
 		synctest.Wait()
-		if last, _ := s.disk.LastIndex(); !response.Success || last != 3 || s.node.fsm.Applied() != 2 {
-			t.Errorf("%+v; the log ends at %d, and entry %d is applied", response, last, s.node.fsm.Applied())
+		if last, _ := s.disk.LastIndex(); !response.Success || last != 3 || s.node.replica.FSM.Applied() != 2 {
+			t.Errorf("%+v; the log ends at %d, and entry %d is applied", response, last, s.node.replica.FSM.Applied())
 		}
 	})
 }

@@ -1,27 +1,15 @@
 package cluster
 
 import (
-	"context"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"lockd/cluster/datadir"
+	"lockd/cluster/internal/compare"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
+
+	"github.com/hashicorp/raft"
 )
-
-// Backup is one version of all that is replicated.
-type Backup = fsm.State
-
-// Backup returns a state with everything that was answered anywhere in the cluster before the call.
-// Writing it delays no command. The errors are those of Read.
-func (n *Node) Backup(ctx context.Context) (Backup, error) {
-	if err := n.CatchUp(ctx); err != nil {
-		return Backup{}, err
-	}
-	return n.fsm.State(), nil
-}
 
 // Replay applies all that is in the data directory of a stopped node to a new FSM, and changes nothing
 // there. It includes the last entries, of which the node cannot know whether they were committed. last
@@ -32,7 +20,7 @@ func Replay(dir string) (table *fsm.FSM, last time.Time, err error) {
 		return nil, last, err
 	}
 	defer stores.Close()
-	if err := checkNotWrong(stores.Stable); err != nil {
+	if err := compare.CheckNotWrong(stores.Stable); err != nil {
 		return nil, last, err
 	}
 	table = fsm.New(fsm.Config{OnApply: func(a *fsm.Applied) { last = time.UnixMilli(int64(a.Time)) }})
@@ -69,6 +57,7 @@ func restoreNewest(table *fsm.FSM, snapshots raft.SnapshotStore) (uint64, error)
 // InstallSeed makes dir that of the only member of a new cluster, which begins with a state of
 // fsm.FSM.SuccessorState. The other parameters are those of raftstore.InstallSeed.
 func InstallSeed(dir string, next datadir.Identity, first fsm.State, cleanUp func() error) error {
-	seed := raftstore.Seed{Index: first.Index, Term: first.View.Counters().Term, Write: first.Write, Forget: []string{disputeKey}}
+	seed := raftstore.Seed{Index: first.Index, Term: first.View.Counters().Term, Write: first.Write}
+	seed.Forget = []string{compare.DisputeKey}
 	return raftstore.InstallSeed(dir, next, seed, cleanUp)
 }

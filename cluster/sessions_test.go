@@ -6,12 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/router"
 	"lockd/gate"
 )
 
 // lives reports whether the session is in the leader's table.
 func lives(n *Node, id gate.SessionID) bool {
-	view, _ := n.fsm.View()
+	view, _ := n.replica.FSM.View()
 	_, ok := view.Session(id)
 	return ok
 }
@@ -79,13 +80,13 @@ func TestKeepalivesThroughAFollowerShareMessages(t *testing.T) {
 		var all sync.WaitGroup
 		for i := range answered {
 			all.Go(func() {
-				time.Sleep(time.Duration(i) * keepaliveDelay / 100)
+				time.Sleep(time.Duration(i) * router.KeepaliveDelay / 100)
 				answered[i] = renew()
 			})
 		}
 		all.Wait()
 		for i, at := range answered {
-			if took := at.Sub(began); took < keepaliveDelay || took > 2*keepaliveDelay || at != answered[0] {
+			if took := at.Sub(began); took < router.KeepaliveDelay || took > 2*router.KeepaliveDelay || at != answered[0] {
 				t.Errorf("number %d was answered after %v, the first after %v", i, took, answered[0].Sub(began))
 			}
 		}
@@ -110,7 +111,7 @@ func TestAFullMessageOfKeepalivesDoesNotWait(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if took := time.Since(began); took >= 5*keepaliveDelay {
+		if took := time.Since(began); took >= 5*router.KeepaliveDelay {
 			t.Errorf("10 messages took %v", took)
 		}
 	})
@@ -200,13 +201,9 @@ func TestLockDelayOfAnExpiredSessionEnds(t *testing.T) {
 func TestKeepaliveIsNotAcknowledgedWhileAnExpiryIsProposed(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
-		id := openSession(t, leader, time.Minute)
-		l := leader.leading.Load()
-		l.mu.Lock()
-		now := l.node.config.Clock()
-		l.timers.Set(gate.Timer{Kind: gate.SessionTTL, ID: id.Number, After: 1}, now)
-		batch := l.timers.Due(now.Add(1), MaxExpired)
-		l.mu.Unlock()
+		id := openSession(t, leader, time.Second)
+		leader.replica.LockLog() // the expiry waits for it
+		time.Sleep(2 * time.Second)
 		for _, n := range c.nodes {
 			ctx := within(t, 500*time.Millisecond)
 			if leases, err := n.Keepalive(ctx, gate.Caller{}, []gate.SessionID{id}); err == nil {
@@ -220,10 +217,7 @@ func TestKeepaliveIsNotAcknowledgedWhileAnExpiryIsProposed(t *testing.T) {
 			answered <- leases
 		}()
 		time.Sleep(100 * time.Millisecond)
-		if _, err := leader.commitCommand(&gate.Command{Op: &gate.Expire{Term: l.term, Sessions: batch.Sessions}}); err != nil {
-			t.Fatal(err)
-		}
-		l.settle(batch)
+		leader.replica.UnlockLog()
 		if leases := <-answered; len(leases) != 1 || leases[0].Alive {
 			t.Errorf("leases %+v", leases)
 		}
@@ -267,13 +261,13 @@ func TestManySessionsExpireInBatches(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		before := leader.raft.AppliedIndex()
+		before := leader.replica.Raft.AppliedIndex()
 		time.Sleep(3 * time.Second)
-		view, _ := leader.fsm.View()
+		view, _ := leader.replica.FSM.View()
 		if left := view.Size().Sessions; left != 0 {
 			t.Errorf("%d sessions are left", left)
 		}
-		if entries := leader.raft.AppliedIndex() - before; entries > many/MaxExpired+5 {
+		if entries := leader.replica.Raft.AppliedIndex() - before; entries > many/MaxExpired+5 {
 			t.Errorf("%d entries for %d expiries", entries, many)
 		}
 	})

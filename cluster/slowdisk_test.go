@@ -107,7 +107,7 @@ func (c *slowCluster) work(long time.Duration, nodes ...*Node) (wait func()) {
 func (c *slowCluster) want(n *Node, cmd *gate.Command, code gate.Code) {
 	if reply, err := n.Do(context.Background(), cmd); err != nil || reply.Result.Code != code ||
 		reply.Result.Reentrant {
-		c.t.Errorf("%s: %T: %+v, %v", n.id, cmd.Op, reply, err)
+		c.t.Errorf("%s: %T: %+v, %v", n.env.ID, cmd.Op, reply, err)
 	}
 }
 
@@ -119,7 +119,7 @@ func (c *slowCluster) keepAlive(nodes ...*Node) (stop func()) {
 		for i := 0; ; i++ {
 			n, began := nodes[i%len(nodes)], time.Now()
 			if lease, err := keepalive(c.t, n, id); err != nil || !lease.Alive || time.Since(began) > 3*time.Second {
-				c.t.Errorf("keepalive at %s: %+v, %v, after %v", n.id, lease, err, time.Since(began))
+				c.t.Errorf("keepalive at %s: %+v, %v, after %v", n.env.ID, lease, err, time.Since(began))
 				return
 			}
 			select {
@@ -146,8 +146,8 @@ func (c *slowCluster) wantTerm(term uint64) {
 func (c *slowCluster) wantTermOf(nodes []*Node, term uint64) {
 	c.t.Helper()
 	for _, n := range nodes {
-		if now := n.raft.CurrentTerm(); now != term {
-			c.t.Errorf("%s is in term %d, want %d", n.id, now, term)
+		if now := n.replica.Raft.CurrentTerm(); now != term {
+			c.t.Errorf("%s is in term %d, want %d", n.env.ID, now, term)
 		}
 	}
 }
@@ -186,10 +186,10 @@ func TestSlowDisksFailNoCallAndStartNoElection(t *testing.T) {
 		t.Run(fmt.Sprint(syncs), func(t *testing.T) {
 			inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 				nodes := c.all()
-				defer c.wantTerm(nodes[0].raft.CurrentTerm())
+				defer c.wantTerm(nodes[0].replica.Raft.CurrentTerm())
 				defer c.keepAlive(nodes...)()
 				for i, n := range nodes {
-					c.disks[n.id].setSync(syncs[i])
+					c.disks[n.env.ID].setSync(syncs[i])
 				}
 				wait := c.work(15*time.Second, nodes...)
 				time.Sleep(14 * time.Second)
@@ -209,18 +209,18 @@ func TestHoldersKeepTheirLocksWhileAllDisksStandStill(t *testing.T) {
 	for _, leaderFirstBy := range []time.Duration{0, 50 * time.Millisecond, time.Second} {
 		inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 			nodes := c.all()
-			defer c.wantTerm(nodes[0].raft.CurrentTerm())
+			defer c.wantTerm(nodes[0].replica.Raft.CurrentTerm())
 			defer c.keepAlive(nodes...)()
 			do(t, nodes[0], acquire("run-1", "k"), gate.Acquired)
-			c.disks[nodes[0].id].stall(90 * time.Second)
+			c.disks[nodes[0].env.ID].stall(90 * time.Second)
 			answers := make(chan error, 2)
 			for _, name := range []string{"in the log", "in the queue"} {
 				go func() { _, err := nodes[0].Do(t.Context(), acquire("run-2", name)); answers <- err }()
 				time.Sleep(leaderFirstBy / 2)
 				synctest.Wait()
 			}
-			c.disks[nodes[1].id].stall(90*time.Second - leaderFirstBy)
-			c.disks[nodes[2].id].stall(90*time.Second - leaderFirstBy)
+			c.disks[nodes[1].env.ID].stall(90*time.Second - leaderFirstBy)
+			c.disks[nodes[2].env.ID].stall(90*time.Second - leaderFirstBy)
 			time.Sleep(80*time.Second - leaderFirstBy)
 			if err := errors.Join(<-answers, <-answers); !errors.Is(err, ErrOutcomeUnknown) ||
 				!errors.Is(err, ErrStalled) {
@@ -229,7 +229,7 @@ func TestHoldersKeepTheirLocksWhileAllDisksStandStill(t *testing.T) {
 			for _, n := range nodes {
 				if got := holder(t, n, "k"); got != "run-1" || n.Ready() == nil || n.Hung() != nil ||
 					n.Alive(within(t, time.Second)) != nil {
-					t.Errorf("%s: held by %q; ready: %v; hung: %v", n.id, got, n.Ready(), n.Hung())
+					t.Errorf("%s: held by %q; ready: %v; hung: %v", n.env.ID, got, n.Ready(), n.Hung())
 				}
 			}
 			began := time.Now()
@@ -262,9 +262,9 @@ func TestALeaderWhoseDiskAloneIsSlowHandsOver(t *testing.T) {
 	for _, took := range []time.Duration{100 * time.Millisecond, 700 * time.Millisecond, 2 * time.Second} {
 		inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 			nodes := c.all()
-			defer c.wantTerm(nodes[0].raft.CurrentTerm() + 1)
+			defer c.wantTerm(nodes[0].replica.Raft.CurrentTerm() + 1)
 			defer c.keepAlive(nodes...)()
-			c.disks[nodes[0].id].setSync(took)
+			c.disks[nodes[0].env.ID].setSync(took)
 			defer c.work(10*time.Second, nodes...)()
 			if _, after := c.awaitLeader(nodes[1:]...); after > 3*time.Second {
 				t.Errorf("with an fsync of %v, another node leads after %v", took, after)
@@ -276,14 +276,14 @@ func TestALeaderWhoseDiskAloneIsSlowHandsOver(t *testing.T) {
 func TestALeaderWhoseDiskAloneHangsHandsOverAndServesThroughTheNext(t *testing.T) {
 	for name, write := range map[string]func(*Node){
 		"a command":           func(n *Node) { _, _ = n.Do(context.Background(), acquire("run-1", "k")) },
-		"a change of members": func(n *Node) { n.raft.AddNonvoter(n4, n4, 0, 0) }, // raft's main loop waits for it
+		"a change of members": func(n *Node) { n.replica.Raft.AddNonvoter(n4, n4, 0, 0) }, // raft's main loop waits for it
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 				nodes := c.all()
 				old := nodes[0]
 				defer c.keepAlive(nodes...)()
-				c.disks[old.id].stall(time.Minute)
+				c.disks[old.env.ID].stall(time.Minute)
 				go write(old)
 				if _, after := c.awaitLeader(nodes[1:]...); after > 3*time.Second {
 					t.Errorf("another node leads after %v", after)
@@ -315,7 +315,7 @@ func TestALostLeaderIsReplacedAndEachCallGetsItsTrueAnswer(t *testing.T) {
 			for offset := range 8 { // each at another moment of a commit
 				inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 					nodes := c.all()
-					term := nodes[0].raft.CurrentTerm()
+					term := nodes[0].replica.Raft.CurrentTerm()
 					for _, d := range c.disks {
 						d.setSync(x.sync)
 					}
@@ -328,8 +328,8 @@ func TestALostLeaderIsReplacedAndEachCallGetsItsTrueAnswer(t *testing.T) {
 						c.kill(nodes[0])
 					}
 					if next, after := c.awaitLeader(nodes[1:]...); after > x.within ||
-						next.raft.CurrentTerm() != term+1 {
-						t.Errorf("term %d follows %d after %v", next.raft.CurrentTerm(), term, after)
+						next.replica.Raft.CurrentTerm() != term+1 {
+						t.Errorf("term %d follows %d after %v", next.replica.Raft.CurrentTerm(), term, after)
 					}
 					wait()
 				})
@@ -343,9 +343,9 @@ func TestOneElectionIsEnoughWithAnFsyncOfTwoSeconds(t *testing.T) {
 	for _, slow := range [][]int{{1}, {2}, {1, 2}} {
 		inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 			nodes := c.all()
-			defer c.wantTermOf(nodes[1:], nodes[0].raft.CurrentTerm()+1)
+			defer c.wantTermOf(nodes[1:], nodes[0].replica.Raft.CurrentTerm()+1)
 			for _, i := range slow {
-				c.disks[nodes[i].id].setSync(2 * time.Second)
+				c.disks[nodes[i].env.ID].setSync(2 * time.Second)
 			}
 			c.kill(nodes[0])
 			do(t, nodes[1], acquire("run-1", "k"), gate.Acquired)
@@ -360,10 +360,10 @@ func TestFollowersThatLoseTheirLeaderInTheSameMomentDoNotSplitTheVote(t *testing
 		c.network.extra.Store(int64(-latency))
 		for range 200 {
 			nodes := c.all()
-			term := nodes[0].raft.CurrentTerm()
+			term := nodes[0].replica.Raft.CurrentTerm()
 			c.kill(nodes[0])
-			if next, _ := c.awaitLeader(nodes[1:]...); next.raft.CurrentTerm() != term+1 {
-				t.Fatalf("term %d follows %d", next.raft.CurrentTerm(), term)
+			if next, _ := c.awaitLeader(nodes[1:]...); next.replica.Raft.CurrentTerm() != term+1 {
+				t.Fatalf("term %d follows %d", next.replica.Raft.CurrentTerm(), term)
 			}
 			c.stop(nodes[0].config.ID)
 			c.network.heal()
@@ -377,13 +377,13 @@ func TestFollowersThatLoseTheirLeaderInTheSameMomentDoNotSplitTheVote(t *testing
 func TestTheElectionTimeoutGrowsAfterAFailedElection(t *testing.T) {
 	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 		nodes := c.all()
-		term := nodes[0].raft.CurrentTerm()
+		term := nodes[0].replica.Raft.CurrentTerm()
 		for _, n := range nodes[1:] {
-			c.disks[n.id].setSync(7 * time.Second)
+			c.disks[n.env.ID].setSync(7 * time.Second)
 		}
 		c.kill(nodes[0])
-		if next, _ := c.awaitLeader(nodes[1:]...); next.raft.CurrentTerm() < term+2 {
-			t.Errorf("the first election, of term %d, was long enough", next.raft.CurrentTerm())
+		if next, _ := c.awaitLeader(nodes[1:]...); next.replica.Raft.CurrentTerm() < term+2 {
+			t.Errorf("the first election, of term %d, was long enough", next.replica.Raft.CurrentTerm())
 		}
 	})
 }
@@ -392,7 +392,7 @@ func TestTheElectionTimeoutGrowsAfterAFailedElection(t *testing.T) {
 func TestAnElectionOutlastsALostRequestForAVote(t *testing.T) {
 	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 		nodes := c.all()
-		c.disks[nodes[0].id].stall(time.Minute)
+		c.disks[nodes[0].env.ID].stall(time.Minute)
 		c.network.cut(nodes[1].config.ID, nodes[2].config.ID)
 		must(t, nodes[0].TransferLeadership(t.Context(), nodes[1].config.ID))
 		time.Sleep(100 * time.Millisecond)
@@ -421,7 +421,7 @@ func TestLeadershipIsTransferredUnderLoadOnSlowDisks(t *testing.T) {
 func TestAStopThatOneFollowerAloneReportsDeposesNoLeader(t *testing.T) {
 	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 		nodes := c.all()
-		defer c.wantTerm(nodes[0].raft.CurrentTerm())
+		defer c.wantTerm(nodes[0].replica.Raft.CurrentTerm())
 		c.network.cut(nodes[0].config.ID, nodes[1].config.ID)
 		c.network.reportStop(nodes[0].config.ID, nodes[1].config.ID)
 		time.Sleep(time.Minute)
@@ -467,7 +467,7 @@ func TestAFollowerThatReturnsGetsItsEntriesAtOnce(t *testing.T) {
 				do(t, leader, acquire("run-1", fmt.Sprint(i)), gate.Acquired)
 			}
 			if needsSnapshot {
-				must(t, leader.raft.Snapshot().Error())
+				must(t, leader.replica.Raft.Snapshot().Error())
 			}
 			time.Sleep(21 * time.Second)
 			if got := leader.Health().Reachable; got != 2 {
@@ -490,7 +490,7 @@ func TestAFollowerThatReturnsGetsItsEntriesAtOnce(t *testing.T) {
 func TestASlowFollowerKeepsUpWithAFastLeader(t *testing.T) {
 	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 		nodes := c.all()
-		c.disks[nodes[1].id].setSync(700 * time.Millisecond)
+		c.disks[nodes[1].env.ID].setSync(700 * time.Millisecond)
 		for i := range 5000 {
 			do(t, nodes[0], release("run-1", fmt.Sprint(i)), gate.NotHeld)
 			time.Sleep(500 * time.Microsecond)
@@ -507,11 +507,11 @@ func TestLeadershipGoesOnlyToVotersThatHaveCaughtUp(t *testing.T) {
 	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 		nodes := c.all()
 		leader, behind := nodes[0], nodes[1]
-		defer c.wantTerm(leader.raft.CurrentTerm())
+		defer c.wantTerm(leader.replica.Raft.CurrentTerm())
 		c.disks[n4] = new(slowDisk)
 		c.start(n4)
 		c.change(&membership.Join{ID: n4, Nonce: 7})
-		c.disks[behind.id].stall(10 * time.Second)
+		c.disks[behind.env.ID].stall(10 * time.Second)
 		wait := c.work(8*time.Second, leader)
 		for range 4 {
 			time.Sleep(time.Second)
@@ -534,17 +534,17 @@ func TestASlowFollowerGoesOnAfterASnapshot(t *testing.T) {
 		leader, away := c.all()[0], c.all()[1].config.ID
 		c.stop(away)
 		c.work(time.Second, leader)()
-		must(t, leader.reloadRaft(func(r *raft.ReloadableConfig) { r.TrailingLogs = 0 }))
-		must(t, leader.raft.Snapshot().Error())
+		must(t, leader.replica.Reload(func(r *raft.ReloadableConfig) { r.TrailingLogs = 0 }))
+		must(t, leader.replica.Raft.Snapshot().Error())
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
 		c.disks[raft.ServerID(away)].setSync(700 * time.Millisecond)
 		back := c.start(away)
 		time.Sleep(3 * time.Second)
-		sent := back.installing.Load()
+		sent := back.replica.Transport.Installing.Load()
 		time.Sleep(3 * time.Second)
-		if sent == nil || back.installing.Load() != sent || back.Ready() != nil ||
-			back.fsm.Applied() != leader.fsm.Applied() {
-			t.Errorf("snapshots %p and %p; applied %d; ready: %v", sent, back.installing.Load(), back.fsm.Applied(),
+		if sent == nil || back.replica.Transport.Installing.Load() != sent || back.Ready() != nil ||
+			back.replica.FSM.Applied() != leader.replica.FSM.Applied() {
+			t.Errorf("snapshots %p and %p; applied %d; ready: %v", sent, back.replica.Transport.Installing.Load(), back.replica.FSM.Applied(),
 				back.Ready())
 		}
 	})

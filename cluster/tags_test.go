@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/replica"
 	"lockd/gate"
 )
 
@@ -48,7 +49,7 @@ func TestACommandThatWasGivenUpAndSentAgainIsAppliedOnce(t *testing.T) {
 }
 
 func TestACommandThatASnapshotMayContainHasAnUnknownOutcome(t *testing.T) {
-	inTunedCluster(t, func(c *Config) { c.TrailingLogs = minTrailingLogs }, func(t *testing.T, c *testCluster) {
+	inTunedCluster(t, func(c *Config) { c.TrailingLogs = replica.MinTrailingLogs }, func(t *testing.T, c *testCluster) {
 		old := c.leader()
 		follower, other := c.followers(old)[0], c.followers(old)[1]
 		time.Sleep(2 * time.Second)
@@ -62,10 +63,10 @@ func TestACommandThatASnapshotMayContainHasAnUnknownOutcome(t *testing.T) {
 		for range 10 {
 			do(t, other, release("run-2", "other"), gate.NotHeld)
 		}
-		must(t, other.raft.Snapshot().Error())
+		must(t, other.replica.Raft.Snapshot().Error())
 		c.network.heal()
 		wantError(t, <-answered, ErrOutcomeUnknown)
-		if follower.installing.Load() == nil || holder(t, other, "k") != "" {
+		if follower.replica.Transport.Installing.Load() == nil || holder(t, other, "k") != "" {
 			t.Error("the follower got no snapshot with the release")
 		}
 	})
@@ -77,7 +78,7 @@ func TestATagIsWrittenWhateverLevelTheLeaderHasApplied(t *testing.T) {
 		leader := c.leader()
 		follower := c.followers(leader)[0]
 		must(t, follower.CatchUp(t.Context()))
-		leader.level.Store(1)
+		leader.replica.SetLevel(1)
 		c.network.loseAnswersFor(time.Millisecond)
 		if do(t, follower, acquire("run-1", "k"), gate.Acquired).Result.Reentrant {
 			t.Error("the command was applied twice")

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/expiry"
 	"lockd/gate"
 )
 
@@ -79,7 +81,7 @@ func TestWaitsAndLockDelaysEndAlthoughLeadershipIsTransferredInALoop(t *testing.
 			t.Errorf("a wait of 4 s was over after %s", took)
 		}
 		time.Sleep(7500*time.Millisecond - time.Since(began))
-		view, _ := leader.fsm.View()
+		view, _ := leader.replica.FSM.View()
 		if held := view.Lock(key("k")).Holders; len(held) > 0 {
 			t.Errorf("a lock delay of 5 s after a TTL of 1 s goes on after 7.5 s: %+v", held)
 		}
@@ -139,14 +141,13 @@ func TestAFormerLeaderRenewsNoSession(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
 		id := openSession(t, leader, time.Minute)
-		former := leader.leading.Load()
+		former := leader.leadership.Current()
 		time.Sleep(time.Second)
 		if err := leader.TransferLeadership(within(t, 5*time.Second), ""); err != nil {
 			t.Fatal(err)
 		}
-		<-former.lost
-		wantError(t, former.renew([]renewal{{SessionID: id}}), errNotApplied)
-		if left, _ := former.ttlLeft(id); left > 59*time.Second {
+		wantError(t, former.Timers.Renew([]expiry.Renewal{{ID: id}}), errs.ErrNotApplied)
+		if left, _ := former.Timers.TTLLeft(id); left > 59*time.Second {
 			t.Errorf("%s are left", left)
 		}
 	})

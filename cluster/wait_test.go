@@ -2,78 +2,12 @@ package cluster
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
-	"lockd/fsm"
+	"lockd/cluster/internal/proposer"
 	"lockd/gate"
 )
-
-func TestAbandonedProposalCancelsItsReservation(t *testing.T) {
-	p := &proposal{done: func(int, attemptResult) { t.Error("an abandoned proposal was answered") }}
-	p.markSent()
-	if a, abandoned := p.abandon(nil); !abandoned || !errors.Is(a.err, ErrOutcomeUnknown) {
-		t.Errorf("abandoned %t, error %v", abandoned, a.err)
-	}
-	r := newWaitRegistry()
-	r.reserve(3)
-	p.finish(attemptResult{result: &gate.Result{Code: gate.Queued, Request: 3}, waits: r})
-	r.trigger(3, lateResult{result: &gate.Result{}})
-	if len(r.requests) != 0 {
-		t.Error("the reservation is still there")
-	}
-}
-
-func TestWaitRegistryGivesEachRegistrationTheAnswerOnce(t *testing.T) {
-	answer := lateResult{result: &gate.Result{Code: gate.Acquired}, index: 9}
-	for _, x := range []struct {
-		name  string
-		steps string
-		told  []lateResult
-		left  int
-	}{
-		{"register before the answer", "reserve register trigger", []lateResult{answer}, 0},
-		{"register after the answer", "reserve trigger register", []lateResult{answer}, 0},
-		{"two commands for one request", "reserve reserve register trigger register", []lateResult{answer, answer}, 0},
-		{"one of two cancels", "reserve reserve register trigger cancel", []lateResult{answer}, 0},
-		{"an answer is kept for a reservation", "reserve trigger", nil, 1},
-		{"unregister before the answer", "reserve register unregister trigger", nil, 0},
-		{"closed before the answer", "reserve register close", []lateResult{{}}, 0},
-		{"register after the close", "reserve close register", []lateResult{{}}, 0},
-		{"register after the answer and the close", "reserve trigger close register", []lateResult{answer}, 0},
-		{"register without a reservation", "register", []lateResult{{}}, 0},
-		{"an answer without a reservation", "trigger", nil, 0},
-	} {
-		t.Run(x.name, func(t *testing.T) {
-			r := newWaitRegistry()
-			var told []lateResult
-			var last *registration
-			for _, step := range strings.Fields(x.steps) {
-				switch step {
-				case "reserve":
-					r.reserve(1)
-				case "register":
-					last = &registration{registry: r, request: 1, tell: func(a lateResult) { told = append(told, a) }}
-					r.register(last)
-				case "unregister":
-					r.unregister(last)
-				case "cancel":
-					r.cancel(1)
-				case "trigger":
-					r.trigger(1, answer)
-				case "close":
-					r.close()
-				}
-			}
-			if fmt.Sprint(told) != fmt.Sprint(x.told) || len(r.requests) != x.left {
-				t.Errorf("told %v, want %v; %d requests left, want %d", told, x.told, len(r.requests), x.left)
-			}
-		})
-	}
-}
 
 func TestQueuedRequestIsAnsweredWhenTheHolderReleases(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
@@ -129,20 +63,6 @@ func TestAnAnswerBeforeItsWaiterRegistersIsNotLost(t *testing.T) {
 			do(t, leader, release("run-2", "k"), gate.Released)
 		}
 	})
-}
-
-// The table does its tasks after the last command of an entry, and adds what they end to its outcome.
-func TestARequestThatEndsInTheOutcomeOfItsCommandIsAnswered(t *testing.T) {
-	l := &leaderState{waits: newWaitRegistry()}
-	l.applied(&fsm.Applied{Outcomes: []gate.Outcome{{
-		Result:        gate.Result{Code: gate.Queued, Request: 3},
-		EndedRequests: []gate.EndedRequest{{Request: 3, Result: gate.Result{Code: gate.Acquired}}},
-	}}})
-	var got *gate.Result
-	l.waits.register(&registration{registry: l.waits, request: 3, tell: func(a lateResult) { got = a.result }})
-	if got == nil || got.Code != gate.Acquired {
-		t.Errorf("the waiter was told %+v", got)
-	}
 }
 
 func TestQueuedRequestsSurviveTheLossOfTheLeader(t *testing.T) {
@@ -279,24 +199,17 @@ func TestAClosedReplyEndsTheRenewalOfItsPrivateSession(t *testing.T) {
 				default:
 				}
 			}
-			n.waiters.mu.Lock()
-			if len(n.waiters.all) > 0 {
+			if n.waiters.Len() > 0 {
 				t.Errorf("%s: waiters are left", n.config.ID)
 			}
-			n.waiters.mu.Unlock()
 		}
 		for _, n := range c.nodes {
-			n.forwarded.mu.Lock()
-			if len(n.forwarded.all) > 0 {
+			if n.proposer.Forwarded() > 0 {
 				t.Errorf("%s: forwarded calls are left", n.config.ID)
 			}
-			n.forwarded.mu.Unlock()
 		}
-		l := leader.leading.Load()
-		l.waits.mu.Lock()
-		defer l.waits.mu.Unlock()
-		if len(l.waits.requests) > 0 {
-			t.Errorf("%d requests are left in the registry", len(l.waits.requests))
+		if left := leader.leadership.Current().Waiting(); left > 0 {
+			t.Errorf("%d requests are left in the registry", left)
 		}
 	})
 }
@@ -330,12 +243,12 @@ func TestTheSessionOfAResumedRequestIsRenewed(t *testing.T) {
 				session := openSession(t, node, time.Hour)
 				joined := do(t, node, waitFor(session, "run-1", "k", time.Hour), gate.Queued)
 
-				resume := []*waiter{joined.waiter, alone.waiter}
+				resume := []*proposer.Waiter{joined.waiter, alone.waiter}
 				if first {
 					resume[0], resume[1] = resume[1], resume[0]
 				}
 				for _, w := range resume {
-					w.resume()
+					w.Resume()
 				}
 				time.Sleep(time.Minute)
 				do(t, node, release("holder", "k"), gate.Released)

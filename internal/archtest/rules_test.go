@@ -52,14 +52,22 @@ var layers = map[string]layer{
 	},
 	"cluster": {
 		inside: []string{
-			"cluster/datadir", "cluster/parallelwrite", "cluster/quiesce", "cluster/raftstore", "cluster/readindex",
-			"cluster/timekeeper", "cluster/internal/diskwatch", "cluster/internal/election",
-			"cluster/internal/outcomes",
-			"cluster/internal/votestore", "fsm", "fsm/access", "fsm/membership", "gate", coalesce, memberid, waitgroup,
+			"fsm", "fsm/access", "fsm/membership", "gate", "internal/limiter", coalesce, memberid, waitgroup,
 		},
 		outside: []string{raft, hclog},
 		never:   []string{"net/http", "log", "log/slog"},
 	},
+	// These parts of a node work without raft, and without the other parts.
+	"cluster/internal/batcher": {
+		inside: []string{"cluster/internal/env", "cluster/internal/errs", "cluster/internal/notify",
+			"cluster/internal/outcomes", "cluster/internal/waits", "gate"},
+	},
+	"cluster/internal/errs":   {inside: []string{"gate"}},
+	"cluster/internal/events": {inside: []string{"cluster/internal/notify", "fsm", "gate"}},
+	"cluster/internal/notify": {},
+	"cluster/internal/waits":  {inside: []string{"gate"}},
+
+	"cluster/internal/env":       {inside: []string{"cluster/internal/errs", waitgroup}, outside: []string{raft, hclog}},
 	"cluster/internal/diskwatch": {never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/internal/election":  {outside: []string{raft, hclog}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/internal/outcomes":  {inside: []string{"fsm", "gate"}, never: []string{"net", "os", "log", "log/slog"}},

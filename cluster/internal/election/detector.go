@@ -1,6 +1,7 @@
 package election
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -92,5 +93,17 @@ func (d *Detector) wake() {
 	select {
 	case d.lost <- struct{}{}:
 	default:
+	}
+}
+
+// WatchStops calls Lost for each id that stopped delivers, until ctx is done.
+func (d *Detector) WatchStops(ctx context.Context, stopped <-chan string) {
+	for {
+		select {
+		case id := <-stopped:
+			d.Lost(raft.ServerID(id))
+		case <-ctx.Done():
+			return
+		}
 	}
 }

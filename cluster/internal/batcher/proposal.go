@@ -1,0 +1,108 @@
+package batcher
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/outcomes"
+	"lockd/cluster/internal/waits"
+	"lockd/gate"
+)
+
+// A Proposal is one attempt to get a command into the log.
+type Proposal struct {
+	// Command is valid and does not change. Encoded is its form in the log.
+	Command *gate.Command
+	Encoded []byte
+	// Forwarded says that another node sent the command; it is not forwarded again.
+	Forwarded bool
+	// Tag identifies this attempt in the log, and Term is the only one in which it may be applied.
+	// They are zero below env.TagsLevel, and for a command of this node until it is sent.
+	Tag  outcomes.Tag
+	Term uint64
+	// Client names the user or address whose turn the command takes. It is empty if Forwarded is set.
+	Client string
+	// Done receives Nth and the result, once. It must not block. If the request is queued, Done must
+	// register with Result.Waits, or cancel the reservation there.
+	Done  func(nth int, a Result)
+	Nth   int
+	state atomic.Int32
+}
+
+// The states of a proposal. A caller that gives up knows that the command was not applied only while
+// the state is proposalQueued.
+const (
+	proposalQueued int32 = iota
+	proposalSent
+	proposalFinished
+	proposalAbandoned
+)
+
+// Result is what a proposal came to: the table's result, or an error that wraps ErrNotApplied,
+// ErrOutcomeUnknown, ErrOverloaded or ErrShuttingDown.
+type Result struct {
+	Result *gate.Result
+	Index  uint64
+	// Waits will get the final result if the request is queued.
+	Waits *waits.Registry
+	Err   error
+}
+
+// IsQueued reports whether the command's request waits in the lock table.
+func (a *Result) IsQueued() bool { return a.Err == nil && a.Result.Code == gate.Queued }
+
+// MarkSent reports whether the caller still wants the command to be sent.
+func (p *Proposal) MarkSent() bool { return p.state.CompareAndSwap(proposalQueued, proposalSent) }
+
+// Finish delivers the result, unless the caller has given up.
+func (p *Proposal) Finish(a Result) {
+	if p.state.CompareAndSwap(proposalSent, proposalFinished) ||
+		p.state.CompareAndSwap(proposalQueued, proposalFinished) {
+		p.Done(p.Nth, a)
+	} else if a.IsQueued() {
+		a.Waits.Cancel(a.Result.Request)
+	}
+}
+
+// Abandon gives up the proposal for the given reason and returns what is known about its command. It
+// returns false if Done is called instead.
+func (p *Proposal) Abandon(reason error) (a Result, abandoned bool) {
+	if p.state.CompareAndSwap(proposalQueued, proposalAbandoned) {
+		return Result{Err: fmt.Errorf("%w: %w", errs.ErrNotApplied, reason)}, true
+	}
+	if p.state.CompareAndSwap(proposalSent, proposalAbandoned) {
+		return Result{Err: fmt.Errorf("%w: %w", errs.ErrOutcomeUnknown, reason)}, true
+	}
+	return Result{}, false
+}
+
+// names counts the command's keys or references. Each costs the lock table as much as a small command.
+func (p *Proposal) names() int {
+	switch op := p.Command.Op.(type) {
+	case *gate.Acquire:
+		return len(op.Wants)
+	case *gate.Release:
+		return len(op.Gives)
+	}
+	return 0
+}
+
+// FailAll finishes all proposals with the same error.
+func FailAll(batch []*Proposal, err error) {
+	for _, p := range batch {
+		p.Finish(Result{Err: err})
+	}
+}
+
+// Refuse fails the proposals for which refusal returns an error, and returns the batch without them.
+func Refuse(batch []*Proposal, refusal func(*Proposal) error) []*Proposal {
+	return slices.DeleteFunc(batch, func(p *Proposal) bool {
+		err := refusal(p)
+		if err != nil {
+			p.Finish(Result{Err: err})
+		}
+		return err != nil
+	})
+}

@@ -1,0 +1,109 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"lockd/cluster/internal/diskwatch"
+	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/replica"
+	"lockd/cluster/internal/router"
+	"lockd/cluster/internal/rpc"
+	"lockd/internal/coalesce"
+	"lockd/internal/memberid"
+)
+
+const (
+	// interval is the time between two checks. A node that has failed silentAfterChecks in a row sends no
+	// heartbeats and responds to none, and after hungAfterChecks it needs a restart.
+	interval                           = time.Second
+	silentAfterChecks, hungAfterChecks = 2, 5
+	// slowSync and longRoundTrip are the figures from which the log names a disk or a link.
+	slowSync, longRoundTrip = 100 * time.Millisecond, 100 * time.Millisecond
+)
+
+// Monitor checks one node. Any goroutine may call its methods.
+type Monitor struct {
+	env     *env.Env
+	replica *replica.Replica
+	router  *router.Router
+	peers   *rpc.Client
+	// failed counts the checks of Alive that have failed in a row, and failure is the last error.
+	failed  atomic.Int32
+	failure atomic.Pointer[error]
+}
+
+// NewMonitor returns a Monitor, which checks nothing before Run.
+func NewMonitor(e *env.Env, r *replica.Replica, to *router.Router, peers *rpc.Client) *Monitor {
+	return &Monitor{env: e, replica: r, router: to, peers: peers}
+}
+
+// Run finds out whether this node hangs, and logs a slow disk or a long round trip, until the node stops.
+// It leaves it to the logger to merge repeated lines.
+func (m *Monitor) Run() {
+	log := m.env.Logger
+	for name := memberid.Display(string(m.env.ID)); m.env.Await(coalesce.Next(interval)); {
+		m.checkAlive()
+		if sync, stalled := m.replica.DiskTimes(); stalled > 0 {
+			log.Warn("the disk of "+name+" stands still: commands that need it wait",
+				"for", stalled.Round(time.Millisecond))
+		} else if sync >= slowSync {
+			log.Warn("the disk of "+name+" is slow", "fsync", sync.Round(time.Millisecond))
+		}
+		for _, server := range m.replica.Servers() {
+			if took := m.peers.RoundTrip(server.ID); took >= longRoundTrip {
+				log.Warn("the round trip to "+memberid.Display(string(server.ID))+" is long",
+					"round_trip", took.Round(time.Millisecond))
+			}
+		}
+	}
+}
+
+func (m *Monitor) checkAlive() {
+	ctx, cancel := context.WithTimeout(context.Background(), m.env.Timing.Heartbeat)
+	defer cancel()
+	err := m.Alive(ctx)
+	if err == nil {
+		m.failed.Store(0)
+		m.replica.Transport.SetSilent(false)
+		return
+	}
+	m.failure.Store(&err)
+	if m.failed.Add(1) == silentAfterChecks {
+		m.replica.Transport.SetSilent(true)
+		m.env.Logger.Error("this node hangs, and not because of its disk: restart it if that lasts", "error", err)
+	}
+}
+
+// Hung returns an error if the node has failed Alive for about ten seconds, so that only a restart can
+// mend it. It does not block.
+func (m *Monitor) Hung() error {
+	if m.failed.Load() < hungAfterChecks {
+		return nil
+	}
+	return *m.failure.Load()
+}
+
+// NotReady says why this node cannot acknowledge the next log entry. It returns "" if it can.
+func (m *Monitor) NotReady() string {
+	disk, overdue := m.replica.Disk.Figures(), m.env.Timing.Overdue()
+	leader, last := m.router.Leader(), m.replica.Transport.Following()
+	switch {
+	case disk.IsStalled(overdue):
+		return fmt.Sprintf("its disk has not finished a write for %v", disk.Waiting.Round(100*time.Millisecond))
+	case m.failed.Load() >= silentAfterChecks:
+		return (*m.failure.Load()).Error()
+	case leader.Self != nil:
+		return ""
+	case !leader.IsKnown():
+		return "it has no leader"
+	case last == nil || last.Term != leader.Term ||
+		time.Since(last.At) > overdue+max(disk.Waiting, diskwatch.MostSyncs*disk.Sync):
+		return "it does not get the leader's log yet"
+	case last.Lacks > 0:
+		return fmt.Sprintf("it lacks %d log entries", last.Lacks)
+	}
+	return ""
+}

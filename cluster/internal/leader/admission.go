@@ -1,0 +1,108 @@
+package leader
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"lockd/cluster/internal/batcher"
+	"lockd/cluster/internal/compare"
+	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/outcomes"
+	"lockd/cluster/internal/replica"
+	"lockd/gate"
+	"lockd/internal/memberid"
+)
+
+// Shortage reports that a member may soon run out of memory. All members have the same table, so the one
+// with the least memory sets the limit.
+type Shortage struct {
+	Member string
+	// IsFull refuses everything that would add to the table. Otherwise the leader refuses only clients
+	// that have a large share of it.
+	IsFull bool
+}
+
+// admission decides which commands a leader keeps out of the log.
+type admission struct {
+	env     *env.Env
+	replica *replica.Replica
+	tables  *compare.Checker
+	term    uint64
+	// fences contains, by origin, the last number of the commands that are refused from now on.
+	// Replica.LockLog guards it.
+	fences map[uint64]uint64
+	// shortUntil and fullUntil are until when a Shortage counts; nil if there never was one.
+	shortUntil, fullUntil atomic.Pointer[time.Time]
+}
+
+// admit returns the commands of the batch that may go into the log, and refuses the others. The caller
+// holds Replica.LockLog.
+func (a *admission) admit(batch []*batcher.Proposal) []*batcher.Proposal {
+	return batcher.Refuse(a.withinMemory(a.undisputed(batch)), a.checkFence)
+}
+
+// undisputed refuses acquires while it is unclear which table is wrong. An acquire that resumes a request
+// takes nothing. While requests wait, it refuses all commands: see compare.Checker.MayFreeLocks.
+func (a *admission) undisputed(batch []*batcher.Proposal) []*batcher.Proposal {
+	dispute := a.tables.Dispute()
+	if dispute == nil {
+		return batch
+	}
+	mayFree := a.tables.MayFreeLocks()
+	return batcher.Refuse(batch, func(p *batcher.Proposal) error {
+		if acquire, ok := p.Command.Op.(*gate.Acquire); !mayFree || ok && acquire.Resume == 0 {
+			return dispute
+		}
+		return nil
+	})
+}
+
+// withinMemory refuses the commands that the members have no memory for.
+func (a *admission) withinMemory(batch []*batcher.Proposal) []*batcher.Proposal {
+	now := a.env.Clock()
+	lasts := func(until *time.Time) bool { return until != nil && !now.After(*until) }
+	full := lasts(a.fullUntil.Load())
+	if !full && !lasts(a.shortUntil.Load()) {
+		return batch
+	}
+	view, _ := a.replica.FSM.View()
+	return batcher.Refuse(batch, func(p *batcher.Proposal) error {
+		if view.Grows(p.Command) && (full || view.HasLargeShare(p.Command)) {
+			return fmt.Errorf("%w: a member's memory is short", errs.ErrOverloaded)
+		}
+		return nil
+	})
+}
+
+// checkFence refuses a command that its node may have given up for lost.
+func (a *admission) checkFence(p *batcher.Proposal) error {
+	if p.Term == 0 || p.Term == a.term && p.Tag.Number > a.fences[p.Tag.Origin] {
+		return nil
+	}
+	return fmt.Errorf("%w: it comes too late", errs.ErrNotApplied)
+}
+
+// fence has checkFence refuse the commands up to last. The caller holds Replica.LockLog.
+func (a *admission) fence(last outcomes.Tag) error {
+	before, known := a.fences[last.Origin]
+	if !known && len(a.fences) >= maxFences {
+		return errs.ErrOverloaded
+	}
+	a.fences[last.Origin] = max(before, last.Number)
+	return nil
+}
+
+func (a *admission) report(s Shortage) {
+	now := a.env.Clock()
+	until := now.Add(ShortageLasts)
+	if s.IsFull {
+		a.fullUntil.Store(&until)
+	}
+	if last := a.shortUntil.Swap(&until); last == nil || now.After(*last) {
+		a.env.Logger.Warn("new holds, requests and sessions are refused, first to clients that have many: "+
+			"a member's memory is short; end some, or give that member more memory",
+			"member", memberid.Display(s.Member))
+	}
+}

@@ -1,0 +1,256 @@
+package leader
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"lockd/cluster/internal/batcher"
+	"lockd/cluster/internal/compare"
+	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/expiry"
+	"lockd/cluster/internal/members"
+	"lockd/cluster/internal/outcomes"
+	"lockd/cluster/internal/progress"
+	"lockd/cluster/internal/reads"
+	"lockd/cluster/internal/replica"
+	"lockd/cluster/internal/rpc"
+	"lockd/cluster/internal/transfer"
+	"lockd/cluster/internal/waits"
+	"lockd/cluster/readindex"
+	"lockd/fsm"
+	"lockd/fsm/access"
+	"lockd/gate"
+
+	"github.com/hashicorp/raft"
+)
+
+// Config names the parts of a node that a leader works with.
+type Config struct {
+	Env     *env.Env
+	Replica *replica.Replica
+	Peers   *rpc.Client
+	Tables  *compare.Checker
+	Reader  *reads.Reader
+	// ClientURL is where this node serves clients.
+	ClientURL string
+	// RequireTokens says that a cluster which this node founds requires authentication.
+	RequireTokens bool
+	// Committed is told how long a batch of commands took to be committed and applied.
+	Committed func(commands int, took time.Duration)
+}
+
+// Term is what this node keeps in memory while it leads. Any goroutine may call its methods.
+type Term struct {
+	Number   uint64
+	Progress *progress.Tracker
+	Timers   *expiry.Timers
+	Members  *members.Reconciler
+	Transfer *transfer.Transferer
+
+	config Config
+	// leading is done once resign was called.
+	leading context.Context
+	resign  context.CancelFunc
+	// ready is set once the table contains every entry of earlier terms.
+	ready atomic.Bool
+	// mayTransfer is closed once the timers have run for minTermTime from where the last leader's stopped.
+	mayTransfer chan struct{}
+	readIndex   *readindex.Confirmer
+	// waits gets the final results of the requests that are queued in this term.
+	waits      *waits.Registry
+	admission  admission
+	goroutines sync.WaitGroup
+}
+
+// IsReady reports whether the term serves requests. Until then, only its fields may be used.
+func (t *Term) IsReady() bool { return t.ready.Load() }
+
+// Tracked is told what became of the entry with a batch. See package outcomes.
+type Tracked interface {
+	// Fail finishes the proposals, whose entry has failed with err.
+	Fail(batch []*batcher.Proposal, err error)
+	// Forget is called when the entry was applied.
+	Forget()
+}
+
+// Append appends a batch to the log as one entry. It returns when raft has taken the entry, so that
+// entries keep their order; the results follow later. track may give tags to the commands that were
+// admitted. done is as in batcher.Route.
+func (t *Term) Append(batch []*batcher.Proposal, track func([]*batcher.Proposal) Tracked, done func()) {
+	log, clock := t.config.Replica, t.config.Env.Clock
+	log.LockLog()
+	defer log.UnlockLog()
+	if batch = t.admission.admit(batch); len(batch) == 0 {
+		done()
+		return
+	}
+	tracked := track(batch)
+	entry := fsm.Batch{Time: gate.Wall(clock().UnixMilli()), Commands: make([][]byte, len(batch))}
+	size := 2 * (binary.MaxVarintLen64 + 2)
+	// A follower may have applied the entry that raises the level a moment before this node.
+	isTagged := slices.ContainsFunc(batch, func(p *batcher.Proposal) bool { return p.Term != 0 })
+	for i, p := range batch {
+		entry.Commands[i] = p.Encoded
+		size += len(p.Encoded) + binary.MaxVarintLen32 + 1
+		if isTagged {
+			entry.Term, entry.Spans = t.Number, outcomes.AppendTag(entry.Spans, p.Tag)
+		}
+	}
+	began := clock()
+	future := log.Append(fsm.AppendBatch(make([]byte, 0, size+len(entry.Spans)*usualSpanBytes), &entry))
+	if !t.config.Env.Spawn(func() { t.awaitEntry(batch, tracked, future, began, done) }) {
+		done()
+		batcher.FailAll(batch, errs.ErrOutcomeUnknown)
+	}
+}
+
+// awaitEntry waits until the entry is applied and finishes its proposals. An entry that was applied in
+// another term fails: its queued requests are not in this term's registry.
+func (t *Term) awaitEntry(batch []*batcher.Proposal, tracked Tracked, future raft.ApplyFuture, began time.Time,
+	done func(),
+) {
+	applied, err := replica.Await(future)
+	if err == nil && applied.Term != t.Number {
+		err = fmt.Errorf("%w: applied in term %d, proposed in %d", errs.ErrOutcomeUnknown, applied.Term, t.Number)
+	}
+	done()
+	if err != nil {
+		tracked.Fail(batch, err)
+		return
+	}
+	tracked.Forget()
+	t.config.Committed(len(batch), t.config.Env.Clock().Sub(began))
+	if len(applied.Outcomes) != len(batch) {
+		panic(fmt.Sprintf("cluster: entry %d has %d outcomes of %d commands",
+			applied.Index, len(applied.Outcomes), len(batch)))
+	}
+	for i, p := range batch {
+		p.Finish(batcher.Result{Result: &applied.Outcomes[i].Result, Index: applied.Index, Waits: t.waits})
+	}
+}
+
+// applied is called with what an entry of this term did, on the goroutine that applies the log.
+func (t *Term) applied(a *fsm.Applied) {
+	timers := false
+	for i := range a.Outcomes {
+		outcome := &a.Outcomes[i]
+		timers = timers || len(outcome.Timers) > 0
+		if outcome.Result.Code == gate.Queued {
+			t.waits.Reserve(outcome.Result.Request)
+		}
+		for j := range outcome.EndedRequests {
+			result := outcome.EndedRequests[j].Result
+			t.waits.Trigger(outcome.EndedRequests[j].Request, waits.Late{Result: &result, Index: a.Index})
+		}
+	}
+	if timers {
+		t.Timers.Set(a)
+	}
+}
+
+// Waiting returns the number of queued requests whose final result the term will pass on.
+func (t *Term) Waiting() int { return t.waits.Len() }
+
+// Read runs a query linearizably.
+func (t *Term) Read(ctx context.Context, request reads.Request) (reads.Response, error) {
+	if err := t.confirm(ctx, env.Unreserved(MaxConfirmations)); err != nil {
+		return reads.Response{}, err
+	}
+	return t.config.Reader.Read(ctx, request, t.Timers.TTLLeft)
+}
+
+// Refusal returns the table's refusal of an acquire, which must be RefusableByRead. It changes nothing,
+// so it needs no log entry. If the command must go through the log, the error is ErrNotApplied.
+func (t *Term) Refusal(ctx context.Context, cmd *gate.Command) (batcher.Result, error) {
+	if t.confirm(ctx, env.Unreserved(MaxConfirmations)) == nil {
+		view, index := t.config.Replica.FSM.View()
+		if result, refused := view.Refusal(cmd); refused {
+			return batcher.Result{Result: &result, Index: index}, nil
+		}
+	}
+	return batcher.Result{}, errs.ErrNotApplied
+}
+
+// Keepalive renews sessions. The deadlines move at once, because the keepalive has arrived; the response
+// waits until leadership is confirmed. patience is as in expiry.Timers.Leases.
+func (t *Term) Keepalive(ctx context.Context, ids []expiry.Renewal, patience time.Duration) ([]expiry.Lease, error) {
+	if err := t.Timers.Renew(ids); err != nil {
+		return nil, err
+	}
+	if err := t.confirm(ctx, MaxConfirmations); err != nil {
+		return nil, err
+	}
+	return t.Timers.Leases(ctx, ids, patience)
+}
+
+// confirm returns nil once it is certain that this node led when confirm was called, and that the table
+// contains every entry that was committed then. It fails if mostWaiting calls wait for that already.
+func (t *Term) confirm(ctx context.Context, mostWaiting int) error {
+	// No node has applied an entry that this leader's disk lacks (package parallelwrite), so reads and
+	// keepalives need not wait for the disk.
+	r := t.config.Replica
+	committed := min(r.Raft.CommitIndex(), r.Log.Durable())
+	switch err := t.readIndex.Confirm(ctx, mostWaiting); {
+	case errors.Is(err, readindex.ErrLeadershipLost):
+		return fmt.Errorf("%w: %w", errs.ErrNotApplied, err)
+	case errors.Is(err, readindex.ErrOverloaded):
+		return fmt.Errorf("%w: %w", errs.ErrOverloaded, err)
+	case err != nil:
+		return err
+	}
+	select {
+	case <-r.FSM.WaitApplied(committed):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// ConfirmedUntil returns the latest time at which a quorum is known to have followed this node.
+func (t *Term) ConfirmedUntil() time.Time { return t.readIndex.ConfirmedUntil() }
+
+// TransferOnRequest transfers leadership because a client asked for it, maybe again and again. Each
+// leader first serves for a while, so that commands get through and timers expire.
+func (t *Term) TransferOnRequest(ctx context.Context, to raft.ServerID) error {
+	select {
+	case <-t.mayTransfer:
+		return t.Transfer.To(ctx, to)
+	case <-t.leading.Done():
+		return errs.ErrLeadershipLost
+	case <-ctx.Done():
+		return fmt.Errorf("%w: this leader has just begun: %w", errs.ErrTransferFailed, ctx.Err())
+	}
+}
+
+// Fence refuses the commands of another node up to the tag last from now on, and records that in the log.
+func (t *Term) Fence(term uint64, last outcomes.Tag) error {
+	r := t.config.Replica
+	if term != t.Number || r.Level() < env.TagsLevel {
+		return errs.ErrNotApplied
+	}
+	r.LockLog()
+	err := t.admission.fence(last)
+	r.UnlockLog()
+	if err == nil {
+		_, err = r.Commit(&fsm.Batch{Term: term, Spans: outcomes.Fence(last)})
+	}
+	return err
+}
+
+// ChangeUsers commits a command for the registry of users.
+func (t *Term) ChangeUsers(cmd *access.Command) (access.Result, error) {
+	return t.config.Replica.CommitAccess(cmd)
+}
+
+// ReportShortage has the leader refuse what would add to the table, for ShortageLasts.
+func (t *Term) ReportShortage(s Shortage) { t.admission.report(s) }
+
+// Go runs work on a goroutine for which the next term waits.
+func (t *Term) Go(work func()) { t.goroutines.Go(work) }

@@ -1,0 +1,9 @@
+// Package proposer gets commands into the log and brings their results back, across changes of leader.
+//
+// It repeats a command only if that is safe: if the command certainly was not applied, or if the table
+// recognises the repeat. For other commands it finds the result in this node's own log (tracked.go).
+//
+// Start reading at Propose in propose.go. A command goes through package batcher, and from there into the
+// log (leader.Term.Append) or to the leader (forward.go), which queues it like its own (serve.go). The
+// final result of a request that has to wait comes through waiter.go.
+package proposer

@@ -1,0 +1,236 @@
+package rafttransport
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/errs"
+
+	"github.com/hashicorp/raft"
+)
+
+// errBusy answers a message that this node cannot handle yet, usually because of its disk. The sender
+// repeats the message. Raft's transport carries only the text of an error.
+var errBusy = errors.New("busy: the message is not handled yet")
+
+func isBusy(err error) bool { return err != nil && err.Error() == errBusy.Error() }
+
+// position is an index in the log of the leader of term.
+type position struct{ term, index uint64 }
+
+func IsHeartbeat(r *raft.AppendEntriesRequest) bool {
+	return r.PrevLogEntry == 0 && r.LeaderCommitIndex == 0 && len(r.Entries) == 0
+}
+
+// AppendEntries implements raft.Transport. It returns once the follower has handled the entries,
+// however long its disk takes, or when the follower has failed and answers again.
+func (t *Transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse,
+) error {
+	t.config.Log.Lead(args.Term)
+	t.config.Pacer.Wait(id, args)
+	if IsHeartbeat(args) {
+		return t.send(id, args, resp)
+	}
+	end := position{args.Term, args.PrevLogEntry + uint64(len(args.Entries))}
+	if known, _ := t.ahead.Load(id); known != nil && len(args.Entries) > 0 {
+		if has := known.(position); has.term == end.term && has.index >= end.index {
+			*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: has.index, Success: true}
+			return nil
+		}
+	}
+	request, began := t.fill(args), time.Now()
+	err := t.send(id, request, resp)
+	for isBusy(err) && t.pauseWhileLeading(id, args.Term, 0) {
+		// The follower takes a message for proof that its table was current when the message arrived.
+		// Only a follower that has withinMatch answers errBusy.
+		if commit := t.raft.CommitIndex(); t.term() == args.Term {
+			request.LeaderCommitIndex = commit
+		}
+		err = t.send(id, request, resp)
+	}
+	t.config.Pacer.Done(id, args, err == nil && resp.Success)
+	if err == nil && len(args.Entries) > 0 {
+		t.took.Store(id, min(time.Since(began), t.env.Timing.Answer))
+	}
+	if err != nil {
+		t.awaitFollower(id, args.RPCHeader, args.Term)
+	} else if resp.Success && len(request.Entries) > len(args.Entries) {
+		t.ahead.Store(id, position{args.Term, args.PrevLogEntry + uint64(len(request.Entries))})
+	}
+	return err
+}
+
+// AppendTime returns how long a follower took for the last entries, Timing.Answer at most.
+func (t *Transport) AppendTime(id raft.ServerID) time.Duration {
+	stored, _ := t.took.Load(id)
+	took, _ := stored.(time.Duration)
+	return took
+}
+
+// send sends one AppendEntries. It takes the time before it sends. An answer counts only if this
+// node has not begun a later term meanwhile. Entries that are not on this node's disk are not
+// reported as committed.
+func (t *Transport) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if t.silent.Load() {
+		return errors.New("this node hangs")
+	}
+	// Shutdown waits for the entries in progress. If they cannot be committed, the lease must run out.
+	if t.env.Running.Err() != nil && len(args.Entries) == 0 {
+		return errs.ErrShuttingDown
+	}
+	request := *args
+	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.config.Log.Durable())
+	sent := t.env.Clock()
+	if err := t.Transport.AppendEntries(id, raft.ServerAddress(id), &request, resp); err != nil {
+		return err
+	}
+	if resp.Success && resp.Term == args.Term && t.term() == args.Term {
+		t.config.Accepted(args, id, sent)
+	}
+	return nil
+}
+
+// fill returns a copy of args, with further entries if raft has stopped at its limit. A follower writes
+// one message with one fsync, so a slow one could otherwise never keep up with a fast leader.
+func (t *Transport) fill(args *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	request := *args
+	if len(args.Entries) < MaxAppendEntries {
+		return &request
+	}
+	entries, size := slices.Clone(args.Entries), bytesOf(args.Entries)
+	for size < maxSentBytes && uint64(len(entries)) < t.MostEntries() {
+		next := new(raft.Log)
+		if t.config.Entries.GetLog(args.PrevLogEntry+uint64(len(entries))+1, next) != nil {
+			break
+		}
+		entries, size = append(entries, next), size+len(next.Data)
+	}
+	if t.term() == args.Term { // otherwise they may be entries of another leader
+		request.Entries = entries
+	}
+	return &request
+}
+
+// IsFull reports whether a message has as many entries as fit, so that more are probably waiting.
+func (t *Transport) IsFull(r *raft.AppendEntriesRequest) bool {
+	return uint64(len(r.Entries)) >= t.MostEntries() || bytesOf(r.Entries) >= maxSentBytes
+}
+
+func bytesOf(entries []*raft.Log) (size int) {
+	for _, entry := range entries {
+		size += len(entry.Data)
+	}
+	return size
+}
+
+// MostEntries returns how many entries one message may have.
+func (t *Transport) MostEntries() uint64 {
+	if t.config.Level() < env.TagsLevel {
+		return MaxAppendEntries
+	}
+	return maxSentEntries
+}
+
+// awaitFollower returns when a follower that has failed answers a heartbeat. Raft doubles its pause
+// with each failure, up to 10 s, and would sleep through the follower's return.
+func (t *Transport) awaitFollower(id raft.ServerID, header raft.RPCHeader, term uint64) {
+	heartbeat := &raft.AppendEntriesRequest{RPCHeader: header, Term: term}
+	for pause := time.Duration(0); t.pauseWhileLeading(id, term, pause); pause = t.env.Timing.Heartbeat / 10 {
+		if t.send(id, heartbeat, new(raft.AppendEntriesResponse)) == nil {
+			return
+		}
+	}
+}
+
+func (t *Transport) pause(long time.Duration) {
+	select {
+	case <-time.After(long):
+	case <-t.env.Running.Done():
+	}
+}
+
+// pauseWhileLeading waits, and then reports whether this node still leads in term and id is a member.
+func (t *Transport) pauseWhileLeading(id raft.ServerID, term uint64, pause time.Duration) bool {
+	<-t.ready
+	t.pause(pause)
+	isMember := slices.ContainsFunc(t.raft.GetConfiguration().Configuration().Servers,
+		func(s raft.Server) bool { return s.ID == id })
+	return isMember && t.env.Running.Err() == nil && t.term() == term && t.raft.State() == raft.Leader
+}
+
+// InstallSnapshot implements raft.Transport. After a failure it returns when the follower answers again.
+func (t *Transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
+	var response raft.InstallSnapshotResponse
+	sent := make(chan error, 1)
+	// A follower may take minutes, and raft's shutdown waits for this call. The goroutine ends with the inner
+	// transport.
+	go func() { sent <- t.Transport.InstallSnapshot(id, addr, args, &response, data) }()
+	select {
+	case err := <-sent:
+		if *resp = response; err != nil {
+			t.awaitFollower(id, args.RPCHeader, args.Term)
+		}
+		return err
+	case <-t.env.Running.Done():
+		return errs.ErrShuttingDown
+	}
+}
+
+// RequestVote implements raft.Transport. This node writes its own vote while the voter writes its.
+// Raft has counted the own vote already, so it gets no other before that is on disk.
+func (t *Transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, args *raft.RequestVoteRequest,
+	resp *raft.RequestVoteResponse,
+) error {
+	<-t.ready
+	answered := t.campaigner.Asking(args.Term)
+	// Raft asks some voters before it votes for itself. Its next turn comes after that.
+	if err := t.Ping(t.env.Running); err != nil {
+		answered(false)
+		return err
+	}
+	t.config.Votes.Saved()
+	for {
+		err := t.Transport.RequestVote(id, addr, args, resp)
+		if err == nil {
+			defer answered(!resp.Granted)
+			return t.config.Votes.Saved().Wait()
+		}
+		if !isBusy(err) { // the campaign does not wait for this voter, but may last for another one
+			answered(false)
+			t.pause(t.env.Timing.Heartbeat / 10)
+		}
+		if t.env.Running.Err() != nil || !t.campaigner.IsStanding(args.Term) {
+			answered(false)
+			return err
+		}
+	}
+}
+
+// RequestPreVote implements raft.WithPreVote. The campaigner asks the voters in raft's place.
+func (t *Transport) RequestPreVote(_ raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest,
+	resp *raft.RequestPreVoteResponse,
+) error {
+	<-t.ready
+	*resp = raft.RequestPreVoteResponse{Term: args.Term, Granted: t.campaigner.AwaitPoll(t.env.Running, args)}
+	return nil
+}
+
+// AppendEntriesPipeline returns an error, so that raft uses AppendEntries alone.
+func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return nil, raft.ErrPipelineReplicationNotSupported
+}
+
+// SetHeartbeatHandler does nothing. Raft's handler changes raft's state beside its main loop, which can
+// make logs diverge (hashicorp/raft#695).
+func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
+
+// Header returns the header of a message from this node.
+func (t *Transport) Header() raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.env.ID), Addr: []byte(t.env.ID)}
+}

@@ -1,0 +1,32 @@
+package reads
+
+import (
+	"testing"
+	"time"
+)
+
+func TestATableIsAsFreshAsTheLastAppliedCommitIndex(t *testing.T) {
+	at := func(s int) time.Time { return time.Unix(int64(s), 0) }
+	applied, term := uint64(0), uint64(3)
+	f := &Freshness{term: func() uint64 { return term }, applied: func() uint64 { return applied }}
+	check := func(what string, want time.Time) {
+		t.Helper()
+		if got := f.At(); !got.Equal(want) {
+			t.Errorf("%s: as of %v, want %v", what, got, want)
+		}
+	}
+	check("at the start", time.Time{})
+	f.Heard(3, 0, at(1))
+	check("a heartbeat says nothing", time.Time{})
+	f.Heard(2, 5, at(2))
+	check("a former leader says nothing", time.Time{})
+	f.Heard(3, 5, at(3))
+	f.Heard(3, 6, at(4))
+	check("not applied yet", time.Time{})
+	applied = 5
+	check("applied", at(3))
+	f.Heard(3, 5, at(5))
+	check("nothing new", at(5))
+	f.Confirmed(at(4))
+	check("never back", at(5))
+}

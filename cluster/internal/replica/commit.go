@@ -1,0 +1,85 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"lockd/cluster/internal/batcher"
+	"lockd/cluster/internal/errs"
+	"lockd/fsm"
+	"lockd/fsm/access"
+	"lockd/gate"
+
+	"github.com/hashicorp/raft"
+)
+
+// LockLog keeps other goroutines from appending entries until UnlockLog.
+func (r *Replica) LockLog() { r.logLock <- struct{}{} }
+
+// LockLogUntil is LockLog until ctx is done. If that happens before it has the lock, it returns the
+// context's error.
+func (r *Replica) LockLogUntil(ctx context.Context) error {
+	select {
+	case r.logLock <- struct{}{}:
+		context.AfterFunc(ctx, r.UnlockLog)
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// UnlockLog undoes LockLog.
+func (r *Replica) UnlockLog() { <-r.logLock }
+
+// Append hands an entry to raft. The caller holds LockLog.
+func (r *Replica) Append(entry []byte) raft.ApplyFuture {
+	return r.Raft.Apply(entry, r.env.Timing.LongestWait())
+}
+
+// Await waits until an entry is applied and returns what it did. The error wraps ErrNotApplied if the
+// entry certainly is not in the log and never will be, else ErrOutcomeUnknown.
+func Await(future raft.ApplyFuture) (*fsm.Applied, error) {
+	if err := future.Error(); err != nil {
+		return nil, classify(err)
+	}
+	if err, failed := future.Response().(error); failed {
+		return nil, classify(err)
+	}
+	return future.Response().(*fsm.Applied), nil
+}
+
+func classify(err error) error {
+	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipTransferInProgress) ||
+		errors.Is(err, raft.ErrEnqueueTimeout) {
+		return fmt.Errorf("%w: %w", errs.ErrNotApplied, err)
+	}
+	return fmt.Errorf("%w: %w", errs.ErrOutcomeUnknown, err)
+}
+
+// Commit appends an entry of the leader's own and waits until it is applied.
+func (r *Replica) Commit(entry *fsm.Batch) (*fsm.Applied, error) {
+	entry.Time = gate.Wall(r.env.Clock().UnixMilli())
+	r.LockLog()
+	future := r.Append(fsm.AppendBatch(nil, entry))
+	r.UnlockLog()
+	return Await(future)
+}
+
+// CommitCommand is Commit for one command to the lock table.
+func (r *Replica) CommitCommand(cmd *gate.Command) (*fsm.Applied, error) {
+	return r.Commit(&fsm.Batch{Commands: [][]byte{fsm.AppendCommand(nil, cmd)}})
+}
+
+// CommitAccess is Commit for one command to the registry of users.
+func (r *Replica) CommitAccess(cmd *access.Command) (access.Result, error) {
+	encoded := fsm.AppendAccessCommand(nil, cmd)
+	if len(encoded) > batcher.MaxBytes || cmd.Caller.Validate() != nil {
+		return access.Result{}, fmt.Errorf("%w: it is too long, or its caller is malformed", errs.ErrInvalid)
+	}
+	applied, err := r.Commit(&fsm.Batch{Access: encoded})
+	if err != nil {
+		return access.Result{}, err
+	}
+	return *applied.Access, nil
+}

@@ -1,0 +1,62 @@
+package replica
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/errs"
+	"lockd/fsm"
+	"lockd/gate"
+)
+
+// levelKey is the key in the stable store of the highest level that this node has applied. Without
+// it, an older build would start and fail only when it came to that entry.
+const levelKey = "level"
+
+// Level returns the level that the log has reached, as far as this node has applied it (rule 18).
+func (r *Replica) Level() uint32 { return r.level.Load() }
+
+// SetLevel changes the level that this node acts on. It stores nothing.
+func (r *Replica) SetLevel(level uint32) { r.level.Store(level) }
+
+func (r *Replica) loadLevel() error {
+	level, _ := r.Stores.Stable.GetUint64([]byte(levelKey)) // level 1 is not stored
+	r.SetLevel(max(1, uint32(level)))
+	if err := fsm.CheckLevel(r.Level()); err != nil {
+		return fmt.Errorf("%w; install the version that the others run, and do not empty the data directory", err)
+	}
+	return nil
+}
+
+// noteLevel is called on the goroutine that applies the log.
+func (r *Replica) noteLevel(level uint32) {
+	if level > r.Level() {
+		r.SetLevel(level)
+		r.pacer.SetInterval(r.idleInterval())
+		// Reads and keepalives wait for this goroutine, so it must not wait for the disk. A failed write
+		// is fatal.
+		store := func() { _ = r.Stores.Stable.SetUint64([]byte(levelKey), uint64(r.Level())) }
+		if !r.env.Spawn(store) {
+			store()
+		}
+		r.env.Logger.Info("the log has reached a new level", "level", level)
+	}
+}
+
+// Validate returns an error that wraps ErrInvalid unless a command may go into the log.
+func (r *Replica) Validate(cmd *gate.Command) error {
+	if cmd.Level() > r.Level() {
+		return fmt.Errorf("%w: it needs level %d, and the cluster is at level %d; "+
+			"upgrade all nodes, then run `lockctl upgrade finish`", errs.ErrInvalid, cmd.Level(), r.Level())
+	}
+	return cmd.Validate()
+}
+
+// idleInterval returns the time between two messages of an idle leader.
+func (r *Replica) idleInterval() time.Duration {
+	if r.Level() < env.TagsLevel {
+		return r.env.Timing.Lease / 10
+	}
+	return r.env.Timing.Lease / 5
+}

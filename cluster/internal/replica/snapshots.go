@@ -1,0 +1,121 @@
+package replica
+
+import (
+	"errors"
+	"io"
+	"math/rand/v2"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"lockd/cluster/internal/rafttransport"
+	"lockd/fsm"
+
+	"github.com/hashicorp/raft"
+)
+
+// snapshotTriggers is what the applied entries contribute to the decision to take a snapshot.
+type snapshotTriggers struct {
+	// bytes is the size of the entries applied since the last snapshot.
+	bytes atomic.Uint64
+	// usersIndex is the last entry that has changed the users.
+	usersIndex atomic.Uint64
+}
+
+// takeSnapshots takes a snapshot whenever Config.SnapshotEntries or Config.SnapshotBytes
+// have been applied since the last one, and once in SnapshotAge if there is anything new:
+// after a busy day the disk would otherwise stay as full as it was. Raft's own rule would
+// take the same snapshot again and again on a node that was sent one and no entry after
+// it: its log is empty, and raft subtracts the snapshot's index from that of the log's end
+// without a sign.
+//
+// It also replaces a snapshot that was deleted.
+func (r *Replica) takeSnapshots() {
+	taken := r.env.Clock()
+	for {
+		// The members have the same log, and should not all write at the same time.
+		pause := r.env.Timing.SnapshotCheck
+		if !r.env.Await(time.After(pause + rand.N(pause))) {
+			return
+		}
+		last, err := strconv.ParseUint(r.Raft.Stats()["last_snapshot_index"], 10, 64)
+		applied, now := r.FSM.Applied(), r.env.Clock()
+		due := applied >= last+r.config.SnapshotEntries || r.snapshots.bytes.Load() >= r.config.SnapshotBytes ||
+			applied > last && now.Sub(taken) >= SnapshotAge || r.hasLostSnapshot(last) ||
+			// A node that starts without a quorum knows only the users of its snapshot.
+			r.snapshots.usersIndex.Load() > last
+		if err == nil && due {
+			if err = r.takeSnapshot(); err == nil {
+				taken = now
+			}
+		}
+		if err != nil {
+			r.env.Logger.Warn("snapshot not taken", "error", err)
+		}
+	}
+}
+
+func (r *Replica) takeSnapshot() error {
+	trailing := r.trailingLogs()
+	if err := r.Reload(func(c *raft.ReloadableConfig) { c.TrailingLogs = trailing }); err != nil {
+		return err
+	}
+	// Entries that are applied while the snapshot is written count for the next one.
+	size := r.snapshots.bytes.Swap(0)
+	if err := r.Raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		r.snapshots.bytes.Add(size)
+		return err
+	}
+	return nil
+}
+
+// trailingLogs returns how many entries the next snapshot leaves in the log: those that
+// Config.TrailingLogs allows, if they have at most Config.SnapshotBytes. Raft does not
+// look at their size.
+func (r *Replica) trailingLogs() uint64 {
+	most := max(r.config.TrailingLogs, MinTrailingLogs)
+	last, size := r.Raft.LastIndex(), uint64(0)
+	var entry raft.Log
+	for kept := uint64(0); kept < min(most, last); kept++ {
+		if r.Log.GetLog(last-kept, &entry) != nil { // the log begins after it
+			break
+		}
+		if size += uint64(len(entry.Data)); size > r.config.SnapshotBytes {
+			return min(most, max(kept, rafttransport.MaxAppendEntries+1)) // see raftConfig
+		}
+	}
+	return most
+}
+
+// lockTable is raft's state machine.
+type lockTable struct {
+	*fsm.FSM
+	replica *Replica
+}
+
+// Restore implements raft.FSM. Raft has already stored a snapshot of the leader's when it is
+// restored. If this node cannot read it, it must go, before a few like it displace those that
+// the node needs at its next start.
+func (t *lockTable) Restore(from io.ReadCloser) error {
+	err := t.FSM.Restore(from)
+	sent := t.replica.Transport.Installing.Load()
+	if err == nil || sent == nil || t.replica.Stores.Discard == nil {
+		return err
+	}
+	snapshots, listing := t.replica.Stores.Snapshots.List()
+	for _, s := range snapshots { // the newest first
+		if s.Index == sent.LastLogIndex && s.Term == sent.LastLogTerm {
+			return errors.Join(err, t.replica.Stores.Discard(s.ID))
+		}
+	}
+	return errors.Join(err, listing)
+}
+
+// hasLostSnapshot reports whether the snapshot at index was deleted. The node could not start without it.
+func (r *Replica) hasLostSnapshot(index uint64) bool {
+	if index == 0 {
+		return false
+	}
+	newestFirst, err := r.Stores.Snapshots.List()
+	return err == nil && (len(newestFirst) == 0 || newestFirst[0].Index < index)
+}

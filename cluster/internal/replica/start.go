@@ -1,0 +1,183 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"lockd/cluster/internal/election"
+	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/rafttransport"
+	"lockd/cluster/internal/votestore"
+	"lockd/cluster/parallelwrite"
+	"lockd/cluster/quiesce"
+	"lockd/cluster/raftstore"
+	"lockd/fsm"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+)
+
+// Config configures a Replica. Its functions must not block.
+type Config struct {
+	// Storage says where the stores are. Start sets its WriteTimeout, Logger, Watch and OnFatal.
+	Storage raftstore.Config
+	// Network carries raft's messages. It must implement raft.WithPreVote.
+	Network raft.Transport
+	// These are as in cluster.Config.
+	SnapshotEntries, SnapshotBytes, TrailingLogs uint64
+	// Logger is the parent of the loggers of raft and the FSM.
+	Logger hclog.Logger
+
+	// Opened may refuse to start on the stores that were opened.
+	Opened func(raft.StableStore) error
+	// Applied is told what each entry did, in order. replayed says that the entry was in the log when
+	// the node started.
+	Applied func(entry *fsm.Applied, replayed bool)
+	// Restored is told when a snapshot has replaced the table. term is the latest one in it.
+	Restored func(index, term uint64)
+	// Accepted and Heard are as in rafttransport.Config.
+	Accepted func(request *raft.AppendEntriesRequest, member raft.ServerID, sent time.Time)
+	Heard    func(term, commit uint64, now time.Time)
+}
+
+// New returns a Replica that has not started. The other parts of a node can be built on it.
+func New(e *env.Env) *Replica {
+	r := &Replica{env: e, logLock: make(chan struct{}, 1)}
+	r.Detector = election.NewDetector(e.Timing.Heartbeat, r.LeaderChanged.Notify)
+	return r
+}
+
+// Start opens the stores and starts raft. It returns while the table still catches up.
+func (r *Replica) Start(config Config) error {
+	r.config = config
+	r.FSM = fsm.New(fsm.Config{Logger: config.Logger.Named("fsm"), OnApply: r.applied, OnRestore: r.restored})
+	storage, failed := config.Storage, make(chan error, 1)
+	storage.WriteTimeout, storage.Logger, storage.Watch = r.env.Timing.StuckWrite, r.env.Logger, r.Disk.Watch
+	storage.OnFatal = func(err error) {
+		failed <- err
+		r.env.Fatal(err)
+	}
+	var err error
+	if r.Stores, err = raftstore.Open(storage); err != nil {
+		return err
+	}
+	if err := r.startRaft(failed); err != nil {
+		// After a failed write another one may hang, and Close with it.
+		if r.Stores.Close != nil && !errors.Is(err, raftstore.ErrWriteFailed) {
+			err = errors.Join(err, r.Stores.Close())
+		}
+		return err
+	}
+	r.env.Loop(r.takeSnapshots)
+	r.env.Loop(r.Transport.Campaign)
+	return nil
+}
+
+// startRaft starts raft and begins to pass it the messages of the other nodes. It stores the term
+// first, so that a node whose disk takes no writes does not start. failed says that a write hangs.
+func (r *Replica) startRaft(failed <-chan error) (err error) {
+	if err := cmp.Or(r.config.Opened(r.Stores.Stable), r.loadLevel()); err != nil {
+		return err
+	}
+	if r.Log, err = parallelwrite.New(r.Stores.Log); err != nil {
+		return fmt.Errorf("read the log: %w", err)
+	}
+	if r.replayed, err = r.Log.LastIndex(); err != nil {
+		return fmt.Errorf("read the log: %w", err)
+	}
+	cached, err := raft.NewLogCache(logCacheEntries, r.Log)
+	if err != nil {
+		return fmt.Errorf("log cache: %w", err)
+	}
+	if r.Votes, err = votestore.New(r.Stores.Stable, r.saveVote); err != nil {
+		return fmt.Errorf("read the vote: %w", err)
+	}
+	select {
+	case <-r.Votes.Saved().Done():
+		err = r.Votes.Saved().Wait()
+	case err = <-failed:
+	}
+	if err != nil {
+		return fmt.Errorf("start raft: %w", err)
+	}
+	r.pacer = quiesce.New(r.idleInterval())
+	r.Transport = rafttransport.New(r.env, rafttransport.Config{
+		Network: r.config.Network, Log: r.Log, Entries: cached, Votes: r.Votes, Pacer: r.pacer,
+		Detector: r.Detector, Disk: &r.Disk, Level: r.Level, Applied: r.FSM.Applied, CheckSpace: r.checkSpace,
+		Accepted: r.config.Accepted, Heard: r.config.Heard,
+	})
+	r.Raft, err = raft.NewRaft(r.raftConfig(), r.Log.FSM(&lockTable{r.FSM, r}), r.Votes.Log(r.pacer.Log(cached)),
+		r.Votes, r.Votes.Snapshots(r.Stores.Snapshots), r.Transport)
+	if err != nil {
+		return fmt.Errorf("start raft: %w", err)
+	}
+	// The transport changes only timeouts, and keeps them valid.
+	r.Transport.Open(r.Raft, func(change func(*raft.ReloadableConfig)) { _ = r.Reload(change) })
+	return nil
+}
+
+func (r *Replica) saveVote(v raftstore.Vote) error {
+	if err := r.Log.BeginTerm(v.Term); err != nil {
+		return err
+	}
+	return raftstore.SaveVote(r.Stores.Stable, v)
+}
+
+// Stop stops raft and closes the stores. All work in progress must be over, because raft forgets some
+// futures when it stops.
+func (r *Replica) Stop(ctx context.Context) error {
+	stopped := make(chan error, 1)
+	future := r.Raft.Shutdown()
+	go func() {
+		err := future.Error()
+		// A write that failed was reported as fatal already.
+		_, _ = r.Log.Flush(), r.Votes.Saved().Wait()
+		stopped <- err
+	}()
+	select {
+	case err := <-stopped:
+		if err != nil {
+			return err
+		}
+	case <-ctx.Done():
+		return fmt.Errorf("shutdown: raft: %w", ctx.Err())
+	}
+	r.Transport.Stop()
+	if r.Stores.Close != nil {
+		if err := r.Stores.Close(); err != nil {
+			return fmt.Errorf("close the stores: %w", err)
+		}
+	}
+	return nil
+}
+
+// raftConfig returns raft's configuration.
+func (r *Replica) raftConfig() *raft.Config {
+	conf := raft.DefaultConfig()
+	conf.LocalID = r.env.ID
+	conf.HeartbeatTimeout = r.env.Timing.Heartbeat
+	conf.ElectionTimeout = r.env.Timing.Election
+	conf.LeaderLeaseTimeout = r.env.Timing.Lease
+	conf.CommitTimeout = r.env.Timing.Commit
+	// A follower whose responses are lost gets the same entries again and again, and cuts
+	// its log meanwhile. It must keep the entry before them. Otherwise the leader would
+	// send it a snapshot older than its own.
+	conf.TrailingLogs = max(r.config.TrailingLogs, MinTrailingLogs)
+	conf.MaxAppendEntries = int(min(rafttransport.MaxAppendEntries, conf.TrailingLogs-1))
+	// With a buffered channel, an entry could be appended after Apply's timeout.
+	conf.BatchApplyCh = false
+	// Only Stop stops raft, after all work in progress is over.
+	conf.ShutdownOnRemove = false
+	// Without pre-vote, a member that comes back from a partition would depose a
+	// healthy leader.
+	conf.PreVoteDisabled = false
+	// Raft would otherwise report each metric of a peer under two names.
+	conf.NoLegacyTelemetry = true
+	// takeSnapshots decides instead, because raft does not count bytes.
+	conf.SnapshotInterval = rareSnapshots
+	conf.Logger = r.config.Logger.Named("raft")
+	return conf
+}

@@ -1,0 +1,7 @@
+// Package router gets a request to the leader, whichever node that is, and repeats it while there is hope
+// for one.
+//
+// Each kind of request is an Op in ops.go. Op.Ask calls the leader's method directly if this node leads,
+// and otherwise sends the request to the leader, which calls the same method. Only commands for the lock
+// table take another way, because they go in batches (package proposer). Start reading at Op.Ask.
+package router

@@ -1,0 +1,166 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/replica"
+	"lockd/cluster/internal/rpc"
+	"lockd/cluster/raftstore"
+	"lockd/internal/coalesce"
+	"lockd/internal/memberid"
+
+	"github.com/hashicorp/raft"
+)
+
+// Each command waits for the leader's disk, but only for the faster half of the others. So a leader
+// whose disk is slow or hangs hands over, if a majority without it has disks that are much faster.
+//
+// It asks them for a fresh write first. What they have acknowledged is no proof: a storage array may
+// stand still for one machine a moment before the others. A leader that stepped down then would have
+// no successor, and no keepalive would be answered until the stall is over.
+
+// probeKey is the key in the stable store that a member writes to measure its disk.
+const probeKey = "disk probe"
+
+const (
+	// A leader hands over when its disk has been slow for handOverAfter, if the disks of a majority
+	// without it are handOverFactor times as fast.
+	handOverAfter  = 1500 * time.Millisecond
+	handOverFactor = 3
+)
+
+// probeDisk asks a member whether an fsync takes less than some time. If not, the error is ErrOverloaded.
+var probeDisk = rpc.Method[time.Duration, rpc.None]{
+	Kind: rpc.KindDiskProbe,
+	Request: rpc.Codec[time.Duration]{
+		Append: func(b []byte, limit time.Duration) []byte { return rpc.AppendNumbers(b, uint64(limit)) },
+		Decode: func(d *rpc.Decoder) time.Duration { return time.Duration(d.Number()) },
+	},
+	Response: rpc.NoContent,
+}
+
+// ServeProbes has server respond to leaders that ask about this node's disk. It does not add to the work
+// of a disk that is known to be too slow.
+func ServeProbes(server *rpc.Server, e *env.Env, r *replica.Replica) {
+	probeDisk.Handle(server, func(_ context.Context, limit time.Duration) (rpc.None, error) {
+		if disk := r.Disk.Figures(); max(disk.Sync, disk.Waiting) > limit {
+			return rpc.None{}, errs.ErrOverloaded
+		}
+		began := time.Now()
+		_ = r.Stores.Stable.Set([]byte(probeKey), nil) // a failed write is fatal
+		if time.Since(began) > min(raftstore.VoteSyncs*limit, e.Timing.Answer) {
+			return rpc.None{}, errs.ErrOverloaded
+		}
+		return rpc.None{}, nil
+	})
+}
+
+// WatchDisk hands over when that helps, until term is over.
+func (t *Transferer) WatchDisk(term uint64, peers *rpc.Client) {
+	for {
+		select {
+		case <-coalesce.Next(t.env.Timing.Lease / 5):
+		case <-t.leading.Done():
+			return
+		}
+		own := t.slowSync()
+		if own == 0 || t.replica.Detector.State().Term > term {
+			continue
+		}
+		if to := t.fasterVoter(peers, own/handOverFactor); to != "" && t.slowSync() > 0 {
+			t.handOver(term, to)
+		}
+	}
+}
+
+// slowSync returns the time of an fsync if the disk has been slow for handOverAfter, else zero.
+func (t *Transferer) slowSync() time.Duration {
+	disk := t.replica.Disk.Figures()
+	if disk.SlowFor < handOverAfter {
+		return 0
+	}
+	// On a node that is short of processors, a goroutine that comes back from a fast disk waits as long
+	// as one that yields.
+	own, began := max(disk.Sync, disk.Waiting/5), time.Now()
+	for range 5 {
+		runtime.Gosched()
+	}
+	if time.Since(began) > own {
+		return 0
+	}
+	return own
+}
+
+// fasterVoter returns the first voter to complete an fsync within limit, if enough of them do so to
+// commit without this node. Otherwise it returns "".
+func (t *Transferer) fasterVoter(peers *rpc.Client, limit time.Duration) raft.ServerID {
+	voters := t.replica.Voters()
+	ctx, cancel := context.WithTimeout(t.env.Running, t.env.Timing.Answer)
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer cancel()
+	others := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool { return id == t.env.ID })
+	answers := make(chan raft.ServerID, len(others))
+	for _, id := range others {
+		asking.Go(func() {
+			if !t.isFaster(ctx, peers, id, limit) {
+				id = ""
+			}
+			answers <- id
+		})
+	}
+	var faster []raft.ServerID
+	for range others {
+		select {
+		case id := <-answers:
+			if id != "" {
+				faster = append(faster, id)
+			}
+		case <-t.leading.Done():
+			return ""
+		}
+		if 2*len(faster) > len(voters) {
+			return faster[0]
+		}
+	}
+	return ""
+}
+
+func (t *Transferer) isFaster(ctx context.Context, peers *rpc.Client, id raft.ServerID, limit time.Duration) bool {
+	if !t.progress.Follows(id) {
+		return false
+	}
+	_, err := probeDisk.Call(ctx, peers, id, limit)
+	if errors.Is(err, rpc.ErrUnsupported) {
+		// A build of level 1 cannot tell. It exits if its disk hangs, so it is better than a disk that does.
+		_, stalled := t.replica.DiskTimes()
+		return stalled > 0
+	}
+	return err == nil
+}
+
+func (t *Transferer) handOver(term uint64, to raft.ServerID) {
+	disk := t.replica.Disk.Figures()
+	t.env.Logger.Warn("this node's disk is slow and the others' are not: handing over leadership",
+		"fsync", disk.Sync.Round(time.Millisecond), "waiting", disk.Waiting.Round(time.Millisecond),
+		"to", memberid.Display(string(to)))
+	ctx, cancel := context.WithTimeout(t.env.Running, t.env.Timing.Stall)
+	defer cancel()
+	var err error
+	if t.replica.Transport.Ping(ctx) != nil {
+		// Raft's main loop itself waits for the disk, so the log does not grow.
+		err = t.resignTo(t.env.Running, to)
+	} else {
+		err = t.To(t.env.Running, to)
+	}
+	if err != nil && t.replica.Detector.State().Term == term {
+		t.env.Logger.Warn("leadership not transferred", "error", err)
+	}
+}
