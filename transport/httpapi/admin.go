@@ -13,12 +13,8 @@ import (
 	"lockd/gate"
 	"lockd/internal/backup"
 	"lockd/internal/memberid"
+	"lockd/transport/httpapi/internal/problem"
 )
-
-func frozen() *api.Problem {
-	return api.NewProblem(api.CodeFrozen, "the cluster was restored, and neither grants locks nor renews sessions yet; "+
-		"an admin runs `lockctl thaw`, and grants begin when the longest TTL is over")
-}
 
 func (x *exchange) done(format string, args ...any) {
 	x.send(response{status: http.StatusOK, body: api.Done{Detail: fmt.Sprintf(format, args...)}})
@@ -68,7 +64,7 @@ func (s *Server) administer(x *exchange, r *request, op gate.Op) *gate.Result {
 	case err != nil:
 		x.refuse(nodeProblem(err, cmd))
 	case reply.Result.Code != gate.Done:
-		x.refuse(forbidden(x.who.User, access.Admin, gate.Name{}))
+		x.refuse(problem.Forbidden(x.who.User, access.Admin, gate.Name{}))
 	default:
 		_ = s.node.CatchUp(x.r.Context()) // so that the next status here shows the change; it is made anyway
 		return reply.Result
@@ -89,7 +85,7 @@ func (s *Server) thaw(x *exchange, r *request) {
 	if result == nil {
 		return
 	}
-	s.config.Logger.Info("thawed", "by", userName(x.who.User), "sessions", result.Count, "wait", result.Wait)
+	s.config.Logger.Info("thawed", "by", problem.UserName(x.who.User), "sessions", result.Count, "wait", result.Wait)
 	if result.Wait > 0 {
 		x.done("the sessions from before have ended; grants begin within %v, the longest TTL", result.Wait)
 	} else {

@@ -11,6 +11,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/usertoken"
+	"lockd/transport/httpapi/internal/problem"
 )
 
 // right is what a route needs of its caller (rule 16). This node finds out who the caller is. For
@@ -68,7 +69,7 @@ func (x *exchange) admit(need right) *api.Problem {
 		return notLocal(x.s.config.Socket)
 	case need == admin && x.who.User != access.Root:
 		// An admin who was removed a moment ago must not act through a node that is behind.
-		return cmp.Or(x.catchUp(), checkRule(x.s.node.Users(), x.who.Caller, access.Admin, gate.Name{}))
+		return cmp.Or(x.catchUp(), problem.CheckRule(x.s.node.Users(), x.who.Caller, access.Admin, gate.Name{}))
 	}
 	return nil
 }
@@ -88,7 +89,7 @@ func (x *exchange) authenticate(need right) *api.Problem {
 		case isOpen:
 			return nil
 		case token == "":
-			return unauthenticated(gate.Nobody)
+			return problem.Unauthenticated(gate.Nobody)
 		}
 	}
 	return x.identify(token)
@@ -103,7 +104,7 @@ func (x *exchange) identify(token string) *api.Problem {
 	return x.check(func(users *access.Registry) *api.Problem {
 		caller, found := users.ByToken(hash)
 		if !found {
-			return unknownToken()
+			return problem.UnknownToken()
 		}
 		x.who.User, x.who.Serial = caller.User, caller.Serial
 		return nil
@@ -170,54 +171,6 @@ func (s *Server) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (st
 	}
 }
 
-// checkCaller returns the problem of a caller whose token has ended.
-func checkCaller(users *access.Registry, caller gate.Caller) *api.Problem {
-	if users.Accepts(caller) {
-		return nil
-	}
-	return unauthenticated(caller.User)
-}
-
-// checkRule also returns the problem of a caller who has no rule for verb on name.
-func checkRule(users *access.Registry, caller gate.Caller, verb access.Verb, name gate.Name) *api.Problem {
-	if p := checkCaller(users, caller); p != nil || users.May(caller.User, verb, name) {
-		return p
-	}
-	return forbidden(caller.User, verb, name)
-}
-
-func userName(user gate.User) string { return cmp.Or(user.Name(), api.UserNobody) }
-
-func unauthenticated(user gate.User) *api.Problem {
-	if user != gate.Nobody {
-		return unknownToken()
-	}
-	return api.NewProblem(api.CodeUnauthenticated, "this request needs a token; send it as `Authorization: Bearer TOKEN`, or give lockctl and the SDK "+
-		"a credentials file in LOCKD_CREDENTIALS. Root on a node makes one with `lockctl user add`")
-}
-
-func unknownToken() *api.Problem {
-	return api.NewProblem(api.CodeUnauthenticated, "the token was replaced, its user was removed, or it is another cluster's; "+
-		"an admin makes a new one with `lockctl user rotate` or `lockctl user add`")
-}
-
-func forbiddenTo(user gate.User, detail string) *api.Problem {
-	p := api.NewProblem(api.CodeForbidden, detail)
-	p.User = userName(user)
-	return p
-}
-
-// forbidden names the rule that is missing. The zero name stands for all names.
-func forbidden(user gate.User, verb access.Verb, name gate.Name) *api.Problem {
-	rule := access.Rule{Verb: verb, Name: name, Prefix: name == gate.Name{}}
-	return forbiddenTo(user, fmt.Sprintf(
-		"the user %s has no rule that allows %q; an admin changes the rules with `lockctl user set %[1]s`", userName(user), rule))
-}
-
-func foreignSession(user gate.User) *api.Problem {
-	return forbiddenTo(user, "the session belongs to another user; use the token of that user, or open a session of your own")
-}
-
 func notLocal(socket string) *api.Problem {
 	return api.NewProblem(api.CodeForbidden, "this works only through the Unix socket of a node; on the node's machine, as root or the user of lockd, "+
 		"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
@@ -228,14 +181,14 @@ func forbiddenCommand(op *operation, r *gate.Result) *api.Problem {
 	user := op.command.Caller.User
 	switch {
 	case len(r.Missing) > 0 && op.need == mayBreak:
-		return forbidden(user, access.Break, r.Missing[0])
+		return problem.Forbidden(user, access.Break, r.Missing[0])
 	case len(r.Missing) > 0:
-		return forbidden(user, access.Lock, r.Missing[0])
+		return problem.Forbidden(user, access.Lock, r.Missing[0])
 	case !r.Session.IsZero():
-		return foreignSession(user)
+		return problem.ForeignSession(user)
 	case r.Withdrawn:
-		return forbiddenTo(user, "the request has left the queue, because the token that it was sent with has ended; acquire again with a new seq")
+		return problem.ForbiddenTo(user, "the request has left the queue, because the token that it was sent with has ended; acquire again with a new seq")
 	}
-	return forbiddenTo(user, fmt.Sprintf(
-		"the user %s may lock nothing, and so may open no session; an admin changes the rules with `lockctl user set %[1]s`", userName(user)))
+	return problem.ForbiddenTo(user, fmt.Sprintf(
+		"the user %s may lock nothing, and so may open no session; an admin changes the rules with `lockctl user set %[1]s`", problem.UserName(user)))
 }

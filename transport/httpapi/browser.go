@@ -13,6 +13,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/usertoken"
+	"lockd/transport/httpapi/internal/problem"
 	"lockd/web"
 )
 
@@ -74,7 +75,7 @@ func (s *Server) login(x *exchange, r *request) {
 		return
 	}
 	x.setCookie(token)
-	x.done("signed in as %s", userName(x.who.User))
+	x.done("signed in as %s", problem.UserName(x.who.User))
 }
 
 func (s *Server) logout(x *exchange, _ *request) {
@@ -85,7 +86,7 @@ func (s *Server) logout(x *exchange, _ *request) {
 // serveLoginLink answers with a link to this very node, because no other knows the code.
 func (s *Server) serveLoginLink(x *exchange, r *request) {
 	if r.readOptional(new(struct{})); x.who.User == access.Root {
-		r.refuse(forbiddenTo(x.who.User, "root has no token, and the web page needs one; add a user, for example with "+
+		r.refuse(problem.ForbiddenTo(x.who.User, "root has no token, and the web page needs one; add a user, for example with "+
 			"`lockctl user add ann --allow 'read *' --file ann.lockd`, and run `lockctl ui --credentials ann.lockd`"))
 	}
 	if r.problem != nil {

@@ -11,12 +11,9 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/internal/memberid"
+	"lockd/transport/httpapi/internal/problem"
+	"lockd/transport/httpapi/internal/readmodel"
 )
-
-// readiness is the answer of /livez and /readyz.
-type readiness struct {
-	Status string `json:"status"`
-}
 
 func (s *Server) serveOpenAPI(x *exchange, _ *request) {
 	x.write(http.StatusOK, 0, "application/yaml", api.OpenAPI())
@@ -38,7 +35,7 @@ func (s *Server) serveLive(x *exchange, _ *request) {
 			return
 		}
 	}
-	x.send(response{status: http.StatusOK, body: readiness{"live"}})
+	x.send(response{status: http.StatusOK, body: readmodel.Readiness{Status: "live"}})
 }
 
 // Waiting returns a handler for the node name, which may not be a member yet: the process lives,
@@ -54,7 +51,7 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 		switch {
 		case r.URL.Path == "/livez":
 			w.Header().Set("Content-Type", api.ContentJSON)
-			_, _ = w.Write(append(marshal(readiness{"live"}), '\n'))
+			_, _ = w.Write(append(marshal(readmodel.Readiness{Status: "live"}), '\n'))
 		default:
 			w.Header().Set("Content-Type", api.ContentProblem)
 			w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter.Seconds())))
@@ -68,7 +65,7 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 func (s *Server) serveReady(x *exchange, _ *request) {
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
 	defer cancel()
-	read := s.query(ctx, &operation{who: &x.who, query: &query{Op: queryReady}})
+	read := s.query(ctx, &operation{who: &x.who, query: &readmodel.Query{Op: readmodel.OpReady}})
 	if node, ok := s.node.(HealthReporter); ok && read.status == http.StatusOK {
 		if err := node.Ready(); err != nil {
 			read = refusal(api.NewProblem(api.CodeNoLeader,
@@ -123,7 +120,7 @@ func (s *Server) transferLeadership(x *exchange, r *request) {
 	isNamed := func(id string) bool { return id == b.To || memberid.Display(id) == b.To }
 	switch err := s.node.TransferLeadership(ctx, b.To); {
 	case errors.Is(err, cluster.ErrUnknownMember):
-		x.refuse(badField("to", "names no member; GET /v1/status lists them"))
+		x.refuse(problem.BadField("to", "names no member; GET /v1/status lists them"))
 		return
 	case errors.Is(err, cluster.ErrTransferFailed):
 		x.refuse(api.NewProblem(api.CodeNoLeader, err.Error()+"; try again, or name another member"))
@@ -164,7 +161,7 @@ func (s *Server) serveStatus(x *exchange, _ *request) {
 		Version:   known.Version, Level: known.Counters.Level(), Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing,
 	}
 	if at := known.Counters.BackupAt; at != 0 {
-		status.BackupAt = wallTime(at)
+		status.BackupAt = readmodel.WallTime(at)
 	}
 	if known.LeaderID != "" {
 		status.Leader = &api.LeaderRef{ID: memberid.Display(known.LeaderID), ClientURL: known.LeaderClientURL}

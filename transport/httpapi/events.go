@@ -16,7 +16,8 @@ import (
 	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/gate"
-	"lockd/internal/memberid"
+	"lockd/transport/httpapi/internal/problem"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // serveEvents streams the changes of the lock table as Server-Sent Events (WHATWG HTML,
@@ -98,7 +99,7 @@ type eventFilter struct {
 
 // check returns the problem of a caller who may read no name with the prefix.
 func (f *eventFilter) check(users *access.Registry) *api.Problem {
-	if p := checkCaller(users, f.caller); p != nil {
+	if p := problem.CheckCaller(users, f.caller); p != nil {
 		return p
 	}
 	for _, kind := range []gate.Kind{gate.Key, gate.Reference} {
@@ -106,7 +107,7 @@ func (f *eventFilter) check(users *access.Registry) *api.Problem {
 			return nil
 		}
 	}
-	return forbidden(f.caller.User, access.Read, gate.Name{Kind: gate.Reference, Text: f.prefix + "*"})
+	return problem.Forbidden(f.caller.User, access.Read, gate.Name{Kind: gate.Reference, Text: f.prefix + "*"})
 }
 
 // sees reports whether the caller may learn of an event. An event of another user's session has no
@@ -207,7 +208,7 @@ func (t *eventTexts) of(e *cluster.Event) []byte {
 	defer t.mu.Unlock()
 	text := t.texts[e.ID]
 	if text == nil {
-		text = fmt.Appendf(nil, "id: %s\nevent: %s\ndata: %s\n\n", eventID(e.ID), e.Kind, marshal(event(&e.Event)))
+		text = fmt.Appendf(nil, "id: %s\nevent: %s\ndata: %s\n\n", eventID(e.ID), e.Kind, marshal(readmodel.Event(&e.Event)))
 		if len(t.texts) == eventTextsKept {
 			clear(t.texts)
 		}
@@ -217,7 +218,7 @@ func (t *eventTexts) of(e *cluster.Event) []byte {
 }
 
 // sendHeartbeat sends a comment. It also sends the id of the last event seen, so that a
-// client without matching events can still resume.
+// readmodel.Client without matching events can still resume.
 func (s *eventStream) sendHeartbeat() bool {
 	message := ": heartbeat\n\n"
 	if s.seen != s.sent {
@@ -243,24 +244,3 @@ func (s *eventStream) write(b []byte) bool {
 }
 
 func eventID(id cluster.EventID) string { return fmt.Sprintf("%d-%d", id.Index, id.Position) }
-
-func event(e *gate.Event) *api.Event {
-	described := &api.Event{
-		Kind: api.EventKind(e.Kind.String()), At: wallTime(e.At), RunID: e.Run, Session: e.Session.String(),
-		Token: e.Token, Reason: e.Reason, User: e.User.Name(),
-	}
-	if e.Kind == gate.EventBroken {
-		described.By, described.Actor = e.By.User.Name(), e.By.Address
-	}
-	described.Key, described.Ref = keyAndRef(e.Name)
-	if e.Name.Kind != 0 {
-		described.Mode = api.Mode(e.Mode.String())
-	}
-	if e.Name.Kind == gate.Reference {
-		described.Scope = api.Scope(e.Scope.String())
-	}
-	if e.Kind == gate.EventLeader {
-		described.Leader = &api.Leader{ID: memberid.Display(e.Leader), ClientURL: e.ClientURL, Term: e.Term}
-	}
-	return described
-}

@@ -304,7 +304,7 @@ func validRequestID(id string) bool {
 // bounds the time.
 func (s *Server) query(ctx context.Context, op *operation) response {
 	limiter, client := s.reads, op.who.account
-	if op.query.isList() {
+	if op.query.IsList() {
 		limiter, client = s.lists, cmp.Or(client, op.who.Address)
 	}
 	end, ok := limiter.begin(ctx, client)

@@ -7,6 +7,7 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 func acquireKey(r *request) operation {
@@ -60,10 +61,10 @@ func getKey(r *request) operation {
 
 // askName asks for a page of the holders and waiting requests of one name.
 func (r *request) askName(name gate.Name) operation {
-	q := query{Op: queryName, Kind: name.Kind, Text: name.Text, Limit: r.pageSize()}
+	q := readmodel.Query{Op: readmodel.OpName, Kind: name.Kind, Text: name.Text, Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
 		var ok bool
-		if q.Cursor, ok = parseCursor(after); !ok {
+		if q.Cursor, ok = readmodel.ParseCursor(after); !ok {
 			r.refuseField("after", "is not a place in the lists of one name; send next of the page before")
 		}
 	}
@@ -97,11 +98,11 @@ func getHistory(r *request) operation {
 		r.refuseField("ref", "cannot be combined with key; send one of the two")
 	}
 	name := r.keyOrRef(r.params.Get("key"), r.params.Get("ref"))
-	return r.ask(query{Op: queryHistory, Kind: name.Kind, Text: name.Text})
+	return r.ask(readmodel.Query{Op: readmodel.OpHistory, Kind: name.Kind, Text: name.Text})
 }
 
 func listBreaks(r *request) operation {
-	q := query{Op: queryBreaks, Text: r.nameParam("prefix"), Limit: r.pageSize()}
+	q := readmodel.Query{Op: readmodel.OpBreaks, Text: r.nameParam("prefix"), Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
 		var err error
 		if q.Number, err = strconv.ParseUint(after, 10, 64); err != nil {
@@ -119,13 +120,13 @@ func checkToken(r *request) operation {
 		r.refuseField("token", "is missing; send the token to be checked")
 	}
 	checkRange(r, "token", b.Token, 1, gate.MaxToken-1)
-	return r.ask(query{Op: queryCheck, Kind: name.Kind, Text: name.Text, Number: b.Token})
+	return r.ask(readmodel.Query{Op: readmodel.OpCheck, Kind: name.Kind, Text: name.Text, Number: b.Token})
 }
 
 func getRun(r *request) operation {
-	q := query{Op: queryRun, User: r.nameParam("user"), Text: r.runArg(), Limit: r.pageSize()}
+	q := readmodel.Query{Op: readmodel.OpRun, User: r.nameParam("user"), Text: r.runArg(), Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
-		name, ok := parseNameCursor(after)
+		name, ok := readmodel.ParseNameCursor(after)
 		if !ok {
 			r.refuseField("after", "is not a place in the holds of a run; send next of the page before")
 		}

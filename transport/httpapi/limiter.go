@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"lockd/api"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // limiter limits how many calls of one kind run at the same time. Each client can have only a share
@@ -94,7 +95,7 @@ func endAfterPage(size int, end func()) {
 		end()
 		return
 	}
-	time.AfterFunc(pagePause*time.Duration(size)/maxPageBytes, end)
+	time.AfterFunc(pagePause*time.Duration(size)/readmodel.MaxPageBytes, end)
 }
 
 // asReport limits how often a client is served by a handler that describes the node or the cluster.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // The limits of the server. Those that clients must know are in package api.
@@ -61,19 +62,6 @@ const (
 	transferTimeout = 25 * time.Second
 	transferCheck   = 5 * time.Millisecond
 
-	// maxPageBytes is the size at which the server ends a page of a list, whatever limit says.
-	// It estimates the size: recordBytes for each entry, and the length of its texts.
-	maxPageBytes = 128 << 10
-	recordBytes  = 250
-	// maxWaitReasonBytes is how much of its reason a queue shows of each request, so that a hundred fit a page.
-	maxWaitReasonBytes = 128
-	// partSize is how many holders and waiting requests of a name the server looks up at
-	// once. A list of names shows no more of each name.
-	partSize = 10
-
-	// maxSessionsSeen is how many sessions the server looks at for one page. A page may be empty if all
-	// are other users'.
-	maxSessionsSeen = 10_000
 	// maxCalls limits the reads other than lists that run at the same time, and apart from them the keepalives.
 	// maxClientCalls limits those of one client. A call waits for its turn for callWait at most.
 	// A keepalive counts once more for every idsPerCall sessions.
@@ -92,14 +80,11 @@ const (
 	// pagePause is how long a full page still counts after it was made. One client therefore gets about 100
 	// of them each second. Pages below largePageBytes have no pause.
 	pagePause      = 300 * time.Millisecond
-	largePageBytes = maxPageBytes / 8
+	largePageBytes = readmodel.MaxPageBytes / 8
 	// reportPause is how long a status, a readiness check or the metrics still count after they were
 	// sent. One client therefore gets about 100 of them each second. A request waits for reportWait at most.
-	reportPause = 300 * time.Millisecond
-	reportWait  = 2 * time.Second
-	// maxSummarized limits the holds, and the waiting requests, that one overview looks at. After an overview
-	// the node pauses overviewPauses times as long as it took.
-	maxSummarized  = 30_000
+	reportPause    = 300 * time.Millisecond
+	reportWait     = 2 * time.Second
 	overviewPauses = 3
 	// loginCodeLasts is how long the code in a link to the web page works.
 	loginCodeLasts = time.Minute

@@ -2,32 +2,23 @@ package httpapi
 
 import (
 	"cmp"
-	"math"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
-// overviewQuery has the parameters of GET /v1/overview.
-type overviewQuery struct {
-	search, prefix string
-	order          api.Order
-	skip, limit    int
-}
-
-func (r *request) overviewQuery() overviewQuery {
-	q := overviewQuery{
-		search: r.nameParam("search"), prefix: r.nameParam("prefix"), limit: r.pageSize(),
-		order: cmp.Or(api.Order(r.params.Get("order")), api.ByContention),
+func (r *request) overviewQuery() readmodel.OverviewQuery {
+	q := readmodel.OverviewQuery{
+		Search: r.nameParam("search"), Prefix: r.nameParam("prefix"), Limit: r.pageSize(),
+		Order: cmp.Or(api.Order(r.params.Get("order")), api.ByContention),
 	}
-	checkWord(r, "order", q.order, api.ByContention, api.ByAge, api.ByWait, api.AsTree)
+	checkWord(r, "order", q.Order, api.ByContention, api.ByAge, api.ByWait, api.AsTree)
 	skip, err := strconv.ParseUint(cmp.Or(r.params.Get("skip"), "0"), 10, 31)
-	if q.skip = int(skip); err != nil {
+	if q.Skip = int(skip); err != nil {
 		r.refuseField("skip", "must be the number of names to leave out")
 	}
 	return q
@@ -49,145 +40,15 @@ func (s *Server) serveOverview(x *exchange, r *request) {
 	x.send(s.overview(x.who.User, &q, end))
 }
 
-func (s *Server) overview(user gate.User, q *overviewQuery, end func()) response {
+func (s *Server) overview(user gate.User, q *readmodel.OverviewQuery, end func()) response {
 	began := time.Now()
 	defer func() { time.AfterFunc(overviewPauses*time.Since(began), end) }()
 	view, index, age, known := s.node.Stale()
-	page := newTableReader(view, user, s.config.Clock()).overview(q)
+	page := readmodel.Overview(view, user, q, s.config.Clock())
 	if known {
 		page.StalenessMS = new(age.Milliseconds())
 	}
 	return response{status: http.StatusOK, index: index, body: page}
-}
-
-// overviewRow is a name with what is above and below it.
-type overviewRow struct {
-	*gate.Summary
-	below, waitingBelow int
-	coveredBy           string
-}
-
-func (t *tableReader) overview(q *overviewQuery) *api.Overview {
-	search := gate.Search{Prefix: q.prefix, Most: maxSummarized, Matches: matcher(q.search)}
-	found, partial := t.view.Summaries(search)
-	if partial && q.prefix == "" && q.search != "" { // the beginning of a name finds it in a table of any size
-		search.Prefix = q.search
-		named, _ := t.view.Summaries(search)
-		found = append(slices.DeleteFunc(found, func(x *gate.Summary) bool { return strings.HasPrefix(x.Name.Text, q.search) }), named...)
-	}
-	rows := slices.DeleteFunc(withTreeLocks(found), func(r overviewRow) bool { return !r.Matches })
-	if q.order == api.AsTree {
-		rows = oneLevel(rows, q.prefix)
-	}
-	slices.SortFunc(rows, func(a, b overviewRow) int { return compareRows(&a, &b, q.order) })
-	page := &api.Overview{Total: len(rows), Partial: partial}
-	for _, row := range rows[min(q.skip, len(rows)):] {
-		if len(page.Names) == q.limit || t.isFull() {
-			break
-		}
-		page.Names = append(page.Names, t.summary(row))
-	}
-	return page
-}
-
-// matcher returns a function for gate.Search that looks for a text, in upper or lower case.
-func matcher(search string) func(gate.Name, gate.Owner, *gate.Client, string) bool {
-	search = strings.ToLower(search)
-	has := func(text string) bool { return strings.Contains(strings.ToLower(text), search) }
-	return func(name gate.Name, run gate.Owner, c *gate.Client, reason string) bool {
-		return search == "" || has(name.Text) || has(run.Run) || has(run.User.Name()) || has(reason) || c != nil && has(c.Host)
-	}
-}
-
-// withTreeLocks returns a row for each name, and relates each tree lock to the references below it.
-func withTreeLocks(found []*gate.Summary) []overviewRow {
-	rows, trees := make([]overviewRow, len(found)), make(map[string]*overviewRow)
-	for i, x := range found {
-		if rows[i].Summary = x; x.Holder != nil && x.Holder.Scope == gate.Tree {
-			trees[x.Name.Text] = &rows[i]
-		}
-	}
-	for i, x := range found {
-		for at := 0; len(trees) > 0 && x.Name.Kind == gate.Reference && at < len(x.Name.Text); at++ {
-			if x.Name.Text[at] != '/' {
-				continue
-			}
-			if tree := trees[x.Name.Text[:at]]; tree != nil {
-				tree.below++
-				tree.waitingBelow += x.Waiters
-				rows[i].coveredBy = tree.Name.Text
-			}
-		}
-	}
-	return rows
-}
-
-// oneLevel merges the references that have the same segment after prefix. Keys belong to the top level.
-func oneLevel(rows []overviewRow, prefix string) (level []overviewRow) {
-	places := make(map[string]int)
-	for _, row := range rows {
-		if row.Name.Kind == gate.Key {
-			if prefix == "" {
-				level = append(level, row)
-			}
-			continue
-		}
-		segment, _, isBelow := strings.Cut(row.Name.Text[len(prefix):], "/")
-		if _, found := places[segment]; !found {
-			places[segment] = len(level)
-			level = append(level, overviewRow{Summary: &gate.Summary{Name: gate.Name{Kind: gate.Reference, Text: prefix + segment}}})
-		}
-		if merged := &level[places[segment]]; isBelow {
-			merged.below++
-			merged.waitingBelow += row.Waiters
-		} else {
-			merged.Summary, merged.coveredBy = row.Summary, row.coveredBy
-		}
-	}
-	return level
-}
-
-func compareRows(a, b *overviewRow, order api.Order) int {
-	first := 0
-	switch order {
-	case api.ByContention:
-		first = cmp.Or(cmp.Compare(b.Waiters+b.waitingBelow, a.Waiters+a.waitingBelow), cmp.Compare(a.heldSince(), b.heldSince()))
-	case api.ByAge:
-		first = cmp.Compare(a.heldSince(), b.heldSince())
-	case api.ByWait:
-		first = cmp.Compare(a.firstRequest(), b.firstRequest())
-	}
-	if first != 0 {
-		return first
-	}
-	return cmp.Or(cmp.Compare(b.Name.Kind, a.Name.Kind), strings.Compare(a.Name.Text, b.Name.Text))
-}
-
-func (r *overviewRow) heldSince() gate.Wall {
-	if r.Holder == nil {
-		return math.MaxInt64
-	}
-	return r.Holder.At
-}
-
-func (r *overviewRow) firstRequest() uint64 {
-	if r.Longest == nil {
-		return math.MaxUint64
-	}
-	return r.Longest.Number
-}
-
-func (t *tableReader) summary(row overviewRow) api.Summary {
-	x := api.Summary{HolderCount: row.Holders, WaiterCount: row.Waiters, Below: row.below, WaitingBelow: row.waitingBelow, CoveredBy: row.coveredBy}
-	x.Key, x.Ref = keyAndRef(row.Name)
-	t.countBytes(row.Name.Text, row.coveredBy)
-	if row.Holder != nil {
-		x.Holder, x.Limit = new(t.hold(row.Holder)), row.Limit
-	}
-	if r := row.Longest; r != nil {
-		x.Longest = &api.Waiter{User: r.Caller.User.Name(), RunID: r.Run, WaitedMS: t.since(r.At)}
-	}
-	return x
 }
 
 func (s *Server) serveActivity(x *exchange, _ *request) {

@@ -28,11 +28,6 @@ func unknownHost(host string) *api.Problem {
 		"use its IP address or the name in its --advertise, or start lockd with --allow-host and this name", host))
 }
 
-func noSession() *api.Problem {
-	return api.NewProblem(api.CodeSessionNotFound,
-		"the session was never opened, is closed or has expired; open a new one and treat its locks as lost")
-}
-
 // nodeProblem returns the problem of an error of the node while it carried out cmd, or
 // a query if cmd is nil.
 func nodeProblem(err error, cmd *gate.Command) *api.Problem {

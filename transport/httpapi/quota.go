@@ -87,7 +87,7 @@ func (l *rareLog) due() bool {
 // Proxies are the networks of machines with many clients behind them.
 type Proxies []netip.Prefix
 
-// client returns the address under which a client's share of each limit is counted. One machine
+// readmodel.Client returns the address under which a client's share of each limit is counted. One machine
 // usually has a whole /64 of IPv6. Clients behind a proxy have no share of their own: client
 // returns the zero Addr.
 func (p Proxies) client(remote string) netip.Addr {

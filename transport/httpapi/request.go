@@ -17,6 +17,8 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/problem"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // request is what an operation is decoded from. It came as an HTTP request of its
@@ -52,7 +54,7 @@ type operation struct {
 	poll    time.Duration
 
 	// query is answered by the leader, or from this node's own version if stale.
-	query *query
+	query *readmodel.Query
 	stale bool
 
 	keepalive *keepalive
@@ -66,12 +68,7 @@ func (r *request) refuse(p *api.Problem) {
 
 // refuseField refuses the request because of one field. The detail continues a
 // sentence that begins with the field's name, and says what to send instead.
-func (r *request) refuseField(field, detail string) { r.refuse(badField(field, detail)) }
-
-func badField(field, detail string) *api.Problem {
-	err := api.FieldError{Field: field, Detail: detail}
-	return api.NewProblem(api.CodeInvalidRequest, err.Error())
-}
+func (r *request) refuseField(field, detail string) { r.refuse(problem.BadField(field, detail)) }
 
 // read reads the body, which must be a JSON object with no other fields than body has.
 func (r *request) read(body any) {
@@ -174,7 +171,7 @@ func (r *request) keyOrRef(key, ref string) gate.Name {
 	return gate.Name{}
 }
 
-// client returns what the request says about its client.
+// readmodel.Client returns what the request says about its client.
 func (r *request) client(c *api.Client) gate.Client {
 	r.checkText("client.name", c.Name, gate.MaxClientBytes)
 	r.checkText("client.host", c.Host, gate.MaxClientBytes)
@@ -240,7 +237,7 @@ func (r *request) checkNoOnce(once *api.Once) {
 func (r *request) session(text string) gate.SessionID {
 	id, ok := gate.ParseSessionID(text)
 	if !ok {
-		r.refuse(noSession())
+		r.refuse(problem.NoSession())
 	}
 	return id
 }
@@ -278,7 +275,7 @@ func (r *request) readParams(text string, allowed []string) {
 }
 
 // ask returns the operation of a query.
-func (r *request) ask(q query) operation {
+func (r *request) ask(q readmodel.Query) operation {
 	q.Caller, q.NeedsAdmin = r.who.Caller, r.need == admin
 	op := operation{who: r.who, query: &q}
 	switch r.params.Get("consistency") {
@@ -295,8 +292,8 @@ func (r *request) ask(q query) operation {
 
 // listNames asks for a page of the names of a kind that are in use.
 func (r *request) listNames(kind gate.Kind) operation {
-	return r.ask(query{
-		Op: queryNames, Kind: kind, Text: r.nameParam("prefix"), After: r.nameParam("after"), Limit: r.pageSize(),
+	return r.ask(readmodel.Query{
+		Op: readmodel.OpNames, Kind: kind, Text: r.nameParam("prefix"), After: r.nameParam("after"), Limit: r.pageSize(),
 	})
 }
 

@@ -9,6 +9,8 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/problem"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // result returns the answer to a command.
@@ -64,7 +66,7 @@ func acquired(kind gate.Kind, r *gate.Result) any {
 	if kind == gate.Key {
 		return &api.KeyAcquired{
 			Result: api.Acquired, Key: r.Grants[0].Name.Text, RunID: r.Run, Session: r.Session.String(),
-			Reentrant: r.Reentrant, AcquiredAt: wallTime(r.At), Limit: r.Limit, Slot: r.Grants[0].Slot, Grant: granted(&r.Grants[0]),
+			Reentrant: r.Reentrant, AcquiredAt: readmodel.WallTime(r.At), Limit: r.Limit, Slot: r.Grants[0].Slot, Grant: granted(&r.Grants[0]),
 		}
 	}
 	locks := make([]api.LockGrant, 0, len(r.Grants))
@@ -77,7 +79,7 @@ func acquired(kind gate.Kind, r *gate.Result) any {
 	}
 	return &api.LockAcquired{
 		Result: api.Acquired, RunID: r.Run, Session: r.Session.String(), Reentrant: r.Reentrant,
-		Locks: locks, AcquiredAt: wallTime(r.At),
+		Locks: locks, AcquiredAt: readmodel.WallTime(r.At),
 	}
 }
 
@@ -136,15 +138,15 @@ func (s *Server) refused(op *operation, r *gate.Result) *api.Problem {
 		return api.NewProblem(api.CodeOverloaded, "the lock table has no room for this: there are too many queued requests, holds, sessions or answers not yet acked, "+
 			"perhaps from your user or address alone; nothing was changed, so release what you do not need, and try again after the time in Retry-After")
 	case gate.Frozen:
-		return frozen()
+		return problem.Frozen()
 	case gate.SessionNotFound:
-		return noSession()
+		return problem.NoSession()
 	case gate.Unauthenticated:
-		return unauthenticated(op.who.User)
+		return problem.Unauthenticated(op.who.User)
 	case gate.Forbidden:
 		return forbiddenCommand(op, r)
 	case gate.NotWeaker:
-		return badField("mode", "or scope asks for more than the run holds; a downgrade only weakens, so use acquire to strengthen")
+		return problem.BadField("mode", "or scope asks for more than the run holds; a downgrade only weakens, so use acquire to strengthen")
 	}
 	panic(fmt.Sprintf("httpapi: a command ended with code %d", r.Code))
 }
@@ -153,18 +155,18 @@ func (s *Server) refused(op *operation, r *gate.Result) *api.Problem {
 func (s *Server) occupied(op *operation, r *gate.Result) *api.Problem {
 	p := api.NewProblem(api.CodeOccupied, "")
 	p.Result = api.Occupied
-	table := tableReader{now: s.config.Clock()}
+	now := s.config.Clock()
 	if op.kind == gate.Key {
 		p.Key, p.Holders, p.Waiting = op.command.Op.(*gate.Acquire).Wants[0].Name.Text, []api.Hold{}, new(uint32)
 		if len(r.Conflicts) > 0 {
-			p.HolderRunID = firstRun(r.Conflicts[0].Holders)
-			p.Holders = table.holds(r.Conflicts[0].Holders)
+			p.HolderRunID = readmodel.FirstRun(r.Conflicts[0].Holders)
+			p.Holders = readmodel.Holds(r.Conflicts[0].Holders, now)
 			*p.Waiting = r.Conflicts[0].Waiting
 		}
 	} else {
 		p.Conflicts = make([]api.Conflict, 0, len(r.Conflicts))
 		for _, c := range r.Conflicts {
-			p.Conflicts = append(p.Conflicts, api.Conflict{Ref: c.Name.Text, Holders: table.holds(c.Holders), Waiting: c.Waiting})
+			p.Conflicts = append(p.Conflicts, api.Conflict{Ref: c.Name.Text, Holders: readmodel.Holds(c.Holders, now), Waiting: c.Waiting})
 		}
 	}
 	wasQueued := !r.Session.IsZero() // the table names the session of queued requests only

@@ -8,6 +8,7 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // sessionWatcher tells streams what their sessions lose: holds that are broken or moved, and
@@ -122,7 +123,7 @@ func (w *sessionWatcher) handle(e *gate.Event) {
 	case gate.EventBroken, gate.EventMoved, gate.EventReleased:
 		if session := w.sessions[e.LostBy]; session != nil && e.Lost > session.lost {
 			session.lost = e.Lost
-			session.report(&api.StreamLoss{Session: session.id.String(), Lost: e.Lost, Event: event(e)})
+			session.report(&api.StreamLoss{Session: session.id.String(), Lost: e.Lost, Event: readmodel.Event(e)})
 		}
 	}
 }

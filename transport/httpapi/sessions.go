@@ -10,6 +10,8 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/problem"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 func openSession(r *request) operation {
@@ -33,14 +35,14 @@ func openSession(r *request) operation {
 func (r *request) sessionArg() gate.SessionID {
 	text, err := url.PathUnescape(r.arg)
 	if err != nil {
-		r.refuse(noSession())
+		r.refuse(problem.NoSession())
 	}
 	return r.session(text)
 }
 
 func getSession(r *request) operation {
 	id := r.sessionArg()
-	return r.ask(query{Op: querySession, Number: id.Number, Nonce: id.Nonce})
+	return r.ask(readmodel.Query{Op: readmodel.OpSession, Number: id.Number, Nonce: id.Nonce})
 }
 
 func closeSession(r *request) operation {
@@ -48,7 +50,7 @@ func closeSession(r *request) operation {
 }
 
 func listSessions(r *request) operation {
-	q := query{Op: querySessions, Limit: r.pageSize()}
+	q := readmodel.Query{Op: readmodel.OpSessions, Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
 		id, ok := gate.ParseSessionID(after)
 		if !ok {
@@ -108,9 +110,9 @@ func (s *Server) keepAlive(ctx context.Context, who *identity, k *keepalive) (re
 		}
 		switch leases[0].Refusal {
 		case gate.Unauthenticated:
-			return refusal(unauthenticated(who.User)), nil
+			return refusal(problem.Unauthenticated(who.User)), nil
 		case gate.Frozen:
-			return refusal(frozen()), nil
+			return refusal(problem.Frozen()), nil
 		}
 	}
 	if k.single {
@@ -120,9 +122,9 @@ func (s *Server) keepAlive(ctx context.Context, who *identity, k *keepalive) (re
 			}}, leases
 		}
 		if leases[0].Refusal == gate.Forbidden {
-			return refusal(foreignSession(who.User)), leases
+			return refusal(problem.ForeignSession(who.User)), leases
 		}
-		return refusal(noSession()), leases
+		return refusal(problem.NoSession()), leases
 	}
 	kept := api.KeptAlive{Gone: k.unknown}
 	for _, l := range leases {

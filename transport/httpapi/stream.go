@@ -23,6 +23,7 @@ import (
 	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/problem"
 )
 
 // serveStream upgrades the connection to a stream of requests (docs/STREAM.md) and serves it
@@ -74,9 +75,9 @@ func (x *exchange) checkUpgrade() *api.Problem {
 		return api.NewProblem(api.CodeUpgradeRequired, "a stream is a WebSocket over HTTP/1.1; if a proxy strips upgrades, make each request on its own path")
 	case header.Get("Sec-WebSocket-Version") != "13":
 		x.w.Header().Set("Sec-WebSocket-Version", "13")
-		return badField("Sec-WebSocket-Version", "must be 13 (RFC 6455)")
+		return problem.BadField("Sec-WebSocket-Version", "must be 13 (RFC 6455)")
 	case err != nil || len(key) != 16:
-		return badField("Sec-WebSocket-Key", "must be 16 bytes in base64 (RFC 6455)")
+		return problem.BadField("Sec-WebSocket-Key", "must be 16 bytes in base64 (RFC 6455)")
 	case !sameOrigin(x.r):
 		return api.NewProblem(api.CodeForbidden, "a web page of another origin may not open a stream; open it from your own server")
 	}
@@ -175,7 +176,7 @@ func (c *connection) run() {
 	defer context.AfterFunc(c.s.draining, func() {
 		c.close(websocket.StatusGoingAway, "the node is shutting down; go on at another node with the same seqs")
 	})()
-	defer c.s.watchAccess(func(users *access.Registry) *api.Problem { return checkCaller(users, c.who.Caller) }, func(*api.Problem) {
+	defer c.s.watchAccess(func(users *access.Registry) *api.Problem { return problem.CheckCaller(users, c.who.Caller) }, func(*api.Problem) {
 		c.close(websocket.StatusPolicyViolation, "the stream has no valid token any more; open another with a new token")
 	})()
 	var writer sync.WaitGroup
@@ -337,7 +338,7 @@ func (c *connection) admit(q *streamRequest, r *api.StreamRequest) *api.Problem 
 		return api.NewProblem(api.CodeOverloaded, "too many requests of this stream wait for locks; wait for answers, or open another stream")
 	}
 	if c.waiting[q.id] != nil {
-		return badField("id", "is that of a request that still waits; use another id")
+		return problem.BadField("id", "is that of a request that still waits; use another id")
 	}
 	if !c.s.renewals.take(c.who.account, renewalsOf(q.op.command)) {
 		return tooManyRenewals()

@@ -8,6 +8,7 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // lockInfo is what the http backend of Terraform and OpenTofu sends to lock and to unlock, and what it
@@ -58,7 +59,7 @@ func holderInfo(conflicts []gate.Conflict) lockInfo {
 		return lockInfo{ID: "(others wait)"}
 	}
 	h := conflicts[0].Holders[0]
-	return lockInfo{ID: cmp.Or(h.Run, "(closed)"), Operation: h.Reason, Who: client(h.Client).Host, Created: wallTime(h.At)}
+	return lockInfo{ID: cmp.Or(h.Run, "(closed)"), Operation: h.Reason, Who: readmodel.Client(h.Client).Host, Created: readmodel.WallTime(h.At)}
 }
 
 func terraformUnlock(r *request) operation {

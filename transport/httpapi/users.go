@@ -14,49 +14,28 @@ import (
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/usertoken"
+	"lockd/transport/httpapi/internal/problem"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
-func describeUser(u *access.User) api.User {
-	return api.User{Name: u.Name, Allow: u.Rules.Strings(), FormerToken: u.Former != access.Hash{}}
-}
-
-func noUser(name string) *api.Problem {
-	return api.NewProblem(api.CodeUserNotFound, fmt.Sprintf("%.100q is not a user; `lockctl user list` shows the users", name))
-}
-
 func listUsers(r *request) operation {
-	return r.ask(query{Op: queryUsers, After: r.nameParam("after"), Limit: r.pageSize()})
+	return r.ask(readmodel.Query{Op: readmodel.OpUsers, After: r.nameParam("after"), Limit: r.pageSize()})
 }
 
-func (t *tableReader) userList(q *query) api.UserList {
-	var page api.UserList
-	for _, u := range slices.SortedFunc(t.users.All(), func(a, b *access.User) int { return strings.Compare(a.Name, b.Name) }) {
-		if u.Name <= q.After {
-			continue
-		}
-		if len(page.Users) == q.Limit || t.isFull() {
-			page.Next = page.Users[len(page.Users)-1].Name
-			break
-		}
-		described := describeUser(u)
-		t.countBytes(described.Allow...)
-		page.Users = append(page.Users, described)
-	}
-	return page
+func getUser(r *request) operation {
+	return r.ask(readmodel.Query{Op: readmodel.OpUser, User: r.userArg()})
 }
-
-func getUser(r *request) operation { return r.ask(query{Op: queryUser, User: r.userArg()}) }
 
 // userArg returns the name of the user in the path.
 func (r *request) userArg() string {
 	name, err := url.PathUnescape(r.arg)
 	if err != nil || len(name) > access.MaxNameBytes {
-		r.refuse(noUser(r.arg))
+		r.refuse(problem.NoUser(r.arg))
 	}
 	return name
 }
 
-func getAccess(r *request) operation { return r.ask(query{Op: queryAccess}) }
+func getAccess(r *request) operation { return r.ask(readmodel.Query{Op: readmodel.OpAccess}) }
 
 func getPermission(r *request) operation {
 	verb, err := access.ParseVerb(r.params.Get("verb"))
@@ -67,34 +46,7 @@ func getPermission(r *request) operation {
 	if verb != access.Admin {
 		name = r.keyOrRef(r.params.Get("key"), r.params.Get("ref"))
 	}
-	return r.ask(query{Op: queryPermission, User: r.nameParam("user"), Verb: verb, Kind: name.Kind, Text: name.Text})
-}
-
-// permission answers everybody about their own rules, and admins about those of others.
-func (t *tableReader) permission(q *query) any {
-	user, found := t.userOf(q)
-	if !found || user != q.Caller.User {
-		if p := checkRule(t.users, q.Caller, access.Admin, gate.Name{}); p != nil {
-			return p
-		}
-	}
-	if !found {
-		return noUser(q.User)
-	}
-	rules := t.users.RulesOf(user)
-	answer := api.Permission{Allow: rules.Strings()}
-	if rule, ok := rules.Allows(q.Verb, q.name()); ok {
-		answer.Allowed, answer.Rule = true, rule.String()
-	}
-	return answer
-}
-
-// userOf returns the user that a query is about. By default that is the caller.
-func (t *tableReader) userOf(q *query) (user gate.User, found bool) {
-	if q.User == "" {
-		return q.Caller.User, true
-	}
-	return t.users.Lookup(q.User)
+	return r.ask(readmodel.Query{Op: readmodel.OpPermission, User: r.nameParam("user"), Verb: verb, Kind: name.Kind, Text: name.Text})
 }
 
 func (s *Server) addUser(x *exchange, r *request) {
@@ -183,9 +135,9 @@ func (s *Server) changeUsers(x *exchange, r *request, op access.Op) *access.Resu
 		_ = s.node.CatchUp(x.r.Context()) // so that the next request here finds the change; it is made anyway
 		return &result
 	case result.Code == access.Unauthenticated:
-		x.refuse(unauthenticated(x.who.User))
+		x.refuse(problem.Unauthenticated(x.who.User))
 	case result.Code == access.Forbidden:
-		x.refuse(forbidden(x.who.User, access.Admin, gate.Name{}))
+		x.refuse(problem.Forbidden(x.who.User, access.Admin, gate.Name{}))
 	case result.Code == access.Invalid:
 		x.refuse(api.NewProblem(api.CodeInvalidRequest, result.Message))
 	case result.Code == access.NotUser:

@@ -1,0 +1,93 @@
+package problem
+
+import (
+	"cmp"
+	"fmt"
+
+	"lockd/api"
+	"lockd/fsm/access"
+	"lockd/gate"
+)
+
+// BadField refuses one field of a request. detail continues a sentence that begins with the field's
+// name, and says what to send instead.
+func BadField(field, detail string) *api.Problem {
+	err := api.FieldError{Field: field, Detail: detail}
+	return api.NewProblem(api.CodeInvalidRequest, err.Error())
+}
+
+// NoSession refuses a session that the lock table does not contain.
+func NoSession() *api.Problem {
+	return api.NewProblem(api.CodeSessionNotFound,
+		"the session was never opened, is closed or has expired; open a new one and treat its locks as lost")
+}
+
+// NoUser refuses a name that no user has.
+func NoUser(name string) *api.Problem {
+	return api.NewProblem(api.CodeUserNotFound,
+		fmt.Sprintf("%.100q is not a user; `lockctl user list` shows the users", name))
+}
+
+// Frozen refuses a grant or a keepalive after a restore.
+func Frozen() *api.Problem {
+	return api.NewProblem(api.CodeFrozen,
+		"the cluster was restored, and neither grants locks nor renews sessions yet; "+
+			"an admin runs `lockctl thaw`, and grants begin when the longest TTL is over")
+}
+
+// CheckCaller returns the problem of a caller whose API token is not valid any more.
+func CheckCaller(users *access.Registry, caller gate.Caller) *api.Problem {
+	if users.Accepts(caller) {
+		return nil
+	}
+	return Unauthenticated(caller.User)
+}
+
+// CheckRule also returns the problem of a caller who has no rule for verb on name.
+func CheckRule(users *access.Registry, caller gate.Caller, verb access.Verb, name gate.Name) *api.Problem {
+	if p := CheckCaller(users, caller); p != nil || users.May(caller.User, verb, name) {
+		return p
+	}
+	return Forbidden(caller.User, verb, name)
+}
+
+// UserName returns the name by which responses call a user, also gate.Nobody.
+func UserName(user gate.User) string { return cmp.Or(user.Name(), api.UserNobody) }
+
+// Unauthenticated refuses a caller without a valid API token.
+func Unauthenticated(user gate.User) *api.Problem {
+	if user != gate.Nobody {
+		return UnknownToken()
+	}
+	return api.NewProblem(api.CodeUnauthenticated,
+		"this request needs a token; send it as `Authorization: Bearer TOKEN`, or give lockctl and the SDK "+
+			"a credentials file in LOCKD_CREDENTIALS. Root on a node makes one with `lockctl user add`")
+}
+
+// UnknownToken refuses an API token that the registry does not contain.
+func UnknownToken() *api.Problem {
+	return api.NewProblem(api.CodeUnauthenticated,
+		"the token was replaced, its user was removed, or it is another cluster's; "+
+			"an admin makes a new one with `lockctl user rotate` or `lockctl user add`")
+}
+
+// ForbiddenTo refuses user for the reason in detail.
+func ForbiddenTo(user gate.User, detail string) *api.Problem {
+	p := api.NewProblem(api.CodeForbidden, detail)
+	p.User = UserName(user)
+	return p
+}
+
+// Forbidden names the rule that is missing. The zero name stands for all names.
+func Forbidden(user gate.User, verb access.Verb, name gate.Name) *api.Problem {
+	rule := access.Rule{Verb: verb, Name: name, Prefix: name == gate.Name{}}
+	return ForbiddenTo(user, fmt.Sprintf(
+		"the user %s has no rule that allows %q; "+
+			"an admin changes the rules with `lockctl user set %[1]s`", UserName(user), rule))
+}
+
+// ForeignSession refuses user's request for another user's session.
+func ForeignSession(user gate.User) *api.Problem {
+	return ForbiddenTo(user,
+		"the session belongs to another user; use the token of that user, or open a session of your own")
+}

@@ -1,0 +1,109 @@
+package readmodel
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"lockd/api"
+	"lockd/gate"
+)
+
+// key describes a key with most holders and as many waiting requests after a place.
+func (t *tableReader) key(name gate.Name, after gate.Cursor, most int) api.KeyState {
+	l, page := t.holdersAndWaiters(name, after, most)
+	return api.KeyState{
+		Key: name.Text, Occupied: l.HolderCount > 0,
+		HolderRunID: FirstRun(l.Holders), HoldersAndWaiters: page, Limit: l.Limit,
+	}
+}
+
+func (t *tableReader) lock(name gate.Name, after gate.Cursor, most int) api.LockState {
+	l, page := t.holdersAndWaiters(name, after, most)
+	state := api.LockState{Ref: name.Text, HoldersAndWaiters: page}
+	for i := range l.CoveredBy {
+		state.CoveredBy = append(state.CoveredBy, t.namedHold(&l.CoveredBy[i]))
+	}
+	for i, wait := range t.waiters(l.WaitingAbove) {
+		ref := l.WaitingAbove[i].Name.Text
+		t.size += len(ref)
+		state.WaitingAbove = append(state.WaitingAbove, api.NamedWait{Ref: ref, Wait: wait})
+	}
+	return state
+}
+
+// holdersAndWaiters returns a page of the name's lists, and the name with the first part of
+// them.
+func (t *tableReader) holdersAndWaiters(
+	name gate.Name, after gate.Cursor, most int,
+) (first gate.Lock, page api.HoldersAndWaiters) {
+	t.countBytes(name.Text)
+	first = t.view.LockAfter(name, after, min(most, partSize))
+	part := first
+	for left := most; ; part = t.view.LockAfter(name, part.Next, min(left, partSize)) {
+		page.Holders = append(page.Holders, t.holds(part.Holders)...)
+		page.Waiters = append(page.Waiters, t.waiters(part.Waiters)...)
+		left -= partSize
+		if part.Next == (gate.Cursor{}) || left <= 0 || t.isFull() {
+			break
+		}
+	}
+	page.HolderCount, page.WaiterCount, page.Next = first.HolderCount, first.WaiterCount, cursorText(part.Next)
+	return first, page
+}
+
+func (t *tableReader) keys(q *Query) api.KeyList {
+	page := api.KeyList{Index: t.index}
+	page.Next = t.eachName(q, func(n gate.Name) { page.Keys = append(page.Keys, t.key(n, gate.Cursor{}, partSize)) })
+	return page
+}
+
+func (t *tableReader) locks(q *Query) api.LockList {
+	page := api.LockList{Index: t.index}
+	page.Next = t.eachName(q, func(n gate.Name) { page.Locks = append(page.Locks, t.lock(n, gate.Cursor{}, partSize)) })
+	return page
+}
+
+// eachName calls add for each name of one page. It returns the name after which the next
+// page begins, if there is one.
+func (t *tableReader) eachName(q *Query, add func(gate.Name)) (next string) {
+	left := q.Limit
+	for name := range t.view.Names(q.Kind, q.Text, q.After) {
+		if left == 0 || t.isFull() {
+			return next
+		}
+		add(name)
+		next = name.Text
+		left--
+	}
+	return ""
+}
+
+func (t *tableReader) history(name gate.Name) api.History {
+	var history api.History
+	history.Key, history.Ref = keyAndRef(name)
+	for _, e := range t.view.History(name) {
+		history.Endings = append(history.Endings, ending(e))
+	}
+	return history
+}
+
+func (t *tableReader) breaks(q *Query) api.BreakList {
+	var page api.BreakList
+	last := q.Number
+	for _, e := range slices.Backward(slices.Collect(t.view.AllBreaks())) {
+		if last != 0 && e.Order >= last || !strings.HasPrefix(e.Name.Text, q.Text) || !t.rules.Sees(e.Name, e.Scope) {
+			continue
+		}
+		if len(page.Breaks) == q.Limit || t.isFull() {
+			page.Next = strconv.FormatUint(last, 10)
+			break
+		}
+		broken, holder := api.Break{Ending: ending(e)}, Client(e.Client)
+		broken.Key, broken.Ref = keyAndRef(e.Name)
+		t.countBytes(e.Name.Text, e.Run, e.Reason, holder.Name, holder.Host,
+			e.By.Reason, e.By.Client.Name, e.By.Client.Host)
+		page.Breaks, last = append(page.Breaks, broken), e.Order
+	}
+	return page
+}

@@ -1,0 +1,191 @@
+package readmodel
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/api"
+	"lockd/gate"
+	"lockd/internal/memberid"
+	"lockd/transport/httpapi/internal/problem"
+)
+
+// Holds describes the holds in the result of a command.
+func Holds(holds []gate.Hold, now time.Time) []api.Hold {
+	t := tableReader{now: now}
+	return t.holds(holds)
+}
+
+func (t *tableReader) holds(holds []gate.Hold) []api.Hold {
+	list := make([]api.Hold, 0, len(holds))
+	for i := range holds {
+		list = append(list, t.hold(&holds[i]))
+	}
+	return list
+}
+
+func (t *tableReader) hold(h *gate.Hold) api.Hold {
+	hold := api.Hold{
+		User: h.User.Name(), RunID: h.Run, Session: h.Session.String(), Token: h.Token, Mode: api.Mode(h.Mode.String()),
+		AcquiredAt: WallTime(h.At), HeldMS: t.since(h.At), Reason: h.Reason,
+		Client: Client(h.Client), ExpiresInMS: t.leaseLeft(h.Session), Ended: api.End(h.Ended.String()),
+	}
+	t.countBytes(hold.RunID, hold.Reason, hold.Client.Name, hold.Client.Host)
+	if h.Name.Kind == gate.Reference {
+		hold.Scope = api.Scope(h.Scope.String())
+	} else {
+		hold.Limit, hold.Slot = h.Limit, &h.Slot
+	}
+	if h.Window != nil {
+		hold.MinHoldUntil = WallTime(h.Window.End())
+	}
+	return hold
+}
+
+func (t *tableReader) namedHold(h *gate.Hold) api.NamedHold {
+	named := api.NamedHold{Hold: t.hold(h)}
+	named.Key, named.Ref = keyAndRef(h.Name)
+	t.size += len(h.Name.Text)
+	return named
+}
+
+func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
+	list := make([]api.Wait, 0, len(waiters))
+	for _, w := range waiters {
+		wait := api.Wait{
+			User: w.Request.Caller.User.Name(), RunID: w.Request.Run,
+			Session: w.Request.Session.String(), Mode: api.Mode(w.Mode.String()),
+			Position: w.Position, WaitedMS: t.since(w.Request.At), Blockers: blockers(w.Blockers),
+			Reason: shortened(w.Request.Reason, maxWaitReasonBytes),
+			Client: Client(w.Request.Client), Limit: w.Request.Limit, Latest: w.Request.Latest,
+		}
+		if w.Request.Wants[0].Name.Kind == gate.Reference {
+			wait.Scope = api.Scope(w.Scope.String())
+		}
+		t.countBytes(append([]string{wait.RunID, wait.Reason, wait.Client.Name, wait.Client.Host},
+			wait.BlockedBy...)...)
+		list = append(list, wait)
+	}
+	return list
+}
+
+// shortened cuts a text that has more than most bytes.
+func shortened(text string, most int) string {
+	if len(text) <= most {
+		return text
+	}
+	return strings.ToValidUTF8(text[:most], "") + "…"
+}
+
+func blockers(b gate.Blockers) api.Blockers {
+	described := api.Blockers{MoreBlockers: b.More, Hidden: b.Hidden}
+	hasUsers := slices.ContainsFunc(b.BlockedBy, func(o gate.Owner) bool { return o.User != gate.Nobody })
+	for _, run := range b.BlockedBy {
+		described.BlockedBy = append(described.BlockedBy, run.Run)
+		if hasUsers {
+			described.BlockedByUsers = append(described.BlockedByUsers, problem.UserName(run.User))
+		}
+	}
+	return described
+}
+
+func ending(e *gate.Ending) api.Ending {
+	described := api.Ending{
+		User: e.User.Name(), RunID: e.Run, Token: e.Token,
+		Mode: api.Mode(e.Mode.String()), End: api.End(e.End.String()),
+		AcquiredAt: WallTime(e.At), EndedAt: WallTime(e.EndedAt), HeldMS: max(0, int64(e.EndedAt-e.At)),
+		Reason: e.Reason, Client: clientOrNil(Client(e.Client)),
+	}
+	if e.Name.Kind == gate.Reference {
+		described.Scope = api.Scope(e.Scope.String())
+	}
+	if by := e.By; by != nil {
+		c := Client(&by.Client)
+		if c == (api.Client{}) {
+			c.Host = by.Caller.Address
+		}
+		described.By = &api.BrokenBy{
+			User: by.Caller.User.Name(), Address: by.Caller.Address, Reason: by.Reason, Client: clientOrNil(c),
+		}
+	}
+	return described
+}
+
+// Event describes a change of the lock table.
+func Event(e *gate.Event) *api.Event {
+	described := &api.Event{
+		Kind: api.EventKind(e.Kind.String()), At: WallTime(e.At), RunID: e.Run, Session: e.Session.String(),
+		Token: e.Token, Reason: e.Reason, User: e.User.Name(),
+	}
+	if e.Kind == gate.EventBroken {
+		described.By, described.Actor = e.By.User.Name(), e.By.Address
+	}
+	described.Key, described.Ref = keyAndRef(e.Name)
+	if e.Name.Kind != 0 {
+		described.Mode = api.Mode(e.Mode.String())
+	}
+	if e.Name.Kind == gate.Reference {
+		described.Scope = api.Scope(e.Scope.String())
+	}
+	if e.Kind == gate.EventLeader {
+		described.Leader = &api.Leader{ID: memberid.Display(e.Leader), ClientURL: e.ClientURL, Term: e.Term}
+	}
+	return described
+}
+
+// since returns the milliseconds since a wall time, for display. The time may be that of
+// another node, whose clock may be ahead.
+func (t *tableReader) since(at gate.Wall) int64 { return max(0, t.now.UnixMilli()-int64(at)) }
+
+// leaseLeft returns the milliseconds left of a session's lease, or nil if it is unknown.
+func (t *tableReader) leaseLeft(id gate.SessionID) *int64 {
+	if t.lease == nil || id.IsZero() {
+		return nil
+	}
+	left, known := t.lease(id)
+	if !known {
+		return nil
+	}
+	return new(max(0, left.Milliseconds()))
+}
+
+// Client describes c, which may be nil.
+func Client(c *gate.Client) api.Client {
+	if c == nil {
+		return api.Client{}
+	}
+	return api.Client{Name: c.Name, Host: c.Host, PID: c.PID}
+}
+
+// clientOrNil returns nil for a client that says nothing about itself.
+func clientOrNil(c api.Client) *api.Client {
+	if c == (api.Client{}) {
+		return nil
+	}
+	return &c
+}
+
+// WallTime returns a time of the lock table in UTC.
+func WallTime(at gate.Wall) time.Time { return time.UnixMilli(int64(at)).UTC() }
+
+// keyAndRef returns the name as the field key or ref. The other is empty.
+func keyAndRef(n gate.Name) (key, ref string) {
+	switch n.Kind {
+	case gate.Key:
+		return n.Text, ""
+	case gate.Reference:
+		return "", n.Text
+	}
+	return "", ""
+}
+
+// FirstRun returns the first holder that is a run.
+func FirstRun(holds []gate.Hold) string {
+	for i := range holds {
+		if holds[i].Run != "" {
+			return holds[i].Run
+		}
+	}
+	return ""
+}
