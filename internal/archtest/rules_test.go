@@ -82,9 +82,19 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "log", "log/slog"},
 	},
 	"transport/httpapi": {
-		inside:  []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, turns, usertoken, waitgroup},
-		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket", "golang.org/x/sync/semaphore"},
+		inside: []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken,
+			waitgroup},
+		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket"},
 		never:   []string{"log/slog"},
+	},
+	"transport/httpapi/internal/admission": {
+		inside:  []string{"api", "gate", "internal/limiter", turns},
+		outside: []string{hclog, prom, "golang.org/x/time/rate"},
+		never:   []string{"log", "log/slog"},
+	},
+	"transport/httpapi/internal/readmodel": {
+		inside: []string{"api", "fsm/access", "gate", memberid, "transport/httpapi/internal/problem"},
+		never:  []string{"context", "net", "net/http", "os", "sync", "log", "log/slog"},
 	},
 	"transport/httpapi/httpapitest": {
 		inside:  []string{"api"},

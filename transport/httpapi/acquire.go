@@ -62,8 +62,3 @@ func renewalsOf(cmd *gate.Command) int {
 	}
 	return 0
 }
-
-func tooManyRenewals() *api.Problem {
-	return api.NewProblem(api.CodeOverloaded, "too many requests with a short ttl wait at this node, which must keep their sessions alive; "+
-		"send a longer ttl, or open one session for all of them")
-}

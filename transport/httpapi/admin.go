@@ -22,11 +22,12 @@ func (x *exchange) done(format string, args ...any) {
 
 // serveBackup writes this node's own table, once that has caught up with the leader's.
 func (s *Server) serveBackup(x *exchange, _ *request) {
-	if !s.backingUp.TryLock() {
-		x.refuse(api.NewProblem(api.CodeOverloaded, "this node is writing another backup; try again after the time in Retry-After"))
+	permit, p := s.limits.Backups.Acquire(x.r.Context(), &x.who, 1)
+	if p != nil {
+		x.refuse(p)
 		return
 	}
-	defer s.backingUp.Unlock()
+	defer permit.Release()
 	state, err := s.node.Backup(x.r.Context())
 	if err != nil {
 		x.refuse(nodeProblem(err, nil))

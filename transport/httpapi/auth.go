@@ -11,6 +11,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/usertoken"
+	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/problem"
 )
 
@@ -36,33 +37,16 @@ const (
 	viaSocket
 )
 
-// identity is who sends a request.
-type identity struct {
-	gate.Caller
-	// account is the name under which the caller's share of each limit is counted: the user, or
-	// without a token the address. It is empty for clients without a token behind a proxy.
-	account string
-}
-
 // An accessCheck returns the problem of a request that the registry does not allow.
 type accessCheck func(*access.Registry) *api.Problem
 
-// isLocal reports whether the request came through LocalListener.
-func isLocal(r *http.Request) bool {
-	c, _ := r.Context().Value(connKey{}).(*clientConn)
-	return c != nil && c.isLocal
-}
-
 // admit sets x.who, and returns the problem of a caller who cannot have the right.
 func (x *exchange) admit(need right) *api.Problem {
-	x.who.Address = x.s.config.Proxies.origin(x.r)
+	x.who = x.s.limits.ClientOf(x.r)
 	if need != public {
 		if p := x.authenticate(need); p != nil {
 			return p
 		}
-	}
-	if x.who.account = string(x.who.User); x.who.User == gate.Nobody {
-		x.who.account = x.s.config.Proxies.account(x.r.RemoteAddr)
 	}
 	switch {
 	case need == viaSocket && x.who.User != access.Root:
@@ -83,7 +67,7 @@ func (x *exchange) authenticate(need right) *api.Problem {
 	if !strings.HasPrefix(token, usertoken.Prefix) { // any other token may be meant for a proxy
 		switch isOpen := !x.s.config.RequireToken && x.s.node.Users().Accepts(gate.Caller{}); {
 		// In an open cluster, a run is the same through the socket and through the port.
-		case isLocal(x.r) && (!isOpen || need == admin || need == viaSocket):
+		case admission.IsLocal(x.r) && (!isOpen || need == admin || need == viaSocket):
 			x.who.User = access.Root
 			return nil
 		case isOpen:
@@ -131,15 +115,15 @@ func (x *exchange) check(allowed accessCheck) *api.Problem {
 
 // catchUp makes this node's registry of users as new as the leader's.
 func (x *exchange) catchUp() *api.Problem {
-	limiter, client := x.s.lists, x.who.account
-	if x.who.User == gate.Nobody { // strangers must not keep an admin waiting
-		limiter, client = x.s.catchUps, cmp.Or(x.s.config.Proxies.account(x.r.RemoteAddr), x.who.Address)
+	limit := x.s.limits.AdminChecks
+	if x.who.User == gate.Nobody {
+		limit = x.s.limits.TokenChecks
 	}
-	end, ok := limiter.begin(x.r.Context(), client)
-	if !ok {
-		return api.NewProblem(api.CodeOverloaded, "too many tokens from your address are being checked; try again after the time in Retry-After")
+	permit, p := limit.Acquire(x.r.Context(), &x.who, 1)
+	if p != nil {
+		return p
 	}
-	defer end()
+	defer permit.Release()
 	if err := x.s.node.CatchUp(x.r.Context()); err != nil {
 		return nodeProblem(err, nil)
 	}

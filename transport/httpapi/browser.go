@@ -13,6 +13,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/usertoken"
+	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/web"
 )
@@ -95,7 +96,7 @@ func (s *Server) serveLoginLink(x *exchange, r *request) {
 	}
 	link := "http://" + x.r.Host + "/"
 	switch {
-	case isLocal(x.r), x.r.Header.Get("X-Forwarded-For") != "":
+	case admission.IsLocal(x.r), x.r.Header.Get("X-Forwarded-For") != "":
 		link = s.config.ClientURL + "/"
 	case x.r.TLS != nil:
 		link = "https://" + x.r.Host + "/"

@@ -32,12 +32,12 @@ func (s *Server) serveEvents(x *exchange, r *request) {
 		x.refuse(r.problem)
 		return
 	}
-	client := x.who.account
-	if !s.eventStreams.take(client, 1) {
-		x.refuse(api.NewProblem(api.CodeOverloaded, "the node serves as many event streams as it can; try another node"))
+	permit, p := s.limits.EventStreams.Acquire(x.r.Context(), &x.who, 1)
+	if p != nil {
+		x.refuse(p)
 		return
 	}
-	defer s.eventStreams.giveBack(client, 1)
+	defer permit.Release()
 	subscription, err := s.node.Events().Subscribe(after)
 	switch {
 	case errors.Is(err, cluster.ErrTooOld):

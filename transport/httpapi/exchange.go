@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -19,6 +18,7 @@ import (
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/transport/httpapi/internal/admission"
 )
 
 // response is what an operation is answered with, over HTTP or over a stream.
@@ -54,7 +54,7 @@ type exchange struct {
 	w     http.ResponseWriter
 	r     *http.Request
 	begun time.Time
-	who   identity
+	who   admission.Client
 	// route is the name of the request's route, for the metrics.
 	route     string
 	requestID string
@@ -151,14 +151,14 @@ func (x *exchange) carryOut(op *operation) {
 // when the request ends, or with 202 when poll is over. The request stays queued even if
 // the connection breaks (rule 9).
 func (x *exchange) command(op *operation) {
-	renewals := renewalsOf(op.command)
-	if !x.s.renewals.take(x.who.account, renewals) {
-		x.refuse(tooManyRenewals())
+	permit, p := x.s.limits.Renewals.Acquire(x.r.Context(), &x.who, renewalsOf(op.command))
+	if p != nil {
+		x.refuse(p)
 		return
 	}
-	defer x.s.renewals.giveBack(x.who.account, renewals)
+	defer permit.Release()
 	// The node keeps the session of a waiting request alive until this context ends.
-	ctx := cluster.WithClient(x.r.Context(), x.who.account)
+	ctx := cluster.WithClient(x.r.Context(), x.who.Account())
 	reply, err := x.s.node.Do(ctx, op.command)
 	if err != nil {
 		x.refuse(nodeProblem(err, op.command))
@@ -201,7 +201,7 @@ func (x *exchange) await(reply *cluster.Reply, poll time.Duration) *cluster.Repl
 		case <-x.r.Context().Done():
 			return nil
 		case <-check.C:
-			if !wouldNoticeEnd(x.r) {
+			if !admission.WouldNoticeClose(x.r) {
 				return reply // a live client asks again
 			}
 		}
@@ -303,17 +303,17 @@ func validRequestID(id string) bool {
 // query has the leader answer a query, or this node if the query may be stale. The node
 // bounds the time.
 func (s *Server) query(ctx context.Context, op *operation) response {
-	limiter, client := s.reads, op.who.account
+	limit := s.limits.Reads
 	if op.query.IsList() {
-		limiter, client = s.lists, cmp.Or(client, op.who.Address)
+		limit = s.limits.Lists
 	}
-	end, ok := limiter.begin(ctx, client)
-	if !ok {
-		return refusal(tooManyReads())
+	permit, p := limit.Acquire(ctx, op.who, 1)
+	if p != nil {
+		return refusal(p)
 	}
 	var a response
 	var body []byte
-	defer func() { endAfterPage(len(body), end) }()
+	defer func() { permit.ReleasePage(len(body)) }()
 	var err error
 	if op.stale {
 		var age time.Duration

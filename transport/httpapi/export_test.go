@@ -2,12 +2,25 @@ package httpapi
 
 import (
 	"context"
+	"net"
 	"slices"
+
+	"lockd/transport/httpapi/internal/admission"
 )
 
+// pipeListener accepts one end of a new pipe.
+type pipeListener struct{ net.Listener }
+
+func (pipeListener) Accept() (net.Conn, error) {
+	conn, _ := net.Pipe()
+	return conn, nil
+}
+
 // ThroughSocket returns a context for requests that came through the Unix socket.
-func ThroughSocket(ctx context.Context) context.Context {
-	return context.WithValue(ctx, connKey{}, &clientConn{isLocal: true})
+func (s *Server) ThroughSocket(ctx context.Context) context.Context {
+	conn, _ := s.LocalListener(pipeListener{}).Accept()
+	defer conn.Close()
+	return admission.ConnContext(ctx, conn)
 }
 
 // StreamsCarry reports whether a stream takes requests for the route.

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"lockd/api"
-	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // The limits of the server. Those that clients must know are in package api.
@@ -14,13 +13,6 @@ const (
 	// about 20 KB.
 	MaxConnections  = 8192
 	ConnectionBytes = 128 << 10
-	// socketBytes is the size of the kernel's buffers for each direction of a connection. The kernel
-	// would otherwise take up to 6 MB of requests and of answers that the client does not read.
-	socketBytes = 128 << 10
-	// idleGrace is how long a connection is idle before it counts as unused. If there are too
-	// many connections, the server closes unused ones first. It looks at surplusSample of them.
-	idleGrace     = 10 * time.Second
-	surplusSample = 1000
 	// maxHTTP2Streams limits the requests that run at once on one HTTP/2 connection.
 	maxHTTP2Streams = 100
 
@@ -44,8 +36,6 @@ const (
 	// reads headers up to maxReadHeaderBytes, so that it can say what is wrong with them.
 	maxHeaderBytes     = 32 << 10
 	maxReadHeaderBytes = ConnectionBytes
-	// logInterval is how often the log says that clients have reached the same limit.
-	logInterval = time.Minute
 
 	// maxRequestIDBytes limits a request id that the client chose.
 	maxRequestIDBytes = 64
@@ -62,35 +52,13 @@ const (
 	transferTimeout = 25 * time.Second
 	transferCheck   = 5 * time.Millisecond
 
-	// maxCalls limits the reads other than lists that run at the same time, and apart from them the keepalives.
-	// maxClientCalls limits those of one client. A call waits for its turn for callWait at most.
-	// A keepalive counts once more for every idsPerCall sessions.
-	maxCalls       = 1 << 16
-	idsPerCall     = 32
-	maxClientCalls = 128
-	callWait       = 2 * time.Second
-	// maxRenewals limits how often in a minute the node renews the sessions of requests that wait with a ttl.
-	// One client has half of it: 1000 requests with a ttl of 1 s, or 30 000 with one of 30 s.
-	maxRenewals = 360_000
-	// maxLists limits the lists that a node reads at the same time, and maxClientLists those
-	// for the clients of one address. A read waits for its turn for listWait at most.
-	maxLists       = 128
-	maxClientLists = 32
-	listWait       = 500 * time.Millisecond
-	// pagePause is how long a full page still counts after it was made. One client therefore gets about 100
-	// of them each second. Pages below largePageBytes have no pause.
-	pagePause      = 300 * time.Millisecond
-	largePageBytes = readmodel.MaxPageBytes / 8
-	// reportPause is how long a status, a readiness check or the metrics still count after they were
-	// sent. One client therefore gets about 100 of them each second. A request waits for reportWait at most.
-	reportPause    = 300 * time.Millisecond
-	reportWait     = 2 * time.Second
-	overviewPauses = 3
+	// A keepalive counts once more against its limit for every idsPerCall sessions.
+	idsPerCall = 32
+	// maxLoggedHostBytes is the length of the longest DNS name.
+	maxLoggedHostBytes = 253
 	// loginCodeLasts is how long the code in a link to the web page works.
 	loginCodeLasts = time.Minute
 
-	// maxEventStreams limits the open event streams of one node.
-	maxEventStreams = 1024
 	// eventPause is how long an event stream collects events after it has sent some.
 	eventPause = 50 * time.Millisecond
 	// eventTextsKept is how many encoded events a node keeps for its streams.
@@ -102,22 +70,12 @@ const (
 	// come earlier.
 	eventWriteTimeout = 3 * eventHeartbeat
 
-	// maxStreams limits the open streams of requests of one node. With fewer than MaxConnections it is
-	// a quarter of them, because a message takes four times ConnectionBytes while it arrives.
-	maxStreams = 1024
 	// streamWriteTimeout limits the writing of one message. The server cuts off a slower
 	// reader.
 	streamWriteTimeout = 10 * time.Second
 	// maxMessageBytes is the size at which the server ends a message of answers and
 	// begins another.
 	maxMessageBytes = 256 << 10
-	// maxBacklogBytes is how long a client's unanswered requests may be before the node
-	// waits with the next message of its streams. Each stream may have reservedBacklogBytes in any case.
-	maxBacklogBytes      = api.MaxStreamBytes
-	reservedBacklogBytes = 4 << 10
-	// minRequestBytes is the least that a request counts in a backlog. One stream can still have
-	// api.MaxStreamInFlight short requests.
-	minRequestBytes = 60
 	// startBatch is how many queries of one message the node starts before it lets other goroutines run.
 	startBatch = 32
 	// When a stream ends, the node cancels cancelBatch of its waits after each cancelPause. Tens of

@@ -38,7 +38,7 @@ func withMembership(t *testing.T, test func(t *testing.T, h *harness)) {
 // local makes a request through the Unix socket.
 func (h *harness) local(method, path, body string) *answer {
 	h.t.Helper()
-	return h.call(httpapi.ThroughSocket(h.t.Context()), method, path, body)
+	return h.call(h.server.ThroughSocket(h.t.Context()), method, path, body)
 }
 
 func TestAMemberIsListedInvitedAndReplaced(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	dto "github.com/prometheus/client_model/go"
 
 	"lockd/api"
+	"lockd/transport/httpapi/internal/admission"
 )
 
 // metrics are the server's metrics. Clients cannot choose the value of any label, so that
@@ -21,8 +21,6 @@ type metrics struct {
 	eventStreams prometheus.Gauge
 	streams      prometheus.Gauge
 	dropped      prometheus.Counter
-	// refused counts, for each quota, what was refused or closed.
-	refused *prometheus.CounterVec
 	// refusals counts the answers with a problem, by its code.
 	refusals *prometheus.CounterVec
 	handler  http.Handler
@@ -52,37 +50,21 @@ func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 		dropped: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "lockd_http_event_streams_dropped_total", Help: "Event streams that ended because the reader was too slow. Worry if it grows: a watcher misses events.",
 		}),
-		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "lockd_http_refused_total", Help: "What the node refused or closed because clients had too many, by limit. Worry if it grows: the log names the client.",
-		}, []string{"limit"}),
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "lockd_refusals_total", Help: "Requests that this node refused, by the code of the problem. Worry about overloaded, internal and deadlock; occupied is normal.",
 		}, []string{"code"}),
-		handler: promhttp.HandlerFor(oneAtATime{registry, make(chan struct{}, 1)}, promhttp.HandlerOpts{}),
+		handler: promhttp.HandlerFor(admission.OneAtATime(registry), promhttp.HandlerOpts{}),
 	}
 	// Prometheus does not see the first increase of a series that was not there before.
 	for _, code := range []api.Code{api.CodeOverloaded, api.CodeInternal} {
 		m.refusals.WithLabelValues(string(code))
 	}
-	for _, c := range []prometheus.Collector{m.requests, m.seconds, m.waiting, m.eventStreams, m.streams, m.dropped, m.refused, m.refusals} {
+	for _, c := range []prometheus.Collector{m.requests, m.seconds, m.waiting, m.eventStreams, m.streams, m.dropped, m.refusals} {
 		if err := registry.Register(c); err != nil {
 			return nil, err
 		}
 	}
 	return m, nil
-}
-
-// oneAtATime has those who ask for metrics take turns. Reading them takes a millisecond or more, and
-// hundreds of clients that asked at the same time would keep the processors from commands.
-type oneAtATime struct {
-	prometheus.Gatherer
-	turn chan struct{}
-}
-
-func (g oneAtATime) Gather() ([]*dto.MetricFamily, error) {
-	g.turn <- struct{}{}
-	defer func() { <-g.turn }()
-	return g.Gatherer.Gather()
 }
 
 // count counts one request. A status of zero means that the client left before its answer.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"lockd/api"
+	"lockd/transport/httpapi/internal/admission"
 )
 
 // checkHost returns the problem of a request for a host that the node does not know. A web page
@@ -20,7 +21,7 @@ func (s *Server) checkHost(r *http.Request) *api.Problem {
 	if !strings.HasPrefix(r.URL.Path, "/v1/") {
 		return nil // health checks and metrics tell nothing of locks, and send all kinds of names
 	}
-	if r.TLS != nil || isLocal(r) {
+	if r.TLS != nil || admission.IsLocal(r) {
 		return nil
 	}
 	host := (&url.URL{Host: r.Host}).Hostname()
@@ -31,9 +32,9 @@ func (s *Server) checkHost(r *http.Request) *api.Problem {
 		slices.Contains(s.config.Hosts, host) || slices.Contains(s.config.Hosts, "*."+domain) {
 		return nil
 	}
-	if s.refusedHost.due() {
-		s.config.Logger.Warn("refused a request for an unknown host; if it is a name of this node, start lockd with --allow-host", "host", host)
-	}
+	s.config.Logger.Warn(
+		"refused a request for an unknown host; if it is a name of this node, start lockd with --allow-host",
+		"host", host[:min(len(host), maxLoggedHostBytes)])
 	return unknownHost(host)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
@@ -25,24 +26,24 @@ func (r *request) overviewQuery() readmodel.OverviewQuery {
 }
 
 // serveOverview searches and sorts this node's own table, so that it costs the leader nothing and works
-// without one. The node makes one overview at a time, and then pauses.
+// without one.
 func (s *Server) serveOverview(x *exchange, r *request) {
 	q := r.overviewQuery()
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return
 	}
-	end, ok := s.overviews.begin(x.r.Context(), cmp.Or(x.who.account, x.who.Address))
-	if !ok {
-		x.refuse(tooManyReads())
+	permit, p := s.limits.Overviews.Acquire(x.r.Context(), &x.who, 1)
+	if p != nil {
+		x.refuse(p)
 		return
 	}
-	x.send(s.overview(x.who.User, &q, end))
+	x.send(s.overview(x.who.User, &q, permit))
 }
 
-func (s *Server) overview(user gate.User, q *readmodel.OverviewQuery, end func()) response {
+func (s *Server) overview(user gate.User, q *readmodel.OverviewQuery, permit admission.Permit) response {
 	began := time.Now()
-	defer func() { time.AfterFunc(overviewPauses*time.Since(began), end) }()
+	defer func() { permit.ReleaseOverview(time.Since(began)) }()
 	view, index, age, known := s.node.Stale()
 	page := readmodel.Overview(view, user, q, s.config.Clock())
 	if known {

@@ -17,6 +17,7 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
@@ -33,7 +34,7 @@ type request struct {
 	fields map[string]bool
 	absent []string
 	// who is the caller, agent its User-Agent, and need what the route needs of it.
-	who   *identity
+	who   *admission.Client
 	agent string
 	need  right
 	// problem is the first thing that is wrong with the request. The methods below
@@ -44,7 +45,7 @@ type request struct {
 
 // operation is a decoded request: exactly one of a command, a query and a keepalive.
 type operation struct {
-	who  *identity
+	who  *admission.Client
 	need right
 
 	// command is about names of this kind. An HTTP answer to an acquire that waits
@@ -194,7 +195,7 @@ func (r *request) share() string {
 	if r.who.User != gate.Nobody {
 		return ""
 	}
-	return r.who.account
+	return r.who.Account()
 }
 
 // command returns an operation that carries out op in the session, if there is one.

@@ -182,3 +182,16 @@ func match(pattern, path string) (arg string, matches bool) {
 	}
 	return arg, true
 }
+
+// asReport puts a handler that describes the node or the cluster under the limit for reports.
+func (s *Server) asReport(serve func(*exchange, *request)) func(*exchange, *request) {
+	return func(x *exchange, r *request) {
+		permit, p := s.limits.Reports.Acquire(x.r.Context(), &x.who, 1)
+		if p != nil {
+			x.refuse(p)
+			return
+		}
+		defer permit.Release()
+		serve(x, r)
+	}
+}

@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"log"
+	"net"
 	"net/http"
+	"net/netip"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -20,8 +22,9 @@ import (
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
-	"lockd/internal/turns"
 	"lockd/internal/waitgroup"
+	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // Node is what the API needs of a cluster's node; *cluster.Node is one.
@@ -80,7 +83,8 @@ type Config struct {
 	Restart func()
 	// Activity returns the answer to GET /v1/activity.
 	Activity func() api.Activity
-	// Logger gets the failures of the server. Requests are not logged.
+	// Logger gets the failures of the server, and a warning for each request that it refuses because
+	// of a limit or an unknown host. It should merge repeated lines. Other requests are not logged.
 	Logger hclog.Logger
 	// Clock is the wall clock, for held_ms and the like.
 	Clock func() time.Time
@@ -107,6 +111,9 @@ type Config struct {
 	// Server.Listener.
 	MaxConnections int
 }
+
+// Proxies are the networks of machines with many clients behind them.
+type Proxies []netip.Prefix
 
 // DefaultConfig returns a Config that lacks only Node and NodeName.
 func DefaultConfig() Config {
@@ -148,29 +155,13 @@ type Server struct {
 	metrics    *metrics
 	ids        *requestIDs
 	index      highestIndex
-	reads      *limiter
-	lists      *limiter
-	keepalives *limiter
-	reports    *limiter
-	overviews  *limiter
+	limits     *admission.Limits
 	loginCodes loginCodes
-	turns      *turns.Turns
-	backlogs   [turns.Groups]backlog
-	// catchUps limits the requests for which the node asks the leader before it judges their tokens.
-	catchUps *limiter
-
-	connections *connections
-	// requests counts those that are being answered. HTTP/2 has many on one connection.
-	requests, streams, eventStreams *quota
-	// renewals counts how often in a minute the node renews the sessions of requests that wait with a ttl.
-	renewals    *quota
-	refusedHost rareLog
 	// open counts the open streams of requests. http.Server does not know them.
 	open       waitgroup.Group
 	eventTexts eventTexts
 	// buffers has a *bytes.Buffer for each message that a stream reads or writes. Idle streams have none.
-	buffers   sync.Pool
-	backingUp sync.Mutex
+	buffers sync.Pool
 	// watcher tells streams what their sessions lose.
 	watcher sessionWatcher
 
@@ -191,31 +182,24 @@ func New(config Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	limits, err := admission.New(admission.Config{
+		MaxConnections: config.MaxConnections, Proxies: config.Proxies, PageBytes: readmodel.MaxPageBytes,
+		Logger: config.Logger, Registry: config.Registry,
+	})
+	if err != nil {
+		return nil, err
+	}
 	s := &Server{
 		config: config, node: config.Node, metrics: metrics, ids: newRequestIDs(),
-		reads:      newLimiter(maxCalls, maxClientCalls, callWait),
-		keepalives: newLimiter(maxCalls, maxClientCalls, callWait),
-		lists:      newLimiter(maxLists, maxClientLists, listWait),
-		reports:    newLimiter(maxLists, maxClientLists, reportWait),
-		overviews:  newLimiter(1, 1, reportWait),
-		loginCodes: loginCodes{codes: make(map[string]loginCode)},
-		catchUps:   newLimiter(maxLists, maxClientLists, listWait),
-		turns:      turns.New(),
+		limits: limits, loginCodes: loginCodes{codes: make(map[string]loginCode)},
 		eventTexts: eventTexts{texts: make(map[cluster.EventID][]byte)},
 	}
-	s.connections = newConnections(config.MaxConnections, config.Proxies, s.newLimitLog("connections"))
-	s.requests = newQuota(2*config.MaxConnections, s.newLimitLog("requests"))
-	s.streams = newQuota(min(maxStreams, (config.MaxConnections+3)/4), s.newLimitLog("streams"))
-	s.eventStreams = newQuota(maxEventStreams, s.newLimitLog("event streams"))
-	s.renewals = newQuota(maxRenewals, s.newLimitLog("renewals"))
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.closing, s.cutOff = context.WithCancel(context.Background())
 	s.buffers.New = func() any { return new(bytes.Buffer) }
 	s.watcher.node = config.Node
 	s.router = newRouter(s.routes())
-	return s, config.Registry.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "lockd_http_connections", Help: "Connections of clients. Worry if it grows steadily: a client leaks them.",
-	}, s.connections.count))
+	return s, nil
 }
 
 // Drain prepares the server for http.Server.Shutdown. Waiting requests answer 202 at
@@ -232,10 +216,6 @@ func (s *Server) Close() {
 	s.watcher.running.Wait()
 }
 
-func (s *Server) newLimitLog(what string) *limitLog {
-	return &limitLog{what: what, logger: s.config.Logger, refused: s.metrics.refused.WithLabelValues(what)}
-}
-
 // HTTPServer returns an http.Server with s as its handler and with the limits of the
 // API. The caller serves a Listener with it and shuts it down.
 func (s *Server) HTTPServer() *http.Server {
@@ -245,8 +225,8 @@ func (s *Server) HTTPServer() *http.Server {
 		WriteTimeout:      bodyTimeout + writeTimeout, // from the end of the header
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxReadHeaderBytes,
-		ConnState:         noteState,
-		ConnContext:       withConn,
+		ConnState:         admission.ConnState,
+		ConnContext:       admission.ConnContext,
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams:          maxHTTP2Streams,
 			MaxReceiveBufferPerConnection: api.MaxBodyBytes,
@@ -258,6 +238,16 @@ func (s *Server) HTTPServer() *http.Server {
 		ErrorLog: log.New(s.config.Logger.StandardWriter(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
 			"", 0),
 	}
+}
+
+// Listener returns l for the http.Server that HTTPServer returns. It limits the connections of
+// clients. Put TLS, if any, around the returned listener.
+func (s *Server) Listener(l net.Listener) net.Listener { return s.limits.Listener(l, false) }
+
+// LocalListener is Listener for the Unix socket Config.Socket. Its clients may do what others may
+// not, so l must accept connections of this machine's administrators only.
+func (s *Server) LocalListener(l net.Listener) net.Listener {
+	return s.limits.Listener(l, true)
 }
 
 // ServeHTTP answers one request.
@@ -298,11 +288,12 @@ func (x *exchange) serve(route *route, arg string) {
 		x.refuse(p)
 		return
 	}
-	if !x.s.requests.take(x.who.account, 1) {
-		x.refuse(api.NewProblem(api.CodeOverloaded, "too many requests of this client wait for answers; wait for some, or try another node"))
+	permit, p := x.s.limits.Requests.Acquire(x.r.Context(), &x.who, 1)
+	if p != nil {
+		x.refuse(p)
 		return
 	}
-	defer x.s.requests.giveBack(x.who.account, 1)
+	defer permit.Release()
 	r := &request{arg: arg, who: &x.who, agent: x.r.UserAgent(), need: route.need}
 	r.readParams(x.r.URL.RawQuery, route.params)
 	if r.problem == nil && x.r.Method == http.MethodPost {
@@ -314,7 +305,7 @@ func (x *exchange) serve(route *route, arg string) {
 	}
 	var op operation
 	if r.problem == nil {
-		x.s.turns.Take(x.who.account, func() { op = route.decode(r) })
+		x.s.limits.InTurn(&x.who, func() { op = route.decode(r) })
 	}
 	if r.problem != nil {
 		x.refuse(r.problem)

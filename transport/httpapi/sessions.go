@@ -10,6 +10,7 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
@@ -96,12 +97,12 @@ func keepSessionsAlive(r *request) operation {
 }
 
 // keepAlive renews the sessions. It returns their leases with the answer.
-func (s *Server) keepAlive(ctx context.Context, who *identity, k *keepalive) (response, []cluster.Lease) {
-	end, ok := s.keepalives.beginLarge(ctx, who.account, int64(1+len(k.ids)/idsPerCall))
-	if !ok {
-		return refusal(api.NewProblem(api.CodeOverloaded, "too many keepalives of this client wait for answers; send many ids in one POST /v1/sessions/keepalive")), nil
+func (s *Server) keepAlive(ctx context.Context, who *admission.Client, k *keepalive) (response, []cluster.Lease) {
+	permit, p := s.limits.Keepalives.Acquire(ctx, who, 1+len(k.ids)/idsPerCall)
+	if p != nil {
+		return refusal(p), nil
 	}
-	defer end()
+	defer permit.Release()
 	var leases []cluster.Lease
 	if len(k.ids) > 0 {
 		var err error

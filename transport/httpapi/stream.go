@@ -23,6 +23,7 @@ import (
 	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/problem"
 )
 
@@ -38,12 +39,12 @@ func (s *Server) serveStream(x *exchange, _ *request) {
 		return
 	}
 	defer s.open.Done()
-	client := x.who.account
-	if !s.streams.take(client, 1) {
-		x.refuse(api.NewProblem(api.CodeOverloaded, "the node serves as many streams as it can; try another node"))
+	permit, p := s.limits.Streams.Acquire(x.r.Context(), &x.who, 1)
+	if p != nil {
+		x.refuse(p)
 		return
 	}
-	defer s.streams.giveBack(client, 1)
+	defer permit.Release()
 	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(s.index.atLeast(0), 10))
 	// checkUpgrade has checked the origin.
 	conn, err := websocket.Accept(x.w, x.r, &websocket.AcceptOptions{InsecureSkipVerify: true})
@@ -56,10 +57,10 @@ func (s *Server) serveStream(x *exchange, _ *request) {
 	defer s.metrics.streams.Dec()
 	c := &connection{
 		s: s, conn: conn, agent: x.r.UserAgent(), who: &x.who,
-		waiting: make(map[uint64]*streamRequest), wake: make(chan struct{}, 1), writing: make(chan struct{}, 1),
-		backlog: s.backlogOf(client),
+		waiting: make(map[uint64]waiter), wake: make(chan struct{}, 1), writing: make(chan struct{}, 1),
+		backlog: s.limits.NewBacklog(&x.who),
 	}
-	c.ctx, c.cancel = context.WithCancel(cluster.WithClient(context.Background(), client))
+	c.ctx, c.cancel = context.WithCancel(cluster.WithClient(context.Background(), x.who.Account()))
 	c.run()
 }
 
@@ -101,7 +102,7 @@ func hasToken(lines []string, token string) bool {
 type connection struct {
 	s     *Server
 	conn  *websocket.Conn
-	who   *identity
+	who   *admission.Client
 	agent string
 	// ctx ends with the stream. The node then stops waiting on behalf of its requests.
 	ctx    context.Context
@@ -113,13 +114,13 @@ type connection struct {
 	// writing has an element while the writer sends answers.
 	writing chan struct{}
 	// backlog has the requests in the state running.
-	backlog streamBacklog
+	backlog *admission.Backlog
 
 	mu sync.Mutex
 	// inFlight counts the requests in the state running.
 	inFlight int
 	// waiting are the acquires that wait for a lock, or may have to, by id.
-	waiting map[uint64]*streamRequest
+	waiting map[uint64]waiter
 	// unsent are the entries to be written.
 	unsent []outgoing
 	// closing is set when the writer must end the stream.
@@ -148,6 +149,12 @@ type streamRequest struct {
 	queued *cluster.Reply
 }
 
+// waiter is an acquire that waits for a lock, or may have to.
+type waiter struct {
+	request  *streamRequest
+	renewals admission.Permit
+}
+
 type requestState int
 
 const (
@@ -171,7 +178,7 @@ type outgoing struct {
 // lock stay queued.
 func (c *connection) run() {
 	defer c.conn.CloseNow()
-	defer c.backlog.close()
+	defer c.backlog.Close()
 	defer context.AfterFunc(c.s.closing, func() { c.conn.CloseNow() })()
 	defer context.AfterFunc(c.s.draining, func() {
 		c.close(websocket.StatusGoingAway, "the node is shutting down; go on at another node with the same seqs")
@@ -241,10 +248,10 @@ func (c *connection) read() {
 func (c *connection) handleInTurn(message []byte) (err error) {
 	c.writing <- struct{}{}
 	<-c.writing
-	c.backlog.reserve(len(message))
-	defer c.backlog.add(-len(message)) // admit has added each request by then
+	c.backlog.Reserve(message)
+	defer c.backlog.Settle()
 	if !c.isClosing() {
-		c.s.turns.Take(c.who.account, func() { err = c.handleMessage(message) })
+		c.s.limits.InTurn(c.who, func() { err = c.handleMessage(message) })
 	}
 	return err
 }
@@ -287,7 +294,7 @@ func (c *connection) handleMessage(message []byte) error {
 		if r.Cancel {
 			continue
 		}
-		q := &streamRequest{id: r.ID, size: max(minRequestBytes, len(r.Path)+len(r.Body)), begun: begun, route: unknownRoute}
+		q := &streamRequest{id: r.ID, size: c.backlog.Assign(r), begun: begun, route: unknownRoute}
 		switch p := c.admit(q, r); {
 		case p != nil:
 			c.finish(q, outgoing{response: refusal(p)})
@@ -319,7 +326,6 @@ func (c *connection) handleMessage(message []byte) error {
 func (c *connection) admit(q *streamRequest, r *api.StreamRequest) *api.Problem {
 	c.mu.Lock()
 	c.inFlight++
-	c.backlog.add(q.size)
 	full := c.inFlight > api.MaxStreamInFlight
 	c.mu.Unlock()
 	if full {
@@ -337,14 +343,14 @@ func (c *connection) admit(q *streamRequest, r *api.StreamRequest) *api.Problem 
 	if len(c.waiting) >= api.MaxStreamWaiting {
 		return api.NewProblem(api.CodeOverloaded, "too many requests of this stream wait for locks; wait for answers, or open another stream")
 	}
-	if c.waiting[q.id] != nil {
+	if _, taken := c.waiting[q.id]; taken {
 		return problem.BadField("id", "is that of a request that still waits; use another id")
 	}
-	if !c.s.renewals.take(c.who.account, renewalsOf(q.op.command)) {
-		return tooManyRenewals()
+	renewals, p := c.s.limits.Renewals.Acquire(c.ctx, c.who, renewalsOf(q.op.command))
+	if p == nil {
+		c.waiting[q.id] = waiter{q, renewals}
 	}
-	c.waiting[q.id] = q
-	return nil
+	return p
 }
 
 func commandOp(cmd *gate.Command) gate.Op {
@@ -451,7 +457,7 @@ func (c *connection) reportLoss(loss *api.StreamLoss) {
 func (c *connection) cancelWait(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if q := c.waiting[id]; q != nil {
+	if q := c.waiting[id].request; q != nil {
 		c.advance(q, finished)
 		if q.queued != nil {
 			q.queued.Close()
@@ -464,16 +470,16 @@ func (c *connection) advance(q *streamRequest, to requestState) {
 	switch q.state {
 	case running:
 		c.inFlight--
-		c.backlog.add(-q.size)
+		c.backlog.Release(q.size)
 	case queuedForLock:
 		c.s.metrics.waiting.Dec()
 	}
 	q.state = to
 	if to == queuedForLock {
 		c.s.metrics.waiting.Inc()
-	} else if c.waiting[q.id] == q {
+	} else if w := c.waiting[q.id]; w.request == q {
 		delete(c.waiting, q.id)
-		c.s.renewals.giveBack(c.who.account, renewalsOf(q.op.command))
+		w.renewals.Release()
 	}
 }
 
@@ -556,7 +562,7 @@ func (c *connection) sendAll(batch []outgoing) bool {
 		m.add(entry{StreamMessage: api.StreamMessage{Leader: leader}})
 	}
 	for {
-		c.s.turns.Take(c.who.account, func() {
+		c.s.limits.InTurn(c.who, func() {
 			for len(batch) > 0 && m.encoder.OutputOffset() < maxMessageBytes {
 				m.add(c.entry(&batch[0]))
 				batch = batch[1:]

@@ -43,7 +43,7 @@ func (s *Server) terraformLock(x *exchange, r *request) {
 		x.refuse(r.problem)
 		return
 	}
-	switch reply, err := s.node.Do(cluster.WithClient(x.r.Context(), x.who.account), op.command); {
+	switch reply, err := s.node.Do(cluster.WithClient(x.r.Context(), x.who.Account()), op.command); {
 	case err != nil:
 		x.refuse(nodeProblem(err, op.command))
 	case reply.Result.Code == gate.Occupied:

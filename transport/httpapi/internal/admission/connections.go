@@ -1,4 +1,4 @@
-package httpapi
+package admission
 
 import (
 	"context"
@@ -10,15 +10,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"lockd/internal/turns"
 )
 
 // connections are those of all clients. If there are too many, the server closes one for each new
 // one: an idle one if it can, and one of the address that has the most.
 type connections struct {
-	limit   int
-	proxies Proxies
-	log     *limitLog
+	limit  int
+	report func(account string)
 	// turns are taken after each read and before each write, because net/http, TLS and WebSockets compute
 	// for a client before any handler knows of it.
 	turns *turns.Turns
@@ -28,26 +29,23 @@ type connections struct {
 	clients map[string]int
 }
 
-func newConnections(limit int, proxies Proxies, log *limitLog) *connections {
+func newConnections(limit int, report func(account string)) *connections {
 	return &connections{
-		limit: limit, proxies: proxies, log: log, turns: turns.New(),
+		limit: limit, report: report, turns: turns.New(),
 		open: make(map[*clientConn]struct{}), clients: make(map[string]int),
 	}
 }
 
-// Listener returns l for the http.Server that HTTPServer returns. It limits the connections of
-// clients. Put TLS, if any, around the returned listener.
-func (s *Server) Listener(l net.Listener) net.Listener { return &listener{l, s.connections, false} }
-
-// LocalListener is Listener for the Unix socket Config.Socket. Its clients may do what others may
-// not, so l must accept connections of this machine's administrators only.
-func (s *Server) LocalListener(l net.Listener) net.Listener {
-	return &listener{l, s.connections, true}
+// Listener returns inner with a limit on its connections, which all listeners share. isLocal marks
+// them for IsLocal. The http.Server must have ConnState and ConnContext from this package.
+func (l *Limits) Listener(inner net.Listener, isLocal bool) net.Listener {
+	return &listener{inner, l.connections, l.proxies, isLocal}
 }
 
 type listener struct {
 	net.Listener
 	connections *connections
+	proxies     proxies
 	isLocal     bool
 }
 
@@ -62,13 +60,16 @@ func (l *listener) Accept() (net.Conn, error) {
 		SetReadBuffer(bytes int) error
 		SetWriteBuffer(bytes int) error
 	}); ok {
-		// An error means that the connection has ended.
+		// An error means that the connection is closed.
 		_, _ = buffered.SetReadBuffer(socketBytes), buffered.SetWriteBuffer(socketBytes)
 	}
-	c := &clientConn{Conn: conn, all: l.connections, isLocal: l.isLocal, account: l.connections.proxies.account(conn.RemoteAddr().String()), opened: time.Now().UnixNano()}
+	c := &clientConn{
+		Conn: conn, all: l.connections, isLocal: l.isLocal,
+		account: l.proxies.network(conn.RemoteAddr().String()), opened: time.Now().UnixNano(),
+	}
 	c.idleSince.Store(c.opened)
 	if surplus := l.connections.add(c); surplus != nil {
-		l.connections.log.report(surplus.account, l.connections.limit)
+		l.connections.report(surplus.account)
 		_ = surplus.Close() // the server gets the error
 	}
 	return c, nil
@@ -120,19 +121,24 @@ func (l *connections) remove(c *clientConn) {
 	}
 }
 
-func (l *connections) count() float64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return float64(len(l.open))
+func (l *connections) gauge() prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "lockd_http_connections",
+		Help: "Connections of clients. Worry if it grows steadily: a client leaks them.",
+	}, func() float64 {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return float64(len(l.open))
+	})
 }
 
 // clientConn is the connection of a client.
 type clientConn struct {
 	net.Conn
 	all *connections
-	// account is the address under which the connection is counted; see Proxies.account.
+	// account is the address under which the connection is counted; see proxies.network.
 	account string
-	isLocal bool  // through LocalListener
+	isLocal bool
 	opened  int64 // in Unix nanoseconds, as idleSince
 	// idleSince is 0 while the server answers a request.
 	idleSince atomic.Int64
@@ -162,8 +168,8 @@ func (c *clientConn) Close() error {
 	return c.Conn.Close()
 }
 
-// noteState is the ConnState of the http.Server.
-func noteState(conn net.Conn, state http.ConnState) {
+// ConnState is for the http.Server.
+func ConnState(conn net.Conn, state http.ConnState) {
 	c := clientConnOf(conn)
 	switch {
 	case c == nil:
@@ -176,8 +182,8 @@ func noteState(conn net.Conn, state http.ConnState) {
 
 type connKey struct{}
 
-// withConn is the ConnContext of the http.Server.
-func withConn(ctx context.Context, conn net.Conn) context.Context {
+// ConnContext is for the http.Server.
+func ConnContext(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, clientConnOf(conn))
 }
 
@@ -190,10 +196,16 @@ func clientConnOf(conn net.Conn) *clientConn {
 	return c
 }
 
-// wouldNoticeEnd reports whether the server reads from the client's connection, so that it would
-// notice its end. net/http stops reading from an HTTP/1 connection when the client sends more than
+// WouldNoticeClose reports whether the server reads from the client's connection, so that it would
+// notice its closing. net/http stops reading from an HTTP/1 connection when the client sends more than
 // the request.
-func wouldNoticeEnd(r *http.Request) bool {
+func WouldNoticeClose(r *http.Request) bool {
 	c, _ := r.Context().Value(connKey{}).(*clientConn)
 	return c == nil || r.ProtoMajor > 1 || c.reading.Load()
+}
+
+// IsLocal reports whether the request came through a local Listener.
+func IsLocal(r *http.Request) bool {
+	c, _ := r.Context().Value(connKey{}).(*clientConn)
+	return c != nil && c.isLocal
 }

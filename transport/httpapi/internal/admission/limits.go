@@ -1,0 +1,168 @@
+package admission
+
+import (
+	"context"
+	"errors"
+	"math"
+	"net/netip"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+
+	"lockd/api"
+	"lockd/internal/limiter"
+	"lockd/internal/turns"
+)
+
+const (
+	// socketBytes is the size of the kernel's buffers for each direction of a connection. The kernel
+	// would otherwise take up to 6 MB of requests and of answers that the client does not read.
+	socketBytes = 128 << 10
+	// idleGrace is how long a connection is idle before it counts as unused. If there are too
+	// many connections, the server closes unused ones first. It looks at surplusSample of them.
+	idleGrace     = 10 * time.Second
+	surplusSample = 1000
+
+	// maxStreams limits the open streams of requests. With few connections it is a quarter of them,
+	// because a message takes four times the memory of a connection while it arrives.
+	maxStreams = 1024
+	// maxEventStreams limits the open event streams.
+	maxEventStreams = 1024
+	// maxRenewals limits how often in a minute the node renews the sessions of requests that wait
+	// with a ttl. One client has half of it: 1000 requests with a ttl of 1 s, or 30 000 with 30 s.
+	maxRenewals = 360_000
+
+	// maxCalls limits the reads other than lists that run at the same time, and apart from them the
+	// keepalives. maxClientCalls limits those of one client. A call waits for callWait at most.
+	maxCalls       = 1 << 16
+	maxClientCalls = 128
+	callWait       = 2 * time.Second
+	// maxLists limits the lists that run at the same time, and apart from them the reports and the
+	// checks of API tokens. maxClientLists limits those of one client.
+	maxLists       = 128
+	maxClientLists = 32
+	listWait       = 500 * time.Millisecond
+	reportWait     = 2 * time.Second
+	// refillTime is the time in which a client may have maxClientLists full pages, and as many
+	// reports. That is about 100 each second.
+	refillTime = 300 * time.Millisecond
+	// A page is free of charge if it is smaller than a full one divided by freePageDivisor.
+	freePageDivisor = 8
+	// Overviews get one part in overviewDivisor of the node's time. An overview is charged
+	// overviewDeposit until its duration is known.
+	overviewDivisor = 4
+	overviewDeposit = 10 * time.Second
+	// sweepInterval is how often a rate limit forgets the clients that owe nothing.
+	sweepInterval = time.Second
+
+	// maxBacklogBytes is how long a client's unanswered requests may be before the node waits with
+	// the next message of its streams. Each stream may have reservedBacklogBytes in any case.
+	maxBacklogBytes      = api.MaxStreamBytes
+	reservedBacklogBytes = 4 << 10
+	// minRequestBytes is the least that a request counts in a backlog. One stream can still have
+	// api.MaxStreamInFlight short requests.
+	minRequestBytes = 60
+	// maxMessageCost is the most that the requests of one message count in a backlog.
+	maxMessageCost = api.MaxStreamBytes + api.MaxStreamInFlight*minRequestBytes
+	// backlogShare has room for any message exactly while a backlog is below maxBacklogBytes.
+	backlogShare = maxBacklogBytes - 1 + maxMessageCost
+)
+
+// Config configures Limits. All fields but Proxies are required.
+type Config struct {
+	// MaxConnections limits the connections. The limits of requests and streams follow from it.
+	MaxConnections int
+	// Proxies are the networks of machines with many clients behind them.
+	Proxies []netip.Prefix
+	// PageBytes is the size of a full page of a list.
+	PageBytes int
+	Logger    hclog.Logger
+	Registry  prometheus.Registerer
+}
+
+// Limits are the limits of one node. They are safe for concurrent use.
+type Limits struct {
+	// These refuse at once, and one client may have half of each. Requests counts those that are
+	// being answered: HTTP/2 has many on one connection. Renewals counts renewals per minute.
+	Requests, Streams, EventStreams, Renewals *Limit
+	// These let a call wait for a while. Reads are the queries other than lists.
+	Reads, Keepalives *Limit
+	// TokenChecks and AdminChecks count the requests for which the node asks the leader before it
+	// judges them. They are two, because strangers must not keep an admin waiting.
+	TokenChecks, AdminChecks *Limit
+	// These also have a rate. A report describes the node or the cluster. It costs about as much as
+	// fifty commands, and monitoring needs only a few each second.
+	Lists, Reports, Overviews *Limit
+	// Backups allows one at a time.
+	Backups *Limit
+
+	proxies     proxies
+	connections *connections
+	backlogs    *limiter.Limiter
+	turns       *turns.Turns
+}
+
+// New returns the limits of a node, and registers their metrics.
+func New(config Config) (*Limits, error) {
+	const later = "; try again after the time in Retry-After"
+	const tooManyReads = "too many reads run at the same time" + later
+	const tooManyChecks = "too many tokens from your address are being checked" + later
+	log := newLimitLog(config.Logger)
+	lists := limiter.New(maxLists, maxClientLists)
+	l := &Limits{
+		Requests: newQuota(log, "requests", 2*config.MaxConnections,
+			"too many requests of this client wait for answers; wait for some, or try another node"),
+		Streams: newQuota(log, "streams", min(maxStreams, (config.MaxConnections+3)/4),
+			"the node serves as many streams as it can; try another node"),
+		EventStreams: newQuota(log, "event streams", maxEventStreams,
+			"the node serves as many event streams as it can; try another node"),
+		Renewals: newQuota(log, "renewals", maxRenewals,
+			"too many requests with a short ttl wait at this node, which must keep their sessions alive; "+
+				"send a longer ttl, or open one session for all of them"),
+		Reads: &Limit{units: limiter.New(maxCalls, maxClientCalls), wait: callWait, refusal: tooManyReads},
+		Keepalives: &Limit{
+			units: limiter.New(maxCalls, maxClientCalls), wait: callWait,
+			refusal: "too many keepalives of this client wait for answers; " +
+				"send many ids in one POST /v1/sessions/keepalive",
+		},
+		TokenChecks: &Limit{
+			units: limiter.New(maxLists, maxClientLists), wait: listWait, behindProxies: true, refusal: tooManyChecks,
+		},
+		AdminChecks: &Limit{units: lists, wait: listWait, refusal: tooManyChecks},
+		Lists: &Limit{
+			units: lists, wait: listWait, behindProxies: true, refusal: tooManyReads,
+			rate: newRateLimit(maxLists, maxClientLists, config.PageBytes, refillTime),
+		},
+		Reports: &Limit{
+			units: limiter.New(maxLists, maxClientLists), wait: reportWait, behindProxies: true, refusal: tooManyReads,
+			rate: newRateLimit(maxLists, maxClientLists, 1, refillTime),
+		},
+		Overviews: &Limit{
+			units: limiter.New(1, 1), wait: reportWait, refusal: tooManyReads,
+			rate: newRateLimit(1, 1, int(overviewDeposit.Microseconds()), overviewDivisor*overviewDeposit),
+		},
+		Backups: &Limit{units: limiter.New(1, 1), refusal: "this node is writing another backup" + later},
+
+		proxies:     config.Proxies,
+		connections: newConnections(config.MaxConnections, log.reporter("connections", config.MaxConnections)),
+		backlogs:    limiter.New(math.MaxInt, backlogShare),
+		turns:       turns.New(),
+	}
+	return l, errors.Join(config.Registry.Register(log.refused), config.Registry.Register(l.connections.gauge()))
+}
+
+// InTurn calls work when it is the client's turn. work must only compute: it may not wait.
+func (l *Limits) InTurn(c *Client, work func()) { l.turns.Take(c.Account(), work) }
+
+// OneAtATime returns a Gatherer whose callers wait for each other. Reading the metrics takes a
+// millisecond or more, and hundreds of clients at once would keep the processors from commands.
+func OneAtATime(g prometheus.Gatherer) prometheus.Gatherer {
+	one := limiter.New(1, 1)
+	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		_ = one.Acquire(context.Background(), "", 1) // this context is never done
+		defer one.Release("", 1)
+		return g.Gather()
+	})
+}
