@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"lockd/api"
-	"lockd/cluster"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/operation"
 )
 
 // acquireFields are the fields that both kinds of acquire have. Callers fill it by position,
@@ -19,7 +19,7 @@ type acquireFields struct {
 }
 
 // acquire completes op, which has its names already.
-func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) operation {
+func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) operation.Operation {
 	r.checkRun(f.run)
 	r.checkText("reason", f.reason, gate.MaxReasonBytes)
 	op.Run, op.Reason, op.TTL, op.Wait, op.Persistent = f.run, f.reason, time.Duration(f.ttl), time.Duration(f.wait), f.persistent
@@ -51,14 +51,6 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 		op.Nonce = newNonce()
 	}
 	done := r.command(kind, op, f.session, f.once)
-	done.poll = poll
+	done.Poll = poll
 	return done
-}
-
-// renewalsOf returns how often in a minute the node renews a session while cmd waits.
-func renewalsOf(cmd *gate.Command) int {
-	if acquire, ok := cmd.Op.(*gate.Acquire); ok && acquire.Wait > 0 && acquire.TTL > 0 {
-		return int(max(1, time.Minute/cluster.RenewalPause(acquire.TTL)))
-	}
-	return 0
 }

@@ -13,11 +13,12 @@ import (
 	"lockd/gate"
 	"lockd/internal/backup"
 	"lockd/internal/memberid"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 )
 
 func (x *exchange) done(format string, args ...any) {
-	x.send(response{status: http.StatusOK, body: api.Done{Detail: fmt.Sprintf(format, args...)}})
+	x.send(operation.Response{Status: http.StatusOK, Body: api.Done{Detail: fmt.Sprintf(format, args...)}})
 }
 
 // serveBackup writes this node's own table, once that has caught up with the leader's.
@@ -30,7 +31,7 @@ func (s *Server) serveBackup(x *exchange, _ *request) {
 	defer permit.Release()
 	state, err := s.node.Backup(x.r.Context())
 	if err != nil {
-		x.refuse(nodeProblem(err, nil))
+		x.refuse(operation.NodeProblem(err, nil))
 		return
 	}
 	counters, size := state.View.Counters(), state.View.Size()
@@ -63,7 +64,7 @@ func (s *Server) administer(x *exchange, r *request, op gate.Op) *gate.Result {
 	cmd := &gate.Command{Caller: x.who.Caller, Op: op}
 	switch reply, err := s.node.Do(x.r.Context(), cmd); {
 	case err != nil:
-		x.refuse(nodeProblem(err, cmd))
+		x.refuse(operation.NodeProblem(err, cmd))
 	case reply.Result.Code != gate.Done:
 		x.refuse(problem.Forbidden(x.who.User, access.Admin, gate.Name{}))
 	default:

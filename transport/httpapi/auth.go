@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"lockd/gate"
 	"lockd/internal/usertoken"
 	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 )
 
@@ -125,7 +125,7 @@ func (x *exchange) catchUp() *api.Problem {
 	}
 	defer permit.Release()
 	if err := x.s.node.CatchUp(x.r.Context()); err != nil {
-		return nodeProblem(err, nil)
+		return operation.NodeProblem(err, nil)
 	}
 	return nil
 }
@@ -158,21 +158,4 @@ func (s *Server) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (st
 func notLocal(socket string) *api.Problem {
 	return api.NewProblem(api.CodeForbidden, "this works only through the Unix socket of a node; on the node's machine, as root or the user of lockd, "+
 		"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
-}
-
-// forbiddenCommand explains a result with the code gate.Forbidden.
-func forbiddenCommand(op *operation, r *gate.Result) *api.Problem {
-	user := op.command.Caller.User
-	switch {
-	case len(r.Missing) > 0 && op.need == mayBreak:
-		return problem.Forbidden(user, access.Break, r.Missing[0])
-	case len(r.Missing) > 0:
-		return problem.Forbidden(user, access.Lock, r.Missing[0])
-	case !r.Session.IsZero():
-		return problem.ForeignSession(user)
-	case r.Withdrawn:
-		return problem.ForbiddenTo(user, "the request has left the queue, because the token that it was sent with has ended; acquire again with a new seq")
-	}
-	return problem.ForbiddenTo(user, fmt.Sprintf(
-		"the user %s may lock nothing, and so may open no session; an admin changes the rules with `lockctl user set %[1]s`", problem.UserName(user)))
 }

@@ -14,6 +14,7 @@ import (
 	"lockd/gate"
 	"lockd/internal/usertoken"
 	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/web"
 )
@@ -105,7 +106,7 @@ func (s *Server) serveLoginLink(x *exchange, r *request) {
 	if token := tokenOf(x.r); strings.HasPrefix(token, usertoken.Prefix) {
 		link += "#code=" + s.loginCodes.issue(x.who.User, token, time.Now())
 	}
-	x.send(response{status: http.StatusOK, body: api.LoginLink{URL: link}})
+	x.send(operation.Response{Status: http.StatusOK, Body: api.LoginLink{URL: link}})
 }
 
 // loginCodes stand for tokens in links, which other users of a machine may see in the list of processes

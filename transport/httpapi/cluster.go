@@ -11,6 +11,7 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/internal/memberid"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
@@ -35,7 +36,7 @@ func (s *Server) serveLive(x *exchange, _ *request) {
 			return
 		}
 	}
-	x.send(response{status: http.StatusOK, body: readmodel.Readiness{Status: "live"}})
+	x.send(operation.Response{Status: http.StatusOK, Body: readmodel.Readiness{Status: "live"}})
 }
 
 // Waiting returns a handler for the node name, which may not be a member yet: the process lives,
@@ -51,12 +52,12 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 		switch {
 		case r.URL.Path == "/livez":
 			w.Header().Set("Content-Type", api.ContentJSON)
-			_, _ = w.Write(append(marshal(readmodel.Readiness{Status: "live"}), '\n'))
+			_, _ = w.Write(append(operation.Marshal(readmodel.Readiness{Status: "live"}), '\n'))
 		default:
 			w.Header().Set("Content-Type", api.ContentProblem)
-			w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter.Seconds())))
+			w.Header().Set("Retry-After", strconv.Itoa(int(operation.RetryAfter.Seconds())))
 			w.WriteHeader(http.StatusServiceUnavailable)
-			_, _ = w.Write(append(marshal(api.NewProblem(api.CodeNoLeader, "this node is no member of a cluster yet: "+waits)), '\n'))
+			_, _ = w.Write(append(operation.Marshal(api.NewProblem(api.CodeNoLeader, "this node is no member of a cluster yet: "+waits)), '\n'))
 		}
 	})
 }
@@ -65,10 +66,11 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 func (s *Server) serveReady(x *exchange, _ *request) {
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
 	defer cancel()
-	read := s.query(ctx, &operation{who: &x.who, query: &readmodel.Query{Op: readmodel.OpReady}})
-	if node, ok := s.node.(HealthReporter); ok && read.status == http.StatusOK {
+	op := operation.Operation{Client: &x.who, Query: &readmodel.Query{Op: readmodel.OpReady}}
+	read, _ := s.executor.Answer(ctx, &op)
+	if node, ok := s.node.(HealthReporter); ok && read.Status == http.StatusOK {
 		if err := node.Ready(); err != nil {
-			read = refusal(api.NewProblem(api.CodeNoLeader,
+			read = operation.Refusal(api.NewProblem(api.CodeNoLeader,
 				"this node cannot acknowledge the next log entry: "+err.Error()))
 		}
 	}
@@ -90,7 +92,7 @@ func (s *Server) serveLeader(x *exchange, _ *request) {
 		x.refuse(api.NewProblem(api.CodeNoLeader, "no leader is known to this node; ask again shortly, or another node"))
 		return
 	}
-	x.send(response{status: http.StatusOK, body: leader})
+	x.send(operation.Response{Status: http.StatusOK, Body: leader})
 }
 
 // leader returns the leader that this node knows, or nil.
@@ -126,7 +128,7 @@ func (s *Server) transferLeadership(x *exchange, r *request) {
 		x.refuse(api.NewProblem(api.CodeNoLeader, err.Error()+"; try again, or name another member"))
 		return
 	case err != nil:
-		x.refuse(nodeProblem(err, nil))
+		x.refuse(operation.NodeProblem(err, nil))
 		return
 	}
 	ticker := time.NewTicker(transferCheck)
@@ -171,7 +173,7 @@ func (s *Server) serveStatus(x *exchange, _ *request) {
 		s.describePeer(&m)
 		status.Members = append(status.Members, m)
 	}
-	x.send(response{status: http.StatusOK, index: known.AppliedIndex, body: status})
+	x.send(operation.Response{Status: http.StatusOK, Index: known.AppliedIndex, Body: status})
 }
 
 func member(m *cluster.MemberStatus) api.Member {

@@ -16,6 +16,7 @@ import (
 	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
@@ -44,7 +45,7 @@ func (s *Server) serveEvents(x *exchange, r *request) {
 		x.refuse(api.NewProblem(api.CodeTooOld, "the events after Last-Event-ID are gone from this node; read the state anew and start a stream without it"))
 		return
 	case err != nil:
-		x.refuse(nodeProblem(err, nil))
+		x.refuse(operation.NodeProblem(err, nil))
 		return
 	}
 	s.metrics.eventStreams.Inc()
@@ -208,7 +209,7 @@ func (t *eventTexts) of(e *cluster.Event) []byte {
 	defer t.mu.Unlock()
 	text := t.texts[e.ID]
 	if text == nil {
-		text = fmt.Appendf(nil, "id: %s\nevent: %s\ndata: %s\n\n", eventID(e.ID), e.Kind, marshal(readmodel.Event(&e.Event)))
+		text = fmt.Appendf(nil, "id: %s\nevent: %s\ndata: %s\n\n", eventID(e.ID), e.Kind, operation.Marshal(readmodel.Event(&e.Event)))
 		if len(t.texts) == eventTextsKept {
 			clear(t.texts)
 		}
@@ -230,7 +231,7 @@ func (s *eventStream) sendHeartbeat() bool {
 
 // sendDropped tells the client why its stream ends.
 func (s *eventStream) sendDropped(p *api.Problem) {
-	s.write(fmt.Appendf(nil, "event: %s\ndata: %s\n\n", api.EventDropped, marshal(p)))
+	s.write(fmt.Appendf(nil, "event: %s\ndata: %s\n\n", api.EventDropped, operation.Marshal(p)))
 }
 
 // write sends b at once. It returns false if the client is gone or too slow.

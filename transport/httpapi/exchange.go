@@ -1,9 +1,7 @@
 package httpapi
 
 import (
-	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"io"
@@ -13,40 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
 )
-
-// response is what an operation is answered with, over HTTP or over a stream.
-type response struct {
-	status int
-	// body becomes JSON. A jsontext.Value is JSON already.
-	body any
-	// index is the log index at which the answer holds. An answer with index 0 holds
-	// at any index.
-	index uint64
-	// staleness is how old the answer may be, in milliseconds; nil unless the request
-	// asked for a stale answer.
-	staleness *int64
-}
-
-func refusal(p *api.Problem) response { return response{status: p.Status, body: p} }
-
-// marshalOptions replace text that is not UTF-8, which an error message may contain.
-var marshalOptions = jsontext.AllowInvalidUTF8(true)
-
-// marshal returns the JSON of a body.
-func marshal(body any) []byte {
-	b, err := json.Marshal(body, marshalOptions)
-	if err != nil {
-		panic("httpapi: an answer does not encode: " + err.Error())
-	}
-	return b
-}
 
 // exchange is one HTTP request and its answer. Only the handler's goroutine uses it.
 type exchange struct {
@@ -135,42 +104,37 @@ func checkMedia(header http.Header) *api.Problem {
 }
 
 // carryOut carries out an operation and answers it.
-func (x *exchange) carryOut(op *operation) {
-	switch {
-	case op.command != nil:
+func (x *exchange) carryOut(op *operation.Operation) {
+	if op.Command != nil {
 		x.command(op)
-	case op.keepalive != nil:
-		a, _ := x.s.keepAlive(x.r.Context(), &x.who, op.keepalive)
-		x.send(a)
-	default:
-		x.send(x.s.query(x.r.Context(), op))
+		return
 	}
+	response, _ := x.s.executor.Answer(x.r.Context(), op)
+	x.send(response)
 }
 
 // command carries out a command. It answers at once, unless the request is queued: then
 // when the request ends, or with 202 when poll is over. The request stays queued even if
 // the connection breaks (rule 9).
-func (x *exchange) command(op *operation) {
-	permit, p := x.s.limits.Renewals.Acquire(x.r.Context(), &x.who, renewalsOf(op.command))
+func (x *exchange) command(op *operation.Operation) {
+	permit, p := x.s.limits.Renewals.Acquire(x.r.Context(), &x.who, op.Renewals())
 	if p != nil {
 		x.refuse(p)
 		return
 	}
 	defer permit.Release()
-	// The node keeps the session of a waiting request alive until this context ends.
-	ctx := cluster.WithClient(x.r.Context(), x.who.Account())
-	reply, err := x.s.node.Do(ctx, op.command)
-	if err != nil {
-		x.refuse(nodeProblem(err, op.command))
+	reply, p := x.s.executor.Do(x.r.Context(), op)
+	if p != nil {
+		x.refuse(p)
 		return
 	}
 	if reply.Late == nil {
-		x.send(x.s.result(op, reply))
+		x.send(x.s.executor.Result(op, reply))
 		return
 	}
 	defer reply.Close()
-	if last := x.await(reply, op.poll-time.Since(x.begun)); last != nil {
-		x.send(x.s.result(op, x.s.withPresentPlace(x.who.User, last)))
+	if last := x.await(reply, op.Poll-time.Since(x.begun)); last != nil {
+		x.send(x.s.executor.Result(op, x.s.executor.WithPresentPlace(x.who.User, last)))
 	}
 }
 
@@ -214,22 +178,22 @@ func (x *exchange) limitWrite(timeout time.Duration) {
 	_ = http.NewResponseController(x.w).SetWriteDeadline(time.Now().Add(timeout))
 }
 
-func (x *exchange) refuse(p *api.Problem) { x.send(refusal(p)) }
+func (x *exchange) refuse(p *api.Problem) { x.send(operation.Refusal(p)) }
 
 // send sends an answer, with the headers that its status asks for.
-func (x *exchange) send(a response) {
-	if a.status >= http.StatusInternalServerError && x.r.Context().Err() != nil {
+func (x *exchange) send(a operation.Response) {
+	if a.Status >= http.StatusInternalServerError && x.r.Context().Err() != nil {
 		return // the request failed because the client is gone
 	}
 	x.s.metrics.countRefusal(&a)
 	header := x.w.Header()
 	contentType := api.ContentJSON
-	if a.status >= http.StatusBadRequest {
+	if a.Status >= http.StatusBadRequest {
 		contentType = api.ContentProblem
 	}
-	switch a.status {
+	switch a.Status {
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
-		header.Set("Retry-After", strconv.Itoa(int(retryAfter.Seconds())))
+		header.Set("Retry-After", strconv.Itoa(int(operation.RetryAfter.Seconds())))
 	case http.StatusUnauthorized:
 		header.Set("WWW-Authenticate", `Bearer realm="lockd"`)
 		if x.r.Header.Get("Sec-Fetch-Site") == "" { // a browser would ask for a password
@@ -239,10 +203,10 @@ func (x *exchange) send(a response) {
 	case http.StatusRequestEntityTooLarge:
 		header.Set("Connection", "close")
 	}
-	if a.staleness != nil {
-		header.Set(api.HeaderStaleness, strconv.FormatInt(*a.staleness, 10))
+	if a.StalenessMS != nil {
+		header.Set(api.HeaderStaleness, strconv.FormatInt(*a.StalenessMS, 10))
 	}
-	x.write(a.status, a.index, contentType, append(marshal(a.body), '\n'))
+	x.write(a.Status, a.Index, contentType, append(operation.Marshal(a.Body), '\n'))
 }
 
 // write sends a whole answer.
@@ -256,26 +220,9 @@ func (x *exchange) write(status int, index uint64, contentType string, body []by
 
 // begin sends the header.
 func (x *exchange) begin(status int, index uint64) {
-	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(x.s.index.atLeast(index), 10))
+	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(x.s.index.AtLeast(index), 10))
 	x.status = status
 	x.w.WriteHeader(status)
-}
-
-// highestIndex is the highest log index that this node has put into an answer. Answers
-// that hold at any index, such as refused bodies, get it.
-type highestIndex struct{ index atomic.Uint64 }
-
-// atLeast records index and returns it, or the highest index if it is 0.
-func (h *highestIndex) atLeast(index uint64) uint64 {
-	for {
-		highest := h.index.Load()
-		if index == 0 {
-			return highest
-		}
-		if index <= highest || h.index.CompareAndSwap(highest, index) {
-			return index
-		}
-	}
 }
 
 // requestIDs makes ids that are unique in the cluster.
@@ -298,38 +245,4 @@ func (ids *requestIDs) next() string { return ids.prefix + strconv.FormatUint(id
 func validRequestID(id string) bool {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:"
 	return id != "" && len(id) <= maxRequestIDBytes && strings.Trim(id, allowed) == ""
-}
-
-// query has the leader answer a query, or this node if the query may be stale. The node
-// bounds the time.
-func (s *Server) query(ctx context.Context, op *operation) response {
-	limit := s.limits.Reads
-	if op.query.IsList() {
-		limit = s.limits.Lists
-	}
-	permit, p := limit.Acquire(ctx, op.who, 1)
-	if p != nil {
-		return refusal(p)
-	}
-	var a response
-	var body []byte
-	defer func() { permit.ReleasePage(len(body)) }()
-	var err error
-	if op.stale {
-		var age time.Duration
-		body, a.index, age, err = s.node.ReadStale(ctx, marshal(op.query))
-		a.staleness = new(max(0, age.Milliseconds()))
-	} else {
-		body, a.index, err = s.node.Read(ctx, marshal(op.query))
-	}
-	switch {
-	case op.stale && errors.Is(err, cluster.ErrNoLeader):
-		return refusal(api.NewProblem(api.CodeNoLeader, "the node has heard of no leader and cannot say how old its version is; ask another node"))
-	case err != nil:
-		return refusal(nodeProblem(err, nil))
-	case len(body) > 2:
-		a.status, a.body = int(binary.BigEndian.Uint16(body)), jsontext.Value(body[2:])
-		return a
-	}
-	return refusal(api.NewProblem(api.CodeInternal, "the leader does not understand this read; let all nodes run the same version"))
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,6 +37,8 @@ type harness struct {
 	checker *httpapitest.Checker
 	// token is sent with each request, unless it is empty.
 	token string
+	// decoded counts the queries that the node got as bytes.
+	decoded *atomic.Int32
 }
 
 // withNode runs the test against a node that leads.
@@ -57,7 +60,8 @@ func withConfig(t *testing.T, change func(*httpapi.Config), test func(t *testing
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		node := startNode(t)
+		decoded := new(atomic.Int32)
+		node := startNode(t, countingReader(decoded))
 		config := httpapi.DefaultConfig()
 		config.Node, config.NodeName = node, "n1"
 		config.Hosts = []string{"n1", "example.com"}
@@ -67,7 +71,7 @@ func withConfig(t *testing.T, change func(*httpapi.Config), test func(t *testing
 		if err != nil {
 			t.Fatal(err)
 		}
-		h := &harness{t: t, node: node, server: server, checker: c}
+		h := &harness{t: t, node: node, server: server, checker: c, decoded: decoded}
 		h.until("a leader", func() bool { return h.get("/readyz").status == http.StatusOK })
 		test(t, h)
 		server.Drain()
@@ -79,14 +83,14 @@ func withConfig(t *testing.T, change func(*httpapi.Config), test func(t *testing
 // memberID is the id of the only member.
 const memberID = "n1-00000001"
 
-func startNode(t testing.TB) *cluster.Node {
+func startNode(t testing.TB, reader cluster.Reader) *cluster.Node {
 	config := cluster.DefaultConfig()
 	config.ID, config.ClientURL = memberID, "http://n1.test"
 	config.Voters = []string{memberID}
 	_, config.Transport = raft.NewInmemTransport(memberID)
 	store := raft.NewInmemStore()
 	config.Stores = &raftstore.Stores{Log: store, Stable: store, Snapshots: raft.NewInmemSnapshotStore()}
-	config.Reader = httpapi.NewReader(time.Now)
+	config.Reader = reader
 	config.OnFatal = func(err error) { t.Errorf("fatal: %v", err) }
 	node, err := cluster.Start(config)
 	if err != nil {

@@ -7,10 +7,11 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
-func acquireKey(r *request) operation {
+func acquireKey(r *request) operation.Operation {
 	var b api.KeyAcquire
 	r.read(&b)
 	op := &gate.Acquire{Wants: []gate.Want{{Name: r.key("key", b.Key)}}, Limit: b.Limit}
@@ -18,7 +19,7 @@ func acquireKey(r *request) operation {
 	return r.acquire(gate.Key, op, acquireFields{b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once})
 }
 
-func releaseKey(r *request) operation {
+func releaseKey(r *request) operation.Operation {
 	var b api.KeyRelease
 	r.read(&b)
 	name := r.key("key", b.Key)
@@ -27,7 +28,7 @@ func releaseKey(r *request) operation {
 	return r.command(gate.Key, &gate.Release{Run: b.RunID, Gives: []gate.Give{{Name: name, Token: b.Token}}}, b.Session, &b.Once)
 }
 
-func breakKey(r *request) operation {
+func breakKey(r *request) operation.Operation {
 	var b api.KeyBreak
 	r.read(&b)
 	return r.breakHold(r.key("key", b.Key), b.Token, b.Reason, b.Client, b.Session, &b.Once)
@@ -35,7 +36,7 @@ func breakKey(r *request) operation {
 
 // breakHold breaks the hold of name with that token. The reason is kept in the name's
 // history.
-func (r *request) breakHold(name gate.Name, token uint64, reason string, client *api.Client, session string, once *api.Once) operation {
+func (r *request) breakHold(name gate.Name, token uint64, reason string, client *api.Client, session string, once *api.Once) operation.Operation {
 	if token == 0 {
 		r.refuseField("token", "is missing; send the token of the hold to be broken")
 	}
@@ -51,7 +52,7 @@ func (r *request) breakHold(name gate.Name, token uint64, reason string, client 
 	return r.command(name.Kind, op, session, once)
 }
 
-func getKey(r *request) operation {
+func getKey(r *request) operation.Operation {
 	text, ok := unescapeKey(r.arg)
 	if !ok {
 		r.refuseField("key", "has an empty, . or .. segment, which a proxy may change in a URL path; use GET /v1/keys?key= with the key percent-encoded")
@@ -60,7 +61,7 @@ func getKey(r *request) operation {
 }
 
 // askName asks for a page of the holders and waiting requests of one name.
-func (r *request) askName(name gate.Name) operation {
+func (r *request) askName(name gate.Name) operation.Operation {
 	q := readmodel.Query{Op: readmodel.OpName, Kind: name.Kind, Text: name.Text, Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
 		var ok bool
@@ -84,7 +85,7 @@ func unescapeKey(arg string) (key string, ok bool) {
 	return key, err == nil
 }
 
-func listKeys(r *request) operation {
+func listKeys(r *request) operation.Operation {
 	if !r.params.Has("key") {
 		return r.listNames(gate.Key)
 	}
@@ -93,7 +94,7 @@ func listKeys(r *request) operation {
 }
 
 // getHistory asks how the last grants of one name ended.
-func getHistory(r *request) operation {
+func getHistory(r *request) operation.Operation {
 	if r.params.Has("key") && r.params.Has("ref") {
 		r.refuseField("ref", "cannot be combined with key; send one of the two")
 	}
@@ -101,7 +102,7 @@ func getHistory(r *request) operation {
 	return r.ask(readmodel.Query{Op: readmodel.OpHistory, Kind: name.Kind, Text: name.Text})
 }
 
-func listBreaks(r *request) operation {
+func listBreaks(r *request) operation.Operation {
 	q := readmodel.Query{Op: readmodel.OpBreaks, Text: r.nameParam("prefix"), Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
 		var err error
@@ -112,7 +113,7 @@ func listBreaks(r *request) operation {
 	return r.ask(q)
 }
 
-func checkToken(r *request) operation {
+func checkToken(r *request) operation.Operation {
 	var b api.Check
 	r.read(&b)
 	name := r.keyOrRef(b.Key, b.Ref)
@@ -123,19 +124,19 @@ func checkToken(r *request) operation {
 	return r.ask(readmodel.Query{Op: readmodel.OpCheck, Kind: name.Kind, Text: name.Text, Number: b.Token})
 }
 
-func getRun(r *request) operation {
+func getRun(r *request) operation.Operation {
 	q := readmodel.Query{Op: readmodel.OpRun, User: r.nameParam("user"), Text: r.runArg(), Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
 		name, ok := readmodel.ParseNameCursor(after)
 		if !ok {
 			r.refuseField("after", "is not a place in the holds of a run; send next of the page before")
 		}
-		q.Kind, q.After = name.Kind, name.Text
+		q.Kind, q.After = name.Kind, asInJSON(name.Text)
 	}
 	return r.ask(q)
 }
 
-func releaseRun(r *request) operation {
+func releaseRun(r *request) operation.Operation {
 	return r.command(0, &gate.ReleaseRun{Run: r.runArg()}, "", new(api.Once))
 }
 

@@ -40,9 +40,6 @@ const (
 	// maxRequestIDBytes limits a request id that the client chose.
 	maxRequestIDBytes = 64
 
-	// retryAfter is the Retry-After of answers with 429 and 503.
-	retryAfter = time.Second
-
 	// readyTimeout limits the read of /readyz, which may take three round trips.
 	readyTimeout = 1500 * time.Millisecond
 	// statusTimeout limits how long /v1/status waits for other members.
@@ -52,8 +49,6 @@ const (
 	transferTimeout = 25 * time.Second
 	transferCheck   = 5 * time.Millisecond
 
-	// A keepalive counts once more against its limit for every idsPerCall sessions.
-	idsPerCall = 32
 	// maxLoggedHostBytes is the length of the longest DNS name.
 	maxLoggedHostBytes = 253
 	// loginCodeLasts is how long the code in a link to the web page works.

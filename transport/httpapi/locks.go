@@ -7,9 +7,10 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/operation"
 )
 
-func acquireLocks(r *request) operation {
+func acquireLocks(r *request) operation.Operation {
 	var b api.LockAcquire
 	r.read(&b)
 	op := &gate.Acquire{Wants: r.wants(&b)}
@@ -82,7 +83,7 @@ func gateScope(s api.Scope) gate.Scope {
 	return gate.Node
 }
 
-func releaseLocks(r *request) operation {
+func releaseLocks(r *request) operation.Operation {
 	var b api.LockRelease
 	r.read(&b)
 	r.checkRun(b.RunID)
@@ -127,7 +128,7 @@ func (r *request) give(path string, g api.LockGive) gate.Give {
 	return gate.Give{Name: r.ref(path+"ref", g.Ref), Token: g.Token}
 }
 
-func downgradeLock(r *request) operation {
+func downgradeLock(r *request) operation.Operation {
 	var b api.LockDowngrade
 	r.read(&b)
 	want := r.want("", api.LockWant{Ref: b.Ref, Mode: b.Mode, Scope: b.Scope})
@@ -143,7 +144,7 @@ func downgradeLock(r *request) operation {
 	return r.command(gate.Reference, op, b.Session, &b.Once)
 }
 
-func breakLock(r *request) operation {
+func breakLock(r *request) operation.Operation {
 	var b api.LockBreak
 	r.read(&b)
 	return r.breakHold(r.ref("ref", b.Ref), b.Token, b.Reason, b.Client, b.Session, &b.Once)
@@ -151,7 +152,7 @@ func breakLock(r *request) operation {
 
 // getLock takes any path that canonicalises: unlike keys, all spellings of a reference
 // name the same lock.
-func getLock(r *request) operation {
+func getLock(r *request) operation.Operation {
 	text, err := url.PathUnescape(r.arg)
 	if err != nil {
 		r.refuseField("ref", "is not percent-encoded correctly; use GET /v1/locks?ref=")
@@ -159,7 +160,7 @@ func getLock(r *request) operation {
 	return r.askName(r.ref("ref", text))
 }
 
-func listLocks(r *request) operation {
+func listLocks(r *request) operation.Operation {
 	if !r.params.Has("ref") {
 		return r.listNames(gate.Reference)
 	}

@@ -12,6 +12,7 @@ import (
 	"lockd/cluster"
 	"lockd/fsm/membership"
 	"lockd/internal/memberid"
+	"lockd/transport/httpapi/internal/operation"
 )
 
 // Membership is what the API needs to know of the node as a member of its cluster.
@@ -50,7 +51,7 @@ func (s *Server) listMembers(x *exchange, _ *request) {
 		}
 	}
 	slices.SortStableFunc(list.Members, func(a, b api.MemberEntry) int { return strings.Compare(a.Name, b.Name) })
-	x.send(response{status: http.StatusOK, body: list})
+	x.send(operation.Response{Status: http.StatusOK, Body: list})
 }
 
 // inviteMember makes a join line. It refuses a name with which the newcomer would be refused, as
@@ -93,7 +94,7 @@ func (r *request) newMember() string {
 
 func (s *Server) sendInvitation(x *exchange, id string) {
 	command, until := s.config.Membership.Invite(id)
-	x.send(response{status: http.StatusOK, body: api.Invitation{Name: memberid.Name(id), ID: id, Command: command, ExpiresAt: until.UTC()}})
+	x.send(operation.Response{Status: http.StatusOK, Body: api.Invitation{Name: memberid.Name(id), ID: id, Command: command, ExpiresAt: until.UTC()}})
 }
 
 func (s *Server) removeMembers(x *exchange, r *request) {
@@ -104,7 +105,7 @@ func (s *Server) removeMembers(x *exchange, r *request) {
 		return
 	}
 	if result := s.changeMembers(x, &membership.Remove{Names: b.Names}); result != nil {
-		x.send(response{status: http.StatusOK, body: api.MembersRemoved{Detail: result.Message, KeyFile: s.config.Membership.KeyFile()}})
+		x.send(operation.Response{Status: http.StatusOK, Body: api.MembersRemoved{Detail: result.Message, KeyFile: s.config.Membership.KeyFile()}})
 	}
 }
 
@@ -118,7 +119,7 @@ func (s *Server) changeMembers(x *exchange, op membership.Op) *membership.Result
 		p.Retryable = true
 		x.refuse(p)
 	case err != nil:
-		x.refuse(nodeProblem(err, nil))
+		x.refuse(operation.NodeProblem(err, nil))
 	case result.Code != membership.Accepted:
 		x.refuse(membersRefused(result))
 	default:
@@ -137,7 +138,7 @@ func membersRefused(result membership.Result) *api.Problem {
 func (s *Server) serveClientAuthority(x *exchange, _ *request) {
 	text, err := s.config.Membership.ClientAuthority()
 	if err != nil {
-		x.refuse(nodeProblem(err, nil))
+		x.refuse(operation.NodeProblem(err, nil))
 		return
 	}
 	x.write(http.StatusOK, 0, api.ContentPEM, text)

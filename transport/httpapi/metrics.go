@@ -10,6 +10,7 @@ import (
 
 	"lockd/api"
 	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
 )
 
 // metrics are the server's metrics. Clients cannot choose the value of any label, so that
@@ -78,14 +79,14 @@ func (m *metrics) count(route string, status int, took time.Duration) {
 }
 
 // countRefusal counts an answer if it is a problem.
-func (m *metrics) countRefusal(a *response) {
-	if p, refused := a.body.(*api.Problem); refused {
+func (m *metrics) countRefusal(a *operation.Response) {
+	if p, refused := a.Body.(*api.Problem); refused {
 		m.refusals.WithLabelValues(string(p.Code)).Inc()
 	}
 }
 
 func (s *Server) serveMetrics(x *exchange, _ *request) {
-	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(s.index.atLeast(0), 10))
+	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(s.index.AtLeast(0), 10))
 	x.status = http.StatusOK
 	s.metrics.handler.ServeHTTP(x.w, x.r)
 }

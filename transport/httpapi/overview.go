@@ -9,6 +9,7 @@ import (
 	"lockd/api"
 	"lockd/gate"
 	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
@@ -41,7 +42,7 @@ func (s *Server) serveOverview(x *exchange, r *request) {
 	x.send(s.overview(x.who.User, &q, permit))
 }
 
-func (s *Server) overview(user gate.User, q *readmodel.OverviewQuery, permit admission.Permit) response {
+func (s *Server) overview(user gate.User, q *readmodel.OverviewQuery, permit admission.Permit) operation.Response {
 	began := time.Now()
 	defer func() { permit.ReleaseOverview(time.Since(began)) }()
 	view, index, age, known := s.node.Stale()
@@ -49,9 +50,9 @@ func (s *Server) overview(user gate.User, q *readmodel.OverviewQuery, permit adm
 	if known {
 		page.StalenessMS = new(age.Milliseconds())
 	}
-	return response{status: http.StatusOK, index: index, body: page}
+	return operation.Response{Status: http.StatusOK, Index: index, Body: page}
 }
 
 func (s *Server) serveActivity(x *exchange, _ *request) {
-	x.send(response{status: http.StatusOK, body: s.config.Activity()})
+	x.send(operation.Response{Status: http.StatusOK, Body: s.config.Activity()})
 }

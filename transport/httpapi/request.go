@@ -11,13 +11,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"lockd/api"
 	"lockd/gate"
 	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
@@ -41,24 +41,6 @@ type request struct {
 	// set it, so that a decode function can read the whole request first. The
 	// operation that it returns then counts only if problem is nil.
 	problem *api.Problem
-}
-
-// operation is a decoded request: exactly one of a command, a query and a keepalive.
-type operation struct {
-	who  *admission.Client
-	need right
-
-	// command is about names of this kind. An HTTP answer to an acquire that waits
-	// is held back for at most poll.
-	command *gate.Command
-	kind    gate.Kind
-	poll    time.Duration
-
-	// query is answered by the leader, or from this node's own version if stale.
-	query *readmodel.Query
-	stale bool
-
-	keepalive *keepalive
 }
 
 func (r *request) refuse(p *api.Problem) {
@@ -199,7 +181,7 @@ func (r *request) share() string {
 }
 
 // command returns an operation that carries out op in the session, if there is one.
-func (r *request) command(kind gate.Kind, op gate.Op, session string, once *api.Once) operation {
+func (r *request) command(kind gate.Kind, op gate.Op, session string, once *api.Once) operation.Operation {
 	checkRange(r, "seq", once.Seq, 1, math.MaxUint64-1)
 	checkRange(r, "acked", once.Acked, 0, math.MaxUint64-1)
 	if len(once.Done) > gate.MaxDone {
@@ -217,7 +199,7 @@ func (r *request) command(kind gate.Kind, op gate.Op, session string, once *api.
 	} else {
 		cmd.Session = r.session(session)
 	}
-	return operation{who: r.who, need: r.need, command: cmd, kind: kind}
+	return operation.Operation{Client: r.who, Command: cmd, Kind: kind}
 }
 
 // checkNoOnce refuses the fields of exactly-once, which need a session.
@@ -276,12 +258,12 @@ func (r *request) readParams(text string, allowed []string) {
 }
 
 // ask returns the operation of a query.
-func (r *request) ask(q readmodel.Query) operation {
+func (r *request) ask(q readmodel.Query) operation.Operation {
 	q.Caller, q.NeedsAdmin = r.who.Caller, r.need == admin
-	op := operation{who: r.who, query: &q}
+	op := operation.Operation{Client: r.who, Query: &q}
 	switch r.params.Get("consistency") {
 	case "stale":
-		op.stale = true
+		op.Stale = true
 	case "linearizable":
 	default:
 		if r.params.Has("consistency") {
@@ -291,8 +273,12 @@ func (r *request) ask(q readmodel.Query) operation {
 	return op
 }
 
+// asInJSON replaces each byte that is not UTF-8, as the encoding of a query does. The response then
+// does not depend on whether this node is the leader.
+func asInJSON(text string) string { return string([]rune(text)) }
+
 // listNames asks for a page of the names of a kind that are in use.
-func (r *request) listNames(kind gate.Kind) operation {
+func (r *request) listNames(kind gate.Kind) operation.Operation {
 	return r.ask(readmodel.Query{
 		Op: readmodel.OpNames, Kind: kind, Text: r.nameParam("prefix"), After: r.nameParam("after"), Limit: r.pageSize(),
 	})

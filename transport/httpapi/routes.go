@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"lockd/transport/httpapi/internal/operation"
 )
 
 // route is one line of the API.
@@ -15,7 +17,7 @@ type route struct {
 	need right
 	// Either decode makes a request into an operation, which streams can carry,
 	// too, or serve answers the request over HTTP.
-	decode func(*request) operation
+	decode func(*request) operation.Operation
 	serve  func(*exchange, *request)
 	// params are the query parameters that the path takes.
 	params []string

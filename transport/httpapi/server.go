@@ -24,6 +24,7 @@ import (
 	"lockd/gate"
 	"lockd/internal/waitgroup"
 	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
@@ -86,7 +87,7 @@ type Config struct {
 	// Logger gets the failures of the server, and a warning for each request that it refuses because
 	// of a limit or an unknown host. It should merge repeated lines. Other requests are not logged.
 	Logger hclog.Logger
-	// Clock is the wall clock, for held_ms and the like.
+	// Clock is the wall clock, for held_ms and the like. Give NewReader the same.
 	Clock func() time.Time
 	// Registry gets the server's metrics and is served at /metrics.
 	Registry *prometheus.Registry
@@ -124,6 +125,12 @@ func DefaultConfig() Config {
 	}
 }
 
+// NewReader returns the function that a node needs to answer the queries of this package. The
+// function returns the status of the answer in two bytes, and then its JSON. It returns
+// nothing if it does not know the query. It takes times from clock and is safe for
+// concurrent use.
+func NewReader(clock func() time.Time) cluster.Reader { return operation.NewReader(clock) }
+
 // ErrBadConfig is in every error of Validate.
 var ErrBadConfig = errors.New("httpapi: bad config")
 
@@ -152,9 +159,10 @@ type Server struct {
 	config     Config
 	node       Node
 	router     *router
+	executor   *operation.Executor
 	metrics    *metrics
 	ids        *requestIDs
-	index      highestIndex
+	index      operation.HighestIndex
 	limits     *admission.Limits
 	loginCodes loginCodes
 	// open counts the open streams of requests. http.Server does not know them.
@@ -191,7 +199,8 @@ func New(config Config) (*Server, error) {
 	}
 	s := &Server{
 		config: config, node: config.Node, metrics: metrics, ids: newRequestIDs(),
-		limits: limits, loginCodes: loginCodes{codes: make(map[string]loginCode)},
+		limits: limits, executor: operation.NewExecutor(config.Node, limits, config.Clock),
+		loginCodes: loginCodes{codes: make(map[string]loginCode)},
 		eventTexts: eventTexts{texts: make(map[cluster.EventID][]byte)},
 	}
 	s.draining, s.drain = context.WithCancel(context.Background())
@@ -303,7 +312,7 @@ func (x *exchange) serve(route *route, arg string) {
 		route.serve(x, r)
 		return
 	}
-	var op operation
+	var op operation.Operation
 	if r.problem == nil {
 		x.s.limits.InTurn(&x.who, func() { op = route.decode(r) })
 	}

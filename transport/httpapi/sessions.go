@@ -1,21 +1,18 @@
 package httpapi
 
 import (
-	"context"
 	"fmt"
-	"net/http"
 	"net/url"
 	"time"
 
 	"lockd/api"
-	"lockd/cluster"
 	"lockd/gate"
-	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
-func openSession(r *request) operation {
+func openSession(r *request) operation.Operation {
 	var b api.SessionOpen
 	r.read(&b)
 	if b.TTL == 0 {
@@ -41,16 +38,16 @@ func (r *request) sessionArg() gate.SessionID {
 	return r.session(text)
 }
 
-func getSession(r *request) operation {
+func getSession(r *request) operation.Operation {
 	id := r.sessionArg()
 	return r.ask(readmodel.Query{Op: readmodel.OpSession, Number: id.Number, Nonce: id.Nonce})
 }
 
-func closeSession(r *request) operation {
+func closeSession(r *request) operation.Operation {
 	return r.command(0, &gate.CloseSession{}, r.sessionArg().String(), new(api.Once))
 }
 
-func listSessions(r *request) operation {
+func listSessions(r *request) operation.Operation {
 	q := readmodel.Query{Op: readmodel.OpSessions, Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
 		id, ok := gate.ParseSessionID(after)
@@ -62,21 +59,13 @@ func listSessions(r *request) operation {
 	return r.ask(q)
 }
 
-// keepalive renews sessions.
-type keepalive struct {
-	ids []gate.SessionID
-	// unknown are the ids that no server can have given.
-	unknown []string
-	// single says that the path names the session, instead of the body a list.
-	single bool
-}
-
-func keepSessionAlive(r *request) operation {
+func keepSessionAlive(r *request) operation.Operation {
 	r.readOptional(new(struct{}))
-	return operation{keepalive: &keepalive{ids: []gate.SessionID{r.sessionArg()}, single: true}}
+	k := &operation.Keepalive{IDs: []gate.SessionID{r.sessionArg()}, Single: true}
+	return operation.Operation{Client: r.who, Keepalive: k}
 }
 
-func keepSessionsAlive(r *request) operation {
+func keepSessionsAlive(r *request) operation.Operation {
 	var b api.KeepAlive
 	r.read(&b)
 	switch {
@@ -85,65 +74,13 @@ func keepSessionsAlive(r *request) operation {
 	case len(b.IDs) > api.MaxKeepalives:
 		r.refuseField("ids", fmt.Sprintf("has more than %d entries; split the request", api.MaxKeepalives))
 	}
-	k := &keepalive{ids: make([]gate.SessionID, 0, len(b.IDs))}
+	k := &operation.Keepalive{IDs: make([]gate.SessionID, 0, len(b.IDs))}
 	for _, text := range b.IDs {
 		if id, ok := gate.ParseSessionID(text); ok {
-			k.ids = append(k.ids, id)
+			k.IDs = append(k.IDs, id)
 		} else {
-			k.unknown = append(k.unknown, text)
+			k.Unknown = append(k.Unknown, text)
 		}
 	}
-	return operation{keepalive: k}
-}
-
-// keepAlive renews the sessions. It returns their leases with the answer.
-func (s *Server) keepAlive(ctx context.Context, who *admission.Client, k *keepalive) (response, []cluster.Lease) {
-	permit, p := s.limits.Keepalives.Acquire(ctx, who, 1+len(k.ids)/idsPerCall)
-	if p != nil {
-		return refusal(p), nil
-	}
-	defer permit.Release()
-	var leases []cluster.Lease
-	if len(k.ids) > 0 {
-		var err error
-		if leases, err = s.node.Keepalive(ctx, who.Caller, k.ids); err != nil {
-			return refusal(keepaliveProblem(err)), nil
-		}
-		switch leases[0].Refusal {
-		case gate.Unauthenticated:
-			return refusal(problem.Unauthenticated(who.User)), nil
-		case gate.Frozen:
-			return refusal(problem.Frozen()), nil
-		}
-	}
-	if k.single {
-		if l := leases[0]; l.Alive {
-			return response{status: http.StatusOK, body: api.SessionKept{
-				ID: l.ID.String(), TTLMS: l.TTL.Milliseconds(), ExpiresInMS: l.Left.Milliseconds(), Lost: l.Lost,
-			}}, leases
-		}
-		if leases[0].Refusal == gate.Forbidden {
-			return refusal(problem.ForeignSession(who.User)), leases
-		}
-		return refusal(problem.NoSession()), leases
-	}
-	kept := api.KeptAlive{Gone: k.unknown}
-	for _, l := range leases {
-		if l.Alive {
-			kept.Alive = append(kept.Alive, api.Alive{ID: l.ID.String(), ExpiresInMS: l.Left.Milliseconds(), Lost: l.Lost})
-		} else {
-			kept.Gone = append(kept.Gone, l.ID.String())
-		}
-	}
-	return response{status: http.StatusOK, body: kept}, leases
-}
-
-// keepaliveProblem returns the problem of a keepalive that was not acknowledged.
-// Sending it again does no harm.
-func keepaliveProblem(err error) *api.Problem {
-	p := nodeProblem(err, nil)
-	if p.Code == api.CodeNoLeader {
-		p.Detail = "no leader acknowledged the keepalive; try again at once, on any node, and count the lease from the last acknowledged keepalive"
-	}
-	return p
+	return operation.Operation{Client: r.who, Keepalive: k}
 }

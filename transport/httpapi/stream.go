@@ -24,6 +24,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 )
 
@@ -45,7 +46,7 @@ func (s *Server) serveStream(x *exchange, _ *request) {
 		return
 	}
 	defer permit.Release()
-	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(s.index.atLeast(0), 10))
+	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(s.index.AtLeast(0), 10))
 	// checkUpgrade has checked the origin.
 	conn, err := websocket.Accept(x.w, x.r, &websocket.AcceptOptions{InsecureSkipVerify: true})
 	if err != nil {
@@ -141,7 +142,7 @@ type streamRequest struct {
 	size  int
 	route string
 	begun time.Time
-	op    operation
+	op    operation.Operation
 
 	// connection.mu guards state. It only grows.
 	state requestState
@@ -170,7 +171,7 @@ const (
 type outgoing struct {
 	request  *streamRequest
 	reply    *cluster.Reply
-	response response
+	response operation.Response
 	lost     *api.StreamLoss
 }
 
@@ -297,9 +298,9 @@ func (c *connection) handleMessage(message []byte) error {
 		q := &streamRequest{id: r.ID, size: c.backlog.Assign(r), begun: begun, route: unknownRoute}
 		switch p := c.admit(q, r); {
 		case p != nil:
-			c.finish(q, outgoing{response: refusal(p)})
-		case q.op.command != nil:
-			commands = append(commands, q.op.command)
+			c.finish(q, outgoing{response: operation.Refusal(p)})
+		case q.op.Command != nil:
+			commands = append(commands, q.op.Command)
 			senders = append(senders, q)
 		default:
 			c.tasks.Go(func() {
@@ -334,8 +335,7 @@ func (c *connection) admit(q *streamRequest, r *api.StreamRequest) *api.Problem 
 	if p := c.decode(q, r); p != nil {
 		return p
 	}
-	acquire, ok := commandOp(q.op.command).(*gate.Acquire)
-	if !ok || acquire.Wait == 0 {
+	if !q.op.MayWait() {
 		return nil
 	}
 	c.mu.Lock()
@@ -346,18 +346,11 @@ func (c *connection) admit(q *streamRequest, r *api.StreamRequest) *api.Problem 
 	if _, taken := c.waiting[q.id]; taken {
 		return problem.BadField("id", "is that of a request that still waits; use another id")
 	}
-	renewals, p := c.s.limits.Renewals.Acquire(c.ctx, c.who, renewalsOf(q.op.command))
+	renewals, p := c.s.limits.Renewals.Acquire(c.ctx, c.who, q.op.Renewals())
 	if p == nil {
 		c.waiting[q.id] = waiter{q, renewals}
 	}
 	return p
-}
-
-func commandOp(cmd *gate.Command) gate.Op {
-	if cmd == nil {
-		return nil
-	}
-	return cmd.Op
 }
 
 // decode finds the route of a request and decodes its operation.
@@ -384,11 +377,7 @@ func (c *connection) decode(q *streamRequest, r *api.StreamRequest) *api.Problem
 
 // query answers a query or a keepalive.
 func (c *connection) query(q *streamRequest) {
-	if q.op.keepalive == nil {
-		c.finish(q, outgoing{response: c.s.query(c.ctx, &q.op)})
-		return
-	}
-	a, leases := c.s.keepAlive(c.ctx, c.who, q.op.keepalive)
+	a, leases := c.s.executor.Answer(c.ctx, &q.op)
 	for _, l := range leases {
 		if l.Alive {
 			c.s.watcher.watch(c, l.ID, l.Lost)
@@ -405,7 +394,7 @@ func (c *connection) handleReply(q *streamRequest, reply *cluster.Reply, err err
 	}
 	switch {
 	case err != nil:
-		c.finish(q, outgoing{response: refusal(nodeProblem(err, q.op.command))})
+		c.finish(q, outgoing{response: operation.Refusal(operation.NodeProblem(err, q.op.Command))})
 		return
 	case reply.Result.Code == gate.Queued:
 		c.queue(q, reply)
@@ -534,7 +523,7 @@ type messageWriter struct {
 
 func (m *messageWriter) begin() {
 	m.buf.Reset()
-	m.encoder.Reset(m.buf, marshalOptions)
+	m.encoder.Reset(m.buf, operation.MarshalOptions)
 	m.entries = 0
 	m.must(m.encoder.WriteToken(jsontext.BeginArray))
 }
@@ -584,21 +573,21 @@ func (c *connection) entry(o *outgoing) entry {
 	}
 	q, a := o.request, o.response
 	if o.reply != nil {
-		a = c.s.result(&q.op, o.reply)
+		a = c.s.executor.Result(&q.op, o.reply)
 	}
-	e := entry{Body: a.body}
-	e.ID, e.Status, e.Index = q.id, a.status, c.s.index.atLeast(a.index)
-	switch a.status {
+	e := entry{Body: a.Body}
+	e.ID, e.Status, e.Index = q.id, a.Status, c.s.index.AtLeast(a.Index)
+	switch a.Status {
 	case http.StatusAccepted: // another answer follows
 		return e
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
-		e.RetryAfterMS = retryAfter.Milliseconds()
+		e.RetryAfterMS = operation.RetryAfter.Milliseconds()
 	}
-	if a.staleness != nil {
-		e.StalenessMS = *a.staleness
+	if a.StalenessMS != nil {
+		e.StalenessMS = *a.StalenessMS
 	}
 	c.s.metrics.countRefusal(&a)
-	c.s.metrics.count(q.route, a.status, time.Since(q.begun))
+	c.s.metrics.count(q.route, a.Status, time.Since(q.begun))
 	return e
 }
 

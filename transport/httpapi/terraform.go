@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"lockd/api"
-	"lockd/cluster"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
@@ -43,13 +43,13 @@ func (s *Server) terraformLock(x *exchange, r *request) {
 		x.refuse(r.problem)
 		return
 	}
-	switch reply, err := s.node.Do(cluster.WithClient(x.r.Context(), x.who.Account()), op.command); {
-	case err != nil:
-		x.refuse(nodeProblem(err, op.command))
+	switch reply, p := s.executor.Do(x.r.Context(), &op); {
+	case p != nil:
+		x.refuse(p)
 	case reply.Result.Code == gate.Occupied:
-		x.write(http.StatusLocked, reply.Index, api.ContentJSON, marshal(holderInfo(reply.Result.Conflicts)))
+		x.write(http.StatusLocked, reply.Index, api.ContentJSON, operation.Marshal(holderInfo(reply.Result.Conflicts)))
 	default:
-		x.send(s.result(&op, reply))
+		x.send(s.executor.Result(&op, reply))
 	}
 }
 
@@ -62,7 +62,7 @@ func holderInfo(conflicts []gate.Conflict) lockInfo {
 	return lockInfo{ID: cmp.Or(h.Run, "(closed)"), Operation: h.Reason, Who: readmodel.Client(h.Client).Host, Created: readmodel.WallTime(h.At)}
 }
 
-func terraformUnlock(r *request) operation {
+func terraformUnlock(r *request) operation.Operation {
 	name, info := r.readLockInfo()
 	return r.command(gate.Reference, &gate.Release{Run: info.ID, Gives: []gate.Give{{Name: name}}}, "", new(api.Once))
 }

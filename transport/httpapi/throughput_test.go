@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 
@@ -29,7 +30,7 @@ func BenchmarkCycles(b *testing.B) {
 }
 
 func serveNode(b *testing.B) (addr string) {
-	node := startNode(b)
+	node := startNode(b, httpapi.NewReader(time.Now))
 	hc := httpapi.DefaultConfig()
 	hc.Node, hc.NodeName = node, "n1"
 	handler, err := httpapi.New(hc)

@@ -14,16 +14,17 @@ import (
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/usertoken"
+	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
-func listUsers(r *request) operation {
+func listUsers(r *request) operation.Operation {
 	return r.ask(readmodel.Query{Op: readmodel.OpUsers, After: r.nameParam("after"), Limit: r.pageSize()})
 }
 
-func getUser(r *request) operation {
-	return r.ask(readmodel.Query{Op: readmodel.OpUser, User: r.userArg()})
+func getUser(r *request) operation.Operation {
+	return r.ask(readmodel.Query{Op: readmodel.OpUser, User: asInJSON(r.userArg())})
 }
 
 // userArg returns the name of the user in the path.
@@ -35,9 +36,9 @@ func (r *request) userArg() string {
 	return name
 }
 
-func getAccess(r *request) operation { return r.ask(readmodel.Query{Op: readmodel.OpAccess}) }
+func getAccess(r *request) operation.Operation { return r.ask(readmodel.Query{Op: readmodel.OpAccess}) }
 
-func getPermission(r *request) operation {
+func getPermission(r *request) operation.Operation {
 	verb, err := access.ParseVerb(r.params.Get("verb"))
 	if err != nil {
 		r.refuseField("verb", "must be read, lock, break or admin")
@@ -130,7 +131,7 @@ func (s *Server) changeUsers(x *exchange, r *request, op access.Op) *access.Resu
 	case errors.Is(err, cluster.ErrOutcomeUnknown):
 		x.refuse(api.NewProblem(api.CodeOutcomeUnknown, "the change may have been made or may yet be; look with `lockctl user list` before you repeat it"))
 	case err != nil:
-		x.refuse(nodeProblem(err, nil))
+		x.refuse(operation.NodeProblem(err, nil))
 	case result.Code == access.Accepted:
 		_ = s.node.CatchUp(x.r.Context()) // so that the next request here finds the change; it is made anyway
 		return &result
@@ -158,10 +159,10 @@ func (s *Server) sendCredentials(x *exchange, user, token string) {
 	if s.config.OwnAuthority {
 		authority, err := s.config.Membership.ClientAuthority()
 		if err != nil {
-			x.refuse(nodeProblem(err, nil))
+			x.refuse(operation.NodeProblem(err, nil))
 			return
 		}
 		credentials.CA = string(authority)
 	}
-	x.send(response{status: http.StatusOK, body: credentials})
+	x.send(operation.Response{Status: http.StatusOK, Body: credentials})
 }

@@ -110,7 +110,7 @@ func newLimitLog(logger hclog.Logger) *limitLog {
 // that the logger can merge the lines.
 func (l *limitLog) reporter(what string, limit int) func(account string) {
 	refused := l.refused.WithLabelValues(what)
-	message := "clients have too many "+what+"; the node refuses or closes some"
+	message := "clients have too many " + what + "; the node refuses or closes some"
 	return func(account string) {
 		refused.Inc()
 		l.logger.Warn(message, "limit", limit, "client", account)

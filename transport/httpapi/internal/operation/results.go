@@ -1,4 +1,4 @@
-package httpapi
+package operation
 
 import (
 	"fmt"
@@ -8,52 +8,53 @@ import (
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
-// result returns the answer to a command.
-func (s *Server) result(op *operation, reply *cluster.Reply) response {
+// Result returns the response to a command.
+func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
 	r := reply.Result
-	a := response{status: http.StatusOK, index: reply.Index}
+	a := Response{Status: http.StatusOK, Index: reply.Index}
 	switch r.Code {
 	case gate.Queued:
-		waited := time.Duration(s.config.Clock().UnixMilli()-int64(r.At)) * time.Millisecond
-		a.status = http.StatusAccepted
-		a.body = api.QueuedAnswer{
+		waited := time.Duration(e.clock().UnixMilli()-int64(r.At)) * time.Millisecond
+		a.Status = http.StatusAccepted
+		a.Body = api.QueuedAnswer{
 			Result: api.Queued, Position: r.Position, Waiting: r.Waiting,
 			WaitLeftMS: max(0, min(r.Wait, r.Wait-waited)).Milliseconds(), Session: r.Session.String(),
 		}
 	case gate.Acquired, gate.Downgraded:
-		a.body = acquired(op.kind, r)
+		a.Body = acquired(op.Kind, r)
 	case gate.Released:
-		a.body = released(op.kind, r)
+		a.Body = released(op.Kind, r)
 	case gate.Broken:
-		a.body = api.BrokenAnswer{Result: api.Broken, RunID: r.Run, Token: r.Grants[0].Token}
+		a.Body = api.BrokenAnswer{Result: api.Broken, RunID: r.Run, Token: r.Grants[0].Token}
 	case gate.SessionOpened:
-		a.status = http.StatusCreated
-		a.body = api.SessionOpened{
+		a.Status = http.StatusCreated
+		a.Body = api.SessionOpened{
 			ID: r.Session.String(), TTLMS: r.TTL.Milliseconds(), LockDelayMS: r.LockDelay.Milliseconds(),
 			ExpiresInMS: r.TTL.Milliseconds(),
 		}
 	case gate.SessionClosed, gate.RunReleased:
-		a.body = api.ReleasedCount{Released: r.Count}
+		a.Body = api.ReleasedCount{Released: r.Count}
 	default:
-		p := s.refused(op, r)
-		a.status, a.body = p.Status, p
+		p := e.refused(op, r)
+		a.Status, a.Body = p.Status, p
 	}
 	return a
 }
 
-// withPresentPlace returns the reply to a request that still waits with its place as this node sees it
+// WithPresentPlace returns the reply to a request that still waits with its place as this node sees it
 // now. It returns other replies as they are.
-func (s *Server) withPresentPlace(user gate.User, reply *cluster.Reply) *cluster.Reply {
+func (e *Executor) WithPresentPlace(user gate.User, reply *cluster.Reply) *cluster.Reply {
 	if reply.Result.Code != gate.Queued {
 		return reply
 	}
 	r := *reply.Result
-	view, index, _, _ := s.node.Stale()
+	view, index, _, _ := e.node.Stale()
 	request := view.RequestOf(gate.Owner{User: user, Run: r.Run})
 	if index < reply.Index || request == nil || request.Number != r.Request {
 		return reply
@@ -66,7 +67,8 @@ func acquired(kind gate.Kind, r *gate.Result) any {
 	if kind == gate.Key {
 		return &api.KeyAcquired{
 			Result: api.Acquired, Key: r.Grants[0].Name.Text, RunID: r.Run, Session: r.Session.String(),
-			Reentrant: r.Reentrant, AcquiredAt: readmodel.WallTime(r.At), Limit: r.Limit, Slot: r.Grants[0].Slot, Grant: granted(&r.Grants[0]),
+			Reentrant: r.Reentrant, AcquiredAt: readmodel.WallTime(r.At),
+			Limit: r.Limit, Slot: r.Grants[0].Slot, Grant: granted(&r.Grants[0]),
 		}
 	}
 	locks := make([]api.LockGrant, 0, len(r.Grants))
@@ -93,7 +95,9 @@ func granted(g *gate.Grant) api.Grant {
 
 func released(kind gate.Kind, r *gate.Result) any {
 	if kind == gate.Key {
-		return &api.KeyReleased{Result: api.Released, Key: r.Grants[0].Name.Text, RunID: r.Run, Token: r.Grants[0].Token}
+		return &api.KeyReleased{
+			Result: api.Released, Key: r.Grants[0].Name.Text, RunID: r.Run, Token: r.Grants[0].Token,
+		}
 	}
 	refs := make([]string, 0, len(r.Grants))
 	for i := range r.Grants {
@@ -103,12 +107,12 @@ func released(kind gate.Kind, r *gate.Result) any {
 }
 
 // refused returns the problem of a command that the lock table refused.
-func (s *Server) refused(op *operation, r *gate.Result) *api.Problem {
+func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 	switch r.Code {
 	case gate.Occupied:
-		return s.occupied(op, r)
+		return e.occupied(op, r)
 	case gate.NotHeld:
-		return notHeld(op.kind, r)
+		return notHeld(op.Kind, r)
 	case gate.Deadlock:
 		why := strings.Join(r.Cycle, " waits for ")
 		if r.Hidden {
@@ -121,43 +125,51 @@ func (s *Server) refused(op *operation, r *gate.Result) *api.Problem {
 		return p
 	case gate.AlreadyWaiting:
 		return api.NewProblem(api.CodeAlreadyWaiting, fmt.Sprintf(
-			"run %q waits for another acquire; send that one again to join it, release its names to withdraw it, or use another run_id", r.Run))
+			"run %q waits for another acquire; send that one again to join it, release its names to withdraw it, "+
+				"or use another run_id", r.Run))
 	case gate.LimitMismatch:
-		p := api.NewProblem(api.CodeLimitMismatch, fmt.Sprintf("the run holds the key with limit %d and cannot lower it; send no limit, or release the key first", r.Limit))
+		p := api.NewProblem(api.CodeLimitMismatch, fmt.Sprintf(
+			"the run holds the key with limit %d and cannot lower it; send no limit, or release the key first", r.Limit))
 		p.Limit = r.Limit
 		return p
 	case gate.Superseded:
-		p := api.NewProblem(api.CodeSuperseded, fmt.Sprintf("run %q has asked for the same later; leave the work to it", r.SupersededBy))
+		p := api.NewProblem(api.CodeSuperseded, fmt.Sprintf(
+			"run %q has asked for the same later; leave the work to it", r.SupersededBy))
 		p.SupersededBy = r.SupersededBy
 		return p
 	case gate.StaleRequest:
-		return api.NewProblem(api.CodeStaleRequest, "acked or done said that the answer to this seq was seen; use a new seq")
+		return api.NewProblem(api.CodeStaleRequest,
+			"acked or done said that the answer to this seq was seen; use a new seq")
 	case gate.SeqReused:
-		return api.NewProblem(api.CodeSeqReused, "this seq was used with another body; send the same body again, or use a new seq")
+		return api.NewProblem(api.CodeSeqReused,
+			"this seq was used with another body; send the same body again, or use a new seq")
 	case gate.Overloaded:
-		return api.NewProblem(api.CodeOverloaded, "the lock table has no room for this: there are too many queued requests, holds, sessions or answers not yet acked, "+
-			"perhaps from your user or address alone; nothing was changed, so release what you do not need, and try again after the time in Retry-After")
+		return api.NewProblem(api.CodeOverloaded, "the lock table has no room for this: "+
+			"there are too many queued requests, holds, sessions or answers not yet acked, "+
+			"perhaps from your user or address alone; nothing was changed, so release what you do not need, "+
+			"and try again after the time in Retry-After")
 	case gate.Frozen:
 		return problem.Frozen()
 	case gate.SessionNotFound:
 		return problem.NoSession()
 	case gate.Unauthenticated:
-		return problem.Unauthenticated(op.who.User)
+		return problem.Unauthenticated(op.Client.User)
 	case gate.Forbidden:
 		return forbiddenCommand(op, r)
 	case gate.NotWeaker:
-		return problem.BadField("mode", "or scope asks for more than the run holds; a downgrade only weakens, so use acquire to strengthen")
+		return problem.BadField("mode",
+			"or scope asks for more than the run holds; a downgrade only weakens, so use acquire to strengthen")
 	}
 	panic(fmt.Sprintf("httpapi: a command ended with code %d", r.Code))
 }
 
-// occupied says who holds what the request asked for.
-func (s *Server) occupied(op *operation, r *gate.Result) *api.Problem {
+// occupied reports who holds what the request asked for.
+func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 	p := api.NewProblem(api.CodeOccupied, "")
 	p.Result = api.Occupied
-	now := s.config.Clock()
-	if op.kind == gate.Key {
-		p.Key, p.Holders, p.Waiting = op.command.Op.(*gate.Acquire).Wants[0].Name.Text, []api.Hold{}, new(uint32)
+	now := e.clock()
+	if op.Kind == gate.Key {
+		p.Key, p.Holders, p.Waiting = op.Command.Op.(*gate.Acquire).Wants[0].Name.Text, []api.Hold{}, new(uint32)
 		if len(r.Conflicts) > 0 {
 			p.HolderRunID = readmodel.FirstRun(r.Conflicts[0].Holders)
 			p.Holders = readmodel.Holds(r.Conflicts[0].Holders, now)
@@ -166,7 +178,9 @@ func (s *Server) occupied(op *operation, r *gate.Result) *api.Problem {
 	} else {
 		p.Conflicts = make([]api.Conflict, 0, len(r.Conflicts))
 		for _, c := range r.Conflicts {
-			p.Conflicts = append(p.Conflicts, api.Conflict{Ref: c.Name.Text, Holders: readmodel.Holds(c.Holders, now), Waiting: c.Waiting})
+			p.Conflicts = append(p.Conflicts, api.Conflict{
+				Ref: c.Name.Text, Holders: readmodel.Holds(c.Holders, now), Waiting: c.Waiting,
+			})
 		}
 	}
 	wasQueued := !r.Session.IsZero() // the table names the session of queued requests only
@@ -176,21 +190,25 @@ func (s *Server) occupied(op *operation, r *gate.Result) *api.Problem {
 	p.Withdrawn, p.Repeated = r.Withdrawn, r.Repeated
 	switch {
 	case r.Withdrawn:
-		p.Detail = "the request has left the queue: its names were released, or it was granted and lost before this node could tell; acquire again if that was not meant"
+		p.Detail = "the request has left the queue: its names were released, " +
+			"or it was granted and lost before this node could tell; acquire again if that was not meant"
 	case wasQueued:
 		p.Detail = "the wait is over and the request has left the queue; try again, with a longer wait"
 	case r.Repeated:
 		p.Detail = "it was taken when this command was first sent; try again with a new seq"
 	default:
-		p.Detail = "another run holds it or is ahead in the queue; send wait, with a session or ttl, to queue for it, or try again later"
+		p.Detail = "another run holds it or is ahead in the queue; send wait, with a session or ttl, " +
+			"to queue for it, or try again later"
 	}
 	return p
 }
 
 func notHeld(kind gate.Kind, r *gate.Result) *api.Problem {
-	p := api.NewProblem(api.CodeNotHeld, "the run does not hold this, or not with this token; nothing was changed, so look who holds it before you go on")
+	p := api.NewProblem(api.CodeNotHeld, "the run does not hold this, or not with this token; nothing was changed, "+
+		"so look who holds it before you go on")
 	if r.Run == "" { // a break
-		p.Detail = "no hold has this token any more, or only its lock delay is left, which ends by itself; nothing was changed, so look who holds it now before you break that"
+		p.Detail = "no hold has this token any more, or only its lock delay is left, which ends by itself; " +
+			"nothing was changed, so look who holds it now before you break that"
 	}
 	p.Result, p.AttemptingRunID = api.NotHeld, r.Run
 	if kind == gate.Key {
@@ -202,4 +220,24 @@ func notHeld(kind gate.Kind, r *gate.Result) *api.Problem {
 		p.Refs = append(p.Refs, n.Text)
 	}
 	return p
+}
+
+// forbiddenCommand explains a result with the code gate.Forbidden.
+func forbiddenCommand(op *Operation, r *gate.Result) *api.Problem {
+	user := op.Command.Caller.User
+	_, isBreak := op.Command.Op.(*gate.Break)
+	switch {
+	case len(r.Missing) > 0 && isBreak:
+		return problem.Forbidden(user, access.Break, r.Missing[0])
+	case len(r.Missing) > 0:
+		return problem.Forbidden(user, access.Lock, r.Missing[0])
+	case !r.Session.IsZero():
+		return problem.ForeignSession(user)
+	case r.Withdrawn:
+		return problem.ForbiddenTo(user, "the request has left the queue, "+
+			"because the token that it was sent with has ended; acquire again with a new seq")
+	}
+	return problem.ForbiddenTo(user, fmt.Sprintf(
+		"the user %s may lock nothing, and so may open no session; "+
+			"an admin changes the rules with `lockctl user set %[1]s`", problem.UserName(user)))
 }

@@ -1,0 +1,57 @@
+package operation
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"lockd/api"
+)
+
+// RetryAfter is how long a client should wait after a response with 429 or 503.
+const RetryAfter = time.Second
+
+// Response is what an operation is answered with, over HTTP or over a stream.
+type Response struct {
+	Status int
+	// Body becomes JSON. A jsontext.Value is JSON already.
+	Body any
+	// Index is the log index at which the response is true. With index 0 it is true at any index.
+	Index uint64
+	// StalenessMS is how old the response may be; nil unless the request allowed a stale one.
+	StalenessMS *int64
+}
+
+// Refusal returns the response that carries p.
+func Refusal(p *api.Problem) Response { return Response{Status: p.Status, Body: p} }
+
+// MarshalOptions replace text that is not UTF-8, which an error message may contain.
+var MarshalOptions = jsontext.AllowInvalidUTF8(true)
+
+// Marshal returns the JSON of a body.
+func Marshal(body any) []byte {
+	b, err := json.Marshal(body, MarshalOptions)
+	if err != nil {
+		panic("httpapi: an answer does not encode: " + err.Error())
+	}
+	return b
+}
+
+// HighestIndex is the highest log index that this node has put into a response. Responses
+// that are true at any index, such as refused bodies, get it. It is safe for concurrent use.
+type HighestIndex struct{ index atomic.Uint64 }
+
+// AtLeast records index and returns it, or the highest index if it is 0.
+func (h *HighestIndex) AtLeast(index uint64) uint64 {
+	for {
+		highest := h.index.Load()
+		if index == 0 {
+			return highest
+		}
+		if index <= highest || h.index.CompareAndSwap(highest, index) {
+			return index
+		}
+	}
+}
