@@ -130,6 +130,12 @@ func (x *exchange) catchUp() *api.Problem {
 	return nil
 }
 
+// watchCaller calls revoked when the caller's API token is no longer valid. The caller must call stop.
+func (s *Server) watchCaller(caller gate.Caller, revoked func()) (stop func()) {
+	isValid := func(users *access.Registry) *api.Problem { return problem.CheckCaller(users, caller) }
+	return s.watchAccess(isValid, func(*api.Problem) { revoked() })
+}
+
 // watchAccess calls revoke when the registry no longer allows a request that lasts. The caller must
 // call stop.
 func (s *Server) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (stop func()) {

@@ -185,7 +185,7 @@ func (x *exchange) send(a operation.Response) {
 	if a.Status >= http.StatusInternalServerError && x.r.Context().Err() != nil {
 		return // the request failed because the client is gone
 	}
-	x.s.metrics.countRefusal(&a)
+	x.s.metrics.countRefusal(a)
 	header := x.w.Header()
 	contentType := api.ContentJSON
 	if a.Status >= http.StatusBadRequest {
@@ -220,9 +220,13 @@ func (x *exchange) write(status int, index uint64, contentType string, body []by
 
 // begin sends the header.
 func (x *exchange) begin(status int, index uint64) {
-	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(x.s.index.AtLeast(index), 10))
+	x.setIndex(index)
 	x.status = status
 	x.w.WriteHeader(status)
+}
+
+func (x *exchange) setIndex(index uint64) {
+	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(x.s.index.AtLeast(index), 10))
 }
 
 // requestIDs makes ids that are unique in the cluster.

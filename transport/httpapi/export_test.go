@@ -25,5 +25,5 @@ func (s *Server) ThroughSocket(ctx context.Context) context.Context {
 
 // StreamsCarry reports whether a stream takes requests for the route.
 func (s *Server) StreamsCarry(pattern string) bool {
-	return slices.ContainsFunc(s.routes(), func(r route) bool { return r.pattern == pattern && r.decode != nil })
+	return slices.ContainsFunc(s.router.all, func(r *route) bool { return r.pattern == pattern && r.decode != nil })
 }

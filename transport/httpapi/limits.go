@@ -1,10 +1,6 @@
 package httpapi
 
-import (
-	"time"
-
-	"lockd/api"
-)
+import "time"
 
 // The limits of the server. Those that clients must know are in package api.
 const (
@@ -64,25 +60,4 @@ const (
 	// reader. HTTP/2 ends a stream at its deadline even between writes, so that heartbeats must
 	// come earlier.
 	eventWriteTimeout = 3 * eventHeartbeat
-
-	// streamWriteTimeout limits the writing of one message. The server cuts off a slower
-	// reader.
-	streamWriteTimeout = 10 * time.Second
-	// maxMessageBytes is the size at which the server ends a message of answers and
-	// begins another.
-	maxMessageBytes = 256 << 10
-	// startBatch is how many queries of one message the node starts before it lets other goroutines run.
-	startBatch = 32
-	// When a stream ends, the node cancels cancelBatch of its waits after each cancelPause. Tens of
-	// thousands at once would keep a processor from other clients.
-	cancelBatch = 128
-	cancelPause = 2 * time.Millisecond
-	// maxUnsent is how many entries may wait to be written to one stream before the node leaves
-	// out reports of losses. Answers have limits of their own: MaxStreamInFlight and
-	// MaxStreamWaiting.
-	maxUnsent = 2 * api.MaxStreamInFlight
-	// maxCloseReasonBytes limits the reason in a close frame (RFC 6455, section 5.5).
-	maxCloseReasonBytes = 123
-	// maxWatched limits the sessions whose losses one stream reports.
-	maxWatched = 4096
 )

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"time"
@@ -26,9 +27,6 @@ type metrics struct {
 	refusals *prometheus.CounterVec
 	handler  http.Handler
 }
-
-// unknownRoute is the label of requests for unknown paths.
-const unknownRoute = "none"
 
 func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 	m := &metrics{
@@ -68,9 +66,10 @@ func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 	return m, nil
 }
 
-// count counts one request. A status of zero means that the client left before its answer.
+// count counts one request. The route "" stands for unknown paths. A status of zero means that the
+// client left before its response.
 func (m *metrics) count(route string, status int, took time.Duration) {
-	label := "none"
+	route, label := cmp.Or(route, "none"), "none"
 	if status != 0 {
 		label = strconv.Itoa(status)
 	}
@@ -79,14 +78,20 @@ func (m *metrics) count(route string, status int, took time.Duration) {
 }
 
 // countRefusal counts an answer if it is a problem.
-func (m *metrics) countRefusal(a *operation.Response) {
+func (m *metrics) countRefusal(a operation.Response) {
 	if p, refused := a.Body.(*api.Problem); refused {
 		m.refusals.WithLabelValues(string(p.Code)).Inc()
 	}
 }
 
+// countResponse counts one request of a stream.
+func (m *metrics) countResponse(route string, a operation.Response, took time.Duration) {
+	m.countRefusal(a)
+	m.count(route, a.Status, took)
+}
+
 func (s *Server) serveMetrics(x *exchange, _ *request) {
-	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(s.index.AtLeast(0), 10))
+	x.setIndex(0)
 	x.status = http.StatusOK
 	s.metrics.handler.ServeHTTP(x.w, x.r)
 }

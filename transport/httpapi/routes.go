@@ -99,7 +99,7 @@ func (s *Server) clusterRoutes() []route {
 		{"POST /v1/members/replace", viaSocket, nil, s.replaceMember, nil},
 		{"GET /v1/ca", viaSocket, nil, s.serveClientAuthority, nil},
 		{"GET /v1/events", mayRead, nil, s.serveEvents, []string{"prefix", "kind"}},
-		{"GET /v1/stream", anyUser, nil, s.serveStream, nil},
+		{"GET /v1/stream", anyUser, nil, streamHandler{s.streams}.open, nil},
 		{"GET /v1/openapi.yaml", anyUser, nil, s.serveOpenAPI, nil},
 		{"GET /livez", public, nil, s.serveLive, nil},
 		{"GET /readyz", public, nil, s.asReport(s.serveReady), nil},
@@ -111,7 +111,7 @@ func (s *Server) clusterRoutes() []route {
 // Routes returns the pattern of each line of the API.
 func (s *Server) Routes() []string {
 	var lines []string
-	for _, r := range s.routes() {
+	for _, r := range s.router.all {
 		lines = append(lines, r.pattern)
 	}
 	return lines
@@ -120,20 +120,22 @@ func (s *Server) Routes() []string {
 // router finds the route of a request. Unlike http.ServeMux it never redirects, and
 // it matches the path as it was sent, because an encoded slash is part of a name.
 type router struct {
+	all      []*route
 	fixed    map[string][]*route
 	patterns []*route
 }
 
-func newRouter(routes []route) *router {
-	r := &router{fixed: make(map[string][]*route)}
+func newRouter() *router { return &router{fixed: make(map[string][]*route)} }
+
+func (r *router) add(routes []route) {
 	for i := range routes {
+		r.all = append(r.all, &routes[i])
 		if _, path := routes[i].split(); strings.Contains(path, "{") {
 			r.patterns = append(r.patterns, &routes[i])
 		} else {
 			r.fixed[path] = append(r.fixed[path], &routes[i])
 		}
 	}
-	return r
 }
 
 // find returns the route for method and path, and the part of the path that matches

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -11,7 +10,6 @@ import (
 	"net/netip"
 	"runtime/debug"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -22,10 +20,10 @@ import (
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
-	"lockd/internal/waitgroup"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/readmodel"
+	"lockd/transport/httpapi/internal/stream"
 )
 
 // Node is what the API needs of a cluster's node; *cluster.Node is one.
@@ -165,19 +163,12 @@ type Server struct {
 	index      operation.HighestIndex
 	limits     *admission.Limits
 	loginCodes loginCodes
-	// open counts the open streams of requests. http.Server does not know them.
-	open       waitgroup.Group
 	eventTexts eventTexts
-	// buffers has a *bytes.Buffer for each message that a stream reads or writes. Idle streams have none.
-	buffers sync.Pool
-	// watcher tells streams what their sessions lose.
-	watcher sessionWatcher
+	streams    *stream.Server
 
-	// draining is done when Drain is called, closing when Close is called.
+	// draining is done when Drain is called.
 	draining context.Context
 	drain    context.CancelFunc
-	closing  context.Context
-	cutOff   context.CancelFunc
 }
 
 // New returns a server for config.Node. It registers its metrics with
@@ -204,10 +195,14 @@ func New(config Config) (*Server, error) {
 		eventTexts: eventTexts{texts: make(map[cluster.EventID][]byte)},
 	}
 	s.draining, s.drain = context.WithCancel(context.Background())
-	s.closing, s.cutOff = context.WithCancel(context.Background())
-	s.buffers.New = func() any { return new(bytes.Buffer) }
-	s.watcher.node = config.Node
-	s.router = newRouter(s.routes())
+	s.router = newRouter()
+	s.streams = stream.NewServer(stream.Config{
+		Node: config.Node, NodeName: config.NodeName, Executor: s.executor, Limits: limits, Index: &s.index,
+		Decode: s.router.decodeStreamRequest, Leader: s.leader, WatchCaller: s.watchCaller,
+		MessageTimeout: bodyTimeout, Draining: s.draining,
+		Logger: config.Logger, Open: metrics.streams, Waiting: metrics.waiting, Answered: metrics.countResponse,
+	})
+	s.router.add(s.routes())
 	return s, nil
 }
 
@@ -219,11 +214,7 @@ func (s *Server) Drain() { s.drain() }
 // Close cuts all streams of requests and waits until their goroutines have ended.
 // Call it after Shutdown or Close of the http.Server, which does not know these
 // connections. Close may be called more than once.
-func (s *Server) Close() {
-	s.cutOff()
-	_ = s.open.Wait(context.Background()) // this context never ends
-	s.watcher.running.Wait()
-}
+func (s *Server) Close() { s.streams.Close() }
 
 // HTTPServer returns an http.Server with s as its handler and with the limits of the
 // API. The caller serves a Listener with it and shuts it down.
@@ -261,7 +252,7 @@ func (s *Server) LocalListener(l net.Listener) net.Listener {
 
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	x := &exchange{s: s, w: w, r: r, begun: time.Now(), route: unknownRoute}
+	x := &exchange{s: s, w: w, r: r, begun: time.Now()}
 	x.setHeaders()
 	defer x.finish()
 	if p := cmp.Or(checkHeader(r), s.checkHost(r)); p != nil {

@@ -1,4 +1,4 @@
-package httpapi
+package stream
 
 import (
 	"context"
@@ -20,8 +20,8 @@ type sessionWatcher struct {
 	mu sync.Mutex
 	// sessions are the watched sessions, and streams the sessions of each stream.
 	sessions map[gate.SessionID]*watchedSession
-	streams  map[*connection]map[gate.SessionID]struct{}
-	// stop ends the goroutine that reads the node's events. It runs while a session is
+	streams  map[*stream]map[gate.SessionID]struct{}
+	// stop stops the goroutine that reads the node's events. It runs while a session is
 	// watched.
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -31,30 +31,30 @@ type watchedSession struct {
 	id gate.SessionID
 	// lost is how many lost holds the streams know of.
 	lost    uint64
-	streams map[*connection]struct{}
+	streams map[*stream]struct{}
 }
 
-// watch tells c what the session loses from now on. The client knows of `lost` losses.
-func (w *sessionWatcher) watch(c *connection, id gate.SessionID, lost uint64) {
+// watch tells s what the session loses from now on. The client knows of `lost` losses.
+func (w *sessionWatcher) watch(s *stream, id gate.SessionID, lost uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if _, known := w.streams[c][id]; known || c.ctx.Err() != nil || len(w.streams[c]) >= maxWatched {
+	if _, known := w.streams[s][id]; known || s.ctx.Err() != nil || len(w.streams[s]) >= maxWatched {
 		return
 	}
 	if w.sessions == nil {
 		w.sessions = make(map[gate.SessionID]*watchedSession)
-		w.streams = make(map[*connection]map[gate.SessionID]struct{})
+		w.streams = make(map[*stream]map[gate.SessionID]struct{})
 	}
-	if w.streams[c] == nil {
-		w.streams[c] = make(map[gate.SessionID]struct{})
+	if w.streams[s] == nil {
+		w.streams[s] = make(map[gate.SessionID]struct{})
 	}
-	w.streams[c][id] = struct{}{}
+	w.streams[s][id] = struct{}{}
 	session := w.sessions[id]
 	if session == nil {
-		session = &watchedSession{id: id, lost: lost, streams: make(map[*connection]struct{})}
+		session = &watchedSession{id: id, lost: lost, streams: make(map[*stream]struct{})}
 		w.sessions[id] = session
 	}
-	session.streams[c] = struct{}{}
+	session.streams[s] = struct{}{}
 	if w.stop != nil {
 		return
 	}
@@ -67,17 +67,17 @@ func (w *sessionWatcher) watch(c *connection, id gate.SessionID, lost uint64) {
 	w.running.Go(func() { w.run(ctx, subscription) })
 }
 
-// forget removes a stream that has ended.
-func (w *sessionWatcher) forget(c *connection) {
+// forget removes a stream that has closed.
+func (w *sessionWatcher) forget(s *stream) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for id := range w.streams[c] {
+	for id := range w.streams[s] {
 		if session := w.sessions[id]; session != nil {
-			delete(session.streams, c)
+			delete(session.streams, s)
 			w.removeUnused(session)
 		}
 	}
-	delete(w.streams, c)
+	delete(w.streams, s)
 }
 
 // removeUnused removes a session that no stream watches. The caller holds w.mu.
@@ -96,7 +96,7 @@ func (w *sessionWatcher) subscribe() (*cluster.Subscription, error) {
 		gate.EventSessionClosed, gate.EventSessionEnded, gate.EventBroken, gate.EventMoved, gate.EventReleased)
 }
 
-// run handles events until ctx ends. Keepalives report the losses that it misses.
+// run handles events until ctx is done. Keepalives report the losses that it misses.
 func (w *sessionWatcher) run(ctx context.Context, subscription *cluster.Subscription) {
 	for {
 		events, err := subscription.Next(ctx)
@@ -134,15 +134,15 @@ func (w *sessionWatcher) sessionEnded(session *watchedSession, how string) {
 		return
 	}
 	session.report(&api.StreamLoss{Session: session.id.String(), Ended: how})
-	for c := range session.streams {
-		delete(w.streams[c], session.id)
+	for s := range session.streams {
+		delete(w.streams[s], session.id)
 	}
 	clear(session.streams)
 	w.removeUnused(session)
 }
 
-func (s *watchedSession) report(loss *api.StreamLoss) {
-	for c := range s.streams {
-		c.reportLoss(loss)
+func (w *watchedSession) report(loss *api.StreamLoss) {
+	for s := range w.streams {
+		s.reportLoss(loss)
 	}
 }

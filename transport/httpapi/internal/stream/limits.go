@@ -1,0 +1,31 @@
+package stream
+
+import (
+	"time"
+
+	"lockd/api"
+)
+
+// The limits of one stream. Those that clients must know are in package api.
+const (
+	// writeTimeout limits the writing of one message. The server cuts off a slower
+	// reader.
+	writeTimeout = 10 * time.Second
+	// maxMessageBytes is the size at which the server finishes a message of responses and
+	// begins another.
+	maxMessageBytes = 256 << 10
+	// startBatch is how many queries of one message the node starts before it lets other goroutines run.
+	startBatch = 32
+	// When a stream closes, the node cancels cancelBatch of its waits after each cancelPause. Tens of
+	// thousands at once would keep a processor from other clients.
+	cancelBatch = 128
+	cancelPause = 2 * time.Millisecond
+	// maxUnsent is how many entries may wait to be written to one stream before the node leaves
+	// out reports of losses. Responses have limits of their own: MaxStreamInFlight and
+	// MaxStreamWaiting.
+	maxUnsent = 2 * api.MaxStreamInFlight
+	// maxCloseReasonBytes limits the reason in a close frame (RFC 6455, section 5.5).
+	maxCloseReasonBytes = 123
+	// maxWatched limits the sessions whose losses one stream reports.
+	maxWatched = 4096
+)

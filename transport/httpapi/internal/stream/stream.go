@@ -1,0 +1,404 @@
+package stream
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"lockd/api"
+	"lockd/cluster"
+	"lockd/gate"
+	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/problem"
+)
+
+// stream is one open stream. The handler's goroutine reads requests. Another goroutine
+// writes all responses that are ready as one message. Commands need no goroutine: the node calls
+// handleReply with their results.
+type stream struct {
+	config *Config
+	// buffers and watcher are shared by all streams. cutOff is done when the server closes.
+	buffers *sync.Pool
+	watcher *sessionWatcher
+	cutOff  context.Context
+
+	conn   *websocket.Conn
+	client *admission.Client
+	agent  string
+	// ctx is cancelled when the stream closes. The node then stops waiting on behalf of its requests.
+	ctx    context.Context
+	cancel context.CancelFunc
+	// tasks are the goroutines of queries and keepalives.
+	tasks sync.WaitGroup
+	// leaderTerm is the term of the leader that the client knows. Only the writer uses it.
+	leaderTerm uint64
+	// writing has an element while the writer sends responses.
+	writing chan struct{}
+	// backlog counts the requests in the state running.
+	backlog *admission.Backlog
+
+	mu sync.Mutex
+	// inFlight counts the requests in the state running.
+	inFlight int
+	// waiting are the acquires that wait for a lock, or may have to, by id.
+	waiting map[uint64]waiter
+	// unsent are the entries to be written.
+	unsent []outgoing
+	// closing is set when the writer must close the stream.
+	closing *closeFrame
+	// wake has an element when there is something for the writer to do.
+	wake chan struct{}
+}
+
+// closeFrame is why a stream closes. With code 0 the client has closed it already.
+type closeFrame struct {
+	code   websocket.StatusCode
+	reason string
+}
+
+// request is one request of a stream.
+type request struct {
+	id    uint64
+	size  int
+	route string
+	begun time.Time
+	op    operation.Operation
+
+	// stream.mu guards state. It only grows.
+	state requestState
+	// queued is set when the request waits for a lock.
+	queued *cluster.Reply
+}
+
+// waiter is an acquire that waits for a lock, or may have to.
+type waiter struct {
+	request  *request
+	renewals admission.Permit
+}
+
+type requestState int
+
+const (
+	running requestState = iota
+	// queuedForLock means that the client got a 202 and awaits another response.
+	queuedForLock
+	// finished means that the request has its last response, or that the client cancelled it.
+	finished
+)
+
+// outgoing is one entry of a message to the client: a lost hold or session, or a response to
+// request. The response to a command follows from the node's reply.
+type outgoing struct {
+	request  *request
+	reply    *cluster.Reply
+	response operation.Response
+	lost     *api.StreamLoss
+}
+
+// run serves the stream until it closes and its goroutines have exited. Requests that wait for a
+// lock stay queued.
+func (s *stream) run() {
+	defer s.conn.CloseNow()
+	defer s.backlog.Close()
+	defer context.AfterFunc(s.cutOff, func() { s.conn.CloseNow() })()
+	defer context.AfterFunc(s.config.Draining, func() {
+		s.close(websocket.StatusGoingAway, "the node is shutting down; go on at another node with the same seqs")
+	})()
+	defer s.config.WatchCaller(s.client.Caller, func() {
+		s.close(websocket.StatusPolicyViolation,
+			"the stream has no valid token any more; open another with a new token")
+	})()
+	var writer sync.WaitGroup
+	writer.Go(s.write)
+	s.read()
+	s.close(0, "")
+	writer.Wait()
+	s.cancelWaits()
+	s.cancel()
+	s.tasks.Wait()
+	s.watcher.forget(s)
+}
+
+// cancelWaits cancels the waits one after the other, with pauses. Cancelling s.ctx would start a
+// goroutine for each.
+func (s *stream) cancelWaits() {
+	s.mu.Lock()
+	ids := slices.Collect(maps.Keys(s.waiting))
+	s.mu.Unlock()
+	for i, id := range ids {
+		s.cancelWait(id)
+		if (i+1)%cancelBatch == 0 {
+			select {
+			case <-time.After(cancelPause):
+			case <-s.cutOff.Done():
+			}
+		}
+	}
+}
+
+// read takes messages until the connection breaks or a message is malformed.
+func (s *stream) read() {
+	s.conn.SetReadLimit(api.MaxStreamBytes)
+	// A client may be silent between messages, but not within one.
+	slow := time.AfterFunc(s.config.MessageTimeout, func() { s.conn.CloseNow() })
+	slow.Stop()
+	for {
+		kind, reader, err := s.conn.Reader(context.Background())
+		if err == nil && kind != websocket.MessageText {
+			s.close(websocket.StatusUnsupportedData, "send text messages: an array of requests in JSON")
+			return
+		}
+		message := s.buffers.Get().(*bytes.Buffer)
+		message.Reset()
+		if err == nil {
+			slow.Reset(s.config.MessageTimeout)
+			_, err = message.ReadFrom(reader)
+			slow.Stop()
+		}
+		if err != nil {
+			return
+		}
+		err = s.handleInTurn(message.Bytes())
+		s.buffers.Put(message)
+		if err != nil {
+			reason := err.Error()
+			reason = strings.ToValidUTF8(reason[:min(len(reason), maxCloseReasonBytes)], "")
+			s.close(websocket.StatusInvalidFramePayloadData, reason)
+			return
+		}
+	}
+}
+
+// handleInTurn delays a message while the client does not read its responses, or while its backlog is
+// full. It drops the message if the stream is closing.
+func (s *stream) handleInTurn(message []byte) (err error) {
+	s.writing <- struct{}{}
+	<-s.writing
+	s.backlog.Reserve(message)
+	defer s.backlog.Settle()
+	if !s.isClosing() {
+		s.config.Limits.InTurn(s.client, func() { err = s.handleMessage(message) })
+	}
+	return err
+}
+
+// close has the writer close the stream. The first reason counts.
+func (s *stream) close(code websocket.StatusCode, reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing == nil {
+		s.closing = &closeFrame{code, reason}
+	}
+	s.wakeWriter()
+}
+
+func (s *stream) isClosing() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.closing != nil
+}
+
+func (s *stream) wakeWriter() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// handleMessage decodes the requests of one message and carries them out. Its commands go to
+// the node together.
+func (s *stream) handleMessage(message []byte) error {
+	requests, err := api.UnmarshalStreamRequests(message)
+	if err != nil {
+		return err
+	}
+	begun, queries := time.Now(), 0
+	commands := make([]*gate.Command, 0, len(requests))
+	senders := make([]*request, 0, len(requests))
+	for i := range requests {
+		r := &requests[i]
+		if r.Cancel {
+			continue
+		}
+		q := &request{id: r.ID, size: s.backlog.Assign(r), begun: begun}
+		switch p := s.admit(q, r); {
+		case p != nil:
+			s.finish(q, outgoing{response: operation.Refusal(p)})
+		case q.op.Command != nil:
+			commands = append(commands, q.op.Command)
+			senders = append(senders, q)
+		default:
+			s.tasks.Go(func() {
+				defer s.recover()
+				s.query(q)
+			})
+			if queries++; queries%startBatch == 0 {
+				runtime.Gosched() // or other clients wait in the run queue behind thousands of these
+			}
+		}
+	}
+	if len(commands) > 0 {
+		s.config.Node.Submit(s.ctx, commands, func(nth int, reply *cluster.Reply, err error) {
+			s.handleReply(senders[nth], reply, err)
+		})
+	}
+	for i := range requests {
+		if requests[i].Cancel {
+			s.cancelWait(requests[i].ID)
+		}
+	}
+	return nil
+}
+
+// admit counts a request as running and decodes it.
+func (s *stream) admit(q *request, r *api.StreamRequest) *api.Problem {
+	s.mu.Lock()
+	s.inFlight++
+	full := s.inFlight > api.MaxStreamInFlight
+	s.mu.Unlock()
+	if full {
+		return api.NewProblem(api.CodeOverloaded,
+			"too many requests of this stream are not answered yet; wait for answers, or open another stream")
+	}
+	var p *api.Problem
+	if q.route, q.op, p = s.config.Decode(s.client, s.agent, r); p != nil {
+		return p
+	}
+	if !q.op.MayWait() {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.waiting) >= api.MaxStreamWaiting {
+		return api.NewProblem(api.CodeOverloaded,
+			"too many requests of this stream wait for locks; wait for answers, or open another stream")
+	}
+	if _, taken := s.waiting[q.id]; taken {
+		return problem.BadField("id", "is that of a request that still waits; use another id")
+	}
+	renewals, p := s.config.Limits.Renewals.Acquire(s.ctx, s.client, q.op.Renewals())
+	if p == nil {
+		s.waiting[q.id] = waiter{q, renewals}
+	}
+	return p
+}
+
+// query answers a query or a keepalive.
+func (s *stream) query(q *request) {
+	a, leases := s.config.Executor.Answer(s.ctx, &q.op)
+	for _, l := range leases {
+		if l.Alive {
+			s.watcher.watch(s, l.ID, l.Lost)
+		}
+	}
+	s.finish(q, outgoing{response: a})
+}
+
+// handleReply takes the result of a command. If the request has to wait for a lock, the node
+// calls handleReply again when the wait is over, possibly before the first call.
+func (s *stream) handleReply(q *request, reply *cluster.Reply, err error) {
+	if err == nil {
+		err = reply.Err
+	}
+	switch {
+	case err != nil:
+		s.finish(q, outgoing{response: operation.Refusal(operation.NodeProblem(err, q.op.Command))})
+		return
+	case reply.Result.Code == gate.Queued:
+		s.queue(q, reply)
+		return
+	case reply.Result.Code == gate.SessionOpened:
+		s.watcher.watch(s, reply.Result.Session, 0)
+	}
+	s.finish(q, outgoing{reply: reply})
+}
+
+// queue tells the client that its request waits for a lock.
+func (s *stream) queue(q *request, reply *cluster.Reply) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if q.state != running {
+		reply.Close() // the last response came first, or the client has cancelled the request
+		return
+	}
+	s.advance(q, queuedForLock)
+	q.queued = reply
+	s.enqueue(outgoing{request: q, reply: reply})
+}
+
+// finish sends the last response to a request, unless the client has cancelled it. It does not
+// block.
+func (s *stream) finish(q *request, o outgoing) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if q.state == finished {
+		return
+	}
+	s.advance(q, finished)
+	o.request = q
+	s.enqueue(o)
+}
+
+// reportLoss leaves out the report if the client has too much to read. The next keepalive tells
+// it the number of losses.
+func (s *stream) reportLoss(loss *api.StreamLoss) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.unsent) < maxUnsent {
+		s.enqueue(outgoing{lost: loss})
+	}
+}
+
+// cancelWait gives up the response to a request that waits for a lock, or may have to. The
+// request stays queued.
+func (s *stream) cancelWait(id uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if q := s.waiting[id].request; q != nil {
+		s.advance(q, finished)
+		if q.queued != nil {
+			q.queued.Close()
+		}
+	}
+}
+
+// advance moves a request to a later state and keeps the counts. The caller holds s.mu.
+func (s *stream) advance(q *request, to requestState) {
+	switch q.state {
+	case running:
+		s.inFlight--
+		s.backlog.Release(q.size)
+	case queuedForLock:
+		s.config.Waiting.Dec()
+	}
+	q.state = to
+	if to == queuedForLock {
+		s.config.Waiting.Inc()
+	} else if w := s.waiting[q.id]; w.request == q {
+		delete(s.waiting, q.id)
+		w.renewals.Release()
+	}
+}
+
+// enqueue hands an entry to the writer. The caller holds s.mu.
+func (s *stream) enqueue(o outgoing) {
+	s.unsent = append(s.unsent, o)
+	s.wakeWriter()
+}
+
+// recover keeps a panic from killing the node. The stream closes instead.
+func (s *stream) recover() {
+	if crash := recover(); crash != nil {
+		s.config.Logger.Error("a stream panicked", "panic", crash, "stack", string(debug.Stack()))
+		s.conn.CloseNow()
+	}
+}
