@@ -82,9 +82,8 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "log", "log/slog"},
 	},
 	"transport/httpapi": {
-		inside: []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken,
-			waitgroup},
-		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket"},
+		inside:  []string{"api", "cluster", "fsm/access", "fsm/membership", "gate", "web", backup, memberid, usertoken},
+		outside: []string{hclog, prom},
 		never:   []string{"log/slog"},
 	},
 	"transport/httpapi/internal/admission": {
@@ -92,9 +91,23 @@ var layers = map[string]layer{
 		outside: []string{hclog, prom, "golang.org/x/time/rate"},
 		never:   []string{"log", "log/slog"},
 	},
+	"transport/httpapi/internal/operation": {
+		inside: []string{"api", "cluster", "fsm/access", "gate", "transport/httpapi/internal/admission",
+			"transport/httpapi/internal/problem", "transport/httpapi/internal/readmodel"},
+		outside: []string{jsonv2},
+		never:   []string{"log", "log/slog"},
+	},
+	"transport/httpapi/internal/problem": {inside: []string{"api", "fsm/access", "gate"}, never: []string{"net/http"}},
 	"transport/httpapi/internal/readmodel": {
 		inside: []string{"api", "fsm/access", "gate", memberid, "transport/httpapi/internal/problem"},
 		never:  []string{"context", "net", "net/http", "os", "sync", "log", "log/slog"},
+	},
+	"transport/httpapi/internal/stream": {
+		inside: []string{"api", "cluster", "gate", waitgroup, "transport/httpapi/internal/admission",
+			"transport/httpapi/internal/operation", "transport/httpapi/internal/problem",
+			"transport/httpapi/internal/readmodel"},
+		outside: []string{hclog, prom, jsonv2, "github.com/coder/websocket"},
+		never:   []string{"log", "log/slog"},
 	},
 	"transport/httpapi/httpapitest": {
 		inside:  []string{"api"},

@@ -22,7 +22,8 @@ type acquireFields struct {
 func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) operation.Operation {
 	r.checkRun(f.run)
 	r.checkText("reason", f.reason, gate.MaxReasonBytes)
-	op.Run, op.Reason, op.TTL, op.Wait, op.Persistent = f.run, f.reason, time.Duration(f.ttl), time.Duration(f.wait), f.persistent
+	op.Run, op.Reason, op.Persistent = f.run, f.reason, f.persistent
+	op.TTL, op.Wait = time.Duration(f.ttl), time.Duration(f.wait)
 	checkRange(r, "ttl", op.TTL, gate.MinTTL, gate.MaxTTL)
 	checkRange(r, "wait", op.Wait, 0, gate.MaxWait)
 	op.Latest, op.MinHold = f.latest, time.Duration(f.minHold)
@@ -34,9 +35,11 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	}
 	switch {
 	case op.Latest && (op.Wait == 0 || f.session == "" || f.once.Seq == 0):
-		r.refuseField("latest", "needs wait, session and seq, so that a repeat cannot come back as the newest; send all three")
+		r.refuseField("latest",
+			"needs wait, session and seq, so that a repeat cannot come back as the newest; send all three")
 	case op.TTL != 0 && f.session != "":
-		r.refuseField("ttl", "cannot be combined with session; send ttl to open a session for this lock alone, or the id of a session")
+		r.refuseField("ttl",
+			"cannot be combined with session; send ttl to open a session for this lock alone, or the id of a session")
 	case op.TTL != 0 && f.once.Seq != 0:
 		r.refuseField("ttl", "cannot be combined with seq; open a session with POST /v1/sessions and send its id")
 	case op.Wait > 0 && op.TTL == 0 && f.session == "":

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -13,31 +14,35 @@ import (
 	"lockd/gate"
 	"lockd/internal/backup"
 	"lockd/internal/memberid"
+	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 )
 
-func (x *exchange) done(format string, args ...any) {
-	x.send(operation.Response{Status: http.StatusOK, Body: api.Done{Detail: fmt.Sprintf(format, args...)}})
+// adminHandler serves the routes that maintain a cluster: backups, restores, upgrades and transfers.
+type adminHandler struct {
+	config  *Config
+	backups *admission.Limit
 }
 
 // serveBackup writes this node's own table, once that has caught up with the leader's.
-func (s *Server) serveBackup(x *exchange, _ *request) {
-	permit, p := s.limits.Backups.Acquire(x.r.Context(), &x.who, 1)
+func (h *adminHandler) serveBackup(x *exchange, _ *request) {
+	permit, p := h.backups.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
 		x.refuse(p)
 		return
 	}
 	defer permit.Release()
-	state, err := s.node.Backup(x.r.Context())
+	state, err := h.config.Node.Backup(x.r.Context())
 	if err != nil {
 		x.refuse(operation.NodeProblem(err, nil))
 		return
 	}
 	counters, size := state.View.Counters(), state.View.Size()
 	info := backup.Info{
-		Cluster: s.config.ClusterID, Node: s.config.NodeName, Version: s.config.Version, TakenAt: s.config.Clock().UTC().Truncate(time.Second),
-		Index: state.Index, Level: counters.Level(), HighestToken: counters.Token,
+		Cluster: h.config.ClusterID, Node: h.config.NodeName, Version: h.config.Version,
+		TakenAt: h.config.Clock().UTC().Truncate(time.Second),
+		Index:   state.Index, Level: counters.Level(), HighestToken: counters.Token,
 		Holds: size.Holds, Sessions: size.Sessions, Users: len(slices.Collect(access.Of(state.View).All())),
 	}
 	x.w.Header().Set("Content-Type", api.ContentBackup)
@@ -56,38 +61,38 @@ func (a longAnswer) Write(part []byte) (int, error) {
 }
 
 // administer returns the result of an admin's command. Otherwise it refuses the request and returns nil.
-func (s *Server) administer(x *exchange, r *request, op gate.Op) *gate.Result {
+func (h *adminHandler) administer(x *exchange, r *request, op gate.Op) *gate.Result {
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return nil
 	}
 	cmd := &gate.Command{Caller: x.who.Caller, Op: op}
-	switch reply, err := s.node.Do(x.r.Context(), cmd); {
+	switch reply, err := h.config.Node.Do(x.r.Context(), cmd); {
 	case err != nil:
 		x.refuse(operation.NodeProblem(err, cmd))
 	case reply.Result.Code != gate.Done:
 		x.refuse(problem.Forbidden(x.who.User, access.Admin, gate.Name{}))
 	default:
-		_ = s.node.CatchUp(x.r.Context()) // so that the next status here shows the change; it is made anyway
+		_ = h.config.Node.CatchUp(x.r.Context()) // so that the next status here shows the change; it is made anyway
 		return reply.Result
 	}
 	return nil
 }
 
-func (s *Server) noteBackup(x *exchange, r *request) {
-	if r.readOptional(new(struct{})); s.administer(x, r, &gate.NoteBackup{}) != nil {
+func (h *adminHandler) noteBackup(x *exchange, r *request) {
+	if r.readOptional(new(struct{})); h.administer(x, r, &gate.NoteBackup{}) != nil {
 		x.done("the backup is recorded")
 	}
 }
 
-func (s *Server) thaw(x *exchange, r *request) {
+func (h *adminHandler) thaw(x *exchange, r *request) {
 	var b api.Thaw
 	r.readOptional(&b)
-	result := s.administer(x, r, &gate.Thaw{Now: b.Now})
+	result := h.administer(x, r, &gate.Thaw{Now: b.Now})
 	if result == nil {
 		return
 	}
-	s.config.Logger.Info("thawed", "by", problem.UserName(x.who.User), "sessions", result.Count, "wait", result.Wait)
+	h.config.Logger.Info("thawed", "by", problem.UserName(x.who.User), "sessions", result.Count, "wait", result.Wait)
 	if result.Wait > 0 {
 		x.done("the sessions from before have ended; grants begin within %v, the longest TTL", result.Wait)
 	} else {
@@ -95,40 +100,93 @@ func (s *Server) thaw(x *exchange, r *request) {
 	}
 }
 
-func (s *Server) finishUpgrade(x *exchange, r *request) {
+func (h *adminHandler) finishUpgrade(x *exchange, r *request) {
 	r.readOptional(new(struct{}))
-	status := s.node.Status(x.r.Context())
+	status := h.config.Node.Status(x.r.Context())
 	level := uint32(gate.MaxLevel)
 	for _, m := range status.Members {
 		level = max(level, m.MaxLevel)
 	}
 	for _, m := range status.Members {
 		if name := memberid.Display(m.ID); !m.Healthy {
-			r.refuse(api.NewProblem(api.CodeUpgradeRefused, name+" does not answer, and may run an older build; start or replace it first"))
+			r.refuse(api.NewProblem(api.CodeUpgradeRefused, name+" does not answer, and may run an older build; "+
+				"start or replace it first"))
 		} else if m.MaxLevel < level {
-			r.refuse(api.NewProblem(api.CodeUpgradeRefused, fmt.Sprintf("%s runs %s, which does not know level %d; upgrade it first", name, m.Version, level)))
+			r.refuse(api.NewProblem(api.CodeUpgradeRefused, fmt.Sprintf(
+				"%s runs %s, which does not know level %d; upgrade it first", name, m.Version, level)))
 		}
 	}
-	if s.administer(x, r, &gate.RaiseLevel{Level: level}) == nil {
+	if h.administer(x, r, &gate.RaiseLevel{Level: level}) == nil {
 		return
 	}
 	// Each node refuses new commands by its own level, so wait for the followers.
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
 	defer cancel()
-	for ctx.Err() == nil && slices.ContainsFunc(s.node.Status(ctx).Members, func(m cluster.MemberStatus) bool { return m.Level < level }) {
+	isBehind := func(m cluster.MemberStatus) bool { return m.Level < level }
+	for ctx.Err() == nil && slices.ContainsFunc(h.config.Node.Status(ctx).Members, isBehind) {
 		wait(ctx, transferCheck)
 	}
 	x.done("the cluster is at level %d, the highest that its nodes know", level)
 }
 
-func (s *Server) restart(x *exchange, r *request) {
-	if r.readOptional(new(struct{})); s.config.Restart == nil {
-		r.refuse(api.NewProblem(api.CodeUpgradeRefused, "a service manager has started this node; have that restart it"))
+func (h *adminHandler) restart(x *exchange, r *request) {
+	if r.readOptional(new(struct{})); h.config.Restart == nil {
+		r.refuse(api.NewProblem(api.CodeUpgradeRefused,
+			"a service manager has started this node; have that restart it"))
 	}
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return
 	}
 	x.done("the node restarts")
-	s.config.Restart()
+	h.config.Restart()
+}
+
+// transferLeadership answers once the next leader serves. A slow transferee can lose the election,
+// even to the former leader. That is a failure: the caller may be about to stop that node.
+func (h *adminHandler) transferLeadership(x *exchange, r *request) {
+	var b api.LeaderTransfer
+	r.readOptional(&b)
+	if b.To == "" && r.has("to") {
+		r.refuseField("to", "is empty; name a member or leave it out")
+	}
+	if r.problem != nil {
+		x.refuse(r.problem)
+		return
+	}
+	ctx, cancel := context.WithTimeout(x.r.Context(), transferTimeout)
+	defer cancel()
+	former, _, before, _ := h.config.Node.Leader()
+	isNamed := func(id string) bool { return id == b.To || memberid.Display(id) == b.To }
+	switch err := h.config.Node.TransferLeadership(ctx, b.To); {
+	case errors.Is(err, cluster.ErrUnknownMember):
+		x.refuse(problem.BadField("to", "names no member; GET /v1/status lists them"))
+		return
+	case errors.Is(err, cluster.ErrTransferFailed):
+		x.refuse(api.NewProblem(api.CodeNoLeader, err.Error()+"; try again, or name another member"))
+		return
+	case err != nil:
+		x.refuse(operation.NodeProblem(err, nil))
+		return
+	}
+	ticker := time.NewTicker(transferCheck)
+	defer ticker.Stop()
+	for {
+		switch id, _, term, known := h.config.Node.Leader(); {
+		case !known:
+		case isNamed(id), b.To == "" && term > before && id != former:
+			sendLeader(x, h.config.Node)
+			return
+		case term > before:
+			x.refuse(api.NewProblem(api.CodeNoLeader, memberid.Display(id)+" has won the election; try again"))
+			return
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			x.refuse(api.NewProblem(api.CodeNoLeader,
+				"the old leader has stepped down and the new one does not serve yet; ask GET /v1/leader"))
+			return
+		}
+	}
 }

@@ -17,8 +17,8 @@ import (
 
 // right is what a route needs of its caller (rule 16). This node finds out who the caller is. For
 // commands, queries and keepalives, the lock table and the leader then decide: this node's own
-// registry of users may be behind. So admit treats owner, mayRead, mayLock and mayBreak like anyUser, and a
-// handler that answers by itself must check the rule with exchange.check.
+// registry of users may be behind. So admit treats owner, mayRead, mayLock and mayBreak like
+// anyUser, and a handler that answers by itself must check the rule with authenticator.check.
 type right int
 
 const (
@@ -40,32 +40,49 @@ const (
 // An accessCheck returns the problem of a request that the registry does not allow.
 type accessCheck func(*access.Registry) *api.Problem
 
+// authenticator finds out who sends a request, from this node's registry of users.
+type authenticator struct {
+	node         Node
+	limits       *admission.Limits
+	requireToken bool
+	socket       string
+	cookieName   string
+}
+
+func newAuthenticator(config *Config, limits *admission.Limits) *authenticator {
+	return &authenticator{
+		node: config.Node, limits: limits, requireToken: config.RequireToken, socket: config.Socket,
+		// Nodes may share a host, and cookies ignore ports.
+		cookieName: "lockd_" + config.NodeName,
+	}
+}
+
 // admit sets x.who, and returns the problem of a caller who cannot have the right.
-func (x *exchange) admit(need right) *api.Problem {
-	x.who = x.s.limits.ClientOf(x.r)
+func (a *authenticator) admit(x *exchange, need right) *api.Problem {
+	x.who = a.limits.ClientOf(x.r)
 	if need != public {
-		if p := x.authenticate(need); p != nil {
+		if p := a.authenticate(x, need); p != nil {
 			return p
 		}
 	}
 	switch {
 	case need == viaSocket && x.who.User != access.Root:
-		return notLocal(x.s.config.Socket)
+		return notLocal(a.socket)
 	case need == admin && x.who.User != access.Root:
 		// An admin who was removed a moment ago must not act through a node that is behind.
-		return cmp.Or(x.catchUp(), problem.CheckRule(x.s.node.Users(), x.who.Caller, access.Admin, gate.Name{}))
+		return cmp.Or(a.catchUp(x), problem.CheckRule(a.node.Users(), x.who.Caller, access.Admin, gate.Name{}))
 	}
 	return nil
 }
 
 // authenticate finds the user of the request's token.
-func (x *exchange) authenticate(need right) *api.Problem {
+func (a *authenticator) authenticate(x *exchange, need right) *api.Problem {
 	token := tokenOf(x.r)
 	if !strings.HasPrefix(token, usertoken.Prefix) {
-		token = cmp.Or(x.cookieToken(), token)
+		token = cmp.Or(a.cookieToken(x), token)
 	}
 	if !strings.HasPrefix(token, usertoken.Prefix) { // any other token may be meant for a proxy
-		switch isOpen := !x.s.config.RequireToken && x.s.node.Users().Accepts(gate.Caller{}); {
+		switch isOpen := !a.requireToken && a.node.Users().Accepts(gate.Caller{}); {
 		// In an open cluster, a run is the same through the socket and through the port.
 		case admission.IsLocal(x.r) && (!isOpen || need == admin || need == viaSocket):
 			x.who.User = access.Root
@@ -76,16 +93,16 @@ func (x *exchange) authenticate(need right) *api.Problem {
 			return problem.Unauthenticated(gate.Nobody)
 		}
 	}
-	return x.identify(token)
+	return a.identify(x, token)
 }
 
 // identify makes the user of a token the caller.
-func (x *exchange) identify(token string) *api.Problem {
+func (a *authenticator) identify(x *exchange, token string) *api.Problem {
 	hash, err := usertoken.Hash(token)
 	if err != nil {
 		return api.NewProblem(api.CodeUnauthenticated, err.Error())
 	}
-	return x.check(func(users *access.Registry) *api.Problem {
+	return a.check(x, func(users *access.Registry) *api.Problem {
 		caller, found := users.ByToken(hash)
 		if !found {
 			return problem.UnknownToken()
@@ -106,45 +123,45 @@ func tokenOf(r *http.Request) string {
 
 // check refuses a request only after this node has caught up with the leader, because a follower
 // learns of a new token or rule some milliseconds after the admin.
-func (x *exchange) check(allowed accessCheck) *api.Problem {
-	if allowed(x.s.node.Users()) == nil {
+func (a *authenticator) check(x *exchange, allowed accessCheck) *api.Problem {
+	if allowed(a.node.Users()) == nil {
 		return nil
 	}
-	return cmp.Or(x.catchUp(), allowed(x.s.node.Users()))
+	return cmp.Or(a.catchUp(x), allowed(a.node.Users()))
 }
 
 // catchUp makes this node's registry of users as new as the leader's.
-func (x *exchange) catchUp() *api.Problem {
-	limit := x.s.limits.AdminChecks
+func (a *authenticator) catchUp(x *exchange) *api.Problem {
+	limit := a.limits.AdminChecks
 	if x.who.User == gate.Nobody {
-		limit = x.s.limits.TokenChecks
+		limit = a.limits.TokenChecks
 	}
 	permit, p := limit.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
 		return p
 	}
 	defer permit.Release()
-	if err := x.s.node.CatchUp(x.r.Context()); err != nil {
+	if err := a.node.CatchUp(x.r.Context()); err != nil {
 		return operation.NodeProblem(err, nil)
 	}
 	return nil
 }
 
 // watchCaller calls revoked when the caller's API token is no longer valid. The caller must call stop.
-func (s *Server) watchCaller(caller gate.Caller, revoked func()) (stop func()) {
+func (a *authenticator) watchCaller(caller gate.Caller, revoked func()) (stop func()) {
 	isValid := func(users *access.Registry) *api.Problem { return problem.CheckCaller(users, caller) }
-	return s.watchAccess(isValid, func(*api.Problem) { revoked() })
+	return a.watchAccess(isValid, func(*api.Problem) { revoked() })
 }
 
 // watchAccess calls revoke when the registry no longer allows a request that lasts. The caller must
 // call stop.
-func (s *Server) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (stop func()) {
+func (a *authenticator) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (stop func()) {
 	stopped := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for {
-			changed := s.node.UsersChanged()
-			if p := allowed(s.node.Users()); p != nil {
+			changed := a.node.UsersChanged()
+			if p := allowed(a.node.Users()); p != nil {
 				revoke(p)
 				return
 			}
@@ -162,6 +179,17 @@ func (s *Server) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (st
 }
 
 func notLocal(socket string) *api.Problem {
-	return api.NewProblem(api.CodeForbidden, "this works only through the Unix socket of a node; on the node's machine, as root or the user of lockd, "+
-		"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
+	return api.NewProblem(api.CodeForbidden,
+		"this works only through the Unix socket of a node; on the node's machine, as root or the user of lockd, "+
+			"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
+}
+
+// cookieToken returns the token that the node's own page has sent, or "". SameSite does not keep out a
+// page on another port of the same host.
+func (a *authenticator) cookieToken(x *exchange) string {
+	cookie, err := x.r.Cookie(a.cookieName)
+	if err != nil || !sameOrigin(x.r) {
+		return ""
+	}
+	return cookie.Value
 }

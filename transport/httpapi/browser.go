@@ -20,7 +20,7 @@ import (
 )
 
 // serveFile serves the web page. Its files are public: all that it shows comes from the API.
-func (s *Server) serveFile(x *exchange, r *request) {
+func serveFile(x *exchange, r *request) {
 	content, contentType, found := web.File(cmp.Or(r.arg, web.Index))
 	if !found {
 		x.refuse(unknownPath(x.r.URL.Path))
@@ -32,24 +32,22 @@ func (s *Server) serveFile(x *exchange, r *request) {
 	x.write(http.StatusOK, 0, contentType, content)
 }
 
-// cookieName has the node's name, because nodes may share a host and cookies ignore ports.
-func (s *Server) cookieName() string { return "lockd_" + s.config.NodeName }
+// loginHandler signs browsers in and out.
+type loginHandler struct {
+	auth      *authenticator
+	clientURL string
+	codes     loginCodes
+}
 
-// cookieToken returns the token that the node's own page has sent, or "". SameSite does not keep out a
-// page on another port of the same host.
-func (x *exchange) cookieToken() string {
-	cookie, err := x.r.Cookie(x.s.cookieName())
-	if err != nil || !sameOrigin(x.r) {
-		return ""
-	}
-	return cookie.Value
+func newLoginHandler(auth *authenticator, clientURL string) *loginHandler {
+	return &loginHandler{auth: auth, clientURL: clientURL, codes: loginCodes{codes: make(map[string]loginCode)}}
 }
 
 // setCookie keeps a token until the browser ends. An empty token deletes the cookie. It has no Path, so
 // that browsers send it below /v1, also behind a proxy that adds a prefix.
-func (x *exchange) setCookie(token string) {
+func (h *loginHandler) setCookie(x *exchange, token string) {
 	cookie := &http.Cookie{
-		Name: x.s.cookieName(), Value: token, HttpOnly: true, SameSite: http.SameSiteStrictMode,
+		Name: h.auth.cookieName, Value: token, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 		Secure: x.r.TLS != nil || strings.HasPrefix(x.r.Header.Get("Origin"), "https:"),
 	}
 	if token == "" {
@@ -58,38 +56,41 @@ func (x *exchange) setCookie(token string) {
 	http.SetCookie(x.w, cookie)
 }
 
-func (s *Server) login(x *exchange, r *request) {
+func (h *loginHandler) login(x *exchange, r *request) {
 	var b api.Login
 	if r.read(&b); (b.Token == "") == (b.Code == "") {
 		r.refuseField("token", "or code is needed; send one of the two")
 	}
 	token := strings.TrimSpace(b.Token)
 	if r.problem == nil && b.Code != "" {
-		if token = s.loginCodes.redeem(b.Code, time.Now()); token == "" {
-			r.refuse(api.NewProblem(api.CodeUnauthenticated, "this link was used before or is older than a minute; run `lockctl ui` again, or sign in with your token"))
+		if token = h.codes.redeem(b.Code, time.Now()); token == "" {
+			r.refuse(api.NewProblem(api.CodeUnauthenticated, "this link was used before or is older than a minute; "+
+				"run `lockctl ui` again, or sign in with your token"))
 		}
 	}
 	if r.problem == nil {
-		r.problem = x.identify(token)
+		r.problem = h.auth.identify(x, token)
 	}
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return
 	}
-	x.setCookie(token)
+	h.setCookie(x, token)
 	x.done("signed in as %s", problem.UserName(x.who.User))
 }
 
-func (s *Server) logout(x *exchange, _ *request) {
-	x.setCookie("")
+func (h *loginHandler) logout(x *exchange, _ *request) {
+	h.setCookie(x, "")
 	x.done("signed out")
 }
 
 // serveLoginLink answers with a link to this very node, because no other knows the code.
-func (s *Server) serveLoginLink(x *exchange, r *request) {
+func (h *loginHandler) serveLoginLink(x *exchange, r *request) {
 	if r.readOptional(new(struct{})); x.who.User == access.Root {
-		r.refuse(problem.ForbiddenTo(x.who.User, "root has no token, and the web page needs one; add a user, for example with "+
-			"`lockctl user add ann --allow 'read *' --file ann.lockd`, and run `lockctl ui --credentials ann.lockd`"))
+		r.refuse(problem.ForbiddenTo(x.who.User,
+			"root has no token, and the web page needs one; add a user, for example with "+
+				"`lockctl user add ann --allow 'read *' --file ann.lockd`, "+
+				"and run `lockctl ui --credentials ann.lockd`"))
 	}
 	if r.problem != nil {
 		x.refuse(r.problem)
@@ -98,13 +99,13 @@ func (s *Server) serveLoginLink(x *exchange, r *request) {
 	link := "http://" + x.r.Host + "/"
 	switch {
 	case admission.IsLocal(x.r), x.r.Header.Get("X-Forwarded-For") != "":
-		link = s.config.ClientURL + "/"
+		link = h.clientURL + "/"
 	case x.r.TLS != nil:
 		link = "https://" + x.r.Host + "/"
 	}
 	// A cookie gets no code: a script in the page could otherwise pass the token on.
 	if token := tokenOf(x.r); strings.HasPrefix(token, usertoken.Prefix) {
-		link += "#code=" + s.loginCodes.issue(x.who.User, token, time.Now())
+		link += "#code=" + h.codes.issue(x.who.User, token, time.Now())
 	}
 	x.send(operation.Response{Status: http.StatusOK, Body: api.LoginLink{URL: link}})
 }

@@ -1,22 +1,25 @@
-// Package httpapi is lockd's HTTP API. It turns requests into commands and queries
-// for a node, and their results into answers.
+// Package httpapi is lockd's HTTP API. It routes a request, authenticates its caller, decodes it,
+// and writes the response.
 //
-// A request takes this way:
+// Start at [Server.ServeHTTP] in server.go, which shows the whole way of a request:
 //
-//   - routes.go lists every path with the right that it needs and the function that decodes its
-//     requests. auth.go finds out who the caller is.
-//   - request.go checks the values of a request. keys.go, locks.go and sessions.go
-//     make them into an operation: a command, a query or a keepalive.
-//   - exchange.go carries out one operation for an HTTP request. stream.go carries
-//     out many at once for a WebSocket (docs/STREAM.md).
-//   - results.go and problems.go say what the answer is. The types of all bodies
-//     are in package api, which also describes them in openapi.yaml.
+//   - routes.go lists every path, with the right that it needs and the function that handles it.
+//   - auth.go finds out who the caller is.
+//   - keys.go, locks.go and sessions.go decode the request into an operation: a command, a query or
+//     a keepalive. They check its values with request.go and acquire.go.
+//   - Package operation carries that out on the node, and exchange.go writes the response.
 //
-// The leader answers queries: a node sends it the query, and the leader runs the
-// function that NewReader returns (state.go). So the leader's clock and its leases
-// count. A stale read runs the same function on the node's own version of the lock
-// table, without leases.
+// The other routes have small handlers of their own, such as those in users.go and events.go. The
+// types of all bodies are in package api, which also describes them in openapi.yaml.
 //
-// Package gate decides what a command does, and package cluster replicates it. The
-// caller owns the port and TLS. Server.Listener limits the connections.
+// The packages below internal do not know this one:
+//
+//   - admission names everything that limits or paces clients.
+//   - operation gives commands, queries and keepalives to the node, and describes their results.
+//   - readmodel answers a query from one version of the lock table.
+//   - stream carries many operations over one WebSocket (docs/STREAM.md).
+//   - problem builds the refusals that they share.
+//
+// Package gate decides what a command does, and package cluster replicates it. The caller owns the
+// port and TLS. [Server.Listener] limits the connections.
 package httpapi

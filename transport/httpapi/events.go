@@ -16,48 +16,62 @@ import (
 	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
+// eventHandler serves the event streams of one node.
+type eventHandler struct {
+	node      Node
+	auth      *authenticator
+	limit     *admission.Limit
+	metrics   *metrics
+	heartbeat time.Duration
+	// When draining is done, all streams close.
+	draining context.Context
+	texts    eventTexts
+}
+
 // serveEvents streams the changes of the lock table as Server-Sent Events (WHATWG HTML,
 // section 9.2), from now on or after Last-Event-ID.
-func (s *Server) serveEvents(x *exchange, r *request) {
+func (h *eventHandler) serveEvents(x *exchange, r *request) {
 	filter := eventFilter{caller: x.who.Caller, prefix: r.nameParam("prefix"), kinds: r.eventKinds()}
 	after := r.lastEventID(x.r.Header.Get("Last-Event-Id"))
 	if r.problem == nil {
-		r.problem = x.check(filter.check)
+		r.problem = h.auth.check(x, filter.check)
 	}
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return
 	}
-	permit, p := s.limits.EventStreams.Acquire(x.r.Context(), &x.who, 1)
+	permit, p := h.limit.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
 		x.refuse(p)
 		return
 	}
 	defer permit.Release()
-	subscription, err := s.node.Events().Subscribe(after)
+	subscription, err := h.node.Events().Subscribe(after)
 	switch {
 	case errors.Is(err, cluster.ErrTooOld):
-		x.refuse(api.NewProblem(api.CodeTooOld, "the events after Last-Event-ID are gone from this node; read the state anew and start a stream without it"))
+		x.refuse(api.NewProblem(api.CodeTooOld, "the events after Last-Event-ID are gone from this node; "+
+			"read the state anew and start a stream without it"))
 		return
 	case err != nil:
 		x.refuse(operation.NodeProblem(err, nil))
 		return
 	}
-	s.metrics.eventStreams.Inc()
-	defer s.metrics.eventStreams.Dec()
+	h.metrics.eventStreams.Inc()
+	defer h.metrics.eventStreams.Dec()
 	x.w.Header().Set("Content-Type", api.ContentEvents)
 	x.w.Header().Set("X-Accel-Buffering", "no") // or nginx holds events back until its buffer is full
 	x.begin(http.StatusOK, 0)
 	if x.r.Method == http.MethodHead {
 		return
 	}
-	stream := &eventStream{x: x, control: http.NewResponseController(x.w), filter: filter}
-	stream.run(subscription)
+	events := &eventStream{handler: h, x: x, control: http.NewResponseController(x.w), filter: filter}
+	events.run(subscription)
 }
 
 // eventKinds reads the parameter kind, which may be repeated or list kinds with commas.
@@ -84,9 +98,11 @@ func (r *request) lastEventID(text string) cluster.EventID {
 	p, positionErr := strconv.ParseUint(position, 10, 32)
 	switch {
 	case !found || err != nil || positionErr != nil:
-		r.refuseField("Last-Event-ID", `is not the id of an event; send one such as "1234-0", or leave it out to start now`)
+		r.refuseField("Last-Event-ID",
+			`is not the id of an event; send one such as "1234-0", or leave it out to start now`)
 	case i == 0: // no event has this index; to Subscribe it would mean from now on
-		r.refuse(api.NewProblem(api.CodeTooOld, "the events after Last-Event-ID are gone from this node; read the state anew and start a stream without it"))
+		r.refuse(api.NewProblem(api.CodeTooOld, "the events after Last-Event-ID are gone from this node; "+
+			"read the state anew and start a stream without it"))
 	}
 	return cluster.EventID{Index: i, Position: uint32(p)}
 }
@@ -104,7 +120,8 @@ func (f *eventFilter) check(users *access.Registry) *api.Problem {
 		return p
 	}
 	for _, kind := range []gate.Kind{gate.Key, gate.Reference} {
-		if next, found := users.RulesOf(f.caller.User).NextReadable(gate.Name{Kind: kind, Text: f.prefix}); found && strings.HasPrefix(next.Text, f.prefix) {
+		next, found := users.RulesOf(f.caller.User).NextReadable(gate.Name{Kind: kind, Text: f.prefix})
+		if found && strings.HasPrefix(next.Text, f.prefix) {
 			return nil
 		}
 	}
@@ -115,7 +132,8 @@ func (f *eventFilter) check(users *access.Registry) *api.Problem {
 // name, and so needs a rule for all names.
 func (f *eventFilter) sees(users *access.Registry, e *gate.Event) bool {
 	isOwn := e.User == f.caller.User || e.Kind == gate.EventLeader
-	return users.Accepts(f.caller) && (isOwn && e.Name.Kind == 0 || users.Sees(f.caller.User, gate.Want{Name: e.Name, Scope: max(e.Scope, e.FormerScope)}))
+	about := gate.Want{Name: e.Name, Scope: max(e.Scope, e.FormerScope)}
+	return users.Accepts(f.caller) && (isOwn && e.Name.Kind == 0 || users.Sees(f.caller.User, about))
 }
 
 func (f *eventFilter) wants(e *gate.Event) bool {
@@ -127,6 +145,7 @@ func (f *eventFilter) wants(e *gate.Event) bool {
 
 // eventStream is one open stream of events. Only the handler's goroutine uses it.
 type eventStream struct {
+	handler *eventHandler
 	x       *exchange
 	control *http.ResponseController
 	filter  eventFilter
@@ -134,12 +153,13 @@ type eventStream struct {
 	seen, sent cluster.EventID
 }
 
-// run copies events until the client leaves, the node drains, or the client is too slow or loses its right.
+// run copies events until the client leaves, the node drains, or the client is too slow or loses
+// its right.
 func (s *eventStream) run(subscription *cluster.Subscription) {
 	ctx, cancel := context.WithCancelCause(s.x.r.Context())
 	defer cancel(nil)
-	defer context.AfterFunc(s.x.s.draining, func() { cancel(nil) })()
-	defer s.x.s.watchAccess(s.filter.check, func(p *api.Problem) { cancel(p) })()
+	defer context.AfterFunc(s.handler.draining, func() { cancel(nil) })()
+	defer s.handler.auth.watchAccess(s.filter.check, func(p *api.Problem) { cancel(p) })()
 	for more := s.write([]byte(": lockd\n\n")); more && ctx.Err() == nil; {
 		more = s.next(ctx, subscription)
 	}
@@ -150,7 +170,7 @@ func (s *eventStream) run(subscription *cluster.Subscription) {
 
 // next waits for events, or until a heartbeat is due. It reports whether the stream goes on.
 func (s *eventStream) next(ctx context.Context, subscription *cluster.Subscription) bool {
-	waiting, cancel := context.WithTimeout(ctx, s.x.s.config.Heartbeat)
+	waiting, cancel := context.WithTimeout(ctx, s.handler.heartbeat)
 	events, err := subscription.Next(waiting)
 	cancel()
 	switch {
@@ -168,21 +188,22 @@ func (s *eventStream) next(ctx context.Context, subscription *cluster.Subscripti
 	case errors.Is(err, context.DeadlineExceeded):
 		return s.sendHeartbeat()
 	case errors.Is(err, cluster.ErrTooOld):
-		s.x.s.metrics.dropped.Inc()
-		s.sendDropped(api.NewProblem(api.CodeTooOld, "this reader was too slow and events are gone from this node; read the state anew and start a stream without Last-Event-ID"))
+		s.handler.metrics.dropped.Inc()
+		s.sendDropped(api.NewProblem(api.CodeTooOld, "this reader was too slow and events are gone from this node; "+
+			"read the state anew and start a stream without Last-Event-ID"))
 	}
 	return false
 }
 
 func (s *eventStream) sendEvents(events []cluster.Event) bool {
 	var message bytes.Buffer
-	users := s.x.s.node.Users()
+	users := s.handler.node.Users()
 	for i := range events {
 		e := &events[i]
 		s.seen = e.ID
 		if s.filter.wants(&e.Event) && s.filter.sees(users, &e.Event) {
 			s.sent = e.ID
-			message.Write(s.x.s.eventTexts.of(e))
+			message.Write(s.handler.texts.of(e))
 		}
 	}
 	return message.Len() == 0 || s.write(message.Bytes())
@@ -209,9 +230,10 @@ func (t *eventTexts) of(e *cluster.Event) []byte {
 	defer t.mu.Unlock()
 	text := t.texts[e.ID]
 	if text == nil {
-		text = fmt.Appendf(nil, "id: %s\nevent: %s\ndata: %s\n\n", eventID(e.ID), e.Kind, operation.Marshal(readmodel.Event(&e.Event)))
-		if len(t.texts) == eventTextsKept {
-			clear(t.texts)
+		data := operation.Marshal(readmodel.Event(&e.Event))
+		text = fmt.Appendf(nil, "id: %s\nevent: %s\ndata: %s\n\n", eventID(e.ID), e.Kind, data)
+		if t.texts == nil || len(t.texts) == eventTextsKept {
+			t.texts = make(map[cluster.EventID][]byte)
 		}
 		t.texts[e.ID] = text
 	}

@@ -1,49 +1,33 @@
 package httpapi
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"lockd/api"
-	"lockd/cluster"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 )
 
 // exchange is one HTTP request and its answer. Only the handler's goroutine uses it.
 type exchange struct {
-	s     *Server
 	w     http.ResponseWriter
 	r     *http.Request
 	begun time.Time
 	who   admission.Client
 	// route is the name of the request's route, for the metrics.
-	route     string
-	requestID string
+	route string
 	// status is zero until the answer has begun.
 	status int
-}
 
-// setHeaders sets the headers that every answer has, except the index.
-func (x *exchange) setHeaders() {
-	header := x.w.Header()
-	header.Set(api.HeaderNode, x.s.config.NodeName)
-	header.Set("Cache-Control", "no-store")
-	x.requestID = x.r.Header.Get(api.HeaderRequestID)
-	if !validRequestID(x.requestID) {
-		x.requestID = x.s.ids.next()
-	}
-	header.Set(api.HeaderRequestID, x.requestID)
-	if _, url, _, known := x.s.node.Leader(); known && url != "" {
-		header.Set(api.HeaderLeader, url)
-	}
+	// metrics and index are those of the server.
+	metrics *metrics
+	index   *operation.HighestIndex
 }
 
 // checkHeader returns the problem of a header that is too large.
@@ -79,7 +63,8 @@ func (x *exchange) readBody() ([]byte, *api.Problem) {
 	case errors.As(err, &timeout) && timeout.Timeout():
 		panic(http.ErrAbortHandler)
 	}
-	return nil, api.NewProblem(api.CodeInvalidRequest, "the body ended early; send as many bytes as Content-Length says")
+	return nil, api.NewProblem(api.CodeInvalidRequest,
+		"the body ended early; send as many bytes as Content-Length says")
 }
 
 func isType[E error](err error) bool {
@@ -100,76 +85,8 @@ func checkMedia(header http.Header) *api.Problem {
 	if media = strings.TrimSpace(media); media == "" || strings.EqualFold(media, api.ContentJSON) {
 		return nil
 	}
-	return api.NewProblem(api.CodeUnsupportedMediaType, "the body is not declared as JSON; send it with -H 'Content-Type: application/json'")
-}
-
-// carryOut carries out an operation and answers it.
-func (x *exchange) carryOut(op *operation.Operation) {
-	if op.Command != nil {
-		x.command(op)
-		return
-	}
-	response, _ := x.s.executor.Answer(x.r.Context(), op)
-	x.send(response)
-}
-
-// command carries out a command. It answers at once, unless the request is queued: then
-// when the request ends, or with 202 when poll is over. The request stays queued even if
-// the connection breaks (rule 9).
-func (x *exchange) command(op *operation.Operation) {
-	permit, p := x.s.limits.Renewals.Acquire(x.r.Context(), &x.who, op.Renewals())
-	if p != nil {
-		x.refuse(p)
-		return
-	}
-	defer permit.Release()
-	reply, p := x.s.executor.Do(x.r.Context(), op)
-	if p != nil {
-		x.refuse(p)
-		return
-	}
-	if reply.Late == nil {
-		x.send(x.s.executor.Result(op, reply))
-		return
-	}
-	defer reply.Close()
-	if last := x.await(reply, op.Poll-time.Since(x.begun)); last != nil {
-		x.send(x.s.executor.Result(op, x.s.executor.WithPresentPlace(x.who.User, last)))
-	}
-}
-
-// await waits for the end of a queued request. It returns reply if the request is still queued
-// when poll is over, and nil if the client is gone. A client that has closed only its own
-// direction of an HTTP/1 connection counts as gone, because the server cannot tell it from one
-// that has closed both.
-func (x *exchange) await(reply *cluster.Reply, poll time.Duration) *cluster.Reply {
-	x.s.metrics.waiting.Inc()
-	defer x.s.metrics.waiting.Dec()
-	x.limitWrite(poll + writeTimeout) // HTTP/2 ends a request at its deadline, written to or not
-	defer x.limitWrite(writeTimeout)
-	timer := time.NewTimer(poll)
-	defer timer.Stop()
-	check := time.NewTicker(checkInterval)
-	defer check.Stop()
-	for {
-		select {
-		case late := <-reply.Late:
-			if late.Err != nil {
-				return reply
-			}
-			return &late
-		case <-timer.C:
-			return reply
-		case <-x.s.draining.Done():
-			return reply
-		case <-x.r.Context().Done():
-			return nil
-		case <-check.C:
-			if !admission.WouldNoticeClose(x.r) {
-				return reply // a live client asks again
-			}
-		}
-	}
+	return api.NewProblem(api.CodeUnsupportedMediaType,
+		"the body is not declared as JSON; send it with -H 'Content-Type: application/json'")
 }
 
 // limitWrite gives the client that much time to take the answer.
@@ -180,12 +97,16 @@ func (x *exchange) limitWrite(timeout time.Duration) {
 
 func (x *exchange) refuse(p *api.Problem) { x.send(operation.Refusal(p)) }
 
+func (x *exchange) done(format string, args ...any) {
+	x.send(operation.Response{Status: http.StatusOK, Body: api.Done{Detail: fmt.Sprintf(format, args...)}})
+}
+
 // send sends an answer, with the headers that its status asks for.
 func (x *exchange) send(a operation.Response) {
 	if a.Status >= http.StatusInternalServerError && x.r.Context().Err() != nil {
 		return // the request failed because the client is gone
 	}
-	x.s.metrics.countRefusal(a)
+	x.metrics.countRefusal(a)
 	header := x.w.Header()
 	contentType := api.ContentJSON
 	if a.Status >= http.StatusBadRequest {
@@ -226,27 +147,5 @@ func (x *exchange) begin(status int, index uint64) {
 }
 
 func (x *exchange) setIndex(index uint64) {
-	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(x.s.index.AtLeast(index), 10))
-}
-
-// requestIDs makes ids that are unique in the cluster.
-type requestIDs struct {
-	prefix string
-	last   atomic.Uint64
-}
-
-func newRequestIDs() *requestIDs {
-	var random [6]byte
-	// crypto/rand.Read never fails.
-	_, _ = rand.Read(random[:])
-	// The letter keeps an id from being read as a number.
-	return &requestIDs{prefix: "r" + hex.EncodeToString(random[:]) + "-"}
-}
-
-func (ids *requestIDs) next() string { return ids.prefix + strconv.FormatUint(ids.last.Add(1), 16) }
-
-// validRequestID reports whether an id that a client chose is safe in answers and logs.
-func validRequestID(id string) bool {
-	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:"
-	return id != "" && len(id) <= maxRequestIDBytes && strings.Trim(id, allowed) == ""
+	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(x.index.AtLeast(index), 10))
 }

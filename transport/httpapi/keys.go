@@ -16,7 +16,9 @@ func acquireKey(r *request) operation.Operation {
 	r.read(&b)
 	op := &gate.Acquire{Wants: []gate.Want{{Name: r.key("key", b.Key)}}, Limit: b.Limit}
 	checkRange(r, "limit", b.Limit, 1, gate.MaxLimit)
-	return r.acquire(gate.Key, op, acquireFields{b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once})
+	return r.acquire(gate.Key, op, acquireFields{
+		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once,
+	})
 }
 
 func releaseKey(r *request) operation.Operation {
@@ -25,7 +27,8 @@ func releaseKey(r *request) operation.Operation {
 	name := r.key("key", b.Key)
 	r.checkRun(b.RunID)
 	checkRange(r, "token", b.Token, 1, gate.MaxToken-1)
-	return r.command(gate.Key, &gate.Release{Run: b.RunID, Gives: []gate.Give{{Name: name, Token: b.Token}}}, b.Session, &b.Once)
+	op := &gate.Release{Run: b.RunID, Gives: []gate.Give{{Name: name, Token: b.Token}}}
+	return r.command(gate.Key, op, b.Session, &b.Once)
 }
 
 func breakKey(r *request) operation.Operation {
@@ -36,7 +39,9 @@ func breakKey(r *request) operation.Operation {
 
 // breakHold breaks the hold of name with that token. The reason is kept in the name's
 // history.
-func (r *request) breakHold(name gate.Name, token uint64, reason string, client *api.Client, session string, once *api.Once) operation.Operation {
+func (r *request) breakHold(
+	name gate.Name, token uint64, reason string, client *api.Client, session string, once *api.Once,
+) operation.Operation {
 	if token == 0 {
 		r.refuseField("token", "is missing; send the token of the hold to be broken")
 	}
@@ -55,7 +60,8 @@ func (r *request) breakHold(name gate.Name, token uint64, reason string, client 
 func getKey(r *request) operation.Operation {
 	text, ok := unescapeKey(r.arg)
 	if !ok {
-		r.refuseField("key", "has an empty, . or .. segment, which a proxy may change in a URL path; use GET /v1/keys?key= with the key percent-encoded")
+		r.refuseField("key", "has an empty, . or .. segment, which a proxy may change in a URL path; "+
+			"use GET /v1/keys?key= with the key percent-encoded")
 	}
 	return r.askName(r.key("key", text))
 }

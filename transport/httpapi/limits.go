@@ -2,7 +2,8 @@ package httpapi
 
 import "time"
 
-// The limits of the server. Those that clients must know are in package api.
+// The sizes and timeouts of the server. Those that clients must know are in package api, and the
+// shares of clients in package admission.
 const (
 	// MaxConnections limits the connections of clients. Processes with little memory or few file
 	// descriptors should have fewer: each may take ConnectionBytes, though an idle one takes

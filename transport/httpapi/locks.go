@@ -14,7 +14,9 @@ func acquireLocks(r *request) operation.Operation {
 	var b api.LockAcquire
 	r.read(&b)
 	op := &gate.Acquire{Wants: r.wants(&b)}
-	return r.acquire(gate.Reference, op, acquireFields{b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once})
+	return r.acquire(gate.Reference, op, acquireFields{
+		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once,
+	})
 }
 
 // wants returns the references that an acquire names, equal ones merged.

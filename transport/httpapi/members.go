@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"lockd/api"
 	"lockd/cluster"
@@ -15,38 +14,19 @@ import (
 	"lockd/transport/httpapi/internal/operation"
 )
 
-// Membership is what the API needs to know of the node as a member of its cluster.
-type Membership interface {
-	// Invite returns the command with which a new machine joins as the member id, and when the
-	// command expires.
-	Invite(id string) (command string, until time.Time)
-	// ClientAuthority returns the certificates that clients must trust, in PEM form.
-	ClientAuthority() ([]byte, error)
-	// KeyFile returns the path of the file with the cluster key.
-	KeyFile() string
-	// Address returns where the other members reach a member, or "" if that is not known.
-	Address(id string) string
-	// Trouble says why this node could not connect to a member when it last tried, nil if it could.
-	Trouble(id string) error
+// memberHandler lists and changes the members of the cluster.
+type memberHandler struct {
+	node  Node
+	peers Membership
 }
 
-// describePeer adds what this node knows of the connection to a member.
-func (s *Server) describePeer(m *api.Member) {
-	if s.config.Membership == nil {
-		return
-	}
-	m.PeerAddr = s.config.Membership.Address(m.MemberID)
-	if err := s.config.Membership.Trouble(m.MemberID); err != nil && !m.Healthy {
-		m.Trouble = strings.ReplaceAll(err.Error(), "\n", "; ")
-	}
-}
-
-func (s *Server) listMembers(x *exchange, _ *request) {
+func (h *memberHandler) listMembers(x *exchange, _ *request) {
 	list := api.MemberList{Members: []api.MemberEntry{}}
-	for _, m := range s.node.ListMembers() {
+	for _, m := range h.node.ListMembers() {
 		if m.State != membership.Removed {
 			list.Members = append(list.Members, api.MemberEntry{
-				Name: m.Name, ID: m.ID, State: api.MemberState(m.State), Address: s.config.Membership.Address(m.ID), Replaceable: m.Replaceable,
+				Name: m.Name, ID: m.ID, State: api.MemberState(m.State),
+				Address: h.peers.Address(m.ID), Replaceable: m.Replaceable,
 			})
 		}
 	}
@@ -56,28 +36,29 @@ func (s *Server) listMembers(x *exchange, _ *request) {
 
 // inviteMember makes a join line. It refuses a name with which the newcomer would be refused, as
 // far as this node knows.
-func (s *Server) inviteMember(x *exchange, r *request) {
+func (h *memberHandler) inviteMember(x *exchange, r *request) {
 	id := r.newMember()
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return
 	}
 	const anyNonce = 1
-	if _, result := s.node.Members().Apply(&membership.Join{ID: id, Nonce: anyNonce}); result.Code != membership.Accepted {
+	join := &membership.Join{ID: id, Nonce: anyNonce}
+	if _, result := h.node.Members().Apply(join); result.Code != membership.Accepted {
 		x.refuse(membersRefused(result))
 		return
 	}
-	s.sendInvitation(x, id)
+	h.sendInvitation(x, id)
 }
 
-func (s *Server) replaceMember(x *exchange, r *request) {
+func (h *memberHandler) replaceMember(x *exchange, r *request) {
 	id := r.newMember()
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return
 	}
-	if s.changeMembers(x, &membership.Replace{Name: memberid.Name(id)}) != nil {
-		s.sendInvitation(x, id)
+	if h.changeMembers(x, &membership.Replace{Name: memberid.Name(id)}) != nil {
+		h.sendInvitation(x, id)
 	}
 }
 
@@ -92,30 +73,36 @@ func (r *request) newMember() string {
 	return id
 }
 
-func (s *Server) sendInvitation(x *exchange, id string) {
-	command, until := s.config.Membership.Invite(id)
-	x.send(operation.Response{Status: http.StatusOK, Body: api.Invitation{Name: memberid.Name(id), ID: id, Command: command, ExpiresAt: until.UTC()}})
+func (h *memberHandler) sendInvitation(x *exchange, id string) {
+	command, until := h.peers.Invite(id)
+	x.send(operation.Response{
+		Status: http.StatusOK,
+		Body:   api.Invitation{Name: memberid.Name(id), ID: id, Command: command, ExpiresAt: until.UTC()},
+	})
 }
 
-func (s *Server) removeMembers(x *exchange, r *request) {
+func (h *memberHandler) removeMembers(x *exchange, r *request) {
 	var b api.MemberRemove
 	r.read(&b)
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return
 	}
-	if result := s.changeMembers(x, &membership.Remove{Names: b.Names}); result != nil {
-		x.send(operation.Response{Status: http.StatusOK, Body: api.MembersRemoved{Detail: result.Message, KeyFile: s.config.Membership.KeyFile()}})
+	if result := h.changeMembers(x, &membership.Remove{Names: b.Names}); result != nil {
+		x.send(operation.Response{
+			Status: http.StatusOK, Body: api.MembersRemoved{Detail: result.Message, KeyFile: h.peers.KeyFile()},
+		})
 	}
 }
 
 // changeMembers returns the result of an operation that was accepted. Otherwise it refuses the
 // request and returns nil.
-func (s *Server) changeMembers(x *exchange, op membership.Op) *membership.Result {
-	result, err := s.node.ChangeMembers(x.r.Context(), op)
+func (h *memberHandler) changeMembers(x *exchange, op membership.Op) *membership.Result {
+	result, err := h.node.ChangeMembers(x.r.Context(), op)
 	switch {
 	case errors.Is(err, cluster.ErrOutcomeUnknown):
-		p := api.NewProblem(api.CodeOutcomeUnknown, "the members may have changed or may yet do so; send the same request again, which does no harm")
+		p := api.NewProblem(api.CodeOutcomeUnknown,
+			"the members may have changed or may yet do so; send the same request again, which does no harm")
 		p.Retryable = true
 		x.refuse(p)
 	case err != nil:
@@ -135,8 +122,8 @@ func membersRefused(result membership.Result) *api.Problem {
 	return api.NewProblem(api.CodeMembersRefused, result.Message)
 }
 
-func (s *Server) serveClientAuthority(x *exchange, _ *request) {
-	text, err := s.config.Membership.ClientAuthority()
+func (h *memberHandler) serveClientAuthority(x *exchange, _ *request) {
+	text, err := h.peers.ClientAuthority()
 	if err != nil {
 		x.refuse(operation.NodeProblem(err, nil))
 		return

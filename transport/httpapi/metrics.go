@@ -31,10 +31,13 @@ type metrics struct {
 func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "lockd_http_requests_total", Help: "Requests answered, by route and status. The status is none if the client left first. Worry if 429 or 5xx go on.",
+			Name: "lockd_http_requests_total",
+			Help: "Requests answered, by route and status. The status is none if the client left first. " +
+				"Worry if 429 or 5xx go on.",
 		}, []string{"route", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "lockd_http_request_seconds", Help: "Time from a request's header to its answer, waits included, by route.",
+			Name:    "lockd_http_request_seconds",
+			Help:    "Time from a request's header to its answer, waits included, by route.",
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 60},
 		}, []string{"route"}),
 		waiting: prometheus.NewGauge(prometheus.GaugeOpts{
@@ -47,10 +50,14 @@ func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 			Name: "lockd_http_streams", Help: "Open streams of requests (WebSocket) on this node.",
 		}),
 		dropped: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "lockd_http_event_streams_dropped_total", Help: "Event streams that ended because the reader was too slow. Worry if it grows: a watcher misses events.",
+			Name: "lockd_http_event_streams_dropped_total",
+			Help: "Event streams that ended because the reader was too slow. Worry if it grows: " +
+				"a watcher misses events.",
 		}),
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "lockd_refusals_total", Help: "Requests that this node refused, by the code of the problem. Worry about overloaded, internal and deadlock; occupied is normal.",
+			Name: "lockd_refusals_total",
+			Help: "Requests that this node refused, by the code of the problem. Worry about overloaded, " +
+				"internal and deadlock; occupied is normal.",
 		}, []string{"code"}),
 		handler: promhttp.HandlerFor(admission.OneAtATime(registry), promhttp.HandlerOpts{}),
 	}
@@ -58,7 +65,9 @@ func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 	for _, code := range []api.Code{api.CodeOverloaded, api.CodeInternal} {
 		m.refusals.WithLabelValues(string(code))
 	}
-	for _, c := range []prometheus.Collector{m.requests, m.seconds, m.waiting, m.eventStreams, m.streams, m.dropped, m.refusals} {
+	for _, c := range []prometheus.Collector{
+		m.requests, m.seconds, m.waiting, m.eventStreams, m.streams, m.dropped, m.refusals,
+	} {
 		if err := registry.Register(c); err != nil {
 			return nil, err
 		}
@@ -88,10 +97,4 @@ func (m *metrics) countRefusal(a operation.Response) {
 func (m *metrics) countResponse(route string, a operation.Response, took time.Duration) {
 	m.countRefusal(a)
 	m.count(route, a.Status, took)
-}
-
-func (s *Server) serveMetrics(x *exchange, _ *request) {
-	x.setIndex(0)
-	x.status = http.StatusOK
-	s.metrics.handler.ServeHTTP(x.w, x.r)
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/go-hclog"
+
 	"lockd/api"
 	"lockd/transport/httpapi/internal/admission"
 )
@@ -17,7 +19,7 @@ import (
 // without a dot are names of a local network, of a service in Docker or of an upstream in nginx: no
 // web page has one. Over TLS the browser finds out by itself, because the node has no certificate
 // for the page's name.
-func (s *Server) checkHost(r *http.Request) *api.Problem {
+func checkHost(r *http.Request, known []string, logger hclog.Logger) *api.Problem {
 	if !strings.HasPrefix(r.URL.Path, "/v1/") {
 		return nil // health checks and metrics tell nothing of locks, and send all kinds of names
 	}
@@ -29,10 +31,10 @@ func (s *Server) checkHost(r *http.Request) *api.Problem {
 	_, err := netip.ParseAddr(host)
 	_, domain, _ := strings.Cut(host, ".")
 	if err == nil || !strings.Contains(host, ".") ||
-		slices.Contains(s.config.Hosts, host) || slices.Contains(s.config.Hosts, "*."+domain) {
+		slices.Contains(known, host) || slices.Contains(known, "*."+domain) {
 		return nil
 	}
-	s.config.Logger.Warn(
+	logger.Warn(
 		"refused a request for an unknown host; if it is a name of this node, start lockd with --allow-host",
 		"host", host[:min(len(host), maxLoggedHostBytes)])
 	return unknownHost(host)

@@ -26,33 +26,43 @@ func (r *request) overviewQuery() readmodel.OverviewQuery {
 	return q
 }
 
+// overviewHandler serves the table of the web page.
+type overviewHandler struct {
+	node  Node
+	limit *admission.Limit
+	clock func() time.Time
+}
+
 // serveOverview searches and sorts this node's own table, so that it costs the leader nothing and works
 // without one.
-func (s *Server) serveOverview(x *exchange, r *request) {
+func (h *overviewHandler) serveOverview(x *exchange, r *request) {
 	q := r.overviewQuery()
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return
 	}
-	permit, p := s.limits.Overviews.Acquire(x.r.Context(), &x.who, 1)
+	permit, p := h.limit.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
 		x.refuse(p)
 		return
 	}
-	x.send(s.overview(x.who.User, &q, permit))
+	x.send(h.overview(x.who.User, &q, permit))
 }
 
-func (s *Server) overview(user gate.User, q *readmodel.OverviewQuery, permit admission.Permit) operation.Response {
+func (h *overviewHandler) overview(
+	user gate.User, q *readmodel.OverviewQuery, permit admission.Permit,
+) operation.Response {
 	began := time.Now()
 	defer func() { permit.ReleaseOverview(time.Since(began)) }()
-	view, index, age, known := s.node.Stale()
-	page := readmodel.Overview(view, user, q, s.config.Clock())
+	view, index, age, known := h.node.Stale()
+	page := readmodel.Overview(view, user, q, h.clock())
 	if known {
 		page.StalenessMS = new(age.Milliseconds())
 	}
 	return operation.Response{Status: http.StatusOK, Index: index, Body: page}
 }
 
-func (s *Server) serveActivity(x *exchange, _ *request) {
-	x.send(operation.Response{Status: http.StatusOK, Body: s.config.Activity()})
+// activityHandler serves the charts of the web page.
+func activityHandler(activity func() api.Activity) func(*exchange, *request) {
+	return func(x *exchange, _ *request) { x.send(operation.Response{Status: http.StatusOK, Body: activity()}) }
 }

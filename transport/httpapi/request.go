@@ -280,7 +280,8 @@ func asInJSON(text string) string { return string([]rune(text)) }
 // listNames asks for a page of the names of a kind that are in use.
 func (r *request) listNames(kind gate.Kind) operation.Operation {
 	return r.ask(readmodel.Query{
-		Op: readmodel.OpNames, Kind: kind, Text: r.nameParam("prefix"), After: r.nameParam("after"), Limit: r.pageSize(),
+		Op: readmodel.OpNames, Kind: kind, Text: r.nameParam("prefix"),
+		After: r.nameParam("after"), Limit: r.pageSize(),
 	})
 }
 

@@ -3,169 +3,38 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log"
 	"net"
 	"net/http"
-	"net/netip"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"lockd/api"
 	"lockd/cluster"
-	"lockd/fsm/access"
-	"lockd/fsm/membership"
-	"lockd/gate"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/readmodel"
 	"lockd/transport/httpapi/internal/stream"
 )
 
-// Node is what the API needs of a cluster's node; *cluster.Node is one.
-type Node interface {
-	// Do applies cmd in the cluster and returns its result.
-	Do(ctx context.Context, cmd *gate.Command) (*cluster.Reply, error)
-	// Submit is Do for many commands. It calls done with the result of each.
-	Submit(ctx context.Context, cmds []*gate.Command, done func(nth int, reply *cluster.Reply, err error))
-	// Read has the leader answer a query with its Reader, linearizably.
-	Read(ctx context.Context, query []byte) (answer []byte, index uint64, err error)
-	// ReadStale answers from the node's own version of the table, which has that age.
-	ReadStale(ctx context.Context, query []byte) (answer []byte, index uint64, age time.Duration, err error)
-	// Keepalive renews sessions and returns one lease for each id, in order.
-	Keepalive(ctx context.Context, caller gate.Caller, ids []gate.SessionID) ([]cluster.Lease, error)
-	// Stale returns the node's own version of the table and its age. If the node
-	// cannot tell the age, known is false.
-	Stale() (view *gate.View, index uint64, age time.Duration, known bool)
-	// Status describes the cluster as this node sees it.
-	Status(ctx context.Context) cluster.Status
-	// Leader returns the leader's id, if one is known.
-	Leader() (id, clientURL string, term uint64, known bool)
-	// IsLeader reports whether this node is the leader and ready.
-	IsLeader() bool
-	// TransferLeadership hands leadership to the member with the name or id to, or to any
-	// member if to is empty.
-	TransferLeadership(ctx context.Context, to string) error
-	// Members is the registry of members. ListMembers describes each that it remembers.
-	Members() *membership.Registry
-	ListMembers() []membership.Listed
-	// ChangeMembers applies an operation on the registry.
-	ChangeMembers(ctx context.Context, op membership.Op) (membership.Result, error)
-	// Users is the node's own registry of users, and UsersChanged is closed at its next change.
-	Users() *access.Registry
-	UsersChanged() <-chan struct{}
-	// CatchUp returns when the node has applied all that the leader had.
-	CatchUp(ctx context.Context) error
-	// ChangeUsers applies a command for the registry of users.
-	ChangeUsers(ctx context.Context, cmd *access.Command) (access.Result, error)
-	// Backup returns a linearizable version of all that is replicated.
-	Backup(ctx context.Context) (cluster.Backup, error)
-	// Events is the log of changes applied on this node.
-	Events() *cluster.EventLog
-}
-
-// Config configures a Server.
-type Config struct {
-	// Node carries out commands and queries; required. NodeName is its name, for
-	// the header Lockd-Node; required.
-	Node     Node
-	NodeName string
-	// ClientURL is where clients reach this node.
-	ClientURL string
-	// ClusterID and Version describe backups.
-	ClusterID, Version string
-	// Restart has the process stop gracefully and start again. It must not block, and may be nil.
-	Restart func()
-	// Activity returns the answer to GET /v1/activity.
-	Activity func() api.Activity
-	// Logger gets the failures of the server, and a warning for each request that it refuses because
-	// of a limit or an unknown host. It should merge repeated lines. Other requests are not logged.
-	Logger hclog.Logger
-	// Clock is the wall clock, for held_ms and the like. Give NewReader the same.
-	Clock func() time.Time
-	// Registry gets the server's metrics and is served at /metrics.
-	Registry *prometheus.Registry
-	// Heartbeat is how often an event stream without events sends a comment.
-	Heartbeat time.Duration
-	// Hosts are the names by which clients may call the node, besides localhost and all
-	// addresses, in lower case. "*.example.com" stands for every name with one more label.
-	Hosts []string
-	// Socket is the path of the Unix socket that LocalListener serves, or "". The socket needs
-	// Membership, without which the status lacks addresses.
-	Socket     string
-	Membership Membership
-	// OwnAuthority says that the certificate of the client port comes from Membership.ClientAuthority.
-	OwnAuthority bool
-	// RequireToken refuses requests without a token even if the cluster is open, and while the node
-	// has not yet applied the entry that closed it.
-	RequireToken bool
-	// Proxies are the networks of proxies and gateways. Each other client address has a share
-	// of the limits, which the clients behind one of these would have to divide.
-	Proxies Proxies
-	// MaxConnections limits the connections of clients, if they come through
-	// Server.Listener.
-	MaxConnections int
-}
-
-// Proxies are the networks of machines with many clients behind them.
-type Proxies []netip.Prefix
-
-// DefaultConfig returns a Config that lacks only Node and NodeName.
-func DefaultConfig() Config {
-	return Config{
-		Logger: hclog.NewNullLogger(), Clock: time.Now,
-		Registry: prometheus.NewRegistry(), Heartbeat: eventHeartbeat,
-		MaxConnections: MaxConnections, Activity: func() api.Activity { return api.Activity{} },
-	}
-}
-
-// NewReader returns the function that a node needs to answer the queries of this package. The
-// function returns the status of the answer in two bytes, and then its JSON. It returns
-// nothing if it does not know the query. It takes times from clock and is safe for
-// concurrent use.
-func NewReader(clock func() time.Time) cluster.Reader { return operation.NewReader(clock) }
-
-// ErrBadConfig is in every error of Validate.
-var ErrBadConfig = errors.New("httpapi: bad config")
-
-// Validate returns an error that names the missing field.
-func (c Config) Validate() error {
-	switch {
-	case c.Node == nil:
-		return errors.Join(ErrBadConfig, errors.New("no Node"))
-	case c.NodeName == "":
-		return errors.Join(ErrBadConfig, errors.New("no NodeName"))
-	case c.Logger == nil || c.Clock == nil || c.Registry == nil || c.Activity == nil:
-		return errors.Join(ErrBadConfig, errors.New("no Logger, Clock, Registry or Activity"))
-	case (c.Socket != "" || c.OwnAuthority) && c.Membership == nil:
-		return errors.Join(ErrBadConfig, errors.New("no Membership"))
-	case c.Heartbeat <= 0:
-		return errors.Join(ErrBadConfig, errors.New("no Heartbeat"))
-	case c.MaxConnections <= 0:
-		return errors.Join(ErrBadConfig, errors.New("no MaxConnections"))
-	}
-	return nil
-}
-
 // Server is the HTTP API of one node. It is an http.Handler and safe for concurrent
 // use.
 type Server struct {
-	config     Config
-	node       Node
-	router     *router
-	executor   *operation.Executor
-	metrics    *metrics
-	ids        *requestIDs
-	index      operation.HighestIndex
-	limits     *admission.Limits
-	loginCodes loginCodes
-	eventTexts eventTexts
-	streams    *stream.Server
+	config Config
+	// A request passes these in this order.
+	router   *router
+	auth     *authenticator
+	limits   *admission.Limits
+	executor *operation.Executor
 
+	streams *stream.Server
+	metrics *metrics
+	ids     *requestIDs
+	index   operation.HighestIndex
 	// draining is done when Drain is called.
 	draining context.Context
 	drain    context.CancelFunc
@@ -189,20 +58,18 @@ func New(config Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		config: config, node: config.Node, metrics: metrics, ids: newRequestIDs(),
-		limits: limits, executor: operation.NewExecutor(config.Node, limits, config.Clock),
-		loginCodes: loginCodes{codes: make(map[string]loginCode)},
-		eventTexts: eventTexts{texts: make(map[cluster.EventID][]byte)},
+		config: config, router: newRouter(), auth: newAuthenticator(&config, limits), limits: limits,
+		executor: operation.NewExecutor(config.Node, limits, config.Clock), metrics: metrics, ids: newRequestIDs(),
 	}
 	s.draining, s.drain = context.WithCancel(context.Background())
-	s.router = newRouter()
 	s.streams = stream.NewServer(stream.Config{
 		Node: config.Node, NodeName: config.NodeName, Executor: s.executor, Limits: limits, Index: &s.index,
-		Decode: s.router.decodeStreamRequest, Leader: s.leader, WatchCaller: s.watchCaller,
+		Decode: s.router.decodeStreamRequest, WatchCaller: s.auth.watchCaller,
+		Leader:         func() *api.Leader { return leaderOf(config.Node) },
 		MessageTimeout: bodyTimeout, Draining: s.draining,
 		Logger: config.Logger, Open: metrics.streams, Waiting: metrics.waiting, Answered: metrics.countResponse,
 	})
-	s.router.add(s.routes())
+	s.router.add(slices.Concat(s.lockRoutes(), s.userRoutes(), s.clusterRoutes()))
 	return s, nil
 }
 
@@ -252,10 +119,10 @@ func (s *Server) LocalListener(l net.Listener) net.Listener {
 
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	x := &exchange{s: s, w: w, r: r, begun: time.Now()}
-	x.setHeaders()
-	defer x.finish()
-	if p := cmp.Or(checkHeader(r), s.checkHost(r)); p != nil {
+	x := &exchange{w: w, r: r, begun: time.Now(), metrics: s.metrics, index: &s.index}
+	s.setHeaders(x)
+	defer s.finish(x)
+	if p := cmp.Or(checkHeader(r), checkHost(r, s.config.Hosts, s.config.Logger)); p != nil {
 		x.refuse(p)
 		return
 	}
@@ -269,7 +136,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case route != nil:
 		x.route = route.pattern
-		x.serve(route, arg)
+		s.serve(x, route, arg)
 	case len(allowed) > 0:
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
 		x.refuse(wrongMethod(r.URL.Path, allowed))
@@ -279,16 +146,17 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // serve answers a request for a known path.
-func (x *exchange) serve(route *route, arg string) {
+func (s *Server) serve(x *exchange, route *route, arg string) {
 	if x.r.Method != http.MethodGet && x.r.Method != http.MethodHead && !sameOrigin(x.r) {
-		x.refuse(api.NewProblem(api.CodeForbidden, "a web page of another origin may not change locks; send the request from your own server"))
+		x.refuse(api.NewProblem(api.CodeForbidden,
+			"a web page of another origin may not change locks; send the request from your own server"))
 		return
 	}
-	if p := x.admit(route.need); p != nil {
+	if p := s.auth.admit(x, route.need); p != nil {
 		x.refuse(p)
 		return
 	}
-	permit, p := x.s.limits.Requests.Acquire(x.r.Context(), &x.who, 1)
+	permit, p := s.limits.Requests.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
 		x.refuse(p)
 		return
@@ -305,13 +173,82 @@ func (x *exchange) serve(route *route, arg string) {
 	}
 	var op operation.Operation
 	if r.problem == nil {
-		x.s.limits.InTurn(&x.who, func() { op = route.decode(r) })
+		s.limits.InTurn(&x.who, func() { op = route.decode(r) })
 	}
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return
 	}
-	x.carryOut(&op)
+	s.carryOut(x, &op)
+}
+
+// carryOut carries out an operation and answers it.
+func (s *Server) carryOut(x *exchange, op *operation.Operation) {
+	if op.Command != nil {
+		s.command(x, op)
+		return
+	}
+	response, _ := s.executor.Answer(x.r.Context(), op)
+	x.send(response)
+}
+
+// command carries out a command. It answers at once, unless the request is queued: then
+// when the request ends, or with 202 when poll is over. The request stays queued even if
+// the connection breaks (rule 9).
+func (s *Server) command(x *exchange, op *operation.Operation) {
+	permit, p := s.limits.Renewals.Acquire(x.r.Context(), &x.who, op.Renewals())
+	if p != nil {
+		x.refuse(p)
+		return
+	}
+	defer permit.Release()
+	reply, p := s.executor.Do(x.r.Context(), op)
+	if p != nil {
+		x.refuse(p)
+		return
+	}
+	if reply.Late == nil {
+		x.send(s.executor.Result(op, reply))
+		return
+	}
+	defer reply.Close()
+	if last := s.await(x, reply, op.Poll-time.Since(x.begun)); last != nil {
+		x.send(s.executor.Result(op, s.executor.WithPresentPlace(x.who.User, last)))
+	}
+}
+
+// await waits for the end of a queued request. It returns reply if the request is still queued
+// when poll is over, and nil if the client is gone. A client that has closed only its own
+// direction of an HTTP/1 connection counts as gone, because the server cannot tell it from one
+// that has closed both.
+func (s *Server) await(x *exchange, reply *cluster.Reply, poll time.Duration) *cluster.Reply {
+	s.metrics.waiting.Inc()
+	defer s.metrics.waiting.Dec()
+	x.limitWrite(poll + writeTimeout) // HTTP/2 ends a request at its deadline, written to or not
+	defer x.limitWrite(writeTimeout)
+	timer := time.NewTimer(poll)
+	defer timer.Stop()
+	check := time.NewTicker(checkInterval)
+	defer check.Stop()
+	for {
+		select {
+		case late := <-reply.Late:
+			if late.Err != nil {
+				return reply
+			}
+			return &late
+		case <-timer.C:
+			return reply
+		case <-s.draining.Done():
+			return reply
+		case <-x.r.Context().Done():
+			return nil
+		case <-check.C:
+			if !admission.WouldNoticeClose(x.r) {
+				return reply // a live client asks again
+			}
+		}
+	}
 }
 
 // finish counts the request. If the handler has sent no answer, finish cuts the connection:
@@ -319,13 +256,14 @@ func (x *exchange) serve(route *route, arg string) {
 //
 // It recovers from a panic of a handler, so that the node goes on: handlers only read the lock
 // table, so a panic cannot have damaged it.
-func (x *exchange) finish() {
+func (s *Server) finish(x *exchange) {
 	crash := recover()
 	if crash != nil && crash != http.ErrAbortHandler {
-		x.s.config.Logger.Error("a handler panicked", "method", x.r.Method, "path", x.r.URL.Path,
-			"request", x.requestID, "panic", crash, "stack", string(debug.Stack()))
+		s.config.Logger.Error("a handler panicked", "method", x.r.Method, "path", x.r.URL.Path,
+			"request", x.w.Header().Get(api.HeaderRequestID), "panic", crash, "stack", string(debug.Stack()))
 		if x.status == 0 {
-			x.refuse(api.NewProblem(api.CodeInternal, "the node failed while answering; report this with the Lockd-Request-Id, and look before you retry"))
+			x.refuse(api.NewProblem(api.CodeInternal,
+				"the node failed while answering; report this with the Lockd-Request-Id, and look before you retry"))
 			crash = nil
 		} else {
 			crash = http.ErrAbortHandler // cut the connection
@@ -334,8 +272,23 @@ func (x *exchange) finish() {
 	if x.status == 0 {
 		crash = http.ErrAbortHandler
 	}
-	x.s.metrics.count(x.route, x.status, time.Since(x.begun))
+	s.metrics.count(x.route, x.status, time.Since(x.begun))
 	if crash != nil {
 		panic(crash)
+	}
+}
+
+// setHeaders sets the headers that every answer has, except the index.
+func (s *Server) setHeaders(x *exchange) {
+	header := x.w.Header()
+	header.Set(api.HeaderNode, s.config.NodeName)
+	header.Set("Cache-Control", "no-store")
+	id := x.r.Header.Get(api.HeaderRequestID)
+	if !validRequestID(id) {
+		id = s.ids.next()
+	}
+	header.Set(api.HeaderRequestID, id)
+	if _, url, _, known := s.config.Node.Leader(); known && url != "" {
+		header.Set(api.HeaderLeader, url)
 	}
 }

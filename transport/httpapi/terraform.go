@@ -33,7 +33,10 @@ func (r *request) readLockInfo() (name gate.Name, info lockInfo) {
 	return r.ref("ref", r.params.Get("ref")), info
 }
 
-func (s *Server) terraformLock(x *exchange, r *request) {
+// terraformHandler answers a refused lock in the form that Terraform expects.
+type terraformHandler struct{ executor *operation.Executor }
+
+func (h *terraformHandler) lock(x *exchange, r *request) {
 	name, info := r.readLockInfo()
 	op := r.command(gate.Reference, &gate.Acquire{
 		Run: info.ID, Wants: []gate.Want{{Name: name}}, Reason: info.Operation,
@@ -43,13 +46,13 @@ func (s *Server) terraformLock(x *exchange, r *request) {
 		x.refuse(r.problem)
 		return
 	}
-	switch reply, p := s.executor.Do(x.r.Context(), &op); {
+	switch reply, p := h.executor.Do(x.r.Context(), &op); {
 	case p != nil:
 		x.refuse(p)
 	case reply.Result.Code == gate.Occupied:
 		x.write(http.StatusLocked, reply.Index, api.ContentJSON, operation.Marshal(holderInfo(reply.Result.Conflicts)))
 	default:
-		x.send(s.executor.Result(&op, reply))
+		x.send(h.executor.Result(&op, reply))
 	}
 }
 
@@ -59,7 +62,10 @@ func holderInfo(conflicts []gate.Conflict) lockInfo {
 		return lockInfo{ID: "(others wait)"}
 	}
 	h := conflicts[0].Holders[0]
-	return lockInfo{ID: cmp.Or(h.Run, "(closed)"), Operation: h.Reason, Who: readmodel.Client(h.Client).Host, Created: readmodel.WallTime(h.At)}
+	return lockInfo{
+		ID: cmp.Or(h.Run, "(closed)"), Operation: h.Reason,
+		Who: readmodel.Client(h.Client).Host, Created: readmodel.WallTime(h.At),
+	}
 }
 
 func terraformUnlock(r *request) operation.Operation {

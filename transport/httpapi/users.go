@@ -47,47 +47,58 @@ func getPermission(r *request) operation.Operation {
 	if verb != access.Admin {
 		name = r.keyOrRef(r.params.Get("key"), r.params.Get("ref"))
 	}
-	return r.ask(readmodel.Query{Op: readmodel.OpPermission, User: r.nameParam("user"), Verb: verb, Kind: name.Kind, Text: name.Text})
+	return r.ask(readmodel.Query{
+		Op: readmodel.OpPermission, User: r.nameParam("user"), Verb: verb, Kind: name.Kind, Text: name.Text,
+	})
 }
 
-func (s *Server) addUser(x *exchange, r *request) {
+// userHandler changes the registry of users.
+type userHandler struct {
+	node Node
+	// If ownCA is set, credentials contain the CA of membership.
+	ownCA      bool
+	membership Membership
+}
+
+func (h *userHandler) addUser(x *exchange, r *request) {
 	var b api.UserAdd
 	r.read(&b)
 	r.checkText("name", b.Name, access.MaxNameBytes)
 	token, hash := r.newToken(b.Token)
-	if s.changeUsers(x, r, &access.AddUser{Name: b.Name, Token: hash, Rules: r.rules(b.Allow)}) != nil {
-		s.sendCredentials(x, b.Name, token)
+	if h.changeUsers(x, r, &access.AddUser{Name: b.Name, Token: hash, Rules: r.rules(b.Allow)}) != nil {
+		h.sendCredentials(x, b.Name, token)
 	}
 }
 
-func (s *Server) rotateToken(x *exchange, r *request) {
+func (h *userHandler) rotateToken(x *exchange, r *request) {
 	var b api.UserRotate
 	r.readOptional(&b)
 	token, hash := r.newToken(b.Token)
-	if name := r.userArg(); s.changeUsers(x, r, &access.RotateToken{Name: name, Token: hash, Now: b.Now}) != nil {
-		s.sendCredentials(x, name, token)
+	if name := r.userArg(); h.changeUsers(x, r, &access.RotateToken{Name: name, Token: hash, Now: b.Now}) != nil {
+		h.sendCredentials(x, name, token)
 	}
 }
 
-func (s *Server) setRules(x *exchange, r *request) {
+func (h *userHandler) setRules(x *exchange, r *request) {
 	var b api.UserRules
 	r.read(&b)
-	s.serveChange(x, r, &access.SetRules{Name: r.userArg(), Rules: r.rules(b.Allow)})
+	h.serveChange(x, r, &access.SetRules{Name: r.userArg(), Rules: r.rules(b.Allow)})
 }
 
-func (s *Server) removeUser(x *exchange, r *request) {
-	s.serveChange(x, r, &access.RemoveUser{Name: r.userArg()})
+func (h *userHandler) removeUser(x *exchange, r *request) {
+	h.serveChange(x, r, &access.RemoveUser{Name: r.userArg()})
 }
 
-func (s *Server) closeAccess(x *exchange, r *request) {
+func (h *userHandler) closeAccess(x *exchange, r *request) {
 	r.readOptional(new(struct{}))
-	s.serveChange(x, r, &access.CloseAccess{})
+	h.serveChange(x, r, &access.CloseAccess{})
 }
 
 // rules reads the field allow. It drops rules that appear twice.
 func (r *request) rules(texts []string) (rules access.Rules) {
 	if texts == nil || len(texts) > access.MaxRules {
-		r.refuseField("allow", fmt.Sprintf(`must list at most %d rules; send a list such as ["lock prod"], or [] for none`, access.MaxRules))
+		r.refuseField("allow", fmt.Sprintf(
+			`must list at most %d rules; send a list such as ["lock prod"], or [] for none`, access.MaxRules))
 		return nil
 	}
 	for i, text := range texts {
@@ -114,26 +125,27 @@ func (r *request) newToken(token string) (string, access.Hash) {
 	return strings.TrimSpace(token), hash
 }
 
-func (s *Server) serveChange(x *exchange, r *request, op access.Op) {
-	if result := s.changeUsers(x, r, op); result != nil {
+func (h *userHandler) serveChange(x *exchange, r *request, op access.Op) {
+	if result := h.changeUsers(x, r, op); result != nil {
 		x.done("%s", result.Message)
 	}
 }
 
 // changeUsers returns the result of an operation that was accepted. Otherwise it refuses the request
 // and returns nil.
-func (s *Server) changeUsers(x *exchange, r *request, op access.Op) *access.Result {
+func (h *userHandler) changeUsers(x *exchange, r *request, op access.Op) *access.Result {
 	if r.problem != nil {
 		x.refuse(r.problem)
 		return nil
 	}
-	switch result, err := s.node.ChangeUsers(x.r.Context(), &access.Command{Caller: x.who.Caller, Op: op}); {
+	switch result, err := h.node.ChangeUsers(x.r.Context(), &access.Command{Caller: x.who.Caller, Op: op}); {
 	case errors.Is(err, cluster.ErrOutcomeUnknown):
-		x.refuse(api.NewProblem(api.CodeOutcomeUnknown, "the change may have been made or may yet be; look with `lockctl user list` before you repeat it"))
+		x.refuse(api.NewProblem(api.CodeOutcomeUnknown,
+			"the change may have been made or may yet be; look with `lockctl user list` before you repeat it"))
 	case err != nil:
 		x.refuse(operation.NodeProblem(err, nil))
 	case result.Code == access.Accepted:
-		_ = s.node.CatchUp(x.r.Context()) // so that the next request here finds the change; it is made anyway
+		_ = h.node.CatchUp(x.r.Context()) // so that the next request here finds the change; it is made anyway
 		return &result
 	case result.Code == access.Unauthenticated:
 		x.refuse(problem.Unauthenticated(x.who.User))
@@ -149,15 +161,15 @@ func (s *Server) changeUsers(x *exchange, r *request, op access.Op) *access.Resu
 	return nil
 }
 
-func (s *Server) sendCredentials(x *exchange, user, token string) {
+func (h *userHandler) sendCredentials(x *exchange, user, token string) {
 	credentials := api.Credentials{User: user, Token: token}
-	for _, m := range s.node.Status(x.r.Context()).Members {
+	for _, m := range h.node.Status(x.r.Context()).Members {
 		if m.ClientURL != "" {
 			credentials.Addresses = append(credentials.Addresses, m.ClientURL)
 		}
 	}
-	if s.config.OwnAuthority {
-		authority, err := s.config.Membership.ClientAuthority()
+	if h.ownCA {
+		authority, err := h.membership.ClientAuthority()
 		if err != nil {
 			x.refuse(operation.NodeProblem(err, nil))
 			return

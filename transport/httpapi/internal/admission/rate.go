@@ -63,8 +63,8 @@ func (r *rateLimit) settle(account string, cost int) {
 	r.charge(account, min(cost-r.deposit, r.clientBurst)) // a bucket ignores more than its burst
 }
 
-// charge takes n tokens, or returns tokens if n is negative. It returns how long the buckets will
-// be in debt. The account "" has no bucket of its own.
+// charge takes n tokens, or returns tokens if n is negative: ReserveN subtracts any n. It returns how
+// long the buckets will be in debt. The account "" has no bucket of its own.
 func (r *rateLimit) charge(account string, n int) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()

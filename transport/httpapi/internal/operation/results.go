@@ -129,7 +129,8 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 				"or use another run_id", r.Run))
 	case gate.LimitMismatch:
 		p := api.NewProblem(api.CodeLimitMismatch, fmt.Sprintf(
-			"the run holds the key with limit %d and cannot lower it; send no limit, or release the key first", r.Limit))
+			"the run holds the key with limit %d and cannot lower it; send no limit, or release the key first",
+			r.Limit))
 		p.Limit = r.Limit
 		return p
 	case gate.Superseded:

@@ -2,21 +2,19 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
-	"time"
+	"strings"
 
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/internal/memberid"
 	"lockd/transport/httpapi/internal/operation"
-	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
-func (s *Server) serveOpenAPI(x *exchange, _ *request) {
+func serveOpenAPI(x *exchange, _ *request) {
 	x.write(http.StatusOK, 0, "application/yaml", api.OpenAPI())
 }
 
@@ -28,9 +26,17 @@ type HealthReporter interface {
 	Ready() error
 }
 
+// statusHandler describes the node and its cluster.
+type statusHandler struct {
+	node     Node
+	executor *operation.Executor
+	// peers may be nil.
+	peers Membership
+}
+
 // serveLive answers 200 unless the node needs a restart.
-func (s *Server) serveLive(x *exchange, _ *request) {
-	if node, ok := s.node.(HealthReporter); ok {
+func (h *statusHandler) serveLive(x *exchange, _ *request) {
+	if node, ok := h.node.(HealthReporter); ok {
 		if err := node.Hung(); err != nil {
 			x.refuse(api.NewProblem(api.CodeInternal, "this node hangs, restart it: "+err.Error()))
 			return
@@ -57,18 +63,20 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 			w.Header().Set("Content-Type", api.ContentProblem)
 			w.Header().Set("Retry-After", strconv.Itoa(int(operation.RetryAfter.Seconds())))
 			w.WriteHeader(http.StatusServiceUnavailable)
-			_, _ = w.Write(append(operation.Marshal(api.NewProblem(api.CodeNoLeader, "this node is no member of a cluster yet: "+waits)), '\n'))
+			p := api.NewProblem(api.CodeNoLeader, "this node is no member of a cluster yet: "+waits)
+			_, _ = w.Write(append(operation.Marshal(p), '\n'))
 		}
 	})
 }
 
-// serveReady answers 200 if a linearizable read succeeds, and the node can acknowledge the next log entry.
-func (s *Server) serveReady(x *exchange, _ *request) {
+// serveReady answers 200 if a linearizable read succeeds, and the node can acknowledge the next log
+// entry.
+func (h *statusHandler) serveReady(x *exchange, _ *request) {
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
 	defer cancel()
 	op := operation.Operation{Client: &x.who, Query: &readmodel.Query{Op: readmodel.OpReady}}
-	read, _ := s.executor.Answer(ctx, &op)
-	if node, ok := s.node.(HealthReporter); ok && read.Status == http.StatusOK {
+	read, _ := h.executor.Answer(ctx, &op)
+	if node, ok := h.node.(HealthReporter); ok && read.Status == http.StatusOK {
 		if err := node.Ready(); err != nil {
 			read = operation.Refusal(api.NewProblem(api.CodeNoLeader,
 				"this node cannot acknowledge the next log entry: "+err.Error()))
@@ -78,89 +86,46 @@ func (s *Server) serveReady(x *exchange, _ *request) {
 }
 
 // serveIsLeader answers 200 on the leader only, for load balancers.
-func (s *Server) serveIsLeader(x *exchange, r *request) {
-	if !s.node.IsLeader() {
-		x.refuse(api.NewProblem(api.CodeNoLeader, "this node is not the leader; the header Lockd-Leader names it, if it is known"))
+func (h *statusHandler) serveIsLeader(x *exchange, r *request) {
+	if !h.node.IsLeader() {
+		x.refuse(api.NewProblem(api.CodeNoLeader,
+			"this node is not the leader; the header Lockd-Leader names it, if it is known"))
 		return
 	}
-	s.serveLeader(x, r)
+	h.serveLeader(x, r)
 }
 
-func (s *Server) serveLeader(x *exchange, _ *request) {
-	leader := s.leader()
+func (h *statusHandler) serveLeader(x *exchange, _ *request) { sendLeader(x, h.node) }
+
+func sendLeader(x *exchange, node Node) {
+	leader := leaderOf(node)
 	if leader == nil {
-		x.refuse(api.NewProblem(api.CodeNoLeader, "no leader is known to this node; ask again shortly, or another node"))
+		x.refuse(api.NewProblem(api.CodeNoLeader,
+			"no leader is known to this node; ask again shortly, or another node"))
 		return
 	}
 	x.send(operation.Response{Status: http.StatusOK, Body: leader})
 }
 
-// leader returns the leader that this node knows, or nil.
-func (s *Server) leader() *api.Leader {
-	id, url, term, known := s.node.Leader()
+// leaderOf returns the leader that node knows, or nil.
+func leaderOf(node Node) *api.Leader {
+	id, url, term, known := node.Leader()
 	if !known {
 		return nil
 	}
 	return &api.Leader{ID: memberid.Display(id), ClientURL: url, Term: term}
 }
 
-// transferLeadership answers once the next leader serves. A slow transferee can lose the election,
-// even to the former leader. That is a failure: the caller may be about to stop that node.
-func (s *Server) transferLeadership(x *exchange, r *request) {
-	var b api.LeaderTransfer
-	r.readOptional(&b)
-	if b.To == "" && r.has("to") {
-		r.refuseField("to", "is empty; name a member or leave it out")
-	}
-	if r.problem != nil {
-		x.refuse(r.problem)
-		return
-	}
-	ctx, cancel := context.WithTimeout(x.r.Context(), transferTimeout)
-	defer cancel()
-	former, _, before, _ := s.node.Leader()
-	isNamed := func(id string) bool { return id == b.To || memberid.Display(id) == b.To }
-	switch err := s.node.TransferLeadership(ctx, b.To); {
-	case errors.Is(err, cluster.ErrUnknownMember):
-		x.refuse(problem.BadField("to", "names no member; GET /v1/status lists them"))
-		return
-	case errors.Is(err, cluster.ErrTransferFailed):
-		x.refuse(api.NewProblem(api.CodeNoLeader, err.Error()+"; try again, or name another member"))
-		return
-	case err != nil:
-		x.refuse(operation.NodeProblem(err, nil))
-		return
-	}
-	ticker := time.NewTicker(transferCheck)
-	defer ticker.Stop()
-	for {
-		switch id, _, term, known := s.node.Leader(); {
-		case !known:
-		case isNamed(id), b.To == "" && term > before && id != former:
-			s.serveLeader(x, r)
-			return
-		case term > before:
-			x.refuse(api.NewProblem(api.CodeNoLeader, memberid.Display(id)+" has won the election; try again"))
-			return
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			x.refuse(api.NewProblem(api.CodeNoLeader, "the old leader has stepped down and the new one does not serve yet; ask GET /v1/leader"))
-			return
-		}
-	}
-}
-
-func (s *Server) serveStatus(x *exchange, _ *request) {
+func (h *statusHandler) serveStatus(x *exchange, _ *request) {
 	ctx, cancel := context.WithTimeout(x.r.Context(), statusTimeout)
 	defer cancel()
-	known := s.node.Status(ctx)
+	known := h.node.Status(ctx)
 	status := api.Status{
 		Node: memberid.Display(known.Node), Role: known.Role, Term: known.Term,
 		AppliedIndex: known.AppliedIndex, CommitIndex: known.CommitIndex,
 		StateHash: api.StateHash{Index: known.HashIndex, Hash: fmt.Sprintf("%016x", known.Hash)},
-		Version:   known.Version, Level: known.Counters.Level(), Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing,
+		Version:   known.Version, Level: known.Counters.Level(),
+		Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing,
 	}
 	if at := known.Counters.BackupAt; at != 0 {
 		status.BackupAt = readmodel.WallTime(at)
@@ -170,7 +135,7 @@ func (s *Server) serveStatus(x *exchange, _ *request) {
 	}
 	for i := range known.Members {
 		m := member(&known.Members[i])
-		s.describePeer(&m)
+		h.describePeer(&m)
 		status.Members = append(status.Members, m)
 	}
 	x.send(operation.Response{Status: http.StatusOK, Index: known.AppliedIndex, Body: status})
@@ -179,7 +144,8 @@ func (s *Server) serveStatus(x *exchange, _ *request) {
 func member(m *cluster.MemberStatus) api.Member {
 	described := api.Member{
 		ID: memberid.Display(m.ID), MemberID: m.ID, ClientURL: m.ClientURL,
-		Suffrage: m.Suffrage, State: api.MemberState(m.State), Healthy: m.Healthy, Table: string(m.Table), AppliedLag: m.AppliedLag,
+		Suffrage: m.Suffrage, State: api.MemberState(m.State),
+		Healthy: m.Healthy, Table: string(m.Table), AppliedLag: m.AppliedLag,
 		Role: m.Role, Term: m.Term, Version: m.Version, MaxLevel: m.MaxLevel,
 		FsyncMS: float64(m.Sync.Microseconds()) / 1000, RoundTripMS: float64(m.RoundTrip.Microseconds()) / 1000,
 		StalledMS: m.Stalled.Milliseconds(), NotReady: m.NotReady,
@@ -191,4 +157,21 @@ func member(m *cluster.MemberStatus) api.Member {
 		described.Disk = &api.Disk{TotalBytes: m.Disk.Total, FreeBytes: m.Disk.Free}
 	}
 	return described
+}
+
+// describePeer adds what this node knows of the connection to a member.
+func (h *statusHandler) describePeer(m *api.Member) {
+	if h.peers == nil {
+		return
+	}
+	m.PeerAddr = h.peers.Address(m.MemberID)
+	if err := h.peers.Trouble(m.MemberID); err != nil && !m.Healthy {
+		m.Trouble = strings.ReplaceAll(err.Error(), "\n", "; ")
+	}
+}
+
+func serveMetrics(x *exchange, _ *request) {
+	x.setIndex(0)
+	x.status = http.StatusOK
+	x.metrics.handler.ServeHTTP(x.w, x.r)
 }

@@ -1,0 +1,99 @@
+package httpapi
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"lockd/transport/httpapi/internal/operation"
+)
+
+// route is one line of the API.
+type route struct {
+	// pattern is the method and the path. The path may contain one {name} for a segment, or
+	// end in {name...} for the rest.
+	pattern string
+	// need is what the caller must have, over HTTP and over a stream.
+	need right
+	// Either decode makes a request into an operation, which streams can carry,
+	// too, or serve answers the request over HTTP.
+	decode func(*request) operation.Operation
+	serve  func(*exchange, *request)
+	// params are the query parameters that the path takes.
+	params []string
+}
+
+func (r *route) split() (method, path string) {
+	method, path, _ = strings.Cut(r.pattern, " ")
+	return method, path
+}
+
+// router finds the route of a request. Unlike http.ServeMux it never redirects, and
+// it matches the path as it was sent, because an encoded slash is part of a name.
+type router struct {
+	all      []*route
+	fixed    map[string][]*route
+	patterns []*route
+}
+
+func newRouter() *router { return &router{fixed: make(map[string][]*route)} }
+
+func (r *router) add(routes []route) {
+	for i := range routes {
+		r.all = append(r.all, &routes[i])
+		if _, path := routes[i].split(); strings.Contains(path, "{") {
+			r.patterns = append(r.patterns, &routes[i])
+		} else {
+			r.fixed[path] = append(r.fixed[path], &routes[i])
+		}
+	}
+}
+
+// find returns the route for method and path, and the part of the path that matches
+// the wildcard, still escaped. If there is no route, allowed lists the methods that
+// the path takes.
+func (r *router) find(method, path string) (found *route, arg string, allowed []string) {
+	for _, route := range r.fixed[path] {
+		taken, _ := route.split()
+		if takes(taken, method) {
+			return route, "", nil
+		}
+		allowed = append(allowed, taken)
+	}
+	for _, route := range r.patterns {
+		taken, pattern := route.split()
+		arg, matches := match(pattern, path)
+		switch {
+		case !matches:
+		case takes(taken, method):
+			return route, arg, nil
+		default:
+			allowed = append(allowed, taken)
+		}
+	}
+	if slices.Contains(allowed, http.MethodGet) {
+		allowed = append(allowed, http.MethodHead)
+	}
+	slices.Sort(allowed)
+	return nil, "", slices.Compact(allowed)
+}
+
+// takes reports whether a route for the method taken accepts a request with this method.
+func takes(taken, method string) bool {
+	return method == taken || method == http.MethodHead && taken == http.MethodGet
+}
+
+// match returns the part of the path that matches the wildcard of the pattern.
+func match(pattern, path string) (arg string, matches bool) {
+	before, wildcard, _ := strings.Cut(pattern, "{")
+	name, after, _ := strings.Cut(wildcard, "}")
+	arg, found := strings.CutPrefix(path, before)
+	if !found {
+		return "", false
+	}
+	arg, found = strings.CutSuffix(arg, after)
+	if !found || !strings.HasSuffix(name, "...") && (arg == "" || strings.Contains(arg, "/")) {
+		return "", false
+	}
+	return arg, true
+}
