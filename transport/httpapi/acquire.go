@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"lockd/api"
-	"lockd/cluster"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/operation"
 )
 
 // acquireFields are the fields that both kinds of acquire have. Callers fill it by position,
@@ -19,10 +19,11 @@ type acquireFields struct {
 }
 
 // acquire completes op, which has its names already.
-func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) operation {
+func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) operation.Operation {
 	r.checkRun(f.run)
 	r.checkText("reason", f.reason, gate.MaxReasonBytes)
-	op.Run, op.Reason, op.TTL, op.Wait, op.Persistent = f.run, f.reason, time.Duration(f.ttl), time.Duration(f.wait), f.persistent
+	op.Run, op.Reason, op.Persistent = f.run, f.reason, f.persistent
+	op.TTL, op.Wait = time.Duration(f.ttl), time.Duration(f.wait)
 	checkRange(r, "ttl", op.TTL, gate.MinTTL, gate.MaxTTL)
 	checkRange(r, "wait", op.Wait, 0, gate.MaxWait)
 	op.Latest, op.MinHold = f.latest, time.Duration(f.minHold)
@@ -34,9 +35,11 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	}
 	switch {
 	case op.Latest && (op.Wait == 0 || f.session == "" || f.once.Seq == 0):
-		r.refuseField("latest", "needs wait, session and seq, so that a repeat cannot come back as the newest; send all three")
+		r.refuseField("latest",
+			"needs wait, session and seq, so that a repeat cannot come back as the newest; send all three")
 	case op.TTL != 0 && f.session != "":
-		r.refuseField("ttl", "cannot be combined with session; send ttl to open a session for this lock alone, or the id of a session")
+		r.refuseField("ttl",
+			"cannot be combined with session; send ttl to open a session for this lock alone, or the id of a session")
 	case op.TTL != 0 && f.once.Seq != 0:
 		r.refuseField("ttl", "cannot be combined with seq; open a session with POST /v1/sessions and send its id")
 	case op.Wait > 0 && op.TTL == 0 && f.session == "":
@@ -51,19 +54,6 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 		op.Nonce = newNonce()
 	}
 	done := r.command(kind, op, f.session, f.once)
-	done.poll = poll
+	done.Poll = poll
 	return done
-}
-
-// renewalsOf returns how often in a minute the node renews a session while cmd waits.
-func renewalsOf(cmd *gate.Command) int {
-	if acquire, ok := cmd.Op.(*gate.Acquire); ok && acquire.Wait > 0 && acquire.TTL > 0 {
-		return int(max(1, time.Minute/cluster.RenewalPause(acquire.TTL)))
-	}
-	return 0
-}
-
-func tooManyRenewals() *api.Problem {
-	return api.NewProblem(api.CodeOverloaded, "too many requests with a short ttl wait at this node, which must keep their sessions alive; "+
-		"send a longer ttl, or open one session for all of them")
 }

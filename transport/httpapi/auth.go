@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -11,12 +10,15 @@ import (
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/usertoken"
+	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/problem"
 )
 
 // right is what a route needs of its caller (rule 16). This node finds out who the caller is. For
 // commands, queries and keepalives, the lock table and the leader then decide: this node's own
-// registry of users may be behind. So admit treats owner, mayRead, mayLock and mayBreak like anyUser, and a
-// handler that answers by itself must check the rule with exchange.check.
+// registry of users may be behind. So admit treats owner, mayRead, mayLock and mayBreak like
+// anyUser, and a handler that answers by itself must check the rule with authenticator.check.
 type right int
 
 const (
@@ -35,75 +37,75 @@ const (
 	viaSocket
 )
 
-// identity is who sends a request.
-type identity struct {
-	gate.Caller
-	// account is the name under which the caller's share of each limit is counted: the user, or
-	// without a token the address. It is empty for clients without a token behind a proxy.
-	account string
-}
-
 // An accessCheck returns the problem of a request that the registry does not allow.
 type accessCheck func(*access.Registry) *api.Problem
 
-// isLocal reports whether the request came through LocalListener.
-func isLocal(r *http.Request) bool {
-	c, _ := r.Context().Value(connKey{}).(*clientConn)
-	return c != nil && c.isLocal
+// authenticator finds out who sends a request, from this node's registry of users.
+type authenticator struct {
+	node         Node
+	limits       *admission.Limits
+	requireToken bool
+	socket       string
+	cookieName   string
+}
+
+func newAuthenticator(config *Config, limits *admission.Limits) *authenticator {
+	return &authenticator{
+		node: config.Node, limits: limits, requireToken: config.RequireToken, socket: config.Socket,
+		// Nodes may share a host, and cookies ignore ports.
+		cookieName: "lockd_" + config.NodeName,
+	}
 }
 
 // admit sets x.who, and returns the problem of a caller who cannot have the right.
-func (x *exchange) admit(need right) *api.Problem {
-	x.who.Address = x.s.config.Proxies.origin(x.r)
+func (a *authenticator) admit(x *exchange, need right) *api.Problem {
+	x.who = a.limits.ClientOf(x.r)
 	if need != public {
-		if p := x.authenticate(need); p != nil {
+		if p := a.authenticate(x, need); p != nil {
 			return p
 		}
 	}
-	if x.who.account = string(x.who.User); x.who.User == gate.Nobody {
-		x.who.account = x.s.config.Proxies.account(x.r.RemoteAddr)
-	}
 	switch {
 	case need == viaSocket && x.who.User != access.Root:
-		return notLocal(x.s.config.Socket)
+		return notLocal(a.socket)
 	case need == admin && x.who.User != access.Root:
 		// An admin who was removed a moment ago must not act through a node that is behind.
-		return cmp.Or(x.catchUp(), checkRule(x.s.node.Users(), x.who.Caller, access.Admin, gate.Name{}))
+		return cmp.Or(a.catchUp(x), problem.CheckRule(a.node.Users(), x.who.Caller, access.Admin, gate.Name{}))
 	}
 	return nil
 }
 
 // authenticate finds the user of the request's token.
-func (x *exchange) authenticate(need right) *api.Problem {
+func (a *authenticator) authenticate(x *exchange, need right) *api.Problem {
 	token := tokenOf(x.r)
 	if !strings.HasPrefix(token, usertoken.Prefix) {
-		token = cmp.Or(x.cookieToken(), token)
+		token = cmp.Or(a.cookieToken(x), token)
 	}
 	if !strings.HasPrefix(token, usertoken.Prefix) { // any other token may be meant for a proxy
-		switch isOpen := !x.s.config.RequireToken && x.s.node.Users().Accepts(gate.Caller{}); {
+		switch isOpen := !a.requireToken && a.node.Users().Accepts(gate.Caller{}); {
 		// In an open cluster, a run is the same through the socket and through the port.
-		case isLocal(x.r) && (!isOpen || need == admin || need == viaSocket):
+		case admission.IsLocal(x.r) && (!isOpen || need == admin || need == viaSocket):
 			x.who.User = access.Root
 			return nil
 		case isOpen:
 			return nil
 		case token == "":
-			return unauthenticated(gate.Nobody)
+			return problem.Unauthenticated(gate.Nobody)
 		}
 	}
-	return x.identify(token)
+	return a.identify(x, token)
 }
 
 // identify makes the user of a token the caller.
-func (x *exchange) identify(token string) *api.Problem {
+func (a *authenticator) identify(x *exchange, token string) *api.Problem {
 	hash, err := usertoken.Hash(token)
 	if err != nil {
 		return api.NewProblem(api.CodeUnauthenticated, err.Error())
 	}
-	return x.check(func(users *access.Registry) *api.Problem {
+	return a.check(x, func(users *access.Registry) *api.Problem {
 		caller, found := users.ByToken(hash)
 		if !found {
-			return unknownToken()
+			return problem.UnknownToken()
 		}
 		x.who.User, x.who.Serial = caller.User, caller.Serial
 		return nil
@@ -121,39 +123,45 @@ func tokenOf(r *http.Request) string {
 
 // check refuses a request only after this node has caught up with the leader, because a follower
 // learns of a new token or rule some milliseconds after the admin.
-func (x *exchange) check(allowed accessCheck) *api.Problem {
-	if allowed(x.s.node.Users()) == nil {
+func (a *authenticator) check(x *exchange, allowed accessCheck) *api.Problem {
+	if allowed(a.node.Users()) == nil {
 		return nil
 	}
-	return cmp.Or(x.catchUp(), allowed(x.s.node.Users()))
+	return cmp.Or(a.catchUp(x), allowed(a.node.Users()))
 }
 
 // catchUp makes this node's registry of users as new as the leader's.
-func (x *exchange) catchUp() *api.Problem {
-	limiter, client := x.s.lists, x.who.account
-	if x.who.User == gate.Nobody { // strangers must not keep an admin waiting
-		limiter, client = x.s.catchUps, cmp.Or(x.s.config.Proxies.account(x.r.RemoteAddr), x.who.Address)
+func (a *authenticator) catchUp(x *exchange) *api.Problem {
+	limit := a.limits.AdminChecks
+	if x.who.User == gate.Nobody {
+		limit = a.limits.TokenChecks
 	}
-	end, ok := limiter.begin(x.r.Context(), client)
-	if !ok {
-		return api.NewProblem(api.CodeOverloaded, "too many tokens from your address are being checked; try again after the time in Retry-After")
+	permit, p := limit.Acquire(x.r.Context(), &x.who, 1)
+	if p != nil {
+		return p
 	}
-	defer end()
-	if err := x.s.node.CatchUp(x.r.Context()); err != nil {
-		return nodeProblem(err, nil)
+	defer permit.Release()
+	if err := a.node.CatchUp(x.r.Context()); err != nil {
+		return operation.NodeProblem(err, nil)
 	}
 	return nil
 }
 
+// watchCaller calls revoked when the caller's API token is no longer valid. The caller must call stop.
+func (a *authenticator) watchCaller(caller gate.Caller, revoked func()) (stop func()) {
+	isValid := func(users *access.Registry) *api.Problem { return problem.CheckCaller(users, caller) }
+	return a.watchAccess(isValid, func(*api.Problem) { revoked() })
+}
+
 // watchAccess calls revoke when the registry no longer allows a request that lasts. The caller must
 // call stop.
-func (s *Server) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (stop func()) {
+func (a *authenticator) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (stop func()) {
 	stopped := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for {
-			changed := s.node.UsersChanged()
-			if p := allowed(s.node.Users()); p != nil {
+			changed := a.node.UsersChanged()
+			if p := allowed(a.node.Users()); p != nil {
 				revoke(p)
 				return
 			}
@@ -170,72 +178,18 @@ func (s *Server) watchAccess(allowed accessCheck, revoke func(*api.Problem)) (st
 	}
 }
 
-// checkCaller returns the problem of a caller whose token has ended.
-func checkCaller(users *access.Registry, caller gate.Caller) *api.Problem {
-	if users.Accepts(caller) {
-		return nil
-	}
-	return unauthenticated(caller.User)
-}
-
-// checkRule also returns the problem of a caller who has no rule for verb on name.
-func checkRule(users *access.Registry, caller gate.Caller, verb access.Verb, name gate.Name) *api.Problem {
-	if p := checkCaller(users, caller); p != nil || users.May(caller.User, verb, name) {
-		return p
-	}
-	return forbidden(caller.User, verb, name)
-}
-
-func userName(user gate.User) string { return cmp.Or(user.Name(), api.UserNobody) }
-
-func unauthenticated(user gate.User) *api.Problem {
-	if user != gate.Nobody {
-		return unknownToken()
-	}
-	return api.NewProblem(api.CodeUnauthenticated, "this request needs a token; send it as `Authorization: Bearer TOKEN`, or give lockctl and the SDK "+
-		"a credentials file in LOCKD_CREDENTIALS. Root on a node makes one with `lockctl user add`")
-}
-
-func unknownToken() *api.Problem {
-	return api.NewProblem(api.CodeUnauthenticated, "the token was replaced, its user was removed, or it is another cluster's; "+
-		"an admin makes a new one with `lockctl user rotate` or `lockctl user add`")
-}
-
-func forbiddenTo(user gate.User, detail string) *api.Problem {
-	p := api.NewProblem(api.CodeForbidden, detail)
-	p.User = userName(user)
-	return p
-}
-
-// forbidden names the rule that is missing. The zero name stands for all names.
-func forbidden(user gate.User, verb access.Verb, name gate.Name) *api.Problem {
-	rule := access.Rule{Verb: verb, Name: name, Prefix: name == gate.Name{}}
-	return forbiddenTo(user, fmt.Sprintf(
-		"the user %s has no rule that allows %q; an admin changes the rules with `lockctl user set %[1]s`", userName(user), rule))
-}
-
-func foreignSession(user gate.User) *api.Problem {
-	return forbiddenTo(user, "the session belongs to another user; use the token of that user, or open a session of your own")
-}
-
 func notLocal(socket string) *api.Problem {
-	return api.NewProblem(api.CodeForbidden, "this works only through the Unix socket of a node; on the node's machine, as root or the user of lockd, "+
-		"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
+	return api.NewProblem(api.CodeForbidden,
+		"this works only through the Unix socket of a node; on the node's machine, as root or the user of lockd, "+
+			"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
 }
 
-// forbiddenCommand explains a result with the code gate.Forbidden.
-func forbiddenCommand(op *operation, r *gate.Result) *api.Problem {
-	user := op.command.Caller.User
-	switch {
-	case len(r.Missing) > 0 && op.need == mayBreak:
-		return forbidden(user, access.Break, r.Missing[0])
-	case len(r.Missing) > 0:
-		return forbidden(user, access.Lock, r.Missing[0])
-	case !r.Session.IsZero():
-		return foreignSession(user)
-	case r.Withdrawn:
-		return forbiddenTo(user, "the request has left the queue, because the token that it was sent with has ended; acquire again with a new seq")
+// cookieToken returns the token that the node's own page has sent, or "". SameSite does not keep out a
+// page on another port of the same host.
+func (a *authenticator) cookieToken(x *exchange) string {
+	cookie, err := x.r.Cookie(a.cookieName)
+	if err != nil || !sameOrigin(x.r) {
+		return ""
 	}
-	return forbiddenTo(user, fmt.Sprintf(
-		"the user %s may lock nothing, and so may open no session; an admin changes the rules with `lockctl user set %[1]s`", userName(user)))
+	return cookie.Value
 }

@@ -7,26 +7,31 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
-func acquireKey(r *request) operation {
+func acquireKey(r *request) operation.Operation {
 	var b api.KeyAcquire
 	r.read(&b)
 	op := &gate.Acquire{Wants: []gate.Want{{Name: r.key("key", b.Key)}}, Limit: b.Limit}
 	checkRange(r, "limit", b.Limit, 1, gate.MaxLimit)
-	return r.acquire(gate.Key, op, acquireFields{b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once})
+	return r.acquire(gate.Key, op, acquireFields{
+		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once,
+	})
 }
 
-func releaseKey(r *request) operation {
+func releaseKey(r *request) operation.Operation {
 	var b api.KeyRelease
 	r.read(&b)
 	name := r.key("key", b.Key)
 	r.checkRun(b.RunID)
 	checkRange(r, "token", b.Token, 1, gate.MaxToken-1)
-	return r.command(gate.Key, &gate.Release{Run: b.RunID, Gives: []gate.Give{{Name: name, Token: b.Token}}}, b.Session, &b.Once)
+	op := &gate.Release{Run: b.RunID, Gives: []gate.Give{{Name: name, Token: b.Token}}}
+	return r.command(gate.Key, op, b.Session, &b.Once)
 }
 
-func breakKey(r *request) operation {
+func breakKey(r *request) operation.Operation {
 	var b api.KeyBreak
 	r.read(&b)
 	return r.breakHold(r.key("key", b.Key), b.Token, b.Reason, b.Client, b.Session, &b.Once)
@@ -34,7 +39,9 @@ func breakKey(r *request) operation {
 
 // breakHold breaks the hold of name with that token. The reason is kept in the name's
 // history.
-func (r *request) breakHold(name gate.Name, token uint64, reason string, client *api.Client, session string, once *api.Once) operation {
+func (r *request) breakHold(
+	name gate.Name, token uint64, reason string, client *api.Client, session string, once *api.Once,
+) operation.Operation {
 	if token == 0 {
 		r.refuseField("token", "is missing; send the token of the hold to be broken")
 	}
@@ -50,20 +57,21 @@ func (r *request) breakHold(name gate.Name, token uint64, reason string, client 
 	return r.command(name.Kind, op, session, once)
 }
 
-func getKey(r *request) operation {
+func getKey(r *request) operation.Operation {
 	text, ok := unescapeKey(r.arg)
 	if !ok {
-		r.refuseField("key", "has an empty, . or .. segment, which a proxy may change in a URL path; use GET /v1/keys?key= with the key percent-encoded")
+		r.refuseField("key", "has an empty, . or .. segment, which a proxy may change in a URL path; "+
+			"use GET /v1/keys?key= with the key percent-encoded")
 	}
 	return r.askName(r.key("key", text))
 }
 
 // askName asks for a page of the holders and waiting requests of one name.
-func (r *request) askName(name gate.Name) operation {
-	q := query{Op: queryName, Kind: name.Kind, Text: name.Text, Limit: r.pageSize()}
+func (r *request) askName(name gate.Name) operation.Operation {
+	q := readmodel.Query{Op: readmodel.OpName, Kind: name.Kind, Text: name.Text, Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
 		var ok bool
-		if q.Cursor, ok = parseCursor(after); !ok {
+		if q.Cursor, ok = readmodel.ParseCursor(after); !ok {
 			r.refuseField("after", "is not a place in the lists of one name; send next of the page before")
 		}
 	}
@@ -83,7 +91,7 @@ func unescapeKey(arg string) (key string, ok bool) {
 	return key, err == nil
 }
 
-func listKeys(r *request) operation {
+func listKeys(r *request) operation.Operation {
 	if !r.params.Has("key") {
 		return r.listNames(gate.Key)
 	}
@@ -92,16 +100,16 @@ func listKeys(r *request) operation {
 }
 
 // getHistory asks how the last grants of one name ended.
-func getHistory(r *request) operation {
+func getHistory(r *request) operation.Operation {
 	if r.params.Has("key") && r.params.Has("ref") {
 		r.refuseField("ref", "cannot be combined with key; send one of the two")
 	}
 	name := r.keyOrRef(r.params.Get("key"), r.params.Get("ref"))
-	return r.ask(query{Op: queryHistory, Kind: name.Kind, Text: name.Text})
+	return r.ask(readmodel.Query{Op: readmodel.OpHistory, Kind: name.Kind, Text: name.Text})
 }
 
-func listBreaks(r *request) operation {
-	q := query{Op: queryBreaks, Text: r.nameParam("prefix"), Limit: r.pageSize()}
+func listBreaks(r *request) operation.Operation {
+	q := readmodel.Query{Op: readmodel.OpBreaks, Text: r.nameParam("prefix"), Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
 		var err error
 		if q.Number, err = strconv.ParseUint(after, 10, 64); err != nil {
@@ -111,7 +119,7 @@ func listBreaks(r *request) operation {
 	return r.ask(q)
 }
 
-func checkToken(r *request) operation {
+func checkToken(r *request) operation.Operation {
 	var b api.Check
 	r.read(&b)
 	name := r.keyOrRef(b.Key, b.Ref)
@@ -119,22 +127,22 @@ func checkToken(r *request) operation {
 		r.refuseField("token", "is missing; send the token to be checked")
 	}
 	checkRange(r, "token", b.Token, 1, gate.MaxToken-1)
-	return r.ask(query{Op: queryCheck, Kind: name.Kind, Text: name.Text, Number: b.Token})
+	return r.ask(readmodel.Query{Op: readmodel.OpCheck, Kind: name.Kind, Text: name.Text, Number: b.Token})
 }
 
-func getRun(r *request) operation {
-	q := query{Op: queryRun, User: r.nameParam("user"), Text: r.runArg(), Limit: r.pageSize()}
+func getRun(r *request) operation.Operation {
+	q := readmodel.Query{Op: readmodel.OpRun, User: r.nameParam("user"), Text: r.runArg(), Limit: r.pageSize()}
 	if after := r.params.Get("after"); after != "" {
-		name, ok := parseNameCursor(after)
+		name, ok := readmodel.ParseNameCursor(after)
 		if !ok {
 			r.refuseField("after", "is not a place in the holds of a run; send next of the page before")
 		}
-		q.Kind, q.After = name.Kind, name.Text
+		q.Kind, q.After = name.Kind, asInJSON(name.Text)
 	}
 	return r.ask(q)
 }
 
-func releaseRun(r *request) operation {
+func releaseRun(r *request) operation.Operation {
 	return r.command(0, &gate.ReleaseRun{Run: r.runArg()}, "", new(api.Once))
 }
 

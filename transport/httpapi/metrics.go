@@ -1,15 +1,17 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	dto "github.com/prometheus/client_model/go"
 
 	"lockd/api"
+	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
 )
 
 // metrics are the server's metrics. Clients cannot choose the value of any label, so that
@@ -21,23 +23,21 @@ type metrics struct {
 	eventStreams prometheus.Gauge
 	streams      prometheus.Gauge
 	dropped      prometheus.Counter
-	// refused counts, for each quota, what was refused or closed.
-	refused *prometheus.CounterVec
 	// refusals counts the answers with a problem, by its code.
 	refusals *prometheus.CounterVec
 	handler  http.Handler
 }
 
-// unknownRoute is the label of requests for unknown paths.
-const unknownRoute = "none"
-
 func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "lockd_http_requests_total", Help: "Requests answered, by route and status. The status is none if the client left first. Worry if 429 or 5xx go on.",
+			Name: "lockd_http_requests_total",
+			Help: "Requests answered, by route and status. The status is none if the client left first. " +
+				"Worry if 429 or 5xx go on.",
 		}, []string{"route", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "lockd_http_request_seconds", Help: "Time from a request's header to its answer, waits included, by route.",
+			Name:    "lockd_http_request_seconds",
+			Help:    "Time from a request's header to its answer, waits included, by route.",
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 60},
 		}, []string{"route"}),
 		waiting: prometheus.NewGauge(prometheus.GaugeOpts{
@@ -50,21 +50,24 @@ func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 			Name: "lockd_http_streams", Help: "Open streams of requests (WebSocket) on this node.",
 		}),
 		dropped: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "lockd_http_event_streams_dropped_total", Help: "Event streams that ended because the reader was too slow. Worry if it grows: a watcher misses events.",
+			Name: "lockd_http_event_streams_dropped_total",
+			Help: "Event streams that ended because the reader was too slow. Worry if it grows: " +
+				"a watcher misses events.",
 		}),
-		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "lockd_http_refused_total", Help: "What the node refused or closed because clients had too many, by limit. Worry if it grows: the log names the client.",
-		}, []string{"limit"}),
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "lockd_refusals_total", Help: "Requests that this node refused, by the code of the problem. Worry about overloaded, internal and deadlock; occupied is normal.",
+			Name: "lockd_refusals_total",
+			Help: "Requests that this node refused, by the code of the problem. Worry about overloaded, " +
+				"internal and deadlock; occupied is normal.",
 		}, []string{"code"}),
-		handler: promhttp.HandlerFor(oneAtATime{registry, make(chan struct{}, 1)}, promhttp.HandlerOpts{}),
+		handler: promhttp.HandlerFor(admission.OneAtATime(registry), promhttp.HandlerOpts{}),
 	}
 	// Prometheus does not see the first increase of a series that was not there before.
 	for _, code := range []api.Code{api.CodeOverloaded, api.CodeInternal} {
 		m.refusals.WithLabelValues(string(code))
 	}
-	for _, c := range []prometheus.Collector{m.requests, m.seconds, m.waiting, m.eventStreams, m.streams, m.dropped, m.refused, m.refusals} {
+	for _, c := range []prometheus.Collector{
+		m.requests, m.seconds, m.waiting, m.eventStreams, m.streams, m.dropped, m.refusals,
+	} {
 		if err := registry.Register(c); err != nil {
 			return nil, err
 		}
@@ -72,22 +75,10 @@ func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 	return m, nil
 }
 
-// oneAtATime has those who ask for metrics take turns. Reading them takes a millisecond or more, and
-// hundreds of clients that asked at the same time would keep the processors from commands.
-type oneAtATime struct {
-	prometheus.Gatherer
-	turn chan struct{}
-}
-
-func (g oneAtATime) Gather() ([]*dto.MetricFamily, error) {
-	g.turn <- struct{}{}
-	defer func() { <-g.turn }()
-	return g.Gatherer.Gather()
-}
-
-// count counts one request. A status of zero means that the client left before its answer.
+// count counts one request. The route "" stands for unknown paths. A status of zero means that the
+// client left before its response.
 func (m *metrics) count(route string, status int, took time.Duration) {
-	label := "none"
+	route, label := cmp.Or(route, "none"), "none"
 	if status != 0 {
 		label = strconv.Itoa(status)
 	}
@@ -96,14 +87,14 @@ func (m *metrics) count(route string, status int, took time.Duration) {
 }
 
 // countRefusal counts an answer if it is a problem.
-func (m *metrics) countRefusal(a *response) {
-	if p, refused := a.body.(*api.Problem); refused {
+func (m *metrics) countRefusal(a operation.Response) {
+	if p, refused := a.Body.(*api.Problem); refused {
 		m.refusals.WithLabelValues(string(p.Code)).Inc()
 	}
 }
 
-func (s *Server) serveMetrics(x *exchange, _ *request) {
-	x.w.Header().Set(api.HeaderIndex, strconv.FormatUint(s.index.atLeast(0), 10))
-	x.status = http.StatusOK
-	s.metrics.handler.ServeHTTP(x.w, x.r)
+// countResponse counts one request of a stream.
+func (m *metrics) countResponse(route string, a operation.Response, took time.Duration) {
+	m.countRefusal(a)
+	m.count(route, a.Status, took)
 }

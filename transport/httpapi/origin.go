@@ -7,7 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/go-hclog"
+
 	"lockd/api"
+	"lockd/transport/httpapi/internal/admission"
 )
 
 // checkHost returns the problem of a request for a host that the node does not know. A web page
@@ -16,11 +19,11 @@ import (
 // without a dot are names of a local network, of a service in Docker or of an upstream in nginx: no
 // web page has one. Over TLS the browser finds out by itself, because the node has no certificate
 // for the page's name.
-func (s *Server) checkHost(r *http.Request) *api.Problem {
+func checkHost(r *http.Request, known []string, logger hclog.Logger) *api.Problem {
 	if !strings.HasPrefix(r.URL.Path, "/v1/") {
 		return nil // health checks and metrics tell nothing of locks, and send all kinds of names
 	}
-	if r.TLS != nil || isLocal(r) {
+	if r.TLS != nil || admission.IsLocal(r) {
 		return nil
 	}
 	host := (&url.URL{Host: r.Host}).Hostname()
@@ -28,12 +31,12 @@ func (s *Server) checkHost(r *http.Request) *api.Problem {
 	_, err := netip.ParseAddr(host)
 	_, domain, _ := strings.Cut(host, ".")
 	if err == nil || !strings.Contains(host, ".") ||
-		slices.Contains(s.config.Hosts, host) || slices.Contains(s.config.Hosts, "*."+domain) {
+		slices.Contains(known, host) || slices.Contains(known, "*."+domain) {
 		return nil
 	}
-	if s.refusedHost.due() {
-		s.config.Logger.Warn("refused a request for an unknown host; if it is a name of this node, start lockd with --allow-host", "host", host)
-	}
+	logger.Warn(
+		"refused a request for an unknown host; if it is a name of this node, start lockd with --allow-host",
+		"host", host[:min(len(host), maxLoggedHostBytes)])
 	return unknownHost(host)
 }
 

@@ -11,12 +11,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/problem"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // request is what an operation is decoded from. It came as an HTTP request of its
@@ -31,31 +34,13 @@ type request struct {
 	fields map[string]bool
 	absent []string
 	// who is the caller, agent its User-Agent, and need what the route needs of it.
-	who   *identity
+	who   *admission.Client
 	agent string
 	need  right
 	// problem is the first thing that is wrong with the request. The methods below
 	// set it, so that a decode function can read the whole request first. The
 	// operation that it returns then counts only if problem is nil.
 	problem *api.Problem
-}
-
-// operation is a decoded request: exactly one of a command, a query and a keepalive.
-type operation struct {
-	who  *identity
-	need right
-
-	// command is about names of this kind. An HTTP answer to an acquire that waits
-	// is held back for at most poll.
-	command *gate.Command
-	kind    gate.Kind
-	poll    time.Duration
-
-	// query is answered by the leader, or from this node's own version if stale.
-	query *query
-	stale bool
-
-	keepalive *keepalive
 }
 
 func (r *request) refuse(p *api.Problem) {
@@ -66,12 +51,7 @@ func (r *request) refuse(p *api.Problem) {
 
 // refuseField refuses the request because of one field. The detail continues a
 // sentence that begins with the field's name, and says what to send instead.
-func (r *request) refuseField(field, detail string) { r.refuse(badField(field, detail)) }
-
-func badField(field, detail string) *api.Problem {
-	err := api.FieldError{Field: field, Detail: detail}
-	return api.NewProblem(api.CodeInvalidRequest, err.Error())
-}
+func (r *request) refuseField(field, detail string) { r.refuse(problem.BadField(field, detail)) }
 
 // read reads the body, which must be a JSON object with no other fields than body has.
 func (r *request) read(body any) {
@@ -174,7 +154,7 @@ func (r *request) keyOrRef(key, ref string) gate.Name {
 	return gate.Name{}
 }
 
-// client returns what the request says about its client.
+// readmodel.Client returns what the request says about its client.
 func (r *request) client(c *api.Client) gate.Client {
 	r.checkText("client.name", c.Name, gate.MaxClientBytes)
 	r.checkText("client.host", c.Host, gate.MaxClientBytes)
@@ -197,11 +177,11 @@ func (r *request) share() string {
 	if r.who.User != gate.Nobody {
 		return ""
 	}
-	return r.who.account
+	return r.who.Account()
 }
 
 // command returns an operation that carries out op in the session, if there is one.
-func (r *request) command(kind gate.Kind, op gate.Op, session string, once *api.Once) operation {
+func (r *request) command(kind gate.Kind, op gate.Op, session string, once *api.Once) operation.Operation {
 	checkRange(r, "seq", once.Seq, 1, math.MaxUint64-1)
 	checkRange(r, "acked", once.Acked, 0, math.MaxUint64-1)
 	if len(once.Done) > gate.MaxDone {
@@ -219,7 +199,7 @@ func (r *request) command(kind gate.Kind, op gate.Op, session string, once *api.
 	} else {
 		cmd.Session = r.session(session)
 	}
-	return operation{who: r.who, need: r.need, command: cmd, kind: kind}
+	return operation.Operation{Client: r.who, Command: cmd, Kind: kind}
 }
 
 // checkNoOnce refuses the fields of exactly-once, which need a session.
@@ -240,7 +220,7 @@ func (r *request) checkNoOnce(once *api.Once) {
 func (r *request) session(text string) gate.SessionID {
 	id, ok := gate.ParseSessionID(text)
 	if !ok {
-		r.refuse(noSession())
+		r.refuse(problem.NoSession())
 	}
 	return id
 }
@@ -278,12 +258,12 @@ func (r *request) readParams(text string, allowed []string) {
 }
 
 // ask returns the operation of a query.
-func (r *request) ask(q query) operation {
+func (r *request) ask(q readmodel.Query) operation.Operation {
 	q.Caller, q.NeedsAdmin = r.who.Caller, r.need == admin
-	op := operation{who: r.who, query: &q}
+	op := operation.Operation{Client: r.who, Query: &q}
 	switch r.params.Get("consistency") {
 	case "stale":
-		op.stale = true
+		op.Stale = true
 	case "linearizable":
 	default:
 		if r.params.Has("consistency") {
@@ -293,10 +273,15 @@ func (r *request) ask(q query) operation {
 	return op
 }
 
+// asInJSON replaces each byte that is not UTF-8, as the encoding of a query does. The response then
+// does not depend on whether this node is the leader.
+func asInJSON(text string) string { return string([]rune(text)) }
+
 // listNames asks for a page of the names of a kind that are in use.
-func (r *request) listNames(kind gate.Kind) operation {
-	return r.ask(query{
-		Op: queryNames, Kind: kind, Text: r.nameParam("prefix"), After: r.nameParam("after"), Limit: r.pageSize(),
+func (r *request) listNames(kind gate.Kind) operation.Operation {
+	return r.ask(readmodel.Query{
+		Op: readmodel.OpNames, Kind: kind, Text: r.nameParam("prefix"),
+		After: r.nameParam("after"), Limit: r.pageSize(),
 	})
 }
 

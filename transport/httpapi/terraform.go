@@ -6,8 +6,9 @@ import (
 	"time"
 
 	"lockd/api"
-	"lockd/cluster"
 	"lockd/gate"
+	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // lockInfo is what the http backend of Terraform and OpenTofu sends to lock and to unlock, and what it
@@ -32,7 +33,10 @@ func (r *request) readLockInfo() (name gate.Name, info lockInfo) {
 	return r.ref("ref", r.params.Get("ref")), info
 }
 
-func (s *Server) terraformLock(x *exchange, r *request) {
+// terraformHandler answers a refused lock in the form that Terraform expects.
+type terraformHandler struct{ executor *operation.Executor }
+
+func (h *terraformHandler) lock(x *exchange, r *request) {
 	name, info := r.readLockInfo()
 	op := r.command(gate.Reference, &gate.Acquire{
 		Run: info.ID, Wants: []gate.Want{{Name: name}}, Reason: info.Operation,
@@ -42,13 +46,13 @@ func (s *Server) terraformLock(x *exchange, r *request) {
 		x.refuse(r.problem)
 		return
 	}
-	switch reply, err := s.node.Do(cluster.WithClient(x.r.Context(), x.who.account), op.command); {
-	case err != nil:
-		x.refuse(nodeProblem(err, op.command))
+	switch reply, p := h.executor.Do(x.r.Context(), &op); {
+	case p != nil:
+		x.refuse(p)
 	case reply.Result.Code == gate.Occupied:
-		x.write(http.StatusLocked, reply.Index, api.ContentJSON, marshal(holderInfo(reply.Result.Conflicts)))
+		x.write(http.StatusLocked, reply.Index, api.ContentJSON, operation.Marshal(holderInfo(reply.Result.Conflicts)))
 	default:
-		x.send(s.result(&op, reply))
+		x.send(h.executor.Result(&op, reply))
 	}
 }
 
@@ -58,10 +62,13 @@ func holderInfo(conflicts []gate.Conflict) lockInfo {
 		return lockInfo{ID: "(others wait)"}
 	}
 	h := conflicts[0].Holders[0]
-	return lockInfo{ID: cmp.Or(h.Run, "(closed)"), Operation: h.Reason, Who: client(h.Client).Host, Created: wallTime(h.At)}
+	return lockInfo{
+		ID: cmp.Or(h.Run, "(closed)"), Operation: h.Reason,
+		Who: readmodel.Client(h.Client).Host, Created: readmodel.WallTime(h.At),
+	}
 }
 
-func terraformUnlock(r *request) operation {
+func terraformUnlock(r *request) operation.Operation {
 	name, info := r.readLockInfo()
 	return r.command(gate.Reference, &gate.Release{Run: info.ID, Gives: []gate.Give{{Name: name}}}, "", new(api.Once))
 }

@@ -1,0 +1,244 @@
+package operation
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"lockd/api"
+	"lockd/cluster"
+	"lockd/fsm/access"
+	"lockd/gate"
+	"lockd/transport/httpapi/internal/problem"
+	"lockd/transport/httpapi/internal/readmodel"
+)
+
+// Result returns the response to a command.
+func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
+	r := reply.Result
+	a := Response{Status: http.StatusOK, Index: reply.Index}
+	switch r.Code {
+	case gate.Queued:
+		waited := time.Duration(e.clock().UnixMilli()-int64(r.At)) * time.Millisecond
+		a.Status = http.StatusAccepted
+		a.Body = api.QueuedAnswer{
+			Result: api.Queued, Position: r.Position, Waiting: r.Waiting,
+			WaitLeftMS: max(0, min(r.Wait, r.Wait-waited)).Milliseconds(), Session: r.Session.String(),
+		}
+	case gate.Acquired, gate.Downgraded:
+		a.Body = acquired(op.Kind, r)
+	case gate.Released:
+		a.Body = released(op.Kind, r)
+	case gate.Broken:
+		a.Body = api.BrokenAnswer{Result: api.Broken, RunID: r.Run, Token: r.Grants[0].Token}
+	case gate.SessionOpened:
+		a.Status = http.StatusCreated
+		a.Body = api.SessionOpened{
+			ID: r.Session.String(), TTLMS: r.TTL.Milliseconds(), LockDelayMS: r.LockDelay.Milliseconds(),
+			ExpiresInMS: r.TTL.Milliseconds(),
+		}
+	case gate.SessionClosed, gate.RunReleased:
+		a.Body = api.ReleasedCount{Released: r.Count}
+	default:
+		p := e.refused(op, r)
+		a.Status, a.Body = p.Status, p
+	}
+	return a
+}
+
+// WithPresentPlace returns the reply to a request that still waits with its place as this node sees it
+// now. It returns other replies as they are.
+func (e *Executor) WithPresentPlace(user gate.User, reply *cluster.Reply) *cluster.Reply {
+	if reply.Result.Code != gate.Queued {
+		return reply
+	}
+	r := *reply.Result
+	view, index, _, _ := e.node.Stale()
+	request := view.RequestOf(gate.Owner{User: user, Run: r.Run})
+	if index < reply.Index || request == nil || request.Number != r.Request {
+		return reply
+	}
+	r.Position, r.Waiting = view.Place(request)
+	return &cluster.Reply{Result: &r, Index: index}
+}
+
+func acquired(kind gate.Kind, r *gate.Result) any {
+	if kind == gate.Key {
+		return &api.KeyAcquired{
+			Result: api.Acquired, Key: r.Grants[0].Name.Text, RunID: r.Run, Session: r.Session.String(),
+			Reentrant: r.Reentrant, AcquiredAt: readmodel.WallTime(r.At),
+			Limit: r.Limit, Slot: r.Grants[0].Slot, Grant: granted(&r.Grants[0]),
+		}
+	}
+	locks := make([]api.LockGrant, 0, len(r.Grants))
+	for i := range r.Grants {
+		grant := &r.Grants[i]
+		locks = append(locks, api.LockGrant{
+			Ref: grant.Name.Text, Mode: api.Mode(grant.Mode.String()), Scope: api.Scope(grant.Scope.String()),
+			Grant: granted(grant),
+		})
+	}
+	return &api.LockAcquired{
+		Result: api.Acquired, RunID: r.Run, Session: r.Session.String(), Reentrant: r.Reentrant,
+		Locks: locks, AcquiredAt: readmodel.WallTime(r.At),
+	}
+}
+
+func granted(g *gate.Grant) api.Grant {
+	grant := api.Grant{Token: g.Token}
+	if last := g.Previous; last != nil {
+		grant.Previous = &api.Previous{RunID: last.Run, End: api.End(last.End.String())}
+	}
+	return grant
+}
+
+func released(kind gate.Kind, r *gate.Result) any {
+	if kind == gate.Key {
+		return &api.KeyReleased{
+			Result: api.Released, Key: r.Grants[0].Name.Text, RunID: r.Run, Token: r.Grants[0].Token,
+		}
+	}
+	refs := make([]string, 0, len(r.Grants))
+	for i := range r.Grants {
+		refs = append(refs, r.Grants[i].Name.Text)
+	}
+	return &api.LockReleased{Result: api.Released, Refs: refs}
+}
+
+// refused returns the problem of a command that the lock table refused.
+func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
+	switch r.Code {
+	case gate.Occupied:
+		return e.occupied(op, r)
+	case gate.NotHeld:
+		return notHeld(op.Kind, r)
+	case gate.Deadlock:
+		why := strings.Join(r.Cycle, " waits for ")
+		if r.Hidden {
+			why = "a run that holds what you want waits for your run, through locks that you may not read"
+		} else if why == "" {
+			why = "a run that holds what you want waited for your run when this command was first sent"
+		}
+		p := api.NewProblem(api.CodeDeadlock, "waiting would never end: "+why+"; release something first")
+		p.Result, p.Cycle, p.Hidden, p.Repeated = api.Deadlock, r.Cycle, r.Hidden, r.Repeated
+		return p
+	case gate.AlreadyWaiting:
+		return api.NewProblem(api.CodeAlreadyWaiting, fmt.Sprintf(
+			"run %q waits for another acquire; send that one again to join it, release its names to withdraw it, "+
+				"or use another run_id", r.Run))
+	case gate.LimitMismatch:
+		p := api.NewProblem(api.CodeLimitMismatch, fmt.Sprintf(
+			"the run holds the key with limit %d and cannot lower it; send no limit, or release the key first",
+			r.Limit))
+		p.Limit = r.Limit
+		return p
+	case gate.Superseded:
+		p := api.NewProblem(api.CodeSuperseded, fmt.Sprintf(
+			"run %q has asked for the same later; leave the work to it", r.SupersededBy))
+		p.SupersededBy = r.SupersededBy
+		return p
+	case gate.StaleRequest:
+		return api.NewProblem(api.CodeStaleRequest,
+			"acked or done said that the answer to this seq was seen; use a new seq")
+	case gate.SeqReused:
+		return api.NewProblem(api.CodeSeqReused,
+			"this seq was used with another body; send the same body again, or use a new seq")
+	case gate.Overloaded:
+		return api.NewProblem(api.CodeOverloaded, "the lock table has no room for this: "+
+			"there are too many queued requests, holds, sessions or answers not yet acked, "+
+			"perhaps from your user or address alone; nothing was changed, so release what you do not need, "+
+			"and try again after the time in Retry-After")
+	case gate.Frozen:
+		return problem.Frozen()
+	case gate.SessionNotFound:
+		return problem.NoSession()
+	case gate.Unauthenticated:
+		return problem.Unauthenticated(op.Client.User)
+	case gate.Forbidden:
+		return forbiddenCommand(op, r)
+	case gate.NotWeaker:
+		return problem.BadField("mode",
+			"or scope asks for more than the run holds; a downgrade only weakens, so use acquire to strengthen")
+	}
+	panic(fmt.Sprintf("httpapi: a command ended with code %d", r.Code))
+}
+
+// occupied reports who holds what the request asked for.
+func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
+	p := api.NewProblem(api.CodeOccupied, "")
+	p.Result = api.Occupied
+	now := e.clock()
+	if op.Kind == gate.Key {
+		p.Key, p.Holders, p.Waiting = op.Command.Op.(*gate.Acquire).Wants[0].Name.Text, []api.Hold{}, new(uint32)
+		if len(r.Conflicts) > 0 {
+			p.HolderRunID = readmodel.FirstRun(r.Conflicts[0].Holders)
+			p.Holders = readmodel.Holds(r.Conflicts[0].Holders, now)
+			*p.Waiting = r.Conflicts[0].Waiting
+		}
+	} else {
+		p.Conflicts = make([]api.Conflict, 0, len(r.Conflicts))
+		for _, c := range r.Conflicts {
+			p.Conflicts = append(p.Conflicts, api.Conflict{
+				Ref: c.Name.Text, Holders: readmodel.Holds(c.Holders, now), Waiting: c.Waiting,
+			})
+		}
+	}
+	wasQueued := !r.Session.IsZero() // the table names the session of queued requests only
+	if wasQueued {
+		p.WaitedMS = new(r.Waited.Milliseconds())
+	}
+	p.Withdrawn, p.Repeated = r.Withdrawn, r.Repeated
+	switch {
+	case r.Withdrawn:
+		p.Detail = "the request has left the queue: its names were released, " +
+			"or it was granted and lost before this node could tell; acquire again if that was not meant"
+	case wasQueued:
+		p.Detail = "the wait is over and the request has left the queue; try again, with a longer wait"
+	case r.Repeated:
+		p.Detail = "it was taken when this command was first sent; try again with a new seq"
+	default:
+		p.Detail = "another run holds it or is ahead in the queue; send wait, with a session or ttl, " +
+			"to queue for it, or try again later"
+	}
+	return p
+}
+
+func notHeld(kind gate.Kind, r *gate.Result) *api.Problem {
+	p := api.NewProblem(api.CodeNotHeld, "the run does not hold this, or not with this token; nothing was changed, "+
+		"so look who holds it before you go on")
+	if r.Run == "" { // a break
+		p.Detail = "no hold has this token any more, or only its lock delay is left, which ends by itself; " +
+			"nothing was changed, so look who holds it now before you break that"
+	}
+	p.Result, p.AttemptingRunID = api.NotHeld, r.Run
+	if kind == gate.Key {
+		p.Key = r.Missing[0].Text
+		return p
+	}
+	p.Refs = make([]string, 0, len(r.Missing))
+	for _, n := range r.Missing {
+		p.Refs = append(p.Refs, n.Text)
+	}
+	return p
+}
+
+// forbiddenCommand explains a result with the code gate.Forbidden.
+func forbiddenCommand(op *Operation, r *gate.Result) *api.Problem {
+	user := op.Command.Caller.User
+	_, isBreak := op.Command.Op.(*gate.Break)
+	switch {
+	case len(r.Missing) > 0 && isBreak:
+		return problem.Forbidden(user, access.Break, r.Missing[0])
+	case len(r.Missing) > 0:
+		return problem.Forbidden(user, access.Lock, r.Missing[0])
+	case !r.Session.IsZero():
+		return problem.ForeignSession(user)
+	case r.Withdrawn:
+		return problem.ForbiddenTo(user, "the request has left the queue, "+
+			"because the token that it was sent with has ended; acquire again with a new seq")
+	}
+	return problem.ForbiddenTo(user, fmt.Sprintf(
+		"the user %s may lock nothing, and so may open no session; "+
+			"an admin changes the rules with `lockctl user set %[1]s`", problem.UserName(user)))
+}
