@@ -13,8 +13,9 @@ import (
 const (
 	// interval is the least time between two lines with the same message.
 	interval = time.Minute
-	// maxMessages limits the messages whose repetitions are counted at the same time. More
-	// are written each time.
+	// maxMessages limits the messages of one level whose repetitions are counted at the same time. More
+	// are written each time. Each level has a limit of its own, so that many different Info lines cannot
+	// let a flood of one warning through.
 	maxMessages = 1000
 )
 
@@ -29,7 +30,10 @@ func New(options *hclog.LoggerOptions) hclog.Logger {
 	silent := *options
 	silent.Level, silent.Output = hclog.Off, io.Discard // only the sink writes
 	logger := hclog.NewInterceptLogger(&silent)
-	logger.RegisterSink(&sink{out: hclog.NewSinkAdapter(options), repeated: make(map[message]*repetition)})
+	logger.RegisterSink(&sink{
+		out: hclog.NewSinkAdapter(options), repeated: make(map[message]*repetition),
+		perLevel: make(map[hclog.Level]int),
+	})
 	return logger
 }
 
@@ -40,6 +44,8 @@ type sink struct {
 	mu sync.Mutex
 	// repeated has the messages that were written within the last interval.
 	repeated map[message]*repetition
+	// perLevel counts the keys of repeated.
+	perLevel map[hclog.Level]int
 }
 
 type message struct {
@@ -76,7 +82,8 @@ func (s *sink) isNew(m message, args []any) bool {
 		r.args = args
 		return false
 	}
-	if len(s.repeated) < maxMessages {
+	if s.perLevel[m.level] < maxMessages {
+		s.perLevel[m.level]++
 		s.repeated[m] = new(repetition)
 		time.AfterFunc(interval, func() { s.flush(m) })
 	}
@@ -90,6 +97,7 @@ func (s *sink) flush(m message) {
 	r := s.repeated[m]
 	if r.count == 0 {
 		delete(s.repeated, m)
+		s.perLevel[m.level]--
 		return
 	}
 	s.out.Accept(m.name, m.level, m.text, append(slices.Clip(r.args), "repeated", r.count)...)

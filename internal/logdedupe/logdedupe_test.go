@@ -92,3 +92,30 @@ func TestManyDifferentErrorsTakeNoMoreMemory(t *testing.T) {
 		t.Errorf("%d lines, want %d; the last is %s", len(got), maxMessages+2, last)
 	}
 }
+
+func TestAFloodOfOneWarningIsMergedAmongManyOtherLines(t *testing.T) {
+	got := logged(t, func(l hclog.Logger) {
+		for n := range maxMessages {
+			l.Info("hold broken", "token", n)
+		}
+		for port := range 10_000 {
+			l.Warn("refused", "port", port)
+		}
+	})
+	if len(got) != maxMessages+2 {
+		t.Fatalf("%d lines, want %d", len(got), maxMessages+2)
+	}
+	check(t, got[maxMessages:], "[WARN]  lockd: refused: port=0", "[WARN]  lockd: refused: port=9999 repeated=9999")
+}
+
+func TestAForgottenMessageMakesRoomForAnother(t *testing.T) {
+	got := logged(t, func(l hclog.Logger) {
+		for n := range maxMessages {
+			l.Warn(fmt.Sprint("warning ", n))
+		}
+		time.Sleep(interval + time.Second)
+		l.Warn("refused")
+		l.Warn("refused")
+	})
+	check(t, got[maxMessages:], "[WARN]  lockd: refused", "[WARN]  lockd: refused: repeated=1")
+}
