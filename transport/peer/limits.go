@@ -83,8 +83,6 @@ const (
 	// acceptRetry is the pause after a failed accept, for example when the process
 	// has no file descriptors left.
 	acceptRetry = 50 * time.Millisecond
-	// warnEvery is the least time between two warnings about refused connections.
-	warnEvery = time.Second
 )
 
 // probePauses has the pause before each dial that looks for a stopped process, see Peer.Stopped.

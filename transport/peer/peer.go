@@ -57,7 +57,6 @@ type Peer struct {
 	conns    map[*memberConn]struct{} // the open ones
 	troubles map[string]error         // why a member cannot be reached, by id
 	accepted map[string]int           // open connections that other nodes have dialled, by IP address
-	warned   time.Time                // when a refused connection was last logged
 }
 
 // Listen opens the peer port and accepts raft connections. It refuses links with
@@ -271,21 +270,11 @@ func (p *Peer) release(from string) {
 	}
 }
 
-// warnRefused logs a refused connection, at most one each second: a misconfigured
-// node tries again at once. Load balancers open and close a connection to check the
+// warnRefused logs a refused connection. Load balancers open and close a connection to check the
 // port, which is not worth a warning.
 func (p *Peer) warnRefused(raw net.Conn, err error) {
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || p.ctx.Err() != nil {
 		return
 	}
-	p.mu.Lock()
-	now := time.Now()
-	due := now.Sub(p.warned) >= warnEvery
-	if due {
-		p.warned = now
-	}
-	p.mu.Unlock()
-	if due {
-		p.config.Logger.Warn("refused a peer connection", "remote", raw.RemoteAddr(), "error", err)
-	}
+	p.config.Logger.Warn("refused a peer connection", "remote", raw.RemoteAddr(), "error", err)
 }
