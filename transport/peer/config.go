@@ -12,6 +12,21 @@ import (
 	"lockd/transport/peer/clonecheck"
 )
 
+// Membership tells the port whom to refuse, from the cluster's log as this node has applied it. The port
+// calls it from any goroutine, from Listen on.
+type Membership interface {
+	// RemovalAdvice tells the operator of a member that was removed from the cluster what to do. It is
+	// empty for others. The port refuses the removed member with this text. It must not block.
+	RemovalAdvice(id string) string
+	// CheckJoin says why a newcomer with this id and nonce does not get the keys: another node has used
+	// the join token. refusal is empty for others. known is false if this node may be behind the leader,
+	// and so cannot tell. CheckJoin may block, but must limit the time itself.
+	CheckJoin(id string, nonce uint64) (refusal string, known bool)
+	// Level returns the level that the log has reached (rule 18). The port refuses nodes that state a
+	// lower Config.MaxLevel. It must not block.
+	Level() uint32
+}
+
 // A Config says who this node is and how it listens. A duration of zero takes the
 // value of DefaultConfig.
 type Config struct {
@@ -34,21 +49,20 @@ type Config struct {
 	Contacts []string
 	// Checker finds out copies of members. Without one, every member is believed.
 	Checker *clonecheck.Checker
-	// RemovalAdvice tells the operator of a member that was removed from the cluster what to do. It
-	// is empty for others. The port refuses the removed member with this text. It is optional.
+	// Membership is optional.
+	Membership Membership
+	// RemovalAdvice, CheckJoin and Level stand for the methods of Membership, if that is nil. Each is
+	// optional.
 	RemovalAdvice func(id string) string
-	// CheckJoin says why a newcomer with this id and nonce does not get the keys: another node has used
-	// the join token. refusal is empty for others. known is false if this node may be behind the leader,
-	// and so cannot tell. CheckJoin may block, but must limit the time itself. It is optional.
-	CheckJoin func(id string, nonce uint64) (refusal string, known bool)
-	// MaxLevel is the highest level that this build knows, and Level returns the one that the log has
-	// reached (rule 18). The port refuses nodes that state a lower MaxLevel. Both are optional.
+	CheckJoin     func(id string, nonce uint64) (refusal string, known bool)
+	Level         func() uint32
+	// MaxLevel is the highest level that this build knows. It is optional.
 	MaxLevel uint32
-	Level    func() uint32
 	// OnRefused is called when another node has refused this one for good: with ErrRemoved, ErrSuperseded
 	// or ErrBelowLevel. It may be called more than once and must not block. It is optional.
 	OnRefused func(error)
-	// Logger is optional.
+	// Logger is optional. It gets a warning with the same message for each refused connection, which any
+	// stranger can cause, so it should merge repeated lines.
 	Logger hclog.Logger
 
 	// PingEvery is the time between two pings on a link.
@@ -112,6 +126,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
+	}
+	if m := c.Membership; m != nil {
+		c.RemovalAdvice, c.CheckJoin, c.Level = m.RemovalAdvice, m.CheckJoin, m.Level
 	}
 	if c.RemovalAdvice == nil {
 		c.RemovalAdvice = func(string) string { return "" }

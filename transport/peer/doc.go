@@ -27,7 +27,7 @@
 //     silent. All its requests to that node then end with ErrConnectionLost.
 //   - Peer.Stopped reports a member whose meeting has ended and whose port refuses connections.
 //   - No handshake and no open connection waits for a disk, except that a newcomer waits for
-//     Config.CheckJoin. The default timing allows round trips of 300 ms.
+//     Membership.CheckJoin. The default timing allows round trips of 300 ms.
 //   - Every dial, handshake, read and write has a deadline, every queue a limit.
 //   - Bytes that no node sends end their connection and cost little memory, in
 //     messages of raft, too.

@@ -309,7 +309,7 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 		if err := readMessage(conn, h); err != nil {
 			return err
 		}
-		timeout.Stop() // Config.CheckJoin may wait for a slow disk
+		timeout.Stop() // Membership.CheckJoin may wait for a slow disk
 		w := welcome{Version: protocolVersion, Cluster: p.config.ClusterID}
 		if w.Refusal, w.Reason = p.refuse(conn, h, expired); w.Refusal == "" {
 			p.answer(conn, h, &w)
