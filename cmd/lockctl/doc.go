@@ -6,7 +6,8 @@
 // the exit code (errors.go).
 //
 // Start reading at main.go. Each noun of the command line has a file of its own: key.go,
-// lock.go, session.go and so on. The tables stand together in tables.go. Package client
-// finds the leader, repeats requests and keeps leases alive; package supervise runs the
-// command of "lockctl run" and ends it in time.
+// lock.go, session.go and so on. acquire.go has the flags of all commands that acquire. The
+// tables stand together in tables.go, and their columns in columns.go. Package client finds the
+// leader, repeats requests and keeps leases alive; package supervise runs the command of
+// "lockctl run" and ends it in time.
 package main

@@ -32,11 +32,7 @@ own, the exit code is 75; with --wait lockctl stands in the queue first.
 
   lockctl hold prod --tree --reason "migrating disks, ask Ann"
   lockctl release prod`,
-		Flags: append([]cli.Flag{
-			reasonFlag(),
-			&cli.StringFlag{Name: "run-id", DefaultText: "a new one", Usage: "hold it as run `ID`, again if that holds it already"},
-			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait at most `DURATION`"},
-		}, modeFlags()...),
+		Flags:        flagsOf(inHold, "reason"),
 		BashComplete: a.complete(completeNames(reference)),
 		Action:       a.request(1, api.MaxRefs, a.hold),
 	}
@@ -49,7 +45,7 @@ func (a *app) hold(ctx context.Context, r *request) error {
 	if r.String("reason") == "" {
 		return usageError("%s: add --reason TEXT, for others who want the lock", r.Command.HelpName)
 	}
-	ask := api.LockAcquire{Refs: wantedLocks(r), RunID: r.String("run-id"), Reason: r.String("reason")}
+	ask := lockRequest(r.Context, r.args)
 	if ask.RunID == "" {
 		ask.RunID = newRun()
 		if err := a.rememberRun(ask.RunID); err != nil {
@@ -59,8 +55,8 @@ func (a *app) hold(ctx context.Context, r *request) error {
 	if err := a.refuseOuterLocks(ctx, r, ask.RunID, reference, ask.Refs); err != nil {
 		return err
 	}
-	if r.Duration("wait") > 0 {
-		ask.Wait, ask.TTL, ask.Persistent = api.Duration(r.Duration("wait")), api.Duration(waitingTTL), true
+	if ask.Wait = max(ask.Wait, 0); ask.Wait > 0 {
+		ask.TTL, ask.Persistent = api.Duration(waitingTTL), true
 	}
 	got, err := r.cluster.LockAcquire(ctx, ask)
 	if cause, ok := errors.AsType[interrupted](context.Cause(ctx)); ok && err != nil && withdraw(ctx, r, ask.RunID) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -21,7 +20,7 @@ func (a *app) keyAcquire() *cli.Command {
 
   lockctl key acquire deploy --run-id "$BUILD_ID"
   lockctl key acquire licences --limit 5 --run-id "$BUILD_ID" --ttl 1m --wait 10m`,
-		Flags:        append(acquireFlags(), &cli.UintFlag{Name: "limit", Usage: "let `N` runs hold it while this one does", DefaultText: "1"}),
+		Flags:        flagsOf(inKey, ""),
 		BashComplete: a.complete(completeNames(key)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			run := r.String("run-id")
@@ -34,10 +33,7 @@ func (a *app) keyAcquire() *cli.Command {
 			if err := a.refuseOuterLocks(ctx, r, run, key, []api.LockWant{{Ref: r.args[0]}}); err != nil {
 				return err
 			}
-			got, err := r.cluster.KeyAcquire(ctx, api.KeyAcquire{
-				Key: r.args[0], RunID: run, Session: r.String("session"), TTL: api.Duration(r.Duration("ttl")),
-				Limit: limitOf(r.Context), Wait: api.Duration(r.Duration("wait")), MinHold: api.Duration(r.Duration("min-hold")), Reason: r.String("reason"),
-			})
+			got, err := r.cluster.KeyAcquire(ctx, keyRequest(r.Context, r.args[0]))
 			if err != nil {
 				return mayBeHeld(err, "key", "release", r.args[0], "--run-id", run)
 			}
@@ -67,32 +63,12 @@ func (a *app) keyRelease() *cli.Command {
 	}
 }
 
-// acquireFlags are those of "key acquire" and "lock acquire".
-func acquireFlags() []cli.Flag {
-	return []cli.Flag{
-		&cli.StringFlag{Name: "run-id", Usage: "hold it as run `ID`, which must be another one in each execution of your script"},
-		&cli.StringFlag{Name: "session", Usage: "hold it as long as session `ID` lives (\"lockctl session open\")"},
-		&cli.DurationFlag{Name: "ttl", Usage: "open a session for it, which ends `DURATION` after the last keepalive"},
-		&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait at most `DURATION`; needs --session or --ttl"},
-		minHoldFlag(),
-		reasonFlag(),
-	}
-}
-
 func runFlag() cli.Flag {
 	return &cli.StringFlag{Name: "run-id", Usage: "`ID` of the run that holds it (" + variableRun + ")"}
 }
 
 func tokenFlag() cli.Flag {
 	return &cli.Uint64Flag{Name: "token", Usage: "change it only if its token is still `N`"}
-}
-
-func minHoldFlag() cli.Flag {
-	return &cli.DurationFlag{Name: "min-hold", Usage: "let the cluster keep the lock closed until `DURATION` after the grant, even if the hold ends sooner"}
-}
-
-func reasonFlag() cli.Flag {
-	return &cli.StringFlag{Name: "reason", Usage: "`TEXT` for people who ask why it is held"}
 }
 
 // mayBeHeld adds the command that releases a lock to the error of its acquire, if that may have
@@ -103,9 +79,6 @@ func mayBeHeld(err error, release ...string) error {
 	}
 	return fmt.Errorf("%w\nThe lock may be held now. This releases it: lockctl %s", err, quotedWords(release))
 }
-
-// limitOf returns --limit. The cluster refuses the largest number.
-func limitOf(c *cli.Context) uint32 { return uint32(min(c.Uint("limit"), math.MaxUint32)) }
 
 // needsRun refuses an acquire without a run. LOCKD_RUN_ID is no default: child processes
 // inherit it, and two that have the same run do not exclude each other.

@@ -29,7 +29,8 @@ the lock is not granted, the evaluated command fails with lockctl's exit code.
   eval "$(lockctl lock acquire prod/db --ttl 10m --wait 1h --export)" || exit
   lockctl lock acquire prod/db prod/api --run-id "$BUILD_ID"
   lockctl lock acquire prod --tree --run-id freeze --reason "moving disks"`,
-		Flags:        append(append(acquireFlags(), modeFlags()...), &cli.BoolFlag{Name: "export", Usage: "print commands that make a shell remember the locks"}),
+		Flags: flagsOf(inLock, "",
+			&cli.BoolFlag{Name: "export", Usage: "print commands that make a shell remember the locks"}),
 		BashComplete: a.complete(completeNames(reference)),
 		Action: func(c *cli.Context) error {
 			err := a.request(1, api.MaxRefs, a.acquireLocks)(c)
@@ -43,24 +44,21 @@ the lock is not granted, the evaluated command fails with lockctl's exit code.
 }
 
 func (a *app) acquireLocks(ctx context.Context, r *request) error {
-	run := r.String("run-id")
-	if run == "" && !r.Bool("export") {
+	ask := lockRequest(r.Context, r.args)
+	if ask.RunID == "" && !r.Bool("export") {
 		return needsRun(r.Context)
 	}
-	if run == "" {
-		run = newRun()
+	if ask.RunID == "" {
+		ask.RunID = newRun()
 	}
 	if err := checkWait(r.Context); err != nil {
 		return err
 	}
-	if err := a.refuseOuterLocks(ctx, r, run, reference, wantedLocks(r)); err != nil {
+	if err := a.refuseOuterLocks(ctx, r, ask.RunID, reference, ask.Refs); err != nil {
 		return err
 	}
-	got, err := r.cluster.LockAcquire(ctx, api.LockAcquire{
-		Refs: wantedLocks(r), RunID: run, Session: r.String("session"), TTL: api.Duration(r.Duration("ttl")),
-		Wait: api.Duration(r.Duration("wait")), MinHold: api.Duration(r.Duration("min-hold")), Reason: r.String("reason"),
-	})
-	release := slices.Concat([]string{"lock", "release", "--run-id", run}, r.args)
+	got, err := r.cluster.LockAcquire(ctx, ask)
+	release := slices.Concat([]string{"lock", "release", "--run-id", ask.RunID}, r.args)
 	if err != nil {
 		return mayBeHeld(err, release...)
 	}
@@ -71,34 +69,6 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 		return nil
 	}
 	return a.printAcquired(got)
-}
-
-// modeFlags say how references are locked.
-func modeFlags() []cli.Flag {
-	return []cli.Flag{
-		&cli.BoolFlag{Name: "shared", Usage: "let other shared locks in"},
-		&cli.BoolFlag{Name: "tree", Usage: "lock everything below the references, too"},
-	}
-}
-
-func wantedLocks(r *request) []api.LockWant {
-	wants := make([]api.LockWant, len(r.args))
-	for i, ref := range r.args {
-		wants[i] = wantedStrength(r.Context)
-		wants[i].Ref = ref
-	}
-	return wants
-}
-
-// wantedStrength returns the mode and the scope that modeFlags ask for.
-func wantedStrength(c *cli.Context) (w api.LockWant) {
-	if c.Bool("shared") {
-		w.Mode = api.Shared
-	}
-	if c.Bool("tree") {
-		w.Scope = api.Tree
-	}
-	return w
 }
 
 func (a *app) printAcquired(got *api.LockAcquired) error {

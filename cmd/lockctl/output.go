@@ -110,17 +110,15 @@ func (t *table) add(cells ...any) {
 	t.rows = append(t.rows, row)
 }
 
-// optionalColumns are not shown to people while they are empty, as in a cluster without users.
-var optionalColumns = []string{"USER", "SLOT", "LIMIT", "STALLED"}
-
 // readable returns the table for people.
 func (t *table) readable() *table {
 	readable := &table{rows: make([][]string, len(t.rows))}
-	for i, column := range t.columns {
-		if i > 0 && slices.Contains(optionalColumns, column) && !slices.ContainsFunc(t.rows, func(cells []string) bool { return cells[i] != "-" }) {
+	for i, header := range t.columns {
+		hasValue := func(cells []string) bool { return cells[i] != "-" }
+		if i > 0 && columnOf(header).optional && !slices.ContainsFunc(t.rows, hasValue) {
 			continue
 		}
-		readable.columns = append(readable.columns, column)
+		readable.columns = append(readable.columns, header)
 		for j, cells := range t.rows {
 			readable.rows[j] = append(readable.rows[j], readableName(cells[i]))
 		}
@@ -193,22 +191,13 @@ func (s screen) paint(colour, text string) string {
 	return colour + text + reset
 }
 
-// colours gives words a colour in the columns of colouredColumns.
-var (
-	colouredColumns = []string{"STATE", "ROLE", "EVENT", "END", "RESULT"}
-	colours         = map[string]string{
-		"leader": green, "candidate": yellow, "down": red, "shutdown": red,
-		"free": green, "acquired": green, "alive": green,
-		"joining": yellow, "leaving": yellow, "waits": yellow, "queued": yellow, "covers": yellow, "delayed": yellow, "moved": yellow, "replaced": yellow,
-		"expired": red, "broken": red, "gone": red, "session_expired": red,
-	}
-)
-
-// shrinkable lists the columns that a narrow terminal shortens and, if that is not
-// enough, leaves out. The least important column comes first.
-var shrinkable = []string{
-	"REASON", "PEERS", "CLIENT", "SESSION", "CLIENTS", "BY", "VERSION", "OPENED", "DISK", "LEASE", "MODE", "TERM", "HELD",
-	"RTT", "FSYNC",
+// colours gives words a colour in the columns that are coloured.
+var colours = map[string]string{
+	"leader": green, "candidate": yellow, "down": red, "shutdown": red,
+	"free": green, "acquired": green, "alive": green,
+	"joining": yellow, "leaving": yellow, "waits": yellow, "queued": yellow, "covers": yellow, "delayed": yellow,
+	"moved": yellow, "replaced": yellow,
+	"expired": red, "broken": red, "gone": red, "session_expired": red,
 }
 
 const (
@@ -229,15 +218,14 @@ func (s screen) fit(t *table) []int {
 		excess += widths[i] + len(columnGap)
 	}
 	for _, leaveOut := range []bool{false, true} {
-		for _, name := range shrinkable {
-			i := slices.Index(t.columns, name)
+		for _, i := range shrinkOrder(t.columns) {
 			switch {
-			case s.width == 0 || excess <= 0 || i < 0:
+			case s.width == 0 || excess <= 0:
 			case leaveOut:
 				excess -= widths[i] + len(columnGap)
 				widths[i] = 0
 			case widths[i] > minColumn:
-				width := max(widths[i]-excess, minColumn, len(name))
+				width := max(widths[i]-excess, minColumn, len(t.columns[i]))
 				excess -= widths[i] - width
 				widths[i] = width
 			}
@@ -246,8 +234,8 @@ func (s screen) fit(t *table) []int {
 	return widths
 }
 
-// line lays out one row, and cuts it at the edge of the screen. The header has no columns.
-func (s screen) line(columns, cells []string, widths []int) string {
+// line lays out one row, and cuts it at the edge of the screen. headers is nil for the header row.
+func (s screen) line(headers, cells []string, widths []int) string {
 	var b strings.Builder
 	used, gap := 0, ""
 	for i, cell := range cells {
@@ -263,9 +251,9 @@ func (s screen) line(columns, cells []string, widths []int) string {
 		}
 		text := runewidth.Truncate(cell, room, "…")
 		colour := ""
-		if columns == nil {
+		if headers == nil {
 			colour = bold
-		} else if slices.Contains(colouredColumns, columns[i]) {
+		} else if columnOf(headers[i]).coloured {
 			colour = colours[cell]
 		}
 		b.WriteString(gap + s.paint(colour, text))

@@ -48,22 +48,14 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
   lockctl run -n --reason nightly jobs/backup -- backup --full || exit
   lockctl run -n --min-hold 5m jobs/report -- ./report.sh  # from cron, on every machine
   lockctl run --key --limit 3 build-slots -- make all`,
-		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "shared", Usage: "let other shared locks in"},
+		Flags: flagsOf(inRun,
+			"shared exclusive tree key limit flock inside nonblock wait latest conflict-exit-code reason run-id ttl",
 			&cli.BoolFlag{Name: "exclusive", Aliases: []string{"x", "e"}, Hidden: true}, // the default, which users of flock(1) write out
-			&cli.BoolFlag{Name: "tree", Usage: "lock everything below the reference, too"},
 			&cli.BoolFlag{Name: "key", Usage: "lock a concurrency key instead of references"},
-			&cli.UintFlag{Name: "limit", DefaultText: "1", Usage: "let `N` runs hold the key while this one does"},
 			&cli.StringFlag{Name: "flock", Usage: "lock `FILE` with flock(2) first, against programs that do not know lockd; CMD does not inherit this lock"},
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
-			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, DefaultText: "as long as it takes, once a leader has answered", Usage: "wait at most `DURATION`"},
-			&cli.BoolFlag{Name: "latest", Usage: "give up waiting when you ask for the same lock with --latest again"},
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exitOccupied, Usage: "exit with `N` if the lock is occupied, or --latest gives up"},
-			reasonFlag(),
-			&cli.StringFlag{Name: "run-id", DefaultText: "a new one", Usage: "hold the lock as run `ID`"},
-			&cli.DurationFlag{Name: "ttl", Value: client.DefaultTTL, Usage: "let the cluster give the lock away `DURATION` after it last heard from lockctl"},
-			minHoldFlag(),
 			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs", Usage: "end CMD after `DURATION`, and exit with 124"},
 			&cli.BoolFlag{Name: "with-parent", Usage: "end CMD when the process that started lockctl ends, such as the shell of a CI job, or sshd"},
 			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` happens to CMD when the lock is lost: stop or continue"},
@@ -71,7 +63,7 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
 			&cli.DurationFlag{Name: "kill-after", Aliases: []string{"k"}, DefaultText: "5s, or a quarter of a shorter ttl", Usage: "when lockctl ends CMD, send KILL `DURATION` after the first signal"},
 			&cli.StringFlag{Name: "status-file", Usage: "write what happens to `FILE`, as JSON"},
 			&cli.BoolFlag{Name: "verbose", Usage: "say on stderr when the lock is granted and when CMD ends"},
-		},
+		),
 		BashComplete: a.complete(completeKind),
 		Action: func(c *cli.Context) error {
 			o, err := a.runOptions(c)
@@ -151,19 +143,7 @@ func (a *app) runOptions(c *cli.Context) (*runOptions, error) {
 	if err := o.validate(c); err != nil {
 		return nil, fmt.Errorf("lockctl run: %w", err)
 	}
-	o.clientOptions = []client.Option{client.TTL(o.ttl), client.WithRun(o.runID), client.Reason(o.reason), client.MinHold(o.minHold)}
-	if c.Bool("latest") {
-		o.clientOptions = append(o.clientOptions, client.Latest())
-	}
-	if o.shared {
-		o.clientOptions = append(o.clientOptions, client.Shared())
-	}
-	if c.Bool("tree") {
-		o.clientOptions = append(o.clientOptions, client.Tree())
-	}
-	if c.IsSet("limit") {
-		o.clientOptions = append(o.clientOptions, client.Limit(limitOf(c)))
-	}
+	o.clientOptions = append(clientOptions(c), client.TTL(o.ttl), client.WithRun(o.runID))
 	var err error
 	if o.path, err = exec.LookPath(o.command[0]); err != nil {
 		err = cannotStart(err)

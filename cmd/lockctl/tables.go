@@ -12,21 +12,18 @@ import (
 )
 
 // The tables of all answers. Scripts count their columns in "-o plain": new columns
-// go to the end.
-
-// holdColumns are those of every table of holds and waiting requests.
-var holdColumns = []string{"NAME", "STATE", "RUN", "MODE", "TOKEN", "FOR", "LEASE", "CLIENT", "REASON", "USER", "SLOT", "LIMIT"}
+// go to the end. columns.go has the columns of holds, and says how a column looks to people.
 
 // holdsTable has a row for each hold and each waiting request of the names. For a
 // request, REASON says which runs come before it.
 func holdsTable(names ...*nameState) *table {
-	t := &table{columns: holdColumns}
+	t := &table{columns: holdHeaders()}
 	for _, n := range names {
 		for _, h := range n.Holders {
 			t.addHold(n.name, "holds", h)
 		}
 		for _, w := range n.Waiters {
-			t.add(n.name, "waits", w.RunID, w.Mode, "", span(w.WaitedMS), "", clientText(w.Client), behindText(w.Blockers), w.User, "", limitText(w.Limit))
+			t.add(holdCells(n.name, "waits", nil, &w)...)
 		}
 	}
 	return t
@@ -36,8 +33,7 @@ func (t *table) addHold(name, state string, h api.Hold) {
 	if h.RunID == "" && state == "holds" {
 		state = "closed"
 	}
-	t.add(name, state, runText(h.RunID), modeText(h), h.Token, span(h.HeldMS), optionalSpan(h.ExpiresInMS), clientText(h.Client), h.Reason, h.User,
-		slotText(h), limitText(h.Limit))
+	t.add(holdCells(name, state, &h, nil)...)
 }
 
 // nameTable is holdsTable for one name, with the tree locks that cover it.
@@ -47,7 +43,7 @@ func nameTable(n *nameState) *table {
 		t.addHold(n.name, "covers", h.Hold)
 	}
 	if n.free() {
-		t.add(n.name, "free", "", "", "", "", "", "", "", "", "", "")
+		t.add(holdCells(n.name, "free", nil, nil)...)
 	}
 	return t
 }

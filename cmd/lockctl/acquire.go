@@ -1,0 +1,150 @@
+package main
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/client"
+)
+
+// acquirers is a set of the commands that acquire locks.
+type acquirers uint8
+
+const (
+	inRun acquirers = 1 << iota
+	inHold
+	inKey  // key acquire
+	inLock // lock acquire
+
+	inAll = inRun | inHold | inKey | inLock
+)
+
+// An acquireFlag is a flag that says what to acquire, or how. The commands named by in accept it.
+type acquireFlag struct {
+	in   acquirers
+	flag cli.Flag
+}
+
+// acquireFlags is the one list of those flags. A flag has several rows if its help differs between
+// commands. keyRequest, lockRequest and clientOptions send the values. Package cli changes a flag while
+// it parses, so each call returns new ones.
+func acquireFlags() []acquireFlag {
+	w := []string{"w"}
+	return []acquireFlag{
+		{inRun, &cli.StringFlag{Name: "run-id", DefaultText: "a new one", Usage: "hold the lock as run `ID`"}},
+		{inHold, &cli.StringFlag{Name: "run-id", DefaultText: "a new one",
+			Usage: "hold it as run `ID`, again if that holds it already"}},
+		{inKey | inLock, &cli.StringFlag{Name: "run-id",
+			Usage: "hold it as run `ID`, which must be another one in each execution of your script"}},
+		{inKey | inLock, &cli.StringFlag{Name: "session",
+			Usage: "hold it as long as session `ID` lives (\"lockctl session open\")"}},
+		{inRun, &cli.DurationFlag{Name: "ttl", Value: client.DefaultTTL,
+			Usage: "let the cluster give the lock away `DURATION` after it last heard from lockctl"}},
+		{inKey | inLock, &cli.DurationFlag{Name: "ttl",
+			Usage: "open a session for it, which ends `DURATION` after the last keepalive"}},
+		{inRun, &cli.DurationFlag{Name: "wait", Aliases: w, Usage: "wait at most `DURATION`",
+			DefaultText: "as long as it takes, once a leader has answered"}},
+		{inHold, &cli.DurationFlag{Name: "wait", Aliases: w, Usage: "wait at most `DURATION`"}},
+		{inKey | inLock, &cli.DurationFlag{Name: "wait", Aliases: w,
+			Usage: "wait at most `DURATION`; needs --session or --ttl"}},
+		{inRun, &cli.BoolFlag{Name: "latest",
+			Usage: "give up waiting when you ask for the same lock with --latest again"}},
+		{inRun | inKey | inLock, &cli.DurationFlag{Name: "min-hold",
+			Usage: "let the cluster keep the lock closed until `DURATION` after the grant, " +
+				"even if the hold ends sooner"}},
+		{inAll, &cli.StringFlag{Name: "reason", Usage: "`TEXT` for people who ask why it is held"}},
+		{inRun, &cli.UintFlag{Name: "limit", DefaultText: "1", Usage: "let `N` runs hold the key while this one does"}},
+		{inKey, &cli.UintFlag{Name: "limit", DefaultText: "1", Usage: "let `N` runs hold it while this one does"}},
+		{inRun | inHold | inLock, &cli.BoolFlag{Name: "shared", Usage: "let other shared locks in"}},
+		{inRun, &cli.BoolFlag{Name: "tree", Usage: "lock everything below the reference, too"}},
+		{inHold | inLock, &cli.BoolFlag{Name: "tree", Usage: "lock everything below the references, too"}},
+	}
+}
+
+// flagsOf returns the acquireFlags of a command, followed by its own flags. The flags whose names are
+// among the words of first move to the front of the help, in that order.
+func flagsOf(command acquirers, first string, own ...cli.Flag) (flags []cli.Flag) {
+	for _, row := range acquireFlags() {
+		if row.in&command != 0 {
+			flags = append(flags, row.flag)
+		}
+	}
+	flags = append(flags, own...)
+	order := strings.Fields(first)
+	rank := func(f cli.Flag) int {
+		if i := slices.Index(order, f.Names()[0]); i >= 0 {
+			return i
+		}
+		return len(order)
+	}
+	slices.SortStableFunc(flags, func(a, b cli.Flag) int { return cmp.Compare(rank(a), rank(b)) })
+	return flags
+}
+
+// keyRequest returns the request of "key acquire".
+func keyRequest(c *cli.Context, key string) api.KeyAcquire {
+	return api.KeyAcquire{
+		Key:     key,
+		RunID:   c.String("run-id"),
+		Session: c.String("session"),
+		TTL:     api.Duration(c.Duration("ttl")),
+		Wait:    api.Duration(c.Duration("wait")),
+		MinHold: api.Duration(c.Duration("min-hold")),
+		Reason:  c.String("reason"),
+		Limit:   limitOf(c),
+	}
+}
+
+// lockRequest returns the request of "lock acquire" and "hold". A flag that the command lacks counts as zero.
+func lockRequest(c *cli.Context, refs []string) api.LockAcquire {
+	wants := make([]api.LockWant, len(refs))
+	for i, ref := range refs {
+		wants[i] = wantedStrength(c)
+		wants[i].Ref = ref
+	}
+	return api.LockAcquire{
+		Refs:    wants,
+		RunID:   c.String("run-id"),
+		Session: c.String("session"),
+		TTL:     api.Duration(c.Duration("ttl")),
+		Wait:    api.Duration(c.Duration("wait")),
+		MinHold: api.Duration(c.Duration("min-hold")),
+		Reason:  c.String("reason"),
+	}
+}
+
+// clientOptions returns the options of "run" for the flags that are given. "run" itself adds those for
+// --run-id, --ttl and --wait, which also have an effect when they are left out.
+func clientOptions(c *cli.Context) (options []client.Option) {
+	addIf := func(given bool, option client.Option) {
+		if given {
+			options = append(options, option)
+		}
+	}
+	addIf(c.Bool("latest"), client.Latest())
+	addIf(c.IsSet("min-hold"), client.MinHold(c.Duration("min-hold")))
+	addIf(c.IsSet("reason"), client.Reason(c.String("reason")))
+	addIf(c.IsSet("limit"), client.Limit(limitOf(c)))
+	addIf(c.Bool("shared"), client.Shared())
+	addIf(c.Bool("tree"), client.Tree())
+	return options
+}
+
+// wantedStrength returns the mode and the scope that --shared and --tree ask for.
+func wantedStrength(c *cli.Context) (w api.LockWant) {
+	if c.Bool("shared") {
+		w.Mode = api.Shared
+	}
+	if c.Bool("tree") {
+		w.Scope = api.Tree
+	}
+	return w
+}
+
+// limitOf returns --limit. The cluster refuses the largest number.
+func limitOf(c *cli.Context) uint32 { return uint32(min(c.Uint("limit"), math.MaxUint32)) }

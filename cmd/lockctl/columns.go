@@ -1,0 +1,116 @@
+package main
+
+import (
+	"cmp"
+	"slices"
+
+	"lockd/api"
+)
+
+// A column describes the columns with one header, in all tables.
+type column struct {
+	header string
+	// hold and wait return the cell of a hold and of a waiting request. A column that has one of them is
+	// part of every table of holds. Without the other, that cell is empty.
+	hold func(api.Hold) any
+	wait func(api.Wait) any
+	// An optional column is not shown to people while it is empty, as in a cluster without users.
+	optional bool
+	// shrink is the column's rank among those that a narrow terminal shortens and, if that is not enough,
+	// leaves out. Rank 1 goes first. A column without a rank stays.
+	shrink int
+	// coloured gives the words in colours their colour.
+	coloured bool
+}
+
+// columns lists the columns of holds, and all others that have a property. Scripts count the columns of
+// holds in "-o plain", so add a new one behind the last.
+var columns = []column{
+	{header: "RUN",
+		hold: func(h api.Hold) any { return runText(h.RunID) }, wait: func(w api.Wait) any { return w.RunID }},
+	{header: "MODE", shrink: 11,
+		hold: func(h api.Hold) any { return modeText(h) }, wait: func(w api.Wait) any { return w.Mode }},
+	{header: "TOKEN", hold: func(h api.Hold) any { return h.Token }},
+	{header: "FOR",
+		hold: func(h api.Hold) any { return span(h.HeldMS) }, wait: func(w api.Wait) any { return span(w.WaitedMS) }},
+	{header: "LEASE", shrink: 10, hold: func(h api.Hold) any { return optionalSpan(h.ExpiresInMS) }},
+	{header: "CLIENT", shrink: 3,
+		hold: func(h api.Hold) any { return clientText(h.Client) },
+		wait: func(w api.Wait) any { return clientText(w.Client) }},
+	{header: "REASON", shrink: 1,
+		hold: func(h api.Hold) any { return h.Reason }, wait: func(w api.Wait) any { return behindText(w.Blockers) }},
+	{header: "USER", optional: true,
+		hold: func(h api.Hold) any { return h.User }, wait: func(w api.Wait) any { return w.User }},
+	{header: "SLOT", optional: true, hold: func(h api.Hold) any { return slotText(h) }},
+	{header: "LIMIT", optional: true,
+		hold: func(h api.Hold) any { return limitText(h.Limit) },
+		wait: func(w api.Wait) any { return limitText(w.Limit) }},
+
+	// tables.go computes the cells of these.
+	{header: "STATE", coloured: true},
+	{header: "ROLE", coloured: true},
+	{header: "EVENT", coloured: true},
+	{header: "END", coloured: true},
+	{header: "RESULT", coloured: true},
+	{header: "STALLED", optional: true},
+	{header: "PEERS", shrink: 2},
+	{header: "SESSION", shrink: 4},
+	{header: "CLIENTS", shrink: 5},
+	{header: "BY", shrink: 6},
+	{header: "VERSION", shrink: 7},
+	{header: "OPENED", shrink: 8},
+	{header: "DISK", shrink: 9},
+	{header: "TERM", shrink: 12},
+	{header: "HELD", shrink: 13},
+	{header: "RTT", shrink: 14},
+	{header: "FSYNC", shrink: 15},
+}
+
+// columnOf returns the zero column for a header that columns does not list.
+func columnOf(header string) column {
+	if i := slices.IndexFunc(columns, func(c column) bool { return c.header == header }); i >= 0 {
+		return columns[i]
+	}
+	return column{}
+}
+
+// shrinkOrder returns the indexes of the headers that have a rank, the least important one first.
+func shrinkOrder(headers []string) (order []int) {
+	rank := func(i int) int { return columnOf(headers[i]).shrink }
+	for i := range headers {
+		if rank(i) > 0 {
+			order = append(order, i)
+		}
+	}
+	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(rank(i), rank(j)) })
+	return order
+}
+
+func (c *column) isOfHolds() bool { return c.hold != nil || c.wait != nil }
+
+// holdHeaders returns the headers of every table of holds and waiting requests.
+func holdHeaders() []string {
+	headers := []string{"NAME", "STATE"}
+	for _, c := range columns {
+		if c.isOfHolds() {
+			headers = append(headers, c.header)
+		}
+	}
+	return headers
+}
+
+// holdCells returns a row under holdHeaders for the hold h or the request w. Both are nil for a free name.
+func holdCells(name, state string, h *api.Hold, w *api.Wait) []any {
+	cells := []any{name, state}
+	for _, c := range columns {
+		switch {
+		case h != nil && c.hold != nil:
+			cells = append(cells, c.hold(*h))
+		case w != nil && c.wait != nil:
+			cells = append(cells, c.wait(*w))
+		case c.isOfHolds():
+			cells = append(cells, "")
+		}
+	}
+	return cells
+}
