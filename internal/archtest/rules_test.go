@@ -108,13 +108,37 @@ var layers = map[string]layer{
 		never:   []string{"log"},
 	},
 	"cmd/lockd": {
-		inside: []string{"api", "client", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate",
-			"internal/auditlog", "internal/buildinfo", "internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi",
-			"transport/peer", "transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
-			backup, clusterid, clusterkey, memberid, socket, waitgroup},
-		outside: []string{cli, yaml, hclog, prom, raft, xsys},
-		never:   []string{"log/slog"},
+		inside:  []string{"internal/buildinfo", "internal/sdnotify", clusterkey},
+		outside: []string{cli},
+		never:   []string{"net", "net/http", "log/slog"},
 	},
+	"cmd/lockd/internal/config": {
+		inside:  []string{"cluster", "cluster/datadir", "transport/peer/bootstrap", memberid},
+		outside: []string{cli, yaml, hclog},
+		never:   []string{"net/http", "os/exec", "syscall", "log/slog"},
+	},
+	"cmd/lockd/internal/enroll": {
+		inside: []string{"cmd/lockd/internal/config", "cluster", "cluster/datadir", "fsm", "gate", "transport/peer",
+			"transport/peer/addressbook", "transport/peer/bootstrap", backup, clusterid, clusterkey, memberid},
+		outside: []string{hclog},
+		never:   []string{"net/http", "os/exec", "log/slog"},
+	},
+	"cmd/lockd/internal/daemon": {
+		inside: []string{"cmd/lockd/internal/config", "cmd/lockd/internal/enroll", "cmd/lockd/internal/memory",
+			"api", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate", "internal/auditlog",
+			"internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi", "transport/peer",
+			"transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
+			clusterkey, memberid, socket},
+		outside: []string{hclog, prom, xsys},
+		never:   []string{"os/exec", "log/slog"},
+	},
+	"cmd/lockd/internal/service": {
+		inside: []string{"cmd/lockd/internal/config", "cluster/datadir"},
+		never:  []string{"net", "log/slog"},
+	},
+	"cmd/lockd/internal/restart":   {inside: []string{"api", "client", socket}, never: []string{"log/slog"}},
+	"cmd/lockd/internal/memory":    {inside: []string{"cluster"}, never: []string{"net", "log/slog"}},
+	"cmd/lockd/internal/logwriter": {never: []string{"net", "log/slog"}},
 }
 
 // deterministic lists the packages that must give the same result on every replica.

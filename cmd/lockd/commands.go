@@ -1,0 +1,223 @@
+package main
+
+import (
+	"bufio"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/enroll"
+	"lockd/cmd/lockd/internal/restart"
+	"lockd/internal/buildinfo"
+	"lockd/internal/clusterkey"
+)
+
+const usageText = `lockd [flags]
+lockd init [flags]
+lockd join [flags] ADDRESS [TOKEN]
+lockd restart [flags]
+lockd recover [flags]
+lockd key`
+
+const description = `Without flags, lockd reads its settings from /etc/lockd/lockd.yaml and keeps its files in
+/var/lib/lockd. If there is no such file, it runs a cluster of one node on loopback and
+keeps its files in ./lockd-data.
+
+You can give every flag as a variable (--data-dir: LOCKD_DATA_DIR) or as a key of
+the YAML file that --config names (data-dir: /var/lib/lockd). A flag wins over a
+variable, and a variable over the file.
+
+Three machines become a cluster with three commands. The first prints the other two:
+
+  n1$ sudo lockd init
+  n2$ sudo lockd join 10.0.0.1:7411 TOKEN
+  n3$ sudo lockd join 10.0.0.1:7411 TOKEN
+
+Where a program writes the settings, every node has the same list and the same key, which
+'lockd key' makes:
+
+  lockd --name n1 --cluster-key cluster.key \
+    --initial-cluster n1=10.0.0.1:7411,n2=10.0.0.2:7411,n3=10.0.0.3:7411`
+
+const (
+	tokenVariable = "LOCKD_JOIN_TOKEN"
+	// maxTokenBytes limits a join token on standard input.
+	maxTokenBytes = 4096
+)
+
+// app describes the command line. Each command has a loader of its own, which its flags fill.
+func (p *program) app() *cli.App {
+	loader := &config.Loader{Installation: p.installation}
+	return &cli.App{
+		Name:            "lockd",
+		Usage:           "one node of a replicated lock service",
+		UsageText:       usageText,
+		Description:     description,
+		Version:         buildinfo.Describe(version),
+		Flags:           loader.Flags(),
+		HideHelpCommand: true,
+		Writer:          p.stdout,
+		ErrWriter:       p.log,
+		ExitErrHandler:  func(*cli.Context, error) {},
+		OnUsageError:    onUsageError,
+		Action: func(c *cli.Context) error {
+			n, err := p.load(c, loader)
+			if err != nil {
+				return err
+			}
+			return p.serve(c.Context, n)
+		},
+		Commands: []*cli.Command{
+			p.initCommand(), p.joinCommand(), p.restartCommand(), p.recoverCommand(),
+			{
+				Name: "key", Usage: "print a new cluster key, for --cluster-key", OnUsageError: onUsageError,
+				Action: func(*cli.Context) error { return printKey(p.stdout) },
+			},
+			{Name: "man", Hidden: true, Action: printManual},
+		},
+	}
+}
+
+func onUsageError(_ *cli.Context, err error, _ bool) error {
+	return fmt.Errorf("%w: %w", config.ErrUsage, err)
+}
+
+// setupCommand completes a command that calls write to create the data directory of a member. The command
+// then runs that node: as the installed service if there is one, else in this process.
+func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *enroll.Dir) error) *cli.Command {
+	loader := &config.Loader{Installation: p.installation, Setup: true}
+	command.Flags, command.OnUsageError = append(loader.Flags(), command.Flags...), onUsageError
+	command.Action = func(c *cli.Context) error {
+		n, err := p.load(c, loader)
+		if err != nil {
+			return err
+		}
+		if err := write(c, n.dir); err != nil {
+			return err
+		}
+		if p.service.Manages(n.config) {
+			return p.service.Start(n.config, n.dir.HeldLock())
+		}
+		return p.serve(c.Context, n)
+	}
+	return command
+}
+
+func (p *program) initCommand() *cli.Command {
+	return p.setupCommand(&cli.Command{
+		Name: "init", Usage: "found a cluster with this node and print how others join it",
+		Flags: []cli.Flag{&cli.StringFlag{Name: "from", Usage: "begin with the backup in `FILE`"}, jumpsFlag()},
+	}, func(c *cli.Context, dir *enroll.Dir) error {
+		if c.IsSet("from") {
+			return dir.Restore(c.String("from"), c.Uint64("jumps"))
+		}
+		return dir.Init()
+	})
+}
+
+func (p *program) joinCommand() *cli.Command {
+	return p.setupCommand(&cli.Command{
+		Name: "join", ArgsUsage: "ADDRESS [TOKEN]",
+		Usage:       "join a cluster with the line that 'lockd init' or 'lockctl member invite' has printed",
+		Description: "Without TOKEN, lockd reads it from the variable " + tokenVariable + ", else from standard input.",
+	}, func(c *cli.Context, dir *enroll.Dir) error {
+		args := c.Args()
+		if args.Len() < 1 || args.Len() > 2 {
+			return fmt.Errorf("%w: ADDRESS and TOKEN are needed, flags before them: "+
+				"run the line that 'lockd init' or 'lockctl member invite' has printed", config.ErrUsage)
+		}
+		return dir.Join(c.Context, args.First(), func() (string, error) { return p.readToken(args.Get(1)) })
+	})
+}
+
+// readToken returns the join token from the command line, or from where secrets are safer.
+func (p *program) readToken(argument string) (string, error) {
+	if argument != "" {
+		return argument, nil
+	}
+	for _, variable := range p.env {
+		if value, found := strings.CutPrefix(variable, tokenVariable+"="); found && value != "" {
+			return value, nil
+		}
+	}
+	fmt.Fprint(p.stdout, "Token: ")
+	line, err := bufio.NewReader(io.LimitReader(p.stdin, maxTokenBytes)).ReadString('\n')
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return line, err
+}
+
+func (p *program) recoverCommand() *cli.Command {
+	return p.setupCommand(&cli.Command{
+		Name: "recover", Usage: "go on with this stopped node alone, after most members have lost their data",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "apply", Usage: "carry the plan out"}, jumpsFlag()},
+	}, func(c *cli.Context, dir *enroll.Dir) error {
+		return dir.Recover(c.Context, c.Uint64("jumps"), c.Bool("apply"))
+	})
+}
+
+func jumpsFlag() cli.Flag {
+	return &cli.Uint64Flag{
+		Name: "jumps", Value: 1,
+		Usage: "raise tokens by `N` times 2^40: 1, " +
+			"plus the jumps of every restore and recovery since these data were written",
+	}
+}
+
+func (p *program) restartCommand() *cli.Command {
+	loader := &config.Loader{Installation: p.installation}
+	return &cli.Command{
+		Name: "restart",
+		Usage: "restart the running node once the others can go on without it; " +
+			"exit code 75 if they cannot within a minute, or up to four on slow disks",
+		Flags: loader.Flags(), OnUsageError: onUsageError,
+		Action: func(c *cli.Context) error {
+			n, err := p.load(c, loader)
+			if err != nil {
+				return err
+			}
+			sockets := n.config.SocketPaths()
+			if c.IsSet("data-dir") && !n.config.Source.Installed {
+				slices.Reverse(sockets) // the installed socket may be that of another node
+			}
+			var restartService func() error
+			if p.service.Manages(n.config) {
+				restartService = p.service.Restart
+			}
+			return restart.Run(c.Context, sockets, restartService, p.stdout)
+		},
+	}
+}
+
+// printKey is the command key.
+func printKey(stdout io.Writer) error {
+	keys, err := clusterkey.New(rand.Reader)
+	if err != nil {
+		return err
+	}
+	if file, ok := stdout.(*os.File); ok {
+		if status, err := file.Stat(); err == nil && status.Mode().IsRegular() {
+			_ = file.Chmod(0o600) // lockd refuses a key that others can read
+		}
+	}
+	_, err = stdout.Write(keys.Text())
+	return err
+}
+
+// printManual prints the manual page, for the packages.
+func printManual(c *cli.Context) error {
+	c.App.Description = strings.ReplaceAll(description, "\n  ", "\n    ") // a block of code in Markdown
+	page, err := c.App.ToManWithSection(8)
+	if err == nil {
+		_, err = io.WriteString(c.App.Writer, page)
+	}
+	return err
+}

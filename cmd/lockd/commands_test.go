@@ -1,0 +1,83 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/service"
+	"lockd/internal/clusterkey"
+)
+
+// systemd does not run in a test, so systemctl is a script that notes its arguments.
+func TestInitStartsTheInstalledService(t *testing.T) {
+	folder := t.TempDir()
+	called := filepath.Join(folder, "called")
+	script := "#!/bin/sh\necho \"$@\" >>" + called + "\ngrep -q enable " + called + "\n"
+	if err := os.WriteFile(filepath.Join(folder, "systemctl"), []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", folder+":"+os.Getenv("PATH"))
+	file := filepath.Join(folder, "lockd.yaml")
+	if err := os.WriteFile(file, []byte("peer-advertise: 10.0.0.1:7411"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p := &program{
+		stdout:       new(bytes.Buffer),
+		installation: config.Installation{ConfigFile: file, DataDir: filepath.Join(folder, "data")},
+		service:      &service.Service{User: "nobody", UnitFiles: []string{file}, SystemdDir: folder},
+	}
+	if err := p.app().Run([]string{"lockd", "init"}); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(called); err != nil || string(got) != "is-active --quiet lockd.service\nenable --now lockd.service\nis-active --quiet lockd.service\n" {
+		t.Errorf("systemctl got %q, %v", got, err)
+	}
+}
+
+func TestJoinAsksForALineThatWorks(t *testing.T) {
+	for _, c := range []struct {
+		args []string
+		want string
+	}{
+		{nil, "ADDRESS and TOKEN are needed"},
+		{[]string{"a:1", "n2-00000000.cut-off"}, "token"},
+		{[]string{"a:1", "b", "c"}, "ADDRESS and TOKEN are needed"},
+	} {
+		var stderr bytes.Buffer
+		args := append([]string{"lockd", "join", "--data-dir", t.TempDir()}, c.args...)
+		if code := run(context.Background(), args, nil, new(bytes.Buffer), &stderr); code != exitUsage || !strings.Contains(stderr.String(), c.want) {
+			t.Errorf("%v: exit %d: %s", c.args, code, &stderr)
+		}
+	}
+}
+
+func TestJoinReadsItsTokenFromAVariableOrStandardInput(t *testing.T) {
+	for want, env := range map[string][]string{"variable": {"LOCKD_JOIN_TOKEN=variable"}, "piped": {"LOCKD_TOKEN_FILE=of-a-client"}} {
+		p := &program{env: env, stdin: strings.NewReader("piped"), stdout: new(bytes.Buffer)}
+		if got, err := p.readToken(""); got != want || err != nil {
+			t.Errorf("%v: %q, %v", env, got, err)
+		}
+	}
+}
+
+func TestAPrintedKeyCanBeRead(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "cluster.key")
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o644)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := printKey(file); err != nil {
+		t.Fatal(err)
+	}
+	if err := file.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := clusterkey.ReadFile(path); err != nil {
+		t.Error(err)
+	}
+}

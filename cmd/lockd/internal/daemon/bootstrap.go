@@ -1,0 +1,61 @@
+package daemon
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net/http"
+	"sync/atomic"
+
+	"github.com/hashicorp/go-hclog"
+
+	"lockd/cmd/lockd/internal/enroll"
+	"lockd/transport/httpapi"
+	"lockd/transport/peer"
+	"lockd/transport/peer/addressbook"
+	"lockd/transport/peer/bootstrap"
+)
+
+// decideCluster is an enroll.DecideFunc. While it waits for the other nodes, the client port reports for
+// what. It closes both ports before it returns.
+func (d *daemon) decideCluster(ctx context.Context, id string, keys *enroll.KeyFile) (*bootstrap.Decision, error) {
+	c := d.config
+	var waiting atomic.Value
+	waiting.Store("it has just started")
+	listener, err := listenClients(c.Client.Listen)
+	if err != nil {
+		return nil, explainListen("--listen", err)
+	}
+	if c.Client.SpeaksTLS() {
+		listener = tls.NewListener(listener, clientTLS(d.process.Certificate, keys, c.Client.Hosts))
+	}
+	server := &http.Server{
+		Handler:     httpapi.Waiting(c.Name, func() string { return waiting.Load().(string) }, nil),
+		ReadTimeout: closeGrace, WriteTimeout: closeGrace,
+		ErrorLog: d.logger.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
+	}
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(listener) }()
+	defer func() { _ = server.Close(); <-served }()
+
+	port := enroll.PeerConfig(c, id, keys, d.logger)
+	for _, founder := range c.Peer.Founders {
+		port.Founding = append(port.Founding, founder.Name)
+	}
+	if port.Book, err = addressbook.Open("", id, c.Peer.Advertise); err != nil {
+		return nil, err
+	}
+	peers, err := peer.Listen(port)
+	if err != nil {
+		return nil, explainListen("--peer-listen", err)
+	}
+	// The service manager may start the next node only when this one is ready.
+	alive := func(context.Context) error { return nil }
+	defer newMaintenance(&d.process, d.logger, alive, keys.Reload).startLoops()()
+	decision, err := bootstrap.Decide(ctx, peers, c.Peer.Founders, c.Name, func(reason string) {
+		if waiting.Swap("it waits for "+reason) != "it waits for "+reason {
+			d.logger.Info("waiting for the other nodes", "for", reason)
+		}
+	})
+	return decision, errors.Join(err, peers.Close())
+}

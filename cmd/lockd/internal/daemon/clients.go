@@ -1,0 +1,85 @@
+package daemon
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"lockd/api"
+	"lockd/cmd/lockd/internal/enroll"
+	"lockd/gate"
+	"lockd/internal/memberid"
+	"lockd/metrics"
+	"lockd/transport/httpapi"
+	"lockd/transport/peer"
+)
+
+// startAPI opens the Unix socket, and prepares the HTTP server for it and for the client port. The node
+// must have started.
+func (d *daemon) startAPI() (err error) {
+	var socketPath string
+	if d.socket, socketPath, err = listenLocal(d.config, d.logger); err != nil {
+		return err
+	}
+	if d.api, err = d.newAPI(socketPath); err != nil {
+		if d.socket != nil {
+			err = errors.Join(err, d.socket.Close())
+		}
+		return err
+	}
+	d.http = d.api.HTTPServer()
+	d.http.Handler = httpapi.Waiting(memberid.Name(d.member.Identity.ID), d.node.Joining, d.http.Handler)
+	d.listener = d.api.Listener(d.listener)
+	if port := &d.config.Client; port.SpeaksTLS() {
+		d.listener = tls.NewListener(d.listener, clientTLS(d.process.Certificate, d.member.Keys, port.Hosts))
+	}
+	if d.socket != nil {
+		d.socket = d.api.LocalListener(d.socket)
+	}
+	return nil
+}
+
+func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
+	port, identity, process := &d.config.Client, d.member.Identity, &d.process
+	connections, err := maxConnections()
+	if err != nil {
+		return nil, fmt.Errorf("read the limit of open files: %w", err)
+	}
+	server := httpapi.DefaultConfig()
+	server.Node, server.Membership = d.node, memberAPI{d.member, d.peers}
+	server.NodeName, server.ClusterID = memberid.Name(identity.ID), identity.Cluster
+	server.Version, server.Restart = process.Version, process.Restart
+	server.ClientURL, server.Hosts, server.Proxies, server.Socket = port.URL, port.Hosts, port.Proxies, socketPath
+	server.RequireToken = d.requiresAuthentication()
+	server.OwnAuthority = port.SpeaksTLS() && process.Certificate == nil
+	server.MaxConnections = connections
+	server.Logger, server.Registry = d.logger.Named("http"), d.registry
+	server.Activity = func() api.Activity { return d.recorder.Activity(d.tableSize()) }
+	d.registry.MustRegister(
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		&metrics.Gauges{
+			Node: d.node, Version: process.Version, Clock: time.Now, CertificateExpiry: process.Certificate.expiry,
+		},
+	)
+	return httpapi.New(server)
+}
+
+func (d *daemon) tableSize() gate.Size {
+	view, _, _, _ := d.node.Stale()
+	return view.Size()
+}
+
+// memberAPI is the httpapi.Membership of a member.
+type memberAPI struct {
+	*enroll.Member
+	peers *peer.Peer
+}
+
+func (m memberAPI) ClientAuthority() ([]byte, error) { return m.Keys.Current().ClientAuthority() }
+func (m memberAPI) KeyFile() string                  { return m.Keys.Path() }
+func (m memberAPI) Address(id string) string         { return m.Book.Address(id) }
+func (m memberAPI) Trouble(id string) error          { return m.peers.Trouble(id) }

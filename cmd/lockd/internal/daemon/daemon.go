@@ -1,0 +1,218 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockd/cluster"
+	"lockd/cluster/datadir"
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/enroll"
+	"lockd/cmd/lockd/internal/memory"
+	"lockd/internal/auditlog"
+	"lockd/internal/logdedupe"
+	"lockd/internal/sdnotify"
+	"lockd/metrics"
+	"lockd/transport/httpapi"
+	"lockd/transport/peer"
+	"lockd/transport/peer/clonecheck"
+)
+
+const (
+	// shutdownTimeout limits a graceful stop. systemd and container engines must wait longer.
+	shutdownTimeout = 10 * time.Second
+	// closeGrace is the time that open connections have to receive their last response after the node
+	// has stopped.
+	closeGrace = time.Second
+)
+
+// Process is what a node needs from the process that runs it.
+type Process struct {
+	Version string
+	// Log gets the log lines. It must not block.
+	Log     io.Writer
+	Manager *sdnotify.Notifier
+	// Hangups delivers SIGHUP.
+	Hangups <-chan os.Signal
+	// Certificate is that of --tls-cert, or nil.
+	Certificate *Certificate
+	// DropPrivileges is called once, after the member's files are read and before the node starts.
+	DropPrivileges func() error
+	// Restart must cancel the context of Run, and have the process execute lockd again when Run has
+	// returned. It is nil if the process cannot restart itself.
+	Restart func()
+}
+
+// daemon has the running parts of a node.
+type daemon struct {
+	config  *config.Config
+	process Process
+	logger  hclog.Logger
+	memory  *memory.Watcher
+	member  *enroll.Member
+	audit   *auditlog.Log // nil without --audit-log
+	// fatal gets the reason why the process must exit.
+	fatal chan error
+
+	// start sets these.
+	registry *prometheus.Registry
+	recorder *metrics.Recorder
+	checker  *clonecheck.Checker
+	peers    *peer.Peer
+	node     *cluster.Node
+	api      *httpapi.Server
+	http     *http.Server
+	listener net.Listener // for clients
+	socket   net.Listener // for administrators; nil if there is none
+	// serving counts the goroutine that serves the socket.
+	serving sync.WaitGroup
+}
+
+// Run runs the node in dir until ctx is cancelled, then stops it gracefully and returns nil. It returns
+// an error if the node cannot start or cannot go on. The process must then exit. dir must be the
+// directory of c. Run sets the memory limit of the process.
+func Run(ctx context.Context, c *config.Config, dir *enroll.Dir, process Process) (err error) {
+	options := &hclog.LoggerOptions{Name: "lockd", Level: c.LogLevel, JSONFormat: c.LogJSON, Output: process.Log}
+	d := &daemon{
+		config: c, process: process, logger: logdedupe.New(options), fatal: make(chan error, 1),
+		memory: memory.Limit(memory.Available(os.DirFS("/")), os.Getenv),
+	}
+	if process.Certificate != nil {
+		process.Certificate.logger = d.logger
+	}
+	if d.member, err = dir.Open(ctx, d.decideCluster); err != nil {
+		if ctx.Err() != nil { // it was stopped while it waited for the other nodes
+			return nil
+		}
+		return err
+	}
+	if err := process.DropPrivileges(); err != nil {
+		return err
+	}
+	if d.audit, err = openAudit(c, d.member.Identity.Cluster, d.logger); err != nil {
+		return err
+	}
+	if d.audit != nil {
+		defer d.audit.Close()
+	}
+	if err = d.start(ctx, dir.HeldLock()); err == nil {
+		err = d.serve(ctx)
+	}
+	if errors.Is(err, peer.ErrSuperseded) {
+		// The cluster has gone on without this node, which must not start again: two old members would be
+		// a majority whenever they cannot reach the new cluster.
+		return errors.Join(err, datadir.MarkSuperseded(c.DataDir, err.Error()))
+	}
+	return err
+}
+
+// start opens both ports before it opens the log, so that a port in use is found early.
+func (d *daemon) start(ctx context.Context, dirLock io.Closer) (err error) {
+	d.registry = prometheus.NewRegistry()
+	d.recorder = metrics.NewRecorder(d.registry, time.Now)
+	if d.listener, err = listenClients(d.config.Client.Listen); err != nil {
+		return explainListen("--listen", err)
+	}
+	if err := d.startNode(ctx, dirLock); err != nil {
+		return errors.Join(err, d.listener.Close())
+	}
+	if err := d.startAPI(); err != nil {
+		return errors.Join(err, d.node.Shutdown(context.Background()), d.closePeers(), d.listener.Close())
+	}
+	return nil
+}
+
+// serve serves clients until ctx is cancelled or the node has to give up.
+func (d *daemon) serve(ctx context.Context) (err error) {
+	served := make(chan error, 1)
+	go func() { served <- d.http.Serve(d.listener) }()
+	if d.socket != nil {
+		d.serving.Go(func() {
+			if err := d.http.Serve(d.socket); !errors.Is(err, http.ErrServerClosed) {
+				d.logger.Error("the Unix socket is no longer served", "error", err)
+			}
+		})
+	}
+	c, identity := d.config, d.member.Identity
+	d.logger.Info("serving", "member", identity.ID, "cluster", identity.Cluster, "clients", c.Client.URL,
+		"peers", c.Peer.Advertise, "dir", c.DataDir, "memory_mib", d.memory.LimitBytes()>>20,
+		"version", d.process.Version)
+	m := newMaintenance(&d.process, d.logger, d.node.Alive, d.reloadKeys)
+	m.sample = func(ctx context.Context) { d.recorder.Run(ctx, d.tableSize) }
+	if d.audit != nil {
+		m.reload = append(m.reload, func() error { d.audit.Reopen(); return nil })
+	}
+	stopMaintenance := m.start()
+
+	select {
+	case <-ctx.Done():
+		d.logger.Info("stopping", "timeout", shutdownTimeout)
+		stopMaintenance()
+		err = d.stop()
+		<-served
+		if err == nil {
+			d.logger.Info("stopped")
+		}
+		return err
+	case err = <-served:
+		stopMaintenance()
+		return errors.Join(fmt.Errorf("serve clients: %w", err), d.stop())
+	case err = <-d.fatal:
+		// A failed disk can block a graceful stop for ever, so leave at once.
+		d.logger.Error("giving up", "error", err)
+		return err
+	}
+}
+
+// stop refuses new work, hands leadership over and closes everything. The API responds until the node
+// has stopped, so that /readyz can say so.
+func (d *daemon) stop() error {
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
+	defer cancel()
+	d.api.Drain()
+	err := d.node.Shutdown(ctx)
+	grace, cancel := context.WithTimeout(context.Background(), closeGrace)
+	defer cancel()
+	if d.http.Shutdown(grace) != nil {
+		err = errors.Join(err, d.http.Close())
+	}
+	d.api.Close()
+	d.serving.Wait()
+	return errors.Join(err, d.closePeers())
+}
+
+// giveUp makes Run return err. The first reason is enough.
+func (d *daemon) giveUp(err error) {
+	select {
+	case d.fatal <- err:
+	default:
+	}
+}
+
+// requiresAuthentication reports whether clients need API tokens even before the cluster has a user.
+func (d *daemon) requiresAuthentication() bool {
+	return d.member.Identity.Closed || d.config.IsExposed()
+}
+
+// explainListen adds what to do when a port cannot be opened.
+func explainListen(flag string, err error) error {
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return fmt.Errorf("%w: another program, or another lockd, uses this port; stop it or give another %s",
+			err, flag)
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return fmt.Errorf("%w: no interface of this machine has that address; correct %s", err, flag)
+	}
+	return err
+}

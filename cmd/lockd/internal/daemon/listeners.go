@@ -1,0 +1,72 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"math"
+	"net"
+	"runtime/debug"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"lockd/cmd/lockd/internal/config"
+	"lockd/internal/unixsocket"
+	"lockd/transport/httpapi"
+)
+
+const (
+	// clientGone is the time after which a client counts as gone whose machine answers no packet.
+	clientGone = 30 * time.Second
+	// reservedFiles is how many file descriptors clients leave to the node: half of them for
+	// the peer port, and half for its log and snapshots.
+	reservedFiles = 512
+	// clientMemoryShare is the part of the process's memory that connections of clients may take.
+	clientMemoryShare = 4
+)
+
+// listenClients opens the port for clients. Connections inherit its options.
+func listenClients(address string) (net.Listener, error) {
+	options := net.ListenConfig{
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: clientGone / 2, Interval: clientGone / 6, Count: 3},
+		Control:         limitUnacknowledged,
+	}
+	return options.Listen(context.Background(), "tcp", address)
+}
+
+// listenLocal makes the Unix socket and returns its path. Without --socket, the node also runs if
+// it can have no socket: listenLocal then returns nil. The data directory must exist.
+func listenLocal(c *config.Config, logger hclog.Logger) (net.Listener, string, error) {
+	var failed error
+	for _, path := range c.SocketPaths() {
+		l, err := unixsocket.Listen(path, logger)
+		if err == nil {
+			return l, path, nil
+		}
+		failed = errors.Join(failed, err)
+	}
+	if c.Socket != "" {
+		return nil, "", failed
+	}
+	logger.Warn("no Unix socket for administrators: name one with --socket", "error", failed)
+	return nil, "", nil
+}
+
+// maxConnections returns how many connections clients may have.
+func maxConnections() (int, error) {
+	// Package os has raised the soft limit to the hard one.
+	var files syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+		return 0, err
+	}
+	return connectionLimit(uint64(files.Cur), debug.SetMemoryLimit(-1)), nil
+}
+
+// connectionLimit returns how many connections clients may have if the process may open that many
+// files and use that many bytes of memory.
+func connectionLimit(files uint64, memory int64) int {
+	most := int64(min(files, math.MaxInt32))
+	byFiles, byMemory := max(most-reservedFiles, most/2), memory/clientMemoryShare/httpapi.ConnectionBytes
+	return int(max(1, min(httpapi.MaxConnections, byFiles, byMemory)))
+}

@@ -1,0 +1,134 @@
+package daemon
+
+import (
+	"context"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"lockd/internal/sdnotify"
+)
+
+// maintenance is what the process does while the node serves: it reads files anew, and keeps the
+// service manager informed.
+type maintenance struct {
+	logger  hclog.Logger
+	manager *sdnotify.Notifier
+	// hangups has a SIGHUP for each time that the files must be read anew.
+	hangups <-chan os.Signal
+	// reload reads other files than the certificate anew. A function that returns an error
+	// goes on with what it had.
+	reload []func() error
+	// certificate is nil if the client port has none.
+	certificate *Certificate
+	// alive returns an error unless the node works.
+	alive func(context.Context) error
+	// sample keeps the history for the web page until its context is cancelled. It may be nil.
+	sample func(context.Context)
+}
+
+// newMaintenance returns a maintenance that calls reloadKeys on SIGHUP.
+func newMaintenance(
+	p *Process, logger hclog.Logger, alive func(context.Context) error, reloadKeys func() error,
+) *maintenance {
+	return &maintenance{
+		logger: logger, manager: p.Manager, hangups: p.Hangups, certificate: p.Certificate,
+		alive: alive, reload: []func() error{reloadKeys},
+	}
+}
+
+// start reports that the node serves, and starts the loops. The caller must call stop once, when
+// the node begins to stop.
+func (m *maintenance) start() (stop func()) {
+	stopLoops := m.startLoops()
+	return func() {
+		stopLoops()
+		m.tell(m.manager.Send(sdnotify.Stopping))
+	}
+}
+
+// startLoops is start for a phase after which the process goes on.
+func (m *maintenance) startLoops() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var loops sync.WaitGroup
+	if interval := m.manager.WatchdogInterval(); interval > 0 {
+		loops.Go(func() { m.feedWatchdog(ctx, interval/2) })
+	}
+	if m.sample != nil {
+		loops.Go(func() { m.sample(ctx) })
+	}
+	if m.certificate != nil {
+		m.reload = append(m.reload, m.certificate.reload)
+		loops.Go(func() { m.watchExpiry(ctx) })
+	}
+	loops.Go(func() { m.reloadOnHangup(ctx) })
+	m.tell(m.manager.Send(sdnotify.Ready))
+	return func() {
+		cancel()
+		loops.Wait()
+	}
+}
+
+// tell logs that the service manager could not be told something.
+func (m *maintenance) tell(err error) {
+	if err != nil {
+		m.logger.Warn("the service manager does not listen", "error", err)
+	}
+}
+
+func (m *maintenance) reloadOnHangup(ctx context.Context) {
+	for {
+		select {
+		case <-m.hangups:
+		case <-ctx.Done():
+			return
+		}
+		m.tell(m.manager.Reloading())
+		m.logger.Info("SIGHUP: reading certificates and keys anew")
+		for _, reload := range m.reload {
+			if err := reload(); err != nil {
+				m.logger.Error("a file is broken; its old content stays in use", "error", err)
+			}
+		}
+		m.tell(m.manager.Send(sdnotify.Ready))
+	}
+}
+
+// feedWatchdog reports once in each interval that the node works, as long as it does.
+func (m *maintenance) feedWatchdog(ctx context.Context, interval time.Duration) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+		answer, cancel := context.WithTimeout(ctx, interval)
+		err := m.alive(answer)
+		cancel()
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			m.logger.Error("the node hangs, and the service manager will end it", "error", err)
+		default:
+			m.tell(m.manager.Send(sdnotify.Watchdog))
+		}
+	}
+}
+
+func (m *maintenance) watchExpiry(ctx context.Context) {
+	ticker := time.NewTicker(expiryCheck)
+	defer ticker.Stop()
+	for {
+		m.certificate.warnIfExpired()
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

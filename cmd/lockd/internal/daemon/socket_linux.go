@@ -1,0 +1,20 @@
+package daemon
+
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// limitUnacknowledged has the kernel give up a connection whose client does not acknowledge
+// data. Keepalive probes are sent only while no data is on its way.
+func limitUnacknowledged(_, _ string, socket syscall.RawConn) error {
+	var failed error
+	err := socket.Control(func(fd uintptr) {
+		failed = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(clientGone.Milliseconds()))
+	})
+	if err != nil {
+		return err
+	}
+	return failed
+}

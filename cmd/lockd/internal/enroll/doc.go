@@ -1,0 +1,18 @@
+// Package enroll makes a machine a member of a cluster. It writes the files of the data directory that
+// say so: the member's identity, the cluster key and the addresses of the other members.
+//
+// Each way into a cluster is a method of Dir, in a file of its own:
+//
+//	init.go     lockd init         founds a cluster
+//	join.go     lockd join         joins one with a join token
+//	restore.go  lockd init --from  founds one from a backup
+//	recover.go  lockd recover      founds one from the data of a surviving member
+//	open.go     lockd              reads the files; an empty directory founds a cluster, or follows
+//	                               --initial-cluster
+//
+// A Dir locks the directory before it writes a member's files, and keeps the lock for the node that the
+// caller starts afterwards. Only Recover changes the directory of a member that has a log. The package
+// starts no node: a newcomer's node asks the leader to add it when it runs (cluster.Node).
+//
+// Start reading at Dir in dir.go.
+package enroll

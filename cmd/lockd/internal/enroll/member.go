@@ -1,0 +1,85 @@
+package enroll
+
+import (
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"lockd/cluster/datadir"
+	"lockd/cmd/lockd/internal/config"
+	"lockd/gate"
+	"lockd/internal/clusterkey"
+	"lockd/transport/peer"
+	"lockd/transport/peer/addressbook"
+)
+
+// A Member is what the data directory contains about this node and its cluster. Any goroutine may call
+// its methods.
+type Member struct {
+	Identity *datadir.Identity
+	Keys     *KeyFile
+	Book     *addressbook.Book
+}
+
+// Others returns the ids of the other members that have an address.
+func (m *Member) Others() []string {
+	var ids []string
+	for _, entry := range m.Book.Entries() {
+		if entry.ID != m.Identity.ID {
+			ids = append(ids, entry.ID)
+		}
+	}
+	return ids
+}
+
+// Invite returns the command with which a new machine joins through m as the member id, and the time at
+// which the command expires.
+func (m *Member) Invite(id string) (command string, until time.Time) {
+	return joinLine(m.Book.Address(m.Identity.ID), m.Keys.Current(), id)
+}
+
+// A KeyFile is a file with cluster keys. Any goroutine may call its methods.
+type KeyFile struct {
+	path    string
+	current atomic.Pointer[clusterkey.Keys]
+}
+
+func readKeyFile(path string) (*KeyFile, error) {
+	k := &KeyFile{path: path}
+	return k, k.Reload()
+}
+
+// Current returns the keys that the file contained when it was last read.
+func (k *KeyFile) Current() *clusterkey.Keys { return k.current.Load() }
+
+// Reload reads the file again. If it returns an error, the keys stay as they were.
+func (k *KeyFile) Reload() error {
+	keys, err := clusterkey.ReadFile(k.path)
+	if err == nil {
+		k.current.Store(keys)
+	}
+	return err
+}
+
+// Path returns the path of the file, absolute if possible.
+func (k *KeyFile) Path() string {
+	if path, err := filepath.Abs(k.path); err == nil {
+		return path
+	}
+	return k.path
+}
+
+// PeerConfig returns the configuration of a peer port for the node id, as far as it is the same with
+// and without a cluster. The caller adds an address book.
+func PeerConfig(c *config.Config, id string, keys *KeyFile, logger hclog.Logger) peer.Config {
+	p := peer.DefaultConfig()
+	p.Addr, p.ID, p.Keys = c.Peer.Listen, id, keys.Current
+	p.Contacts, p.MaxLevel = c.Peer.Contacts, gate.MaxLevel
+	p.Logger = logger.Named("peer")
+	for _, d := range []*time.Duration{&p.PingEvery, &p.PingTimeout, &p.DialTimeout, &p.ConnectTimeout, &p.RPCTimeout} {
+		*d = time.Duration(float64(*d) * c.TimingMultiplier)
+	}
+	return p
+}

@@ -1,0 +1,105 @@
+package enroll
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+
+	"lockd/cluster/datadir"
+	"lockd/internal/clusterid"
+	"lockd/internal/memberid"
+	"lockd/transport/peer/bootstrap"
+)
+
+// A DecideFunc finds out with the other nodes in --initial-cluster which cluster the node id belongs to.
+// It may wait until they respond.
+type DecideFunc func(ctx context.Context, id string, keys *KeyFile) (*bootstrap.Decision, error)
+
+// Open reads the member from the directory and announces its peer address. An empty directory first
+// becomes that of a new member. With several nodes in --initial-cluster, Open calls decide for that.
+func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
+	c := d.config
+	if err := d.lockIfExists(); err != nil {
+		return nil, err
+	}
+	identity, err := datadir.ReadIdentity(c.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	// A member without a log may have tried to join a cluster that is gone, so it asks the other nodes again.
+	if identity == nil || !identity.HasBegun() && len(c.Peer.Founders) > 1 {
+		if identity, err = d.newIdentity(ctx, identity, decide); err != nil {
+			return nil, err
+		}
+	}
+	if err := d.checkMayStart(identity); err != nil {
+		return nil, err
+	}
+	m := &Member{Identity: identity}
+	if m.Keys, err = readKeyFile(c.KeyPath()); err != nil {
+		return nil, fmt.Errorf("cluster key: %w", err)
+	}
+	if m.Book, err = d.openBook(identity.ID, c.Peer.Advertise); err != nil {
+		return nil, err
+	}
+	if err := c.ResolveAddresses(m.Book.Address(identity.ID)); err != nil {
+		return nil, err
+	}
+	return m, m.Book.Announce(c.Peer.Advertise)
+}
+
+func (d *Dir) checkMayStart(identity *datadir.Identity) error {
+	switch c, name := d.config, memberid.Name(identity.ID); {
+	case identity.Unfinished:
+		return fmt.Errorf("'lockd init --from' or 'lockd recover' was cut short in %s: run the same command again",
+			c.DataDir)
+	case identity.Superseded != "":
+		return errors.New(identity.Superseded)
+	case c.NameGiven && c.Name != name:
+		return fmt.Errorf("%s has the data of %s, not of %s: correct --name or --data-dir", c.DataDir, name, c.Name)
+	}
+	return nil
+}
+
+// newIdentity gives an empty directory its identity. If last is not nil, it is the identity of a member
+// that had not joined yet. It stays the same if its cluster still exists.
+func (d *Dir) newIdentity(ctx context.Context, last *datadir.Identity, decide DecideFunc) (*datadir.Identity, error) {
+	c := d.config
+	if err := c.ResolveAddresses(""); err != nil {
+		return nil, err
+	}
+	noCluster := fmt.Errorf("%s is empty, so that this machine belongs to no cluster: run 'lockd init' on the first "+
+		"machine and 'lockd join' on the others, or mount the volume that has the data", c.DataDir)
+	switch {
+	case c.Source.Installed && len(c.Peer.Founders) <= 1:
+		return nil, noCluster
+	case len(c.Peer.Founders) <= 1:
+		return d.foundAlone(datadir.Identity{Cluster: clusterid.New()})
+	}
+	keys, err := readKeyFile(c.ClusterKey)
+	if err != nil {
+		return nil, fmt.Errorf("--cluster-key: %w", err)
+	}
+	id, err := memberid.New(c.Name, rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	decision, err := decide(ctx, id, keys)
+	if err != nil {
+		return nil, err
+	}
+	if decision.Founds && c.Source.WithoutFlags {
+		return nil, noCluster
+	}
+	if last != nil && last.Cluster == decision.ClusterID && memberid.Name(last.ID) == c.Name {
+		return last, nil
+	}
+	identity := datadir.Identity{ID: id, Cluster: decision.ClusterID, Founder: decision.Founds}
+	if !identity.Founder {
+		if identity.Nonce, err = joinNonce(c.DataDir, id); err != nil {
+			return nil, err
+		}
+	}
+	return &identity, d.create(identity, nil, decision.Book)
+}

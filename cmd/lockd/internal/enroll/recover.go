@@ -1,0 +1,159 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"lockd/cluster"
+	"lockd/cluster/datadir"
+	"lockd/cmd/lockd/internal/config"
+	"lockd/fsm"
+	"lockd/internal/clusterid"
+	"lockd/internal/memberid"
+	"lockd/transport/peer"
+	"lockd/transport/peer/addressbook"
+)
+
+// ErrOnlyPlan says that Recover has found no obstacle and has changed nothing.
+var ErrOnlyPlan = errors.New("nothing was changed")
+
+// Recover makes this stopped member the first of a new, frozen cluster that starts from the member's own
+// data. It prints the plan, and refuses if another member responds. Without apply it then returns
+// ErrOnlyPlan. jumps is as in Restore.
+func (d *Dir) Recover(ctx context.Context, jumps uint64, apply bool) error {
+	dir := d.config.DataDir
+	if err := d.lockIfExists(); errors.Is(err, datadir.ErrInUse) {
+		return fmt.Errorf("the node in %s runs: stop it first, as with 'systemctl stop lockd'", dir)
+	} else if err != nil {
+		return err
+	}
+	identity, err := datadir.ReadIdentity(dir)
+	switch {
+	case err != nil:
+		return err
+	case identity == nil || !identity.HasLog:
+		return fmt.Errorf("%s has no log: run this on a member that has its data, "+
+			"or restore a backup with 'lockd init --from FILE'", dir)
+	case identity.Superseded != "" && jumps < 2:
+		return fmt.Errorf("%s. If that cluster is lost, too, add --jumps 2", identity.Superseded)
+	}
+	book, err := d.openBook(identity.ID, "")
+	if err != nil {
+		return err
+	}
+	table, last, err := cluster.Replay(dir)
+	if err != nil {
+		return fmt.Errorf("use another member's data or a backup, because those in %s cannot be recovered: %w",
+			dir, err)
+	}
+	others := d.printPlan(identity, book, table, last)
+	if err := checkAlone(ctx, d.config, identity, book); err != nil {
+		return err
+	}
+	first, err := successorState(table, jumps)
+	if err = cmp.Or(err, d.config.ResolveAddresses(book.Address(identity.ID))); err != nil {
+		return err
+	}
+	if !apply {
+		fmt.Fprintln(d.stdout, "No other member answers. Nothing was changed. To go on, add --apply.")
+		return ErrOnlyPlan
+	}
+	next := datadir.Identity{
+		ID: identity.ID, Cluster: clusterid.Next(identity.Cluster, jumps), Closed: identity.Closed, HasLog: true,
+	}
+	err = cluster.InstallSeed(dir, next, first, func() error { return forgetOthers(dir, book, identity.ID) })
+	if err != nil {
+		return err
+	}
+	return d.printRestored(&next, first, others)
+}
+
+func forgetOthers(dir string, book *addressbook.Book, self string) error {
+	err := os.RemoveAll(filepath.Join(dir, datadir.MeetingsFile))
+	for _, entry := range book.Entries() {
+		if entry.ID != self {
+			err = errors.Join(err, book.Forget(entry.ID))
+		}
+	}
+	return err
+}
+
+// printPlan prints what Recover keeps and drops. It returns the names of the other members.
+func (d *Dir) printPlan(self *datadir.Identity, book *addressbook.Book, table *fsm.FSM, last time.Time) []string {
+	state, when := table.State(), ""
+	var others, lost []string
+	for m := range table.Members().All() {
+		if m.Name() != memberid.Name(self.ID) && !m.Removed {
+			others, lost = append(others, m.Name()), append(lost, fmt.Sprintf("%s (%s)", m.Name(), book.Address(m.ID)))
+		}
+	}
+	if !last.IsZero() {
+		when = ", of " + last.UTC().Format(time.RFC3339)
+	}
+	size := state.View.Size()
+	fmt.Fprintf(d.stdout, `The plan for cluster %s:
+  stays:        %s, as the only member of a new cluster, which is frozen until 'lockctl thaw'
+  must join:    %s
+  kept:         the log up to index %d (term %d%s), with %d holds and %d sessions
+  dropped:      %d waiting requests, and the answers kept for repeats
+  may be lost:  every grant, release and change of a user that the others committed after that index
+
+If another member still has its data, start both instead: a majority loses nothing. Among fewer, recover the
+one with the highest term, and then index.
+
+`, self.Cluster, memberid.Name(self.ID), cmp.Or(strings.Join(lost, ", "), "none"),
+		state.Index, state.View.Counters().Term, when, size.Holds, size.Sessions, size.Requests)
+	return others
+}
+
+// checkAlone returns an error if another node with the cluster key has a log. It asks as a node without
+// a cluster, which changes nothing there.
+func checkAlone(ctx context.Context, c *config.Config, identity *datadir.Identity, book *addressbook.Book) error {
+	keys, err := readKeyFile(c.KeyPath())
+	if err != nil {
+		return err
+	}
+	port := PeerConfig(c, identity.ID, keys, hclog.NewNullLogger())
+	port.Addr, port.DialTimeout, port.ConnectTimeout = "127.0.0.1:0", askTimeout, askTimeout
+	if port.Book, err = addressbook.Open("", identity.ID, port.Addr); err != nil {
+		return err
+	}
+	peers, err := peer.Listen(port)
+	if err != nil {
+		return err
+	}
+	defer peers.Close()
+	addresses := slices.Clone(c.Peer.Contacts)
+	for _, entry := range book.Entries() {
+		addresses = append(addresses, entry.Address)
+	}
+	refusals := make([]error, len(addresses))
+	var asking sync.WaitGroup
+	for i, address := range addresses {
+		asking.Go(func() {
+			switch g, err := peers.Greet(ctx, address); {
+			case errors.Is(err, peer.ErrRefused):
+				refusals[i] = fmt.Errorf("a member answers, so nothing was changed: %w", err)
+			case err != nil, g.ClusterID == "" || !g.HasBegun:
+			case clusterid.Supersedes(g.ClusterID, identity.Cluster):
+				refusals[i] = fmt.Errorf("%s at %s has gone on without this node, so nothing was changed: "+
+					"move %s away and join it", g.ID, address, c.DataDir)
+			default:
+				refusals[i] = fmt.Errorf("%s answers at %s, so nothing was changed: "+
+					"start this node, or stop that one if the two are no majority", g.ID, address)
+			}
+		})
+	}
+	asking.Wait()
+	return cmp.Or(append(refusals, ctx.Err())...)
+}

@@ -1,0 +1,203 @@
+package restart
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/internal/unixsocket"
+)
+
+const (
+	// restartKey is the lock under which nodes restart one after the other.
+	restartKey = "lockd/restart"
+	// The wait for a node's turn, and again the wait until it is back, may take restartPatience and
+	// restartSyncs fsyncs. One restart takes about 20, and four other nodes may come first.
+	restartPatience = time.Minute
+	restartSyncs    = 90
+	// requestTimeout limits a request that is sent only once.
+	requestTimeout = 10 * time.Second
+	// releaseSyncs is how many fsyncs the release of restartKey may take, beyond requestTimeout.
+	releaseSyncs = 10
+	// maxRestartSync bounds the time of an fsync in those sums.
+	maxRestartSync = 2 * time.Second
+	// restartMargin is how much longer than both waits the lock lasts. Its holder cannot renew it
+	// through a node that is down.
+	restartMargin = 30 * time.Second
+	restartPoll   = 200 * time.Millisecond
+	// maxRestartLag is how many entries a member may be behind and still count.
+	maxRestartLag = 1000
+	// maxRestartContact is how long ago it may have heard from the leader, which sends every 250 ms.
+	maxRestartContact = time.Second
+)
+
+// ErrNotRestarted says that the node's turn did not come in time.
+var ErrNotRestarted = errors.New("not restarted, and the old process runs on")
+
+// Run restarts the node that listens on the first live one of sockets, once the others can go on without
+// it. It returns nil when the node serves again, and reports on stdout for what it waits.
+// restartService restarts the node through its service manager. If it is nil, the node restarts itself.
+func Run(ctx context.Context, sockets []string, restartService func() error, stdout io.Writer) error {
+	socket, err := firstLive(sockets)
+	if err != nil {
+		return err
+	}
+	node, err := client.New(client.Config{Addrs: []string{"unix:" + socket}, PlainHTTP: true})
+	if err != nil {
+		return err
+	}
+	run, fsync := "restart-"+rand.Text(), time.Duration(0)
+	asking, cancel := context.WithTimeout(ctx, requestTimeout)
+	if status, err := node.Status(asking); err == nil { // takeTurn reports a node that does not answer
+		fsync = slowestSync(status)
+	}
+	cancel()
+	patience := restartPatience + restartSyncs*fsync
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout+releaseSyncs*fsync)
+		defer cancel()
+		_, _ = node.KeyRelease(ctx, api.KeyRelease{Key: restartKey, RunID: run}) // or it expires
+		_ = node.Close(ctx)
+	}()
+	var before *api.Activity
+	if err := retry(ctx, stdout, patience, func(ctx context.Context) (err error) {
+		if err = takeTurn(ctx, node, run, 2*patience+restartMargin); err == nil {
+			before, err = node.Activity(ctx)
+		}
+		return err
+	}); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotRestarted, err)
+	}
+	if restartService != nil {
+		err = restartService()
+	} else {
+		_, err = node.Restart(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	isBack := func(ctx context.Context) error { return checkBack(ctx, node, before.Since) }
+	if err := retry(ctx, stdout, patience, isBack); err != nil {
+		return fmt.Errorf("the node is not back: read its log: %w", err)
+	}
+	_, err = fmt.Fprintln(stdout, "The node has restarted and serves.")
+	return err
+}
+
+// firstLive returns the first of the Unix sockets that accepts a connection.
+func firstLive(sockets []string) (string, error) {
+	var failed error
+	for _, path := range sockets {
+		conn, err := unixsocket.Dial(context.Background(), path)
+		if err == nil {
+			return path, conn.Close()
+		}
+		failed = errors.Join(failed, err)
+	}
+	return "", fmt.Errorf("found no running node: start it, use sudo, or name its --socket: %w", failed)
+}
+
+// slowestSync returns the longest time of an fsync among the members, up to maxRestartSync.
+func slowestSync(s *api.Status) (slowest time.Duration) {
+	for _, m := range s.Members {
+		slowest = max(slowest, time.Duration(m.FsyncMS)*time.Millisecond)
+	}
+	return min(slowest, maxRestartSync)
+}
+
+// retry repeats attempt for the time patience, and prints for what it waits.
+func retry(ctx context.Context, stdout io.Writer, patience time.Duration, attempt func(context.Context) error) error {
+	var last error
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		err := attempt(ctx)
+		if err == nil {
+			return nil
+		}
+		if last == nil || ctx.Err() == nil && err.Error() != last.Error() {
+			fmt.Fprintln(stdout, "Waiting:", err)
+			last = err
+		}
+		select {
+		case <-ctx.Done():
+			return last
+		case <-time.After(restartPoll):
+		}
+	}
+}
+
+// takeTurn returns nil if the run holds restartKey, and the others can go on without the node.
+func takeTurn(ctx context.Context, node *client.Client, run string, ttl time.Duration) error {
+	_, err := node.KeyAcquire(ctx, api.KeyAcquire{
+		Key: restartKey, RunID: run, Limit: 1, TTL: api.Duration(ttl), Reason: "lockd restart",
+	})
+	if errors.Is(err, client.ErrOccupied) {
+		return fmt.Errorf("another node restarts (lockctl why --key %s)", restartKey)
+	} else if err != nil {
+		return err
+	}
+	status, err := node.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return checkDispensable(status)
+}
+
+// checkDispensable returns an error unless a majority is well without the node. The only voter has no
+// others to wait for.
+func checkDispensable(s *api.Status) error {
+	voters, others := 0, 0
+	var unwell []string
+	for _, m := range s.Members {
+		if m.Suffrage != "voter" {
+			continue
+		}
+		switch voters++; {
+		case m.ID == s.Node:
+		case isWell(s, &m):
+			others++
+		case m.StalledMS > 0:
+			unwell = append(unwell, m.ID+" (its disk stands still)")
+		default:
+			unwell = append(unwell, m.ID)
+		}
+	}
+	if voters > 1 && 2*others <= voters {
+		return fmt.Errorf("without %s there would be no majority; down or behind: %s",
+			s.Node, strings.Join(unwell, ", "))
+	}
+	return nil
+}
+
+// isWell reports whether the member can acknowledge the next log entry. Version 0.1.0 neither reports
+// nor passes on NotReady, so the term, the lag and the contact count as well.
+func isWell(s *api.Status, m *api.Member) bool {
+	follows := m.LastContactMS != nil && *m.LastContactMS < maxRestartContact.Milliseconds()
+	return s.Leader != nil && m.IsReady() && m.Term == s.Term && m.AppliedLag <= maxRestartLag &&
+		(m.Role == "leader" || m.Role == "follower" && follows)
+}
+
+// checkBack returns nil if the node is another process than the one that started at before, and is well.
+func checkBack(ctx context.Context, node *client.Client, before time.Time) error {
+	now, err := node.Activity(ctx)
+	if err != nil {
+		return err
+	}
+	s, err := node.Status(ctx)
+	if err != nil {
+		return err
+	}
+	isSelfAndWell := func(m api.Member) bool { return m.ID == s.Node && isWell(s, &m) }
+	if now.Since.Equal(before) || !slices.ContainsFunc(s.Members, isSelfAndWell) {
+		return errors.New("the node restarts and catches up")
+	}
+	return nil
+}

@@ -1,0 +1,52 @@
+package restart
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"lockd/api"
+)
+
+// threeVoters is what n1 reports of a cluster that is well.
+func threeVoters() *api.Status {
+	s := &api.Status{Node: "n1", Term: 2, Leader: &api.LeaderRef{ID: "n2"}}
+	for _, name := range []string{"n1", "n2", "n3"} {
+		s.Members = append(s.Members, api.Member{
+			ID: name, Suffrage: "voter", Healthy: true, Role: "follower", Term: 2, LastContactMS: new(int64(250)),
+		})
+	}
+	s.Members[1].Role, s.Members[1].LastContactMS = "leader", nil
+	return s
+}
+
+func TestANodeRestartsOnlyIfTheOthersCanAcknowledgeTheNextEntry(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		change  func(n3 *api.Member)
+		refusal string
+	}{
+		{"a slow disk", func(m *api.Member) { m.FsyncMS = 2000 }, ""},
+		{"no log yet", func(m *api.Member) { m.NotReady = "it does not get the leader's log yet" }, "behind: n3"},
+		{"a stall", func(m *api.Member) { m.NotReady, m.StalledMS = "its disk", 4000 }, "n3 (its disk stands still)"},
+		{"0.1.0 without contact", func(m *api.Member) { m.LastContactMS = new(int64(1000)) }, "behind: n3"},
+		{"0.1.0 far behind", func(m *api.Member) { m.AppliedLag = 1001 }, "behind: n3"},
+	} {
+		s := threeVoters()
+		c.change(&s.Members[2])
+		err := checkDispensable(s)
+		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+			t.Errorf("%s: %v, want %q", c.name, err, c.refusal)
+		}
+	}
+}
+
+func TestTheSlowestDiskStretchesARestartUpToALimit(t *testing.T) {
+	for ms, want := range map[float64]time.Duration{0: 0, 1000: time.Second, 60_000: maxRestartSync} {
+		s := threeVoters()
+		s.Members[1].FsyncMS = ms
+		if got := slowestSync(s); got != want {
+			t.Errorf("an fsync of %v ms counts as %v, want %v", ms, got, want)
+		}
+	}
+}

@@ -1,0 +1,119 @@
+package service
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"lockd/cluster/datadir"
+	"lockd/cmd/lockd/internal/config"
+)
+
+// Service describes the installed service. It may be absent from this machine.
+type Service struct {
+	// User is the user that the service runs as.
+	User string
+	// UnitFiles are the possible paths of the unit file.
+	UnitFiles []string
+	// SystemdDir exists while systemd runs.
+	SystemdDir string
+	// Stdout gets the output of systemctl.
+	Stdout io.Writer
+}
+
+// Default returns the service that the packages install.
+func Default(stdout io.Writer) *Service {
+	return &Service{
+		User: "lockd", SystemdDir: "/run/systemd/system", Stdout: stdout,
+		UnitFiles: []string{
+			"/etc/systemd/system/lockd.service",
+			"/usr/lib/systemd/system/lockd.service",
+			"/lib/systemd/system/lockd.service",
+		},
+	}
+}
+
+// Manages reports whether the node with the configuration c is to run as the service.
+func (s *Service) Manages(c *config.Config) bool {
+	return c.Source.Installed && slices.ContainsFunc(s.UnitFiles, datadir.Exists) && datadir.Exists(s.SystemdDir)
+}
+
+// IsRunning reports whether the node with the configuration c runs as the service now.
+func (s *Service) IsRunning(c *config.Config) bool { return s.Manages(c) && s.isActive() }
+
+// Start gives the data directory of c to the service's user, closes the caller's lock on the directory,
+// and enables and starts the service.
+func (s *Service) Start(c *config.Config, dirLock io.Closer) error {
+	if _, _, err := s.giveFiles(c.DataDir); err != nil {
+		return fmt.Errorf("give the files in %s to the user %s: %w", c.DataDir, s.User, err)
+	}
+	if err := dirLock.Close(); err != nil {
+		return err
+	}
+	if err := s.systemctl("enable", "--now"); err != nil {
+		return err
+	}
+	if !s.isActive() { // systemd skips a unit whose conditions fail, without an error
+		return fmt.Errorf("systemd has not started the service: "+
+			"the comment on data-dir in %s says what the unit needs for %s",
+			c.Source.Installation.ConfigFile, c.DataDir)
+	}
+	return nil
+}
+
+// Restart has systemd restart the service.
+func (s *Service) Restart() error { return s.systemctl("restart") }
+
+func (s *Service) isActive() bool { return s.systemctl("is-active", "--quiet") == nil }
+
+func (s *Service) systemctl(args ...string) error {
+	command := exec.Command("systemctl", append(args, "lockd.service")...)
+	command.Stdout, command.Stderr = s.Stdout, os.Stderr
+	if err := command.Run(); err != nil {
+		return fmt.Errorf("%s: %w: see 'journalctl -u lockd'", strings.Join(command.Args, " "), err)
+	}
+	return nil
+}
+
+// DropPrivileges makes this process run as the service's user, if root runs the installed node in the
+// foreground. The service could not read the files that root would write. In all other cases it does
+// nothing.
+func (s *Service) DropPrivileges(c *config.Config) error {
+	if _, err := user.Lookup(s.User); err != nil || !c.Source.Installed || os.Geteuid() != 0 {
+		return nil
+	}
+	uid, gid, err := s.giveFiles(c.DataDir)
+	if err == nil {
+		err = cmp.Or(syscall.Setgroups(nil), syscall.Setgid(gid), syscall.Setuid(uid))
+	}
+	if err != nil {
+		return fmt.Errorf("become the user %s: %w", s.User, err)
+	}
+	return nil
+}
+
+// giveFiles makes the service's user the owner of the data directory, and returns the user's ids.
+func (s *Service) giveFiles(dataDir string) (uid, gid int, err error) {
+	owner, err := user.Lookup(s.User)
+	if err != nil {
+		return 0, 0, err
+	}
+	uid, uidErr := strconv.Atoi(owner.Uid)
+	gid, gidErr := strconv.Atoi(owner.Gid)
+	if err := errors.Join(uidErr, gidErr); err != nil {
+		return 0, 0, err
+	}
+	return uid, gid, filepath.WalkDir(dataDir, func(path string, _ fs.DirEntry, err error) error {
+		return errors.Join(err, os.Lchown(path, uid, gid))
+	})
+}

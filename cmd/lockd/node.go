@@ -1,0 +1,63 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/daemon"
+	"lockd/cmd/lockd/internal/enroll"
+)
+
+// errRestart is the cause with which 'lockd restart' stops the node.
+var errRestart = errors.New("restart")
+
+// node is a node that is configured and has not started.
+type node struct {
+	config *config.Config
+	dir    *enroll.Dir
+	// certificate is that of --tls-cert, or nil.
+	certificate *daemon.Certificate
+}
+
+// load reads and checks the configuration and the certificate. It starts nothing and writes nothing.
+func (p *program) load(c *cli.Context, loader *config.Loader) (n *node, err error) {
+	n = new(node)
+	if n.config, err = loader.Load(c, p.env); err != nil {
+		return nil, err
+	}
+	if port := &n.config.Client; port.TLSCert != "" {
+		if n.certificate, err = daemon.LoadCertificate(port.TLSCert, port.TLSKey); err != nil {
+			return nil, fmt.Errorf("%w: %w", config.ErrUsage, err)
+		}
+	}
+	n.dir = enroll.NewDir(n.config, p.stdout, func() bool { return p.service.IsRunning(n.config) })
+	return n, nil
+}
+
+// serve runs the node until ctx is cancelled. If 'lockd restart' stops the node instead, the process
+// executes lockd again.
+func (p *program) serve(ctx context.Context, n *node) error {
+	serving, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	process := daemon.Process{
+		Version: version, Log: p.log, Manager: p.manager, Hangups: p.hangups, Certificate: n.certificate,
+		DropPrivileges: func() error { return p.service.DropPrivileges(n.config) },
+	}
+	isManaged := slices.ContainsFunc(p.env, func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })
+	if p.path != "" && !isManaged {
+		process.Restart = func() { stop(errRestart) }
+	}
+	err := daemon.Run(serving, n.config, n.dir, process)
+	if !errors.Is(context.Cause(serving), errRestart) || ctx.Err() != nil {
+		return err
+	}
+	args := append([]string{p.path}, n.config.Source.Args...)
+	return fmt.Errorf("execute %s: %w", p.path, syscall.Exec(p.path, args, p.env))
+}

@@ -1,8 +1,0 @@
-//go:build !linux
-
-package main
-
-import "syscall"
-
-// limitUnacknowledged does nothing: other systems give a connection up after minutes.
-func limitUnacknowledged(_, _ string, _ syscall.RawConn) error { return nil }
