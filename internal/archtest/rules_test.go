@@ -85,7 +85,8 @@ var layers = map[string]layer{
 	"cluster/readindex":  {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
 	"transport/peer": {
-		inside:  []string{"cluster", atomicfile, clusterid, clusterkey, coalesce, memberid, turns, waitgroup},
+		inside: []string{"cluster", "internal/limiter", atomicfile, clusterid, clusterkey, coalesce, memberid, turns,
+			waitgroup},
 		outside: []string{raft, hclog, xsys},
 		never:   []string{"net/http", "log", "log/slog"},
 	},

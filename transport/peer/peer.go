@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"lockd/internal/limiter"
 	"lockd/internal/turns"
 	"lockd/internal/waitgroup"
 	"lockd/transport/peer/addressbook"
@@ -42,8 +43,9 @@ type Peer struct {
 	end       context.CancelCauseFunc
 	raft      *raftStream
 	transport *raftTransport
-	turns     *turns.Turns    // of handshakes
-	running   waitgroup.Group // all goroutines
+	turns     *turns.Turns     // of handshakes
+	accepted  *limiter.Limiter // of the connections that other nodes have dialled, by IP address
+	running   waitgroup.Group  // all goroutines
 
 	news    chan struct{}          // has a token if there is a reason to greet the others soon
 	unmet   chan struct{}          // has a token if a member may lack a meeting
@@ -56,7 +58,6 @@ type Peer struct {
 	links    map[string]*link         // by member id
 	conns    map[*memberConn]struct{} // the open ones
 	troubles map[string]error         // why a member cannot be reached, by id
-	accepted map[string]int           // open connections that other nodes have dialled, by IP address
 }
 
 // Listen opens the peer port and accepts raft connections. It refuses links with
@@ -74,7 +75,7 @@ func Listen(config Config) (*Peer, error) {
 	p := &Peer{
 		config: config, listener: listener, news: make(chan struct{}, 1), unmet: make(chan struct{}, 1),
 		callers: make(chan addressbook.Entry, maxAccepted), links: make(map[string]*link), conns: make(map[*memberConn]struct{}),
-		troubles: make(map[string]error), accepted: make(map[string]int), turns: turns.New(),
+		troubles: make(map[string]error), accepted: limiter.New(maxAccepted, maxAcceptedFrom), turns: turns.New(),
 		stopped: make(chan string, maxStopped), unsaved: make(chan struct{}, 1),
 	}
 	p.ctx, p.end = context.WithCancelCause(context.Background())
@@ -215,11 +216,12 @@ func (p *Peer) accept() {
 func (p *Peer) serve(raw net.Conn) {
 	defer raw.Close()
 	from, _, _ := net.SplitHostPort(raw.RemoteAddr().String())
-	if err := p.reserve(from); err != nil {
-		p.warnRefused(raw, err)
+	if !p.accepted.TryAcquire(from, 1) {
+		p.warnRefused(raw, fmt.Errorf("%w: %d connections may be open, %d of them from one address",
+			ErrQueueFull, maxAccepted, maxAcceptedFrom))
 		return
 	}
-	defer p.release(from)
+	defer p.accepted.Release(from, 1)
 	conn, h, err := p.acceptHandshake(raw, from)
 	if err != nil {
 		p.warnRefused(raw, err)
@@ -244,30 +246,6 @@ func (p *Peer) currentHandler() Handler {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.handler
-}
-
-// reserve counts a connection from an IP address until release is called. It returns ErrQueueFull if there are too
-// many.
-func (p *Peer) reserve(from string) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	all := 0
-	for _, n := range p.accepted {
-		all += n
-	}
-	if all >= maxAccepted || p.accepted[from] >= maxAcceptedFrom {
-		return fmt.Errorf("%w: %d connections are open, %d of them from this address", ErrQueueFull, all, p.accepted[from])
-	}
-	p.accepted[from]++
-	return nil
-}
-
-func (p *Peer) release(from string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.accepted[from]--; p.accepted[from] == 0 {
-		delete(p.accepted, from)
-	}
 }
 
 // warnRefused logs a refused connection. Load balancers open and close a connection to check the

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"lockd/internal/limiter"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -82,13 +84,13 @@ func (t *raftTransport) Close() error {
 type raftStream struct {
 	peer     *Peer
 	accepted chan net.Conn
-	large    chan struct{}   // see raftConn
-	ctx      context.Context // ends when raft's transport is closed
+	large    *limiter.Limiter // see raftConn
+	ctx      context.Context  // ends when raft's transport is closed
 	end      context.CancelFunc
 }
 
 func newRaftStream(p *Peer) *raftStream {
-	s := &raftStream{peer: p, accepted: make(chan net.Conn), large: make(chan struct{}, maxLargeRPCs)}
+	s := &raftStream{peer: p, accepted: make(chan net.Conn), large: limiter.New(maxLargeRPCs, maxLargeRPCs)}
 	s.ctx, s.end = context.WithCancel(p.ctx)
 	return s
 }
@@ -196,7 +198,7 @@ func (c *dialledConn) Close() error {
 type raftConn struct {
 	net.Conn
 	timeout time.Duration
-	large   chan struct{} // has an item for each large message; all connections share it
+	large   *limiter.Limiter // counts the large messages; all connections share it
 	closed  func()
 
 	// Of the message that is being read, used by the transport's goroutine only:
@@ -258,13 +260,10 @@ func (c *raftConn) check(arrived []byte) error {
 	case size <= largeRPCBytes && c.scanner.values() <= largeRPCValues || c.isLarge:
 		return nil
 	}
-	select {
-	case c.large <- struct{}{}:
-		c.isLarge = true
-		return nil
-	default:
-		return fmt.Errorf("%w: %d large messages of raft arrive at the same time", ErrQueueFull, cap(c.large))
+	if c.isLarge = c.large.TryAcquire("", 1); !c.isLarge {
+		return fmt.Errorf("%w: %d large messages of raft arrive at the same time", ErrQueueFull, maxLargeRPCs)
 	}
+	return nil
 }
 
 // release ends the claim to be one of the large messages. Raft may still read a snapshot,
@@ -272,7 +271,7 @@ func (c *raftConn) check(arrived []byte) error {
 func (c *raftConn) release() {
 	if c.isLarge {
 		c.isLarge = false
-		<-c.large
+		c.large.Release("", 1)
 	}
 }
 

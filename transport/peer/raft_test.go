@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"lockd/internal/limiter"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -165,7 +167,7 @@ func TestASnapshotThatTricklesIsGivenUp(t *testing.T) {
 
 // sendTo returns the accepting end of a connection on which begin and then that many zeros
 // arrive.
-func sendTo(t *testing.T, large chan struct{}, begin []byte, zeros int) *raftConn {
+func sendTo(t *testing.T, large *limiter.Limiter, begin []byte, zeros int) *raftConn {
 	in, out := net.Pipe()
 	var sending sync.WaitGroup
 	sending.Go(func() {
@@ -196,7 +198,7 @@ func TestAMessageOfRaftIsWorthItsMemory(t *testing.T) {
 		{"a large description", "\x02\x81\xadConfiguration\xc6\x00\x7f\xff\x00", maxDescriptionBytes},
 		{"a snapshot", "\x02\x81\xa4Size\xce" + huge, 2 * maxRPCBytes},
 	} {
-		n, err := io.Copy(io.Discard, sendTo(t, make(chan struct{}, 1), []byte(c.begin), maxRPCBytes+1<<20))
+		n, err := io.Copy(io.Discard, sendTo(t, limiter.New(1, 1), []byte(c.begin), maxRPCBytes+1<<20))
 		if int(n) > c.most || (err == nil) != (c.most > maxRPCBytes) || isTimeout(err) {
 			t.Errorf("%s: %d bytes, %v", c.name, n, err)
 		}
@@ -220,7 +222,7 @@ func TestTheLargestMessageOfRaftArrives(t *testing.T) {
 }
 
 func TestFewLargeMessagesOfRaftArriveAtTheSameTime(t *testing.T) {
-	large := make(chan struct{}, 1)
+	large := limiter.New(1, 1)
 	begin := []byte("\x00\x81\xa4Data\xc6\x00\x7f\xff\x00")
 	first := sendTo(t, large, begin, 2*largeRPCBytes)
 	if _, err := io.CopyN(io.Discard, first, largeRPCBytes+1); err != nil {
@@ -284,9 +286,12 @@ func TestRPCsReuseOneConnection(t *testing.T) {
 		appendEntries(t, from, to, 1)
 	}
 	open := func() int {
-		to.mu.Lock()
-		defer to.mu.Unlock()
-		return to.accepted["127.0.0.1"]
+		free := maxAcceptedFrom
+		for !to.accepted.TryAcquire("127.0.0.1", free) {
+			free--
+		}
+		to.accepted.Release("127.0.0.1", free)
+		return maxAcceptedFrom - free
 	}
 	for deadline := time.Now().Add(testTimeout); open() != 1; runtime.Gosched() { // greetings end soon
 		if time.Now().After(deadline) {

@@ -13,10 +13,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"lockd/internal/clusterkey"
+	"lockd/internal/limiter"
 	"lockd/transport/peer/addressbook"
+
+	"github.com/hashicorp/raft"
 )
 
 // elapse waits for a time that the test is about, such as that of a slow link.
@@ -237,7 +238,7 @@ func TestAMessageWith8192EntriesArrives(t *testing.T) {
 }
 
 func TestAMessageWithManyValuesCountsAsLarge(t *testing.T) {
-	noRoom := make(chan struct{})
+	noRoom := limiter.New(0, 0)
 	_, err := io.Copy(io.Discard, sendTo(t, noRoom, []byte("\x00\x81\xa7Entries\xdc\x20\x00"), 0x2000))
 	if !errors.Is(err, ErrQueueFull) {
 		t.Errorf("got %v", err)
