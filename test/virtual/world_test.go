@@ -118,7 +118,8 @@ func (w *world) election() time.Duration { return w.timing.Heartbeat + w.timing.
 func (w *world) start(name string) {
 	p := &process{name: name, port: w.network.connectNode(w.id(name))}
 	_, stores := w.disks[name].open()
-	n, err := cluster.Start(w.config(p, stores))
+	nodeConfig := w.config(p, stores)
+	n, err := cluster.Start(nodeConfig)
 	if err != nil {
 		w.violated("%s does not start: %v", name, err)
 		p.port.disconnect()
@@ -127,7 +128,7 @@ func (w *world) start(name string) {
 	p.node = n
 	p.port.serve(n)
 	config := httpapi.DefaultConfig()
-	config.Node, config.NodeName = n, name
+	config.Node, config.NodeName, config.Clock = n, name, nodeConfig.Clock
 	config.Hosts = append(config.Hosts, w.members...)
 	p.api, err = httpapi.New(config)
 	if err != nil {
