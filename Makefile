@@ -7,6 +7,7 @@ SOAK        ?= 1h
 ATTACK      ?= all
 LOAD        ?= 200000
 ROW         ?=
+BASELINE    ?= main
 VERSION     = $(shell awk '/^.. [0-9]/ { print $$2; exit }' CHANGELOG.md)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -20,7 +21,7 @@ PEERSFLAGS  ?=
 PROCESSES = ./test/e2e ./test/slow ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
 
 .DEFAULT_GOAL := help
-.PHONY: help build man cluster demo test race load attack operations recipes clients install version dist image packages docs members browser browser-deps lockctl-deps metrics-deps http-deps fault fault-deps slow margin disk disk-deps soak mutants lint fuzz \
+.PHONY: help build man cluster demo test race load attack operations recipes clients install version dist image packages docs members browser browser-deps lockctl-deps metrics-deps http-deps fault fault-deps slow margin disk disk-deps soak mutants lint fuzz compat compat-record \
 	bench bench-test bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
 
 help: ## list the targets
@@ -172,6 +173,13 @@ lint: ## run gofmt, vet, staticcheck, govulncheck and internal/archtest
 	cd bench && $(GO) run $(STATICCHECK) ./...
 	$(GO) test -count=1 ./internal/archtest
 	scripts/vulncheck.sh
+
+compat: ## check that no Go name, command, flag, route, metric or client export has gone
+	@scripts/install-tools.sh python3=python3 npm=npm
+	LOCKD_COMPAT=1 $(GO) test -count=1 $(TESTFLAGS) ./test/compat $(COMPATFLAGS)
+
+compat-record: ## add what is new to the lists of "make compat"; it refuses if something has gone
+	@$(MAKE) -s compat COMPATFLAGS='-run TestNothingHasGone -record $(BASELINE) $(if $(TREE),-tree $(abspath $(TREE)))'
 
 fuzz: ## run every fuzz test for FUZZTIME (30s)
 	@$(GO) list -f '{{.Dir}}' ./... | while read -r folder; do \

@@ -1,0 +1,23 @@
+package compat
+
+import (
+	"path/filepath"
+	"testing"
+
+	"lockd/test/real"
+)
+
+// pythonExports imports the Python client and returns what it offers.
+func pythonExports(t *testing.T, testdata string) []string {
+	client := filepath.Join(real.Root(), "clients", "python")
+	return lines(output(t, client, "env", "PYTHONPATH=.", "python3", "-B", filepath.Join(testdata, "exports.py")))
+}
+
+// typescriptExports builds a copy of the TypeScript client and returns what it offers.
+func typescriptExports(t *testing.T, testdata string) []string {
+	client := filepath.Join(t.TempDir(), "client")
+	output(t, real.Root(), "cp", "-R", filepath.Join("clients", "typescript"), client)
+	output(t, client, "cp", filepath.Join(testdata, "exports.mjs"), ".")
+	output(t, client, "npm", "ci", "--prefer-offline", "--no-audit", "--no-fund") // it also runs tsc
+	return lines(output(t, client, "node", "exports.mjs"))
+}
