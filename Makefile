@@ -11,6 +11,7 @@ BASELINE    ?= main
 VERSION     = $(shell awk '/^.. [0-9]/ { print $$2; exit }' CHANGELOG.md)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
+MODULES     = $(dir $(wildcard go.mod */go.mod */*/go.mod */*/*/go.mod))
 # More flags for the benchmarks: run "go run . -help" in bench/ and in bench/peers/.
 BENCHFLAGS  ?=
 PEERSFLAGS  ?=
@@ -120,7 +121,7 @@ members: disk-deps ## kill nodes at each write of init, join and recover, and em
 	LOCKD_MEMBERS=all $(GO) test -count=1 -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
 
 browser: browser-deps ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR keeps pictures)
-	cd test/browser && $(GO) test -count=1 $(TESTFLAGS) .
+	cd test/tools/browser && $(GO) test -count=1 $(TESTFLAGS) .
 
 browser-deps: ## install Chromium (Debian, root)
 	@scripts/install-tools.sh chromium=chromium
@@ -148,12 +149,12 @@ margin: ## measure how early lockctl run stops its command when a lock is lost (
 	LOCKD_MARGIN=100 $(GO) test -count=1 -v -timeout 10m -run TestWhatALostLock ./test/lockctl
 
 disk: disk-deps ## run every disk fault, and 40 power cuts of all nodes (root)
-	cd test/disk/forgetful && $(GO) vet ./... && $(GO) test -count=1 ./...
+	cd test/tools/forgetful && $(GO) test -count=1 ./...
 	LOCKD_DISK=all $(GO) test -count=1 -v -timeout 30m ./test/disk
 
 disk-deps: ## install the tools for the disk tests (Debian, root)
 	@scripts/install-tools.sh strace=strace mkfs.ext4=e2fsprogs e2fsck=e2fsprogs findmnt=util-linux fusermount3=fuse3
-	cd test/disk/forgetful && $(GO) mod download
+	cd test/tools && $(GO) mod download github.com/hanwen/go-fuse/v2
 
 soak: ## run the simulation for an hour (SOAK=4h for more), then 100 hours of virtual time
 	LOCKD_SIM_SEEDS=1000000 LOCKD_SIM_TIME=$(SOAK) $(GO) test -count=1 -timeout 0 -v -run TestPromises ./test/sim
@@ -165,12 +166,7 @@ mutants: ## break the product on purpose and check that a test notices
 lint: ## run gofmt, vet, staticcheck, govulncheck and internal/archtest
 	@unformatted=$$(gofmt -l .) || exit 1; \
 		if [ -n "$$unformatted" ]; then echo "gofmt -w these:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet ./...
-	cd bench && $(GO) vet ./...
-	cd bench/peers && $(GO) vet ./...
-	cd packaging && $(GO) vet ./...
-	$(GO) run $(STATICCHECK) ./...
-	cd bench && $(GO) run $(STATICCHECK) ./...
+	@set -ex; for module in $(MODULES); do $(GO) vet -C $$module ./...; $(GO) run -C $$module $(STATICCHECK) ./...; done
 	$(GO) test -count=1 ./internal/archtest
 	scripts/vulncheck.sh
 
@@ -193,7 +189,7 @@ bench: build ## measure three nodes: cycles, hand-offs, memory, failover
 	cd bench && $(GO) run . -lockd ../bin/lockd $(BENCHFLAGS)
 
 bench-test: ## test the benchmark program itself
-	cd bench && $(GO) test $(TESTFLAGS) ./...
+	cd bench && $(GO) test $(TESTFLAGS) $$($(GO) list -e -find ./... | grep -v /bench/peers)
 
 bench-check: ## compare the allocations of the hot paths with bench/check/baseline.txt
 	cd bench && $(GO) run ./check

@@ -114,7 +114,7 @@ func TestARenamedModuleCanBeFetched(t *testing.T) {
 	renamed := module.Version{Path: "example.test/team/lockd", Version: "v" + version}
 	clone, proxy := copyRepository(t), t.TempDir()
 	sh(t, `cd "$1"; git add -A; scripts/rename-module example.test/first; scripts/rename-module "$2"
-		for file in $(git ls-files '*go.mod' | grep -v bench/peers); do go list -C $(dirname $file) -deps -test ./... >/dev/null; done
+		for file in $(git ls-files '*go.mod'); do go list -C $(dirname $file) -deps -test ./... >/dev/null; done
 		go test ./internal/archtest
 		grep -q 'restartKey = "lockd/restart"' cmd/lockd/restart.go`, clone, renamed.Path)
 

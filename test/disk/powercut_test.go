@@ -45,7 +45,7 @@ func newForgetful(t *testing.T, disks int) *forgetful {
 	}
 	binary := filepath.Join(t.TempDir(), "forgetful")
 	build := exec.Command("go", "build", "-o", binary, ".")
-	build.Dir = filepath.Join(real.Root(), "test", "disk", "forgetful")
+	build.Dir = filepath.Join(real.Root(), "test", "tools", "forgetful")
 	if out, err := build.CombinedOutput(); err != nil {
 		if fullRun() {
 			t.Fatalf("go build: %v\n%s", err, out)

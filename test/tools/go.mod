@@ -1,10 +1,12 @@
-module lockd/test/browser
+// The test code whose libraries lockd and its users must not depend on.
+module lockd/test/tools
 
 go 1.26.0
 
 require (
 	github.com/chromedp/cdproto v0.160.1
 	github.com/chromedp/chromedp v0.24.0
+	github.com/hanwen/go-fuse/v2 v2.12.1
 	lockd v0.0.0
 )
 

@@ -16,5 +16,5 @@
 // POSIX allows: a file's sync makes its content last, but not its name; for that
 // the directory must be synced. A rename that was not synced is undone.
 //
-// It is a module of its own so that lockd needs none of its dependencies.
+// It is in the module test/tools, so that lockd does not depend on FUSE.
 package main
