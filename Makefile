@@ -22,11 +22,16 @@ PEERSFLAGS  ?=
 PROCESSES = ./test/e2e ./test/slow ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
 
 .DEFAULT_GOAL := help
-.PHONY: help build man cluster demo test race load attack operations recipes clients install version dist image packages docs members browser browser-deps lockctl-deps metrics-deps http-deps fault fault-deps slow margin disk disk-deps soak mutants lint fuzz compat compat-record \
-	bench bench-test bench-check bench-baseline bench-peers bench-peers-deps bench-peers-test clean
+# Every target with a plain name is a command. Files, such as build/.debian, have a slash.
+.PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' $(MAKEFILE_LIST))
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+# "##@" begins a group of the help, and "##" describes a target in it.
+help:
+	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", gap, substr($$0, 5); gap = "\n" } \
+		/^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@printf '\nAs root on Debian, each target installs the tools that it needs.\n'
+
+##@ Build and try
 
 build: ## build bin/lockd and bin/lockctl, which run on any Linux
 	@mkdir -p bin
@@ -34,6 +39,145 @@ build: ## build bin/lockd and bin/lockctl, which run on any Linux
 
 install: ## after "make build", as root: install both programs and the service, and start nothing
 	sh packaging/install.sh
+
+cluster: ## start three nodes on this machine (PORT_BASE=7500 for other ports)
+	@scripts/local-cluster.sh up $(if $(PORT_BASE),--port-base $(PORT_BASE))
+	@LOCKD_ADDR=$$(scripts/local-cluster.sh addr) bin/lockctl status
+	@printf '\nTry these:\n'
+	@printf '  %s\n' \
+		$(if $(PORT_BASE),"export LOCKD_ADDR=$$(scripts/local-cluster.sh addr)") \
+		"curl -s --json '{\"ref\":\"prod/web\",\"run_id\":\"me\",\"ttl\":\"1m\"}' $$(scripts/local-cluster.sh addr | cut -d, -f2)/v1/locks/acquire" \
+		"bin/lockctl why prod/web" \
+		"bin/lockctl run prod/api --reason 'trying it' -- sh -c 'echo holding \$$LOCKD_REF with token \$$LOCKD_FENCE'"
+	@printf '\nscripts/local-cluster.sh down stops the cluster.\n'
+	@printf 'See the locks at %s/\n' "$$(scripts/local-cluster.sh addr | cut -d, -f2)"
+
+demo: ## show what happens to locks when nodes fail, with explanations
+	@scripts/demo.sh
+
+clean: ## stop the local cluster and remove everything that was built
+	@if [ -d local-cluster ]; then scripts/local-cluster.sh down --purge; fi
+	rm -rf bin build dist coverage.out
+
+##@ Before you send a change
+
+lint: ## run gofmt, vet, staticcheck, govulncheck and internal/archtest
+	@unformatted=$$(gofmt -l .) || exit 1; \
+		if [ -n "$$unformatted" ]; then echo "gofmt -w these:"; echo "$$unformatted"; exit 1; fi
+	@set -ex; for module in $(MODULES); do $(GO) vet -C $$module ./...; $(GO) run -C $$module $(STATICCHECK) ./...; done
+	$(GO) test -count=1 ./internal/archtest
+	scripts/vulncheck.sh
+
+compat: compat-deps ## check that no Go name, command, flag, route, metric or client export has gone
+	LOCKD_COMPAT=1 $(GO) test -count=1 $(TESTFLAGS) ./test/compat $(COMPATFLAGS)
+
+compat-record: ## add what is new to the lists of "make compat"; it refuses if something has gone
+	@$(MAKE) -s compat COMPATFLAGS='-run TestNothingHasGone -record $(BASELINE) $(if $(TREE),-tree $(abspath $(TREE)))'
+
+test: test-deps ## run the tests of the product, the long ones in a short form
+	$(GO) test $(TESTFLAGS) $$($(GO) list ./... | grep -v -x -F $(patsubst ./%,-e $(shell $(GO) list -m)/%,$(PROCESSES)))
+	$(GO) test -parallel 4 -count=1 $(TESTFLAGS) ./test/e2e
+	$(GO) test -parallel 8 -count=1 $(TESTFLAGS) ./test/slow
+	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(filter-out ./test/e2e ./test/slow ./test/load,$(PROCESSES))
+
+bench-check: ## compare the allocations of the hot paths with bench/check/baseline.txt
+	cd bench && $(GO) run ./check
+
+bench-baseline: ## renew bench/check/baseline.txt
+	cd bench && $(GO) run ./check -update
+
+##@ More tests that CI runs
+
+browser: browser-deps ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR keeps pictures)
+	cd test/tools/browser && $(GO) test -count=1 $(TESTFLAGS) .
+
+operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 5 minutes)
+	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
+	LOCKD_OPERATIONS=all $(GO) test -count=1 -parallel 3 $(TESTFLAGS) -run TestOperations ./test/fault
+
+recipes: ## run docs/recipes, with Ansible from Debian and OpenTofu from conda-forge
+	@$(MAKE) -s http-deps lockctl-deps || echo 'The recipes that need these tools will be skipped.'
+	@scripts/install-tools.sh ansible-playbook=ansible-core || echo 'The recipe for Ansible will be skipped.'
+	@command -v tofu || test -d build/tofu/bin || micromamba create -q -y -p "$(CURDIR)/build/tofu" -c conda-forge opentofu || \
+		echo 'The recipe for Terraform will be skipped: install OpenTofu or micromamba.'
+	PATH="$$PATH:$(CURDIR)/build/tofu/bin" $(GO) test -count=1 -v -run TestTheRecipesWork ./test/lockctl
+
+clients: http-deps ## run the same scenarios against the clients for Go, Python and TypeScript
+	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip
+	test/clients/install.sh "$(CURDIR)/build/clients"
+	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(GO) test -count=1 -parallel 4 $(TESTFLAGS)
+
+packages: fault-deps build/.debian ## test the release, the packages under systemd, the image and the manifests (root)
+	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
+	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(GO) test -count=1 $(TESTFLAGS)
+
+build/.debian:
+	@scripts/install-tools.sh debootstrap=debootstrap
+	rm -rf --one-file-system $@.new && mkdir -p build
+	debootstrap --variant=minbase --include=systemd,rpm,passwd trixie $@.new >/dev/null
+	mv $@.new $@
+
+load: ## run 200 000 acquires and releases against nodes with the race detector
+	LOCKD_LOAD_OPERATIONS=$(LOAD) $(GO) test -count=1 -v -timeout 30m ./test/load
+
+bench-test: ## test the benchmark program itself
+	cd bench && $(GO) test $(TESTFLAGS) $$($(GO) list -e -find ./... | grep -v /bench/peers)
+
+##@ Long tests
+
+race: ## run the tests with the race detector (30 minutes)
+	@$(MAKE) test TESTFLAGS='-race -timeout 40m'
+	$(GO) test -race -count=1 $(TESTFLAGS) ./test/load
+
+fault: fault-deps ## run every fault scenario in full length (root, 25 minutes)
+	LOCKD_FAULT=all $(GO) test -count=1 -v -timeout 40m ./test/fault
+
+disk: disk-deps ## run every disk fault, and 40 power cuts of all nodes (root)
+	cd test/tools/forgetful && $(GO) test -count=1 ./...
+	LOCKD_DISK=all $(GO) test -count=1 -v -timeout 30m ./test/disk
+
+members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
+	LOCKD_MEMBERS=all $(GO) test -count=1 -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
+
+slow: ## print what slow disks, stalls, pauses and long links cost, beside etcd (root, 20 minutes; ROW=fsync-2s: one row)
+	@$(MAKE) -s fault-deps || echo 'The rows that freeze a disk will be skipped.'
+	@$(MAKE) -s etcd-deps || echo 'The rows of etcd will be skipped.'
+	LOCKD_SLOW=all $(GO) test -count=1 -v -timeout 1h -run 'TestRows/$(ROW)' ./test/slow
+
+attack: ## measure what other clients notice of all attacks (Linux, 26 minutes; ATTACK=typical: 8)
+	LOCKD_ATTACK=$(ATTACK) $(GO) test -count=1 -v -timeout 3h -run TestEvery ./test/attack
+
+soak: ## run the simulation for an hour (SOAK=4h for more), then 100 hours of virtual time
+	LOCKD_SIM_SEEDS=1000000 LOCKD_SIM_TIME=$(SOAK) $(GO) test -count=1 -timeout 0 -v -run TestPromises ./test/sim
+	$(GO) test -count=1 -timeout 0 -v -run TestPromises ./test/virtual -hours 100
+
+mutants: test-deps compat-deps ## break the product on purpose and check that a test notices
+	@scripts/install-tools.sh patch=patch
+	test/mutants/run.sh
+
+fuzz: ## run every fuzz test for FUZZTIME (30s)
+	@$(GO) list -f '{{.Dir}}' ./... | while read -r folder; do \
+		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$$folder"/*_test.go 2>/dev/null); do \
+			echo "== $$target ($$folder)"; \
+			(cd "$$folder" && $(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) .) || exit 1; \
+		done; \
+	done
+
+##@ Measure
+
+bench: build ## measure three nodes: cycles, hand-offs, memory, failover
+	cd bench && $(GO) run . -lockd ../bin/lockd $(BENCHFLAGS)
+
+bench-peers: build bench-peers-deps ## compare lockd with etcd, ZooKeeper and Redis; writes docs/bench (20 minutes)
+	cd bench/peers && $(GO) run . -markdown ../../docs/bench/peers.md -svg ../../docs/bench/peers.svg $(PEERSFLAGS)
+
+bench-peers-test: build bench-peers-deps ## test the clients of the other services against real servers
+	cd bench/peers && $(GO) test -count=1 -p 1 $(TESTFLAGS) ./...
+
+margin: ## measure how early lockctl run stops its command when a lock is lost (80 s)
+	LOCKD_MARGIN=100 $(GO) test -count=1 -v -timeout 10m -run TestWhatALostLock ./test/lockctl
+
+##@ Release and document
 
 version:
 	@echo $(VERSION)
@@ -56,159 +200,41 @@ man: ## write the manual pages of lockctl to build/man/man1
 	$(GO) run ./cmd/lockctl man build/man/man1
 	@echo 'Read one with: man -M build/man lockctl-run'
 
-cluster: ## start three nodes on this machine (PORT_BASE=7500 for other ports)
-	@scripts/local-cluster.sh up $(if $(PORT_BASE),--port-base $(PORT_BASE))
-	@LOCKD_ADDR=$$(scripts/local-cluster.sh addr) bin/lockctl status
-	@printf '\nTry these:\n'
-	@printf '  %s\n' \
-		$(if $(PORT_BASE),"export LOCKD_ADDR=$$(scripts/local-cluster.sh addr)") \
-		"curl -s --json '{\"ref\":\"prod/web\",\"run_id\":\"me\",\"ttl\":\"1m\"}' $$(scripts/local-cluster.sh addr | cut -d, -f2)/v1/locks/acquire" \
-		"bin/lockctl why prod/web" \
-		"bin/lockctl run prod/api --reason 'trying it' -- sh -c 'echo holding \$$LOCKD_REF with token \$$LOCKD_FENCE'"
-	@printf '\nscripts/local-cluster.sh down stops the cluster.\n'
-	@printf 'See the locks at %s/\n' "$$(scripts/local-cluster.sh addr | cut -d, -f2)"
+# These targets install tools for the ones above. The help does not list them.
 
-demo: ## show what happens to locks when nodes fail, with explanations
-	@scripts/demo.sh
-
-test: ## run the tests of the product, the long ones in a short form
+test-deps:
 	@$(MAKE) -s http-deps || echo 'Programs in docs/HTTP.md will be skipped.'
 	@$(MAKE) -s lockctl-deps || echo 'The tests of lockctl that need these tools will be skipped.'
 	@$(MAKE) -s metrics-deps || echo 'The tests of the alerts will be skipped.'
 	@$(MAKE) -s fault-deps || echo 'The tests that need network namespaces will be skipped.'
 	@$(MAKE) -s disk-deps || echo 'The tests that need a failing disk will be skipped.'
-	$(GO) test $(TESTFLAGS) $$($(GO) list ./... | grep -v -x -F $(patsubst ./%,-e $(shell $(GO) list -m)/%,$(PROCESSES)))
-	$(GO) test -parallel 4 -count=1 $(TESTFLAGS) ./test/e2e
-	$(GO) test -parallel 8 -count=1 $(TESTFLAGS) ./test/slow
-	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(filter-out ./test/e2e ./test/slow ./test/load,$(PROCESSES))
 
-race: ## run the tests with the race detector (30 minutes)
-	@$(MAKE) test TESTFLAGS='-race -timeout 40m'
-	$(GO) test -race -count=1 $(TESTFLAGS) ./test/load
-
-load: ## run 200 000 acquires and releases against nodes with the race detector
-	LOCKD_LOAD_OPERATIONS=$(LOAD) $(GO) test -count=1 -v -timeout 30m ./test/load
-
-attack: ## measure what other clients notice of all attacks (Linux, 26 minutes; ATTACK=typical: 8)
-	LOCKD_ATTACK=$(ATTACK) $(GO) test -count=1 -v -timeout 3h -run TestEvery ./test/attack
-
-operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 5 minutes)
-	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
-	LOCKD_OPERATIONS=all $(GO) test -count=1 -parallel 3 $(TESTFLAGS) -run TestOperations ./test/fault
-
-recipes: ## run docs/recipes, with Ansible from Debian and OpenTofu from conda-forge
-	@scripts/install-tools.sh ansible-playbook=ansible-core || echo 'The recipe for Ansible will be skipped.'
-	@command -v tofu || test -d build/tofu/bin || micromamba create -q -y -p "$(CURDIR)/build/tofu" -c conda-forge opentofu || \
-		echo 'The recipe for Terraform will be skipped: install OpenTofu or micromamba.'
-	PATH="$$PATH:$(CURDIR)/build/tofu/bin" $(GO) test -count=1 -v -run TestTheRecipesWork ./test/lockctl
-
-clients: http-deps ## run the same scenarios against the clients for Go, Python and TypeScript
-	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip
-	test/clients/install.sh "$(CURDIR)/build/clients"
-	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(GO) test -count=1 -parallel 4 $(TESTFLAGS)
-
-packages: fault-deps build/.debian ## test the release, the packages under systemd, the image and the manifests (root)
-	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
-	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(GO) test -count=1 $(TESTFLAGS)
-
-build/.debian:
-	@scripts/install-tools.sh debootstrap=debootstrap
-	rm -rf --one-file-system $@.new && mkdir -p build
-	debootstrap --variant=minbase --include=systemd,rpm,passwd trixie $@.new >/dev/null
-	mv $@.new $@
-
-members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
-	LOCKD_MEMBERS=all $(GO) test -count=1 -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
-
-browser: browser-deps ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR keeps pictures)
-	cd test/tools/browser && $(GO) test -count=1 $(TESTFLAGS) .
-
-browser-deps: ## install Chromium (Debian, root)
-	@scripts/install-tools.sh chromium=chromium
-
-lockctl-deps: ## install the shells and tools that the tests of lockctl use (Debian, root)
-	@scripts/install-tools.sh jq=jq tmux=tmux less=less man=man-db zsh=zsh fish=fish ps=procps script=bsdutils
-
-metrics-deps: ## install promtool, for the tests of the alerts (Debian, root)
-	@scripts/install-tools.sh promtool=prometheus
-
-http-deps: ## install the tools for the programs in docs/HTTP.md (Debian, root)
-	@scripts/install-tools.sh curl=curl python3=python3 node=nodejs
-
-fault: fault-deps ## run every fault scenario in full length (root, 25 minutes)
-	LOCKD_FAULT=all $(GO) test -count=1 -v -timeout 40m ./test/fault
-
-fault-deps: ## install the tools for the fault tests (Debian, root)
-	@scripts/install-tools.sh ip=iproute2 iptables=iptables mkfs.ext4=e2fsprogs fsfreeze=util-linux mount=mount
-
-slow: ## print what slow disks, stalls, pauses and long links cost, beside etcd (root, 20 minutes; ROW=fsync-2s: one row)
-	@$(MAKE) -s fault-deps || echo 'The rows that freeze a disk will be skipped.'
-	LOCKD_SLOW=all $(GO) test -count=1 -v -timeout 1h -run 'TestRows/$(ROW)' ./test/slow
-
-margin: ## measure how early lockctl run stops its command when a lock is lost (80 s)
-	LOCKD_MARGIN=100 $(GO) test -count=1 -v -timeout 10m -run TestWhatALostLock ./test/lockctl
-
-disk: disk-deps ## run every disk fault, and 40 power cuts of all nodes (root)
-	cd test/tools/forgetful && $(GO) test -count=1 ./...
-	LOCKD_DISK=all $(GO) test -count=1 -v -timeout 30m ./test/disk
-
-disk-deps: ## install the tools for the disk tests (Debian, root)
-	@scripts/install-tools.sh strace=strace mkfs.ext4=e2fsprogs e2fsck=e2fsprogs findmnt=util-linux fusermount3=fuse3
-	cd test/tools && $(GO) mod download github.com/hanwen/go-fuse/v2
-
-soak: ## run the simulation for an hour (SOAK=4h for more), then 100 hours of virtual time
-	LOCKD_SIM_SEEDS=1000000 LOCKD_SIM_TIME=$(SOAK) $(GO) test -count=1 -timeout 0 -v -run TestPromises ./test/sim
-	$(GO) test -count=1 -timeout 0 -v -run TestPromises ./test/virtual -hours 100
-
-mutants: ## break the product on purpose and check that a test notices
-	test/mutants/run.sh
-
-lint: ## run gofmt, vet, staticcheck, govulncheck and internal/archtest
-	@unformatted=$$(gofmt -l .) || exit 1; \
-		if [ -n "$$unformatted" ]; then echo "gofmt -w these:"; echo "$$unformatted"; exit 1; fi
-	@set -ex; for module in $(MODULES); do $(GO) vet -C $$module ./...; $(GO) run -C $$module $(STATICCHECK) ./...; done
-	$(GO) test -count=1 ./internal/archtest
-	scripts/vulncheck.sh
-
-compat: ## check that no Go name, command, flag, route, metric or client export has gone
-	@scripts/install-tools.sh python3=python3 npm=npm
-	LOCKD_COMPAT=1 $(GO) test -count=1 $(TESTFLAGS) ./test/compat $(COMPATFLAGS)
-
-compat-record: ## add what is new to the lists of "make compat"; it refuses if something has gone
-	@$(MAKE) -s compat COMPATFLAGS='-run TestNothingHasGone -record $(BASELINE) $(if $(TREE),-tree $(abspath $(TREE)))'
-
-fuzz: ## run every fuzz test for FUZZTIME (30s)
-	@$(GO) list -f '{{.Dir}}' ./... | while read -r folder; do \
-		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$$folder"/*_test.go 2>/dev/null); do \
-			echo "== $$target ($$folder)"; \
-			(cd "$$folder" && $(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) .) || exit 1; \
-		done; \
-	done
-
-bench: build ## measure three nodes: cycles, hand-offs, memory, failover
-	cd bench && $(GO) run . -lockd ../bin/lockd $(BENCHFLAGS)
-
-bench-test: ## test the benchmark program itself
-	cd bench && $(GO) test $(TESTFLAGS) $$($(GO) list -e -find ./... | grep -v /bench/peers)
-
-bench-check: ## compare the allocations of the hot paths with bench/check/baseline.txt
-	cd bench && $(GO) run ./check
-
-bench-baseline: ## renew bench/check/baseline.txt
-	cd bench && $(GO) run ./check -update
-
-bench-peers: build bench-peers-deps ## compare lockd with etcd, ZooKeeper and Redis; writes docs/bench (20 minutes)
-	cd bench/peers && $(GO) run . -markdown ../../docs/bench/peers.md -svg ../../docs/bench/peers.svg $(PEERSFLAGS)
-
-bench-peers-deps: ## build etcd and install ZooKeeper and Redis (Debian, root)
-	@mkdir -p bin/peers
-	cd bench/peers/etcdserver && $(GO) build -o ../../../bin/peers/etcd .
+bench-peers-deps: etcd-deps
 	@scripts/install-tools.sh /usr/share/java/zookeeper.jar=zookeeper java=default-jre-headless redis-server=redis-server || \
 		echo "Without them, run: make bench-peers PEERSFLAGS='-peers etcd'"
 
-bench-peers-test: build bench-peers-deps ## test the clients of the other services against real servers
-	cd bench/peers && $(GO) test -count=1 -p 1 $(TESTFLAGS) ./...
+browser-deps:
+	@scripts/install-tools.sh chromium=chromium
 
-clean: ## stop the local cluster and remove everything that was built
-	@if [ -d local-cluster ]; then scripts/local-cluster.sh down --purge; fi
-	rm -rf bin build dist coverage.out
+compat-deps:
+	@scripts/install-tools.sh python3=python3 npm=npm
+
+disk-deps:
+	@scripts/install-tools.sh strace=strace mkfs.ext4=e2fsprogs e2fsck=e2fsprogs findmnt=util-linux fusermount3=fuse3
+	cd test/tools && $(GO) mod download github.com/hanwen/go-fuse/v2
+
+etcd-deps:
+	@mkdir -p bin/peers
+	cd bench/peers/etcdserver && $(GO) build -o ../../../bin/peers/etcd .
+
+fault-deps:
+	@scripts/install-tools.sh ip=iproute2 iptables=iptables mkfs.ext4=e2fsprogs fsfreeze=util-linux mount=mount
+
+http-deps:
+	@scripts/install-tools.sh curl=curl python3=python3 node=nodejs
+
+lockctl-deps:
+	@scripts/install-tools.sh jq=jq tmux=tmux less=less man=man-db zsh=zsh fish=fish ps=procps script=bsdutils
+
+metrics-deps:
+	@scripts/install-tools.sh promtool=prometheus

@@ -13,7 +13,7 @@ func TestWrongUsageIsSaid(t *testing.T) {
 		{"-peers etcd,consul", "consul"},
 		{"-peers none -workloads W8 -lockd ../../Makefile", "cannot be compared"},
 		{"-peers none -lockd /dev/null/lockd", "make build"},
-		{"-peers etcd -lockd ../../Makefile -etcd /dev/null/etcd", "bench-peers-deps"},
+		{"-peers etcd -lockd ../../Makefile -etcd /dev/null/etcd", "make bench-peers"},
 		{"-clients 1,many", "many"},
 		{"-seconds 0", "positive"},
 		{"-repeat 0", "1 to 100"},

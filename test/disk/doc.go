@@ -6,6 +6,6 @@
 // serve again within seconds. No acknowledged hold may be lost, and no token given twice.
 // After the remedy of the message, all three nodes must have the same table.
 //
-// The tests need Linux, root and the tools that "make disk-deps" installs; otherwise they
+// The tests need Linux, root and the tools that "make disk" installs; otherwise they
 // skip. LOCKD_DISK=all runs each fault on a leader and on a follower, and more power cuts.
 package disk

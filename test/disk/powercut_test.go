@@ -50,7 +50,7 @@ func newForgetful(t *testing.T, disks int) *forgetful {
 		if fullRun() {
 			t.Fatalf("go build: %v\n%s", err, out)
 		}
-		t.Skipf("its modules are missing: run 'make disk-deps' with access to a module proxy: %v\n%s", err, out)
+		t.Skipf("its modules are missing: run 'make disk' with access to a module proxy: %v\n%s", err, out)
 	}
 	f := &forgetful{t: t}
 	for range disks {

@@ -74,7 +74,7 @@ func pagePrograms(t *testing.T) []pageProgram {
 		}
 		if missing := p.missingTool(); missing != "" {
 			t.Run(p.name, func(t *testing.T) {
-				t.Skipf("%s is missing: run 'make http-deps' as root on Debian, or install it", missing)
+				t.Skipf("%s is missing: run 'make test' as root on Debian, or install it", missing)
 			})
 			continue
 		}

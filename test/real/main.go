@@ -32,8 +32,7 @@ func BuildAndRun(m *testing.M, binaries *Binaries, race bool) int {
 }
 
 // NeedRoot skips the test unless it runs as root and the tools are installed. The message names
-// the make target that runs the tests, and the target with the suffix -deps that installs the
-// tools.
+// the make target that runs the tests and installs the tools.
 func NeedRoot(tb testing.TB, target string, tools ...string) {
 	tb.Helper()
 	if os.Geteuid() != 0 {
@@ -41,7 +40,7 @@ func NeedRoot(tb testing.TB, target string, tools ...string) {
 	}
 	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
-			tb.Skipf("%s is missing: run 'make %s-deps' as root on Debian, or install the package that has it", tool, target)
+			tb.Skipf("%s is missing: run 'make %s' as root on Debian, or install the package that has it", tool, target)
 		}
 	}
 }

@@ -161,7 +161,7 @@ func (etcd) prepare(r *trial) {
 		program, err = exec.LookPath("etcd")
 	}
 	if err != nil {
-		r.skip("not installed: `make bench-peers-deps` builds it")
+		r.skip("not installed: `make slow` builds it")
 	}
 	var members []string
 	for _, n := range r.cluster.Nodes {

@@ -39,7 +39,7 @@ func (d Driver) Name() string {
 // Check says what to do if the binary is missing.
 func (d Driver) Check() error {
 	if found, err := os.Stat(d.Path); err != nil || found.IsDir() {
-		return fmt.Errorf("there is no etcd at %s: run 'make bench-peers-deps' at the top of the tree", d.Path)
+		return fmt.Errorf("there is no etcd at %s: run 'make bench-peers' at the top of the tree", d.Path)
 	}
 	return nil
 }
