@@ -61,11 +61,12 @@ clean: ## stop the local cluster and remove everything that was built
 
 ##@ Before you send a change
 
-lint: ## run gofmt, vet, staticcheck, govulncheck and internal/archtest
-	@unformatted=$$(gofmt -l .) || exit 1; \
+lint: ## run gofmt, vet, staticcheck, internal/archtest, ruff, ESLint, ShellCheck and govulncheck
+	@unformatted=$$(gofmt -l $(filter-out build/,$(wildcard */))) || exit 1; \
 		if [ -n "$$unformatted" ]; then echo "gofmt -w these:"; echo "$$unformatted"; exit 1; fi
 	@set -ex; for module in $(MODULES); do $(GO) vet -C $$module ./...; $(GO) run -C $$module $(STATICCHECK) ./...; done
 	$(GO) test -count=1 ./internal/archtest
+	scripts/lint/run.sh
 	scripts/vulncheck.sh
 
 compat: compat-deps ## check that no Go name, command, flag, route, metric or client export has gone
