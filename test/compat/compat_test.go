@@ -59,7 +59,7 @@ func TestNothingHasGone(t *testing.T) {
 
 // judge reports what has gone and what no baseline guards. It returns true if the caller should
 // record the additions. It never does after a failure, so recording cannot drop a promise.
-func judge(t testing.TB, gone, added []string) (shouldRecord bool) {
+func judge(t *testing.T, gone, added []string) (shouldRecord bool) {
 	t.Helper()
 	if len(gone) > 0 {
 		t.Errorf("promised, but gone or changed (see docs/COMPATIBILITY.md):\n%s", strings.Join(gone, "\n"))
