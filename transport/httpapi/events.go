@@ -241,7 +241,7 @@ func (t *eventTexts) of(e *cluster.Event) []byte {
 }
 
 // sendHeartbeat sends a comment. It also sends the id of the last event seen, so that a
-// readmodel.Client without matching events can still resume.
+// client without matching events can still resume.
 func (s *eventStream) sendHeartbeat() bool {
 	message := ": heartbeat\n\n"
 	if s.seen != s.sent {

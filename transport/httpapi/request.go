@@ -154,7 +154,7 @@ func (r *request) keyOrRef(key, ref string) gate.Name {
 	return gate.Name{}
 }
 
-// readmodel.Client returns what the request says about its client.
+// client returns what the request says about its client.
 func (r *request) client(c *api.Client) gate.Client {
 	r.checkText("client.name", c.Name, gate.MaxClientBytes)
 	r.checkText("client.host", c.Host, gate.MaxClientBytes)

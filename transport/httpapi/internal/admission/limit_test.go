@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -8,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-	"github.com/prometheus/client_golang/prometheus"
-
 	"lockd/gate"
 	"lockd/internal/limiter"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 const pageBytes = 128 << 10
@@ -142,6 +143,36 @@ func TestARateLimitRemembersFewOfManyClients(t *testing.T) {
 				if n := len(l.Lists.rate.clients); n > 600 {
 					t.Fatalf("%d buckets after %d pages of %d bytes", n, i+1, size)
 				}
+			}
+		}
+	})
+}
+
+func TestOneClientOfAProxyCannotTakeAllOverviews(t *testing.T) {
+	withLimits(t, func(t *testing.T, l *Limits) {
+		ctx, cancel := context.WithCancel(t.Context())
+		overview := func(address string) bool {
+			permit, refusal := l.Overviews.Acquire(ctx, &Client{Caller: gate.Caller{Address: address}}, 1)
+			if refusal == nil {
+				time.Sleep(20 * time.Millisecond)
+				permit.ReleaseOverview(20 * time.Millisecond)
+			}
+			return refusal == nil
+		}
+		var flood sync.WaitGroup
+		defer flood.Wait()
+		defer cancel()
+		for range 200 {
+			time.Sleep(10 * time.Millisecond)
+			flood.Go(func() {
+				for ctx.Err() == nil {
+					overview("10.0.0.1")
+				}
+			})
+		}
+		for i := range 20 {
+			if !overview("10.0.0.2") {
+				t.Fatalf("overview %d of another client is refused", i+1)
 			}
 		}
 	})

@@ -140,7 +140,7 @@ func New(config Config) (*Limits, error) {
 			rate: newRateLimit(maxLists, maxClientLists, 1, refillTime),
 		},
 		Overviews: &Limit{
-			units: limiter.New(1, 1), wait: reportWait, refusal: tooManyReads,
+			units: limiter.New(1, 1), wait: reportWait, behindProxies: true, refusal: tooManyReads,
 			rate: newRateLimit(1, 1, int(overviewDeposit.Microseconds()), overviewDivisor*overviewDeposit),
 		},
 		Backups: &Limit{units: limiter.New(1, 1), refusal: "this node is writing another backup" + later},
