@@ -130,7 +130,7 @@ func (p *Proposer) ProposeAll(ctx context.Context, client string, cmds []*gate.C
 		command{cmd, slices.Clip(encoded[begin:]), client}.fill(&proposals[i], i, firstDone)
 		valid = append(valid, &proposals[i])
 	}
-	p.begin(first, valid)
+	p.begin(&first, valid)
 	countDown()
 }
 
@@ -161,8 +161,8 @@ type outcome struct {
 	*attempt
 }
 
-func (p *Proposer) newAttempt(began time.Time) *attempt {
-	return &attempt{began: began, leaderChanged: p.replica.LeaderChanged.Changed()}
+func (p *Proposer) newAttempt(began time.Time) attempt {
+	return attempt{began: began, leaderChanged: p.replica.LeaderChanged.Changed()}
 }
 
 func (a *attempt) outcome(r batcher.Result) outcome { return outcome{r, a} }
@@ -195,10 +195,14 @@ func abandon(proposals []*batcher.Proposal, reason error) {
 
 // try makes one attempt at a command and waits for its outcome.
 func (p *Proposer) try(ctx context.Context, c command, began time.Time) outcome {
-	results, proposals := make(chan batcher.Result, 1), []*batcher.Proposal{new(batcher.Proposal)}
-	c.fill(proposals[0], 0, func(_ int, r batcher.Result) { results <- r })
-	a := p.newAttempt(began)
-	p.begin(a, proposals)
+	a := &struct { // one allocation
+		attempt
+		proposal batcher.Proposal
+		list     [1]*batcher.Proposal
+	}{attempt: p.newAttempt(began)}
+	results, proposals := make(chan batcher.Result, 1), append(a.list[:0], &a.proposal)
+	c.fill(&a.proposal, 0, func(_ int, r batcher.Result) { results <- r })
+	p.begin(&a.attempt, proposals)
 	defer a.timer.Stop()
 	select {
 	case r := <-results:
