@@ -38,6 +38,10 @@ var workAttacks = []attack{
 		what: "the leader changes while 99 000 requests wait",
 	},
 	{
+		name: "dropped-waiters", run: droppedWaiters,
+		what: "the streams of 99 000 waiting requests break at the same time",
+	},
+	{
 		name: "renewed-waiters", typical: true, run: renewedWaiters,
 		what: "90 000 requests wait with a TTL of 1 s, so that the nodes must renew their sessions",
 	},
@@ -147,15 +151,27 @@ func expireSession(a *attacker) string {
 	return ""
 }
 
-func waitBelowATree(a *attacker) {
+func waitBelowATree(a *attacker) (streams []*stream) {
 	const waiters = 99_000
 	session := a.session("10m")
 	a.ask(0, post("/v1/locks/acquire", `{"run_id":"attacker","session":%q,"ref":"tree","scope":"tree"}`, session))
 	for node := range a.nodes {
-		a.stream(node).send(waiters/len(a.nodes), func(i int) request {
+		streams = append(streams, a.stream(node))
+		streams[node].send(waiters/len(a.nodes), func(i int) request {
 			return post("/v1/locks/acquire", `{"run_id":"waiter-%d-%d","session":%q,"ref":"tree/%[1]d/%[2]d","wait":"10m"}`, node, i, session)
 		})
 	}
+	return streams
+}
+
+func droppedWaiters(a *attacker) string {
+	streams := waitBelowATree(a)
+	a.strike()
+	for _, s := range streams {
+		_ = s.conn.CloseNow()
+	}
+	wait(a.ctx, 3*time.Second)
+	return ""
 }
 
 func resumedWaiters(a *attacker) string {
