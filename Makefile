@@ -115,7 +115,7 @@ packages: fault-deps build/.debian ## test the release, the packages under syste
 build/.debian:
 	@scripts/install-tools.sh debootstrap=debootstrap
 	rm -rf --one-file-system $@.new && mkdir -p build
-	debootstrap --variant=minbase --include=systemd,rpm,passwd trixie $@.new >/dev/null
+	debootstrap --variant=minbase --include=systemd,rpm,passwd,logrotate trixie $@.new >/dev/null
 	mv $@.new $@
 
 load: ## run 200 000 acquires and releases against nodes with the race detector

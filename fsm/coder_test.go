@@ -48,6 +48,7 @@ func anyOperation() *rapid.Generator[gate.Op] {
 		generated[gate.Acquire](), generated[gate.Release](), generated[gate.Downgrade](), generated[gate.Break](),
 		generated[gate.OpenSession](), generated[gate.CloseSession](), generated[gate.ReleaseRun](),
 		generated[gate.StartTerm](), generated[gate.Expire](), generated[gate.Thaw](), generated[gate.NoteBackup](), generated[gate.RaiseLevel](),
+		generated[gate.NoteTransfer](),
 	)
 }
 

@@ -48,7 +48,7 @@ type Applied struct {
 	MemberChange membership.Op
 	AccessChange *access.Command
 	// LastChange counts the changes since the cluster was founded, those of this entry included: each
-	// MemberChange, AccessChange and event. A record of the changes finds its gaps by it.
+	// MemberChange, AccessChange, note and event. A record of the changes finds its gaps by it.
 	LastChange uint64
 	// Level is the one that the log has reached with this entry.
 	Level uint32
@@ -126,7 +126,7 @@ func (f *FSM) Apply(entry *raft.Log) any {
 		f.applyAccess(e.access, done)
 	}
 	for i := range done.Outcomes {
-		f.changes += uint64(len(done.Outcomes[i].Events))
+		f.changes += uint64(len(done.Outcomes[i].Notes) + len(done.Outcomes[i].Events))
 	}
 	done.LastChange, done.Level = f.changes, f.table.Counters().Level()
 	f.view = nil

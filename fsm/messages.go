@@ -154,6 +154,7 @@ func operationField(c *coder, x *gate.Op) {
 	operation(c, 25, x, func(c *coder, x *gate.Thaw) { boolean(c, 1, &x.Now) })
 	operation(c, 26, x, func(*coder, *gate.NoteBackup) {})
 	operation(c, 27, x, func(c *coder, x *gate.RaiseLevel) { integer(c, 1, &x.Level) })
+	operation(c, 28, x, func(c *coder, x *gate.NoteTransfer) { text(c, 1, &x.To) })
 	c.requireOperation(before, *x != nil)
 }
 

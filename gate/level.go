@@ -18,6 +18,9 @@ func (c Counters) Level() uint32 { return c.Upgrades + 1 }
 // Level returns the lowest level that has the command's operation and all fields that it uses.
 // A node must keep the command out of a log that has not reached it.
 func (c *Command) Level() uint32 {
+	if _, ok := c.Op.(*NoteTransfer); ok {
+		return notesLevel
+	}
 	return 1
 }
 

@@ -85,6 +85,9 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 		t.putRequest(&r)
 		t.endIfIdle(old.Session)
 	}
+	if r.Session != old.Session {
+		t.note(Note{Kind: "request_moved", Request: &r})
+	}
 	if x, _ := t.sessions.Get(r.Session.Number); x.Private {
 		t.restart(x)
 	}
@@ -108,9 +111,9 @@ func (t *Table) since(at Wall) time.Duration {
 // grantRequest ends a request by its grant.
 func (t *Table) grantRequest(r *Request) {
 	t.dropRequest(r)
-	t.caller = r.Caller
+	t.caller, t.byClient = r.Caller, true
 	result := t.grant(t.claimOf(r))
-	t.caller = Caller{}
+	t.caller, t.byClient = Caller{}, false
 	if x := t.session(r.Session); x != nil && x.Private {
 		t.restart(x)
 	}

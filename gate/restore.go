@@ -77,8 +77,14 @@ func (t *Table) administer(op Op) Result {
 		return t.thaw(op)
 	case *NoteBackup:
 		t.counters.BackupAt = t.now
+		t.note(Note{Kind: "backup_saved"})
+	case *NoteTransfer:
+		t.note(Note{Kind: "leader_transferred", Member: op.To})
 	case *RaiseLevel:
-		t.counters.Upgrades = max(t.counters.Level(), op.Level) - 1
+		if op.Level > t.counters.Level() {
+			t.counters.Upgrades = op.Level - 1
+			t.note(Note{Kind: "level_raised", Level: op.Level})
+		}
 	}
 	return Result{Code: Done}
 }
@@ -92,6 +98,7 @@ func (t *Table) thaw(op *Thaw) Result {
 			result.Count++
 		}
 		freeze.Thawing = true
+		t.note(Note{Kind: "thaw_started"})
 		t.timer(LockDelay, wholeTable, freeze.Wait)
 	}
 	if op.Now {
@@ -107,6 +114,7 @@ func (t *Table) finishThaw() bool {
 		return false
 	}
 	t.counters.Freeze = Freeze{}
+	t.note(Note{Kind: "thaw_finished"})
 	t.timer(LockDelay, wholeTable, 0)
 	return true
 }

@@ -160,6 +160,8 @@ type Outcome struct {
 	EndedRequests []EndedRequest
 	// Events are what changed, in order.
 	Events []Event
+	// Notes are the other changes.
+	Notes []Note
 	// Timers are for the leader's timekeeper.
 	Timers []Timer
 }
@@ -197,7 +199,10 @@ type Event struct {
 	Scope Scope
 	// FormerScope is that of a hold before its downgrade.
 	FormerScope Scope
-	At          Wall
+	// ByClient says that a client asked for the change. By is zero nevertheless if that client has neither
+	// a user nor an address.
+	ByClient bool
+	At       Wall
 	// Since is when a hold that has ended was granted.
 	Since Wall
 	Name  Name

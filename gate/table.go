@@ -24,6 +24,8 @@ type Table struct {
 	reserveSteps int
 	// caller sent the command or request that is being served. It is zero while the table does work that is left over.
 	caller Caller
+	// byClient says that caller is a client, which may be the zero Caller, and not the leader.
+	byClient bool
 }
 
 // New returns an empty table.
@@ -47,9 +49,9 @@ func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
 		if t.reserveSteps = 0; t.steps <= 0 {
 			t.reserveSteps = t.maxSteps / 100
 		}
-		t.caller = cmd.Caller
+		t.caller, t.byClient = cmd.Caller, isFromClient(cmd.Op)
 		result := t.applyOnce(cmd)
-		t.caller = Caller{}
+		t.caller, t.byClient = Caller{}, false
 		t.wake()
 		if i == len(commands)-1 { // new commands come before old work
 			t.doTasks()
@@ -76,7 +78,7 @@ func (t *Table) do(cmd *Command) Result {
 		return t.closeSession(cmd.Session)
 	case *ReleaseRun:
 		return t.releaseRun(op)
-	case *Thaw, *NoteBackup, *RaiseLevel:
+	case *Thaw, *NoteBackup, *NoteTransfer, *RaiseLevel:
 		return t.administer(op)
 	case *StartTerm:
 		return t.startTerm(op)
@@ -87,7 +89,7 @@ func (t *Table) do(cmd *Command) Result {
 }
 
 func (t *Table) event(e Event) {
-	e.At, e.By = t.now, t.caller
+	e.At, e.By, e.ByClient = t.now, t.caller, t.byClient
 	t.out.Events = append(t.out.Events, e)
 }
 

@@ -77,6 +77,8 @@ func (c *Command) validateOp() error {
 			validateDuration("lock delay", op.LockDelay, 0, MaxLockDelay), op.Client.validate())
 	case *CloseSession, *Thaw, *NoteBackup:
 		return nil
+	case *NoteTransfer:
+		return validateText("member", op.To, MaxClientBytes)
 	case *RaiseLevel:
 		if op.Level > MaxLevel {
 			return fmt.Errorf("level %d, and this build knows %d", op.Level, MaxLevel)

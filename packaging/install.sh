@@ -7,5 +7,6 @@ cd "$(dirname "$0")/.."
 id lockd >/dev/null 2>&1 || useradd --system --user-group --home-dir /var/lib/lockd --shell /usr/sbin/nologin lockd
 install bin/lockd bin/lockctl /usr/local/bin/
 [ -e /etc/lockd/lockd.yaml ] || install -D -m 644 packaging/lockd.yaml /etc/lockd/lockd.yaml
+[ -e /etc/logrotate.d/lockd ] || install -D -m 644 packaging/lockd.logrotate /etc/logrotate.d/lockd
 sed 's,/usr/bin/lockd,/usr/local/bin/lockd,' packaging/lockd.service | install -D -m 644 /dev/stdin /etc/systemd/system/lockd.service
 [ ! -d /run/systemd/system ] || systemctl daemon-reload

@@ -159,6 +159,9 @@ func upgradeAtOnce(t *testing.T, all []*machine) {
 		background(m, "cd /dist/new; "+m.install)
 	}
 	commands.Wait()
+	all[0].run(`logrotate --force /etc/logrotate.d/lockd; lockctl run rotated -- true
+		` + eventually("grep -q rotated /var/log/lockd/audit.jsonl") + `
+		logrotate --force /etc/logrotate.d/lockd; lockctl audit verify /var/log/lockd/audit.jsonl.{1,2.gz}`)
 	var outages [][2]int64
 	for _, m := range all {
 		want(t, m.run(runningVersion+"; tail -1 /etc/lockd/lockd.yaml"), "99.0.0.*\naudit-log")

@@ -13,6 +13,7 @@ contents:
   - {src: "${PROGRAMS}/*", dst: /usr/bin/, file_info: {mode: 0755}}
   - {src: lockd.service, dst: /usr/lib/systemd/system/lockd.service, file_info: &text {mode: 0644}}
   - {src: lockd.yaml, dst: /etc/lockd/lockd.yaml, type: config|noreplace, file_info: *text}
+  - {src: lockd.logrotate, dst: /etc/logrotate.d/lockd, type: config|noreplace, file_info: *text}
   - {src: needrestart.conf, dst: /etc/needrestart/conf.d/lockd.conf, type: config|noreplace, packager: deb, file_info: *text}
   - {src: "${MANUALS}/*.1.gz", dst: /usr/share/man/man1/, file_info: *text}
   - {src: "${MANUALS}/lockd.8.gz", dst: /usr/share/man/man8/lockd.8.gz, file_info: *text}

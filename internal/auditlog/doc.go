@@ -5,6 +5,7 @@
 //
 //   - Append never waits for the disk.
 //   - A restarted node continues after the last line that it has written, also in a new file.
+//   - If the file is renamed or deleted, the next line goes into a new one.
 //   - Where changes are left out, a line of the kind "gap" says which.
 //
 // Lines are not signed. A forger must change the files of all nodes, or Verify finds the difference.

@@ -38,6 +38,10 @@ type Log struct {
 	queue []Record
 	// appended is the last change that was queued or dropped.
 	appended uint64
+	// largest is the most records in queue that one call of Append has added.
+	largest int
+	// failing says that the last write has failed.
+	failing bool
 
 	// Only run uses the rest. file is nil while it cannot be opened.
 	file *os.File
@@ -122,8 +126,13 @@ func trimTail(file *os.File) (last Record, err error) {
 func (l *Log) Append(records []Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	most := maxQueued
+	if !l.failing { // one log entry, such as a thaw, can make any number of changes
+		l.largest = max(l.largest, len(records))
+		most = maxBehind + l.largest
+	}
 	for _, r := range records {
-		if r.Seq > l.appended && len(l.queue) < maxQueued {
+		if r.Seq > l.appended && len(l.queue) < most {
 			l.queue = append(l.queue, r)
 		}
 		l.appended = max(l.appended, r.Seq)
@@ -131,7 +140,7 @@ func (l *Log) Append(records []Record) {
 	notify(l.wake)
 }
 
-// Reopen has the Log go on in the file that Path names now.
+// Reopen has the Log go on in the file that Path names now, and creates that at once.
 func (l *Log) Reopen() { notify(l.reopen) }
 
 func notify(c chan struct{}) {
@@ -166,6 +175,9 @@ func (l *Log) run() {
 		case <-l.stop:
 			err, stopping = errors.Join(l.sync(), l.closeFile()), true
 		}
+		l.mu.Lock()
+		l.failing = err != nil
+		l.mu.Unlock()
 		if wake = l.wake; err != nil {
 			l.config.Logger.Error("the audit log is not written, and gets a gap if this lasts", "error", err)
 			wake = nil // until the next tick
@@ -187,7 +199,7 @@ func (l *Log) write() error {
 	}
 	l.mu.Lock()
 	queue, appended := l.queue, l.appended
-	l.queue = nil
+	l.queue, l.largest = nil, 0
 	l.mu.Unlock()
 	for i := range queue {
 		l.encodeGap(queue[i].Seq - 1)
@@ -220,12 +232,40 @@ func (l *Log) flush() error {
 	if l.unwritten.Len() == 0 {
 		return nil
 	}
+	if err := l.followPath(); err != nil {
+		return err
+	}
 	n, err := l.file.Write(l.unwritten.Bytes())
 	l.unwritten.Next(bytes.LastIndexByte(l.unwritten.Bytes()[:n], '\n') + 1)
 	if err != nil {
 		_, trimming := trimTail(l.file)
 		return errors.Join(err, trimming, l.closeFile())
 	}
+	return nil
+}
+
+// followPath continues in a new file if the open one was renamed or deleted. If no new one can be opened,
+// a renamed file is better than none.
+func (l *Log) followPath() error {
+	old := l.file
+	opened, err := old.Stat()
+	if err != nil {
+		return err
+	}
+	if named, err := os.Stat(l.config.Path); err == nil && os.SameFile(opened, named) ||
+		err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	_, err = l.open()
+	if err == nil {
+		l.config.Logger.Info("the audit log was moved or deleted; it continues in a new file", "path", l.config.Path)
+		_ = old.Sync() // it may be a pipe, or gone
+		return old.Close()
+	}
+	if stat, ok := opened.Sys().(*syscall.Stat_t); ok && stat.Nlink == 0 {
+		return errors.Join(err, l.closeFile())
+	}
+	l.config.Logger.Error("the audit log was moved, and continues there: no new file can be opened", "error", err)
 	return nil
 }
 

@@ -3,6 +3,7 @@ package auditlog
 import (
 	"bufio"
 	"bytes"
+	"compress/gzip"
 	"errors"
 	"fmt"
 	"os"
@@ -155,6 +156,92 @@ func TestVerifyFindsEachKindOfEdit(t *testing.T) {
 		must(t, err)
 		if got := strings.Join(slices.Concat(report.Faults, report.Ends, report.Gaps), "; "); got != want {
 			t.Errorf("%s: %q, want %q", files, got, want)
+		}
+	}
+}
+
+func TestTheLargestEntriesLeaveNoGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := newConfig(t)
+		l, err := Open(config)
+		must(t, err)
+		const thaw = maxBehind + 1000
+		first, second := changes(1, thaw), changes(thaw+1, thaw+2*maxQueued)
+		l.Append(first)
+		l.Append(second)
+		l.Close()
+		wantLines(t, config.Path, thaw+2*maxQueued, fmt.Sprint(" ", thaw+2*maxQueued))
+	})
+}
+
+func TestARotationNeedsNoSignal(t *testing.T) {
+	for name, rotate := range map[string]func(path string) error{
+		"renamed": func(path string) error { return os.Rename(path, path+".1") },
+		"deleted": os.Remove,
+		"emptied": func(path string) error { return os.Truncate(path, 0) },
+		"replaced": func(path string) error {
+			return errors.Join(os.Rename(path, path+".1"), os.WriteFile(path, nil, 0o600))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				config := newConfig(t)
+				l, err := Open(config)
+				must(t, err)
+				l.Append(changes(1, 2))
+				synctest.Wait()
+				must(t, rotate(config.Path))
+				l.Append(changes(3, 4))
+				l.Close()
+				wantLines(t, config.Path, 2, "3 4")
+			})
+		})
+	}
+}
+
+func TestLinesStayInARenamedFileWhileNoNewOneCanBeOpened(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := newConfig(t)
+		l, err := Open(config)
+		must(t, err)
+		defer l.Close()
+		must(t, errors.Join(os.Rename(config.Path, config.Path+".1"), os.Mkdir(config.Path, 0o700)))
+		l.Append(changes(1, 2))
+		synctest.Wait()
+		wantLines(t, config.Path+".1", 2, "1 2")
+
+		must(t, os.Remove(config.Path+".1"))
+		l.Append(changes(3, 4))
+		synctest.Wait()
+		must(t, os.Remove(config.Path))
+		time.Sleep(2 * syncInterval)
+		synctest.Wait()
+		wantLines(t, config.Path, 2, "3 4")
+	})
+}
+
+func TestVerifyCallsNoIntactFileChanged(t *testing.T) {
+	const text = "{\"seq\":1}\n{\"seq\":2}\n"
+	var zipped bytes.Buffer
+	w := gzip.NewWriter(&zipped)
+	_, err := w.Write([]byte(text))
+	must(t, errors.Join(err, w.Close()))
+	for _, c := range []struct{ name, content, want string }{
+		{"gzip", zipped.String(), "2 compared"},
+		{"bzip2", "\x42\x5a\x68\x39\x31\x41\x59\x26\x53\x59\xce\xe7\xd5\xac\x00\x00\x08\x59\x80\x00\x10\x10\x00\x30" +
+			"\x10\x02\x00\x28\x0a\x20\x00\x21\x2a\x06\x6a\x7e\xa1\x00\x30\x48\x24\x28\x44\xe1\x05\xc1\x77\x24" +
+			"\x53\x85\x09\x0c\xee\x7d\x5a\xc0", "2 compared"},
+		{"copied during a write", text + `{"se`, "2 compared b:3: the file stops in the middle of this line"},
+		{"half of a gzip", zipped.String()[:zipped.Len()-6], "unexpected EOF"},
+		{"zstd", "\x28\xb5\x2f\xfd\x04", "b: the file is compressed with zstd; pass it as <(zstdcat FILE)"},
+	} {
+		report, err := Verify([]File{{"a", strings.NewReader(text)}, {"b", strings.NewReader(c.content)}})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = strings.Join(slices.Concat([]string{fmt.Sprint(report.Compared, " compared")}, report.Ends), " ")
+		}
+		if !strings.HasSuffix(got, c.want) || err == nil && len(report.Faults) > 0 {
+			t.Errorf("%s: %q, want %q; %+v", c.name, got, c.want, report)
 		}
 	}
 }

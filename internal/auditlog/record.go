@@ -3,8 +3,10 @@ package auditlog
 import "time"
 
 const (
-	// maxQueued bounds the records that wait to be written. Further ones become a gap.
+	// maxQueued bounds the records that wait while writes fail, and maxBehind those that wait while they
+	// are only slow. Further ones become a gap.
 	maxQueued = 16_384
+	maxBehind = 131_072
 	// maxLineBytes bounds a line. The longest has the rules of a user.
 	maxLineBytes = 256 << 10
 	// syncInterval is how often the file is synced, and how often a failed write is tried again.
@@ -50,6 +52,7 @@ type Record struct {
 	Allow  []string `json:"allow,omitzero"`
 	Now    bool     `json:"now,omitzero"`
 	Member string   `json:"member,omitzero"`
+	Level  uint32   `json:"level,omitzero"`
 
 	// Cluster is set by the Log.
 	Cluster string `json:"cluster"`

@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// File is one audit log, or one part of a rotated one.
+// File is one audit log, or one part of a rotated one. It may be compressed with gzip or bzip2.
 type File struct {
 	Name   string
 	Reader io.Reader
@@ -40,6 +40,8 @@ type cursor struct {
 	name    string
 	scanner *bufio.Scanner
 	line    int
+	// isCut says that the current line is the last, and lacks its end.
+	isCut bool
 	// record is zero at the end of the file.
 	record Record
 	// first and last are the changes that the file has covered so far.
@@ -56,6 +58,9 @@ func (c *cursor) next(report *Report) {
 			from = c.record.From
 		}
 		switch {
+		case from == 0 && c.isCut && bytes.HasPrefix(c.scanner.Bytes(), []byte(`{`)):
+			note(&report.Ends, "%s:%d: the file stops in the middle of this line", c.name, c.line)
+			continue
 		case from == 0:
 			note(&report.Faults, "%s:%d: this line was added or changed: it is no record", c.name, c.line)
 			continue
@@ -75,13 +80,24 @@ func (c *cursor) next(report *Report) {
 	c.record = Record{}
 }
 
+func (c *cursor) scanLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	advance, line, err = bufio.ScanLines(data, atEOF)
+	c.isCut = advance > 0 && data[advance-1] != '\n'
+	return advance, line, err
+}
+
 // Verify checks the sequence of each file and compares the files line by line, in constant memory.
 // It returns an error if a file cannot be read.
 func Verify(files []File) (*Report, error) {
 	report, cursors := new(Report), make([]*cursor, len(files))
 	for i, f := range files {
-		cursors[i] = &cursor{name: f.Name, scanner: bufio.NewScanner(f.Reader)}
+		text, err := decompress(f.Reader)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", f.Name, err)
+		}
+		cursors[i] = &cursor{name: f.Name, scanner: bufio.NewScanner(text)}
 		cursors[i].scanner.Buffer(nil, maxLineBytes)
+		cursors[i].scanner.Split(cursors[i].scanLine)
 		cursors[i].next(report)
 	}
 	// Nodes that stop one after the other see different elections, so those do not count for the ends.

@@ -68,7 +68,8 @@ func TestEachChangeIsToldOnceAndAlikeByAllNodes(t *testing.T) {
 	}
 	c.StartAll()
 	k.acquireKey("afterwards", "r")
-	awaitAll("afterwards")
+	lockctl.run(0, "leader", "transfer")
+	awaitAll(`"kind":"leader_transferred","user":"nobody","address":"127.0.0.1"`)
 	for i, n := range c.Nodes {
 		if audited, logged := count(files[i], broken)+count(files[i]+".1", broken), count(n.Log, "hold broken"); audited != 1 || logged != 1 {
 			t.Errorf("%s has the break %d times in its audit log and %d times in its log", n.Name, audited, logged)

@@ -175,6 +175,9 @@ func (h *adminHandler) transferLeadership(x *exchange, r *request) {
 		switch id, _, term, known := h.config.Node.Leader(); {
 		case !known:
 		case isNamed(id), b.To == "" && term > before && id != former:
+			if id != former {
+				h.noteTransfer(x, id)
+			}
 			sendLeader(x, h.config.Node)
 			return
 		case term > before:
@@ -189,4 +192,14 @@ func (h *adminHandler) transferLeadership(x *exchange, r *request) {
 			return
 		}
 	}
+}
+
+// noteTransfer has the audit logs say who asked for a transfer. Below level 2 only this node's log does.
+func (h *adminHandler) noteTransfer(x *exchange, to string) {
+	h.config.Logger.Info("leadership transferred on request", "to", memberid.Display(to),
+		"by", problem.UserName(x.who.User), "address", x.who.Address)
+	// The command goes on after the timeout, once it was sent. The transfer has succeeded in any case.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(x.r.Context()), readyTimeout)
+	defer cancel()
+	_, _ = h.config.Node.Do(ctx, &gate.Command{Caller: x.who.Caller, Op: &gate.NoteTransfer{To: to}})
 }

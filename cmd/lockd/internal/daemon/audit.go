@@ -46,9 +46,12 @@ func auditRecords(a *fsm.Applied) (records []auditlog.Record) {
 	}
 	position := uint32(0)
 	for i := range a.Outcomes {
+		for j := range a.Outcomes[i].Notes {
+			records = append(records, noteRecord(&a.Outcomes[i].Notes[j]))
+		}
 		for j := range a.Outcomes[i].Events {
 			position++
-			records = append(records, eventRecord(&a.Outcomes[i].Events[j], position))
+			records = append(records, eventRecord(&a.Outcomes[i].Events[j], position, a.Level))
 		}
 	}
 	for i := range records {
@@ -58,16 +61,26 @@ func auditRecords(a *fsm.Applied) (records []auditlog.Record) {
 	return records
 }
 
-// recordBy returns a record of a change that caller has asked for. A zero caller is the cluster itself.
-func recordBy(caller gate.Caller) auditlog.Record {
-	if caller == (gate.Caller{}) {
+// recordBy returns a record of a change that caller has asked for. A zero caller is the cluster itself,
+// unless isClient is set: it is then a client without an API token at the Unix socket.
+func recordBy(caller gate.Caller, isClient bool) auditlog.Record {
+	if caller == (gate.Caller{}) && !isClient {
 		return auditlog.Record{}
 	}
 	return auditlog.Record{User: cmp.Or(caller.User.Name(), api.UserNobody), Address: caller.Address}
 }
 
-func eventRecord(e *gate.Event, position uint32) auditlog.Record {
-	r := recordBy(e.By)
+func noteRecord(n *gate.Note) auditlog.Record {
+	r := recordBy(n.By, n.ByClient)
+	r.Kind, r.Level, r.Member = n.Kind, n.Level, n.Member
+	if request := n.Request; request != nil {
+		r.Owner, r.RunID, r.Session = request.Caller.User.Name(), request.Run, request.Session.String()
+	}
+	return r
+}
+
+func eventRecord(e *gate.Event, position, level uint32) auditlog.Record {
+	r := recordBy(e.By, e.ByClient && level >= 2) // builds of level 1 write the same lines
 	r.Position, r.Kind, r.Reason, r.Member = position, e.Kind.String(), e.Reason, e.Leader
 	r.Owner, r.RunID, r.Session, r.Token = e.User.Name(), e.Run, e.Session.String(), e.Token
 	switch e.Name.Kind {
@@ -80,7 +93,7 @@ func eventRecord(e *gate.Event, position uint32) auditlog.Record {
 }
 
 func accessRecord(cmd *access.Command) auditlog.Record {
-	r := recordBy(cmd.Caller)
+	r := recordBy(cmd.Caller, false)
 	switch op := cmd.Op.(type) {
 	case *access.AddUser:
 		r.Kind, r.Name, r.Allow = "user_added", op.Name, op.Rules.Strings()

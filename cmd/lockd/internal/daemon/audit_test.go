@@ -1,0 +1,99 @@
+package daemon
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"lockd/fsm"
+	"lockd/gate"
+)
+
+// auditedLog applies commands, and checks that the records have consecutive numbers.
+type auditedLog struct {
+	t     *testing.T
+	table *fsm.FSM
+	seq   uint64
+}
+
+// apply returns the kind and the user of each record.
+func (l *auditedLog) apply(cmd *gate.Command) (*gate.Result, string) {
+	entry := fsm.AppendBatch(nil, &fsm.Batch{Commands: [][]byte{fsm.AppendCommand(nil, cmd)}})
+	applied := l.table.Apply(&raft.Log{Index: l.table.Applied() + 1, Data: entry}).(*fsm.Applied)
+	var lines []string
+	for _, r := range auditRecords(applied) {
+		if l.seq++; r.Seq != l.seq {
+			l.t.Errorf("%s has the number %d, want %d", r.Kind, r.Seq, l.seq)
+		}
+		lines = append(lines, strings.TrimSpace(fmt.Sprint(r.Kind, " ", r.User)))
+	}
+	return &applied.Outcomes[0].Result, strings.Join(lines, ", ")
+}
+
+func (l *auditedLog) want(cmd *gate.Command, want string) *gate.Result {
+	l.t.Helper()
+	result, got := l.apply(cmd)
+	if got != want {
+		l.t.Errorf("%T: %q, want %q", cmd.Op, got, want)
+	}
+	return result
+}
+
+func byRoot(op gate.Op) *gate.Command {
+	return &gate.Command{Caller: gate.Caller{User: "root"}, Op: op}
+}
+
+// The zero Caller is a client at the Unix socket of a cluster that requires no authentication.
+func TestEveryChangeHasALineThatNamesItsClient(t *testing.T) {
+	l := &auditedLog{t: t, table: fsm.New(fsm.Config{})}
+	wants := []gate.Want{{Name: gate.Name{Kind: gate.Key, Text: "k"}}}
+	open := &gate.Command{Op: &gate.OpenSession{TTL: time.Minute, Nonce: 1}}
+	first := l.want(open, "session_opened").Session // as builds of level 1 write it
+	l.want(byRoot(&gate.NoteBackup{}), "")
+
+	l.want(byRoot(&gate.RaiseLevel{Level: 2}), "level_raised root")
+	l.want(byRoot(&gate.RaiseLevel{Level: 2}), "")
+	l.want(byRoot(&gate.NoteBackup{}), "backup_saved root")
+	l.want(byRoot(&gate.NoteTransfer{To: "n2"}), "leader_transferred root")
+	l.want(byRoot(&gate.Thaw{Now: true}), "")
+	second, third := l.want(open, "session_opened nobody").Session, l.want(open, "session_opened nobody").Session
+	l.want(&gate.Command{Session: first, Op: &gate.Acquire{Run: "a", Wants: wants}}, "acquired nobody")
+	wait := &gate.Acquire{Run: "b", Wants: wants, Wait: time.Minute}
+	l.want(&gate.Command{Session: second, Op: wait}, "queued nobody")
+	l.want(&gate.Command{Session: second, Op: wait}, "")
+	l.want(&gate.Command{Session: third, Op: wait}, "request_moved nobody")
+	l.want(&gate.Command{Op: &gate.Expire{Sessions: []uint64{first.Number}}}, "expired, session_expired, acquired nobody")
+}
+
+func TestAThawHasLines(t *testing.T) {
+	for _, c := range []struct {
+		first, second *gate.Command
+		want          string
+	}{
+		{byRoot(&gate.Thaw{Now: true}), byRoot(&gate.Thaw{Now: true}), "thaw_started root, thaw_finished root; "},
+		{byRoot(&gate.Thaw{}), byRoot(&gate.Thaw{Now: true}), "thaw_started root; thaw_finished root"},
+		{byRoot(&gate.Thaw{}), &gate.Command{Op: &gate.Expire{Delays: []uint64{0}}}, "thaw_started root; thaw_finished"},
+	} {
+		l := &auditedLog{t: t, table: fsm.New(fsm.Config{})}
+		l.apply(byRoot(&gate.RaiseLevel{Level: 2}))
+		frozen, err := l.table.SuccessorState(gate.Jump, 1)
+		var snapshot bytes.Buffer
+		if err == nil {
+			err = errors.Join(frozen.Write(&snapshot), l.table.Restore(io.NopCloser(&snapshot)))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.seq += gate.Jump
+		_, first := l.apply(c.first)
+		if _, second := l.apply(c.second); first+"; "+second != c.want {
+			t.Errorf("%q and %q, want %q", first, second, c.want)
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package gate
+
+// A Note is a change for the audit log that has no event, because subscribers could do nothing with it.
+// The table makes notes from notesLevel on: they take numbers in the audit logs of all nodes.
+type Note struct {
+	// Kind is the word in the audit log.
+	Kind string
+	// By is as in Event, and so is ByClient.
+	By       Caller
+	ByClient bool
+	// Level is that of a raised level, and Member the new leader after a transfer.
+	Level  uint32
+	Member string
+	// Request is a waiting request as it is after the change.
+	Request *Request
+}
+
+const notesLevel = 2
+
+// NoteTransfer records that leadership went to a member on request. It changes nothing in the table. Only
+// admins may send it.
+type NoteTransfer struct{ To string }
+
+func (*NoteTransfer) isOp() {}
+
+func (t *Table) note(n Note) {
+	if t.counters.Level() >= notesLevel {
+		n.By, n.ByClient = t.caller, t.byClient
+		t.out.Notes = append(t.out.Notes, n)
+	}
+}
+
+// isFromClient reports whether a client may send op. The leader sends the others.
+func isFromClient(op Op) bool {
+	switch op.(type) {
+	case *StartTerm, *Expire:
+		return false
+	}
+	return true
+}
