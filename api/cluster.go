@@ -108,6 +108,9 @@ type Status struct {
 	// will by itself.
 	Frozen  bool `json:"frozen,omitzero"`
 	Thawing bool `json:"thawing,omitzero"`
+	// CatchingUp says that the node has not caught up since it started. It serves no lock data, and Level,
+	// Frozen, BackupAt and the states of the members may be out of date.
+	CatchingUp bool `json:"catching_up,omitzero"`
 	// BackupAt is the time of the last backup. It is absent if there was none.
 	BackupAt time.Time `json:"backup_at,omitzero"`
 }

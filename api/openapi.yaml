@@ -1338,7 +1338,8 @@ paths:
       operationId: overview
       summary: Search and sort keys and references
       description: >-
-        The node answers from its own lock table, also without a leader. It looks at 30 000 holds and as many waiting requests at most.
+        The node answers from its own lock table, also without a leader, but with 503 until it has caught up once since it started.
+        It looks at 30 000 holds and as many waiting requests at most.
       parameters:
         - {name: search, in: query, description: 'Only names where this text is in the name or in a run id, user, host or reason, in upper or lower case', schema: {type: string, maxLength: 512}}
         - $ref: '#/components/parameters/Prefix'
@@ -2578,6 +2579,7 @@ components:
         level: {type: integer, minimum: 1, description: The level of behaviour that the log has reached}
         frozen: {type: boolean, description: The cluster was restored and grants nothing yet}
         thawing: {type: boolean, description: Grants will begin by themselves}
+        catching_up: {type: boolean, description: 'The node has not caught up since it started. It serves no lock data, and level, frozen, backup_at and the states of the members may be out of date'}
         backup_at: {$ref: '#/components/schemas/Time'}
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         version: {type: string}

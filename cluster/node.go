@@ -8,7 +8,6 @@ import (
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/health"
 	"lockd/cluster/internal/leader"
-	"lockd/cluster/internal/notify"
 	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/proposer"
 	"lockd/cluster/internal/reads"
@@ -45,8 +44,7 @@ type Node struct {
 	joiner     *joiner
 	memory     *memoryWatcher
 
-	events       EventLog
-	usersChanged notify.Notifier
+	events EventLog
 	// calls counts the calls of the API in progress.
 	calls waitgroup.Group
 }
@@ -103,7 +101,7 @@ func newNode(config Config) *Node {
 	n.router = router.New(e, r, n.leadership, n.peers, n.server)
 	n.proposer = proposer.New(e, r, n.router, config.Link, n.outcomes)
 	n.waiters = proposer.NewWaiters(n.proposer)
-	n.monitor = health.NewMonitor(e, r, n.router, n.peers)
+	n.monitor = health.NewMonitor(e, r, n.router, n.peers, func() bool { return !n.currentAt().IsZero() })
 	n.reporter = health.NewReporter(n.monitor, n.server, config.ClientURL, config.Version)
 	n.joiner = &joiner{
 		env: e, replica: r, peers: n.peers, reporter: n.reporter,
@@ -129,9 +127,6 @@ func (n *Node) Events() *EventLog { return &n.events }
 func (n *Node) applied(a *fsm.Applied, replayed bool) {
 	n.outcomes.Applied(a)
 	n.leadership.Applied(a)
-	if a.AccessChange != nil {
-		n.usersChanged.Notify()
-	}
 	if n.config.OnApply != nil {
 		n.config.OnApply(a)
 	}
@@ -158,7 +153,6 @@ func logBreaks(logger hclog.Logger, a *fsm.Applied) {
 // restored is called when a snapshot has replaced the table.
 func (n *Node) restored(index, term uint64) {
 	n.events.log.Restart(index)
-	n.usersChanged.Notify()
 	n.outcomes.Restored(term)
 }
 

@@ -69,8 +69,8 @@ func (n *Node) readStale(ctx context.Context, request reads.Request) ([]byte, ui
 }
 
 // Stale returns this node's own version of the table and its index, without asking
-// the leader. age bounds how long ago that version was the cluster's latest. If known
-// is false the version may be arbitrarily old.
+// the leader. age bounds how long ago that version was the cluster's latest. known is false
+// until this node has caught up once since it started: the version may then be arbitrarily old.
 func (n *Node) Stale() (view *gate.View, index uint64, age time.Duration, known bool) {
 	at := n.currentAt()
 	if view, index = n.replica.FSM.View(); at.IsZero() {
@@ -93,6 +93,7 @@ func (n *Node) currentAt() time.Time {
 // CatchUp returns when this node has applied everything that was answered anywhere in the cluster
 // before the call. The errors are those of Read.
 func (n *Node) CatchUp(ctx context.Context) error {
+	began := n.env.Clock()
 	_, index, err := n.Read(ctx, nil)
 	if err != nil {
 		return err
@@ -104,6 +105,7 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	defer cancel()
 	select {
 	case <-n.replica.FSM.WaitApplied(index):
+		n.reader.Freshness.Confirmed(began)
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("%w: this node is behind the leader: %w", ErrNoLeader, ctx.Err())

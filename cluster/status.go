@@ -29,6 +29,8 @@ type Status struct {
 	// at the same index.
 	HashIndex uint64
 	Hash      uint64
+	// CatchingUp says that this node has not caught up since it started, so that its table may be old.
+	CatchingUp bool
 	// Counters are those of this node's table.
 	Counters gate.Counters
 	// Members are all members, sorted by ID.
@@ -102,6 +104,7 @@ func (n *Node) Status(ctx context.Context) Status {
 		// This node cannot apply the leader's first command, but serves through that leader.
 		s.LeaderID, s.LeaderClientURL = string(leader.Peer), reports[leader.Peer].ClientURL
 	}
+	s.CatchingUp = n.currentAt().IsZero()
 	s.Hash, s.HashIndex = n.replica.FSM.Hash()
 	s.Counters = n.replica.FSM.Counters()
 	s.AppliedIndex, s.CommitIndex = n.replica.FSM.Applied(), n.replica.Raft.CommitIndex()

@@ -66,16 +66,21 @@ func (g *Gauges) Collect(to chan<- prometheus.Metric) {
 }
 
 func (g *Gauges) collectTable(to collection) {
-	view, index, _, _ := g.Node.Stale()
+	view, index, _, known := g.Node.Stale()
+	to.gauge("lockd_table_index", float64(index), "The last log entry that this node has applied.")
+	to.gauge("lockd_level", float64(g.Node.Level()), "The level of behaviour that the log has reached.")
+	to.gauge("lockd_caught_up", oneIf(known), "1 once this node has caught up since it started. Until then it leaves "+
+		"out the figures of the lock table, of backups and lockd_frozen. Worry if it stays 0.")
+	if !known {
+		return
+	}
 	size, extremes := view.Size(), g.scan(view)
 	age := func(at gate.Wall) float64 {
 		return oneIf(at != 0) * max(0, g.Clock().Sub(time.UnixMilli(int64(at))).Seconds())
 	}
-	to.gauge("lockd_table_index", float64(index), "The last log entry that this node has applied.")
 	to.gauge("lockd_table_highest_token", float64(view.Counters().Token), "The highest token granted.")
 	to.gauge("lockd_backup_timestamp_seconds", float64(view.Counters().BackupAt/1000), "When the last backup was saved, or 0. Worry if it is older than you can afford to lose.")
 	to.gauge("lockd_frozen", oneIf(view.Counters().IsFrozen()), "1 from a restore until grants begin. Worry if no one is about to run lockctl thaw.")
-	to.gauge("lockd_level", float64(view.Counters().Level()), "The level of behaviour that the log has reached.")
 	to.gauge("lockd_table_holds", float64(size.Holds), "Holds, lock delays included. Worry if it grows steadily: a client does not release.")
 	to.gauge("lockd_table_persistent_holds", float64(extremes.Persistent), "Holds without a session. Worry if you expect none: they stay when their owner dies.")
 	to.gauge("lockd_table_oldest_hold_seconds", age(extremes.OldestHold), "The age of the oldest hold. Worry if it is above that of your longest job.")

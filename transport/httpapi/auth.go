@@ -147,6 +147,27 @@ func (a *authenticator) catchUp(x *exchange) *api.Problem {
 	return nil
 }
 
+// onceCaughtUp is for a handler that serves lock data from this node's own table. After a start, that
+// table may be arbitrarily old, and so may the registry by which the caller was admitted.
+func (a *authenticator) onceCaughtUp(serve func(*exchange, *request)) func(*exchange, *request) {
+	return func(x *exchange, r *request) {
+		if _, _, _, known := a.node.Stale(); !known {
+			if p := a.catchUp(x); p != nil {
+				if p.Code == api.CodeNoLeader {
+					p = problem.NotCaughtUp()
+				}
+				x.refuse(p)
+				return
+			}
+		}
+		if p := problem.CheckCaller(a.node.Users(), x.who.Caller); p != nil {
+			x.refuse(p)
+			return
+		}
+		serve(x, r)
+	}
+}
+
 // watchCaller calls revoked when the caller's API token is no longer valid. The caller must call stop.
 func (a *authenticator) watchCaller(caller gate.Caller, revoked func()) (stop func()) {
 	isValid := func(users *access.Registry) *api.Problem { return problem.CheckCaller(users, caller) }

@@ -125,7 +125,7 @@ func (h *statusHandler) serveStatus(x *exchange, _ *request) {
 		AppliedIndex: known.AppliedIndex, CommitIndex: known.CommitIndex,
 		StateHash: api.StateHash{Index: known.HashIndex, Hash: fmt.Sprintf("%016x", known.Hash)},
 		Version:   known.Version, Level: known.Counters.Level(),
-		Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing,
+		Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing, CatchingUp: known.CatchingUp,
 	}
 	if at := known.Counters.BackupAt; at != 0 {
 		status.BackupAt = readmodel.WallTime(at)

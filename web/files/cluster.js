@@ -24,15 +24,15 @@ export function quorum(status) {
 export const linkToNode = ({ client_url }, label) => /^https?:/.test(client_url) && h("a", { href: `${client_url}/${location.hash}` }, label);
 
 export async function cluster(status) {
-  const { since, samples, elections } = await get("activity");
+  const { since, samples, elections } = status.catching_up ? { samples: [], elections: [] } : await get("activity");
   const size = (field) => samples.map((sample) => ({ at: Date.parse(sample.at), value: sample[field] }));
   const rate = (field, perMS) => size(field).flatMap(({ at, value }, i, all) => {
     const before = all.slice(Math.max(0, i - 2), i).findLast((point) => at - point.at >= 5000) ?? all[0];
     return i ? { at, value: ((value - before.value) * perMS) / Math.max(1000, at - before.at) } : [];
   });
-  return [
+  const nodes = [
     h("h1", {}, quorum(status).words),
-    sub(status.leader ? `${status.leader.id} leads in term ${status.term}. ` : "There is no leader. ", `As ${status.node} sees it, which has run since `, time(since), "."),
+    sub(status.leader ? `${status.leader.id} leads in term ${status.term}. ` : "There is no leader. ", `As ${status.node} sees it`, since && [", which has run since ", time(since)], "."),
     h("h2", {}, "Nodes"),
     h("div", { class: "wide" }, table("Nodes",
       ["Node", "Role", "Lag", "Disk free", "Fsync", "Round trip", "Version", "Clients", "Peers"], [],
@@ -40,6 +40,9 @@ export async function cluster(status) {
     status.members.map(({ id, not_ready }) =>
       not_ready && h("p", { class: "warn" }, `${id} cannot acknowledge commands: ${not_ready}.`)),
     status.members.map((member) => member.trouble && h("p", { class: "sub" }, `${member.id}: ${member.trouble}`)),
+  ];
+  return status.catching_up ? nodes : [
+    nodes,
     h("h2", {}, "The last hour"),
     h("div", { class: "charts" },
       chart("Grants a second", rate("grants", 1000)), chart("Commands a second", rate("commands", 1000)),

@@ -16,7 +16,10 @@ export function orders() {
 
 export async function list() {
   const { search, order, skip } = Object.fromEntries(address());
-  const page = await get("overview", { search, order, skip, limit: pageSize });
+  const page = await get("overview", { search, order, skip, limit: pageSize }).catch((error) => {
+    if (error.code !== "no_leader") throw error;
+  });
+  if (!page) return h("div", { class: "empty" }, h("h2", {}, "This node does not know the locks yet"));
   if (page.total === 0 && !page.partial) return empty(search);
   const rows = order === "tree" ? await branch(page.names, "", search) : page.names.map((name) => row(name, nameText(name)));
   return [table("Locks", ["Name", "Held by", "Reason", "For", "Waiting"], ["For", "Waiting"], rows), pages(page, Number(skip ?? 0))];

@@ -60,7 +60,7 @@ function readViews(show) {
   const showLock = async () => {
     if (!state.status) await status;
     show("lock", await lock(name, !state.status.leader && "stale").catch((error) => {
-      if (!["forbidden", "invalid_request"].includes(error.code)) throw error;
+      if (!["forbidden", "invalid_request"].includes(error.code) && !state.status.catching_up) throw error;
       return [title(name), h("p", {}, error.message)];
     }));
   };
@@ -70,7 +70,7 @@ function readViews(show) {
 function showHeader() {
   const { status, access, failure } = state;
   if (state.mustSignIn) return;
-  const isLive = !failure && status?.leader && (state.isStreaming?.() ?? true);
+  const isLive = !failure && status?.leader && !status.catching_up && (state.isStreaming?.() ?? true);
   const isUnreachable = failure && !failure.code;
   const isWell = isLive && quorum(status).isWhole && !status.frozen;
   if (status) {
@@ -88,6 +88,11 @@ function notices(isUnreachable) {
   if (isUnreachable || !status) {
     const others = status?.members.filter((member) => member.id !== status.node && member.healthy) ?? [];
     return [failure && [h("b", {}, failure.message), age, others.length > 0 && [" Go to ", joined(...others.map((member) => linkToNode(member, member.id)))]]];
+  }
+  if (status.catching_up) {
+    return [[h("b", {}, status.leader ? `${status.node} is catching up.` : "There is no leader."),
+      ` ${status.node} has not caught up since it started, and does not know which locks are held. `,
+      !status.leader && ["Start the other nodes: ", h("code", {}, "lockctl status"), " says which are missing."]]];
   }
   return [
     status.leader ? failure && [failure.message, age]

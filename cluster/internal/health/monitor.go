@@ -30,14 +30,16 @@ type Monitor struct {
 	replica *replica.Replica
 	router  *router.Router
 	peers   *rpc.Client
+	// hasCaughtUp reports whether the table has been current once since the start.
+	hasCaughtUp func() bool
 	// failed counts the checks of Alive that have failed in a row, and failure is the last error.
 	failed  atomic.Int32
 	failure atomic.Pointer[error]
 }
 
 // NewMonitor returns a Monitor, which checks nothing before Run.
-func NewMonitor(e *env.Env, r *replica.Replica, to *router.Router, peers *rpc.Client) *Monitor {
-	return &Monitor{env: e, replica: r, router: to, peers: peers}
+func NewMonitor(e *env.Env, r *replica.Replica, to *router.Router, peers *rpc.Client, hasCaughtUp func() bool) *Monitor {
+	return &Monitor{env: e, replica: r, router: to, peers: peers, hasCaughtUp: hasCaughtUp}
 }
 
 // Run finds out whether this node hangs, and logs a slow disk or a long round trip, until the node stops.
@@ -104,6 +106,8 @@ func (m *Monitor) NotReady() string {
 		return "it does not get the leader's log yet"
 	case last.Lacks > 0:
 		return fmt.Sprintf("it lacks %d log entries", last.Lacks)
+	case !m.hasCaughtUp():
+		return "it has not caught up since it started"
 	}
 	return ""
 }

@@ -10,15 +10,17 @@ import (
 // is applied, everything that was committed then. Contact with the leader is not
 // enough: heartbeats may arrive while entries do not.
 type Freshness struct {
-	// term and applied return this node's own.
+	// term returns this node's own. applied returns the last entry in its table, and the latest term
+	// that has begun there.
 	term    func() uint64
-	applied func() uint64
+	applied func() (index, term uint64)
 
 	mu     sync.Mutex
 	latest time.Time
-	// pending becomes the latest time once commit is applied.
-	pending time.Time
-	commit  uint64
+	// pending becomes the latest time once commit is applied, and the first command of commitTerm. Before
+	// that command, a new leader may not know all that is committed.
+	pending            time.Time
+	commit, commitTerm uint64
 }
 
 // Heard records a message of a leader that arrived now. Messages without a commit
@@ -31,11 +33,11 @@ func (f *Freshness) Heard(term, commit uint64, now time.Time) {
 	defer f.mu.Unlock()
 	f.update()
 	if f.pending.IsZero() {
-		f.pending, f.commit = now, commit
+		f.pending, f.commit, f.commitTerm = now, commit, term
 	}
 }
 
-// Confirmed records that this node led until that time.
+// Confirmed records that the table contains all that was committed at that time.
 func (f *Freshness) Confirmed(until time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -46,7 +48,10 @@ func (f *Freshness) Confirmed(until time.Time) {
 
 // update accepts the pending time if its entries are applied; f.mu is held.
 func (f *Freshness) update() {
-	if f.pending.IsZero() || f.applied() < f.commit {
+	if f.pending.IsZero() {
+		return
+	}
+	if index, term := f.applied(); index < f.commit || term < f.commitTerm {
 		return
 	}
 	if f.pending.After(f.latest) {

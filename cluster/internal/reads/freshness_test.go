@@ -7,8 +7,9 @@ import (
 
 func TestATableIsAsFreshAsTheLastAppliedCommitIndex(t *testing.T) {
 	at := func(s int) time.Time { return time.Unix(int64(s), 0) }
-	applied, term := uint64(0), uint64(3)
-	f := &Freshness{term: func() uint64 { return term }, applied: func() uint64 { return applied }}
+	applied, term, begun := uint64(0), uint64(3), uint64(3)
+	f := &Freshness{term: func() uint64 { return term }}
+	f.applied = func() (uint64, uint64) { return applied, begun }
 	check := func(what string, want time.Time) {
 		t.Helper()
 		if got := f.At(); !got.Equal(want) {
@@ -29,4 +30,8 @@ func TestATableIsAsFreshAsTheLastAppliedCommitIndex(t *testing.T) {
 	check("nothing new", at(5))
 	f.Confirmed(at(4))
 	check("never back", at(5))
+	f.Heard(4, 5, at(6))
+	check("a new leader may know of fewer commits", at(5))
+	applied, begun = 9, 4
+	check("its term has begun", at(6))
 }

@@ -51,8 +51,13 @@ func New(e *env.Env, r *replica.Replica, encoded func(*gate.View, uint64, TTLLef
 	return &Reader{
 		env: e, replica: r, encoded: encoded, running: limiter.New(most, most),
 		Freshness: Freshness{
-			term:    func() uint64 { return r.Votes.Term() },
-			applied: func() uint64 { return r.FSM.Applied() },
+			term: func() uint64 { return r.Votes.Term() },
+			applied: func() (index, term uint64) {
+				if t := r.LatestTerm(); t != nil {
+					term = t.Number
+				}
+				return r.FSM.Applied(), term
+			},
 		},
 	}
 }

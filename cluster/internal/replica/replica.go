@@ -28,7 +28,9 @@ type Replica struct {
 	Detector *election.Detector
 	// LeaderChanged is notified when there may be another leader.
 	LeaderChanged notify.Notifier
-	Disk          diskwatch.Monitor
+	// UsersChanged is notified when Users may return something else.
+	UsersChanged notify.Notifier
+	Disk         diskwatch.Monitor
 
 	// Start sets these.
 	Raft      *raft.Raft
@@ -45,6 +47,8 @@ type Replica struct {
 	// replayed is the last entry that was in the log when the node started.
 	replayed   uint64
 	latestTerm atomic.Pointer[Term]
+	// loggedUsers is nil once the table has caught up with it.
+	loggedUsers atomic.Pointer[loggedUsers]
 	// logLock is full while LockLog is held.
 	logLock chan struct{}
 	// reloading is held while raft's configuration is changed.
@@ -115,6 +119,7 @@ func (r *Replica) applied(a *fsm.Applied) {
 		r.snapshots.usersIndex.Store(a.Index)
 	}
 	r.noteLevel(a.Level)
+	r.noteUsers(a.Index, a.Term, a.AccessChange != nil)
 	r.config.Applied(a, a.Index <= r.replayed)
 	for i := range a.Outcomes {
 		for j := range a.Outcomes[i].Events {
@@ -130,6 +135,7 @@ func (r *Replica) restored(index uint64) {
 	r.snapshots.bytes.Store(0)
 	c := r.FSM.Counters()
 	r.noteLevel(c.Level())
+	r.noteUsers(index, c.Term, true)
 	r.config.Restored(index, c.Term)
 	if c.Term > 0 {
 		r.beginTerm(Term{Number: c.Term, Leader: c.Leader, ClientURL: c.ClientURL})

@@ -42,7 +42,7 @@ func (r *Replica) takeSnapshots() {
 		applied, now := r.FSM.Applied(), r.env.Clock()
 		due := applied >= last+r.config.SnapshotEntries || r.snapshots.bytes.Load() >= r.config.SnapshotBytes ||
 			applied > last && now.Sub(taken) >= SnapshotAge || r.hasLostSnapshot(last) ||
-			// A node that starts without a quorum knows only the users of its snapshot.
+			// An older build that starts without a quorum knows only the users of its snapshot.
 			r.snapshots.usersIndex.Load() > last
 		if err == nil && due {
 			if err = r.takeSnapshot(); err == nil {

@@ -114,6 +114,7 @@ func (r *Replica) startRaft(failed <-chan error) (err error) {
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
+	r.readLoggedUsers()
 	// The transport changes only timeouts, and keeps them valid.
 	r.Transport.Open(r.Raft, func(change func(*raft.ReloadableConfig)) { _ = r.Reload(change) })
 	return nil

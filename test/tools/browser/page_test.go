@@ -79,6 +79,12 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	b.look("no-leader")
 	node.Kill()
 	b.sees("#banner", "This node does not answer. What you see is from")
+	node.Start()
+	b.sees("body", "There is no leader.*has not caught up since it started.*does not know the locks yet")
+	b.look("restarted")
+	b.show("view=cluster")
+	b.sees("#cluster", "1 of 3 nodes, too few.*does not answer")
+	node.Kill()
 	c.StartAll()
 	b.sees("#health", "3 of 3 nodes.* · live")
 }

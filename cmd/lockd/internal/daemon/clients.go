@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -66,6 +67,19 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 		},
 	)
 	return httpapi.New(server)
+}
+
+// sampleTable feeds the charts of the web page until ctx is done. It begins when the node has caught up,
+// so that they do not show the table of its last snapshot.
+func (d *daemon) sampleTable(ctx context.Context) {
+	for _, _, _, known := d.node.Stale(); !known; _, _, _, known = d.node.Stale() {
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return
+		}
+	}
+	d.recorder.Run(ctx, d.tableSize)
 }
 
 func (d *daemon) tableSize() gate.Size {

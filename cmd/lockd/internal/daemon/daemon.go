@@ -149,7 +149,7 @@ func (d *daemon) serve(ctx context.Context) (err error) {
 		"peers", c.Peer.Advertise, "dir", c.DataDir, "memory_mib", d.memory.LimitBytes()>>20,
 		"version", d.process.Version)
 	m := newMaintenance(&d.process, d.logger, d.node.Alive, d.reloadKeys)
-	m.sample = func(ctx context.Context) { d.recorder.Run(ctx, d.tableSize) }
+	m.sample = d.sampleTable
 	if d.audit != nil {
 		m.reload = append(m.reload, func() error { d.audit.Reopen(); return nil })
 	}

@@ -13,6 +13,7 @@ import (
 	"lockd/cluster"
 	"lockd/gate"
 	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
@@ -118,8 +119,7 @@ func (e *Executor) read(ctx context.Context, op *Operation) Response {
 	}
 	switch {
 	case op.Stale && errors.Is(err, cluster.ErrNoLeader):
-		return Refusal(api.NewProblem(api.CodeNoLeader,
-			"the node has heard of no leader and cannot say how old its version is; ask another node"))
+		return Refusal(problem.NotCaughtUp())
 	case err != nil:
 		return Refusal(NodeProblem(err, nil))
 	case len(answer) > 2:

@@ -91,3 +91,9 @@ func ForeignSession(user gate.User) *api.Problem {
 	return ForbiddenTo(user,
 		"the session belongs to another user; use the token of that user, or open a session of your own")
 }
+
+// NotCaughtUp refuses to serve lock data from a table that may be arbitrarily old.
+func NotCaughtUp() *api.Problem {
+	return api.NewProblem(api.CodeNoLeader, "this node has not caught up since it started, and does not know "+
+		"which locks are held; ask another node, or run `lockctl status` to see what it waits for")
+}
