@@ -60,6 +60,11 @@ func (g *Group) Wait(ctx context.Context) error {
 	case <-g.idle:
 		return nil
 	case <-ctx.Done():
+	}
+	select {
+	case <-g.idle:
+		return nil
+	default:
 		return ctx.Err()
 	}
 }

@@ -49,3 +49,13 @@ func TestWaitGivesUpWithItsContext(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAnIdleGroupReportsNoTimeout(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 100 { // a select chooses at random
+		if err := new(Group).Wait(ctx); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
