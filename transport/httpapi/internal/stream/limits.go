@@ -15,6 +15,7 @@ const (
 	// begins another.
 	maxMessageBytes = 256 << 10
 	// startBatch is how many queries of one message the node starts before it lets other goroutines run.
+	// Without it, other clients wait three times as long under `make attack ATTACK=bodiless-reads`.
 	startBatch = 32
 	// When a stream closes, the node cancels cancelBatch of its waits after each cancelPause. Tens of
 	// thousands at once would keep a processor from other clients.
