@@ -1,6 +1,9 @@
 package cluster
 
 import (
+	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"lockd/cluster/datadir"
@@ -11,9 +14,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Replay applies all that is in the data directory of a stopped node to a new FSM, and changes nothing
-// there. It includes the last entries, of which the node cannot know whether they were committed. last
-// is the time of the last entry, or zero if a snapshot has it. The caller must have locked dir.
+// Replay applies all that is in the data directory of a stopped node to a new FSM, and writes no file. It
+// includes the last entries, of which the node cannot know whether they were committed. last is the time
+// of the last entry, or of the snapshot that has it. The caller must have locked dir. If the data are
+// unusable, the error wraps raftstore.ErrDamaged, datadir.ErrIncomplete, fsm.ErrMalformed or ErrTableWrong.
 func Replay(dir string) (table *fsm.FSM, last time.Time, err error) {
 	stores, err := raftstore.OpenCopy(dir)
 	if err != nil {
@@ -24,11 +28,14 @@ func Replay(dir string) (table *fsm.FSM, last time.Time, err error) {
 		return nil, last, err
 	}
 	table = fsm.New(fsm.Config{OnApply: func(a *fsm.Applied) { last = time.UnixMilli(int64(a.Time)) }})
-	restored, err := restoreNewest(table, stores.Snapshots)
+	restored, last, err := restoreNewest(table, stores.Snapshots)
 	if err != nil {
 		return nil, last, err
 	}
 	end, err := stores.Log.LastIndex()
+	if err == nil && max(restored, end) == 0 {
+		err = fmt.Errorf("%w: %s has no snapshot and no log entry", datadir.ErrIncomplete, dir)
+	}
 	for index := restored + 1; err == nil && index <= end; index++ {
 		var entry raft.Log
 		if err = stores.Log.GetLog(index, &entry); err != nil || entry.Type != raft.LogCommand {
@@ -41,17 +48,21 @@ func Replay(dir string) (table *fsm.FSM, last time.Time, err error) {
 	return table, last, err
 }
 
-// restoreNewest returns the index of the snapshot, 0 if there is none.
-func restoreNewest(table *fsm.FSM, snapshots raft.SnapshotStore) (uint64, error) {
+// restoreNewest returns the index and the time of the snapshot. Both are zero if there is none.
+func restoreNewest(table *fsm.FSM, snapshots raft.SnapshotStore) (index uint64, taken time.Time, err error) {
 	all, err := snapshots.List()
 	if err != nil || len(all) == 0 {
-		return 0, err
+		return 0, taken, err
 	}
 	meta, content, err := snapshots.Open(all[0].ID)
 	if err != nil {
-		return 0, err
+		return 0, taken, err
 	}
-	return meta.Index, table.Restore(content)
+	// Raft names a snapshot by its term, its index and its time.
+	if ms, err := strconv.ParseInt(meta.ID[strings.LastIndexByte(meta.ID, '-')+1:], 10, 64); err == nil {
+		taken = time.UnixMilli(ms)
+	}
+	return meta.Index, taken, table.Restore(content)
 }
 
 // InstallSeed makes dir that of the only member of a new cluster, which begins with a state of

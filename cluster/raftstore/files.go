@@ -14,28 +14,36 @@ import (
 // spaceRemedy is what an operator has to do if the stores cannot be opened on a full disk.
 const spaceRemedy = "free some space on the disk, but delete nothing in the data directory, then start the node again"
 
+// limitRemedy is what an operator has to do if the process may not have what the stores need.
+const limitRemedy = "raise the limits of this process (ulimit -a), then start it again"
+
 // outOfDescriptors reports whether a file could not be opened because too many are open,
 // which says nothing about the disk.
 func outOfDescriptors(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// isRefused reports whether the system did not let this process open or read a file. A
-// file that is missing is another matter.
-func isRefused(err error) bool {
-	failed := new(fs.PathError)
-	return errors.As(err, &failed) && !errors.Is(err, fs.ErrNotExist)
+// systemErrnos are the failures of the disk, and the limits and refusals of the system.
+var systemErrnos = []syscall.Errno{
+	syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.EROFS, syscall.EFBIG, syscall.ESTALE, syscall.ENOTCONN,
+	syscall.ETIMEDOUT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EAGAIN, syscall.ENOLCK,
+	syscall.EACCES, syscall.EPERM, syscall.ENODEV, syscall.ENOSYS, syscall.ENOTSUP,
 }
 
-// isDiskFailure reports whether the disk has failed a call, which says nothing about the stored bytes.
-func isDiskFailure(err error) bool {
-	return hasErrno(err, syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.EROFS)
+// isSystemFailure reports whether the system has failed or refused a call, which says nothing about the
+// stored bytes. A file that is missing is another matter.
+func isSystemFailure(err error) bool {
+	failed := new(fs.PathError)
+	return errors.As(err, &failed) && !errors.Is(err, fs.ErrNotExist) || hasErrno(err, systemErrnos...)
 }
 
 // diskRemedy returns what an operator has to do about an error that is no damage.
 func diskRemedy(err error) string {
 	if hasErrno(err, syscall.ENOSPC, syscall.EDQUOT) {
 		return spaceRemedy
+	}
+	if hasErrno(err, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EFBIG) {
+		return limitRemedy
 	}
 	return datadir.OpenRemedy
 }

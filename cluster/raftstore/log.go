@@ -54,29 +54,39 @@ func openLog(folder string, state *stateStore, snapshotBytes uint64, logger hclo
 		folder: folder, files: files, state: state, logEnd: state.read().LogEnd, nextBytes: uint32(size),
 		logger: logger,
 	}
-	var log *wal.WAL
-	err := repair.run()
-	if err == nil {
-		log, err = wal.Open(folder, wal.WithMetaStore(&segmentList{state, &segments.failure}),
-			wal.WithSegmentFiler(files), wal.WithSegmentSize(size), wal.WithLogger(logger))
-	}
-	if isRefused(err) || isDiskFailure(err) {
-		return nil, fmt.Errorf("log: %w; %s", err, diskRemedy(err))
-	}
+	log, err := openWAL(&repair, &segmentList{state, &segments.failure})
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, folder, err, datadir.ReplaceRemedy)
-	}
-	last, err := log.LastIndex()
-	if end := state.read().LogEnd; err == nil && last < end {
-		err = fmt.Errorf("%w: %s: the log ends at entry %d, and had entry %d; %s", ErrDamaged, folder, last, end, datadir.ReplaceRemedy)
-	}
-	if err != nil {
-		return nil, errors.Join(err, log.Close())
+		return nil, err
 	}
 	for _, s := range state.read().Segments.Segments {
 		segments.inUse.add(filepath.Join(folder, segment.FileName(s)))
 	}
 	return &checksumLog{WAL: log, state: state, inUse: &segments.inUse, failure: &segments.failure}, nil
+}
+
+// openWAL runs the repair, opens the log whose files are in list, and makes sure that it has its end.
+func openWAL(r *tailRepair, list types.MetaStore) (*wal.WAL, error) {
+	var log *wal.WAL
+	err := r.run()
+	if err == nil {
+		log, err = wal.Open(r.folder, wal.WithMetaStore(list), wal.WithSegmentFiler(r.files),
+			wal.WithSegmentSize(int(r.nextBytes)), wal.WithLogger(r.logger))
+	}
+	if isSystemFailure(err) {
+		return nil, fmt.Errorf("log: %w; %s", err, diskRemedy(err))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, r.folder, err, datadir.ReplaceRemedy)
+	}
+	last, err := log.LastIndex()
+	if err == nil && last < r.logEnd {
+		err = fmt.Errorf("%w: %s: the log ends at entry %d, and had entry %d; %s",
+			ErrDamaged, r.folder, last, r.logEnd, datadir.ReplaceRemedy)
+	}
+	if err != nil {
+		return nil, errors.Join(err, log.Close())
+	}
+	return log, nil
 }
 
 // firstError keeps the cause of a failed rotation. The write-ahead log rotates in the background,
@@ -184,7 +194,7 @@ func (l *checksumLog) notesEnd(entries []*raft.Log) bool {
 }
 
 // GetLog implements raft.LogStore. The error wraps ErrDamaged if the entry is not as
-// it was stored.
+// it was stored, and errUnreadable if the system does not return it.
 func (l *checksumLog) GetLog(index uint64, entry *raft.Log) error {
 	// The write-ahead log still finds deleted entries while their file is in use.
 	first, err := l.FirstIndex()
@@ -198,6 +208,9 @@ func (l *checksumLog) GetLog(index uint64, entry *raft.Log) error {
 	err = l.WAL.GetLog(index, &stored)
 	if errors.Is(err, raft.ErrLogNotFound) {
 		return err
+	}
+	if isSystemFailure(err) {
+		return fmt.Errorf("%w: entry %d: %w; %s", errUnreadable, index, err, diskRemedy(err))
 	}
 	if err == nil {
 		err = cutChecksum(&stored)

@@ -44,6 +44,8 @@ type tailRepair struct {
 	// nextBytes is the size of a new file.
 	nextBytes uint32
 	logger    hclog.Logger
+	// readOnly says that the tail is only verified.
+	readOnly bool
 }
 
 // A batch is what one append has written, up to the end of its commit frame.
@@ -86,14 +88,18 @@ func (r *tailRepair) run() error {
 // restoreFile leaves the tail with the entries up to last on disk and, unless it is full, with
 // zeros from there to its full size. It returns the indexStart of the last batch.
 func (r *tailRepair) restoreFile(tail types.SegmentInfo, last uint64) (indexStart int64, err error) {
-	file, err := os.OpenFile(filepath.Join(r.folder, segment.FileName(tail)), os.O_RDWR, 0)
+	mode := os.O_RDWR
+	if r.readOnly {
+		mode = os.O_RDONLY
+	}
+	file, err := os.OpenFile(filepath.Join(r.folder, segment.FileName(tail)), mode, 0)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	b, content, err := readLastBatch(file, last+1-tail.BaseIndex)
-	if err != nil {
-		return 0, err
+	if err != nil || r.readOnly {
+		return b.indexStart, err
 	}
 	if b.indexStart == 0 {
 		if err := r.clearRest(file, b.end, int64(tail.SizeLimit)); err != nil {

@@ -4,42 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 
 	"lockd/cluster/datadir"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
-
-// OpenCopy opens a temporary copy of the stores in dir, because opening writes to them. The caller must
-// have locked dir, and must call Close, which removes the copy. The errors are those of Open.
-func OpenCopy(dir string) (*Stores, error) {
-	copied, err := os.MkdirTemp("", "lockd-")
-	if err != nil {
-		return nil, err
-	}
-	state, err := os.ReadFile(filepath.Join(dir, datadir.StateFile))
-	err = errors.Join(err, os.WriteFile(filepath.Join(copied, datadir.StateFile), state, 0o600))
-	for _, folder := range []string{datadir.LogFolder, datadir.SnapshotsFolder} {
-		err = errors.Join(err, os.CopyFS(filepath.Join(copied, folder), os.DirFS(filepath.Join(dir, folder))))
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("copy %s to %s (TMPDIR names another place): %w", dir, copied, err), os.RemoveAll(copied))
-	}
-	c := &Config{Dir: copied, Logger: hclog.NewNullLogger()}
-	s, err := openFiles(c)
-	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(copied))
-	}
-	closeFiles := s.Close
-	s.Close = func() error { return errors.Join(closeFiles(), os.RemoveAll(copied)) }
-	if err := c.verify(s); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	return s, nil
-}
 
 // Seed is the snapshot with which a restored cluster begins.
 type Seed struct {

@@ -22,6 +22,12 @@ import (
 // unfinished ends the name of a snapshot that raft has not completed.
 const unfinished = ".tmp"
 
+// The files that raft writes into the folder of a snapshot.
+const (
+	descriptionFile = "meta.json"
+	contentFile     = "state.bin"
+)
+
 // snapshotName matches the names that raft gives to snapshots: term, index and time.
 var snapshotName = regexp.MustCompile(`^\d+-\d+-\d+(\.tmp)?$`)
 
@@ -42,7 +48,7 @@ func openSnapshots(dir string, logger hclog.Logger) (*snapshotStore, error) {
 		return nil, err
 	}
 	s := &snapshotStore{FileSnapshotStore: store, folder: filepath.Join(dir, datadir.SnapshotsFolder)}
-	if names, _, _ := s.names(); len(names) > 0 {
+	if names, _, _ := snapshotNames(s.folder); len(names) > 0 {
 		// A crash may have come between a snapshot's rename and its fsync, and the log is about to rely
 		// on that snapshot.
 		if err := atomicfile.SyncDirectory(s.folder); err != nil {
@@ -97,27 +103,28 @@ func (s *snapshotSink) Cancel() error {
 // removeLeftovers removes what was not completed or not removed, for example by a killed
 // process: unfinished snapshots, and all but the newest.
 func (s *snapshotStore) removeLeftovers() error {
-	names, _, err := s.names()
+	names, _, err := snapshotNames(s.folder)
 	if err != nil {
 		return err
 	}
-	var complete []string
+	kept := keptSnapshots(names)
 	for _, name := range names {
-		if !strings.HasSuffix(name, unfinished) {
-			complete = append(complete, name)
+		if slices.Contains(kept, name) {
 			continue
 		}
 		if err := os.RemoveAll(filepath.Join(s.folder, name)); err != nil {
 			return err
 		}
 	}
-	slices.SortFunc(complete, func(a, b string) int { return compareSnapshots(b, a) })
-	for _, name := range complete[min(len(complete), snapshotsKept):] {
-		if err := os.RemoveAll(filepath.Join(s.folder, name)); err != nil {
-			return err
-		}
-	}
 	return nil
+}
+
+// keptSnapshots returns the names that are no leftovers, the newest first.
+func keptSnapshots(names []string) []string {
+	isUnfinished := func(name string) bool { return strings.HasSuffix(name, unfinished) }
+	complete := slices.DeleteFunc(slices.Clone(names), isUnfinished)
+	slices.SortFunc(complete, func(a, b string) int { return compareSnapshots(b, a) })
+	return complete[:min(len(complete), snapshotsKept)]
 }
 
 // remove removes a snapshot, if it exists. It marks the snapshot as unfinished first: after a crash,
@@ -135,9 +142,13 @@ func (s *snapshotStore) remove(name string) error {
 	return os.RemoveAll(path + unfinished)
 }
 
-// names lists the snapshots, and the foreign folders beside them, such as an operator's copy.
-func (s *snapshotStore) names() (names, foreign []string, err error) {
-	entries, err := os.ReadDir(s.folder)
+// snapshotNames lists the snapshots, and the foreign folders beside them, such as an operator's copy.
+// A copy of a data directory may lack the folder if that was empty.
+func snapshotNames(folder string) (names, foreign []string, err error) {
+	entries, err := os.ReadDir(folder)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil, nil
+	}
 	for _, entry := range entries {
 		switch {
 		case !entry.IsDir():
@@ -159,24 +170,27 @@ func compareSnapshots(a, b string) int {
 	return cmp.Or(slices.Compare(x[:], y[:]), cmp.Compare(a, b))
 }
 
+func (s *snapshotStore) checkDescriptions() error { return checkDescriptions(s.folder, s) }
+
 // checkDescriptions makes sure that raft can read the description of each snapshot, and
 // that it is that of this snapshot. Raft passes over one that it cannot read, and would
 // go on with an older state.
-func (s *snapshotStore) checkDescriptions() error {
-	names, foreign, err := s.names()
+func checkDescriptions(folder string, store raft.SnapshotStore) error {
+	names, foreign, err := snapshotNames(folder)
 	if err != nil {
-		return err
+		return withRemedy(err)
 	}
 	if len(foreign) > 0 {
-		return fmt.Errorf("lockd did not write %s, and could take it for a snapshot: move it out of the data directory", filepath.Join(s.folder, foreign[0]))
+		return fmt.Errorf("lockd did not write %s, and could take it for a snapshot: move it out of the data directory",
+			filepath.Join(folder, foreign[0]))
 	}
-	found, err := s.List()
+	found, err := store.List()
 	if err != nil {
-		return err
+		return withRemedy(err)
 	}
-	for _, name := range names {
-		if _, err := os.ReadFile(filepath.Join(s.folder, name, "meta.json")); isRefused(err) {
-			return fmt.Errorf("snapshot: %w; %s", err, datadir.OpenRemedy)
+	for _, name := range keptSnapshots(names) {
+		if _, err := os.ReadFile(filepath.Join(folder, name, descriptionFile)); isSystemFailure(err) {
+			return fmt.Errorf("snapshot: %w", withRemedy(err))
 		}
 		at := slices.IndexFunc(found, func(m *raft.SnapshotMeta) bool { return m.ID == name })
 		if at < 0 || !describes(found[at]) {

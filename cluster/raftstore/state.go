@@ -21,13 +21,14 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"github.com/hashicorp/raft-wal/types"
 	"go.etcd.io/bbolt"
+	bbolterrors "go.etcd.io/bbolt/errors"
 )
 
 // Keys under which raft stores its term. It stores its vote under others.
 const currentTerm = "CurrentTerm"
 
 // lockTimeout is how long to wait for another process that has the file open. The
-// directory is locked already, so there is none.
+// directory is locked already, so that can only be another program.
 const lockTimeout = time.Second
 
 // errNotFound has the text by which raft recognises a value that was never stored.
@@ -46,6 +47,7 @@ type state struct {
 // stateStore keeps the state in BoltDB, as one value with one checksum. It implements
 // raft.StableStore, and types.MetaStore for the log.
 type stateStore struct {
+	// bolt is nil if changes stay in memory.
 	bolt *raftboltdb.BoltStore
 	// writing is held during a change. Reads do not wait for it, because the disk may be slow.
 	writing sync.Mutex
@@ -66,18 +68,15 @@ func openState(dir string) (*stateStore, error) {
 	isNew := !datadir.Exists(path)
 	if isNew && len(segments) > 0 {
 		// With an empty list of its files, the log would remove them all.
-		return nil, fmt.Errorf("%w: %s has a log but no %s; restore that file, or: %s", datadir.ErrIncomplete, dir, datadir.StateFile, datadir.ReplaceRemedy)
+		return nil, stateMissing(dir)
 	}
-	bolt, text, err := openBolt(path)
-	if failed := new(fs.PathError); errors.As(err, &failed) || isDiskFailure(err) {
-		return nil, fmt.Errorf("open the votes: %w; %s", err, diskRemedy(err))
-	}
+	bolt, text, err := openBolt(path, false)
 	s := &stateStore{bolt: bolt}
 	if err == nil && (len(text) > 0 || len(segments) > 0) {
 		err = s.parse(text)
 	}
 	if err != nil {
-		err = fmt.Errorf("%w: votes: %s: %w; %s", ErrDamaged, path, err, datadir.ReplaceRemedy)
+		err = stateError(path, err)
 	} else if isNew {
 		err = withRemedy(atomicfile.SyncDirectory(dir)) // BoltDB fsyncs the file only
 	}
@@ -87,17 +86,34 @@ func openState(dir string) (*stateStore, error) {
 	return s, err
 }
 
+func stateMissing(dir string) error {
+	return fmt.Errorf("%w: %s has a log but no %s; restore that file, or: %s",
+		datadir.ErrIncomplete, dir, datadir.StateFile, datadir.ReplaceRemedy)
+}
+
+// stateError explains why the state file at path could not be read.
+func stateError(path string, err error) error {
+	switch failed := new(fs.PathError); {
+	case errors.Is(err, bbolterrors.ErrTimeout):
+		return fmt.Errorf("%w: another process has locked %s; stop it", datadir.ErrInUse, path)
+	case errors.As(err, &failed) || isSystemFailure(err):
+		return fmt.Errorf("open the votes: %w", withRemedy(err))
+	}
+	return fmt.Errorf("%w: votes: %s: %w; %s", ErrDamaged, path, err, datadir.ReplaceRemedy)
+}
+
 // openBolt opens the file and reads its value, which is empty if there is none. BoltDB
 // panics, or reads beyond the end of its file, if a page is damaged: that is an error
 // here.
-func openBolt(path string) (store *raftboltdb.BoltStore, value []byte, err error) {
+func openBolt(path string, readOnly bool) (store *raftboltdb.BoltStore, value []byte, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if reason := recover(); reason != nil {
 			store, value, err = nil, nil, fmt.Errorf("cannot be read: %v", reason)
 		}
 	}()
-	store, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockTimeout}})
+	options := &bbolt.Options{Timeout: lockTimeout, ReadOnly: readOnly, PreLoadFreelist: true}
+	store, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: options})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -134,7 +150,7 @@ func (s *stateStore) change(edit func(*state)) error {
 	// BoltDB has two meta pages and falls back to the older one, and so to the
 	// transaction before the last, if the newer one is damaged. Both transactions must
 	// have this state: a forgotten vote could make two leaders in one term.
-	for range 2 {
+	for i := 0; i < 2 && s.bolt != nil; i++ {
 		if err := s.bolt.Set([]byte(stateKey), value); err != nil {
 			return err
 		}
@@ -211,4 +227,9 @@ func (s *stateStore) GetStable(key []byte) ([]byte, error) { return s.Get(key) }
 func (s *stateStore) SetStable(key, value []byte) error { return s.Set(key, value) }
 
 // Close implements types.MetaStore. The log calls it when it closes.
-func (s *stateStore) Close() error { return s.bolt.Close() }
+func (s *stateStore) Close() error {
+	if s.bolt == nil {
+		return nil
+	}
+	return s.bolt.Close()
+}

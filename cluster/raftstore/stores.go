@@ -21,6 +21,9 @@ var (
 	ErrWriteFailed = errors.New("write to the data directory failed")
 )
 
+// errUnreadable is the failure of a read, after which the process must end, too.
+var errUnreadable = errors.New("the log cannot be read")
+
 // restartRemedy is what an operator has to do after a failed write.
 const restartRemedy = "the process ends so that the other members go on; check the disk (space, health, mount), then start the node again"
 
@@ -72,7 +75,7 @@ type Config struct {
 	// WriteTimeout is how long a single write may take.
 	WriteTimeout time.Duration
 	// OnFatal is called once, on any goroutine, when the process has to end: the
-	// error wraps ErrWriteFailed, ErrDamaged or datadir.ErrIncomplete.
+	// error wraps ErrWriteFailed, ErrDamaged or datadir.ErrIncomplete, or is that of a failed read.
 	OnFatal func(error)
 	// OnAppend, if it is not nil, is told how long each write to the log took, fsync included.
 	OnAppend func(took time.Duration)
@@ -127,7 +130,8 @@ func openFiles(c *Config) (*Stores, error) {
 	}
 	snapshots, err := openSnapshots(c.Dir, c.Logger.Named("snapshot"))
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open snapshots in %s: %w; %s", c.Dir, err, datadir.OpenRemedy), state.Close(), lock.Close())
+		err = fmt.Errorf("open snapshots in %s: %w", c.Dir, withRemedy(err))
+		return nil, errors.Join(err, state.Close(), lock.Close())
 	}
 	log, err := openLog(filepath.Join(c.Dir, datadir.LogFolder), state, c.SnapshotBytes, c.Logger.Named("wal"))
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 // has acknowledged could help to elect a leader that lacks it, too.
 func (c *Config) verify(s *Stores) error {
 	var err error
-	if files, ok := s.Snapshots.(*snapshotStore); ok {
+	if files, ok := s.Snapshots.(interface{ checkDescriptions() error }); ok {
 		err = files.checkDescriptions()
 	}
 	var snapshot uint64
@@ -48,8 +48,8 @@ func (s *Stores) verifySnapshot() (index uint64, err error) {
 		return 0, err
 	}
 	meta, content, err := s.Snapshots.Open(snapshots[0].ID)
-	if isRefused(err) {
-		return 0, fmt.Errorf("snapshot: %w; %s", err, datadir.OpenRemedy)
+	if isSystemFailure(err) {
+		return 0, fmt.Errorf("snapshot: %w", withRemedy(err))
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%w: snapshot %s: %w", ErrDamaged, snapshots[0].ID, err)

@@ -114,11 +114,15 @@ type watchedLog struct {
 	dog *watchdog
 }
 
-// GetLog does not return if the entry is damaged: raft would panic, or go on without it.
+// GetLog does not return if the entry is damaged or unreadable: raft would panic, or go on without it.
 func (l *watchedLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry)
 	if errors.Is(err, ErrDamaged) {
 		l.dog.fail(fmt.Errorf("log: %w; %s", err, datadir.ReplaceRemedy))
+		select {}
+	}
+	if errors.Is(err, errUnreadable) {
+		l.dog.fail(err)
 		select {}
 	}
 	return err

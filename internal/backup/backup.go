@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"time"
 )
@@ -54,19 +55,22 @@ func Write(to io.Writer, info Info, snapshot func(io.Writer) error) error {
 func Read(file *os.File) (info Info, snapshot io.Reader, err error) {
 	size, err := file.Seek(0, io.SeekEnd)
 	if err != nil {
-		return info, nil, err
+		return info, nil, fmt.Errorf("%w: a backup is read twice, so it must be a file and no pipe", err)
 	}
 	size = max(0, size-sha256.Size)
 	sum, stored := sha256.New(), make([]byte, sha256.Size)
 	if _, err := io.Copy(sum, io.NewSectionReader(file, 0, size)); err != nil {
 		return info, nil, err
 	}
-	// What cannot be read does not compare equal.
-	_, _ = file.ReadAt(stored, size)
+	// A file that ends too early does not compare equal.
+	_, sumErr := file.ReadAt(stored, size)
 	content := bufio.NewReader(io.NewSectionReader(file, 0, size))
-	first, _ := content.ReadSlice('\n')
+	first, firstErr := content.ReadSlice('\n')
 	isBackup := string(first) == magic
-	description, _ := content.ReadSlice('\n')
+	description, err := content.ReadSlice('\n')
+	if failed := new(fs.PathError); errors.As(errors.Join(sumErr, firstErr, err), &failed) {
+		return info, nil, failed
+	}
 	if !isBackup || !bytes.Equal(stored, sum.Sum(nil)) || json.Unmarshal(description, &info) != nil {
 		return info, nil, fmt.Errorf("%s is %w; `lockctl snapshot save` makes one", file.Name(), ErrDamaged)
 	}

@@ -56,11 +56,12 @@ func Open(path, self, address string) (*Book, error) {
 	b := &Book{self: self, path: path, replace: atomicfile.Replace, entries: make(map[string]Entry)}
 	if path != "" {
 		text, err := os.ReadFile(path)
-		if err == nil {
-			err = json.Unmarshal(text, &b.entries)
-		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("read the members' addresses: %s: %w; remove the file and give the address of one member with --peer", path, err)
+			return nil, fmt.Errorf("read the members' addresses: %w", err)
+		}
+		if wrong := json.Unmarshal(text, &b.entries); err == nil && wrong != nil {
+			return nil, fmt.Errorf("read the members' addresses: %s: %w; "+
+				"remove the file and give the address of one member with --peer", path, wrong)
 		}
 	}
 	return b, b.Announce(address)
