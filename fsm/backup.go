@@ -23,21 +23,30 @@ func (s *snapshot) export() State { return State{View: s.view, Index: s.index, W
 // State returns the current version in constant time.
 func (f *FSM) State() State { return f.state().export() }
 
-// SuccessorState returns the first state of a cluster that takes the place of this one: it has no members,
-// its table is frozen, and all counters and the index are higher by jump (rule 17). The FSM must not
-// belong to a node, and is of no use afterwards.
+// SuccessorState is SuccessorStateAbove without a floor.
 func (f *FSM) SuccessorState(jump uint64, now gate.Wall) (State, error) {
+	return f.SuccessorStateAbove(0, jump, now)
+}
+
+// SuccessorStateAbove returns the first state of a cluster that takes the place of this one (rule 17). It
+// has no members, and its table is frozen. All counters and the index are raised to floor, and then by
+// jump. The FSM must not belong to a node, and is of no use afterwards.
+func (f *FSM) SuccessorStateAbove(floor, jump uint64, now gate.Wall) (State, error) {
+	raised := func(counter uint64) uint64 { return max(counter, floor) + jump }
 	header := f.Users().Header()
-	header.LastNumber += jump
+	header.LastNumber = raised(header.LastNumber)
 	users, err := access.Load(header, slices.Collect(f.Users().All()))
 	if err == nil {
+		f.table.RaiseCounters(floor)
 		err = f.table.JumpAndFreeze(jump)
 	}
 	if err != nil {
 		return State{}, err
 	}
 	f.table.SetPolicy(users, now)
-	index := f.index + jump
-	first := snapshot{view: f.table.Snapshot(), members: new(membership.Registry), index: index, configuration: index, changes: f.changes + jump}
+	first := snapshot{
+		view: f.table.Snapshot(), members: new(membership.Registry),
+		index: raised(f.index), configuration: raised(f.index), changes: raised(f.changes),
+	}
 	return first.export(), nil
 }

@@ -68,6 +68,23 @@ func TestARestoredTableGrantsNothingUntilItsLongestTTLAfterTheThaw(t *testing.T)
 	}
 }
 
+func TestEveryCounterBeginsAtTheFloor(t *testing.T) {
+	const floor = 1 << 50
+	first, err := busyLog(t).fsm.SuccessorStateAbove(floor, 0, 1)
+	var file bytes.Buffer
+	f := New(Config{})
+	if err = cmp.Or(err, first.Write(&file), f.Restore(io.NopCloser(&file))); err != nil {
+		t.Fatal(err)
+	}
+	c := f.Counters()
+	all := []uint64{
+		c.Token, c.Number, c.Ahead, c.Ending, c.Restart, f.index, f.configuration, f.changes, f.Users().Header().LastNumber,
+	}
+	if slices.Min(all) != floor || slices.Max(all) != floor {
+		t.Errorf("the counters are %d", all)
+	}
+}
+
 func TestTokensCannotJumpPastTheirLimit(t *testing.T) {
 	if _, err := busyLog(t).fsm.SuccessorState(gate.MaxToken-gate.Jump, 1); err == nil {
 		t.Error("they did")

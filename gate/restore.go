@@ -10,8 +10,8 @@ import (
 // Its counters jump past all that the lost cluster can have given out, and it is frozen: it grants
 // nothing, opens no session and lets none expire, until an admin has thawed it.
 
-// Jump is what a restore adds to every counter. A cluster needs 127 days to count that far at
-// 100 000 grants a second, and 8 000 jumps fit below MaxToken.
+// Jump is the unit of lockd's --jumps, and the room that a restore leaves below MaxToken. A cluster
+// needs 127 days to count that far at 100 000 grants a second.
 const Jump = 1 << 40
 
 // usualLease is how long a thaw waits if the table has no session to judge by.
@@ -41,15 +41,28 @@ type NoteBackup struct{}
 func (*Thaw) isOp()       {}
 func (*NoteBackup) isOp() {}
 
+// rising returns the counters whose values must never repeat.
+func (c *Counters) rising() []*uint64 {
+	return []*uint64{&c.Token, &c.Number, &c.Ahead, &c.Ending, &c.Restart}
+}
+
+// RaiseCounters sets each counter that is below floor to floor. It is no command: call it before
+// JumpAndFreeze, which checks the result.
+func (t *Table) RaiseCounters(floor uint64) {
+	for _, counter := range t.counters.rising() {
+		*counter = max(*counter, floor)
+	}
+}
+
 // JumpAndFreeze makes the table that of a new cluster. It adds jump to the counters, freezes the table, and
 // drops the waiting requests and the stored answers. It is no command: call it before the table is
 // replicated.
 func (t *Table) JumpAndFreeze(jump uint64) error {
 	c := &t.counters
-	if jump >= MaxToken || c.Token+jump+Jump > MaxToken {
+	if max(jump, c.Token) >= MaxToken || c.Token+jump+Jump > MaxToken {
 		return errors.New("the tokens would pass 2^53")
 	}
-	for _, counter := range []*uint64{&c.Token, &c.Number, &c.Ahead, &c.Ending, &c.Restart} {
+	for _, counter := range c.rising() {
 		*counter += jump
 	}
 	c.BackupAt, c.Freeze.Thawing = 0, false

@@ -1,0 +1,23 @@
+package gate
+
+import (
+	"fmt"
+	"testing"
+)
+
+// BenchmarkFastestGrants uses up tokens as fast as a table can: one run takes and releases MaxWants short
+// names at once. Restores rely on this staying well below a million a second (DESIGN.md).
+func BenchmarkFastestGrants(b *testing.B) {
+	t, id := filled(0)
+	acquire, release := &Acquire{Run: "r"}, &Release{Run: "r"}
+	for i := range MaxWants {
+		name := Name{Reference, fmt.Sprint("a", i)}
+		acquire.Wants = append(acquire.Wants, Want{name, Exclusive, Node})
+		release.Gives = append(release.Gives, Give{Name: name})
+	}
+	for b.Loop() {
+		t.Apply(&Command{Session: id, Op: acquire}, 0)
+		t.Apply(&Command{Session: id, Op: release}, 0)
+	}
+	b.ReportMetric(float64(t.counters.Token)/b.Elapsed().Seconds(), "tokens/s")
+}
