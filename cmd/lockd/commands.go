@@ -113,10 +113,10 @@ func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *e
 func (p *program) initCommand() *cli.Command {
 	return p.setupCommand(&cli.Command{
 		Name: "init", Usage: "found a cluster with this node and print how others join it",
-		Flags: []cli.Flag{&cli.StringFlag{Name: "from", Usage: "begin with the backup in `FILE`"}, jumpsFlag()},
+		Flags: withTokenFlags(&cli.StringFlag{Name: "from", Usage: "begin with the backup in `FILE`"}),
 	}, func(c *cli.Context, dir *enroll.Dir) error {
 		if c.IsSet("from") {
-			return dir.Restore(c.String("from"), c.Uint64("jumps"))
+			return dir.Restore(c.String("from"), tokenOptions(c))
 		}
 		return dir.Init()
 	})
@@ -158,18 +158,37 @@ func (p *program) readToken(argument string) (string, error) {
 func (p *program) recoverCommand() *cli.Command {
 	return p.setupCommand(&cli.Command{
 		Name: "recover", Usage: "go on with this stopped node alone, after most members have lost their data",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "apply", Usage: "carry the plan out"}, jumpsFlag()},
+		Flags: withTokenFlags(&cli.BoolFlag{Name: "apply", Usage: "carry the plan out"}),
 	}, func(c *cli.Context, dir *enroll.Dir) error {
-		return dir.Recover(c.Context, c.Uint64("jumps"), c.Bool("apply"))
+		return dir.Recover(c.Context, tokenOptions(c), c.Bool("apply"))
 	})
 }
 
-func jumpsFlag() cli.Flag {
-	return &cli.Uint64Flag{
-		Name: "jumps", Value: 1,
-		Usage: "raise tokens by `N` times 2^40: 1, " +
-			"plus the jumps of every restore and recovery since these data were written",
+// withTokenFlags returns first and the flags of tokenOptions.
+func withTokenFlags(first cli.Flag) []cli.Flag {
+	return []cli.Flag{
+		first,
+		&cli.BoolFlag{
+			Name:  "trust-clock",
+			Usage: "begin the tokens at this machine's clock, although it does not fit the data or this build",
+		},
+		&cli.Uint64Flag{
+			Name: "min-token", DefaultText: "the microseconds since 1970",
+			Usage: "grant no token below `N`; needed only if earlier tokens are ahead of the clock",
+		},
+		&cli.Uint64Flag{
+			Name: "jumps", DefaultText: "none",
+			Usage: "raise tokens that are ahead of the clock by `N` times 2^40; others need no jump",
+		},
 	}
+}
+
+func tokenOptions(c *cli.Context) enroll.TokenOptions {
+	options := enroll.TokenOptions{MinToken: c.Uint64("min-token"), TrustClock: c.Bool("trust-clock")}
+	if c.IsSet("jumps") {
+		options.Jumps = new(c.Uint64("jumps"))
+	}
+	return options
 }
 
 func (p *program) restartCommand() *cli.Command {

@@ -17,3 +17,13 @@ func TestOnlyALaterGenerationOfTheSameOriginSupersedes(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyARestoredClusterBindsItsJoinTokens(t *testing.T) {
+	first := New()
+	restored := Next(first, 1798279200000000)
+	for id, want := range map[string]string{first: "", first + ".300.4f2a90c1": "", restored: restored} {
+		if got := JoinScope(id); got != want {
+			t.Errorf("the scope of %s is %q, want %q", id, got, want)
+		}
+	}
+}

@@ -113,11 +113,12 @@ func (k *Keys) identify(chain []*x509.Certificate) (Peer, error) {
 	id := leaf.Subject.CommonName
 	if isFor(leaf, forNewcomer) {
 		for _, key := range k.all {
-			if publicKey(newcomerKey(key.tokenSecret(id, leaf.NotAfter))).Equal(public) {
+			if publicKey(newcomerKey(k.tokenSecret(key, id, leaf.NotAfter))).Equal(public) {
 				return Peer{ID: id, KeyID: key.pin.keyID(), Newcomer: true, Until: leaf.NotAfter}, nil
 			}
 		}
-		return Peer{}, fmt.Errorf("%w: the join token for %s is of another cluster, or the key was dropped", ErrUnknownKey, id)
+		return Peer{}, fmt.Errorf("%w: the join token for %s is of another cluster or from before a restore, "+
+			"or the key was dropped", ErrUnknownKey, id)
 	}
 	keyID := pinOf(public).keyID()
 	for _, key := range k.all {

@@ -9,7 +9,8 @@
 //   - A join token holds a key that is good only for joining, as one member and until
 //     a time. Members derive that key again when the newcomer shows it, so nothing is
 //     stored for a token. The token also holds a hash of the members' authority, which
-//     tells the newcomer that it talks to the right cluster.
+//     tells the newcomer that it talks to the right cluster. A restored cluster adds a
+//     scope to the derivation, so that it accepts no token of its predecessors.
 //   - The clients' authority signs the certificate of the client port.
 //
 // Connections between members use TLS 1.3 (RFC 8446), with certificates on both sides

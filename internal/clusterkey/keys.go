@@ -17,6 +17,8 @@ import (
 type Keys struct {
 	// The pointers keep the secrets out of a log that prints Keys with %v.
 	all []*key
+	// joinScope is what join tokens are bound to beside the key. It may be empty.
+	joinScope string
 }
 
 // key is a cluster key and what follows from it.

@@ -102,7 +102,7 @@ func TestPrintedKeysAndTokensTellNoSecret(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	secrets := [][]byte{keys.all[0].secret, keys.all[0].authority.Seed(), newcomerKey(keys.all[0].tokenSecret(n2, token.Until)).Seed()}
+	secrets := [][]byte{keys.all[0].secret, keys.all[0].authority.Seed(), newcomerKey(keys.tokenSecret(keys.all[0], n2, token.Until)).Seed()}
 	for _, value := range []any{keys, *keys, token, *token} {
 		for _, format := range []string{"%v", "%+v", "%#v", "%s", "%x"} {
 			printed := fmt.Sprintf(format, value)

@@ -36,6 +36,10 @@ const (
 	tokenBytes       = expiryBytes + tokenSecretBytes + len(pin{}) + checksumBytes
 )
 
+// WithJoinScope returns the same keys, which make and accept only join tokens of that scope. Keys that
+// were just read have the empty scope.
+func (k *Keys) WithJoinScope(scope string) *Keys { return &Keys{all: k.all, joinScope: scope} }
+
 // Invite returns the text of a token with which a newcomer can join as the member id, at
 // any member that accepts the first key. The token expires at until, by the clock of
 // that member. Nothing is stored for it.
@@ -47,7 +51,7 @@ func (k *Keys) Invite(id string, until time.Time) string {
 	}
 	key := k.all[0]
 	b := binary.BigEndian.AppendUint64(nil, uint64(until.Unix()))[8-expiryBytes:]
-	b = append(b, key.tokenSecret(id, until)...)
+	b = append(b, k.tokenSecret(key, id, until)...)
 	b = append(b, key.pin[:]...)
 	b = append(b, checksum(id, b)...)
 	return id + "." + encoding.EncodeToString(b)
@@ -58,9 +62,13 @@ func checksum(id string, b []byte) []byte {
 	return sum[:checksumBytes]
 }
 
-// tokenSecret returns the secret in a token for the member id that expires at until.
-func (k *key) tokenSecret(id string, until time.Time) []byte {
-	return derive(k.secret, fmt.Sprintf("join token %s %d", id, until.Unix()), tokenSecretBytes)
+// tokenSecret returns the secret in a token of key for the member id that expires at until.
+func (k *Keys) tokenSecret(key *key, id string, until time.Time) []byte {
+	purpose := fmt.Sprintf("join token %s %d", id, until.Unix())
+	if k.joinScope != "" {
+		purpose += " " + k.joinScope
+	}
+	return derive(key.secret, purpose, tokenSecretBytes)
 }
 
 // newcomerKey returns the private key of the certificate that a newcomer shows.

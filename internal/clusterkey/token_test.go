@@ -73,7 +73,7 @@ func TestATokenWorksInItsClusterOnly(t *testing.T) {
 func TestATokenMakesNobodyAMember(t *testing.T) {
 	keys := testKeys(t, "a")
 	token := mustParseToken(t, keys.Invite(n3, time.Now().Add(time.Hour)))
-	private := newcomerKey(keys.all[0].tokenSecret(n3, token.Until))
+	private := newcomerKey(keys.tokenSecret(keys.all[0], n3, token.Until))
 	_, never := always()
 	for _, c := range []struct {
 		purpose, id string
@@ -154,4 +154,17 @@ func FuzzParseToken(f *testing.F) {
 			t.Errorf("%q is for %q", text, token.ID)
 		}
 	})
+}
+
+func TestATokenWorksInItsScopeOnly(t *testing.T) {
+	keys, scopes := testKeys(t, "a"), []string{"", "first", "second"}
+	for _, made := range scopes {
+		token := mustParseToken(t, keys.WithJoinScope(made).Invite(n3, time.Now().Add(time.Hour)))
+		for _, shown := range scopes {
+			_, err, _ := connect(t, ServerConfig(source(keys.WithJoinScope(shown)), n1), token.ClientConfig())
+			if (err == nil) != (made == shown) {
+				t.Errorf("made in %q, shown in %q: %v", made, shown, err)
+			}
+		}
+	}
 }

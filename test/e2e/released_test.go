@@ -59,7 +59,9 @@ func TestANodeStartsWithTheDirectoryOfTheFirstRelease(t *testing.T) {
 func TestABackupOfTheFirstReleaseIsRestored(t *testing.T) {
 	t.Parallel()
 	c := real.New(t, binaries, 1)
-	c.Nodes[0].Command, c.Nodes[0].Args = "init", []string{"--from", filepath.Join(unpackRelease(t), "backup")}
+	// The backup grows older, and so does a commit that is tested later.
+	c.Nodes[0].Command = "init"
+	c.Nodes[0].Args = []string{"--from", filepath.Join(unpackRelease(t), "backup"), "--trust-clock"}
 	c.StartAll()
 	checkReleasedState(t, newCaller(t, c))
 }

@@ -67,6 +67,7 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 		t.Error("a damaged backup has left files")
 	}
 	n1.Command, n1.Args = "init", []string{"--from", file, "--jumps=3"}
+	floor := uint64(time.Now().UnixMicro())
 	c.StartAll()
 	n1.Kill()
 	endsWith(t, n1, 1, "has the data of", "init", "--from", file)
@@ -93,7 +94,9 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 		t.Errorf("thaw says %s", said)
 	}
 	k.post(http.StatusNotFound, "/v1/keys/acquire", numbered)
-	if next := k.acquireKey("leased", "fourth"); next.Token != lost.Token+3*gate.Jump || k.key("kept").Holders[0].Token != kept.Token {
+	next := k.acquireKey("leased", "fourth")
+	if next.Token < max(floor, lost.Token+3*gate.Jump) || next.Token > uint64(time.Now().UnixMicro()) ||
+		k.key("kept").Holders[0].Token != kept.Token {
 		t.Errorf("token %d follows %d, and kept is %+v", next.Token, lost.Token, k.key("kept"))
 	}
 	c.AwaitEqualTables(10*time.Second, c.Nodes...)

@@ -2,10 +2,13 @@ package peer
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 
 	"lockd/internal/clusterkey"
+	"lockd/internal/memberid"
 	"lockd/transport/peer/addressbook"
 )
 
@@ -29,10 +32,22 @@ func RedeemToken(ctx context.Context, address string, token *clusterkey.Token, n
 		return nil, err
 	}
 	conn, w, err := exchange(ctx, raw, token.ClientConfig(), hello{Version: protocolVersion, Purpose: purposeJoin, Nonce: nonce, MaxLevel: maxLevel})
+	if isBadCertificate(err) { // the member has shown the key that made the token, so only the scope differs
+		err = fmt.Errorf("%w: %w: this join line is from before a restore or recovery, and counts as used. "+
+			"Get a new one with `lockctl member invite %s`", ErrRefused, ErrJoinRefused, memberid.Name(token.ID))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("join at %s: %w", address, err)
 	}
 	local, _, _ := net.SplitHostPort(raw.LocalAddr().String())
 	_ = conn.Close()
 	return &ClusterInfo{ClusterID: w.Cluster, Keys: w.Keys, Book: w.Book, LocalIP: local}, nil
+}
+
+// isBadCertificate reports whether the other side has refused this side's certificate. Package tls has no
+// type for an alert that it has received.
+func isBadCertificate(err error) bool {
+	const badCertificate = tls.AlertError(42)
+	var failed *net.OpError
+	return errors.As(err, &failed) && failed.Op == "remote error" && failed.Err.Error() == badCertificate.Error()
 }

@@ -7,6 +7,7 @@
 //	join.go     lockd join         joins one with a join token
 //	restore.go  lockd init --from  founds one from a backup
 //	recover.go  lockd recover      founds one from the data of a surviving member
+//	floor.go                       says where the tokens of those two begin
 //	open.go     lockd              reads the files; an empty directory founds a cluster, or follows
 //	                               --initial-cluster
 //

@@ -97,6 +97,7 @@ func (d *Dir) printJoinLines(founder *datadir.Identity, names []string) error {
 	if err != nil {
 		return err
 	}
+	keys = keys.WithJoinScope(clusterid.JoinScope(founder.Cluster))
 	fmt.Fprintf(d.stdout, "This machine is %s, the first member of cluster %s.\n",
 		memberid.Name(founder.ID), founder.Cluster)
 	if len(names) > 0 {

@@ -15,6 +15,19 @@ const (
 
 	// maxJumps keeps a typing error from using up the fencing tokens.
 	maxJumps = 100
+	// buildLeeway is how far the clock of a restore may be before the commit of this build. maxBuildAge is
+	// how far it may be after that, and maxDataAge how far after the data, too. clockReading.check has
+	// these in words.
+	buildLeeway = 24 * time.Hour
+	maxDataAge  = 366 * 24 * time.Hour
+	maxBuildAge = 10 * maxDataAge
 	// askTimeout is how long Recover waits for another member, a slow name server included.
 	askTimeout = 6 * time.Second
+)
+
+// The clock of a restore is between these, even with --trust-clock. The first is before the first release.
+// The second leaves 55 years until the tokens reach 2^53.
+var (
+	earliestClock = time.Date(2026, time.December, 1, 0, 0, 0, 0, time.UTC)
+	latestClock   = time.Date(2200, time.January, 1, 0, 0, 0, 0, time.UTC)
 )

@@ -10,6 +10,7 @@ import (
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/gate"
+	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
 	"lockd/transport/peer"
 	"lockd/transport/peer/addressbook"
@@ -42,12 +43,15 @@ func (m *Member) Invite(id string) (command string, until time.Time) {
 
 // A KeyFile is a file with cluster keys. Any goroutine may call its methods.
 type KeyFile struct {
-	path    string
-	current atomic.Pointer[clusterkey.Keys]
+	path string
+	// joinScope is that of the member's cluster.
+	joinScope string
+	current   atomic.Pointer[clusterkey.Keys]
 }
 
-func readKeyFile(path string) (*KeyFile, error) {
-	k := &KeyFile{path: path}
+// readKeyFile reads the keys for a member of cluster, which is empty for a node without one.
+func readKeyFile(path, cluster string) (*KeyFile, error) {
+	k := &KeyFile{path: path, joinScope: clusterid.JoinScope(cluster)}
 	return k, k.Reload()
 }
 
@@ -58,7 +62,7 @@ func (k *KeyFile) Current() *clusterkey.Keys { return k.current.Load() }
 func (k *KeyFile) Reload() error {
 	keys, err := clusterkey.ReadFile(k.path)
 	if err == nil {
-		k.current.Store(keys)
+		k.current.Store(keys.WithJoinScope(k.joinScope))
 	}
 	return err
 }

@@ -37,7 +37,7 @@ func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
 		return nil, err
 	}
 	m := &Member{Identity: identity}
-	if m.Keys, err = readKeyFile(c.KeyPath()); err != nil {
+	if m.Keys, err = readKeyFile(c.KeyPath(), identity.Cluster); err != nil {
 		return nil, fmt.Errorf("cluster key: %w", err)
 	}
 	if m.Book, err = d.openBook(identity.ID, c.Peer.Advertise); err != nil {
@@ -77,7 +77,7 @@ func (d *Dir) newIdentity(ctx context.Context, last *datadir.Identity, decide De
 	case len(c.Peer.Founders) <= 1:
 		return d.foundAlone(datadir.Identity{Cluster: clusterid.New()})
 	}
-	keys, err := readKeyFile(c.ClusterKey)
+	keys, err := readKeyFile(c.ClusterKey, "")
 	if err != nil {
 		return nil, fmt.Errorf("--cluster-key: %w", err)
 	}

@@ -10,12 +10,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/cluster"
 	"lockd/cluster/datadir"
+	"lockd/cluster/raftstore"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/fsm"
 	"lockd/internal/clusterid"
@@ -29,8 +31,8 @@ var ErrOnlyPlan = errors.New("nothing was changed")
 
 // Recover makes this stopped member the first of a new, frozen cluster that starts from the member's own
 // data. It prints the plan, and refuses if another member responds. Without apply it then returns
-// ErrOnlyPlan. jumps is as in Restore.
-func (d *Dir) Recover(ctx context.Context, jumps uint64, apply bool) error {
+// ErrOnlyPlan.
+func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, apply bool) error {
 	dir := d.config.DataDir
 	if err := d.lockIfExists(); errors.Is(err, datadir.ErrInUse) {
 		return fmt.Errorf("the node in %s runs: stop it first, as with 'systemctl stop lockd'", dir)
@@ -44,7 +46,7 @@ func (d *Dir) Recover(ctx context.Context, jumps uint64, apply bool) error {
 	case identity == nil || !identity.HasLog:
 		return fmt.Errorf("%s has no log: run this on a member that has its data, "+
 			"or restore a backup with 'lockd init --from FILE'", dir)
-	case identity.Superseded != "" && jumps < 2:
+	case identity.Superseded != "" && tokens.jumps() < 2:
 		return fmt.Errorf("%s. If that cluster is lost, too, add --jumps 2", identity.Superseded)
 	}
 	book, err := d.openBook(identity.ID, "")
@@ -53,14 +55,13 @@ func (d *Dir) Recover(ctx context.Context, jumps uint64, apply bool) error {
 	}
 	table, last, err := cluster.Replay(dir)
 	if err != nil {
-		return fmt.Errorf("use another member's data or a backup, because those in %s cannot be recovered: %w",
-			dir, err)
+		return explainReplay(dir, err)
 	}
 	others := d.printPlan(identity, book, table, last)
 	if err := checkAlone(ctx, d.config, identity, book); err != nil {
 		return err
 	}
-	first, err := successorState(table, jumps)
+	first, err := tokens.successorState(table, last, d.stdout)
 	if err = cmp.Or(err, d.config.ResolveAddresses(book.Address(identity.ID))); err != nil {
 		return err
 	}
@@ -69,13 +70,24 @@ func (d *Dir) Recover(ctx context.Context, jumps uint64, apply bool) error {
 		return ErrOnlyPlan
 	}
 	next := datadir.Identity{
-		ID: identity.ID, Cluster: clusterid.Next(identity.Cluster, jumps), Closed: identity.Closed, HasLog: true,
+		ID: identity.ID, Cluster: successorID(identity.Cluster, first), Closed: identity.Closed, HasLog: true,
 	}
 	err = cluster.InstallSeed(dir, next, first, func() error { return forgetOthers(dir, book, identity.ID) })
 	if err != nil {
 		return err
 	}
 	return d.printRestored(&next, first, others)
+}
+
+// explainReplay advises against the data in dir only if err says that they are unusable.
+func explainReplay(dir string, err error) error {
+	for _, damage := range []error{raftstore.ErrDamaged, datadir.ErrIncomplete, fsm.ErrMalformed, cluster.ErrTableWrong} {
+		if errors.Is(err, damage) {
+			return fmt.Errorf("use another member's data or a backup, because those in %s cannot be recovered: %w",
+				dir, err)
+		}
+	}
+	return fmt.Errorf("%w. Nothing was changed: keep %s, and run 'lockd recover' again afterwards", err, dir)
 }
 
 func forgetOthers(dir string, book *addressbook.Book, self string) error {
@@ -119,7 +131,7 @@ one with the highest term, and then index.
 // checkAlone returns an error if another node with the cluster key has a log. It asks as a node without
 // a cluster, which changes nothing there.
 func checkAlone(ctx context.Context, c *config.Config, identity *datadir.Identity, book *addressbook.Book) error {
-	keys, err := readKeyFile(c.KeyPath())
+	keys, err := readKeyFile(c.KeyPath(), "")
 	if err != nil {
 		return err
 	}
@@ -144,6 +156,8 @@ func checkAlone(ctx context.Context, c *config.Config, identity *datadir.Identit
 			switch g, err := peers.Greet(ctx, address); {
 			case errors.Is(err, peer.ErrRefused):
 				refusals[i] = fmt.Errorf("a member answers, so nothing was changed: %w", err)
+			case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
+				refusals[i] = fmt.Errorf("cannot ask whether a member runs, so nothing was changed: %w", err)
 			case err != nil, g.ClusterID == "" || !g.HasBegun:
 			case clusterid.Supersedes(g.ClusterID, identity.Cluster):
 				refusals[i] = fmt.Errorf("%s at %s has gone on without this node, so nothing was changed: "+

@@ -8,16 +8,14 @@ import (
 
 	"lockd/cluster"
 	"lockd/cluster/datadir"
-	"lockd/cmd/lockd/internal/config"
 	"lockd/fsm"
-	"lockd/gate"
 	"lockd/internal/backup"
 	"lockd/internal/clusterid"
 )
 
 // Restore makes this node the first member of a new, frozen cluster that starts from the backup at path.
-// It raises the fencing tokens by jumps times gate.Jump. It reads the whole backup before it writes anything.
-func (d *Dir) Restore(path string, jumps uint64) error {
+// It reads the whole backup and checks the clock before it writes anything.
+func (d *Dir) Restore(path string, tokens TokenOptions) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -31,11 +29,11 @@ func (d *Dir) Restore(path string, jumps uint64) error {
 	if err := table.Restore(io.NopCloser(snapshot)); err != nil {
 		return fmt.Errorf("%s, of lockd %s: %w", path, info.Version, err)
 	}
-	first, err := successorState(table, jumps)
+	first, err := tokens.successorState(table, info.TakenAt, d.stdout)
 	if err != nil {
 		return err
 	}
-	identity, err := d.prepareFounder(datadir.Identity{Cluster: clusterid.Next(info.Cluster, jumps), Unfinished: true})
+	identity, err := d.prepareFounder(datadir.Identity{Cluster: successorID(info.Cluster, first), Unfinished: true})
 	if err != nil {
 		return err
 	}
@@ -51,12 +49,10 @@ func (d *Dir) Restore(path string, jumps uint64) error {
 	return d.printRestored(identity, first, usualNames(identity.ID))
 }
 
-// successorState returns the first state of a cluster that continues from table.
-func successorState(table *fsm.FSM, jumps uint64) (fsm.State, error) {
-	if jumps < 1 || jumps > maxJumps {
-		return fsm.State{}, fmt.Errorf("%w: --jumps %d: between 1 and %d", config.ErrUsage, jumps, maxJumps)
-	}
-	return table.SuccessorState(jumps*gate.Jump, gate.Wall(time.Now().UnixMilli()))
+// successorID returns the id of the cluster that begins with first. Of two such clusters, the one with the
+// higher tokens supersedes the other.
+func successorID(former string, first fsm.State) string {
+	return clusterid.Next(former, first.View.Counters().Token)
 }
 
 func (d *Dir) printRestored(identity *datadir.Identity, first fsm.State, others []string) error {
@@ -66,7 +62,7 @@ func (d *Dir) printRestored(identity *datadir.Identity, first fsm.State, others 
 	_, err := fmt.Fprintf(d.stdout, `The cluster is frozen. Its next token is %d. When the others have joined, run:
 
   sudo lockctl thaw
-  sudo lockctl snapshot save FILE   # an older backup needs a higher --jumps from now on
+  sudo lockctl snapshot save FILE
 
 `, first.View.Counters().Token+1)
 	return err
