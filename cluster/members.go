@@ -127,5 +127,5 @@ func (n *Node) RemovalAdvice(id string) string {
 		return ""
 	}
 	return fmt.Sprintf("%s is not needed any more, and an id joins once; "+
-		"to use this machine again, move its data directory away and %s", id, registry.HowToJoin(memberid.Name(id)))
+		"to use this machine again, run `lockd set-aside` on it, then %s", id, registry.HowToJoin(memberid.Name(id)))
 }

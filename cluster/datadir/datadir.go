@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/internal/atomicfile"
+	"lockd/internal/setaside"
 )
 
 // All files of a data directory, each with the package that writes it.
@@ -38,7 +39,8 @@ var (
 
 // What an operator has to do; docs/OPERATIONS.md says more.
 const (
-	OpenRemedy    = "check the disk (space, health, mount, permissions), then start the node again"
+	OpenRemedy = "check the disk (space, health, mount, permissions), then start the node again"
+	// ReplaceRemedy is for programs that embed a node. lockd's own messages name `lockd set-aside`.
 	ReplaceRemedy = "this node must not go on with it: move the whole directory away, run `lockctl member replace NAME` on another " +
 		"member, and here the command that it prints, or only start the node again if it has --initial-cluster (docs/OPERATIONS.md)"
 )
@@ -108,6 +110,9 @@ func makeDirectory(dir string) error {
 // to a file elsewhere.
 func MakePrivate(dir string, logger hclog.Logger) error {
 	return fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && setaside.IsFolder(name) {
+			return fs.SkipDir // the node uses nothing in there
+		}
 		if err == nil {
 			err = makeEntryPrivate(filepath.Join(dir, name), entry, logger)
 		}

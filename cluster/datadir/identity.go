@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"lockd/internal/atomicfile"
+	"lockd/internal/setaside"
 )
 
 // Identity is the content of cluster.json: which member of which cluster the directory
@@ -23,6 +24,8 @@ type Identity struct {
 	Closed bool `json:"closed,omitempty"`
 	// Nonce tells the member from another machine that asks to join with the same id.
 	Nonce uint64 `json:"nonce,omitempty"`
+	// GuessedAddress is the peer address that the founder has chosen by itself, if it has.
+	GuessedAddress string `json:"guessed_address,omitempty"`
 	// HasLog is set once the member has stored a term or an entry. A log that is empty later was lost,
 	// together with the member's votes.
 	HasLog bool `json:"has_log"`
@@ -51,7 +54,7 @@ func ReadIdentity(dir string) (*Identity, error) {
 	}
 	found := new(Identity)
 	if err := json.Unmarshal(text, found); err != nil {
-		return nil, fmt.Errorf("%w: %s: %w; restore that file from a copy, or: %s", ErrForeign, path, err, ReplaceRemedy)
+		return nil, fmt.Errorf("%w: %s: %w; restore that file from a copy, or: %s", ErrForeign, path, err, setaside.Remedy)
 	}
 	if found.Format != identityFormat {
 		return nil, fmt.Errorf("%w: %s has format %d, this build knows %d; use the build that wrote it", ErrForeign, path, found.Format, identityFormat)

@@ -123,7 +123,7 @@ func TestAFlippedBitIsNeverTakenForTheTruth(t *testing.T) {
 			switch {
 			case err != nil:
 				refused++
-				if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "move the whole directory away") {
+				if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "lockd set-aside") {
 					t.Errorf("%s, byte %d, bit %#x: the message names neither place nor remedy: %v", filepath.Base(path), at, bit, err)
 				}
 			case !reflect.DeepEqual(got, want):

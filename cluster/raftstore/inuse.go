@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockd/cluster/datadir"
+	"lockd/internal/setaside"
 )
 
 // filesInUse remembers the files that the stores have open. Writes and fsyncs still succeed after
@@ -68,7 +69,7 @@ func (u *filesInUse) check() error {
 	for path, opened := range u.files {
 		if now, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(opened, now) {
 			return fmt.Errorf("%w: %s was deleted, moved or replaced while the node ran. If it was moved, put it back and start the node. Otherwise %s",
-				datadir.ErrIncomplete, path, datadir.ReplaceRemedy)
+				datadir.ErrIncomplete, path, setaside.Remedy)
 		}
 	}
 	u.timer.Reset(filesCheck)

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/cluster/datadir"
 	"lockd/internal/atomicfile"
+	"lockd/internal/setaside"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -64,11 +64,11 @@ func openLog(folder string, state *stateStore, snapshotBytes uint64, logger hclo
 		return nil, fmt.Errorf("log: %w; %s", err, diskRemedy(err))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, folder, err, datadir.ReplaceRemedy)
+		return nil, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, folder, err, setaside.Remedy)
 	}
 	last, err := log.LastIndex()
 	if end := state.read().LogEnd; err == nil && last < end {
-		err = fmt.Errorf("%w: %s: the log ends at entry %d, and had entry %d; %s", ErrDamaged, folder, last, end, datadir.ReplaceRemedy)
+		err = fmt.Errorf("%w: %s: the log ends at entry %d, and had entry %d; %s", ErrDamaged, folder, last, end, setaside.Remedy)
 	}
 	if err != nil {
 		return nil, errors.Join(err, log.Close())

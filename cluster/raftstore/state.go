@@ -17,6 +17,7 @@ import (
 
 	"lockd/cluster/datadir"
 	"lockd/internal/atomicfile"
+	"lockd/internal/setaside"
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"github.com/hashicorp/raft-wal/types"
@@ -66,7 +67,7 @@ func openState(dir string) (*stateStore, error) {
 	isNew := !datadir.Exists(path)
 	if isNew && len(segments) > 0 {
 		// With an empty list of its files, the log would remove them all.
-		return nil, fmt.Errorf("%w: %s has a log but no %s; restore that file, or: %s", datadir.ErrIncomplete, dir, datadir.StateFile, datadir.ReplaceRemedy)
+		return nil, fmt.Errorf("%w: %s has a log but no %s; restore that file, or: %s", datadir.ErrIncomplete, dir, datadir.StateFile, setaside.Remedy)
 	}
 	bolt, text, err := openBolt(path)
 	if failed := new(fs.PathError); errors.As(err, &failed) || isDiskFailure(err) {
@@ -77,7 +78,7 @@ func openState(dir string) (*stateStore, error) {
 		err = s.parse(text)
 	}
 	if err != nil {
-		err = fmt.Errorf("%w: votes: %s: %w; %s", ErrDamaged, path, err, datadir.ReplaceRemedy)
+		err = fmt.Errorf("%w: votes: %s: %w; %s", ErrDamaged, path, err, setaside.Remedy)
 	} else if isNew {
 		err = withRemedy(atomicfile.SyncDirectory(dir)) // BoltDB fsyncs the file only
 	}

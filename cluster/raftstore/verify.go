@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"lockd/cluster/datadir"
+	"lockd/internal/setaside"
 
 	"github.com/hashicorp/raft"
 )
@@ -24,7 +25,7 @@ func (c *Config) verify(s *Stores) error {
 		err = s.finishInstall(snapshot)
 	}
 	if errors.Is(err, ErrDamaged) {
-		return fmt.Errorf("%s: %w; %s", c.Dir, err, datadir.ReplaceRemedy)
+		return fmt.Errorf("%s: %w; %s", c.Dir, err, setaside.Remedy)
 	}
 	return err
 }

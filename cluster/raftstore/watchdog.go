@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/cluster/datadir"
+	"lockd/internal/setaside"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -118,7 +118,7 @@ type watchedLog struct {
 func (l *watchedLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry)
 	if errors.Is(err, ErrDamaged) {
-		l.dog.fail(fmt.Errorf("log: %w; %s", err, datadir.ReplaceRemedy))
+		l.dog.fail(fmt.Errorf("log: %w; %s", err, setaside.Remedy))
 		select {}
 	}
 	return err

@@ -5,6 +5,7 @@ package disk
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -23,7 +24,7 @@ type damage struct {
 }
 
 // resync is the remedy for every damage.
-const resync = "move the whole directory away, run `lockctl member replace"
+const resync = "run `lockd set-aside` here, `lockctl member replace"
 
 func damages() []damage {
 	log, votes, stored := filepath.Join("wal", "*.wal"), "raft.db", "stored bytes are damaged"
@@ -77,10 +78,10 @@ func (x *trial) isRefusedAndResyncs(victim *real.Node, d damage) {
 	launchAndEnd(x.t, victim, append(d.says, victim.Dir, resync)...)
 	x.holdMany(20, others...)
 
-	// Follow the message: the other nodes are up and agree, so move the directory away.
+	// Follow the message: the other nodes are up and agree, so set the data aside.
 	x.AwaitEqualTables(agreeTime, others...)
-	if err := os.Rename(victim.Dir, filepath.Join(x.t.TempDir(), "damaged")); err != nil {
-		x.t.Fatal(err)
+	if out, err := exec.Command(binaries.Lockd(), "set-aside", "--data-dir", victim.Dir).CombinedOutput(); err != nil {
+		x.t.Fatalf("%v: %s", err, out)
 	}
 	victim.Start()
 	x.Replace(victim)

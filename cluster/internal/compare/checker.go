@@ -163,7 +163,7 @@ func (c *Checker) serveHash(_ context.Context, payload []byte) []byte {
 func (c *Checker) exitDiverged(index uint64, majority []raft.ServerID) {
 	reason := fmt.Sprintf("after log entry %d it differs from the tables of %s, which are equal. "+
 		"The others go on without this node. Run `lockctl member replace %s` on one of them. "+
-		"Then move %s away, and run the line that the command prints on this machine",
+		"On this machine, run `lockd set-aside` for %s, and then the line that the first command prints",
 		index, namesOf(majority), memberid.Display(string(c.env.ID)), c.dataDir)
 	if err := c.replica.Stores.Stable.Set([]byte(wrongKey), []byte(reason)); err != nil {
 		c.env.Logger.Error("this node can start again with its wrong table", "error", err)
