@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/sha256"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -94,6 +95,12 @@ func ParseToken(text string) (*Token, error) {
 	}
 	t.certificate = &certificate
 	return t, nil
+}
+
+// HaveMade reports whether one of the keys has made the token, which may have expired.
+func (k *Keys) HaveMade(t *Token) bool {
+	_, err := k.identify([]*x509.Certificate{t.certificate.Leaf})
+	return err == nil
 }
 
 // ClientConfig returns the TLS configuration with which the newcomer connects to any

@@ -61,6 +61,10 @@ type Config struct {
 	// OnRefused is called when another node has refused this one for good: with ErrRemoved, ErrSuperseded
 	// or ErrBelowLevel. It may be called more than once and must not block. It is optional.
 	OnRefused func(error)
+	// AdoptAddress is called with an address of this port at which a newcomer has reached it, after the
+	// announced one has failed. It reports whether this node announces that address from now on. It may
+	// wait for the disk. It is optional.
+	AdoptAddress func(address string) bool
 	// Logger is optional. It gets a warning with the same message for each refused connection, which any
 	// stranger can cause, so it should merge repeated lines.
 	Logger hclog.Logger

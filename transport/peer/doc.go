@@ -6,8 +6,8 @@
 // clonecheck tells a member from a copy of it.
 //
 // Start reading at Listen and Peer.Send. The purposes of connections, in handshake.go, show what
-// else members say to each other: greet.go exchanges their addresses, meet.go looks for copies, and
-// redeem.go gives the cluster's key to a newcomer.
+// else members say to each other: greet.go exchanges their addresses, meet.go looks for copies,
+// redeem.go gives the cluster's key to a newcomer, and reach.go lets it test the network before it joins.
 //
 // # Guarantees
 //
@@ -27,7 +27,7 @@
 //     silent. All its requests to that node then end with ErrConnectionLost.
 //   - Peer.Stopped reports a member whose meeting has ended and whose port refuses connections.
 //   - No handshake and no open connection waits for a disk, except that a newcomer waits for
-//     Membership.CheckJoin. The default timing allows round trips of 300 ms.
+//     Membership.CheckJoin and Config.AdoptAddress. The default timing allows round trips of 300 ms.
 //   - Every dial, handshake, read and write has a deadline, every queue a limit.
 //   - Bytes that no node sends end their connection and cost little memory, in
 //     messages of raft, too.

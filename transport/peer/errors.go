@@ -32,6 +32,8 @@ var (
 	ErrBelowLevel = errors.New("this build is too old")
 	// ErrJoinRefused: the cluster does not take this newcomer.
 	ErrJoinRefused = errors.New("join refused")
+	// ErrUnreachable: the node that AskToDial has asked could not connect to the target.
+	ErrUnreachable = errors.New("unreachable")
 	// ErrNotMet: a node has not made sure yet that the other one is no copy of a member.
 	ErrNotMet = errors.New("members have not met")
 	// ErrNoAddress: this node does not know the address of the member.

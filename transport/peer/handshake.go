@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -46,6 +47,9 @@ type hello struct {
 	Book   []addressbook.Entry `json:"book,omitempty"`
 	// Nonce is that of a newcomer, see RedeemToken.
 	Nonce uint64 `json:"nonce,omitempty"`
+	// Dial and ReachedAt are the requests of AskToDial and SuggestAddress. Version 0.1.0 ignores them.
+	Dial      *addressbook.Entry `json:"dial,omitempty"`
+	ReachedAt string             `json:"reached_at,omitempty"`
 }
 
 // announced returns what the member id says about itself in the hello.
@@ -70,6 +74,9 @@ type welcome struct {
 	Keys    string `json:"keys,omitempty"`
 	Refusal string `json:"refusal,omitempty"`
 	Reason  string `json:"reason,omitempty"`
+	// Dialled and Adopted answer hello.Dial and hello.ReachedAt.
+	Dialled *dialResult `json:"dialled,omitempty"`
+	Adopted bool        `json:"adopted,omitempty"`
 }
 
 // The refusals.
@@ -260,13 +267,17 @@ func (p *Peer) closeAfter(conn *memberConn, meeting *clonecheck.Meeting) {
 
 // dialAddress opens a connection to the member id, or to any if id is empty.
 func (p *Peer) dialAddress(ctx context.Context, address, id string, h hello) (*memberConn, *welcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.config.DialTimeout)
+	timeout := p.config.DialTimeout
+	if h.Dial != nil {
+		timeout *= 2 // the other node dials before it answers
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	raw, err := p.resolver.connect(ctx, address, p.config.ConnectTimeout)
 	if err != nil {
 		return nil, nil, err
 	}
-	h.Version, h.Cluster, h.MaxLevel = protocolVersion, p.config.ClusterID, p.config.MaxLevel
+	h.Version, h.Cluster, h.MaxLevel = protocolVersion, cmp.Or(h.Cluster, p.config.ClusterID), p.config.MaxLevel
 	secure, w, err := exchange(ctx, raw, clusterkey.ClientConfig(p.config.Keys, p.config.ID, id), h)
 	if errors.Is(err, ErrRefused) && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrSuperseded) || errors.Is(err, ErrBelowLevel)) {
 		p.config.OnRefused(err)
@@ -344,7 +355,8 @@ func (p *Peer) refuse(conn *memberConn, h *hello, expired error) (refusal, reaso
 		return refusedVersion, fmt.Sprintf("%s speaks peer protocol %d, %s speaks %d; run the same release on all nodes",
 			caller.ID, h.Version, self, protocolVersion)
 	case clusterid.Supersedes(p.config.ClusterID, h.Cluster):
-		return refusedSuperseded, fmt.Sprintf("it was restored as %s, to which %s belongs; move this node's data directory away, run `lockctl member invite %s` there, "+
+		return refusedSuperseded, fmt.Sprintf("it was restored as %s, to which %s belongs; "+
+			"run `lockd set-aside` here, `lockctl member invite %s` there, "+
 			"and here the `lockd join` that it prints, or only start this node again if it has --initial-cluster", p.config.ClusterID, self, memberid.Name(caller.ID))
 	case !isSameCluster:
 		return refusedCluster, fmt.Sprintf("%s belongs to cluster %q, %s to %q", caller.ID, h.Cluster, self, p.config.ClusterID)
@@ -380,6 +392,11 @@ func (p *Peer) answer(conn *memberConn, h *hello, w *welcome) {
 	case purposeGreet:
 		p.learn(h.Cluster, h.Book)
 		p.meetCaller(conn.caller.ID, h)
+		p.noteGreeting(conn.caller.ID, h)
+		if h.Dial != nil {
+			w.Dialled = p.dialForCaller(h.Dial)
+		}
+		w.Adopted = p.adoptAddress(conn, h.ReachedAt)
 		w.Book, w.Founding, w.HasBegun = p.announcements(), p.config.Founding, p.config.HasBegun()
 	case purposeJoin:
 		w.Keys, w.Book = string(p.config.Keys().Text()), p.config.Book.Entries()

@@ -53,6 +53,9 @@ type Peer struct {
 	callers chan addressbook.Entry // members that have just greeted this one
 	stopped chan string            // see Stopped
 
+	// greetedAt has the address at which each member has last greeted a node without a cluster, by id.
+	greetedAt sync.Map
+
 	mu       sync.Mutex
 	handler  Handler
 	links    map[string]*link         // by member id
