@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -22,8 +20,10 @@ import (
 const usageText = `lockd [flags]
 lockd init [flags]
 lockd join [flags] ADDRESS [TOKEN]
+lockd check-config [flags]
 lockd restart [flags]
 lockd recover [flags]
+lockd set-aside [flags]
 lockd key`
 
 const description = `Without flags, lockd reads its settings from /etc/lockd/lockd.yaml and keeps its files in
@@ -45,12 +45,6 @@ Where a program writes the settings, every node has the same list and the same k
 
   lockd --name n1 --cluster-key cluster.key \
     --initial-cluster n1=10.0.0.1:7411,n2=10.0.0.2:7411,n3=10.0.0.3:7411`
-
-const (
-	tokenVariable = "LOCKD_JOIN_TOKEN"
-	// maxTokenBytes limits a join token on standard input.
-	maxTokenBytes = 4096
-)
 
 // app describes the command line. Each command has a loader of its own, which its flags fill.
 func (p *program) app() *cli.App {
@@ -75,7 +69,8 @@ func (p *program) app() *cli.App {
 			return p.serve(c.Context, n)
 		},
 		Commands: []*cli.Command{
-			p.initCommand(), p.joinCommand(), p.restartCommand(), p.recoverCommand(),
+			p.initCommand(), p.joinCommand(), p.checkConfigCommand(), p.restartCommand(), p.recoverCommand(),
+			p.setAsideCommand(),
 			{
 				Name: "key", Usage: "print a new cluster key, for --cluster-key", OnUsageError: onUsageError,
 				Action: func(*cli.Context) error { return printKey(p.stdout) },
@@ -102,10 +97,7 @@ func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *e
 		if err := write(c, n.dir); err != nil {
 			return err
 		}
-		if p.service.Manages(n.config) {
-			return p.service.Start(n.config, n.dir.HeldLock())
-		}
-		return p.serve(c.Context, n)
+		return p.start(c.Context, n)
 	}
 	return command
 }
@@ -118,41 +110,8 @@ func (p *program) initCommand() *cli.Command {
 		if c.IsSet("from") {
 			return dir.Restore(c.String("from"), c.Uint64("jumps"))
 		}
-		return dir.Init()
+		return dir.Init(c.Context)
 	})
-}
-
-func (p *program) joinCommand() *cli.Command {
-	return p.setupCommand(&cli.Command{
-		Name: "join", ArgsUsage: "ADDRESS [TOKEN]",
-		Usage:       "join a cluster with the line that 'lockd init' or 'lockctl member invite' has printed",
-		Description: "Without TOKEN, lockd reads it from the variable " + tokenVariable + ", else from standard input.",
-	}, func(c *cli.Context, dir *enroll.Dir) error {
-		args := c.Args()
-		if args.Len() < 1 || args.Len() > 2 {
-			return fmt.Errorf("%w: ADDRESS and TOKEN are needed, flags before them: "+
-				"run the line that 'lockd init' or 'lockctl member invite' has printed", config.ErrUsage)
-		}
-		return dir.Join(c.Context, args.First(), func() (string, error) { return p.readToken(args.Get(1)) })
-	})
-}
-
-// readToken returns the join token from the command line, or from where secrets are safer.
-func (p *program) readToken(argument string) (string, error) {
-	if argument != "" {
-		return argument, nil
-	}
-	for _, variable := range p.env {
-		if value, found := strings.CutPrefix(variable, tokenVariable+"="); found && value != "" {
-			return value, nil
-		}
-	}
-	fmt.Fprint(p.stdout, "Token: ")
-	line, err := bufio.NewReader(io.LimitReader(p.stdin, maxTokenBytes)).ReadString('\n')
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return line, err
 }
 
 func (p *program) recoverCommand() *cli.Command {

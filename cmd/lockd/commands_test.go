@@ -23,7 +23,9 @@ func TestInitStartsTheInstalledService(t *testing.T) {
 	}
 	t.Setenv("PATH", folder+":"+os.Getenv("PATH"))
 	file := filepath.Join(folder, "lockd.yaml")
-	if err := os.WriteFile(file, []byte("peer-advertise: 10.0.0.1:7411"), 0o600); err != nil {
+	settings := []byte("peer-advertise: 10.0.0.1:7411\npeer-listen: 127.0.0.1:0\n" +
+		"advertise: http://127.0.0.1:1\nlisten: 127.0.0.1:0")
+	if err := os.WriteFile(file, settings, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	p := &program{

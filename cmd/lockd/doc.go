@@ -11,6 +11,8 @@
 //
 //	config     the settings: flags, variables and the YAML file
 //	enroll     founds, joins, restores and recovers: writes the data directory of a member
+//	host       checks the settings against this machine's addresses, ports and directories
+//	readiness  waits until a newcomer serves
 //	daemon     runs the node
 //	restart    restarts a running node when the others can go on without it
 //	service    the installed systemd service and its user

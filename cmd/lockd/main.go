@@ -52,7 +52,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	}
 	p.path, _ = exec.LookPath(args[0]) // without one, the node cannot restart itself
 	switch err := p.app().RunContext(ctx, args); {
-	case err == nil, errors.Is(err, enroll.ErrOnlyPlan):
+	case err == nil, errors.Is(err, enroll.ErrOnlyPlan), errors.Is(err, enroll.ErrRunning):
 		return exitOK
 	case errors.Is(err, restart.ErrNotRestarted):
 		fmt.Fprintf(log, "lockd: %v\n", err)

@@ -13,6 +13,7 @@ import (
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/daemon"
 	"lockd/cmd/lockd/internal/enroll"
+	"lockd/cmd/lockd/internal/host"
 )
 
 // errRestart is the cause with which 'lockd restart' stops the node.
@@ -38,7 +39,16 @@ func (p *program) load(c *cli.Context, loader *config.Loader) (n *node, err erro
 		}
 	}
 	n.dir = enroll.NewDir(n.config, p.stdout, func() bool { return p.service.IsRunning(n.config) })
+	n.dir.CheckHost = func() error { return host.Check(n.config, p.service.Creates) }
 	return n, nil
+}
+
+// start starts the node as the installed service if there is one. Otherwise it serves in this process.
+func (p *program) start(ctx context.Context, n *node) error {
+	if p.service.Manages(n.config) {
+		return p.service.Start(n.config, n.dir.HeldLock())
+	}
+	return p.serve(ctx, n)
 }
 
 // serve runs the node until ctx is cancelled. If 'lockd restart' stops the node instead, the process
@@ -51,8 +61,11 @@ func (p *program) serve(ctx context.Context, n *node) error {
 		DropPrivileges: func() error { return p.service.DropPrivileges(n.config) },
 	}
 	isManaged := slices.ContainsFunc(p.env, func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })
-	if p.path != "" && !isManaged {
-		process.Restart = func() { stop(errRestart) }
+	if p.path != "" {
+		process.Reexec = func() { stop(errRestart) }
+	}
+	if !isManaged {
+		process.Restart = process.Reexec
 	}
 	err := daemon.Run(serving, n.config, n.dir, process)
 	if !errors.Is(context.Cause(serving), errRestart) || ctx.Err() != nil {

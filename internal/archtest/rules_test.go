@@ -29,6 +29,7 @@ const (
 	memberid   = "internal/memberid"
 	waitgroup  = "internal/waitgroup"
 	patience   = "internal/patience"
+	setaside   = "internal/setaside"
 	socket     = "internal/unixsocket"
 	usertoken  = "internal/usertoken"
 )
@@ -76,11 +77,12 @@ var layers = map[string]layer{
 
 	"cluster/parallelwrite": {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/raftstore": {
-		inside:  []string{"cluster/datadir", atomicfile},
+		inside:  []string{"cluster/datadir", atomicfile, setaside},
 		outside: []string{raft, "github.com/hashicorp/raft-boltdb/v2", "github.com/hashicorp/raft-wal", "go.etcd.io/bbolt", hclog, xsys},
 		never:   []string{"net", "log", "log/slog"},
 	},
-	"cluster/datadir":    {inside: []string{atomicfile}, outside: []string{hclog, xsys}, never: []string{"net", "log", "log/slog"}},
+	"cluster/datadir": {inside: []string{atomicfile, setaside}, outside: []string{hclog, xsys},
+		never: []string{"net", "log", "log/slog"}},
 	"cluster/quiesce":    {inside: []string{coalesce}, outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/readindex":  {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
@@ -140,7 +142,7 @@ var layers = map[string]layer{
 		never:   []string{"log"},
 	},
 	"cmd/lockd": {
-		inside:  []string{"internal/buildinfo", "internal/sdnotify", clusterkey},
+		inside:  []string{"internal/buildinfo", "internal/sdnotify", clusterkey, memberid},
 		outside: []string{cli},
 		never:   []string{"net", "net/http", "log/slog"},
 	},
@@ -151,7 +153,8 @@ var layers = map[string]layer{
 	},
 	"cmd/lockd/internal/enroll": {
 		inside: []string{"cmd/lockd/internal/config", "cluster", "cluster/datadir", "fsm", "gate", "transport/peer",
-			"transport/peer/addressbook", "transport/peer/bootstrap", backup, clusterid, clusterkey, memberid},
+			"transport/peer/addressbook", "transport/peer/bootstrap", backup, clusterid, clusterkey, memberid,
+			"cmd/lockd/internal/host", setaside},
 		outside: []string{hclog},
 		never:   []string{"net/http", "os/exec", "log/slog"},
 	},
@@ -160,10 +163,14 @@ var layers = map[string]layer{
 			"api", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate", "internal/auditlog",
 			"internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
-			clusterkey, memberid, socket},
+			"cmd/lockd/internal/host", clusterkey, memberid, socket},
 		outside: []string{hclog, prom, xsys},
 		never:   []string{"os/exec", "log/slog"},
 	},
+	"cmd/lockd/internal/host": {
+		inside: []string{"cmd/lockd/internal/config"}, outside: []string{xsys}, never: []string{"net/http", "log/slog"},
+	},
+	"cmd/lockd/internal/readiness": {inside: []string{"api", "cmd/lockd/internal/config"}, never: []string{"log/slog"}},
 	"cmd/lockd/internal/service": {
 		inside: []string{"cmd/lockd/internal/config", "cluster/datadir"},
 		never:  []string{"net", "log/slog"},

@@ -99,7 +99,13 @@ func checkFromOutside(t *testing.T, net *network, credentials string) {
 // output.
 func (n *network) run(t *testing.T, node int, dir string, args ...string) *bufio.Reader {
 	t.Helper()
-	cmd := exec.Command("ip", append([]string{"netns", "exec", n.space(node), binaries.Lockd()}, args...)...)
+	return n.runProgram(t, node, dir, binaries.Lockd(), args...)
+}
+
+// runProgram is run for any build of lockd.
+func (n *network) runProgram(t *testing.T, node int, dir, lockd string, args ...string) *bufio.Reader {
+	t.Helper()
+	cmd := exec.Command("ip", append([]string{"netns", "exec", n.space(node), lockd}, args...)...)
 	cmd.Dir = dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	log := new(bytes.Buffer)

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/cmd/lockd/internal/enroll"
+	"lockd/cmd/lockd/internal/host"
 	"lockd/transport/httpapi"
 	"lockd/transport/peer"
 	"lockd/transport/peer/addressbook"
@@ -24,7 +25,7 @@ func (d *daemon) decideCluster(ctx context.Context, id string, keys *enroll.KeyF
 	waiting.Store("it has just started")
 	listener, err := listenClients(c.Client.Listen)
 	if err != nil {
-		return nil, explainListen("--listen", err)
+		return nil, host.ExplainListen("--listen", err)
 	}
 	if c.Client.SpeaksTLS() {
 		listener = tls.NewListener(listener, clientTLS(d.process.Certificate, keys, c.Client.Hosts))
@@ -47,7 +48,7 @@ func (d *daemon) decideCluster(ctx context.Context, id string, keys *enroll.KeyF
 	}
 	peers, err := peer.Listen(port)
 	if err != nil {
-		return nil, explainListen("--peer-listen", err)
+		return nil, host.ExplainListen("--peer-listen", err)
 	}
 	// The service manager may start the next node only when this one is ready.
 	alive := func(context.Context) error { return nil }

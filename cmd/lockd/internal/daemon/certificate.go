@@ -108,6 +108,14 @@ func (c *Certificate) expiry() time.Time {
 	return c.current.Load().Leaf.NotAfter
 }
 
+// CheckExpiry returns an error if clients refuse the certificate because it has expired. c may be nil.
+func (c *Certificate) CheckExpiry() error {
+	if expired := c.expiry(); c != nil && time.Now().After(expired) {
+		return fmt.Errorf("--tls-cert %s: expired on %s, so clients refuse it", c.cert, expired.Format(time.DateOnly))
+	}
+	return nil
+}
+
 // warnIfExpired tells the log if clients have reason to refuse the certificate.
 func (c *Certificate) warnIfExpired() {
 	if expired := c.expiry(); time.Now().After(expired) {

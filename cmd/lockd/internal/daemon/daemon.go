@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
-	"syscall"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -19,6 +19,7 @@ import (
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/enroll"
+	"lockd/cmd/lockd/internal/host"
 	"lockd/cmd/lockd/internal/memory"
 	"lockd/internal/auditlog"
 	"lockd/internal/logdedupe"
@@ -52,6 +53,9 @@ type Process struct {
 	// Restart must cancel the context of Run, and have the process execute lockd again when Run has
 	// returned. It is nil if the process cannot restart itself.
 	Restart func()
+	// Reexec is like Restart, but also works under a service manager, which is not told that the node
+	// stops. It is nil if the process cannot execute lockd again.
+	Reexec func()
 }
 
 // daemon has the running parts of a node.
@@ -64,6 +68,8 @@ type daemon struct {
 	audit   *auditlog.Log // nil without --audit-log
 	// fatal gets the reason why the process must exit.
 	fatal chan error
+	// isReexecuting is set when the node has called Process.Reexec.
+	isReexecuting atomic.Bool
 
 	// start sets these.
 	registry *prometheus.Registry
@@ -122,7 +128,7 @@ func (d *daemon) start(ctx context.Context, dirLock io.Closer) (err error) {
 	d.registry = prometheus.NewRegistry()
 	d.recorder = metrics.NewRecorder(d.registry, time.Now)
 	if d.listener, err = listenClients(d.config.Client.Listen); err != nil {
-		return explainListen("--listen", err)
+		return host.ExplainListen("--listen", err)
 	}
 	if err := d.startNode(ctx, dirLock); err != nil {
 		return errors.Join(err, d.listener.Close())
@@ -149,6 +155,7 @@ func (d *daemon) serve(ctx context.Context) (err error) {
 		"peers", c.Peer.Advertise, "dir", c.DataDir, "memory_mib", d.memory.LimitBytes()>>20,
 		"version", d.process.Version)
 	m := newMaintenance(&d.process, d.logger, d.node.Alive, d.reloadKeys)
+	m.processGoesOn = d.isReexecuting.Load
 	m.sample = func(ctx context.Context) { d.recorder.Run(ctx, d.tableSize) }
 	if d.audit != nil {
 		m.reload = append(m.reload, func() error { d.audit.Reopen(); return nil })
@@ -203,16 +210,4 @@ func (d *daemon) giveUp(err error) {
 // requiresAuthentication reports whether clients need API tokens even before the cluster has a user.
 func (d *daemon) requiresAuthentication() bool {
 	return d.member.Identity.Closed || d.config.IsExposed()
-}
-
-// explainListen adds what to do when a port cannot be opened.
-func explainListen(flag string, err error) error {
-	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%w: another program, or another lockd, uses this port; stop it or give another %s",
-			err, flag)
-	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("%w: no interface of this machine has that address; correct %s", err, flag)
-	}
-	return err
 }

@@ -27,6 +27,8 @@ type maintenance struct {
 	alive func(context.Context) error
 	// sample keeps the history for the web page until its context is cancelled. It may be nil.
 	sample func(context.Context)
+	// processGoesOn reports whether the process starts another node when this one has stopped. It may be nil.
+	processGoesOn func() bool
 }
 
 // newMaintenance returns a maintenance that calls reloadKeys on SIGHUP.
@@ -45,7 +47,9 @@ func (m *maintenance) start() (stop func()) {
 	stopLoops := m.startLoops()
 	return func() {
 		stopLoops()
-		m.tell(m.manager.Send(sdnotify.Stopping))
+		if m.processGoesOn == nil || !m.processGoesOn() { // systemd kills a process that stops for too long
+			m.tell(m.manager.Send(sdnotify.Stopping))
+		}
 	}
 }
 

@@ -10,7 +10,9 @@ import (
 	"lockd/cluster"
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/enroll"
+	"lockd/cmd/lockd/internal/host"
 	"lockd/fsm"
+	"lockd/fsm/membership"
 	"lockd/transport/httpapi"
 	"lockd/transport/peer"
 	"lockd/transport/peer/clonecheck"
@@ -26,7 +28,7 @@ func (d *daemon) startNode(ctx context.Context, dirLock io.Closer) (err error) {
 		return err
 	}
 	if d.peers, err = peer.Listen(d.peerConfig(late)); err != nil {
-		return explainListen("--peer-listen", err)
+		return host.ExplainListen("--peer-listen", err)
 	}
 	if err = d.peers.Meet(ctx); len(d.fatal) > 0 { // a member has refused this one, which has not voted yet
 		err = <-d.fatal
@@ -57,16 +59,35 @@ func (d *daemon) reloadKeys() error {
 	return err
 }
 
-func (d *daemon) peerConfig(membership peer.Membership) peer.Config {
+func (d *daemon) peerConfig(members peer.Membership) peer.Config {
 	m := d.member
 	port := enroll.PeerConfig(d.config, m.Identity.ID, m.Keys, d.logger)
 	port.ClusterID, port.Book = m.Identity.Cluster, m.Book
-	port.Checker, port.Membership, port.OnRefused = d.checker, membership, d.giveUp
+	port.Checker, port.Membership, port.OnRefused = d.checker, members, d.giveUp
+	if d.process.Reexec != nil {
+		port.AdoptAddress = d.adoptAddress
+	}
 	port.HasBegun = func() bool {
 		identity, err := datadir.ReadIdentity(d.config.DataDir)
 		return err != nil || identity == nil || identity.HasBegun()
 	}
 	return port
+}
+
+// adoptAddress is the peer.Config.AdoptAddress of the node.
+func (d *daemon) adoptAddress(address string) bool {
+	adopted, err := d.member.AdoptAddress(address)
+	if err != nil {
+		d.giveUp(err)
+		return false
+	}
+	if adopted {
+		d.logger.Info("a newcomer cannot reach the guessed address; restarting with the one that works",
+			"guessed", d.config.Peer.Advertise, "works", address)
+		d.isReexecuting.Store(true)
+		d.process.Reexec()
+	}
+	return adopted
 }
 
 func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {
@@ -121,6 +142,11 @@ func (l *lateNode) CheckJoin(id string, nonce uint64) (refusal string, known boo
 	node := l.started.Load()
 	if node == nil || node.CatchUp(ctx) != nil {
 		return "", false
+	}
+	// The node has caught up, so a name that is taken and a full cluster are certain, too.
+	_, result := node.Members().Apply(&membership.Join{ID: id, Nonce: nonce})
+	if result.Code == membership.NameTaken || result.Code == membership.Full {
+		return result.Message, true
 	}
 	return node.JoinRefusal(id, nonce), true
 }

@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -8,15 +9,23 @@ import (
 
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/host"
 	"lockd/internal/clusterkey"
+	"lockd/internal/setaside"
 	"lockd/transport/peer/addressbook"
 )
 
 // A Dir is the data directory of this node, which may not exist yet. Only one goroutine may use it.
 type Dir struct {
+	// CheckHost returns an error if a node could not start on this machine. Init, Join and Restore call
+	// it before they write, when the addresses are resolved. The caller may set it.
+	CheckHost func() error
+
 	config           *config.Config
 	stdout           io.Writer
 	isServiceRunning func() bool
+	// isAddressGiven says that the operator has configured a peer address.
+	isAddressGiven bool
 	// lock is nil until lockIfExists has found the directory.
 	lock io.Closer
 }
@@ -25,34 +34,73 @@ type Dir struct {
 // of c, and tell the operator on stdout what to do next. isServiceRunning reports whether the node runs
 // as the installed service.
 func NewDir(c *config.Config, stdout io.Writer, isServiceRunning func() bool) *Dir {
-	return &Dir{config: c, stdout: stdout, isServiceRunning: isServiceRunning}
+	return &Dir{
+		CheckHost: func() error { return nil },
+		config:    c, stdout: stdout, isServiceRunning: isServiceRunning,
+		isAddressGiven: c.Peer.HasAddress(),
+	}
 }
 
 // HeldLock returns the lock on the directory. It is not nil after another method has succeeded. The
 // caller passes it to the node, or closes it.
 func (d *Dir) HeldLock() io.Closer { return d.lock }
 
-// lockIfExists makes sure that no other process uses the directory, if there is one.
-func (d *Dir) lockIfExists() (err error) {
+// lockIfExists makes sure that no other process uses the directory, if there is one, and that SetAside
+// was not cut short in it.
+func (d *Dir) lockIfExists() error {
+	locked := d.lockOnly()
+	err := d.checkNotHalfMoved()
+	if err != nil && d.lock != nil {
+		err, d.lock = errors.Join(err, d.lock.Close()), nil
+	}
+	return cmp.Or(err, locked)
+}
+
+func (d *Dir) lockOnly() (err error) {
 	if d.lock == nil && datadir.Exists(d.config.DataDir) {
 		d.lock, err = datadir.Lock(d.config.DataDir)
 	}
 	return err
 }
 
+func (d *Dir) checkNotHalfMoved() error {
+	if setaside.IsUnfinished(d.config.DataDir) {
+		return fmt.Errorf("'lockd set-aside' was cut short in %s: run it again", d.config.DataDir)
+	}
+	return nil
+}
+
 // lockUnused is lockIfExists, but returns an error if this node is a member already.
 func (d *Dir) lockUnused() error {
-	found, err := datadir.ReadIdentity(d.config.DataDir)
+	dir := d.config.DataDir
+	found, err := datadir.ReadIdentity(dir)
 	switch {
 	case err != nil:
 		return err
 	case found != nil && found.HasBegun():
-		return fmt.Errorf("%s has the data of %s, a member of cluster %s: start it with lockd alone, "+
-			"stop its node and move it away, or give another --data-dir", d.config.DataDir, found.ID, found.Cluster)
+		return fmt.Errorf("%s has the data of %s, a member of cluster %s: start it with lockd alone, or give "+
+			"another --data-dir. To give that membership up, stop the node and run 'lockd set-aside'",
+			dir, found.ID, found.Cluster)
 	case d.isServiceRunning(): // with a directory that was moved away
 		return errors.New("a node still runs on this machine: stop it with 'systemctl stop lockd'")
 	}
-	return d.lockIfExists()
+	if err := d.lockIfExists(); err != nil {
+		return err
+	}
+	if found == nil && datadir.Exists(filepath.Join(dir, datadir.StateFile)) {
+		return fmt.Errorf("%w: %s has the votes of a node but no %s: restore that file, or run 'lockd set-aside'",
+			datadir.ErrIncomplete, dir, datadir.IdentityFile)
+	}
+	return nil
+}
+
+// checkSettings resolves the addresses of a new member, and returns an error if its node could not start.
+// known is as in Config.ResolveAddresses.
+func (d *Dir) checkSettings(known string) error {
+	if err := host.Resolve(d.config, known); err != nil {
+		return err
+	}
+	return d.CheckHost()
 }
 
 // create writes the files of a new member, with the keys unless they are nil.

@@ -10,9 +10,13 @@
 //	open.go     lockd              reads the files; an empty directory founds a cluster, or follows
 //	                               --initial-cluster
 //
+// Before join writes anything, reach.go checks the network in both directions. repeat.go has what init
+// and join do on a machine that is a member already. inspect.go serves 'lockd check-config', and
+// setaside.go serves 'lockd set-aside'.
+//
 // A Dir locks the directory before it writes a member's files, and keeps the lock for the node that the
-// caller starts afterwards. Only Recover changes the directory of a member that has a log. The package
-// starts no node: a newcomer's node asks the leader to add it when it runs (cluster.Node).
+// caller starts afterwards. Only Recover and SetAside change the log of a member. The package starts no
+// node: a newcomer's node asks the leader to add it when it runs (cluster.Node).
 //
 // Start reading at Dir in dir.go.
 package enroll

@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"net"
@@ -8,14 +9,19 @@ import (
 	"time"
 
 	"lockd/cluster/datadir"
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/host"
 	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
 )
 
 // Init makes this node the first member of a new cluster that requires authentication, and prints the
-// join lines of two others.
-func (d *Dir) Init() error {
+// join lines of two others. If the node is a member already, Init says so, and returns ErrRunning if it runs.
+func (d *Dir) Init(ctx context.Context) error {
+	if found, err := datadir.ReadIdentity(d.config.DataDir); err == nil && found != nil && found.HasBegun() {
+		return d.repeatInit(ctx, found)
+	}
 	identity, err := d.prepareFounder(datadir.Identity{Cluster: clusterid.New(), Closed: true})
 	if err != nil {
 		return err
@@ -28,12 +34,12 @@ func (d *Dir) Init() error {
 	return nil
 }
 
-// prepareFounder gives an empty directory an identity like want, with a new id. If the same command was
-// cut short before its node ran, the identity stays. Init sets Closed, and Restore sets Unfinished.
+// prepareFounder gives an empty directory an identity like want, with a new id. If a restore was cut
+// short, the identity stays. Init sets Closed, and Restore sets Unfinished.
 func (d *Dir) prepareFounder(want datadir.Identity) (*datadir.Identity, error) {
-	found, err := datadir.ReadIdentity(d.config.DataDir)
-	isRepeat := err == nil && found != nil && !found.HasLog &&
-		found.Closed == want.Closed && found.Unfinished == want.Unfinished
+	c := d.config
+	found, err := datadir.ReadIdentity(c.DataDir)
+	isRepeat := err == nil && found != nil && !found.HasLog && found.Unfinished && want.Unfinished
 	if isRepeat {
 		err = d.lockIfExists()
 	} else {
@@ -42,16 +48,25 @@ func (d *Dir) prepareFounder(want datadir.Identity) (*datadir.Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !d.config.Peer.HasAddress() {
-		d.config.Peer.AdvertiseIP(ownIP())
+	if !d.isAddressGiven {
+		c.Peer.AdvertiseIP(guessIP())
+		want.GuessedAddress = c.Peer.Advertise
 	}
-	if isRepeat && want.Unfinished {
-		found.Cluster = want.Cluster // the first attempt may have had another backup
+	if c.ClusterKey != "" {
+		if _, err := readKeyFile(c.ClusterKey); err != nil {
+			return nil, fmt.Errorf("%w: --cluster-key: %w", config.ErrUsage, err)
+		}
 	}
-	if err := d.config.ResolveAddresses(""); err != nil || isRepeat {
-		return found, err
+	if err := d.checkSettings(""); err != nil {
+		return nil, err
 	}
-	return d.foundAlone(want)
+	if !isRepeat {
+		return d.foundAlone(want)
+	}
+	// The first attempt may have had another backup and another address.
+	found.Cluster, found.GuessedAddress = want.Cluster, want.GuessedAddress
+	_, err = d.openBook(found.ID, c.Peer.Advertise)
+	return found, err
 }
 
 // foundAlone makes this node the first member of a new cluster. It returns the completed identity.
@@ -70,18 +85,10 @@ func (d *Dir) foundAlone(identity datadir.Identity) (*datadir.Identity, error) {
 	return &identity, d.create(identity, keys, nil)
 }
 
-// ownIP returns the address from which this machine reaches others, or that of loopback.
-func ownIP() string {
-	// No packet is sent: the kernel only chooses the address for a route.
-	if conn, err := net.Dial("udp", "192.0.2.1:9"); err == nil {
-		defer conn.Close()
-		return conn.LocalAddr().(*net.UDPAddr).IP.String()
-	}
-	addresses, _ := net.InterfaceAddrs()
-	for _, address := range addresses {
-		if network, ok := address.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
-			return network.IP.String()
-		}
+// guessIP returns the address at which other machines most likely reach this one, or that of loopback.
+func guessIP() string {
+	if all := host.Candidates(); len(all) > 0 {
+		return all[0].IP.String()
 	}
 	return "127.0.0.1"
 }
@@ -99,6 +106,29 @@ func (d *Dir) printJoinLines(founder *datadir.Identity, names []string) error {
 	}
 	fmt.Fprintf(d.stdout, "This machine is %s, the first member of cluster %s.\n",
 		memberid.Name(founder.ID), founder.Cluster)
+	if founder.GuessedAddress != "" {
+		fmt.Fprint(d.stdout, explainGuess(founder.GuessedAddress, host.Candidates()))
+	}
+	return d.printInvitations(d.config.Peer.Advertise, keys, names)
+}
+
+// explainGuess tells the operator of the alternatives to a guessed address, the first of the candidates.
+func explainGuess(address string, candidates []host.Candidate) string {
+	switch len(candidates) {
+	case 0:
+		return fmt.Sprintf("Warning: it has no address on a network, so only nodes on this machine reach it, at %s.\n"+
+			"When it has one, set peer-advertise and restart it.\n", address)
+	case 1:
+		return ""
+	}
+	return fmt.Sprintf("Its address %s is a guess: it also has %s.\n"+
+		"If the other machines reach it only at one of those, put that into their lines, as in %s,\n"+
+		"and this node switches to it. To choose the address yourself, set peer-advertise.\n",
+		candidates[0], host.List(candidates[1:]), net.JoinHostPort(candidates[1].IP.String(), config.DefaultPeerPort))
+}
+
+// printInvitations prints a join line for each of the names, through the member at address.
+func (d *Dir) printInvitations(address string, keys *clusterkey.Keys, names []string) error {
 	if len(names) > 0 {
 		fmt.Fprint(d.stdout, "Within an hour, run one of these on each other machine:\n\n")
 	}
@@ -107,7 +137,7 @@ func (d *Dir) printJoinLines(founder *datadir.Identity, names []string) error {
 		if err != nil {
 			return err
 		}
-		line, _ := joinLine(d.config.Peer.Advertise, keys, id)
+		line, _ := joinLine(address, keys, id)
 		fmt.Fprintf(d.stdout, "  %s\n", line)
 	}
 	fmt.Fprintln(d.stdout)

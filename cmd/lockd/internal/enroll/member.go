@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"net/netip"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -21,6 +22,20 @@ type Member struct {
 	Identity *datadir.Identity
 	Keys     *KeyFile
 	Book     *addressbook.Book
+	// guessed is the peer address that the founder has guessed. It is empty if the operator has chosen one.
+	guessed string
+}
+
+// AdoptAddress announces an address at which a newcomer has reached m, in place of a guessed one on which
+// no other member relies. It reports whether it has. The node must then restart, because its client URL
+// and its certificate follow from the peer address.
+func (m *Member) AdoptAddress(address string) (bool, error) {
+	parsed, err := netip.ParseAddrPort(address)
+	isUsable := err == nil && parsed.Addr().IsGlobalUnicast() && address != m.guessed
+	if !isUsable || m.Book.Address(m.Identity.ID) != m.guessed || len(m.Others()) > 0 {
+		return false, nil
+	}
+	return true, m.Book.Announce(address)
 }
 
 // Others returns the ids of the other members that have an address.

@@ -37,6 +37,9 @@ func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
 		return nil, err
 	}
 	m := &Member{Identity: identity}
+	if !d.isAddressGiven {
+		m.guessed = identity.GuessedAddress
+	}
 	if m.Keys, err = readKeyFile(c.KeyPath()); err != nil {
 		return nil, fmt.Errorf("cluster key: %w", err)
 	}

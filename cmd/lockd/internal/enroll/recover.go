@@ -147,7 +147,7 @@ func checkAlone(ctx context.Context, c *config.Config, identity *datadir.Identit
 			case err != nil, g.ClusterID == "" || !g.HasBegun:
 			case clusterid.Supersedes(g.ClusterID, identity.Cluster):
 				refusals[i] = fmt.Errorf("%s at %s has gone on without this node, so nothing was changed: "+
-					"move %s away and join it", g.ID, address, c.DataDir)
+					"run 'lockd set-aside' for %s, and join it", g.ID, address, c.DataDir)
 			default:
 				refusals[i] = fmt.Errorf("%s answers at %s, so nothing was changed: "+
 					"start this node, or stop that one if the two are no majority", g.ID, address)

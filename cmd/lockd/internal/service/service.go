@@ -74,6 +74,37 @@ func (s *Service) Start(c *config.Config, dirLock io.Closer) error {
 // Restart has systemd restart the service.
 func (s *Service) Restart() error { return s.systemctl("restart") }
 
+// Stop stops the service, and keeps it from starting with the machine.
+func (s *Service) Stop() error { return s.systemctl("disable", "--now") }
+
+// Creates reports whether systemd creates the directory when it starts the service.
+func (s *Service) Creates(dir string) bool {
+	return slices.Contains([]string{"/var/lib/lockd", "/var/log/lockd", "/run/lockd"}, dir) &&
+		slices.ContainsFunc(s.UnitFiles, datadir.Exists)
+}
+
+// BecomeUser makes this process run as the service's user, with that user's groups, if root runs it for
+// the installed node. It reports whether it has. Unlike DropPrivileges it changes no file.
+func (s *Service) BecomeUser(c *config.Config) (bool, error) {
+	owner, err := user.Lookup(s.User)
+	if err != nil || !s.Manages(c) || os.Geteuid() != 0 {
+		return false, nil
+	}
+	groups, err := owner.GroupIds()
+	var ids []int
+	for _, text := range append([]string{owner.Uid, owner.Gid}, groups...) {
+		id, parseErr := strconv.Atoi(text)
+		ids, err = append(ids, id), cmp.Or(err, parseErr)
+	}
+	if err == nil {
+		err = cmp.Or(syscall.Setgroups(ids[1:]), syscall.Setgid(ids[1]), syscall.Setuid(ids[0]))
+	}
+	if err != nil {
+		return false, fmt.Errorf("become the user %s: %w", s.User, err)
+	}
+	return true, nil
+}
+
 func (s *Service) isActive() bool { return s.systemctl("is-active", "--quiet") == nil }
 
 func (s *Service) systemctl(args ...string) error {

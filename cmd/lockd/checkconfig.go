@@ -1,0 +1,104 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/daemon"
+	"lockd/cmd/lockd/internal/host"
+	"lockd/internal/clusterkey"
+	"lockd/internal/memberid"
+)
+
+func (p *program) checkConfigCommand() *cli.Command {
+	loader := &config.Loader{Installation: p.installation}
+	return &cli.Command{
+		Name:  "check-config",
+		Usage: "check the settings and the files that they name; start nothing and write nothing",
+		Description: "check-config reads the same flags, variables and file as lockd, and may run beside the node. " +
+			"The exit code is 64 for a mistake in the settings, and 1 if the data directory forbids a start.",
+		Flags: loader.Flags(), OnUsageError: onUsageError,
+		Action: func(c *cli.Context) error {
+			n, err := p.load(c, loader)
+			if err != nil {
+				return err
+			}
+			return p.checkConfig(n)
+		},
+	}
+}
+
+// checkConfig reports all mistakes that it can find at once. If there is none, it prints the settings
+// that lockd has derived.
+func (p *program) checkConfig(n *node) error {
+	c := n.config
+	identity, err := n.dir.Inspect()
+	problems := []error{err, host.CheckPaths(c, p.service.Creates)}
+	if err := n.certificate.CheckExpiry(); err != nil {
+		problems = append(problems, fmt.Errorf("%w: %w", config.ErrUsage, err))
+	}
+	var warnings []error
+	if c.Client.URL != "" { // the addresses are resolved
+		for _, err := range host.CheckPorts(c) {
+			switch {
+			case !errors.Is(err, syscall.EADDRINUSE):
+				problems = append(problems, err)
+			case !n.dir.IsInUse(): // a draft of the file may name another directory than the running node has
+				warnings = append(warnings, err)
+			}
+		}
+	}
+	if err := errors.Join(problems...); err != nil {
+		return err
+	}
+	if err := p.checkAsServiceUser(n, identity != nil); err != nil {
+		return err
+	}
+	member := "none yet"
+	if identity != nil && identity.HasBegun() {
+		member = fmt.Sprintf("%s of cluster %s", memberid.Name(identity.ID), identity.Cluster)
+	}
+	fmt.Fprintf(p.stdout, "data directory: %s\nmember:         %s\nclients:        %s (listens on %s)\n"+
+		"other nodes:    %s (listens on %s)\n",
+		c.DataDir, member, c.Client.URL, c.Client.Listen, c.Peer.Advertise, c.Peer.Listen)
+	if host.IsForeign(c.Peer.Advertise) {
+		warnings = append(warnings, fmt.Errorf("no interface of this machine has the address of --peer-advertise %s: "+
+			"that works only if a router forwards it", c.Peer.Advertise))
+	}
+	for _, warning := range warnings {
+		fmt.Fprintln(p.stdout, "Warning:", warning)
+	}
+	fmt.Fprintln(p.stdout, "The settings are valid.")
+	return nil
+}
+
+// checkAsServiceUser checks the files again as the user of the installed service, because root can read
+// all. The process stays that user.
+func (p *program) checkAsServiceUser(n *node, hasData bool) error {
+	c := n.config
+	if became, err := p.service.BecomeUser(c); err != nil || !became {
+		return err
+	}
+	var problems []error
+	if c.Client.TLSCert != "" {
+		if _, err := daemon.LoadCertificate(c.Client.TLSCert, c.Client.TLSKey); err != nil {
+			problems = append(problems, fmt.Errorf("%w: %w", config.ErrUsage, err))
+		}
+	}
+	if hasData { // until then the directory may belong to root: init and join hand it over
+		_, err := n.dir.Inspect()
+		problems = append(problems, err, host.CheckPaths(c, p.service.Creates))
+	} else if c.ClusterKey != "" && !host.IsWithin(c.ClusterKey, c.DataDir) {
+		if _, err := clusterkey.ReadFile(c.ClusterKey); err != nil {
+			problems = append(problems, fmt.Errorf("%w: --cluster-key: %w", config.ErrUsage, err))
+		}
+	}
+	if err := errors.Join(problems...); err != nil {
+		return fmt.Errorf("%w\nThe service runs as the user %s, who needs access", err, p.service.User)
+	}
+	return nil
+}

@@ -1,0 +1,82 @@
+package enroll
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/cluster/datadir"
+	"lockd/internal/setaside"
+)
+
+// nodeFiles are the files that a node makes, in the order in which SetAside moves them. The identity
+// comes last: while it is there, no version of lockd takes the directory for an empty one.
+var nodeFiles = []string{
+	datadir.KeyFile, datadir.StateFile, datadir.LogFolder, datadir.SnapshotsFolder, datadir.AddressesFile,
+	datadir.MeetingsFile, datadir.AuditFile, datadir.SocketFile, datadir.SocketFile + ".lock", datadir.IdentityFile,
+}
+
+// SetAside moves the files of a stopped node into a new folder inside the directory, which then counts
+// as empty. Files that lockd has not made stay, and so do those that the configuration names.
+func (d *Dir) SetAside() error {
+	dir := d.config.DataDir
+	err := d.lockOnly()
+	if errors.Is(err, datadir.ErrInUse) || err == nil && d.isServiceRunning() {
+		return fmt.Errorf("the node in %s runs, so nothing was moved: stop it first, as with 'systemctl stop lockd'", dir)
+	}
+	if err != nil {
+		return err
+	}
+	if d.lock == nil {
+		fmt.Fprintf(d.stdout, "There is nothing to set aside: %s does not exist.\n", dir)
+		return nil
+	}
+	defer d.lock.Close()
+	if _, err := os.Lstat(filepath.Join(dir, datadir.IdentityFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	var names []string
+	for _, name := range nodeFiles {
+		names = append(names, name+".new", name) // atomicfile may have been cut short
+	}
+	folder, err := setaside.Move(dir, slices.DeleteFunc(names, d.isConfigured), time.Now())
+	switch {
+	case err != nil:
+		return fmt.Errorf("set the files in %s aside: %w", dir, err)
+	case folder == "":
+		fmt.Fprintf(d.stdout, "There is nothing to set aside: %s has no data of a node.\n", dir)
+		return nil
+	}
+	fmt.Fprintf(d.stdout, "Moved the node's data to %s. Nothing was deleted.\n", folder)
+	if rest := otherFiles(dir); len(rest) > 0 {
+		fmt.Fprintf(d.stdout, "These stay in %s: %s.\n", dir, strings.Join(rest, ", "))
+	}
+	fmt.Fprintln(d.stdout, "This machine can now join or found a cluster. Delete that folder when you no longer need it.")
+	return nil
+}
+
+// isConfigured reports whether the configuration names the file of the directory, under any path.
+func (d *Dir) isConfigured(name string) bool {
+	c := d.config
+	file, err := os.Stat(filepath.Join(c.DataDir, name))
+	return err == nil && slices.ContainsFunc([]string{c.ClusterKey, c.Client.TLSCert, c.Client.TLSKey},
+		func(path string) bool {
+			needed, err := os.Stat(path)
+			return err == nil && os.SameFile(file, needed)
+		})
+}
+
+// otherFiles returns the names in dir, except for folders that were set aside.
+func otherFiles(dir string) (names []string) {
+	entries, _ := os.ReadDir(dir) // the list is for information only
+	for _, entry := range entries {
+		if !setaside.IsFolder(entry.Name()) {
+			names = append(names, entry.Name())
+		}
+	}
+	return names
+}

@@ -1,0 +1,43 @@
+package readiness
+
+import (
+	"bytes"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"lockd/cmd/lockd/internal/config"
+	"lockd/transport/httpapi"
+)
+
+// waitingNode returns a node that gives a reason to wait to its first requests. Its patience is over.
+func waitingNode(t *testing.T, requests int64, hasLog bool) Node {
+	var count atomic.Int64
+	reason := func() string {
+		if count.Add(1) <= requests {
+			return "there is no leader"
+		}
+		return ""
+	}
+	server := httptest.NewServer(httpapi.Waiting("n2", reason, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+	t.Cleanup(server.Close)
+	return Node{Port: &config.ClientPort{Listen: server.Listener.Addr().String()}, HasLog: func() bool { return hasLog }}
+}
+
+func TestAwaitGivesUpOnANodeThatTheLeaderDoesNotContact(t *testing.T) {
+	err := Await(t.Context(), waitingNode(t, 5, false), new(bytes.Buffer))
+	if !errors.Is(err, ErrNotAdded) || !strings.Contains(err.Error(), "there is no leader") {
+		t.Error(err)
+	}
+}
+
+func TestAwaitReportsProgressWhileAMemberCatchesUp(t *testing.T) {
+	var stdout bytes.Buffer
+	err := Await(t.Context(), waitingNode(t, 13, true), &stdout)
+	if err != nil || strings.Count(stdout.String(), "there is no leader\n") != 1 {
+		t.Errorf("%v: %s", err, &stdout)
+	}
+}

@@ -1,0 +1,141 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/enroll"
+	"lockd/cmd/lockd/internal/readiness"
+)
+
+const (
+	tokenVariable = "LOCKD_JOIN_TOKEN"
+	// maxTokenBytes limits a join token on standard input.
+	maxTokenBytes = 4096
+)
+
+func (p *program) joinCommand() *cli.Command {
+	loader := &config.Loader{Installation: p.installation, Setup: true}
+	return &cli.Command{
+		Name: "join", ArgsUsage: "ADDRESS [TOKEN]",
+		Usage: "join a cluster with the line that 'lockd init' or 'lockctl member invite' has printed",
+		Description: "join checks that this machine and the members reach each other, starts the node, and waits " +
+			"until it is a member. You can repeat it.\n" +
+			"Without TOKEN, lockd reads it from the variable " + tokenVariable + ", else from standard input.",
+		Flags: loader.Flags(), OnUsageError: onUsageError,
+		Action: func(c *cli.Context) error {
+			n, err := p.load(c, loader)
+			if err != nil {
+				return err
+			}
+			args := c.Args()
+			if args.Len() < 1 || args.Len() > 2 {
+				return fmt.Errorf("%w: ADDRESS and TOKEN are needed, flags before them: "+
+					"run the line that 'lockd init' or 'lockctl member invite' has printed", config.ErrUsage)
+			}
+			token, err := p.readToken(args.Get(1))
+			if err != nil {
+				return err
+			}
+			return p.join(c.Context, n, args.First(), token)
+		},
+	}
+}
+
+// readToken returns the join token from the command line, or from where secrets are safer.
+func (p *program) readToken(argument string) (string, error) {
+	if argument != "" {
+		return argument, nil
+	}
+	for _, variable := range p.env {
+		if value, found := strings.CutPrefix(variable, tokenVariable+"="); found && value != "" {
+			return value, nil
+		}
+	}
+	fmt.Fprint(p.stdout, "Token: ")
+	line, err := bufio.NewReader(io.LimitReader(p.stdin, maxTokenBytes)).ReadString('\n')
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return line, err
+}
+
+func (p *program) join(ctx context.Context, n *node, address, token string) error {
+	newcomer, err := n.dir.Join(ctx, address, token)
+	if errors.Is(err, enroll.ErrJoining) { // the settings may have been corrected since
+		if err = p.service.Stop(); err == nil {
+			newcomer, err = n.dir.Join(ctx, address, token)
+		}
+	}
+	switch {
+	case err != nil:
+		return err
+	case newcomer == nil:
+		return p.start(ctx, n)
+	case p.service.Manages(n.config):
+		return p.joinAsService(ctx, n, newcomer)
+	}
+	return p.joinInForeground(ctx, n, newcomer)
+}
+
+// awaitMember returns nil when the newcomer's node serves as a member, and has said so.
+func (p *program) awaitMember(ctx context.Context, n *node, newcomer *enroll.Newcomer) error {
+	node := readiness.Node{Port: &n.config.Client, HasLog: newcomer.HasLog, Patience: newcomer.Patience}
+	err := readiness.Await(ctx, node, p.stdout)
+	if err == nil {
+		newcomer.PrintJoined()
+	} else if errors.Is(err, readiness.ErrNotAdded) {
+		err = fmt.Errorf("%w. The node was stopped. 'lockctl status' on a member shows whether the cluster has a "+
+			"leader. Then run the same line again, which also checks the network again", err)
+	}
+	return err
+}
+
+// joinAsService starts the service, and stops it again if the cluster does not add the node.
+func (p *program) joinAsService(ctx context.Context, n *node, newcomer *enroll.Newcomer) error {
+	if err := p.start(ctx, n); err != nil {
+		return err
+	}
+	err := p.awaitMember(ctx, n, newcomer)
+	switch {
+	case errors.Is(err, readiness.ErrNotAdded):
+		return errors.Join(fmt.Errorf("%w. The node's log: journalctl -u lockd", err), p.service.Stop())
+	case errors.Is(err, context.Canceled):
+		return errors.New("interrupted, and the service goes on trying to join: run the same line again to see " +
+			"whether it has, or stop it with 'systemctl disable --now lockd'")
+	}
+	return err
+}
+
+// joinInForeground serves in this process, and stops if the cluster does not add the node.
+func (p *program) joinInForeground(ctx context.Context, n *node, newcomer *enroll.Newcomer) error {
+	serving, stop := context.WithCancel(ctx)
+	var awaited error
+	var awaiting sync.WaitGroup
+	awaiting.Go(func() {
+		switch awaited = p.awaitMember(serving, n, newcomer); {
+		case errors.Is(awaited, readiness.ErrNotAdded):
+			stop()
+		case awaited != nil && serving.Err() == nil:
+			fmt.Fprintln(p.stdout, "Warning:", awaited)
+		}
+	})
+	err := p.serve(serving, n)
+	stop()
+	awaiting.Wait()
+	switch {
+	case errors.Is(awaited, readiness.ErrNotAdded):
+		return awaited
+	case (err == nil || errors.Is(err, context.Canceled)) && !newcomer.HasLog():
+		return errors.New("interrupted before the node was a member: run the same line again")
+	}
+	return err
+}

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"io"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/enroll"
+)
+
+func (p *program) setAsideCommand() *cli.Command {
+	loader := &config.Loader{Installation: p.installation}
+	return &cli.Command{
+		Name:  "set-aside",
+		Usage: "move the data of this stopped node into a folder inside its data directory, to join or found anew",
+		Description: "set-aside deletes nothing, and you can repeat it. Files that lockd has not made stay where " +
+			"they are, and so does the file of --cluster-key.",
+		Flags: loader.Flags(), OnUsageError: onUsageError,
+		Action: func(c *cli.Context) error {
+			settings, err := loader.Load(c, p.env) // not p.load: a broken certificate is no obstacle
+			if err != nil {
+				return err
+			}
+			if installed := p.installedConfigOf(settings.DataDir); installed != nil && settings.ClusterKey == "" {
+				settings = installed
+			}
+			return enroll.NewDir(settings, p.stdout, func() bool { return p.service.IsRunning(settings) }).SetAside()
+		},
+	}
+}
+
+// installedConfigOf returns the configuration of the installed node if dataDir is its directory, and
+// otherwise nil. A flag such as --data-dir keeps lockd from reading the installed file, which may name
+// a key in that directory.
+func (p *program) installedConfigOf(dataDir string) (installed *config.Config) {
+	loader := &config.Loader{Installation: p.installation}
+	app := &cli.App{Flags: loader.Flags(), Writer: io.Discard, Action: func(c *cli.Context) (err error) {
+		installed, err = loader.Load(c, nil)
+		return err
+	}}
+	if err := app.Run([]string{"lockd"}); err != nil || !installed.Source.Installed {
+		return nil
+	}
+	given, givenErr := os.Stat(dataDir)
+	own, ownErr := os.Stat(installed.DataDir)
+	if givenErr != nil || ownErr != nil || !os.SameFile(given, own) {
+		return nil
+	}
+	return installed
+}

@@ -1,0 +1,140 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"lockd/cluster/datadir"
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/service"
+	"lockd/test/real"
+)
+
+// lockd runs a command that ends by itself, and checks its exit code and its output.
+func lockd(t *testing.T, code int, words string, args ...string) {
+	t.Helper()
+	var stdout, stderr bytes.Buffer
+	got := run(t.Context(), append([]string{"lockd"}, args...), nil, &stdout, &stderr)
+	if text := stdout.String() + stderr.String(); got != code || !strings.Contains(text, words) {
+		t.Errorf("lockd %v: exit code %d, want %d and %q: %s", args, got, code, words, text)
+	}
+}
+
+func freePorts(t *testing.T) []string {
+	port := real.Ports(t, 2)
+	return []string{fmt.Sprint("--listen=127.0.0.1:", port), fmt.Sprint("--peer-listen=127.0.0.1:", port+1)}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestInitAndCheckConfigFindTheSameMistakesAndWriteNothing(t *testing.T) {
+	folder, ports := t.TempDir(), freePorts(t)
+	base := append([]string{"--data-dir", filepath.Join(folder, "data")}, ports...)
+	for flag, words := range map[string]string{
+		"--peer-advertise=0.0.0.0:7411":                         "stands for all addresses",
+		"--peer-advertise=[::]:7411":                            "stands for all addresses",
+		"--peer-listen=0.0.0.0:7411":                            "give it with --peer-advertise",
+		"--advertise=http://0.0.0.0:7410":                       "stands for all addresses",
+		"--listen=127.0.0.1:99999":                              "invalid port",
+		strings.Replace(ports[0], "listen", "peer-listen", 1):   "different ports",
+		"--cluster-key=" + filepath.Join(folder, "missing.key"): "no such file",
+		"--audit-log=" + filepath.Join(folder, "missing/audit"): "does not exist",
+		"--audit-log=" + folder:                                 "is a directory",
+		"--socket=" + filepath.Join(folder, "missing/socket"):   "does not exist",
+	} {
+		for _, command := range []string{"check-config", "init"} {
+			lockd(t, exitUsage, words, slices.Concat([]string{command}, base, []string{flag})...)
+		}
+	}
+	lockd(t, exitOK, "The settings are valid", append([]string{"check-config"}, base...)...)
+
+	taken, err := net.Listen("tcp", strings.TrimPrefix(ports[0], "--listen="))
+	must(t, err)
+	defer taken.Close()
+	lockd(t, exitOK, "uses this port", append([]string{"check-config"}, base...)...)
+	lockd(t, exitFailed, "uses this port", append([]string{"init"}, base...)...)
+	if entries, _ := os.ReadDir(folder); len(entries) > 0 {
+		t.Errorf("%v was written", entries)
+	}
+}
+
+// memberDir returns a directory with the identity and the key of a member, and a file of the operator.
+func memberDir(t *testing.T) string {
+	dir := t.TempDir()
+	must(t, datadir.Identity{ID: "n2-00000002", Cluster: "blue", HasLog: true}.Write(dir))
+	real.NewKey(t, filepath.Join(dir, datadir.KeyFile))
+	must(t, os.WriteFile(filepath.Join(dir, "backup"), nil, 0o600))
+	return dir
+}
+
+// names returns the names of the files that match a pattern below dir.
+func names(dir, pattern string) string {
+	paths, _ := filepath.Glob(filepath.Join(dir, pattern))
+	for i, path := range paths {
+		paths[i] = filepath.Base(path)
+	}
+	return strings.Join(paths, " ")
+}
+
+func TestCheckConfigComparesTheSettingsWithTheDataDirectory(t *testing.T) {
+	args := append([]string{"check-config", "--data-dir", memberDir(t)}, freePorts(t)...)
+	lockd(t, exitOK, "n2 of cluster blue", args...)
+	lockd(t, exitFailed, "not of n3", append(args, "--name=n3")...)
+}
+
+func TestSetAsideRefusesARunningNodeAndCanBeRepeated(t *testing.T) {
+	dir := memberDir(t)
+	lock, err := datadir.Lock(dir)
+	must(t, err)
+	lockd(t, exitFailed, "runs, so nothing was moved", "set-aside", "--data-dir", dir)
+	must(t, lock.Close())
+	must(t, os.Symlink("/nowhere", filepath.Join(dir, datadir.LogFolder)))
+	lockd(t, exitOK, "These stay in "+dir+": backup.", "set-aside", "--data-dir", dir)
+	lockd(t, exitOK, "nothing to set aside", "set-aside", "--data-dir", dir)
+	lockd(t, exitOK, "nothing to set aside", "set-aside", "--data-dir", filepath.Join(dir, "missing"))
+	if got := names(dir, "set-aside-*/*"); got != "cluster.json cluster.key wal" {
+		t.Errorf("set aside: %s", got)
+	}
+	must(t, datadir.MakePrivate(dir, nil)) // as the next node does, which refuses links
+}
+
+func TestNothingStartsAfterSetAsideWasCutShort(t *testing.T) {
+	dir := memberDir(t)
+	must(t, os.Mkdir(filepath.Join(dir, "set-aside-unfinished"), 0o700))
+	for _, command := range [][]string{nil, {"init"}, {"recover"}, {"check-config"}} {
+		lockd(t, exitFailed, "'lockd set-aside' was cut short",
+			slices.Concat(command, []string{"--data-dir", dir}, freePorts(t))...)
+	}
+	lockd(t, exitOK, "Moved", "set-aside", "--data-dir", dir)
+}
+
+func TestSetAsideKeepsTheKeyThatTheInstalledFileNames(t *testing.T) {
+	for _, hasFlag := range []bool{false, true} {
+		dir := memberDir(t)
+		file := filepath.Join(dir, "lockd.yaml")
+		must(t, os.WriteFile(file, []byte("cluster-key: "+dir+"/./cluster.key"), 0o600))
+		p := &program{
+			stdout: new(bytes.Buffer), service: new(service.Service),
+			installation: config.Installation{ConfigFile: file, DataDir: dir},
+		}
+		args := []string{"lockd", "set-aside"}
+		if hasFlag {
+			args = append(args, "--data-dir", dir)
+		}
+		must(t, p.app().Run(args))
+		if got := names(dir, "set-aside-*/*"); got != "cluster.json" {
+			t.Errorf("%v has set aside: %s", args, got)
+		}
+	}
+}
