@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/cluster/datadir"
 	"lockd/internal/atomicfile"
+	"lockd/internal/setaside"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -76,12 +76,12 @@ func openWAL(r *tailRepair, list types.MetaStore) (*wal.WAL, error) {
 		return nil, fmt.Errorf("log: %w; %s", err, diskRemedy(err))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, r.folder, err, datadir.ReplaceRemedy)
+		return nil, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, r.folder, err, setaside.Remedy)
 	}
 	last, err := log.LastIndex()
 	if err == nil && last < r.logEnd {
 		err = fmt.Errorf("%w: %s: the log ends at entry %d, and had entry %d; %s",
-			ErrDamaged, r.folder, last, r.logEnd, datadir.ReplaceRemedy)
+			ErrDamaged, r.folder, last, r.logEnd, setaside.Remedy)
 	}
 	if err != nil {
 		return nil, errors.Join(err, log.Close())

@@ -17,6 +17,7 @@ import (
 
 	"lockd/cluster/datadir"
 	"lockd/internal/atomicfile"
+	"lockd/internal/setaside"
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"github.com/hashicorp/raft-wal/types"
@@ -88,7 +89,7 @@ func openState(dir string) (*stateStore, error) {
 
 func stateMissing(dir string) error {
 	return fmt.Errorf("%w: %s has a log but no %s; restore that file, or: %s",
-		datadir.ErrIncomplete, dir, datadir.StateFile, datadir.ReplaceRemedy)
+		datadir.ErrIncomplete, dir, datadir.StateFile, setaside.Remedy)
 }
 
 // stateError explains why the state file at path could not be read.
@@ -99,7 +100,7 @@ func stateError(path string, err error) error {
 	case errors.As(err, &failed) || isSystemFailure(err):
 		return fmt.Errorf("open the votes: %w", withRemedy(err))
 	}
-	return fmt.Errorf("%w: votes: %s: %w; %s", ErrDamaged, path, err, datadir.ReplaceRemedy)
+	return fmt.Errorf("%w: votes: %s: %w; %s", ErrDamaged, path, err, setaside.Remedy)
 }
 
 // openBolt opens the file and reads its value, which is empty if there is none. BoltDB

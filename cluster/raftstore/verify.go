@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"lockd/cluster/datadir"
+	"lockd/internal/setaside"
 
 	"github.com/hashicorp/raft"
 )
@@ -24,7 +24,7 @@ func (c *Config) verify(s *Stores) error {
 		err = s.finishInstall(snapshot)
 	}
 	if errors.Is(err, ErrDamaged) {
-		return fmt.Errorf("%s: %w; %s", c.Dir, err, datadir.ReplaceRemedy)
+		return fmt.Errorf("%s: %w; %s", c.Dir, err, setaside.Remedy)
 	}
 	return err
 }
