@@ -62,9 +62,9 @@ func (p *program) checkConfig(n *node) error {
 	if identity != nil && identity.HasBegun() {
 		member = fmt.Sprintf("%s of cluster %s", memberid.Name(identity.ID), identity.Cluster)
 	}
-	fmt.Fprintf(p.stdout, "data directory: %s\nmember:         %s\nclients:        %s (listens on %s)\n"+
-		"other nodes:    %s (listens on %s)\n",
-		c.DataDir, member, c.Client.URL, c.Client.Listen, c.Peer.Advertise, c.Peer.Listen)
+	fmt.Fprintf(p.stdout, "data directory: %s\ncluster key:    %s\nmember:         %s\n"+
+		"clients:        %s (listens on %s)\nother nodes:    %s (listens on %s)\n",
+		c.DataDir, c.KeyPath(), member, c.Client.URL, c.Client.Listen, c.Peer.Advertise, c.Peer.Listen)
 	if host.IsForeign(c.Peer.Advertise) {
 		warnings = append(warnings, fmt.Errorf("no interface of this machine has the address of --peer-advertise %s: "+
 			"that works only if a router forwards it", c.Peer.Advertise))
