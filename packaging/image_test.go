@@ -92,6 +92,18 @@ func TestTheComposeFileStartsACluster(t *testing.T) {
 		all = append(all, c)
 	}
 	checkContainers(t, all)
+	checkRecovery(t, all[0], project.Services[project.ServiceNames()[0]].Command)
+}
+
+// checkRecovery recovers the last container that runs, whose flags are args. The image has no /tmp.
+func checkRecovery(t *testing.T, c *container, args []string) {
+	c.stop()
+	want(t, sh(t, `"$@"`, c.command(append([]string{"lockd", "recover"}, args...)...)...), "add --apply")
+	c.start(t, append([]string{"recover", "--apply"}, args...))
+	sh(t, eventually(`"$@"`), c.command("lockctl", "thaw", "--now")...)
+	c.stop()
+	c.start(t, args)
+	sh(t, eventually(`"$@"`), c.command("lockctl", "user", "show", "ci")...)
 }
 
 // readStatefulSet decodes the manifests with the types of Kubernetes, which know every field.

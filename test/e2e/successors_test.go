@@ -110,7 +110,8 @@ func TestAUsedJoinLineStaysUsed(t *testing.T) {
 		_ = os.Remove(n1.Log) // there may be none
 		beginAnew(t, c, n1, args[0], with(n1, args[1:]...)...)
 		if i == 0 {
-			newTool(t, c).run(0, "snapshot", "save", file, "--socket", n1.Socket())
+			c.AddAdmin()
+			newTool(t, c).run(0, "snapshot", "save", file, "--credentials", real.Credentials())
 		}
 		for _, line := range used {
 			endsWith(t, stranger, 1, "counts as used", "join", with(stranger, append([]string{"--cluster-key="}, line...)...)...)

@@ -2,6 +2,7 @@ package fault
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -18,28 +19,38 @@ import (
 	"lockd/test/real"
 )
 
+// layouts are those that packaging/lockd.yaml describes: a disk at the usual directory, and another
+// directory. n4 keeps the default.
+const layouts = `n1,n3,n5$ mkdir /var/lib/lockd && mount -t tmpfs none /var/lib/lockd && mkdir /var/lib/lockd/lost+found
+	n2$ mount -t tmpfs -o mode=755 none /srv && install -D -m 644 packaging/lockd.yaml /etc/lockd/lockd.yaml
+	n2$ sed -i 's/^#data-dir/data-dir/' /etc/lockd/lockd.yaml`
+
+// tokenRises thaws the cluster, and compares its next token with the last one that it has seen.
+const tokenRises = `n1$ lockctl thaw --now
+	n4$ lockctl --credentials ci.lockd run prod/x -- printenv LOCKD_FENCE >>tokens && sort -cnu tokens`
+
 // around has what the test runs before and after the commands of a section, as lines of that page.
 // A line with "?" in place of "$" is repeated until it succeeds.
 var around = map[string]struct{ before, after string }{
-	"Install":           {after: `n1$ lockctl key acquire kept --run-id first`},
+	"Install":           {after: `n1$ lockctl key get kept | grep first || lockctl key acquire kept --run-id first`},
 	"Add machines":      {after: `n5? lockctl status 2>&1 | grep '5 of 5 voters'`},
 	"Replace a machine": {before: `n3$ systemctl stop lockd`},
 	"Move to new addresses": {
-		before: `n3$ ip addr del 10.0.0.3/24 dev eth0 && ip addr add 10.0.0.13/24 dev eth0`,
-		after:  `n1$ lockctl member list | grep 10.0.0.13:7411`,
+		before: `n3$ ip -4 addr flush dev eth0 && ip addr add 10.0.0.13/24 dev eth0
+			n3$ printf '# a last line without an end' >>/etc/lockd/lockd.yaml`,
+		after: `n1$ lockctl member list | grep 10.0.0.13:7411
+			n3$ test $(grep -c ^peer-advertise /etc/lockd/lockd.yaml) = 1`,
 	},
 	"Upgrade":                {before: `n1$ ln -sf $NEXT bin/lockd`, after: `n2$ test $(lockctl status | grep -c next-) = 3`},
-	"Rotate the cluster key": {after: `n4$ lockctl --credentials ci.lockd run prod/x -- true`},
+	"Rotate the cluster key": {after: tokenRises},
 	"Rotate certificates": {
 		before: `n2$ for x in first node; do openssl req -x509 -newkey ed25519 -nodes -subj /CN=$x -addext subjectAltName=IP:10.0.0.2 -keyout $x.key -out $x.crt; done
 			n2$ for x in crt key; do install -o lockd first.$x /etc/lockd/node.$x; done
 			n2$ sed -i 's/^#tls-/tls-/' /etc/lockd/lockd.yaml && lockd restart`,
 		after: `n4? curl -f --noproxy '*' --cacert node.crt https://10.0.0.2:7410/readyz`,
 	},
-	"Lose the quorum": {before: `n2,n3$ systemctl stop lockd`, after: `n1$ lockctl thaw --now
-		n4$ lockctl --credentials ci.lockd run prod/x -- sh -c 'test $LOCKD_FENCE -gt $((1 << 40))'`},
-	"Restore": {before: `n1,n2,n3$ systemctl stop lockd; rm -r /var/lib/lockd`, after: `n1$ lockctl thaw --now
-		n4$ lockctl --credentials ci.lockd run prod/x -- sh -c 'test $LOCKD_FENCE -gt $((2 << 40))'`},
+	"Lose the quorum": {before: `n2,n3$ systemctl stop lockd`, after: tokenRises},
+	"Restore":         {before: `n3$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete`, after: tokenRises},
 }
 
 // machine is a shell in namespaces of its own. All that it has started ends with it.
@@ -53,12 +64,12 @@ type site struct {
 	t        *testing.T
 	net      *network
 	machines map[string]*machine
-	// joinLines were printed and not run yet.
-	joinLines []string
+	// joinLines has the last line that was printed for each machine.
+	joinLines map[string]string
 }
 
 func newSite(t *testing.T) *site {
-	s := &site{t: t, net: newNetwork(t, 5), machines: make(map[string]*machine)}
+	s := &site{t: t, net: newNetwork(t, 5), machines: make(map[string]*machine), joinLines: make(map[string]string)}
 	home, next := t.TempDir(), buildNextLevel(t)
 	for i := range s.net.nodes {
 		name := fmt.Sprint("n", i+1)
@@ -81,18 +92,19 @@ func newSite(t *testing.T) *site {
 		})
 	}
 	s.run(fmt.Sprintf("n1$ mkdir bin && ln -s %s %s bin && ln -s %s/{packaging,Makefile} .", binaries.Lockd(), binaries.Lockctl(), real.Root()))
+	s.run(layouts)
 	return s
 }
 
 func (m *machine) run(command string) (output string, ok bool) {
-	fmt.Fprintf(m.in, "(%s\n) </dev/null 2>&1; printf ' %%d\\0' $?\n", command)
+	fmt.Fprintf(m.in, "{ %s\n} </dev/null 2>&1; printf ' %%d\\0' $?\n", command)
 	output, _ = m.out.ReadString(0)
 	return strings.CutSuffix(output, " 0\x00")
 }
 
 var (
 	promptedLine = regexp.MustCompile(`(?m)^\s*(n[\dn,]+)([$?]) (.*)$`)
-	joinLine     = regexp.MustCompile(`sudo lockd join \S+ \S+`)
+	joinLine     = regexp.MustCompile(`sudo lockd join \S+ (\w+)\S*`)
 )
 
 // run runs each line with a prompt on the machines that the prompt names.
@@ -101,7 +113,7 @@ func (s *site) run(lines string) {
 		for name := range strings.SplitSeq(line[1], ",") {
 			command, output, ok := line[3], "", false
 			if joinLine.MatchString(command) {
-				command, s.joinLines = s.joinLines[0], s.joinLines[1:]
+				command = cmp.Or(s.joinLines[name], "false # no join line was printed")
 			}
 			end := time.Now().Add(30 * time.Second)
 			real.Await(s.t, 3*time.Minute, command, func() bool {
@@ -111,11 +123,25 @@ func (s *site) run(lines string) {
 			if s.t.Logf("%s$ %s\n%s", name, command, output); !ok {
 				s.t.FailNow()
 			}
-			if printed := joinLine.FindAllString(output, -1); !strings.Contains(command, "journalctl") {
-				s.joinLines = append(s.joinLines, printed...)
+			for _, printed := range joinLine.FindAllStringSubmatch(output, -1) {
+				if !strings.Contains(command, "journalctl") {
+					s.joinLines[printed[1]] = printed[0]
+				}
 			}
 		}
 	}
+}
+
+// runSection runs a procedure, and checks that the cluster is whole afterwards.
+func (s *site) runSection(title, section string) {
+	s.run(around[title].before)
+	began := time.Now()
+	s.run(section)
+	if title != "Add machines" {
+		s.run("n1,n2,n3? lockctl status 2>&1 | grep '3 of 3 voters'")
+	}
+	s.t.Logf("== %s: %v", title, time.Since(began))
+	s.run(around[title].after + "\nn3$ lockctl key get kept | grep first")
 }
 
 func TestOperationsPageWorksFromTopToBottom(t *testing.T) {
@@ -126,20 +152,17 @@ func TestOperationsPageWorksFromTopToBottom(t *testing.T) {
 		t.Fatal(err)
 	}
 	s, unused := newSite(t), maps.Clone(around)
-	for section := range strings.SplitSeq(string(page), "\n## ") {
-		title, _, _ := strings.Cut(section, "\n")
-		if !promptedLine.MatchString(section) {
-			continue
+	for _, repeats := range []int{2, 1} {
+		for section := range strings.SplitSeq(string(page), "\n## ") {
+			title, _, _ := strings.Cut(section, "\n")
+			if !promptedLine.MatchString(section) {
+				continue
+			}
+			delete(unused, title)
+			for range repeats {
+				s.runSection(title, section)
+			}
 		}
-		delete(unused, title)
-		s.run(around[title].before)
-		began := time.Now()
-		s.run(section)
-		if title != "Add machines" {
-			s.run("n1,n2,n3? lockctl status 2>&1 | grep '3 of 3 voters'")
-		}
-		t.Logf("== %s: %v", title, time.Since(began))
-		s.run(around[title].after + "\nn3$ lockctl key get kept | grep first")
 	}
 	if len(unused) > 0 {
 		t.Errorf("the page lacks commands for %q", slices.Collect(maps.Keys(unused)))
