@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"lockd/cluster/datadir"
+	"lockd/internal/setaside"
 
 	"github.com/hashicorp/raft"
 )
@@ -13,7 +13,7 @@ import (
 // has acknowledged could help to elect a leader that lacks it, too.
 func (c *Config) verify(s *Stores) error {
 	var err error
-	if files, ok := s.Snapshots.(*snapshotStore); ok {
+	if files, ok := s.Snapshots.(interface{ checkDescriptions() error }); ok {
 		err = files.checkDescriptions()
 	}
 	var snapshot uint64
@@ -24,7 +24,7 @@ func (c *Config) verify(s *Stores) error {
 		err = s.finishInstall(snapshot)
 	}
 	if errors.Is(err, ErrDamaged) {
-		return fmt.Errorf("%s: %w; %s", c.Dir, err, datadir.ReplaceRemedy)
+		return fmt.Errorf("%s: %w; %s", c.Dir, err, setaside.Remedy)
 	}
 	return err
 }
@@ -48,8 +48,8 @@ func (s *Stores) verifySnapshot() (index uint64, err error) {
 		return 0, err
 	}
 	meta, content, err := s.Snapshots.Open(snapshots[0].ID)
-	if isRefused(err) {
-		return 0, fmt.Errorf("snapshot: %w; %s", err, datadir.OpenRemedy)
+	if isSystemFailure(err) {
+		return 0, fmt.Errorf("snapshot: %w", withRemedy(err))
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%w: snapshot %s: %w", ErrDamaged, snapshots[0].ID, err)

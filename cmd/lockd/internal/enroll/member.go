@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"net/netip"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/gate"
+	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
 	"lockd/transport/peer"
 	"lockd/transport/peer/addressbook"
@@ -21,6 +23,20 @@ type Member struct {
 	Identity *datadir.Identity
 	Keys     *KeyFile
 	Book     *addressbook.Book
+	// guessed is the peer address that the founder has guessed. It is empty if the operator has chosen one.
+	guessed string
+}
+
+// AdoptAddress announces an address at which a newcomer has reached m, in place of a guessed one on which
+// no other member relies. It reports whether it has. The node must then restart, because its client URL
+// and its certificate follow from the peer address.
+func (m *Member) AdoptAddress(address string) (bool, error) {
+	parsed, err := netip.ParseAddrPort(address)
+	isUsable := err == nil && parsed.Addr().IsGlobalUnicast() && address != m.guessed
+	if !isUsable || m.Book.Address(m.Identity.ID) != m.guessed || len(m.Others()) > 0 {
+		return false, nil
+	}
+	return true, m.Book.Announce(address)
 }
 
 // Others returns the ids of the other members that have an address.
@@ -42,12 +58,15 @@ func (m *Member) Invite(id string) (command string, until time.Time) {
 
 // A KeyFile is a file with cluster keys. Any goroutine may call its methods.
 type KeyFile struct {
-	path    string
-	current atomic.Pointer[clusterkey.Keys]
+	path string
+	// joinScope is that of the member's cluster.
+	joinScope string
+	current   atomic.Pointer[clusterkey.Keys]
 }
 
-func readKeyFile(path string) (*KeyFile, error) {
-	k := &KeyFile{path: path}
+// readKeyFile reads the keys for a member of cluster, which is empty for a node without one.
+func readKeyFile(path, cluster string) (*KeyFile, error) {
+	k := &KeyFile{path: path, joinScope: clusterid.JoinScope(cluster)}
 	return k, k.Reload()
 }
 
@@ -58,7 +77,7 @@ func (k *KeyFile) Current() *clusterkey.Keys { return k.current.Load() }
 func (k *KeyFile) Reload() error {
 	keys, err := clusterkey.ReadFile(k.path)
 	if err == nil {
-		k.current.Store(keys)
+		k.current.Store(keys.WithJoinScope(k.joinScope))
 	}
 	return err
 }
