@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,13 +16,16 @@ import (
 	"lockd/cluster/datadir"
 	"lockd/internal/clusterkey"
 	"lockd/test/real"
+	"lockd/transport/peer/addressbook"
 )
 
 // beside runs a command of lockd with the directory and the ports of n, whose process may be running.
 // It checks the exit code and the output, which it returns.
 func beside(t *testing.T, n *real.Node, code int, words string, command ...string) string {
 	t.Helper()
-	flags := []string{"--data-dir=" + n.Dir, "--listen=" + strings.TrimPrefix(n.URL, "http://"), "--peer-listen=" + n.PeerAddr}
+	flags := []string{
+		"--data-dir=" + n.Dir, "--listen=" + strings.TrimPrefix(n.URL, "http://"), "--peer-listen=" + n.PeerAddr,
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binaries.Lockd(), slices.Concat(command[:1], flags, command[1:])...)
@@ -53,7 +57,7 @@ func TestInitAndJoinCanBeRepeated(t *testing.T) {
 	beside(t, n2, 0, "already a member", o.commands[n2]...)
 	beside(t, n2, 0, "line for n3 was not used", o.commands[n3]...)
 	beside(t, n2, 0, "already a member", lineOf(t, n1, filepath.Join(n1.Dir, datadir.KeyFile), "n2-00000000")...)
-	beside(t, n2, 0, "runs with the address", slices.Insert(slices.Clone(o.commands[n2]), 1, "--peer-advertise=127.0.0.1:1")...)
+	beside(t, n2, 0, "runs with the address", "join", "--peer-advertise=127.0.0.1:1", n1.PeerAddr, o.commands[n2][2])
 	beside(t, n2, 0, "The settings are valid", "check-config")
 	beside(t, n2, 1, "nothing was moved", "set-aside")
 	otherKey := filepath.Join(t.TempDir(), "other.key")
@@ -100,4 +104,32 @@ func TestAFailedJoinUsesUpNeitherTheLineNorTheName(t *testing.T) {
 		t.Error("join has reported a member that does not serve")
 	}
 	beside(t, n3, 1, "n2 is a member already", secondLine...)
+}
+
+func TestAJoinThatWasCutShortGoesOnAfterItsLineHasExpired(t *testing.T) {
+	t.Parallel()
+	const id = "n2-00000002"
+	o := newOperator(t)
+	n1, n2 := o.c.Nodes[0], o.c.Nodes[1]
+	o.commands[n1] = []string{"init"}
+	o.launch(n1)
+	o.await("n1 founds a cluster", n1.Ready)
+	keyFile := filepath.Join(n1.Dir, datadir.KeyFile)
+	o.commands[n2] = lineOf(t, n1, keyFile, id)
+	beside(t, n2, 1, "lockctl member invite n2", o.commands[n2]...)
+
+	// These are the files that join writes before it starts the node.
+	founder, identityErr := datadir.ReadIdentity(n1.Dir)
+	keys, keyErr := clusterkey.ReadFile(keyFile)
+	if err := errors.Join(identityErr, keyErr, os.Mkdir(n2.Dir, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	_, err := addressbook.Open(filepath.Join(n2.Dir, datadir.AddressesFile), id, n2.PeerAddr)
+	identity := datadir.Identity{ID: id, Cluster: founder.Cluster, Nonce: 7}
+	err = errors.Join(err, keys.WriteFile(filepath.Join(n2.Dir, datadir.KeyFile)), identity.Write(n2.Dir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.launch(n2)
+	o.await("n2 has joined", func() bool { return n2.Said("This machine is n2") })
 }

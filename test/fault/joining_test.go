@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -98,7 +100,15 @@ func (m *machines) awaitThreeVoters() (status string) {
 func TestMachinesThatShareAnAddressJoinWithCorrectedLines(t *testing.T) {
 	m := newMachines(t)
 	m.addNAT()
+	notify := filepath.Join(t.TempDir(), "notify")
+	manager, err := net.ListenPacket("unixgram", notify)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer manager.Close()
+	t.Setenv("NOTIFY_SOCKET", notify)
 	text, lines := m.found()
+	t.Setenv("NOTIFY_SOCKET", "")
 	if !strings.Contains(text, "join "+natAddress) || !strings.Contains(text, m.address(1)+" (eth0)") {
 		t.Errorf("init does not name both addresses: %s", text)
 	}
@@ -106,6 +116,13 @@ func TestMachinesThatShareAnAddressJoinWithCorrectedLines(t *testing.T) {
 	m.joins(2, lines[1])
 	if status := m.awaitThreeVoters(); strings.Contains(status, natAddress) {
 		t.Errorf("the guessed address is still in use: %s", status)
+	}
+	_ = manager.SetDeadline(time.Now().Add(time.Minute))
+	for range 2 { // systemd would kill a node that reports STOPPING and then runs on
+		message := make([]byte, 100)
+		if _, _, err := manager.ReadFrom(message); !strings.HasPrefix(string(message), "READY=1") {
+			t.Errorf("the service manager was told %q, %v", message, err)
+		}
 	}
 }
 
@@ -128,7 +145,8 @@ func TestJoinSaysWhoCannotReachWhichAddress(t *testing.T) {
 			{1, 2}: "n2 cannot reach n3 at", {2, 1}: "n3 cannot reach n2 at",
 		} {
 			from, to := way[0], way[1]
-			m.firewall(to, "-A", "INPUT", "-s", m.address(from+1), "-p", "tcp", "--dport", fmt.Sprint(peerPort), "-j", "DROP")
+			m.firewall(to, "-A", "INPUT", "-s", m.address(from+1),
+				"-p", "tcp", "--dport", fmt.Sprint(peerPort), "-j", "DROP")
 			m.failsToJoin(2, lines[1], words+" "+m.peerAddr(to))
 			m.heal()
 		}
@@ -137,8 +155,10 @@ func TestJoinSaysWhoCannotReachWhichAddress(t *testing.T) {
 	})
 }
 
-func TestOperationsJoinChecksBothDirectionsWithTheLastRelease(t *testing.T) {
-	needOperations(t)
+func TestJoinChecksBothDirectionsWithTheLastRelease(t *testing.T) {
+	if !fullRun() {
+		t.Skip("this test builds 0.1.0: run 'make fault'")
+	}
 	m := newMachines(t)
 	text := m.readUntil(m.runProgram(t, 0, m.homes[0], buildRelease(t), "init"), "Clients need")
 	lines := joinLine.FindAllString(text, -1)

@@ -25,7 +25,8 @@ func TestAMemberDialsOnRequestAndKeepsNothing(t *testing.T) {
 		member.Addr():   "another member answers", // as if both machines had the same address
 	} {
 		err := newcomer.AskToDial(t.Context(), member.Addr(), entryOf(newcomer, address))
-		if want == "" && err != nil || want != "" && !(errors.Is(err, ErrUnreachable) && strings.Contains(err.Error(), want)) {
+		isAsWanted := errors.Is(err, ErrUnreachable) && strings.Contains(err.Error(), want)
+		if want == "" && err != nil || want != "" && !isAsWanted {
 			t.Errorf("want %q: %v", want, err)
 		}
 	}

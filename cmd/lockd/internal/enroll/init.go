@@ -129,9 +129,10 @@ func explainGuess(address string, candidates []host.Candidate) string {
 
 // printInvitations prints a join line for each of the names, through the member at address.
 func (d *Dir) printInvitations(address string, keys *clusterkey.Keys, names []string) error {
-	if len(names) > 0 {
-		fmt.Fprint(d.stdout, "Within an hour, run one of these on each other machine:\n\n")
+	if len(names) == 0 {
+		return nil
 	}
+	fmt.Fprint(d.stdout, "Within an hour, run one of these on each other machine:\n\n")
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		id, err := memberid.New(name, rand.Reader)
 		if err != nil {

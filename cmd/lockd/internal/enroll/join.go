@@ -199,7 +199,9 @@ func joinNonce(dataDir, id string) (uint64, error) {
 
 // redeem tries until the member at address responds, or for joinTimeout. The last try is not cut
 // short, because a member with a slow disk responds late.
-func (d *Dir) redeem(ctx context.Context, address string, t *clusterkey.Token, nonce uint64) (*peer.ClusterInfo, error) {
+func (d *Dir) redeem(
+	ctx context.Context, address string, t *clusterkey.Token, nonce uint64,
+) (*peer.ClusterInfo, error) {
 	fmt.Fprintf(d.stdout, "Asking the member at %s.\n", address)
 	trying, stop := context.WithTimeout(ctx, joinTimeout)
 	defer stop()

@@ -47,7 +47,9 @@ func (d *Dir) repeatInit(ctx context.Context, identity *datadir.Identity) error 
 }
 
 // repeatJoin is Join for a directory that belongs to a member. The line may be used or expired.
-func (d *Dir) repeatJoin(ctx context.Context, identity *datadir.Identity, contact string, line *clusterkey.Token) error {
+func (d *Dir) repeatJoin(
+	ctx context.Context, identity *datadir.Identity, contact string, line *clusterkey.Token,
+) error {
 	m, err := d.readMember(identity)
 	if err != nil {
 		return err
@@ -124,6 +126,7 @@ func (d *Dir) confirmMember(ctx context.Context, m *Member, contact string) erro
 	if d.lock != nil {
 		return m.Book.Announce(c.Peer.Advertise)
 	}
+	fmt.Fprintln(d.stdout, "Its node runs, with the settings that it was started with. Nothing was changed.")
 	if c.Peer.Advertise != known {
 		fmt.Fprintf(d.stdout, "Warning: its node runs with the address %s. To change that to %s, "+
 			"stop the node and run this command again.\n", known, c.Peer.Advertise)

@@ -22,7 +22,8 @@ func waitingNode(t *testing.T, requests int64, hasLog bool) Node {
 		}
 		return ""
 	}
-	server := httptest.NewServer(httpapi.Waiting("n2", reason, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+	ready := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+	server := httptest.NewServer(httpapi.Waiting("n2", reason, ready))
 	t.Cleanup(server.Close)
 	return Node{Port: &config.ClientPort{Listen: server.Listener.Addr().String()}, HasLog: func() bool { return hasLog }}
 }
