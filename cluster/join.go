@@ -93,7 +93,8 @@ func (j *joiner) explainNoLeader(ctx context.Context, members []raft.Server) str
 		}
 	}
 	if len(withLog) == 0 {
-		return "no member with the cluster's log answers: start those that have it"
+		return "no member with the cluster's log answers: start those that have it. " +
+			"If they run, check the firewalls, and --peer-advertise here and there"
 	}
 	return fmt.Sprintf("%s has the cluster's log, but there is no leader. "+
 		"If that lasts, start the other members that have the log; "+

@@ -54,7 +54,8 @@ func ReadIdentity(dir string) (*Identity, error) {
 	}
 	found := new(Identity)
 	if err := json.Unmarshal(text, found); err != nil {
-		return nil, fmt.Errorf("%w: %s: %w; restore that file from a copy, or: %s", ErrForeign, path, err, setaside.Remedy)
+		return nil, fmt.Errorf("%w: %s: %w; restore that file from a copy, or: %s",
+			ErrForeign, path, err, setaside.Remedy)
 	}
 	if found.Format != identityFormat {
 		return nil, fmt.Errorf("%w: %s has format %d, this build knows %d; use the build that wrote it", ErrForeign, path, found.Format, identityFormat)

@@ -68,7 +68,8 @@ func openLog(folder string, state *stateStore, snapshotBytes uint64, logger hclo
 	}
 	last, err := log.LastIndex()
 	if end := state.read().LogEnd; err == nil && last < end {
-		err = fmt.Errorf("%w: %s: the log ends at entry %d, and had entry %d; %s", ErrDamaged, folder, last, end, setaside.Remedy)
+		err = fmt.Errorf("%w: %s: the log ends at entry %d, and had entry %d; %s",
+			ErrDamaged, folder, last, end, setaside.Remedy)
 	}
 	if err != nil {
 		return nil, errors.Join(err, log.Close())

@@ -67,7 +67,8 @@ func openState(dir string) (*stateStore, error) {
 	isNew := !datadir.Exists(path)
 	if isNew && len(segments) > 0 {
 		// With an empty list of its files, the log would remove them all.
-		return nil, fmt.Errorf("%w: %s has a log but no %s; restore that file, or: %s", datadir.ErrIncomplete, dir, datadir.StateFile, setaside.Remedy)
+		return nil, fmt.Errorf("%w: %s has a log but no %s; restore that file, or: %s",
+			datadir.ErrIncomplete, dir, datadir.StateFile, setaside.Remedy)
 	}
 	bolt, text, err := openBolt(path)
 	if failed := new(fs.PathError); errors.As(err, &failed) || isDiskFailure(err) {

@@ -92,11 +92,14 @@ func (p *program) awaitMember(ctx context.Context, n *node, newcomer *enroll.New
 	err := readiness.Await(ctx, node, p.stdout)
 	if err == nil {
 		newcomer.PrintJoined()
-	} else if errors.Is(err, readiness.ErrNotAdded) {
-		err = fmt.Errorf("%w. The node was stopped. 'lockctl status' on a member shows whether the cluster has a "+
-			"leader. Then run the same line again, which also checks the network again", err)
 	}
 	return err
+}
+
+// explainNotAdded completes the error of a newcomer whose node has been stopped.
+func explainNotAdded(ctx context.Context, newcomer *enroll.Newcomer, err error) error {
+	return fmt.Errorf("%w\n  %s\nThe node was stopped. When that is corrected, run the same line again",
+		err, newcomer.Diagnose(ctx))
 }
 
 // joinAsService starts the service, and stops it again if the cluster does not add the node.
@@ -107,7 +110,10 @@ func (p *program) joinAsService(ctx context.Context, n *node, newcomer *enroll.N
 	err := p.awaitMember(ctx, n, newcomer)
 	switch {
 	case errors.Is(err, readiness.ErrNotAdded):
-		return errors.Join(fmt.Errorf("%w. The node's log: journalctl -u lockd", err), p.service.Stop())
+		if stopErr := p.service.Stop(); stopErr != nil {
+			return errors.Join(err, stopErr)
+		}
+		return fmt.Errorf("%w. For the node's log, run 'journalctl -u lockd'", explainNotAdded(ctx, newcomer, err))
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted, and the service goes on trying to join: run the same line again to see " +
 			"whether it has, or stop it with 'systemctl disable --now lockd'")
@@ -133,7 +139,7 @@ func (p *program) joinInForeground(ctx context.Context, n *node, newcomer *enrol
 	awaiting.Wait()
 	switch {
 	case errors.Is(awaited, readiness.ErrNotAdded):
-		return awaited
+		return explainNotAdded(ctx, newcomer, awaited)
 	case (err == nil || errors.Is(err, context.Canceled)) && !newcomer.HasLog():
 		return errors.New("interrupted before the node was a member: run the same line again")
 	}

@@ -61,7 +61,8 @@ func TestInitListsTheOtherCandidates(t *testing.T) {
 	if text := explainGuess("10.0.2.15:7411", []host.Candidate{nat}); text != "" {
 		t.Errorf("one candidate: %s", text)
 	}
-	if text := explainGuess("10.0.2.15:7411", []host.Candidate{nat, common}); !strings.Contains(text, "[fd00::11]:7411") {
+	both := []host.Candidate{nat, common}
+	if text := explainGuess("10.0.2.15:7411", both); !strings.Contains(text, "[fd00::11]:7411") {
 		t.Errorf("two candidates: %s", text)
 	}
 	if text := explainGuess("127.0.0.1:7411", nil); !strings.Contains(text, "peer-advertise") {

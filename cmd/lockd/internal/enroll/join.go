@@ -35,6 +35,9 @@ type Newcomer struct {
 
 	dir      *Dir
 	identity datadir.Identity
+	// contact is the address in the join line.
+	contact string
+	keys    *clusterkey.Keys
 }
 
 // Join shows a join token to the member at address, gets the cluster key, checks that this machine and
@@ -102,7 +105,8 @@ func (d *Dir) joinAnew(ctx context.Context, address string, token *clusterkey.To
 	if err != nil {
 		return nil, err
 	}
-	n := &Newcomer{dir: d, identity: datadir.Identity{ID: token.ID, Cluster: info.ClusterID, Nonce: nonce}}
+	n := &Newcomer{dir: d, contact: address, keys: keys}
+	n.identity = datadir.Identity{ID: token.ID, Cluster: info.ClusterID, Nonce: nonce}
 	began := time.Now()
 	if err := d.create(n.identity, toWrite, book); err != nil {
 		return nil, err

@@ -91,11 +91,33 @@ func (d *Dir) checkReach(ctx context.Context, id, contact string, keys *clusterk
 	}
 }
 
+// Diagnose checks the network once more, and says who cannot reach which address. The node must have
+// stopped.
+func (n *Newcomer) Diagnose(ctx context.Context) string {
+	c := n.dir.config
+	port, err := n.dir.listenWithoutCluster(n.identity.ID, c.Peer.Listen, n.keys)
+	if err != nil {
+		return err.Error()
+	}
+	defer port.Close()
+	check := reachCheck{port, addressbook.Entry{ID: n.identity.ID, Address: c.Peer.Advertise}, n.contact}
+	_, findings := check.round(ctx)
+	var problems []string
+	for _, f := range findings {
+		problems = append(problems, f.problems...)
+	}
+	if len(problems) == 0 {
+		return "The network works. 'lockctl status' on a member shows whether the cluster has a leader."
+	}
+	return strings.Join(problems, "\n  ")
+}
+
 // round checks each member once.
 func (r *reachCheck) round(ctx context.Context) ([]addressbook.Entry, []finding) {
 	contact, err := r.port.Greet(ctx, r.contact)
 	if err != nil {
-		problem := fmt.Sprintf("this machine cannot reach %s any more: %v", r.contact, err)
+		problem := fmt.Sprintf("%s cannot reach the member at %s any more: %v. Check that it runs, the firewall, "+
+			"and its peer-advertise.", memberid.Name(r.self.ID), r.contact, err)
 		return nil, []finding{{problems: []string{problem}}}
 	}
 	findings := make([]finding, len(contact.Book))

@@ -26,7 +26,8 @@ func (d *Dir) SetAside() error {
 	dir := d.config.DataDir
 	err := d.lockOnly()
 	if errors.Is(err, datadir.ErrInUse) || err == nil && d.isServiceRunning() {
-		return fmt.Errorf("the node in %s runs, so nothing was moved: stop it first, as with 'systemctl stop lockd'", dir)
+		return fmt.Errorf("the node in %s runs, so nothing was moved: stop it first, as with 'systemctl stop lockd'",
+			dir)
 	}
 	if err != nil {
 		return err
@@ -55,7 +56,7 @@ func (d *Dir) SetAside() error {
 	if rest := otherFiles(dir); len(rest) > 0 {
 		fmt.Fprintf(d.stdout, "These stay in %s: %s.\n", dir, strings.Join(rest, ", "))
 	}
-	fmt.Fprintln(d.stdout, "This machine can now join or found a cluster. Delete that folder when you no longer need it.")
+	fmt.Fprintln(d.stdout, "This machine can now join or found a cluster. Delete that folder when you are sure.")
 	return nil
 }
 

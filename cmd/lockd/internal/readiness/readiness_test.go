@@ -25,7 +25,8 @@ func waitingNode(t *testing.T, requests int64, hasLog bool) Node {
 	ready := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	server := httptest.NewServer(httpapi.Waiting("n2", reason, ready))
 	t.Cleanup(server.Close)
-	return Node{Port: &config.ClientPort{Listen: server.Listener.Addr().String()}, HasLog: func() bool { return hasLog }}
+	port := &config.ClientPort{Listen: server.Listener.Addr().String()}
+	return Node{Port: port, HasLog: func() bool { return hasLog }}
 }
 
 func TestAwaitGivesUpOnANodeThatTheLeaderDoesNotContact(t *testing.T) {
