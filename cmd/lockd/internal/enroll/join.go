@@ -35,6 +35,9 @@ type Newcomer struct {
 
 	dir      *Dir
 	identity datadir.Identity
+	// contact is the address in the join line.
+	contact string
+	keys    *clusterkey.Keys
 }
 
 // Join shows a join token to the member at address, gets the cluster key, checks that this machine and
@@ -102,7 +105,8 @@ func (d *Dir) joinAnew(ctx context.Context, address string, token *clusterkey.To
 	if err != nil {
 		return nil, err
 	}
-	n := &Newcomer{dir: d, identity: datadir.Identity{ID: token.ID, Cluster: info.ClusterID, Nonce: nonce}}
+	n := &Newcomer{dir: d, contact: address, keys: keys}
+	n.identity = datadir.Identity{ID: token.ID, Cluster: info.ClusterID, Nonce: nonce}
 	began := time.Now()
 	if err := d.create(n.identity, toWrite, book); err != nil {
 		return nil, err
@@ -199,7 +203,9 @@ func joinNonce(dataDir, id string) (uint64, error) {
 
 // redeem tries until the member at address responds, or for joinTimeout. The last try is not cut
 // short, because a member with a slow disk responds late.
-func (d *Dir) redeem(ctx context.Context, address string, t *clusterkey.Token, nonce uint64) (*peer.ClusterInfo, error) {
+func (d *Dir) redeem(
+	ctx context.Context, address string, t *clusterkey.Token, nonce uint64,
+) (*peer.ClusterInfo, error) {
 	fmt.Fprintf(d.stdout, "Asking the member at %s.\n", address)
 	trying, stop := context.WithTimeout(ctx, joinTimeout)
 	defer stop()
