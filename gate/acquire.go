@@ -35,12 +35,20 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 		return t.resume(cmd, op, c)
 	case !t.effort.spend(t.ownBelow(c)):
 		return Result{Code: Overloaded, Run: op.Run}
-	case c.held() || t.grantableAtOnce(c, &t.effort):
+	case c.held():
 		return t.take(op, c)
-	case op.Wait == 0 || cmd.Session.IsZero() && op.TTL == 0:
-		return t.occupied(c)
 	}
-	return t.enqueue(cmd, op, c)
+	isTry := op.Wait == 0 || cmd.Session.IsZero() && op.TTL == 0
+	if !t.grantableAtOnce(c, &t.effort) {
+		if isTry {
+			return t.occupied(c)
+		}
+		return t.enqueue(cmd, op, c)
+	}
+	if waiting := t.requestOf(r.Owner()); waiting != nil && !isTry && r.mayJoin(waiting) && t.counters.Level() >= 2 {
+		return t.joinAndGrant(cmd, op, waiting)
+	}
+	return t.take(op, c)
 }
 
 // newRequest returns the request that an acquire makes, at the end of the queue. It has no

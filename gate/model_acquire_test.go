@@ -20,11 +20,21 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 		Run: a.Run, Session: session, Wants: a.Wants, Limit: limit, Wait: a.Wait, At: m.now,
 		Reason: a.Reason, Client: &a.Client,
 	}
+	own, waits := m.waiting(a.Run)
+	repeats := waits && a.Wait > 0 && reflect.DeepEqual(own.Wants, a.Wants) &&
+		own.Limit == limit && own.Latest == a.Latest && own.MinHold == a.MinHold
 	if m.grantable(a.Run, a.Wants, limit, m.requests[:m.frontOf(m.turnOf(a.Run))]) {
+		if repeats {
+			if joined := m.join(own, session, seq, a); joined.Code != gate.Queued {
+				return joined
+			}
+			own, _ = m.waiting(a.Run)
+			return m.grantWaiting(own)
+		}
 		request.Session = m.sessionFor(session, a)
 		m.sayClient(&request)
 		result := m.grant(request)
-		if own, waits := m.waiting(a.Run); waits && !result.Reentrant {
+		if waits && !result.Reentrant {
 			place := slices.IndexFunc(m.requests, func(r gate.Request) bool { return r.Number == own.Number })
 			m.requests = slices.Delete(m.requests, place, place+1)
 			if m.cycle(own.Run, own.Wants, own.Limit) == nil {
@@ -39,8 +49,8 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 	if a.Wait == 0 {
 		return m.occupied(a.Run, a.Wants, limit, m.requests)
 	}
-	if own, waits := m.waiting(a.Run); waits {
-		if !reflect.DeepEqual(own.Wants, a.Wants) || own.Limit != limit || own.Latest != a.Latest || own.MinHold != a.MinHold {
+	if waits {
+		if !repeats {
 			return gate.Result{Code: gate.AlreadyWaiting, Run: a.Run, Request: own.Number}
 		}
 		return m.join(own, session, seq, a)
@@ -82,11 +92,6 @@ func (m *model) supersede(newest gate.Request) {
 func (m *model) sessionFor(session gate.SessionID, a *gate.Acquire) gate.SessionID {
 	if a.TTL == 0 {
 		return session
-	}
-	if own, waits := m.waiting(a.Run); waits && a.Wait > 0 && reflect.DeepEqual(own.Wants, a.Wants) {
-		if s := m.session(own.Session); s != nil && s.Private {
-			return s.ID
-		}
 	}
 	if s := m.privateOfAll(a); s != nil {
 		m.restartPrivate(s.ID)
@@ -135,6 +140,15 @@ func (m *model) grant(r gate.Request) gate.Result {
 	if r.Number != 0 && (!r.Persistent || m.used(r.Session)) {
 		m.restartPrivate(r.Session)
 	}
+	return result
+}
+
+// grantWaiting takes a request out of the queue, grants it and answers its callers.
+func (m *model) grantWaiting(r gate.Request) gate.Result {
+	m.requests = slices.DeleteFunc(m.requests, func(x gate.Request) bool { return x.Number == r.Number })
+	result := m.grant(r)
+	result.Waited = m.since(r.At)
+	m.answer(r, result, nil)
 	return result
 }
 
@@ -211,12 +225,14 @@ func (m *model) take(r gate.Request, full gate.Want, old gate.Hold, moved bool) 
 }
 
 // join makes the acquire wait for the run's identical request, which moves to
-// the acquire's session.
+// the acquire's session. With a ttl, a request stays in a private session.
 func (m *model) join(own gate.Request, session gate.SessionID, seq uint64, a *gate.Acquire) gate.Result {
 	if seq != 0 && m.waitingFor(own.Number) >= gate.MaxJoins {
 		return gate.Result{Code: gate.Overloaded, Run: a.Run}
 	}
-	own.Session = m.sessionFor(session, a)
+	if a.TTL == 0 || !m.session(own.Session).Private {
+		own.Session = m.sessionFor(session, a)
+	}
 	i := slices.IndexFunc(m.requests, func(r gate.Request) bool { return r.Number == own.Number })
 	m.requests[i] = own
 	m.restartPrivate(own.Session)

@@ -257,10 +257,7 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 			}
 			result.Count++
 			if m.grantable(r.Run, r.Wants, r.Limit, m.ahead(r)) {
-				m.requests = slices.DeleteFunc(m.requests, func(x gate.Request) bool { return x.Number == number })
-				granted := m.grant(r)
-				granted.Waited = m.since(r.At)
-				m.answer(r, granted, nil)
+				m.grantWaiting(r)
 				continue
 			}
 			ahead := m.leave(r)

@@ -223,11 +223,7 @@ func (m *model) settle() {
 		if i < 0 {
 			return
 		}
-		r := m.requests[i]
-		m.requests = slices.Delete(m.requests, i, i+1)
-		result := m.grant(r)
-		result.Waited = m.since(r.At)
-		m.answer(r, result, nil)
+		m.grantWaiting(m.requests[i])
 	}
 }
 

@@ -91,6 +91,16 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 	return t.queuedResult(&r)
 }
 
+// joinAndGrant answers a copy of the acquire that queued the request, if the copy need not wait (rule 6).
+// If the copy took the names for itself, the request would be granted next. That would move the holds
+// to the request's session, and revoke the fencing tokens that the copy has just got.
+func (t *Table) joinAndGrant(cmd *Command, op *Acquire, waiting *Request) Result {
+	if result := t.rejoin(cmd, op, waiting); result.Code != Queued {
+		return result
+	}
+	return t.grantRequest(t.request(waiting.Number))
+}
+
 func (t *Table) queuedResult(r *Request) Result {
 	result := Result{
 		Code: Queued, Run: r.Run, Session: r.Session, At: r.At, Limit: r.Limit,
@@ -105,8 +115,8 @@ func (t *Table) since(at Wall) time.Duration {
 	return max(0, time.Duration(t.now-at)*time.Millisecond)
 }
 
-// grantRequest ends a request by its grant.
-func (t *Table) grantRequest(r *Request) {
+// grantRequest ends a request by its grant, and returns its result.
+func (t *Table) grantRequest(r *Request) Result {
 	t.dropRequest(r)
 	t.caller = r.Caller
 	result := t.grant(t.claimOf(r))
@@ -116,6 +126,7 @@ func (t *Table) grantRequest(r *Request) {
 	}
 	result.Waited = t.since(r.At)
 	t.settle(r, result, result)
+	return result
 }
 
 // leave ends a request without a grant: code is Occupied when its wait is over or
