@@ -118,6 +118,7 @@ func (c *checker) hold(h *Hold) {
 	former := Owner{}
 	c.blockingHolds(h.Owner(), h.strength(), func(other *Hold) bool {
 		switch {
+		case other.Owner() == h.Owner(): // it is left over
 		case h.isClosed() && (former == Owner{} || former == other.Owner()):
 			former = other.Owner()
 		case !other.isClosed():
@@ -172,6 +173,7 @@ func (c *checker) indexes() {
 		{"endings counted", now.endingCount == anew.endingCount},
 		{"tasks", sameItems(now.tasks.All, anew.tasks.All)},
 		{"tasks by stretch", sameItems(now.tasksByStretch.All, anew.tasksByStretch.All)},
+		{"tasks by session", sameItems(now.tasksBySession.All, anew.tasksBySession.All)},
 		{"hash", now.hash == anew.hash},
 	} {
 		if !x.same {

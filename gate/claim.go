@@ -109,13 +109,13 @@ func (s *state) grantableAtOnce(c claim, left *effort) bool {
 	return known && !s.blockedByRequest(c)
 }
 
-// blockingHolds calls yield for the holds of other runs that conflict with a want.
+// blockingHolds calls yield for the holds that conflict with a want: those of other runs, and disowned ones.
 // yield returns whether to go on. blockingHolds returns false if yield stopped it, or if
 // it came across more than MaxSearch holds of the run itself.
 func (s *state) blockingHolds(run Owner, w Want, yield func(*Hold) bool) bool {
 	own := 0
 	return s.holds[w.Name.Kind].conflicting(w, func(h *Hold) bool {
-		if h.Owner() != run {
+		if h.Owner() != run || s.isDisowned(h.Session) {
 			return yield(h)
 		}
 		own++

@@ -67,7 +67,7 @@ func (s *state) turnOf(run Owner, left *effort) (turn uint64, known bool) {
 		if !left.spend(1 + strings.Count(h.Name.Text, "/")) { // it looks at all references above, too
 			return turn, false
 		}
-		if first := s.firstRequest(run, h.strength()); first != nil {
+		if first := s.firstRequest(run, h.strength()); first != nil && !s.isDisowned(h.Session) {
 			turn = min(turn, first.Place.Turn)
 		}
 	}
@@ -135,6 +135,9 @@ func (p *placing) findHolders(c claim) {
 func (p *placing) follow(waiting Owner, h *Hold) bool {
 	holder := h.Owner()
 	p.left.spend(1)
+	if p.state.isDisowned(h.Session) { // it ends whatever its run waits for
+		return !p.isTooLarge()
+	}
 	if holder == p.run {
 		p.cycle = []*Hold{h}
 		for run := waiting; run != p.run; run = p.cameFrom[run].waiting {

@@ -12,11 +12,14 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 	if cmd.Seq != 0 && t.repliesOf(cmd.Session.Number) >= MaxReplies {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
-	if waiting := t.requestOf(r.Owner()); waiting != nil {
-		if !r.mayJoin(waiting) {
-			return Result{Code: AlreadyWaiting, Run: r.Run, Request: waiting.Number}
-		}
+	switch waiting := t.requestOf(r.Owner()); {
+	case waiting == nil:
+	case r.mayJoin(waiting):
 		return t.rejoin(cmd, op, waiting)
+	case t.isDisowned(waiting.Session):
+		t.expireRequest(waiting)
+	default:
+		return Result{Code: AlreadyWaiting, Run: r.Run, Request: waiting.Number}
 	}
 	if t.tooManyRequests(r.Wants, cmd.account()) || t.tooManyHolds(len(r.Wants), cmd.account()) {
 		return Result{Code: Overloaded, Run: r.Run}

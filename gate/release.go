@@ -13,7 +13,7 @@ func (t *Table) release(session SessionID, op *Release) Result {
 		return result
 	}
 	for _, g := range op.Gives {
-		if h := t.holdOf(Owner{t.caller.User, op.Run}, g.Name); h != nil {
+		if h := t.liveHoldOf(Owner{t.caller.User, op.Run}, g.Name); h != nil {
 			t.endHold(h, EndReleased, 0, nil, t.loser(h, session))
 		}
 	}
@@ -26,10 +26,10 @@ func (t *Table) release(session SessionID, op *Release) Result {
 // releasable returns the answer to a release, and the request that it withdraws, or nil.
 func (s *state) releasable(user User, op *Release) (result Result, withdrawn *Request) {
 	run := Owner{user, op.Run}
-	request := s.requestOf(run)
+	request := s.liveRequestOf(run)
 	result = Result{Code: Released, Run: op.Run, Grants: make([]Grant, 0, len(op.Gives))}
 	for _, g := range op.Gives {
-		h := s.holdOf(run, g.Name)
+		h := s.liveHoldOf(run, g.Name)
 		waits := request != nil && request.names(g.Name)
 		if waits {
 			withdrawn = request
@@ -53,12 +53,17 @@ func (s *state) releasable(user User, op *Release) (result Result, withdrawn *Re
 // one command may end has the rest for the next one.
 func (t *Table) releaseRun(op *ReleaseRun) Result {
 	run := Owner{t.caller.User, op.Run}
-	holds := t.firstHolds(t.holdsOf(run))
-	for _, h := range holds {
+	result := Result{Code: RunReleased, Run: op.Run}
+	for _, h := range t.firstHolds(t.holdsOf(run)) {
+		if t.isDisowned(h.Session) {
+			t.expireHold(h) // passing over it would be work without a bound
+			continue
+		}
 		t.endHold(h, EndReleased, 0, nil, t.loser(h, SessionID{}))
+		result.Count++
 	}
-	result := Result{Code: RunReleased, Run: op.Run, Count: uint32(len(holds)), More: t.holdsAny(run)}
-	if r := t.requestOf(run); r != nil && !result.More {
+	result.More = t.holdsAny(run)
+	if r := t.liveRequestOf(run); r != nil && !result.More {
 		t.leave(r, Occupied, true)
 	}
 	return result
@@ -73,7 +78,7 @@ func (t *Table) firstHolds(holds iter.Seq[*Hold]) []*Hold {
 
 // downgrade weakens a hold, which keeps its token.
 func (t *Table) downgrade(op *Downgrade) Result {
-	h := t.holdOf(Owner{t.caller.User, op.Run}, op.Name)
+	h := t.liveHoldOf(Owner{t.caller.User, op.Run}, op.Name)
 	if h == nil || op.Token != 0 && op.Token != h.Token {
 		return Result{Code: NotHeld, Run: op.Run, Missing: []Name{op.Name}}
 	}
@@ -114,11 +119,7 @@ func (t *Table) breakHold(op *Break) Result {
 	if found.isClosed() {
 		return t.breakWindow(found, by)
 	}
-	delay := time.Duration(0)
-	if x := t.session(found.Session); x != nil {
-		delay = x.LockDelay
-	}
-	t.endHold(found, EndBroken, delay, by, found.Session)
+	t.endHold(found, EndBroken, t.lockDelayOf(found), by, found.Session)
 	return Result{Code: Broken, Run: found.Run, Session: found.Session, Grants: []Grant{grantOf(found)}}
 }
 

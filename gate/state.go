@@ -35,6 +35,7 @@ type state struct {
 
 	tasks          cowtree.Tree[uint64, *Task]
 	tasksByStretch cowtree.Tree[Stretch, *Task]
+	tasksBySession cowtree.Tree[uint64, *Task]
 
 	sessions cowtree.Tree[uint64, *Session]
 	replies  cowtree.Tree[uint64, replyCache] // by session
@@ -161,6 +162,7 @@ func newState() state {
 		latestRequests:    cowtree.New(epoch, byUserAndNames),
 		tasks:             cowtree.New(epoch, inOrder),
 		tasksByStretch:    cowtree.New(epoch, taskOfStretch),
+		tasksBySession:    cowtree.New(epoch, inOrder),
 		sessions:          cowtree.New(epoch, byID),
 		replies:           cowtree.New(epoch, bySession),
 		usage:             cowtree.New(epoch, usageOrder),
@@ -411,12 +413,16 @@ func (s *state) putTask(x *Task) {
 	if x.Queue != (Stretch{}) {
 		s.tasksByStretch.Set(x.Queue, x)
 	}
+	if !x.Session.IsZero() {
+		s.tasksBySession.Set(x.Session.Number, x)
+	}
 	s.hash += hashTask(x)
 }
 
 func (s *state) dropTask(x *Task) {
 	s.tasks.Delete(x.Number)
 	s.tasksByStretch.Delete(x.Queue)
+	s.tasksBySession.Delete(x.Session.Number)
 	s.hash -= hashTask(x)
 }
 

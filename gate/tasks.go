@@ -53,12 +53,6 @@ func (t *Table) endExpired(x *Task) {
 	t.event(Event{Kind: EventSessionEnded, User: x.User, Session: x.Session})
 }
 
-// isLeftOver reports whether a session has expired whose holds and requests are still to be
-// ended. They are neither granted nor held again.
-func (s *state) isLeftOver(id SessionID) bool {
-	return s.tasks.Len() > 0 && !id.IsZero() && s.session(id) == nil
-}
-
 // part returns how many holds or requests of its own a command may end. It is never zero, so
 // that each command gets on.
 func (t *Table) part() int { return max(1, t.steps, t.maxSteps/16) }

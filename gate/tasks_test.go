@@ -267,7 +267,7 @@ func TestTheCommandsOfAnEntryShareItsSteps(t *testing.T) {
 // forgotten in the end.
 func TestRandomCommandsBetweenTheParts(t *testing.T) {
 	for seed := range uint64(400) {
-		l, r := newLimited(t), rand.New(rand.NewPCG(seed, 3))
+		l, r := atLevel(t, 1+uint32(seed%MaxLevel)), rand.New(rand.NewPCG(seed, 3))
 		l.maxSteps = 1 + r.IntN(6)
 		name := func() Name { return ref([]string{"a", "a/b", "a/b/c", "a/d", "e"}[r.IntN(5)]) }
 		run := func() string { return fmt.Sprint("r", r.IntN(12)) }
@@ -280,7 +280,7 @@ func TestRandomCommandsBetweenTheParts(t *testing.T) {
 			if len(sessions) > 0 {
 				session = sessions[r.IntN(len(sessions))].ID
 			}
-			switch r.IntN(12) {
+			switch r.IntN(13) {
 			case 0:
 				apply(SessionID{}, &OpenSession{TTL: time.Minute, LockDelay: time.Duration(r.IntN(2)), Nonce: 1})
 			case 1:
@@ -292,6 +292,10 @@ func TestRandomCommandsBetweenTheParts(t *testing.T) {
 			case 4:
 				if len(requests) > 0 {
 					apply(SessionID{}, &Expire{Requests: []uint64{requests[r.IntN(len(requests))].Number}})
+				}
+			case 7:
+				if h := l.holdOf(Owner{Run: run()}, name()); h != nil {
+					apply(SessionID{}, &Break{Name: h.Name, Token: h.Token})
 				}
 			case 5, 6:
 				apply(SessionID{}, &Release{Run: run(), Gives: []Give{{Name: name()}}})
