@@ -102,6 +102,27 @@ func (t *Table) recheck(from uint64) {
 	}
 }
 
+// callerAfter returns the caller of a waiting request after cmd, a copy of its acquire. The newest API token
+// counts, because it is valid for longest. A copy with an older one may come late, or from a node that resumes
+// the request for an earlier call.
+func (s *state) callerAfter(r *Request, cmd *Command) Caller {
+	if cmd.Caller.Serial < r.Caller.Serial && s.counters.Level() >= 2 {
+		return r.Caller
+	}
+	return cmd.Caller
+}
+
+// renewCaller lets a request go on with the API token of cmd, which repeats a seq, and returns the request.
+func (t *Table) renewCaller(old *Request, cmd *Command) *Request {
+	r := *old
+	if r.Caller = t.callerAfter(old, cmd); r.Caller == old.Caller || t.counters.Level() < 2 {
+		return old
+	}
+	t.dropRequest(old)
+	t.putRequest(&r)
+	return &r
+}
+
 func (s *state) mayWait(r *Request) bool {
 	return s.policy.Accepts(r.Caller) && s.forbidden(r.Caller.User, r.Wants) == nil
 }

@@ -69,7 +69,7 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 		return Result{Code: Overloaded, Run: op.Run}
 	}
 	r := *old
-	r.Caller = cmd.Caller
+	r.Caller = t.callerAfter(old, cmd)
 	if !cmd.Session.IsZero() {
 		r.Session = cmd.Session
 	}

@@ -55,7 +55,7 @@ type Request struct {
 	Number uint64
 	// Place is where the request stands in the queue.
 	Place Place
-	// Caller sent the request, or its last copy.
+	// Caller sent the request, or the last of its copies with the newest API token.
 	Caller  Caller
 	Run     string
 	Session SessionID

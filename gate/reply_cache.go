@@ -55,7 +55,7 @@ func (t *Table) repeat(cmd *Command, reply *Reply, digest uint64) Result {
 	case reply.Digest != digest:
 		return Result{Code: SeqReused}
 	case reply.Request != 0:
-		return t.queuedResult(t.request(reply.Request))
+		return t.queuedResult(t.renewCaller(t.request(reply.Request), cmd))
 	}
 	result := *reply.Result
 	if op, ok := cmd.Op.(*Acquire); ok && (result.Code == Occupied || result.Code == Deadlock) {

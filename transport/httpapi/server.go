@@ -17,6 +17,7 @@ import (
 	"lockd/cluster"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 	"lockd/transport/httpapi/internal/stream"
 )
@@ -220,7 +221,8 @@ func (s *Server) command(x *exchange, op *operation.Operation) {
 // await waits for the end of a queued request. It returns reply if the request is still queued
 // when poll is over, and nil if the client is gone. A client that has closed only its own
 // direction of an HTTP/1 connection counts as gone, because the server cannot tell it from one
-// that has closed both.
+// that has closed both. If the caller's API token is revoked, await refuses the call and returns nil:
+// the request may go on with the newer token of a repeat (rule 16).
 func (s *Server) await(x *exchange, reply *cluster.Reply, poll time.Duration) *cluster.Reply {
 	s.metrics.waiting.Inc()
 	defer s.metrics.waiting.Dec()
@@ -231,7 +233,13 @@ func (s *Server) await(x *exchange, reply *cluster.Reply, poll time.Duration) *c
 	check := time.NewTicker(checkInterval)
 	defer check.Stop()
 	for {
+		usersChanged := s.config.Node.UsersChanged()
+		if p := problem.CheckCaller(s.config.Node.Users(), x.who.Caller); p != nil && len(reply.Late) == 0 {
+			x.refuse(p)
+			return nil
+		}
 		select {
+		case <-usersChanged:
 		case late := <-reply.Late:
 			if late.Err != nil {
 				return reply
