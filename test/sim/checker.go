@@ -12,11 +12,8 @@ import (
 
 // checker sees everything that happens. From the events of the log it keeps simple lists of the
 // holds, requests and sessions, and checks against them what nodes do and what clients rely on.
-// The files check_*.go have one group of checks each.
+// rules.go, closed.go, tasks.go and users.go have the checks of commands.
 type checker struct {
-	// hasTasks says that the last entry has left work for later entries.
-	hasTasks bool
-
 	w *world
 	// log has the entries that at least one node has applied, and effects what each must do.
 	log     []*entry
@@ -29,9 +26,19 @@ type checker struct {
 	token    uint64
 	holds    []hold
 	requests []request
+	// granting is the request that was granted last.
+	granting request
 	sessions map[uint64]*sessionRecord
-	// expired are the sessions that have ended by expiry.
+	// expired are the sessions that have expired. Those in ending are still in sessions, because tasks have
+	// yet to end their holds and requests.
 	expired map[uint64]*sessionRecord
+	ending  []uint64
+	tasks   []*gate.Task
+	// windows has all windows by their token. windowsEnded has the holds whose window the present command ends.
+	windows      map[uint64]window
+	windowsEnded []uint64
+	// The valid API tokens of the user have these serials.
+	oldestSerial, newestSerial uint64
 	// firstAnswers has what became of each numbered command, and joined the numbered commands that
 	// wait for a request.
 	firstAnswers map[seqKey]*firstAnswer
@@ -60,7 +67,8 @@ func newChecker(w *world) *checker {
 	return &checker{
 		w: w, sessions: make(map[uint64]*sessionRecord), expired: make(map[uint64]*sessionRecord),
 		firstAnswers: make(map[seqKey]*firstAnswer), joined: make(map[uint64][]seqKey), timers: make(map[gate.Timer]*timer),
-		runOf: make(map[uint64]string), revoked: make(map[uint64]bool), replacedBy: make(map[uint64]uint64),
+		windows: make(map[uint64]window),
+		runOf:   make(map[uint64]string), revoked: make(map[uint64]bool), replacedBy: make(map[uint64]uint64),
 	}
 }
 
@@ -80,11 +88,15 @@ func (k *checker) entryApplied(n *node, e *entry, done *fsm.Applied) {
 		k.log = append(k.log, e)
 		k.effects = append(k.effects, effect{outcomes: digest})
 		k.w.mix(digest)
-		for i := range done.Outcomes {
-			k.commandApplied(e, e.proposals[i], &done.Outcomes[i], k.hasTasks && i == len(done.Outcomes)-1)
+		for i, p := range e.proposals {
+			k.commandApplied(e, p, &done.Outcomes[i], len(k.tasks) > 0 && i == len(e.proposals)-1)
 		}
-		view, _ := n.fsm.View()
-		k.hasTasks = len(slices.Collect(view.AllTasks())) > 0
+		if done.AccessChange != nil {
+			k.usersChanged(done.AccessChange.Op)
+			k.commandApplied(e, &proposal{cmd: &gate.Command{}}, &done.Outcomes[len(e.proposals)], true)
+		}
+		k.tasks = slices.Collect(n.view().AllTasks())
+		k.checkTasks()
 		k.checkRequestsAreBlocked()
 		k.w.stats.Entries++
 		k.w.stats.Commands += len(done.Outcomes)
@@ -282,15 +294,15 @@ func (k *checker) clientHolds(h *clientHold) {
 
 // timer is a timer of the table.
 type timer struct {
-	after time.Duration
-	// since is when each node has started it, by that node's clock without stalls.
-	since [maxNodes]time.Duration
+	// Each node has started it at since, by that node's clock without stalls, to end after that long.
+	since, after [maxNodes]time.Duration
 }
 
 // sessionRecord is a session as events and clients report it.
 type sessionRecord struct {
 	ttl       time.Duration
 	lockDelay time.Duration
+	private   bool
 	// acked is when the newest acknowledged keepalive was sent, in true time.
 	acked time.Duration
 	// expiredBy is the node that has found the session expired, at expiredAt by its clock.
@@ -303,8 +315,16 @@ func (k *checker) timerStarted(n *node, t gate.Timer) {
 	if k.timers[key] == nil {
 		k.timers[key] = &timer{}
 	}
-	k.timers[key].after = t.After
+	k.timers[key].after[n.id] = t.After
 	k.timers[key].since[n.id] = n.clockWithoutStalls()
+}
+
+// timerResumed is timerStarted for a new leader, which runs only the rest of a window.
+func (k *checker) timerResumed(n *node, t gate.Timer) {
+	if left := k.windows[t.ID].left(gate.Wall(n.wall())); t.Kind == gate.MinHold && t.After != left {
+		k.w.fail("window", "%s runs the window of token %d for %v, but %v are left", n.name, t.ID, t.After, left)
+	}
+	k.timerStarted(n, t)
 }
 
 func (k *checker) sessionRenewed(n *node, session uint64) {
@@ -318,7 +338,7 @@ func (k *checker) expiryFound(p *proposal) {
 	check := func(kind gate.TimerKind, ids []uint64) {
 		for _, id := range ids {
 			key := gate.Timer{Kind: kind, ID: id}
-			if t := k.timers[key]; t == nil || p.node.clockWithoutStalls()-t.since[p.node.id] < t.after {
+			if t := k.timers[key]; t == nil || p.node.clockWithoutStalls()-t.since[p.node.id] < t.after[p.node.id] {
 				p.tooSoon = append(p.tooSoon, key)
 			}
 		}
@@ -326,6 +346,7 @@ func (k *checker) expiryFound(p *proposal) {
 	check(gate.SessionTTL, p.expiry.Sessions)
 	check(gate.RequestWait, p.expiry.Requests)
 	check(gate.LockDelay, p.expiry.Delays)
+	check(gate.MinHold, p.expiry.Windows)
 }
 
 // checkTimer is called when a timer ends something. It must have run for its full time.
@@ -344,7 +365,7 @@ func (k *checker) sessionEvent(p *proposal, ev *gate.Event) {
 		case *gate.OpenSession:
 			s.ttl, s.lockDelay = op.TTL, op.LockDelay
 		case *gate.Acquire:
-			s.ttl = op.TTL
+			s.ttl, s.private = op.TTL, true
 		}
 		k.sessions[number] = s
 		return
@@ -360,10 +381,27 @@ func (k *checker) sessionEvent(p *proposal, ev *gate.Event) {
 			k.w.fail("session", "session %d has ended, but %s still holds %v in it", number, h.run, h.want.Name)
 		}
 	}
-	if ev.Kind == gate.EventSessionEnded {
+	if (ev.Kind == gate.EventSessionEnded) != k.hasExpired(number) {
+		k.w.fail("session", "session %d ends with the event %v; expired: %v", number, ev.Kind, k.hasExpired(number))
+	}
+	k.ending = slices.DeleteFunc(k.ending, func(x uint64) bool { return x == number })
+}
+
+// sessionsExpired notes the sessions that an expiry ends. Their events may follow in later entries. A
+// private session may have got its full TTL again: then its timer goes on, or it is closed.
+func (k *checker) sessionsExpired(p *proposal, op *gate.Expire, o *gate.Outcome) {
+	for _, number := range op.Sessions {
+		s := k.sessions[number]
+		stops := slices.Contains(o.Timers, gate.Timer{Kind: gate.SessionTTL, ID: number})
+		closes := slices.ContainsFunc(o.Events, func(ev gate.Event) bool {
+			return ev.Kind == gate.EventSessionClosed && ev.Session.Number == number
+		})
+		if s == nil || k.hasExpired(number) || s.private && (!stops || closes) {
+			continue
+		}
 		k.checkTimer(p, gate.SessionTTL, number)
 		s.expiredBy, s.expiredAt = p.node, p.foundAt
-		k.expired[number] = s
+		k.expired[number], k.ending = s, append(k.ending, number)
 		k.checkExpiry(number, s)
 	}
 }

@@ -1,11 +1,11 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
-	"lockd/fsm"
 	"lockd/gate"
 )
 
@@ -28,6 +28,7 @@ const (
 type client struct {
 	process
 	kind clientKind
+	user gate.User
 	rng  rng
 	// home is the node that the client asks first.
 	home    *node
@@ -163,7 +164,6 @@ type call struct {
 	// session is the session that the command belongs to, or nil.
 	session *session
 	cmd     *gate.Command
-	bytes   []byte
 	rng     rng
 	copies  int
 	over    bool
@@ -190,7 +190,6 @@ func (x *worker) call(cmd *gate.Command, then func(*gate.Result, *attempt)) {
 			s.number(cmd)
 		}
 	}
-	k.bytes = fsm.AppendCommand(nil, cmd)
 	x.current = k
 	x.client.w.stats.Calls++
 	k.send()
@@ -217,16 +216,18 @@ func (k *call) send() {
 	k.sendAgainAfter(timeout)
 }
 
+// sendCopy sends the command with the newest API token of the client, or of the user that it names.
 func (k *call) sendCopy() {
 	k.copies++
-	c := k.client()
-	a := &attempt{call: k, rng: newRNG(k.rng.uint64()), sent: c.clock()}
+	c, cmd := k.client(), *k.cmd
+	cmd.Caller = c.w.caller(cmp.Or(cmd.Caller.User, c.user))
+	a := &attempt{call: k, cmd: &cmd, rng: newRNG(k.rng.uint64()), sent: c.clock()}
 	a.node = c.w.nodes[k.rng.n(len(c.w.nodes))]
 	if k.copies == 1 && k.rng.chance(700) {
 		a.node = c.home
 	}
 	c.w.send(&c.process, &a.node.process, &a.rng, func() {
-		a.node.submit(&proposal{bytes: k.bytes, cmd: k.cmd, attempt: a})
+		a.node.submit(a.proposal(a.cmd))
 	})
 }
 
@@ -245,7 +246,7 @@ func (k *call) handleAnswer(a *attempt, result *gate.Result, index uint64) {
 	if k.over || k.life != c.life {
 		return
 	}
-	if result == nil {
+	if result == nil || result.Code == gate.Unauthenticated {
 		k.sendAgainAfter(k.rng.between(10*time.Millisecond, 100*time.Millisecond))
 		return
 	}
@@ -345,6 +346,9 @@ func (c *client) openSession() {
 			c.session = c.newSession(result.Session, op.TTL, a.sent)
 			w.checker.keepaliveAcknowledged(result.Session.Number, w.now-c.toTrue(c.clock()-a.sent))
 			c.session.keepAlive()
+			if c.rng.chance(w.params.ballast) {
+				x.takeBallast()
+			}
 		}
 		for _, x := range c.workers {
 			if x.needsSession {
@@ -373,7 +377,6 @@ func (c *client) endSession(s *session, tell bool) {
 	if tell && c.rng.chance(500) {
 		x := &worker{client: c, number: -1, rng: newRNG(c.rng.uint64())}
 		k := x.newCall(&gate.Command{Session: s.id, Op: &gate.CloseSession{}}, func(*gate.Result, *attempt) {})
-		k.bytes = fsm.AppendCommand(nil, k.cmd)
 		k.sendCopy()
 	}
 }

@@ -89,6 +89,11 @@ type parameters struct {
 	// These are probabilities in a thousand: of lost and late messages, of expiries that reach
 	// the log late, of a new run id after a lost session, and of a session with a lock delay.
 	lost, late, lateExpiry, newRun, lockDelay int
+	// So are these: of latest and of min_hold in an acquire, of a large session, and of a command about
+	// a hold whose session is expiring.
+	latest, minHold, ballast, meetExpiry int
+	// rotates says that the API token of the user is rotated.
+	rotates bool
 	// checkQuorum makes a leader step down if it does not hear from a majority.
 	checkQuorum bool
 	// ttl, wait and think are typical durations: of sessions, waits and pauses between operations.
@@ -115,6 +120,10 @@ func newParameters(r rng) parameters {
 		ttl:         r.between(time.Second, 3*time.Second),
 		wait:        r.between(300*time.Millisecond, 4*time.Second),
 		think:       r.between(5*time.Millisecond, 80*time.Millisecond),
+	}
+	p.latest, p.minHold, p.rotates = [...]int{0, 500}[r.n(2)], [...]int{0, 100}[r.n(2)], r.chance(500)
+	if r.chance(125) {
+		p.ballast, p.meetExpiry, p.lockDelay = 300, 700, 700
 	}
 	if r.chance(100) {
 		p.nodes = maxNodes

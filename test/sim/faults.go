@@ -22,7 +22,7 @@ func (w *world) scheduleFaults(faults []action) {
 
 // fault begins a random fault and schedules its end.
 func (w *world) fault(r *rng) {
-	switch r.weighted(18, 8, 12, 3, 8, 14, 10, 8, 6, 8, 12, 8, 5) {
+	switch r.weighted(18, 8, 12, 3, 8, 14, 10, 8, 6, 8, 12, 8, 5, 12) {
 	case 0:
 		w.pauseNode(w.randomLeader(r), r)
 	case 1:
@@ -58,6 +58,10 @@ func (w *world) fault(r *rng) {
 	case 12:
 		c, n := w.clients[r.n(len(w.clients))], w.randomNode(r)
 		w.cutLinks(r, &c.process, 1<<n.id)
+	case 13:
+		if w.params.rotates {
+			w.rotateToken(r, 1+r.n(4))
+		}
 	}
 }
 

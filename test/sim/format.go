@@ -14,7 +14,9 @@ func wantText(w gate.Want) string {
 }
 
 func timerText(k gate.TimerKind) string {
-	return [...]string{gate.SessionTTL: "session", gate.RequestWait: "request", gate.LockDelay: "lock delay"}[k]
+	return [...]string{
+		gate.SessionTTL: "session", gate.RequestWait: "request", gate.LockDelay: "lock delay", gate.MinHold: "window",
+	}[k]
 }
 
 func proposalText(p *proposal) string {
@@ -40,6 +42,7 @@ func commandText(cmd *gate.Command) string {
 			fmt.Fprintf(&b, " %s", wantText(w))
 		}
 		fmt.Fprintf(&b, " wait %v ttl %v limit %d resume %d", op.Wait, op.TTL, op.Limit, op.Resume)
+		fmt.Fprintf(&b, " latest %v min_hold %v API token %d", op.Latest, op.MinHold, cmd.Caller.Serial)
 	case *gate.Release:
 		fmt.Fprintf(&b, "release %s %v", op.Run, op.Gives)
 	case *gate.Downgrade:
@@ -56,6 +59,11 @@ func commandText(cmd *gate.Command) string {
 		fmt.Fprintf(&b, "start term %d of %s", op.Term, op.Leader)
 	case *gate.Expire:
 		fmt.Fprintf(&b, "expire in term %d: sessions %v requests %v delays %v", op.Term, op.Sessions, op.Requests, op.Delays)
+		fmt.Fprintf(&b, " windows %v", op.Windows)
+	case *gate.RaiseLevel:
+		fmt.Fprintf(&b, "raise the level to %d", op.Level)
+	case nil:
+		b.WriteString("change of the users")
 	}
 	return b.String()
 }
@@ -67,7 +75,8 @@ var codeWords = [...]string{
 	gate.Overloaded: "overloaded", gate.SessionNotFound: "session not found", gate.NotWeaker: "not weaker",
 	gate.Downgraded: "downgraded", gate.Broken: "broken", gate.SessionOpened: "session opened",
 	gate.SessionClosed: "session closed", gate.RunReleased: "run released", gate.TermStarted: "term started",
-	gate.Expired: "expired",
+	gate.Expired: "expired", gate.Unauthenticated: "unauthenticated", gate.Forbidden: "forbidden", gate.Done: "done",
+	gate.Superseded: "superseded",
 }
 
 func resultText(x *gate.Result) string {

@@ -5,6 +5,7 @@ import (
 
 	"lockd/cluster/timekeeper"
 	"lockd/fsm"
+	"lockd/fsm/access"
 	"lockd/gate"
 )
 
@@ -20,8 +21,9 @@ type leaderState struct {
 	// expiry is the one in progress, or nil. afterExpiry are called when it is applied.
 	expiry      *timekeeper.Expiry
 	afterExpiry []func()
-	// queue has the proposals for the next entry. At most one entry is in flight.
+	// queue and access have the commands for the next entry. At most one entry is in flight.
 	queue    []*proposal
+	access   *access.Command
 	inFlight bool
 	// waiting has, by request number, the proposals whose requests are queued.
 	waiting map[uint64][]*proposal
@@ -50,8 +52,9 @@ type proposal struct {
 	tooSoon []gate.Timer
 }
 
-func ownProposal(op gate.Op) *proposal {
-	cmd := &gate.Command{Op: op}
+func ownProposal(op gate.Op) *proposal { return newProposal(&gate.Command{Op: op}) }
+
+func newProposal(cmd *gate.Command) *proposal {
 	return &proposal{cmd: cmd, bytes: fsm.AppendCommand(nil, cmd)}
 }
 
@@ -67,6 +70,7 @@ func (n *node) becomeLeader() {
 		w.log("%s leads term %d from entry %d", n.name, l.term, n.last()+1)
 	}
 	l.propose(ownProposal(&gate.StartTerm{Term: l.term, Leader: n.name, ClientURL: n.name}))
+	l.setUp()
 	l.sendHeartbeats()
 	l.checkQuorum(n.clock())
 }
@@ -83,17 +87,20 @@ func (l *leaderState) propose(p *proposal) {
 // flush appends the queue to the log as one entry, unless an entry is in flight.
 func (l *leaderState) flush() {
 	n := l.node
-	if n.leading != l || len(l.queue) == 0 || l.inFlight {
+	if n.leading != l || len(l.queue) == 0 && l.access == nil || l.inFlight {
 		return
 	}
 	batch := fsm.Batch{Time: gate.Wall(n.wall())}
 	for _, p := range l.queue {
 		batch.Commands = append(batch.Commands, p.bytes)
 	}
+	if l.access != nil {
+		batch.Access = fsm.AppendAccessCommand(nil, l.access)
+	}
 	n.log = append(n.log, &entry{
 		index: n.last() + 1, term: l.term, bytes: fsm.AppendBatch(nil, &batch), proposer: n, proposals: l.queue,
 	})
-	l.queue, l.inFlight = nil, true
+	l.queue, l.access, l.inFlight = nil, nil, true
 	for _, f := range n.w.nodes {
 		if f != n {
 			l.replicate(f)
@@ -116,7 +123,7 @@ func (l *leaderState) entryApplied(e *entry, done *fsm.Applied) {
 	}
 	for i := range done.Outcomes {
 		outcome := &done.Outcomes[i]
-		if e.term == l.term {
+		if e.term == l.term && i < len(e.proposals) {
 			l.commandApplied(e.proposals[i], &outcome.Result, e.index)
 		}
 		for j := range outcome.EndedRequests {
@@ -161,7 +168,7 @@ func (l *leaderState) becomeReady() {
 	n := l.node
 	l.keeper = timekeeper.New(n.time(), maxStall, n.view().Timers(gate.Wall(n.wall())))
 	for t := range n.view().Timers(gate.Wall(n.wall())) {
-		n.w.checker.timerStarted(n, t)
+		n.w.checker.timerResumed(n, t)
 	}
 	l.ready = true
 	l.runTimers()
@@ -190,11 +197,14 @@ func (l *leaderState) runTimers() {
 func (l *leaderState) proposeExpiry(due *timekeeper.Expiry) {
 	n := l.node
 	l.expiry = due
-	p := ownProposal(&gate.Expire{Term: l.term, Seen: due.Seen, Sessions: due.Sessions, Requests: due.Requests, Delays: due.Delays})
+	p := ownProposal(&gate.Expire{
+		Term: l.term, Seen: due.Seen, Sessions: due.Sessions, Requests: due.Requests, Delays: due.Delays, Windows: due.Windows,
+	})
 	p.expiry, p.node, p.foundAt = due, n, n.clock()
 	n.w.checker.expiryFound(p)
 	if !n.rng.chance(n.w.params.lateExpiry) || n.w.healed {
 		l.propose(p)
+		l.meetExpiry(due.Sessions)
 		return
 	}
 	n.after(n.rng.between(0, maxDelay), func() {

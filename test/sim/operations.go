@@ -101,6 +101,10 @@ func (x *worker) acquire(wants []gate.Want, wait time.Duration) {
 			op.Limit++
 		}
 	}
+	op.Latest = c.kind == withSeq && wait > 0 && x.rng.chance(c.w.params.latest)
+	if x.rng.chance(c.w.params.minHold) {
+		op.MinHold = x.rng.between(time.Millisecond, time.Second).Truncate(time.Millisecond)
+	}
 	cmd := &gate.Command{Op: op}
 	switch {
 	case c.kind == withTTL && x.private == nil:
@@ -292,22 +296,22 @@ func (x *worker) read(breaks bool) {
 	})
 }
 
-// breakHold sometimes breaks one of the holds, preferably one without a session.
+// breakHold sometimes breaks one of the holds or closed names, preferably one without a session.
 func (x *worker) breakHold(lock gate.Lock) {
 	for _, h := range lock.Holders {
 		chance := 60
 		if h.Session.IsZero() {
 			chance = 400
 		}
-		if h.Run == "" || !x.rng.chance(chance) {
+		if !x.rng.chance(chance) {
 			continue
 		}
-		var op gate.Op = &gate.Break{Name: h.Name, Token: h.Token, Reason: "test"}
-		if x.rng.chance(100) {
-			op = &gate.ReleaseRun{Run: h.Run}
+		cmd := &gate.Command{Op: &gate.Break{Name: h.Name, Token: h.Token, Reason: "test"}}
+		if h.Run != "" && x.rng.chance(100) {
+			cmd.Caller.User, cmd.Op = h.User, &gate.ReleaseRun{Run: h.Run}
 		}
 		x.generation++
-		x.call(&gate.Command{Op: op}, func(*gate.Result, *attempt) { x.proceed() })
+		x.call(cmd, func(*gate.Result, *attempt) { x.proceed() })
 		return
 	}
 	x.proceed()

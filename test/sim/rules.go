@@ -2,8 +2,10 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"lockd/fsm"
 	"lockd/gate"
@@ -11,21 +13,31 @@ import (
 
 // This file checks each command against the rules of docs/RULES.md, without any code of the table.
 
-// hold is a hold as the events report it. A lock delay has no run.
+// hold is a hold as the events report it. A closed name has no run.
 type hold struct {
 	want    gate.Want
+	user    gate.User
 	run     string
 	session uint64
 	token   uint64
 	limit   uint32
+	// window is the token of its window until that is over. delayed is set during its lock delay.
+	window  uint64
+	delayed bool
 }
 
 // request is a queued request as the events report it.
 type request struct {
-	number uint64
-	run    string
-	wants  []gate.Want
-	limit  uint32
+	number  uint64
+	user    gate.User
+	run     string
+	session uint64
+	wants   []gate.Want
+	limit   uint32
+	latest  bool
+	minHold time.Duration
+	// serial is that of the newest API token with which it was sent.
+	serial uint64
 	// holder says that the run held something while it waited.
 	holder bool
 }
@@ -33,14 +45,15 @@ type request struct {
 // commandApplied checks the outcome of a command. withTasks says that the outcome also has work that
 // earlier entries have left: the table does that after the last command of an entry.
 func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTasks bool) {
-	if a := p.attempt; a != nil && p.cmd == a.call.cmd {
+	if a := p.attempt; a != nil && p.cmd == a.cmd {
 		if a.applied++; a.applied > 1 {
 			k.w.fail("copies", "a command that was sent once is applied twice: %s", commandText(p.cmd))
 		}
 	}
+	k.copyApplied(p.cmd, o)
 	hasEffect := len(o.Events)+len(o.EndedRequests) > 0
 	if withTasks {
-		hasEffect = slices.ContainsFunc(o.Events, func(ev gate.Event) bool { return !isOfTask(&ev) })
+		hasEffect = slices.ContainsFunc(o.Events, func(ev gate.Event) bool { return !k.isOfTask(o, &ev) })
 	}
 	repeated := k.checkExactlyOnce(p, o, hasEffect)
 	if k.w.failure != nil || repeated && !withTasks {
@@ -53,10 +66,16 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 	case *gate.StartTerm:
 		k.term = op.Term
 	case *gate.Expire:
-		if op.Term != k.term && hasEffect {
+		if op.Term == k.term {
+			k.sessionsExpired(p, op, o)
+			k.timersEnded(p, op)
+			defer k.checkNamesOpen()
+		} else if hasEffect {
 			k.w.fail("deposed leader", "an expiry of term %d has an effect in term %d", op.Term, k.term)
 		}
 	}
+	k.checkTokens(o)
+	k.checkLatest(p.cmd, o)
 	// All names of one acquire may get the same token.
 	newToken := k.token
 	for i := range o.Events {
@@ -65,7 +84,7 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 		case gate.EventAcquired, gate.EventMoved:
 			k.granted(p, o, ev, &newToken)
 		case gate.EventReleased, gate.EventExpired, gate.EventBroken:
-			k.ended(p, ev)
+			k.ended(p, o, ev)
 		case gate.EventQueued:
 			k.queued(p, ev)
 		case gate.EventLeft:
@@ -79,15 +98,36 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 	}
 }
 
-// isOfTask reports whether a task can cause the event. Tasks end what expired sessions had, and grant requests.
-func isOfTask(ev *gate.Event) bool {
-	return ev.Kind == gate.EventExpired || ev.Kind == gate.EventSessionEnded || ev.Request != 0 && ev.Kind != gate.EventQueued
+// checkLatest checks that a new request with latest supersedes the same user's request with latest for the
+// same names, and that nothing else supersedes a request (rule 19).
+func (k *checker) checkLatest(cmd *gate.Command, o *gate.Outcome) {
+	var want, got []uint64
+	op, _ := cmd.Op.(*gate.Acquire)
+	if op != nil && op.Latest && o.Result.Code == gate.Queued && k.request(o.Result.Request) == nil {
+		for _, x := range k.requests {
+			sameNames := slices.EqualFunc(x.wants, op.Wants, func(a, b gate.Want) bool { return a.Name == b.Name })
+			if x.latest && x.user == cmd.Caller.User && sameNames {
+				want = append(want, x.number)
+			}
+		}
+	}
+	for i := range o.EndedRequests {
+		if e := &o.EndedRequests[i]; e.Result.Code == gate.Superseded {
+			got = append(got, e.Request)
+			if e.Result.SupersededBy != o.Result.Run {
+				k.w.fail("latest", "request %d is told that %q has superseded it", e.Request, e.Result.SupersededBy)
+			}
+		}
+	}
+	if k.w.stats.Superseded += len(got); !slices.Equal(got, want) {
+		k.w.fail("latest", "%s supersedes the requests %v instead of %v", commandText(cmd), got, want)
+	}
 }
 
 // granted checks a new, strengthened, moved or weakened hold.
 func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken *uint64) {
 	h := hold{
-		want: gate.Want{Name: ev.Name, Mode: ev.Mode, Scope: ev.Scope}, run: ev.Run,
+		want: gate.Want{Name: ev.Name, Mode: ev.Mode, Scope: ev.Scope}, user: ev.User, run: ev.Run,
 		session: ev.Session.Number, token: ev.Token, limit: o.Result.Limit,
 	}
 	for i := range o.EndedRequests {
@@ -96,6 +136,13 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 		}
 	}
 	i := slices.IndexFunc(k.holds, func(x hold) bool { return x.run == h.run && x.want.Name == h.want.Name })
+	if i >= 0 {
+		if h.window = k.holds[i].window; k.hasExpired(k.holds[i].session) {
+			k.w.fail("expiry", "%s changes its hold on %v after its session has expired", h.run, ev.Name)
+		}
+	} else if length := k.minHoldOf(p, ev.Request); length > 0 {
+		k.openWindow(&h, o, ev.At, length)
+	}
 	sameToken := i >= 0 && k.holds[i].token == h.token
 	if op, ok := p.cmd.Op.(*gate.Downgrade); ok && op.Run == h.run && op.Name == ev.Name && sameToken {
 		h.limit = k.holds[i].limit
@@ -114,7 +161,7 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 	}
 	k.token, *newToken = max(k.token, h.token), h.token
 	k.runOf[h.token] = h.run
-	if h.session != 0 && k.sessions[h.session] == nil {
+	if h.session != 0 && (k.sessions[h.session] == nil || k.hasExpired(h.session)) {
 		k.w.fail("session", "%v is granted to %s in session %d, which does not exist", ev.Name, h.run, h.session)
 	}
 	moved := i >= 0 && k.holds[i].want == h.want
@@ -128,8 +175,20 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 	}
 }
 
-// checkExclusion checks a new hold against all others (rules 1, 2 and 7). A hold that only moved to
-// another session may overlap the lock delay of a hold that was broken below it.
+// minHoldOf returns the min_hold of a request that is being granted, or with number zero that of the command.
+func (k *checker) minHoldOf(p *proposal, number uint64) time.Duration {
+	if op, ok := p.cmd.Op.(*gate.Acquire); ok && number == 0 {
+		return op.MinHold
+	}
+	return cmp.Or(k.request(number), &k.granting).minHold
+}
+
+// isOwn reports whether a hold counts as the run's own. A closed name does not, nor does a hold whose
+// session has expired.
+func (k *checker) isOwn(h *hold, run string) bool { return h.run == run && !k.hasExpired(h.session) }
+
+// checkExclusion checks a new hold against all others (rules 1, 2, 7, 10 and 20). A hold that only moved
+// to another session may overlap a name that its run has left closed below it.
 func (k *checker) checkExclusion(h *hold, moved bool) {
 	holders, limit := uint32(1), h.limit
 	for i := range k.holds {
@@ -137,7 +196,7 @@ func (k *checker) checkExclusion(h *hold, moved bool) {
 		if other.want.Name == h.want.Name {
 			holders, limit = holders+1, min(limit, other.limit)
 		}
-		if other.run != h.run && conflict(other.want, h.want) && !(moved && other.run == "") {
+		if conflict(other.want, h.want) && !k.isOwn(other, h.run) && !(moved && (other.run == "" || other.run == h.run)) {
 			k.w.fail("exclusion", "token %d of %s on %s conflicts with token %d of %q on %s",
 				h.token, h.run, wantText(h.want), other.token, other.run, wantText(other.want))
 		}
@@ -159,18 +218,27 @@ func isAbove(a, b gate.Name) bool {
 	return a.Kind == gate.Reference && strings.HasPrefix(b.Text, a.Text+"/")
 }
 
-// ended checks the end of a hold or of a lock delay.
-func (k *checker) ended(p *proposal, ev *gate.Event) {
+// ended checks the end of a hold, or the opening of a closed name.
+func (k *checker) ended(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	i := slices.IndexFunc(k.holds, func(x hold) bool { return x.token == ev.Token && x.run == ev.Run })
 	if i < 0 {
-		k.w.fail("log", "token %d of %q ends, but is not held", ev.Token, ev.Run)
+		// One expiry may end a hold and then its window.
+		if ev.Run != "" || !slices.Contains(k.windowsEnded, ev.Token) {
+			k.w.fail("log", "token %d of %q ends, but is not held", ev.Token, ev.Run)
+		}
 		return
 	}
 	h := k.holds[i]
 	k.holds = slices.Delete(k.holds, i, i+1)
 	if h.run == "" {
-		k.checkTimer(p, gate.LockDelay, h.token)
+		k.opened(h, ev.Kind)
 		return
+	}
+	switch expired := k.hasExpired(h.session); {
+	case expired && ev.Kind == gate.EventBroken:
+		k.w.stats.LeftOverBroken++
+	case expired != (ev.Kind == gate.EventExpired):
+		k.w.fail("expiry", "token %d of %s is %v; its session has expired: %v", h.token, h.run, ev.Kind, expired)
 	}
 	switch op := p.cmd.Op.(type) {
 	case *gate.Release:
@@ -180,11 +248,7 @@ func (k *checker) ended(p *proposal, ev *gate.Event) {
 	case *gate.Break, *gate.ReleaseRun:
 		k.revoked[h.token] = k.revoked[h.token] || ev.Kind != gate.EventExpired
 	}
-	s := k.sessions[h.session]
-	if ev.Kind != gate.EventReleased && s != nil && s.lockDelay > 0 && (h.want.Mode == gate.Exclusive || h.want.Name.Kind == gate.Key) {
-		h.run, h.session = "", 0
-		k.holds = append(k.holds, h)
-	}
+	k.leaveClosed(h, o, ev.Kind)
 }
 
 // queued notes a new request. Each of its names has an event.
@@ -194,20 +258,32 @@ func (k *checker) queued(p *proposal, ev *gate.Event) {
 		k.requests[last].wants = append(k.requests[last].wants, w)
 		return
 	}
-	limit := p.cmd.Op.(*gate.Acquire).Limit
+	op := p.cmd.Op.(*gate.Acquire)
+	limit := op.Limit
 	if ev.Name.Kind == gate.Key {
 		limit = max(limit, 1)
 	}
-	k.requests = append(k.requests, request{number: ev.Request, run: ev.Run, wants: []gate.Want{w}, limit: limit, holder: k.holdsAny(ev.Run)})
+	k.requests = append(k.requests, request{
+		number: ev.Request, user: ev.User, run: ev.Run, session: ev.Session.Number, wants: []gate.Want{w}, limit: limit,
+		latest: op.Latest, minHold: op.MinHold, serial: p.cmd.Caller.Serial, holder: k.holdsAny(ev.Run),
+	})
+}
+
+// request returns the waiting request with that number, or nil.
+func (k *checker) request(number uint64) *request {
+	if i := slices.IndexFunc(k.requests, func(x request) bool { return x.number == number }); i >= 0 {
+		return &k.requests[i]
+	}
+	return nil
 }
 
 func (k *checker) holdsAny(run string) bool {
-	return slices.ContainsFunc(k.holds, func(h hold) bool { return h.run == run })
+	return slices.ContainsFunc(k.holds, func(h hold) bool { return k.isOwn(&h, run) })
 }
 
 // left checks a request that ends without a grant. Each of its names has an event.
 func (k *checker) left(p *proposal, ev *gate.Event) {
-	if !slices.ContainsFunc(k.requests, func(x request) bool { return x.number == ev.Request }) {
+	if k.request(ev.Request) == nil {
 		return
 	}
 	if op, ok := p.cmd.Op.(*gate.Expire); ok && slices.Contains(op.Requests, ev.Request) {
@@ -226,11 +302,11 @@ func (k *checker) removeRequest(number uint64) {
 func (k *checker) checkOrder(p *proposal, ev *gate.Event) {
 	var x request
 	if ev.Request != 0 {
-		i := slices.IndexFunc(k.requests, func(x request) bool { return x.number == ev.Request })
-		if i < 0 {
+		q := k.request(ev.Request)
+		if q == nil {
 			return // another name of a request that was checked already
 		}
-		x = k.requests[i]
+		x, k.granting = *q, *q
 		defer k.removeRequest(x.number)
 	} else if op, ok := p.cmd.Op.(*gate.Acquire); ok {
 		x = request{number: 1 << 63, run: op.Run, wants: op.Wants, limit: max(op.Limit, 1), holder: k.holdsAny(op.Run)}
@@ -239,13 +315,13 @@ func (k *checker) checkOrder(p *proposal, ev *gate.Event) {
 		k.w.fail("order", "%s is granted %v without asking for it", ev.Run, ev.Name)
 		return
 	}
-	if ev.Name.Kind == gate.Key && slices.ContainsFunc(k.holds, func(h hold) bool { return h.run == x.run && h.want.Name == ev.Name }) {
-		return // the run has a slot of the key already
+	if x.holder {
+		return
 	}
 	x.wants = k.strengthened(&x)
 	for i := range k.requests {
 		q := &k.requests[i]
-		if q.number < x.number && q.run != x.run && k.requestsConflict(q, &x) && !x.holder {
+		if q.number < x.number && q.run != x.run && k.requestsConflict(q, &x) {
 			k.w.fail("order", "%s is granted %v before the earlier request %d of %s", x.run, ev.Name, q.number, q.run)
 		}
 	}
@@ -284,14 +360,25 @@ func wantsConflict(wants []gate.Want, w gate.Want) bool {
 	return slices.ContainsFunc(wants, func(x gate.Want) bool { return conflict(x, w) })
 }
 
-// checkRequestsAreBlocked checks after every 16th entry that each request has a blocker.
+// checkRequestsAreBlocked checks that each request has a reason to wait, unless a task is going to look at
+// it. It does so after every 16th entry, and after each that leaves tasks.
 func (k *checker) checkRequestsAreBlocked() {
-	if len(k.log)%16 != 0 || k.hasTasks { // a task may include the grant
+	if len(k.log)%16 != 0 && len(k.tasks) == 0 {
 		return
 	}
 	for _, x := range k.requests {
+		if k.awaitsTask(&x) {
+			continue
+		}
+		if k.isRevoked(&x) || k.hasExpired(x.session) {
+			k.w.fail("users", "request %d of %s outlives its API token or its session", x.number, x.run)
+		}
 		x.wants = k.strengthened(&x)
-		blocked := x.limit > 1 || slices.ContainsFunc(k.holds, func(h hold) bool { return h.run != x.run && wantsConflict(x.wants, h.want) }) ||
+		isInTheWay := func(h hold) bool {
+			isSame := h.run == x.run && slices.ContainsFunc(x.wants, func(w gate.Want) bool { return w.Name == h.want.Name })
+			return (isSame || wantsConflict(x.wants, h.want)) && !k.isOwn(&h, x.run)
+		}
+		blocked := x.limit > 1 || slices.ContainsFunc(k.holds, isInTheWay) ||
 			slices.ContainsFunc(k.requests, func(q request) bool { return q.run != x.run && k.requestsConflict(&q, &x) })
 		if !blocked {
 			k.w.fail("order", "request %d of %s waits, but nothing blocks it", x.number, x.run)
@@ -306,6 +393,7 @@ type seqKey struct{ session, seq uint64 }
 type firstAnswer struct {
 	// request is the queued request that the command waits for; zero if it has its answer.
 	request uint64
+	run     string
 	answer  []byte
 }
 
@@ -328,7 +416,7 @@ func (k *checker) checkExactlyOnce(p *proposal, o *gate.Outcome, hasEffect bool)
 	first := k.firstAnswers[key]
 	refused := false
 	switch o.Result.Code {
-	case gate.SessionNotFound, gate.Overloaded, gate.StaleRequest, gate.SeqReused:
+	case gate.SessionNotFound, gate.Overloaded, gate.StaleRequest, gate.SeqReused, gate.Unauthenticated:
 		refused = true
 	}
 	switch {
@@ -340,7 +428,7 @@ func (k *checker) checkExactlyOnce(p *proposal, o *gate.Outcome, hasEffect bool)
 		first = &firstAnswer{}
 		k.firstAnswers[key] = first
 		if o.Result.Code == gate.Queued {
-			first.request = o.Result.Request
+			first.request, first.run = o.Result.Request, o.Result.Run
 			k.joined[first.request] = append(k.joined[first.request], key)
 		} else {
 			first.answer = answerOf(&o.Result)
@@ -361,11 +449,15 @@ func (k *checker) requestsAnswered(o *gate.Outcome) {
 	for i := range o.EndedRequests {
 		a := &o.EndedRequests[i]
 		for _, key := range k.joined[a.Request] {
-			if a.Result.Code == gate.SessionNotFound {
+			switch a.Result.Code {
+			case gate.SessionNotFound:
 				delete(k.firstAnswers, key)
-				continue
+			case gate.Unauthenticated: // a repeat needs a valid API token, and learns that the request has ended
+				refusal := gate.Result{Code: gate.Forbidden, Run: k.firstAnswers[key].run, Withdrawn: true}
+				*k.firstAnswers[key] = firstAnswer{answer: answerOf(&refusal)}
+			default:
+				*k.firstAnswers[key] = firstAnswer{answer: answerOf(&a.Result)}
 			}
-			*k.firstAnswers[key] = firstAnswer{answer: answerOf(&a.Result)}
 		}
 		delete(k.joined, a.Request)
 	}

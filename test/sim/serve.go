@@ -4,13 +4,14 @@ import (
 	"slices"
 	"time"
 
-	"lockd/fsm"
 	"lockd/gate"
 )
 
 // attempt is one copy of a command that a client has sent to a node.
 type attempt struct {
 	call *call
+	// cmd is the call's command with the API token of this copy.
+	cmd  *gate.Command
 	node *node
 	rng  rng
 	// sent is when the client sent it, by the client's clock.
@@ -23,6 +24,12 @@ type attempt struct {
 	term    uint64
 	// applied counts the log entries that contain the attempt.
 	applied int
+}
+
+func (a *attempt) proposal(cmd *gate.Command) *proposal {
+	p := newProposal(cmd)
+	p.attempt = a
+	return p
 }
 
 // submit proposes a command here, or forwards it to the leader.
@@ -99,12 +106,12 @@ func (n *node) resumeRequests(term uint64) {
 			continue
 		}
 		a.term = term
-		cmd := *a.call.cmd
+		cmd := *a.cmd
 		acquire := *cmd.Op.(*gate.Acquire)
 		acquire.Resume = a.request
 		cmd.Op = &acquire
 		n.w.stats.Resumes++
-		n.submit(&proposal{bytes: fsm.AppendCommand(nil, &cmd), cmd: &cmd, attempt: a})
+		n.submit(a.proposal(&cmd))
 	}
 }
 

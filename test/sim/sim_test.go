@@ -65,7 +65,11 @@ func TestPromisesAreKeptUnderFaults(t *testing.T) {
 	if done < seeds && !failed {
 		t.Logf("stopped after %v and %d of %d seeds; set %s to run longer", limit, done, seeds, timeVar)
 	}
-	if done >= 100 && (total.LostUpdates == 0 || total.Fenced == 0 || total.Installs == 0 || total.Resumes == 0 || total.Retries == 0) {
+	rare := []int{
+		total.LostUpdates, total.Fenced, total.Installs, total.Resumes, total.Retries,
+		total.Superseded, total.Windows, total.Rotations, total.EntriesWithTasks, total.LeftOverBroken,
+	}
+	if done >= 100 && slices.Contains(rare, 0) {
 		t.Errorf("the simulation is too tame, one of these never happened: %+v", total)
 	}
 }

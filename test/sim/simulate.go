@@ -27,6 +27,12 @@ type Stats struct {
 	// Writes are those to the storage. LostUpdates happened in the storage that ignores tokens,
 	// and Fenced is the number of requests that the other storage refused.
 	Writes, LostUpdates, Fenced int
+	// Superseded are the requests that a newer one has ended, Windows the names that a window has kept
+	// closed, and Rotations those of the API token.
+	Superseded, Windows, Rotations int
+	// EntriesWithTasks have left work for later entries. LeftOverBroken are the holds that were broken
+	// after their session had expired.
+	EntriesWithTasks, LeftOverBroken int
 }
 
 // Outcome is the result of a simulation.
@@ -78,7 +84,11 @@ const (
 var clientKinds = []struct {
 	kind    clientKind
 	workers int
-}{{withSeq, 3}, {withSeq, 3}, {withSession, 2}, {withoutSession, 2}, {withTTL, 2}, {operator, 1}}
+	user    gate.User
+}{
+	{withSeq, 3, userID}, {withSeq, 3, gate.Nobody}, {withSession, 2, userID},
+	{withoutSession, 2, gate.Nobody}, {withTTL, 2, userID}, {operator, 1, gate.Nobody},
+}
 
 // plan lists all actions of a simulation.
 func plan(operations int) []action {
@@ -99,6 +109,9 @@ func plan(operations int) []action {
 func newWorld(config Config) *world {
 	r := newRNG(config.Seed)
 	w := &world{config: config, params: newParameters(r), trace: config.Trace, rng: newRNG(config.Seed, 1), storage: make(storage)}
+	if config.Bug != NoBug { // large sessions take time, and help to find none of these
+		w.params.ballast = 0
+	}
 	w.checker = newChecker(w)
 	for i := range w.params.nodes {
 		n := &node{rng: newRNG(config.Seed, 2, uint64(i))}
@@ -107,7 +120,7 @@ func newWorld(config Config) *world {
 	}
 	var workers []*worker
 	for i, k := range clientKinds {
-		c := &client{kind: k.kind, rng: newRNG(config.Seed, 3, uint64(i)), home: w.nodes[i%len(w.nodes)]}
+		c := &client{kind: k.kind, user: k.user, rng: newRNG(config.Seed, 3, uint64(i)), home: w.nodes[i%len(w.nodes)]}
 		w.addProcess(&c.process, fmt.Sprint("c", i+1), rng(r.uint64()))
 		w.clients = append(w.clients, c)
 		for range k.workers {
@@ -159,7 +172,8 @@ func (w *world) cleanUp() {
 	release = func() {
 		for _, h := range w.checker.holds {
 			if h.run != "" && h.session == 0 {
-				x.call(&gate.Command{Op: &gate.ReleaseRun{Run: h.run}}, func(*gate.Result, *attempt) { release() })
+				cmd := &gate.Command{Caller: w.caller(h.user), Op: &gate.ReleaseRun{Run: h.run}}
+				x.call(cmd, func(*gate.Result, *attempt) { release() })
 				return
 			}
 		}
@@ -264,4 +278,9 @@ func (s *Stats) Add(o *Stats) {
 	s.Writes += o.Writes
 	s.LostUpdates += o.LostUpdates
 	s.Fenced += o.Fenced
+	s.Superseded += o.Superseded
+	s.Windows += o.Windows
+	s.Rotations += o.Rotations
+	s.EntriesWithTasks += o.EntriesWithTasks
+	s.LeftOverBroken += o.LeftOverBroken
 }

@@ -1,0 +1,87 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"lockd/gate"
+)
+
+// This file checks the names that stay closed after a hold: for a lock delay (rule 10), and for the rest
+// of a window (rule 20).
+
+// window is the time after a first grant with min_hold.
+type window struct {
+	start  gate.Wall
+	length time.Duration
+}
+
+// left returns what a new leader has to wait, by its wall clock.
+func (x window) left(now gate.Wall) time.Duration {
+	passed := time.Duration(now-x.start) * time.Millisecond
+	return min(max(x.length-passed, 1), x.length)
+}
+
+// openWindow notes the window of a first grant.
+func (k *checker) openWindow(h *hold, o *gate.Outcome, start gate.Wall, length time.Duration) {
+	h.window, k.windows[h.token] = h.token, window{start, length}
+	if !slices.Contains(o.Timers, gate.Timer{Kind: gate.MinHold, ID: h.token, After: length}) {
+		k.w.fail("window", "token %d of %s gets no window of %v", h.token, h.run, length)
+	}
+}
+
+// leaveClosed keeps the name of a hold that has ended closed, if the rules say so.
+func (k *checker) leaveClosed(h hold, o *gate.Outcome, kind gate.EventKind) {
+	if kind == gate.EventBroken {
+		h.window = 0
+	}
+	s := k.sessions[h.session]
+	h.delayed = kind != gate.EventReleased && s != nil && s.lockDelay > 0
+	if (h.delayed || h.window != 0) && (h.want.Mode == gate.Exclusive || h.want.Name.Kind == gate.Key) {
+		if h.delayed && !slices.Contains(o.Timers, gate.Timer{Kind: gate.LockDelay, ID: h.token, After: s.lockDelay}) {
+			k.w.fail("lock delay", "token %d of %s is %v without its lock delay of %v", h.token, h.run, kind, s.lockDelay)
+		}
+		h.run, h.session = "", 0
+		k.holds = append(k.holds, h)
+		if h.window != 0 {
+			k.w.stats.Windows++
+		}
+	}
+}
+
+// timersEnded notes the lock delays and windows that an expiry ends.
+func (k *checker) timersEnded(p *proposal, op *gate.Expire) {
+	for i := range k.holds {
+		h := &k.holds[i]
+		if h.delayed && slices.Contains(op.Delays, h.token) {
+			k.checkTimer(p, gate.LockDelay, h.token)
+			h.delayed = false
+		}
+		if h.window != 0 && slices.Contains(op.Windows, h.window) {
+			k.checkTimer(p, gate.MinHold, h.window)
+			h.window = 0
+			k.windowsEnded = append(k.windowsEnded, h.token)
+		}
+	}
+}
+
+// opened checks that a closed name opens because its time is over, or because its window is broken.
+func (k *checker) opened(h hold, kind gate.EventKind) {
+	switch {
+	case kind == gate.EventBroken && h.window != 0:
+	case h.window != 0:
+		k.w.fail("window", "%v opens within the window of token %d", h.want.Name, h.window)
+	case h.delayed:
+		k.w.fail("lock delay", "%v opens within the lock delay of token %d", h.want.Name, h.token)
+	}
+}
+
+// checkNamesOpen checks after an expiry that no name stays closed without a reason.
+func (k *checker) checkNamesOpen() {
+	k.windowsEnded = k.windowsEnded[:0]
+	for i := range k.holds {
+		if h := &k.holds[i]; h.run == "" && !h.delayed && h.window == 0 {
+			k.w.fail("window", "%v stays closed after the time of token %d", h.want.Name, h.token)
+		}
+	}
+}
