@@ -29,13 +29,24 @@ type answer struct {
 }
 
 // caller makes single attempts over HTTP.
-type caller struct{ http *http.Client }
+type caller struct {
+	http      *http.Client
+	transport *http.Transport
+	// token is empty for that of the tests' admin.
+	token string
+}
 
 func newCaller() *caller {
-	return &caller{http: &http.Client{Transport: real.Authenticate(&http.Transport{
+	transport := &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: 500 * time.Millisecond}).DialContext,
 		MaxIdleConnsPerHost: 16,
-	})}}
+	}
+	return &caller{http: &http.Client{Transport: real.Authenticate(transport)}, transport: transport}
+}
+
+// withToken returns a caller that shares the connections, and sends another API token.
+func (c *caller) withToken(token string) *caller {
+	return &caller{http: &http.Client{Transport: c.transport}, transport: c.transport, token: token}
 }
 
 // send makes one attempt. A body that can be read only once keeps net/http from repeating
@@ -59,6 +70,9 @@ func (c *caller) send(ctx context.Context, timeout time.Duration, method, base, 
 	if body != nil {
 		request.ContentLength = length
 		request.Header.Set("Content-Type", api.ContentJSON)
+	}
+	if c.token != "" {
+		request.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	got, err := c.http.Do(request)
 	if err != nil {
@@ -101,6 +115,8 @@ func (a *answer) outcome() history.Outcome {
 		return history.Unknown
 	case p.Code == api.CodeOccupied:
 		return history.Occupied
+	case p.Code == api.CodeSuperseded:
+		return history.Superseded
 	case p.Code == api.CodeNotHeld:
 		return history.NotHeld
 	case p.Code == api.CodeSessionNotFound:
@@ -153,9 +169,13 @@ func acquireBody(op *history.Op, wait time.Duration, once api.Once) (string, any
 		// A repeated request could be granted again after the end of its session.
 		poll, session = api.Duration(wait+time.Second), ""
 	}
+	if op.Latest {
+		poll = api.Duration(deployPoll)
+	}
 	if first := op.Wants[0].Name; first.IsKey() {
 		return "/v1/keys/acquire", api.KeyAcquire{
 			Key: first.Text(), RunID: op.Run, Session: session, TTL: api.Duration(op.TTL), Limit: uint32(op.Limit), Wait: api.Duration(wait), Poll: &poll, Once: once,
+			Latest: op.Latest, MinHold: api.Duration(op.MinHold),
 		}
 	}
 	body := api.LockAcquire{
@@ -216,6 +236,8 @@ func breakBody(op *history.Op, once api.Once) (string, any) {
 // addAnswer adds tokens or holders from the answer to the record.
 func addAnswer(op *history.Op, a answer, outcome history.Outcome) {
 	switch {
+	case outcome == history.Superseded:
+		op.SupersededBy = a.problem().SupersededBy
 	case outcome == history.Occupied:
 		p := a.problem()
 		op.Repeated = p.Repeated

@@ -190,7 +190,7 @@ func (r *trial) check(ops []history.Op) {
 // checkCoverage fails if a rare operation has never succeeded.
 func (r *trial) checkCoverage(ops []history.Op) {
 	r.Helper()
-	var broken, weakened, private, closed int
+	var broken, weakened, private, closed, superseded, windows int
 	for _, op := range ops {
 		switch {
 		case op.Outcome == history.OK && op.Kind == history.Break:
@@ -199,13 +199,18 @@ func (r *trial) checkCoverage(ops []history.Op) {
 			weakened++
 		case op.Outcome == history.OK && op.Kind == history.Acquire && op.TTL > 0:
 			private++
+		case op.Outcome == history.OK && op.MinHold > 0:
+			windows++
+		case op.Outcome == history.Superseded:
+			superseded++
 		}
 		if slices.ContainsFunc(op.Holders, func(h history.Holder) bool { return h.Run == "" }) {
 			closed++
 		}
 	}
-	r.Logf("%d breaks, %d downgrades, %d acquires with a ttl, %d answers with a lock delay", broken, weakened, private, closed)
-	if broken == 0 || weakened == 0 || private == 0 {
+	r.Logf("%d breaks, %d downgrades, %d acquires with a ttl, %d answers with a closed name", broken, weakened, private, closed)
+	r.Logf("%d grants with min_hold, %d requests superseded", windows, superseded)
+	if broken == 0 || weakened == 0 || private == 0 || windows == 0 || superseded == 0 {
 		r.Error("one of them is missing: the scenario tests too little")
 	}
 }

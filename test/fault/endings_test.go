@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/gate"
 	"lockd/test/history"
 	"lockd/test/real"
 )
@@ -17,6 +18,9 @@ import (
 const (
 	probeTTL   = time.Second
 	probeDelay = time.Second
+	// A large session has largeAcquires times 64 holds, and must get them within largeTTL.
+	largeAcquires = 24
+	largeTTL      = 2 * time.Second
 )
 
 // An ending is one way in which a hold on a key ends. The function end acquires the key
@@ -38,6 +42,9 @@ func endings() []ending {
 		{"a session with a lock delay is closed", (*prober).closed, 0},
 		{"an acquire has a ttl", (*prober).private, probeTTL},
 		{"an acquire with a ttl has waited for longer", (*prober).waited, probeTTL},
+		{"a hold with min_hold is released", (*prober).windowed, probeDelay},
+		{"a hold is broken while its large session is being ended", (*prober).brokenLate, probeDelay},
+		{"a request has waited through two rotations of its API token", (*prober).rotated, 0},
 	}
 }
 
@@ -197,4 +204,84 @@ func (p *prober) waited(key string) (from, to time.Time, err error) {
 		err = released
 	}
 	return from, to, err
+}
+
+func (p *prober) windowed(key string) (from, to time.Time, err error) {
+	from = time.Now()
+	err = p.ask(0, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: key, MinHold: api.Duration(probeDelay)}, nil)
+	if to = time.Now(); err == nil {
+		err = p.ask(2, "/v1/keys/release", api.KeyRelease{Key: key, RunID: key}, nil)
+	}
+	return from, to, err
+}
+
+// brokenLate breaks the newest hold of a large session as soon as that has expired. If the break comes
+// too late, the lock delay of the expiry remains.
+func (p *prober) brokenLate(key string) (from, to time.Time, err error) {
+	from = time.Now().Add(largeTTL)
+	session, err := p.open(largeTTL, probeDelay)
+	if err != nil {
+		return from, to, err
+	}
+	var all sync.WaitGroup
+	failed := make([]error, largeAcquires)
+	for i := range failed {
+		ballast := api.LockAcquire{RunID: key, Session: session}
+		for j := range gate.MaxWants {
+			ballast.Refs = append(ballast.Refs, api.LockWant{Ref: fmt.Sprintf("%s/%d/%d", key, i, j), Mode: api.Shared})
+		}
+		all.Go(func() { failed[i] = p.ask(0, "/v1/locks/acquire", ballast, nil) })
+	}
+	all.Wait()
+	var held api.KeyAcquired
+	err = p.ask(0, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: key, Session: session}, &held)
+	if err = errors.Join(append(failed, err)...); err != nil {
+		return from, to, err
+	}
+	ctx := context.Background()
+	for real.Pause(ctx, time.Until(from)); time.Since(from) < drainTime; real.Pause(ctx, time.Millisecond) {
+		if a := p.caller.send(ctx, drainTime, http.MethodGet, p.nodes[0], "/v1/sessions/"+session, nil); a.outcome() == history.Gone {
+			break
+		}
+	}
+	late := api.KeyBreak{Key: key, Token: held.Token, Reason: "to see when it opens"}
+	a := p.caller.send(ctx, drainTime, http.MethodPost, p.nodes[0], "/v1/keys/break", late)
+	if a.outcome() != history.OK && a.outcome() != history.NotHeld {
+		err = fmt.Errorf("break: %d %w %s", a.status, a.err, a.body)
+	}
+	return from, time.Now(), err
+}
+
+// rotated lets a new user wait for the key, and repeat the request through another node with each new
+// API token. The request must be granted. Its hold is then released.
+func (p *prober) rotated(key string) (from, to time.Time, err error) {
+	var credentials api.Credentials
+	var opened api.SessionOpened
+	ask := func(node int, path string, body, into any) {
+		if err == nil {
+			err = p.ask(node, path, body, into)
+		}
+	}
+	askAsUser := func(node int, path string, body, into any) {
+		user := &prober{caller: p.caller.withToken(credentials.Token), nodes: p.nodes}
+		if err == nil {
+			err = user.ask(node, path, body, into)
+		}
+	}
+	ask(0, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: key}, nil)
+	ask(0, "/v1/users", api.UserAdd{Name: key, Allow: []string{"lock *"}}, &credentials)
+	askAsUser(0, "/v1/sessions", api.SessionOpen{TTL: api.Duration(drainTime)}, &opened)
+	wanted := api.KeyAcquire{
+		Key: key, RunID: key, Session: opened.ID, Wait: api.Duration(drainTime), Poll: new(api.Duration), Once: api.Once{Seq: 1},
+	}
+	for node := range p.nodes {
+		askAsUser(node, "/v1/keys/acquire", wanted, nil)
+		ask(node, "/v1/users/"+key+"/rotate", api.UserRotate{}, &credentials)
+	}
+	ask(0, "/v1/keys/release", api.KeyRelease{Key: key, RunID: key}, nil)
+	var held api.KeyAcquired
+	askAsUser(0, "/v1/keys/acquire", wanted, &held)
+	from = time.Now()
+	askAsUser(0, "/v1/keys/release", api.KeyRelease{Key: key, RunID: key, Token: held.Token}, nil)
+	return from, time.Now(), err
 }

@@ -47,8 +47,8 @@ func newHTTPClient(name string, nodes []string, home int, recorder *history.Reco
 	}
 }
 
-// run issues operations until ctx is done, and then releases what it holds.
-func (c *httpClient) run(ctx context.Context) {
+// run calls operate, with an open session, until ctx is done. Then it releases what it holds.
+func (c *httpClient) run(ctx context.Context, operate func(context.Context)) {
 	defer c.caller.http.CloseIdleConnections()
 	defer c.keepers.Wait()
 	for ctx.Err() == nil {
@@ -56,25 +56,55 @@ func (c *httpClient) run(ctx context.Context) {
 			real.Pause(ctx, c.randomTime(10*maxThink))
 			continue
 		}
-		switch chance := c.random.IntN(100); {
-		case chance < 52:
-			c.cycle(ctx)
-		case chance < 62:
-			c.acquireWithTTL(ctx)
-		case chance < 82:
-			c.read(c.pick()[0].Name)
-		case chance < 90:
-			c.releaseOthersHold()
-		case chance < 96:
-			c.breakAnyHold()
-		default:
-			c.close()
-		}
+		operate(ctx)
 		real.Pause(ctx, c.randomTime(maxThink))
 	}
 	if c.session != nil {
 		c.close()
 	}
+}
+
+// operate issues a random operation.
+func (c *httpClient) operate(ctx context.Context) {
+	switch chance := c.random.IntN(100); {
+	case chance < 52:
+		c.cycle(ctx)
+	case chance < 62:
+		c.acquireWithTTL(ctx)
+	case chance < 82:
+		c.read(c.pick()[0].Name)
+	case chance < 90:
+		c.releaseOthersHold()
+	case chance < 96:
+		c.breakAnyHold()
+	default:
+		c.close()
+	}
+}
+
+// deploy acquires a key of its own kind, mostly with latest and min_hold, and releases it. No client
+// breaks that key.
+func (c *httpClient) deploy(ctx context.Context) {
+	name := history.Key("key-deploy")
+	c.runs++
+	op := c.op(history.Acquire, []history.Want{{Name: name}})
+	op.Run, op.Delay, op.Latest = fmt.Sprintf("%s-%d", c.name, c.runs), c.session.delay, c.random.IntN(5) > 0
+	if c.random.IntN(5) > 0 {
+		op.MinHold = deployWindow
+	}
+	outcome := c.command(&op, true, func(once api.Once) (string, any) { return acquireBody(&op, waitTime, once) })
+	c.finish(op, outcome)
+	if outcome == history.OK {
+		give := c.op(history.Release, op.Wants)
+		give.Run = op.Run
+		outcome = c.command(&give, false, func(once api.Once) (string, any) { return releaseBody(&give, once) })
+		if c.finish(give, outcome); outcome == history.None {
+			outcome = history.Unknown // it is still held
+		}
+		c.read(name)
+	}
+	c.endIfUncertain(outcome)
+	real.Pause(ctx, c.randomTime(deployThink))
 }
 
 func (c *httpClient) randomTime(d time.Duration) time.Duration {

@@ -110,7 +110,7 @@ func (r *trial) begin(s scenario) {
 	})
 	for i := range rawClients {
 		w := newHTTPClient(fmt.Sprintf("raw-%d", i+1), r.urls(), i, r.recorder)
-		r.all.Go(func() { w.run(ctx) })
+		r.all.Go(func() { w.run(ctx, w.operate) })
 	}
 	for i := range plainClients + streamClients {
 		plain := i < plainClients
@@ -123,6 +123,10 @@ func (r *trial) begin(s scenario) {
 			r.Fatal(err)
 		}
 		r.all.Go(func() { g.run(ctx) })
+	}
+	for i := range deployers {
+		w := newHTTPClient(fmt.Sprintf("deployer-%d", i+1), r.urls(), i, r.recorder)
+		r.all.Go(func() { w.run(ctx, w.deploy) })
 	}
 	for i, url := range r.urls() {
 		r.all.Go(func() { watch(ctx, fmt.Sprintf("watcher-%d", i+1), url, r.recorder) })
@@ -224,7 +228,7 @@ func clientsProcess() int {
 	var all sync.WaitGroup
 	for i := range clients {
 		w := newHTTPClient(fmt.Sprintf("outside-%d", i+1), strings.Split(os.Getenv(nodesVariable), ","), i, recorder)
-		all.Go(func() { w.run(ctx) })
+		all.Go(func() { w.run(ctx, w.operate) })
 	}
 	all.Wait()
 	if err := writeHistory(os.Getenv(fileVariable), recorder.Ops()); err != nil {

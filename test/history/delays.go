@@ -3,6 +3,7 @@ package history
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // weaker describes the downgrade of a hold.
@@ -87,42 +88,57 @@ func (g *hold) freeAfter(op Op) int64 {
 	return op.Start
 }
 
-// checkLockDelay checks a lock delay that an answer shows.
+// wallError is how much a new leader may shorten a window on one machine: the log has whole milliseconds.
+const wallError = time.Millisecond
+
+// windowEnd returns the earliest end of the window of an acquire, or zero if it has none.
+func (o *Op) windowEnd() int64 {
+	if o.MinHold == 0 {
+		return 0
+	}
+	return o.Start + int64(o.MinHold-wallError)
+}
+
+// checkLockDelay checks a closed name that an answer shows.
 func (r *replay) checkLockDelay(h Holder, op Op) {
 	i := slices.IndexFunc(r.holds, func(g *hold) bool { return g.want.Token == h.Token })
 	if i < 0 {
-		unanswered := func(op Op) bool { return op.Kind == Acquire && op.Outcome == Unknown && op.Delay > 0 }
+		unanswered := func(op Op) bool { return op.Kind == Acquire && op.Outcome == Unknown && op.Delay+op.MinHold > 0 }
 		if !slices.ContainsFunc(r.ops, unanswered) {
 			r.violated(Phantom, fmt.Sprintf("a lock delay of token %d", h.Token), op)
 		}
 		return
 	}
 	switch g := r.holds[i]; {
-	case g.grant.Delay == 0:
+	case g.grant.Delay == 0 && g.grant.MinHold == 0:
 		r.violated(Phantom, "a lock delay that its session does not have", g.grant, op)
-	case g.certain && !g.broken:
+	case g.certain && !g.broken && g.grant.MinHold == 0:
 		r.violated(Phantom, "a lock delay after a release", g.grant, op)
 	case !g.mayBeOver(op.Index, op.End):
 		r.violated(LostHold, "its lock delay has begun", g.grant, op)
 	}
 }
 
-// checkLockDelays checks that no other run gets a conflicting hold before the earliest end of a lock delay, and that
-// reads show the lock delay.
+// checkLockDelays checks that no other run gets a conflicting hold before the earliest end of a lock delay or a
+// window, and that reads show the closed name.
 func (r *replay) checkLockDelays() {
 	for _, g := range r.holds {
-		if g.delay() == 0 || g.grant.Outcome != OK {
+		if g.delay() == 0 && g.grant.MinHold == 0 || g.grant.Outcome != OK {
 			continue
+		}
+		rule := Delay
+		if g.free == g.grant.windowEnd() {
+			rule = Window
 		}
 		for _, o := range r.holds {
 			if o.want.Token > g.want.Token && o.grant.End < g.free && o.grant.Run != g.grant.Run && conflict(o.want, g.want) && r.exceedsLimit(o) {
-				r.violated(Delay, fmt.Sprintf("%v after %v", o.want, g.want), g.grant, o.grant)
+				r.violated(rule, fmt.Sprintf("%v after %v", o.want, g.want), g.grant, o.grant)
 			}
 		}
 		for _, op := range r.ops {
 			if op.Kind == Read && op.Outcome == OK && op.Wants[0].Name == g.want.Name && g.grant.End < op.Start && op.End < g.free &&
 				!slices.ContainsFunc(op.Holders, func(h Holder) bool { return h.Token == g.want.Token }) {
-				r.violated(Delay, "it is not shown", g.grant, op)
+				r.violated(rule, "it is not shown", g.grant, op)
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 )
@@ -92,6 +93,30 @@ func tree(op *Op)     { op.Wants[0].Tree = true }
 // delayed is of a session that closes what it held for two seconds.
 func delayed(op *Op) { op.Delay = 2 * time.Second }
 
+// window keeps what is granted closed for two seconds.
+func window(op *Op) { op.MinHold = 2 * time.Second }
+
+func latest(op *Op) { op.Latest = true }
+
+func supersededBy(run string) func(*Op) {
+	return func(op *Op) { op.Outcome, op.SupersededBy = Superseded, run }
+}
+
+// during makes an acquire last from one second to another, and be told at the others that it is queued.
+func during(from, to int64, queued ...int64) func(*Op) {
+	return func(op *Op) {
+		op.Start, op.End, op.Index, op.Exact = from*second, to*second, 0, false
+		for _, at := range queued {
+			op.Queued = append(op.Queued, at*second)
+		}
+	}
+}
+
+// heldLong returns a history in which x holds a for ten seconds.
+func heldLong() *script {
+	return new(script).acquire(a, "x", 1).pause(10*second).release(a, "x", 1)
+}
+
 func in(session string) func(*Op) { return func(op *Op) { op.Session = session } }
 func limit(n int) func(*Op)       { return func(op *Op) { op.Limit = n } }
 func outcome(o Outcome) func(*Op) { return func(op *Op) { op.Outcome = o } }
@@ -174,6 +199,14 @@ func TestGoodHistoriesAreAccepted(t *testing.T) {
 		"private and kept":    new(script).private(a, "x", 1).pause(2*second).session(Keepalive, "px").pause(2*second).read(a, Holder{Run: "x", Token: 1}),
 		"private and unknown": new(script).private(a, "x", 0, unknown).pause(3*second).acquire(a, "y", 1),
 		"private and broken":  new(script).private(a, "x", 1).breaks(a, "x", 1).session(Keepalive, "px", outcome(Gone)),
+
+		"closed for a window": new(script).acquire(a, "x", 1, window).release(a, "x", 1).read(a, Holder{Token: 1}).
+			acquire(a, "y", 0, by(Holder{Token: 1})).pause(2*second).acquire(a, "z", 2),
+		"held beyond its window": new(script).acquire(a, "x", 1, window).pause(2*second).release(a, "x", 1).read(a),
+		"superseded": heldLong().acquire(a, "y", 0, latest, during(1, 4, 2), supersededBy("z")).
+			acquire(a, "z", 2, latest, during(3, 11, 5, 6)),
+		"without latest both wait": heldLong().acquire(a, "y", 2, during(1, 11, 2, 6, 7)).
+			acquire(a, "z", 0, latest, during(3, 8, 5), by(Holder{Name: a, Run: "x", Token: 1})),
 	} {
 		wrong := append(Replay(s.ops), Leases(s.ops)...)
 		more, undecided := Linearize(s.ops, time.Minute)
@@ -189,7 +222,7 @@ func TestGoodHistoriesAreAccepted(t *testing.T) {
 // Each bad history is refused by Replay for its rule and, unless it shows in
 // indices or queues alone, by Linearize.
 func TestBadHistoriesAreRejected(t *testing.T) {
-	for _, c := range append(badHistories(), badEndings()...) {
+	for _, c := range slices.Concat(badHistories(), badEndings(), badWindowsAndLatest()) {
 		if wrong := Replay(c.s.ops); !broken(wrong, c.rule) {
 			t.Errorf("%s: Replay finds %v, want %q", c.name, wrong, c.rule)
 		}
@@ -277,6 +310,24 @@ func badEndings() []badHistory {
 		{"refused by one who has made room", new(script).acquire("r:a", "x", 1).downgrade("r:a", "x", 1, shared).acquire("r:a", "y", 0, by(Holder{Name: "r:a", Run: "x", Token: 1}), shared), Phantom, true},
 		{"granted before a private TTL is over", new(script).private(a, "x", 1).pause(2*second).acquire(a, "y", 2), Exclusion, false},
 		{"granted in spite of a private keepalive", new(script).private(a, "x", 1).pause(2*second).session(Keepalive, "px").pause(2*second).acquire(a, "y", 2), Exclusion, false},
+	}
+}
+
+func badWindowsAndLatest() []badHistory {
+	released := func() *script { return new(script).acquire(a, "x", 1, window).release(a, "x", 1) }
+	closed := new(script).session(Open, "s").acquire(a, "x", 1, in("s"), window).session(Close, "s")
+	newer := func(changes ...func(*Op)) *script {
+		return heldLong().acquire(a, "z", 0, append(changes, during(3, 9, 5), outcome(None))...)
+	}
+	return []badHistory{
+		{"granted in a window", released().pause(second).acquire(a, "y", 2), Window, false},
+		{"granted in the window of a closed session", closed.acquire(a, "y", 2), Window, false},
+		{"a window is not shown", released().read(a), Window, false},
+		{"the older request is granted", newer(latest).acquire(a, "y", 2, latest, during(1, 11, 2)), NotLatest, true},
+		{"the older request waits on", newer(latest).acquire(a, "y", 0, latest, during(1, 8, 2, 6, 7), outcome(None)), NotLatest, true},
+		{"superseded without latest", newer(latest).acquire(a, "y", 0, during(1, 4, 2), supersededBy("z")), NotLatest, true},
+		{"superseded by one without latest", newer().acquire(a, "y", 0, latest, during(1, 4, 2), supersededBy("z")), NotLatest, true},
+		{"superseded by an older one", newer(latest).acquire(a, "y", 0, latest, during(6, 7), supersededBy("z")), NotLatest, true},
 	}
 }
 

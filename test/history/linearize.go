@@ -96,7 +96,7 @@ type sessionEnd struct {
 	certain, closed bool
 }
 
-// delayEnd is the input of a step that ends the lock delay of a hold.
+// delayEnd is the input of a step that ends the lock delay or the window of a hold.
 type delayEnd struct {
 	run  string
 	name Name
@@ -114,14 +114,14 @@ func steps(ops []Op, sessions map[string]*lease) []porcupine.Operation {
 	last := int64(0)
 	for i := range ops {
 		op := &ops[i]
-		if op.Outcome == None || op.Outcome == Gone || op.Kind == Read && op.Outcome != OK {
+		if op.Outcome == None || op.Outcome == Gone || op.Outcome == Superseded || op.Kind == Read && op.Outcome != OK {
 			continue
 		}
 		all = append(all, porcupine.Operation{Input: op, Call: op.Start, Return: op.End})
 		if l := sessions[op.Session]; l != nil && op.Kind == Acquire {
 			used[op.Session] = used[op.Session] || l.run == "" || !given[l.run]
 		}
-		if op.Kind == Acquire && op.Delay > 0 && !given[op.Run] {
+		if op.Kind == Acquire && (op.Delay > 0 && !given[op.Run] || op.MinHold > 0 && op.mayBeApplied()) {
 			for _, w := range op.Wants {
 				if at := earliestDelayEnd(op, w.Name, ops, sessions[op.Session]); at != Never {
 					all = append(all, porcupine.Operation{Input: delayEnd{op.Run, w.Name}, Call: at, Return: Never})
@@ -159,8 +159,11 @@ func releasedRuns(ops []Op) map[string]bool {
 	return runs
 }
 
-// earliestDelayEnd returns the earliest end of the lock delay of a hold, or Never.
+// earliestDelayEnd returns the earliest end of the lock delay or the window of a hold, or Never.
 func earliestDelayEnd(acquired *Op, name Name, ops []Op, l *lease) int64 {
+	if acquired.MinHold > 0 {
+		return acquired.windowEnd()
+	}
 	earliest := int64(Never)
 	for _, op := range ops {
 		if op.Kind == Break && op.Run == acquired.Run && op.Wants[0].Name == name && op.mayBeApplied() {

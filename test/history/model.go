@@ -25,8 +25,9 @@ type held struct {
 	shared, tree bool
 	// token is zero if it is unknown.
 	token uint64
-	// hasDelay is set if the session has a lock delay. inDelay is set during the lock delay.
-	hasDelay, inDelay bool
+	// hasDelay is set if the session has a lock delay, and hasWindow if the acquire had a MinHold. inDelay is set
+	// while one of them keeps the name closed. A window that is over by the end of the hold ends right after it.
+	hasDelay, hasWindow, inDelay bool
 }
 
 func model() porcupine.Model {
@@ -99,6 +100,7 @@ func (t *table) acquire(op *Op) (bool, *table) {
 		n.highestToken = max(n.highestToken, w.Token)
 		n.holds = append(n.holds, held{
 			name: w.Name, run: op.Run, session: op.Session, shared: w.Shared, tree: w.Tree, token: w.Token, hasDelay: op.Delay > 0,
+			hasWindow: op.MinHold > 0,
 		})
 	}
 	slices.SortFunc(n.holds, func(a, b held) int {
@@ -139,7 +141,9 @@ func (t *table) release(op *Op) (bool, *table) {
 		})
 		if mine {
 			found++
-		} else {
+			h.inDelay = h.hasWindow
+		}
+		if !mine || h.inDelay {
 			n.holds = append(n.holds, h)
 		}
 	}
@@ -236,7 +240,8 @@ func (t *table) endSession(x sessionEnd) (bool, *table) {
 	n := &table{highestToken: t.highestToken, finished: t.finished, endedSessions: slices.Sorted(slices.Values(append(slices.Clone(t.endedSessions), x.session)))}
 	for _, h := range t.holds {
 		if h.session == x.session && !h.inDelay {
-			if ended++; x.closed || !h.startDelay() {
+			ended++
+			if h.inDelay = h.hasWindow; !h.inDelay && (x.closed || !h.startDelay()) {
 				continue
 			}
 		}

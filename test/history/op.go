@@ -23,15 +23,16 @@ const (
 // Outcome is the result of an operation.
 type Outcome string
 
-// Occupied, NotHeld and Gone (the session does not exist) are answers of the lock table. None means that the command
-// was certainly not applied. Unknown includes operations without an answer.
+// Occupied, NotHeld, Superseded and Gone (the session does not exist) are answers of the lock table. None means that
+// the command was certainly not applied. Unknown includes operations without an answer.
 const (
-	OK       Outcome = "ok"
-	Occupied Outcome = "occupied"
-	NotHeld  Outcome = "not_held"
-	Gone     Outcome = "gone"
-	None     Outcome = "none"
-	Unknown  Outcome = "unknown"
+	OK         Outcome = "ok"
+	Occupied   Outcome = "occupied"
+	NotHeld    Outcome = "not_held"
+	Superseded Outcome = "superseded"
+	Gone       Outcome = "gone"
+	None       Outcome = "none"
+	Unknown    Outcome = "unknown"
 )
 
 // Never is the End of an operation without an answer.
@@ -70,7 +71,7 @@ type Want struct {
 	Token uint64 `json:"token,omitempty"`
 }
 
-// A Holder is a hold in an answer. A lock delay has no run.
+// A Holder is a hold in an answer. A closed name has no run.
 type Holder struct {
 	Name   Name   `json:"name"`
 	Run    string `json:"run"`
@@ -104,6 +105,11 @@ type Op struct {
 	// TTL is that of an opened session. Delay is the lock delay of the session of an acquire.
 	TTL   time.Duration `json:"ttl,omitempty"`
 	Delay time.Duration `json:"delay,omitempty"`
+	// MinHold and Latest are those of an acquire. A hold with MinHold must be exclusive or a key's, and must not be
+	// broken or downgraded. SupersededBy is the run that the answer Superseded names.
+	MinHold      time.Duration `json:"min_hold,omitempty"`
+	Latest       bool          `json:"latest,omitempty"`
+	SupersededBy string        `json:"superseded_by,omitempty"`
 	// Holders are the holds that a read or a refusal has returned. Only reads of references include modes and scopes.
 	Holders []Holder `json:"holders,omitempty"`
 	// Repeated is set if a refusal says that an earlier copy of the command was refused (rule 12).

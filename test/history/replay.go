@@ -27,6 +27,7 @@ func Replay(ops []Op) []Violation {
 		r.run()
 		r.checkOrder()
 		r.checkLockDelays()
+		r.checkLatest()
 		wrong = append(wrong, r.wrong...)
 	}
 	return wrong
@@ -42,7 +43,8 @@ type hold struct {
 	from, by int64
 	// certain is set if a release or a break has certainly ended the hold, and broken if it was a break.
 	certain, broken bool
-	// free is the earliest time at which other runs could acquire the name: from, or the end of the lock delay.
+	// free is the earliest time at which other runs could acquire the name: from, or the end of the lock delay
+	// or the window.
 	free int64
 	weaker
 }
@@ -145,6 +147,7 @@ func (r *replay) findEnds(sessions map[string]*lease) {
 		if l := sessions[g.grant.Session]; l != nil && !g.certain {
 			g.endWith(l)
 		}
+		g.free = max(g.free, g.grant.windowEnd())
 	}
 }
 

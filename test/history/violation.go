@@ -21,6 +21,8 @@ const (
 	DeadGrant Rule = "a grant to a session that had ended"
 	NoOrder   Rule = "no order explains the answers"
 	Delay     Rule = "a lock delay was not kept"
+	Window    Rule = "a window was not kept"
+	NotLatest Rule = "not only the newest request waits"
 	Twice     Rule = "a hold ended twice"
 	BadRecord Rule = "the history is not usable"
 )

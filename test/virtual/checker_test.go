@@ -17,6 +17,7 @@ type checker struct {
 	mu       sync.Mutex
 	sessions map[string]*lease
 	holds    []*hold
+	windows  []window
 	// floor is the highest index and the highest token of any answer.
 	floor position
 	// exact has the grants whose index is known.
@@ -158,6 +159,7 @@ func (b *checker) answered(from position, index uint64, what string) {
 // granted checks and records a grant. from is the floor at the first request; index is
 // zero unless it is the index of the grant itself.
 func (b *checker) granted(from position, index uint64, granted ...*hold) {
+	b.checkWindows(granted[0])
 	b.mu.Lock()
 	wrong := ""
 	now := time.Now()

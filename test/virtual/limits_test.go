@@ -34,10 +34,11 @@ const (
 	requestLimit = 5 * time.Second
 	patience     = 30 * time.Second
 	// The upper bounds of random durations in the clients.
-	thinkMS = 1500
-	waitMS  = 8000
-	pollMS  = 15_000
-	holdMS  = 2000
+	thinkMS  = 1500
+	waitMS   = 8000
+	pollMS   = 15_000
+	holdMS   = 2000
+	windowMS = 3000
 
 	// monitorInterval is the time between two looks at the tables.
 	monitorInterval = 100 * time.Millisecond

@@ -69,6 +69,7 @@ func (s *monitor) look() {
 		s.compare(m, index, view.Hash())
 		if m == leader {
 			s.examine(leader, view)
+			w.checkLatest(view)
 		}
 	}
 }
@@ -148,6 +149,9 @@ func check(view *gate.View) error {
 	load := gate.NewLoader(view.Counters())
 	for x := range view.AllSessions() {
 		load.Session(x)
+	}
+	for x := range view.AllTasks() {
+		load.Task(x)
 	}
 	for x := range view.AllAcks() {
 		load.Acks(x)

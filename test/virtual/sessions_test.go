@@ -147,13 +147,21 @@ func (c *worker) key(wait time.Duration) bool {
 		Key: n.text, RunID: c.world.run(c.name), Session: c.lease.id, Limit: uint32(n.limit),
 		Wait: api.Duration(wait), Poll: c.poll(), Once: c.once(),
 	}
+	r.Latest = wait > 0 && r.Seq > 0 && c.rng.IntN(2) == 0
+	if c.rng.IntN(8) == 0 {
+		r.MinHold = api.Duration(time.Duration(1+c.rng.IntN(windowMS)) * time.Millisecond)
+	}
+	asked, term := time.Now(), c.world.term()
 	a, again, from := c.acquire("/v1/keys/acquire", r.RunID, wait, r)
 	if !a.ok() || a.isUndecided() {
-		return c.checkRefusal(a)
+		return c.checkRefusal(a, r.Latest)
 	}
 	var g api.KeyAcquired
 	a.into(c.world, &g)
 	h := &hold{name: n, run: r.RunID, token: g.Token, lease: c.lease}
+	if r.MinHold > 0 {
+		c.world.checker.windowOpened(window{h, asked, asked.Add(time.Duration(r.MinHold)), term})
+	}
 	c.granted(from, a, again || wait > 0 || r.Seq > 0, h)
 	if !c.useHolds() {
 		return false
@@ -180,7 +188,7 @@ func (c *worker) refs(wait time.Duration) bool {
 	}
 	a, again, from := c.acquire("/v1/locks/acquire", r.RunID, wait, r)
 	if !a.ok() || a.isUndecided() {
-		return c.checkRefusal(a)
+		return c.checkRefusal(a, false)
 	}
 	var g api.LockAcquired
 	a.into(c.world, &g)
@@ -224,9 +232,13 @@ func (c *worker) useHolds() bool {
 	return c.rng.IntN(12) > 0
 }
 
-// checkRefusal checks a refusal. It returns false if the session has ended.
-func (c *worker) checkRefusal(a *answer) bool {
+// checkRefusal checks the refusal of an acquire. It returns false if the session has ended.
+func (c *worker) checkRefusal(a *answer, latest bool) bool {
 	switch a.code {
+	case api.CodeSuperseded:
+		if !latest {
+			c.world.violated("an acquire without latest by %s is superseded: %s", c.name, a.body)
+		}
 	case api.CodeSessionNotFound:
 		c.world.checker.gone(c.lease, "an acquire")
 		return false

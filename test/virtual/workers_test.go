@@ -40,10 +40,13 @@ func (c *worker) readNames() {
 	}
 }
 
+// tokensOf leaves out the holds that have ended, and whose window keeps the name closed.
 func tokensOf(holds []api.Hold) []uint64 {
 	var tokens []uint64
 	for _, h := range holds {
-		tokens = append(tokens, h.Token)
+		if h.RunID != "" || h.MinHoldUntil.IsZero() {
+			tokens = append(tokens, h.Token)
+		}
 	}
 	return tokens
 }
