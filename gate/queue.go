@@ -12,11 +12,14 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 	if cmd.Seq != 0 && t.repliesOf(cmd.Session.Number) >= MaxReplies {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
-	if waiting := t.requestOf(r.Owner()); waiting != nil {
-		if !r.mayJoin(waiting) {
-			return Result{Code: AlreadyWaiting, Run: r.Run, Request: waiting.Number}
-		}
+	switch waiting := t.requestOf(r.Owner()); {
+	case waiting == nil:
+	case r.mayJoin(waiting):
 		return t.rejoin(cmd, op, waiting)
+	case t.isDisowned(waiting.Session):
+		t.expireRequest(waiting)
+	default:
+		return Result{Code: AlreadyWaiting, Run: r.Run, Request: waiting.Number}
 	}
 	if t.tooManyRequests(r.Wants, cmd.account()) || t.tooManyHolds(len(r.Wants), cmd.account()) {
 		return Result{Code: Overloaded, Run: r.Run}
@@ -66,7 +69,7 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 		return Result{Code: Overloaded, Run: op.Run}
 	}
 	r := *old
-	r.Caller = cmd.Caller
+	r.Caller = t.callerAfter(old, cmd)
 	if !cmd.Session.IsZero() {
 		r.Session = cmd.Session
 	}
@@ -94,6 +97,16 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 	return t.queuedResult(&r)
 }
 
+// joinAndGrant answers a copy of the acquire that queued the request, if the copy need not wait (rule 6).
+// If the copy took the names for itself, the request would be granted next. That would move the holds
+// to the request's session, and revoke the fencing tokens that the copy has just got.
+func (t *Table) joinAndGrant(cmd *Command, op *Acquire, waiting *Request) Result {
+	if result := t.rejoin(cmd, op, waiting); result.Code != Queued {
+		return result
+	}
+	return t.grantRequest(t.request(waiting.Number))
+}
+
 func (t *Table) queuedResult(r *Request) Result {
 	result := Result{
 		Code: Queued, Run: r.Run, Session: r.Session, At: r.At, Limit: r.Limit,
@@ -108,8 +121,8 @@ func (t *Table) since(at Wall) time.Duration {
 	return max(0, time.Duration(t.now-at)*time.Millisecond)
 }
 
-// grantRequest ends a request by its grant.
-func (t *Table) grantRequest(r *Request) {
+// grantRequest ends a request by its grant, and returns its result.
+func (t *Table) grantRequest(r *Request) Result {
 	t.dropRequest(r)
 	t.caller, t.byClient = r.Caller, true
 	result := t.grant(t.claimOf(r))
@@ -119,6 +132,7 @@ func (t *Table) grantRequest(r *Request) {
 	}
 	result.Waited = t.since(r.At)
 	t.settle(r, result, result)
+	return result
 }
 
 // leave ends a request without a grant: code is Occupied when its wait is over or
