@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"lockd/internal/atomicfile"
+	"lockd/internal/textfile"
 )
 
 // ReadFile reads a key file. It refuses a file that other users may read.
@@ -33,11 +34,26 @@ func ReadFile(path string) (*Keys, error) {
 	if len(text) > maxFileBytes {
 		return nil, fmt.Errorf("%s has more than %d bytes, so it is no key file", path, maxFileBytes)
 	}
-	keys, err := Parse(text)
+	keys, err := parseSaved(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return keys, nil
+}
+
+// parseSaved parses a key file in any encoding. A file that is valid as it stands is not decoded: a
+// carriage return in a comment could uncover a key that members of version 0.1.0 do not see, and the
+// node would then sign with it.
+func parseSaved(raw []byte) (*Keys, error) {
+	if keys, err := Parse(raw); err == nil {
+		return keys, nil
+	}
+	text, err := textfile.Decode(raw)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := Parse(text)
+	return keys, textfile.Explain("the file", text, err)
 }
 
 // isPrivate reports whether only the owner may read a file. The group of a file that

@@ -71,7 +71,7 @@ func newcomerKey(tokenSecret []byte) ed25519.PrivateKey {
 // ParseToken reads the text of a token. It ignores white space, which a terminal may have
 // added. An expired token is no error, because the clock of the members counts.
 func ParseToken(text string) (*Token, error) {
-	text = strings.Join(strings.Fields(text), "")
+	text = strings.Join(strings.Fields(strings.TrimPrefix(text, "\ufeff")), "") // $(cat FILE) keeps a byte order mark
 	id, rest, _ := strings.Cut(text, ".")
 	if !memberid.Valid(id) {
 		return nil, errors.New("not a join token: it begins with the id of the new member, such as n2-4f2a90c1, and a dot")

@@ -1,0 +1,55 @@
+package clusterkey
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"lockd/internal/textfile/textfiletest"
+)
+
+func readSaved(t *testing.T, raw string) (*Keys, error) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "cluster.key")
+	if err := os.WriteFile(path, []byte(raw), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return ReadFile(path)
+}
+
+func TestAKeyFileMayHaveAnyEncoding(t *testing.T) {
+	want := testKeys(t, "a", "b")
+	forms := textfiletest.Forms("# Schlüssel\n" + string(want.Text()))
+	forms["joined with cat"] = []byte("\ufeff" + string(testKeys(t, "a").Text()) + "\ufeff" + string(testKeys(t, "b").Text()))
+	for form, raw := range forms {
+		if keys, err := readSaved(t, string(raw)); err != nil || !slices.Equal(keys.IDs(), want.IDs()) {
+			t.Errorf("%s: %v", form, err)
+		}
+	}
+}
+
+// Members of version 0.1.0 read only the key a in these files.
+func TestAValidKeyFileKeepsItsMeaning(t *testing.T) {
+	a, b := string(testKeys(t, "a").Text()), string(testKeys(t, "b").Text())
+	for _, raw := range []string{
+		"# old\r" + b + a, strings.TrimSpace(a) + " # new\r" + b, "# Schl\xfcssel\n" + a, "#\x00\n" + a,
+	} {
+		if keys, err := readSaved(t, raw); err != nil || string(keys.Text()) != a {
+			t.Errorf("%q has another meaning: %v", raw, err)
+		}
+	}
+}
+
+func TestAHiddenCharacterInAKeyFileIsNamed(t *testing.T) {
+	_, err := readSaved(t, "#\n\u200b"+string(testKeys(t, "a").Text()))
+	wantError(t, err, nil, "line 2 of the file contains an invisible character")
+}
+
+func TestAJoinTokenMayBeginWithAByteOrderMark(t *testing.T) {
+	if _, err := ParseToken("\ufeff" + testKeys(t, "a").Invite(n2, time.Unix(1000, 0)) + "\r"); err != nil {
+		t.Error(err)
+	}
+}
