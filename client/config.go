@@ -17,6 +17,7 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
+	"lockd/internal/textfile"
 )
 
 // Config configures a client. A field that is zero has its default value.
@@ -179,7 +180,8 @@ func (c *Config) tls() (*tls.Config, error) {
 	if c.CACert != "" || c.authority != "" {
 		t.RootCAs = x509.NewCertPool()
 		if !t.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%w: %s contains no PEM certificate", ErrConfig, cmp.Or(c.CACert, "ca in the credentials"))
+			err := fmt.Errorf("%s contains no PEM certificate", cmp.Or(c.CACert, "ca in the credentials"))
+			return nil, fmt.Errorf("%w: %w", ErrConfig, textfile.Explain("it", pem, err))
 		}
 	}
 	if c.ClientCert == "" {
@@ -196,6 +198,7 @@ func (c *Config) tls() (*tls.Config, error) {
 		}
 		pair, err := tls.X509KeyPair(cert, key)
 		if err != nil {
+			err = textfile.Explain(c.ClientKey, key, textfile.Explain(c.ClientCert, cert, err))
 			return nil, fmt.Errorf("%s with key %s: %w", c.ClientCert, c.ClientKey, err)
 		}
 		return &pair, nil

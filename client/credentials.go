@@ -8,13 +8,14 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
+	"lockd/internal/textfile"
 	"lockd/internal/usertoken"
 )
 
 // readCredentials reads Config.Credentials. Its errors never repeat a token.
 func readCredentials(source string) (*api.Credentials, error) {
 	const advice = "use the whole file that `lockctl user add` has written, or its name"
-	text, what := []byte(strings.TrimPrefix(strings.TrimSpace(source), "\ufeff")), "the text given"
+	text, what := bytes.TrimSpace([]byte(strings.TrimPrefix(strings.TrimSpace(source), "\ufeff"))), "the text given"
 	if !bytes.HasPrefix(text, []byte("{")) {
 		var err error
 		if text, err = wire.ReadFile(source); err != nil {
@@ -26,8 +27,9 @@ func readCredentials(source string) (*api.Credentials, error) {
 		what = source
 	}
 	var credentials api.Credentials
-	if api.Unmarshal(text, &credentials) != nil {
-		return nil, fmt.Errorf("credentials: %s is cut off or something else; %s", what, advice)
+	if api.Unmarshal(bytes.TrimSpace(text), &credentials) != nil {
+		err := fmt.Errorf("credentials: %s is cut off or something else; %s", what, advice)
+		return nil, textfile.Explain("it", text, err)
 	}
 	if _, err := usertoken.Hash(credentials.Token); err != nil {
 		return nil, fmt.Errorf("credentials: %s: %w", what, err)

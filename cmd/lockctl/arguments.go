@@ -2,9 +2,12 @@ package main
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"lockd/internal/textfile"
 )
 
 // Package cli accepts flags only directly behind the command that has them. Therefore
@@ -35,7 +38,7 @@ func arrange(root *cli.App, args []string, dashes bool) (command, others []strin
 					}
 					value, hasValue = args[i], true
 				}
-				value = withUnit(f, value)
+				value = usualValue(f, value)
 			}
 			if word = "--" + name; hasValue {
 				word += "=" + value
@@ -75,9 +78,9 @@ func splitShort(known []cli.Flag, word string) (split []string) {
 	return split
 }
 
-// withUnit returns the value of a flag. A duration without a unit is in seconds, as with
-// flock(1), timeout(1) and sleep(1).
-func withUnit(f cli.DocGenerationFlag, value string) string {
+// usualValue returns the value of a flag as package cli reads it. A duration without a unit is in
+// seconds, as with flock(1), timeout(1) and sleep(1). A boolean may be yes, no, on or off.
+func usualValue(f cli.DocGenerationFlag, value string) string {
 	switch wrapped := f.(type) {
 	case commonFlag:
 		f = wrapped.describedFlag
@@ -86,6 +89,9 @@ func withUnit(f cli.DocGenerationFlag, value string) string {
 	}
 	if _, isDuration := f.(*cli.DurationFlag); isDuration && value != "" && strings.Trim(value, "0123456789.") == "" {
 		return value + "s"
+	}
+	if boolean, ok := textfile.ParseBool(value); ok && !f.TakesValue() {
+		return strconv.FormatBool(boolean)
 	}
 	return value
 }

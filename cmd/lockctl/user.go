@@ -15,6 +15,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/internal/textfile"
 )
 
 // ruleList is the value of --allow. Unlike a cli.StringSlice it leaves commas in names alone.
@@ -117,7 +118,7 @@ func (a *app) printCredentials(ctx context.Context, r *request, issue func() (*a
 
 // certificatesIn returns the certificates in a PEM file, without any keys beside them.
 func certificatesIn(file string) (certificates string) {
-	text, _ := os.ReadFile(file) // the client has read it before, if there is one
+	text, _ := textfile.ReadFile(file) // the client has read it before, if there is one
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == "CERTIFICATE" {
 			certificates += string(pem.EncodeToMemory(block))

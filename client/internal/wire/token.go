@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"lockd/internal/textfile"
 )
 
 // ReadFile returns the content of a settings file: a token, a certificate or a key. A pipe
 // could block forever, and cannot be read again for the next connection, so ReadFile refuses
-// everything but regular files. It drops the byte order mark that some editors write.
+// everything but regular files. It decodes the text as package textfile does.
 func ReadFile(name string) ([]byte, error) {
 	info, err := os.Stat(name)
 	switch {
@@ -17,11 +19,8 @@ func ReadFile(name string) ([]byte, error) {
 		return nil, err
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file; copy its content into one", name)
-	case info.Size() > maxFileBytes:
-		return nil, fmt.Errorf("%s has %d bytes, at most %d are allowed", name, info.Size(), maxFileBytes)
 	}
-	raw, err := os.ReadFile(name)
-	return bytes.TrimPrefix(raw, []byte("\ufeff")), err
+	return textfile.ReadFile(name)
 }
 
 // ReadToken returns the bearer token in the file, or "" if file is "". Line ends
@@ -44,7 +43,8 @@ func ReadToken(file string) (string, error) {
 	case strings.ContainsAny(token, "\r\n"):
 		return "", fmt.Errorf("token file: %s has %d lines; it must contain the token and nothing else", file, len(strings.FieldsFunc(token, isLineEnd)))
 	case strings.ContainsFunc(token, isForbidden):
-		return "", fmt.Errorf("token file: %s contains a space or a character that no token has; it must contain the token and nothing else, without \"Bearer\"", file)
+		return "", textfile.Explain("it", raw, fmt.Errorf("token file: %s contains a space or a character that no "+
+			"token has; it must contain the token and nothing else, without \"Bearer\"", file))
 	}
 	return token, nil
 }

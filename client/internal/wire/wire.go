@@ -31,9 +31,7 @@ const (
 	maxResponseBytes = 64 << 20
 	// maxRetryAfter bounds the Retry-After that a node can ask for.
 	maxRetryAfter = 30 * time.Second
-	// maxFileBytes bounds a file with a token, certificates or a key, and maxTokenBytes
-	// the token. A node accepts 16 KiB of headers.
-	maxFileBytes  = 4 << 20
+	// maxTokenBytes bounds a token. A node accepts 16 KiB of headers.
 	maxTokenBytes = 12 << 10
 
 	// maxBatchBytes and maxBatchRequests bound one message that is sent over a

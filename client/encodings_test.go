@@ -1,0 +1,56 @@
+package client
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"lockd/internal/textfile/textfiletest"
+	"lockd/internal/usertoken"
+)
+
+func saved(t *testing.T, raw []byte) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, raw, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestFilesMayHaveAnyEncoding(t *testing.T) {
+	forms := func(path string) map[string][]byte {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return textfiletest.Forms(string(text))
+	}
+	certFile, keyFile := identity(t, "me")
+	token, err := usertoken.New(rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	certs, keys, tokens := forms(certFile), forms(keyFile), textfiletest.Forms(token+"\n")
+	for form, credentials := range textfiletest.Forms(fmt.Sprintf("{\n\"token\": %q\n}\n", token)) {
+		cert := saved(t, certs[form])
+		if _, err := (&Config{CACert: cert, ClientCert: cert, ClientKey: saved(t, keys[form])}).tls(); err != nil {
+			t.Errorf("%s: %v", form, err)
+		}
+		for _, c := range []Config{{Credentials: saved(t, credentials)}, {TokenFile: saved(t, tokens[form])}} {
+			if got, err := c.token(); got != token || err != nil {
+				t.Errorf("%s: %q, %v", form, got, err)
+			}
+		}
+	}
+}
+
+func TestACurlyQuoteInCredentialsIsNamed(t *testing.T) {
+	_, err := readCredentials(saved(t, []byte("{\n“token”: “secret”}")))
+	if text := fmt.Sprint(err); !strings.Contains(text, "line 2 of it contains a curly quote") || strings.Contains(text, "secret") {
+		t.Error(err)
+	}
+}
