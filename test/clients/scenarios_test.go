@@ -43,6 +43,7 @@ var scenarios = []struct {
 	{name: "follows the leader", run: followsLeader},
 	{name: "passes over bad nodes", run: passesBadNodes},
 	{name: "reads credentials, also rotated ones", run: readsCredentials, closed: true},
+	{name: "reads files in any encoding", run: readsAnyEncoding, closed: true},
 }
 
 func runsExample(x *trial) {

@@ -19,6 +19,7 @@ from typing import Any, Callable, NamedTuple, Sequence, cast
 from urllib.parse import urlsplit
 
 from ._errors import Error, Refused, Unavailable
+from ._text import decode
 
 LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"]
 ATTEMPT = 2.5  # for one node to answer; twice as long once all have been tried
@@ -33,6 +34,7 @@ MAX_IDLE_CONNECTIONS = 16
 # After these, another node or a later attempt may succeed.
 RETRY_CODES = {"no_leader", "outcome_unknown", "shutting_down", "internal", "overloaded",
                "unauthenticated", "not_found", "method_not_allowed"}
+BROKEN_TEXT = "the file is cut off or mixes encodings: save it as UTF-8"
 
 
 def now() -> float:
@@ -42,13 +44,29 @@ def now() -> float:
 
 
 def read_credentials(source: str) -> dict[str, Any]:
-    text = source.strip().lstrip("\ufeff")
+    text = source.strip().lstrip("\ufeff").lstrip()
     try:
-        found = json.loads(text if text.startswith("{") else Path(source).read_bytes())
+        found = json.loads(text if text.startswith("{") else decode(Path(source).read_bytes()).strip())
         return {**found, "token": found["token"]}
+    except UnicodeError:
+        why = BROKEN_TEXT
     except (OSError, ValueError, KeyError, TypeError) as error:
         why = getattr(error, "strerror", "cut off or something else")  # never the token
     raise Error(f"credentials: {why}; use the file that `lockctl user add` has written, or its content")
+
+
+def trust(ca_file: str) -> ssl.SSLContext:
+    """Returns a context that trusts the certificates in a PEM file, and no others."""
+    raw = Path(ca_file).read_bytes()
+    try:
+        text = decode(raw)
+    except UnicodeError:
+        raise Error(f"{ca_file}: {BROKEN_TEXT}") from None
+    if "-----BEGIN" not in text:  # without cadata, ssl would trust the system's authorities
+        raise Error(f"{ca_file} contains no PEM certificate")
+    if text == raw.decode("utf-8", "replace").replace("\r\n", "\n") and os.path.isfile(ca_file):
+        return ssl.create_default_context(cafile=ca_file)  # knows more kinds of PEM blocks than cadata
+    return ssl.create_default_context(cadata=text.encode("ascii", "ignore").decode())
 
 
 def is_loopback(host: str) -> bool:
@@ -109,7 +127,7 @@ class Cluster:
             if self._token and url.scheme == "http" and not is_loopback(url.hostname):
                 raise Error(f"everybody on the way to {address} could read the token: use https://")
         ca_file = os.getenv("LOCKD_CACERT") or None
-        self._tls = ssl.create_default_context(cafile=ca_file, cadata=None if ca_file else found.get("ca"))
+        self._tls = trust(ca_file) if ca_file else ssl.create_default_context(cadata=found.get("ca"))
         self._leader = ""
         self._probed: dict[str, tuple[float, bool]] = {}  # when a node answered, and whether it knew a leader
         self.forget_connections()

@@ -1,10 +1,10 @@
 // Gets a request to a node that answers it.
-import { readFileSync } from "node:fs";
 import http from "node:http";
 import https from "node:https";
 import { uptime } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isRefused, LockdError, Refused, Unavailable } from "./errors.js";
+import { readText } from "./text.js";
 
 const LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"];
 /** For one node to answer; twice as long once all have been tried. */
@@ -40,10 +40,10 @@ export const duration = (ms = 0): string | undefined => (ms > 0 ? `${Math.ceil(m
 function readCredentials(source: string): Json {
   let why = "cut off or something else"; // never the token
   try {
-    const found = JSON.parse((source.trim().startsWith("{") ? source : readFileSync(source, "utf8")).trim());
+    const found = JSON.parse((source.trim().startsWith("{") ? source : readText(source)).trim());
     if (typeof found.token === "string") return found;
   } catch (error) {
-    why = (error as NodeJS.ErrnoException).code ?? why;
+    why = error instanceof LockdError ? error.message : ((error as NodeJS.ErrnoException).code ?? why);
   }
   throw new LockdError(`credentials: ${why}; use the file that \`lockctl user add\` has written, or its content`);
 }
@@ -92,7 +92,9 @@ export class Cluster {
     this.#credentials = credentials || LOCKD_CREDENTIALS;
     const found = this.#credentials ? readCredentials(this.#credentials) : {};
     this.#token = found.token;
-    this.#tls = new https.Agent({ keepAlive: true, ca: LOCKD_CACERT ? readFileSync(LOCKD_CACERT) : found.ca });
+    // A Buffer, because Node would take an empty string for its own authorities.
+    const ca = LOCKD_CACERT ? Buffer.from(readText(LOCKD_CACERT)) : found.ca;
+    this.#tls = new https.Agent({ keepAlive: true, ca });
     for (const address of [addresses, LOCKD_ADDR?.match(/[^,\s]+/g), found.addresses, LOCAL_CLUSTER].find((list) => list?.length)) {
       if (!/^https?:\/\//.test(address) || !URL.canParse(address)) {
         throw new LockdError(`the address ${address} is not a URL such as https://10.0.0.1:7410`);
