@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -17,6 +15,7 @@ import (
 	"lockd/cmd/lockd/internal/restart"
 	"lockd/internal/buildinfo"
 	"lockd/internal/clusterkey"
+	"lockd/internal/textfile"
 )
 
 const usageText = `lockd [flags]
@@ -93,7 +92,7 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 // then runs that node: as the installed service if there is one, else in this process.
 func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *enroll.Dir) error) *cli.Command {
 	loader := &config.Loader{Installation: p.installation, Setup: true}
-	command.Flags, command.OnUsageError = append(loader.Flags(), command.Flags...), onUsageError
+	command.Flags, command.OnUsageError = config.WithBooleanWords(append(loader.Flags(), command.Flags...)), onUsageError
 	command.Action = func(c *cli.Context) error {
 		n, err := p.load(c, loader)
 		if err != nil {
@@ -148,11 +147,11 @@ func (p *program) readToken(argument string) (string, error) {
 		}
 	}
 	fmt.Fprint(p.stdout, "Token: ")
-	line, err := bufio.NewReader(io.LimitReader(p.stdin, maxTokenBytes)).ReadString('\n')
-	if errors.Is(err, io.EOF) {
-		err = nil
+	line, err := textfile.ReadLine(io.LimitReader(p.stdin, maxTokenBytes))
+	if err != nil {
+		return "", fmt.Errorf("join token on standard input: %w", err)
 	}
-	return line, err
+	return line, nil
 }
 
 func (p *program) recoverCommand() *cli.Command {

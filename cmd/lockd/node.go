@@ -32,6 +32,7 @@ func (p *program) load(c *cli.Context, loader *config.Loader) (n *node, err erro
 	if n.config, err = loader.Load(c, p.env); err != nil {
 		return nil, err
 	}
+	loader.LogWarnings(p.log)
 	if port := &n.config.Client; port.TLSCert != "" {
 		if n.certificate, err = daemon.LoadCertificate(port.TLSCert, port.TLSKey); err != nil {
 			return nil, fmt.Errorf("%w: %w", config.ErrUsage, err)

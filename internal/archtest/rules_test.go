@@ -30,6 +30,7 @@ const (
 	waitgroup  = "internal/waitgroup"
 	patience   = "internal/patience"
 	socket     = "internal/unixsocket"
+	textfile   = "internal/textfile"
 	usertoken  = "internal/usertoken"
 )
 
@@ -124,29 +125,30 @@ var layers = map[string]layer{
 	},
 	"metrics": {inside: []string{"api", "cluster", "fsm", "gate", memberid}, outside: []string{prom}},
 	"web":     {never: []string{"net/http"}},
+	textfile:  {never: []string{"net", "log", "log/slog"}},
 	"api": {
 		outside: []string{jsonv2},
 		never:   []string{"net/http", "os", "log", "log/slog"},
 	},
 	"client": {
-		inside:  []string{"api", patience, socket, usertoken, waitgroup},
+		inside:  []string{"api", patience, socket, textfile, usertoken, waitgroup},
 		outside: []string{jsonv2, "github.com/coder/websocket", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockctl": {
 		inside: []string{"internal/buildinfo", "api", "client", "internal/auditlog",
-			atomicfile, backup, patience, socket},
+			atomicfile, backup, patience, socket, textfile},
 		outside: []string{cli, "github.com/cpuguy83/go-md2man/v2", "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockd": {
-		inside:  []string{"internal/buildinfo", "internal/sdnotify", clusterkey},
+		inside:  []string{"internal/buildinfo", "internal/sdnotify", clusterkey, textfile},
 		outside: []string{cli},
 		never:   []string{"net", "net/http", "log/slog"},
 	},
 	"cmd/lockd/internal/config": {
-		inside:  []string{"cluster", "cluster/datadir", "transport/peer/bootstrap", memberid},
-		outside: []string{cli, yaml, hclog},
+		inside:  []string{"cluster", "cluster/datadir", "transport/peer/bootstrap", memberid, textfile},
+		outside: []string{cli, yaml, hclog, "github.com/xrash/smetrics"},
 		never:   []string{"net/http", "os/exec", "syscall", "log/slog"},
 	},
 	"cmd/lockd/internal/enroll": {
@@ -160,7 +162,7 @@ var layers = map[string]layer{
 			"api", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate", "internal/auditlog",
 			"internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
-			clusterkey, memberid, socket},
+			clusterkey, memberid, socket, textfile},
 		outside: []string{hclog, prom, xsys},
 		never:   []string{"os/exec", "log/slog"},
 	},

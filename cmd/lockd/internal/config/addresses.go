@@ -27,7 +27,7 @@ func (c *Config) ResolveAddresses(known string) error {
 		err = c.Client.resolve(c.Peer.Advertise)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return fmt.Errorf("%w: %w", ErrUsage, c.Source.locate(err))
 	}
 	return nil
 }
@@ -62,8 +62,8 @@ func (p *PeerPort) resolve(known string) error {
 		case p.Listen == "":
 			p.Advertise = "127.0.0.1:" + DefaultPeerPort
 		default:
-			return fmt.Errorf("--peer-listen %s names no address that others can reach: give it with --peer-advertise",
-				p.Listen)
+			return refuse("peer-listen", "--peer-listen %s names no address that others can reach: "+
+				"give it with --peer-advertise", p.Listen)
 		}
 	}
 	if p.Listen == "" {
@@ -88,7 +88,7 @@ func (p *ClientPort) resolve(peerAddress string) error {
 	}
 	if p.Advertise == "" {
 		if host == "" || port == "0" {
-			return fmt.Errorf("--listen %s names no address that others can reach: "+
+			return refuse("listen", "--listen %s names no address that others can reach: "+
 				"give it with --advertise, such as https://n1.example.com:7410", p.Listen)
 		}
 		scheme := "http"
@@ -102,7 +102,7 @@ func (p *ClientPort) resolve(peerAddress string) error {
 		return fmt.Errorf("--advertise: %w", err)
 	}
 	if u.Scheme == "http" && p.SpeaksTLS() {
-		return fmt.Errorf("--advertise %s: clients beyond loopback use TLS, so give https://%s, "+
+		return refuse("advertise", "--advertise %s: clients beyond loopback use TLS, so give https://%s, "+
 			"or let them speak plain HTTP with --insecure", p.Advertise, u.Host)
 	}
 	p.URL = u.Scheme + "://" + u.Host

@@ -1,11 +1,10 @@
 package config
 
 import (
-	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,7 +21,7 @@ const minMultiplier, maxMultiplier = 0.5, 100
 func (l *Loader) check() error {
 	for _, step := range []func() error{
 		l.checkValues, l.parseLog, l.config.Client.check, l.config.Peer.check,
-		l.parseMembers, l.parseHosts, l.parseProxies,
+		l.parseMembers, l.parseHosts, l.parseProxies, l.checkTypos,
 	} {
 		if err := step(); err != nil {
 			return err
@@ -34,35 +33,54 @@ func (l *Loader) check() error {
 func (l *Loader) checkValues() error {
 	switch c := &l.config; {
 	case !memberid.ValidName(c.Name):
-		return fmt.Errorf("--name %q: a letter is needed and then letters, digits and dashes, "+
-			"all in lower case, at most %d", c.Name, memberid.MaxNameBytes)
+		return refuse("name", "--name %q: a letter is needed and then letters, digits and dashes, "+
+			"all in lower case, at most %d%s", c.Name, memberid.MaxNameBytes, nameAdvice(c.Name))
 	case c.DataDir == "":
-		return errors.New("--data-dir is empty: name the folder for this node's files")
+		return refuse("data-dir", "--data-dir is empty: name the folder for this node's files")
 	case c.TimingMultiplier < minMultiplier || c.TimingMultiplier > maxMultiplier:
-		return fmt.Errorf("--timing-multiplier %v: between %v and %v", c.TimingMultiplier, minMultiplier, maxMultiplier)
+		return refuse("timing-multiplier", "--timing-multiplier %v: between %v and %v",
+			c.TimingMultiplier, minMultiplier, maxMultiplier)
 	}
 	return nil
 }
 
+var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+
+// nameAdvice suggests a member's name in place of one that is not valid. It returns "" if it knows none.
+func nameAdvice(name string) string {
+	right := strings.Trim(notInName.ReplaceAllString(strings.ToLower(name), "-"), "-")
+	if right != "" && right[0] <= '9' {
+		right = "n" + right
+	}
+	if memberid.ValidName(name) || !memberid.ValidName(right) {
+		return ""
+	}
+	return ". Write: " + right
+}
+
 func (l *Loader) parseLog() error {
 	if l.logFormat != "text" && l.logFormat != "json" {
-		return fmt.Errorf("--log-format %q: text or json", l.logFormat)
+		return refuse("log-format", "--log-format %q: text or json", l.logFormat)
 	}
 	l.config.LogJSON, l.config.LogLevel = l.logFormat == "json", hclog.LevelFromString(l.logLevel)
 	if l.config.LogLevel == hclog.NoLevel {
-		return fmt.Errorf("--log-level %q: trace, debug, info, warn, error or off", l.logLevel)
+		return refuse("log-level", "--log-level %q: trace, debug, info, warn, error or off", l.logLevel)
 	}
 	return nil
 }
 
 func (p *ClientPort) check() error {
 	switch {
-	case (p.TLSCert == "") != (p.TLSKey == ""):
-		return errors.New("--tls-cert and --tls-key go together: give both")
+	case p.TLSCert == "" && p.TLSKey != "":
+		return refuse("tls-key", "--tls-key and --tls-cert go together: give both")
+	case p.TLSCert != "" && p.TLSKey == "":
+		return refuse("tls-cert", "--tls-cert and --tls-key go together: give both")
 	case p.Listen != "" && !isHostPort(p.Listen):
-		return fmt.Errorf("--listen %q: HOST:PORT is needed, such as 127.0.0.1:7410", p.Listen)
+		return refuse("listen", "--listen %q: HOST:PORT is needed, such as 127.0.0.1:7410 or [::1]:7410",
+			p.Listen)
 	case p.Advertise != "" && !isBaseURL(p.Advertise):
-		return fmt.Errorf("--advertise %q: a URL is needed, such as https://n1.example.com:7410", p.Advertise)
+		return refuse("advertise", "--advertise %q: a URL is needed, such as https://n1.example.com:7410",
+			p.Advertise)
 	}
 	return nil
 }
@@ -70,9 +88,10 @@ func (p *ClientPort) check() error {
 func (p *PeerPort) check() error {
 	switch {
 	case p.Listen != "" && !isHostPort(p.Listen):
-		return fmt.Errorf("--peer-listen %q: HOST:PORT is needed, such as 10.0.0.1:7411", p.Listen)
+		return refuse("peer-listen", "--peer-listen %q: HOST:PORT is needed, such as 10.0.0.1:7411", p.Listen)
 	case p.Advertise != "" && !isHostPort(p.Advertise):
-		return fmt.Errorf("--peer-advertise %q: HOST:PORT is needed, such as 10.0.0.1:7411", p.Advertise)
+		return refuse("peer-advertise", "--peer-advertise %q: HOST:PORT is needed, such as 10.0.0.1:7411",
+			p.Advertise)
 	}
 	return nil
 }
@@ -91,11 +110,11 @@ func isBaseURL(text string) bool {
 // parseMembers parses --initial-cluster and --peer.
 func (l *Loader) parseMembers() error {
 	c := &l.config
-	founders, err := parseMemberList("--initial-cluster", strings.Split(l.initialCluster, ","))
+	founders, err := parseMemberList("initial-cluster", strings.Split(l.initialCluster, ","))
 	if err != nil {
 		return err
 	}
-	others, err := parseMemberList("--peer", l.peers.Value())
+	others, err := parseMemberList("peer", l.peers.Value())
 	if err != nil {
 		return err
 	}
@@ -109,13 +128,13 @@ func (l *Loader) parseMembers() error {
 	self := slices.IndexFunc(founders, func(m bootstrap.Member) bool { return m.Name == c.Name })
 	switch count := len(founders); {
 	case self < 0:
-		return fmt.Errorf("--initial-cluster %s does not have this node, %s: add it, or give the right --name",
+		return refuse("initial-cluster", "--initial-cluster %s does not have this node, %s: add it, or give the right --name",
 			l.initialCluster, c.Name)
 	case count != 1 && count != 3 && count != 5:
-		return fmt.Errorf("--initial-cluster has %d members: give 1, 3 or 5, "+
+		return refuse("initial-cluster", "--initial-cluster has %d members: give 1, 3 or 5, "+
 			"because an even number tolerates no more failures than one less", count)
 	case count > 1 && c.ClusterKey == "":
-		return errors.New("--initial-cluster needs --cluster-key: " +
+		return refuse("initial-cluster", "--initial-cluster needs --cluster-key: "+
 			"make a key with 'lockd key > cluster.key' and give the same file to all nodes")
 	}
 	if c.Peer.Advertise == "" {
@@ -136,29 +155,20 @@ func parseMemberList(flag string, list []string) ([]bootstrap.Member, error) {
 		name, address, found := strings.Cut(item, "=")
 		_, port, err := net.SplitHostPort(address)
 		switch {
-		case !found || !memberid.ValidName(name) || err != nil || port == "" || port == "0":
-			return nil, fmt.Errorf("%s: %q: NAME=HOST:PORT is needed, such as n1=10.0.0.1:7411", flag, item)
+		case !found || err != nil || port == "" || port == "0":
+			return nil, refuse(flag, "--%s: %q: NAME=HOST:PORT is needed, such as n1=10.0.0.1:7411", flag, item)
+		case !memberid.ValidName(name):
+			return nil, refuse(flag, "--%s: %q: NAME=HOST:PORT is needed, and NAME has lower-case letters, digits "+
+				"and dashes%s", flag, item, nameAdvice(name))
 		case names[name]:
-			return nil, fmt.Errorf("%s: the name %s is there twice", flag, name)
+			return nil, refuse(flag, "--%s: the name %s is there twice", flag, name)
 		case addresses[address]:
-			return nil, fmt.Errorf("%s: two nodes have the address %s", flag, address)
+			return nil, refuse(flag, "--%s: two nodes have the address %s", flag, address)
 		}
 		names[name], addresses[address] = true, true
 		members = append(members, bootstrap.Member{Name: name, Address: address})
 	}
 	return members, nil
-}
-
-// parseHosts parses --allow-host.
-func (l *Loader) parseHosts() error {
-	for _, name := range l.allowHosts.Value() {
-		if name == "" || strings.ContainsAny(name, ":/ ") || strings.Contains(strings.TrimPrefix(name, "*."), "*") {
-			return fmt.Errorf("--allow-host %q: a name without scheme and port is needed, such as locks.example.com",
-				name)
-		}
-		l.config.Client.Hosts = append(l.config.Client.Hosts, strings.ToLower(name))
-	}
-	return nil
 }
 
 // parseProxies parses --proxy. An address is a network of one.
@@ -169,7 +179,7 @@ func (l *Loader) parseProxies() error {
 			network, err = address.Prefix(address.BitLen())
 		}
 		if err != nil {
-			return fmt.Errorf("--proxy %q: an IP address or a network such as 10.1.0.0/16 is needed", text)
+			return refuse("proxy", "--proxy %q: an IP address or a network such as 10.1.0.0/16 is needed", text)
 		}
 		l.config.Client.Proxies = append(l.config.Client.Proxies, network)
 	}

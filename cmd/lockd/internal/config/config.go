@@ -36,6 +36,8 @@ type Config struct {
 	Peer      PeerPort
 	Snapshots Snapshots
 	Source    Source
+	// Warnings describe parts of the configuration file that probably do not do what the operator meant.
+	Warnings []string
 }
 
 // ClientPort configures the port on which the node serves clients.
@@ -75,6 +77,8 @@ type Source struct {
 	WithoutFlags bool
 	// Args are the flags with which lockd loads the same configuration again.
 	Args []string
+	// origins has the settings that came from a variable or from the file.
+	origins map[string]origin
 }
 
 // Installation says where the packages of lockd keep its files.

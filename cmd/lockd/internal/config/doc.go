@@ -5,6 +5,7 @@
 // else: it opens no port and writes no file.
 //
 // Start reading at Config in config.go. flags.go has the one list of settings, load.go combines the
-// sources, sources.go reads them, and check.go checks the values. addresses.go fills in the addresses
-// that the operator has left out.
+// sources, sources.go and file.go read them, and check.go checks the values. values.go parses booleans
+// and sizes, and mistakes.go words the errors of the file. addresses.go fills in the addresses that the
+// operator has left out.
 package config

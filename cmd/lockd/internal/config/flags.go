@@ -9,7 +9,7 @@ import (
 // Flags returns the one list of settings, as flags that fill l. The names of the variables and the keys
 // of the configuration file follow from the names of the flags. Call it once, before Load.
 func (l *Loader) Flags() []cli.Flag {
-	flags := append(l.nodeFlags(), l.tuningFlags()...)
+	flags := WithBooleanWords(append(l.nodeFlags(), l.tuningFlags()...))
 	for _, flag := range flags {
 		l.settings = append(l.settings, flag.Names()[0])
 	}
@@ -40,7 +40,8 @@ func (l *Loader) nodeFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "allow-host", Destination: &l.allowHosts,
 			Usage: "also serve requests whose Host header is `NAME`, such as a load balancer's, or *.example.com; " +
 				"repeatable (IP addresses, names without a dot, the name in --advertise, " +
-				"and all names over TLS are always served)"},
+				"and all names over TLS are always served); " +
+				"a name or IP address given here is also in the certificate that the node makes"},
 		&cli.StringFlag{Name: "peer-listen", Destination: &c.Peer.Listen,
 			Usage: "serve the other nodes on `HOST:PORT` " +
 				"(default: the port of --peer-advertise, on all addresses if that is not loopback)"},
@@ -77,8 +78,9 @@ func (l *Loader) tuningFlags() []cli.Flag {
 			Usage: "stretch all timeouts by `X`, the same on every node; slow disks and links rarely need it"},
 		&cli.Uint64Flag{Name: "snapshot-entries", Destination: &snapshots.Entries, Value: defaults.SnapshotEntries,
 			Usage: "take a snapshot after `N` log entries"},
-		&cli.Uint64Flag{Name: "snapshot-bytes", Destination: &snapshots.Bytes, Value: defaults.SnapshotBytes,
-			Usage: "take a snapshot after `N` bytes of log entries, if that comes first"},
+		sizeFlag{&cli.Uint64Flag{Name: "snapshot-bytes", Destination: &snapshots.Bytes, Value: defaults.SnapshotBytes,
+			Usage: "take a snapshot after `SIZE` of log entries, if that comes first: " +
+				"bytes, or 64MB (powers of 1000), or 64MiB (powers of 1024)"}},
 		&cli.Uint64Flag{Name: "trailing-logs", Destination: &snapshots.TrailingLogs, Value: defaults.TrailingLogs,
 			Usage: "keep `N` log entries behind a snapshot for nodes that lag, but no more than --snapshot-bytes"},
 		&cli.DurationFlag{Name: "snapshot-interval", Destination: &snapshots.Interval,

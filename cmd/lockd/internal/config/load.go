@@ -2,12 +2,15 @@ package config
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/urfave/cli/v2"
 
 	"lockd/cluster/datadir"
+	"lockd/internal/textfile"
 )
 
 // A Loader loads the configuration for one command. Set the exported fields, give Flags to the command,
@@ -34,27 +37,39 @@ func (l *Loader) Load(c *cli.Context, env []string) (*Config, error) {
 		err = l.check()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUsage, err)
+		return nil, fmt.Errorf("%w: %w", ErrUsage, l.config.Source.locate(err))
 	}
 	return &l.config, nil
 }
 
+// LogWarnings writes the warnings of the loaded configuration to log, whatever --log-level is.
+func (l *Loader) LogWarnings(log io.Writer) {
+	logger := hclog.New(&hclog.LoggerOptions{Name: "lockd", Output: log, JSONFormat: l.config.LogJSON})
+	for _, warning := range l.config.Warnings {
+		logger.Warn(warning)
+	}
+}
+
 func (l *Loader) read(c *cli.Context, env []string) error {
 	if c.Args().Present() && c.Command.ArgsUsage == "" {
+		if _, isBool := textfile.ParseBool(c.Args().First()); isBool {
+			return fmt.Errorf("unexpected argument %q: join it to its flag with =, as in --insecure=%[1]s",
+				c.Args().First())
+		}
 		return fmt.Errorf("unexpected argument %q: only flags are allowed here. "+
 			"To take locks or to see the cluster, use lockctl", c.Args().First())
 	}
 	// Variables and the file set flags, too. Only now can those on the command line be told from them.
 	given := slices.DeleteFunc(c.LocalFlagNames(), func(name string) bool { return !slices.Contains(l.settings, name) })
-	l.config.Source = Source{Installation: l.Installation, Args: arguments(c, given)}
-	if err := setFromEnv(c, l.settings, env); err != nil {
+	l.config.Source = Source{Installation: l.Installation, Args: arguments(c, given), origins: map[string]origin{}}
+	if err := l.setFromEnv(c, env); err != nil {
 		return err
 	}
 	if err := l.useInstalledFile(given); err != nil {
 		return err
 	}
 	if l.file != "" {
-		if err := setFromFile(c, l.settings, l.file); err != nil {
+		if err := l.setFromFile(c); err != nil {
 			return err
 		}
 	}

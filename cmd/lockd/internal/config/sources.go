@@ -3,87 +3,83 @@ package config
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"os"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
-	"go.yaml.in/yaml/v4"
 )
 
-// setFromEnv sets each of the settings that has no value yet from its variable. An empty variable
-// counts as not given.
-func setFromEnv(c *cli.Context, settings, env []string) error {
+// An origin says where a setting that is not on the command line got its value.
+type origin struct {
+	// place is the name of a variable, or FILE:LINE.
+	place string
+	// typo describes a character of the value that only looks like ASCII, and gives the right line.
+	typo string
+}
+
+// A settingError refuses the value of one setting.
+type settingError struct {
+	name string
+	error
+}
+
+// refuse returns an error about the value of the setting name, to which locate can add its origin.
+func refuse(name, format string, args ...any) error {
+	return settingError{name, fmt.Errorf(format, args...)}
+}
+
+// locate adds the variable or the line of the file to an error that refuse has made.
+func (s *Source) locate(err error) error {
+	var refused settingError
+	if !errors.As(err, &refused) {
+		return err
+	}
+	switch from, found := s.origins[refused.name]; {
+	case !found:
+		return err
+	case from.typo != "":
+		return fmt.Errorf("%s: %s", from.place, from.typo)
+	default:
+		return fmt.Errorf("%s: %w", from.place, err)
+	}
+}
+
+// setFromEnv sets each setting that has no value yet from its variable. An empty variable counts as not
+// given.
+func (l *Loader) setFromEnv(c *cli.Context, env []string) error {
 	variables := make(map[string]string, len(env))
 	for _, e := range env {
 		name, value, _ := strings.Cut(e, "=")
 		variables[name] = value
 	}
-	for _, flag := range settings {
+	for _, flag := range l.settings {
 		variable := "LOCKD_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
-		if err := setFlag(c, flag, variables[variable]); err != nil {
-			return fmt.Errorf("%s: %w", variable, err)
+		if err := l.set(c, flag, variables[variable], origin{place: variable}); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// setFromFile sets each of the settings that has no value yet from the YAML file at path. A list of
-// values is joined with commas.
-func setFromFile(c *cli.Context, settings []string, path string) error {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return fmt.Errorf("--config: %w", err)
-	}
-	var values map[string]yaml.Node
-	if err := yaml.Unmarshal(text, &values); err != nil {
-		return fmt.Errorf("--config: %s: %w", path, err)
-	}
-	known := slices.DeleteFunc(slices.Clone(settings), func(name string) bool { return name == "config" })
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		node := values[key]
-		value, err := textOf(&node)
-		if err == nil && !slices.Contains(known, key) {
-			err = fmt.Errorf("unknown key %q: the keys are %s", key, strings.Join(known, ", "))
-		}
-		if err == nil {
-			err = setFlag(c, key, value)
-		}
-		if err != nil {
-			return fmt.Errorf("--config: %s:%d: %w", path, node.Line, err)
-		}
-	}
-	return nil
-}
-
-func setFlag(c *cli.Context, name, value string) error {
+// set gives a value to the setting name unless it has one.
+func (l *Loader) set(c *cli.Context, name, value string, from origin) error {
 	if value == "" || c.IsSet(name) {
 		return nil
 	}
-	if err := c.Set(name, value); err != nil {
-		return fmt.Errorf("%q is no value for --%s: %w", value, name, err)
+	l.config.Source.origins[name] = from
+	err := c.Set(name, value)
+	if err == nil {
+		return nil
 	}
-	return nil
-}
-
-func textOf(node *yaml.Node) (string, error) {
-	errNested := errors.New("expected one value or a list of values")
-	switch node.Kind {
-	case yaml.ScalarNode:
-		if node.Tag == "!!null" {
-			return "", nil
+	switch c.Value(name).(type) { // package flag says only "parse error"
+	case time.Duration:
+		err = errors.New("write a duration with its unit, such as 5s or 2m")
+	case float64:
+		err = errors.New("write a number such as 2 or 1.5")
+	case uint64:
+		if !errors.Is(err, errSize) {
+			err = errors.New("write a whole number such as 10000")
 		}
-		return node.Value, nil
-	case yaml.SequenceNode:
-		var parts []string
-		for _, item := range node.Content {
-			if item.Kind != yaml.ScalarNode {
-				return "", errNested
-			}
-			parts = append(parts, item.Value)
-		}
-		return strings.Join(parts, ","), nil
 	}
-	return "", errNested
+	return refuse(name, "%q is no value for --%s: %w", value, name, err)
 }

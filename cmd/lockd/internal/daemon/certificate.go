@@ -92,7 +92,7 @@ func (c *Certificate) reload() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.seen = c.stat() // before the files are read, so that no later change is missed
-	pair, err := tls.LoadX509KeyPair(c.cert, c.key)
+	pair, err := readKeyPair(c.cert, c.key)
 	if err != nil {
 		return fmt.Errorf("--tls-cert %s, --tls-key %s: %w", c.cert, c.key, err)
 	}

@@ -1,0 +1,21 @@
+package daemon
+
+import (
+	"crypto/tls"
+
+	"lockd/internal/textfile"
+)
+
+// readKeyPair is tls.LoadX509KeyPair for files in any encoding.
+func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := textfile.ReadFile(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.ReadFile(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	pair, err := tls.X509KeyPair(cert, key)
+	return pair, textfile.Explain(keyFile, key, textfile.Explain(certFile, cert, err))
+}
