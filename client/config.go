@@ -181,7 +181,7 @@ func (c *Config) tls() (*tls.Config, error) {
 		t.RootCAs = x509.NewCertPool()
 		if !t.RootCAs.AppendCertsFromPEM(pem) {
 			err := fmt.Errorf("%s contains no PEM certificate", cmp.Or(c.CACert, "ca in the credentials"))
-			return nil, fmt.Errorf("%w: %w", ErrConfig, textfile.Explain("it", pem, err))
+			return nil, fmt.Errorf("%w: %w", ErrConfig, textfile.Explain("the file", pem, err))
 		}
 	}
 	if c.ClientCert == "" {

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"lockd/api"
 	"lockd/client/internal/wire"
@@ -15,7 +18,7 @@ import (
 // readCredentials reads Config.Credentials. Its errors never repeat a token.
 func readCredentials(source string) (*api.Credentials, error) {
 	const advice = "use the whole file that `lockctl user add` has written, or its name"
-	text, what := bytes.TrimSpace([]byte(strings.TrimPrefix(strings.TrimSpace(source), "\ufeff"))), "the text given"
+	text, what := []byte(strings.TrimPrefix(strings.TrimSpace(source), "\ufeff")), "the text given"
 	if !bytes.HasPrefix(text, []byte("{")) {
 		var err error
 		if text, err = wire.ReadFile(source); err != nil {
@@ -27,14 +30,27 @@ func readCredentials(source string) (*api.Credentials, error) {
 		what = source
 	}
 	var credentials api.Credentials
-	if api.Unmarshal(bytes.TrimSpace(text), &credentials) != nil {
-		err := fmt.Errorf("credentials: %s is cut off or something else; %s", what, advice)
-		return nil, textfile.Explain("it", text, err)
+	if err := api.Unmarshal(bytes.TrimRightFunc(text, unicode.IsSpace), &credentials); err != nil {
+		err = fmt.Errorf("credentials: %s is cut off or something else%s; %s", what, faultIn(text, err), advice)
+		return nil, textfile.Explain(what, text, err)
 	}
 	if _, err := usertoken.Hash(credentials.Token); err != nil {
 		return nil, fmt.Errorf("credentials: %s: %w", what, err)
 	}
 	return &credentials, nil
+}
+
+// faultIn says where the JSON parser has failed with err. The text of err could repeat the token.
+func faultIn(text []byte, err error) string {
+	var syntax *jsontext.SyntacticError
+	switch {
+	case len(bytes.TrimSpace(text)) == 0:
+		return ": it is empty"
+	case errors.As(err, &syntax):
+		before := text[:min(int(syntax.ByteOffset), len(text))]
+		return fmt.Sprintf(": line %d is not valid JSON", bytes.Count(before, []byte("\n"))+1)
+	}
+	return ""
 }
 
 // withCredentials returns c with the addresses and the authority of its credentials, unless it has

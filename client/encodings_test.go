@@ -48,9 +48,15 @@ func TestFilesMayHaveAnyEncoding(t *testing.T) {
 	}
 }
 
-func TestACurlyQuoteInCredentialsIsNamed(t *testing.T) {
-	_, err := readCredentials(saved(t, []byte("{\n“token”: “secret”}")))
-	if text := fmt.Sprint(err); !strings.Contains(text, "line 2 of it contains a curly quote") || strings.Contains(text, "secret") {
-		t.Error(err)
+func TestBrokenCredentialsAreExplainedWithoutTheToken(t *testing.T) {
+	for text, want := range map[string]string{
+		"{\n“token”: “secret”}":        "contains a curly quote",
+		"{\n\n\"token\": \"secret\",}": "line 3 is not valid JSON",
+		"\ufeff\r\n":                   "it is empty",
+	} {
+		_, err := readCredentials(saved(t, []byte(text)))
+		if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "secret") {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
 	}
 }
