@@ -92,7 +92,8 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 // then runs that node: as the installed service if there is one, else in this process.
 func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *enroll.Dir) error) *cli.Command {
 	loader := &config.Loader{Installation: p.installation, Setup: true}
-	command.Flags, command.OnUsageError = config.WithBooleanWords(append(loader.Flags(), command.Flags...)), onUsageError
+	command.Flags = config.WithBooleanWords(command.Flags)
+	command.Flags, command.OnUsageError = append(loader.Flags(), command.Flags...), onUsageError
 	command.Action = func(c *cli.Context) error {
 		n, err := p.load(c, loader)
 		if err != nil {

@@ -28,7 +28,8 @@ func TestIgnoredSettingsAreLoggedAtAnyLevel(t *testing.T) {
 	// The directory is empty, so the command fails after it has loaded the configuration.
 	args := []string{"lockd", "recover", "--apply=no", "--config", path, "--data-dir", t.TempDir()}
 	run(t.Context(), args, nil, new(bytes.Buffer), &stderr)
-	if want := `{"@level":"warn","@message":"` + path + ":3: the settings after"; !strings.Contains(stderr.String(), want) {
+	want := `{"@level":"warn","@message":"` + path + ":3: the settings after"
+	if !strings.Contains(stderr.String(), want) {
 		t.Errorf("the log lacks %s:\n%s", want, &stderr)
 	}
 }

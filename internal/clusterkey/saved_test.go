@@ -23,7 +23,7 @@ func readSaved(t *testing.T, raw string) (*Keys, error) {
 func TestAKeyFileMayHaveAnyEncoding(t *testing.T) {
 	want := testKeys(t, "a", "b")
 	forms := textfiletest.Forms("# Schlüssel\n" + string(want.Text()))
-	forms["joined with cat"] = []byte("\ufeff" + string(testKeys(t, "a").Text()) + "\ufeff" + string(testKeys(t, "b").Text()))
+	forms["joined with cat"] = []byte("\ufeff" + strings.Replace(string(want.Text()), "\n", "\n\ufeff", 1))
 	for form, raw := range forms {
 		if keys, err := readSaved(t, string(raw)); err != nil || !slices.Equal(keys.IDs(), want.IDs()) {
 			t.Errorf("%s: %v", form, err)

@@ -80,7 +80,9 @@ func TestReadLineWaitsForNothingAfterTheLine(t *testing.T) {
 
 func TestReadFileNamesABrokenOrEndlessFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f")
-	for want, raw := range map[string][]byte{": line 1": []byte("\xff\xfea"), " is too large": make([]byte, maxFileBytes+1)} {
+	for want, raw := range map[string][]byte{
+		": line 1": []byte("\xff\xfea"), " is too large": make([]byte, maxFileBytes+1),
+	} {
 		if err := os.WriteFile(path, raw, 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -128,8 +128,8 @@ func (l *Loader) parseMembers() error {
 	self := slices.IndexFunc(founders, func(m bootstrap.Member) bool { return m.Name == c.Name })
 	switch count := len(founders); {
 	case self < 0:
-		return refuse("initial-cluster", "--initial-cluster %s does not have this node, %s: add it, or give the right --name",
-			l.initialCluster, c.Name)
+		return refuse("initial-cluster", "--initial-cluster %s does not have this node, %s: "+
+			"add it, or give the right --name", l.initialCluster, c.Name)
 	case count != 1 && count != 3 && count != 5:
 		return refuse("initial-cluster", "--initial-cluster has %d members: give 1, 3 or 5, "+
 			"because an even number tolerates no more failures than one less", count)

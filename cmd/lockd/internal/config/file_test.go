@@ -86,6 +86,7 @@ var mistakes = []struct {
 	{"#\nlisten: 7410\n", 2, "HOST:PORT", ""},
 	{"#\nlisten: 0.0.0.0:7410\n", 2, "give it with --advertise", ""},
 	{"#\ntls-key: k\n", 2, "go together", ""},
+	{"```yaml\nname: n1\n```\n", 1, "Markdown", ""},
 	{"insecure: maybe\n", 1, "yes or no", ""},
 	{"snapshot-bytes: 1,5GB\n", 1, "such as 64MB", ""},
 	{"snapshot-interval: 5\n", 1, "such as 5s", ""},
@@ -127,7 +128,8 @@ func TestAFileThatStartedANodeKeepsItsMeaning(t *testing.T) {
 	} {
 		o, err := parse(t, file, nil)
 		got := strings.Join(o.Warnings, "\n")
-		if err != nil || o.Name != "n2" || o.Client.Insecure || !strings.Contains(got, warning) || warning == "" && got != "" {
+		if err != nil || o.Name != "n2" || o.Client.Insecure ||
+			!strings.Contains(got, warning) || warning == "" && got != "" {
 			t.Errorf("%q: name %s, %v, warnings %q, want %q", file, o.Name, err, got, warning)
 		}
 	}

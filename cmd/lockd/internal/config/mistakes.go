@@ -85,6 +85,9 @@ func isMapping(text string) bool {
 // mistakeIn returns what is wrong with a line and how to write it, or "".
 func (f *configFile) mistakeIn(line string) string {
 	line, lookalike := textfile.Retype(comment.ReplaceAllString(line, "$1"))
+	if strings.HasPrefix(line, "```") {
+		return "this is a code fence of Markdown: delete the line"
+	}
 	var causes []string
 	note := func(isWrong bool, cause string) {
 		if isWrong {

@@ -21,7 +21,8 @@ func TestACertificateAndItsKeyMayHaveAnyEncoding(t *testing.T) {
 	certs, keys := textfiletest.Forms(string(cert)), textfiletest.Forms(string(key))
 	certs["Latin-1"], keys["Latin-1"] = append([]byte("friendlyName: M\xfcller\n"), cert...), key
 	for form := range certs {
-		if err := errors.Join(os.WriteFile(certFile, certs[form], 0o600), os.WriteFile(keyFile, keys[form], 0o600)); err != nil {
+		err := errors.Join(os.WriteFile(certFile, certs[form], 0o600), os.WriteFile(keyFile, keys[form], 0o600))
+		if err != nil {
 			t.Fatal(err)
 		}
 		if _, err := LoadCertificate(certFile, keyFile); err != nil {
