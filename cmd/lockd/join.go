@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/enroll"
 	"lockd/cmd/lockd/internal/readiness"
+	"lockd/internal/textfile"
 )
 
 const (
@@ -61,11 +61,11 @@ func (p *program) readToken(argument string) (string, error) {
 		}
 	}
 	fmt.Fprint(p.stdout, "Token: ")
-	line, err := bufio.NewReader(io.LimitReader(p.stdin, maxTokenBytes)).ReadString('\n')
-	if errors.Is(err, io.EOF) {
-		err = nil
+	line, err := textfile.ReadLine(io.LimitReader(p.stdin, maxTokenBytes))
+	if err != nil {
+		return "", fmt.Errorf("join token on standard input: %w", err)
 	}
-	return line, err
+	return line, nil
 }
 
 func (p *program) join(ctx context.Context, n *node, address, token string) error {
