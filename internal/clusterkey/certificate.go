@@ -92,7 +92,8 @@ func sign(template, parent *x509.Certificate, private, authority crypto.Signer) 
 }
 
 // Identify says who is on the other side of a connection with these PeerCertificates.
-// now is this node's time: a newcomer is refused once its token has expired.
+// now is this node's time: a newcomer is refused once its token has expired. It is also refused
+// if its token was made by a clock that was ahead, because that token could work for years.
 //
 // The error wraps ErrNoMember, ErrUnknownKey or ErrExpired and says why.
 func (k *Keys) Identify(chain []*x509.Certificate, now time.Time) (Peer, error) {
@@ -100,6 +101,11 @@ func (k *Keys) Identify(chain []*x509.Certificate, now time.Time) (Peer, error) 
 	if err == nil && peer.Newcomer && now.After(peer.Until.Add(leeway)) {
 		return Peer{}, fmt.Errorf("%w: the one for %s was good until %s, and this member's clock says %s",
 			ErrExpired, peer.ID, peer.Until.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+	}
+	if made := peer.Until.Add(-TokenLifetime); err == nil && peer.Newcomer && now.Before(made.Add(-leeway)) {
+		return Peer{}, fmt.Errorf("%w: the one for %s was made at %s, and this member's clock says %s, "+
+			"so one of the two clocks was wrong",
+			ErrExpired, peer.ID, made.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	}
 	return peer, err
 }

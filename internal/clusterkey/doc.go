@@ -13,7 +13,7 @@
 //   - The clients' authority signs the certificate of the client port.
 //
 // Connections between members use TLS 1.3 (RFC 8446), with certificates on both sides
-// that never expire and no session tickets. No clock is asked, except for the expiry of
+// that never expire and no session tickets. No clock is asked, except for the lifetime of
 // a join token.
 //
 // # Rotation

@@ -8,8 +8,10 @@ const (
 	// maxFileBytes limits a key file, with its comments.
 	maxFileBytes = 64 << 10
 
-	// leeway is how long after its expiry a join token still works, because the
-	// clock of the member that made it may be ahead.
+	// TokenLifetime is how long a join token may last. Keys.Identify refuses one that would last longer.
+	TokenLifetime = time.Hour
+	// leeway is how long before and after its lifetime a join token works, because the
+	// clock of the member that made it may differ.
 	leeway = 5 * time.Minute
 
 	// clientCertificateYears is how long before and after its making a certificate of

@@ -58,6 +58,17 @@ func TestAnExpiredTokenIsRefusedWithWords(t *testing.T) {
 	}
 }
 
+func TestATokenOfAClockThatWasAheadDoesNotLastLonger(t *testing.T) {
+	keys, made := testKeys(t, "a"), time.Unix(1_800_000_000, 0)
+	token := mustParseToken(t, keys.Invite(n3, made.Add(TokenLifetime)))
+	chain, _, _ := connect(t, ServerConfig(source(keys), n1), token.ClientConfig())
+	if _, err := keys.Identify(chain, made.Add(-leeway)); err != nil {
+		t.Errorf("within the leeway: %v", err)
+	}
+	_, err := keys.Identify(chain, made.AddDate(-2, 0, 0))
+	wantError(t, err, ErrExpired, "was made at 2027-01-15T08:00:00Z, and this member's clock says 2025-01-15T08:00:00Z")
+}
+
 func TestATokenWorksInItsClusterOnly(t *testing.T) {
 	ours, theirs := testKeys(t, "a"), testKeys(t, "b")
 	token := mustParseToken(t, ours.Invite(n3, time.Now().Add(time.Hour)))

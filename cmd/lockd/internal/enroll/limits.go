@@ -1,10 +1,14 @@
 package enroll
 
-import "time"
+import (
+	"time"
+
+	"lockd/internal/clusterkey"
+)
 
 const (
 	// invitationLifetime is how long a join line can be used. printJoinLines says so in words.
-	invitationLifetime = time.Hour
+	invitationLifetime = clusterkey.TokenLifetime
 	// joinTimeout is how long a newcomer tries to reach the member of its join line, and limits each try.
 	joinTimeout = 20 * time.Second
 	// joinRetry is the pause between two tries.
