@@ -23,6 +23,7 @@ type connections struct {
 	// turns are taken after each read and before each write, because net/http, TLS and WebSockets compute
 	// for a client before any handler knows of it.
 	turns *turns.Turns
+	began time.Time
 
 	mu      sync.Mutex
 	open    map[*clientConn]struct{}
@@ -31,10 +32,13 @@ type connections struct {
 
 func newConnections(limit int, report func(account string)) *connections {
 	return &connections{
-		limit: limit, report: report, turns: turns.New(),
+		limit: limit, report: report, turns: turns.New(), began: time.Now(),
 		open: make(map[*clientConn]struct{}), clients: make(map[string]int),
 	}
 }
+
+// now returns nanoseconds on the monotonic clock, and never zero.
+func (l *connections) now() int64 { return 1 + int64(time.Since(l.began)) }
 
 // Listener returns inner with a limit on its connections, which all listeners share. isLocal marks
 // them for IsLocal. The http.Server must have ConnState and ConnContext from this package.
@@ -65,7 +69,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 	c := &clientConn{
 		Conn: conn, all: l.connections, isLocal: l.isLocal,
-		account: l.proxies.network(conn.RemoteAddr().String()), opened: time.Now().UnixNano(),
+		account: l.proxies.network(conn.RemoteAddr().String()), opened: l.connections.now(),
 	}
 	c.idleSince.Store(c.opened)
 	if surplus := l.connections.add(c); surplus != nil {
@@ -84,7 +88,7 @@ func (l *connections) add(c *clientConn) *clientConn {
 	if len(l.open) <= l.limit {
 		return nil
 	}
-	now := time.Now().UnixNano()
+	now := l.now()
 	var found *clientConn
 	var highest [3]int64
 	seen := 0
@@ -176,7 +180,7 @@ func ConnState(conn net.Conn, state http.ConnState) {
 	case state == http.StateActive:
 		c.idleSince.Store(0)
 	case state == http.StateIdle:
-		c.idleSince.Store(time.Now().UnixNano())
+		c.idleSince.Store(c.all.now())
 	}
 }
 
