@@ -70,7 +70,7 @@ func (a *app) keepalive(c *cli.Context) error {
 	defer func() { _ = cluster.Close(context.WithoutCancel(ctx)) }() // it opened no session itself
 	first, cancel := context.WithTimeout(ctx, c.Duration("timeout"))
 	defer cancel()
-	sent := wallTime()
+	sent := time.Now()
 	kept, err := cluster.SessionKeepalive(first, session)
 	if c.Bool("continued") && errors.Is(err, client.ErrSessionNotFound) {
 		return nil // a short script has released its last lock
@@ -97,9 +97,11 @@ func findOwner(c *cli.Context) (*os.Process, error) {
 	return owner, nil
 }
 
-// wallTime returns a time whose differences include those in which the machine was
-// suspended.
-func wallTime() time.Time { return time.Now().Round(0) }
+// elapsed returns the time between two readings of time.Now. It asks both clocks, because the
+// monotonic one stops while the machine is suspended, and the wall clock can be set back.
+func elapsed(from, to time.Time) time.Duration {
+	return max(to.Sub(from), to.Round(0).Sub(from.Round(0)))
+}
 
 // hasEnded does not take another process with the same pid for p, where the system has
 // pidfds (Linux 5.4). A zombie has ended, too.
@@ -135,8 +137,8 @@ func keepWhileRunning(ctx context.Context, cluster *client.Client, session strin
 			closed = make(chan error, 1)
 			go func() { closed <- closeKeptSession(ctx, cluster, session, ttl) }()
 		}
-		now := wallTime()
-		if now.Sub(sent) < pause {
+		now := time.Now()
+		if elapsed(sent, now) < pause {
 			continue
 		}
 		attempt, cancel := context.WithTimeout(ctx, max(pause, time.Second))
@@ -146,7 +148,7 @@ func keepWhileRunning(ctx context.Context, cluster *client.Client, session strin
 		case err == nil:
 			sent = now
 		case closed != nil: // its outcome counts
-		case errors.Is(err, client.ErrSessionNotFound) && now.Sub(sent) < ttl:
+		case errors.Is(err, client.ErrSessionNotFound) && elapsed(sent, now) < ttl:
 			return nil // it cannot have expired yet, so it ended with the release of its last lock
 		case errors.Is(err, client.ErrSessionNotFound):
 			return &exitError{exitLost, fmt.Errorf("session %s has expired: its locks are lost", session)}
