@@ -44,6 +44,10 @@ type Config struct {
 	// log.
 	ClientURL string
 	Version   string
+	// KeyIDs returns the public ids of the cluster keys, and CertificateValidity the validity of the
+	// certificate of the client port. Status shows them. Both may be nil, and must not block.
+	KeyIDs              func() []string
+	CertificateValidity func() (from, until time.Time)
 
 	// Transport carries raft's own messages. It must support pre-vote. The node does
 	// not close it.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/fsm/membership"
 	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
@@ -15,6 +16,11 @@ import (
 type Health struct {
 	Term   uint64
 	Voters int
+	// Members counts the members that are not removed, with or without a vote.
+	Members int
+	// TimingMultiplier and KeyIDs are as in MemberStatus.
+	TimingMultiplier float64
+	KeyIDs           string
 	// Unapplied counts the entries that this node knows to be committed and has not applied.
 	Unapplied uint64
 	// Disk is nil if it is unknown.
@@ -33,6 +39,9 @@ type Health struct {
 	// Only the leader sets the rest. Reachable counts the voters that can acknowledge the next entry,
 	// itself included.
 	Reachable int
+	// MissingVoters is how many more of the members should be such voters, five in all at most. A voter
+	// that is leaving or was named for replacement counts as missing.
+	MissingVoters int
 	// Lag is how many committed entries each other member lacks, by name.
 	Lag map[string]uint64
 }
@@ -60,12 +69,27 @@ func (n *Node) Health() Health {
 			h.RoundTrips[memberid.Display(string(server.ID))] = took
 		}
 	}
+	setup := n.setup()
+	h.TimingMultiplier, h.KeyIDs = setup.TimingMultiplier, setup.KeyIDs
+	stays := make(map[raft.ServerID]bool)
+	for m := range n.Members().All() {
+		if !m.Removed {
+			h.Members++
+			stays[raft.ServerID(m.ID)] = !m.Replaceable
+		}
+	}
 	l := n.router.Leader().Self
 	if l == nil {
 		return h
 	}
+	h.MissingVoters = min(h.Members, membership.MaxVoters)
+	countReachable := func(id raft.ServerID) {
+		if h.Reachable++; stays[id] && h.MissingVoters > 0 {
+			h.MissingVoters--
+		}
+	}
 	if h.Lag = make(map[string]uint64); h.Stalled == 0 {
-		h.Reachable = 1
+		countReachable(n.env.ID)
 	}
 	for _, server := range n.replica.Servers() {
 		if server.ID == n.env.ID {
@@ -74,7 +98,7 @@ func (n *Node) Health() Health {
 		known := l.Progress.Of(server.ID)
 		h.Lag[memberid.Display(string(server.ID))] = committed - min(committed, known.Matched)
 		if server.Suffrage == raft.Voter && l.Progress.Follows(server.ID) {
-			h.Reachable++
+			countReachable(server.ID)
 		}
 	}
 	return h

@@ -104,7 +104,7 @@ func newNode(config Config) *Node {
 	n.proposer = proposer.New(e, r, n.router, config.Link, n.outcomes)
 	n.waiters = proposer.NewWaiters(n.proposer)
 	n.monitor = health.NewMonitor(e, r, n.router, n.peers)
-	n.reporter = health.NewReporter(n.monitor, n.server, config.ClientURL, config.Version)
+	n.reporter = health.NewReporter(n.monitor, n.server, config.ClientURL, config.Version, n.setup)
 	n.joiner = &joiner{
 		env: e, replica: r, peers: n.peers, reporter: n.reporter,
 		nonce: config.JoinNonce, knownMembers: config.KnownMembers,

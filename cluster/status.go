@@ -3,10 +3,13 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"lockd/cluster/internal/compare"
+	"lockd/cluster/internal/health"
 	"lockd/fsm/membership"
 	"lockd/gate"
 
@@ -43,6 +46,8 @@ type MemberStatus struct {
 	Suffrage string
 	// State is what the registry of members says. It is empty if the member is not recorded.
 	State membership.State
+	// Replaceable says that the member was named for replacement.
+	Replaceable bool
 	// Table is how the member's lock table compares with that of the node that was asked. It is
 	// empty for that node, and for a member that was not compared yet.
 	Table TableState
@@ -71,6 +76,19 @@ type MemberStatus struct {
 	// NotReady says why a member that has answered cannot acknowledge the next log entry. It is empty
 	// if the member can, or runs a build that does not tell.
 	NotReady string
+
+	// The rest is zero if the member did not answer, or runs a build that does not tell.
+
+	// TimingMultiplier is the factor by which the member's timing differs from DefaultTiming.
+	TimingMultiplier float64
+	// KeyIDs has the public ids of its cluster keys, separated by commas. The first one signs.
+	KeyIDs string
+	// ClockOffset is how far its wall clock is ahead of that of the node that was asked, at least.
+	// HasClock says that the offset is known.
+	ClockOffset time.Duration
+	HasClock    bool
+	// ValidFrom and ValidUntil are those of the certificate of its client port, if that has one.
+	ValidFrom, ValidUntil time.Time
 }
 
 // TableState is how a member's lock table compares with that of another one.
@@ -120,6 +138,9 @@ func (n *Node) Status(ctx context.Context) Status {
 			m.AppliedLag = commit - min(commit, r.Applied)
 			m.Role, m.Term, m.Disk, m.Level, m.MaxLevel = r.Role, r.Term, (*Disk)(r.Disk), r.Level, r.MaxLevel
 			m.Sync, m.Stalled, m.NotReady, m.RoundTrip = r.Sync, r.Stalled, r.NotReady, n.peers.RoundTrip(server.ID)
+			m.TimingMultiplier, m.KeyIDs = r.TimingMultiplier, r.KeyIDs
+			m.ClockOffset, m.HasClock = r.ClockOffset, !r.Time.IsZero()
+			m.ValidFrom, m.ValidUntil = r.ValidFrom, r.ValidUntil
 			if r.ContactMS != nil {
 				m.LastContact, m.HasContact = time.Duration(*r.ContactMS)*time.Millisecond, true
 			}
@@ -132,13 +153,26 @@ func (n *Node) Status(ctx context.Context) Status {
 	return s
 }
 
+// setup describes this node's configuration for its reports.
+func (n *Node) setup() health.Setup {
+	factor := float64(n.config.Timing.Heartbeat) / float64(DefaultTiming().Heartbeat)
+	s := health.Setup{TimingMultiplier: math.Round(factor*1e6) / 1e6}
+	if n.config.KeyIDs != nil {
+		s.KeyIDs = strings.Join(n.config.KeyIDs(), ",")
+	}
+	if n.config.CertificateValidity != nil {
+		s.ValidFrom, s.ValidUntil = n.config.CertificateValidity()
+	}
+	return s
+}
+
 // addStates adds what the registry says about the members, and those that have just joined.
 func (s *Status) addStates(registry []membership.Listed) {
 	for _, listed := range registry {
 		at := slices.IndexFunc(s.Members, func(m MemberStatus) bool { return m.ID == listed.ID })
 		switch {
 		case at >= 0:
-			s.Members[at].State = listed.State
+			s.Members[at].State, s.Members[at].Replaceable = listed.State, listed.Replaceable
 		case listed.State == membership.Joining:
 			s.Members = append(s.Members, MemberStatus{ID: listed.ID, Suffrage: "nonvoter", State: listed.State})
 		}
