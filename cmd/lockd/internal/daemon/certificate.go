@@ -22,8 +22,8 @@ const (
 	certificateCheck = time.Second
 	// expiryCheck is how often lockd looks whether the certificate has expired.
 	expiryCheck = 24 * time.Hour
-	// derivedCertificateMargin is how long before it expires a certificate of the cluster's own
-	// CA is replaced. It was valid for twice that time from the start.
+	// derivedCertificateMargin is how near the clock may come to either end of the validity of a
+	// certificate of the cluster's own CA. Both were twice as far when it was made.
 	derivedCertificateMargin = 180 * 24 * time.Hour
 )
 
@@ -35,8 +35,8 @@ type Certificate struct {
 	logger hclog.Logger
 
 	current atomic.Pointer[tls.Certificate]
-	// checked is when a connection last had the files looked at, in Unix nanoseconds.
-	checked atomic.Int64
+	// checked is when a connection last had the files looked at. Its monotonic reading counts.
+	checked atomic.Pointer[time.Time]
 
 	mu sync.Mutex
 	// seen are the two files as they were before the last attempt to read them.
@@ -51,8 +51,9 @@ func LoadCertificate(cert, key string) (*Certificate, error) {
 
 // get is the GetCertificate of a tls.Config.
 func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-	last, now := c.checked.Load(), time.Now().UnixNano()
-	if now-last >= int64(certificateCheck) && c.checked.CompareAndSwap(last, now) && c.haveChanged() {
+	last, now := c.checked.Load(), time.Now()
+	isDue := last == nil || now.Sub(*last) >= certificateCheck
+	if isDue && c.checked.CompareAndSwap(last, &now) && c.haveChanged() {
 		if err := c.reload(); err != nil {
 			c.logger.Error("the new certificate is broken; the old one stays in use", "error", err)
 		} else {
@@ -108,17 +109,49 @@ func (c *Certificate) expiry() time.Time {
 	return c.current.Load().Leaf.NotAfter
 }
 
-// warnIfExpired tells the log if clients have reason to refuse the certificate.
-func (c *Certificate) warnIfExpired() {
-	if expired := c.expiry(); time.Now().After(expired) {
+// warnIfInvalid tells the log if clients have reason to refuse the certificate.
+func (c *Certificate) warnIfInvalid() {
+	switch leaf, now := c.current.Load().Leaf, time.Now(); {
+	case now.After(leaf.NotAfter):
 		c.logger.Warn("the certificate of the client port has expired, and clients refuse it: replace its files",
-			"file", c.cert, "expired", expired)
+			"file", c.cert, "expired", leaf.NotAfter)
+	case now.Before(leaf.NotBefore):
+		c.logger.Warn("the certificate of the client port is not valid yet: check the clocks of this machine "+
+			"and of the one that made it", "file", c.cert, "valid_from", leaf.NotBefore)
 	}
 }
 
+// derivedCertificate is a certificate of the cluster's own CA for the client port. It follows the
+// cluster key and the clock, which may jump in either direction.
+type derivedCertificate struct {
+	clusterKeys func() *clusterkey.Keys
+	clock       func() time.Time
+	names       []string
+
+	mu      sync.Mutex
+	current *tls.Certificate
+	// keys have signed current.
+	keys *clusterkey.Keys
+}
+
+// get is the GetCertificate of a tls.Config.
+func (d *derivedCertificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	keys, now := d.clusterKeys(), d.clock()
+	if keys == d.keys && now.After(d.current.Leaf.NotBefore.Add(derivedCertificateMargin)) &&
+		now.Before(d.current.Leaf.NotAfter.Add(-derivedCertificateMargin)) {
+		return d.current, nil
+	}
+	next, err := keys.ClientCertificate(d.names, now)
+	if err == nil {
+		d.keys, d.current = keys, &next
+	}
+	return d.current, err
+}
+
 // clientTLS returns the configuration of a client port that speaks TLS. If files is nil, the
-// certificate for hosts comes from the cluster's own CA, and a new one is made long
-// before it expires.
+// certificate for hosts comes from the cluster's own CA.
 func clientTLS(files *Certificate, clusterKeys *enroll.KeyFile, hosts []string) *tls.Config {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}}
 	if files != nil {
@@ -126,21 +159,17 @@ func clientTLS(files *Certificate, clusterKeys *enroll.KeyFile, hosts []string) 
 		return config
 	}
 	names := slices.Concat(hosts, []string{"localhost", "127.0.0.1", "::1"})
-	var mu sync.Mutex
-	var current *tls.Certificate
-	var keys *clusterkey.Keys
-	config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		now := time.Now()
-		if keys == clusterKeys.Current() && now.Before(current.Leaf.NotAfter.Add(-derivedCertificateMargin)) {
-			return current, nil
-		}
-		next, err := clusterKeys.Current().ClientCertificate(names, now)
-		if err == nil {
-			keys, current = clusterKeys.Current(), &next
-		}
-		return current, err
-	}
+	config.GetCertificate = (&derivedCertificate{clusterKeys: clusterKeys.Current, clock: time.Now, names: names}).get
 	return config
+}
+
+// validity returns the validity of the certificate that a new client would get. It returns zero
+// times if the client port does not speak TLS.
+func (d *daemon) validity() (from, until time.Time) {
+	if d.tls != nil {
+		if c, err := d.tls.GetCertificate(nil); err == nil {
+			return c.Leaf.NotBefore, c.Leaf.NotAfter
+		}
+	}
+	return time.Time{}, time.Time{}
 }

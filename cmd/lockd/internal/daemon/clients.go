@@ -33,8 +33,8 @@ func (d *daemon) startAPI() (err error) {
 	d.http = d.api.HTTPServer()
 	d.http.Handler = httpapi.Waiting(memberid.Name(d.member.Identity.ID), d.node.Joining, d.http.Handler)
 	d.listener = d.api.Listener(d.listener)
-	if port := &d.config.Client; port.SpeaksTLS() {
-		d.listener = tls.NewListener(d.listener, clientTLS(d.process.Certificate, d.member.Keys, port.Hosts))
+	if d.tls != nil {
+		d.listener = tls.NewListener(d.listener, d.tls)
 	}
 	if d.socket != nil {
 		d.socket = d.api.LocalListener(d.socket)

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -73,6 +74,7 @@ type daemon struct {
 	node     *cluster.Node
 	api      *httpapi.Server
 	http     *http.Server
+	tls      *tls.Config  // of the client port; nil if it speaks plain HTTP
 	listener net.Listener // for clients
 	socket   net.Listener // for administrators; nil if there is none
 	// serving counts the goroutine that serves the socket.
@@ -121,6 +123,9 @@ func Run(ctx context.Context, c *config.Config, dir *enroll.Dir, process Process
 func (d *daemon) start(ctx context.Context, dirLock io.Closer) (err error) {
 	d.registry = prometheus.NewRegistry()
 	d.recorder = metrics.NewRecorder(d.registry, time.Now)
+	if port := &d.config.Client; port.SpeaksTLS() {
+		d.tls = clientTLS(d.process.Certificate, d.member.Keys, port.Hosts)
+	}
 	if d.listener, err = listenClients(d.config.Client.Listen); err != nil {
 		return explainListen("--listen", err)
 	}

@@ -124,7 +124,7 @@ func (m *maintenance) watchExpiry(ctx context.Context) {
 	ticker := time.NewTicker(expiryCheck)
 	defer ticker.Stop()
 	for {
-		m.certificate.warnIfExpired()
+		m.certificate.warnIfInvalid()
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():

@@ -80,6 +80,7 @@ func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {
 	node.Closed = d.requiresAuthentication()
 	node.JoinNonce, node.KnownMembers = identity.Nonce, d.member.Others
 	node.ClientURL, node.Version = c.Client.URL, d.process.Version
+	node.KeyIDs, node.CertificateValidity = func() []string { return d.member.Keys.Current().IDs() }, d.validity
 	node.Transport, node.Link = d.peers.RaftTransport(), d.peers
 	node.Reader = cluster.Reader(httpapi.NewReader(node.Clock))
 	node.Timing = node.Timing.Scale(c.TimingMultiplier)
