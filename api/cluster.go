@@ -41,6 +41,8 @@ type Member struct {
 	// Suffrage is voter or nonvoter.
 	Suffrage string      `json:"suffrage"`
 	State    MemberState `json:"state,omitzero"`
+	// Replaceable says that the member was named for replacement, and its successor has not joined yet.
+	Replaceable bool `json:"replaceable,omitzero"`
 	// Healthy says that the member answered the node asked.
 	Healthy bool `json:"healthy"`
 	// Trouble says why the node asked could not connect to the member when it last tried. It is
@@ -75,6 +77,34 @@ type Member struct {
 	// NotReady says why the member cannot acknowledge the next log entry. It is absent if the member
 	// can. Version 0.1.0 reports none of these four fields.
 	NotReady string `json:"not_ready,omitzero"`
+
+	// Version 0.1.0 reports none of the fields below either.
+
+	// TimingMultiplier is the member's --timing-multiplier.
+	TimingMultiplier float64 `json:"timing_multiplier,omitzero"`
+	// ClusterKeys has the public ids of the member's cluster keys, separated by commas. The first key
+	// signs. An id is a hash that tells nothing about its key.
+	ClusterKeys string `json:"cluster_keys,omitzero"`
+	// ClockOffsetMS is how far the member's clock is ahead of that of the node asked, at least. It is
+	// negative for a clock that is behind.
+	ClockOffsetMS *int64 `json:"clock_offset_ms,omitzero"`
+	// Certificate is that of the member's client port. It is absent without TLS.
+	Certificate *Validity `json:"certificate,omitzero"`
+}
+
+// Validity is the time in which clients accept a certificate.
+type Validity struct {
+	NotBefore time.Time `json:"not_before"`
+	NotAfter  time.Time `json:"not_after"`
+}
+
+// Voters is the answer to GET /v1/voters: where clients reach the members that vote.
+type Voters struct {
+	// Self is the client URL of the node that answers. A client that has asked another URL has a proxy
+	// in between.
+	Self string `json:"self"`
+	// ClientURLs lacks the voters that are leaving, and those that have never answered that node.
+	ClientURLs []string `json:"client_urls"`
 }
 
 // IsReady reports whether the member has answered, and knows no reason why it could not acknowledge
@@ -110,6 +140,8 @@ type Status struct {
 	Thawing bool `json:"thawing,omitzero"`
 	// BackupAt is the time of the last backup. It is absent if there was none.
 	BackupAt time.Time `json:"backup_at,omitzero"`
+	// Time is the clock of the node asked. Version 0.1.0 does not report it.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // Thaw is the body of POST /v1/thaw. Now lets grants begin without a wait.

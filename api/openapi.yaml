@@ -964,6 +964,27 @@ paths:
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/voters:
+    get:
+      tags: [cluster]
+      operationId: voters
+      summary: Say where clients reach the voters
+      description: >-
+        It is cheap enough for each client to ask every few seconds. A new voter appears at once, and a
+        new address within 5 s. A node that knows no leader answers 503, because its list may be old.
+      responses:
+        "200":
+          description: The voters known to this node.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Voters'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/leader:
     get:
       tags: [cluster]
@@ -2466,6 +2487,7 @@ components:
         client_url: {type: string}
         suffrage: {type: string, enum: [voter, nonvoter]}
         state: {$ref: '#/components/schemas/MemberState'}
+        replaceable: {type: boolean, description: The member was named for replacement}
         healthy: {type: boolean, description: Whether the member answered}
         trouble: {type: string, minLength: 1, description: 'Why this node could not connect to the member when it last tried'}
         table:
@@ -2502,6 +2524,38 @@ components:
             none of these four fields
           type: string
           minLength: 1
+        timing_multiplier:
+          description: The member's --timing-multiplier. Version 0.1.0 reports none of the fields from here on
+          type: number
+          exclusiveMinimum: 0
+        cluster_keys:
+          description: The public ids of the member's cluster keys, separated by commas. The first key signs
+          type: string
+          example: a91f03c2
+        clock_offset_ms:
+          description: How far the member's clock is ahead of that of the node asked, at least. Negative if it is behind
+          type: integer
+        certificate: {$ref: '#/components/schemas/Validity'}
+    Validity:
+      type: object
+      description: When clients accept the certificate of the member's client port. Absent without TLS
+      required: [not_before, not_after]
+      additionalProperties: false
+      properties:
+        not_before: {$ref: '#/components/schemas/Time'}
+        not_after: {$ref: '#/components/schemas/Time'}
+    Voters:
+      type: object
+      required: [self, client_urls]
+      additionalProperties: false
+      properties:
+        self:
+          description: The client URL of this node. A client that has asked another URL has a proxy in between
+          type: string
+        client_urls:
+          description: Without the voters that are leaving, and those that have never answered this node
+          type: array
+          items: {type: string, minLength: 1}
     MemberState:
       type: string
       description: |
@@ -2579,6 +2633,7 @@ components:
         frozen: {type: boolean, description: The cluster was restored and grants nothing yet}
         thawing: {type: boolean, description: Grants will begin by themselves}
         backup_at: {$ref: '#/components/schemas/Time'}
+        time: {$ref: '#/components/schemas/Time'}
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         version: {type: string}
     Event:

@@ -41,6 +41,8 @@ const (
 	readyTimeout = 1500 * time.Millisecond
 	// statusTimeout limits how long /v1/status waits for other members.
 	statusTimeout = 2 * time.Second
+	// voterURLsLast is how long /v1/voters answers without asking the other members.
+	voterURLsLast = 5 * time.Second
 	// transferTimeout limits a transfer of leadership, and transferCheck is how often the
 	// server looks for the new leader.
 	transferTimeout = 25 * time.Second

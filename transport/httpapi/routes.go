@@ -70,7 +70,8 @@ func (s *Server) userRoutes() []route {
 
 // clusterRoutes are for operators and their tools, and for both kinds of stream.
 func (s *Server) clusterRoutes() []route {
-	status := &statusHandler{s.config.Node, s.executor, s.config.Membership}
+	status := &statusHandler{s.config.Node, s.executor, s.config.Membership, s.config.Clock}
+	voters := &voterHandler{node: s.config.Node, self: s.config.ClientURL}
 	maintenance := &adminHandler{&s.config, s.limits.Backups}
 	members := &memberHandler{s.config.Node, s.config.Membership}
 	events := &eventHandler{
@@ -79,6 +80,7 @@ func (s *Server) clusterRoutes() []route {
 	}
 	return []route{
 		{"GET /v1/status", anyUser, nil, s.asReport(status.serveStatus), nil},
+		{"GET /v1/voters", anyUser, nil, voters.serveVoters, nil},
 		{"GET /v1/leader", anyUser, nil, status.serveLeader, nil},
 		{"POST /v1/leader/transfer", admin, nil, maintenance.transferLeadership, nil},
 		{"GET /v1/snapshot", admin, nil, maintenance.serveBackup, nil},

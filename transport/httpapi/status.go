@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"lockd/api"
 	"lockd/cluster"
@@ -32,6 +33,7 @@ type statusHandler struct {
 	executor *operation.Executor
 	// peers may be nil.
 	peers Membership
+	clock func() time.Time
 }
 
 // serveLive answers 200 unless the node needs a restart.
@@ -126,6 +128,7 @@ func (h *statusHandler) serveStatus(x *exchange, _ *request) {
 		StateHash: api.StateHash{Index: known.HashIndex, Hash: fmt.Sprintf("%016x", known.Hash)},
 		Version:   known.Version, Level: known.Counters.Level(),
 		Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing,
+		Time: h.clock().UTC().Truncate(time.Millisecond),
 	}
 	if at := known.Counters.BackupAt; at != 0 {
 		status.BackupAt = readmodel.WallTime(at)
@@ -149,6 +152,13 @@ func member(m *cluster.MemberStatus) api.Member {
 		Role: m.Role, Term: m.Term, Version: m.Version, MaxLevel: m.MaxLevel,
 		FsyncMS: float64(m.Sync.Microseconds()) / 1000, RoundTripMS: float64(m.RoundTrip.Microseconds()) / 1000,
 		StalledMS: m.Stalled.Milliseconds(), NotReady: m.NotReady,
+		Replaceable: m.Replaceable, TimingMultiplier: m.TimingMultiplier, ClusterKeys: m.KeyIDs,
+	}
+	if m.HasClock {
+		described.ClockOffsetMS = new(m.ClockOffset.Milliseconds())
+	}
+	if !m.ValidUntil.IsZero() {
+		described.Certificate = &api.Validity{NotBefore: m.ValidFrom.UTC(), NotAfter: m.ValidUntil.UTC()}
 	}
 	if m.HasContact {
 		described.LastContactMS = new(m.LastContact.Milliseconds())
