@@ -3,6 +3,7 @@ package metrics
 import (
 	"math"
 	"runtime"
+	"strconv"
 	"sync"
 	"time"
 
@@ -104,12 +105,16 @@ func (g *Gauges) collectCluster(to collection, h *cluster.Health) {
 	to.gauge("lockd_has_leader", oneIf(hasLeader), "1 if this node knows a leader. Worry if it stays 0: the node serves no locks.")
 	to.gauge("lockd_term", float64(h.Term), "This node's Raft term.")
 	to.gauge("lockd_voters", float64(h.Voters), "Members with a vote.")
+	to.gauge("lockd_members", float64(h.Members), "Members, with or without a vote.")
 	to.gauge("lockd_tables_differ", oneIf(h.Disputed), "1 while the lock tables of the nodes differ. Worry at once: no locks are granted.")
 	to.gauge("lockd_apply_lag_entries", float64(h.Unapplied), "Committed log entries that this node has not applied. Worry if it stays above 1000.")
 	if isLeader {
 		to.gauge("lockd_failure_tolerance", float64(h.Reachable-h.Voters/2-1),
 			"How many more voters may fail, of those that can acknowledge the next entry. Only the leader has it. "+
 				"Worry if it is 0 with three or five voters. Below 0, commands wait.")
+		to.gauge("lockd_missing_voters", float64(h.MissingVoters),
+			"Members, of five at most, that have no vote, cannot acknowledge the next entry, or are to be replaced. "+
+				"Only the leader has it. Worry if it stays above 0.")
 	}
 	for member, took := range h.RoundTrips {
 		to.labelled("lockd_peer_round_trip_seconds", prometheus.Labels{"member": member}, took.Seconds(),
@@ -127,6 +132,11 @@ func (g *Gauges) collectCluster(to collection, h *cluster.Health) {
 
 func (g *Gauges) collectNode(to collection, h *cluster.Health) {
 	to.labelled("lockd_build_info", prometheus.Labels{"version": g.Version, "go": runtime.Version()}, 1, "Always 1. Worry if the nodes have different versions for long.")
+	timing := strconv.FormatFloat(h.TimingMultiplier, 'g', -1, 64)
+	to.labelled("lockd_config_info", prometheus.Labels{"timing_multiplier": timing, "cluster_keys": h.KeyIDs}, 1,
+		"Always 1. The keys are named by their public ids. Worry if the nodes differ for long.")
+	to.gauge("lockd_clock_timestamp_seconds", float64(g.Clock().UnixMilli())/1000,
+		"This node's wall clock. Worry if it is not the time of the scrape.")
 	to.gauge("lockd_memory_short", oneIf(g.Node.Memory() != cluster.MemoryEnough), "1 while this node has too little memory. Worry at once: the cluster refuses new holds, requests and sessions.")
 	to.gauge("lockd_snapshot_timestamp_seconds", timestamp(h.SnapshotAt, 0), "When this node took its newest snapshot, or 0. An idle node takes none.")
 	to.gauge("lockd_snapshot_lag_entries", float64(h.SinceSnapshot), "Log entries after the newest snapshot. Worry if it is far above --snapshot-entries: snapshots fail.")

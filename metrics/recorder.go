@@ -30,7 +30,7 @@ type Recorder struct {
 
 	mu        sync.Mutex
 	counts    counts
-	samples   []api.Sample
+	samples   []api.Sample // At has a monotonic reading
 	elections []api.Election
 }
 
@@ -156,16 +156,24 @@ func (r *Recorder) Activity(size gate.Size) api.Activity {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.sample(size)
+	// byPresentClock keeps the samples in order and ten seconds apart if the clock was set meanwhile.
+	byPresentClock := func(at time.Time) time.Time { return now.At.Add(at.Sub(now.At)).UTC() }
+	samples := append(slices.Clone(r.samples), now)
+	for i := range samples {
+		samples[i].At = byPresentClock(samples[i].At).Truncate(time.Millisecond)
+	}
+	isOld := func(e api.Election) bool { return now.At.Sub(e.At).Abs() > electionAge }
 	return api.Activity{
-		Since: r.since.UTC(), Samples: append(slices.Clone(r.samples), now),
-		Elections: slices.DeleteFunc(slices.Clone(r.elections), func(e api.Election) bool { return now.At.Sub(e.At) > electionAge }),
+		Since: byPresentClock(r.since), Samples: samples,
+		Elections: slices.DeleteFunc(slices.Clone(r.elections), isOld),
 	}
 }
 
 func (r *Recorder) sample(size gate.Size) api.Sample {
 	return api.Sample{
-		At: r.clock().UTC().Truncate(time.Millisecond), Commands: r.counts.commands, Grants: r.counts.grants, Losses: r.counts.expiries + r.counts.breaks,
-		Holds: size.Holds, Waiting: size.Requests, Sessions: size.Sessions,
+		At: r.clock(), Commands: r.counts.commands, Grants: r.counts.grants,
+		Losses: r.counts.expiries + r.counts.breaks,
+		Holds:  size.Holds, Waiting: size.Requests, Sessions: size.Sessions,
 	}
 }
 

@@ -28,12 +28,36 @@ groups:
           summary: No majority can acknowledge commands, so no lock is granted or released.
           runbook_url: docs/OPERATIONS.md#lockdcommandswait
       - alert: LockdNoFailureTolerance
-        expr: min by (job) (lockd_failure_tolerance and lockd_voters > 1) < 1
+        expr: min by (job) (lockd_failure_tolerance and (lockd_voters > 1 or lockd_members > 1)) < 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The cluster stops if one more node fails.
           runbook_url: docs/OPERATIONS.md#lockdnofailuretolerance
+      - alert: LockdVotersMissing
+        expr: max by (job) (lockd_missing_voters) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has less redundancy than its members could give.
+          runbook_url: docs/OPERATIONS.md#lockdvotersmissing
+      - alert: LockdMembersDiffer
+        expr: >-
+          count by (job) (group by (job, version) (lockd_build_info)) > 1
+          or count by (job) (group by (job, timing_multiplier, cluster_keys) (lockd_config_info)) > 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The nodes differ in version, timing or cluster keys.
+          runbook_url: docs/OPERATIONS.md#lockdmembersdiffer
+      - alert: LockdClockWrong
+        # A scrape may take 10 s.
+        expr: abs(lockd_clock_timestamp_seconds - timestamp(lockd_clock_timestamp_seconds)) > 15
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of a node differs from that of Prometheus.
+          runbook_url: docs/OPERATIONS.md#lockdclockwrong
       - alert: LockdTablesDiffer
         expr: max by (job) (lockd_tables_differ) == 1
         for: 1m
@@ -132,7 +156,10 @@ groups:
           summary: A request has waited for more than an hour.
           runbook_url: docs/OPERATIONS.md#lockdlongwait
       - alert: LockdBackupOld
-        expr: time() - max by (job) (lockd_backup_timestamp_seconds) > 2 * 86400
+        # A time in the future comes from a wrong clock, and would hide the backup's age.
+        expr: >-
+          time() - max by (job) (lockd_backup_timestamp_seconds) > 2 * 86400
+          or max by (job) (lockd_backup_timestamp_seconds) - time() > 300
         for: 1h
         labels: {severity: warning}
         annotations:

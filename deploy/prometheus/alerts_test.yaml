@@ -79,6 +79,81 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdNoFailureTolerance"}', value: 1}]
+  - name: A cluster of one with the right time
+    interval: 1m
+    input_series:
+      - {series: 'lockd_failure_tolerance{job="lockd",instance="n1"}', values: '0x95'}
+      - {series: 'lockd_voters{job="lockd",instance="n1"}', values: '1x95'}
+      - {series: 'lockd_members{job="lockd",instance="n1"}', values: '1x95'}
+      - {series: 'lockd_missing_voters{job="lockd",instance="n1"}', values: '0x95'}
+      - {series: 'lockd_clock_timestamp_seconds{job="lockd",instance="n1"}', values: '1+60x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: []
+  - name: Two members of which one votes
+    interval: 1m
+    input_series:
+      - {series: 'lockd_failure_tolerance{job="lockd",instance="n1"}', values: '0x95'}
+      - {series: 'lockd_voters{job="lockd",instance="n1"}', values: '1x95'}
+      - {series: 'lockd_members{job="lockd",instance="n1"}', values: '2x95'}
+      - {series: 'lockd_missing_voters{job="lockd",instance="n1"}', values: '1x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdNoFailureTolerance"}', value: 1}
+          - {labels: '{alertname="LockdVotersMissing"}', value: 1}
+  - name: Five voters of which one is down
+    interval: 1m
+    input_series:
+      - {series: 'lockd_failure_tolerance{job="lockd",instance="n1"}', values: '1x95'}
+      - {series: 'lockd_voters{job="lockd",instance="n1"}', values: '5x95'}
+      - {series: 'lockd_members{job="lockd",instance="n1"}', values: '5x95'}
+      - {series: 'lockd_missing_voters{job="lockd",instance="n1"}', values: '1x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdVotersMissing"}', value: 1}
+  - name: An upgrade has stopped half way
+    interval: 1m
+    input_series:
+      - {series: 'lockd_build_info{job="lockd",instance="n1",version="1"}', values: '1x95'}
+      - {series: 'lockd_build_info{job="lockd",instance="n2",version="2"}', values: '1x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdMembersDiffer"}', value: 1}
+  - name: One node has missed a round of the key rotation
+    interval: 1m
+    input_series:
+      - {series: 'lockd_config_info{job="lockd",instance="n1",cluster_keys="a"}', values: '1x95'}
+      - {series: 'lockd_config_info{job="lockd",instance="n2",cluster_keys="a,b"}', values: '1x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdMembersDiffer"}', value: 1}
+  - name: A clock is a minute behind
+    interval: 1m
+    input_series:
+      - {series: 'lockd_clock_timestamp_seconds{job="lockd",instance="n1"}', values: '-60+60x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdClockWrong"}', value: 1}
+  - name: The last backup has a time in the future
+    interval: 1m
+    input_series:
+      - {series: 'lockd_backup_timestamp_seconds{job="lockd",instance="n1"}', values: '86400x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdBackupOld"}', value: 1}
   - name: The lock tables of the nodes differ, and no locks are granted
     interval: 1m
     input_series:
