@@ -8,6 +8,8 @@ const shownElections = 10;
 
 // slowMS is the time from which an fsync or a round trip is marked, as in the log and in lockctl check.
 const slowMS = 100;
+// maxLag is that of lockctl check. Members beyond maxVoters are not meant to vote.
+const maxLag = 1000, maxVoters = 5;
 
 // quorum says how many voters can acknowledge the next log entry, and how many more may fail.
 // Without a leader none can, so it counts those that answer.
@@ -16,8 +18,19 @@ export function quorum(status) {
   const healthy = voters.filter((member) => member.healthy && !(status.leader && member.not_ready)).length;
   const spare = healthy - Math.floor(voters.length / 2) - 1;
   const tolerance = spare < 0 ? "too few" : `${["none", "one", "two"][spare]} may fail`;
-  const words = `${healthy} of ${count(voters.length, "node")}, ${tolerance}`;
-  return { isWhole: healthy === voters.length, canCommit: spare >= 0, words };
+  const unfinished = status.members.map((member) => shortcoming(member, voters.length)).filter(Boolean);
+  const words = [`${healthy} of ${count(voters.length, "node")}`, tolerance, ...unfinished].join(", ");
+  return { isWhole: healthy === voters.length && unfinished.length === 0, canCommit: spare >= 0, words };
+}
+
+// shortcoming says why a member adds less redundancy than it should, apart from being a voter that fails.
+function shortcoming({ id, state, suffrage, healthy, replaceable, applied_lag, table }, voters) {
+  if (["joining", "leaving"].includes(state)) return `${id} is ${state}`;
+  if (replaceable) return `${id} is to be replaced`;
+  if (suffrage !== "voter" && !healthy) return `${id} does not answer`;
+  if (suffrage !== "voter" && voters < maxVoters) return `${id} has no vote`;
+  if (table === "differs") return `${id} has another table`;
+  return applied_lag > maxLag && `${id} is behind`;
 }
 
 // linkToNode opens the same view at another node.
@@ -57,7 +70,8 @@ function node(member) {
   const changes = ["joining", "leaving"].includes(member.state) && member.state;
   return h("tr", {},
     h("th", { scope: "row" }, h("b", {}, id)),
-    h("td", { class: !healthy && "bad" }, changes || (!healthy ? "✕ does not answer" : member.suffrage === "voter" ? member.role : "without a vote")),
+    h("td", { class: healthy ? (changes || member.suffrage !== "voter") && "warn" : "bad" },
+      changes || (!healthy ? "✕ does not answer" : member.suffrage === "voter" ? member.role : "without a vote")),
     h("td", {}, healthy && number(member.applied_lag)),
     h("td", { class: percent < 20 && "warn" }, disk && `${bytes(disk.free_bytes)}, ${percent < 20 ? "only " : ""}${percent} %`),
     member.stalled_ms ? h("td", { class: "bad" }, `✕ stands still for ${duration(member.stalled_ms)}`)

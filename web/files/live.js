@@ -15,11 +15,11 @@ const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 // tells whether the stream is open.
 export function follow(onChange) {
   const channel = new BroadcastChannel(name);
-  let open = true, heardAt = Date.now(), reading = null;
+  let open = true, heardAt = performance.now(), reading = null;
 
   const hear = (news) => {
     const changed = news.changed || news.open !== open;
-    [open, heardAt] = [news.open, Date.now()];
+    [open, heardAt] = [news.open, performance.now()];
     if (changed) onChange();
   };
   const tell = (news) => {
@@ -43,7 +43,7 @@ export function follow(onChange) {
   }
   document.addEventListener("visibilitychange", () => takeOver(!document.hidden));
   takeOver(!document.hidden);
-  return () => open && Date.now() - heardAt < silenceMS;
+  return () => open && performance.now() - heardAt < silenceMS;
 }
 
 async function readAgainAndAgain(stop, tell) {

@@ -25,7 +25,7 @@ const state = {
 function schedule() {
   if (state.isReading) return;
   clearTimeout(state.timer);
-  if (!document.hidden && !state.mustSignIn) state.timer = setTimeout(refresh, state.endedAt + (state.hasChanged ? busyMS : idleMS) - Date.now());
+  if (!document.hidden && !state.mustSignIn) state.timer = setTimeout(refresh, state.endedAt + (state.hasChanged ? busyMS : idleMS) - performance.now());
 }
 
 function noteChange() {
@@ -41,7 +41,7 @@ async function refresh() {
   const results = await Promise.allSettled(readViews((id, view) => round === state.round && update(id, view)));
   if (round !== state.round) return;
   const failure = results.find((result) => result.reason)?.reason;
-  Object.assign(state, { failure, isReading: false, endedAt: Date.now(), readAt: failure ? state.readAt : Date.now() });
+  Object.assign(state, { failure, isReading: false, endedAt: performance.now(), readAt: failure ? state.readAt : Date.now() });
   if (failure?.code === "unauthenticated") return askToSignIn(state.access ? failure.message : "");
   state.isStreaming ??= follow(noteChange);
   showHeader();
