@@ -29,6 +29,8 @@ type Client struct {
 	runs      atomic.Uint64
 	// quietUntil, on the clock now, is when the client may log again that no node serves.
 	quietUntil atomic.Int64
+	// learner is nil if the client must keep to the addresses that it was given.
+	learner *learner
 
 	// ctx ends with Close. Its cause is then ErrClosed.
 	ctx    context.Context
@@ -59,7 +61,11 @@ func New(cfg Config) (*Client, error) {
 	if _, err := cfg.token(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	return newClient(cfg, tlsConfig, newClock()), nil
+	c := newClient(cfg, tlsConfig, newClock())
+	if mayLearn(cfg.Addrs, tlsConfig) {
+		c.learner = new(learner)
+	}
+	return c, nil
 }
 
 // defaultClient is made by the first call of Default.

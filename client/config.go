@@ -25,10 +25,13 @@ type Config struct {
 	// what Addrs, TokenFile and CACert say; each of these wins if it is set. The client uses a new
 	// token as soon as the file has it.
 	Credentials string
-	// Addrs are the client URLs of all nodes. The client sends requests to no other
-	// node, even if it leads. On the machine of a node, unix:/run/lockd/lockd.sock is its
-	// Unix socket. The default is the local cluster: ports 7410, 7420 and
-	// 7430 of 127.0.0.1.
+	// Addrs are the client URLs of all nodes. On the machine of a node,
+	// unix:/run/lockd/lockd.sock is its Unix socket. The default is the local cluster: ports
+	// 7410, 7420 and 7430 of 127.0.0.1.
+	//
+	// The client also learns the present voters, and turns to them when these nodes fail. It does so
+	// only if it trusts no other CA than the cluster's own, and all addresses use HTTPS and lead to no
+	// proxy. Otherwise it sends requests to no other node, even if that one leads.
 	Addrs []string
 	// TokenFile contains the bearer token that authenticates the client. The client
 	// uses a new token as soon as the file has it. It sends a token only over HTTPS, or to

@@ -55,6 +55,17 @@ const (
 	// 202 at once, as a node does that shuts down.
 	resumePause = 100 * time.Millisecond
 
+	// learnEvery is the shortest time between two questions for the voters. learnDelay is waited before
+	// each, so that a program that makes one call does not ask at all.
+	learnEvery = 4 * time.Second
+	learnDelay = 50 * time.Millisecond
+	// learnTimeout bounds that question, and proxyTimeout the one that finds out whether an address is a proxy.
+	learnTimeout = 2500 * time.Millisecond
+	proxyTimeout = time.Second
+	// maxLearned bounds the addresses that the client learns. A cluster has five voters at most, and
+	// one more while it replaces one.
+	maxLearned = 8
+
 	// eventSilence is how long an event stream may be silent.
 	eventSilence = 30 * time.Second
 	// maxEventBytes bounds one line of an event stream.

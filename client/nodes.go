@@ -12,11 +12,18 @@ import (
 )
 
 // nodes chooses the node for the next attempt: the leader if it is known, else the
-// node that answered last. It avoids nodes that have failed.
+// node that answered last. It avoids nodes that have failed. It turns to a learned node only when
+// the given ones fail.
 type nodes struct {
-	mu        sync.Mutex
+	// given are the nodes of the configuration. The slice does not change.
+	given []*node
+
+	mu sync.Mutex
+	// all has the given nodes, and then the learned ones.
 	all       []*node
 	preferred int // index in all
+	// voters is how many voters the cluster has named, or zero.
+	voters int
 }
 
 type node struct {
@@ -34,12 +41,49 @@ type node struct {
 func newNodes(urls []string) *nodes {
 	n := &nodes{preferred: rand.IntN(len(urls))}
 	for _, u := range urls {
-		n.all = append(n.all, &node{url: canonicalURL(u)})
+		n.given = append(n.given, &node{url: canonicalURL(u)})
 	}
+	n.all = n.given
 	return n
 }
 
-func (n *nodes) count() int { return len(n.all) }
+func (n *nodes) count() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.all)
+}
+
+// majority returns how many nodes speak for the cluster. Given nodes may have left it.
+func (n *nodes) majority() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.voters > 0 {
+		return n.voters/2 + 1
+	}
+	return len(n.all)/2 + 1
+}
+
+// learn replaces the learned nodes with those of voters, which are canonical URLs, that were not given.
+func (n *nodes) learn(voters []string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	all := slices.Clone(n.given)
+	for _, url := range voters {
+		if findNode(all, url) >= 0 {
+			continue
+		}
+		at := &node{url: url}
+		if i := findNode(n.all, url); i >= 0 {
+			at = n.all[i]
+		}
+		all = append(all, at)
+	}
+	n.all, n.preferred, n.voters = all, max(0, slices.Index(all, n.all[n.preferred])), len(voters)
+}
+
+func findNode(list []*node, url string) int {
+	return slices.IndexFunc(list, func(at *node) bool { return at.url == url })
+}
 
 // pick returns the best node to ask next, except those in asked, and how long to wait
 // before. It returns nil if asked has all nodes.
@@ -48,11 +92,17 @@ func (n *nodes) pick(asked []*node) (*node, time.Duration) {
 	defer n.mu.Unlock()
 	now := time.Now()
 	var best *node
-	for i := range n.all {
-		at := n.all[(n.preferred+i)%len(n.all)]
+	consider := func(at *node) {
 		if !slices.Contains(asked, at) && (best == nil || at.isBetter(best, now)) {
 			best = at
 		}
+	}
+	consider(n.all[n.preferred])
+	for i := range n.given {
+		consider(n.given[(n.preferred+i)%len(n.given)])
+	}
+	for _, at := range n.all[len(n.given):] {
+		consider(at)
 	}
 	if best == nil {
 		return nil, 0
@@ -90,7 +140,7 @@ func (n *nodes) answered(at *node, leader string) {
 	at.failures, at.pausedUntil, at.avoidedUntil, at.lastSign = 0, time.Time{}, time.Time{}, time.Now()
 	n.follow(leader)
 	if n.all[n.preferred].avoidedUntil.After(time.Now()) {
-		n.preferred = slices.Index(n.all, at)
+		n.preferred = max(0, slices.Index(n.all, at)) // at may have been forgotten meanwhile
 	}
 }
 
@@ -108,17 +158,14 @@ func (n *nodes) failed(at *node, leader string, retryAfter time.Duration) {
 	n.follow(leader)
 }
 
-// follow prefers the leader if it is one of the configured nodes. The client sends its
-// credentials to no other.
+// follow prefers the leader if it is a given node, or if the client has turned to the learned ones
+// and it is one of them. The client sends its credentials to no other.
 func (n *nodes) follow(leader string) {
 	if leader == "" {
 		return
 	}
-	leader = canonicalURL(leader)
-	for i := range n.all {
-		if n.all[i].url == leader {
-			n.preferred = i
-		}
+	if i := findNode(n.all, canonicalURL(leader)); i >= 0 && (i < len(n.given) || n.preferred >= len(n.given)) {
+		n.preferred = i
 	}
 }
 

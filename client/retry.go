@@ -119,7 +119,7 @@ func (c *Client) givenUp(ctx context.Context, failed nodeErrors) error {
 	switch {
 	case ctx.Err() != nil:
 		return ended(ctx)
-	case failed.permanent() == c.nodes.count(), 2*failed.unauthenticated() > c.nodes.count():
+	case failed.permanent() >= c.nodes.count(), failed.unauthenticated() >= c.nodes.majority():
 		return errNoneAccepts
 	}
 	return nil
@@ -183,6 +183,7 @@ func (c *Client) judge(r *call, at *node, response *wire.Response, err error) ou
 	}
 	if isSuccess(response) {
 		c.nodes.answered(at, response.Leader)
+		c.learnSoon(at)
 		return outcome{final: true}
 	}
 	e := newError(response)

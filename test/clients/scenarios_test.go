@@ -43,6 +43,10 @@ var scenarios = []struct {
 	{name: "follows the leader", run: followsLeader},
 	{name: "passes over bad nodes", run: passesBadNodes},
 	{name: "reads credentials, also rotated ones", run: readsCredentials, closed: true},
+	{name: "learns the voters, and outlives the node that it was given", run: learnsVoters, closed: true},
+	{name: "learns nothing through a proxy, or beside one", run: keepsToProxy, closed: true},
+	{name: "learns nothing if it trusts another CA", run: keepsToAddressesWithOtherCA, closed: true},
+	{name: "learns nothing without TLS", run: keepsToAddressesWithoutTLS},
 }
 
 func runsExample(x *trial) {

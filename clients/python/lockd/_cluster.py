@@ -6,8 +6,10 @@ import http.client
 import io
 import ipaddress
 import json
+import logging
 import os
 import random
+import re
 import socket
 import ssl
 import threading
@@ -28,6 +30,11 @@ TIMEOUT = 30.0  # the default of Client's timeout
 MAX_STALL = 300.0  # how long that default can be extended; nodes exit after such a stall
 MAX_IDLE = 60.0  # after that, a firewall may have forgotten a connection
 AVOID = 10.0  # how long a leader that has failed is asked only after the others
+LEARN_EVERY = 4.0  # the shortest time between two questions for the voters
+PROXY_TIMEOUT = 1.0  # for finding out whether an address is a proxy
+MAX_LEARNED = 8
+NODE_URL = re.compile(r"https://([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?", re.ASCII)  # only proxies have paths
+OWN_AUTHORITY = "lockd client authority "  # begins the name of a CA that comes from a cluster key
 MAX_ANSWER_BYTES = 8 << 20
 MAX_IDLE_CONNECTIONS = 16
 # After these, another node or a later attempt may succeed.
@@ -110,20 +117,29 @@ class Cluster:
                 raise Error(f"everybody on the way to {address} could read the token: use https://")
         ca_file = os.getenv("LOCKD_CACERT") or None
         self._tls = ssl.create_default_context(cafile=ca_file, cadata=None if ca_file else found.get("ca"))
+        self._given = list(self._failed_at)
+        # TLS must keep the token from every host that the cluster's own CA does not vouch for.
+        subjects = [str(ca["subject"]) for ca in self._tls.get_ca_certs()] if ca_file or found.get("ca") else []
+        self._may_learn = (bool(subjects) and all(f"'commonName', '{OWN_AUTHORITY}" in name for name in subjects)
+                           and all(NODE_URL.fullmatch(address.lower()) for address in self._given))
+        self._learn_at, self._voters, self._has_warned = 0.0, 0, False
         self._leader = ""
         self._probed: dict[str, tuple[float, bool]] = {}  # when a node answered, and whether it knew a leader
         self.forget_connections()
 
     def forget_connections(self) -> None:
-        self._mutex = threading.Lock()  # guards _idle
+        self._mutex = threading.Lock()  # guards _idle, _learn_at and changes of _failed_at
         self._idle: dict[str, list[tuple[http.client.HTTPConnection, float]]] = {}  # and since when
 
     def pick(self) -> str:
         """Returns the leader, or else the node whose last failure is the oldest."""
-        leader = self._leader
-        if leader in self._failed_at and now() - self._failed_at[leader] >= AVOID:
+        leader, failed_at = self._leader, self._failed_at.copy()
+        if leader in failed_at and leader in self._given and now() - failed_at[leader] >= AVOID:
             return leader
-        return min(self._failed_at, key=self._failed_at.__getitem__)
+        best = min(failed_at, key=failed_at.__getitem__)
+        if best not in self._given and leader in failed_at and now() - failed_at[leader] >= AVOID:
+            return leader  # a learned leader is followed only after the given nodes have failed
+        return best
 
     def connect(self, address: str, timeout: float) -> http.client.HTTPConnection:
         url = urlsplit(address)
@@ -147,7 +163,7 @@ class Cluster:
         probes. `on_progress` is called while that node knows a leader.
         """
         data = None if body is None else json.dumps({k: v for k, v in body.items() if v}).encode()
-        began, nodes, attempts = now(), len(self._failed_at), 0
+        began, attempts = now(), 0
         deadline = began + self.timeout
         failures: dict[str, Exception] = {}
 
@@ -163,26 +179,67 @@ class Cluster:
 
         while True:
             check()
-            address, sent = self.pick(), now()
+            address, sent, nodes = self.pick(), now(), len(self._failed_at)
             timeout = attempt * (1 if attempts < nodes else 2)
             try:
-                return Answer(self._send(address, method, path, data, timeout, extend if is_command else None), sent)
+                answer = self._send(address, method, path, data, timeout, extend if is_command else None)
+                self._learn_soon(address)
+                return Answer(answer, sent)
             except Refused as refusal:
                 is_wrong_host = refusal.code == "forbidden" and "user" not in refusal.problem
                 if refusal.code not in RETRY_CODES and not is_wrong_host:
                     raise
                 failures[address] = refusal
-                if 2 * sum(isinstance(f, Refused) and f.code == "unauthenticated" for f in failures.values()) > nodes:
+                refused = sum(isinstance(f, Refused) and f.code == "unauthenticated" for f in failures.values())
+                if 2 * refused > (self._voters or nodes):
                     raise
             except (OSError, ValueError, http.client.HTTPException) as error:
                 failures[address] = error
                 self.close_idle()  # a restart or a new route has cut those connections, too
-            self._failed_at[address] = now()
+            with self._mutex:
+                if address in self._failed_at:  # it may have been forgotten meanwhile
+                    self._failed_at[address] = now()
             attempts += 1
             if now() >= deadline or sum(isinstance(f, ssl.SSLCertVerificationError) for f in failures.values()) == nodes:
                 raise Unavailable("no node serves; " + "; ".join(f"{a}: {f}" for a, f in failures.items()))
             if attempts >= nodes:
                 time.sleep(min(0.02 * attempts, attempt / 2, 1) * random.uniform(0.5, 1))
+
+    def _learn_soon(self, address: str) -> None:
+        """Asks a node that has just served for the voters, in the background, if that is due."""
+        with self._mutex:
+            if not self._may_learn or now() < self._learn_at:
+                return
+            self._learn_at = now() + LEARN_EVERY
+        with suppress(RuntimeError):  # the interpreter is exiting
+            threading.Thread(target=self._learn_from, args=[address], name="lockd learn", daemon=True).start()
+
+    def _learn_from(self, address: str) -> None:
+        """Replaces the learned nodes with the voters that a node names. If it does not tell, they stay."""
+        if not (got := self._ask_for_voters(address, ATTEMPT)):
+            return
+        is_proxy, voters = got
+        given = [own.lower() for own in self._given]
+        others, new = [own for own in given if own not in voters], [url for url in voters if url not in given]
+        if is_proxy or new and any((got := self._ask_for_voters(own, PROXY_TIMEOUT)) and got[0] for own in others):
+            voters = new = []
+        with self._mutex:
+            # `pick` tries the voters first. The other addresses may be those of machines that are gone.
+            in_order = sorted(self._given + new, key=lambda url: url.lower() not in voters)
+            self._failed_at = {url: self._failed_at.get(url, -AVOID) for url in in_order}
+            self._voters = len(voters)
+        if others and 2 * (len(voters) - len(new)) < len(voters) and not self._has_warned:
+            self._has_warned = True
+            logging.getLogger("lockd").warning(
+                "lockd: the given addresses reach too few voters; before the next start, use %s", ",".join(voters))
+
+    def _ask_for_voters(self, address: str, timeout: float) -> tuple[bool, list[str]] | None:
+        """Returns whether the address is a proxy's, and the voters' URLs. A failure does not count against the node."""
+        with suppress(Error, OSError, ValueError, KeyError, TypeError, AttributeError, http.client.HTTPException):
+            got = self._send(address, "GET", "/v1/voters", None, timeout, None)
+            voters = list(filter(NODE_URL.fullmatch, dict.fromkeys(url.lower() for url in got["client_urls"])))
+            return got["self"].lower() != address.lower(), voters[:MAX_LEARNED]
+        return None
 
     def _probe(self, address: str, timeout: float) -> tuple[float, bool]:
         """Returns when the node last answered a probe, and whether it knows a leader. Threads share probes.

@@ -1,4 +1,5 @@
 // Gets a request to a node that answers it.
+import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import http from "node:http";
 import https from "node:https";
@@ -17,6 +18,13 @@ const PROBE_MS = 1500;
 const [TIMEOUT_MS, MAX_STALL_MS] = [30_000, 300_000];
 /** How long a leader that has failed is asked only after the others. */
 const AVOID_MS = 10_000;
+/** The shortest time between two questions for the voters. */
+const LEARN_EVERY_MS = 4000;
+/** For finding out whether an address is a proxy. */
+const PROXY_TIMEOUT_MS = 1000;
+const MAX_LEARNED = 8;
+/** Only proxies have paths. */
+const NODE_URL = /^https:\/\/([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i;
 const MAX_ANSWER_LENGTH = 8 << 20;
 /** After these, another node or a later attempt may succeed. */
 const RETRY_CODES = ["no_leader", "outcome_unknown", "shutting_down", "internal", "overloaded", "unauthenticated", "not_found", "method_not_allowed"];
@@ -46,6 +54,16 @@ function readCredentials(source: string): Json {
     why = (error as NodeJS.ErrnoException).code ?? why;
   }
   throw new LockdError(`credentials: ${why}; use the file that \`lockctl user add\` has written, or its content`);
+}
+
+/** Reports whether the PEM text has only CAs that come from a cluster key. Only members can make their certificates. */
+function isOwnAuthority(pem: unknown): boolean {
+  const all = String(pem).match(/-----BEGIN [^]*?-----END [A-Z0-9 ]+-----/g);
+  try {
+    return all?.every((text) => new X509Certificate(text).subject.startsWith("CN=lockd client authority ")) ?? false;
+  } catch {
+    return false;
+  }
 }
 
 /**
@@ -80,11 +98,17 @@ export class Cluster {
   readonly #timeoutMs?: number;
   /** The probes that are under way, by node. Calls share them. */
   readonly #probes = new Map<string, Promise<"serves" | "leaderless" | "silent">>();
-  readonly #failedAt = new Map<string, number>();
+  #failedAt = new Map<string, number>();
   readonly #plain = new http.Agent({ keepAlive: true });
   readonly #tls: https.Agent;
   #token?: string;
   #leader = "";
+  /** The other keys of #failedAt were learned. */
+  readonly #given: string[];
+  /** When the client may ask for the voters again, by the clock `now`. */
+  #learnAt = Infinity;
+  #voters = 0;
+  #hasWarned = false;
 
   constructor(addresses: string[] | undefined, credentials: string | undefined, timeoutMs?: number) {
     const { LOCKD_ADDR, LOCKD_CACERT, LOCKD_CREDENTIALS } = process.env;
@@ -102,12 +126,18 @@ export class Cluster {
       }
       this.#failedAt.set(address.replace(/\/+$/, ""), -AVOID_MS);
     }
+    this.#given = [...this.#failedAt.keys()];
+    // TLS must keep the token from every host that the cluster's own CA does not vouch for.
+    if (isOwnAuthority(this.#tls.options.ca) && this.#given.every((url) => NODE_URL.test(url))) this.#learnAt = 0;
   }
 
   /** Returns the leader, or else the node whose last failure is the oldest. */
   pick(): string {
-    if (performance.now() - (this.#failedAt.get(this.#leader) ?? Infinity) >= AVOID_MS) return this.#leader;
-    return [...this.#failedAt].reduce((best, node) => (node[1] < best[1] ? node : best))[0];
+    const [best] = [...this.#failedAt].reduce((best, node) => (node[1] < best[1] ? node : best));
+    // A learned leader is followed only after the given nodes have failed.
+    const follows = this.#given.includes(this.#leader) || !this.#given.includes(best);
+    const isWell = performance.now() - (this.#failedAt.get(this.#leader) ?? Infinity) >= AVOID_MS;
+    return follows && isWell ? this.#leader : best;
   }
 
   request(method: string, url: string, headers: Record<string, string>): http.ClientRequest {
@@ -128,12 +158,11 @@ export class Cluster {
     const data = JSON.stringify(body);
     const began = now();
     let deadline = began + (this.#timeoutMs ?? TIMEOUT_MS);
-    const nodes = this.#failedAt.size;
     const failures = new Map<string, NodeJS.ErrnoException>();
     const count = (code: RegExp) => [...failures.values()].filter((failure) => code.test(failure.code ?? "")).length;
     for (let attempts = 1; ; attempts++) {
       signal?.throwIfAborted();
-      const address = this.pick();
+      const [address, nodes] = [this.pick(), this.#failedAt.size];
       const sent = now();
       const extend = async () => {
         const found = await this.#probe(address);
@@ -146,20 +175,57 @@ export class Cluster {
       try {
         const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
         const url = address + path;
-        return { body: await this.#send(method, url, data, timeoutMs, signal, isCommand ? extend : undefined), sent };
+        const answer = await this.#send(method, url, data, timeoutMs, signal, isCommand ? extend : undefined);
+        if (now() >= this.#learnAt) void this.#learnFrom(address);
+        return { body: answer, sent };
       } catch (error) {
         signal?.throwIfAborted();
         failures.set(address, error as Error);
         if (error instanceof Refused) {
           const isWrongHost = error.code === "forbidden" && !error.problem.user;
-          if (!(isWrongHost || isRefused(error, ...RETRY_CODES)) || 2 * count(/^unauthenticated$/) > nodes) throw error;
+          const mostRefuseToken = 2 * count(/^unauthenticated$/) > (this.#voters || nodes);
+          if (!(isWrongHost || isRefused(error, ...RETRY_CODES)) || mostRefuseToken) throw error;
         }
       }
-      this.#failedAt.set(address, performance.now());
+      if (this.#failedAt.has(address)) this.#failedAt.set(address, performance.now()); // it may be forgotten by now
       if (now() >= deadline || count(/CERT|SIGNATURE/) === nodes) {
         throw new Unavailable(["no node serves", ...[...failures].map(([node, failure]) => `${node}: ${failure.message || failure.code}`)].join("; "));
       }
       if (attempts >= nodes) await sleep((Math.min(20 * attempts, attemptMs / 2, 1000) * (1 + Math.random())) / 2);
+    }
+  }
+
+  /** Replaces the learned nodes with the voters that a node names. If it does not tell, they stay. */
+  async #learnFrom(address: string): Promise<void> {
+    this.#learnAt = now() + LEARN_EVERY_MS;
+    const got = await this.#askForVoters(address, ATTEMPT_MS);
+    if (!got) return;
+    const given = this.#given.map((url) => url.toLowerCase());
+    const others = given.filter((url) => !got.voters.includes(url));
+    const suspects = got.isProxy || got.voters.every((url) => given.includes(url)) ? [] : others;
+    const answers = await Promise.all(suspects.map((url) => this.#askForVoters(url, PROXY_TIMEOUT_MS)));
+    const voters = [got, ...answers].some((answer) => answer?.isProxy) ? [] : got.voters;
+    const learned = voters.filter((url) => !given.includes(url));
+    // pick tries the voters first. The other addresses may be those of machines that are gone.
+    const rank = (url: string) => (voters.includes(url.toLowerCase()) ? 0 : 1);
+    const inOrder = [...this.#given, ...learned].sort((a, b) => rank(a) - rank(b));
+    this.#failedAt = new Map(inOrder.map((url) => [url, this.#failedAt.get(url) ?? -AVOID_MS]));
+    this.#voters = voters.length;
+    if (others.length > 0 && 2 * (voters.length - learned.length) < voters.length && !this.#hasWarned) {
+      this.#hasWarned = true;
+      process.emitWarning(`lockd: the given addresses reach too few voters; before the next start, use ${voters}`);
+    }
+  }
+
+  /** A failure does not count against the node. */
+  async #askForVoters(address: string, timeoutMs: number): Promise<{ isProxy: boolean; voters: string[] } | undefined> {
+    try {
+      const got = await this.#send("GET", address + "/v1/voters", undefined, timeoutMs);
+      const urls = new Set<string>(got.client_urls.map((url: string) => url.toLowerCase()));
+      const voters = [...urls].filter((url) => NODE_URL.test(url) && URL.canParse(url)).slice(0, MAX_LEARNED);
+      return { isProxy: got.self.toLowerCase() !== address.toLowerCase(), voters };
+    } catch {
+      return undefined;
     }
   }
 

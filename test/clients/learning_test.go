@@ -1,0 +1,97 @@
+package clients
+
+import (
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"lockd/api"
+	"lockd/test/badnode"
+	"lockd/test/real"
+)
+
+// askedForVoters returns how often the node has named the voters.
+func askedForVoters(n *real.Node) (times int) {
+	_, metrics := n.Get("/metrics")
+	pattern := regexp.MustCompile(`lockd_http_requests_total{route="[A-Z ]*/v1/voters",status="200"} (\d+)`)
+	if m := pattern.FindSubmatch(metrics); m != nil {
+		times, _ = strconv.Atoi(string(m[1])) // they are digits
+	}
+	return times
+}
+
+// holdAt starts a holder that has the credentials and only these addresses.
+func (x *trial) holdAt(name string, addresses ...string) *driver {
+	x.env = append(x.env, "LOCKD_CREDENTIALS="+real.Credentials(), "LOCKD_ADDR="+strings.Join(addresses, ","))
+	return x.hold(job{Names: []string{name}, TTL: 6})
+}
+
+func learnsVoters(x *trial) {
+	given := x.Followers()[0]
+	gone := "https://127.0.0.1:" + strconv.Itoa(real.Ports(x.T, 1))
+	holder := x.holdAt(name, gone, given.URL)
+	x.Await(patience, "the client has used a first list", func() bool { return askedForVoters(given) >= 2 })
+	given.Kill()
+	x.env = append(x.env, "LOCKD_ADDR="+x.URLs())
+	x.start(job{Wait: new(7.0)}).want("refused occupied")
+	holder.tell("check").want("valid 1")
+	holder.tell("release").want("released")
+}
+
+// balancer passes TCP connections to the node, and returns its own URL.
+func (x *trial) balancer(n *real.Node) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	x.must(err)
+	x.Cleanup(func() { _ = listener.Close() })
+	pass := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from) // until either side closes
+		_ = to.Close()
+	}
+	go func() {
+		for near, err := listener.Accept(); err == nil; near, err = listener.Accept() {
+			far, err := net.Dial("tcp", strings.TrimPrefix(n.URL, "https://"))
+			if err != nil {
+				_ = near.Close()
+				continue
+			}
+			go pass(far, near)
+			go pass(near, far)
+		}
+	}()
+	return "https://" + listener.Addr().String()
+}
+
+// wantLoss kills the only node that the holders may use, after they had time to learn the others.
+func (x *trial) wantLoss(given *real.Node, holders ...*driver) {
+	x.start(job{Wait: new(2.0)}).want("refused occupied")
+	given.Kill()
+	for _, holder := range holders {
+		holder.want("lost")
+	}
+}
+
+func keepsToProxy(x *trial) {
+	given := x.Followers()[0]
+	proxy := x.balancer(given)
+	x.wantLoss(given, x.holdAt(name, proxy), x.holdAt("beside", given.URL, proxy))
+}
+
+func keepsToAddressesWithOtherCA(x *trial) {
+	var own api.Credentials
+	x.must(api.Unmarshal([]byte(real.Credentials()), &own))
+	file := filepath.Join(x.TempDir(), "ca.pem")
+	x.must(os.WriteFile(file, append([]byte(own.CA), badnode.Authority()...), 0o600))
+	x.env = append(x.env, "LOCKD_CACERT="+file)
+	given := x.Followers()[0]
+	x.wantLoss(given, x.holdAt(name, given.URL))
+}
+
+func keepsToAddressesWithoutTLS(x *trial) {
+	given := x.Followers()[0]
+	x.env = append(x.env, "LOCKD_ADDR="+given.URL)
+	x.wantLoss(given, x.hold(job{TTL: 6}))
+}
