@@ -54,8 +54,9 @@ func (a *app) statusCommand() *cli.Command {
 		Name: "status", Usage: "show the cluster as one node sees it; exit code 69 without a quorum",
 		Description: `One line for each node: its role, its term, how many log entries it has yet to apply, how
 long ago it heard from its leader, how full its disk is, how long an fsync and a round trip
-take, and whether it can acknowledge the next log entry. On stderr lockctl says whether the
-cluster is well and what to do next. For monitoring there is "lockctl check".
+take, and whether it can acknowledge the next log entry. Timing, cluster keys and clocks have
+columns if the nodes differ in them. On stderr lockctl says whether the cluster is well and
+what to do next. For monitoring there is "lockctl check".
 
   lockctl status
   lockctl status -o plain | awk -F'\t' '$2 == "down" {print $1}'
@@ -72,9 +73,9 @@ cluster is well and what to do next. For monitoring there is "lockctl check".
 			if !hasQuorum(s) {
 				return noLeader(s)
 			}
-			problems := findProblems(s, defaultThresholds)
+			problems := append(findProblems(s, defaultThresholds), a.findAddressProblems(ctx, r.cluster, s)...)
 			for _, p := range problems {
-				a.say("%s: %s; %s", a.errScreen.paint(p.level.colour(), strings.ToLower(p.level.String())), p.what, p.remedy)
+				a.sayProblem(p)
 			}
 			verdict := ""
 			if len(problems) == 0 {
@@ -82,12 +83,16 @@ cluster is well and what to do next. For monitoring there is "lockctl check".
 			}
 			leader, term := leaderOf(s)
 			a.say("%sleader %s in term %d; %d of %d voters are healthy", verdict, leader, term, healthy, voters)
-			if voters == 1 && len(s.Members) == 2 {
-				a.say("no node may fail until a third one has joined")
+			if len(s.Members) == 1 {
+				a.say("this is a cluster of one, which stops if its node fails")
 			}
 			return nil
 		}),
 	}
+}
+
+func (a *app) sayProblem(p problem) {
+	a.say("%s: %s; %s", a.errScreen.paint(p.level.colour(), strings.ToLower(p.level.String())), p.what, p.remedy)
 }
 
 const (
@@ -266,12 +271,16 @@ type thresholds struct {
 	contact, read, fsync, roundTrip threshold
 	// backup is how old the last backup may be. Zero asks for none.
 	backup time.Duration
+	// clock is how far a member's clock may be from the others, and voters how many must vote at least.
+	clock  time.Duration
+	voters int
 }
 
 var defaultThresholds = thresholds{
 	lag: threshold{1000, 100_000}, disk: threshold{20, 10}, read: threshold{500, 3000},
 	contact: threshold{1250, 5000}, // a follower waits 1.25 s for its leader
 	fsync:   threshold{100, 3000}, roundTrip: threshold{100, 1000},
+	clock: 5 * time.Second,
 }
 
 // wholeMS rounds up, so that a measurement reaches a threshold as soon as it is above it.
@@ -310,6 +319,7 @@ func readThresholds(c *cli.Context) thresholds {
 	return thresholds{
 		lag: numbers("lag"), disk: numbers("disk"), contact: durations("contact"), read: durations("read"),
 		fsync: durations("fsync"), roundTrip: durations("round-trip"), backup: c.Duration("backup-age"),
+		clock: c.Duration("clock-warning"), voters: c.Int("voters"),
 	}
 }
 
@@ -319,9 +329,12 @@ func (a *app) checkCommand() *cli.Command {
 		Description: `The exit codes are those of Nagios plugins: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
 
 CRITICAL: no node answers, there is no leader, no majority can acknowledge the next log
-entry, a read that needs a quorum fails, or the cluster is frozen.
+entry, a read that needs a quorum fails, no certificate is valid, or the cluster is frozen.
 WARNING: a node does not answer or cannot acknowledge the next log entry, for example because
-its disk stands still; an upgrade is not finished; or the last backup is too old.
+its disk stands still; a member has no vote, is joining or leaving, or is to be replaced; the
+nodes differ in version, timing, cluster keys or clock; clients cannot use a node; your
+addresses are out of date; an upgrade is not finished; or the last backup is too old.
+A cluster of one member is OK, unless you ask for more with --voters.
 Either, by thresholds: how far a node lags behind, how long ago it heard from the leader,
 how much of its disk is free, and how long an fsync, a round trip and the read take. A slow
 fsync is only a warning while a majority is faster than --fsync-critical.
@@ -332,6 +345,10 @@ UNKNOWN: lockctl has no access, or wrong flags.
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "serving", Usage: "for a container's health check: exit with 0 if a read that needs a quorum succeeds, else with 1"},
 			&cli.DurationFlag{Name: "backup-age", DefaultText: "any", Usage: "the last backup is older than `DURATION`"},
+			&cli.IntFlag{Name: "voters", DefaultText: "any", Usage: "fewer than `N` members vote"},
+			&cli.DurationFlag{
+				Name: "clock-warning", Value: defaultThresholds.clock, Usage: "a node's clock is off by `DURATION`",
+			},
 		}, thresholdFlags()...),
 		OnUsageError: func(_ *cli.Context, err error, _ bool) error {
 			return &exitError{int(levelUnknown), err}
@@ -339,7 +356,16 @@ UNKNOWN: lockctl has no access, or wrong flags.
 		Action: func(c *cli.Context) error {
 			limits := readThresholds(c)
 			h := &health{Problems: []string{}, DiskFree: 100}
-			err := a.request(0, 0, func(ctx context.Context, r *request) error { return h.measure(ctx, r.cluster, limits) })(c)
+			err := a.request(0, 0, func(ctx context.Context, r *request) error {
+				s, err := statusAfterElection(ctx, r.cluster)
+				if err == nil {
+					err = h.measure(ctx, r.cluster, s, limits)
+				}
+				if err == nil && !c.Bool("serving") {
+					h.add(a.findAddressProblems(ctx, r.cluster, s)...)
+				}
+				return err
+			})(c)
 			if err != nil {
 				p := problem{level: levelUnknown, what: err.Error()}
 				if exitCode(c.Context, err) == exitNoQuorum {
@@ -385,20 +411,17 @@ type health struct {
 }
 
 // add keeps the worst level. What is critical stays so if something else is unknown.
-func (h *health) add(p problem) {
-	h.Problems = append(h.Problems, p.what)
-	if h.level != levelCritical {
-		h.level = max(h.level, p.level)
+func (h *health) add(problems ...problem) {
+	for _, p := range problems {
+		h.Problems = append(h.Problems, p.what)
+		if h.level != levelCritical {
+			h.level = max(h.level, p.level)
+		}
 	}
 }
 
-// measure asks one node for the state of all, and then reads something that needs a
-// quorum.
-func (h *health) measure(ctx context.Context, cluster *client.Client, limits thresholds) error {
-	s, err := statusAfterElection(ctx, cluster)
-	if err != nil {
-		return err
-	}
+// measure judges the status, and then reads something that needs a quorum.
+func (h *health) measure(ctx context.Context, cluster *client.Client, s *api.Status, limits thresholds) error {
 	h.Healthy, h.Voters = countVoters(s, api.Member.IsReady)
 	if h.Leader, h.Term = leaderOf(s); h.Leader == "" {
 		return noLeader(s)
@@ -413,9 +436,7 @@ func (h *health) measure(ctx context.Context, cluster *client.Client, limits thr
 			h.DiskFree = min(h.DiskFree, free)
 		}
 	}
-	for _, p := range findProblems(s, limits) {
-		h.add(p)
-	}
+	h.add(findProblems(s, limits)...)
 	begin := time.Now()
 	if _, err := cluster.KeyList(ctx, client.Page{Limit: 1}); err != nil {
 		return fmt.Errorf("a read that needs a quorum failed: %w", err)
@@ -435,7 +456,6 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 			found = append(found, problem{l, fmt.Sprintf(format, args...), remedy})
 		}
 	}
-	versions := make(map[string]bool)
 	var differ []string
 	for _, m := range s.Members {
 		if m.Table == "differs" {
@@ -448,7 +468,6 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 			add(levelWarning, "repair that before another one fails, or put a new machine in its place: lockctl member replace "+m.ID, "%s", unansweredText(m))
 			continue
 		}
-		versions[m.Version] = true
 		found = append(found, findDelays(s, m, limits)...)
 		add(limits.lag.level(int64(m.AppliedLag)), "look at its load and its disk", "%s is %d log entries behind", m.ID, m.AppliedLag)
 		if m.LastContactMS != nil {
@@ -468,9 +487,8 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 		add(levelCritical, "see the nodes' logs, then name the wrong one with `lockctl member replace NAME`",
 			"the lock table of %s is not that of %s", s.Node, strings.Join(differ, ", "))
 	}
-	if len(versions) > 1 {
-		add(levelWarning, "upgrade the others", "the nodes run %d different versions", len(versions))
-	}
+	found = slices.Concat(found, findMissingVotes(s, limits.voters), findDifferences(s),
+		findWrongClocks(s, limits.clock, time.Now()), findInvalidCertificates(s, time.Now()))
 	if slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.MaxLevel > s.Level }) {
 		add(levelWarning, "until then you can go back to the old build", "the cluster is still at level %d: when all nodes are upgraded, run `lockctl upgrade finish`", s.Level)
 	}
@@ -483,6 +501,9 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 		add(levelWarning, "run: lockctl snapshot save FILE", "there is no backup")
 	} else if limits.backup > 0 && age > limits.backup {
 		add(levelWarning, "run: lockctl snapshot save FILE", "the last backup is %s old", span(age.Milliseconds()))
+	} else if limits.backup > 0 && -age > max(limits.clock, ownClockSlack) {
+		add(levelWarning, "correct the clocks, then run: lockctl snapshot save FILE",
+			"the age of the last backup is unknown: its time is %s", offsetText(-age))
 	}
 	return found
 }

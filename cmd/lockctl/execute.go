@@ -116,6 +116,7 @@ func (x *execution) lockAndRun(ctx context.Context, c *cli.Context) error {
 		return err
 	}
 	x.grantedAt = time.Now()
+	defer x.noteOldCredentials(ctx, x.cluster, nil) // after the release, so that no waiter pays for it
 	names, tokens := x.grants()
 	x.status.granted(names, x.guard.Tokens())
 	if x.isKey {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -41,6 +42,8 @@ type app struct {
 	screen, errScreen screen
 	// socketDenied says that lockctl would have used the Unix socket of a node, if it were root.
 	socketDenied bool
+	// config is that of the last client that connect has made.
+	config client.Config
 }
 
 // run does what args ask and returns the exit code.
@@ -55,6 +58,9 @@ func (a *app) run(ctx context.Context, args []string) int {
 	code := exitCode(ctx, err)
 	if a.socketDenied && explain(err) != "" && (code == exitDenied || code == exitNoQuorum) {
 		a.say("a node runs on this machine. Set LOCKD_CREDENTIALS, or run: sudo %s", a.commandLine())
+	}
+	if a.hasAddrsOfCredentials() && errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrNoLeader) {
+		a.say("if members were replaced, the addresses in the credentials are out of date: get new ones")
 	}
 	return code
 }
@@ -274,6 +280,7 @@ func (a *app) connect(c *cli.Context, change func(*client.Config)) (*client.Clie
 			a.socketDenied = true
 		}
 	}
+	a.config = config
 	return client.New(config)
 }
 
@@ -305,7 +312,11 @@ func (a *app) requestOver(connect func(*cli.Context) (*client.Client, error), le
 		ctx, cancel := withTimeout(c.Context, c, c.Duration("wait"))
 		defer cancel()
 		defer func() { _ = cluster.Close(ctx) }() // it has no session that could fail to end
-		return a.refusal(do(ctx, &request{c, args, cluster}))
+		err = a.refusal(do(ctx, &request{c, args, cluster}))
+		if name := c.Command.Name; name != "status" && name != "check" { // these two report it themselves
+			a.noteOldCredentials(ctx, cluster, err)
+		}
+		return err
 	}
 }
 

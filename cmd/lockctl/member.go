@@ -72,6 +72,7 @@ damaged. The member stays until the new machine has joined.
 		if err != nil {
 			return err
 		}
+		defer a.say("if the new machine has another address, clients need it: in LOCKD_ADDR, or in new credentials")
 		return a.printInvitation(got)
 	})
 }
@@ -93,6 +94,7 @@ the place of one: "lockctl member replace". lockctl waits until the members have
 
   sudo lockctl member remove n4 n5`,
 	}, 1, -1, func(ctx context.Context, r *request) error {
+		before, _ := r.cluster.Status(ctx) // afterwards this node may be gone; the advice does without it
 		got, err := r.cluster.MemberRemove(ctx, r.args...)
 		if err != nil {
 			return err
@@ -105,6 +107,7 @@ the place of one: "lockctl member replace". lockctl waits until the members have
 			t.add("removed", name)
 		}
 		err = a.print(got, t)
+		a.say("%s", clientAdvice(before, r.args))
 		a.say("%s", rotationAdvice(got.KeyFile))
 		return err
 	})

@@ -157,11 +157,11 @@ func leaderTable(got *api.Leader) *table {
 func statusTable(s *api.Status) *table {
 	t := &table{columns: []string{
 		"NODE", "ROLE", "TERM", "LAG", "CONTACT", "VERSION", "DISK", "CLIENTS", "PEERS",
-		"FSYNC", "RTT", "READY", "STALLED",
+		"FSYNC", "RTT", "READY", "STALLED", "TIMING", "KEYS", "CLOCK",
 	}}
 	for _, m := range s.Members {
 		if !m.Healthy {
-			t.add(m.ID, roleText(m), "", "", "", "", "", m.ClientURL, m.PeerAddr, "", "", "no", "")
+			t.add(m.ID, roleText(m), "", "", "", "", "", m.ClientURL, m.PeerAddr, "", "", "no", "", "", "", "")
 			continue
 		}
 		disk, ready := "", "no"
@@ -173,7 +173,7 @@ func statusTable(s *api.Status) *table {
 		}
 		t.add(m.ID, roleText(m), m.Term, m.AppliedLag, optionalSpan(m.LastContactMS), m.Version, disk,
 			m.ClientURL, m.PeerAddr, measuredSpan(m.FsyncMS), measuredSpan(m.RoundTripMS), ready,
-			measuredSpan(float64(m.StalledMS)))
+			measuredSpan(float64(m.StalledMS)), timingSetting.cell(s, m), keysSetting.cell(s, m), clockCell(s, m))
 	}
 	return t
 }

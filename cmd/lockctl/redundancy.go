@@ -1,0 +1,47 @@
+package main
+
+import (
+	"fmt"
+
+	"lockd/api"
+)
+
+// maxVoters is the most voters that a cluster has at rest. Further members are not meant to vote.
+const maxVoters = 5
+
+// findMissingVotes looks for members that give less redundancy than their number suggests. It leaves
+// voters that fail to findProblems.
+func findMissingVotes(s *api.Status, leastVoters int) (found []problem) {
+	warn := func(remedy, format string, args ...any) {
+		found = append(found, problem{levelWarning, fmt.Sprintf(format, args...), remedy})
+	}
+	_, voters := countVoters(s, answers)
+	for _, m := range s.Members {
+		switch {
+		case m.State == api.MemberJoining:
+			warn("if that lasts, read its log", "%s is joining and has no vote yet", m.ID)
+		case m.State == api.MemberLeaving:
+			warn("stop no node until `lockctl member list` no longer has it", "%s is still leaving", m.ID)
+		case m.Replaceable:
+			warn("let its successor join: `lockctl member replace "+m.ID+"` prints a join line",
+				"%s is to be replaced, and no successor has joined", m.ID)
+		case m.Suffrage != "voter" && m.Healthy && voters < maxVoters:
+			warn("members get their votes in pairs: add one with `lockctl member invite NAME`, or remove this one",
+				"%s has no vote, so %s", m.ID, toleranceText(voters))
+		}
+	}
+	if len(found) == 0 && voters%2 == 0 {
+		warn("if that lasts, read the leader's log", "the cluster has %d voters, so %s", voters, toleranceText(voters))
+	}
+	if voters < leastVoters {
+		warn("add members with `lockctl member invite NAME`", "%d of %d expected members vote", voters, leastVoters)
+	}
+	return found
+}
+
+func toleranceText(voters int) string {
+	if voters < 3 {
+		return "no voter may fail"
+	}
+	return fmt.Sprintf("only %d voter may fail", (voters-1)/2)
+}
