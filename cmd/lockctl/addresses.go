@@ -60,7 +60,9 @@ func (a *app) noteOldCredentials(ctx context.Context, cluster *client.Client, ou
 		return // the command does not depend on it
 	}
 	given := cluster.Addrs()
-	isDirect := slices.ContainsFunc(append(got.ClientURLs, got.Self), func(url string) bool { return hasURL(given, url) })
+	// If no address is a member's, the answer came through a proxy.
+	isDirect := hasURL(given, got.Self) ||
+		slices.ContainsFunc(got.ClientURLs, func(url string) bool { return hasURL(given, url) })
 	if p, found := a.tooFewVoters(given, got.ClientURLs); found && isDirect {
 		a.sayProblem(p)
 	}
@@ -77,7 +79,8 @@ func (a *app) findAddressProblems(ctx context.Context, cluster *client.Client, s
 		if m.ClientURL != "" && m.Suffrage == "voter" && m.State != api.MemberLeaving {
 			voters = append(voters, m.ClientURL)
 		}
-		if m.Healthy && m.ID != s.Node && hasURL(given, m.ClientURL) && names[m.ClientURL] == "" {
+		seemsUsable := m.Healthy && certificateFault(m, time.Now()) == "" // findProblems reports the others
+		if seemsUsable && m.ID != s.Node && hasURL(given, m.ClientURL) && names[m.ClientURL] == "" {
 			names[m.ClientURL], toTry = m.ID, append(toTry, m.ClientURL)
 		}
 	}

@@ -45,7 +45,9 @@ tokens. The reason is kept in "lockctl history". It also opens what --min-hold k
 				return err
 			}
 			defer func() { _ = cluster.Close(context.WithoutCancel(c.Context)) }() // it has no session that could fail to end
-			return a.refusal(a.breakHold(c.Context, c, cluster, args[0]))
+			err = a.refusal(a.breakHold(c.Context, c, cluster, args[0]))
+			a.noteOldCredentials(c.Context, cluster, err)
+			return err
 		},
 	}
 }

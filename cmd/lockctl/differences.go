@@ -131,7 +131,8 @@ func findWrongClocks(s *api.Status, limit time.Duration, now time.Time) (found [
 			found = append(found, problem{levelWarning, what, remedy})
 		}
 	}
-	if offset := s.Time.Add(clusterClock(s, now)).Sub(now); !s.Time.IsZero() && offset.Abs() > max(limit, ownClockSlack) {
+	offset := s.Time.Add(clusterClock(s, now)).Sub(now)
+	if !s.Time.IsZero() && offset.Abs() > max(limit, ownClockSlack) {
 		what := fmt.Sprintf("by the clock of this machine, the cluster's is %s", offsetText(offset))
 		found = append(found, problem{levelWarning, what, "find the wrong one and " + remedy})
 	}
@@ -143,24 +144,28 @@ func findWrongClocks(s *api.Status, limit time.Duration, now time.Time) (found [
 func findInvalidCertificates(s *api.Status, now time.Time) (found []problem) {
 	severity := levelCritical
 	for _, m := range s.Members {
-		var why string
-		switch c := m.Certificate; {
-		case c != nil && now.Before(c.NotBefore):
-			why = "is not valid before " + c.NotBefore.Format(time.RFC3339)
-		case c != nil && now.After(c.NotAfter):
-			why = "has expired at " + c.NotAfter.Format(time.RFC3339)
-		case m.Healthy:
-			severity = levelWarning
-		}
-		if why != "" {
+		if why := certificateFault(m, now); why != "" {
 			found = append(found, problem{
 				what:   fmt.Sprintf("clients refuse %s: its certificate %s", m.ID, why),
 				remedy: "correct its clock, or replace the files of its tls-cert",
 			})
+		} else if m.Healthy {
+			severity = levelWarning
 		}
 	}
 	for i := range found {
 		found[i].level = severity
 	}
 	return found
+}
+
+// certificateFault says why the member's certificate is not valid at now. It returns "" if it is.
+func certificateFault(m api.Member, now time.Time) string {
+	switch c := m.Certificate; {
+	case c != nil && now.Before(c.NotBefore):
+		return "is not valid before " + c.NotBefore.Format(time.RFC3339)
+	case c != nil && now.After(c.NotAfter):
+		return "expired at " + c.NotAfter.Format(time.RFC3339)
+	}
+	return ""
 }

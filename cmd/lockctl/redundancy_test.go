@@ -74,7 +74,7 @@ func TestCheckIsOKOnlyIfNothingIsMissingOrDiffers(t *testing.T) {
 
 		{"v", valid(-year, year), ""},
 		{"v", valid(year, 3*year), "CRITICAL clients refuse n1: its certificate is not valid before"},
-		{"vvv", valid(-year, -time.Hour), "WARNING clients refuse n3: its certificate has expired"},
+		{"vvv", valid(-year, -time.Hour), "WARNING clients refuse n3: its certificate expired at"},
 	} {
 		s, limits := statusOf(c.members), defaultThresholds
 		if c.change != nil {

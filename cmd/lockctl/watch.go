@@ -62,6 +62,7 @@ func (a *app) watch(c *cli.Context) error {
 		if filter.After, err = lastEvent(ctx, c, cluster); err != nil {
 			return a.refusal(err)
 		}
+		a.noteOldCredentials(ctx, cluster, nil)
 		a.say("watching")
 	}
 	err = a.showEvents(ctx, c, cluster, filter)

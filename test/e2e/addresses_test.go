@@ -41,7 +41,8 @@ func TestLockctlTellsOfOldCredentials(t *testing.T) {
 	if out, _ := old.run(1, lenientCheck...); !strings.Contains(out, warning) {
 		t.Errorf("check says %s", out)
 	}
-	if _, said := old.run(0, "key", "list"); !strings.Contains(said, warning) || !strings.Contains(said, c.Leader().URL) {
+	_, said := old.run(0, "key", "list")
+	if !strings.Contains(said, warning) || !strings.Contains(said, c.Leader().URL) {
 		t.Errorf("key list says %s", said)
 	}
 	if _, said := old.run(0, "run", "job", "--", "true"); !strings.Contains(said, warning) {
@@ -50,5 +51,13 @@ func TestLockctlTellsOfOldCredentials(t *testing.T) {
 	given.Kill()
 	if _, said := old.run(69, "key", "list", "--timeout", "300ms"); !strings.Contains(said, "out of date") {
 		t.Errorf("without a node, key list says %s", said)
+	}
+
+	given.Args = append(given.Args, "--advertise="+gone)
+	given.Start()
+	c.AwaitReady(given)
+	out, _ := with(c.Leader().URL, gone).run(1, lenientCheck...)
+	if !strings.Contains(out, given.Name+" runs, but clients cannot use it") {
+		t.Errorf("with a closed client port, check says %s", out)
 	}
 }

@@ -31,12 +31,13 @@ func TestTheStatusDescribesTheCluster(t *testing.T) {
 			status.AppliedIndex != known.AppliedIndex || status.CommitIndex != known.CommitIndex || status.StateHash != (api.StateHash{Index: known.HashIndex, Hash: fmt.Sprintf("%016x", known.Hash)}) {
 			t.Errorf("%+v", status)
 		}
-		if offset := status.Members[0].ClockOffsetMS; offset == nil || *offset != 0 || time.Since(status.Time) > time.Second {
+		offset := status.Members[0].ClockOffsetMS
+		if offset == nil || *offset != 0 || time.Since(status.Time) > time.Second {
 			t.Errorf("the clock says %v, with the offset %v", status.Time, offset)
 		}
 		if len(status.Members) != 1 || status.Members[0] != (api.Member{
 			ID: "n1", MemberID: memberID, ClientURL: "http://n1.test", Suffrage: "voter", State: "voter", Healthy: true, Role: "leader", Term: status.Term, Version: status.Version,
-			MaxLevel: gate.MaxLevel, TimingMultiplier: 1, ClockOffsetMS: status.Members[0].ClockOffsetMS,
+			MaxLevel: gate.MaxLevel, TimingMultiplier: 1, ClockOffsetMS: offset,
 		}) {
 			t.Errorf("%+v", status.Members)
 		}

@@ -25,7 +25,8 @@ const state = {
 function schedule() {
   if (state.isReading) return;
   clearTimeout(state.timer);
-  if (!document.hidden && !state.mustSignIn) state.timer = setTimeout(refresh, state.endedAt + (state.hasChanged ? busyMS : idleMS) - performance.now());
+  const dueAt = state.endedAt + (state.hasChanged ? busyMS : idleMS);
+  if (!document.hidden && !state.mustSignIn) state.timer = setTimeout(refresh, dueAt - performance.now());
 }
 
 function noteChange() {
@@ -41,7 +42,8 @@ async function refresh() {
   const results = await Promise.allSettled(readViews((id, view) => round === state.round && update(id, view)));
   if (round !== state.round) return;
   const failure = results.find((result) => result.reason)?.reason;
-  Object.assign(state, { failure, isReading: false, endedAt: performance.now(), readAt: failure ? state.readAt : Date.now() });
+  const readAt = failure ? state.readAt : Date.now();
+  Object.assign(state, { failure, isReading: false, endedAt: performance.now(), readAt });
   if (failure?.code === "unauthenticated") return askToSignIn(state.access ? failure.message : "");
   state.isStreaming ??= follow(noteChange);
   showHeader();
