@@ -44,6 +44,10 @@ var scenarios = []struct {
 	{name: "passes over bad nodes", run: passesBadNodes},
 	{name: "reads credentials, also rotated ones", run: readsCredentials, closed: true},
 	{name: "reads files in any encoding", run: readsAnyEncoding, closed: true},
+	{name: "learns the voters, and outlives the node that it was given", run: learnsVoters, closed: true},
+	{name: "learns nothing through a proxy, or beside one", run: keepsToProxy, closed: true},
+	{name: "learns nothing if it trusts another CA", run: keepsToAddressesWithOtherCA, closed: true},
+	{name: "learns nothing without TLS", run: keepsToAddressesWithoutTLS},
 }
 
 func runsExample(x *trial) {
