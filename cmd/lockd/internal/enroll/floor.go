@@ -78,6 +78,10 @@ func (o TokenOptions) raise(highest uint64, clock clockReading) (floor, jump uin
 	}
 	floor = max(floorAt(clock.now)+1, o.MinToken) - 1
 	if highest < floorAt(clock.now) {
+		if written := clock.written; written.After(earliestClock) && highest > floorAt(written) {
+			// The clock has passed these data, but perhaps not yet their cluster, which went on counting.
+			floor = max(floor, highest+uint64(clock.now.Sub(written)/grantInterval))
+		}
 		// A jump could put the tokens ahead of the clock, and those of the next restore would be lower.
 		return floor, 0, nil
 	}

@@ -67,6 +67,21 @@ func TestDataAheadOfTheClockGoOnAboveTheirCluster(t *testing.T) {
 	}
 }
 
+func TestDataThatTheClockHasJustPassedGoOnAboveTheirCluster(t *testing.T) {
+	const lead = 24 * time.Hour
+	from := savedTable{floorAt(buildTime.Add(lead)), buildTime}
+	for _, age := range []time.Duration{lead - time.Second, lead + time.Second, lead + time.Hour} {
+		granted := from.token + 100_000*uint64(age/time.Second)
+		if first := from.restore(t, TokenOptions{}, buildTime.Add(age)); first < granted {
+			t.Errorf("after %v the tokens begin after %d, but %d was granted", age, first, granted)
+		}
+	}
+	now := buildTime.Add(lead + 3*time.Hour)
+	if first := from.restore(t, TokenOptions{}, now); first != floorAt(now) {
+		t.Errorf("the tokens stay %d ahead of a clock that has passed their cluster", first-floorAt(now))
+	}
+}
+
 func TestMinTokenRaisesTokensAndNeverLowersThem(t *testing.T) {
 	from, floor := savedTable{7, buildTime}, floorAt(buildTime)
 	for least, want := range map[uint64]uint64{0: floor + 1, 5: floor + 1, floor + 500: floor + 500} {

@@ -29,6 +29,8 @@ const (
 
 	// maxJumps keeps a typing error from using up the fencing tokens.
 	maxJumps = 100
+	// grantInterval is the shortest average time between two grants, as gate.Jump assumes it.
+	grantInterval = 10 * time.Microsecond
 	// buildLeeway is how far the clock of a restore may be before the commit of this build. maxBuildAge is
 	// how far it may be after that, and maxDataAge how far after the data, too. clockReading.check has
 	// these in words.
