@@ -3,12 +3,12 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockd/internal/config"
-	"lockd/cmd/lockd/internal/daemon"
 	"lockd/cmd/lockd/internal/host"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
@@ -23,22 +23,29 @@ func (p *program) checkConfigCommand() *cli.Command {
 			"The exit code is 64 for a mistake in the settings, and 1 if the data directory forbids a start.",
 		Flags: loader.Flags(), OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
-			n, err := p.load(c, loader)
+			settings, err := loader.Load(c, p.env)
 			if err != nil {
 				return err
 			}
-			return p.checkConfig(n)
+			return p.checkConfig(p.newNode(settings))
 		},
 	}
 }
 
-// checkConfig reports all mistakes that it can find at once. If there is none, it prints the settings
-// that lockd has derived.
+// checkConfig reports all mistakes that it can find at once, also those of which a node only warns. If
+// there is none, it prints the addresses that lockd has derived.
 func (p *program) checkConfig(n *node) error {
 	c := n.config
+	fmt.Fprintf(p.stdout, "data directory: %s\ncluster key:    %s\n", c.DataDir, c.KeyPath())
+	var problems []error
+	for _, mistake := range c.Warnings { // first, because an ignored setting may cause the others
+		problems = append(problems, fmt.Errorf("%w: %s", config.ErrUsage, mistake))
+	}
 	identity, err := n.dir.Inspect()
-	problems := []error{err, host.CheckPaths(c, p.service.Creates)}
-	if err := n.certificate.CheckExpiry(); err != nil {
+	problems = append(problems, err, host.CheckPaths(c, p.service.Creates))
+	if err := n.loadCertificate(); err != nil {
+		problems = append(problems, err)
+	} else if err := n.certificate.CheckValidity(); err != nil {
 		problems = append(problems, fmt.Errorf("%w: %w", config.ErrUsage, err))
 	}
 	var warnings []error
@@ -62,9 +69,8 @@ func (p *program) checkConfig(n *node) error {
 	if identity != nil && identity.HasBegun() {
 		member = fmt.Sprintf("%s of cluster %s", memberid.Name(identity.ID), identity.Cluster)
 	}
-	fmt.Fprintf(p.stdout, "data directory: %s\ncluster key:    %s\nmember:         %s\n"+
-		"clients:        %s (listens on %s)\nother nodes:    %s (listens on %s)\n",
-		c.DataDir, c.KeyPath(), member, c.Client.URL, c.Client.Listen, c.Peer.Advertise, c.Peer.Listen)
+	fmt.Fprintf(p.stdout, "member:         %s\nclients:        %s (listens on %s)\nother nodes:    %s (listens on %s)\n",
+		member, c.Client.URL, c.Client.Listen, c.Peer.Advertise, c.Peer.Listen)
 	if host.IsForeign(c.Peer.Advertise) {
 		warnings = append(warnings, fmt.Errorf("no interface of this machine has the address of --peer-advertise %s: "+
 			"that works only if a router forwards it", c.Peer.Advertise))
@@ -83,11 +89,11 @@ func (p *program) checkAsServiceUser(n *node, hasData bool) error {
 	if became, err := p.service.BecomeUser(c); err != nil || !became {
 		return err
 	}
-	var problems []error
-	if c.Client.TLSCert != "" {
-		if _, err := daemon.LoadCertificate(c.Client.TLSCert, c.Client.TLSKey); err != nil {
-			problems = append(problems, fmt.Errorf("%w: %w", config.ErrUsage, err))
-		}
+	problems := []error{n.loadCertificate()}
+	if file, err := os.Open(c.Source.Installation.ConfigFile); err != nil {
+		problems = append(problems, fmt.Errorf("%w: %w", config.ErrUsage, err))
+	} else {
+		_ = file.Close() // nothing was written
 	}
 	if hasData { // until then the directory may belong to root: init and join hand it over
 		_, err := n.dir.Inspect()

@@ -28,20 +28,37 @@ type node struct {
 }
 
 // load reads and checks the configuration and the certificate. It starts nothing and writes nothing.
-func (p *program) load(c *cli.Context, loader *config.Loader) (n *node, err error) {
-	n = new(node)
-	if n.config, err = loader.Load(c, p.env); err != nil {
+func (p *program) load(c *cli.Context, loader *config.Loader) (*node, error) {
+	// Load sets the flags, too.
+	hasName, hasAddress := c.IsSet("name"), c.IsSet("peer-advertise")
+	settings, err := loader.Load(c, p.env)
+	if err != nil {
 		return nil, err
 	}
 	loader.LogWarnings(p.log)
-	if port := &n.config.Client; port.TLSCert != "" {
-		if n.certificate, err = daemon.LoadCertificate(port.TLSCert, port.TLSKey); err != nil {
-			return nil, fmt.Errorf("%w: %w", config.ErrUsage, err)
+	if loader.Setup && p.service.Manages(settings) {
+		if err := p.followInstalledFile(settings, hasName, hasAddress); err != nil {
+			return nil, err
 		}
 	}
-	n.dir = enroll.NewDir(n.config, p.stdout, func() bool { return p.service.IsRunning(n.config) })
-	n.dir.CheckHost = func() error { return host.Check(n.config, p.service.Creates) }
-	return n, nil
+	n := p.newNode(settings)
+	return n, n.loadCertificate()
+}
+
+func (p *program) newNode(c *config.Config) *node {
+	dir := enroll.NewDir(c, p.stdout, func() bool { return p.service.IsRunning(c) })
+	dir.CheckHost = func() error { return host.Check(c, p.service.Creates) }
+	return &node{config: c, dir: dir}
+}
+
+// loadCertificate reads the files of --tls-cert and --tls-key, if there are any.
+func (n *node) loadCertificate() (err error) {
+	if port := &n.config.Client; port.TLSCert != "" {
+		if n.certificate, err = daemon.LoadCertificate(port.TLSCert, port.TLSKey); err != nil {
+			return fmt.Errorf("%w: %w", config.ErrUsage, err)
+		}
+	}
+	return nil
 }
 
 // start starts the node as the installed service if there is one. Otherwise it serves in this process.

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"io"
 	"os"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockd/internal/config"
-	"lockd/cmd/lockd/internal/enroll"
 )
 
 func (p *program) setAsideCommand() *cli.Command {
@@ -23,10 +21,11 @@ func (p *program) setAsideCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
+			loader.LogWarnings(p.log)
 			if installed := p.installedConfigOf(settings.DataDir); installed != nil && settings.ClusterKey == "" {
 				settings = installed
 			}
-			return enroll.NewDir(settings, p.stdout, func() bool { return p.service.IsRunning(settings) }).SetAside()
+			return p.newNode(settings).dir.SetAside()
 		},
 	}
 }
@@ -34,13 +33,9 @@ func (p *program) setAsideCommand() *cli.Command {
 // installedConfigOf returns the configuration of the installed node if dataDir is its directory, and
 // otherwise nil. A flag such as --data-dir keeps lockd from reading the installed file, which may name
 // a key in that directory.
-func (p *program) installedConfigOf(dataDir string) (installed *config.Config) {
-	loader := &config.Loader{Installation: p.installation}
-	app := &cli.App{Flags: loader.Flags(), Writer: io.Discard, Action: func(c *cli.Context) (err error) {
-		installed, err = loader.Load(c, nil)
-		return err
-	}}
-	if err := app.Run([]string{"lockd"}); err != nil || !installed.Source.Installed {
+func (p *program) installedConfigOf(dataDir string) *config.Config {
+	installed := p.installedConfig()
+	if installed == nil {
 		return nil
 	}
 	given, givenErr := os.Stat(dataDir)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/urfave/cli/v2"
+
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/service"
@@ -88,9 +90,64 @@ func names(dir, pattern string) string {
 }
 
 func TestCheckConfigComparesTheSettingsWithTheDataDirectory(t *testing.T) {
-	args := append([]string{"check-config", "--data-dir", memberDir(t)}, freePorts(t)...)
+	dir := memberDir(t)
+	args := append([]string{"check-config", "--data-dir", dir}, freePorts(t)...)
+	lockd(t, exitFailed, "has no raft.db", args...)
+	must(t, os.WriteFile(filepath.Join(dir, datadir.StateFile), nil, 0o600))
 	lockd(t, exitOK, "n2 of cluster blue", args...)
 	lockd(t, exitFailed, "not of n3", append(args, "--name=n3")...)
+	must(t, os.Remove(filepath.Join(dir, datadir.IdentityFile)))
+	lockd(t, exitFailed, "but no cluster.json", args...)
+}
+
+func TestALinkInTheDataDirectoryIsFoundBeforeAnythingIsWritten(t *testing.T) {
+	dir := t.TempDir()
+	must(t, os.Symlink(t.TempDir(), filepath.Join(dir, datadir.LogFolder)))
+	args := append([]string{"--data-dir", dir}, freePorts(t)...)
+	for _, command := range []string{"check-config", "init"} {
+		lockd(t, exitFailed, "wal is a symbolic link", append([]string{command}, args...)...)
+	}
+	if got := names(dir, "*"); got != datadir.LogFolder {
+		t.Errorf("the directory has %s", got)
+	}
+	lockd(t, exitOK, "Moved", "set-aside", "--data-dir", dir)
+	lockd(t, exitOK, "The settings are valid", append([]string{"check-config"}, args...)...)
+}
+
+func TestSetUpFollowsTheFileThatTheServiceReads(t *testing.T) {
+	const given = "--peer-advertise=127.0.0.1:1"
+	for _, c := range []struct{ file, flag, address, words string }{
+		{"", given, "127.0.0.1:1", ""},
+		{"peer-advertise: 127.0.0.1:1", given, "127.0.0.1:1", ""},
+		{"peer-listen: 0.0.0.0:2", given, "127.0.0.1:1", ""},
+		{"peer-advertise: 127.0.0.1:2", given, "127.0.0.1:2", "has no effect"},
+		{"peer-listen: 127.0.0.1:2", given, "127.0.0.1:2", "has no effect"},
+		{"", "--name=b", "", ""},
+		{"name: b", "--name=b", "", ""},
+		{"name: a", "--name=b", "", "the service reads the name a"},
+	} {
+		dir, said, address := t.TempDir(), new(bytes.Buffer), ""
+		file := filepath.Join(dir, "lockd.yaml")
+		must(t, os.WriteFile(file, []byte(c.file), 0o600))
+		p := &program{
+			stdout: said, service: &service.Service{UnitFiles: []string{file}, SystemdDir: dir},
+			installation: config.Installation{ConfigFile: file, DataDir: dir},
+		}
+		loader := &config.Loader{Installation: p.installation, Setup: true}
+		app := &cli.App{Flags: loader.Flags(), Action: func(context *cli.Context) error {
+			n, err := p.load(context, loader)
+			if err != nil {
+				said.WriteString(err.Error())
+			} else {
+				address = n.config.Peer.Advertise
+			}
+			return nil
+		}}
+		must(t, app.Run([]string{"lockd", c.flag}))
+		if address != c.address || !strings.Contains(said.String(), c.words) || c.words == "" && said.Len() > 0 {
+			t.Errorf("%+v: the address is %q, and lockd says: %s", c, address, said)
+		}
+	}
 }
 
 func TestSetAsideRefusesARunningNodeAndCanBeRepeated(t *testing.T) {

@@ -109,10 +109,18 @@ func (c *Certificate) expiry() time.Time {
 	return c.current.Load().Leaf.NotAfter
 }
 
-// CheckExpiry returns an error if clients refuse the certificate because it has expired. c may be nil.
-func (c *Certificate) CheckExpiry() error {
-	if expired := c.expiry(); c != nil && time.Now().After(expired) {
-		return fmt.Errorf("--tls-cert %s: expired on %s, so clients refuse it", c.cert, expired.Format(time.DateOnly))
+// CheckValidity returns an error if clients refuse the certificate because of its dates. c may be nil.
+func (c *Certificate) CheckValidity() error {
+	if c == nil {
+		return nil
+	}
+	switch leaf, now := c.current.Load().Leaf, time.Now(); {
+	case now.After(leaf.NotAfter):
+		return fmt.Errorf("--tls-cert %s: expired on %s, so clients refuse it",
+			c.cert, leaf.NotAfter.Format(time.DateOnly))
+	case now.Before(leaf.NotBefore):
+		return fmt.Errorf("--tls-cert %s: not valid before %s: check the clocks of this machine and of the one "+
+			"that made it", c.cert, leaf.NotBefore.Format(time.RFC3339))
 	}
 	return nil
 }

@@ -84,14 +84,10 @@ func (d *Dir) lockUnused() error {
 	case d.isServiceRunning(): // with a directory that was moved away
 		return errors.New("a node still runs on this machine: stop it with 'systemctl stop lockd'")
 	}
-	if err := d.lockIfExists(); err != nil {
+	if err := cmp.Or(d.checkNotHalfMoved(), d.checkNoLinks(), d.checkComplete(found)); err != nil {
 		return err
 	}
-	if found == nil && datadir.Exists(filepath.Join(dir, datadir.StateFile)) {
-		return fmt.Errorf("%w: %s has the votes of a node but no %s: restore that file, or run 'lockd set-aside'",
-			datadir.ErrIncomplete, dir, datadir.IdentityFile)
-	}
-	return nil
+	return d.lockIfExists()
 }
 
 // checkSettings resolves the addresses of a new member, and returns an error if its node could not start.

@@ -1,12 +1,17 @@
 package enroll
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/host"
+	"lockd/internal/setaside"
 )
 
 // Inspect resolves the addresses as a start of the node would, and checks the cluster key and the
@@ -18,7 +23,7 @@ func (d *Dir) Inspect() (*datadir.Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := d.checkNotHalfMoved(); err != nil {
+	if err := cmp.Or(d.checkNotHalfMoved(), d.checkNoLinks(), d.checkComplete(identity)); err != nil {
 		return nil, err
 	}
 	if identity != nil {
@@ -40,6 +45,36 @@ func (d *Dir) Inspect() (*datadir.Identity, error) {
 		}
 	}
 	return identity, errors.Join(keyErr, host.Resolve(c, known))
+}
+
+// checkComplete returns an error if the identity or the votes are there without the other.
+func (d *Dir) checkComplete(identity *datadir.Identity) error {
+	dir := d.config.DataDir
+	switch hasVotes := datadir.Exists(filepath.Join(dir, datadir.StateFile)); {
+	case identity == nil && hasVotes:
+		return fmt.Errorf("%w: %s has the votes of a node but no %s: restore that file, or run 'lockd set-aside'",
+			datadir.ErrIncomplete, dir, datadir.IdentityFile)
+	case identity != nil && identity.HasLog && !identity.Unfinished && !hasVotes:
+		return fmt.Errorf("%w: %s has no %s; restore that file, or: %s",
+			datadir.ErrIncomplete, dir, datadir.StateFile, setaside.Remedy)
+	}
+	return nil
+}
+
+// checkNoLinks returns an error if datadir.MakePrivate would refuse a symbolic link.
+func (d *Dir) checkNoLinks() error {
+	dir := d.config.DataDir
+	return fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil: // the node skips folders that it may not read, and may be deleting files
+		case entry.IsDir() && setaside.IsFolder(name):
+			return fs.SkipDir
+		case entry.Type()&fs.ModeSymlink != 0:
+			return fmt.Errorf("%s is a symbolic link, and lockd follows none in its directory: "+
+				"put what it leads to in its place", filepath.Join(dir, name))
+		}
+		return nil
+	})
 }
 
 // IsInUse reports whether another process has locked the directory.
