@@ -41,8 +41,11 @@ var around = map[string]struct{ before, after string }{
 		after: `n1$ lockctl member list | grep 10.0.0.13:7411
 			n3$ test $(grep -c ^peer-advertise /etc/lockd/lockd.yaml) = 1`,
 	},
-	"Upgrade":                {before: `n1$ ln -sf $NEXT bin/lockd`, after: `n2$ test $(lockctl status | grep -c next-) = 3`},
-	"Rotate the cluster key": {after: tokenRises},
+	"Upgrade": {before: `n1$ ln -sf $NEXT bin/lockd`, after: `n2$ test $(lockctl status | grep -c next-) = 3`},
+	"Rotate the cluster key": {
+		before: `n1$ key=$(cat /var/lib/lockd/cluster.key) && printf %s "$key" >/var/lib/lockd/cluster.key # no line end`,
+		after:  tokenRises,
+	},
 	"Rotate certificates": {
 		before: `n2$ for x in first node; do openssl req -x509 -newkey ed25519 -nodes -subj /CN=$x -addext subjectAltName=IP:10.0.0.2 -keyout $x.key -out $x.crt; done
 			n2$ for x in crt key; do install -o lockd first.$x /etc/lockd/node.$x; done
