@@ -54,6 +54,10 @@ func (o TokenOptions) successorState(table *fsm.FSM, written time.Time, stdout i
 	case token < counters.Token+o.jumps()*gate.Jump:
 		fmt.Fprintln(stdout, "The jumps are not added: the clock already puts the tokens above those of earlier "+
 			"restores, and later restores could not pass them. To begin higher, use --min-token.")
+		if counters.Level() == 1 { // version 0.1.0 reads such data, and its jumps may have passed the clock
+			fmt.Fprintf(stdout, "WARNING: that does not hold for restores by lockd 0.1.0. If it has restored these "+
+				"data, do not thaw: begin again with --min-token %d.\n", counters.Token+o.jumps()*gate.Jump+1)
+		}
 	}
 	return first, nil
 }

@@ -2,12 +2,14 @@ package enroll
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
 	"lockd/cmd/lockd/internal/config"
+	"lockd/fsm"
 	"lockd/gate"
 )
 
@@ -88,6 +90,20 @@ func TestMinTokenRaisesTokensAndNeverLowersThem(t *testing.T) {
 		if got := from.restore(t, TokenOptions{MinToken: least}, buildTime) + 1; got != want {
 			t.Errorf("--min-token %d: the next token is %d, want %d", least, got, want)
 		}
+	}
+}
+
+func TestJumpsThatAreNotAddedNameTheTokenThatTheLastReleaseWouldGrant(t *testing.T) {
+	table, past := fsm.New(fsm.Config{}), time.Now().Add(-time.Minute)
+	if _, err := table.SuccessorStateAbove(floorAt(past), 0, 0); err != nil {
+		t.Fatal(err)
+	}
+	var said strings.Builder
+	if _, err := (TokenOptions{Jumps: new(uint64(2)), TrustClock: true}).successorState(table, past, &said); err != nil {
+		t.Fatal(err)
+	}
+	if want := fmt.Sprint("--min-token ", floorAt(past)+2*gate.Jump+1); !strings.Contains(said.String(), want) {
+		t.Errorf("no %q in: %s", want, &said)
 	}
 }
 
