@@ -48,6 +48,12 @@ func (p *program) checkConfig(n *node) error {
 	} else if err := n.certificate.CheckValidity(); err != nil {
 		problems = append(problems, fmt.Errorf("%w: %w", config.ErrUsage, err))
 	}
+	for _, address := range c.Peer.Contacts {
+		if err := host.CheckDestination(address); err != nil {
+			problems = append(problems,
+				fmt.Errorf("%w: %s in --peer or --initial-cluster: %w", config.ErrUsage, address, err))
+		}
+	}
 	var warnings []error
 	if c.Client.URL != "" { // the addresses are resolved
 		for _, err := range host.CheckPorts(c) {

@@ -48,6 +48,11 @@ func TestInitAndCheckConfigFindTheSameMistakesAndWriteNothing(t *testing.T) {
 		"--peer-advertise=[::]:7411":                            "stands for all addresses",
 		"--peer-listen=0.0.0.0:7411":                            "give it with --peer-advertise",
 		"--advertise=http://0.0.0.0:7410":                       "stands for all addresses",
+		"--advertise=http://127.0.0.1:99999":                    "from 1 to 65535",
+		"--snapshot-bytes=0MB":                                  "cannot be turned off",
+		"--snapshot-entries=0":                                  "cannot be turned off",
+		"--snapshot-interval=0s":                                "a positive duration",
+		"--timing-multiplier=NaN":                               "between",
 		"--listen=127.0.0.1:99999":                              "invalid port",
 		strings.Replace(ports[0], "listen", "peer-listen", 1):   "different ports",
 		"--cluster-key=" + filepath.Join(folder, "missing.key"): "no such file",
@@ -60,6 +65,7 @@ func TestInitAndCheckConfigFindTheSameMistakesAndWriteNothing(t *testing.T) {
 		}
 	}
 	lockd(t, exitOK, "The settings are valid", append([]string{"check-config"}, base...)...)
+	lockd(t, exitUsage, "0.0.0.0:7411 in --peer", append([]string{"check-config", "--peer=n2=0.0.0.0:7411"}, base...)...)
 
 	taken, err := net.Listen("tcp", strings.TrimPrefix(ports[0], "--listen="))
 	must(t, err)

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"math"
 	"net"
 	"net/netip"
 	"net/url"
@@ -37,9 +38,16 @@ func (l *Loader) checkValues() error {
 			"all in lower case, at most %d%s", c.Name, memberid.MaxNameBytes, nameAdvice(c.Name))
 	case c.DataDir == "":
 		return refuse("data-dir", "--data-dir is empty: name the folder for this node's files")
-	case c.TimingMultiplier < minMultiplier || c.TimingMultiplier > maxMultiplier:
+	case math.IsNaN(c.TimingMultiplier) || c.TimingMultiplier < minMultiplier || c.TimingMultiplier > maxMultiplier:
 		return refuse("timing-multiplier", "--timing-multiplier %v: between %v and %v",
 			c.TimingMultiplier, minMultiplier, maxMultiplier)
+	case c.Snapshots.Entries == 0:
+		return refuse("snapshot-entries", "--snapshot-entries 0: at least 1, because snapshots cannot be turned off")
+	case c.Snapshots.Bytes == 0:
+		return refuse("snapshot-bytes", "--snapshot-bytes 0: at least 1, because snapshots cannot be turned off")
+	case c.Snapshots.Interval <= 0:
+		return refuse("snapshot-interval", "--snapshot-interval %v: a positive duration is needed, such as 5s",
+			c.Snapshots.Interval)
 	}
 	return nil
 }

@@ -65,8 +65,8 @@ func (d *Dir) repeatJoin(
 		return err
 	}
 	if !isOwnLine {
-		fmt.Fprintf(d.stdout, "The join line for %s was not used. To join with it in place of the present data, "+
-			"stop the node and run 'lockd set-aside' first.\n", memberid.Name(line.ID))
+		fmt.Fprintf(d.stdout, "The join line for %s was not used here. To join with it in place of the present "+
+			"data, stop the node and run 'lockd set-aside' first.\n", memberid.Name(line.ID))
 	}
 	return d.runningError()
 }

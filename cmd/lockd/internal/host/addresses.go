@@ -89,7 +89,11 @@ func CheckAdvertised(c *config.Config) error {
 		}
 	}
 	if u, err := url.Parse(c.Client.Advertise); err == nil && c.Client.Advertise != "" {
-		if err := checkHost(u.Hostname()); err != nil {
+		err := checkHost(u.Hostname())
+		if _, port, _ := net.SplitHostPort(c.Client.Listen); u.Port() != "" && u.Port() != port { // else see CheckPorts
+			err = CheckDestination(u.Host)
+		}
+		if err != nil {
 			return withCandidates(fmt.Errorf("%w: --advertise %s: %w", config.ErrUsage, c.Client.Advertise, err))
 		}
 	}
