@@ -114,7 +114,8 @@ func TestAUsedJoinLineStaysUsed(t *testing.T) {
 			newTool(t, c).run(0, "snapshot", "save", file, "--credentials", real.Credentials())
 		}
 		for _, line := range used {
-			endsWith(t, stranger, 1, "counts as used", "join", with(stranger, append([]string{"--cluster-key="}, line...)...)...)
+			flags := with(stranger, "--cluster-key=", "--name=n2")
+			endsWith(t, stranger, 1, "counts as used", "join", append(flags, line...)...)
 			if datadir.Exists(filepath.Join(stranger.Dir, datadir.KeyFile)) {
 				t.Fatalf("after %s, a used line has handed out the key", args)
 			}
