@@ -35,9 +35,10 @@ func (p *program) followInstalledFile(c *config.Config, hasName, hasAddress bool
 		return fmt.Errorf("%w: --name is %s, but the service reads the name %s in %s: correct one of them",
 			config.ErrUsage, c.Name, installed.Name, file)
 	}
-	if hasAddress && installed.ResolveAddresses(c.Peer.Advertise) == nil && installed.Peer.Advertise != c.Peer.Advertise {
+	given := c.Peer.Advertise
+	if hasAddress && installed.ResolveAddresses(given) == nil && installed.Peer.Advertise != given {
 		fmt.Fprintf(p.stdout, "Warning: the service takes the address %s from %s, so --peer-advertise has no effect. "+
-			"To use %s, set peer-advertise in that file.\n", installed.Peer.Advertise, file, c.Peer.Advertise)
+			"To use %s, set peer-advertise in that file.\n", installed.Peer.Advertise, file, given)
 		c.Peer.Advertise = installed.Peer.Advertise
 	}
 	return nil

@@ -43,7 +43,7 @@ var around = map[string]struct{ before, after string }{
 	},
 	"Upgrade": {before: `n1$ ln -sf $NEXT bin/lockd`, after: `n2$ test $(lockctl status | grep -c next-) = 3`},
 	"Rotate the cluster key": {
-		before: `n1$ key=$(cat /var/lib/lockd/cluster.key) && printf %s "$key" >/var/lib/lockd/cluster.key # no line end`,
+		before: `n1$ truncate -s -1 /var/lib/lockd/cluster.key # no last line end`,
 		after:  tokenRises,
 	},
 	"Rotate certificates": {
