@@ -2,12 +2,14 @@ package enroll
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
 	"lockd/cmd/lockd/internal/config"
+	"lockd/fsm"
 	"lockd/gate"
 )
 
@@ -67,12 +69,41 @@ func TestDataAheadOfTheClockGoOnAboveTheirCluster(t *testing.T) {
 	}
 }
 
+func TestDataThatTheClockHasJustPassedGoOnAboveTheirCluster(t *testing.T) {
+	const lead = 24 * time.Hour
+	from := savedTable{floorAt(buildTime.Add(lead)), buildTime}
+	for _, age := range []time.Duration{lead - time.Second, lead + time.Second, lead + time.Hour} {
+		granted := from.token + 100_000*uint64(age/time.Second)
+		if first := from.restore(t, TokenOptions{}, buildTime.Add(age)); first < granted {
+			t.Errorf("after %v the tokens begin after %d, but %d was granted", age, first, granted)
+		}
+	}
+	now := buildTime.Add(lead + 3*time.Hour)
+	if first := from.restore(t, TokenOptions{}, now); first != floorAt(now) {
+		t.Errorf("the tokens stay %d ahead of a clock that has passed their cluster", first-floorAt(now))
+	}
+}
+
 func TestMinTokenRaisesTokensAndNeverLowersThem(t *testing.T) {
 	from, floor := savedTable{7, buildTime}, floorAt(buildTime)
 	for least, want := range map[uint64]uint64{0: floor + 1, 5: floor + 1, floor + 500: floor + 500} {
 		if got := from.restore(t, TokenOptions{MinToken: least}, buildTime) + 1; got != want {
 			t.Errorf("--min-token %d: the next token is %d, want %d", least, got, want)
 		}
+	}
+}
+
+func TestJumpsThatAreNotAddedNameTheTokenThatTheLastReleaseWouldGrant(t *testing.T) {
+	table, past := fsm.New(fsm.Config{}), time.Now().Add(-time.Minute)
+	if _, err := table.SuccessorStateAbove(floorAt(past), 0, 0); err != nil {
+		t.Fatal(err)
+	}
+	var said strings.Builder
+	if _, err := (TokenOptions{Jumps: new(uint64(2)), TrustClock: true}).successorState(table, past, &said); err != nil {
+		t.Fatal(err)
+	}
+	if want := fmt.Sprint("--min-token ", floorAt(past)+2*gate.Jump+1); !strings.Contains(said.String(), want) {
+		t.Errorf("no %q in: %s", want, &said)
 	}
 }
 
