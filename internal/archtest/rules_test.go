@@ -128,6 +128,9 @@ var layers = map[string]layer{
 	"metrics": {inside: []string{"api", "cluster", "fsm", "gate", memberid}, outside: []string{prom}},
 	"web":     {never: []string{"net/http"}},
 	textfile:  {never: []string{"net", "log", "log/slog"}},
+	"internal/textfile/textfiletest": {
+		outside: []string{"golang.org/x/text"},
+	},
 	"api": {
 		outside: []string{jsonv2},
 		never:   []string{"net/http", "os", "log", "log/slog"},
@@ -156,7 +159,7 @@ var layers = map[string]layer{
 	"cmd/lockd/internal/enroll": {
 		inside: []string{"cmd/lockd/internal/config", "cluster", "cluster/datadir", "fsm", "gate", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", backup, clusterid, clusterkey, memberid,
-			"cmd/lockd/internal/host", setaside},
+			"cmd/lockd/internal/host", "cluster/raftstore", "internal/buildinfo", setaside},
 		outside: []string{hclog},
 		never:   []string{"net/http", "os/exec", "log/slog"},
 	},
