@@ -489,6 +489,9 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 	}
 	found = slices.Concat(found, findMissingVotes(s, limits.voters), findDifferences(s),
 		findWrongClocks(s, limits.clock, time.Now()), findInvalidCertificates(s, time.Now()))
+	if s.CatchingUp { // findDelays has reported that, and the rest would describe the node's last snapshot
+		return found
+	}
 	if slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.MaxLevel > s.Level }) {
 		add(levelWarning, "until then you can go back to the old build", "the cluster is still at level %d: when all nodes are upgraded, run `lockctl upgrade finish`", s.Level)
 	}
