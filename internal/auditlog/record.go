@@ -9,6 +9,8 @@ const (
 	maxBehind = 131_072
 	// maxLineBytes bounds a line. The longest has the rules of a user.
 	maxLineBytes = 256 << 10
+	// maxLayers bounds how often a file may have been compressed.
+	maxLayers = 4
 	// syncInterval is how often the file is synced, and how often a failed write is tried again.
 	syncInterval = time.Second
 	// closeTimeout is how long Close waits for a disk that hangs.
