@@ -18,7 +18,7 @@ import (
 const (
 	probeTTL   = time.Second
 	probeDelay = time.Second
-	// A large session has largeAcquires times 64 holds, and must get them within largeTTL.
+	// A large session has largeAcquires times 64 holds.
 	largeAcquires = 24
 	largeTTL      = 2 * time.Second
 )
@@ -218,24 +218,28 @@ func (p *prober) windowed(key string) (from, to time.Time, err error) {
 // brokenLate breaks the newest hold of a large session as soon as that has expired. If the break comes
 // too late, the lock delay of the expiry remains.
 func (p *prober) brokenLate(key string) (from, to time.Time, err error) {
-	from = time.Now().Add(largeTTL)
 	session, err := p.open(largeTTL, probeDelay)
 	if err != nil {
 		return from, to, err
 	}
-	var all sync.WaitGroup
-	failed := make([]error, largeAcquires)
-	for i := range failed {
+	// Each acquire is followed by a keepalive, so that a slow machine may take longer than largeTTL for all.
+	acquire := func(path string, body, into any) {
+		if err == nil {
+			err = p.ask(0, path, body, into)
+		}
+		if from = time.Now().Add(largeTTL); err == nil {
+			err = p.ask(0, "/v1/sessions/"+session+"/keepalive", struct{}{}, nil)
+		}
+	}
+	for i := range largeAcquires {
 		ballast := api.LockAcquire{RunID: key, Session: session}
 		for j := range gate.MaxWants {
 			ballast.Refs = append(ballast.Refs, api.LockWant{Ref: fmt.Sprintf("%s/%d/%d", key, i, j), Mode: api.Shared})
 		}
-		all.Go(func() { failed[i] = p.ask(0, "/v1/locks/acquire", ballast, nil) })
+		acquire("/v1/locks/acquire", ballast, nil)
 	}
-	all.Wait()
 	var held api.KeyAcquired
-	err = p.ask(0, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: key, Session: session}, &held)
-	if err = errors.Join(append(failed, err)...); err != nil {
+	if acquire("/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: key, Session: session}, &held); err != nil {
 		return from, to, err
 	}
 	ctx := context.Background()

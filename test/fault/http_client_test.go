@@ -83,8 +83,9 @@ func (c *httpClient) operate(ctx context.Context) {
 }
 
 // deploy acquires a key of its own kind, mostly with latest and min_hold, and releases it. No client
-// breaks that key.
-func (c *httpClient) deploy(ctx context.Context) {
+// breaks that key. The deployers tell each other through superseded that a request was superseded. Some
+// holds last until then, because on a slow machine three requests seldom meet within a window.
+func (c *httpClient) deploy(ctx context.Context, superseded chan struct{}) {
 	name := history.Key("key-deploy")
 	c.runs++
 	op := c.op(history.Acquire, []history.Want{{Name: name}})
@@ -94,6 +95,19 @@ func (c *httpClient) deploy(ctx context.Context) {
 	}
 	outcome := c.command(&op, true, func(once api.Once) (string, any) { return acquireBody(&op, waitTime, once) })
 	c.finish(op, outcome)
+	if outcome == history.Superseded {
+		select {
+		case superseded <- struct{}{}:
+		default:
+		}
+	}
+	if outcome == history.OK && c.runs%3 == 1 {
+		select {
+		case <-superseded:
+		case <-time.After(deployHold):
+		case <-ctx.Done():
+		}
+	}
 	if outcome == history.OK {
 		give := c.op(history.Release, op.Wants)
 		give.Run = op.Run

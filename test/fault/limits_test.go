@@ -27,11 +27,12 @@ const (
 	slots    = 3
 	// breakLooks bounds the names that breakAnyHold reads.
 	breakLooks = 5
-	// Deployers compete for one key with latest and min_hold. They ask again after deployPoll, and pause
-	// for up to deployThink.
+	// Deployers compete for one key with latest and min_hold. They ask again after deployPoll, hold
+	// for up to deployHold, and pause for up to deployThink.
 	deployers    = 3
 	deployWindow = 200 * time.Millisecond
 	deployPoll   = 40 * time.Millisecond
+	deployHold   = time.Second
 	deployThink  = 300 * time.Millisecond
 	// A watcher reads every watchEvery, with up to maxWatches reads under way.
 	watchEvery = 30 * time.Millisecond

@@ -124,9 +124,10 @@ func (r *trial) begin(s scenario) {
 		}
 		r.all.Go(func() { g.run(ctx) })
 	}
+	superseded := make(chan struct{})
 	for i := range deployers {
 		w := newHTTPClient(fmt.Sprintf("deployer-%d", i+1), r.urls(), i, r.recorder)
-		r.all.Go(func() { w.run(ctx, w.deploy) })
+		r.all.Go(func() { w.run(ctx, func(ctx context.Context) { w.deploy(ctx, superseded) }) })
 	}
 	for i, url := range r.urls() {
 		r.all.Go(func() { watch(ctx, fmt.Sprintf("watcher-%d", i+1), url, r.recorder) })

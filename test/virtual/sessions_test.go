@@ -160,6 +160,7 @@ func (c *worker) key(wait time.Duration) bool {
 	a.into(c.world, &g)
 	h := &hold{name: n, run: r.RunID, token: g.Token, lease: c.lease}
 	if r.MinHold > 0 {
+		c.world.counters.windows.Add(1)
 		c.world.checker.windowOpened(window{h, asked, asked.Add(time.Duration(r.MinHold)), term})
 	}
 	c.granted(from, a, again || wait > 0 || r.Seq > 0, h)
@@ -236,6 +237,7 @@ func (c *worker) useHolds() bool {
 func (c *worker) checkRefusal(a *answer, latest bool) bool {
 	switch a.code {
 	case api.CodeSuperseded:
+		c.world.counters.superseded.Add(1)
 		if !latest {
 			c.world.violated("an acquire without latest by %s is superseded: %s", c.name, a.body)
 		}

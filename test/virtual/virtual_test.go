@@ -59,12 +59,17 @@ func TestPromisesHoldThroughEverythingThatBreaks(t *testing.T) {
 	if all.partitions < int64(runs)*leastPartitions && !t.Failed() {
 		t.Errorf("only %d partitions in %d runs", all.partitions, runs)
 	}
+	// An hour supersedes about eight requests, so a shorter run may have none.
+	if (all.windows == 0 || all.superseded == 0 && all.virtual >= time.Hour) && !t.Failed() {
+		t.Errorf("only %d grants with min_hold and %d superseded requests", all.windows, all.superseded)
+	}
 }
 
 // sum has the totals of several runs.
 type sum struct {
 	virtual                                                                                 time.Duration
 	operations, grants, reads, partitions, faults, restarts, elections, expiries, slowestMS int64
+	windows, superseded                                                                     int64
 }
 
 func (s *sum) add(x sum) {
@@ -77,13 +82,17 @@ func (s *sum) add(x sum) {
 	s.restarts += x.restarts
 	s.elections += x.elections
 	s.expiries += x.expiries
+	s.windows += x.windows
+	s.superseded += x.superseded
 	s.slowestMS = max(s.slowestMS, x.slowestMS)
 }
 
 func (s sum) String() string {
 	return fmt.Sprintf("%.1f virtual hours, %d requests, %d grants, %d reads, %d faults, %d of them partitions, "+
-		"%d restarts, %d changes of leader, %d expiries, slowest first grant %d ms after healing",
-		s.virtual.Hours(), s.operations, s.grants, s.reads, s.faults, s.partitions, s.restarts, s.elections, s.expiries, s.slowestMS)
+		"%d restarts, %d changes of leader, %d expiries, %d windows, %d superseded, "+
+		"slowest first grant %d ms after healing",
+		s.virtual.Hours(), s.operations, s.grants, s.reads, s.faults, s.partitions, s.restarts, s.elections, s.expiries,
+		s.windows, s.superseded, s.slowestMS)
 }
 
 // runSeed runs one seed in a bubble of its own.
@@ -100,6 +109,7 @@ func runSeed(t *testing.T, seed uint64, scale int, length time.Duration, log io.
 			virtual: w.now(), operations: n.operations.Load(), grants: n.grants.Load(), reads: n.reads.Load(),
 			partitions: n.partitions.Load(), faults: n.faults.Load(), restarts: n.restarts.Load(),
 			elections: n.elections.Load(), expiries: n.expiries.Load(), slowestMS: n.slowest.Load() / 1e6,
+			windows: n.windows.Load(), superseded: n.superseded.Load(),
 		}
 		w.stopAll()
 	})

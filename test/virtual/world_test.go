@@ -61,6 +61,7 @@ type world struct {
 
 type counters struct {
 	operations, grants, partitions, faults, restarts, elections, expiries, reads atomic.Int64
+	windows, superseded                                                          atomic.Int64
 	slowest                                                                      atomic.Int64
 }
 
