@@ -123,7 +123,7 @@ func (p *prober) measure(e ending, key string) error {
 func (p *prober) ask(node int, path string, body, into any) error {
 	a := p.caller.send(context.Background(), 2*drainTime, http.MethodPost, p.nodes[node], path, body)
 	if a.outcome() != history.OK {
-		return fmt.Errorf("POST %s: %d %w %s", path, a.status, a.err, a.body)
+		return fmt.Errorf("POST %s: %d %v %s", path, a.status, a.err, a.body)
 	}
 	if into == nil {
 		return nil
@@ -251,7 +251,7 @@ func (p *prober) brokenLate(key string) (from, to time.Time, err error) {
 	late := api.KeyBreak{Key: key, Token: held.Token, Reason: "to see when it opens"}
 	a := p.caller.send(ctx, drainTime, http.MethodPost, p.nodes[0], "/v1/keys/break", late)
 	if a.outcome() != history.OK && a.outcome() != history.NotHeld {
-		err = fmt.Errorf("break: %d %w %s", a.status, a.err, a.body)
+		err = fmt.Errorf("break: %d %v %s", a.status, a.err, a.body)
 	}
 	return from, time.Now(), err
 }
