@@ -51,6 +51,9 @@ func (j *joiner) join() {
 			j.env.Fatal(fmt.Errorf("%w: %s", ErrJoinRefused, result.Message))
 			return
 		}
+		if result.Code == membership.Accepted {
+			result.Message = "the leader has accepted it, and it waits for the log"
+		}
 		if before := j.waitsFor.Swap(&result.Message); *before != result.Message {
 			j.env.Logger.Info("joining the cluster", "answer", result.Message)
 		}

@@ -147,8 +147,8 @@ func expired() *script {
 	return new(script).session(Open, "s").acquire(a, "x", 1, in("s"), delayed).pause(3*second).session(Keepalive, "s", outcome(Gone))
 }
 
-func TestGoodHistoriesAreAccepted(t *testing.T) {
-	for name, s := range map[string]*script{
+func goodHistories() map[string]*script {
+	return map[string]*script{
 		"one after the other": new(script).acquire(a, "x", 1).release(a, "x", 1).acquire(a, "y", 2).read(a, Holder{Run: "y", Token: 2}),
 		"granted in the entry that releases": new(script).acquire(a, "x", 1).
 			acquire(a, "y", 2, func(op *Op) { op.End += 8e6; op.Index = 3 }, waiting(5e6)).release(a, "x", 1, at(3)),
@@ -207,7 +207,11 @@ func TestGoodHistoriesAreAccepted(t *testing.T) {
 			acquire(a, "z", 2, latest, during(3, 11, 5, 6)),
 		"without latest both wait": heldLong().acquire(a, "y", 2, during(1, 11, 2, 6, 7)).
 			acquire(a, "z", 0, latest, during(3, 8, 5), by(Holder{Name: a, Run: "x", Token: 1})),
-	} {
+	}
+}
+
+func TestGoodHistoriesAreAccepted(t *testing.T) {
+	for name, s := range goodHistories() {
 		wrong := append(Replay(s.ops), Leases(s.ops)...)
 		more, undecided := Linearize(s.ops, time.Minute)
 		for _, v := range append(wrong, more...) {
