@@ -1325,7 +1325,7 @@ paths:
             Lockd-Index: {$ref: '#/components/headers/Index'}
             Lockd-Request-Id: {$ref: '#/components/headers/RequestId'}
             Lockd-Leader: {$ref: '#/components/headers/Leader'}
-            Upgrade: {description: websocket, required: true, schema: {type: string, enum: [websocket]}}
+            Upgrade: {description: Absent over HTTP/2, schema: {type: string, enum: [websocket]}}
           content:
             application/problem+json:
               schema:

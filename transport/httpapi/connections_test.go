@@ -226,6 +226,31 @@ func TestAnAnswerThatIsNotReadIsGivenUp(t *testing.T) {
 	}
 }
 
+func TestARequestForAStreamIsRefusedWithTheHeadersThatItsProtocolAllows(t *testing.T) {
+	for _, c := range []struct {
+		proto, url, upgrade string
+		config              *tls.Config
+	}{
+		{"HTTP/1.1", "http://n1/v1/stream", "websocket", nil},
+		{"HTTP/2.0", "https://n1/v1/stream", "", secure(t)},
+	} {
+		withNode(t, func(t *testing.T, h *harness) {
+			got, err := h.serveOver(c.config).client.Get(c.url)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer got.Body.Close()
+			if err := h.checker.Check(got.Request, nil, got); err != nil {
+				t.Error(err)
+			}
+			// Go's client accepts Upgrade over HTTP/2. curl and browsers reset the stream.
+			if got.Proto != c.proto || got.StatusCode != 426 || got.Header.Get("Upgrade") != c.upgrade {
+				t.Errorf("%s: got %s %s with %v", c.proto, got.Proto, got.Status, got.Header)
+			}
+		})
+	}
+}
+
 func TestLongWaitsAndEventStreamsWorkOverHTTP2(t *testing.T) {
 	config := secure(t)
 	withNode(t, func(t *testing.T, h *harness) {

@@ -120,8 +120,10 @@ func CheckUpgrade(w http.ResponseWriter, r *http.Request) *api.Problem {
 	switch {
 	case r.Method != http.MethodGet, !r.ProtoAtLeast(1, 1), r.ProtoMajor > 1,
 		!listsWord(r.Header["Connection"], "upgrade"), !listsWord(r.Header["Upgrade"], "websocket"):
-		w.Header().Set("Connection", "Upgrade")
-		w.Header().Set("Upgrade", "websocket")
+		if r.ProtoMajor == 1 { // these headers make a response of HTTP/2 malformed (RFC 9113, section 8.2.2)
+			w.Header().Set("Connection", "Upgrade")
+			w.Header().Set("Upgrade", "websocket")
+		}
 		return api.NewProblem(api.CodeUpgradeRequired,
 			"a stream is a WebSocket over HTTP/1.1; if a proxy strips upgrades, make each request on its own path")
 	case r.Header.Get("Sec-WebSocket-Version") != "13":
