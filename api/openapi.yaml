@@ -362,6 +362,8 @@ paths:
       tags: [locks]
       operationId: terraformLock
       summary: Lock a reference for Terraform's http backend
+      description: The method LOCK, which is the backend's default, means the same.
+      x-method-alias: LOCK
       parameters:
         - {name: ref, in: query, required: true, schema: {$ref: '#/components/schemas/Reference'}}
       requestBody:
@@ -394,6 +396,14 @@ paths:
       tags: [locks]
       operationId: terraformUnlock
       summary: Unlock a reference for Terraform's http backend
+      description: |
+        The method UNLOCK, which is the backend's default, means the same. A repeated unlock is answered with 200 and changes
+        nothing, even if another run holds the reference by then. The answer is 409 if the lock was broken, or if the
+        reference is locked and `ID` has not held it.
+
+        A body without `Operation` is that of `force-unlock`. It also breaks the lock that Terraform took with this `ID` as
+        another user, which needs the rule `break`. A lock that was broken before counts as unlocked.
+      x-method-alias: UNLOCK
       parameters:
         - {name: ref, in: query, required: true, schema: {$ref: '#/components/schemas/Reference'}}
       requestBody:
@@ -402,7 +412,7 @@ paths:
             schema: {$ref: '#/components/schemas/TerraformLock'}
       responses:
         "200":
-          description: Unlocked
+          description: '`ID` does not hold the reference any more. `refs` is empty if it did not hold it before this request'
           headers: *headers
           content:
             application/json:

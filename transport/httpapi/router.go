@@ -16,7 +16,7 @@ type route struct {
 	// need is what the caller must have, over HTTP and over a stream.
 	need right
 	// Either decode makes a request into an operation, which streams can carry,
-	// too, or serve answers the request over HTTP.
+	// too, or serve answers the request over HTTP. If a route has both, decode is for streams alone.
 	decode func(*request) operation.Operation
 	serve  func(*exchange, *request)
 	// params are the query parameters that the path takes.
@@ -26,6 +26,13 @@ type route struct {
 func (r *route) split() (method, path string) {
 	method, path, _ = strings.Cut(r.pattern, " ")
 	return method, path
+}
+
+// methodAliases has the method that a route takes besides its own. These are the defaults of
+// Terraform. OpenAPI 3.1 cannot describe them, so openapi.yaml names them in x-method-alias.
+var methodAliases = map[string]string{
+	"POST /v1/terraform/lock":   "LOCK",
+	"POST /v1/terraform/unlock": "UNLOCK",
 }
 
 // router finds the route of a request. Unlike http.ServeMux it never redirects, and
@@ -59,6 +66,12 @@ func (r *router) find(method, path string) (found *route, arg string, allowed []
 			return route, "", nil
 		}
 		allowed = append(allowed, taken)
+		if alias, found := methodAliases[route.pattern]; found {
+			if method == alias {
+				return route, "", nil
+			}
+			allowed = append(allowed, alias)
+		}
 	}
 	for _, route := range r.patterns {
 		taken, pattern := route.split()

@@ -23,7 +23,7 @@ func (s *Server) lockRoutes() []route {
 		{"GET /v1/locks", mayRead, listLocks, nil, locks},
 		{"GET /v1/locks/{ref...}", mayRead, getLock, nil, page},
 		{"POST /v1/terraform/lock", mayLock, nil, terraform.lock, []string{"ref"}},
-		{"POST /v1/terraform/unlock", owner, terraformUnlock, nil, []string{"ref"}},
+		{"POST /v1/terraform/unlock", owner, terraformRelease, terraform.unlock, []string{"ref"}},
 		{"GET /v1/history", mayRead, getHistory, nil, []string{"key", "ref", "consistency"}},
 		{"GET /v1/breaks", mayRead, listBreaks, nil, []string{"prefix", "after", "limit", "consistency"}},
 		{"POST /v1/check", mayRead, checkToken, nil, read},

@@ -165,7 +165,7 @@ func (s *Server) serve(x *exchange, route *route, arg string) {
 	defer permit.Release()
 	r := &request{arg: arg, who: &x.who, agent: x.r.UserAgent(), need: route.need}
 	r.readParams(x.r.URL.RawQuery, route.params)
-	if r.problem == nil && x.r.Method == http.MethodPost {
+	if method, _ := route.split(); r.problem == nil && method == http.MethodPost {
 		r.body, r.problem = x.readBody()
 	}
 	if r.problem == nil && route.serve != nil {

@@ -2,7 +2,9 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"lockd/api"
@@ -22,10 +24,17 @@ type lockInfo struct {
 	Created   time.Time
 }
 
+// isForced reports whether force-unlock sent info: it knows only the ID. Any other unlock repeats the
+// body of its lock.
+func (info *lockInfo) isForced() bool { return info.Operation == "" }
+
+// terraformClient is the name of the client in Terraform's holds.
+const terraformClient = "terraform"
+
 // readLockInfo ignores unknown fields, because Terraform's versions differ.
 func (r *request) readLockInfo() (name gate.Name, info lockInfo) {
 	if err := api.Unmarshal(r.body, &info); err != nil {
-		r.refuseField("body", "is not Terraform's lock info; in place of force-unlock, use lockctl break")
+		r.refuseField("body", "is not Terraform's lock info; if your force-unlock sends none, use lockctl break")
 	}
 	r.checkName("ID", info.ID, gate.CheckRun(info.ID))
 	r.checkText("Operation", info.Operation, gate.MaxReasonBytes)
@@ -33,14 +42,14 @@ func (r *request) readLockInfo() (name gate.Name, info lockInfo) {
 	return r.ref("ref", r.params.Get("ref")), info
 }
 
-// terraformHandler answers a refused lock in the form that Terraform expects.
+// terraformHandler answers in the form that Terraform expects.
 type terraformHandler struct{ executor *operation.Executor }
 
 func (h *terraformHandler) lock(x *exchange, r *request) {
 	name, info := r.readLockInfo()
 	op := r.command(gate.Reference, &gate.Acquire{
 		Run: info.ID, Wants: []gate.Want{{Name: name}}, Reason: info.Operation,
-		Client: gate.Client{Name: "terraform", Host: info.Who, Address: r.share()},
+		Client: gate.Client{Name: terraformClient, Host: info.Who, Address: r.share()},
 	}, "", new(api.Once))
 	if r.problem != nil {
 		x.refuse(r.problem)
@@ -68,7 +77,107 @@ func holderInfo(conflicts []gate.Conflict) lockInfo {
 	}
 }
 
-func terraformUnlock(r *request) operation.Operation {
+// terraformRelease is the unlock of a stream, which is a plain release.
+func terraformRelease(r *request) operation.Operation {
 	name, info := r.readLockInfo()
-	return r.command(gate.Reference, &gate.Release{Run: info.ID, Gives: []gate.Give{{Name: name}}}, "", new(api.Once))
+	return r.releaseRef(name, info.ID)
+}
+
+func (r *request) releaseRef(name gate.Name, run string) operation.Operation {
+	return r.command(gate.Reference, &gate.Release{Run: run, Gives: []gate.Give{{Name: name}}}, "", new(api.Once))
+}
+
+func (h *terraformHandler) unlock(x *exchange, r *request) {
+	name, info := r.readLockInfo()
+	op := r.releaseRef(name, info.ID)
+	if r.problem != nil {
+		x.refuse(r.problem)
+		return
+	}
+	switch reply, p := h.executor.Do(x.r.Context(), &op); {
+	case p != nil:
+		x.refuse(p)
+	case reply.Result.Code == gate.NotHeld:
+		x.send(h.unlockNotHeld(x.r.Context(), r, name, &info, h.executor.Result(&op, reply)))
+	default:
+		x.send(h.executor.Result(&op, reply))
+	}
+}
+
+// unlockNotHeld returns the response to an unlock whose release was refused with notHeld. Terraform
+// repeats an unlock whose response was lost, and fails unless it gets 200. But 200 also makes
+// force-unlock report success, so a wrong ID must not get it while the state is locked.
+func (h *terraformHandler) unlockNotHeld(
+	ctx context.Context, r *request, name gate.Name, info *lockInfo, notHeld operation.Response,
+) operation.Response {
+	// In this order, a hold that ends meanwhile is in at least one of the two.
+	var state api.LockState
+	var history api.History
+	read := h.read(ctx, r, readmodel.OpName, name, &state)
+	if read.Status == http.StatusOK {
+		read = h.read(ctx, r, readmodel.OpHistory, name, &history)
+	}
+	switch {
+	case read.Status == http.StatusForbidden:
+		return notHeld
+	case read.Status != http.StatusOK:
+		return read
+	}
+	if i := slices.IndexFunc(state.Holders, func(h api.Hold) bool { return h.RunID == info.ID }); i >= 0 {
+		if hold := &state.Holders[i]; info.isForced() && hold.Client.Name == terraformClient {
+			return h.breakHold(ctx, r, name, hold.Token)
+		}
+		return notHeld
+	}
+	if isUnlocked(info, &state, history.Endings) {
+		return unlocked(read.Index)
+	}
+	return notHeld
+}
+
+// isUnlocked reports whether the unlock of an ID that holds nothing counts as done.
+func isUnlocked(info *lockInfo, state *api.LockState, endings []api.Ending) bool {
+	if i := slices.IndexFunc(endings, func(e api.Ending) bool { return e.RunID == info.ID }); i >= 0 {
+		// A command that has gone on without its lock must learn of that.
+		return endings[i].End != api.WasBroken || info.isForced()
+	}
+	isFree := state.HolderCount == 0 && len(state.CoveredBy) == 0
+	mayBeForgotten := len(endings) == gate.MaxHistory && !info.isForced()
+	return isFree || mayBeForgotten
+}
+
+// breakHold is force-unlock for the hold of another user.
+func (h *terraformHandler) breakHold(ctx context.Context, r *request, name gate.Name, token uint64) operation.Response {
+	op := r.breakHold(name, token, "force-unlock", nil, "", new(api.Once))
+	switch reply, p := h.executor.Do(ctx, &op); {
+	case p != nil:
+		return operation.Refusal(p)
+	case reply.Result.Code == gate.Broken:
+		return unlocked(reply.Index, name.Text)
+	case reply.Result.Code == gate.NotHeld:
+		return unlocked(reply.Index)
+	default:
+		return h.executor.Result(&op, reply)
+	}
+}
+
+// read makes a linearizable query about name as the caller. If the status is 200, it fills body.
+func (h *terraformHandler) read(
+	ctx context.Context, r *request, what readmodel.Op, name gate.Name, body any,
+) operation.Response {
+	op := r.ask(readmodel.Query{Op: what, Kind: name.Kind, Text: name.Text, Limit: api.DefaultListed})
+	response, _ := h.executor.Answer(ctx, &op)
+	if response.Status != http.StatusOK {
+		return response
+	}
+	if err := api.Unmarshal(operation.Marshal(response.Body), body); err != nil {
+		return operation.Refusal(api.NewProblem(api.CodeInternal, "the leader's response is malformed: "+err.Error()))
+	}
+	return response
+}
+
+func unlocked(index uint64, refs ...string) operation.Response {
+	return operation.Response{
+		Status: http.StatusOK, Index: index, Body: &api.LockReleased{Result: api.Released, Refs: refs},
+	}
 }

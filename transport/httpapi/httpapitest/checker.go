@@ -72,7 +72,8 @@ func (c *Checker) find(request *http.Request) *operation {
 	bestCommon := 0
 	segments := strings.Split(request.URL.EscapedPath(), "/")
 	for _, o := range c.operations {
-		if common := o.common(segments); o.method == request.Method && common > bestCommon {
+		takes := request.Method == o.method || o.alias != "" && request.Method == o.alias
+		if common := o.common(segments); takes && common > bestCommon {
 			best, bestCommon = o, common
 		}
 	}

@@ -18,6 +18,8 @@ type operation struct {
 	// segments are those of the path; one that begins with { stands for any.
 	segments []string
 	method   string
+	// alias is another method that means the same. It may be empty.
+	alias string
 	// body is nil if a request has none.
 	body       *jsonschema.Schema
 	parameters []value
@@ -79,6 +81,7 @@ func readOperations(description []byte) ([]*operation, error) {
 			if declared := r.child(item, strings.ToLower(method)); declared.value != nil {
 				o := r.operation(declared)
 				o.method, o.segments = method, strings.Split(path, "/")
+				o.alias, _ = r.child(declared, "x-method-alias").value.(string)
 				all = append(all, o)
 			}
 		}
