@@ -1339,6 +1339,7 @@ paths:
           content:
             application/problem+json:
               schema:
+                x-go-type: Problem
                 allOf:
                   - {$ref: '#/components/schemas/Problem'}
                   - {properties: {code: {enum: [upgrade_required]}}}
@@ -1603,7 +1604,7 @@ components:
     basic: {type: http, scheme: basic, description: The token is the password. The name does not count}
   headers:
     Node: {description: The name of the node that answered, required: true, schema: {type: string, minLength: 1}}
-    Index: {description: The log index at which the answer holds, required: true, schema: {type: integer, minimum: 0}}
+    Index: {description: The log index at which the answer holds, required: true, schema: {type: integer, format: int64, minimum: 0}}
     RequestId: {description: The name of the request, required: true, schema: {type: string, minLength: 1, maxLength: 64}}
     Leader: {description: The client URL of the leader, schema: {type: string}}
     RetryAfter: {description: Seconds to wait before trying again, required: true, schema: {type: integer, minimum: 0}}
@@ -1624,6 +1625,7 @@ components:
     EventPrefix: {name: prefix, in: query, description: Only events about names that begin with this text, schema: {type: string, maxLength: 512}}
     Kind: {name: kind, in: query, description: 'Only events of these kinds. Separate them by commas, or repeat the parameter', schema: {type: string}}
     LastEventId: {name: Last-Event-ID, in: header, description: The id of the last event that you have seen. Leave it out to start now, schema: {type: string, pattern: '^[0-9]+-[0-9]+$'}}
+  # x-go-type gives all problems one type in Go.
   responses:
     InvalidRequest:
       description: 'invalid_request: the request is malformed. The detail names the field'
@@ -1631,6 +1633,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [invalid_request]}}}
@@ -1643,6 +1646,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [forbidden]}}}
@@ -1652,6 +1656,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [unauthenticated]}}}
@@ -1661,6 +1666,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [user_not_found]}}}
@@ -1670,6 +1676,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [users_refused]}}}
@@ -1679,6 +1686,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [upgrade_refused]}}}
@@ -1688,6 +1696,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [forbidden]}}}
@@ -1697,6 +1706,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [members_refused]}}}
@@ -1706,6 +1716,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [session_not_found]}}}
@@ -1715,6 +1726,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, stale_request, seq_reused]}}}
@@ -1724,6 +1736,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [too_old]}}}
@@ -1733,6 +1746,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [too_large]}}}
@@ -1742,6 +1756,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [unsupported_media_type]}}}
@@ -1756,6 +1771,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [overloaded]}}}
@@ -1765,6 +1781,7 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [internal]}}}
@@ -1774,12 +1791,13 @@ components:
       content:
         application/problem+json:
           schema:
+            x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [no_leader, outcome_unknown, shutting_down, frozen]}}}
   schemas:
     Duration: {type: string, description: A Go duration string, pattern: '^[+-]?((0|([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+)$', examples: [30s, 1m30s, 250ms]}
-    Milliseconds: {type: integer, minimum: 0}
+    Milliseconds: {type: integer, format: int64, minimum: 0}
     Time: {type: string, format: date-time}
     KeyName: {type: string, description: Opaque UTF-8 of 1 to 512 bytes without control characters, minLength: 1, maxLength: 512}
     Reference: {type: string, description: 'A path of up to 32 segments, separated by slashes. The server canonicalises it: /a//b/./c/../ is a/b', minLength: 1}
@@ -1791,12 +1809,12 @@ components:
       minLength: 1
       maxLength: 128
     SessionId: {type: string, minLength: 1}
-    Token: {type: integer, minimum: 1, maximum: 9007199254740991, description: The fencing token}
-    Mode: {type: string, enum: [exclusive, shared], default: exclusive}
-    Scope: {type: string, enum: [node, tree], default: node}
-    Seq: {type: integer, minimum: 1, description: 'The number of this command in its session, from 1. The cluster applies a command once, however often you send it'}
-    Acked: {type: integer, minimum: 0, description: You have seen the answers to all seqs up to this one}
-    Done: {type: array, maxItems: 4096, items: {type: integer, minimum: 1}, description: Later seqs whose answers you have seen}
+    Token: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: The fencing token}
+    Mode: {type: string, enum: [exclusive, shared], description: 'An acquire without it is exclusive'}
+    Scope: {type: string, enum: [node, tree], description: 'An acquire without it locks the node alone'}
+    Seq: {type: integer, format: int64, minimum: 1, description: 'The number of this command in its session, from 1. The cluster applies a command once, however often you send it'}
+    Acked: {type: integer, format: int64, minimum: 0, description: You have seen the answers to all seqs up to this one}
+    Done: {type: array, maxItems: 4096, items: {type: integer, format: int64, minimum: 1}, description: Later seqs whose answers you have seen}
     Slot: {type: integer, minimum: 0, description: The lowest number that no other holder of the key had. It is below the limit}
     Reason: {type: string, maxLength: 512}
     Empty: {type: object, additionalProperties: false}
@@ -1806,13 +1824,14 @@ components:
       additionalProperties: false
       properties: {status: {type: string, enum: [live, ready]}}
     Client:
+      x-go-name: ClientInfo # oapi-codegen has a type Client of its own
       type: object
       description: What a client says about itself, for display
       additionalProperties: false
       properties:
         name: {type: string, maxLength: 256}
         host: {type: string, maxLength: 256}
-        pid: {type: integer, minimum: 0, maximum: 4294967295}
+        pid: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
     Previous:
       type: object
       description: The last holder, if its session expired or its hold was broken
@@ -1891,8 +1910,8 @@ components:
         run_id: {$ref: '#/components/schemas/RunId'}
         ttl: {$ref: '#/components/schemas/Duration', description: 'The lock ends this long after its last keepalive. Send one every third of this time'}
         wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may stand in the queue. Without it, the answer to a taken lock is `occupied`'}
-        persistent: {type: boolean, default: false, description: 'The hold belongs to no session and stays until it is released or broken. session or ttl is then for the waiting request alone.'}
-        latest: {type: boolean, default: false, description: 'Once queued, the request ends your older waiting one that said latest and has the same names. That is answered `superseded`. Needs wait, session and seq'}
+        persistent: {type: boolean, description: 'The hold belongs to no session and stays until it is released or broken. session or ttl is then for the waiting request alone.'}
+        latest: {type: boolean, description: 'Once queued, the request ends your older waiting one that said latest and has the same names. That is answered `superseded`. Needs wait, session and seq'}
         min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends sooner after its first grant, what it held exclusively, or its slot, stays closed to every run for the rest'}
         poll: {$ref: '#/components/schemas/Duration', description: 'After this time the answer is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
         reason: {$ref: '#/components/schemas/Reason'}
@@ -1909,7 +1928,7 @@ components:
       required: [result, key, run_id, token, reentrant, acquired_at, limit, slot]
       additionalProperties: false
       properties:
-        result: {const: acquired}
+        result: {type: string, const: acquired}
         key: {$ref: '#/components/schemas/KeyName'}
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {$ref: '#/components/schemas/Token'}
@@ -1934,7 +1953,7 @@ components:
       required: [result, key, run_id]
       additionalProperties: false
       properties:
-        result: {const: released}
+        result: {type: string, const: released}
         key: {$ref: '#/components/schemas/KeyName'}
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {$ref: '#/components/schemas/Token'}
@@ -1963,7 +1982,7 @@ components:
       required: [result, run_id, token]
       additionalProperties: false
       properties:
-        result: {const: broken}
+        result: {type: string, const: broken}
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {$ref: '#/components/schemas/Token'}
     Key:
@@ -1988,7 +2007,7 @@ components:
       additionalProperties: false
       properties:
         keys: {type: array, items: {$ref: '#/components/schemas/Key'}}
-        index: {type: integer, minimum: 0}
+        index: {type: integer, format: int64, minimum: 0}
         next: {type: string}
     KeyListOrKey: {oneOf: [{$ref: '#/components/schemas/KeyList'}, {$ref: '#/components/schemas/Key'}]}
     LockWant:
@@ -2025,7 +2044,7 @@ components:
       required: [result, run_id, reentrant, locks, acquired_at]
       additionalProperties: false
       properties:
-        result: {const: acquired}
+        result: {type: string, const: acquired}
         run_id: {$ref: '#/components/schemas/RunId'}
         session: {$ref: '#/components/schemas/SessionId'}
         reentrant: {type: boolean}
@@ -2064,7 +2083,7 @@ components:
       required: [result, refs]
       additionalProperties: false
       properties:
-        result: {const: released}
+        result: {type: string, const: released}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
     LockDowngrade:
       type: object
@@ -2100,7 +2119,7 @@ components:
       additionalProperties: false
       properties:
         locks: {type: array, items: {$ref: '#/components/schemas/Lock'}}
-        index: {type: integer, minimum: 0}
+        index: {type: integer, format: int64, minimum: 0}
         next: {type: string}
     LockListOrLock: {oneOf: [{$ref: '#/components/schemas/LockList'}, {$ref: '#/components/schemas/Lock'}]}
     Conflict:
@@ -2116,12 +2135,13 @@ components:
       required: [result, position, waiting, wait_left_ms, session]
       additionalProperties: false
       properties:
-        result: {const: queued}
+        result: {type: string, const: queued}
         position: {type: integer, minimum: 1}
         waiting: {type: integer, minimum: 1}
         wait_left_ms:
           description: The request waits at least this long. If the leader crashes, the next one gives every request its full wait again
           type: integer
+          format: int64
           minimum: 0
         session: {$ref: '#/components/schemas/SessionId'}
     History:
@@ -2183,7 +2203,7 @@ components:
       properties:
         valid: {type: boolean}
         current: {type: array, description: 'The tokens of the first holds of the name. `valid` counts for all', items: {$ref: '#/components/schemas/Token'}}
-        highest: {type: integer, minimum: 0}
+        highest: {type: integer, format: int64, minimum: 0}
     NamedHold:
       description: A hold with its key or ref
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
@@ -2257,7 +2277,7 @@ components:
         id: {$ref: '#/components/schemas/SessionId'}
         ttl_ms: {$ref: '#/components/schemas/Milliseconds'}
         expires_in_ms: {$ref: '#/components/schemas/Milliseconds'}
-        lost: {type: integer, minimum: 0, description: 'How many holds the session has lost so far: they were broken, moved to another session, or released by a command that does not name this session'}
+        lost: {type: integer, format: int64, minimum: 0, description: 'How many holds the session has lost so far: they were broken, moved to another session, or released by a command that does not name this session'}
     KeepAlive:
       type: object
       required: [ids]
@@ -2271,7 +2291,7 @@ components:
       properties:
         id: {$ref: '#/components/schemas/SessionId'}
         expires_in_ms: {$ref: '#/components/schemas/Milliseconds'}
-        lost: {type: integer, minimum: 0, description: 'How many holds the session has lost so far: they were broken, moved to another session, or released by a command that does not name this session'}
+        lost: {type: integer, format: int64, minimum: 0, description: 'How many holds the session has lost so far: they were broken, moved to another session, or released by a command that does not name this session'}
     KeptAlive:
       type: object
       required: [alive, gone]
@@ -2293,7 +2313,7 @@ components:
         opened_at: {$ref: '#/components/schemas/Time'}
         holds: {type: integer, minimum: 0}
         requests: {type: integer, minimum: 0}
-        lost: {type: integer, minimum: 0, description: 'How many holds the session has lost so far: they were broken, moved to another session, or released by a command that does not name this session'}
+        lost: {type: integer, format: int64, minimum: 0, description: 'How many holds the session has lost so far: they were broken, moved to another session, or released by a command that does not name this session'}
         client: {$ref: '#/components/schemas/Client'}
     SessionList:
       type: object
@@ -2302,7 +2322,7 @@ components:
       additionalProperties: false
       properties:
         sessions: {type: array, items: {$ref: '#/components/schemas/Session'}}
-        index: {type: integer, minimum: 0}
+        index: {type: integer, format: int64, minimum: 0}
         next: {type: string}
     Owner: {type: string, description: The name of the user. Absent for requests without a token}
     Hidden: {type: boolean, description: Something is left out because you may not read it}
@@ -2374,7 +2394,7 @@ components:
         names: {type: array, items: {$ref: '#/components/schemas/Summary'}}
         total: {type: integer, minimum: 0, description: 'How many names were found, on all pages'}
         partial: {type: boolean, description: 'There were too many records to look at all'}
-        staleness_ms: {type: integer, minimum: 0, description: 'How old the table may be. Absent if the node cannot know'}
+        staleness_ms: {type: integer, format: int64, minimum: 0, description: 'How old the table may be. Absent if the node cannot know'}
     Summary:
       type: object
       required: [holder_count, waiter_count]
@@ -2412,9 +2432,9 @@ components:
       additionalProperties: false
       properties:
         at: {type: string, format: date-time}
-        commands: {type: integer, minimum: 0, description: 'Since the node started'}
-        grants: {type: integer, minimum: 0, description: 'Since the node started'}
-        losses: {type: integer, minimum: 0, description: 'Holds that expired or were broken since the node started'}
+        commands: {type: integer, format: int64, minimum: 0, description: 'Since the node started'}
+        grants: {type: integer, format: int64, minimum: 0, description: 'Since the node started'}
+        losses: {type: integer, format: int64, minimum: 0, description: 'Holds that expired or were broken since the node started'}
         holds: {type: integer, minimum: 0}
         waiting: {type: integer, minimum: 0}
         sessions: {type: integer, minimum: 0}
@@ -2425,7 +2445,7 @@ components:
       properties:
         at: {type: string, format: date-time}
         leader: {type: string}
-        term: {type: integer, minimum: 0}
+        term: {type: integer, format: int64, minimum: 0}
     Login:
       type: object
       additionalProperties: false
@@ -2465,7 +2485,7 @@ components:
       properties:
         id: {type: string}
         client_url: {type: string}
-        term: {type: integer, minimum: 0}
+        term: {type: integer, format: int64, minimum: 0}
     LeaderTransfer:
       type: object
       additionalProperties: false
@@ -2484,7 +2504,7 @@ components:
       required: [index, hash]
       additionalProperties: false
       properties:
-        index: {type: integer, minimum: 0}
+        index: {type: integer, format: int64, minimum: 0}
         hash: {type: string, pattern: '^[0-9a-f]{16}$'}
     Member:
       type: object
@@ -2505,29 +2525,33 @@ components:
           description: How the member's lock table compares with that of the node asked. Absent for that node and before the first comparison
           type: string
           enum: [agrees, differs]
-        applied_lag: {type: integer, minimum: 0}
+        applied_lag: {type: integer, format: int64, minimum: 0}
         role:
           description: This and the fields below are absent if the member did not answer
           type: string
           enum: [leader, follower, candidate, shutdown]
-        term: {type: integer, minimum: 0}
+        term: {type: integer, format: int64, minimum: 0}
         version: {type: string}
         last_contact_ms:
           description: Time since the member last heard from the leader. Absent on the leader, and before the first contact
           type: integer
+          format: int64
           minimum: 0
         disk: {$ref: '#/components/schemas/Disk'}
         fsync_ms:
           description: How long an fsync takes on the member. Absent until the member has measured it
           type: number
+          format: double
           minimum: 0
         stalled_ms:
           description: How long an overdue write has been waiting for the member's disk. Absent if there is none
           type: integer
+          format: int64
           minimum: 1
         round_trip_ms:
           description: The round trip between the node asked and the member. Absent for that node
           type: number
+          format: double
           minimum: 0
         not_ready:
           description: >-
@@ -2538,6 +2562,7 @@ components:
         timing_multiplier:
           description: The member's --timing-multiplier. Version 0.1.0 reports none of the fields from here on
           type: number
+          format: double
           exclusiveMinimum: 0
         cluster_keys:
           description: The public ids of the member's cluster keys, separated by commas. The first key signs
@@ -2546,6 +2571,7 @@ components:
         clock_offset_ms:
           description: How far the member's clock is ahead of that of the node asked, at least. Negative if it is behind
           type: integer
+          format: int64
         certificate: {$ref: '#/components/schemas/Validity'}
     Validity:
       type: object
@@ -2623,10 +2649,11 @@ components:
       required: [total_bytes, free_bytes]
       additionalProperties: false
       properties:
-        total_bytes: {type: integer, minimum: 0}
+        total_bytes: {type: integer, format: int64, minimum: 0}
         free_bytes:
           description: What the user of the lockd process can still write
           type: integer
+          format: int64
           minimum: 0
     Status:
       type: object
@@ -2635,10 +2662,10 @@ components:
       properties:
         node: {type: string}
         role: {type: string, enum: [leader, follower, candidate, shutdown]}
-        term: {type: integer, minimum: 0}
+        term: {type: integer, format: int64, minimum: 0}
         leader: {oneOf: [{$ref: '#/components/schemas/LeaderRef'}, {type: 'null'}]}
-        applied_index: {type: integer, minimum: 0}
-        commit_index: {type: integer, minimum: 0}
+        applied_index: {type: integer, format: int64, minimum: 0}
+        commit_index: {type: integer, format: int64, minimum: 0}
         state_hash: {$ref: '#/components/schemas/StateHash'}
         level: {type: integer, minimum: 1, description: The level of behaviour that the log has reached}
         frozen: {type: boolean, description: The cluster was restored and grants nothing yet}
@@ -2674,23 +2701,23 @@ components:
       required: [id]
       additionalProperties: false
       properties:
-        id: {type: integer, minimum: 1, maximum: 9007199254740991}
-        method: {type: string, enum: [GET, POST, DELETE], default: POST}
+        id: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991}
+        method: {type: string, enum: [GET, POST, DELETE], description: POST if absent}
         path: {type: string, description: With the query, example: /v1/keys/acquire}
-        body: {type: object, description: The body that the path takes}
-        cancel: {const: true, description: Give up the answer to the request with this id if it waits for a lock. The request stays queued}
+        body: {type: object, additionalProperties: true, description: The body that the path takes}
+        cancel: {type: boolean, const: true, description: Give up the answer to the request with this id if it waits for a lock. The request stays queued}
     StreamMessage:
       type: object
       description: 'One entry of a message from a node: an answer if it has an id'
       additionalProperties: false
       oneOf: [{required: [id, status, index, body]}, {required: [hello]}, {required: [leader]}, {required: [lost]}]
       properties:
-        id: {type: integer, minimum: 1, maximum: 9007199254740991}
+        id: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991}
         status: {type: integer, description: 'The HTTP status. After 202, another answer follows'}
-        index: {type: integer, minimum: 0}
-        body: {type: object}
-        retry_after_ms: {type: integer, minimum: 1}
-        staleness_ms: {type: integer, minimum: 0}
+        index: {type: integer, format: int64, minimum: 0}
+        body: {type: object, additionalProperties: true}
+        retry_after_ms: {type: integer, format: int64, minimum: 1}
+        staleness_ms: {type: integer, format: int64, minimum: 0}
         hello:
           type: object
           required: [node, max_in_flight, max_waiting, max_message_bytes]
@@ -2704,7 +2731,7 @@ components:
           properties:
             session: {$ref: '#/components/schemas/SessionId'}
             ended: {type: string, enum: [expired, closed]}
-            lost: {type: integer, minimum: 1}
+            lost: {type: integer, format: int64, minimum: 1}
             event: {$ref: '#/components/schemas/Event'}
     Problem:
       type: object
