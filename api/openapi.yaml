@@ -1824,7 +1824,11 @@ components:
       additionalProperties: false
       properties: {status: {type: string, enum: [live, ready]}}
     Client:
-      x-go-name: ClientInfo # oapi-codegen has a type Client of its own
+      description: The former name of ClientInfo, for programs that refer to it
+      deprecated: true
+      x-go-name: FormerClient # oapi-codegen has a type Client of its own
+      allOf: [{$ref: '#/components/schemas/ClientInfo'}]
+    ClientInfo:
       type: object
       description: What a client says about itself, for display
       additionalProperties: false
@@ -1854,7 +1858,7 @@ components:
         acquired_at: {$ref: '#/components/schemas/Time'}
         held_ms: {$ref: '#/components/schemas/Milliseconds'}
         reason: {$ref: '#/components/schemas/Reason'}
-        client: {$ref: '#/components/schemas/Client'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
         expires_in_ms: {$ref: '#/components/schemas/Milliseconds'}
         ended: {type: string, enum: [released, closed, expired, broken]}
         limit: {type: integer, minimum: 1}
@@ -1884,7 +1888,7 @@ components:
         waited_ms: {$ref: '#/components/schemas/Milliseconds'}
         blocked_by: {$ref: '#/components/schemas/BlockedBy'}
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
-        client: {$ref: '#/components/schemas/Client'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
     BlockedBy: {type: array, maxItems: 10, description: 'The first runs for which the request waits: those that hold, then those that came before', items: {$ref: '#/components/schemas/RunId'}}
     MoreBlockers: {type: boolean, description: There are more runs than `blocked_by` lists}
     HolderCount: {type: integer, minimum: 0, description: 'How many holders there are on all pages, including ended holds that keep the name closed'}
@@ -1966,7 +1970,7 @@ components:
         key: {$ref: '#/components/schemas/KeyName'}
         token: {$ref: '#/components/schemas/Token'}
         reason: {$ref: '#/components/schemas/Reason'}
-        client: {$ref: '#/components/schemas/Client'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
     LockBreak:
       type: object
       required: [ref, token, reason]
@@ -1976,7 +1980,7 @@ components:
         ref: {$ref: '#/components/schemas/Reference'}
         token: {$ref: '#/components/schemas/Token'}
         reason: {$ref: '#/components/schemas/Reason'}
-        client: {$ref: '#/components/schemas/Client'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
     Broken:
       type: object
       required: [result, run_id, token]
@@ -2174,7 +2178,7 @@ components:
         ended_at: {$ref: '#/components/schemas/Time'}
         held_ms: {$ref: '#/components/schemas/Milliseconds'}
         reason: {$ref: '#/components/schemas/Reason'}
-        client: {$ref: '#/components/schemas/Client'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
         by: {$ref: '#/components/schemas/BrokenBy'}
     BrokenBy:
       type: object
@@ -2185,7 +2189,7 @@ components:
         address: {type: string}
         user: {$ref: '#/components/schemas/Owner'}
         reason: {$ref: '#/components/schemas/Reason'}
-        client: {$ref: '#/components/schemas/Client'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
     Check:
       type: object
       description: Either key or ref
@@ -2231,7 +2235,7 @@ components:
         blocked_by: {$ref: '#/components/schemas/BlockedBy'}
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
         reason: {$ref: '#/components/schemas/Reason'}
-        client: {$ref: '#/components/schemas/Client'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
     Run:
       type: object
       description: 'A page of the holds, keys before references, sorted by name. Send `next` as `after` to get the next page'
@@ -2259,7 +2263,7 @@ components:
       properties:
         ttl: {$ref: '#/components/schemas/Duration'}
         lock_delay: {$ref: '#/components/schemas/Duration'}
-        client: {$ref: '#/components/schemas/Client'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
     SessionOpened:
       type: object
       required: [id, ttl_ms, lock_delay_ms, expires_in_ms]
@@ -2314,7 +2318,7 @@ components:
         holds: {type: integer, minimum: 0}
         requests: {type: integer, minimum: 0}
         lost: {type: integer, format: int64, minimum: 0, description: 'How many holds the session has lost so far: they were broken, moved to another session, or released by a command that does not name this session'}
-        client: {$ref: '#/components/schemas/Client'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
     SessionList:
       type: object
       description: 'Sessions in the order in which they were opened. Send `next` as `after` to get the next page'
