@@ -27,7 +27,8 @@ EOF
 token() { lockctl user add $1 --allow "$2" --file $1 >/dev/null 2>&1; grep -o 'lockd_[A-Za-z0-9_-]*' $1; }
 unset TF_CLI_CONFIG_FILE
 export TF_CLI_ARGS=-no-color TF_HTTP_USERNAME=ci TF_HTTP_PASSWORD=$(token ci 'lock infra')
-export TF_HTTP_LOCK_ADDRESS=$LOCK_URL/v1/terraform/lock?ref=infra TF_HTTP_UNLOCK_ADDRESS=$LOCK_URL/v1/terraform/unlock?ref=infra
+export TF_HTTP_LOCK_ADDRESS=$LOCK_URL/v1/terraform/lock?ref=infra
+export TF_HTTP_UNLOCK_ADDRESS=$LOCK_URL/v1/terraform/unlock?ref=infra
 `
 
 // tofuCluster skips the test without OpenTofu.

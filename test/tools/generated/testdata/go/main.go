@@ -38,7 +38,8 @@ func useReference(ctx context.Context, client *ClientWithResponses) {
 	lock := must(client.GetLockWithResponse(ctx, ref, nil)).JSON200
 	fmt.Println(lock.Ref, "has", len(lock.Holders), "holder and", len(lock.Waiters), "waiter")
 
-	released := must(client.ReleaseLocksWithResponse(ctx, LockRelease{Ref: &ref, RunId: "first", Token: &token})).JSON200
+	release := LockRelease{Ref: &ref, RunId: "first", Token: &token}
+	released := must(client.ReleaseLocksWithResponse(ctx, release)).JSON200
 	fmt.Println(released.Result, released.Refs[0])
 	fmt.Println("the waiter has token", must(client.AcquireLocksWithResponse(ctx, second)).JSON200.Locks[0].Token)
 }
