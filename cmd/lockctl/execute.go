@@ -26,6 +26,10 @@ const parentInterval = 200 * time.Millisecond
 // errParentEnded is the cause of a context that --with-parent has cancelled.
 var errParentEnded = &exitError{exitSignal + int(syscall.SIGHUP), errors.New("the process that started lockctl has ended (--with-parent)")}
 
+// errOverdue says why the supervisor has killed CMD although the lease still lasts.
+var errOverdue = errors.New("lockctl was paused or got no processor time for most of --ttl, " +
+	"so its supervisor process had to take the lock for lost. Choose a longer --ttl")
+
 // execution is one "lockctl run".
 type execution struct {
 	*app
@@ -157,6 +161,11 @@ func sortedTokens(granted map[string]uint64) (names []string, tokens []uint64) {
 // runLocked runs the command and releases the lock.
 func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	process, err := supervise.Start(ctx, x.processConfig(file))
+	if errors.Is(err, supervise.ErrNoTimeLeft) {
+		x.status.lost(client.ErrLeaseExpired)
+		x.say("%s was not started, because the lock was lost before: %v", x.command[0], client.ErrLeaseExpired)
+		return &exitError{code: exitLost}
+	}
 	if err != nil {
 		x.release(ctx)
 		if ctx.Err() != nil || errors.Is(err, supervise.ErrSupervisor) {
@@ -185,6 +194,11 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	switch why {
 	case lockLost:
 		return x.lost(killed)
+	case commandOverdue:
+		x.release(ctx)
+		x.status.lost(errOverdue)
+		x.say("%s was ended by SIGKILL: %v", x.command[0], errOverdue)
+		return &exitError{code: exitLost}
 	case parentEnded:
 		x.release(ctx)
 		return errParentEnded
@@ -238,6 +252,7 @@ type endReason int
 
 const (
 	commandEnded endReason = iota
+	commandOverdue
 	lockLost
 	maxHoldOver
 	parentEnded
@@ -255,6 +270,9 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 		case <-process.Done():
 			if x.guard.Err() != nil && !x.continueWhenLost {
 				return lockLost // while lockctl was stopped
+			}
+			if process.Overdue() {
+				return commandOverdue
 			}
 			return commandEnded
 		case <-maxHold:

@@ -18,6 +18,9 @@ const (
 	// killTimeout is how long processes may take to end after SIGKILL, such as one in
 	// the middle of a write to a dead file server.
 	killTimeout = 5 * time.Second
+	// minKillRounds is how often SIGKILL is sent before a process counts as a survivor. killTimeout
+	// alone may have passed while the supervisor itself did not run.
+	minKillRounds = 20
 	// minPause and maxPause bound the pause between two looks at the process tree.
 	minPause = 2 * time.Millisecond
 	maxPause = 50 * time.Millisecond

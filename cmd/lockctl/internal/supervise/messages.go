@@ -27,15 +27,20 @@ type order struct {
 	Stop bool
 }
 
-// report is a message from the supervisor. The first one has PID or Errno.
+// report is a message from the supervisor. The answer to a launch has PID, Errno or Late.
 type report struct {
 	PID   int
 	Errno syscall.Errno
+	// Late says that the command was not started, because the deadline was over. Another launch
+	// may follow.
+	Late bool
 	// Stopped is the signal that stopped the command.
 	Stopped syscall.Signal
 	// Ended is when the command has ended with Status, in terms of uptime.
 	Ended  time.Duration
 	Status syscall.WaitStatus
+	// Overdue says that the supervisor killed the command at the deadline, without an order to stop.
+	Overdue bool
 	// Refused names processes that may not be sent a forwarded signal.
 	Refused string
 	// Survivors names processes that SIGKILL does not end.

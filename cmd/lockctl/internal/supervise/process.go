@@ -75,6 +75,9 @@ type Process struct {
 // errors are the command's.
 var ErrSupervisor = errors.New("the supervisor process could not start")
 
+// ErrNoTimeLeft is the error of Start if the deadline was over before the command could start.
+var ErrNoTimeLeft = errors.New("no time is left for the command")
+
 // Start starts the command. The caller must call Close. From now on signals go to the
 // command. If ctx is done before that, Start returns its cause.
 func Start(ctx context.Context, config Config) (*Process, error) {
@@ -137,7 +140,12 @@ func (p *Process) startSupervisor() (*os.File, error) {
 		close(p.supervisorEnded)
 	}()
 	go func() {
-		reap(func(int, syscall.WaitStatus) {})
+		reap(func(pid int, status syscall.WaitStatus) {
+			// A stopped supervisor would neither report the command's end nor enforce the deadline.
+			if pid == p.supervisor.Pid && status.Stopped() && status.StopSignal() == syscall.SIGSTOP {
+				_ = p.supervisor.Signal(syscall.SIGCONT) // it may have ended
+			}
+		})
 		close(p.childless)
 	}()
 	return os.NewFile(uintptr(pair[0]), "supervisor"), nil
@@ -150,17 +158,15 @@ func (p *Process) launch(reports *gob.Decoder, socket *os.File) error {
 	// A process in the background needs this to write to the terminal and to take
 	// it back. The supervisor was started before, so it does not inherit the setting.
 	p.terminal.ignoreBackgroundWrites()
-	err := p.orders.Encode(launch{
-		Path: p.config.Path, Args: p.config.Args, Env: p.config.Env, Foreground: foreground,
-		StopSignal: p.config.StopSignal, KillAfter: p.config.KillAfter, Deadline: p.deadline(),
-	})
-	var first report
-	if err == nil {
-		err = reports.Decode(&first)
+	first, err := p.sendLaunch(reports, foreground)
+	for err == nil && first.Late && p.config.TimeLeft() > 0 { // the lease was renewed meanwhile
+		first, err = p.sendLaunch(reports, foreground)
 	}
 	switch {
 	case err != nil:
 		err = fmt.Errorf("%w: %w", ErrSupervisor, err)
+	case first.Late:
+		err = ErrNoTimeLeft
 	case first.PID == 0:
 		err = &os.PathError{Op: "start", Path: p.config.Path, Err: first.Errno}
 	default:
@@ -175,6 +181,18 @@ func (p *Process) launch(reports *gob.Decoder, socket *os.File) error {
 	_ = p.supervisor.Kill() // it may have ended
 	<-p.supervisorEnded
 	return errors.Join(err, socket.Close())
+}
+
+// sendLaunch sends a launch with the present deadline, and returns the answer.
+func (p *Process) sendLaunch(reports *gob.Decoder, foreground bool) (answer report, err error) {
+	err = p.orders.Encode(launch{
+		Path: p.config.Path, Args: p.config.Args, Env: p.config.Env, Foreground: foreground,
+		StopSignal: p.config.StopSignal, KillAfter: p.config.KillAfter, Deadline: p.deadline(),
+	})
+	if err == nil {
+		err = reports.Decode(&answer)
+	}
+	return answer, err
 }
 
 // PID returns the command's process id, which is that of its process group, too.
@@ -210,6 +228,14 @@ func (p *Process) SinceEnd() time.Duration {
 func (p *Process) Interrupted() bool {
 	<-p.done
 	return p.terminated || p.ended.Status.Signaled()
+}
+
+// Overdue waits for the end of the command, and reports whether the supervisor killed it at the last
+// deadline that it knew. TimeLeft may have grown since, while this process was stopped or too slow
+// to pass that on.
+func (p *Process) Overdue() bool {
+	<-p.done
+	return p.ended.Overdue
 }
 
 // Stop ends the command and every process that descends from it. Each gets StopSignal
@@ -254,6 +280,7 @@ func (p *Process) run() {
 	defer p.terminal.close()
 	ticker := time.NewTicker(leaseInterval)
 	defer ticker.Stop()
+	p.updateDeadline() // the launch may have taken most of the first one
 	for {
 		select {
 		case s := <-p.signals:
@@ -292,7 +319,7 @@ func (p *Process) receive(reports *gob.Decoder, socket *os.File) {
 			p.survivors <- r.Survivors
 		case r.Refused != "":
 			p.config.Warn(fmt.Errorf("these do not get the signal, because they belong to another user: %s. End them as that user", r.Refused))
-		default:
+		case !hasEnded && (r.Stopped != 0 || r.Ended != 0): // run reads no change after the end
 			hasEnded = r.Ended != 0
 			p.changes <- r
 		}
@@ -314,9 +341,11 @@ func (p *Process) finish(killed bool, at time.Duration) {
 // the command.
 func (p *Process) killOrphans(hasEnded bool) {
 	if !hasEnded {
+		p.config.Warn(fmt.Errorf("%s was killed, because its supervisor process was killed", p.config.Args[0]))
 		p.changes <- report{Ended: uptime(), Status: syscall.WaitStatus(syscall.SIGKILL)}
 	}
-	for giveUp := uptime() + killTimeout; uptime() < giveUp; {
+	giveUp, reported := uptime()+killTimeout, false
+	for round, pause := 1, minPause; ; round++ {
 		all, _ := descendants()
 		for _, d := range all {
 			_ = syscall.Kill(d.pid, syscall.SIGKILL)
@@ -325,11 +354,13 @@ func (p *Process) killOrphans(hasEnded bool) {
 		case <-p.childless:
 			p.finish(true, uptime())
 			return
-		case <-time.After(minPause):
+		case <-time.After(pause):
+		}
+		if !reported && len(all) > 0 && round >= minKillRounds && uptime() > giveUp {
+			p.survivors <- describe(all)
+			reported, pause = true, wakeInterval
 		}
 	}
-	all, _ := descendants()
-	p.survivors <- describe(all)
 }
 
 // send fails only if the supervisor has ended, which receive notices.

@@ -261,7 +261,9 @@ func TestTheSupervisorLooksForANewDeadlineBeforeItKills(t *testing.T) {
 }
 
 func TestNothingSurvivesASupervisorThatIsKilled(t *testing.T) {
-	p, rest := start(t, shellConfig(t, `setsid sleep 600 & (setsid sleep 600 &); echo ready; wait`))
+	config, warnings := shellConfig(t, `setsid sleep 600 & (setsid sleep 600 &); echo ready; wait`), make(chan error, 1)
+	config.Warn = func(err error) { warnings <- err }
+	p, rest := start(t, config)
 	if err := p.supervisor.Kill(); err != nil {
 		t.Fatal(err)
 	}
@@ -270,6 +272,9 @@ func TestNothingSurvivesASupervisorThatIsKilled(t *testing.T) {
 	}
 	if killed, survivors := p.Stop(t.Context()); !killed || survivors != "" {
 		t.Errorf("killed %v, survivors %q", killed, survivors)
+	}
+	if len(warnings) != 1 {
+		t.Error("the user is not told why the command was killed")
 	}
 	if _, err := io.ReadAll(rest); err != nil {
 		t.Error(err)

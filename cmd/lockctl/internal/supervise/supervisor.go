@@ -34,6 +34,10 @@ type supervisor struct {
 	lateSince time.Duration
 	// killedAt is when SIGKILL was first sent, or 0.
 	killedAt time.Duration
+	// killRounds counts how often it was sent.
+	killRounds int
+	// overdue says that it was first sent at the deadline, without an order to stop.
+	overdue bool
 	// survivors names processes that have not ended killTimeout later.
 	survivors string
 	// finished says that no process is left.
@@ -84,11 +88,11 @@ func RunSupervisor(args []string) error {
 	}
 	signal.Notify(s.signals, forwarded()...)
 	decoder := gob.NewDecoder(socket)
-	if err := decoder.Decode(&s.launch); err != nil {
-		return nil // the parent has ended
-	}
 	adoptOrphans()
 	setName("lockd-supervise")
+	if !s.awaitLaunch(decoder) {
+		return nil
+	}
 	if err := s.start(); err != nil {
 		var errno syscall.Errno
 		_ = errors.As(err, &errno) // else it is 0
@@ -107,6 +111,18 @@ func RunSupervisor(args []string) error {
 		}
 	}()
 	return s.run(orders)
+}
+
+// awaitLaunch reads launches until one has time left. On a busy machine this process may take longer
+// to start than a lease lasts. It returns false if the parent has ended.
+func (s *supervisor) awaitLaunch(decoder *gob.Decoder) bool {
+	for decoder.Decode(&s.launch) == nil {
+		if s.timeLeft() > 0 {
+			return true
+		}
+		s.report(report{Late: true})
+	}
+	return false
 }
 
 func (s *supervisor) start() error {
@@ -178,7 +194,7 @@ func (s *supervisor) childChanged(c childStatus) {
 	case c.status.Stopped():
 		s.report(report{Stopped: c.status.StopSignal()})
 	default:
-		s.report(report{Ended: uptime(), Status: c.status})
+		s.report(report{Ended: uptime(), Status: c.status, Overdue: s.overdue && c.status.Signal() == syscall.SIGKILL})
 	}
 }
 
@@ -287,14 +303,15 @@ func (s *supervisor) kill() {
 			refused = append(refused, p)
 		}
 	}
+	s.killRounds++
 	switch now := uptime(); {
 	case s.killedAt == 0:
-		s.killedAt, s.pause = now, minPause
-	case s.survivors != "":
+		s.killedAt, s.pause, s.overdue = now, minPause, !s.stopping
+	case s.survivors != "", len(all) == 0:
 	case len(refused) > 0:
 		s.survivors = describe(refused)
 		s.report(report{Survivors: s.survivors})
-	case now-s.killedAt > killTimeout:
+	case now-s.killedAt > killTimeout && s.killRounds >= minKillRounds:
 		s.survivors = describe(all)
 		s.report(report{Survivors: s.survivors})
 	}

@@ -1,0 +1,114 @@
+package supervise
+
+import (
+	"bytes"
+	"encoding/gob"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// These tests are about processes that get no processor time for seconds, or are stopped.
+
+func awaitClosed(t *testing.T, closed <-chan struct{}, what string) {
+	t.Helper()
+	select {
+	case <-closed:
+	case <-time.After(30 * time.Second):
+		t.Fatal(what)
+	}
+}
+
+func TestAPauseAfterTheKillMakesNoSurvivors(t *testing.T) {
+	const noProcess = 1 << 30 // higher than any pid
+	var reports bytes.Buffer
+	s := &supervisor{pid: noProcess, reports: gob.NewEncoder(&reports), killedAt: uptime() - 2*killTimeout}
+	unreaped := exec.Command("sleep", "600")
+	if err := unreaped.Start(); err != nil {
+		t.Fatal(err)
+	}
+	s.kill()
+	if reports.Len() > 0 {
+		t.Errorf("a process that has yet to be reaped is reported: %q", s.survivors)
+	}
+	_ = unreaped.Wait() // it was killed
+	reports.Reset()
+	s.survivors, s.killRounds = "", minKillRounds
+	if s.kill(); reports.Len() > 0 {
+		t.Error("survivors are reported although no process is left")
+	}
+}
+
+func TestAnEmptyReportIsNotTheEndOfTheCommand(t *testing.T) {
+	var sent bytes.Buffer
+	encoder := gob.NewEncoder(&sent)
+	for _, r := range []report{{}, {Ended: 1, Status: 9}, {}, {Finished: true}} {
+		if err := encoder.Encode(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p := &Process{changes: make(chan report, 1), finished: make(chan struct{})}
+	go p.receive(gob.NewDecoder(&sent), nil)
+	awaitClosed(t, p.finished, "the last report is never read")
+	if got := <-p.changes; got.Status != 9 {
+		t.Errorf("the command ended with %+v", got)
+	}
+}
+
+func TestACommandDoesNotStartAfterItsDeadline(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "ran")
+	config := shellConfig(t, ": >"+file)
+	config.TimeLeft = func() time.Duration { return -time.Millisecond }
+	p, err := Start(t.Context(), config)
+	if err == nil {
+		<-p.Done()
+		p.Close()
+	}
+	if _, statErr := os.Stat(file); !errors.Is(err, ErrNoTimeLeft) || statErr == nil {
+		t.Errorf("error %v; the command ran: %t", err, statErr == nil)
+	}
+}
+
+func TestALeaseThatWasRenewedDuringASlowStartCounts(t *testing.T) {
+	var calls atomic.Int64
+	config := shellConfig(t, "sleep 0.5; exit 4")
+	config.TimeLeft = func() time.Duration {
+		if calls.Add(1) == 1 {
+			return time.Nanosecond // over when the supervisor reads it
+		}
+		return time.Minute
+	}
+	if p, _ := start(t, config); p.ExitCode() != 4 {
+		t.Errorf("exit code %d", p.ExitCode())
+	}
+}
+
+func TestOnlyAKillAtTheDeadlineIsOverdue(t *testing.T) {
+	for script, want := range map[string]bool{"echo ready; sleep 600": true, "kill -9 $$": false} {
+		var left atomic.Int64
+		left.Store(int64(time.Minute))
+		config := shellConfig(t, script)
+		config.TimeLeft = func() time.Duration { return time.Duration(left.Load()) }
+		p, _ := start(t, config)
+		if want {
+			left.Store(0)
+		}
+		if p.Overdue() != want || p.ExitCode() != 128+9 {
+			t.Errorf("%s: overdue %t, exit code %d", script, p.Overdue(), p.ExitCode())
+		}
+		p.Close()
+	}
+}
+
+func TestTheEndOfTheCommandIsNoticedIfTheSupervisorIsStopped(t *testing.T) {
+	p, _ := start(t, shellConfig(t, "echo ready; exec sleep 600"))
+	if err := errors.Join(p.supervisor.Signal(syscall.SIGSTOP), syscall.Kill(p.pid, syscall.SIGTERM)); err != nil {
+		t.Fatal(err)
+	}
+	awaitClosed(t, p.Done(), "the end of the command goes unnoticed")
+}
