@@ -78,22 +78,27 @@ func splitShort(known []cli.Flag, word string) (split []string) {
 	return split
 }
 
-// usualValue returns the value of a flag as package cli reads it. A duration without a unit is in
-// seconds, as with flock(1), timeout(1) and sleep(1). A boolean may be yes, no, on or off.
+// usualValue returns the value of a flag as package cli reads it. A boolean may be yes, no, on or off.
 func usualValue(f cli.DocGenerationFlag, value string) string {
-	switch wrapped := f.(type) {
-	case commonFlag:
-		f = wrapped.describedFlag
-	case optionalFlag:
-		f = wrapped.describedFlag
-	}
-	if _, isDuration := f.(*cli.DurationFlag); isDuration && value != "" && strings.Trim(value, "0123456789.") == "" {
-		return value + "s"
+	if isDurationFlag(f) {
+		return usualDuration(value)
 	}
 	if boolean, ok := textfile.ParseBool(value); ok && !f.TakesValue() {
 		return strconv.FormatBool(boolean)
 	}
 	return value
+}
+
+// findCommand returns the command that the first words name, or nil.
+func findCommand(commands []*cli.Command, words []string) (found *cli.Command) {
+	for _, word := range words {
+		at := slices.IndexFunc(commands, func(c *cli.Command) bool { return c.Name == word })
+		if at < 0 {
+			break
+		}
+		found, commands = commands[at], commands[at].Subcommands
+	}
+	return found
 }
 
 // findFlag returns nil if there is no flag with that name.
@@ -127,7 +132,7 @@ func (a *app) prepare(parent string, commands []*cli.Command) {
 		if c.OnUsageError == nil {
 			c.OnUsageError = badFlags
 		}
-		c.Before = a.checkOutput
+		c.Before = a.checkCommandLine
 		if c.BashComplete == nil {
 			c.BashComplete = a.complete(nil)
 		}

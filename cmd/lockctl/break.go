@@ -60,6 +60,11 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 	if err != nil {
 		return err
 	}
+	if len(n.Holders) == 0 && len(n.coveredBy) > 0 {
+		h := n.coveredBy[0]
+		return &exitError{exitRefused, fmt.Errorf("no run holds %s itself, so there is nothing to break. %s",
+			readableName(n.name), conflictText(treeAbove(n.name, h.Ref), []api.Hold{h.Hold}))}
+	}
 	if len(n.Holders) == 0 {
 		return &exitError{exitRefused, fmt.Errorf("no run holds %s itself, so there is nothing to break; \"lockctl why %s%s\" shows what is in the way",
 			n.name, n.kind.flag(), pasteable(n.name))}
@@ -106,7 +111,16 @@ func (a *app) canAsk() bool {
 // confirm asks the user to type word in order to do action. Any other answer is an error that ends
 // with otherwise.
 func (a *app) confirm(ctx context.Context, word, action, otherwise string) error {
-	fmt.Fprintf(a.stderr, "Type %s to %s: ", readableName(word), action)
+	typed, err := a.ask(ctx, fmt.Sprintf("Type %s to %s: ", readableName(word), action))
+	if err == nil && typed != word {
+		return &exitError{exitRefused, fmt.Errorf("you did not type %s: %s", word, otherwise)}
+	}
+	return err
+}
+
+// ask returns the line that the user types, or the cause of ctx.
+func (a *app) ask(ctx context.Context, question string) (string, error) {
+	fmt.Fprint(a.stderr, question)
 	line := make(chan string, 1)
 	go func() { // a read from a terminal cannot be interrupted: it ends with the process
 		text, _ := bufio.NewReader(a.stdin).ReadString('\n') // what was typed counts
@@ -114,13 +128,10 @@ func (a *app) confirm(ctx context.Context, word, action, otherwise string) error
 	}()
 	select {
 	case typed := <-line:
-		if typed != word {
-			return &exitError{exitRefused, fmt.Errorf("you did not type %s: %s", word, otherwise)}
-		}
-		return nil
+		return typed, nil
 	case <-ctx.Done():
 		fmt.Fprintln(a.stderr)
-		return context.Cause(ctx)
+		return "", context.Cause(ctx)
 	}
 }
 

@@ -104,11 +104,11 @@ const (
 )
 
 // statusAfterElection gives an election time to end before it reports that there is
-// no leader.
+// no leader, and as much time to a node that catches up after its start.
 func statusAfterElection(ctx context.Context, cluster *client.Client) (*api.Status, error) {
 	begin := time.Now()
 	s, err := cluster.Status(ctx)
-	for err == nil && !hasQuorum(s) && time.Since(begin) <= longestElection(s) {
+	for err == nil && (!hasQuorum(s) || s.CatchingUp) && time.Since(begin) <= longestElection(s) {
 		select {
 		case <-time.After(electionPoll):
 		case <-ctx.Done():
@@ -171,7 +171,18 @@ func noLeader(s *api.Status) error {
 			text += "; " + stalledText(m)
 		}
 	}
+	if s.CatchingUp {
+		text += "; " + catchingUp(s).what
+	}
 	return &exitError{exitNoQuorum, errors.New(text)}
+}
+
+// catchingUp is the problem of a status with CatchingUp. Only the node that was asked reports it.
+func catchingUp(s *api.Status) problem {
+	return problem{
+		levelWarning, s.Node + " has not caught up since it started, so it serves no lock data and its report may be old",
+		"stop no other node, and read its log if that lasts",
+	}
 }
 
 // unansweredText says why a member has not answered.
@@ -333,7 +344,8 @@ entry, a read that needs a quorum fails, no certificate is valid, or the cluster
 WARNING: a node does not answer or cannot acknowledge the next log entry, for example because
 its disk stands still; a member has no vote, is joining or leaving, or is to be replaced; the
 nodes differ in version, timing, cluster keys or clock; clients cannot use a node; your
-addresses are out of date; an upgrade is not finished; or the last backup is too old.
+addresses are out of date; an upgrade is not finished; the last backup is too old; or the node
+that was asked has not caught up since it started.
 A cluster of one member is OK, unless you ask for more with --voters.
 Either, by thresholds: how far a node lags behind, how long ago it heard from the leader,
 how much of its disk is free, and how long an fsync, a round trip and the read take. A slow
@@ -343,7 +355,7 @@ UNKNOWN: lockctl has no access, or wrong flags.
   lockctl check
   lockctl check --disk-warning 30 --disk-critical 15 --timeout 8s`,
 		Flags: append([]cli.Flag{
-			&cli.BoolFlag{Name: "serving", Usage: "for a container's health check: exit with 0 if a read that needs a quorum succeeds, else with 1"},
+			&cli.BoolFlag{Name: "serving", Usage: "for a container's health check: exit with 0 if the node has caught up and a read that needs a quorum succeeds, else with 1"},
 			&cli.DurationFlag{Name: "backup-age", DefaultText: "any", Usage: "the last backup is older than `DURATION`"},
 			&cli.IntFlag{Name: "voters", DefaultText: "any", Usage: "fewer than `N` members vote"},
 			&cli.DurationFlag{
@@ -376,7 +388,7 @@ UNKNOWN: lockctl has no access, or wrong flags.
 			h.State, h.Exit = h.level.String(), int(h.level)
 			if c.Bool("serving") {
 				h.Exit = 0
-				if err != nil {
+				if err != nil || h.catchingUp {
 					h.Exit = 1
 				}
 			}
@@ -407,7 +419,8 @@ type health struct {
 	RoundTripMS int64  `json:"round_trip_ms"`
 	StalledMS   int64  `json:"stalled_ms"`
 
-	level level
+	level      level
+	catchingUp bool
 }
 
 // add keeps the worst level. What is critical stays so if something else is unknown.
@@ -423,6 +436,7 @@ func (h *health) add(problems ...problem) {
 // measure judges the status, and then reads something that needs a quorum.
 func (h *health) measure(ctx context.Context, cluster *client.Client, s *api.Status, limits thresholds) error {
 	h.Healthy, h.Voters = countVoters(s, api.Member.IsReady)
+	h.catchingUp = s.CatchingUp
 	if h.Leader, h.Term = leaderOf(s); h.Leader == "" {
 		return noLeader(s)
 	}
@@ -455,6 +469,9 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 		if l != levelOK {
 			found = append(found, problem{l, fmt.Sprintf(format, args...), remedy})
 		}
+	}
+	if s.CatchingUp {
+		found = append(found, catchingUp(s))
 	}
 	var differ []string
 	for _, m := range s.Members {

@@ -195,3 +195,12 @@ func TestRunsThatWaitForEachOtherAreACircle(t *testing.T) {
 		t.Errorf("%q where there is none", got)
 	}
 }
+
+func TestANodeThatHasNotCaughtUpIsAWarning(t *testing.T) {
+	s := wellStatus()
+	s.CatchingUp = true
+	found := findProblems(s, defaultThresholds)
+	if len(found) != 1 || found[0].level != levelWarning || !strings.Contains(found[0].what, "n1 has not caught up") {
+		t.Errorf("%+v", found)
+	}
+}

@@ -173,6 +173,9 @@ func (a *app) refusal(err error) error {
 	if code == exitDenied && refused.Problem.User == "" {
 		text = err.Error() // each node, or a proxy before it, may say something else
 	}
+	if explained, ok := errors.AsType[*explainedError](err); ok {
+		text = explained.text
+	}
 	return &exitError{code, errors.New(text)}
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"time"
@@ -55,7 +54,7 @@ func (a *app) hold(ctx context.Context, r *request) error {
 	if err := a.refuseOuterLocks(ctx, r, ask.RunID, reference, ask.Refs); err != nil {
 		return err
 	}
-	if ask.Wait = max(ask.Wait, 0); ask.Wait > 0 {
+	if ask.Wait > 0 {
 		ask.TTL, ask.Persistent = api.Duration(waitingTTL), true
 	}
 	got, err := r.cluster.LockAcquire(ctx, ask)
@@ -100,8 +99,8 @@ func (a *app) releaseCommand() *cli.Command {
 	return &cli.Command{
 		Name: "release", Usage: "release what \"lockctl hold\" holds", ArgsUsage: "REF...",
 		Description: `It releases what you have taken with "lockctl hold" on this machine, or what the run
---run-id holds. If another run holds a reference, lockctl says which. To release what a
-script has acquired, use "lockctl lock release".
+--run-id holds. If a reference cannot be released, the exit code is 1, and lockctl says what
+has happened to each. To release what a script has acquired, use "lockctl lock release".
 
   lockctl release prod`,
 		Flags:        []cli.Flag{&cli.StringFlag{Name: "run-id", DefaultText: "yours on this machine", Usage: "`ID` of the run that holds it"}},
@@ -123,17 +122,18 @@ func (a *app) release(ctx context.Context, r *request) error {
 		}
 		runs[run] = append(runs[run], api.LockGive{Ref: ref})
 	}
-	var failed []error
+	var sorted []runRefs
 	for _, run := range slices.Sorted(maps.Keys(runs)) {
-		err := a.releaseLocks(ctx, r, run, runs[run])
-		if err == nil && slices.Contains(own, run) {
-			if state, err := r.cluster.RunGet(ctx, run); err == nil && len(state.Holds) == 0 {
-				a.forgetRun(run)
-			}
-		}
-		failed = append(failed, err)
+		sorted = append(sorted, runRefs{run, runs[run]})
 	}
-	return errors.Join(failed...)
+	return a.releaseLocks(ctx, r, sorted, func(run string) {
+		if !slices.Contains(own, run) {
+			return
+		}
+		if state, err := r.cluster.RunGet(ctx, run); err == nil && len(state.Holds) == 0 {
+			a.forgetRun(run)
+		}
+	})
 }
 
 // holderAmong returns the run in own that holds ref. If there is none, it returns a run whose release
@@ -141,7 +141,7 @@ func (a *app) release(ctx context.Context, r *request) error {
 func holderAmong(ctx context.Context, cluster *client.Client, own []string, ref string) (string, error) {
 	state, err := cluster.LockGet(ctx, ref)
 	if errors.Is(err, client.ErrForbidden) { // a user who has lost the rule can still read the own runs
-		isRef := func(h api.NamedHold) bool { return "/"+h.Ref == path.Clean("/"+ref) }
+		isRef := func(h api.NamedHold) bool { return h.Ref == cleanReference(ref) }
 		for _, run := range own {
 			if state, err := cluster.RunGet(ctx, run); err == nil && slices.ContainsFunc(state.Holds, isRef) {
 				return run, nil

@@ -27,7 +27,7 @@ func (a *app) keyAcquire() *cli.Command {
 			if run == "" {
 				return needsRun(r.Context)
 			}
-			if err := checkWait(r.Context); err != nil {
+			if err := a.checkLease(r.Context); err != nil {
 				return err
 			}
 			if err := a.refuseOuterLocks(ctx, r, run, key, []api.LockWant{{Ref: r.args[0]}}); err != nil {
@@ -102,14 +102,16 @@ func (a *app) holdingRun(c *cli.Context) (string, error) {
 	return run, nil
 }
 
-// checkWait checks that a request which may wait has a session, so that its place in
+// checkLease checks that a request which may wait has a session, so that its place in
 // the queue ends with its client.
-func checkWait(c *cli.Context) error {
+func (a *app) checkLease(c *cli.Context) error {
 	switch {
 	case c.IsSet("session") && c.IsSet("ttl"):
 		return usageError("%s: choose --session or --ttl, not both", c.Command.HelpName)
-	case c.Duration("wait") > 0 && !c.IsSet("session") && !c.IsSet("ttl"):
+	case c.Duration("wait") > 0 && !c.IsSet("session") && c.Duration("ttl") == 0:
 		return usageError("%s: --wait needs --ttl or --session", c.Command.HelpName)
+	case c.IsSet("ttl") && c.Duration("ttl") == 0:
+		a.say("warning: --ttl 0 opens no session, so the lock stays until it is released or broken")
 	}
 	return nil
 }

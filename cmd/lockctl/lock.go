@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/client"
 )
 
 func (a *app) lockAcquire() *cli.Command {
@@ -32,14 +30,7 @@ the lock is not granted, the evaluated command fails with lockctl's exit code.
 		Flags: flagsOf(inLock, "",
 			&cli.BoolFlag{Name: "export", Usage: "print commands that make a shell remember the locks"}),
 		BashComplete: a.complete(completeNames(reference)),
-		Action: func(c *cli.Context) error {
-			err := a.request(1, api.MaxRefs, a.acquireLocks)(c)
-			if err != nil && c.Bool("export") {
-				// The shell ignores the exit code of the lockctl in eval "$(lockctl ...)".
-				fmt.Fprintf(a.stdout, "(exit %d)\n", exitCode(c.Context, err))
-			}
-			return err
-		},
+		Action:       a.request(1, api.MaxRefs, a.acquireLocks),
 	}
 }
 
@@ -51,7 +42,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if ask.RunID == "" {
 		ask.RunID = newRun()
 	}
-	if err := checkWait(r.Context); err != nil {
+	if err := a.checkLease(r.Context); err != nil {
 		return err
 	}
 	if err := a.refuseOuterLocks(ctx, r, ask.RunID, reference, ask.Refs); err != nil {
@@ -123,7 +114,7 @@ lost before.
 					return err
 				}
 			}
-			return a.releaseLocks(ctx, r, run, refs)
+			return a.releaseLocks(ctx, r, []runRefs{{run, refs}}, func(string) {})
 		}),
 	}
 }
@@ -146,29 +137,6 @@ func (a *app) exportedLocks(r *request) ([]api.LockGive, error) {
 		refs = append(refs, api.LockGive{Ref: name, Token: token})
 	}
 	return refs, nil
-}
-
-// releaseLocks releases references. If the run does not hold them, it says who does.
-func (a *app) releaseLocks(ctx context.Context, r *request, run string, refs []api.LockGive) error {
-	got, err := r.cluster.LockRelease(ctx, api.LockRelease{RunID: run, Refs: refs})
-	if err == nil {
-		return a.print(got, locksReleasedTable(got, run))
-	}
-	if !errors.Is(err, client.ErrNotHeld) {
-		return err
-	}
-	for _, ref := range refs {
-		state, getErr := r.cluster.LockGet(ctx, ref.Ref, client.Most(maxShown))
-		if getErr != nil {
-			return err
-		}
-		for _, h := range state.Holders {
-			if h.RunID != run {
-				a.say("%s is held by run %s, not by %s: add --run-id, or see \"lockctl break --help\"", readableName(ref.Ref), runText(h.RunID), run)
-			}
-		}
-	}
-	return err
 }
 
 func (a *app) lockDowngrade() *cli.Command {

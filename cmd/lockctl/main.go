@@ -44,6 +44,10 @@ type app struct {
 	socketDenied bool
 	// config is that of the last client that connect has made.
 	config client.Config
+	// mistake is what looks wrong in args, until the user has been told.
+	mistake *mistake
+	// exports says that a shell evaluates stdout.
+	exports bool
 }
 
 // run does what args ask and returns the exit code.
@@ -56,6 +60,13 @@ func (a *app) run(ctx context.Context, args []string) int {
 		a.say("%s", text)
 	}
 	code := exitCode(ctx, err)
+	if a.mistake != nil && code == exitUsage {
+		a.say("%v", a.mistake)
+	}
+	if a.exports && err != nil {
+		// The shell ignores the exit code of the lockctl in eval "$(lockctl ...)".
+		fmt.Fprintf(a.stdout, "(exit %d)\n", code)
+	}
 	if a.socketDenied && explain(err) != "" && (code == exitDenied || code == exitNoQuorum) {
 		a.say("a node runs on this machine. Set LOCKD_CREDENTIALS, or run: sudo %s", a.commandLine())
 	}
@@ -81,12 +92,17 @@ func (a *app) dispatch(ctx context.Context, root *cli.App, args []string) error 
 	if at := slices.Index(args, "--"); at >= 0 {
 		args, a.afterDashes = args[:at], args[at+1:]
 	}
+	command, others := arrange(root, usualWords(args), a.afterDashes != nil)
+	if named := findCommand(root.Commands, command[1:]); named != nil {
+		a.mistake = findMistake(named, a.args)
+		a.exports = named.HelpName == "lockctl lock acquire" &&
+			(slices.Contains(command, "--export") || slices.Contains(command, "--export=true"))
+	}
 	for _, word := range args {
 		if !utf8.ValidString(word) {
 			return usageError("%q is not UTF-8", word)
 		}
 	}
-	command, others := arrange(root, usualWords(args), a.afterDashes != nil)
 	if len(others) > 0 {
 		command = append(command, "--")
 	}
@@ -135,33 +151,15 @@ func (a *app) root() *cli.App {
 		Description: description + "\n\nExit codes:\n\n" + exitCodeList(),
 		Version:     buildinfo.Describe(version),
 		Writer:      a.stdout, ErrWriter: a.stderr,
-		HideHelpCommand: true,
-		ExitErrHandler:  func(*cli.Context, error) {},
-		Flags:           a.commonFlags(),
-		Action:          needsCommand,
-		Commands: []*cli.Command{
-			a.runCommand(), a.holdCommand(), a.releaseCommand(), a.keepaliveCommand(),
-			a.whyCommand(), a.listCommand(), a.topCommand(), a.uiCommand(), a.watchCommand(), a.breakCommand(), a.historyCommand(),
-			group("key", "concurrency keys", a.keyAcquire(), a.keyRelease(), a.getCommand(key), a.pageCommand(key)),
-			group("lock", "reference locks", a.lockAcquire(), a.lockRelease(), a.lockDowngrade(), a.getCommand(reference), a.pageCommand(reference)),
-			group("session", "sessions", a.sessionOpen(), a.sessionKeepalive(), a.sessionClose(), a.sessionList()),
-			group("runs", "what a run holds and waits for", a.runsShow(), a.runsRelease()),
-			a.statusCommand(), a.checkCommand(),
-			group("leader", "the cluster's leader", a.leaderShow(), a.leaderTransfer()),
-			group("member", "who belongs to the cluster", a.memberList(), a.memberInvite(), a.memberRemove(), a.memberReplace()),
-			group("snapshot", "backups", a.snapshotSave(), a.snapshotInspect()), a.thawCommand(),
-			group("upgrade", "new behaviour after an upgrade", a.upgradeFinish()),
-			a.authorityCommand(),
-			group("user", "who may do what", a.userAdd(), a.userList(), a.userShow(), a.userSet(), a.userRotate(), a.userRemove()),
-			a.canCommand(),
-			group("access", "whether the cluster needs tokens", a.accessShow(), a.accessClose()),
-			group("audit", "the record of all changes", a.auditVerify()),
-			a.completionCommand(), a.manCommand(), supervisorCommand(),
-		},
+		HideHelpCommand:      true,
+		ExitErrHandler:       func(*cli.Context, error) {},
+		Flags:                a.commonFlags(),
+		Action:               needsCommand,
 		OnUsageError:         badFlags,
 		EnableBashCompletion: true,
 		BashComplete:         a.complete(nil),
 	}
+	addSections(root, a.sections())
 	a.prepare(root.Name, root.Commands)
 	root.Setup()
 	for _, c := range root.Commands {
@@ -175,8 +173,8 @@ LOCKD_ADDR names the client URLs of the nodes, separated by commas. Without both
 uses the Unix socket of a node on this machine, or else a local cluster on ports 7410, 7420
 and 7430.
 
-Flags may stand anywhere before "--". A DURATION is 90s, 10m or 2h30m; a number alone is
-in seconds.`
+Flags may stand anywhere before "--". A DURATION is 90s, 10m, 2h30m, 1d or 1w; a number
+alone is in seconds.`
 
 func group(name, usage string, commands ...*cli.Command) *cli.Command {
 	return &cli.Command{Name: name, Usage: usage, Subcommands: commands, Action: needsCommand}
@@ -200,7 +198,11 @@ func needsCommand(c *cli.Context) error {
 		return usageError("%s: there is no command %q.%s", c.Command.HelpName, word, hint)
 	}
 	c.App.Writer = c.App.ErrWriter
-	if err := cli.ShowSubcommandHelp(c); err != nil {
+	show := cli.ShowSubcommandHelp
+	if c.Command.Name == c.App.Name {
+		show = cli.ShowAppHelp
+	}
+	if err := show(c); err != nil {
 		return err
 	}
 	return usageError("%s: add a command", c.Command.HelpName)
@@ -209,7 +211,7 @@ func needsCommand(c *cli.Context) error {
 // badFlags handles flags that cannot be parsed.
 func badFlags(c *cli.Context, err error, _ bool) error {
 	// The library has no error value for an unknown flag.
-	text := err.Error()
+	text := explainValue(c.Command.Flags, err.Error())
 	if name, unknown := strings.CutPrefix(text, "flag provided but not defined: -"); unknown {
 		hint := " " + foreignFlags[name]
 		if hint == " " {
@@ -243,12 +245,17 @@ func (a *app) commonFlags() []cli.Flag {
 	}
 }
 
-// checkOutput runs before every command.
-func (a *app) checkOutput(c *cli.Context) error {
-	if slices.Contains(outputs, a.output) {
-		return nil
+// checkCommandLine runs before every command, and before the groups above it.
+func (a *app) checkCommandLine(c *cli.Context) error {
+	err := checkValues(c)
+	if !slices.Contains(outputs, a.output) {
+		err = fmt.Errorf("--output %q: choose %s", a.output, strings.Join(outputs, ", "))
 	}
-	return c.Command.OnUsageError(c, fmt.Errorf("--output %q: choose %s", a.output, strings.Join(outputs, ", ")), false)
+	if err != nil {
+		return c.Command.OnUsageError(c, err, false)
+	}
+	a.notePatterns(c)
+	return a.confirmNames(c)
 }
 
 // connect returns a client as the flags and the environment say. change may adapt its
@@ -312,7 +319,8 @@ func (a *app) requestOver(connect func(*cli.Context) (*client.Client, error), le
 		ctx, cancel := withTimeout(c.Context, c, c.Duration("wait"))
 		defer cancel()
 		defer func() { _ = cluster.Close(ctx) }() // it has no session that could fail to end
-		err = a.refusal(do(ctx, &request{c, args, cluster}))
+		err = do(ctx, &request{c, args, cluster})
+		err = a.refusal(explainConflicts(c.Context, cluster, err, c.Bool("tree")))
 		if name := c.Command.Name; name != "status" && name != "check" { // these two report it themselves
 			a.noteOldCredentials(ctx, cluster, err)
 		}

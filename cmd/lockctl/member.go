@@ -25,14 +25,19 @@ import (
 // directory.
 var defaultSockets = []string{"/run/lockd/lockd.sock", "/var/lib/lockd/lockd.sock", "lockd-data/lockd.sock"}
 
+// errNeedsSocket is in the error of findSocket if the user has named a cluster in another way.
+var errNeedsSocket = errors.New("this command works only through the Unix socket of a node, " +
+	"not through LOCKD_ADDR or credentials")
+
 // removalCheck is how often lockctl looks whether members have left.
 const removalCheck = 100 * time.Millisecond
 
 func (a *app) memberList() *cli.Command {
-	return a.localCommand(&cli.Command{
+	command := a.localCommand(&cli.Command{
 		Name: "list", Usage: "show who belongs to the cluster",
 		Description: `A voter has a part in every decision. A follower has the log and no vote: it gets one when
-the cluster has a use for it. A member that is joining or leaving is on its way.
+the cluster has a use for it. A member that is joining or leaving is on its way. lockctl asks
+the node on this machine or, if there is none, a node that LOCKD_ADDR or your credentials name.
 
   sudo lockctl member list`,
 	}, 0, 0, func(ctx context.Context, r *request) error {
@@ -42,6 +47,34 @@ the cluster has a use for it. A member that is joining or leaving is on its way.
 		}
 		return a.print(got, membersTable(got))
 	})
+	local := command.Action
+	command.Action = func(c *cli.Context) error {
+		err := local(c)
+		if errors.Is(err, errNeedsSocket) {
+			return a.request(0, 0, a.listMembersOfStatus)(c)
+		}
+		return err
+	}
+	return command
+}
+
+// listMembersOfStatus is "member list" without a socket. Every client may read the status.
+func (a *app) listMembersOfStatus(ctx context.Context, r *request) error {
+	s, err := r.cluster.Status(ctx)
+	if err != nil {
+		return err
+	}
+	got := &api.MemberList{Members: []api.MemberEntry{}}
+	for _, m := range s.Members {
+		got.Members = append(got.Members, api.MemberEntry{
+			Name: m.ID, ID: m.MemberID, State: m.State, Address: m.PeerAddr, Replaceable: m.Replaceable,
+		})
+	}
+	slices.SortStableFunc(got.Members, func(a, b api.MemberEntry) int { return cmp.Compare(a.Name, b.Name) })
+	if s.CatchingUp {
+		a.sayProblem(catchingUp(s))
+	}
+	return a.print(got, membersTable(got))
 }
 
 func (a *app) memberInvite() *cli.Command {
@@ -210,7 +243,13 @@ func (a *app) findSocket(c *cli.Context) (string, error) {
 		}
 		return "", &exitError{exitNoQuorum, err}
 	}
-	return "", &exitError{exitNoQuorum, fmt.Errorf("there is no %s. Run this on a member of the cluster, or name the socket of its lockd with --socket", strings.Join(paths, " and no "))}
+	err := fmt.Errorf("there is no %s. Run this on a member of the cluster, or name the socket of its lockd with --socket",
+		strings.Join(paths, " and no "))
+	remote := c.String("addr") + a.getenv("LOCKD_ADDR") + c.String("credentials") + a.getenv("LOCKD_CREDENTIALS")
+	if len(paths) > 1 && remote != "" {
+		err = fmt.Errorf("%w: %w", errNeedsSocket, err)
+	}
+	return "", &exitError{exitNoQuorum, err}
 }
 
 // trusts reports whether a file belongs to root or to the person who runs lockctl. In a directory such as

@@ -78,6 +78,7 @@ func (k kind) list(ctx context.Context, cluster *client.Client, page client.Page
 		}
 		return names, got.Next, got, nil
 	}
+	page.Prefix, page.After = referencePrefix(page.Prefix), referencePrefix(page.After)
 	got, err := cluster.LockList(ctx, page, opts...)
 	if err != nil {
 		return nil, "", nil, err

@@ -41,6 +41,9 @@ processes of another user: for a job that needs root, run "sudo lockctl run", no
 run REF -- sudo". Nor can it end what a service does for CMD, as with docker exec,
 systemd-run or ssh.
 
+If a REF looks like a program, or like the rest of a --reason without quotes, lockctl says on
+stderr what it locks. At a terminal it asks first.
+
 Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you continue it after
 --ttl, CMD is ended. Give an interactive program a --ttl as long as you may be away.
 
@@ -173,8 +176,8 @@ func (o *runOptions) validate(c *cli.Context) error {
 		return usageError("choose --exclusive or --shared, not both")
 	case c.Bool("nonblock") && c.IsSet("wait"):
 		return usageError("choose --nonblock or --wait, not both")
-	case o.wait < 0 || o.killAfter < 0 || o.minHold < 0 || o.maxHold < 0:
-		return usageError("a duration cannot be negative")
+	case o.ttl < time.Second:
+		return usageError("--ttl %v: choose at least 1s", o.ttl)
 	case c.IsSet("max-hold") && o.maxHold == 0:
 		return usageError("--max-hold must be longer than 0")
 	case o.shared && o.minHold > 0:

@@ -45,7 +45,11 @@ func (x *execution) acquire(ctx context.Context, c *cli.Context) (*client.Guard,
 	refused, ok := errors.AsType[*client.Error](err)
 	switch {
 	case ok && refusalExitCodes[refused.Problem.Code] == exitOccupied:
-		return nil, &exitError{x.exitCodeIfOccupied, errors.New(refusalText(&refused.Problem))}
+		text := refusalText(&refused.Problem)
+		if explained, ok := explainConflicts(ctx, x.cluster, err, c.Bool("tree")).(*explainedError); ok {
+			text = explained.text
+		}
+		return nil, &exitError{x.exitCodeIfOccupied, errors.New(text)}
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, usageError("%s", refusalText(&refused.Problem))
 	case ok && exitCode(ctx, err) == exitRefused: // 1 could be CMD's exit code
@@ -136,10 +140,13 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 func blockerText(run *api.RunState, wanted []string) string {
 	for _, h := range run.Holds {
 		name := h.Key + h.Ref
-		if slices.ContainsFunc(wanted, func(w string) bool {
-			return name == w || strings.HasPrefix(name, w+"/") || strings.HasPrefix(w, name+"/")
-		}) {
-			return readableName(name) + " is held by " + holdText(h.Hold)
+		for _, w := range wanted {
+			switch {
+			case name == w, strings.HasPrefix(name, w+"/"):
+				return readableName(name) + " is held by " + holdText(h.Hold)
+			case h.Scope == api.Tree && strings.HasPrefix(w, name+"/"):
+				return treeAbove(w, name) + " is held by " + holdText(h.Hold)
+			}
 		}
 	}
 	text := "run " + run.RunID + " waits, too, and came first"

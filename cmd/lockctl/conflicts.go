@@ -1,0 +1,161 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+)
+
+// lookupTime bounds the reads that only make a message more exact.
+const lookupTime = 2 * time.Second
+
+// explainedError is an error of the cluster with a better message than the cluster's own.
+type explainedError struct {
+	err  error
+	text string
+}
+
+func (e *explainedError) Error() string { return e.text }
+func (e *explainedError) Unwrap() error { return e.err }
+
+// explainConflicts names the tree in a refusal that a tree lock has caused: the API lists the holds
+// in the way without their references. tree says that the request was for whole trees.
+func explainConflicts(ctx context.Context, cluster *client.Client, err error, tree bool) error {
+	refused, ok := errors.AsType[*client.Error](err)
+	if !ok || refused.Problem.Code != api.CodeOccupied || len(refused.Problem.Conflicts) == 0 {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	var reasons []string
+	for _, c := range refused.Problem.Conflicts {
+		reasons = append(reasons, locateConflict(ctx, cluster, c, tree))
+	}
+	return &explainedError{err, string(api.CodeOccupied) + ": " + strings.Join(reasons, "; ")}
+}
+
+func locateConflict(ctx context.Context, cluster *client.Client, c api.Conflict, tree bool) string {
+	name := readableName(c.Ref)
+	if len(c.Holders) > 0 && !tree && c.Holders[0].Scope != api.Tree {
+		return conflictText(name, c.Holders)
+	}
+	state, err := cluster.LockGet(ctx, c.Ref, client.Most(maxRead))
+	if err != nil {
+		state = &api.LockState{}
+	}
+	if len(c.Holders) == 0 {
+		if len(state.WaitingAbove) > 0 {
+			w := state.WaitingAbove[0]
+			return fmt.Sprintf("%s is below the tree %s, for which run %s waits before you", name, readableName(w.Ref), w.RunID)
+		}
+		return conflictText(name, nil)
+	}
+	first := c.Holders[0]
+	isFirst := func(h api.Hold) bool { return h.Token == first.Token && h.RunID == first.RunID }
+	if slices.ContainsFunc(state.Holders, isFirst) {
+		return conflictText(name, c.Holders)
+	}
+	for _, h := range state.CoveredBy {
+		if isFirst(h.Hold) {
+			return conflictText(treeAbove(c.Ref, h.Ref), c.Holders)
+		}
+	}
+	if !tree { // the hold has ended, or this user may not read it
+		return conflictText(name+", or a tree above it,", c.Holders)
+	}
+	if run, err := cluster.RunGet(ctx, first.RunID, client.OfUser(first.User), client.Most(maxRead)); err == nil {
+		for _, h := range run.Holds {
+			if isFirst(h.Hold) && strings.HasPrefix(h.Ref, c.Ref+"/") {
+				return conflictText("the tree "+name+" contains "+readableName(h.Ref)+", which", c.Holders)
+			}
+		}
+	}
+	return conflictText("a reference in or above the tree "+name, c.Holders)
+}
+
+// treeAbove returns the subject of a sentence about the tree that covers ref.
+func treeAbove(ref, tree string) string {
+	return readableName(ref) + " is below the tree " + readableName(tree) + ", which"
+}
+
+// releaseLocks releases the references of each run, all of them or none. If that fails for one run,
+// the error says what has happened to each reference. released is called for each run that succeeds.
+func (a *app) releaseLocks(ctx context.Context, r *request, runs []runRefs, released func(run string)) error {
+	var failed []error
+	var bad, good []string
+	for _, give := range runs {
+		got, err := r.cluster.LockRelease(ctx, api.LockRelease{RunID: give.run, Refs: give.refs})
+		if err == nil {
+			released(give.run)
+			for _, ref := range got.Refs {
+				good = append(good, readableName(ref)+" was released")
+			}
+			failed = append(failed, a.print(got, locksReleasedTable(got, give.run)))
+			continue
+		}
+		refused, ok := errors.AsType[*client.Error](err)
+		isNotHeld := ok && refused.Problem.Code == api.CodeNotHeld
+		if !isNotHeld && len(runs) == 1 {
+			return err
+		}
+		failed = append(failed, err)
+		for _, ref := range give.refs {
+			switch name := readableName(ref.Ref); {
+			case isNotHeld:
+				bad = append(bad, name+" was not released: "+whyKept(ctx, r.cluster, give.run, ref, &refused.Problem))
+			case errors.Is(err, client.ErrOutcomeUnknown):
+				bad = append(bad, fmt.Sprintf("%s may have been released: %v", name, err))
+			default:
+				bad = append(bad, fmt.Sprintf("%s was not released: %v", name, err))
+			}
+		}
+	}
+	err := errors.Join(failed...)
+	if len(bad) == 0 {
+		return err
+	}
+	text := strings.Join(append(bad, good...), "\n  ")
+	if errors.Is(err, client.ErrNotHeld) {
+		text = string(api.CodeNotHeld) + ": " + text
+	}
+	return &explainedError{err, text}
+}
+
+// runRefs is one release: the references that a run gives back.
+type runRefs struct {
+	run  string
+	refs []api.LockGive
+}
+
+// whyKept says why a release that was refused with p has not released give.
+func whyKept(ctx context.Context, cluster *client.Client, run string, give api.LockGive, p *api.Problem) string {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	state, err := cluster.LockGet(ctx, give.Ref, client.Most(maxShown))
+	if err != nil {
+		state = &api.LockState{Ref: cleanReference(give.Ref)}
+	}
+	switch {
+	case !slices.Contains(p.Refs, state.Ref):
+		return "a run releases all that you name or nothing, so " + run + " still has it"
+	case err != nil:
+		return "run " + run + " does not hold it"
+	case slices.ContainsFunc(state.Holders, func(h api.Hold) bool { return h.RunID == run }) && give.Token != 0:
+		return fmt.Sprintf("run %s holds it with another token than %d", run, give.Token)
+	case len(state.Holders) > 0 && state.Holders[0].RunID == "":
+		return conflictText("it", state.Holders)
+	case len(state.Holders) > 0:
+		return fmt.Sprintf("it is held by run %s, not by %s: add --run-id, or see \"lockctl break --help\"",
+			state.Holders[0].RunID, run)
+	case len(state.CoveredBy) > 0:
+		h := state.CoveredBy[0]
+		return "no run holds it itself. " + conflictText(treeAbove(state.Ref, h.Ref), []api.Hold{h.Hold})
+	}
+	return "no run holds it"
+}

@@ -1,0 +1,255 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/sys/unix"
+
+	"lockd/internal/textfile"
+)
+
+// Almost every word is a valid name, so a forgotten "--" or quote makes lockctl lock words that
+// were meant as something else. Such a command line is legal and must go on working in scripts.
+// lockctl says what it locks and, at a terminal, asks first.
+
+// questionTime is how long lockctl waits for an answer. Scripts have terminals, too, as under
+// "ssh -t" and "docker run -t", and must not hang there.
+const questionTime = 30 * time.Second
+
+// mistake says why a command line probably does not mean what it says.
+type mistake struct {
+	why string
+	// meant is the likely command line, without the program's name.
+	meant []string
+	// otherwise says how to write the same command so that lockctl does not doubt it.
+	otherwise string
+}
+
+func (m *mistake) String() string {
+	return fmt.Sprintf("%s. You may have meant:\n  lockctl %s", m.why, quotedWords(m.meant))
+}
+
+// operand is a word of the command line that is no flag, no value of a flag and no command.
+type operand struct {
+	word string
+	// at is its index in the arguments.
+	at int
+	// flag stands directly before it, with its value if it takes one. It is nil otherwise.
+	flag  cli.DocGenerationFlag
+	value string
+}
+
+// operandsOf returns the operands of command that stand before "--".
+func operandsOf(command *cli.Command, args []string) (found []operand) {
+	var next operand
+	commandWords := strings.Count(command.HelpName, " ")
+	for i := 1; i < len(args) && args[i] != "--"; i++ {
+		word := args[i]
+		if split := splitShort(command.Flags, word); split != nil {
+			if word = split[len(split)-1]; findFlag(command.Flags, strings.TrimPrefix(word, "-")) == nil {
+				next = operand{} // the last part is a value
+				continue
+			}
+		}
+		name, value, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
+		switch {
+		case strings.HasPrefix(word, "-") && name != "":
+			next = operand{flag: findFlag(command.Flags, name), value: value}
+			if next.flag != nil && next.flag.TakesValue() && !hasValue && i+1 < len(args) {
+				i++
+				next.value = args[i]
+			}
+			continue
+		case commandWords > 0:
+			commandWords--
+		default:
+			next.word, next.at = word, i
+			found = append(found, next)
+		}
+		next = operand{}
+	}
+	return found
+}
+
+// findMistake returns nil if args, a command line for command, look right.
+func findMistake(command *cli.Command, args []string) *mistake {
+	operands := operandsOf(command, args)
+	isRun, dashes := command.HelpName == "lockctl run", slices.Index(args, "--")
+	if isRun && dashes < 0 {
+		return nil // runOptions refuses that
+	}
+	takesNames := !strings.HasPrefix(command.HelpName, "lockctl session ")
+	for i := range operands {
+		if m := unquotedText(args, operands, i, takesNames); m != nil {
+			return m
+		}
+		if m := detachedValue(args, operands[i]); m != nil && (len(operands) > 1 || !takesNames) {
+			return m
+		}
+		if isRun && isProgram(operands, i, args[dashes+1:]) {
+			return forgottenDashes(args, operands[i], i == 0)
+		}
+	}
+	return nil
+}
+
+// textFlags take free text.
+var textFlags = []string{"reason", "client-name"}
+
+// unquotedText recognises operands[i] as the second word of a flag's text.
+func unquotedText(args []string, operands []operand, i int, takesNames bool) *mistake {
+	first := operands[i]
+	if first.flag == nil || !slices.Contains(textFlags, first.flag.Names()[0]) || first.value == "" ||
+		strings.ContainsAny(first.value, " \t") { // that was quoted
+		return nil
+	}
+	words := 1
+	for i+words < len(operands) && operands[i+words].at == first.at+words {
+		words++
+	}
+	if takesNames && words == len(operands) {
+		words-- // the last one is the name
+	}
+	if words == 0 || i == 0 && strings.Contains(first.word, "/") { // flags first, then names
+		return nil
+	}
+	flag, end := "--"+first.flag.Names()[0], first.at+words
+	text := strings.Join(args[first.at-1:end], " ")
+	return &mistake{
+		why: fmt.Sprintf("without quotes, %s is only %s, and %s is no part of it",
+			flag, pasteable(first.value), pasteable(strings.Join(args[first.at:end], " "))),
+		meant:     slices.Concat(args[1:first.at-1], []string{text}, args[end:]),
+		otherwise: "put all names before " + flag,
+	}
+}
+
+// detachedValue recognises o as a part of the flag before it, as in "--shared false" or "--wait 5 m".
+func detachedValue(args []string, o operand) *mistake {
+	if o.flag == nil {
+		return nil
+	}
+	flag := "--" + o.flag.Names()[0]
+	m := &mistake{otherwise: "put all names before " + flag}
+	_, isBoolean := textfile.ParseBool(o.word)
+	unit, isUnit := unitWords[strings.TrimSuffix(o.word, "s")]
+	var joined string
+	switch {
+	case !o.flag.TakesValue() && isBoolean && args[o.at-1] == flag:
+		m.why, joined = fmt.Sprintf("%s takes a value only after \"=\", so %s is a name", flag, o.word), "="+o.word
+	case isDurationFlag(o.flag) && isUnit && isNumber(o.value):
+		m.why, joined = fmt.Sprintf("%s is %s seconds, and %s is a name", flag, o.value, o.word), unit
+	default:
+		return nil
+	}
+	m.meant = slices.Concat(args[1:o.at-1], []string{args[o.at-1] + joined}, args[o.at+1:])
+	return m
+}
+
+// unitWords has the units of a duration by their names, without a final s.
+var unitWords = map[string]string{
+	"": "s", "sec": "s", "second": "s", "m": "m", "min": "m", "minute": "m",
+	"h": "h", "hour": "h", "d": "d", "day": "d",
+}
+
+var (
+	// dashedPrograms are often called with a "--" of their own. They count even if they are not installed.
+	dashedPrograms = strings.Fields(`aws-vault bundle cargo docker dotnet git helm kubectl npm npx oc pnpm podman
+		ssh sudo uv yarn`)
+	// usualNames are installed programs that are more likely the names of locks.
+	usualNames = strings.Fields("groups host install mail sync test users")
+)
+
+// isProgram reports whether operands[i] of "run" looks like the beginning of CMD.
+func isProgram(operands []operand, i int, command []string) bool {
+	word, isLast := operands[i].word, i == len(operands)-1
+	isWord := func(w string) bool { return filepath.Base(w) == filepath.Base(word) }
+	switch {
+	case isLast && (i == 0 || slices.ContainsFunc(command, isWord)): // a lock that is named after its job
+		return false
+	case slices.Contains(dashedPrograms, word):
+		return true
+	case i == 0, slices.Contains(usualNames, word):
+		return false
+	}
+	_, err := exec.LookPath(word)
+	return err == nil
+}
+
+func forgottenDashes(args []string, program operand, lacksName bool) *mistake {
+	inserted := []string{"--"}
+	if lacksName {
+		inserted = []string{"REF", "--"}
+	}
+	m := &mistake{
+		why:   fmt.Sprintf("%s is a program, but CMD begins only after the first \"--\"", pasteable(program.word)),
+		meant: slices.Concat(args[1:program.at], inserted, args[program.at:]),
+	}
+	if m.otherwise = "make it the first name"; !strings.Contains(program.word, "/") {
+		m.otherwise = "write " + pasteable("/"+program.word) + ", which is the same reference"
+	}
+	return m
+}
+
+// confirmNames says what a doubtful command line would lock, and asks if a person can answer. For a
+// command that takes only one name, a usage error follows, and app.run adds the mistake to it.
+func (a *app) confirmNames(c *cli.Context) error {
+	m := a.mistake
+	if m == nil || !slices.Contains(lockingCommands, c.Command.HelpName) || c.Bool("key") {
+		return nil
+	}
+	a.mistake = nil
+	names, runs := c.Args().Slice(), ""
+	if c.Command.Name != "run" {
+		names = slices.Concat(names, a.afterDashes)
+	} else if len(a.afterDashes) > 0 {
+		runs = ", and runs " + quotedWords(a.afterDashes) + " on this machine"
+	}
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = pasteable(name)
+	}
+	a.say("warning: this locks %d names (%s)%s.\nThat looks wrong: %v\nIf it is right, %s.",
+		len(names), strings.Join(quoted, ", "), runs, m, m.otherwise)
+	if !a.isAttended() {
+		return nil
+	}
+	return a.askToLock(c.Context)
+}
+
+// lockingCommands lock any number of references.
+var lockingCommands = []string{"lockctl run", "lockctl hold", "lockctl lock acquire"}
+
+// isAttended reports whether a question would be seen, and could be answered. A job in the background
+// would stop if it read from the terminal.
+func (a *app) isAttended() bool {
+	if !a.canAsk() || a.errScreen.width == 0 {
+		return false
+	}
+	foreground, err := unix.IoctlGetInt(int(a.stdin.(*os.File).Fd()), unix.TIOCGPGRP)
+	return err != nil || foreground == unix.Getpgrp() // only the controlling terminal has a foreground
+}
+
+func (a *app) askToLock(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, questionTime)
+	defer cancel()
+	typed, err := a.ask(ctx, fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. [y/N] ", questionTime))
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		a.say("no answer: going on, as in a script")
+	case err != nil:
+		return err
+	case !strings.EqualFold(typed, "y") && !strings.EqualFold(typed, "yes"):
+		a.say("nothing was locked")
+		return &exitError{code: exitUsage} // 1 could be CMD's exit code
+	}
+	return nil
+}

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("PATH", filepath.Join(os.Getenv("PWD"), "bin"))
+	if err := os.Mkdir("bin", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, program := range []string{"bin/make", "bin/test", "deploy.sh"} {
+		if err := os.WriteFile(program, nil, 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// "_" stands for a space within a word. An empty result means that the line looks right.
+	for line, meant := range map[string]string{
+		"run db kubectl exec pod -- hostname":        "run db -- kubectl exec pod -- hostname",
+		"-o json run -nE0 db kubectl -n x -- ls":     "-o json run -nE0 db -- kubectl -n x -- ls",
+		"run -w 5 a b make -- all":                   "run -w 5 a b -- make -- all",
+		"run db ./deploy.sh -- prod":                 "run db -- ./deploy.sh -- prod",
+		"run kubectl exec pod -- ls":                 "run REF -- kubectl exec pod -- ls",
+		"run db cache web -- make":                   "",
+		"run dev test prod -- make":                  "",
+		"run make db -- ls":                          "",
+		"run docker -- ls":                           "",
+		"run db make -- make all":                    "",
+		"run db /make -- ls":                         "",
+		"run db --run-id make -- kubectl -- ls":      "",
+		"hold db kubectl --reason x":                 "",
+		"hold a --tree --reason test before prod":    "hold a --tree --reason 'test before prod'",
+		"hold a --reason=see OPS/12 --tree":          "hold a '--reason=see OPS/12' --tree",
+		"hold --reason new disks prod/db":            "hold --reason 'new disks' prod/db",
+		"hold --reason new disks --tree prod":        "hold --reason 'new disks' --tree prod",
+		"run a --reason new disks -- ls":             "run a --reason 'new disks' -- ls",
+		"session open --client-name my app":          "session open --client-name 'my app'",
+		"hold --reason disks prod":                   "",
+		"hold --reason disks prod/a prod/b":          "",
+		"hold a --reason new_disks b":                "",
+		"hold a b --reason disks":                    "",
+		"hold --reason disks -- a b":                 "",
+		"hold --reason disks --tree a b":             "",
+		"hold a --shared false --reason x":           "hold a --shared=false --reason x",
+		"lock acquire a --ttl 5 minutes --run-id me": "lock acquire a --ttl 5m --run-id me",
+		"hold --tree on --reason x":                  "",
+		"run --wait 5s a m -- ls":                    "",
+	} {
+		args := strings.Fields("lockctl " + line)
+		for i := range args {
+			args[i] = strings.ReplaceAll(args[i], "_", " ")
+		}
+		a := &app{stdout: io.Discard, stderr: io.Discard}
+		root := a.root()
+		command, _ := arrange(root, args, true)
+		got := ""
+		if m := findMistake(findCommand(root.Commands, command[1:]), args); m != nil {
+			got = quotedWords(m.meant)
+		}
+		if got != meant {
+			t.Errorf("%s: suggests %q, want %q", line, got, meant)
+		}
+	}
+}
+
+func TestAQuestionWithoutAnAnswerDoesNotHangAScript(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent, w := io.Pipe()
+		defer w.Close()
+		a, began := &app{stdin: silent, stderr: io.Discard}, time.Now()
+		if err := a.askToLock(t.Context()); err != nil || time.Since(began) != questionTime {
+			t.Errorf("%v after %v", err, time.Since(began))
+		}
+	})
+}
+
+func TestPatternsPointToTheirTree(t *testing.T) {
+	for name, want := range map[string]string{
+		"prod/": "write prod --tree", "/prod//": "write prod --tree", "prod/.": "write prod --tree",
+		"prod/*": "write prod --tree", "prod/**": "write prod --tree", "prod/...": "write prod --tree",
+		"prod*": "write prod --tree", "prod/db-*": "write prod --tree", "a/b/*/c": "write a/b --tree",
+		"*": "No lock covers all", "prod": "", "/var/lock/x": "", "/": "",
+	} {
+		if got := treeNote(name, false); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
+func TestDurationsMayHaveDaysAndWeeks(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"1d": 24 * time.Hour, "1d12h": 36 * time.Hour, ".5d": 12 * time.Hour, "1w1d": 192 * time.Hour,
+		"90": 90 * time.Second, "-1": -time.Second, "2h30m": 150 * time.Minute, "2562047h": maxDuration,
+	} {
+		if got, err := time.ParseDuration(usualDuration(text)); err != nil || got != want {
+			t.Errorf("%s: %v, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"", "d", "1day", "1.2.3d", "NaN", "1e9", "999999999d"} {
+		if got := usualDuration(text); got != text {
+			t.Errorf("%q became %q", text, got)
+		}
+	}
+}
+
+func TestTheHelpListsEachCommandOnceBelowAHeading(t *testing.T) {
+	for _, args := range [][]string{{"lockctl", "--help"}, {"lockctl"}} {
+		var help strings.Builder
+		a := &app{stdout: &help, stderr: &help}
+		a.run(t.Context(), args)
+		if !strings.Contains(help.String(), "COMMANDS:\n   Take locks:\n     run ") {
+			t.Errorf("%q:\n%s", args, &help)
+		}
+		for _, c := range a.root().VisibleCommands() {
+			if n := strings.Count(help.String(), "\n     "+c.Name+"  "); n != 1 {
+				t.Errorf("%q lists %s %d times", args, c.Name, n)
+			}
+		}
+	}
+}

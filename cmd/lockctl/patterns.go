@@ -1,0 +1,100 @@
+package main
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+)
+
+// References look like paths, so people write them as they would for a shell: prod/, 'prod/*',
+// /var/lock. All of these are valid, and none does what it seems to do.
+
+// notePatterns says on stderr which arguments of a command are taken more literally than they look.
+func (a *app) notePatterns(c *cli.Context) {
+	names, command := c.Args().Slice(), strings.TrimPrefix(c.Command.HelpName, "lockctl ")
+	if command != "run" {
+		names = slices.Concat(names, a.afterDashes)
+	} else if a.afterDashes == nil {
+		return // CMD is among the names, and runOptions refuses that
+	}
+	if command == "history" && c.Bool("breaks") {
+		command = "history --breaks"
+	}
+	for _, name := range names {
+		if note := patternNote(c, command, name); note != "" {
+			a.say("%s", note)
+		}
+	}
+}
+
+// patternNote returns "" if there is nothing to say about name.
+func patternNote(c *cli.Context, command, name string) string {
+	switch command {
+	case "run", "hold", "lock acquire", "key acquire":
+		if command == "key acquire" || c.Bool("key") {
+			return wildcardNote(name, "A key has nothing below it: use a reference with --tree")
+		}
+		return treeNote(name, c.Bool("tree"))
+	case "list", "lock list", "key list":
+		return wildcardNote(name, "For all names that begin alike, write "+prefixCommand(command, name))
+	case "watch", "top", "history --breaks":
+		// One prefix stands for keys, too, which may begin with a slash. So it is sent as it is.
+		if prefix := referencePrefix(name); prefix != name && !strings.Contains(name, "*") {
+			return "only keys can match " + pasteable(name) + ", because references are stored without extra " +
+				"slashes and dots. For references, write " + prefixCommand(command, prefix)
+		}
+		return wildcardNote(name, "For all names that begin alike, write "+prefixCommand(command, referencePrefix(name)))
+	case "why", "history", "break", "release", "lock get", "lock release", "lock downgrade", "key get", "key release":
+		return wildcardNote(name, "To see all names that begin alike, write "+prefixCommand("list", name))
+	}
+	return ""
+}
+
+func wildcardNote(name, advice string) string {
+	if !strings.Contains(name, "*") {
+		return ""
+	}
+	return "warning: * is no wildcard, so " + pasteable(name) + " is taken literally. " + advice
+}
+
+// prefixCommand returns the command line for all names that begin like pattern.
+func prefixCommand(command, pattern string) string {
+	if prefix, _, _ := strings.Cut(pattern, "*"); prefix != "" {
+		command += " " + pasteable(prefix)
+	}
+	return "lockctl " + command
+}
+
+// treeNote is about a reference that is to be locked, with --tree or without.
+func treeNote(name string, tree bool) string {
+	before, _, isPattern := strings.Cut(strings.Replace(name+"/", "/.../", "/*/", 1), "*")
+	if isPattern && !strings.Contains(before, "/") {
+		before += "/" // prod* stands for prod and what is below it
+	}
+	root := cleanReference(before[:strings.LastIndexByte(before, '/')+1])
+	advice := "To lock " + pasteable(root) + " and everything below it, write " + pasteable(root) + " --tree"
+	switch {
+	case isPattern && root == "":
+		return wildcardNote(name, "No lock covers all references: name each top one, and add --tree")
+	case isPattern:
+		return "warning: there are no wildcards, so this locks only the name " + pasteable(name) + ". " + advice
+	case !tree && root != "" && (strings.HasSuffix(name, "/") || strings.HasSuffix(name, "/.")):
+		return "warning: " + pasteable(name) + " is the same as " + pasteable(root) + ", and locks nothing below it. " + advice
+	}
+	return ""
+}
+
+// cleanReference spells a reference as the cluster does, except for Unicode normalisation.
+func cleanReference(ref string) string { return path.Clean("/" + ref)[1:] }
+
+// referencePrefix spells the beginning of a reference as the cluster does. The last segment may be
+// unfinished, so it stays as it is.
+func referencePrefix(prefix string) string {
+	folder, last := path.Split(prefix)
+	if folder = cleanReference(folder); folder == "" {
+		return last
+	}
+	return folder + "/" + last
+}
