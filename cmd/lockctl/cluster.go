@@ -180,8 +180,9 @@ func noLeader(s *api.Status) error {
 // catchingUp is the problem of a status with CatchingUp. Only the node that was asked reports it.
 func catchingUp(s *api.Status) problem {
 	return problem{
-		levelWarning, s.Node + " has not caught up since it started, so it serves no lock data and its report may be old",
-		"stop no other node, and read its log if that lasts",
+		level:  levelWarning,
+		what:   s.Node + " has not caught up since it started, so it serves no lock data and its report may be old",
+		remedy: "stop no other node, and read its log if that lasts",
 	}
 }
 
@@ -355,7 +356,8 @@ UNKNOWN: lockctl has no access, or wrong flags.
   lockctl check
   lockctl check --disk-warning 30 --disk-critical 15 --timeout 8s`,
 		Flags: append([]cli.Flag{
-			&cli.BoolFlag{Name: "serving", Usage: "for a container's health check: exit with 0 if the node has caught up and a read that needs a quorum succeeds, else with 1"},
+			&cli.BoolFlag{Name: "serving", Usage: "for a container's health check: " +
+				"exit with 0 if the node has caught up and a read that needs a quorum succeeds, else with 1"},
 			&cli.DurationFlag{Name: "backup-age", DefaultText: "any", Usage: "the last backup is older than `DURATION`"},
 			&cli.IntFlag{Name: "voters", DefaultText: "any", Usage: "fewer than `N` members vote"},
 			&cli.DurationFlag{

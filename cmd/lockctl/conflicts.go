@@ -52,7 +52,8 @@ func locateConflict(ctx context.Context, cluster *client.Client, c api.Conflict,
 	if len(c.Holders) == 0 {
 		if len(state.WaitingAbove) > 0 {
 			w := state.WaitingAbove[0]
-			return fmt.Sprintf("%s is below the tree %s, for which run %s waits before you", name, readableName(w.Ref), w.RunID)
+			return fmt.Sprintf("%s is below the tree %s, for which run %s waits before you",
+				name, readableName(w.Ref), w.RunID)
 		}
 		return conflictText(name, nil)
 	}

@@ -243,8 +243,8 @@ func (a *app) findSocket(c *cli.Context) (string, error) {
 		}
 		return "", &exitError{exitNoQuorum, err}
 	}
-	err := fmt.Errorf("there is no %s. Run this on a member of the cluster, or name the socket of its lockd with --socket",
-		strings.Join(paths, " and no "))
+	err := fmt.Errorf("there is no %s. Run this on a member of the cluster, "+
+		"or name the socket of its lockd with --socket", strings.Join(paths, " and no "))
 	remote := c.String("addr") + a.getenv("LOCKD_ADDR") + c.String("credentials") + a.getenv("LOCKD_CREDENTIALS")
 	if len(paths) > 1 && remote != "" {
 		err = fmt.Errorf("%w: %w", errNeedsSocket, err)

@@ -81,7 +81,8 @@ func treeNote(name string, tree bool) string {
 	case isPattern:
 		return "warning: there are no wildcards, so this locks only the name " + pasteable(name) + ". " + advice
 	case !tree && root != "" && (strings.HasSuffix(name, "/") || strings.HasSuffix(name, "/.")):
-		return "warning: " + pasteable(name) + " is the same as " + pasteable(root) + ", and locks nothing below it. " + advice
+		return "warning: " + pasteable(name) + " is the same as " + pasteable(root) +
+			", and locks nothing below it. " + advice
 	}
 	return ""
 }
