@@ -5,19 +5,30 @@ import "time"
 // EventKind is the kind of a change: the event field of the stream.
 type EventKind string
 
-// The kinds of events.
+// The kinds of events. docs/reference/events.md is made from these comments.
 const (
-	EventAcquired       EventKind = "acquired"
-	EventReleased       EventKind = "released"
-	EventExpired        EventKind = "expired"
-	EventBroken         EventKind = "broken"
-	EventMoved          EventKind = "moved"
-	EventQueued         EventKind = "queued"
-	EventLeft           EventKind = "left"
-	EventSessionOpened  EventKind = "session_opened"
-	EventSessionClosed  EventKind = "session_closed"
+	// EventAcquired: A run was granted a name, or its hold has a new mode or scope.
+	EventAcquired EventKind = "acquired"
+	// EventReleased: A run released a hold, or its session was closed.
+	EventReleased EventKind = "released"
+	// EventExpired: A hold ended because its session expired.
+	EventExpired EventKind = "expired"
+	// EventBroken: A user broke a hold. The event has the user and the reason.
+	EventBroken EventKind = "broken"
+	// EventMoved: The run acquired the name again from another session. The hold has a new fencing token.
+	EventMoved EventKind = "moved"
+	// EventQueued: A request began to wait for the name.
+	EventQueued EventKind = "queued"
+	// EventLeft: A request left the queue without a grant.
+	EventLeft EventKind = "left"
+	// EventSessionOpened: A session was opened.
+	EventSessionOpened EventKind = "session_opened"
+	// EventSessionClosed: A session was closed.
+	EventSessionClosed EventKind = "session_closed"
+	// EventSessionExpired: A session got no keepalive within its TTL.
 	EventSessionExpired EventKind = "session_expired"
-	EventLeader         EventKind = "leader"
+	// EventLeader: A new leader began its term.
+	EventLeader EventKind = "leader"
 )
 
 // EventKinds lists all kinds of events.

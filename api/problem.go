@@ -5,37 +5,80 @@ import "strconv"
 // Code is a problem's code. Programs compare codes, not texts.
 type Code string
 
-// The codes of all problems.
+// The codes of all problems. docs/reference/errors.md is made from these comments.
 const (
-	CodeInvalidRequest       Code = "invalid_request"
-	CodeUnauthenticated      Code = "unauthenticated"
-	CodeForbidden            Code = "forbidden"
-	CodeSessionNotFound      Code = "session_not_found"
-	CodeNotFound             Code = "not_found"
-	CodeMethodNotAllowed     Code = "method_not_allowed"
-	CodeOccupied             Code = "occupied"
-	CodeNotHeld              Code = "not_held"
-	CodeDeadlock             Code = "deadlock"
-	CodeAlreadyWaiting       Code = "already_waiting"
-	CodeLimitMismatch        Code = "limit_mismatch"
-	CodeSuperseded           Code = "superseded"
-	CodeStaleRequest         Code = "stale_request"
-	CodeSeqReused            Code = "seq_reused"
-	CodeMembersRefused       Code = "members_refused"
-	CodeUsersRefused         Code = "users_refused"
-	CodeUpgradeRefused       Code = "upgrade_refused"
-	CodeUserNotFound         Code = "user_not_found"
-	CodeTooOld               Code = "too_old"
-	CodeTooLarge             Code = "too_large"
+	// CodeInvalidRequest: A field is missing, unknown or out of range. The detail names it.
+	CodeInvalidRequest Code = "invalid_request"
+	// CodeUnauthenticated: The API token is missing, or no user has it any more. Get new credentials.
+	CodeUnauthenticated Code = "unauthenticated"
+	// CodeForbidden: No rule of the user allows this, or the node does not serve this request from where
+	// it came. The detail says which.
+	CodeForbidden Code = "forbidden"
+	// CodeSessionNotFound: The session has expired or was closed, and its locks are gone. Stop the work,
+	// then open a new one.
+	CodeSessionNotFound Code = "session_not_found"
+	// CodeNotFound: The API has no such path.
+	CodeNotFound Code = "not_found"
+	// CodeMethodNotAllowed: The path takes another method. The header Allow lists them.
+	CodeMethodNotAllowed Code = "method_not_allowed"
+	// CodeOccupied: Another run holds the lock or waits ahead, or the name is blocked by a lock delay or
+	// min_hold. Try later, or wait in the queue.
+	CodeOccupied Code = "occupied"
+	// CodeNotHeld: The run does not hold the name, or holds it with another fencing token. If it did
+	// before, it has lost the lock.
+	CodeNotHeld Code = "not_held"
+	// CodeDeadlock: Waiting would close a cycle of runs that wait for each other. Release what the run
+	// holds and try again.
+	CodeDeadlock Code = "deadlock"
+	// CodeAlreadyWaiting: The run already waits for something else. A run has one waiting request at a
+	// time.
+	CodeAlreadyWaiting Code = "already_waiting"
+	// CodeLimitMismatch: The run already holds the key with a higher limit. Release it before you ask for
+	// a lower one.
+	CodeLimitMismatch Code = "limit_mismatch"
+	// CodeSuperseded: A newer request with latest has taken the place of this one. Skip the work.
+	CodeSuperseded Code = "superseded"
+	// CodeStaleRequest: The client has acknowledged the answer to this seq, so the cluster has forgotten
+	// it. Use a new number.
+	CodeStaleRequest Code = "stale_request"
+	// CodeSeqReused: Another command of the session had this seq. Use a new number for each command.
+	CodeSeqReused Code = "seq_reused"
+	// CodeMembersRefused: The change of members is not possible, or would endanger the quorum. The detail
+	// says why.
+	CodeMembersRefused Code = "members_refused"
+	// CodeUsersRefused: The change of users is not possible, for example because the name is taken. The
+	// detail says why.
+	CodeUsersRefused Code = "users_refused"
+	// CodeUpgradeRefused: The request needs a finished upgrade, or the upgrade cannot be finished yet. The
+	// detail says what is missing.
+	CodeUpgradeRefused Code = "upgrade_refused"
+	// CodeUserNotFound: No user has this name.
+	CodeUserNotFound Code = "user_not_found"
+	// CodeTooOld: The node no longer has the events after Last-Event-ID. Read the current state and watch
+	// from there.
+	CodeTooOld Code = "too_old"
+	// CodeTooLarge: The body is too large. Send fewer or shorter names.
+	CodeTooLarge Code = "too_large"
+	// CodeUnsupportedMediaType: The body is not declared as JSON. Send Content-Type: application/json.
 	CodeUnsupportedMediaType Code = "unsupported_media_type"
-	CodeHeaderTooLarge       Code = "header_too_large"
-	CodeUpgradeRequired      Code = "upgrade_required"
-	CodeOverloaded           Code = "overloaded"
-	CodeInternal             Code = "internal"
-	CodeNoLeader             Code = "no_leader"
-	CodeOutcomeUnknown       Code = "outcome_unknown"
-	CodeShuttingDown         Code = "shutting_down"
-	CodeFrozen               Code = "frozen"
+	// CodeHeaderTooLarge: The headers, with cookies and tokens, are larger than 32 KiB.
+	CodeHeaderTooLarge Code = "header_too_large"
+	// CodeUpgradeRequired: The path takes only a WebSocket over HTTP/1.1.
+	CodeUpgradeRequired Code = "upgrade_required"
+	// CodeOverloaded: A limit of the cluster or the client's share of it is reached. Try again after
+	// Retry-After.
+	CodeOverloaded Code = "overloaded"
+	// CodeInternal: The node has failed. Its log has the cause.
+	CodeInternal Code = "internal"
+	// CodeNoLeader: The node knows no leader, or has not caught up since it started. Try another node.
+	CodeNoLeader Code = "no_leader"
+	// CodeOutcomeUnknown: The command may have been applied, or may still be. With session and seq, send
+	// it again. Otherwise read the state of the lock.
+	CodeOutcomeUnknown Code = "outcome_unknown"
+	// CodeShuttingDown: The node is stopping. Try another node.
+	CodeShuttingDown Code = "shutting_down"
+	// CodeFrozen: The cluster was restored, and grants nothing until an operator has thawed it.
+	CodeFrozen Code = "frozen"
 )
 
 // Applied says whether a failed request may have changed the lock table.

@@ -1,0 +1,78 @@
+package manual
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"lockd/api"
+	"lockd/gate"
+)
+
+// count writes 1000000 as "1 000 000".
+func count(n int) string {
+	if n < 1000 {
+		return strconv.Itoa(n)
+	}
+	return fmt.Sprintf("%s %03d", count(n/1000), n%1000)
+}
+
+func span(d time.Duration) string {
+	if d%time.Hour == 0 {
+		return fmt.Sprintf("%.0f h", d.Hours())
+	}
+	return fmt.Sprintf("%.0f s", d.Seconds())
+}
+
+func TestReferenceOfLimits(t *testing.T) {
+	shared := func(what string, limit int) []string { return []string{what, count(limit), count(limit / gate.Share)} }
+	sections := []string{
+		"\n## One request\n\nBeyond these limits, the answer is `400 invalid_request`, or `413 too_large` for the body.\n",
+		Table([][]string{
+			{"what", "limit"},
+			{"length of a key or a reference", count(gate.MaxNameBytes) + " bytes"},
+			{"segments of a reference", count(gate.MaxSegments)},
+			{"length of a run id", count(gate.MaxRunBytes) + " bytes"},
+			{"length of a reason", count(gate.MaxReasonBytes) + " bytes"},
+			{"length of a client's name, and of its host", count(gate.MaxClientBytes) + " bytes"},
+			{"references in one acquire or release", count(gate.MaxWants)},
+			{"`limit`", "1 to " + count(gate.MaxLimit)},
+			{"`ttl`", span(gate.MinTTL) + " to " + span(gate.MaxTTL)},
+			{"`wait`", span(gate.MaxWait)},
+			{"`min_hold`", span(gate.MaxWindow)},
+			{"`lock_delay`", span(gate.MaxLockDelay)},
+			{"`poll`", span(api.MaxPoll) + "; the default is " + span(api.DefaultPoll)},
+			{"numbers in `done`", count(gate.MaxDone)},
+			{"sessions in one keepalive", count(api.MaxKeepalives)},
+			{"entries of one page of a list", count(api.MaxListed) + "; the default is " + count(api.DefaultListed)},
+			{"body", count(api.MaxBodyBytes>>10) + " KiB"},
+		}),
+		"\n## The lock table\n\nBeyond these limits, the answer is `429 overloaded`, and nothing changes.\n",
+		Table([][]string{
+			{"what", "in the cluster", "for one user, or without users for one address"},
+			shared("holds", gate.MaxHolds),
+			shared("sessions", gate.MaxSessions),
+			shared("waiting requests", gate.MaxRequests),
+			shared("waiting requests for one name", gate.MaxQueue),
+		}),
+		"\n## One session or stream\n\nBeyond these limits, the answer is `429 overloaded`, too.\n",
+		Table([][]string{
+			{"what", "limit"},
+			{"answers of a session that its client has not acknowledged", count(gate.MaxAnswers)},
+			{"commands of a session that wait, together with those answers", count(gate.MaxReplies)},
+			{"unanswered requests of a stream", count(api.MaxStreamInFlight)},
+			{"requests of a stream that wait for a lock", count(api.MaxStreamWaiting)},
+		}),
+		"\n## What the cluster remembers\n\nIt forgets the oldest first.\n",
+		Table([][]string{
+			{"what", "how many"},
+			{"ended holds of one name", count(gate.MaxHistory)},
+			{"names whose last hold was released", count(gate.MaxHistories)},
+			{"names whose last hold expired or was broken", count(gate.MaxHistories)},
+			{"breaks", count(gate.MaxBreaks)},
+		}),
+	}
+	Check(t, "limits.md", strings.Join(sections, ""))
+}
