@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/urfave/cli/v2"
+
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/service"
@@ -46,6 +48,11 @@ func TestInitAndCheckConfigFindTheSameMistakesAndWriteNothing(t *testing.T) {
 		"--peer-advertise=[::]:7411":                            "stands for all addresses",
 		"--peer-listen=0.0.0.0:7411":                            "give it with --peer-advertise",
 		"--advertise=http://0.0.0.0:7410":                       "stands for all addresses",
+		"--advertise=http://127.0.0.1:99999":                    "from 1 to 65535",
+		"--snapshot-bytes=0MB":                                  "cannot be turned off",
+		"--snapshot-entries=0":                                  "cannot be turned off",
+		"--snapshot-interval=0s":                                "a positive duration",
+		"--timing-multiplier=NaN":                               "between",
 		"--listen=127.0.0.1:99999":                              "invalid port",
 		strings.Replace(ports[0], "listen", "peer-listen", 1):   "different ports",
 		"--cluster-key=" + filepath.Join(folder, "missing.key"): "no such file",
@@ -58,6 +65,7 @@ func TestInitAndCheckConfigFindTheSameMistakesAndWriteNothing(t *testing.T) {
 		}
 	}
 	lockd(t, exitOK, "The settings are valid", append([]string{"check-config"}, base...)...)
+	lockd(t, exitUsage, "0.0.0.0:7411 in --peer", append([]string{"check-config", "--peer=n2=0.0.0.0:7411"}, base...)...)
 
 	taken, err := net.Listen("tcp", strings.TrimPrefix(ports[0], "--listen="))
 	must(t, err)
@@ -88,9 +96,64 @@ func names(dir, pattern string) string {
 }
 
 func TestCheckConfigComparesTheSettingsWithTheDataDirectory(t *testing.T) {
-	args := append([]string{"check-config", "--data-dir", memberDir(t)}, freePorts(t)...)
+	dir := memberDir(t)
+	args := append([]string{"check-config", "--data-dir", dir}, freePorts(t)...)
+	lockd(t, exitFailed, "has no raft.db", args...)
+	must(t, os.WriteFile(filepath.Join(dir, datadir.StateFile), nil, 0o600))
 	lockd(t, exitOK, "n2 of cluster blue", args...)
 	lockd(t, exitFailed, "not of n3", append(args, "--name=n3")...)
+	must(t, os.Remove(filepath.Join(dir, datadir.IdentityFile)))
+	lockd(t, exitFailed, "but no cluster.json", args...)
+}
+
+func TestALinkInTheDataDirectoryIsFoundBeforeAnythingIsWritten(t *testing.T) {
+	dir := t.TempDir()
+	must(t, os.Symlink(t.TempDir(), filepath.Join(dir, datadir.LogFolder)))
+	args := append([]string{"--data-dir", dir}, freePorts(t)...)
+	for _, command := range []string{"check-config", "init"} {
+		lockd(t, exitFailed, "wal is a symbolic link", append([]string{command}, args...)...)
+	}
+	if got := names(dir, "*"); got != datadir.LogFolder {
+		t.Errorf("the directory has %s", got)
+	}
+	lockd(t, exitOK, "Moved", "set-aside", "--data-dir", dir)
+	lockd(t, exitOK, "The settings are valid", append([]string{"check-config"}, args...)...)
+}
+
+func TestSetUpFollowsTheFileThatTheServiceReads(t *testing.T) {
+	const given = "--peer-advertise=127.0.0.1:1"
+	for _, c := range []struct{ file, flag, address, words string }{
+		{"", given, "127.0.0.1:1", ""},
+		{"peer-advertise: 127.0.0.1:1", given, "127.0.0.1:1", ""},
+		{"peer-listen: 0.0.0.0:2", given, "127.0.0.1:1", ""},
+		{"peer-advertise: 127.0.0.1:2", given, "127.0.0.1:2", "has no effect"},
+		{"peer-listen: 127.0.0.1:2", given, "127.0.0.1:2", "has no effect"},
+		{"", "--name=b", "", ""},
+		{"name: b", "--name=b", "", ""},
+		{"name: a", "--name=b", "", "the service reads the name a"},
+	} {
+		dir, said, address := t.TempDir(), new(bytes.Buffer), ""
+		file := filepath.Join(dir, "lockd.yaml")
+		must(t, os.WriteFile(file, []byte(c.file), 0o600))
+		p := &program{
+			stdout: said, service: &service.Service{UnitFiles: []string{file}, SystemdDir: dir},
+			installation: config.Installation{ConfigFile: file, DataDir: dir},
+		}
+		loader := &config.Loader{Installation: p.installation, Setup: true}
+		app := &cli.App{Flags: loader.Flags(), Action: func(context *cli.Context) error {
+			n, err := p.load(context, loader)
+			if err != nil {
+				said.WriteString(err.Error())
+			} else {
+				address = n.config.Peer.Advertise
+			}
+			return nil
+		}}
+		must(t, app.Run([]string{"lockd", c.flag}))
+		if address != c.address || !strings.Contains(said.String(), c.words) || c.words == "" && said.Len() > 0 {
+			t.Errorf("%+v: the address is %q, and lockd says: %s", c, address, said)
+		}
+	}
 }
 
 func TestSetAsideRefusesARunningNodeAndCanBeRepeated(t *testing.T) {

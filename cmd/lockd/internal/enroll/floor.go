@@ -54,6 +54,10 @@ func (o TokenOptions) successorState(table *fsm.FSM, written time.Time, stdout i
 	case token < counters.Token+o.jumps()*gate.Jump:
 		fmt.Fprintln(stdout, "The jumps are not added: the clock already puts the tokens above those of earlier "+
 			"restores, and later restores could not pass them. To begin higher, use --min-token.")
+		if counters.Level() == 1 { // version 0.1.0 reads such data, and its jumps may have passed the clock
+			fmt.Fprintf(stdout, "WARNING: that does not hold for restores by lockd 0.1.0. If it has restored these "+
+				"data, do not thaw: begin again with --min-token %d.\n", counters.Token+o.jumps()*gate.Jump+1)
+		}
 	}
 	return first, nil
 }
@@ -78,6 +82,10 @@ func (o TokenOptions) raise(highest uint64, clock clockReading) (floor, jump uin
 	}
 	floor = max(floorAt(clock.now)+1, o.MinToken) - 1
 	if highest < floorAt(clock.now) {
+		if written := clock.written; written.After(earliestClock) && highest > floorAt(written) {
+			// The clock has passed these data, but perhaps not yet their cluster, which went on counting.
+			floor = max(floor, highest+uint64(clock.now.Sub(written)/grantInterval))
+		}
 		// A jump could put the tokens ahead of the clock, and those of the next restore would be lower.
 		return floor, 0, nil
 	}
