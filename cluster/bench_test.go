@@ -77,7 +77,7 @@ func BenchmarkSubmit(b *testing.B) {
 }
 
 // BenchmarkTableSize measures how much memory a leader needs for each hold, session and waiting
-// request, and how many bytes of a snapshot. docs/OPERATIONS.md has the results.
+// request, and how many bytes of a snapshot. docs/SIZING.md has the results.
 func BenchmarkTableSize(b *testing.B) {
 	client := gate.Client{Name: "billing-worker", Host: "worker-17.example.com", PID: 4711}
 	var session gate.SessionID

@@ -37,7 +37,7 @@ var (
 	ErrInUse = errors.New("data directory is in use")
 )
 
-// What an operator has to do; docs/OPERATIONS.md says more.
+// What an operator has to do; docs/TROUBLESHOOTING.md says more.
 const (
 	OpenRemedy = "check the disk (space, health, mount, permissions), then start the node again"
 	// ReplaceRemedy is for programs that embed a node. lockd's own messages name `lockd set-aside`.

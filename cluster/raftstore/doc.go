@@ -11,6 +11,6 @@
 //     node ends, and the other members go on (ErrWriteFailed);
 //   - a directory serves one process and one member (package datadir).
 //
-// Open is the way in. DESIGN.md says why it is done this way, and docs/OPERATIONS.md
+// Open is the way in. DESIGN.md says why it is done this way, and docs/TROUBLESHOOTING.md
 // what an operator does about each error.
 package raftstore

@@ -9,7 +9,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Prometheus cannot read the metrics of a node.
-          runbook_url: docs/OPERATIONS.md#lockdnodedown
+          runbook_url: docs/ALERTS.md#lockdnodedown
       - alert: LockdNoLeader
         # A node whose disk stands still cannot follow a new leader. LockdDiskStalled names that node.
         expr: >-
@@ -19,28 +19,28 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A node knows no leader and serves no locks.
-          runbook_url: docs/OPERATIONS.md#lockdnoleader
+          runbook_url: docs/ALERTS.md#lockdnoleader
       - alert: LockdCommandsWait
         expr: max by (job) (lockd_failure_tolerance) < 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: No majority can acknowledge commands, so no lock is granted or released.
-          runbook_url: docs/OPERATIONS.md#lockdcommandswait
+          runbook_url: docs/ALERTS.md#lockdcommandswait
       - alert: LockdNoFailureTolerance
         expr: min by (job) (lockd_failure_tolerance and (lockd_voters > 1 or lockd_members > 1)) < 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The cluster stops if one more node fails.
-          runbook_url: docs/OPERATIONS.md#lockdnofailuretolerance
+          runbook_url: docs/ALERTS.md#lockdnofailuretolerance
       - alert: LockdVotersMissing
         expr: max by (job) (lockd_missing_voters) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: The cluster has less redundancy than its members could give.
-          runbook_url: docs/OPERATIONS.md#lockdvotersmissing
+          runbook_url: docs/ALERTS.md#lockdvotersmissing
       - alert: LockdMembersDiffer
         expr: >-
           count by (job) (group by (job, version) (lockd_build_info)) > 1
@@ -49,7 +49,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The nodes differ in version, timing or cluster keys.
-          runbook_url: docs/OPERATIONS.md#lockdmembersdiffer
+          runbook_url: docs/ALERTS.md#lockdmembersdiffer
       - alert: LockdClockWrong
         # A scrape may take 10 s.
         expr: abs(lockd_clock_timestamp_seconds - timestamp(lockd_clock_timestamp_seconds)) > 15
@@ -57,28 +57,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The clock of a node differs from that of Prometheus.
-          runbook_url: docs/OPERATIONS.md#lockdclockwrong
+          runbook_url: docs/ALERTS.md#lockdclockwrong
       - alert: LockdTablesDiffer
         expr: max by (job) (lockd_tables_differ) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The lock tables of the nodes differ, and no locks are granted.
-          runbook_url: docs/OPERATIONS.md#lockdtablesdiffer
+          runbook_url: docs/ALERTS.md#lockdtablesdiffer
       - alert: LockdFrequentElections
         expr: max by (job) (increase(lockd_elections_total[15m])) > 8
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The leader changes again and again.
-          runbook_url: docs/OPERATIONS.md#lockdfrequentelections
+          runbook_url: docs/ALERTS.md#lockdfrequentelections
       - alert: LockdMemberLags
         expr: max by (job, member) (lockd_replication_lag_entries) > 1000
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: A member is far behind the leader.
-          runbook_url: docs/OPERATIONS.md#lockdmemberlags
+          runbook_url: docs/ALERTS.md#lockdmemberlags
       - alert: LockdSlowDisk
         # The histogram shows rare slow writes, but is empty in an idle cluster.
         expr: >-
@@ -89,14 +89,14 @@ groups:
         annotations:
           summary: Writes to the log are slow.
           description: An fsync on {{ $labels.instance }} takes {{ $value | humanizeDuration }}.
-          runbook_url: docs/OPERATIONS.md#lockdslowdisk
+          runbook_url: docs/ALERTS.md#lockdslowdisk
       - alert: LockdDiskStalled
         expr: lockd_disk_stalled_seconds > 30
         labels: {severity: warning}
         annotations:
           summary: The disk of a node stands still.
           description: A write on {{ $labels.instance }} has waited for {{ $value | humanizeDuration }}.
-          runbook_url: docs/OPERATIONS.md#lockddiskstalled
+          runbook_url: docs/ALERTS.md#lockddiskstalled
       - alert: LockdLongRoundTrip
         expr: avg_over_time(lockd_peer_round_trip_seconds[5m]) >= 0.1
         for: 10m
@@ -105,56 +105,56 @@ groups:
           summary: The round trip between two nodes is long.
           description: >-
             A round trip from {{ $labels.instance }} to {{ $labels.member }} takes {{ $value | humanizeDuration }}.
-          runbook_url: docs/OPERATIONS.md#lockdlongroundtrip
+          runbook_url: docs/ALERTS.md#lockdlongroundtrip
       - alert: LockdDiskFull
         expr: lockd_disk_free_bytes / lockd_disk_size_bytes < 0.1
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: Less than a tenth of the disk is free.
-          runbook_url: docs/OPERATIONS.md#lockddiskfull
+          runbook_url: docs/ALERTS.md#lockddiskfull
       - alert: LockdMemoryShort
         expr: lockd_memory_short == 1
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: The cluster refuses new locks because a node has too little memory.
-          runbook_url: docs/OPERATIONS.md#lockdmemoryshort
+          runbook_url: docs/ALERTS.md#lockdmemoryshort
       - alert: LockdSnapshotsFail
         expr: lockd_snapshot_lag_entries > 1e6
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: A node takes no snapshots, and its log grows.
-          runbook_url: docs/OPERATIONS.md#lockdsnapshotsfail
+          runbook_url: docs/ALERTS.md#lockdsnapshotsfail
       - alert: LockdCertificateExpires
         expr: lockd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: The certificate of the client port expires within two weeks.
-          runbook_url: docs/OPERATIONS.md#lockdcertificateexpires
+          runbook_url: docs/ALERTS.md#lockdcertificateexpires
       - alert: LockdRequestsFail
         expr: sum by (job, code) (rate(lockd_refusals_total{code=~"overloaded|internal"}[5m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: Requests are refused for a fault or a limit of the cluster.
-          runbook_url: docs/OPERATIONS.md#lockdrequestsfail
+          runbook_url: docs/ALERTS.md#lockdrequestsfail
       - alert: LockdHoldsExpire
         expr: max by (job) (rate(lockd_expiries_total[5m])) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: Holders keep losing their locks.
-          runbook_url: docs/OPERATIONS.md#lockdholdsexpire
+          runbook_url: docs/ALERTS.md#lockdholdsexpire
       - alert: LockdLongWait
         expr: max by (job) (lockd_table_oldest_request_seconds) > 3600
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A request has waited for more than an hour.
-          runbook_url: docs/OPERATIONS.md#lockdlongwait
+          runbook_url: docs/ALERTS.md#lockdlongwait
       - alert: LockdBackupOld
         # A time in the future comes from a wrong clock, and would hide the backup's age.
         expr: >-
@@ -164,11 +164,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The last backup is older than two days, or there is none.
-          runbook_url: docs/OPERATIONS.md#lockdbackupold
+          runbook_url: docs/ALERTS.md#lockdbackupold
       - alert: LockdFrozen
         expr: max by (job) (lockd_frozen) == 1
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: The cluster was restored and grants no locks yet.
-          runbook_url: docs/OPERATIONS.md#lockdfrozen
+          runbook_url: docs/ALERTS.md#lockdfrozen

@@ -204,7 +204,7 @@ tests:
             exp_annotations:
               summary: Writes to the log are slow.
               description: An fsync on n1 takes 500ms.
-              runbook_url: docs/OPERATIONS.md#lockdslowdisk
+              runbook_url: docs/ALERTS.md#lockdslowdisk
   - name: The disk of one node stands still, and another node leads
     interval: 1m
     input_series:
@@ -225,7 +225,7 @@ tests:
             exp_annotations:
               summary: The disk of a node stands still.
               description: A write on n1 has waited for 1m 20s.
-              runbook_url: docs/OPERATIONS.md#lockddiskstalled
+              runbook_url: docs/ALERTS.md#lockddiskstalled
   - name: All disks stand still under a leader
     interval: 1m
     input_series:
@@ -268,7 +268,7 @@ tests:
             exp_annotations:
               summary: The round trip between two nodes is long.
               description: A round trip from n1 to n2 takes 250ms.
-              runbook_url: docs/OPERATIONS.md#lockdlongroundtrip
+              runbook_url: docs/ALERTS.md#lockdlongroundtrip
   - name: Less than a tenth of the disk is free
     interval: 1m
     input_series:

@@ -115,8 +115,8 @@ func TestEachAlertFiresInItsFaultOnlyAndHasASection(t *testing.T) {
 	alerts, tests := projectFile(t, "deploy/prometheus/alerts.yaml"), projectFile(t, "deploy/prometheus/alerts_test.yaml")
 	for _, rule := range strings.Split(alerts, "- alert: ")[1:] {
 		name, _, _ := strings.Cut(rule, "\n")
-		if !strings.Contains(rule, "docs/OPERATIONS.md#"+strings.ToLower(name)+"\n") || !strings.Contains(projectFile(t, "docs/OPERATIONS.md"), "\n### "+name+"\n") {
-			t.Errorf("%s does not link to a section of its own in docs/OPERATIONS.md", name)
+		if !strings.Contains(rule, "docs/ALERTS.md#"+strings.ToLower(name)+"\n") || !strings.Contains(projectFile(t, "docs/ALERTS.md"), "\n## "+name+"\n") {
+			t.Errorf("%s does not link to a section of its own in docs/ALERTS.md", name)
 		}
 		if !strings.Contains(tests, `alertname="`+name+`"`) {
 			t.Errorf("%s fires in no test", name)

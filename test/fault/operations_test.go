@@ -150,9 +150,13 @@ func (s *site) runSection(title, section string) {
 func TestOperationsPageWorksFromTopToBottom(t *testing.T) {
 	needOperations(t)
 	needNamespaces(t)
-	page, err := os.ReadFile(filepath.Join(real.Root(), "docs/OPERATIONS.md"))
-	if err != nil {
-		t.Fatal(err)
+	var page []byte
+	for _, name := range []string{"OPERATIONS.md", "TROUBLESHOOTING.md", "SIZING.md"} {
+		text, err := os.ReadFile(filepath.Join(real.Root(), "docs", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		page = append(page, text...)
 	}
 	s, unused := newSite(t), maps.Clone(around)
 	for _, repeats := range []int{2, 1} {
