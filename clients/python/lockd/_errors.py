@@ -1,8 +1,10 @@
 from typing import Any
 
+from ._refusal import describe
+
 
 class Error(Exception):
-    """The base of this package's exceptions. It is raised itself for wrong settings."""
+    """The base of this package's exceptions. It is raised itself for wrong settings and a closed client."""
 
 
 class Refused(Error):
@@ -13,9 +15,18 @@ class Refused(Error):
         super().__init__(problem)
         self.problem = problem
         self.code: str = problem.get("code", "")
+        self._text = ""
 
     def __str__(self) -> str:
-        return f"{self.code}: {self.problem.get('detail')}"
+        return f"{self.code}: {self._text or describe(self.problem)}"
+
+
+class Invalid(Refused, ValueError):
+    """An argument is wrong, and nothing was sent. `code` is "invalid_request"."""
+
+
+class InvalidType(Invalid, TypeError):
+    """An argument has the wrong type."""
 
 
 class Unavailable(Error):

@@ -1,81 +1,113 @@
-"""Learns of lost locks between two keepalives, from a stream (docs/STREAM.md).
+"""A stream (docs/STREAM.md). It reports lost locks between two keepalives, and carries waiting requests.
 
-No lease depends on the stream. Without one, the next keepalive reports the loss.
+No lease depends on the stream. Without one, the next keepalive reports the loss, and requests poll.
 """
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import json
 import os
-import socket
-from contextlib import closing, suppress
-from typing import Callable
-from urllib.parse import urlsplit
+from typing import Any, Callable
 
-from ._cluster import ATTEMPT, Cluster, now
+from ._http import FAILURES, Connection, Response, checked_size
+from ._worker import worker
 
-TEXT, CLOSE, PING = 1, 8, 9  # opcodes of RFC 6455
-TICK = 0.1  # how soon a new lock is watched
+CONTINUATION, TEXT, CLOSE, PING, PONG = 0, 1, 8, 9, 10  # opcodes of RFC 6455
+MAX_MESSAGE_BYTES = 128 << 10  # before the last request is added
 
 
 def frame(opcode: int, payload: bytes) -> bytes:
-    """Encodes a frame of fewer than 126 bytes."""
-    mask = os.urandom(4)
-    return bytes([0x80 | opcode, 0x80 | len(payload)]) + mask + bytes(b ^ mask[i % 4] for i, b in enumerate(payload))
+    size, mask = len(payload), os.urandom(4)
+    if size < 126:
+        length = bytes([0x80 | size])
+    else:
+        length = b"\xfe" + size.to_bytes(2, "big") if size < 1 << 16 else b"\xff" + size.to_bytes(8, "big")
+    masked = int.from_bytes(payload, "big") ^ int.from_bytes((mask * (size // 4 + 1))[:size], "big")
+    return bytes([0x80 | opcode]) + length + mask + masked.to_bytes(size, "big")
 
 
-def take_frame(received: bytearray) -> tuple[int, bytes] | None:
-    """Removes the first frame if it is complete, and returns its opcode and payload."""
-    if len(received) < 2:
-        return None
-    start = {126: 4, 127: 10}.get(received[1], 2)
-    end = start + (received[1] if start == 2 else int.from_bytes(received[2:start], "big"))
-    if len(received) < end:
-        return None
-    taken = received[0] & 0x0F, bytes(received[start:end])
-    del received[:end]
-    return taken
+class Stream:
+    def __init__(self, connection: Connection, on_loss: Callable[[dict[str, Any]], None]) -> None:
+        self.address, self._connection, self._on_loss = connection.address, connection, on_loss
+        self.is_open = True
+        self.heard = worker.awake()
+        self._last_id = 0
+        self._unanswered: dict[int, asyncio.Future[Response]] = {}
+        self._outbox: list[bytes] = []
 
-
-def watch(cluster: Cluster, sessions: Callable[[], set[str]], on_loss: Callable[[str], None]) -> None:
-    """Calls `on_loss` with each of `sessions` that has lost something, until none is left or the stream fails."""
-    address = cluster.pick()
-    with closing(cluster.connect(address, ATTEMPT)) as connection:
-        connection.request("GET", urlsplit(address).path + "/v1/stream", headers={
+    async def greet(self, headers: dict[str, str]) -> None:
+        status, _ = await self._connection.ask("GET", "/v1/stream", {
             "Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
-            "Sec-WebSocket-Key": base64.b64encode(os.urandom(16)).decode(), **cluster.headers()})
-        stream, header = connection.sock, b""
-        while not header.endswith(b"\r\n\r\n") and len(header) < 16384 and (byte := stream.recv(1)):
-            header += byte
-        if not header.startswith(b"HTTP/1.1 101"):
-            return
-        stream.settimeout(TICK)
-        received, heard, pinged, last_id = bytearray(), now(), now(), 0
-        watched: set[str] = set()
-        unanswered: dict[int, str] = {}
-        while (wanted := sessions()) and now() - heard < 2 * ATTEMPT:
-            for session in wanted - watched:  # the node watches what was kept alive over the stream
-                last_id += 1
-                unanswered[last_id] = session
-                stream.sendall(frame(TEXT, json.dumps([{"id": last_id, "path": f"/v1/sessions/{session}/keepalive"}]).encode()))
-            watched = wanted
-            if now() - pinged > ATTEMPT:
-                stream.sendall(frame(PING, b""))
-                pinged = now()
-            with suppress(socket.timeout):
-                if not (more := stream.recv(65536)):
-                    return
-                received += more
-                heard = now()
-            while taken := take_frame(received):
-                for entry in json.loads(taken[1]) if taken[0] == TEXT else []:
-                    session = unanswered.pop(entry.get("id"), "")
+            "Sec-WebSocket-Key": base64.b64encode(os.urandom(16)).decode(), **headers}, b"")
+        if status != 101:
+            raise ConnectionError(f"status {status} instead of a stream")
+        await self._read_message()  # hello
+
+    def send(self, method: str, path: str, body: dict[str, Any] | None = None) -> asyncio.Future[Response]:
+        """Returns the final response to a request. Cancelling the future gives up the response."""
+        def forget(future: asyncio.Future[Response]) -> None:
+            if self._unanswered.pop(number, None):
+                self._queue({"id": number, "cancel": True})
+            elif not future.cancelled():
+                future.exception()  # its caller may have gone
+
+        number = self._last_id = self._last_id + 1
+        future = self._unanswered[number] = asyncio.get_running_loop().create_future()
+        future.add_done_callback(forget)
+        self._queue({"id": number, "method": method, "path": path, **({"body": body} if body else {})})
+        return future
+
+    async def listen(self) -> None:
+        try:
+            while True:
+                for entry in json.loads(await self._read_message()):
                     if "lost" in entry:
-                        on_loss(entry["lost"]["session"])
-                    elif session and (entry["status"] == 404 or entry["body"].get("lost")):
-                        on_loss(session)
-                    elif session and entry["status"] != 200:
-                        return
-                if taken[0] == CLOSE:
-                    return
+                        self._on_loss(entry["lost"])
+                    elif entry.get("status", 202) != 202:
+                        future = self._unanswered.pop(entry["id"], None)
+                        if future and not future.done():
+                            future.set_result(Response(entry["status"], entry["body"]))
+        except FAILURES:
+            pass
+        finally:
+            self.close()
+
+    def close(self) -> None:
+        self.is_open = False
+        self._connection.close()
+        while self._unanswered:
+            if not (future := self._unanswered.popitem()[1]).done():
+                future.set_exception(ConnectionError("the stream was closed"))
+
+    def _queue(self, request: dict[str, Any]) -> None:
+        if not self._outbox:
+            asyncio.get_running_loop().call_soon(self._flush)
+        self._outbox.append(json.dumps(request).encode())
+
+    def _flush(self) -> None:
+        requests, self._outbox = self._outbox, []
+        first = size = 0
+        for end, request in enumerate(requests, 1):
+            size += len(request) + 1
+            if self.is_open and (size > MAX_MESSAGE_BYTES or end - first == 1000 or end == len(requests)):
+                self._connection.writer.write(frame(TEXT, b"[" + b",".join(requests[first:end]) + b"]"))
+                first, size = end, 0
+
+    async def _read_message(self) -> bytes:
+        reader, message = self._connection.reader, b""
+        while True:
+            flags, size = await reader.readexactly(2)
+            if size in (126, 127):
+                size = int.from_bytes(await reader.readexactly(2 if size == 126 else 8), "big")
+            opcode, payload = flags & 0x0F, await reader.readexactly(checked_size(size, len(message)))
+            if opcode == CLOSE:
+                raise ConnectionError("the node has closed the stream")
+            if opcode == PING:
+                self._connection.writer.write(frame(PONG, payload))
+            elif opcode in (TEXT, CONTINUATION):
+                message += payload
+                if flags & 0x80:
+                    self.heard = worker.awake()
+                    return message

@@ -1,0 +1,192 @@
+"""The client for asyncio. The worker's thread renews its locks, so a blocked event loop costs none."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import inspect
+import math
+import sys
+from typing import TYPE_CHECKING, Any, Coroutine, Generator, NoReturn, cast
+
+from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
+from ._core import Core, Ticket
+from ._errors import Error
+from ._options import Request, name
+from ._query import Holder
+from ._session import Claim
+from ._worker import wake, worker
+
+
+class AsyncLock(_BaseLock):
+    """A lock that AsyncClient has acquired. Use it in one `async with` statement, or await `release`.
+
+    If the lock is lost inside the statement, the block is cancelled and the statement raises LockLost.
+    """
+
+    def __init__(self, core: Core, claim: Claim) -> None:
+        super().__init__(core, claim)
+        self._task: asyncio.Task[Any] | None = None  # which runs the block
+        self._has_cancelled = False
+        self._earlier_cancels = 0
+
+    async def sleep(self, seconds: float = math.inf) -> None:
+        """Is asyncio.sleep, but raises LockLost as soon as the lock is lost or released."""
+        loop = asyncio.get_running_loop()
+        ended: asyncio.Future[None] = loop.create_future()
+        listener = functools.partial(worker.deliver, loop, lambda: wake(ended))
+        self._claim.listeners.add(listener)
+        try:
+            self.check()
+            await asyncio.wait([ended], timeout=None if seconds == math.inf else seconds)
+            self.check()
+        finally:
+            self._claim.listeners.discard(listener)
+
+    async def release(self) -> None:
+        """Releases the lock. It raises LockLost if the lock was not held until now."""
+        if self._task is asyncio.current_task():
+            self._task = None  # the block goes on without the lock by its own choice
+        await self._end(False)
+        self._raise_if_lost()
+
+    async def __aenter__(self) -> AsyncLock:
+        self._enter_once()
+        self._task = asyncio.current_task()
+        if sys.version_info >= (3, 11) and self._task:
+            self._earlier_cancels = self._task.cancelling()
+        self._claim.listeners.add(functools.partial(worker.deliver, asyncio.get_running_loop(), self._cancel_block))
+        try:
+            self.check()
+        except BaseException:
+            self._task = None
+            await self._end(True)
+            raise
+        return self
+
+    async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
+        task, self._task = self._task, None
+        is_own_cancel = self._has_cancelled and isinstance(error, asyncio.CancelledError)
+        if sys.version_info >= (3, 11) and self._has_cancelled and task:
+            is_own_cancel &= task.uncancel() <= self._earlier_cancels  # else another cancellation goes on
+        await self._end(kind is not None, waits=kind is not GeneratorExit)
+        if is_own_cancel:
+            raise self._claim.loss()
+        if kind is None:  # else the block's own exception goes on
+            self._raise_if_lost()
+
+    def _cancel_block(self) -> None:
+        if self._task:
+            self._has_cancelled = self._task.cancel()
+
+    async def _end(self, has_failed: bool, waits: bool = True) -> None:
+        work = functools.partial(self._core.release, self._claim, has_failed)
+        if self._begin_release():
+            if waits:
+                await worker.run_async(work)
+            else:
+                worker.start(work)
+
+    if not TYPE_CHECKING:  # Python itself would raise the TypeError, but leave the lock held
+
+        def __enter__(self, *args: object) -> NoReturn:
+            if self._entered.acquire(blocking=False) and self._begin_release():
+                worker.start(functools.partial(self._core.release, self._claim, True))
+            raise TypeError("use `async with` for the locks of lockd.AsyncClient")
+
+        __exit__ = __enter__
+
+
+class PendingLock(Coroutine[Any, Any, AsyncLock]):
+    """A lock that has not been asked for yet. Await it, or use it in one `async with` statement."""
+
+    def __init__(self, client: AsyncClient, request: Request) -> None:
+        self._client, self._request = client, request
+        self._coroutine: Coroutine[Any, Any, AsyncLock] | None = None
+
+    async def _acquire(self) -> AsyncLock:
+        core, ticket = self._client._open_core(), Ticket(self._request)
+        try:
+            return AsyncLock(core, await worker.run_async(lambda: core.acquire(ticket)))
+        except asyncio.CancelledError:
+            await worker.run_async(lambda: core.give_up(ticket))
+            raise
+        except BaseException as error:
+            if error is not ticket.error:
+                worker.start(lambda: core.give_up(ticket))
+            raise
+
+    def _started(self) -> Coroutine[Any, Any, AsyncLock]:
+        self._coroutine = self._coroutine or self._acquire()
+        return self._coroutine
+
+    def __await__(self) -> Generator[Any, None, AsyncLock]:
+        if self._coroutine:
+            raise Error("this lock has been used already; call client.lock() for each block")
+        return self._started().__await__()
+
+    # With these three, asyncio.create_task accepts the object.
+
+    def send(self, value: Any) -> Any:
+        return self._started().send(value)
+
+    def throw(self, *error: Any) -> Any:  # type: ignore[override,unused-ignore]
+        return self._started().throw(*error)
+
+    def close(self) -> None:
+        self._started().close()
+
+    async def __aenter__(self) -> AsyncLock:
+        self._lock = await self
+        return await self._lock.__aenter__()
+
+    async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
+        await self._lock.__aexit__(kind, error, traceback)
+
+    if not TYPE_CHECKING:
+
+        def __call__(self, *args: object, **kwargs: object) -> NoReturn:
+            raise TypeError(DECORATOR_ADVICE)
+
+        def __enter__(self, *args: object) -> NoReturn:
+            raise TypeError("use `async with` for the locks of lockd.AsyncClient")
+
+        __exit__ = __enter__
+
+
+class AsyncClient(_BaseClient[PendingLock]):
+    """A client of one cluster, for asyncio. It belongs to no event loop, and a forked process may use it."""
+
+    async def holders(self, ref: str) -> list[Holder]:
+        """Returns the runs that hold a reference, and then those that hold a tree above it."""
+        return await worker.run_async(functools.partial(self._open_core().holders, "ref", name("ref", ref)))
+
+    async def key_holders(self, key: str) -> list[Holder]:
+        """Returns the runs that hold a key."""
+        return await worker.run_async(functools.partial(self._open_core().holders, "key", name("key", key)))
+
+    async def close(self) -> None:
+        """Releases all locks, which then count as lost. Waiting calls and later ones raise Error."""
+        self._is_closed = True
+        await worker.run_async(self._core().close, is_last=True)
+
+    async def __aenter__(self) -> AsyncClient:
+        self._open_core()
+        return self
+
+    async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
+        await self.close()
+
+    def _acquire(self, request: Request) -> PendingLock:
+        return PendingLock(self, request)
+
+    def _decorate(self, function: F, request: Request) -> F:
+        if not inspect.iscoroutinefunction(function):
+            raise TypeError("lockd.AsyncClient decorates only async functions; use lockd.Client, or lock inside it")
+
+        @functools.wraps(function)
+        async def call_locked(*args: Any, **kwargs: Any) -> Any:
+            async with self._acquire(request):
+                return await function(*args, **kwargs)
+
+        return cast(F, call_locked)

@@ -1,0 +1,127 @@
+"""The arguments and attributes that the blocking classes and those for asyncio share."""
+
+from __future__ import annotations
+
+import os
+import threading
+from abc import abstractmethod
+from typing import Any, Callable, Generic, Sequence, TypeVar
+
+from ._cluster import Cluster
+from ._core import CLOSED, Core
+from ._errors import Error, LockLost
+from ._options import Request, check_settings, for_key, for_refs
+from ._session import Claim
+from ._worker import out_of_signals_reach
+
+L = TypeVar("L")
+F = TypeVar("F", bound=Callable[..., Any])
+
+DECORATOR_ADVICE = "a lock is not a decorator: use @client.locked(...)"
+
+
+class _BaseClient(Generic[L]):
+    def __init__(self, addresses: str | Sequence[str] | None = None, *,
+                 credentials: str | os.PathLike[str] | None = None,
+                 ttl: float = 15, lock_delay: float = 0, timeout: float | None = None) -> None:
+        """Reads the credentials, and sends nothing.
+
+        credentials: a file of `lockctl user add`, or its content. The default is LOCKD_CREDENTIALS.
+        addresses: the nodes' URLs. The default is LOCKD_ADDR, else those in the credentials, else the local cluster.
+        ttl: how long the locks of a process stay after it has died, 1 s to 24 h.
+        lock_delay: how long they stay closed after that, and after a break, up to 60 s.
+        timeout: how long a call goes on while no node serves it. The default is 30 s, not counting up to
+            5 minutes in which a node is working on the command.
+        """
+        settings = check_settings(addresses, credentials, ttl, lock_delay, timeout)
+        source = os.fspath(credentials) if credentials else None
+        self._cores = {os.getpid(): Core(out_of_signals_reach(lambda: Cluster(addresses, source)), settings)}
+        self._is_closed = False
+
+    def lock(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
+             reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0) -> L:
+        """Locks all references, such as "prod/db", or none. docs/CLIENTS.md describes the options.
+
+        It waits without end, or for `wait`. It raises Refused or Unavailable, and then nothing stays
+        locked or queued. That also holds for a cancelled task and the exception of a signal handler.
+        """
+        return self._acquire(for_refs(refs, shared, tree, wait, reason, run_id, latest, min_hold))
+
+    def lock_key(self, key: str, *, limit: int = 1, wait: float | None = None,
+                 reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0) -> L:
+        """Locks a key, which up to `limit` runs may hold. It waits and fails like `lock`."""
+        return self._acquire(for_key(key, limit, wait, reason, run_id, latest, min_hold))
+
+    def locked(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
+               reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0) -> Callable[[F], F]:
+        """Returns a decorator that holds the lock during each call of a function. The options are those of `lock`."""
+        request = for_refs(refs, shared, tree, wait, reason, run_id, latest, min_hold)
+        return lambda function: self._decorate(function, request)
+
+    @abstractmethod
+    def _acquire(self, request: Request) -> L: ...
+
+    @abstractmethod
+    def _decorate(self, function: F, request: Request) -> F: ...
+
+    def _core(self) -> Core:
+        """Returns the core of this process. A forked process gets a new one."""
+        if (pid := os.getpid()) not in self._cores:
+            parent = next(iter(self._cores.values()))
+            self._cores.setdefault(pid, Core(parent.cluster, parent.settings))
+        return self._cores[pid]
+
+    def _open_core(self) -> Core:
+        if self._is_closed:
+            raise Error(CLOSED)
+        return self._core()
+
+
+class _BaseLock:
+    run_id: str
+    tokens: dict[str, int]
+    """The fencing token of each name."""
+    slot: int
+    """A number below the key's limit that no other holder has."""
+    previous: dict[str, str] | None
+    """The last holder, if its hold expired or was broken. It may have left its work half done."""
+
+    def __init__(self, core: Core, claim: Claim) -> None:
+        self.run_id, self.tokens, self.slot = claim.run_id, dict(claim.tokens), claim.slot
+        self.previous = claim.previous
+        self._core, self._claim = core, claim
+        self._entered = threading.Lock()  # never released: a lock serves one block
+
+    @property
+    def token(self) -> int:
+        """The fencing token, to be sent with each write; the highest, for several names. It raises like `check`."""
+        self.check()
+        return max(self._claim.tokens.values())
+
+    def check(self) -> None:
+        """Raises LockLost unless the lock is held. It reads the clock and sends nothing."""
+        if not self._is_own:
+            raise LockLost("the lock belongs to the parent process; pass its token to the child")
+        if self._claim.why_not_held():
+            raise self._claim.loss()
+
+    @property
+    def _is_own(self) -> bool:
+        return self._core.pid == os.getpid()
+
+    def _enter_once(self) -> None:
+        if not self._entered.acquire(blocking=False):
+            self.check()
+            raise Error("this lock is in use by another block; call client.lock() for each block")
+
+    def _begin_release(self) -> bool:
+        """Marks the lock as released, and reports whether the worker has anything to do."""
+        if not self._is_own:
+            return False
+        self._claim.why_not_held()  # notices a lease that ended before the release
+        self._claim.is_released = True
+        return not (self._claim.ending and self._claim.ending.done())
+
+    def _raise_if_lost(self) -> None:
+        if self._is_own and self._claim.why_lost:
+            raise self._claim.loss()

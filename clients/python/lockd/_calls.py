@@ -1,0 +1,361 @@
+"""Gets a request to a node that answers it."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import ssl
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, Callable, Coroutine, NamedTuple, TypeVar
+
+from ._cluster import NODE_URL, Cluster, now
+from ._errors import Refused, Unavailable
+from ._http import FAILURES, Pool, Response, close_idle, is_out_of_files
+from ._limits import ATTEMPT, Limit, Overdue, Slots
+from ._options import duration
+from ._seqs import Seqs
+from ._stream import Stream
+from ._worker import TICK, wake, warn, worker
+
+T = TypeVar("T")
+
+COMMAND = 30.0  # for a node that answers probes to answer a command; it gives up after 25 s
+PROBE = 0.5  # how late a response is before its node is probed, and the time between two probes
+POLL = 5.0  # how long a node may hold back its answer to a waiting request
+FIRST_POLL = 0.2  # the same, until the request is known to be queued
+MAX_REQUESTS = 40  # connections in use, without keepalives and probes
+MAX_POLLS = 16  # how many of these may wait for a lock
+POLLS_PER_SECOND = 200  # for the other waiting requests together, if there is no stream
+LEARN_EVERY = 4.0  # the shortest time between two questions for the voters
+PROXY_TIMEOUT = 1.0  # for finding out whether an address is a proxy
+MAX_LEARNED = 8
+# After these, another node or a later attempt may succeed.
+RETRY_CODES = {"no_leader", "outcome_unknown", "shutting_down", "internal", "overloaded",
+               "unauthenticated", "not_found", "method_not_allowed"}
+
+
+@dataclass
+class Call:
+    """One request, however many attempts it takes."""
+
+    method: str
+    path: str
+    limit: Limit
+    body: dict[str, Any] | None = None
+    seqs: Seqs | None = None
+    gives_up: int = 0  # the seq of a command that must not be applied after this one
+    is_keepalive: bool = False  # it queues behind nothing
+    is_cleanup: bool = False  # it goes before acquires
+    patience: float = ATTEMPT
+    on_queued: Callable[[], None] = lambda: None
+    failures: int = 0
+
+
+@dataclass
+class Attempt:
+    address: str
+    patience: float
+    is_command: bool  # it waits for disks, and so would a copy; it therefore stays with a node that answers probes
+    is_streamed: bool
+
+
+class Answer(NamedTuple):
+    body: dict[str, Any]
+    sent: float  # a moment before the attempt that was answered
+
+
+@dataclass
+class Health:
+    """What the probes of a node have found."""
+
+    is_probing: bool = False
+    asked: float = -PROBE
+    heard: float = 0
+    knew_leader: float = 0
+
+
+class Caller:
+    """Sends the requests of one client."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.pool = cluster, Pool(cluster.tls)
+        self.stream: Stream | None = None
+        self._slots, self._polls, self._pausing = Slots(MAX_REQUESTS), 0, 0
+        self._tasks: set[asyncio.Task[Any]] = set()
+        self._waiting: dict[Limit, tuple[float, Attempt | None]] = {}  # and since when
+        self._watcher: asyncio.Task[None] | None = None
+        self._health: dict[str, Health] = {}
+        self._failures: dict[str, str] = {}  # of each node, since it last served
+        self._served = self._knew_leader = self._learn_at = 0.0
+        self._has_warned = False
+
+    def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        task = worker.spawn(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    async def close(self) -> None:
+        """Cancels all tasks and closes all connections."""
+        while self._tasks:
+            for task in self._tasks:
+                task.cancel()
+            await asyncio.wait(self._tasks, timeout=TICK)
+        self.pool.keep_reserve(False)
+        close_idle(self.pool)
+
+    async def call(self, call: Call) -> Answer:
+        """Sends a request to one node after the other, until it is granted or refused."""
+        failures: dict[str, Exception] = {}
+        while True:
+            address, sent, headers, outcome = await self._attempt(call)
+            if isinstance(outcome, Response):
+                self._note_service(call, address, sent, outcome)
+                if outcome.status >= 300:
+                    raise Refused(outcome.body)
+                if outcome.status != 202:
+                    return Answer(outcome.body, sent)
+                failures.clear()
+                await self._pause_polling(call.limit, sent)
+                continue
+            call.failures += 1
+            is_denied = isinstance(outcome, Refused) and outcome.code == "unauthenticated"
+            if not is_denied or headers == self.cluster.headers(max_age=0):  # else the token was rotated
+                failures[address] = outcome
+                self._note_failure(call, address, failures)
+            if call.failures >= len(self.cluster.addresses):
+                await call.limit.sleep(min(0.02 * call.failures, call.patience / 2, 1) * random.uniform(0.5, 1))
+
+    async def wait(self, future: asyncio.Future[Any], limit: Limit, attempt: Attempt | None = None) -> None:
+        """Waits until `future` is done or the node of `attempt` is silent. It raises when `limit` says so."""
+        def on_done(_: object) -> None:
+            wake(waker)
+
+        limit.check()
+        if future.done():
+            return
+        waker = limit.waker = asyncio.get_running_loop().create_future()
+        future.add_done_callback(on_done)
+        self._waiting[limit] = worker.awake(), attempt
+        if not self._watcher or self._watcher.done():
+            self._watcher = self.spawn(self._watch())
+        try:
+            await waker
+        finally:
+            del self._waiting[limit]
+            future.remove_done_callback(on_done)
+        limit.check()
+
+    def _open_stream_for(self, limit: Limit) -> Stream | None:
+        return self.stream if limit.queued_at is not None and self.stream and self.stream.is_open else None
+
+    async def _attempt(self, call: Call) -> tuple[str, float, dict[str, str], Response | Exception]:
+        if not call.is_keepalive and not self._open_stream_for(call.limit):
+            slot = self._slots.ask(call.is_cleanup)
+            try:
+                await self.wait(slot, call.limit)
+                if not self._open_stream_for(call.limit):
+                    return await self._send(call, None)
+            finally:
+                self._slots.leave(slot)
+        return await self._send(call, self._open_stream_for(call.limit))
+
+    async def _send(self, call: Call, stream: Stream | None) -> tuple[str, float, dict[str, str], Response | Exception]:
+        call.limit.check()
+        address, sent, headers = stream.address if stream else self._pick(call), now(), self.cluster.headers()
+        polls = not stream and bool(call.body and call.body.get("wait")) and self._polls < MAX_POLLS
+        body = self._body(call, polls, with_report=not stream)
+        patience = call.patience * (1 if call.failures < len(self.cluster.addresses) or stream else 2)
+        attempt = Attempt(address, patience, call.method != "GET" and not call.is_keepalive, bool(stream))
+        pending = (stream.send(call.method, call.path, body) if stream
+                   else self.spawn(self._exchange(address, call, headers, body)))
+        self._polls += polls
+        try:
+            await self.wait(pending, call.limit, attempt)
+            outcome = pending.result() if pending.done() else TimeoutError("timed out")
+        except FAILURES as error:
+            outcome = error
+        finally:
+            self._polls -= polls
+            pending.cancel()
+        if isinstance(outcome, Response):
+            code = outcome.body.get("code") if outcome.status >= 300 else ""
+            if code in RETRY_CODES or code == "forbidden" and "user" not in outcome.body:  # or a wrong Host
+                outcome = Refused(outcome.body)
+            elif call.seqs and body and outcome.status in (200, 202, 409):
+                call.seqs.confirm(body)
+        if stream and isinstance(outcome, Exception) and getattr(outcome, "code", "") != "overloaded":
+            stream.close()
+        return address, sent, headers, outcome
+
+    def _pick(self, call: Call) -> str:
+        reserve = self.pool.reserve
+        if call.is_keepalive and reserve and not self.cluster.is_avoided(reserve.address):
+            return reserve.address
+        return self.cluster.pick()
+
+    def _body(self, call: Call, polls: bool, with_report: bool) -> dict[str, Any] | None:
+        """Returns the body of an attempt. Copies of a command may differ in what this adds."""
+        if call.body is None:
+            return None
+        body = dict(call.body)
+        if body.get("wait"):
+            body["poll"] = duration(FIRST_POLL if call.limit.queued_at is None else POLL) if polls else "0s"
+        if call.seqs and with_report:
+            body.update(call.seqs.report())
+            if call.gives_up:
+                body["done"] = sorted({*body["done"], call.gives_up})
+        return {name: value for name, value in body.items() if value}
+
+    async def _exchange(self, address: str, call: Call, headers: dict[str, str],
+                        body: dict[str, Any] | None) -> Response | Exception:
+        connection = None
+        try:
+            connection = await self.pool.take(address, call.is_keepalive, call.is_cleanup)
+            response = await connection.request(call.method, call.path, headers, body)
+            self.pool.put(connection)
+            connection = None
+        except FAILURES as error:
+            return error
+        finally:
+            if connection:
+                connection.close()
+        self.cluster.leader = response.leader or ""
+        return response
+
+    def _note_service(self, call: Call, address: str, sent: float, response: Response) -> None:
+        limit, time = call.limit, worker.awake()
+        self._failures.pop(address, None)
+        self._learn_soon(address)
+        if response.status == 202:
+            call.failures = 0 if limit.queued_at is not None else call.failures
+            if limit.queued_at is not None:  # a node ends a poll without its leader, too
+                limit.served = max(limit.served, time - (now() - sent))
+                return
+            limit.queued_at = time
+            call.on_queued()
+        limit.served = time
+        if not call.is_keepalive:
+            self._served = time
+
+    def _note_failure(self, call: Call, address: str, failures: dict[str, Exception]) -> None:
+        """Records a failed attempt, and raises if it was the last."""
+        error, nodes = failures[address], len(self.cluster.addresses)
+        self._failures[address] = str(error) or type(error).__name__
+        denied = sum(isinstance(f, Refused) and f.code == "unauthenticated" for f in failures.values())
+        if 2 * denied > (self.cluster.voters or nodes):
+            raise error
+        if not is_out_of_files(error):
+            self.cluster.note_failure(address)
+            if not isinstance(error, Refused):
+                close_idle(self.pool)  # a restart or a new route has cut those connections, too
+        is_untrusted = sum(isinstance(f, ssl.SSLCertVerificationError) for f in failures.values()) == nodes
+        if is_untrusted or call.limit.is_spent(worker.awake()):
+            raise self._unavailable()
+
+    def _unavailable(self) -> Unavailable:
+        nodes = (f"{address}: {self._failures.get(address, 'no response')}" for address in self.cluster.addresses)
+        return Unavailable("no node serves; " + "; ".join(nodes))
+
+    async def _pause_polling(self, limit: Limit, sent: float) -> None:
+        """Waits before a queued request is sent again, unless it can wait at a node."""
+        self._pausing += 1
+        try:
+            while not self._open_stream_for(limit):
+                if limit.is_overdue(worker.awake()):
+                    raise Overdue()
+                pause = 0.02 if self._polls < MAX_POLLS else 2 * TICK + self._pausing / POLLS_PER_SECOND
+                if (left := sent + pause - now()) <= 0:
+                    break
+                await limit.sleep(min(left, 2 * TICK))
+        finally:
+            self._pausing -= 1
+        limit.served = max(limit.served, self._served, self._knew_leader)
+
+    async def _watch(self) -> None:
+        """Enforces the limits of all waiting calls. A timer for each would cost too much with thousands."""
+        while self._waiting:
+            await asyncio.sleep(min(TICK + len(self._waiting) / 20_000, PROBE))
+            time, late = worker.awake(), set()
+            for limit, (since, attempt) in self._waiting.items():
+                if not attempt:  # it waits for other calls
+                    limit.served = max(limit.served, self._served)
+                if time - since >= PROBE or limit.queued_at is not None:
+                    limit.note_leader(self._knew_leader)
+                    if attempt and (attempt.is_command or attempt.patience >= ATTEMPT):
+                        late.add(attempt.address)
+                if limit.is_spent(time, least=ATTEMPT):
+                    limit.abort(self._unavailable())
+                elif limit.is_overdue(time):
+                    limit.abort(Overdue())
+                elif attempt and limit.waker and self._is_silent(attempt, since, time):
+                    wake(limit.waker)
+            self._start_probes(late, time)
+
+    def _is_silent(self, attempt: Attempt, since: float, time: float) -> bool:
+        if attempt.is_command and (attempt.is_streamed or time - since < COMMAND + POLL):
+            health = self._health.get(attempt.address) or Health()
+            is_cut_off = self._knew_leader > health.knew_leader + ATTEMPT / 2  # others know a leader
+            since = max(since, health.knew_leader if is_cut_off else health.heard)
+        return time - since >= attempt.patience
+
+    def _start_probes(self, late: set[str], time: float) -> None:
+        """Probes the nodes whose responses are late. If one of them is in doubt, it probes the others, too."""
+        known = [self._health.setdefault(address, Health()) for address in late]
+        if any(time - health.knew_leader > 2 * PROBE and time - health.asked > TICK / 2
+               and (health.is_probing or time - health.asked < 2 * PROBE) for health in known):
+            late = {*late, *self.cluster.addresses}
+        for address in late:
+            health = self._health.setdefault(address, Health())
+            if not health.is_probing and time - health.asked >= PROBE:
+                health.is_probing, health.asked = True, time
+                self.spawn(self._probe(address, health))
+
+    async def _probe(self, address: str, health: Health) -> None:
+        # A proxy may pass /livez although it delivers nothing else.
+        response = await self._read_from(address, "/v1/leader", 2 * ATTEMPT)
+        health.is_probing = False
+        if response:
+            health.heard = worker.awake()
+            if response.status == 200:
+                health.knew_leader = self._knew_leader = health.heard
+
+    async def _read_from(self, address: str, path: str, timeout: float) -> Response | None:
+        """Asks one node once. A failure does not count against the node."""
+        call = Call("GET", path, Limit(), is_cleanup=True)
+        with suppress(asyncio.TimeoutError):
+            outcome = await asyncio.wait_for(self._exchange(address, call, self.cluster.headers(), None), timeout)
+            return outcome if isinstance(outcome, Response) else None
+        return None
+
+    def _learn_soon(self, address: str) -> None:
+        """Asks a node that has just served for the voters, in the background, if that is due."""
+        if self.cluster.may_learn and now() >= self._learn_at:
+            self._learn_at = now() + LEARN_EVERY
+            self.spawn(self._learn_from(address))
+
+    async def _learn_from(self, address: str) -> None:
+        """Replaces the learned nodes with the voters that a node names. If it does not tell, they stay."""
+        if not (got := await self._ask_for_voters(address, ATTEMPT)):
+            return
+        is_proxy, voters = got
+        given = [own.lower() for own in self.cluster.given]
+        others, new = [own for own in given if own not in voters], [url for url in voters if url not in given]
+        for own in others if new else []:
+            is_proxy = is_proxy or bool((got := await self._ask_for_voters(own, PROXY_TIMEOUT)) and got[0])
+        if is_proxy:
+            voters = new = []
+        self.cluster.set_voters(voters, new)
+        if others and 2 * (len(voters) - len(new)) < len(voters) and not self._has_warned:
+            self._has_warned = True
+            warn("the given addresses reach too few voters; before the next start, use %s", ",".join(voters))
+
+    async def _ask_for_voters(self, address: str, timeout: float) -> tuple[bool, list[str]] | None:
+        """Returns whether the address is a proxy's, and the voters' URLs."""
+        if response := await self._read_from(address, "/v1/voters", timeout):
+            with suppress(KeyError, TypeError, AttributeError):
+                urls = dict.fromkeys(url.lower() for url in response.body["client_urls"])
+                voters = list(filter(NODE_URL.fullmatch, urls))
+                return response.body["self"].lower() != address.lower(), voters[:MAX_LEARNED]
+        return None

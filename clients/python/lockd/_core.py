@@ -1,0 +1,355 @@
+"""What Client and AsyncClient have in common. All of it runs in the worker's thread.
+
+A claim never shares a hold. If a run asks for a name that it already has or wants in this process, the
+new claim gets a session of its own. The cluster then moves the hold there, with a new token, and the
+older claim is lost (rule 3).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import os
+import threading
+from contextlib import suppress
+from typing import Any
+
+from ._calls import Call, Caller
+from ._cluster import Cluster, now
+from ._errors import Error, Refused, Unavailable
+from ._limits import ATTEMPT, Limit, Overdue, Retry, Slots
+from ._options import DAY, Request, Settings, duration
+from ._query import Holder, read, read_holders
+from ._refusal import describe
+from ._session import Claim, Session
+from ._watch import watch
+from ._worker import LINGER, TICK, after_fork, inherited, settle, worker
+
+RELEASE_WAIT = 5.0  # if no node works on a release for that long, it goes on in the background
+WITHDRAW_WAIT = 1.0  # how long an interrupted call waits until it has left the queue
+MAX_STARTING = 32  # acquires that are neither queued nor decided
+MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between the seqs that are done
+MAX_UNUSED_SESSIONS = 8  # of all clients together
+CLOSED = "the client is closed"
+TAKEN_HERE = "this process has asked for it again with the same run id"
+
+claims: dict[tuple[str, str, str], set[Claim]] = {}  # of all clients, by run, kind and name
+sessions: dict[Session, Core] = {}  # of all clients, until they are closed
+unused: dict[Session, asyncio.TimerHandle] = {}  # the oldest first
+
+
+class Ticket:
+    """A call of `lock`. Its caller keeps it, so that it can give up the call at any moment."""
+
+    def __init__(self, request: Request) -> None:
+        self.request, self.thread = request, threading.current_thread()
+        self.claim: Claim | None = None
+        self.error: Error | None = None  # the call's own failure, after which there is nothing to give up
+
+
+class Core:
+    def __init__(self, cluster: Cluster, settings: Settings) -> None:
+        self.cluster, self.settings, self.pid = cluster, settings, os.getpid()
+        self.is_closed = False
+        self._caller = Caller(cluster)
+        self._starting = Slots(MAX_STARTING)
+        self._shared: list[Session] = []  # more than one only if very many requests wait
+        self._sessions: set[Session] = set()
+        self._claims: set[Claim] = set()
+        self._calls: set[Limit] = set()  # of the acquires and queries in progress
+        self._watcher: asyncio.Task[None] | None = None
+        self._closing: asyncio.Task[None] | None = None
+
+    def _begin_call(self, wait: float) -> Limit:
+        if self.is_closed:
+            raise Error(CLOSED)
+        limit = Limit(self.settings.timeout, self.settings.stall, wait)
+        self._calls.add(limit)
+        return limit
+
+    async def holders(self, kind: str, name: str) -> list[Holder]:
+        limit = self._begin_call(float("inf"))
+        try:
+            return await read_holders(self._caller, limit, kind, name)
+        finally:
+            self._calls.discard(limit)
+
+    async def acquire(self, ticket: Ticket) -> Claim:
+        limit, deadline = self._begin_call(ticket.request.wait), now() + ticket.request.wait
+        late_attempts = 0
+        try:
+            while True:
+                claim = ticket.claim = Claim(ticket.request, limit, ticket.thread)
+                try:
+                    await self._attempt(claim, deadline)
+                    return claim
+                except Error as error:
+                    ending = self._end(claim)
+                    await self._raise_if_final(claim, error, deadline)
+                    late_attempts += now() >= deadline
+                    if late_attempts > 2:
+                        raise Unavailable("the cluster was too slow to keep a session alive") from None
+                    is_overdue = isinstance(error, Overdue)
+                limit.queued_at = None
+                if isinstance(limit.error, Retry):
+                    limit.error = None
+                # A try follows an overdue request, to learn who is in the way.
+                await (self._caller.wait(ending, limit) if is_overdue else limit.sleep(TICK / 5))
+        except Exiting:
+            await asyncio.Event().wait()  # an exception would only print a traceback from a daemon thread
+            raise
+        except Error as error:
+            ticket.error = error
+            raise
+        finally:
+            self._calls.discard(limit)
+
+    async def _raise_if_final(self, claim: Claim, error: Error, deadline: float) -> None:
+        problem = error.problem if isinstance(error, Refused) else {}
+        if isinstance(error, Overdue):
+            return
+        if isinstance(error, Retry) or problem.get("code") == "session_not_found":
+            may_have_queued = claim.limit.queued_at is not None or claim.call and claim.call.failures
+            if claim.request.latest and may_have_queued:  # another attempt would supersede newer requests
+                raise claim.loss() if isinstance(error, Retry) else error
+            return
+        if isinstance(error, Refused) and error.code == "occupied":
+            waited_most = problem.get("waited_ms", 0) >= DAY * 1000 / 2 and "withdrawn" not in problem
+            if waited_most and claim.request.wait > DAY and now() < deadline and not claim.request.latest:
+                return
+            await self._name_trees(claim.request, error)
+        raise error
+
+    async def _name_trees(self, request: Request, refusal: Refused) -> None:
+        """Adds to a refusal which tree is in the way. The problem contains the hold, but not its name."""
+        is_tree = any(want["scope"] == "tree" for want in request.fields.get("refs", []))
+        states, began = {}, now()
+        with suppress(Error):
+            for conflict in refusal.problem.get("conflicts", []):
+                if is_tree or not conflict["holders"] or conflict["holders"][0].get("scope") == "tree":
+                    limit = Limit(until=lambda: now() > began + 1)
+                    states[conflict["ref"]] = await read(self._caller, limit, "/v1/locks", ref=conflict["ref"])
+        refusal._text = describe(refusal.problem, states, is_tree)
+
+    async def _attempt(self, claim: Claim, deadline: float) -> None:
+        def leave_start() -> None:
+            while slots:
+                self._starting.leave(slots.pop())
+
+        request, limit, slots = claim.request, claim.limit, []
+        try:
+            # The clean-up of an earlier claim would undo this one.
+            while endings := [rival.ending for rival in rivals(claim) if rival.ending and self._is_peer(rival)]:
+                await self._caller.wait(endings[0], limit)
+            slots.append(self._starting.ask())
+            await self._caller.wait(slots[0], limit)
+            session = self._join_session(claim)
+            session.acquires += 1
+            try:
+                await self._caller.wait(session.opening, limit)
+                if failure := session.opening.result():
+                    raise failure
+                left = deadline - now()
+                body = {**request.fields, "run_id": claim.run_id, "wait": duration(min(left, DAY)),
+                        "latest": request.latest and left > 0}
+                claim.call = Call("POST", request.path + "/acquire", limit, body, on_queued=leave_start)
+                answer = await session.command(claim.call)
+            except Refused as refusal:
+                if refusal.problem.get("status") in (400, 409, 413) or "user" in refusal.problem:
+                    claim.call = None  # no copy can be granted
+                raise
+            finally:
+                session.acquires -= 1
+        finally:
+            leave_start()
+        await self._accept(claim, session, answer)
+
+    async def _accept(self, claim: Claim, session: Session, answer: dict[str, Any]) -> None:
+        if answer.get("session") != session.id:  # the run has repeated the request from another session
+            claim.call = None
+            raise Retry()
+        grants = answer.get("locks", [answer])
+        claim.tokens = {grant.get("ref") or grant["key"]: grant["token"] for grant in grants}
+        claim.slot = answer.get("slot", 0)
+        claim.previous = next((grant["previous"] for grant in grants if "previous" in grant), None)
+        if claim.is_in_doubt:
+            await session.audit([claim], Limit(RELEASE_WAIT, RELEASE_WAIT))
+        await self._displace_rivals(claim)
+        claim.limit.check()
+        if claim.why_not_held():  # the response may have waited while this process was paused
+            raise Retry()
+        self._caller.pool.keep_reserve(True)
+
+    def _is_peer(self, rival: Claim) -> bool:
+        """Reports whether `rival` is certain to belong to the same cluster and user."""
+        other = rival.session.caller.cluster if rival.session else self.cluster
+        return other is self.cluster or (
+            bool(set(other.addresses) & set(self.cluster.addresses)) and other.headers() == self.cluster.headers())
+
+    async def _displace_rivals(self, claim: Claim) -> None:
+        """Marks the claims of this process as lost whose holds `claim` has taken over, or still may."""
+        for rival in rivals(claim):
+            if not rival.tokens:
+                rival.is_in_doubt = True
+            elif rival.session and not self._is_peer(rival):
+                await rival.session.audit([rival], Limit(ATTEMPT, ATTEMPT))
+            elif not claim.tokens or max(rival.tokens.values()) < max(claim.tokens.values()):
+                rival.lose(TAKEN_HERE)
+            else:
+                claim.lose(TAKEN_HERE)
+
+    def _join_session(self, claim: Claim) -> Session:
+        self._shared = [session for session in self._shared if not session.why_over()]
+        has_rivals = bool(rivals(claim))
+        usable = [session for session in self._shared if session.acquires < MAX_ACQUIRES and not has_rivals]
+        session = claim.session = usable[0] if usable else Session(self._caller, self.settings)
+        if not usable and not has_rivals:
+            self._shared.append(session)
+        if session in unused:
+            unused.pop(session).cancel()
+        sessions[session] = self
+        self._sessions.add(session)
+        session.claims.add(claim)
+        self._claims.add(claim)
+        for key in claim.keys:
+            claims.setdefault(key, set()).add(claim)
+        if not self._watcher or self._watcher.done():
+            self._watcher = self._caller.spawn(watch(self._caller, self._busy_sessions))
+        return session
+
+    def _busy_sessions(self) -> list[Session]:
+        return [session for session in self._sessions if session.claims and not session.why_over()]
+
+    async def release(self, claim: Claim, has_failed: bool) -> None:
+        """Releases a lock. After a failure the program may be about to exit, so an unused session is closed, too."""
+        await wait_while_working(self._caller, self._end(claim, has_failed), self._release_limit())
+
+    async def give_up(self, ticket: Ticket) -> None:
+        """Undoes a call of `lock`, however far it has come."""
+        if claim := ticket.claim:
+            claim.limit.abort(Error("the call was interrupted"))
+            await settle(self._end(claim, True), timeout=WITHDRAW_WAIT)
+
+    def _release_limit(self) -> Limit:
+        return Limit(min(RELEASE_WAIT, self.settings.timeout), self.settings.stall)
+
+    def _end(self, claim: Claim, closes_session: bool = False) -> asyncio.Task[None]:
+        if not claim.ending:
+            claim.is_released = True
+            claim.notify()
+            claim.ending = worker.spawn(self._clean_up(claim, closes_session))
+        return claim.ending
+
+    async def _clean_up(self, claim: Claim, closes_session: bool) -> None:
+        if not (session := claim.session):
+            return
+        await asyncio.sleep(0)  # an aborted acquire finishes its seq first
+        try:
+            if claim.call and not claim.tokens:
+                await self._displace_rivals(claim)
+            if claim.call and not claim.tokens and all(c.is_released and not c.tokens for c in session.claims):
+                self._close_session(session)  # cheaper than one withdrawal for each
+            if session.closing:
+                await settle(session.closing)
+            elif claim.tokens:
+                await session.release(claim)
+            elif claim.call:
+                await session.withdraw(claim)
+        finally:
+            self._forget(claim, session)
+        if session.claims:
+            return
+        if closes_session or session.why_over() or session not in self._shared or exiting:
+            await settle(self._close_session(session))
+            return
+        unused[session] = asyncio.get_running_loop().call_later(LINGER, self._close_session, session)
+        if len(unused) > MAX_UNUSED_SESSIONS:
+            oldest = next(iter(unused))
+            sessions[oldest]._close_session(oldest)
+
+    def _forget(self, claim: Claim, session: Session) -> None:
+        session.claims.discard(claim)
+        self._claims.discard(claim)
+        for key in claim.keys:
+            claims[key].discard(claim)
+            if not claims[key]:
+                del claims[key]
+        if not self._claims:
+            self._caller.pool.keep_reserve(False)
+
+    def _close_session(self, session: Session, why: str = "its session was closed") -> asyncio.Task[None]:
+        def forget(_: object) -> None:
+            sessions.pop(session, None)
+            self._sessions.discard(session)
+
+        if session in unused:
+            unused.pop(session).cancel()
+        if not session.closing:
+            session.close(why).add_done_callback(forget)
+        return session.close()
+
+    async def close(self) -> None:
+        self.is_closed = True
+        if not self._closing:
+            for limit in self._calls:
+                limit.abort(Error(CLOSED))
+            for session in self._sessions:
+                self._close_session(session, "its client was closed")
+            self._closing = worker.spawn(self._finish_closing([self._end(claim) for claim in self._claims]))
+        await wait_while_working(self._caller, self._closing, self._release_limit())
+
+    async def _finish_closing(self, endings: list[asyncio.Task[None]]) -> None:
+        await settle(*endings, *(session.close() for session in self._sessions))
+        await self._caller.close()
+
+    def end_at_exit(self, session: Session) -> list[asyncio.Task[None]]:
+        """The locks of daemon threads that still work must expire instead, so that the next holder is warned."""
+        working = {claim for claim in session.claims if claim.tokens and not claim.is_released
+                   and claim.thread.daemon and claim.thread.is_alive()}
+        for claim in session.claims - working:
+            claim.is_released = True
+            if not claim.tokens:
+                claim.limit.abort(Exiting())
+        if not working:
+            return [self._close_session(session)]
+        return [self._end(claim) for claim in session.claims - working]
+
+
+class Exiting(Error):
+    """Ends the wait of a daemon thread when the process exits."""
+
+
+async def wait_while_working(caller: Caller, task: asyncio.Future[Any], limit: Limit) -> None:
+    with suppress(Unavailable):
+        await caller.wait(task, limit)
+
+
+def rivals(claim: Claim) -> list[Claim]:
+    """Returns the other claims of this process with the same run id and a name in common."""
+    return list({rival for key in claim.keys for rival in claims.get(key, ()) if rival is not claim})
+
+
+exiting: list[bool] = []
+
+
+async def end_all() -> None:
+    await asyncio.gather(*(
+        wait_while_working(session.caller, task, core._release_limit())
+        for session, core in list(sessions.items()) for task in core.end_at_exit(session)))
+
+
+@atexit.register
+def release_forgotten() -> None:
+    exiting.append(True)
+    if sessions:
+        worker.run(end_all)
+
+
+def forget_parent() -> None:
+    """A forked process must use neither the sessions nor the locks of its parent."""
+    for table in claims, sessions, unused:
+        inherited.append(table.copy())
+        table.clear()
+
+
+after_fork(forget_parent)

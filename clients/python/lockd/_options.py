@@ -1,0 +1,125 @@
+"""Checks the arguments of the clients, and turns them into requests."""
+
+from __future__ import annotations
+
+import math
+import numbers
+import os
+import posixpath
+import re
+import unicodedata
+from decimal import Decimal
+from typing import Any, NamedTuple, NoReturn, Sequence
+
+from ._errors import Invalid, InvalidType
+
+DAY = 24 * 3600.0  # the longest TTL, min_hold and wait that the cluster accepts
+MAX_LOCK_DELAY = 60.0
+MAX_LIMIT = 10_000
+MAX_REFS = 64
+TIMEOUT = 30.0  # the default of a client's timeout
+MAX_STALL = 300.0  # how long that default can be extended; nodes exit after such a stall
+
+
+class Settings(NamedTuple):
+    ttl: float
+    lock_delay: float
+    timeout: float
+    stall: float  # how long a node may work on a command
+
+
+class Request(NamedTuple):
+    """What a call asks for."""
+
+    kind: str  # "key" or "ref"
+    names: tuple[str, ...]  # in canonical form
+    fields: dict[str, Any]  # of the acquire
+    wait: float
+    run_id: str
+    latest: bool
+
+    @property
+    def path(self) -> str:
+        return "/v1/keys" if self.kind == "key" else "/v1/locks"
+
+
+def refuse(option: str, rule: str, value: object, kind: type[Invalid] = Invalid) -> NoReturn:
+    raise kind({"code": "invalid_request", "status": 400, "detail": f"{option} must be {rule}, not {value!r:.80}"})
+
+
+def duration(seconds: float) -> str | None:
+    return f"{math.ceil(seconds * 1000)}ms" if seconds > 0 else None
+
+
+def number(option: str, value: Any, rule: str, least: float, most: float) -> float:
+    if isinstance(value, bool) or not isinstance(value, (numbers.Real, Decimal)):
+        refuse(option, rule, value, InvalidType)
+    if value != value or not least <= value <= most:  # NaN differs from itself
+        refuse(option, rule, value)
+    return float(value)
+
+
+def seconds(option: str, value: object, least: float = 0, most: float = math.inf) -> float:
+    bounds = f"{least:g} or more" if most == math.inf else f"from {least:g} to {most:g}"
+    return number(option, value, f"a number of seconds, {bounds}", least, most)
+
+
+def text(option: str, value: object) -> str:
+    if not isinstance(value, str):
+        refuse(option, "a string", value, InvalidType)
+    if re.search("[\ud800-\udfff]", value):
+        refuse(option, "valid Unicode", value)
+    return value
+
+
+def name(option: str, value: object) -> str:
+    if isinstance(value, (list, tuple, set)):
+        refuse(option, "a string (pass several references as lock(*refs))", value, InvalidType)
+    return text(option, value) or refuse(option, "a name", value)
+
+
+def flag(option: str, value: object) -> bool:
+    if value and isinstance(value, (str, bytes)):  # "false" would count as true
+        refuse(option, "True or False", value, InvalidType)
+    return bool(value)
+
+
+def canonical(ref: str) -> str:
+    return posixpath.normpath(unicodedata.normalize("NFC", ref).lstrip("/"))
+
+
+def check_settings(addresses: object, credentials: object, ttl: float, lock_delay: float,
+                   timeout: float | None) -> Settings:
+    if addresses and not isinstance(addresses, str):
+        if not hasattr(addresses, "__len__") or not hasattr(addresses, "__iter__"):
+            refuse("addresses", "a string or a list of strings", addresses, InvalidType)
+        for address in addresses:
+            text("each of addresses", address)
+    if credentials and not isinstance(credentials, (str, os.PathLike)):
+        refuse("credentials", "a path or a string", type(credentials), InvalidType)  # never the token
+    limits = (TIMEOUT, MAX_STALL) if timeout is None else (seconds("timeout", timeout),) * 2
+    return Settings(seconds("ttl", ttl, 1, DAY), seconds("lock_delay", lock_delay, 0, MAX_LOCK_DELAY), *limits)
+
+
+def for_refs(refs: Sequence[str], shared: bool, tree: bool, *common: Any) -> Request:
+    if not 1 <= len(refs) <= MAX_REFS:
+        refuse("refs", f"1 to {MAX_REFS} names", len(refs))
+    mode, scope = "shared" if flag("shared", shared) else "exclusive", "tree" if flag("tree", tree) else "node"
+    wants = [{"ref": name("each of refs", ref), "mode": mode, "scope": scope} for ref in refs]
+    return new_request("ref", tuple(dict.fromkeys(map(canonical, refs))), {"refs": wants}, *common)
+
+
+def for_key(key: str, limit: int | None, *common: Any) -> Request:
+    rule = f"a whole number from 1 to {MAX_LIMIT}"
+    if limit is not None and number("limit", limit, rule, 1, MAX_LIMIT) % 1:
+        refuse("limit", rule, limit)
+    return new_request("key", (name("key", key),), {"key": key, "limit": limit and int(limit)}, *common)
+
+
+def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait: float | None, reason: str | None,
+                run_id: str | None, latest: bool, min_hold: float) -> Request:
+    """Adds the options that keys and references have in common."""
+    fields["reason"] = "" if reason is None else text("reason", reason)
+    fields["min_hold"] = duration(seconds("min_hold", min_hold, 0, DAY))
+    return Request(kind, names, fields, math.inf if wait is None else seconds("wait", wait),
+                   "" if run_id is None else text("run_id", run_id), flag("latest", latest))

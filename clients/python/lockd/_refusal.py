@@ -1,0 +1,73 @@
+"""Says who is in the way of a refused request. The nodes' own texts give advice for users of HTTP."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Any, Mapping
+
+ADVICE = {
+    "already_waiting": "the run already waits for another lock; wait for that first, or use another run_id",
+    "limit_mismatch": "the run holds the key with a higher limit; release it first",
+    "session_not_found": "the session of this client has expired or was closed",
+    "overloaded": "the cluster has too many requests, holds or sessions, perhaps from this user or address alone",
+}
+
+
+def parse_time(text: str) -> datetime:
+    """Parses RFC 3339, of which fromisoformat knows only a part before Python 3.11."""
+    return datetime.strptime(text, "%Y-%m-%dT%H:%M:%S.%f%z" if "." in text else "%Y-%m-%dT%H:%M:%S%z")
+
+
+def local_time(text: str) -> str:
+    return parse_time(text).astimezone().strftime("%Y-%m-%d %H:%M:%S")
+
+
+def describe(problem: Mapping[str, Any], states: Mapping[str, Any] | None = None, is_tree: bool = False) -> str:
+    """Describes a problem. `states` contains what was read about its references afterwards, to name trees."""
+    if problem.get("cycle"):
+        return "waiting would close a cycle: " + " -> ".join(problem["cycle"])
+    if problem.get("code") != "occupied":
+        return ADVICE.get(problem.get("code", ""), str(problem.get("detail")))
+    reasons = [describe_conflict(conflict["ref"], conflict["holders"], (states or {}).get(conflict["ref"], {}), is_tree)
+               for conflict in problem.get("conflicts", [])]
+    if "key" in problem:
+        reasons.append(describe_conflict("key " + problem["key"], problem.get("holders", []), {}, False))
+    if problem.get("withdrawn"):
+        reasons.insert(0, "the request has left the queue, because its run released the name")
+    return "; ".join(reasons) or "another run held the lock, or was ahead in the queue"
+
+
+def describe_conflict(name: str, holders: list[dict[str, Any]], state: Mapping[str, Any], is_tree: bool) -> str:
+    if not holders:
+        for wait in state.get("waiting_above", []):
+            return f"{name} is below {wait['ref']}, and run {wait['run_id']} waits for that tree{origin(wait)}"
+        return f"{name} has a queue, and other requests are ahead in it"
+    hold = holders[0]
+    trees = [above["ref"] for above in state.get("covered_by", []) if above["token"] == hold["token"]]
+    if trees:
+        subject = f"{name} is below the tree {trees[0]}, which is"
+    elif any(own["token"] == hold["token"] for own in state.get("holders", [])):
+        subject = f"{name} is"
+    elif is_tree:
+        subject = f"{name}, or a name in its tree, is"
+    else:
+        subject = f"{name}, or a tree above it, is" if hold.get("scope") == "tree" else f"{name} is"
+    more = f" (and {len(holders) - 1} more)" if len(holders) > 1 else ""
+    return f"{subject} {describe_hold(hold)}{origin(hold)}{more}"
+
+
+def describe_hold(hold: Mapping[str, Any]) -> str:
+    if hold.get("run_id"):
+        return f"held by run {hold['run_id']} since {local_time(hold['acquired_at'])}"
+    if hold.get("min_hold_until"):
+        return f"blocked by the min_hold of its last holder until {local_time(hold['min_hold_until'])}"
+    return f"blocked by the lock delay of its last holder ({hold.get('ended', 'gone')})"
+
+
+def origin(entry: Mapping[str, Any]) -> str:
+    """Returns the user, program, host and reason of a hold or a waiting request."""
+    client = entry.get("client", {})
+    parts = [("user ", entry.get("user")), ("", client.get("name")), ("on ", client.get("host")),
+             ("pid ", client.get("pid"))]
+    who = " ".join(f"{label}{value}" for label, value in parts if value)
+    return (f", {who}" if who else "") + (f": {entry['reason']}" if entry.get("reason") else "")

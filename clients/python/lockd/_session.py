@@ -1,0 +1,297 @@
+"""A session, and the claims that depend on it."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import socket
+import sys
+import threading
+import uuid
+from contextlib import suppress
+from typing import Any, Callable, Iterable
+
+from ._calls import Answer, Call, Caller
+from ._cluster import now
+from ._errors import Error, LockLost, Refused
+from ._limits import ATTEMPT, Limit, Retry
+from ._options import Request, Settings, duration
+from ._query import read_all
+from ._seqs import Seqs
+from ._worker import settle, warn, worker
+
+CLOCK_TICK = 0.25  # how often the clock is read; a timer stops while the machine is suspended
+NO_TOKEN = 2**53 - 1  # a release that names it releases nothing
+TAKEN = "it was broken or taken over, or its session has ended"
+
+
+def printable(text: str) -> str:
+    return "".join(filter(str.isprintable, text))[:64]
+
+
+class Claim:
+    """One attempt to acquire, and the holds that result from it. Any thread may call `why_not_held`."""
+
+    def __init__(self, request: Request, limit: Limit, thread: threading.Thread) -> None:
+        self.request, self.limit, self.thread = request, limit, thread
+        self.run_id = request.run_id or f"python-{uuid.uuid4().hex[:20]}"
+        self.keys = [(self.run_id, request.kind, name) for name in request.names]
+        self.session: Session | None = None
+        self.call: Call | None = None  # the acquire, from when it is sent until it is refused
+        self.tokens: dict[str, int] = {}
+        self.slot = 0
+        self.previous: dict[str, str] | None = None
+        self.is_in_doubt = False  # the grant may be out of date when it arrives
+        self.why_lost = ""
+        self.is_released = False
+        self.ending: asyncio.Task[None] | None = None
+        self.listeners: set[Callable[[], None]] = set()  # the worker calls each once, after a loss or a release
+
+    def why_not_held(self) -> str:
+        if not self.is_released and self.session and (why := self.session.why_over()):
+            self.why_lost = self.why_lost or why
+        return self.why_lost or ("it was released" if self.is_released else "")
+
+    def loss(self) -> LockLost:
+        return LockLost(f"{', '.join(self.tokens) or 'the place in the queue'} is lost: {self.why_not_held()}")
+
+    def lose(self, why: str) -> None:
+        if not self.is_released:
+            self.why_lost = self.why_lost or why
+            self.limit.abort(Retry())
+            self.notify()
+
+    def notify(self) -> None:
+        for listener in list(self.listeners):
+            self.listeners.discard(listener)
+            listener()
+
+
+class Session:
+    """A lease. It is over for good when a keepalive is late, when the cluster ends it, or when it is closed."""
+
+    def __init__(self, caller: Caller, settings: Settings) -> None:
+        self.caller, self._settings, self.ttl = caller, settings, settings.ttl
+        self.id = ""
+        self.claims: set[Claim] = set()
+        self.acquires = 0  # in progress
+        self.closing: asyncio.Task[None] | None = None
+        self._seqs = Seqs()
+        self._why_over, self._is_gone = "", False
+        self._lease = now(), worker.stalled()  # as of the last keepalive
+        self._losses = 0
+        self._unaudited: set[Claim] = set()
+        self._tasks: list[asyncio.Task[None]] = []
+        self._auditor: asyncio.Task[None] | None = None
+        self._open_limit = Limit()  # the calls that need the session have limits of their own
+        self.opening = caller.spawn(self._open())
+
+    def why_over(self) -> str:
+        """Returns why the session is over, or nothing. It reads the clock, and any thread may call it."""
+        renewed, stalled = self._lease
+        margin = min(self.ttl / 10, 2)  # for the work to stop
+        if self._tasks and not self._why_over and now() >= renewed + self.ttl - margin:
+            stall = worker.stalled() - stalled
+            self._why_over = "no keepalive was answered in time" if stall < self.ttl / 4 else (
+                f"this process could not send keepalives for {stall:.1f} s: it was paused, or a call kept the GIL")
+        return self._why_over
+
+    def end(self, why: str) -> None:
+        """Stops the keepalives. The holds stay until they are released or expire, so that the work can stop."""
+        self._why_over = self._why_over or why
+        for claim in self.claims:
+            claim.lose(self._why_over)
+        for task in self._tasks:
+            task.cancel()
+
+    def close(self, why: str = "its session was closed") -> asyncio.Task[None]:
+        """Releases all holds and withdraws all requests of the session. Late copies then find no session."""
+        if not self.closing:
+            self.end(why)
+            self.closing = self.caller.spawn(self._close())
+        return self.closing
+
+    async def _close(self) -> None:
+        await settle(self.opening, timeout=1)  # else the session expires unused
+        self._open_limit.abort(Retry())
+        if self.id and not self._is_gone:
+            try:
+                await self.caller.call(Call("DELETE", "/v1/sessions/" + self.id, self._cleanup_limit(), is_cleanup=True))
+            except Error as error:
+                if not isinstance(error, Refused) and any(claim.tokens for claim in self.claims):
+                    warn("session %s was not closed, and its locks will expire: %s", self.id, error)
+        self._is_gone = True
+
+    def _cleanup_limit(self) -> Limit:
+        """Returns a limit that lasts until the session must have expired, even after a change of leader."""
+        return Limit(until=lambda: self._is_gone or now() > self._lease[0] + 2 * self.ttl)
+
+    async def _open(self) -> Error | None:
+        program = os.path.basename(sys.argv[0]) if getattr(sys, "argv", None) else ""
+        client = {"name": printable(program), "host": printable(socket.gethostname()), "pid": os.getpid()}
+        body = {"ttl": duration(self.ttl), "lock_delay": duration(self._settings.lock_delay), "client": client}
+        try:
+            answer = await self.caller.call(Call("POST", "/v1/sessions", self._open_limit, body))
+            self.id, self.ttl = answer.body["id"], answer.body["ttl_ms"] / 1000
+            if now() >= answer.sent + self.ttl / 3:
+                # The session was slow to open. Nothing relies on its lease yet, so that may begin anew.
+                answer = await self._send_keepalive(self._open_limit)
+        except Error as error:
+            self._why_over = self._why_over or str(error)
+            return error
+        self._lease = answer.sent, worker.stalled()
+        if not self._why_over:
+            self._tasks = [self.caller.spawn(self._keep_alive()), self.caller.spawn(self._expire())]
+        return None
+
+    async def _send_keepalive(self, limit: Limit) -> Answer:
+        return await self.caller.call(Call("POST", f"/v1/sessions/{self.id}/keepalive", limit, is_keepalive=True,
+                                           patience=min(self.ttl / 4, ATTEMPT)))
+
+    async def _keep_alive(self) -> None:
+        while True:
+            while (left := self._lease[0] + self.ttl / 3 - now()) > 0:
+                await asyncio.sleep(min(left, CLOCK_TICK))
+            try:
+                stalled = worker.stalled()
+                kept = await self._send_keepalive(Limit())
+            except Error as error:
+                self._note_error(error)
+                await asyncio.sleep(min(self.ttl / 20, 1))
+                continue
+            if self.why_over():  # a lease that has ended stays so
+                return
+            self._lease = kept.sent, stalled
+            self.note_losses(kept.body)
+
+    async def _expire(self) -> None:
+        while not (why := self.why_over()):
+            await asyncio.sleep(min(self.ttl / 50, CLOCK_TICK))
+        self.end(why)
+
+    def _note_error(self, error: Error) -> None:
+        if isinstance(error, Refused) and error.code == "session_not_found":
+            self.note_losses({"ended": True})
+
+    def note_losses(self, report: dict[str, Any]) -> None:
+        """Takes the response to a keepalive, or a report from the stream."""
+        if report.get("ended"):
+            self._is_gone = True
+            return self.end(TAKEN)
+        if (total := report.get("lost", 0)) <= self._losses:
+            return
+        event = report.get("event", {}) if total == self._losses + 1 else {}  # else some reports are missing
+        self._losses = total
+        for claim in self.claims:
+            if event and claim.run_id != event.get("run_id"):
+                continue
+            token = claim.tokens.get(event.get(claim.request.kind, ""))
+            if not claim.tokens:
+                claim.is_in_doubt = True
+            elif token and token == event.get("token"):
+                claim.lose(TAKEN)
+            else:
+                self._unaudited.add(claim)
+        if self._unaudited and (not self._auditor or self._auditor.done()):
+            self._auditor = self.caller.spawn(self._audit_all())
+
+    async def _audit_all(self) -> None:
+        while self._unaudited:
+            runs: dict[str, list[Claim]] = {}
+            for claim in self._unaudited:
+                if not claim.why_not_held():
+                    runs.setdefault(claim.run_id, []).append(claim)
+            self._unaudited = set()
+            await asyncio.gather(*(self.audit(claims, Limit(self.ttl, self.ttl)) for claims in runs.values()))
+
+    async def audit(self, claims: list[Claim], limit: Limit) -> None:
+        """Marks the claims of one run as lost unless the cluster confirms their holds."""
+        try:
+            tokens = {hold["token"] for hold in (await self._read_run(claims[0].run_id, limit))["holds"]}
+        except Error:
+            tokens = set()
+        for claim in claims:
+            if not tokens.issuperset(claim.tokens.values()):
+                claim.lose(TAKEN)
+
+    async def _read_run(self, run_id: str, limit: Limit) -> dict[str, Any]:
+        return await read_all(self.caller, limit, "/v1/runs", "holds", {"run_id": run_id})
+
+    async def command(self, call: Call) -> dict[str, Any]:
+        """Sends a command that the cluster applies once."""
+        seq = self._seqs.begin()
+        call.body, call.seqs = {**(call.body or {}), "session": self.id, "seq": seq}, self._seqs
+        try:
+            return (await self.caller.call(call)).body
+        except Error as error:
+            self._note_error(error)
+            raise
+        finally:
+            self._seqs.finish(seq)
+
+    async def release(self, claim: Claim) -> None:
+        """Releases what was granted to a claim. The tokens spare what the run has acquired elsewhere since."""
+        if await self._give_back(claim, claim.tokens.items()):
+            return
+        if not self.closing:
+            claim.why_lost = claim.why_lost or TAKEN
+        for give in claim.tokens.items() if len(claim.tokens) > 1 else ():  # a release is all or nothing
+            await self._give_back(claim, [give])
+
+    async def withdraw(self, claim: Claim) -> None:
+        """Undoes an acquire whose outcome is unknown. Each release also makes the cluster refuse late copies."""
+        names = claim.request.names
+        while claim.request.run_id and not self._cleanup_limit().is_spent(0):
+            try:
+                names = await self._names_to_withdraw(claim)
+                break
+            except Refused:
+                break
+            except Error:
+                await asyncio.sleep(CLOCK_TICK)
+        for name in names:
+            await self._give_back(claim, [(name, 0)])
+
+    async def _names_to_withdraw(self, claim: Claim) -> tuple[str, ...]:
+        """Leaves out what the run holds or wants in other sessions, because a release would end that, too."""
+        kind, names = claim.request.kind, claim.request.names
+        await self._give_back(claim, [(names[0], NO_TOKEN)])  # no late copy can outdate the read now
+        run = await self._read_run(claim.run_id, self._cleanup_limit())
+        sessions = {hold[kind]: hold.get("session") for hold in run["holds"] if kind in hold}
+        waiting = run.get("request", {})
+        wanted = {waiting.get("key")} if kind == "key" else {want["ref"] for want in waiting.get("refs", [])}
+        if waiting.get("session") != self.id or wanted != set(names):
+            return tuple(name for name in names if sessions.get(name) == self.id)
+        if own := tuple(name for name in names if sessions.get(name, self.id) == self.id):
+            return own
+        # The request would strengthen holds of another session. Move it to a new session, and close that.
+        spare = Session(self.caller, self._settings)
+        try:
+            await self.caller.wait(spare.opening, self._cleanup_limit())
+            move = Call("POST", claim.request.path + "/acquire", self._cleanup_limit(), claim.call and claim.call.body)
+            move.on_queued = lambda: move.limit.abort(Retry())
+            with suppress(Retry, Refused):
+                await spare.command(move)
+        finally:
+            await settle(spare.close())
+        return await self._names_to_withdraw(claim)
+
+    async def _give_back(self, claim: Claim, holds: Iterable[tuple[str, int]]) -> bool:
+        """Sends a release for as long as the session lives. It returns false if the run lacks one of the holds."""
+        gives = [{claim.request.kind: name, **({"token": token} if token else {})} for name, token in holds]
+        body = {**(gives[0] if len(gives) == 1 else {"refs": gives}), "run_id": claim.run_id}
+        gives_up = claim.call.body["seq"] if claim.call and claim.call.body and not claim.tokens else 0
+        limit, failure = self._cleanup_limit(), None
+        while not limit.is_spent(0):
+            try:
+                await self.command(Call("POST", claim.request.path + "/release", limit, body, gives_up=gives_up,
+                                        is_cleanup=True))
+                return True
+            except Error as error:
+                if isinstance(error, Refused) and error.problem.get("status") in (400, 404, 409):
+                    return False
+                failure = error
+            await asyncio.sleep(CLOCK_TICK)
+        if failure and claim.tokens and not self._is_gone:
+            warn("run %s has not released its lock, which will expire: %s", claim.run_id, failure)
+        return not self._is_gone

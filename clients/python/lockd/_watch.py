@@ -1,0 +1,73 @@
+"""Keeps a stream open while a client holds or wants locks."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from functools import partial
+from typing import Any, Callable
+
+from ._calls import Caller
+from ._cluster import now
+from ._http import FAILURES, Connection, Response
+from ._limits import ATTEMPT
+from ._session import Session
+from ._stream import Stream
+from ._worker import TICK, worker
+
+# A proxy may answer pings itself, so the probe is a request. Nodes answer it without their leader.
+PROBE_PATH = "/v1/runs?run_id=probe&consistency=stale"
+PROBE_EVERY = 1.0
+
+
+async def watch(caller: Caller, sessions: Callable[[], list[Session]]) -> None:
+    """Passes the reports of a stream to `sessions`, until none is left."""
+    pause, due = TICK, now() + TICK  # short locks need no stream
+    while sessions():
+        await asyncio.sleep(TICK)
+        if now() >= due and any(session.id for session in sessions()):
+            began = now()
+            with suppress(asyncio.TimeoutError, *FAILURES):
+                await use_stream(caller, sessions)
+            pause = TICK if now() - began > 1 else min(2 * pause, ATTEMPT)
+            due = now() + pause
+    caller.pool.keep_reserve(False)  # also if lost locks are never released
+
+
+async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> None:
+    def on_loss(report: dict[str, Any]) -> None:
+        for session in sessions():
+            if session.id == report["session"]:
+                session.note_losses(report)
+
+    def on_response(session: Session, future: asyncio.Future[Response]) -> None:
+        if not future.cancelled() and not future.exception():
+            status, body, _ = future.result()
+            if status == 200 or body.get("code") == "session_not_found":
+                session.note_losses(body if status == 200 else {"ended": True})
+            else:
+                stream.close()
+
+    cluster, headers = caller.cluster, caller.cluster.headers()
+    stream = Stream(await asyncio.wait_for(Connection.open(cluster.pick(), cluster.tls), ATTEMPT), on_loss)
+    try:
+        await asyncio.wait_for(stream.greet(headers), ATTEMPT)
+        caller.stream, listener = stream, caller.spawn(stream.listen())
+        watched: set[Session] = set()
+        probed = worker.awake()
+        # After a new token, the waiting requests must be sent again before the old one is revoked.
+        while stream.is_open and sessions() and headers == cluster.headers():
+            wanted = {session for session in sessions() if session.id}
+            for session in wanted - watched:  # the node watches what was kept alive over the stream
+                response = stream.send("POST", f"/v1/sessions/{session.id}/keepalive")
+                response.add_done_callback(partial(on_response, session))
+            watched, time = wanted, worker.awake()
+            if time - stream.heard > PROBE_EVERY + ATTEMPT:
+                return
+            if time - max(stream.heard, probed) > PROBE_EVERY:
+                stream.send("GET", PROBE_PATH)
+                probed = time
+            await asyncio.wait([listener], timeout=TICK)
+    finally:
+        caller.stream = None
+        stream.close()
