@@ -7,5 +7,7 @@
 // SIGINT), "refused CODE" or "failed" at the end. With workers, each of them takes the lock in a
 // loop, and prints "in TOKEN" and "out TOKEN" while it holds it.
 //
+// With Console, the driver reads steps instead, which combine several clients and locks: see step.
+//
 // Start reading at scenarios.
 package clients

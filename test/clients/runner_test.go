@@ -66,7 +66,9 @@ func TestAllClientsKeepTheSamePromises(t *testing.T) {
 			t.Run(s.name+"/"+language.name, func(t *testing.T) {
 				t.Parallel()
 				t.Cleanup(func() { results[i][j] = map[bool]string{false: "pass", true: "FAIL"}[t.Failed()] })
-				s.run(newTrial(t, language.command, s.closed))
+				x := newTrial(t, language.command, s.closed)
+				x.language = language.name
+				s.run(x)
 			})
 		}
 	}
@@ -82,7 +84,8 @@ func needDrivers(t *testing.T) {
 type trial struct {
 	*testing.T
 	*real.Cluster
-	command []string
+	language string
+	command  []string
 	// env has the variables of the next driver. Later ones win.
 	env   []string
 	admin *client.Client
@@ -120,6 +123,8 @@ type job struct {
 	Limit, Workers          int
 	TTL, LockDelay, MinHold float64
 	Wait                    *float64 `json:",omitempty"`
+	// Console makes the driver read steps instead.
+	Console bool
 }
 
 // name is what a job locks unless it says otherwise.
@@ -128,7 +133,7 @@ const name = "prod/db"
 type driver struct {
 	x     *trial
 	cmd   *exec.Cmd
-	in    io.Writer
+	in    io.WriteCloser
 	out   *os.File
 	lines *bufio.Scanner
 }

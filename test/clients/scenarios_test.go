@@ -48,6 +48,23 @@ var scenarios = []struct {
 	{name: "learns nothing through a proxy, or beside one", run: keepsToProxy, closed: true},
 	{name: "learns nothing if it trusts another CA", run: keepsToAddressesWithOtherCA, closed: true},
 	{name: "learns nothing without TLS", run: keepsToAddressesWithoutTLS},
+	{name: "runs no work under a released or lost lock", run: refusesDeadLocks},
+	{name: "knows at once what it has done to its own run", run: knowsOwnLosses},
+	{name: "keeps its time limit without a quorum", run: limitsWaitWithoutQuorum},
+	{name: "keeps its time limit if all nodes are silent", run: limitsWaitInSilence},
+	{name: "keeps its time limit if all nodes are down", run: limitsWaitWithoutNodes},
+	{name: "tries a lock through a failover", run: triesThroughFailover},
+	{name: "counts an outage from its start", run: countsOutageFromStart},
+	{name: "leaves a silent node while it waits", run: leavesSilentNode},
+	{name: "refuses wrong values by name", run: checksValues},
+	{name: "keeps a lock beside a crowd of waiters", run: keepsLockInCrowd},
+	{name: "keeps a lock when files run out", run: keepsLockWithoutFiles},
+	{name: "says whether this process was too late", run: blamesTheRightSide},
+	{name: "explains a refusal", run: explainsRefusals},
+	{name: "tells who holds a name", run: tellsHolders},
+	{name: "releases everything when it is closed", run: closes},
+	{name: "releases 500 locks at exit", run: releasesAtExit},
+	{name: "leaks nothing if it is not closed", run: leaksNothing},
 }
 
 func runsExample(x *trial) {

@@ -7,8 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +29,7 @@ var (
 		Limit, Workers          uint32
 		TTL, LockDelay, MinHold float64
 		Wait                    *float64
+		Console                 bool
 	}
 	lines     = bufio.NewScanner(os.Stdin)
 	errThrown = errors.New("thrown")
@@ -85,9 +91,6 @@ func work(ctx context.Context, c *client.Client, done *atomic.Bool) error {
 }
 
 func run(ctx context.Context) error {
-	if err := json.Unmarshal([]byte(os.Args[1]), &job); err != nil {
-		return err
-	}
 	config := client.ConfigFromEnv()
 	config.TTL, config.LockDelay = seconds(job.TTL), seconds(job.LockDelay)
 	c, err := client.New(config)
@@ -111,7 +114,234 @@ func run(ctx context.Context) error {
 	return err
 }
 
+// step is a line for the console, as console_test.go describes it.
+type step struct {
+	Do, Client, Lock string
+	Names            []string
+	Key              bool
+	Count            int
+	Config           struct {
+		TTL       float64
+		LockDelay float64 `json:"lock_delay"`
+	}
+	Options struct {
+		Wait         *float64
+		Limit        *uint32
+		Shared, Tree bool
+		Reason       string
+		Run          string  `json:"run_id"`
+		MinHold      float64 `json:"min_hold"`
+	}
+}
+
+func (s step) newClient() (*client.Client, error) {
+	config := client.ConfigFromEnv()
+	config.TTL, config.LockDelay = seconds(s.Config.TTL), seconds(s.Config.LockDelay)
+	return client.New(config)
+}
+
+func numbered(name string, number int) string {
+	return strings.ReplaceAll(name, "#", strconv.Itoa(number))
+}
+
+func (s step) take(ctx context.Context, c *client.Client, number int) (*client.Guard, error) {
+	o := s.Options
+	options := []client.Option{client.Reason(o.Reason), client.WithRun(o.Run), client.MinHold(seconds(o.MinHold))}
+	if o.Shared {
+		options = append(options, client.Shared())
+	}
+	if o.Tree {
+		options = append(options, client.Tree())
+	}
+	if o.Wait != nil {
+		options = append(options, client.Wait(seconds(*o.Wait)))
+	}
+	if o.Limit != nil {
+		options = append(options, client.Limit(*o.Limit))
+	}
+	if s.Key {
+		return c.AcquireKey(ctx, numbered(s.Names[0], number), options...)
+	}
+	var refs []client.Ref
+	for _, name := range s.Names {
+		refs = append(refs, client.Ref{Ref: numbered(name, number)})
+	}
+	return c.LockAll(ctx, refs, options...)
+}
+
+func outcome(line string, err error) string {
+	refusal, isRefusal := errors.AsType[*client.Error](err)
+	switch {
+	case err == nil:
+		return line
+	case errors.Is(err, client.ErrLost), errors.Is(err, client.ErrReleased):
+		line = "lost"
+	case errors.Is(err, client.ErrUnreachable), errors.Is(err, client.ErrNoLeader), errors.Is(err, client.ErrOutcomeUnknown):
+		line = "unavailable"
+	case isRefusal:
+		line = "refused " + string(refusal.Problem.Code)
+	case errors.Is(err, client.ErrConfig):
+		line = "invalid"
+	default:
+		line = "failed"
+	}
+	return line + " " + strings.ReplaceAll(err.Error(), "\n", " ")
+}
+
+type console struct {
+	clients map[string]*client.Client
+	guards  sync.Map
+	started []chan string
+	files   []*os.File
+}
+
+func (c *console) run(ctx context.Context) {
+	fmt.Println("ready")
+	for lines.Scan() {
+		var s step
+		if err := json.Unmarshal(lines.Bytes(), &s); err != nil {
+			panic(err)
+		}
+		fmt.Println(outcome(c.do(ctx, s)))
+	}
+	for _, each := range c.clients {
+		_ = each.Close(ctx) // Go has no hook at exit
+	}
+}
+
+func (c *console) do(ctx context.Context, s step) (string, error) {
+	switch s.Do {
+	case "check", "enter", "release":
+		guard, _ := c.guards.Load(s.Lock)
+		return useGuard(ctx, guard.(*client.Guard), s.Do)
+	case "join":
+		return c.join(), nil
+	case "churn":
+		return "released", churn(ctx, s)
+	case "exhaust":
+		for file, err := os.Open(os.DevNull); err == nil; file, err = os.Open(os.DevNull) {
+			c.files = append(c.files, file)
+		}
+		return "exhausted", nil
+	}
+	if c.clients[s.Client] == nil {
+		created, err := s.newClient()
+		if err != nil {
+			return "", err
+		}
+		c.clients[s.Client] = created
+	}
+	own := c.clients[s.Client]
+	switch s.Do {
+	case "lock":
+		return c.lock(ctx, own, s, 0)
+	case "start":
+		for number := range s.Count {
+			ended := make(chan string, 1)
+			c.started = append(c.started, ended)
+			go func() { ended <- outcome(c.lock(ctx, own, s, number)) }()
+		}
+		return "started", nil
+	case "close":
+		return "closed", own.Close(ctx)
+	case "holders":
+		return holders(ctx, own, s)
+	}
+	panic("unknown step " + s.Do)
+}
+
+func (c *console) lock(ctx context.Context, own *client.Client, s step, number int) (string, error) {
+	guard, err := s.take(ctx, own, number)
+	if err != nil {
+		return "", err
+	}
+	c.guards.Store(numbered(s.Lock, number), guard)
+	return fmt.Sprint("held ", guard.Token()), nil
+}
+
+func (c *console) join() string {
+	counts := map[string]int{}
+	for _, ended := range c.started {
+		counts[strings.Fields(<-ended)[0]]++
+	}
+	c.started = nil
+	var words []string
+	for _, word := range slices.Sorted(maps.Keys(counts)) {
+		words = append(words, fmt.Sprint(word, "=", counts[word]))
+	}
+	return strings.Join(words, " ")
+}
+
+func useGuard(ctx context.Context, guard *client.Guard, do string) (string, error) {
+	switch do {
+	case "check":
+		if err := guard.Err(); err != nil {
+			return "", fmt.Errorf("%w: %w", client.ErrLost, err)
+		}
+		return fmt.Sprint("valid ", guard.Token()), nil
+	case "enter": // work in Go runs under the guard's context
+		if err := context.Cause(guard.Context()); err != nil {
+			return "", err
+		}
+		fmt.Println("inside")
+	}
+	return "released", guard.Release(ctx)
+}
+
+func churn(ctx context.Context, s step) error {
+	for number := range s.Count {
+		c, err := s.newClient()
+		if err != nil {
+			return err
+		}
+		guard, err := s.take(ctx, c, number)
+		if err != nil {
+			return err
+		}
+		if err := guard.Release(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func holders(ctx context.Context, c *client.Client, s step) (string, error) {
+	var holds []api.Hold
+	if s.Key {
+		state, err := c.KeyGet(ctx, s.Names[0])
+		if err != nil {
+			return "", err
+		}
+		holds = state.Holders
+	} else {
+		state, err := c.LockGet(ctx, s.Names[0])
+		if err != nil {
+			return "", err
+		}
+		holds = state.Holders
+		for _, above := range state.CoveredBy {
+			holds = append(holds, above.Hold)
+		}
+	}
+	var found []string
+	for _, h := range holds {
+		if h.RunID != "" {
+			found = append(found,
+				fmt.Sprintf("%s,%d,%s,%s,%s,%d", h.RunID, h.Token, h.Reason, h.Client.Name, h.Client.Host, h.Client.PID))
+		}
+	}
+	slices.Sort(found)
+	return "holders " + strings.Join(found, ";"), nil
+}
+
 func main() {
+	if err := json.Unmarshal([]byte(os.Args[1]), &job); err != nil {
+		panic(err)
+	}
+	if job.Console {
+		(&console{clients: map[string]*client.Client{}}).run(context.Background())
+		return
+	}
 	ctx, _ := signal.NotifyContext(context.Background(), os.Interrupt)
 	var refusal *client.Error
 	switch err := run(ctx); {

@@ -1,9 +1,12 @@
+import ctypes
 import json
 import os
 import sys
 import threading
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any, Callable
 
 import lockd
 
@@ -47,6 +50,115 @@ def work():
             time.sleep(0.002)
             say("out", lock.token)
 
+
+Step = dict[str, Any]
+
+
+def values(options: Step) -> Step:
+    return {name: float(v) if v in ("NaN", "Infinity", "-Infinity") else v for name, v in options.items()}
+
+
+def outcome(action: Callable[..., str], *args: object) -> str:
+    try:
+        return action(*args)
+    except lockd.Refused as error:
+        return f"refused {error.code} {error}"
+    except (ValueError, TypeError) as error:
+        return f"invalid {error}"
+    except lockd.LockLost as error:
+        return f"lost {error}"
+    except lockd.Unavailable as error:
+        return f"unavailable {error}"
+    except lockd.Error as error:
+        return f"failed {error}"
+
+
+class Console:
+    """Has a method for each step that console_test.go describes."""
+
+    def __init__(self) -> None:
+        self.clients: dict[str, lockd.Client] = {}
+        self.locks: dict[str, lockd.Lock] = {}
+        self.threads: list[threading.Thread] = []
+        self.outcomes: list[str] = []
+        self.files: list[int] = []
+
+    def run(self) -> None:
+        say("ready")
+        for line in sys.stdin:
+            step = json.loads(line)
+            say(outcome(getattr(self, step["Do"]), step).replace("\n", " "))
+
+    def client(self, step: Step) -> lockd.Client:
+        if step["Client"] not in self.clients:
+            self.clients[step["Client"]] = lockd.Client(**values(step["Config"]))
+        return self.clients[step["Client"]]
+
+    def take(self, client: lockd.Client, step: Step, number: int) -> lockd.Lock:
+        names = [name.replace("#", str(number)) if isinstance(name, str) else name for name in step["Names"]]
+        return (client.lock_key if step["Key"] else client.lock)(*names, **values(step["Options"]))
+
+    def lock(self, step: Step, number: int = 0) -> str:
+        lock = self.locks[step["Lock"].replace("#", str(number))] = self.take(self.client(step), step, number)
+        return f"held {lock.token}"
+
+    def start(self, step: Step) -> str:
+        self.client(step)
+        for number in range(step["Count"]):
+            thread = threading.Thread(target=lambda n: self.outcomes.append(outcome(self.lock, step, n)), args=[number])
+            self.threads.append(thread)
+            thread.start()
+        return "started"
+
+    def join(self, step: Step) -> str:
+        while self.threads:
+            self.threads.pop().join()
+        counts = Counter(line.split()[0] for line in self.outcomes)
+        self.outcomes.clear()
+        return " ".join(f"{word}={count}" for word, count in sorted(counts.items()))
+
+    def check(self, step: Step) -> str:
+        return f"valid {self.locks[step['Lock']].token}"
+
+    def enter(self, step: Step) -> str:
+        with self.locks[step["Lock"]]:
+            say("inside")
+        return "released"
+
+    def release(self, step: Step) -> str:
+        self.locks[step["Lock"]].release()
+        return "released"
+
+    def close(self, step: Step) -> str:
+        self.client(step).close()
+        return "closed"
+
+    def holders(self, step: Step) -> str:
+        client = self.client(step)
+        found = (client.key_holders if step["Key"] else client.holders)(step["Names"][0])
+        return "holders " + ";".join(sorted(
+            f"{h.run_id},{h.token},{h.reason},{h.program},{h.host},{h.pid}" for h in found))
+
+    def churn(self, step: Step) -> str:
+        for number in range(step["Count"]):
+            self.take(lockd.Client(**values(step["Config"])), step, number).release()
+        return "released"
+
+    def exhaust(self, step: Step) -> str:
+        try:
+            while True:
+                self.files.append(os.open(os.devnull, os.O_RDONLY))
+        except OSError:
+            return "exhausted"
+
+    def block(self, step: Step) -> str:
+        ctypes.PyDLL(None).sleep(step["Count"])  # PyDLL keeps the GIL
+        return "blocked"
+
+
+if job["Console"]:
+    Console().run()
+    sys.exit()
 
 done = threading.Event()
 try:

@@ -1,0 +1,154 @@
+package clients
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"lockd/client"
+)
+
+func refusesDeadLocks(x *trial) {
+	d := x.console()
+	for lock, finish := range map[string]func(){
+		"left": func() {
+			d.do(step{Do: "enter", Lock: "left"}).want("inside")
+			d.want("released")
+		},
+		"released": func() { d.do(step{Do: "release", Lock: "released"}).want("released") },
+		"closed":   func() { d.do(step{Do: "close", Client: "closed"}).want("closed") },
+		"broken": func() {
+			x.breakLock()
+			x.Await(patience, "the holder knows of the break", func() bool {
+				return strings.HasPrefix(d.do(step{Do: "check", Lock: "broken"}).next(), "lost")
+			})
+		},
+	} {
+		x.Log(lock)
+		d.do(step{Do: "lock", Client: lock, Lock: lock}).want("held .*")
+		finish()
+		d.do(step{Do: "check", Lock: lock}).want("lost .*")
+		d.do(step{Do: "enter", Lock: lock}).want(anyError + ".*")
+
+		// The dead lock object must not touch the next hold of the name.
+		d.do(step{Do: "lock", Client: "next", Lock: "next"}).want("held .*")
+		d.do(step{Do: "release", Lock: lock}).want("released|" + anyError + ".*")
+		x.await(1, 0)
+		d.do(step{Do: "release", Lock: "next"}).want("released")
+	}
+}
+
+// claim is a request of a run, and the request of a rival that the run's lock must keep out.
+type claim struct {
+	names    []string
+	options  options
+	rival    string
+	isShared bool // the rival
+}
+
+// overlaps are two requests of one run. "@" stands for a prefix that no other case has.
+var overlaps = []struct {
+	name          string
+	isKey         bool
+	first, second claim
+}{
+	{name: "again", first: exclusive("@"), second: exclusive("@")},
+	{name: "shared twice", first: shared("@"), second: shared("@")},
+	{name: "upgrade", first: shared("@"), second: exclusive("@")},
+	{name: "weaker mode", first: exclusive("@"), second: shared("@")},
+	{name: "wider scope", first: exclusive("@"), second: tree("@")},
+	{name: "narrower scope", first: tree("@"), second: exclusive("@")},
+	{name: "below its tree", first: tree("@"), second: exclusive("@/below")},
+	{name: "one of several", first: exclusive("@/a", "@/b"), second: exclusive("@/a")},
+	{name: "several with one", first: exclusive("@/a"), second: exclusive("@/a", "@/b")},
+	{name: "other slashes", first: exclusive("@/a"), second: exclusive("/@//a/")},
+	{name: "other Unicode", first: exclusive("@/caf\u00e9"), second: exclusive("@/cafe\u0301")},
+	{name: "refused", first: exclusive("@"), second: claim{names: []string{"@", "busy"}, options: options{"wait": 0}}},
+	{name: "given up", first: exclusive("@"), second: claim{names: []string{"@", "busy"}, options: options{"wait": 0.05}}},
+	{name: "key", isKey: true, first: exclusive("@"), second: exclusive("@")},
+}
+
+func exclusive(names ...string) claim { return claim{names: names, rival: names[0], isShared: true} }
+func shared(ref string) claim {
+	return claim{names: []string{ref}, options: options{"shared": true}, rival: ref}
+}
+func tree(ref string) claim {
+	return claim{names: []string{ref}, options: options{"tree": true}, rival: ref + "/below", isShared: true}
+}
+
+// knowsOwnLosses has no stream and a long TTL, so the cluster cannot tell the driver of a loss.
+func knowsOwnLosses(x *trial) {
+	x.useProxy(withoutStream)
+	x.occupy("busy")
+	d := x.console()
+	for i, overlap := range overlaps {
+		for j, way := range []struct {
+			secondClient string
+			last         step
+		}{
+			{"one", step{Do: "release", Lock: "second"}},
+			{"one", step{Do: "release", Lock: "first"}},
+			{"two", step{Do: "release", Lock: "second"}},
+			{"two", step{Do: "release", Lock: "first"}},
+			{fmt.Sprint("closed", i), step{Do: "close", Client: fmt.Sprint("closed", i)}},
+		} {
+			run := &ownRun{d: d, id: fmt.Sprintf("case-%d-%d", i, j), isKey: overlap.isKey, claims: map[string]claim{}}
+			run.about = fmt.Sprintf("%s, client %s, %s %s", overlap.name, way.secondClient, way.last.Do, way.last.Lock)
+			run.lock("one", "first", overlap.first)
+			run.lock(way.secondClient, "second", overlap.second)
+			run.verify()
+			if _, isHeld := run.claims[way.last.Lock]; isHeld || way.last.Do == "close" {
+				d.do(way.last).want("released|closed|lost .*")
+				run.verify()
+			}
+		}
+	}
+}
+
+// ownRun is a run with several lock objects in one driver.
+type ownRun struct {
+	d         *driver
+	id, about string
+	isKey     bool
+	claims    map[string]claim // by lock object
+}
+
+func (r *ownRun) lock(owner, lock string, c claim) {
+	s := step{Do: "lock", Client: owner, Lock: lock, Key: r.isKey, Options: options{"run_id": r.id}}
+	for _, name := range c.names {
+		s.Names = append(s.Names, strings.Replace(name, "@", r.id, 1))
+	}
+	for option, value := range c.options {
+		s.Options[option] = value
+	}
+	if r.d.do(s); c.rival == "" {
+		r.d.want("refused occupied .*")
+		return
+	}
+	r.d.want("held .*")
+	r.claims[lock] = c
+}
+
+// verify wants each lock object to be lost, or to keep its rival out.
+func (r *ownRun) verify() {
+	x := r.d.x
+	for lock, c := range r.claims {
+		line := r.d.do(step{Do: "check", Lock: lock}).next()
+		if strings.HasPrefix(line, "lost ") {
+			continue
+		}
+		take, with := x.admin.Lock, []client.Option{client.NoWait()}
+		if r.isKey {
+			take = x.admin.AcquireKey
+		} else if c.isShared {
+			with = append(with, client.Shared())
+		}
+		rival, err := take(x.Context(), strings.Replace(c.rival, "@", r.id, 1), with...)
+		if err == nil {
+			x.Errorf("%s: the %s lock says %q, and another run has got it", r.about, lock, line)
+			x.must(rival.Release(x.Context()))
+		} else if !errors.Is(err, client.ErrOccupied) {
+			x.Fatal(err)
+		}
+	}
+}
