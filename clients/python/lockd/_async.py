@@ -51,7 +51,7 @@ class AsyncLock(_BaseLock):
         self._raise_if_lost()
 
     async def __aenter__(self) -> AsyncLock:
-        self._enter_once()
+        self._enter_once(object())
         self._task = asyncio.current_task()
         if sys.version_info >= (3, 11) and self._task:
             self._earlier_cancels = self._task.cancelling()
@@ -90,7 +90,7 @@ class AsyncLock(_BaseLock):
     if not TYPE_CHECKING:  # Python itself would raise the TypeError, but leave the lock held
 
         def __enter__(self, *args: object) -> NoReturn:
-            if self._entered.acquire(blocking=False) and self._begin_release():
+            if self._belongs_to(object()) and self._begin_release():
                 worker.start(functools.partial(self._core.release, self._claim, True))
             raise TypeError("use `async with` for the locks of lockd.AsyncClient")
 
@@ -130,7 +130,7 @@ class PendingLock(Coroutine[Any, Any, AsyncLock]):
     def send(self, value: Any) -> Any:
         return self._started().send(value)
 
-    def throw(self, *error: Any) -> Any:  # type: ignore[override,unused-ignore]
+    def throw(self, *error: Any) -> Any:
         return self._started().throw(*error)
 
     def close(self) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import threading
 from abc import abstractmethod
 from typing import Any, Callable, Generic, Sequence, TypeVar
 
@@ -90,7 +89,7 @@ class _BaseLock:
         self.run_id, self.tokens, self.slot = claim.run_id, dict(claim.tokens), claim.slot
         self.previous = claim.previous
         self._core, self._claim = core, claim
-        self._entered = threading.Lock()  # never released: a lock serves one block
+        self._block: dict[None, object] = {}  # the one block that this lock serves
 
     @property
     def token(self) -> int:
@@ -109,8 +108,12 @@ class _BaseLock:
     def _is_own(self) -> bool:
         return self._core.pid == os.getpid()
 
-    def _enter_once(self) -> None:
-        if not self._entered.acquire(blocking=False):
+    def _belongs_to(self, block: object) -> bool:
+        """Gives the lock to `block` unless another one has had it. It is atomic, and may be repeated."""
+        return self._block.setdefault(None, block) is block
+
+    def _enter_once(self, block: object) -> None:
+        if not self._belongs_to(block):
             self.check()
             raise Error("this lock is in use by another block; call client.lock() for each block")
 

@@ -21,7 +21,8 @@ from ._worker import TICK, wake, warn, worker
 T = TypeVar("T")
 
 COMMAND = 30.0  # for a node that answers probes to answer a command; it gives up after 25 s
-PROBE = 0.5  # how late a response is before its node is probed, and the time between two probes
+PROBE = 0.5  # how late a response is before its node is probed
+PROBE_EVERY = 0.8  # for a node that knows a leader; PROBE otherwise
 POLL = 5.0  # how long a node may hold back its answer to a waiting request
 FIRST_POLL = 0.2  # the same, until the request is known to be queued
 MAX_REQUESTS = 40  # connections in use, without keepalives and probes
@@ -73,6 +74,10 @@ class Health:
     asked: float = -PROBE
     heard: float = 0
     knew_leader: float = 0
+
+    def is_in_doubt(self, time: float) -> bool:
+        """Reports whether a recent probe is still unanswered, or has found no leader."""
+        return self.knew_leader < self.asked and time - self.asked < 2 * ATTEMPT
 
 
 class Caller:
@@ -168,12 +173,15 @@ class Caller:
         body = self._body(call, polls, with_report=not stream)
         patience = call.patience * (1 if call.failures < len(self.cluster.addresses) or stream else 2)
         attempt = Attempt(address, patience, call.method != "GET" and not call.is_keepalive, bool(stream))
-        pending = (stream.send(call.method, call.path, body) if stream
-                   else self.spawn(self._exchange(address, call, headers, body)))
+        pending: asyncio.Future[Any]
+        if stream:
+            pending = stream.send(call.method, call.path, body)
+        else:
+            pending = self.spawn(self._exchange(address, call, headers, body))
         self._polls += polls
         try:
             await self.wait(pending, call.limit, attempt)
-            outcome = pending.result() if pending.done() else TimeoutError("timed out")
+            outcome: Response | Exception = pending.result() if pending.done() else TimeoutError("timed out")
         except FAILURES as error:
             outcome = error
         finally:
@@ -303,12 +311,10 @@ class Caller:
     def _start_probes(self, late: set[str], time: float) -> None:
         """Probes the nodes whose responses are late. If one of them is in doubt, it probes the others, too."""
         known = [self._health.setdefault(address, Health()) for address in late]
-        if any(time - health.knew_leader > 2 * PROBE and time - health.asked > TICK / 2
-               and (health.is_probing or time - health.asked < 2 * PROBE) for health in known):
-            late = {*late, *self.cluster.addresses}
-        for address in late:
+        is_in_doubt = any(health.is_in_doubt(time) for health in known)
+        for address in {*late, *self.cluster.addresses} if is_in_doubt else late:
             health = self._health.setdefault(address, Health())
-            if not health.is_probing and time - health.asked >= PROBE:
+            if not health.is_probing and time - health.asked >= (PROBE if is_in_doubt else PROBE_EVERY):
                 health.is_probing, health.asked = True, time
                 self.spawn(self._probe(address, health))
 

@@ -38,12 +38,14 @@ class Lock(_BaseLock):
         self.__exit__(None, None, None)
 
     def __enter__(self) -> Lock:
-        self._enter_once()
+        block: list[None] = []  # a call of object() would give a signal handler its turn before the try
         try:
+            self._enter_once(block)
             self.check()
             return self
         except BaseException:
-            self._end(True)
+            if self._belongs_to(block):
+                self._end(True)
             raise
 
     def __exit__(self, kind: object, error: object, traceback: object) -> None:
@@ -56,11 +58,15 @@ class Lock(_BaseLock):
             self._raise_if_lost()
 
     def _end(self, has_failed: bool, waits: bool = True) -> None:
+        work = functools.partial(self._core.release, self._claim, has_failed)
         if self._begin_release():
-            (worker.run if waits else worker.start)(lambda: self._core.release(self._claim, has_failed))
+            if waits:
+                worker.run(work)
+            else:
+                worker.start(work)
 
     def _refuse(self, advice: str) -> NoReturn:
-        if self._entered.acquire(blocking=False):
+        if self._belongs_to(object()):
             self._end(True)
         raise TypeError(advice)
 

@@ -341,15 +341,16 @@ async def end_all() -> None:
 @atexit.register
 def release_forgotten() -> None:
     exiting.append(True)
-    if sessions:
+    if any(session.closing or not session.why_over() for session in list(sessions)):
         worker.run(end_all)
 
 
 def forget_parent() -> None:
     """A forked process must use neither the sessions nor the locks of its parent."""
-    for table in claims, sessions, unused:
-        inherited.append(table.copy())
-        table.clear()
+    inherited.append(sessions.copy())
+    claims.clear()
+    sessions.clear()
+    unused.clear()
 
 
 after_fork(forget_parent)

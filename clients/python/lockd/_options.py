@@ -9,7 +9,7 @@ import posixpath
 import re
 import unicodedata
 from decimal import Decimal
-from typing import Any, NamedTuple, NoReturn, Sequence
+from typing import Any, Collection, NamedTuple, NoReturn, Sequence
 
 from ._errors import Invalid, InvalidType
 
@@ -19,6 +19,7 @@ MAX_LIMIT = 10_000
 MAX_REFS = 64
 TIMEOUT = 30.0  # the default of a client's timeout
 MAX_STALL = 300.0  # how long that default can be extended; nodes exit after such a stall
+SURROGATE = re.compile("[\ud800-\udfff]")
 
 
 class Settings(NamedTuple):
@@ -52,7 +53,8 @@ def duration(seconds: float) -> str | None:
 
 
 def number(option: str, value: Any, rule: str, least: float, most: float) -> float:
-    if isinstance(value, bool) or not isinstance(value, (numbers.Real, Decimal)):
+    is_number = isinstance(value, (numbers.Real, Decimal)) and not isinstance(value, bool)
+    if not is_number:
         refuse(option, rule, value, InvalidType)
     if value != value or not least <= value <= most:  # NaN differs from itself
         refuse(option, rule, value)
@@ -67,7 +69,7 @@ def seconds(option: str, value: object, least: float = 0, most: float = math.inf
 def text(option: str, value: object) -> str:
     if not isinstance(value, str):
         refuse(option, "a string", value, InvalidType)
-    if re.search("[\ud800-\udfff]", value):
+    if SURROGATE.search(value):
         refuse(option, "valid Unicode", value)
     return value
 
@@ -91,7 +93,7 @@ def canonical(ref: str) -> str:
 def check_settings(addresses: object, credentials: object, ttl: float, lock_delay: float,
                    timeout: float | None) -> Settings:
     if addresses and not isinstance(addresses, str):
-        if not hasattr(addresses, "__len__") or not hasattr(addresses, "__iter__"):
+        if not isinstance(addresses, Collection):
             refuse("addresses", "a string or a list of strings", addresses, InvalidType)
         for address in addresses:
             text("each of addresses", address)

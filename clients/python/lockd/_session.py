@@ -57,7 +57,7 @@ class Claim:
 
     def lose(self, why: str) -> None:
         if not self.is_released:
-            self.why_lost = self.why_lost or why
+            self.why_lost = self.why_not_held() or why  # a lease that ended first is the cause
             self.limit.abort(Retry())
             self.notify()
 
@@ -98,7 +98,7 @@ class Session:
 
     def end(self, why: str) -> None:
         """Stops the keepalives. The holds stay until they are released or expire, so that the work can stop."""
-        self._why_over = self._why_over or why
+        self._why_over = self.why_over() or why
         for claim in self.claims:
             claim.lose(self._why_over)
         for task in self._tasks:
@@ -116,7 +116,8 @@ class Session:
         self._open_limit.abort(Retry())
         if self.id and not self._is_gone:
             try:
-                await self.caller.call(Call("DELETE", "/v1/sessions/" + self.id, self._cleanup_limit(), is_cleanup=True))
+                path = "/v1/sessions/" + self.id
+                await self.caller.call(Call("DELETE", path, self._cleanup_limit(), is_cleanup=True))
             except Error as error:
                 if not isinstance(error, Refused) and any(claim.tokens for claim in self.claims):
                     warn("session %s was not closed, and its locks will expire: %s", self.id, error)
@@ -124,7 +125,10 @@ class Session:
 
     def _cleanup_limit(self) -> Limit:
         """Returns a limit that lasts until the session must have expired, even after a change of leader."""
-        return Limit(until=lambda: self._is_gone or now() > self._lease[0] + 2 * self.ttl)
+        return Limit(until=self._has_expired)
+
+    def _has_expired(self) -> bool:
+        return self._is_gone or now() > self._lease[0] + 2 * self.ttl
 
     async def _open(self) -> Error | None:
         program = os.path.basename(sys.argv[0]) if getattr(sys, "argv", None) else ""
@@ -241,7 +245,7 @@ class Session:
     async def withdraw(self, claim: Claim) -> None:
         """Undoes an acquire whose outcome is unknown. Each release also makes the cluster refuse late copies."""
         names = claim.request.names
-        while claim.request.run_id and not self._cleanup_limit().is_spent(0):
+        while claim.request.run_id and not self._has_expired():
             try:
                 names = await self._names_to_withdraw(claim)
                 break
@@ -268,7 +272,8 @@ class Session:
         spare = Session(self.caller, self._settings)
         try:
             await self.caller.wait(spare.opening, self._cleanup_limit())
-            move = Call("POST", claim.request.path + "/acquire", self._cleanup_limit(), claim.call and claim.call.body)
+            body = claim.call.body if claim.call else None
+            move = Call("POST", claim.request.path + "/acquire", self._cleanup_limit(), body)
             move.on_queued = lambda: move.limit.abort(Retry())
             with suppress(Retry, Refused):
                 await spare.command(move)
@@ -278,11 +283,12 @@ class Session:
 
     async def _give_back(self, claim: Claim, holds: Iterable[tuple[str, int]]) -> bool:
         """Sends a release for as long as the session lives. It returns false if the run lacks one of the holds."""
-        gives = [{claim.request.kind: name, **({"token": token} if token else {})} for name, token in holds]
-        body = {**(gives[0] if len(gives) == 1 else {"refs": gives}), "run_id": claim.run_id}
+        gives = [{claim.request.kind: name, "token": token} if token else {claim.request.kind: name}
+                 for name, token in holds]
+        body: dict[str, Any] = {**(gives[0] if len(gives) == 1 else {"refs": gives}), "run_id": claim.run_id}
         gives_up = claim.call.body["seq"] if claim.call and claim.call.body and not claim.tokens else 0
         limit, failure = self._cleanup_limit(), None
-        while not limit.is_spent(0):
+        while not self._has_expired():
             try:
                 await self.command(Call("POST", claim.request.path + "/release", limit, body, gives_up=gives_up,
                                         is_cleanup=True))

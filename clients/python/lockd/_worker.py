@@ -215,14 +215,14 @@ async def settle(*tasks: asyncio.Task[Any], timeout: float | None = None) -> Non
         await asyncio.wait(pending, timeout=timeout)
 
 
-def closed_gate() -> _thread.LockType:
+def closed_gate() -> threading.Lock:
     """Returns a lock that another thread releases to wake this one."""
     gate = threading.Lock()
     gate.acquire()
     return gate
 
 
-def wait_at(gate: _thread.LockType) -> None:
+def wait_at(gate: threading.Lock) -> None:
     # The main thread must wake up to run the handler of a signal that another thread has received.
     timeout = TICK if threading.get_ident() == threading.main_thread().ident else -1
     while not gate.acquire(timeout=timeout):

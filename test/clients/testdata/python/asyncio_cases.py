@@ -1,0 +1,173 @@
+"""AsyncClient."""
+
+from __future__ import annotations
+
+import asyncio
+import resource
+import sys
+import threading
+import time
+
+import lockd
+from support import PATIENCE, TTL, ask, break_lock, counts, eventually, raises, run, sessions, until
+
+
+async def work_under(client: lockd.AsyncClient, ref: str, done: list[int]) -> None:
+    async with client.lock(ref) as lock:
+        done.append(lock.token)
+
+
+async def test_tasks_exclude_each_other() -> None:
+    client, events = lockd.AsyncClient(ttl=TTL), []
+
+    @client.locked("x", reason="counting")
+    async def count(number: int) -> int:
+        events.append(number)
+        assert [holder.reason for holder in await client.holders("x")] == ["counting"]
+        events.append(number)
+        return number
+
+    assert counts("x") == (0, 0)
+    assert await asyncio.gather(*map(count, range(30))) == list(range(30))
+    assert events[::2] == events[1::2]
+    lock = await asyncio.create_task(client.lock_key("k", limit=2))
+    assert [holder.token for holder in await client.key_holders("k")] == [lock.token]
+    await lock.release()
+    assert await client.key_holders("k") == []
+
+
+async def test_a_cancelled_task_leaves_the_queue() -> None:
+    client, done = lockd.AsyncClient(ttl=TTL), []
+    async with client.lock("x"):
+        tasks = [asyncio.create_task(work_under(client, "x", done)) for _ in range(40)]
+        await until("x", 1, 40)
+        for task in tasks[1:]:
+            task.cancel()
+        await asyncio.wait(tasks[1:])
+        assert all(task.cancelled() for task in tasks[1:])
+        with raises(asyncio.TimeoutError):
+            await asyncio.wait_for(client.lock("x"), 0.1)
+        await until("x", 1, 1)
+    await tasks[0]
+    assert len(done) == 1 and counts("x") == (0, 0)
+
+
+async def test_a_task_may_be_cancelled_at_any_moment() -> None:
+    client = lockd.AsyncClient(ttl=TTL)
+    async with client.lock("kept") as kept:  # the session stays, so closing it cleans up nothing
+        for step in range(150):
+            task = asyncio.create_task(work_under(client, "x", []))
+            for _ in range(1 + step % 2):
+                await asyncio.sleep(step / 20_000)
+                task.cancel()
+            await asyncio.wait([task])
+            assert task.cancelled() or task.result() is None
+        await until("x", 0, 0)
+        kept.check()
+
+
+async def test_a_lost_lock_cancels_its_block() -> None:
+    client = lockd.AsyncClient(ttl=TTL)
+    async with client.lock("outer"):
+        with raises(lockd.LockLost, "x is lost"):
+            async with client.lock("x"):
+                break_lock("x")
+                await asyncio.sleep(PATIENCE)
+                raise AssertionError("the block went on")
+        await asyncio.sleep(0.01)  # the task is not cancelled any more
+    with raises(lockd.LockLost, "outer is lost"):
+        async with client.lock("outer"), client.lock("x"):
+            break_lock("outer")
+            await asyncio.sleep(PATIENCE)
+            raise AssertionError("the block went on")
+    assert counts("x") == (0, 0)
+    if sys.version_info >= (3, 11):
+        assert asyncio.current_task().cancelling() == 0
+    with raises(lockd.LockLost, "closed"):
+        async with client.lock("x"):
+            await client.close()
+            await asyncio.sleep(PATIENCE)
+            raise AssertionError("the block went on")
+
+
+async def test_only_a_block_is_cancelled() -> None:
+    async with lockd.AsyncClient(ttl=TTL) as client:
+        async with client.lock("x") as lock:
+            await lock.release()
+            await asyncio.sleep(0.1)
+        lock = await client.lock("x")
+        break_lock("x")
+        with raises(lockd.LockLost):
+            await lock.sleep(PATIENCE)
+        await asyncio.sleep(0.1)
+        with raises(lockd.LockLost):
+            await lock.release()
+    assert sessions() == 0
+
+
+async def test_a_blocked_loop_keeps_its_lock() -> None:
+    async with lockd.AsyncClient(ttl=4).lock("x") as lock:
+        time.sleep(5)
+        lock.check()
+        assert counts("x") == (1, 0)
+
+
+async def test_misuse_holds_nothing() -> None:
+    client, blocking = lockd.AsyncClient(ttl=TTL), lockd.Client(ttl=TTL)
+    with raises(TypeError, "async with"), client.lock("x"):
+        raise AssertionError("the body ran")
+    with raises(TypeError, "async with"), await client.lock("x"):
+        raise AssertionError("the body ran")
+    with raises(TypeError, "locked"):
+        client.lock("x")(print)
+    with raises(TypeError, "async functions"):
+        client.locked("x")(print)
+    await until("x", 0, 0)
+    with raises(TypeError, "AsyncClient"):
+        async with blocking.lock("x"):
+            raise AssertionError("the body ran")
+    with raises(TypeError, "AsyncClient"):
+        await blocking.lock("x", wait=0)
+    assert counts("x") == (0, 0)
+    for once in client.lock("x"), await client.lock("y"):
+        async with once as lock:
+            with raises(lockd.Error, "for each block"):
+                async with once:
+                    raise AssertionError("the body ran")
+            lock.check()
+        with raises(lockd.Error):
+            async with once:
+                raise AssertionError("the body ran")
+
+
+async def test_thousands_wait_with_few_files() -> None:
+    resource.setrlimit(resource.RLIMIT_NOFILE, (128, 128))
+    client, done = lockd.AsyncClient(ttl=20), []
+    async with client.lock(*"abc") as lock:
+        tasks = [asyncio.create_task(work_under(client, "abc"[i % 3], done)) for i in range(2100)]
+        await asyncio.to_thread(eventually, lambda: counts("c") == (1, 700))
+        lock.check()
+    await asyncio.gather(*tasks)
+    assert len(set(done)) == 2100
+
+
+async def test_many_locks_share_a_session_and_a_thread() -> None:
+    client = lockd.AsyncClient(ttl=TTL)
+    locks = await asyncio.gather(*(client.lock(f"x/{i}", run_id="j" * (i % 2)) for i in range(1500)))
+    assert (sessions(), threading.active_count()) == (1, 2)
+    break_lock("x/7")
+    with raises(lockd.LockLost):
+        await locks.pop(7).sleep(PATIENCE)
+    await asyncio.gather(*(lock.release() for lock in locks))  # raises if another one counts as lost
+    assert ask("/v1/locks")["locks"] == []
+
+
+def test_a_client_outlives_event_loops() -> None:
+    client, done = lockd.AsyncClient(ttl=TTL), []
+    for _ in range(2):
+        asyncio.run(work_under(client, "x", done))
+        eventually(lambda: threading.active_count() == 1)
+    assert done == [1, 2] and sessions() == 0
+
+
+run(globals())
