@@ -17,6 +17,7 @@ from typing import Any
 from ._calls import Call, Caller
 from ._cluster import Cluster, now
 from ._errors import Error, Refused, Unavailable
+from ._http import close_idle
 from ._limits import ATTEMPT, Limit, Overdue, Retry, Slots
 from ._options import DAY, Request, Settings, duration
 from ._query import Holder, read, read_holders
@@ -281,6 +282,8 @@ class Core:
         def forget(_: object) -> None:
             sessions.pop(session, None)
             self._sessions.discard(session)
+            if not self._sessions:
+                close_idle(self._caller.pool)
 
         if session in unused:
             unused.pop(session).cancel()

@@ -12,7 +12,7 @@ from ._limits import Limit
 from ._refusal import parse_time
 
 
-@dataclass(frozen=True)
+@dataclass(init=False)
 class Holder:
     """A run that holds a name."""
 
@@ -31,14 +31,12 @@ class Holder:
     slot: int
     acquired_at: datetime
 
-
-def new_holder(name: str, hold: dict[str, Any]) -> Holder:
-    client = hold.get("client", {})
-    return Holder(
-        name=name, run_id=hold["run_id"], token=hold["token"], reason=hold.get("reason", ""),
-        program=client.get("name", ""), host=client.get("host", ""), pid=client.get("pid", 0),
-        user=hold.get("user", ""), shared=hold["mode"] == "shared", tree=hold.get("scope") == "tree",
-        slot=hold.get("slot", 0), acquired_at=parse_time(hold["acquired_at"]))
+    def __init__(self, name: str, hold: dict[str, Any]) -> None:
+        client = hold.get("client", {})
+        self.name, self.run_id, self.token, self.reason = name, hold["run_id"], hold["token"], hold.get("reason", "")
+        self.program, self.host, self.pid = client.get("name", ""), client.get("host", ""), client.get("pid", 0)
+        self.user, self.shared, self.tree = hold.get("user", ""), hold["mode"] == "shared", hold.get("scope") == "tree"
+        self.slot, self.acquired_at = hold.get("slot", 0), parse_time(hold["acquired_at"])
 
 
 async def read(caller: Caller, limit: Limit, path: str, **query: str) -> dict[str, Any]:
@@ -58,4 +56,4 @@ async def read_holders(caller: Caller, limit: Limit, kind: str, name: str) -> li
     state = await read_all(caller, limit, "/v1/keys" if kind == "key" else "/v1/locks", "holders", {kind: name})
     holds = [*state["holders"], *state.get("covered_by", [])]
     # A hold without a run is a lock delay or the rest of a min_hold.
-    return [new_holder(hold.get("ref", state[kind]), hold) for hold in holds if hold.get("run_id")]
+    return [Holder(hold.get("ref", state[kind]), hold) for hold in holds if hold.get("run_id")]

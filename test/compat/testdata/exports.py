@@ -2,10 +2,13 @@
 
 import inspect
 import re
+import typing
 
 import lockd
 
 PROTOCOLS = {"__init__", "__enter__", "__exit__"}
+# Only the clients construct these, and only Python calls __exit__.
+NOT_CALLED = {"Lock.__init__", "AsyncLock.__init__", "Holder.__init__", "Lock.__exit__"}
 
 
 def describe_call(name, function):
@@ -29,7 +32,7 @@ def describe_call(name, function):
 
 def describe_class(name, cls):
     for base in cls.__mro__[1:]:
-        if base is not object and not base.__name__.startswith("_"):
+        if base not in (object, typing.Generic) and not base.__name__.startswith("_"):
             yield f"{name} extends {base.__name__}"
     members = set()
     for owner in cls.__mro__:
@@ -41,8 +44,7 @@ def describe_class(name, cls):
         if member in PROTOCOLS or not member.startswith("_"):
             yield f"{name}.{member}"
             value = getattr(cls, member, None)
-            # Only the client constructs a Lock, and only Python calls __exit__.
-            if inspect.isfunction(value) and f"{name}.{member}" not in {"Lock.__init__", "Lock.__exit__"}:
+            if inspect.isfunction(value) and f"{name}.{member}" not in NOT_CALLED:
                 yield from describe_call(f"{name}.{member}", value)
 
 
