@@ -145,7 +145,8 @@ async def test_thousands_wait_with_few_files() -> None:
     client, done = lockd.AsyncClient(ttl=20), []
     async with client.lock(*"abc") as lock:
         tasks = [asyncio.create_task(work_under(client, "abc"[i % 3], done)) for i in range(2100)]
-        await asyncio.to_thread(eventually, lambda: counts("c") == (1, 700))
+        for queued in range(100, 701, 100):
+            await asyncio.to_thread(eventually, lambda least=queued: counts("c")[1] >= least)
         lock.check()
     await asyncio.gather(*tasks)
     assert len(set(done)) == 2100

@@ -26,7 +26,7 @@ def ask(path: str, body: dict[str, Any] | None = None) -> Any:
 
 def counts(ref: str) -> tuple[int, int]:
     """Returns how many runs hold a reference, and how many wait."""
-    state = ask("/v1/locks/" + ref)
+    state = ask(f"/v1/locks/{ref}?limit=1")
     return state["holder_count"], state["waiter_count"]
 
 
