@@ -181,7 +181,8 @@ class Caller:
         self._polls += polls
         try:
             await self.wait(pending, call.limit, attempt)
-            outcome: Response | Exception = pending.result() if pending.done() else TimeoutError("timed out")
+            is_answered = pending.done() and not pending.cancelled()  # `close` cancels
+            outcome: Response | Exception = pending.result() if is_answered else TimeoutError("timed out")
         except FAILURES as error:
             outcome = error
         finally:

@@ -16,7 +16,7 @@ import socket
 import threading
 from collections import deque
 from contextlib import closing, suppress
-from typing import Any, Callable, Coroutine, Generic, TypeVar
+from typing import Any, Callable, Coroutine, Generic, TypeVar, cast
 
 from ._cluster import now
 from ._errors import Unavailable
@@ -152,9 +152,7 @@ class Worker:
 
     def _run_loop(self) -> None:
         bell, ear = socket.socketpair()
-        # A forked process would share the state of epoll or kqueue with its parent.
-        selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
-        with bell, ear, closing(asyncio.SelectorEventLoop(selector())) as loop:
+        with bell, ear, closing(asyncio.SelectorEventLoop(new_selector())) as loop:
             bell.setblocking(False)
             ear.setblocking(False)
             loop.set_debug(False)
@@ -202,6 +200,23 @@ class Worker:
                 job.notify()
 
         self.spawn(job.run()).add_done_callback(finish)
+
+
+def new_selector() -> selectors.BaseSelector:
+    """Returns a selector without epoll or kqueue, whose state a forked process would share with its parent."""
+    def select(timeout: float | None = None) -> Any:
+        # With gevent, the program's own code runs in this thread meanwhile. If it saw a running loop,
+        # asyncio.run and Django's queries would fail.
+        loop = asyncio.get_running_loop()
+        asyncio._set_running_loop(None)
+        try:
+            return wait_for_events(timeout)
+        finally:
+            asyncio._set_running_loop(loop)
+
+    selector: Any = getattr(selectors, "PollSelector", selectors.SelectSelector)()
+    wait_for_events, selector.select = selector.select, select
+    return cast(selectors.BaseSelector, selector)
 
 
 def wake(future: asyncio.Future[None]) -> None:
