@@ -127,8 +127,8 @@ func releasesAtExit(x *trial) {
 func leaksNothing(x *trial) {
 	x.limitFiles(256)
 	d := x.console()
-	for range 10 {
-		d.do(step{Do: "churn", Count: 100, Config: options{"ttl": shortTTL}}).want("released")
+	for range 40 {
+		d.do(step{Do: "churn", Count: 25, Config: options{"ttl": shortTTL}}).want("released")
 	}
 	x.awaitNoSessions()
 	d.do(step{Do: "lock"}).want("held .*")
