@@ -29,7 +29,7 @@ type options map[string]any
 //	block    holds the GIL or the event loop for Count seconds: "blocked"
 //
 // An error is "refused CODE", "invalid", "unavailable", "lost" or "failed", and then its message.
-// The program exits normally at the end of its input.
+// SIGINT makes lock respond "cancelled". The program exits normally at the end of its input.
 type step struct {
 	Do string
 	// Client names a client. The first step that uses it creates it with Config.

@@ -3,9 +3,16 @@ package clients
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"lockd/client"
+	"lockd/test/badnode"
 )
 
 func refusesDeadLocks(x *trial) {
@@ -51,21 +58,23 @@ var overlaps = []struct {
 	name          string
 	isKey         bool
 	first, second claim
+	// isAbandoned adds the case to knowsLossesOfAbandonedRequests.
+	isAbandoned bool
 }{
 	{name: "again", first: exclusive("@"), second: exclusive("@")},
 	{name: "shared twice", first: shared("@"), second: shared("@")},
-	{name: "upgrade", first: shared("@"), second: exclusive("@")},
+	{name: "upgrade", isAbandoned: true, first: shared("@"), second: exclusive("@")},
 	{name: "weaker mode", first: exclusive("@"), second: shared("@")},
 	{name: "wider scope", first: exclusive("@"), second: tree("@")},
 	{name: "narrower scope", first: tree("@"), second: exclusive("@")},
 	{name: "below its tree", first: tree("@"), second: exclusive("@/below")},
 	{name: "one of several", first: exclusive("@/a", "@/b"), second: exclusive("@/a")},
-	{name: "several with one", first: exclusive("@/a"), second: exclusive("@/a", "@/b")},
+	{name: "several with one", isAbandoned: true, first: exclusive("@/a"), second: exclusive("@/a", "@/b")},
 	{name: "other slashes", first: exclusive("@/a"), second: exclusive("/@//a/")},
-	{name: "other Unicode", first: exclusive("@/caf\u00e9"), second: exclusive("@/cafe\u0301")},
+	{name: "other Unicode", isAbandoned: true, first: exclusive("@/caf\u00e9"), second: exclusive("@/cafe\u0301")},
 	{name: "refused", first: exclusive("@"), second: claim{names: []string{"@", "busy"}, options: options{"wait": 0}}},
 	{name: "given up", first: exclusive("@"), second: claim{names: []string{"@", "busy"}, options: options{"wait": 0.05}}},
-	{name: "key", isKey: true, first: exclusive("@"), second: exclusive("@")},
+	{name: "key", isAbandoned: true, isKey: true, first: exclusive("@"), second: exclusive("@")},
 }
 
 func exclusive(names ...string) claim { return claim{names: names, rival: names[0], isShared: true} }
@@ -96,11 +105,67 @@ func knowsOwnLosses(x *trial) {
 			run.about = fmt.Sprintf("%s, client %s, %s %s", overlap.name, way.secondClient, way.last.Do, way.last.Lock)
 			run.lock("one", "first", overlap.first)
 			run.lock(way.secondClient, "second", overlap.second)
-			run.verify()
+			run.verify(0)
 			if _, isHeld := run.claims[way.last.Lock]; isHeld || way.last.Do == "close" {
 				d.do(way.last).want("released|closed|lost .*")
-				run.verify()
+				run.verify(0)
 			}
+		}
+	}
+}
+
+// knowsLossesOfAbandonedRequests lets the cluster grant the run's second request, and keeps the response
+// from the client. The clean-up of that request must not free the name behind the first lock's back.
+func knowsLossesOfAbandonedRequests(x *trial) {
+	var withholds atomic.Bool
+	granted := make(chan struct{}, 1)
+	serve := func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		if !strings.HasSuffix(r.URL.Path, "/acquire") || !withholds.Swap(false) {
+			withoutStream(node, w, r)
+			return
+		}
+		node.ServeHTTP(httptest.NewRecorder(), r)
+		granted <- struct{}{}
+		select {
+		case <-r.Context().Done():
+		case <-x.Context().Done():
+		}
+	}
+	x.useProxy(serve)
+	elsewhere := options{"addresses": []string{badnode.Proxy(serve)(x.T, x.Leader().URL)}}
+	d := x.console()
+	for i, overlap := range overlaps {
+		if !overlap.isAbandoned {
+			continue
+		}
+		for j, way := range []step{
+			{Do: "lock", Client: "one"},
+			{Do: "lock", Client: "two"},
+			{Do: "lock", Client: "elsewhere", Config: elsewhere},
+			{Do: "start", Client: fmt.Sprint("closed", i)},
+			{Do: "start", Client: fmt.Sprint("closed elsewhere", i), Config: elsewhere},
+		} {
+			run := &ownRun{d: d, id: fmt.Sprintf("case-%d-%d", i, j), isKey: overlap.isKey, claims: map[string]claim{}}
+			run.about = fmt.Sprintf("%s, client %s", overlap.name, way.Client)
+			run.lock("one", "first", overlap.first)
+			second := run.step(way.Client, "second", overlap.second)
+			second.Do, second.Config, second.Count = way.Do, way.Config, 1
+			withholds.Store(true)
+			d.do(second)
+			select {
+			case <-granted:
+			case <-time.After(patience):
+				x.Fatalf("%s: the client has sent no acquire", run.about)
+			}
+			if way.Do == "lock" {
+				d.signal(os.Interrupt)
+				d.want("cancelled")
+			} else {
+				d.want("started")
+				d.do(step{Do: "close", Client: way.Client}).want("closed")
+				d.do(step{Do: "join"}).want("(failed|lost)=1")
+			}
+			run.verify(200 * time.Millisecond) // the clean-up may go on in the background
 		}
 	}
 }
@@ -113,15 +178,17 @@ type ownRun struct {
 	claims    map[string]claim // by lock object
 }
 
-func (r *ownRun) lock(owner, lock string, c claim) {
+func (r *ownRun) step(owner, lock string, c claim) step {
 	s := step{Do: "lock", Client: owner, Lock: lock, Key: r.isKey, Options: options{"run_id": r.id}}
 	for _, name := range c.names {
 		s.Names = append(s.Names, strings.Replace(name, "@", r.id, 1))
 	}
-	for option, value := range c.options {
-		s.Options[option] = value
-	}
-	if r.d.do(s); c.rival == "" {
+	maps.Copy(s.Options, c.options)
+	return s
+}
+
+func (r *ownRun) lock(owner, lock string, c claim) {
+	if r.d.do(r.step(owner, lock, c)); c.rival == "" {
 		r.d.want("refused occupied .*")
 		return
 	}
@@ -129,26 +196,24 @@ func (r *ownRun) lock(owner, lock string, c claim) {
 	r.claims[lock] = c
 }
 
-// verify wants each lock object to be lost, or to keep its rival out.
-func (r *ownRun) verify() {
+// verify wants each lock object to keep its rival out for wait, or to be lost.
+func (r *ownRun) verify(wait time.Duration) {
 	x := r.d.x
 	for lock, c := range r.claims {
-		line := r.d.do(step{Do: "check", Lock: lock}).next()
-		if strings.HasPrefix(line, "lost ") {
-			continue
-		}
-		take, with := x.admin.Lock, []client.Option{client.NoWait()}
+		take, with := x.admin.Lock, []client.Option{client.Wait(wait)}
 		if r.isKey {
 			take = x.admin.AcquireKey
 		} else if c.isShared {
 			with = append(with, client.Shared())
 		}
 		rival, err := take(x.Context(), strings.Replace(c.rival, "@", r.id, 1), with...)
-		if err == nil {
-			x.Errorf("%s: the %s lock says %q, and another run has got it", r.about, lock, line)
-			x.must(rival.Release(x.Context()))
-		} else if !errors.Is(err, client.ErrOccupied) {
-			x.Fatal(err)
+		if errors.Is(err, client.ErrOccupied) {
+			continue
 		}
+		x.must(err)
+		if line := r.d.do(step{Do: "check", Lock: lock}).next(); !strings.HasPrefix(line, "lost ") {
+			x.Errorf("%s: the %s lock says %q, and another run has got it", r.about, lock, line)
+		}
+		x.must(rival.Release(x.Context()))
 	}
 }

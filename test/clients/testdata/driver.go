@@ -123,6 +123,7 @@ type step struct {
 	Config           struct {
 		TTL       float64
 		LockDelay float64 `json:"lock_delay"`
+		Addresses []string
 	}
 	Options struct {
 		Wait         *float64
@@ -137,6 +138,9 @@ type step struct {
 func (s step) newClient() (*client.Client, error) {
 	config := client.ConfigFromEnv()
 	config.TTL, config.LockDelay = seconds(s.Config.TTL), seconds(s.Config.LockDelay)
+	if s.Config.Addresses != nil {
+		config.Addrs = s.Config.Addresses
+	}
 	return client.New(config)
 }
 
@@ -174,6 +178,8 @@ func outcome(line string, err error) string {
 	switch {
 	case err == nil:
 		return line
+	case errors.Is(err, context.Canceled):
+		return "cancelled"
 	case errors.Is(err, client.ErrLost), errors.Is(err, client.ErrReleased):
 		line = "lost"
 	case errors.Is(err, client.ErrUnreachable), errors.Is(err, client.ErrNoLeader), errors.Is(err, client.ErrOutcomeUnknown):
@@ -234,6 +240,8 @@ func (c *console) do(ctx context.Context, s step) (string, error) {
 	own := c.clients[s.Client]
 	switch s.Do {
 	case "lock":
+		ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+		defer stop()
 		return c.lock(ctx, own, s, 0)
 	case "start":
 		for number := range s.Count {

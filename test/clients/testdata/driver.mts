@@ -5,7 +5,7 @@ import { Client, type Lock, LockdError, LockLost, Refused, Unavailable } from "l
 
 const job = JSON.parse(process.argv[2]);
 const lines = createInterface(process.stdin)[Symbol.asyncIterator]();
-const cancel = new AbortController();
+let cancel = new AbortController();
 process.on("SIGINT", () => cancel.abort("cancelled"));
 let done = false;
 
@@ -66,6 +66,7 @@ async function outcome(action: () => Promise<string>): Promise<string> {
   try {
     return await action();
   } catch (error) {
+    if (error === "cancelled") return error;
     if (error instanceof Refused) return `refused ${error.code} ${error.message}`;
     if (error instanceof TypeError || error instanceof RangeError) return `invalid ${error.message}`;
     if (error instanceof LockLost) return `lost ${error.message}`;
@@ -82,7 +83,8 @@ function clientOf(step: Step): Client {
 
 function takeStep(client: Client, step: Step, number: number): Promise<Lock> {
   const names = step.Names.map((name) => (typeof name === "string" ? name.replace("#", `${number}`) : name));
-  return step.Key ? client.lockKey(names[0], values(step.Options)) : client.lock(names, values(step.Options));
+  const options = { ...values(step.Options), signal: step.Do === "lock" ? cancel.signal : undefined };
+  return step.Key ? client.lockKey(names[0], options) : client.lock(names, options);
 }
 
 /** The steps that console_test.go describes. */
@@ -144,6 +146,7 @@ async function runConsole(): Promise<void> {
   console.log("ready");
   for await (const line of lines) {
     const step: Step = JSON.parse(line);
+    cancel = new AbortController();
     console.log((await outcome(() => steps[step.Do](step))).replaceAll("\n", " "));
   }
 }

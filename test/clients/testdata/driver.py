@@ -61,6 +61,8 @@ def values(options: Step) -> Step:
 def outcome(action: Callable[..., str], *args: object) -> str:
     try:
         return action(*args)
+    except KeyboardInterrupt:
+        return "cancelled"
     except lockd.Refused as error:
         return f"refused {error.code} {error}"
     except (ValueError, TypeError) as error:
