@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Iterator
 
 import lockd
-from support import TTL, ask, counts, eventually, raises, run, sessions
+from support import PATIENCE, TTL, ask, counts, eventually, raises, run, sessions
 
 KINDS = [TimeoutError, OSError, ValueError, RuntimeError, KeyError, lockd.Error, KeyboardInterrupt, SystemExit]
 
@@ -84,7 +84,7 @@ def test_one_lock_serves_one_block() -> None:
             both.wait()
             return False
 
-    lock, both = lockd.Client(ttl=TTL).lock("x"), threading.Barrier(4)
+    lock, both = lockd.Client(ttl=TTL).lock("x"), threading.Barrier(4, timeout=PATIENCE)
     assert sum(ThreadPoolExecutor(4).map(enter, range(4))) == 1
     assert counts("x") == (0, 0)
 
