@@ -2,71 +2,45 @@ import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ATTEMPT_MS, Cluster, duration, type Json, now } from "./cluster.js";
-import { isRefused, LockLost, Refused, Unavailable } from "./errors.js";
-import { Lock, sendKeepalive } from "./lock.js";
-import { TICK_MS, watch } from "./stream.js";
+import { inForeground, now, waitAtMost } from "./clock.js";
+import { Cluster, duration, type Json } from "./cluster.js";
+import { closeIdleConnections } from "./connections.js";
+import { Deadline } from "./deadline.js";
+import { isRefused, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+import { type Holder, readHolders, statePath } from "./holders.js";
+import { Lock } from "./lock.js";
+import { checkName, checkOptions, checkRefs, DAY_MS } from "./options.js";
+import type { AcquireOptions, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
+import { describeRefusal } from "./refusals.js";
+import { hasSessions, Session } from "./session.js";
+import { TICK_MS } from "./stream.js";
 
-/** The longest wait that the cluster accepts. */
-const MAX_WAIT_MS = 24 * 3600_000;
-
-export interface ClientOptions {
-  /** A file of `lockctl user add`, or its content. The default is LOCKD_CREDENTIALS. */
-  credentials?: string;
-  /** The nodes' URLs. The default is LOCKD_ADDR, else those in the credentials, else the local cluster. */
-  addresses?: string[];
-  /** How long the locks of a process stay after it has died, 1 s to 24 h. The default is 15 s. */
-  ttlMs?: number;
-  /** How long they stay closed after that, and after a break, up to 60 s. */
-  lockDelayMs?: number;
-  /**
-   * How long a call goes on while no node serves it. The default is 30 s, not counting up to 5 minutes
-   * in which a node is working on the command.
-   */
-  timeoutMs?: number;
-}
-
-export interface AcquireOptions {
-  /** Limits the waiting; 0 only tries. The default is no limit. */
-  waitMs?: number;
-  /** Ends the waiting. It has no effect once the lock is held. */
-  signal?: AbortSignal;
-  /** Is shown to users who ask who holds the lock. */
-  reason?: string;
-  /** Makes several locks those of one run, so that the cluster can refuse a deadlock. */
-  runId?: string;
-  /** Lets only the newest request for these names wait (rule 19). */
-  latest?: boolean;
-  /** Keeps the lock closed for so long after the grant, even if it is released (rule 20). */
-  minHoldMs?: number;
-}
-
-export interface LockOptions extends AcquireOptions {
-  /** Excludes only exclusive locks. */
-  shared?: boolean;
-  /** Also locks everything below the references. */
-  tree?: boolean;
-}
-
-export interface KeyOptions extends AcquireOptions {
-  /** How many runs may hold the key. The default is 1. */
-  limit?: number;
-}
+/** How long a refused call waits for the name of a tree, and for its session to be closed. */
+const AFTER_REFUSAL_MS = 1000;
 
 const printable = (text: string) => [...text.replace(/\p{C}/gu, "")].slice(0, 64).join("");
 
-/** A client of one cluster. It does not keep the process alive, and needs no closing. */
+/**
+ * A client of one cluster. It does not keep the process alive. Clients share their connections, so one
+ * that is never closed leaks nothing.
+ */
 export class Client {
   readonly #cluster: Cluster;
   readonly #newSession: Json;
-  /** By session. */
-  readonly #held = new Map<string, Lock>();
-  #isWatching = false;
+  readonly #timeoutMs?: number;
+  /** The locks from their request to the end of their release. */
+  readonly #locks = new Set<Lock>();
+  /** The calls that are under way, with the means to cancel them. */
+  readonly #calls = new Map<AbortController, Promise<unknown>>();
+  #closed?: Promise<void>;
 
-  constructor({ addresses, credentials, ttlMs = 15_000, lockDelayMs, timeoutMs }: ClientOptions = {}) {
-    this.#cluster = new Cluster(addresses, credentials, timeoutMs);
+  /** Throws Refused for a bad option, and LockdError for bad addresses or credentials. */
+  constructor(options: ClientOptions = {}) {
+    checkOptions("new Client", options);
+    this.#cluster = Cluster.of(options.addresses, options.credentials);
+    this.#timeoutMs = options.timeoutMs ?? undefined;
     const client = { name: printable(basename(process.argv[1] ?? "node")), host: printable(hostname()), pid: process.pid };
-    this.#newSession = { ttl: duration(ttlMs), lock_delay: duration(lockDelayMs), client };
+    this.#newSession = { ttl: duration(options.ttlMs ?? 15_000), lock_delay: duration(options.lockDelayMs), client };
   }
 
   /**
@@ -74,63 +48,128 @@ export class Client {
    * of options.signal, and then nothing stays locked or queued.
    */
   lock(refs: string | string[], options: LockOptions = {}): Promise<Lock> {
-    const [mode, scope] = [options.shared ? "shared" : "exclusive", options.tree ? "tree" : "node"];
-    return this.#acquire({ refs: [refs].flat().map((ref) => ({ ref, mode, scope })) }, options);
+    return this.#call("lock", options, (signal) => {
+      const [mode, scope] = [options.shared ? "shared" : "exclusive", options.tree ? "tree" : "node"];
+      return this.#acquire({ refs: checkRefs(refs).map((ref) => ({ ref, mode, scope })) }, options, signal);
+    });
   }
 
   /** Locks a key, which up to options.limit runs may hold. It waits and fails like lock. */
   lockKey(key: string, options: KeyOptions = {}): Promise<Lock> {
-    return this.#acquire({ key, limit: options.limit }, options);
+    return this.#call("lockKey", options, (signal) => {
+      checkName("key", key);
+      return this.#acquire({ key, limit: options.limit ?? undefined }, options, signal);
+    });
   }
 
-  async #acquire(names: Json, { waitMs = Infinity, signal, reason, runId, latest, minHoldMs }: AcquireOptions): Promise<Lock> {
-    const deadline = now() + waitMs;
+  /** Returns the runs that hold a reference, and then those that hold a tree above it. */
+  holders(ref: string, options: QueryOptions = {}): Promise<Holder[]> {
+    return this.#call("holders", options, (signal) => this.#query("ref", ref, signal));
+  }
+
+  /** Returns the runs that hold a key. */
+  keyHolders(key: string, options: QueryOptions = {}): Promise<Holder[]> {
+    return this.#call("keyHolders", options, (signal) => this.#query("key", key, signal));
+  }
+
+  /**
+   * Releases the client's locks, which count as lost from now on. Calls that wait, and all later ones,
+   * reject with LockdError. It never rejects, and may be called again.
+   */
+  close(): Promise<void> {
+    if (!this.#closed) {
+      // The locks' listeners run below, and must find the client closed.
+      this.#closed = inForeground(Promise.resolve().then(() => this.#drain()));
+      for (const cancel of this.#calls.keys()) cancel.abort(new LockdError("the client is closed"));
+      for (const lock of this.#locks) lock.lose("its client was closed");
+    }
+    return this.#closed;
+  }
+
+  /** Is close. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #drain(): Promise<void> {
+    // A call ends its own lock, after it has warned the other locks of its run.
+    const releases = [...this.#locks].filter((lock) => lock.tokens.size > 0).map((lock) => lock.end());
+    await Promise.allSettled([...releases, ...this.#calls.values()]);
+    await Promise.all([...this.#locks].map((lock) => lock.end()));
+    if (!hasSessions()) closeIdleConnections();
+  }
+
+  /** Runs work with a signal that aborts with options.signal, and when the client is closed. */
+  #call<T>(name: Parameters<typeof checkOptions>[0], options: QueryOptions, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const cancel = new AbortController();
+    const run = async () => {
+      if (this.#closed) throw new LockdError("the client is closed");
+      checkOptions(name, options);
+      return work(options.signal ? AbortSignal.any([options.signal, cancel.signal]) : cancel.signal);
+    };
+    const running = run();
+    this.#calls.set(cancel, running);
+    const result = inForeground(running).finally(() => this.#calls.delete(cancel));
+    // "await using lock = client.lock(...)" fails in any case. Without this, it would take the lock and keep it.
+    return Object.defineProperty(result, Symbol.asyncDispose, {
+      get() {
+        const error = new TypeError(`an await is missing: write "await using lock = await client.${name}(...)"`);
+        cancel.abort(error);
+        result.then((lock) => (lock instanceof Lock ? lock.end() : undefined), () => {});
+        throw error;
+      },
+    });
+  }
+
+  #query(kind: "ref" | "key", name: string, signal: AbortSignal): Promise<Holder[]> {
+    checkName(kind, name);
+    return readHolders(this.#cluster, kind, name, { signal, deadline: new Deadline(this.#timeoutMs) });
+  }
+
+  async #acquire(names: Json, options: AcquireOptions, signal: AbortSignal): Promise<Lock> {
+    const { waitMs = Infinity, reason, runId, latest, minHoldMs } = options;
+    const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
     for (;;) {
-      const opened = await this.#openSession(signal);
-      const lock = new Lock(this.#cluster, runId || `node-${randomBytes(10).toString("hex")}`, opened, () => this.#held.delete(opened.body.id));
-      const left = deadline - now();
+      const session = await Session.open(this.#cluster, this.#newSession, deadline, signal);
+      const run = runId || `node-${randomBytes(10).toString("hex")}`;
+      const lock = new Lock(session, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
+      this.#locks.add(lock);
+      const left = waitEnd - now();
       try {
-        await lock.acquire({ ...names, reason, wait: duration(Math.min(left, MAX_WAIT_MS)), latest: latest && left > 0, min_hold: duration(minHoldMs) }, signal);
-        this.#held.set(opened.body.id, lock);
-        if (!this.#isWatching) void this.#watch();
+        const fields = { reason: reason ?? undefined, wait: duration(Math.min(left, DAY_MS)), latest: (latest && left > 0) || undefined };
+        await lock.acquire({ ...fields, min_hold: duration(minHoldMs) }, waitEnd, deadline, signal);
         return lock;
       } catch (error) {
-        await lock.end();
+        const ended = lock.end(); // in an outage, it goes on in the background
+        if (signal.aborted) await ended;
+        else if (error instanceof Refused) await waitAtMost(AFTER_REFUSAL_MS, Promise.all([ended, this.#explain(error, names)]));
         const problem = error instanceof Refused ? error.problem : {};
         const hasNoSession = error instanceof LockLost || isRefused(error, "session_not_found");
-        const waitedMost = left > MAX_WAIT_MS && problem.code === "occupied" && "waited_ms" in problem && !problem.withdrawn;
+        const waitedMost = left > DAY_MS && problem.code === "occupied" && "waited_ms" in problem && !problem.withdrawn;
+        if (hasNoSession) signal.throwIfAborted();
         if (latest || !(hasNoSession || waitedMost)) throw error; // with latest, it would supersede newer requests
-        if (now() >= deadline) throw new Unavailable("the cluster was too slow, or out of reach, to keep a session alive", { cause: error });
+        if (now() >= waitEnd) throw new Unavailable(`the request has lost its session, and the wait is over: ${(error as Error).message}`, { cause: error });
       }
       await sleep(TICK_MS);
     }
   }
 
-  /** If the session is slow to open, its lease begins with a keepalive. Nothing relies on the lease yet. */
-  async #openSession(signal?: AbortSignal): Promise<{ body: Json; sent: number }> {
-    for (;;) {
-      const { body, sent } = await this.#cluster.call("POST", "/v1/sessions", this.#newSession, { signal });
-      if (now() < sent + body.ttl_ms / 3) return { body, sent };
-      try {
-        return { body, sent: (await sendKeepalive(this.#cluster, body.id, body.ttl_ms, signal)).sent };
-      } catch (error) {
-        if (!isRefused(error, "session_not_found")) throw error;
-      }
-    }
-  }
-
-  async #watch(): Promise<void> {
-    const releaseAll = () => this.#held.forEach((lock) => lock.end());
-    this.#isWatching = true;
-    process.on("beforeExit", releaseAll);
-    for (let pause = TICK_MS; ; ) { // short locks need no stream
-      await sleep(pause, undefined, { ref: false });
-      if (this.#held.size === 0) break;
-      const began = now();
-      await watch(this.#cluster, () => new Set(this.#held.keys()), (session) => this.#held.get(session)?.lose()).catch(() => {});
-      pause = now() - began > 1000 ? TICK_MS : Math.min(2 * pause, ATTEMPT_MS);
-    }
-    process.off("beforeExit", releaseAll);
-    this.#isWatching = false;
+  /** Adds to the message of a refusal which tree or request is in the way. The refusal does not name them. */
+  async #explain(refusal: Refused, names: Json): Promise<void> {
+    const wantsTree = names.refs?.[0].scope === "tree";
+    const states = new Map<string, Json>();
+    const reword = () => {
+      const message = describeRefusal(refusal.problem, { wantsTree, states });
+      refusal.stack = refusal.stack?.replace(refusal.message, () => message);
+      refusal.message = message;
+    };
+    reword();
+    const conflicts = (refusal.problem.conflicts ?? []) as Json[];
+    const unclear = conflicts.filter(({ holders }) => wantsTree || !holders?.length || holders[0].scope === "tree");
+    await Promise.allSettled(unclear.map(async ({ ref }) => {
+      const options = { isCommand: false, deadline: new Deadline(0) };
+      states.set(ref, (await this.#cluster.call("GET", statePath("ref", ref), undefined, options)).body);
+    }));
+    reword();
   }
 }

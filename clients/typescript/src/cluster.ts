@@ -1,21 +1,24 @@
 // Gets a request to a node that answers it.
 import { X509Certificate } from "node:crypto";
-import http from "node:http";
-import https from "node:https";
-import { uptime } from "node:os";
+import { performance } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
+import { awake, measureStalls, now, whenDue } from "./clock.js";
+import { isOutOfFiles, type Pool, startRequest } from "./connections.js";
+import { Deadline, PROBE_EVERY_MS, PROBE_MS } from "./deadline.js";
 import { isRefused, LockdError, Refused, Unavailable } from "./errors.js";
+import { ATTEMPT_MS } from "./limits.js";
 import { readText } from "./text.js";
+import { type Request, type StartRequest, Transport } from "./transport.js";
 
 const LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"];
-/** For one node to answer; twice as long once all have been tried. */
-export const ATTEMPT_MS = 2500;
 /** For a node that answers probes to answer a command. It gives up after 25 s. */
 const COMMAND_MS = 30_000;
-/** How long before the end of an attempt its node is probed. */
-const PROBE_MS = 1500;
-/** The default of ClientOptions.timeoutMs, and how long it can be extended. Nodes exit after such a stall. */
-const [TIMEOUT_MS, MAX_STALL_MS] = [30_000, 300_000];
+/** How long a node may hold back its answer to a waiting request. */
+const POLL_MS = 5000;
+/** How long calls share the result of a probe. */
+const PROBE_SHARED_MS = 200;
+/** How many different configurations the process remembers. */
+const MAX_CLUSTERS = 64;
 /** How long a leader that has failed is asked only after the others. */
 const AVOID_MS = 10_000;
 /** The shortest time between two questions for the voters. */
@@ -25,13 +28,16 @@ const PROXY_TIMEOUT_MS = 1000;
 const MAX_LEARNED = 8;
 /** Only proxies have paths. */
 const NODE_URL = /^https:\/\/([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i;
-const MAX_ANSWER_LENGTH = 8 << 20;
 /** After these, another node or a later attempt may succeed. */
 const RETRY_CODES = ["no_leader", "outcome_unknown", "shutting_down", "internal", "overloaded", "unauthenticated", "not_found", "method_not_allowed"];
 
 export type Json = Record<string, any>;
 
-interface CallOptions {
+export interface CallOptions {
+  deadline?: Deadline;
+  pool?: Pool;
+  /** For an acquire that waits: until when, by the clock `now`, the node may hold back "queued". */
+  pollUntil?: number;
   signal?: AbortSignal;
   attemptMs?: number;
   /** A command waits for disks, and so would a copy. It therefore stays with a node that answers probes. */
@@ -39,9 +45,6 @@ interface CallOptions {
   /** Is called while that node knows a leader. */
   onProgress?: () => void;
 }
-
-/** Reads a monotonic clock, in ms, that also runs while the machine is suspended (rule 8). */
-export const now = (): number => (process.platform === "linux" ? uptime() * 1000 : performance.now());
 
 export const duration = (ms = 0): string | undefined => (ms > 0 ? `${Math.ceil(ms)}ms` : undefined);
 
@@ -66,43 +69,17 @@ function isOwnAuthority(pem: unknown): boolean {
   }
 }
 
-/**
- * Calls onTimeout after timeoutMs, unless the returned function is called first. Shortly before, it calls
- * extend, which may return a later time by the clock `now`.
- */
-function startTimer(onTimeout: () => void, timeoutMs: number, extend?: () => Promise<number>): () => void {
-  let [end, isStopped] = [now() + timeoutMs, false];
-  let timer = setTimeout(onTimeout, timeoutMs);
-  let asker: NodeJS.Timeout | undefined;
-  const askLater = () => {
-    asker = setTimeout(async () => {
-      const later = await extend!();
-      if (isStopped) return;
-      if (later > end) {
-        clearTimeout(timer);
-        [end, timer] = [later, setTimeout(onTimeout, later - now())];
-      }
-      askLater();
-    }, Math.max(end - now() - PROBE_MS, PROBE_MS / 6));
-  };
-  if (extend) askLater();
-  return () => {
-    isStopped = true;
-    clearTimeout(timer);
-    clearTimeout(asker);
-  };
-}
+type Health = "serves" | "leaderless" | "silent";
+
+const clusters = new Map<string, Cluster>();
 
 export class Cluster {
   readonly #credentials?: string;
-  readonly #timeoutMs?: number;
-  /** The probes that are under way, by node. Calls share them. */
-  readonly #probes = new Map<string, Promise<"serves" | "leaderless" | "silent">>();
+  readonly #ca?: string | Buffer;
+  /** The latest probes, by node. Calls share them. */
+  readonly #probes = new Map<string, Promise<Health>>();
   #failedAt = new Map<string, number>();
-  readonly #plain = new http.Agent({ keepAlive: true });
-  readonly #tls: https.Agent;
   #token?: string;
-  #leader = "";
   /** The other keys of #failedAt were learned. */
   readonly #given: string[];
   /** When the client may ask for the voters again, by the clock `now`. */
@@ -110,15 +87,22 @@ export class Cluster {
   #voters = 0;
   #hasWarned = false;
 
-  constructor(addresses: string[] | undefined, credentials: string | undefined, timeoutMs?: number) {
+  /** Clients with the same configuration share one Cluster, and with it streams and keepalives. */
+  static of(addresses: string[] | undefined, credentials: string | undefined): Cluster {
+    const fresh = new Cluster(addresses, credentials);
+    const key = JSON.stringify([fresh.#given, fresh.#credentials, fresh.#token, fresh.#ca?.toString()]);
+    if (!clusters.has(key)) clusters.set(key, fresh);
+    if (clusters.size > MAX_CLUSTERS) clusters.delete([...clusters.keys()][0]);
+    return clusters.get(key)!;
+  }
+
+  private constructor(addresses: string[] | undefined, credentials: string | undefined) {
     const { LOCKD_ADDR, LOCKD_CACERT, LOCKD_CREDENTIALS } = process.env;
-    this.#timeoutMs = timeoutMs;
     this.#credentials = credentials || LOCKD_CREDENTIALS;
     const found = this.#credentials ? readCredentials(this.#credentials) : {};
     this.#token = found.token;
     // A Buffer, because Node would take an empty string for its own authorities.
-    const ca = LOCKD_CACERT ? Buffer.from(readText(LOCKD_CACERT)) : found.ca;
-    this.#tls = new https.Agent({ keepAlive: true, ca });
+    this.#ca = LOCKD_CACERT ? Buffer.from(readText(LOCKD_CACERT)) : found.ca;
     for (const address of [addresses, LOCKD_ADDR?.match(/[^,\s]+/g), found.addresses, LOCAL_CLUSTER].find((list) => list?.length)) {
       if (!/^https?:\/\//.test(address) || !URL.canParse(address)) {
         throw new LockdError(`the address ${address} is not a URL such as https://10.0.0.1:7410`);
@@ -130,54 +114,61 @@ export class Cluster {
     }
     this.#given = [...this.#failedAt.keys()];
     // TLS must keep the token from every host that the cluster's own CA does not vouch for.
-    if (isOwnAuthority(this.#tls.options.ca) && this.#given.every((url) => NODE_URL.test(url))) this.#learnAt = 0;
+    if (isOwnAuthority(this.#ca) && this.#given.every((url) => NODE_URL.test(url))) this.#learnAt = 0;
   }
 
-  /** Returns the leader, or else the node whose last failure is the oldest. */
-  pick(): string {
-    const [best] = [...this.#failedAt].reduce((best, node) => (node[1] < best[1] ? node : best));
+  /** Returns the leader, or else the node whose last failure is the oldest. It avoids the nodes in tried. */
+  pick(tried = new Set<string>()): string {
+    const untried = [...this.#failedAt].filter(([url]) => !tried.has(url));
+    const [best] = (untried.length > 0 ? untried : [...this.#failedAt])
+      .reduce((best, node) => (node[1] < best[1] ? node : best));
+    const { leader } = this.#transport;
     // A learned leader is followed only after the given nodes have failed.
-    const follows = this.#given.includes(this.#leader) || !this.#given.includes(best);
-    const isWell = performance.now() - (this.#failedAt.get(this.#leader) ?? Infinity) >= AVOID_MS;
-    return follows && isWell ? this.#leader : best;
+    const follows = this.#given.includes(leader) || !this.#given.includes(best);
+    const isWell = performance.now() - (this.#failedAt.get(leader) ?? Infinity) >= AVOID_MS;
+    return follows && isWell && !tried.has(leader) ? leader : best;
   }
 
-  request(method: string, url: string, headers: Record<string, string>): http.ClientRequest {
+  readonly request: StartRequest = (method, url, headers, pool = "commands") => {
     try {
       if (this.#credentials) this.#token = readCredentials(this.#credentials).token;
     } catch {
       // The file is being replaced.
     }
     if (this.#token) headers = { ...headers, Authorization: `Bearer ${this.#token}` };
-    return url.startsWith("https:") ? https.request(url, { method, headers, agent: this.#tls }) : http.request(url, { method, headers, agent: this.#plain });
-  }
+    return startRequest(pool, url, { method, headers, ca: this.#ca });
+  };
 
-  /** Sends the same bytes to one node after the other. `sent` is a moment before the attempt that was answered. */
+  readonly #transport = new Transport(this.request);
+
+  /** Sends the same request to one node after the other. `sent` is a moment before the attempt that was answered. */
   async call(
     method: string, path: string, body?: Json, options: CallOptions = {},
   ): Promise<{ body: Json; sent: number }> {
-    const { signal, attemptMs = ATTEMPT_MS, isCommand = true, onProgress } = options;
-    const data = JSON.stringify(body);
-    const began = now();
-    let deadline = began + (this.#timeoutMs ?? TIMEOUT_MS);
+    const stopMeasuring = measureStalls();
+    try {
+      const { deadline = new Deadline(), pool = "commands" } = options;
+      return await this.#retry({ method, path, body, pool }, deadline, options);
+    } finally {
+      stopMeasuring();
+    }
+  }
+
+  async #retry(request: Request, deadline: Deadline, options: CallOptions): Promise<{ body: Json; sent: number }> {
+    const { signal, attemptMs = ATTEMPT_MS, pollUntil } = options;
     const failures = new Map<string, NodeJS.ErrnoException>();
+    const tried = new Set<string>();
     const count = (code: RegExp) => [...failures.values()].filter((failure) => code.test(failure.code ?? "")).length;
     for (let attempts = 1; ; attempts++) {
       signal?.throwIfAborted();
-      const [address, nodes] = [this.pick(), this.#failedAt.size];
+      const [address, nodes] = [this.pick(tried), this.#failedAt.size];
       const sent = now();
-      const extend = async () => {
-        const found = await this.#probe(address);
-        if (found === "serves") {
-          onProgress?.();
-          if (this.#timeoutMs === undefined) deadline = Math.min(now() + TIMEOUT_MS, began + MAX_STALL_MS);
-        }
-        return found === "silent" ? 0 : Math.min(now() + ATTEMPT_MS, sent + attemptMs + COMMAND_MS, deadline);
-      };
+      // After a failure, a prompt "queued" shows that the outage is over.
+      const pollMs = pollUntil && (attempts > 1 ? 0 : Math.max(Math.min(pollUntil - sent, POLL_MS), 0));
       try {
         const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
-        const url = address + path;
-        const answer = await this.#send(method, url, data, timeoutMs, signal, isCommand ? extend : undefined);
+        const answer = await this.#attempt(address, { ...request, pollMs }, timeoutMs, deadline, options);
+        deadline.noteAnswer();
         if (now() >= this.#learnAt) void this.#learnFrom(address);
         return { body: answer, sent };
       } catch (error) {
@@ -188,12 +179,56 @@ export class Cluster {
           const mostRefuseToken = 2 * count(/^unauthenticated$/) > (this.#voters || nodes);
           if (!(isWrongHost || isRefused(error, ...RETRY_CODES)) || mostRefuseToken) throw error;
         }
+        // A flood of the client's own requests must not drive its keepalives away from a good node.
+        const isNodesFault = !isRefused(error, "overloaded") && !isOutOfFiles(error);
+        if (isNodesFault && this.#failedAt.has(address)) this.#failedAt.set(address, performance.now());
       }
-      if (this.#failedAt.has(address)) this.#failedAt.set(address, performance.now()); // it may be forgotten by now
-      if (now() >= deadline || count(/CERT|SIGNATURE/) === nodes) {
+      if (tried.add(address).size >= nodes) tried.clear();
+      if (!deadline.allowsRetry() || count(/CERT|SIGNATURE/) === nodes) {
         throw new Unavailable(["no node serves", ...[...failures].map(([node, failure]) => `${node}: ${failure.message || failure.code}`)].join("; "));
       }
-      if (attempts >= nodes) await sleep((Math.min(20 * attempts, attemptMs / 2, 1000) * (1 + Math.random())) / 2);
+      const pauseMs = (Math.min(20 * attempts, attemptMs / 2, 1000) * (1 + Math.random())) / 2;
+      if (attempts >= nodes) await sleep(Math.min(pauseMs, Math.max(deadline.cutOff() - awake(), 0)), undefined, { ref: false });
+    }
+  }
+
+  /** Gives a node timeoutMs to answer, and more for a command while the node answers probes. */
+  async #attempt(
+    address: string, request: Request, timeoutMs: number, deadline: Deadline, options: CallOptions,
+  ): Promise<Json> {
+    const { signal, isCommand = true, onProgress } = options;
+    const attempt = new AbortController();
+    const abort = () => attempt.abort(new Error("no answer"));
+    const answerDue = awake() + (request.pollMs ?? 0);
+    let [end, isOver, othersServe] = [awake() + timeoutMs, false, false];
+    const noteLeader = () => deadline.noteLeader(awake() < answerDue);
+    const probe = async () => {
+      const found = await this.#probe(address);
+      if (found === "serves") {
+        noteLeader();
+        onProgress?.();
+      } else {
+        // The cluster may be well, and this node alone cut off.
+        for (const other of this.#failedAt.keys()) {
+          if (other !== address) void this.#probe(other).then((health) => health === "serves" && ((othersServe = true), noteLeader()));
+        }
+      }
+      if (isOver) return;
+      if (found === "serves" || (found === "leaderless" && !othersServe)) {
+        end = Math.max(end, Math.min(awake() + ATTEMPT_MS, answerDue + ATTEMPT_MS + COMMAND_MS));
+      }
+      prober?.refresh();
+    };
+    const prober = isCommand ? setTimeout(probe, PROBE_EVERY_MS).unref() : undefined;
+    const stopTimer = whenDue(() => Math.min(end, deadline.cutOff()), abort);
+    signal?.addEventListener("abort", abort);
+    try {
+      return await this.#transport.send(address, request, attempt.signal);
+    } finally {
+      isOver = true;
+      clearTimeout(prober);
+      stopTimer();
+      signal?.removeEventListener("abort", abort);
     }
   }
 
@@ -222,7 +257,7 @@ export class Cluster {
   /** A failure does not count against the node. */
   async #askForVoters(address: string, timeoutMs: number): Promise<{ isProxy: boolean; voters: string[] } | undefined> {
     try {
-      const got = await this.#send("GET", address + "/v1/voters", undefined, timeoutMs);
+      const got = await this.#get(address, "/v1/voters", timeoutMs);
       const urls = new Set<string>(got.client_urls.map((url: string) => url.toLowerCase()));
       const voters = [...urls].filter((url) => NODE_URL.test(url) && URL.canParse(url)).slice(0, MAX_LEARNED);
       return { isProxy: got.self.toLowerCase() !== address.toLowerCase(), voters };
@@ -232,38 +267,15 @@ export class Cluster {
   }
 
   /** It does not ask for /livez, which a proxy may pass although it delivers nothing else. */
-  #probe(address: string) {
-    const probe = this.#probes.get(address) ?? this.#send("GET", address + "/v1/leader", undefined, PROBE_MS)
+  #probe(address: string): Promise<Health> {
+    const probe = this.#probes.get(address) ?? this.#get(address, "/v1/leader", PROBE_MS)
       .then(() => "serves" as const, (error) => (error instanceof Refused ? "leaderless" : "silent"))
-      .finally(() => this.#probes.delete(address));
+      .finally(() => setTimeout(() => this.#probes.delete(address), PROBE_SHARED_MS).unref());
     this.#probes.set(address, probe);
     return probe;
   }
 
-  async #send(
-    method: string, url: string, data: string | undefined, timeoutMs: number,
-    signal?: AbortSignal, extend?: () => Promise<number>,
-  ): Promise<Json> {
-    const request = this.request(method, url, { "Content-Type": "application/json" });
-    const abort = () => request.destroy(new Error("no answer"));
-    const stopTimer = startTimer(abort, timeoutMs, extend);
-    signal?.addEventListener("abort", abort);
-    try {
-      const response = await new Promise<http.IncomingMessage>((resolve, reject) => request.on("response", resolve).on("error", reject).end(data));
-      if (!response.headers["lockd-node"]) {
-        response.destroy();
-        throw new Error(`status ${response.statusCode} from something that is not lockd`);
-      }
-      let text = "";
-      for await (const part of response.setEncoding("utf8")) {
-        if ((text += part).length > MAX_ANSWER_LENGTH) break;
-      }
-      this.#leader = String(response.headers["lockd-leader"] ?? "");
-      if (response.statusCode! >= 300) throw new Refused(JSON.parse(text));
-      return JSON.parse(text);
-    } finally {
-      stopTimer();
-      signal?.removeEventListener("abort", abort);
-    }
+  #get(address: string, path: string, timeoutMs: number): Promise<Json> {
+    return this.#attempt(address, { method: "GET", path, pool: "probes" }, timeoutMs, new Deadline(), { isCommand: false });
   }
 }

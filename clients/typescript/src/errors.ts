@@ -1,16 +1,18 @@
-/** The base of this package's errors. It is thrown itself for wrong settings. */
+import { describeRefusal } from "./refusals.js";
+
+/** The base of this package's errors. It is thrown itself for wrong settings, and by a closed client. */
 export class LockdError extends Error {
   override name = this.constructor.name;
 }
 
-/** The cluster has refused a request. */
+/** The cluster has refused a request, or the client has refused a bad value as "invalid_request". */
 export class Refused extends LockdError {
   /** Says why, such as "occupied", "deadlock" or "forbidden". */
   readonly code: string;
 
   /** @param problem the whole answer (api/openapi.yaml), with the holders */
   constructor(readonly problem: Record<string, unknown>) {
-    super(`${problem.code}: ${problem.detail}`);
+    super(describeRefusal(problem));
     this.code = String(problem.code);
   }
 }
@@ -20,6 +22,17 @@ export class Unavailable extends LockdError {}
 
 /** Another run has the lock, or may soon have it. Stop the work. */
 export class LockLost extends LockdError {}
+
+// A process may load this package twice, with import and with require. instanceof accepts the errors of both.
+for (const [name, type] of Object.entries({ LockdError, Refused, Unavailable, LockLost })) {
+  const brand = Symbol.for(`lockd.${name}`);
+  Object.defineProperty(type.prototype, brand, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    value(this: unknown, error: unknown): boolean {
+      return this === type ? brand in Object(error) : Function.prototype[Symbol.hasInstance].call(this, error);
+    },
+  });
+}
 
 export function isRefused(error: unknown, ...codes: string[]): boolean {
   return error instanceof Refused && codes.includes(error.code);

@@ -8,6 +8,8 @@
  * docs/CLIENTS.md says what a lock promises.
  * @module
  */
-export { Client, type ClientOptions, type KeyOptions, type LockOptions } from "./client.js";
+export { Client } from "./client.js";
 export { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+export type { Holder } from "./holders.js";
 export type { Lock } from "./lock.js";
+export type { ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";

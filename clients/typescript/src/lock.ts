@@ -1,18 +1,19 @@
 // Each lock has a session of its own. Closing it ends the hold, the waiting request and any late copy of it.
 import { setTimeout as sleep } from "node:timers/promises";
-import { ATTEMPT_MS, type Cluster, duration, type Json, now } from "./cluster.js";
+import { inForeground, now } from "./clock.js";
+import type { Cluster, Json } from "./cluster.js";
+import { Deadline } from "./deadline.js";
 import { isRefused, LockLost, Refused } from "./errors.js";
+import { addClaim, canonical, type Claim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
+import { closeSession, type Session } from "./session.js";
+import { watchLock } from "./stream.js";
 
-/** How long a node may hold back its answer to a waiting request. */
-const POLL_MS = 5000;
 /** If no node works on a release for that long, it goes on in the background. */
 const RELEASE_WAIT_MS = 5000;
-
-/** @internal */
-export function sendKeepalive(cluster: Cluster, session: string, ttlMs: number, signal?: AbortSignal) {
-  const options = { signal, attemptMs: Math.min(ttlMs / 4, ATTEMPT_MS), isCommand: false };
-  return cluster.call("POST", `/v1/sessions/${session}/keepalive`, undefined, options);
-}
+/** How long after its wait the cluster refuses a request, unless a new leader has begun the wait again. */
+const WAIT_SLACK_MS = 1000;
+/** After these refusals, no copy of the request can be granted. */
+const FINAL_CODES = ["occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "invalid_request", "forbidden"];
 
 /** A lock that Client has acquired. Declare it with `await using`, or call release. */
 export class Lock {
@@ -25,32 +26,45 @@ export class Lock {
   previous?: { run_id: string; end: string };
 
   readonly #cluster: Cluster;
-  readonly #session: string;
-  readonly #ttlMs: number;
+  /** It is renewed beyond #work if one of several names is broken, and during the release. */
+  readonly #session: Session;
+  readonly #timeoutMs?: number;
   readonly #work = new AbortController();
-  /** Ends the keepalives. They outlast #work if one of several names is broken, and during the release. */
-  readonly #lease = new AbortController();
-  readonly #onEnd: () => void;
-  #renewed: number;
-  #path = "";
+  readonly #claim: Claim;
+  readonly #path: string;
+  readonly #names: Json;
+  readonly #onEnd: (lock: Lock) => void;
+  #unwatch?: () => void;
   #loss?: LockLost;
   #hasThrown = false;
   #ended?: Promise<void>;
 
-  /** @internal */
-  constructor(cluster: Cluster, runId: string, opened: { body: Json; sent: number }, onEnd: () => void) {
-    this.#cluster = cluster;
+  /** @internal onEnd is called when the promise of `end` resolves. */
+  constructor(session: Session, runId: string, names: Json, timeoutMs: number | undefined, onEnd: (lock: Lock) => void) {
+    this.#cluster = session.cluster;
     this.runId = runId;
-    this.#session = opened.body.id;
-    this.#ttlMs = opened.body.ttl_ms;
-    this.#renewed = opened.sent;
+    this.#session = session;
+    this.#timeoutMs = timeoutMs;
+    this.#names = names;
+    this.#path = "key" in names ? "/v1/keys" : "/v1/locks";
     this.#onEnd = onEnd;
-    void this.#keepAlive();
+    session.onLoss = (why) => this.lose(why);
+    this.#claim = {
+      runId,
+      names: "key" in names ? [`key ${names.key}`] : names.refs.map(({ ref }: Json) => `ref ${canonical(ref)}`),
+      session: session.id,
+      cluster: session.cluster,
+      isGranted: false,
+      isContested: false,
+      ask: (id, timeoutMs) => this.#askAbout(id, timeoutMs),
+      lose: (why) => this.lose(why),
+    };
+    addClaim(this.#claim);
   }
 
   /** Aborts, with LockLost as its reason, when the lock is lost or released. Pass it to the work. */
   get signal(): AbortSignal {
-    this.#hasLease();
+    this.#session.hasLease();
     return this.#work.signal;
   }
 
@@ -68,7 +82,7 @@ export class Lock {
 
   /** Releases the lock. It rejects with LockLost if the lock was not held until now. */
   async release(): Promise<void> {
-    this.#hasLease();
+    this.#session.hasLease();
     await this.end();
     if (this.#loss) throw this.#loss;
   }
@@ -78,87 +92,103 @@ export class Lock {
     return this.#hasThrown ? this.end() : this.release();
   }
 
-  /** @internal */
-  async acquire(request: Json, signal?: AbortSignal): Promise<void> {
-    this.#path = "key" in request ? "/v1/keys" : "/v1/locks";
-    const body = { ...request, run_id: this.runId, session: this.#session, seq: 1, poll: duration(POLL_MS) };
-    const either = AbortSignal.any(signal ? [signal, this.signal] : [this.signal]);
-    const attemptMs = ATTEMPT_MS + (request.wait ? POLL_MS : 0);
-    const send = () => this.#cluster.call("POST", this.#path + "/acquire", body, { signal: either, attemptMs });
-    let answer: Json;
-    while ((answer = (await send()).body).result === "queued") await sleep(20); // a node that shuts down answers at once
-    if (answer.session !== this.#session) this.lose();
-    this.check();
+  /** @internal waitEnd is the end of the request's wait by the clock `now`. After a failure, call `end`. */
+  async acquire(fields: Json, waitEnd: number, deadline: Deadline, cancel: AbortSignal): Promise<void> {
+    const signal = AbortSignal.any([cancel, this.signal]);
+    signal.throwIfAborted();
+    const body = { ...this.#names, ...fields, run_id: this.runId, session: this.#session.id, seq: 1 };
+    const pollUntil = fields.wait ? waitEnd + WAIT_SLACK_MS : undefined;
+    const send = async (body: Json, pollUntil?: number) =>
+      (await this.#cluster.call("POST", this.#path + "/acquire", body, { signal, deadline, pollUntil })).body;
+    let isOverdue = false;
+    try {
+      let answer = await send(body, pollUntil);
+      while (answer.result === "queued") {
+        await sleep(20); // a node that shuts down answers at once
+        isOverdue = now() >= waitEnd + WAIT_SLACK_MS;
+        // A try gets the refusal that the cluster is late with, or a grant that has just been made.
+        answer = await (isOverdue ? send({ ...body, wait: undefined, latest: undefined, seq: 2 }) : send(body, pollUntil));
+      }
+      if (answer.session !== this.#session.id) this.lose();
+      else await settleGrant(this.#claim);
+      this.check();
+      if (this.#claim.isContested) cancel.throwIfAborted();
+      this.#hold(answer);
+    } catch (error) {
+      const isFinal = !isOverdue && isRefused(error, ...FINAL_CODES) && !(error as Refused).problem.withdrawn;
+      if (!isFinal) await settleAbandonment(this.#claim);
+      throw error;
+    }
+  }
+
+  #hold(answer: Json): void {
     this.slot = answer.slot ?? 0;
     for (const grant of answer.locks ?? [answer]) {
       this.tokens.set(grant.ref ?? grant.key, grant.token);
       this.previous ??= grant.previous;
     }
+    this.#unwatch = watchLock(this.#cluster, this.#session.id, this);
   }
 
-  /** @internal */
-  lose(why = "it was broken or taken over, or its session has ended"): void {
+  /** @internal It does nothing once the release has begun, whose answer tells whether the lock was held. */
+  lose(why?: string): void {
+    this.#session.hasLease(); // a pause of this process is the better explanation
+    if (!this.#ended) this.#noteLoss(why);
+  }
+
+  #noteLoss(why = "it was broken or taken over, or its session has ended"): void {
     this.#loss ??= new LockLost(`${[...this.tokens.keys()].join(", ") || "the place in the queue"} is lost: ${why}`);
     this.#work.abort(this.#loss);
   }
 
-  /** @internal */
+  /** @internal Only the release of a held lock keeps the process alive. */
   end(): Promise<void> {
     if (!this.#ended) {
       const warn = (error: Error) => process.emitWarning(`lockd: run ${this.runId} has not released its lock, which will expire: ${error.message}`);
-      this.#ended = new Promise((resolve) => {
+      this.#ended = new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, RELEASE_WAIT_MS).unref();
         // A caller whose acquire has failed or was aborted does not wait longer.
         const onProgress = () => void (this.tokens.size > 0 && timer.refresh());
-        void this.#closeSession(onProgress).catch(warn).then(resolve);
-      });
-      this.#onEnd();
+        this.#claim.ended = this.#giveBack(onProgress).catch(warn).then(() => {
+          clearTimeout(timer);
+          removeClaim(this.#claim);
+          resolve();
+        });
+      }).then(() => this.#onEnd(this));
+      if (this.tokens.size > 0) void inForeground(this.#ended);
+      this.#unwatch?.();
       this.#work.abort(new LockLost("the lock was released"));
     }
     return this.#ended;
   }
 
-  #hasLease(): boolean {
-    const margin = Math.min(this.#ttlMs / 10, 2000); // for the work to stop
-    if (!this.#lease.signal.aborted && now() >= this.#renewed + this.#ttlMs - margin) {
-      this.#lease.abort();
-      if (!this.#ended) this.lose("no keepalive was answered in time");
+  async #askAbout(session: string, timeoutMs: number): Promise<Json | undefined> {
+    const cancel = new AbortController();
+    const timer = setTimeout(() => cancel.abort(), timeoutMs);
+    try {
+      const options = { signal: cancel.signal, isCommand: false };
+      return (await this.#cluster.call("POST", `/v1/sessions/${session}/keepalive`, undefined, options)).body;
+    } catch (error) {
+      if (!isRefused(error, "session_not_found", "forbidden")) throw error;
+    } finally {
+      clearTimeout(timer);
     }
-    return !this.#lease.signal.aborted;
   }
 
-  async #keepAlive(): Promise<void> {
-    const [signal, ttl] = [this.#lease.signal, this.#ttlMs];
-    // A single timer for the end of the lease would stop while the machine is suspended.
-    const ticker = setInterval(() => this.#hasLease(), Math.min(ttl / 50, 250)).unref();
-    while (this.#hasLease()) {
-      try {
-        await sleep(Math.max(this.#renewed + ttl / 3 - now(), Math.min(ttl / 20, 1000)), undefined, { signal, ref: false });
-        const kept = await sendKeepalive(this.#cluster, this.#session, ttl, signal);
-        if (this.#hasLease()) this.#renewed = kept.sent;
-        if (kept.body.lost && !this.#ended) this.lose();
-      } catch (error) {
-        if (!isRefused(error, "session_not_found")) continue;
-        this.#lease.abort();
-        if (!this.#ended) this.lose();
-      }
-    }
-    clearInterval(ticker);
-  }
-
-  async #closeSession(onProgress: () => void): Promise<void> {
+  async #giveBack(onProgress: () => void): Promise<void> {
     const unlessRefused = (error: unknown) => {
       if (!(error instanceof Refused)) throw error;
     };
     const gives = [...this.tokens].map(([name, token]) => ({ [this.#path === "/v1/keys" ? "key" : "ref"]: name, token }));
     if (gives.length > 0) {
-      const body = { ...(gives.length === 1 ? gives[0] : { refs: gives }), run_id: this.runId, session: this.#session, seq: 2 };
-      await this.#cluster.call("POST", this.#path + "/release", body, { onProgress })
-        .catch((error) => (isRefused(error, "not_held", "session_not_found") ? this.lose() : unlessRefused(error)))
-        .finally(() => this.#lease.abort());
+      const body = { ...(gives.length === 1 ? gives[0] : { refs: gives }), run_id: this.runId, session: this.#session.id, seq: 3 };
+      const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
+      await inForeground(this.#cluster.call("POST", this.#path + "/release", body, options))
+        .catch((error) => (isRefused(error, "not_held", "session_not_found") ? this.#noteLoss() : unlessRefused(error)))
+        .finally(() => this.#session.stopRenewing());
       onProgress();
     }
-    this.#lease.abort();
-    await this.#cluster.call("DELETE", `/v1/sessions/${this.#session}`, undefined, { onProgress }).catch(unlessRefused);
+    this.#session.stopRenewing();
+    await closeSession(this.#cluster, this.#session.id, onProgress).catch(unlessRefused);
   }
 }

@@ -1,0 +1,92 @@
+// Two clocks. Leases follow `now`. Timeouts follow `awake`, so that a node is not blamed for the
+// time in which this process could not read its answer.
+import { uptime } from "node:os";
+import { performance } from "node:perf_hooks";
+
+/** How often the event loop is sampled. A gap of twice that is a stall. */
+const SAMPLE_MS = 100;
+/** Node.js fires a longer timer at once. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+let [offset, offsetReadAt] = [0, 0];
+let [stalledMs, sampledAt, measurements] = [0, 0, 0];
+let sampler: NodeJS.Timeout | undefined;
+
+/** Reads a monotonic clock, in ms, that also runs while the machine is suspended (rule 8). */
+export function now(): number {
+  // uptime opens a file. That is slow, and without a free descriptor it rounds down to seconds.
+  if (process.platform === "linux" && Date.now() !== offsetReadAt) {
+    offsetReadAt = Date.now();
+    offset = Math.max(offset, uptime() * 1000 - performance.now());
+  }
+  return performance.now() + offset;
+}
+
+/** Returns for how many ms the process has been paused or blocked. It counts during measureStalls. */
+export function stalled(): number {
+  const time = now();
+  if (measurements > 0 && time - sampledAt > 2 * SAMPLE_MS) stalledMs += time - sampledAt - SAMPLE_MS;
+  sampledAt = time;
+  return stalledMs;
+}
+
+/** Reads a clock that stands still during a stall. */
+export function awake(): number {
+  const lost = stalled();
+  return sampledAt - lost;
+}
+
+/** Counts stalls until the returned function is called. */
+export function measureStalls(): () => void {
+  stalled();
+  if (measurements++ === 0) sampler = setInterval(stalled, SAMPLE_MS).unref();
+  return () => {
+    if (--measurements === 0) clearInterval(sampler);
+  };
+}
+
+/**
+ * Calls action once the clock `awake` reaches due(), which may move to a later time meanwhile.
+ * The returned function cancels that.
+ */
+export function whenDue(due: () => number, action: () => void): () => void {
+  const start = (): NodeJS.Timeout =>
+    setTimeout(() => {
+      if (awake() >= due()) action();
+      else timer = start();
+    }, Math.min(Math.max(due() - awake(), 1), MAX_TIMER_MS)).unref();
+  let timer = start();
+  return () => clearTimeout(timer);
+}
+
+/** Keeps the process alive until work has settled. The package's other timers and sockets do not. */
+export async function inForeground<T>(work: Promise<T>): Promise<T> {
+  const timer = setInterval(() => {}, MAX_TIMER_MS);
+  try {
+    return await work;
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/** Waits until work has settled, but for timeoutMs at most. */
+export function waitAtMost(timeoutMs: number, work: Promise<unknown>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, timeoutMs);
+    const finish = (): void => {
+      clearTimeout(timer);
+      resolve();
+    };
+    work.then(finish, finish);
+  });
+}
+
+/** Settles like work, or rejects with the reason of signal. The work goes on in that case. */
+export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason);
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}

@@ -1,0 +1,63 @@
+// Reads who holds a name.
+import type { CallOptions, Cluster, Json } from "./cluster.js";
+
+/** The largest page that a node gives. */
+const PAGE_SIZE = 1000;
+
+/** A run that holds a lock. A text that the holder has not given is empty. */
+export interface Holder {
+  /** The key or reference that it holds. For a tree lock, that may lie above the one you asked for. */
+  name: string;
+  runId: string;
+  /** The fencing token. */
+  token: number;
+  reason: string;
+  program: string;
+  host: string;
+  /** Is 0 if the holder has not given it. */
+  pid: number;
+  /** Is empty in a cluster without users. */
+  user: string;
+  shared: boolean;
+  tree: boolean;
+  /** The time of the grant, by the leader's clock. */
+  since: Date;
+}
+
+function holderOf(name: string, hold: Json): Holder {
+  return {
+    name,
+    runId: hold.run_id,
+    token: hold.token,
+    reason: hold.reason ?? "",
+    program: hold.client?.name ?? "",
+    host: hold.client?.host ?? "",
+    pid: hold.client?.pid ?? 0,
+    user: hold.user ?? "",
+    shared: hold.mode === "shared",
+    tree: hold.scope === "tree",
+    since: new Date(hold.acquired_at),
+  };
+}
+
+/** @internal Returns the path of the first page of a name's state. */
+export function statePath(kind: "ref" | "key", name: string): string {
+  return `/v1/${kind === "key" ? "keys" : "locks"}?${new URLSearchParams({ [kind]: name, limit: `${PAGE_SIZE}` })}`;
+}
+
+/** @internal */
+export async function readHolders(
+  cluster: Cluster, kind: "ref" | "key", name: string, options: CallOptions,
+): Promise<Holder[]> {
+  const path = statePath(kind, name);
+  const read = async (rest: string): Promise<Json> =>
+    (await cluster.call("GET", path + rest, undefined, { ...options, isCommand: false })).body;
+  let page = await read("");
+  const [holds, above]: Json[][] = [page.holders, page.covered_by ?? []];
+  while (page.next && page.holders.length > 0 && holds.length < page.holder_count) {
+    page = await read(`&after=${encodeURIComponent(page.next)}`);
+    holds.push(...page.holders);
+  }
+  // A hold without a run has ended, and only keeps the name closed.
+  return [...holds, ...above].filter((hold) => hold.run_id).map((hold) => holderOf(hold.ref ?? page[kind], hold));
+}

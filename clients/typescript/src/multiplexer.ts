@@ -1,0 +1,82 @@
+// Carries many requests over one stream (docs/STREAM.md), so that they need no connection each.
+import type { Socket } from "node:net";
+import { awake } from "./clock.js";
+import type { Json } from "./cluster.js";
+import { CLOSE, frame, frames, PING, TEXT, TICK_MS } from "./stream.js";
+
+const PING_EVERY_MS = 1000;
+/** A stream that is silent for that long is closed. */
+const SILENCE_MS = 5000;
+
+export interface Answer {
+  status: number;
+  body: Json;
+}
+
+/** A stream to one node. It closes when no request is left. */
+export class Multiplexer {
+  readonly #socket: Socket;
+  /** The receivers of answers, by id. They get undefined if the stream fails. */
+  readonly #pending = new Map<number, (answer?: Answer) => void>();
+  #lastId = 0;
+  /** Resolves when the stream has closed, with true if it has failed. */
+  readonly closed: Promise<boolean>;
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+    this.closed = this.#receive();
+  }
+
+  /** Like a node over HTTP, it holds back the answer "queued" for pollMs. */
+  send(request: { method: string; path: string; body?: Json }, pollMs: number, signal: AbortSignal): Promise<Answer> {
+    const id = ++this.#lastId;
+    let poll: NodeJS.Timeout | undefined;
+    let isQueued = false;
+    return new Promise<Answer>((resolve, reject) => {
+      const fail = (): void => reject(new Error("the stream has closed"));
+      if (this.#socket.destroyed || signal.aborted) return fail();
+      signal.addEventListener("abort", fail);
+      this.#pending.set(id, (answer) => {
+        isQueued = answer?.status === 202;
+        if (!answer) fail();
+        else if (isQueued) poll ??= setTimeout(resolve, pollMs, answer).unref();
+        else resolve(answer);
+      });
+      this.#write({ id, ...request });
+    }).finally(() => {
+      clearTimeout(poll);
+      this.#pending.delete(id);
+      if (isQueued) this.#write({ id, cancel: true });
+    });
+  }
+
+  #write(entry: Json): void {
+    if (!this.#socket.destroyed) this.#socket.write(frame(TEXT, JSON.stringify([entry])));
+  }
+
+  async #receive(): Promise<boolean> {
+    let [heard, pinged, isUnused] = [awake(), awake(), false];
+    const ticker = setInterval(() => {
+      isUnused = this.#pending.size === 0;
+      if (isUnused || awake() - heard > SILENCE_MS) {
+        this.#socket.destroy();
+      } else if (awake() - pinged > PING_EVERY_MS) {
+        this.#socket.write(frame(PING, ""));
+        pinged = awake();
+      }
+    }, TICK_MS).unref();
+    try {
+      for await (const [opcode, text] of frames(this.#socket)) {
+        heard = awake();
+        if (opcode === CLOSE) break;
+        for (const entry of opcode === TEXT ? JSON.parse(text) : []) this.#pending.get(entry.id)?.(entry);
+      }
+    } catch {
+      // The requests fail below, and their callers send them again.
+    }
+    clearInterval(ticker);
+    this.#socket.destroy();
+    this.#pending.forEach((receive) => receive());
+    return !isUnused;
+  }
+}

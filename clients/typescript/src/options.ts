@@ -1,0 +1,167 @@
+// The options of all calls, and their checks.
+import { inspect } from "node:util";
+import { Refused } from "./errors.js";
+
+/** The longest wait, TTL and minimum hold that the cluster accepts. */
+export const DAY_MS = 24 * 3600_000;
+const [MAX_REFS, MAX_LIMIT] = [64, 10_000];
+
+export interface ClientOptions {
+  /** A file of `lockctl user add`, or its content. The default is LOCKD_CREDENTIALS. */
+  credentials?: string;
+  /** The nodes' URLs. The default is LOCKD_ADDR, else those in the credentials, else the local cluster. */
+  addresses?: string[];
+  /** How long the locks of a process stay after it has died, 1 s to 24 h. The default is 15 s. */
+  ttlMs?: number;
+  /** How long they stay closed after that, and after a break, up to 60 s. */
+  lockDelayMs?: number;
+  /**
+   * How long a call goes on while no node serves it, from the start of the outage. The default is 30 s,
+   * not counting up to 5 minutes in which a node is working on the command.
+   */
+  timeoutMs?: number;
+}
+
+export interface AcquireOptions {
+  /** Limits the waiting; 0 only tries. The default is no limit. In an outage, the call fails 3.5 s later. */
+  waitMs?: number;
+  /** Ends the waiting. It has no effect once the lock is held. */
+  signal?: AbortSignal;
+  /** Is shown to users who ask who holds the lock. */
+  reason?: string;
+  /** Makes several locks those of one run, so that the cluster can refuse a deadlock. */
+  runId?: string;
+  /** Lets only the newest request for these names wait (rule 19). */
+  latest?: boolean;
+  /** Keeps the lock closed for so long after the grant, even if it is released (rule 20). */
+  minHoldMs?: number;
+}
+
+export interface LockOptions extends AcquireOptions {
+  /** Excludes only exclusive locks. */
+  shared?: boolean;
+  /** Also locks everything below the references. */
+  tree?: boolean;
+}
+
+export interface KeyOptions extends AcquireOptions {
+  /** How many runs may hold the key. The default is 1. */
+  limit?: number;
+}
+
+export interface QueryOptions {
+  /** Cancels the query. */
+  signal?: AbortSignal;
+}
+
+type Rule = [expected: string, accepts: (value: unknown) => boolean];
+/** The compiler notices an option without a rule. */
+type Rules<Options> = Record<keyof Options, Rule>;
+
+const isName = (value: unknown): boolean => typeof value === "string" && value !== "";
+
+const milliseconds = (least: number, most = Infinity): Rule => [
+  `a number of milliseconds${most === Infinity ? `, ${least} or more` : ` from ${least} to ${most}`}`,
+  (value) => typeof value === "number" && value >= least && value <= most,
+];
+
+const text = (maxBytes: number): Rule => [
+  `a string of at most ${maxBytes} bytes without control characters`,
+  (value) => typeof value === "string" && Buffer.byteLength(value) <= maxBytes && !/\p{Cc}/u.test(value),
+];
+
+const flag: Rule = ["true or false", (value) => typeof value === "boolean"];
+
+const client: Rules<ClientOptions> = {
+  credentials: ["a string: the path or the content of a file", (value) => typeof value === "string"],
+  addresses: ["an array of URLs as strings", (value) => Array.isArray(value) && [...value].every(isName)],
+  ttlMs: milliseconds(1000, DAY_MS),
+  lockDelayMs: milliseconds(0, 60_000),
+  timeoutMs: milliseconds(0),
+};
+
+const query: Rules<QueryOptions> = {
+  signal: ["an AbortSignal", (value) => typeof (value as AbortSignal).aborted === "boolean"],
+};
+
+const acquire: Rules<AcquireOptions> = {
+  ...query,
+  waitMs: milliseconds(0),
+  reason: text(512),
+  runId: text(128),
+  latest: flag,
+  minHoldMs: milliseconds(0, DAY_MS),
+};
+
+const lock: Rules<LockOptions> = { ...acquire, shared: flag, tree: flag };
+
+const lockKey: Rules<KeyOptions> = {
+  ...acquire,
+  limit: [
+    `a whole number from 1 to ${MAX_LIMIT}`,
+    (value) => typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= MAX_LIMIT,
+  ],
+};
+
+const CALLS: Record<string, Record<string, Rule>> = {
+  "new Client": client, lock, lockKey, holders: query, keyHolders: query,
+};
+
+/** Throws what the cluster answers to a bad value, so that one catch serves both. */
+function refuse(detail: string): never {
+  const [code, title] = ["invalid_request", "The request is malformed"];
+  const type = `urn:lockd:problem:${code}`;
+  throw new Refused({ type, title, status: 400, detail, code, retryable: false, applied: "no" });
+}
+
+const show = (value: unknown): string =>
+  inspect(value, { depth: 0, maxArrayLength: 4, maxStringLength: 40, breakLength: Infinity });
+
+/** Makes wait, wait_ms and waitSeconds equal to waitMs. */
+const stem = (option: string): string => option.toLowerCase().replace(/[_-]/g, "").replace(/(ms|seconds|secs?)$/, "");
+
+function refuseUnknown(call: string, option: string): never {
+  const known = Object.keys(CALLS[call]);
+  const find = (names: string[]): string | undefined => names.find((name) => stem(name) === stem(option));
+  const owner = Object.keys(CALLS).find((other) => find(Object.keys(CALLS[other])));
+  const problem = `${call} has no option ${option}`;
+  if (find(known)) refuse(`${problem}; did you mean ${find(known)}?`);
+  const elsewhere = owner ? `${find(Object.keys(CALLS[owner]))} belongs to ${owner}; ` : "";
+  refuse(`${problem}; ${elsewhere}its options are ${known.join(", ")}`);
+}
+
+/**
+ * Throws Refused, with the code invalid_request, for an unknown option or a bad value. An option that
+ * is undefined or null counts as absent, but a waitMs of null could mean both "try" and "for ever".
+ */
+export function checkOptions(call: "new Client" | "lock" | "lockKey" | "holders" | "keyHolders", given: unknown): void {
+  if (typeof given !== "object" || given === null || Symbol.iterator in given || "aborted" in given) {
+    // A string may be credentials.
+    const found = typeof given === "string" ? "a string" : show(given);
+    refuse(`the options of ${call} must be an object with some of ${Object.keys(CALLS[call]).join(", ")}, not ${found}`);
+  }
+  const rules = CALLS[call];
+  for (const option of new Set([...Object.keys(given), ...Object.keys(rules)])) {
+    const value = (given as Record<string, unknown>)[option];
+    if (value === undefined || (value === null && option !== "waitMs")) continue;
+    if (!Object.hasOwn(rules, option)) {
+      if (value === false && Object.hasOwn(lock, option)) continue; // one object may serve lock and lockKey
+      refuseUnknown(call, option);
+    }
+    const [expected, accepts] = rules[option];
+    const found = option === "credentials" ? typeof value : show(value);
+    if (!accepts(value)) refuse(`${option} must be ${expected}, not ${found}`);
+  }
+}
+
+export function checkName(parameter: string, name: unknown): void {
+  if (!isName(name)) refuse(`${parameter} must be a name: a string that is not empty, not ${show(name)}`);
+}
+
+/** Returns a copy of refs as an array. */
+export function checkRefs(refs: string | readonly string[]): string[] {
+  const all = Array.isArray(refs) ? [...refs] : [refs];
+  if (all.length === 0 || all.length > MAX_REFS) refuse(`refs must have 1 to ${MAX_REFS} names, not ${all.length}`);
+  all.forEach((ref) => checkName("each of refs", ref));
+  return all;
+}

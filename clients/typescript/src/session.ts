@@ -1,0 +1,155 @@
+// Opens sessions and renews them. Each lock has a session of its own, and one request renews many.
+import { measureStalls, now, stalled, unlessAborted, waitAtMost } from "./clock.js";
+import type { Cluster, Json } from "./cluster.js";
+import { freeSpareFile, reserveFiles } from "./connections.js";
+import { Deadline, MAX_STALL_MS } from "./deadline.js";
+import { isRefused } from "./errors.js";
+import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
+
+/** How long a cancelled call waits for a session that is being opened, in order to close it. */
+const LATE_OPEN_MS = 1000;
+
+/** A session's lease, as the client counts it. */
+export class Session {
+  readonly cluster: Cluster;
+  readonly id: string;
+  readonly ttlMs: number;
+  /** Is called when the lease or one of the session's holds is lost. */
+  onLoss: (why?: string) => void = () => {};
+  /** When the last acknowledged request was sent, by the clock `now`. */
+  renewedAt: number;
+  #stalledAtRenewal = stalled();
+  #isRenewed = true;
+  readonly #keeper: Keeper;
+
+  private constructor(cluster: Cluster, opened: Json, sent: number) {
+    this.cluster = cluster;
+    this.id = opened.id;
+    this.ttlMs = opened.ttl_ms;
+    this.renewedAt = sent;
+    this.#keeper = Keeper.of(cluster, this.ttlMs);
+    this.#keeper.sessions.add(this);
+  }
+
+  /** If the session is slow to open, its lease begins with a keepalive. Nothing relies on the lease yet. */
+  static async open(cluster: Cluster, settings: Json, deadline: Deadline, signal: AbortSignal): Promise<Session> {
+    for (;;) {
+      signal.throwIfAborted();
+      const opening = cluster.call("POST", "/v1/sessions", settings, { deadline });
+      try {
+        const { body, sent } = await unlessAborted(opening, signal);
+        if (now() < sent + body.ttl_ms / 3) return new Session(cluster, body, sent);
+        const options = { deadline, signal, attemptMs: Math.min(body.ttl_ms / 4, ATTEMPT_MS), isCommand: false };
+        const kept = await cluster.call("POST", `/v1/sessions/${body.id}/keepalive`, undefined, options);
+        return new Session(cluster, body, kept.sent);
+      } catch (error) {
+        if (isRefused(error, "session_not_found")) continue;
+        deadline.stopRetrying();
+        const closing = opening.then(({ body }) => closeSession(cluster, body.id)).catch(() => {});
+        if (signal.aborted) await waitAtMost(LATE_OPEN_MS, closing);
+        throw error;
+      }
+    }
+  }
+
+  /** Reads the clock, and reports a lease that is over to onLoss. */
+  hasLease(time = now()): boolean {
+    const margin = Math.min(this.ttlMs / 10, 2000); // for the work to stop
+    if (this.#isRenewed && time >= this.renewedAt + this.ttlMs - margin) {
+      const stalledMs = stalled() - this.#stalledAtRenewal;
+      this.stopRenewing();
+      this.onLoss(stalledMs < this.ttlMs / 4
+        ? "no keepalive was answered in time"
+        : `this process was too late to renew it: it was paused, or its event loop was blocked, ` +
+          `for ${(stalledMs / 1000).toFixed(1)} s of a TTL of ${this.ttlMs / 1000} s`);
+    }
+    return this.#isRenewed;
+  }
+
+  /** Records the answer to a keepalive that was sent at `sent`. kept is undefined if the session is gone. */
+  noteKeepalive(sent: number, kept?: Json): void {
+    if (!this.hasLease()) return;
+    if (kept) [this.renewedAt, this.#stalledAtRenewal] = [sent, stalled()];
+    else this.stopRenewing();
+    if (!kept || kept.lost) this.onLoss();
+  }
+
+  stopRenewing(): void {
+    this.#isRenewed = false;
+    this.#keeper.remove(this);
+  }
+}
+
+/** Ends a session with its holds, its waiting request and any late copy of that. It outlasts an outage. */
+export function closeSession(cluster: Cluster, id: string, onProgress?: () => void): Promise<unknown> {
+  return cluster.call("DELETE", `/v1/sessions/${id}`, undefined, { deadline: new Deadline(MAX_STALL_MS), onProgress });
+}
+
+/** Reports whether the process renews any session. */
+export const hasSessions = (): boolean => keepers.size > 0;
+
+const keepers = new Set<Keeper>();
+
+/** Renews the sessions of one cluster that have the same TTL, until none is left. */
+class Keeper {
+  readonly sessions = new Set<Session>();
+  readonly #cluster: Cluster;
+  readonly #ttlMs: number;
+  readonly #stopped = new AbortController();
+  readonly #stopMeasuring = measureStalls();
+  readonly #ticker: NodeJS.Timeout;
+  /** No keepalive starts before this time. */
+  #nextAt = 0;
+
+  static of(cluster: Cluster, ttlMs: number): Keeper {
+    return [...keepers].find((k) => k.#cluster === cluster && k.#ttlMs === ttlMs) ?? new Keeper(cluster, ttlMs);
+  }
+
+  private constructor(cluster: Cluster, ttlMs: number) {
+    this.#cluster = cluster;
+    this.#ttlMs = ttlMs;
+    // A single timer for the end of a lease would stop while the machine is suspended.
+    this.#ticker = setInterval(() => this.#tick(), Math.min(ttlMs / 50, 250)).unref();
+    keepers.add(this);
+    reserveFiles();
+  }
+
+  remove(session: Session): void {
+    if (!this.sessions.delete(session) || this.sessions.size > 0) return;
+    clearInterval(this.#ticker);
+    this.#stopped.abort();
+    this.#stopMeasuring();
+    keepers.delete(this);
+    while (keepers.size === 0 && freeSpareFile());
+  }
+
+  #tick(): void {
+    reserveFiles();
+    const time = now();
+    let isDue = false;
+    for (const session of this.sessions) {
+      if (session.hasLease(time) && time >= session.renewedAt + this.#ttlMs / 3) isDue = true;
+    }
+    if (isDue && time >= this.#nextAt) void this.#renew();
+  }
+
+  /** Renews the oldest sessions first, so that a flood of new requests cannot delay a holder. */
+  async #renew(): Promise<void> {
+    this.#nextAt = Infinity;
+    const all = [...this.sessions];
+    const attemptMs = Math.min(this.#ttlMs / 4, ATTEMPT_MS);
+    const options = { signal: this.#stopped.signal, attemptMs, isCommand: false, pool: "keepalives" } as const;
+    try {
+      while (all.length > 0) {
+        const batch = all.splice(0, MAX_BATCH);
+        const ids = batch.map((session) => session.id);
+        const { body, sent } = await this.#cluster.call("POST", "/v1/sessions/keepalive", { ids }, options);
+        const alive = new Map<string, Json>(body.alive.map((kept: Json) => [kept.id, kept]));
+        for (const session of batch) session.noteKeepalive(sent, alive.get(session.id));
+      }
+    } catch {
+      // The next round tries again, until the leases are over.
+    }
+    this.#nextAt = now() + Math.min(this.#ttlMs / 20, 1000);
+  }
+}
