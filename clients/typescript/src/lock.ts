@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { inForeground, now } from "./clock.js";
 import type { Cluster, Json } from "./cluster.js";
 import { Deadline } from "./deadline.js";
-import { isRefused, LockLost, Refused } from "./errors.js";
+import { isRefused, LockdError, LockLost, Refused } from "./errors.js";
 import { addClaim, canonical, type Claim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
 import { closeSession, type Session } from "./session.js";
 import { watchLock } from "./stream.js";
@@ -14,6 +14,13 @@ const RELEASE_WAIT_MS = 5000;
 const WAIT_SLACK_MS = 1000;
 /** After these refusals, no copy of the request can be granted. */
 const FINAL_CODES = ["occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "invalid_request", "forbidden"];
+
+/**
+ * `await using` reads Symbol.asyncDispose before its block, and so does a program that calls the method
+ * to clean up, which must work on any lock. Only the caller's name tells them apart: these are the helpers
+ * of tsc and esbuild.
+ */
+const isCompiledUsing = (stack = "") => /\b(__addDisposableResource|__using)\b/.test(stack.split("\n")[2] ?? "");
 
 /** A lock that Client has acquired. Declare it with `await using`, or call release. */
 export class Lock {
@@ -37,6 +44,7 @@ export class Lock {
   #unwatch?: () => void;
   #loss?: LockLost;
   #hasThrown = false;
+  #isEntered = false;
   #ended?: Promise<void>;
 
   /** @internal onEnd is called when the promise of `end` resolves. */
@@ -88,7 +96,20 @@ export class Lock {
   }
 
   /** Is release, but does not repeat a loss that check or token has thrown: the two would become a SuppressedError. */
-  [Symbol.asyncDispose](): Promise<void> {
+  get [Symbol.asyncDispose](): () => Promise<void> {
+    if (isCompiledUsing(new Error().stack)) this.#enter();
+    return this.#dispose;
+  }
+
+  /** Keeps a block from running under a lock that is gone, or that another block will release. */
+  #enter(): void {
+    if (this.signal.aborted) void this.end(); // no block will do it
+    this.check();
+    if (this.#isEntered) throw new LockdError("another block is using this lock; call client.lock for each block");
+    this.#isEntered = true;
+  }
+
+  #dispose(): Promise<void> {
     return this.#hasThrown ? this.end() : this.release();
   }
 
