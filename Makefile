@@ -108,7 +108,7 @@ clients: http-deps ## run the same scenarios against the clients for Go, Python 
 	test/clients/install.sh "$(CURDIR)/build/clients"
 	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(GO) test -count=1 -parallel 4 $(TESTFLAGS)
 
-packages: fault-deps build/.debian ## test the release, the packages under systemd, the image and the manifests (root)
+packages: fault-deps dist-deps build/.debian ## test the release, the packages under systemd, the image and the manifests (root)
 	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
 	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(GO) test -count=1 $(TESTFLAGS)
 
@@ -183,13 +183,13 @@ margin: ## measure how early lockctl run stops its command when a lock is lost (
 version:
 	@echo $(VERSION)
 
-dist: ## build a release in dist: archives, .deb, .rpm, images, SBOMs and checksums
+dist: $(if $(SKIP_CLIENTS),,dist-deps) ## build a release in dist: archives, .deb, .rpm, images, wheel, npm tarball, SBOMs and checksums
 	rm -rf dist
-	cd packaging && $(GO) run . -version $(VERSION) $(PLATFORMS)
+	cd packaging && $(GO) run . -version $(VERSION) $(if $(SKIP_CLIENTS),-skip-clients) $(PLATFORMS)
 	@ls dist
 
-image: ## build the container image, and the rest of a release, for this machine alone
-	@$(MAKE) -s dist PLATFORMS=linux/$$($(GO) env GOARCH)
+image: ## build the container image, and the programs' packages, for this machine alone
+	@$(MAKE) -s dist SKIP_CLIENTS=1 PLATFORMS=linux/$$($(GO) env GOARCH)
 
 docs: ## write the documentation as a site with a search, to build/docs
 	@/usr/bin/python3 -c 'import furo, myst_parser' 2>/dev/null || scripts/install-tools.sh furo=furo myst_parser=python3-myst-parser
@@ -223,6 +223,11 @@ compat-deps:
 disk-deps:
 	@scripts/install-tools.sh strace=strace mkfs.ext4=e2fsprogs e2fsck=e2fsprogs findmnt=util-linux fusermount3=fuse3
 	cd test/tools && $(GO) mod download github.com/hanwen/go-fuse/v2
+
+dist-deps:
+	@scripts/install-tools.sh npm=npm /usr/bin/pip3=python3-pip \
+		$$(/usr/bin/python3 -c 'import setuptools, wheel' 2>/dev/null || echo setuptools=python3-setuptools bdist_wheel=python3-wheel) || \
+		{ echo 'The packages of the clients need these. To leave them out, run: make dist SKIP_CLIENTS=1'; exit 1; }
 
 etcd-deps:
 	@mkdir -p bin/peers

@@ -26,6 +26,7 @@ func main() {
 	var r release
 	flag.StringVar(&r.version, "version", "", "the version, such as 0.1.0")
 	flag.StringVar(&r.out, "out", "../dist", "the folder for the files")
+	flag.BoolVar(&r.skipsClients, "skip-clients", false, "leave out the Python wheel and the npm tarball")
 	flag.Parse()
 	if err := r.build(flag.Args()...); err != nil {
 		fmt.Fprintln(os.Stderr, "packaging:", err)
@@ -35,6 +36,7 @@ func main() {
 
 type release struct {
 	version, out string
+	skipsClients bool
 	// work is a temporary folder.
 	work string
 	date time.Time
@@ -63,6 +65,11 @@ func (r *release) build(platforms ...string) error {
 		system, arch, _ := strings.Cut(platform, "/")
 		if err := r.buildFor(system, arch); err != nil {
 			return fmt.Errorf("%s: %w", platform, err)
+		}
+	}
+	if !r.skipsClients {
+		if err := r.writeClients(); err != nil {
+			return err
 		}
 	}
 	return os.WriteFile(filepath.Join(r.out, "SHA256SUMS"), r.sums.Bytes(), 0o644)
