@@ -18,7 +18,12 @@ go build -o example testdata/example.go
 mypy --strict --python-version 3.9 python/lockd
 /usr/bin/python3 -m pip install --quiet --root-user-action ignore --no-index --no-build-isolation --target site ./python
 
-(cd typescript && rm -f ./*.tgz && npm ci --silent && npm pack --silent)
+(cd typescript && rm -rf ./*.tgz node_modules dist && npm pack --silent)
 echo '{}' >package.json
 npm install --silent ./typescript/lockd-*.tgz
 typescript/node_modules/.bin/tsc --strict --target es2022 --module nodenext --lib esnext --typeRoots typescript/node_modules/@types driver.mts example.mts
+
+# Jest and esbuild. The tests in this folder find the package two folders up.
+rm -rf testdata/typescript
+cp -r "$here/testdata/typescript" testdata/
+npm ci --prefix testdata/typescript --silent --prefer-offline --ignore-scripts --no-audit

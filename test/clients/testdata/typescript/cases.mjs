@@ -1,0 +1,148 @@
+// Runs the case that the first argument names, and prints "ok". A case that needs a fault prints
+// "ready", and the test responds with a line once it has caused the fault.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { open, openSync, readdirSync, readlinkSync } from "node:fs";
+import { createRequire } from "node:module";
+import { setTimeout as sleep } from "node:timers/promises";
+import * as esm from "lockd";
+
+const { Client, LockLost, Refused } = esm;
+const LONG = { ttlMs: 300_000 };
+
+/** @returns {Promise<void>} */
+async function awaitFault() {
+  console.log("ready");
+  await once(process.stdin, "data");
+}
+
+/** @returns {number} how many sockets and spare files the process has open */
+function countFiles() {
+  return readdirSync("/proc/self/fd").filter((fd) => {
+    try {
+      return /^socket:|^\/dev\/null$/.test(readlinkSync(`/proc/self/fd/${fd}`));
+    } catch {
+      return false; // the directory's own descriptor
+    }
+  }).length;
+}
+
+/** @type {Record<string, () => Promise<void>>} */
+const cases = {
+  async bothForms() {
+    const cjs = createRequire(import.meta.url)("lockd");
+    assert.deepEqual(Object.keys(cjs).sort(), Object.keys(esm));
+    for (const [one, other] of [[esm, cjs], [cjs, esm]]) {
+      const first = await new one.Client(LONG).lock("prod/db", { runId: "r" });
+      const error = await new one.Client(LONG).lock("prod/db", { waitMs: 0 }).catch((error) => error);
+      assert(error instanceof other.Refused && error instanceof other.LockdError);
+      assert(!(error instanceof other.LockLost) && !(error instanceof class extends other.Refused {}));
+      assert(!(null instanceof other.Refused) && !(new Error() instanceof other.LockdError));
+      const second = await new other.Client(LONG).lock("prod/db", { runId: "r" });
+      assert.throws(() => first.token, other.LockLost);
+      await second.release();
+    }
+  },
+
+  async cleanUpByHand() {
+    const lock = await new Client(LONG).lock("prod/db");
+    await lock.release();
+    await lock[Symbol.asyncDispose]();
+    await lock[Symbol.asyncDispose]();
+  },
+
+  async missingAwait() {
+    const client = new Client(LONG);
+    assert.throws(() => client.lock("prod/db")[Symbol.asyncDispose], /an await is missing/);
+    await assert.rejects(client.lock("prod/db", async () => {}), /options of lock must be an object/);
+    await assert.rejects(client.lock("prod/db", AbortSignal.abort()), /options of lock must be an object/);
+    await assert.rejects(client.lock("prod/db", { limit: 2 }), /limit belongs to lockKey/);
+    assert.throws(() => new Client({ credentials: { token: "secret" } }), ({ message }) => !/secret/.test(message));
+    await (await client.lock("prod/db", { waitMs: 0 })).release();
+  },
+
+  async cancelledUpgrade() {
+    const client = new Client(LONG);
+    await client.lock("prod/db", { shared: true });
+    const reader = await client.lock("prod/db", { shared: true, runId: "r" });
+    const unrelated = await client.lock("prod/web", { runId: "r" });
+    await assert.rejects(client.lock("prod/db", { runId: "r", waitMs: 50 }), Refused);
+    reader.check();
+    const cancel = new AbortController();
+    const upgrade = client.lock("prod/db", { runId: "r", signal: cancel.signal });
+    await awaitFault();
+    cancel.abort("cancelled");
+    await assert.rejects(upgrade, /cancelled/);
+    assert.throws(() => reader.check(), LockLost);
+    unrelated.check();
+  },
+
+  async twoClusters() {
+    const [here, there] = [new Client(LONG), new Client({ ...LONG, addresses: [process.env.OTHER] })];
+    const kept = await here.lock("prod/db", { runId: "r" });
+    await (await there.lock("prod/db", { runId: "r" })).release();
+    await there.lock("prod/db");
+    await assert.rejects(there.lock("prod/db", { runId: "r", signal: AbortSignal.timeout(1000) }));
+    await kept.release();
+  },
+
+  async crowd() {
+    const numbers = [...Array(1100).keys()];
+    const gate = await new Client(LONG).lock("prod", { tree: true });
+    const waiting = numbers.map((number) => new Client(LONG).lock(`prod/${number % 2}`, { shared: true }));
+    await awaitFault();
+    await gate.release();
+    const locks = await Promise.all(waiting);
+    await Promise.all(locks.map((lock) => lock.release()));
+  },
+
+  async manyHolders() {
+    const client = new Client(LONG);
+    const locks = await Promise.all(Array.from({ length: 1001 }, () => client.lockKey("k", { limit: 1001 })));
+    const tokens = (all) => all.map(({ token }) => token).sort();
+    assert.deepEqual(tokens(await client.keyHolders("k")), tokens(locks));
+  },
+
+  async starved() {
+    const lock = await new Client({ ttlMs: 6000 }).lock("prod/db");
+    open(process.env.FIFO, () => {}); // blocks the only thread of the pool, which DNS needs
+    await sleep(100);
+    const exhaust = () => assert.throws(() => Array.from({ length: 256 }, () => openSync("/dev/null")), /EMFILE/);
+    setInterval(exhaust, 5);
+    await awaitFault();
+    await sleep(7000);
+    lock.check();
+  },
+
+  async waitAcrossFailover() {
+    const client = new Client(LONG);
+    await client.lock("prod/db", { reason: "first" });
+    const began = performance.now();
+    const refused = client.lock("prod/db", { waitMs: 10_000 }).catch((error) => error);
+    await sleep(7000);
+    await awaitFault();
+    assert.match((await refused).message, /^occupied: prod\/db is held by .*: first$/);
+    assert(performance.now() - began < 15_000, "the wait has begun again");
+  },
+
+  async closeLeavesNoFiles() {
+    console.log("ready");
+    const before = countFiles();
+    const client = new Client({ ttlMs: 6000 });
+    await client.lock("prod/db");
+    await sleep(2500); // for the stream and a keepalive
+    assert(countFiles() > before);
+    await client[Symbol.asyncDispose]();
+    while (countFiles() > before) await sleep(20);
+  },
+
+  async exit() {
+    await new Client(LONG).lock("prod/db");
+    console.log("ok");
+    process.exit(0);
+  },
+};
+
+await cases[process.argv[2]]();
+console.log("ok");
+process.stdin.destroy();
