@@ -39,7 +39,7 @@ func (x *trial) shell(folder, script string, args ...string) string {
 func TestNodeToolsCanUseThePackage(t *testing.T) {
 	tsc := filepath.Join(drivers, "typescript/node_modules/.bin/tsc")
 	for name, tool := range map[string]struct{ script, want string }{
-		"Jest": {`node_modules/.bin/jest --detectOpenHandles --testMatch '**/*.test.cjs'`, "1 passed, 1 total"},
+		"Jest": {`node_modules/.bin/jest --detectOpenHandles --testMatch '**/*.test.cjs'`, "2 passed, 2 total"},
 		"tsc":  {`"$1" --module commonjs commonjs.ts; node commonjs.js`, "1 compiled\n"},
 		"esbuild": {`node_modules/.bin/esbuild bundled.mts --bundle --platform=node --format=esm --target=node20 |
 			node --input-type=module`, "inside true\nlost true\n"},

@@ -10,7 +10,7 @@ import { isRefused, LockdError, LockLost, Refused, Unavailable } from "./errors.
 import { type Holder, readHolders, statePath } from "./holders.js";
 import { Lock } from "./lock.js";
 import { checkName, checkOptions, checkRefs, DAY_MS } from "./options.js";
-import type { AcquireOptions, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
+import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
 import { describeRefusal } from "./refusals.js";
 import { hasSessions, Session } from "./session.js";
 import { TICK_MS } from "./stream.js";
@@ -100,7 +100,7 @@ export class Client {
   }
 
   /** Runs work with a signal that aborts with options.signal, and when the client is closed. */
-  #call<T>(name: Parameters<typeof checkOptions>[0], options: QueryOptions, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  #call<T>(name: Call, options: QueryOptions, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const cancel = new AbortController();
     const run = async () => {
       if (this.#closed) throw new LockdError("the client is closed");
@@ -136,19 +136,28 @@ export class Client {
       this.#locks.add(lock);
       const left = waitEnd - now();
       try {
-        const fields = { reason: reason ?? undefined, wait: duration(Math.min(left, DAY_MS)), latest: (latest && left > 0) || undefined };
-        await lock.acquire({ ...fields, min_hold: duration(minHoldMs) }, waitEnd, deadline, signal);
+        const fields = {
+          reason: reason ?? undefined,
+          wait: duration(Math.min(left, DAY_MS)),
+          latest: (latest && left > 0) || undefined,
+          min_hold: duration(minHoldMs),
+        };
+        await lock.acquire(fields, waitEnd, deadline, signal);
         return lock;
       } catch (error) {
         const ended = lock.end(); // in an outage, it goes on in the background
         if (signal.aborted) await ended;
-        else if (error instanceof Refused) await waitAtMost(AFTER_REFUSAL_MS, Promise.all([ended, this.#explain(error, names)]));
+        if (error instanceof Refused) {
+          await waitAtMost(AFTER_REFUSAL_MS, Promise.all([inForeground(ended), this.#explain(error, names)]));
+        }
         const problem = error instanceof Refused ? error.problem : {};
         const hasNoSession = error instanceof LockLost || isRefused(error, "session_not_found");
         const waitedMost = left > DAY_MS && problem.code === "occupied" && "waited_ms" in problem && !problem.withdrawn;
         if (hasNoSession) signal.throwIfAborted();
         if (latest || !(hasNoSession || waitedMost)) throw error; // with latest, it would supersede newer requests
-        if (now() >= waitEnd) throw new Unavailable(`the request has lost its session, and the wait is over: ${(error as Error).message}`, { cause: error });
+        if (now() >= waitEnd) {
+          throw new Unavailable(`the request has lost its session: ${(error as Error).message}`, { cause: error });
+        }
       }
       await sleep(TICK_MS);
     }

@@ -1,7 +1,10 @@
 // Two clocks. Leases follow `now`. Timeouts follow `awake`, so that a node is not blamed for the
 // time in which this process could not read its answer.
+//
+// The package imports its timers, because the global ones stand still under a test runner's fake timers.
 import { uptime } from "node:os";
 import { performance } from "node:perf_hooks";
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
 
 /** How often the event loop is sampled. A gap of twice that is a stall. */
 const SAMPLE_MS = 100;

@@ -1,6 +1,7 @@
 // Gets a request to a node that answers it.
 import { X509Certificate } from "node:crypto";
 import { performance } from "node:perf_hooks";
+import { clearTimeout, setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { awake, measureStalls, now, whenDue } from "./clock.js";
 import { isOutOfFiles, type Pool, startRequest } from "./connections.js";
@@ -188,7 +189,8 @@ export class Cluster {
         throw new Unavailable(["no node serves", ...[...failures].map(([node, failure]) => `${node}: ${failure.message || failure.code}`)].join("; "));
       }
       const pauseMs = (Math.min(20 * attempts, attemptMs / 2, 1000) * (1 + Math.random())) / 2;
-      if (attempts >= nodes) await sleep(Math.min(pauseMs, Math.max(deadline.cutOff() - awake(), 0)), undefined, { ref: false });
+      const leftMs = Math.max(deadline.cutOff() - awake(), 0);
+      if (attempts >= nodes) await sleep(Math.min(pauseMs, leftMs), undefined, { ref: false });
     }
   }
 
@@ -209,9 +211,11 @@ export class Cluster {
         onProgress?.();
       } else {
         // The cluster may be well, and this node alone cut off.
-        for (const other of this.#failedAt.keys()) {
-          if (other !== address) void this.#probe(other).then((health) => health === "serves" && ((othersServe = true), noteLeader()));
-        }
+        [...this.#failedAt.keys()].filter((other) => other !== address).forEach(async (other) => {
+          if ((await this.#probe(other)) !== "serves") return;
+          othersServe = true;
+          noteLeader();
+        });
       }
       if (isOver) return;
       if (found === "serves" || (found === "leaderless" && !othersServe)) {
@@ -276,6 +280,7 @@ export class Cluster {
   }
 
   #get(address: string, path: string, timeoutMs: number): Promise<Json> {
-    return this.#attempt(address, { method: "GET", path, pool: "probes" }, timeoutMs, new Deadline(), { isCommand: false });
+    const request: Request = { method: "GET", path, pool: "probes" };
+    return this.#attempt(address, request, timeoutMs, new Deadline(), { isCommand: false });
   }
 }

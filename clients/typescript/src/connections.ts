@@ -27,7 +27,7 @@ function lookup(usesLast: boolean): LookupFunction {
   return (host, options, callback) => {
     const key = JSON.stringify([host, options.all, options.family]);
     const last = usesLast ? resolved.get(key) : undefined;
-    if (last) process.nextTick(callback, null, ...last);
+    if (last) void Promise.resolve().then(() => callback(null, ...last));
     dns.lookup(host, options, (error, address, family) => {
       if (!error) resolved.set(key, [address, family]);
       if (!last) callback(error, address, family);

@@ -1,4 +1,5 @@
 // Each lock has a session of its own. Closing it ends the hold, the waiting request and any late copy of it.
+import { clearTimeout, setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inForeground, now } from "./clock.js";
 import type { Cluster, Json } from "./cluster.js";
@@ -13,7 +14,9 @@ const RELEASE_WAIT_MS = 5000;
 /** How long after its wait the cluster refuses a request, unless a new leader has begun the wait again. */
 const WAIT_SLACK_MS = 1000;
 /** After these refusals, no copy of the request can be granted. */
-const FINAL_CODES = ["occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "invalid_request", "forbidden"];
+const FINAL_CODES = [
+  "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "invalid_request", "forbidden",
+];
 
 /**
  * `await using` reads Symbol.asyncDispose before its block, and so does a program that calls the method
@@ -48,7 +51,9 @@ export class Lock {
   #ended?: Promise<void>;
 
   /** @internal onEnd is called when the promise of `end` resolves. */
-  constructor(session: Session, runId: string, names: Json, timeoutMs: number | undefined, onEnd: (lock: Lock) => void) {
+  constructor(
+    session: Session, runId: string, names: Json, timeoutMs: number | undefined, onEnd: (lock: Lock) => void,
+  ) {
     this.#cluster = session.cluster;
     this.runId = runId;
     this.#session = session;
@@ -128,7 +133,8 @@ export class Lock {
         await sleep(20); // a node that shuts down answers at once
         isOverdue = now() >= waitEnd + WAIT_SLACK_MS;
         // A try gets the refusal that the cluster is late with, or a grant that has just been made.
-        answer = await (isOverdue ? send({ ...body, wait: undefined, latest: undefined, seq: 2 }) : send(body, pollUntil));
+        if (isOverdue) answer = await send({ ...body, wait: undefined, latest: undefined, seq: 2 });
+        else answer = await send(body, pollUntil);
       }
       if (answer.session !== this.#session.id) this.lose();
       else await settleGrant(this.#claim);
@@ -202,7 +208,8 @@ export class Lock {
     };
     const gives = [...this.tokens].map(([name, token]) => ({ [this.#path === "/v1/keys" ? "key" : "ref"]: name, token }));
     if (gives.length > 0) {
-      const body = { ...(gives.length === 1 ? gives[0] : { refs: gives }), run_id: this.runId, session: this.#session.id, seq: 3 };
+      const names = gives.length === 1 ? gives[0] : { refs: gives };
+      const body = { ...names, run_id: this.runId, session: this.#session.id, seq: 3 };
       const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
       await inForeground(this.#cluster.call("POST", this.#path + "/release", body, options))
         .catch((error) => (isRefused(error, "not_held", "session_not_found") ? this.#noteLoss() : unlessRefused(error)))

@@ -1,5 +1,6 @@
 // Carries many requests over one stream (docs/STREAM.md), so that they need no connection each.
 import type { Socket } from "node:net";
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
 import { awake } from "./clock.js";
 import type { Json } from "./cluster.js";
 import { CLOSE, frame, frames, PING, TEXT, TICK_MS } from "./stream.js";

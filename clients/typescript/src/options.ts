@@ -103,6 +103,8 @@ const lockKey: Rules<KeyOptions> = {
   ],
 };
 
+export type Call = "new Client" | "lock" | "lockKey" | "holders" | "keyHolders";
+
 const CALLS: Record<string, Record<string, Rule>> = {
   "new Client": client, lock, lockKey, holders: query, keyHolders: query,
 };
@@ -134,13 +136,13 @@ function refuseUnknown(call: string, option: string): never {
  * Throws Refused, with the code invalid_request, for an unknown option or a bad value. An option that
  * is undefined or null counts as absent, but a waitMs of null could mean both "try" and "for ever".
  */
-export function checkOptions(call: "new Client" | "lock" | "lockKey" | "holders" | "keyHolders", given: unknown): void {
+export function checkOptions(call: Call, given: unknown): void {
+  const rules = CALLS[call];
   if (typeof given !== "object" || given === null || Symbol.iterator in given || "aborted" in given) {
     // A string may be credentials.
     const found = typeof given === "string" ? "a string" : show(given);
-    refuse(`the options of ${call} must be an object with some of ${Object.keys(CALLS[call]).join(", ")}, not ${found}`);
+    refuse(`the options of ${call} must be an object with some of ${Object.keys(rules).join(", ")}, not ${found}`);
   }
-  const rules = CALLS[call];
   for (const option of new Set([...Object.keys(given), ...Object.keys(rules)])) {
     const value = (given as Record<string, unknown>)[option];
     if (value === undefined || (value === null && option !== "waitMs")) continue;

@@ -1,4 +1,5 @@
 // Opens sessions and renews them. Each lock has a session of its own, and one request renews many.
+import { clearInterval, setInterval } from "node:timers";
 import { measureStalls, now, stalled, unlessAborted, waitAtMost } from "./clock.js";
 import type { Cluster, Json } from "./cluster.js";
 import { freeSpareFile, reserveFiles } from "./connections.js";

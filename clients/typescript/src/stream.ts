@@ -2,6 +2,7 @@
 // No lease depends on the stream. Without one, the next keepalive reports the loss.
 import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { now } from "./clock.js";
 import type { Cluster } from "./cluster.js";

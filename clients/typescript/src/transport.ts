@@ -1,5 +1,6 @@
 // Sends one request to one node.
 import type http from "node:http";
+import { setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { unlessAborted } from "./clock.js";
 import type { Json } from "./cluster.js";

@@ -1,4 +1,5 @@
-/* global test, expect */
+/* global test, expect, jest */
+const { setTimeout: sleep } = require("node:timers/promises");
 const { Client, LockLost, Refused } = require("lockd");
 
 test("a lock excludes others until its client is closed", async () => {
@@ -8,4 +9,12 @@ test("a lock excludes others until its client is closed", async () => {
   await expect(client.holders("prod/db")).resolves.toMatchObject([{ token: lock.token }]);
   await client.close();
   expect(() => lock.check()).toThrow(LockLost);
+}, 40_000);
+
+test("fake timers do not stop keepalives", async () => {
+  jest.useFakeTimers();
+  const lock = await new Client({ ttlMs: 6000 }).lock("prod/db");
+  await sleep(7000);
+  expect((await new Client().holders("prod/db")).length).toBe(1);
+  await lock.release();
 }, 40_000);
