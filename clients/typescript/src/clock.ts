@@ -8,11 +8,13 @@ import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timer
 
 /** How often the event loop is sampled. A gap of twice that is a stall. */
 const SAMPLE_MS = 100;
+/** Timeouts leave room for shorter stalls, so a busy process does not stretch them. */
+const LONG_STALL_MS = 1000;
 /** Node.js fires a longer timer at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 let [offset, offsetReadAt] = [0, 0];
-let [stalledMs, sampledAt, measurements] = [0, 0, 0];
+let [stalledMs, longStalledMs, sampledAt, measurements] = [0, 0, 0, 0];
 let sampler: NodeJS.Timeout | undefined;
 
 /** Reads a monotonic clock, in ms, that also runs while the machine is suspended (rule 8). */
@@ -28,15 +30,17 @@ export function now(): number {
 /** Returns for how many ms the process has been paused or blocked. It counts during measureStalls. */
 export function stalled(): number {
   const time = now();
-  if (measurements > 0 && time - sampledAt > 2 * SAMPLE_MS) stalledMs += time - sampledAt - SAMPLE_MS;
+  const lateMs = measurements > 0 ? time - sampledAt - SAMPLE_MS : 0;
+  if (lateMs > SAMPLE_MS) stalledMs += lateMs;
+  if (lateMs > LONG_STALL_MS) longStalledMs += lateMs;
   sampledAt = time;
   return stalledMs;
 }
 
-/** Reads a clock that stands still during a stall. */
+/** Reads a clock that stands still during a long stall. */
 export function awake(): number {
-  const lost = stalled();
-  return sampledAt - lost;
+  stalled();
+  return sampledAt - longStalledMs;
 }
 
 /** Counts stalls until the returned function is called. */

@@ -6,7 +6,7 @@ const TIMEOUT_MS = 30_000;
 /** How long a node may work on a command. Nodes exit after such a stall. */
 export const MAX_STALL_MS = 300_000;
 /** How long a call outlasts its wait while no node serves. An election fits into it. */
-const GRACE_MS = 3500;
+const GRACE_MS = 3000;
 /** How often a node is probed while it holds back an answer. */
 export const PROBE_EVERY_MS = 1000;
 /** How long a probe may take. */

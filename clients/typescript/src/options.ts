@@ -23,7 +23,7 @@ export interface ClientOptions {
 }
 
 export interface AcquireOptions {
-  /** Limits the waiting; 0 only tries. The default is no limit. In an outage, the call fails 3.5 s later. */
+  /** Limits the waiting; 0 only tries. The default is no limit. In an outage, the call fails 3 s later. */
   waitMs?: number;
   /** Ends the waiting. It has no effect once the lock is held. */
   signal?: AbortSignal;
