@@ -1,14 +1,17 @@
 // Opens sessions and renews them. Each lock has a session of its own, and one request renews many.
 import { clearInterval, setInterval } from "node:timers";
-import { measureStalls, now, stalled, unlessAborted, waitAtMost } from "./clock.js";
+import { setTimeout as sleep } from "node:timers/promises";
+import { measureStalls, now, stalled, unlessAborted, waitAtMost, whenDue } from "./clock.js";
 import type { Cluster, Json } from "./cluster.js";
 import { freeSpareFile, reserveFiles } from "./connections.js";
 import { Deadline, MAX_STALL_MS } from "./deadline.js";
-import { isRefused } from "./errors.js";
+import { Unavailable } from "./errors.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
 
 /** How long a cancelled call waits for a session that is being opened, in order to close it. */
 const LATE_OPEN_MS = 1000;
+/** How long the first keepalive of a session that was slow to open waits for others. */
+const GATHER_MS = 100;
 
 /** A session's lease, as the client counts it. */
 export class Session {
@@ -40,11 +43,9 @@ export class Session {
       try {
         const { body, sent } = await unlessAborted(opening, signal);
         if (now() < sent + body.ttl_ms / 3) return new Session(cluster, body, sent);
-        const options = { deadline, signal, attemptMs: Math.min(body.ttl_ms / 4, ATTEMPT_MS), isCommand: false };
-        const kept = await cluster.call("POST", `/v1/sessions/${body.id}/keepalive`, undefined, options);
-        return new Session(cluster, body, kept.sent);
+        const renewedAt = await unlessAborted(beginLease(cluster, body, deadline), signal);
+        if (renewedAt !== undefined) return new Session(cluster, body, renewedAt);
       } catch (error) {
-        if (isRefused(error, "session_not_found")) continue;
         deadline.stopRetrying();
         const closing = opening.then(({ body }) => closeSession(cluster, body.id)).catch(() => {});
         if (signal.aborted) await waitAtMost(LATE_OPEN_MS, closing);
@@ -79,6 +80,34 @@ export class Session {
     this.#isRenewed = false;
     this.#keeper.remove(this);
   }
+}
+
+/** The first keepalives that are about to be sent, by cluster. */
+const gathering = new Map<Cluster, { ids: string[]; answer: Promise<{ body: Json; sent: number }> }>();
+
+/**
+ * Returns when the first keepalive of a session was sent, or undefined if the session has expired.
+ * Sessions share the request, because a node lets few keepalives of one address run at a time.
+ */
+function beginLease(cluster: Cluster, opened: Json, deadline: Deadline): Promise<number | undefined> {
+  let batch = gathering.get(cluster);
+  if (!batch || batch.ids.length === MAX_BATCH) {
+    const ids: string[] = [];
+    const options = { attemptMs: Math.min(opened.ttl_ms / 4, ATTEMPT_MS), isCommand: false, pool: "probes" } as const;
+    const answer = sleep(GATHER_MS).then(() => {
+      if (gathering.get(cluster)?.ids === ids) gathering.delete(cluster);
+      return cluster.call("POST", "/v1/sessions/keepalive", { ids }, options);
+    });
+    gathering.set(cluster, (batch = { ids, answer }));
+  }
+  batch.ids.push(opened.id);
+  return new Promise((resolve, reject) => {
+    const stopTimer = whenDue(() => deadline.cutOff(), () => reject(new Unavailable("no node serves keepalives")));
+    batch.answer.then(({ body, sent }) => {
+      deadline.noteAnswer();
+      resolve(body.gone.includes(opened.id) ? undefined : sent);
+    }).catch(reject).finally(stopTimer);
+  });
 }
 
 /** Ends a session with its holds, its waiting request and any late copy of that. It outlasts an outage. */
