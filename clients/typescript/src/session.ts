@@ -105,7 +105,7 @@ function beginLease(cluster: Cluster, opened: Json, deadline: Deadline): Promise
     const stopTimer = whenDue(() => deadline.cutOff(), () => reject(new Unavailable("no node serves keepalives")));
     batch.answer.then(({ body, sent }) => {
       deadline.noteAnswer();
-      resolve(body.gone.includes(opened.id) ? undefined : sent);
+      resolve(body.gone?.includes(opened.id) ? undefined : sent);
     }).catch(reject).finally(stopTimer);
   });
 }
@@ -174,7 +174,7 @@ class Keeper {
         const batch = all.splice(0, MAX_BATCH);
         const ids = batch.map((session) => session.id);
         const { body, sent } = await this.#cluster.call("POST", "/v1/sessions/keepalive", { ids }, options);
-        const alive = new Map<string, Json>(body.alive.map((kept: Json) => [kept.id, kept]));
+        const alive = new Map<string, Json>(body.alive?.map((kept: Json) => [kept.id, kept]));
         for (const session of batch) session.noteKeepalive(sent, alive.get(session.id));
       }
     } catch {

@@ -80,8 +80,8 @@ async function watch(cluster: Cluster, sessions: () => Set<string>, onLoss: (ses
         if (entry.lost) onLoss(entry.lost.session);
         if (!unanswered.delete(entry.id)) continue;
         if (entry.status !== 200) return;
-        for (const session of entry.body.gone) onLoss(session);
-        for (const kept of entry.body.alive) if (kept.lost) onLoss(kept.id);
+        for (const session of entry.body.gone ?? []) onLoss(session);
+        for (const kept of entry.body.alive ?? []) if (kept.lost) onLoss(kept.id);
       }
     }
   } finally {
