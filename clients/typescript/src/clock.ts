@@ -4,12 +4,12 @@
 // The package imports its timers, because the global ones stand still under a test runner's fake timers.
 import { uptime } from "node:os";
 import { performance } from "node:perf_hooks";
-import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
+import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from "node:timers";
 
 /** How often the event loop is sampled. A gap of twice that is a stall. */
 const SAMPLE_MS = 100;
 /** Timeouts leave room for shorter stalls, so a busy process does not stretch them. */
-const LONG_STALL_MS = 1000;
+const LONG_STALL_MS = 500;
 /** Node.js fires a longer timer at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
@@ -27,28 +27,42 @@ export function now(): number {
   return performance.now() + offset;
 }
 
+/** Returns how far the event loop's next sample is overdue, beyond toleratedMs. */
+function overdue(time: number, toleratedMs: number): number {
+  return measurements > 0 ? Math.max(time - sampledAt - SAMPLE_MS - toleratedMs, 0) : 0;
+}
+
+function sample(): void {
+  const time = now();
+  stalledMs += overdue(time, SAMPLE_MS);
+  longStalledMs += overdue(time, LONG_STALL_MS);
+  sampledAt = time;
+}
+
 /** Returns for how many ms the process has been paused or blocked. It counts during measureStalls. */
 export function stalled(): number {
-  const time = now();
-  const lateMs = measurements > 0 ? time - sampledAt - SAMPLE_MS : 0;
-  if (lateMs > SAMPLE_MS) stalledMs += lateMs;
-  if (lateMs > LONG_STALL_MS) longStalledMs += lateMs;
-  sampledAt = time;
-  return stalledMs;
+  return stalledMs + overdue(now(), SAMPLE_MS);
 }
 
 /** Reads a clock that stands still during a long stall. */
 export function awake(): number {
-  stalled();
-  return sampledAt - longStalledMs;
+  const time = now();
+  return time - longStalledMs - overdue(time, LONG_STALL_MS);
 }
 
 /** Counts stalls until the returned function is called. */
 export function measureStalls(): () => void {
-  stalled();
-  if (measurements++ === 0) sampler = setInterval(stalled, SAMPLE_MS).unref();
+  if (measurements++ === 0) {
+    sampledAt = now();
+    // An immediate runs after the sockets were read. A flood of timers is a stall, too.
+    sampler = setInterval(() => setImmediate(sample), SAMPLE_MS).unref();
+  }
   return () => {
-    if (--measurements === 0) clearInterval(sampler);
+    if (measurements === 1) {
+      sample();
+      clearInterval(sampler);
+    }
+    measurements--;
   };
 }
 
