@@ -8,6 +8,7 @@ import { isOutOfFiles, type Pool, startRequest } from "./connections.js";
 import { Deadline, PROBE_EVERY_MS, PROBE_MS } from "./deadline.js";
 import { isRefused, LockdError, Refused, Unavailable } from "./errors.js";
 import { ATTEMPT_MS } from "./limits.js";
+import { pace } from "./pacing.js";
 import { readText } from "./text.js";
 import { type Request, type StartRequest, Transport } from "./transport.js";
 
@@ -159,8 +160,10 @@ export class Cluster {
     const { signal, attemptMs = ATTEMPT_MS, pollUntil } = options;
     const failures = new Map<string, NodeJS.ErrnoException>();
     const tried = new Set<string>();
+    const isPaced = request.pool === "commands";
     const count = (code: RegExp) => [...failures.values()].filter((failure) => code.test(failure.code ?? "")).length;
     for (let attempts = 1; ; attempts++) {
+      if (isPaced) await pace();
       signal?.throwIfAborted();
       const [address, nodes] = [this.pick(tried), this.#failedAt.size];
       const sent = now();
@@ -171,6 +174,7 @@ export class Cluster {
         const answer = await this.#attempt(address, { ...request, pollMs }, timeoutMs, deadline, options);
         deadline.noteAnswer();
         if (now() >= this.#learnAt) void this.#learnFrom(address);
+        if (isPaced) await pace(); // a stream delivers many answers at once
         return { body: answer, sent };
       } catch (error) {
         signal?.throwIfAborted();
