@@ -329,6 +329,3 @@ func mustRelease(t *testing.T, g *Guard) {
 		t.Fatal(err)
 	}
 }
-
-// PreferNode is preferNode for the tests of package client_test.
-func PreferNode(c *Client, n int) { c.preferNode(n) }

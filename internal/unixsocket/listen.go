@@ -9,18 +9,23 @@ import (
 	"net"
 	"os"
 
-	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sys/unix"
 )
 
 // ErrInUse says that a running process serves the socket.
 var ErrInUse = errors.New("a running process serves this socket")
 
+// Logger is the part of hclog.Logger that a listener needs. The client imports this package, so an
+// import of hclog would end up in the go.sum of every user.
+type Logger interface {
+	Warn(message string, args ...any)
+}
+
 // Listen makes a socket at path and serves it. It replaces the socket of a process that has
 // ended, and returns ErrInUse if a process still serves it. To tell one from the other, it locks
 // the file PATH.lock, which stays there. The listener closes the connections of other users than
 // root and that of this process. Its Close removes the socket.
-func Listen(path string, logger hclog.Logger) (_ net.Listener, err error) {
+func Listen(path string, logger Logger) (_ net.Listener, err error) {
 	lock, err := os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
@@ -73,7 +78,7 @@ type listener struct {
 	path string
 	// lock is locked as long as the socket is served.
 	lock   *os.File
-	logger hclog.Logger
+	logger Logger
 }
 
 // Accept implements net.Listener.

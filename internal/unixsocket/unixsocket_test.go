@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -13,14 +14,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/hashicorp/go-hclog"
 )
 
 // serve answers each connection to path with "hello" until the test ends.
 func serve(t *testing.T, path string) net.Listener {
 	t.Helper()
-	l, err := Listen(path, hclog.NewNullLogger())
+	l, err := Listen(path, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +85,7 @@ func TestOnlyTheSocketOfAnEndedProcessIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	serve(t, path)
-	if _, err := Listen(path, hclog.NewNullLogger()); !errors.Is(err, ErrInUse) {
+	if _, err := Listen(path, slog.New(slog.DiscardHandler)); !errors.Is(err, ErrInUse) {
 		t.Errorf("a second listener: %v, want ErrInUse", err)
 	}
 	if text, err := ask(t, path); text != "hello" || err != nil {
@@ -99,7 +98,7 @@ func TestAFileThatIsNoSocketStays(t *testing.T) {
 	if err := os.WriteFile(path, []byte("valuable"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Listen(path, hclog.NewNullLogger()); err == nil || !strings.Contains(err.Error(), "no socket") {
+	if _, err := Listen(path, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "no socket") {
 		t.Error(err)
 	}
 	if text, err := os.ReadFile(path); string(text) != "valuable" || err != nil {

@@ -1,4 +1,4 @@
-package client_test
+package sdk
 
 import (
 	"context"
@@ -14,7 +14,6 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 
-	"lockd/client"
 	"lockd/cluster"
 	"lockd/cluster/raftstore"
 	"lockd/internal/clusterkey"
@@ -24,8 +23,7 @@ import (
 	"lockd/transport/peer/addressbook"
 )
 
-// TestMain runs a cluster of one node in this process, for the examples and for tests that
-// use client.Default.
+// TestMain runs a cluster of one node in this process, and names it in LOCKD_ADDR.
 func TestMain(m *testing.M) { os.Exit(testMain(m)) }
 
 func testMain(m *testing.M) int {
@@ -38,11 +36,7 @@ func testMain(m *testing.M) int {
 	code := m.Run()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	c, err := client.Default()
-	if err == nil {
-		err = c.Close(ctx)
-	}
-	if err = errors.Join(err, nodes[0].stop(ctx), goleak.Find()); err != nil {
+	if err = errors.Join(nodes[0].stop(ctx), goleak.Find()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}

@@ -1,4 +1,4 @@
-package client_test
+package sdk
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -60,13 +61,23 @@ func TestOneBadNodeCostsNothing(t *testing.T) {
 	all.Wait()
 }
 
+// preferringFirst returns a client that asks the first address first. Clients choose at random, and
+// export nothing to see or change that.
+func preferringFirst(cfg client.Config) (*client.Client, error) {
+	for {
+		c, err := client.New(cfg)
+		if err != nil || reflect.ValueOf(c).Elem().FieldByName("nodes").Elem().FieldByName("preferred").Int() == 0 {
+			return c, err
+		}
+	}
+}
+
 // useAll does all kinds of calls. The first goes to the first node.
 func useAll(cfg client.Config, name string) error {
-	c, err := client.New(cfg)
+	c, err := preferringFirst(cfg)
 	if err != nil {
 		return err
 	}
-	client.PreferNode(c, 0)
 	var guard *client.Guard
 	for _, call := range []struct {
 		name string
