@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -18,6 +19,9 @@ import (
 // answered or ctx is done. A command without session and seq is not sent again once it
 // may have been applied; the error is then ErrOutcomeUnknown. Acquires are always sent again,
 // because a run that holds a lock may acquire it once more (rule 3).
+//
+// If a call takes a hold from a guard of this process, that guard has ended when the call returns. Before
+// a release, a downgrade or the close of a session, it ends even if the cluster then refuses the call.
 
 // Page selects a part of a list: at most Limit names that start with Prefix and sort after
 // After. A Limit of zero leaves it to the server. If there are more, Next of the answer is the
@@ -171,17 +175,22 @@ func sessionPath(id string) string { return "/v1/sessions/" + url.PathEscape(id)
 
 // KeyAcquire acquires a key. If the request waits, KeyAcquire returns when it is decided.
 func (c *Client) KeyAcquire(ctx context.Context, r api.KeyAcquire) (*api.KeyAcquired, error) {
-	return post[api.KeyAcquired](ctx, c, "/v1/keys/acquire", r, true, pollTime(r.Wait, r.Poll))
+	return changeRun(ctx, c, r.RunID, nil, func() (*api.KeyAcquired, error) {
+		return post[api.KeyAcquired](ctx, c, "/v1/keys/acquire", r, true, pollTime(r.Wait, r.Poll))
+	})
 }
 
 // KeyRelease releases a key.
 func (c *Client) KeyRelease(ctx context.Context, r api.KeyRelease) (*api.KeyReleased, error) {
-	return post[api.KeyReleased](ctx, c, "/v1/keys/release", r, isOnce(r.Session, r.Once), 0)
+	takes := func(held api.NamedHold) bool { return isNamed(held, r.Key, "", r.Token) }
+	return changeRun(ctx, c, r.RunID, takes, func() (*api.KeyReleased, error) {
+		return post[api.KeyReleased](ctx, c, "/v1/keys/release", r, isOnce(r.Session, r.Once), 0)
+	})
 }
 
 // KeyBreak ends the hold of a key with the given token, for an operator.
 func (c *Client) KeyBreak(ctx context.Context, r api.KeyBreak) (*api.BrokenAnswer, error) {
-	return post[api.BrokenAnswer](ctx, c, "/v1/keys/break", r, isOnce(r.Session, r.Once), 0)
+	return c.breakHold(ctx, "/v1/keys/break", r, isOnce(r.Session, r.Once))
 }
 
 // KeyGet reads one key with its holders and waiting requests. If these are many, they come from
@@ -206,22 +215,44 @@ func (c *Client) KeyList(ctx context.Context, p Page, opts ...ReadOption) (*api.
 // LockAcquire acquires references. If the request waits, LockAcquire returns when it is
 // decided.
 func (c *Client) LockAcquire(ctx context.Context, r api.LockAcquire) (*api.LockAcquired, error) {
-	return post[api.LockAcquired](ctx, c, "/v1/locks/acquire", r, true, pollTime(r.Wait, r.Poll))
+	return changeRun(ctx, c, r.RunID, nil, func() (*api.LockAcquired, error) {
+		return post[api.LockAcquired](ctx, c, "/v1/locks/acquire", r, true, pollTime(r.Wait, r.Poll))
+	})
 }
 
 // LockRelease releases references, all or none.
 func (c *Client) LockRelease(ctx context.Context, r api.LockRelease) (*api.LockReleased, error) {
-	return post[api.LockReleased](ctx, c, "/v1/locks/release", r, isOnce(r.Session, r.Once), 0)
+	takes := func(held api.NamedHold) bool {
+		return isNamed(held, "", r.Ref, r.Token) ||
+			slices.ContainsFunc(r.Refs, func(give api.LockGive) bool { return isNamed(held, "", give.Ref, give.Token) })
+	}
+	return changeRun(ctx, c, r.RunID, takes, func() (*api.LockReleased, error) {
+		return post[api.LockReleased](ctx, c, "/v1/locks/release", r, isOnce(r.Session, r.Once), 0)
+	})
 }
 
 // LockDowngrade weakens a hold.
 func (c *Client) LockDowngrade(ctx context.Context, r api.LockDowngrade) (*api.LockAcquired, error) {
-	return post[api.LockAcquired](ctx, c, "/v1/locks/downgrade", r, isOnce(r.Session, r.Once), 0)
+	takes := func(held api.NamedHold) bool {
+		has := strength{held.Mode == api.Exclusive, held.Scope == api.Tree}
+		return isNamed(held, "", r.Ref, r.Token) && has.weakened(r.Mode, r.Scope) != has
+	}
+	return changeRun(ctx, c, r.RunID, takes, func() (*api.LockAcquired, error) {
+		return post[api.LockAcquired](ctx, c, "/v1/locks/downgrade", r, isOnce(r.Session, r.Once), 0)
+	})
 }
 
 // LockBreak ends the hold of a reference with the given token, for an operator.
 func (c *Client) LockBreak(ctx context.Context, r api.LockBreak) (*api.BrokenAnswer, error) {
-	return post[api.BrokenAnswer](ctx, c, "/v1/locks/break", r, isOnce(r.Session, r.Once), 0)
+	return c.breakHold(ctx, "/v1/locks/break", r, isOnce(r.Session, r.Once))
+}
+
+func (c *Client) breakHold(ctx context.Context, path string, body any, repeatable bool) (*api.BrokenAnswer, error) {
+	broken, err := post[api.BrokenAnswer](ctx, c, path, body, repeatable, 0)
+	if err == nil {
+		c.auditNow(ctx, broken.RunID, c.process.sessionsOfRun(broken.RunID))
+	}
+	return broken, err
 }
 
 // LockGet is KeyGet for a reference.
@@ -295,6 +326,10 @@ func (c *Client) SessionKeepalives(ctx context.Context, ids []string) (*api.Kept
 
 // SessionClose closes a session and releases its holds.
 func (c *Client) SessionClose(ctx context.Context, id string) (*api.ReleasedCount, error) {
+	own := c.process.find(func(s *session) bool { return s.id == id })
+	for _, s := range own {
+		s.end(ErrSessionEnded)
+	}
 	return remove[api.ReleasedCount](ctx, c, sessionPath(id))
 }
 
@@ -326,7 +361,10 @@ func (c *Client) RunGet(ctx context.Context, run string, opts ...ReadOption) (*a
 
 // RunRelease releases everything that a run holds, and withdraws its waiting request.
 func (c *Client) RunRelease(ctx context.Context, run string) (*api.ReleasedCount, error) {
-	return remove[api.ReleasedCount](ctx, c, "/v1/runs?"+url.Values{"run_id": {run}}.Encode())
+	takes := func(api.NamedHold) bool { return true }
+	return changeRun(ctx, c, run, takes, func() (*api.ReleasedCount, error) {
+		return remove[api.ReleasedCount](ctx, c, "/v1/runs?"+url.Values{"run_id": {run}}.Encode())
+	})
 }
 
 // Status reads what one node knows of the cluster. It works without a quorum.

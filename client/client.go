@@ -31,20 +31,31 @@ type Client struct {
 	quietUntil atomic.Int64
 	// learner is nil if the client must keep to the addresses that it was given.
 	learner *learner
+	// served, on the clock now, is when checkServing last succeeded. checking says that it is under way.
+	served   atomic.Int64
+	checking atomic.Bool
+
+	process *process
+	// connected says that the client is in process.connected, and used that it has ever been.
+	connected, used atomic.Bool
 
 	// ctx ends with Close. Its cause is then ErrClosed.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	// background counts the goroutines that Close waits for.
 	background waitgroup.Group
+	closeOnce  sync.Once
 
 	mu       sync.Mutex
 	sessions map[time.Duration]*sessionSlot // by TTL
 }
 
 // New returns a client of the cluster that cfg names. It does not connect yet: the
-// first lock opens a session. The caller must Close the client. Errors wrap
-// ErrConfig.
+// first lock opens a session. Errors wrap ErrConfig.
+//
+// The caller should Close the client. Without that, it keeps its locks until the process exits.
+// Once it has none, it closes its sessions and connections after three minutes, and sooner if the
+// process makes many more clients.
 func New(cfg Config) (*Client, error) {
 	cfg, err := cfg.withCredentials()
 	if err != nil {
@@ -62,6 +73,7 @@ func New(cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	c := newClient(cfg, tlsConfig, newClock())
+	c.process = thisProcess
 	if mayLearn(cfg.Addrs, tlsConfig) {
 		c.learner = new(learner)
 	}
@@ -73,15 +85,16 @@ var defaultClient = sync.OnceValues(func() (*Client, error) { return New(ConfigF
 
 // Default returns a client that the whole process shares. The first call configures
 // it from the environment, as ConfigFromEnv does; all calls return the same client
-// or the same error. A process that closes it should do so last.
+// or the same error. Do not close it before the process exits: it stays closed for all callers.
 func Default() (*Client, error) { return defaultClient() }
 
 func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Client {
 	c := &Client{
-		config: cfg, nodes: newNodes(cfg.Addrs), now: now,
+		config: cfg, nodes: newNodes(cfg.Addrs), now: now, process: newProcess(),
 		runPrefix: printable(cfg.Name, maxRunPrefix) + "-" + strings.ToLower(rand.Text()[:12]),
 		sessions:  make(map[time.Duration]*sessionSlot),
 	}
+	c.served.Store(int64(now() - outageTime))
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	c.wire = wire.New(wire.Config{
 		UserAgent: strings.ReplaceAll(printable(cfg.Name, maxNameBytes), " ", "-"),
@@ -107,6 +120,11 @@ func (c *Client) goBackground(f func()) bool {
 		f()
 	}()
 	return true
+}
+
+// warn logs in the background, so that a slow logger delays no keepalive.
+func (c *Client) warn(message string, args ...any) {
+	c.goBackground(func() { c.config.Logger.Warn(message, args...) })
 }
 
 // openSessions returns the sessions that have not ended.
@@ -141,16 +159,23 @@ func (c *Client) onLoss(loss *api.StreamLoss) {
 //
 // If the cluster does not answer before ctx is done or the TTL is over, Close returns
 // an error, and the locks are released when their session expires. It waits up to 30 s beyond
-// the TTL while a node is working on the request. Later calls return nil.
-func (c *Client) Close(ctx context.Context) error {
+// the TTL while a node is working on the request. Later calls wait for the first and return nil.
+func (c *Client) Close(ctx context.Context) (err error) {
+	c.closeOnce.Do(func() { err = c.close(ctx) })
+	return err
+}
+
+func (c *Client) close(ctx context.Context) error {
 	c.background.Close()
 	open := c.openSessions()
 	for _, s := range open {
 		s.end(ErrClosed)
 	}
 	c.cancel(ErrClosed)
+	c.process.removeClient(c)
 	var failed error
 	for _, s := range open {
+		s.auditRivals(ctx)
 		if err := s.close(ctx); err != nil && failed == nil {
 			failed = fmt.Errorf("client: session %s was not closed and will expire: %w", s.id, err)
 		}

@@ -28,6 +28,11 @@
 // Therefore pass [Guard.Token] with each write, and let the storage refuse a token that is
 // lower than one it has seen.
 //
+// If this process itself takes a hold from a guard, through any Client, the context has ended when
+// that call returns.
+//
+// [Client.Campaign] elects a leader with a lock, and [Client.Observe] follows who leads.
+//
 // # Runs
 //
 // A run is what holds a lock. Each call of Lock is a run of its own, so that two goroutines
@@ -39,7 +44,8 @@
 // Calls try one node after the other, follow the leader and repeat requests until their
 // context is done. The cluster applies each command of a guard once, however often it is
 // sent. A refusal is an [*Error]; test for it with errors.Is and constants such as
-// [ErrOccupied].
+// [ErrOccupied]. With [Wait] or [NoWait], a call fails with [ErrUnavailable] soon after
+// its wait if no node serves.
 //
 // A command waits for the disks of the cluster, which may take many seconds. The client stays
 // with a node for up to 30 s while that node answers probes, and sends no copy meanwhile.

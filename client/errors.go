@@ -14,25 +14,28 @@ import (
 	"lockd/client/internal/wire"
 )
 
-// Error is a refusal by the cluster. Get it with errors.As, or compare its code with
-// errors.Is and the constants below.
+// Error is a refusal by the cluster, or of a wrong value by the client. Get it with errors.As,
+// or compare its code with errors.Is and the constants below.
 type Error struct {
 	// Problem is the answer.
 	Problem api.Problem
 	// Node is the name of the node that answered. Its log has the RequestID. Node is "" if
-	// something other than lockd answered, such as a load balancer.
+	// something other than lockd answered, such as a load balancer, or if nothing was sent.
 	Node      string
 	RequestID string
 	// RetryAfter is how long the server asks the client to wait, or zero.
 	RetryAfter time.Duration
+
+	// trees has the references of the tree locks that are in the way, by token.
+	trees map[uint64]string
 }
 
-// Error returns the code and what to do.
+// Error returns the code and the reason. For ErrOccupied, it names the lock and its holder.
 func (e *Error) Error() string {
 	if e.Node == "" {
 		return e.Problem.Detail
 	}
-	return "lockd: " + string(e.Problem.Code) + ": " + e.Problem.Detail
+	return "lockd: " + string(e.Problem.Code) + ": " + e.explanation()
 }
 
 // Unwrap lets errors.Is find the code, as in errors.Is(err, ErrOccupied).
@@ -131,6 +134,8 @@ var (
 	ErrClosed = errors.New("client: closed")
 	// ErrUnreachable is wrapped by the error of a request that reached no node.
 	ErrUnreachable = errors.New("client: node not reached")
+	// ErrUnavailable says that no node served at the end of a wait that Wait or NoWait has limited.
+	ErrUnavailable = errors.New("client: unavailable: no node serves")
 	// ErrReleased is the cause of a guard's context after Release.
 	ErrReleased = errors.New("client: lock released")
 	// ErrLost is wrapped by the errors below, which say how a lock was lost.
@@ -140,13 +145,14 @@ var (
 // These errors are causes of a guard's context. All wrap ErrLost.
 const (
 	// ErrLeaseExpired says that no keepalive was acknowledged in time. The cluster
-	// may give the lock to another run after the margin, not before.
+	// may give the lock to another run after the margin, not before. If the process stood
+	// still, the cause wraps this error and says so.
 	ErrLeaseExpired = lostError("no keepalive was acknowledged in time")
 	// ErrSessionEnded says that the cluster has ended the session. Another run may
 	// hold the lock already.
 	ErrSessionEnded = lostError("the cluster has ended the session")
-	// ErrTaken says that somebody has broken the hold, or that another client has released it
-	// or moved it to another session, as the same run.
+	// ErrTaken says that somebody has broken the hold, or that the same run has released it,
+	// weakened it or moved it to another session, and not through this guard.
 	ErrTaken = lostError("the hold was released, broken or moved")
 )
 
@@ -158,8 +164,8 @@ func (l lostError) Unwrap() error { return ErrLost }
 
 // unansweredError says that a call ended without an answer.
 type unansweredError struct {
-	// cause is why the call ended: the error of its context, errNotRepeated or
-	// errNoneAccepts.
+	// cause is why the call ended: the error of its context, ErrUnavailable,
+	// errNotRepeated or errNoneAccepts.
 	cause error
 	// nodes has what was wrong with each node.
 	nodes nodeErrors

@@ -41,6 +41,7 @@ func (c *Client) Events(ctx context.Context, f EventFilter) iter.Seq2[Event, err
 	return func(yield func(Event, error) bool) {
 		ctx, stop := merge(ctx, c.ctx)
 		defer stop()
+		defer c.noteConnected()
 		s := &subscription{c: c, filter: f, yield: yield}
 		for {
 			err := s.connect(ctx)
@@ -63,6 +64,8 @@ type subscription struct {
 	c      *Client
 	filter EventFilter
 	yield  func(Event, error) bool
+	// onConnect is called when a node has accepted the subscription. It may be nil.
+	onConnect func()
 	// connected says that a node has accepted the subscription before.
 	connected bool
 	// failed has what was wrong with each node since the last connection.
@@ -110,6 +113,9 @@ func (s *subscription) connect(ctx context.Context) error {
 	}
 	s.connected, s.failed = true, nil
 	s.c.nodes.answered(at, response.Leader)
+	if s.onConnect != nil {
+		s.onConnect()
+	}
 	err = s.yieldAll(body, silence)
 	switch {
 	case errors.Is(err, errLoopLeft), errors.Is(err, errBadEvent):

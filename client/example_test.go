@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"os"
+	"os/signal"
 	"sync"
+	"syscall"
 
 	"lockd/client"
 )
@@ -124,30 +127,66 @@ func ExampleLimit() {
 	// backup 3 has to wait
 }
 
-// All candidates wait for the same lock. Its holder leads until it releases or loses it.
+// A worker leads until it gets SIGTERM. If it loses the lock, it stops working and campaigns again.
 func Example_leaderElection() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	c, err := client.Default()
+	if err != nil {
+		log.Fatal(err)
+	}
+	lead := func(ctx context.Context, guard *client.Guard) error {
+		fmt.Println("leading")
+		terminate()
+		<-ctx.Done() // a real leader works until then, and passes guard.Token() with each write
+		return nil
+	}
+	err = c.Campaign(ctx, "elections/scheduler", lead, client.Reason("worker-1"))
+	if err != nil && ctx.Err() == nil {
+		log.Fatal(err)
+	}
+	fmt.Println("resigned")
+	// Output:
+	// leading
+	// resigned
+}
+
+// terminate stands for the service manager, which stops the process.
+func terminate() {
+	self, err := os.FindProcess(os.Getpid())
+	if err == nil {
+		err = self.Signal(syscall.SIGTERM)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// A follower learns where the leader is. The candidates pass their addresses as the reason.
+func ExampleClient_Observe() {
 	ctx := context.Background()
 	c, err := client.Default()
 	if err != nil {
 		log.Fatal(err)
 	}
-	campaign := func(name string) {
-		guard, err := c.Lock(ctx, "elections/scheduler", client.Reason(name))
+	guard, err := c.Lock(ctx, "elections/primary", client.Reason("10.0.0.7:5432"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	for leader, err := range c.Observe(ctx, "elections/primary") {
 		if err != nil {
 			log.Fatal(err)
 		}
-		defer guard.Release(ctx)
-		// A real leader works here until guard.Context() is done.
-		fmt.Println("a leader")
+		if leader == nil {
+			fmt.Println("no leader")
+			break
+		}
+		fmt.Println("the leader is at", leader.Reason)
+		_ = guard.Release(ctx) // the leader resigns
 	}
-	var candidates sync.WaitGroup
-	for _, name := range []string{"a", "b"} {
-		candidates.Go(func() { campaign(name) })
-	}
-	candidates.Wait()
 	// Output:
-	// a leader
-	// a leader
+	// the leader is at 10.0.0.7:5432
+	// no leader
 }
 
 // storage is what the lock protects. It refuses a token that is lower than one it has seen:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -25,11 +26,13 @@ type Guard struct {
 // guardState is what a Guard refers to. The session refers to it, and not to the Guard,
 // so that a forgotten Guard is garbage collected.
 type guardState struct {
-	s        *session
-	run      string
-	isKey    bool
-	slot     int
-	holds    []*hold
+	s     *session
+	run   string
+	isKey bool
+	slot  int
+	holds []*hold
+	// needs has the mode and scope that the guard relies on, for each of holds. session.mu guards it.
+	needs    []strength
 	previous *api.Previous
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
@@ -40,6 +43,34 @@ type guardState struct {
 	err      error
 }
 
+// strength says how much a guard or a hold excludes.
+type strength struct{ exclusive, tree bool }
+
+// weakened returns the strength after a downgrade to mode and scope.
+func (s strength) weakened(mode api.Mode, scope api.Scope) strength {
+	if mode == "" && scope == "" {
+		mode = api.Shared
+	}
+	return strength{exclusive: s.exclusive && mode != api.Shared, tree: s.tree && scope != api.Node}
+}
+
+// need returns what the request has asked of a grant. The hold is stronger if the run has asked
+// for more before.
+func (r *lockRequest) need(grant api.LockGrant) strength {
+	var asked strength
+	found := false
+	for _, ref := range r.refs {
+		if ref.Ref == grant.Ref {
+			asked = strength{asked.exclusive || ref.Mode != api.Shared, asked.tree || ref.Scope == api.Tree}
+			found = true
+		}
+	}
+	if !found { // a key, or the cluster spells the name differently
+		return strength{grant.Mode != api.Shared, grant.Scope == api.Tree}
+	}
+	return asked
+}
+
 // newGuard returns the guard of granted names. The caller must hold s.mu, and the session
 // must not have ended.
 func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired) *Guard {
@@ -47,9 +78,12 @@ func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired
 	g.ctx, g.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	for _, grant := range granted.locks {
 		h := s.hold(holdName{run: r.run, isKey: r.isKey, name: grant.Ref})
+		if h.givenUp {
+			h = s.replace(h)
+		}
 		h.guards++
 		h.token = max(h.token, grant.Token)
-		g.holds = append(g.holds, h)
+		g.holds, g.needs = append(g.holds, h), append(g.needs, r.need(grant))
 		if g.previous == nil {
 			g.previous = grant.Previous
 		}
@@ -183,7 +217,8 @@ func (g *guardState) startRelease(ctx context.Context) {
 }
 
 // Downgrade weakens the lock to the given mode and scope. An empty value keeps the present
-// one. The tokens stay the same. Waiting runs may get in at once.
+// one. The tokens stay the same. Waiting runs may get in at once. Other guards of the run
+// that have asked for more end with ErrTaken first.
 //
 // It fails with ErrInvalidRequest if the lock would become stronger, and with ErrTaken if it
 // is no longer held. After an error of ctx the lock may or may not be weaker.
@@ -197,9 +232,10 @@ func (g *Guard) Downgrade(ctx context.Context, mode api.Mode, scope api.Scope) e
 	s := g.state.s
 	for _, h := range g.state.holds {
 		s.mu.Lock()
+		g.state.weaken(h, mode, scope)
 		known := grantedHold{h, h.token, h.uncertain}
 		s.mu.Unlock()
-		_, err := command[struct{}](ctx, s, "/v1/locks/downgrade", 0, func(once api.Once) any {
+		_, err := command[struct{}](ctx, s, "/v1/locks/downgrade", queueing{}, func(once api.Once) any {
 			return api.LockDowngrade{
 				Ref: h.name.name, RunID: h.name.run, Token: known.token, Mode: mode, Scope: scope, Session: s.id, Once: once,
 			}
@@ -215,4 +251,19 @@ func (g *Guard) Downgrade(ctx context.Context, mode api.Mode, scope api.Scope) e
 		}
 	}
 	return nil
+}
+
+// weaken prepares the downgrade of h: it ends the other guards that need more. The caller must hold session.mu.
+func (g *guardState) weaken(h *hold, mode api.Mode, scope api.Scope) {
+	for other := range g.s.guards {
+		i := slices.Index(other.holds, h)
+		if i < 0 {
+			continue
+		}
+		if left := other.needs[i].weakened(mode, scope); other == g {
+			g.needs[i] = left
+		} else if left != other.needs[i] {
+			other.cancel(ErrTaken)
+		}
+	}
 }

@@ -16,6 +16,11 @@ type holdName struct {
 	name  string
 }
 
+// is reports whether held has this name.
+func (n holdName) is(held api.NamedHold) bool {
+	return held.Key+held.Ref == n.name && (held.Key != "") == n.isKey
+}
+
 // hold counts who uses a name in a run. The cluster does not count: all guards and
 // acquires of a run share one hold, and one release ends it. So the last user of the
 // hold releases it. session.mu guards all fields.
@@ -28,6 +33,8 @@ type hold struct {
 	// uncertain says that an acquire was given up before its outcome was known. The
 	// cluster may hold the name although token is zero, or with a later token.
 	uncertain bool
+	// givenUp says that the guards have ended, although the cluster may still have the hold.
+	givenUp bool
 	// released is set while the hold is being released, and closed afterwards.
 	released chan struct{}
 }
@@ -61,6 +68,7 @@ func (s *session) tryBeginAcquire(names []holdName) (released <-chan struct{}) {
 	for _, n := range names {
 		s.hold(n).acquires++
 	}
+	s.lastUsed = s.c.now()
 	return nil
 }
 
@@ -112,12 +120,16 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 	if len(holds) == 0 {
 		return nil
 	}
-	err := s.sendRelease(ctx, holds)
+	err := s.warnRivals(ctx, holds)
+	if err == nil {
+		err = s.sendRelease(ctx, holds)
+	}
 	if errors.Is(err, ErrNotHeld) {
 		err = s.releaseRemaining(ctx, holds, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.lastUsed = s.c.now()
 	for _, h := range holds {
 		if s.holds[h.name] == h {
 			delete(s.holds, h.name)
@@ -170,7 +182,7 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
 			return api.KeyRelease{Key: first.name.name, RunID: first.name.run, Token: token(first), Session: s.id, Once: once}
 		}
 	}
-	_, err := command[struct{}](ctx, s, path, 0, body)
+	_, err := command[struct{}](ctx, s, path, queueing{}, body)
 	return err
 }
 
@@ -214,21 +226,33 @@ func (s *session) auditLoop() {
 			return
 		}
 		for run, holds := range s.grantedHolds() {
-			state, err := s.c.RunGet(s.ctx, run, Most(math.MaxInt))
-			if err != nil {
+			if s.auditRun(s.ctx, run, holds) != nil {
 				s.requestAudit()
 				if sleep(s.ctx, maxBackoff) != nil {
 					return
 				}
 				break
 			}
-			for _, known := range holds {
-				if !s.isHeld(known, state) {
-					s.revoke(known)
-				}
-			}
 		}
 	}
+}
+
+// auditRun revokes those holds of a run that the lock table no longer has.
+func (s *session) auditRun(ctx context.Context, run string, holds []grantedHold) error {
+	if len(holds) == 0 {
+		return nil
+	}
+	state, err := s.c.RunGet(ctx, run, Most(math.MaxInt))
+	if err != nil {
+		return err
+	}
+	s.isAlive() // an expired lease is the better explanation
+	for _, known := range holds {
+		if !s.isHeld(known, state) {
+			s.revoke(known)
+		}
+	}
+	return nil
 }
 
 // grantedHold is a copy of what was known about a hold when an audit began.
@@ -255,10 +279,9 @@ func (s *session) grantedHolds() map[string][]grantedHold {
 // isHeld reports whether the run still has the hold in this session. The token must be
 // the same, unless an acquire that was given up may have changed it.
 func (s *session) isHeld(known grantedHold, run *api.RunState) bool {
-	name := known.hold.name
 	for i := range run.Holds {
 		held := &run.Holds[i]
-		if held.Session == s.id && held.Key+held.Ref == name.name && (held.Key != "") == name.isKey {
+		if held.Session == s.id && known.hold.name.is(*held) {
 			return known.uncertain || held.Token == known.token
 		}
 	}
@@ -275,12 +298,23 @@ func (s *session) revoke(known grantedHold) {
 	if s.holds[h.name] != h || h.released != nil || known != (grantedHold{h, h.token, h.uncertain}) {
 		return
 	}
+	s.cancelGuards(h)
+	s.releaseInBackground(s.takeUnused(s.replace(h)))
+}
+
+// cancelGuards ends the guards that rely on h. The caller must hold s.mu.
+func (s *session) cancelGuards(h *hold) {
 	for g := range s.guards {
 		if slices.Contains(g.holds, h) {
 			g.cancel(ErrTaken)
 		}
 	}
+}
+
+// replace returns the successor of a hold whose guards have ended. Their Release then leaves the
+// name alone. The caller must hold s.mu.
+func (s *session) replace(h *hold) *hold {
 	next := &hold{name: h.name, acquires: h.acquires, uncertain: h.uncertain}
 	s.holds[h.name] = next
-	s.releaseInBackground(s.takeUnused(next))
+	return next
 }

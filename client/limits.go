@@ -10,6 +10,10 @@ const (
 	// minTTL and maxTTL are those of the server.
 	minTTL = time.Second
 	maxTTL = 24 * time.Hour
+	// So are these.
+	maxLimit     = 10_000
+	maxMinHold   = 24 * time.Hour
+	maxLockDelay = time.Minute
 	// minMargin and maxMargin bound the default of Config.Margin.
 	minMargin = 100 * time.Millisecond
 	maxMargin = 2 * time.Second
@@ -20,11 +24,28 @@ const (
 	// minKeepaliveTimeout bounds one attempt of a keepalive from below.
 	minKeepaliveTimeout = 250 * time.Millisecond
 
-	// lockPoll is how long a node may hold back its answer to a waiting request. Over plain HTTP, the
-	// client notices that late that the node hangs.
+	// lockPoll is how long a node may hold back its answer to a waiting request.
 	lockPoll = 10 * time.Second
 	// maxWait is the longest wait that the server accepts.
 	maxWait = 24 * time.Hour
+	// overdueTime is how long after the end of its wait a request may stay queued before the client withdraws it.
+	overdueTime = 2 * time.Second
+	// outageTime is how long after the end of its wait an acquire lasts while no node serves. It is longer
+	// than it takes to leave a silent leader. Meanwhile the client checks in each servingPause.
+	outageTime   = 4 * time.Second
+	servingPause = time.Second
+	// lookupTimeout bounds the reads that only improve a message.
+	lookupTimeout = time.Second
+
+	// sessionIdle is how long a session without locks stays open.
+	sessionIdle = 90 * time.Second
+	// maxConnectedClients is how many clients of a process stay connected without locks when new ones come.
+	maxConnectedClients = 16
+
+	// campaignPause is waited before a candidate campaigns again.
+	campaignPause = 250 * time.Millisecond
+	// observePoll is how often an observer reads without an event, because its node may be cut off.
+	observePoll = 3 * time.Second
 
 	// requestTimeout bounds one attempt at one node, in addition to the poll. For a command, it
 	// counts from the node's last sign of life, up to wire.CommandTimeout.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/internal/patience"
 )
 
 // Lock locks a reference, a path such as "reports/daily". The caller must release the
@@ -17,8 +18,8 @@ import (
 // cluster may have granted. A call that waits loses its place in the queue when its
 // session ends, and after 24 hours; it then queues again.
 //
-// The error wraps the one of ctx, an *Error such as ErrOccupied or ErrDeadlock, or
-// ErrClosed.
+// The error wraps the one of ctx, an *Error such as ErrOccupied or ErrDeadlock,
+// ErrUnavailable or ErrClosed. A wrong option is an ErrInvalidRequest.
 func (c *Client) Lock(ctx context.Context, ref string, opts ...Option) (*Guard, error) {
 	return c.LockAll(ctx, []Ref{{Ref: ref}}, opts...)
 }
@@ -51,11 +52,39 @@ func (c *Client) AcquireKey(ctx context.Context, key string, opts ...Option) (*G
 	return c.acquire(ctx, r)
 }
 
-// errSessionOver says that an acquire failed because its session ended.
-var errSessionOver = errors.New("the session ended")
+var (
+	// errSessionOver says that an acquire failed because its session ended.
+	errSessionOver = errors.New("the session ended")
+	// errOverdue says that a request was still queued after its wait.
+	errOverdue = errors.New("the wait is over")
+)
 
-// acquire repeats an acquire until it is granted or refused.
+// acquire checks a request and makes it within its time limit.
 func (c *Client) acquire(ctx context.Context, r *lockRequest) (*Guard, error) {
+	if err := r.validate(c.config.LockDelay); err != nil {
+		return nil, fmt.Errorf("client: lock %v: %w", r, err)
+	}
+	limited := ctx
+	if r.waitLimited && !patience.IsSet(ctx) { // lockctl has a limit of its own
+		var stop func()
+		limited, stop = c.withOutageLimit(ctx, r.wait)
+		defer stop()
+		r.overdue = time.Now().Add(r.wait + overdueTime)
+	}
+	guard, err := c.acquireUntilDecided(limited, r)
+	if err == nil {
+		return guard, nil
+	}
+	if refusal, ok := errors.AsType[*Error](err); ok && isTableRefusal(err) {
+		c.nameTrees(ctx, refusal)
+	} else if ctx.Err() == nil && context.Cause(limited) == ErrUnavailable {
+		err = unavailable(err)
+	}
+	return nil, fmt.Errorf("client: lock %v: %w", r, err)
+}
+
+// acquireUntilDecided repeats an acquire until it is granted or refused.
+func (c *Client) acquireUntilDecided(ctx context.Context, r *lockRequest) (*Guard, error) {
 	began := time.Now()
 	for attempts := 1; ; attempts++ {
 		guard, err := c.acquireOnce(ctx, r, r.remainingWait(ctx, began))
@@ -68,7 +97,7 @@ func (c *Client) acquire(ctx context.Context, r *lockRequest) (*Guard, error) {
 			err = sleep(ctx, backoff(attempts))
 		}
 		if err != nil {
-			return nil, fmt.Errorf("client: lock %v: %w", r, err)
+			return nil, err
 		}
 	}
 }
@@ -108,14 +137,20 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	if err := s.beginAcquire(ctx, names); err != nil {
 		return nil, err
 	}
+	if context.Cause(s.ctx) == errIdle { // it was closed just before beginAcquire
+		return c.acquireOnce(ctx, r, wait)
+	}
 	s.mu.Lock()
-	losses := s.losses
+	losses, doubts := s.losses, s.doubts
 	s.mu.Unlock()
 	granted, err := s.sendAcquire(ctx, r, wait)
+	uncertain := err != nil && mayBeGranted(err)
+	if errors.Is(err, errOverdue) {
+		granted, err = s.sendAcquire(ctx, r, 0) // the answer to a try says who is in the way
+	}
 	s.isAlive() // the answer may have waited in a buffer while this process was paused
 
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	var guard *Guard
 	if err == nil && s.ctx.Err() == nil {
 		guard = s.newGuard(ctx, r, granted)
@@ -123,9 +158,17 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 			s.requestAudit() // the last audit did not know of these holds
 		}
 	}
-	s.releaseInBackground(s.endAcquire(names, err != nil && mayBeGranted(err)))
-	if s.ctx.Err() != nil {
+	s.releaseInBackground(s.endAcquire(names, uncertain && err != nil))
+	isOver, inDoubt := s.ctx.Err() != nil, s.doubts != doubts
+	s.mu.Unlock()
+	if isOver {
 		return nil, errors.Join(errSessionOver, err)
+	}
+	if guard != nil && !r.ownRun {
+		// Of two sessions that were granted the same hold, only the later one has it.
+		if rivals := s.rivals(guard.state.holds); len(rivals) > 0 || inDoubt {
+			c.auditNow(ctx, r.run, append(rivals, s))
+		}
 	}
 	return guard, err
 }
@@ -151,6 +194,22 @@ func (s *session) sendAcquire(ctx context.Context, r *lockRequest, wait time.Dur
 	}
 }
 
+// queueing says how long a command may wait in the queue. The zero value is for those that do not wait.
+type queueing struct {
+	wait time.Duration
+	// overdue is when the client stops waiting, or zero. The cluster counts the wait from the arrival
+	// of the request, and a new leader may start it again.
+	overdue time.Time
+}
+
+// poll returns how long a node may hold back its answer from now on.
+func (q queueing) poll() time.Duration {
+	if q.overdue.IsZero() {
+		return lockPoll
+	}
+	return min(max(time.Until(q.overdue), 0), lockPoll)
+}
+
 // acquired is the answer to an acquire of a key or of references.
 type acquired struct {
 	locks   []api.LockGrant
@@ -159,13 +218,15 @@ type acquired struct {
 }
 
 func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time.Duration) (acquired, error) {
-	poll := api.Duration(lockPoll)
-	held := min(wait, lockPoll)
+	var q queueing
+	if wait > 0 {
+		q = queueing{wait: wait, overdue: r.overdue}
+	}
 	if r.isKey {
-		granted, err := command[api.KeyAcquired](ctx, s, "/v1/keys/acquire", held, func(once api.Once) any {
+		granted, err := command[api.KeyAcquired](ctx, s, "/v1/keys/acquire", q, func(once api.Once) any {
 			return api.KeyAcquire{
 				Key: r.key, RunID: r.run, Session: s.id, Limit: r.limit,
-				Wait: api.Duration(wait), Poll: &poll, Reason: r.reason, Once: once,
+				Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 				Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
 			}
 		})
@@ -174,10 +235,10 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 		}
 		return acquired{[]api.LockGrant{{Ref: granted.Key, Grant: granted.Grant}}, granted.Session, int(granted.Slot)}, nil
 	}
-	granted, err := command[api.LockAcquired](ctx, s, "/v1/locks/acquire", held, func(once api.Once) any {
+	granted, err := command[api.LockAcquired](ctx, s, "/v1/locks/acquire", q, func(once api.Once) any {
 		return api.LockAcquire{
 			Refs: r.refs, RunID: r.run, Session: s.id,
-			Wait: api.Duration(wait), Poll: &poll, Reason: r.reason, Once: once,
+			Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 			Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
 		}
 	})

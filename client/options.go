@@ -16,6 +16,9 @@ type Option func(*lockRequest)
 // other: when the run already holds the lock, the call returns at once, and the last of
 // its guards to be released releases the lock. Without this option each call is a run of
 // its own, so that goroutines exclude each other.
+//
+// Guards share a hold only if they have the same client and TTL. Otherwise the later call takes the
+// lock over, and the earlier guards have ended with ErrTaken when it returns.
 func WithRun(id string) Option { return func(r *lockRequest) { r.run = id } }
 
 // Shared acquires a read lock: it excludes only exclusive locks.
@@ -24,8 +27,10 @@ func Shared() Option { return func(r *lockRequest) { r.mode = api.Shared } }
 // Tree locks the reference and everything below it.
 func Tree() Option { return func(r *lockRequest) { r.scope = api.Tree } }
 
-// Wait limits the waiting to d. The call then fails with ErrOccupied. Without this
-// option it waits until its context is done.
+// Wait limits the waiting to d, from 0 to 24 hours. The call then fails with ErrOccupied, or
+// 4 s later with ErrUnavailable if no node serves. It lasts longer only while the cluster serves and
+// is still working on the request, as with slow disks. Without this option the call waits until its
+// context is done.
 func Wait(d time.Duration) Option {
 	return func(r *lockRequest) { r.wait, r.waitLimited = d, true }
 }
@@ -36,9 +41,10 @@ func NoWait() Option { return Wait(0) }
 // Reason is shown to users who ask who holds the lock.
 func Reason(text string) Option { return func(r *lockRequest) { r.reason = text } }
 
-// Limit lets n runs hold a key while this one does, as far as they allow it, too. The default is 1.
-// A run that holds the key with a higher limit gets ErrLimitMismatch. References ignore it.
-func Limit(n uint32) Option { return func(r *lockRequest) { r.limit = n } }
+// Limit lets n runs hold a key while this one does, as far as they allow it, too. n is 1 to 10 000,
+// and 1 by default. A run that holds the key with a higher limit gets ErrLimitMismatch.
+// References ignore it.
+func Limit(n uint32) Option { return func(r *lockRequest) { r.limit, r.hasLimit = n, true } }
 
 // Latest lets only the newest call wait. An older one of the same user, with Latest and the same names,
 // fails with ErrSuperseded. A call that loses its place in the queue fails, too, because it
@@ -75,17 +81,45 @@ type lockRequest struct {
 	// wait is used if waitLimited is set.
 	wait        time.Duration
 	waitLimited bool
+	hasLimit    bool
+	// overdue is that of queueing.
+	overdue time.Time
+	// ownRun says that the run was made for this call, so that no other session knows it.
+	ownRun bool
 }
 
 func (c *Client) newRequest(opts []Option) *lockRequest {
 	r := &lockRequest{ttl: c.config.TTL}
 	for _, option := range opts {
-		option(r)
+		if option != nil {
+			option(r)
+		}
 	}
 	if r.run == "" {
-		r.run = c.newRunID()
+		r.run, r.ownRun = c.newRunID(), true
 	}
 	return r
+}
+
+// validate refuses wrong values before anything is sent. The cluster judges the spelling of names.
+func (r *lockRequest) validate(lockDelay time.Duration) error {
+	switch {
+	case !r.isKey && len(r.refs) == 0:
+		return invalid("there are no names to lock; pass at least one reference")
+	case r.isKey && r.key == "", slices.ContainsFunc(r.refs, func(ref Ref) bool { return ref.Ref == "" }):
+		return invalid("the name of the lock is empty")
+	case r.isKey && r.hasLimit && (r.limit < 1 || r.limit > maxLimit):
+		return invalid("the limit is %d; it must be from 1 to %d", r.limit, maxLimit)
+	case r.wait < 0 || r.wait > maxWait:
+		return invalid("the wait is %v; it must be from 0s to %v", r.wait, maxWait)
+	case r.minHold < 0 || r.minHold > maxMinHold:
+		return invalid("the min hold is %v; it must be from 0s to %v", r.minHold, maxMinHold)
+	case r.ttl < minTTL || r.ttl > maxTTL:
+		return invalid("the ttl is %v; it must be from %v to %v", r.ttl, minTTL, maxTTL)
+	case lockDelay > maxLockDelay:
+		return invalid("the lock delay is %v; it must be from 0s to %v", lockDelay, maxLockDelay)
+	}
+	return nil
 }
 
 func (r *lockRequest) setRefs(refs []Ref) {

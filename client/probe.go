@@ -20,11 +20,12 @@ type probed struct {
 // aliveNode returns a node that answers at the moment. It asks the best one first, and
 // another one whenever one fails or probeInterval is over, so that a node that hangs costs
 // little. It returns nil if all nodes have failed. It adds what was wrong to failed.
-// With hurry it also asks nodes that are paused.
-func (c *Client) aliveNode(ctx context.Context, first *node, hurry bool, failed *nodeErrors) *node {
+// For an urgent request it also asks nodes that are paused, until the request has failed once.
+func (c *Client) aliveNode(ctx context.Context, first *node, urgent bool, failed *nodeErrors) *node {
 	if c.nodes.isAlive(first) {
 		return first
 	}
+	hurry := urgent && len(*failed) == 0
 	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, errNoAnswer)
 	results := make(chan probed, c.nodes.count())
 	var asked []*node // each node once
@@ -38,7 +39,7 @@ func (c *Client) aliveNode(ctx context.Context, first *node, hurry bool, failed 
 	ask := func(at *node) {
 		asked = append(asked, at)
 		running++
-		go func() { results <- c.probe(ctx, at) }()
+		go func() { results <- c.probe(ctx, at, urgent) }()
 	}
 	askNext := func() bool {
 		next, pause := c.nodes.pick(asked)
@@ -80,8 +81,8 @@ func (c *Client) aliveNode(ctx context.Context, first *node, hurry bool, failed 
 }
 
 // probe asks a node for a sign of life.
-func (c *Client) probe(ctx context.Context, at *node) probed {
-	response, err := c.wire.Probe(ctx, at.url)
+func (c *Client) probe(ctx context.Context, at *node, urgent bool) probed {
+	response, err := c.wire.Probe(ctx, at.url, urgent)
 	if err != nil && ctx.Err() != nil && context.Cause(ctx) != errNoAnswer {
 		return probed{at: at, outcome: outcome{err: errNoAnswer}} // the caller did not wait for it
 	}

@@ -26,6 +26,11 @@ type call struct {
 	isCheck bool
 	// onOverload is called before the attempt after a 429. It may be nil.
 	onOverload func()
+	// onRepeat is called before each attempt but the first. It may be nil.
+	onRepeat  func()
+	attempted bool
+	// overdue, unless it is zero, is when an acquire that still waits fails with errOverdue.
+	overdue time.Time
 	// sent is set before each attempt, by the clock of the client.
 	sent time.Duration
 }
@@ -46,6 +51,7 @@ func (c *Client) do(ctx context.Context, r *call) (*wire.Response, error) {
 	}
 	ctx, stop := merge(ctx, c.ctx)
 	defer stop()
+	defer c.noteConnected()
 	return c.doAfterClose(ctx, r)
 }
 
@@ -58,14 +64,13 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 		}
 		next, pause := c.nodes.pick(nil)
 		// Nodes are also paused for refusing commands, and may well renew a session meanwhile.
-		hurry := r.Urgent && len(failed.nodes) == 0
-		if hurry {
+		if r.Urgent && len(failed.nodes) == 0 {
 			pause = 0
 		}
 		if failed.cause = r.pause(ctx, pause); failed.cause != nil {
 			return nil, failed
 		}
-		at := c.aliveNode(ctx, next, hurry, &failed.nodes)
+		at := c.aliveNode(ctx, next, r.Urgent, &failed.nodes)
 		if at == nil {
 			if failed.cause = c.givenUp(ctx, failed.nodes); failed.cause != nil {
 				return nil, failed
@@ -108,7 +113,7 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 func (c *Client) warnNoNode(r *call) {
 	now, until := c.now(), c.quietUntil.Load()
 	if int64(now) >= until && c.quietUntil.CompareAndSwap(until, int64(now+warnEvery)) {
-		c.config.Logger.Warn("lockd: no node serves; still trying", "path", r.Path, "nodes", c.config.Addrs)
+		c.warn("lockd: no node serves; still trying", "path", r.Path, "nodes", c.config.Addrs)
 	}
 }
 
@@ -144,7 +149,10 @@ func (c *Client) attempt(ctx context.Context, at *node, r *call, first bool) (*w
 	if !r.repeatable {
 		timeout = requestTimeout + decisionTimeout
 	}
-	r.sent = c.now()
+	if r.attempted && r.onRepeat != nil {
+		r.onRepeat()
+	}
+	r.attempted, r.sent = true, c.now()
 	if !r.isCommand() {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
@@ -241,6 +249,9 @@ func (c *Client) doUntilDecided(ctx context.Context, r *call) (*wire.Response, e
 		}
 		if err != nil || response.Status != http.StatusAccepted {
 			return response, err
+		}
+		if !r.overdue.IsZero() && !time.Now().Before(r.overdue) {
+			return nil, errOverdue
 		}
 		if time.Since(began) > minBackoff {
 			continue

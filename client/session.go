@@ -24,7 +24,7 @@ type sessionSlot struct {
 
 // session is a lease of the client in the cluster, with the guards that depend on it.
 // The client keeps it alive. It ends for good when a keepalive does not succeed in
-// time, when the cluster has ended it, or when the client is closed.
+// time, when the cluster has ended it, when it is idle, or when the client is closed.
 type session struct {
 	c           *Client
 	id          string
@@ -42,8 +42,15 @@ type session struct {
 	leaseEnd time.Duration
 	// losses is how many holds the cluster has taken from the session so far.
 	losses uint64
-	guards map[*guardState]struct{}
-	holds  map[holdName]*hold
+	// doubts counts the calls of auditNow, which miss the holds whose grant is still on its way.
+	doubts uint64
+	// These times are on the clock of the client. lastUsed is when an acquire last began or a hold was
+	// released, and lastAwake when the process was last seen to run.
+	lastUsed, lastAwake time.Duration
+	// pause is how long the process has stood still since the present lease began, and pauseEnd until when.
+	pause, pauseEnd time.Duration
+	guards          map[*guardState]struct{}
+	holds           map[holdName]*hold
 }
 
 // session returns the open session with that TTL, or opens one.
@@ -74,11 +81,13 @@ func (c *Client) session(ctx context.Context, ttl time.Duration) (*session, erro
 	if err != nil {
 		return nil, fmt.Errorf("client: open a session: %w", err)
 	}
+	c.process.addSession(s) // expiryLoop removes it
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	slot.session = s
 	for _, loop := range []func(){s.keepaliveLoop, s.expiryLoop, s.auditLoop} {
 		if !c.goBackground(loop) {
+			c.process.removeSession(s)
 			return nil, ErrClosed
 		}
 	}
@@ -96,6 +105,7 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration) (*session, 
 		return nil, err
 	}
 	r := &call{Request: wire.Request{Method: http.MethodPost, Path: "/v1/sessions", Body: body}, repeatable: true}
+	r.Reserved = true // its connection is then there for the keepalives
 	opened, err := fetch[api.SessionOpened](ctx, c, r)
 	if err != nil {
 		return nil, err
@@ -111,6 +121,7 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration) (*session, 
 			return nil, err
 		}
 	}
+	s.lastUsed, s.lastAwake = c.now(), c.now()
 	s.renewLease(r.sent)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s, nil
@@ -125,22 +136,23 @@ func (s *session) newKeepalive() *call {
 
 // command sends a command that the cluster applies exactly once, and waits until it is
 // decided. body returns the request with the given seq.
-func command[T any](ctx context.Context, s *session, path string, poll time.Duration, body func(api.Once) any) (*T, error) {
+func command[T any](ctx context.Context, s *session, path string, q queueing, body func(api.Once) any) (*T, error) {
 	once := s.seqs.next()
 	raw, err := encode(body(once))
 	if err != nil {
 		s.seqs.finish(once, false)
 		return nil, err
 	}
-	r := &call{Request: wire.Request{Method: http.MethodPost, Path: path, Body: raw, Poll: poll}, repeatable: true}
-	r.onOverload = func() {
-		// The cluster may keep too many answers for this session. Report the answers
-		// that have arrived since.
-		once = s.seqs.renew(once)
+	r := &call{Request: wire.Request{Method: http.MethodPost, Path: path, Body: raw}, repeatable: true}
+	r.Poll, r.overdue = min(q.wait, q.poll()), q.overdue
+	r.onRepeat = func() {
 		if raw, err := encode(body(once)); err == nil {
-			r.Body = raw
+			r.Body, r.Poll = raw, min(q.wait, q.poll())
 		}
 	}
+	// The cluster may keep too many answers for this session. Report the answers
+	// that have arrived since.
+	r.onOverload = func() { once = s.seqs.renew(once) }
 	ctx, stop := merge(ctx, s.ctx)
 	defer stop()
 	response, err := s.c.doUntilDecided(ctx, r)
@@ -184,7 +196,7 @@ func (s *session) keepaliveLoop() {
 			return
 		case s.ctx.Err() == nil:
 			failures++
-			s.c.config.Logger.Warn("lockd: keepalive refused", "session", s.id, "error", err)
+			s.c.warn("lockd: keepalive refused", "session", s.id, "error", err)
 		}
 	}
 }
@@ -195,6 +207,9 @@ func (s *session) renewLease(sent time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.leaseEnd = max(s.leaseEnd, sent+s.ttl-s.margin)
+	if sent >= s.pauseEnd {
+		s.pause = 0
+	}
 }
 
 // leaseLeft returns how long the guards last without another keepalive.
@@ -204,11 +219,37 @@ func (s *session) leaseLeft() time.Duration {
 	return s.leaseEnd - s.c.now()
 }
 
-// expiryLoop ends the session when its lease is over.
+// expiryLoop ends the session when its lease is over, or when it is idle.
 func (s *session) expiryLoop() {
-	tick := min(max(s.ttl/50, minLeaseTick), maxLeaseTick)
-	for s.isAlive() && sleep(s.ctx, min(s.leaseLeft(), tick)) == nil {
+	defer s.c.process.removeSession(s)
+	for s.isAlive() && sleep(s.ctx, min(s.leaseLeft(), s.tick())) == nil {
+		s.mu.Lock()
+		s.noteAwake()
+		s.mu.Unlock()
+		s.closeIfIdle(sessionIdle)
 	}
+}
+
+func (s *session) tick() time.Duration { return min(max(s.ttl/50, minLeaseTick), maxLeaseTick) }
+
+// noteAwake records a pause if expiryLoop has missed several ticks. The caller must hold s.mu.
+func (s *session) noteAwake() {
+	now := s.c.now()
+	if gap := now - s.lastAwake; gap > 4*s.tick() {
+		s.pause, s.pauseEnd = s.pause+gap, now
+	}
+	s.lastAwake = now
+}
+
+// blamePause adds to the cause of a loss that the process was too late for its keepalives, if it was.
+// The caller must hold s.mu.
+func (s *session) blamePause(cause error) error {
+	s.noteAwake()
+	if !errors.Is(cause, ErrLost) || s.lastAwake < s.leaseEnd || s.pause < s.ttl/3 {
+		return cause
+	}
+	return fmt.Errorf("%w: this process stood still for %v (stopped, suspended or without CPU time), and the TTL is %v",
+		cause, s.pause.Round(time.Millisecond), s.ttl)
 }
 
 // isAlive reports whether the lease lasts. It reads the clock, and ends the session if
@@ -228,12 +269,13 @@ func (s *session) end(cause error) {
 	if s.ctx.Err() != nil {
 		return
 	}
+	cause = s.blamePause(cause)
 	for g := range s.guards {
 		g.cancel(cause)
 	}
 	s.cancel(cause)
 	if len(s.guards) > 0 && errors.Is(cause, ErrLost) {
-		s.c.config.Logger.Warn("lockd: session lost", "session", s.id, "guards", len(s.guards), "cause", cause)
+		s.c.warn("lockd: session lost", "session", s.id, "guards", len(s.guards), "cause", cause)
 	}
 }
 

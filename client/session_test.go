@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -279,5 +281,57 @@ func TestAnOverloadedNodeDoesNotEndTheLease(t *testing.T) {
 			t.Error(err)
 		}
 		mustRelease(t, g)
+	})
+}
+
+func TestALossSaysWhetherThisProcessWasTooLate(t *testing.T) {
+	for _, paused := range []bool{false, true} {
+		inBubble(t, func(t *testing.T, f *fake, c *Client, clk *bubbleClock) {
+			g := mustLock(t, c, "a")
+			clk.jump.Add(int64(DefaultTTL / 2)) // the lease outlasts this pause
+			time.Sleep(time.Minute)
+			if paused {
+				clk.jump.Add(int64(DefaultTTL))
+			} else {
+				f.react(neverAnswer)
+			}
+			<-g.Context().Done()
+			if err := g.Err(); !errors.Is(err, ErrLeaseExpired) || strings.Contains(err.Error(), "this process") != paused {
+				t.Errorf("paused %t: %v", paused, err)
+			}
+		})
+	}
+}
+
+// blockedWriter is a log on a full pipe.
+type blockedWriter chan struct{}
+
+func (w blockedWriter) Write(p []byte) (int, error) {
+	<-w
+	return len(p), nil
+}
+
+func TestABlockedLoggerDelaysNoKeepalive(t *testing.T) {
+	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
+		log := make(blockedWriter)
+		defer close(log)
+		c.config.Logger = slog.New(slog.NewTextHandler(log, nil))
+		g := mustLock(t, c, "a")
+		f.react(firstTime(keepalivePath, reaction{problem: api.CodeFrozen}))
+		time.Sleep(time.Minute)
+		mustRelease(t, g)
+	})
+}
+
+func TestAnIdleSessionIsClosedAndTheNextLockOpensAnother(t *testing.T) {
+	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
+		mustRelease(t, mustLock(t, c, "a"))
+		time.Sleep(sessionIdle + time.Second)
+		sent := len(f.seen(""))
+		time.Sleep(time.Hour)
+		if closes, later := len(f.seen("/v1/sessions/s1")), len(f.seen(""))-sent; closes != 1 || later != 0 {
+			t.Errorf("%d closes, and %d requests after that", closes, later)
+		}
+		mustRelease(t, mustLock(t, c, "a", Latest()))
 	})
 }

@@ -53,3 +53,13 @@ func (t *Timeout) Progress(at time.Time) {
 		t.mu.Unlock()
 	}
 }
+
+type fixedKey struct{}
+
+// WithFixedTimeout is context.WithTimeout for a timeout that a user has chosen. No progress extends it.
+func WithFixedTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithValue(ctx, fixedKey{}, true), timeout)
+}
+
+// IsSet reports whether ctx has a timeout of this package. The client then adds none of its own.
+func IsSet(ctx context.Context) bool { return From(ctx) != nil || ctx.Value(fixedKey{}) != nil }

@@ -1,9 +1,12 @@
 package sdk
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -59,6 +62,23 @@ func release(t *testing.T, g *client.Guard) {
 	t.Helper()
 	if err := g.Release(context.Background()); err != nil {
 		t.Error(err)
+	}
+}
+
+// elsewhere sends a command as another process would. The clients of this one learn of it from the node.
+func elsewhere(t *testing.T, method, path string, body any) {
+	t.Helper()
+	var raw []byte
+	if body != nil {
+		raw = must[[]byte](t)(api.Marshal(body))
+	}
+	request := must[*http.Request](t)(http.NewRequest(method, os.Getenv("LOCKD_ADDR")+path, bytes.NewReader(raw)))
+	request.Header.Set("Content-Type", api.ContentJSON)
+	request.Close = true
+	response := must[*http.Response](t)(http.DefaultClient.Do(request))
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Fatalf("%s %s: %s", method, path, response.Status)
 	}
 }
 
@@ -138,7 +158,7 @@ func TestASemaphoreAdmitsAtMostItsLimit(t *testing.T) {
 func TestABreakEndsTheGuardAndTheNextHolderLearnsOfIt(t *testing.T) {
 	ctx, c := within(t), connect(t)
 	g := must[*client.Guard](t)(c.Lock(ctx, "broken", client.TTL(time.Second), client.Reason("a test")))
-	must[*api.BrokenAnswer](t)(c.LockBreak(ctx, api.LockBreak{Ref: "broken", Token: g.Token(), Reason: "stuck"}))
+	elsewhere(t, "POST", "/v1/locks/break", api.LockBreak{Ref: "broken", Token: g.Token(), Reason: "stuck"})
 	if err := ended(t, g); !errors.Is(err, client.ErrTaken) {
 		t.Errorf("cause %v", err)
 	}
@@ -173,9 +193,7 @@ func TestASessionClosedElsewhereEndsItsGuards(t *testing.T) {
 	ctx, c := within(t), connect(t)
 	g := must[*client.Guard](t)(c.Lock(ctx, "closed", client.TTL(time.Second)))
 	state := must[*api.LockState](t)(c.LockGet(ctx, "closed"))
-	if n := must[*api.ReleasedCount](t)(c.SessionClose(ctx, state.Holders[0].Session)); n.Released != 1 {
-		t.Errorf("%d released", n.Released)
-	}
+	elsewhere(t, "DELETE", "/v1/sessions/"+state.Holders[0].Session, nil)
 	if err := ended(t, g); !errors.Is(err, client.ErrSessionEnded) {
 		t.Errorf("cause %v", err)
 	}

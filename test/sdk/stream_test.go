@@ -190,11 +190,11 @@ func TestANodeReportsLossesOverTheStream(t *testing.T) {
 		return must[*client.Guard](t)(c.Lock(ctx, ref, append(opts, client.TTL(time.Hour))...))
 	}
 	kept, broken, moved := lock("loss/kept"), lock("loss/broken"), lock("loss/moved", client.WithRun("loss-run"))
-	must[*api.BrokenAnswer](t)(other.LockBreak(ctx, api.LockBreak{Ref: "loss/broken", Token: broken.Token(), Reason: "a test"}))
+	elsewhere(t, "POST", "/v1/locks/break", api.LockBreak{Ref: "loss/broken", Token: broken.Token(), Reason: "a test"})
 	if err := ended(t, broken); !errors.Is(err, client.ErrTaken) {
 		t.Errorf("broken: %v", err)
 	}
-	there := must[*client.Guard](t)(other.Lock(ctx, "loss/moved", client.WithRun("loss-run")))
+	elsewhere(t, "POST", "/v1/locks/acquire", api.LockAcquire{Ref: "loss/moved", RunID: "loss-run", TTL: api.Duration(time.Second)})
 	if err := ended(t, moved); !errors.Is(err, client.ErrTaken) {
 		t.Errorf("moved: %v", err)
 	}
@@ -202,14 +202,13 @@ func TestANodeReportsLossesOverTheStream(t *testing.T) {
 		t.Errorf("kept: %v", err)
 	}
 	state := must[*api.LockState](t)(other.LockGet(ctx, "loss/kept"))
-	must[*api.ReleasedCount](t)(other.SessionClose(ctx, state.Holders[0].Session))
+	elsewhere(t, "DELETE", "/v1/sessions/"+state.Holders[0].Session, nil)
 	if err := ended(t, kept); !errors.Is(err, client.ErrSessionEnded) {
 		t.Errorf("closed: %v", err)
 	}
 	for _, g := range []*client.Guard{kept, broken, moved} {
 		_ = g.Release(ctx)
 	}
-	release(t, there)
 }
 
 // behind returns the URL of a proxy before the cluster.

@@ -22,6 +22,18 @@ import (
 
 // New returns a transport. It connects to nothing yet.
 func New(config Config) *Transport {
+	t := &Transport{
+		config:   config,
+		streams:  make(map[string]*streamSlot),
+		routes:   make(map[string]*route),
+		http:     newHTTPClient(config),
+		reserved: newHTTPClient(config),
+	}
+	t.ctx, t.cancel = context.WithCancelCause(context.Background())
+	return t
+}
+
+func newHTTPClient(config Config) *http.Client {
 	dial := config.DialContext
 	if dial == nil {
 		dial = newDialer().DialContext
@@ -29,27 +41,20 @@ func New(config Config) *Transport {
 	// With HTTP/2, a long poll could delay other requests on the same connection.
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
-	t := &Transport{
-		config:  config,
-		streams: make(map[string]*streamSlot),
-		routes:  make(map[string]*route),
-		http: &http.Client{
-			Transport: &http.Transport{
-				Proxy:                  proxyFor,
-				OnProxyConnectResponse: checkTunnel,
-				DialContext:            withSockets(dial),
-				TLSClientConfig:        config.TLS,
-				TLSHandshakeTimeout:    handshakeTimeout,
-				Protocols:              protocols,
-				MaxIdleConnsPerHost:    maxIdleConns,
-				IdleConnTimeout:        idleTimeout,
-				DisableCompression:     true,
-			},
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	return &http.Client{
+		Transport: &http.Transport{
+			Proxy:                  proxyFor,
+			OnProxyConnectResponse: checkTunnel,
+			DialContext:            withSockets(dial),
+			TLSClientConfig:        config.TLS,
+			TLSHandshakeTimeout:    handshakeTimeout,
+			Protocols:              protocols,
+			MaxIdleConnsPerHost:    maxIdleConns,
+			IdleConnTimeout:        idleTimeout,
+			DisableCompression:     true,
 		},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-	t.ctx, t.cancel = context.WithCancelCause(context.Background())
-	return t
 }
 
 func (t *Transport) doHTTP(ctx context.Context, node string, r *Request) (*Response, error) {
@@ -84,7 +89,11 @@ func (t *Transport) openHTTP(ctx context.Context, node string, r *Request) (*Res
 	if r.LastEventID != "" {
 		request.Header.Set("Last-Event-ID", r.LastEventID)
 	}
-	response, err := t.http.Do(request)
+	client := t.http
+	if r.Urgent || r.Reserved {
+		client = t.reserved
+	}
+	response, err := client.Do(request)
 	if refused, ok := errors.AsType[*tunnelError](err); ok {
 		return &Response{Status: refused.status, Proxy: proxyOf(request)}, http.NoBody, nil
 	}

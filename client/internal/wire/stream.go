@@ -31,6 +31,9 @@ type streamSlot struct {
 // errSilent says that the node did not answer a ping.
 var errSilent = errors.New("the node does not respond")
 
+// errIdle says that a stream was closed because nothing used it.
+var errIdle = errors.New("idle")
+
 // fitsStream reports whether nodes take requests with that path over a stream.
 func fitsStream(path string) bool {
 	for _, prefix := range []string{"/v1/keys", "/v1/locks", "/v1/sessions", "/v1/runs", "/v1/check"} {
@@ -236,12 +239,24 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 // isCongested reports whether the node may read no further request until it has answered some.
 func (s *stream) isCongested() bool { return s.unanswered.Load() > maxBytesAhead }
 
-// post sends a request and ignores its answer.
-func (s *stream) post(r *Request) {
+// forget ignores the answer to a request.
+func (s *stream) forget(id uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lastID++
-	s.push(api.StreamRequest{ID: s.lastID, Method: r.Method, Path: r.Path, Body: r.Body})
+	delete(s.pending, id)
+}
+
+// closeIfIdle closes the stream unless it has open requests.
+func (s *stream) closeIfIdle() {
+	s.mu.Lock()
+	isIdle := len(s.pending) == 0
+	if isIdle {
+		s.cancel(errIdle)
+	}
+	s.mu.Unlock()
+	if isIdle {
+		s.fail(errIdle)
+	}
 }
 
 // ping asks for a sign of life.
@@ -403,7 +418,7 @@ func (s *stream) heartbeatLoop() {
 		silent := time.Since(s.lastHeard) > silenceTimeout
 		s.mu.Unlock()
 		if idle {
-			s.fail(errors.New("idle"))
+			s.fail(errIdle)
 			return
 		}
 		if !silent {

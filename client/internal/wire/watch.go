@@ -71,8 +71,9 @@ type watch struct {
 	node string
 	// stream is nil if the command goes by HTTP.
 	stream *stream
-	// due is the end of the command's poll. silence is Request.Silence.
-	due     time.Time
+	// due is the end of the command's poll. The node's silence counts from quietFrom at the earliest.
+	due, quietFrom time.Time
+	// silence is Request.Silence.
 	silence time.Duration
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -84,8 +85,12 @@ func (t *Transport) watch(ctx context.Context, node string, s *stream, r *Reques
 	w := &watch{t: t, node: node, stream: s, due: time.Now().Add(r.Poll), silence: r.Silence}
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	first := silenceTimeout
-	if patience.From(ctx) == nil { // otherwise the caller's timeout may be over before the poll
-		first += r.Poll
+	w.quietFrom = time.Now()
+	if s != nil { // during the poll, the stream's heartbeat notices a silent node
+		w.quietFrom = w.due
+		if patience.From(ctx) == nil { // otherwise the caller's timeout may be over before the poll
+			first += r.Poll
+		}
 	}
 	timer := time.AfterFunc(first, w.check)
 	return w.ctx, func() {
@@ -110,7 +115,7 @@ func (w *watch) check() {
 		own = &w.stream.route
 	}
 	heard, _ := w.t.look(own)
-	left := min(max(time.Until(w.due), time.Until(heard))+w.silence, time.Until(w.due)+CommandTimeout)
+	left := min(max(time.Until(w.quietFrom), time.Until(heard))+w.silence, time.Until(w.due)+CommandTimeout)
 	if left <= 0 {
 		w.cancel(context.DeadlineExceeded)
 		return

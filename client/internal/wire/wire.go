@@ -99,12 +99,14 @@ type Request struct {
 	LastEventID string
 	// Poll is how long the node may hold back its answer to a waiting acquire.
 	Poll time.Duration
-	// Silence is set for commands, which wait for disks. Do gives up a command when its poll is
-	// over and the node has answered no probe for Silence, or after CommandTimeout. Meanwhile it
+	// Silence is set for commands, which wait for disks. Do gives up a command when the node has
+	// answered no probe for Silence, or CommandTimeout after its poll. Meanwhile it
 	// reports progress to the patience.Timeout of its context.
 	Silence time.Duration
 	// Urgent is set for keepalives. They do not queue behind commands.
 	Urgent bool
+	// Reserved makes a request that goes by HTTP use the connections of urgent requests.
+	Reserved bool
 }
 
 // Response is an answer, whatever its status.
@@ -143,6 +145,9 @@ var ErrClosed = errors.New("transport closed")
 type Transport struct {
 	config Config
 	http   *http.Client
+	// reserved has connections of its own, so that a keepalive needs no new one while waiting requests
+	// use up all others, or all file descriptors.
+	reserved *http.Client
 	// token is the last token that could be read.
 	token atomic.Pointer[string]
 
@@ -170,8 +175,7 @@ func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response,
 		defer stop()
 	}
 	if s != nil && r.Urgent && s.isCongested() {
-		s.post(r) // the node reports the losses of sessions that were kept alive over the stream
-		s = nil
+		return t.doBoth(ctx, node, s, r)
 	}
 	if s != nil {
 		return s.do(ctx, r)
@@ -179,12 +183,39 @@ func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response,
 	return t.doHTTP(ctx, node, r)
 }
 
-// Probe finds out whether a node answers at the moment.
-func (t *Transport) Probe(ctx context.Context, node string) (*Response, error) {
+// doBoth sends r by HTTP and over a congested stream, whose answer counts if HTTP fails, for
+// example for lack of file descriptors. The node reports the losses of a session only to streams
+// that have kept it alive.
+func (t *Transport) doBoth(ctx context.Context, node string, s *stream, r *Request) (*Response, error) {
+	id, answers, err := s.enqueue(r)
+	if err != nil {
+		return t.doHTTP(ctx, node, r)
+	}
+	defer s.forget(id)
+	response, err := t.doHTTP(ctx, node, r)
+	if err == nil && response.Node != "" && response.Status != http.StatusTooManyRequests {
+		return response, nil
+	}
+	done := ctx.Done()
+	if len(answers) > 0 {
+		done = nil // the stream has answered while HTTP hung
+	}
+	select {
+	case m, ok := <-answers:
+		if ok {
+			return s.response(&m), nil
+		}
+	case <-done:
+	}
+	return response, err
+}
+
+// Probe finds out whether a node answers at the moment. urgent is that of the request that will follow.
+func (t *Transport) Probe(ctx context.Context, node string, urgent bool) (*Response, error) {
 	if s := t.stream(ctx, node); s != nil {
 		return s.ping(ctx)
 	}
-	return t.doHTTP(ctx, node, &Request{Method: http.MethodGet, Path: "/livez"})
+	return t.doHTTP(ctx, node, &Request{Method: http.MethodGet, Path: "/livez", Urgent: urgent})
 }
 
 // Open is like Do for a response whose body does not end. The caller must close the
@@ -199,5 +230,22 @@ func (t *Transport) Close() {
 	t.cancel(ErrClosed)
 	t.mu.Unlock()
 	t.background.Wait()
+	t.CloseIdle()
+}
+
+// CloseIdle closes the streams and connections that carry no request. Later requests open new ones.
+func (t *Transport) CloseIdle() {
+	var streams []*stream
+	t.mu.Lock()
+	for _, slot := range t.streams {
+		if slot.stream != nil {
+			streams = append(streams, slot.stream)
+		}
+	}
+	t.mu.Unlock()
+	for _, s := range streams {
+		s.closeIfIdle()
+	}
 	t.http.CloseIdleConnections()
+	t.reserved.CloseIdleConnections()
 }

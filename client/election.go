@@ -1,0 +1,138 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"sync"
+	"time"
+
+	"lockd/api"
+)
+
+// Campaign waits for the lock on ref and calls lead while it holds it. If the lock is lost, Campaign
+// waits for lead to return, and campaigns again. It also outlasts outages of the cluster.
+//
+// The context of lead ends when the lock is lost and when ctx is done; lead must then return soon.
+// Campaign releases the guard after that, so that the next leader starts at once.
+//
+// Campaign returns the result of lead if lead returns while it has the lock. Otherwise it returns an
+// error of Lock, such as the one of ctx or ErrForbidden. Reason tells observers who leads.
+// Candidates must not share a run.
+func (c *Client) Campaign(
+	ctx context.Context, ref string, lead func(context.Context, *Guard) error, opts ...Option,
+) error {
+	if lead == nil {
+		return invalid("Campaign needs a function that leads")
+	}
+	for {
+		guard, err := c.Lock(ctx, ref, opts...)
+		if err == nil {
+			var lost bool
+			if lost, err = serveTerm(ctx, guard, lead); !lost {
+				return err
+			}
+		} else if !errors.Is(err, ErrFrozen) {
+			return err
+		}
+		if err := sleep(ctx, jitter(campaignPause)); err != nil {
+			return err
+		}
+	}
+}
+
+// serveTerm calls lead and releases the guard, also after a panic.
+func serveTerm(ctx context.Context, guard *Guard, lead func(context.Context, *Guard) error) (lost bool, err error) {
+	defer func() {
+		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+		defer cancel()
+		_ = guard.Release(cleanup) // it continues in the background
+	}()
+	if ctx.Err() != nil {
+		return false, ended(ctx)
+	}
+	term, stop := merge(guard.Context(), ctx)
+	defer stop()
+	err = lead(term, guard)
+	if cause := guard.Err(); errors.Is(cause, ErrClosed) {
+		return false, cause
+	}
+	return errors.Is(guard.Err(), ErrLost), err
+}
+
+// Observe yields who holds ref exclusively, such as the leader of a Campaign: first the present holder,
+// and then each time that it changes. It yields nil while there is none. A holder that comes and goes
+// between two reads is left out, and a holder may have lost the lock by the time it is yielded.
+//
+// Observe outlasts outages of the cluster. If it must stop, it yields an error as the last value: the
+// one of ctx, ErrClosed or a refusal.
+func (c *Client) Observe(ctx context.Context, ref string) iter.Seq2[*api.Hold, error] {
+	return func(yield func(*api.Hold, error) bool) {
+		ctx, stop := merge(ctx, c.ctx)
+		var watching sync.WaitGroup
+		defer watching.Wait()
+		defer stop()
+		changed := make(chan struct{}, 1)
+		var last *api.Hold
+		for first := true; ; first = false {
+			state, err := c.LockGet(ctx, ref, Most(1))
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if first {
+				watching.Go(func() { c.watchRef(ctx, state.Ref, changed) })
+			}
+			holder := exclusiveHolder(state)
+			if (first || tokenOf(holder) != tokenOf(last)) && !yield(holder, nil) {
+				return
+			}
+			last = holder
+			select {
+			case <-changed:
+			case <-time.After(observePoll):
+			case <-ctx.Done():
+				yield(nil, ended(ctx))
+				return
+			}
+		}
+	}
+}
+
+// watchRef signals changed whenever the holder of ref may have changed, until ctx is done.
+func (c *Client) watchRef(ctx context.Context, ref string, changed chan<- struct{}) {
+	signal := func() {
+		select {
+		case changed <- struct{}{}:
+		default: // a read is due already
+		}
+	}
+	onEvent := func(e Event, _ error) bool {
+		if e.Ref == ref && e.Kind != api.EventQueued && e.Kind != api.EventLeft {
+			signal()
+		}
+		return true
+	}
+	for {
+		s := &subscription{c: c, filter: EventFilter{Prefix: ref}, yield: onEvent, onConnect: signal}
+		for s.connect(ctx) == nil && ctx.Err() == nil {
+		}
+		if sleep(ctx, observePoll) != nil {
+			return
+		}
+	}
+}
+
+func exclusiveHolder(state *api.LockState) *api.Hold {
+	if h := state.Holders; len(h) > 0 && h[0].RunID != "" && h[0].Mode == api.Exclusive {
+		return &h[0]
+	}
+	return nil
+}
+
+func tokenOf(h *api.Hold) uint64 {
+	if h == nil {
+		return 0
+	}
+	return h.Token
+}

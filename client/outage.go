@@ -1,0 +1,68 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"lockd/client/internal/wire"
+)
+
+// servingPath is a read that needs a quorum, but no disk and no rights.
+const servingPath = "/v1/runs?run_id=probe"
+
+// withOutageLimit returns a context for an acquire that should be decided after wait. From then on, it is
+// cancelled with ErrUnavailable once the cluster has not served for outageTime. A cluster that serves
+// reads is still working on the command, for example with slow disks.
+func (c *Client) withOutageLimit(ctx context.Context, wait time.Duration) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(wait+servingPause, func() {
+		due := time.Now().Add(-servingPause) // later than the end of the wait if this process was paused
+		c.goBackground(func() {
+			for {
+				left := outageTime - min(time.Since(due), c.now()-time.Duration(c.served.Load()))
+				if left <= 0 {
+					cancel(ErrUnavailable)
+					return
+				}
+				c.checkServing()
+				if sleep(ctx, min(left, servingPause)) != nil {
+					return
+				}
+			}
+		})
+	})
+	return ctx, func() {
+		timer.Stop()
+		cancel(nil)
+	}
+}
+
+// checkServing finds out in the background whether the cluster serves. All late acquires share one read.
+func (c *Client) checkServing() {
+	if c.now()-time.Duration(c.served.Load()) < servingPause/2 || c.checking.Swap(true) {
+		return
+	}
+	c.goBackground(func() {
+		defer c.checking.Store(false)
+		ctx, cancel := context.WithTimeout(c.ctx, outageTime)
+		defer cancel()
+		r := &call{Request: wire.Request{Method: http.MethodGet, Path: servingPath, Urgent: true}, repeatable: true}
+		r.maxPause = probeInterval
+		if _, err := c.do(ctx, r); err == nil || errors.Is(err, ErrOverloaded) {
+			c.served.Store(int64(c.now()))
+		}
+	})
+}
+
+// unavailable returns the error of an acquire that withOutageLimit has cancelled. It keeps what was
+// wrong with each node, and does not wrap context.Canceled: the caller has cancelled nothing.
+func unavailable(err error) error {
+	failed := unansweredError{}
+	if e, ok := errors.AsType[*unansweredError](err); ok {
+		failed = *e
+	}
+	failed.cause = ErrUnavailable
+	return &failed
+}

@@ -1,0 +1,193 @@
+package client
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+
+	"lockd/api"
+)
+
+// The cluster tells a session that it has lost a hold, but a moment late. If this process causes
+// the loss itself, through another session or a call of the HTTP API, the functions in this file
+// tell the guards at once.
+//
+// Two clients may belong to different clusters or users, whose runs only have the same id. So a
+// guard ends only after a read has shown that it is affected. That read is made only if another
+// session of the process uses the run.
+
+// process is what the clients of one process share.
+type process struct {
+	mu sync.RWMutex
+	// sessions have not ended.
+	sessions map[*session]struct{}
+	// connected has the clients that may have connections, the oldest first.
+	connected []*Client
+}
+
+// thisProcess is shared by the clients that New returns.
+var thisProcess = newProcess()
+
+func newProcess() *process { return &process{sessions: make(map[*session]struct{})} }
+
+func (p *process) addSession(s *session) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.sessions[s] = struct{}{}
+}
+
+func (p *process) removeSession(s *session) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.sessions, s)
+}
+
+// find returns the sessions that match. It calls matches under the session's mu.
+func (p *process) find(matches func(*session) bool) (found []*session) {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	for s := range p.sessions {
+		s.mu.Lock()
+		if s.ctx.Err() == nil && matches(s) {
+			found = append(found, s)
+		}
+		s.mu.Unlock()
+	}
+	return found
+}
+
+// sessionsOfRun returns the sessions in which the run holds or asks for a name.
+func (p *process) sessionsOfRun(run string) []*session {
+	return p.find(func(s *session) bool {
+		for name := range s.holds {
+			if name.run == run {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// rivals returns the other sessions that hold or ask for one of the holds.
+func (s *session) rivals(holds []*hold) []*session {
+	return s.c.process.find(func(other *session) bool {
+		return other != s && slices.ContainsFunc(holds, func(h *hold) bool { return other.holds[h.name] != nil })
+	})
+}
+
+// auditNow ends those guards of the run, in the given sessions, whose holds a command of c has taken.
+// It takes firstTimeout at most. A session whose cluster does not answer by then loses all guards
+// of the run if it shares a node with c.
+func (c *Client) auditNow(ctx context.Context, run string, sessions []*session) {
+	if len(sessions) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), firstTimeout)
+	defer cancel()
+	var audits sync.WaitGroup
+	for _, s := range sessions {
+		audits.Go(func() {
+			s.mu.Lock()
+			s.doubts++
+			s.mu.Unlock()
+			holds := s.grantedHolds()[run]
+			if s.auditRun(ctx, run, holds) == nil || !c.sharesNode(s.c) {
+				return
+			}
+			for _, known := range holds {
+				s.giveUp(known.hold.name)
+			}
+		})
+	}
+	audits.Wait()
+}
+
+func (c *Client) sharesNode(other *Client) bool {
+	return slices.ContainsFunc(c.nodes.given, func(at *node) bool { return findNode(other.nodes.given, at.url) >= 0 })
+}
+
+// endGuards ends those guards of the run, in the given sessions, whose holds the next command of c
+// will take. After an error the caller must not send that command.
+func (c *Client) endGuards(ctx context.Context, run string, sessions []*session, takes func(api.NamedHold) bool) error {
+	if len(sessions) == 0 {
+		return nil
+	}
+	state, err := c.RunGet(ctx, run, Most(math.MaxInt))
+	if err != nil {
+		return err
+	}
+	for _, held := range state.Holds {
+		for _, s := range sessions {
+			if held.Session == s.id && takes(held) {
+				s.giveUp(holdName{run: run, isKey: held.Key != "", name: held.Key + held.Ref})
+			}
+		}
+	}
+	return nil
+}
+
+// giveUp ends the guards of a hold that the cluster may still have. So their Release still sends a release.
+func (s *session) giveUp(name holdName) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if h := s.holds[name]; h != nil && h.guards > 0 {
+		h.givenUp = true
+		s.cancelGuards(h)
+	}
+}
+
+// warnRivals prepares the release of holds whose acquire was given up. That acquire may have moved
+// another session's hold. If it has not, the release ends that hold, because it names no token.
+func (s *session) warnRivals(ctx context.Context, holds []*hold) error {
+	holds = slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool { return !h.uncertain })
+	if len(holds) == 0 {
+		return nil
+	}
+	ctx, stop := merge(ctx, s.ctx)
+	defer stop()
+	run, rivals := holds[0].name.run, s.rivals(holds)
+	err := s.c.endGuards(ctx, run, rivals, func(held api.NamedHold) bool {
+		return slices.ContainsFunc(holds, func(h *hold) bool { return h.name.is(held) })
+	})
+	s.c.auditNow(ctx, run, rivals)
+	return err
+}
+
+// auditRivals is called before the session is closed. Its acquires without an answer may have moved
+// the holds of other sessions, which the close would then release.
+func (s *session) auditRivals(ctx context.Context) {
+	unanswered := make(map[string][]*hold)
+	s.mu.Lock()
+	for name, h := range s.holds {
+		if h.acquires > 0 || h.uncertain {
+			unanswered[name.run] = append(unanswered[name.run], h)
+		}
+	}
+	s.mu.Unlock()
+	for run, holds := range unanswered {
+		s.c.auditNow(ctx, run, s.rivals(holds))
+	}
+}
+
+// changeRun makes a call of the HTTP API that may take holds of the run from guards of this process.
+// takes selects the holds that it releases or weakens; it is nil for an acquire.
+func changeRun[T any](
+	ctx context.Context, c *Client, run string, takes func(api.NamedHold) bool, send func() (*T, error),
+) (*T, error) {
+	if takes != nil {
+		if err := c.endGuards(ctx, run, c.process.sessionsOfRun(run), takes); err != nil {
+			return nil, err
+		}
+	}
+	answer, err := send()
+	if err == nil {
+		c.auditNow(ctx, run, c.process.sessionsOfRun(run))
+	}
+	return answer, err
+}
+
+// isNamed reports whether held is the hold that a release or a downgrade names. A token of zero names any.
+func isNamed(held api.NamedHold, key, ref string, token uint64) bool {
+	return held.Key == key && held.Ref == canonicalRef(ref) && (token == 0 || token == held.Token)
+}

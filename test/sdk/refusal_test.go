@@ -1,0 +1,68 @@
+package sdk
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"testing"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+)
+
+func TestARefusalSaysWhatIsInTheWay(t *testing.T) {
+	ctx := within(t)
+	c, _ := wired(t, func(cfg *client.Config) { cfg.Name, cfg.LockDelay = "deployer", time.Minute })
+	held := must[*client.Guard](t)
+	who := []client.Option{client.WithRun("job-9"), client.Reason("v42")}
+	held(c.Lock(ctx, "no/ref", who...))
+	held(c.AcquireKey(ctx, "no/key", append(who, client.Limit(2))...))
+	held(c.Lock(ctx, "no/tree", append(who, client.Tree())...))
+	release(t, held(c.Lock(ctx, "no/window", client.MinHold(time.Hour))))
+	broken := held(c.Lock(ctx, "no/delay"))
+	must[*api.BrokenAnswer](t)(c.LockBreak(ctx, api.LockBreak{Ref: "no/delay", Token: broken.Token(), Reason: "a test"}))
+	held(c.RLock(ctx, "no/queue"))
+	go func() { _, _ = c.Lock(ctx, "no/queue", client.WithRun("writer")) }()
+	for must[*api.LockState](t)(c.LockGet(ctx, "no/queue")).WaiterCount == 0 {
+	}
+
+	holder := fmt.Sprintf(`held by run job-9 since 20\S+( as a tree lock)?, deployer@\S+ \(pid %d\): v42$`, os.Getpid())
+	for _, tc := range []struct {
+		err  error
+		want string
+	}{
+		{errorOf(c.TryLock(ctx, "no/ref")), "no/ref is " + holder},
+		{errorOf(c.Lock(ctx, "no/ref", client.Wait(time.Millisecond*200))), "no/ref is " + holder},
+		{errorOf(c.AcquireKey(ctx, "no/key", client.NoWait())), "key no/key is " + holder},
+		{errorOf(c.TryLock(ctx, "no/tree/leaf")), "no/tree/leaf is below the tree no/tree, which is " + holder},
+		{errorOf(c.TryLock(ctx, "no/window")), "no/window is closed until 20"},
+		{errorOf(c.TryLock(ctx, "no/delay")), "no/delay is closed for the lock delay"},
+		{errorOf(c.TryLock(ctx, "no/queue", client.Shared())), "no/queue has a queue"},
+		{errorOf(c.Lock(ctx, "no/ref", client.WithRun("writer"))), "already waits for another lock"},
+		{errorOf(c.AcquireKey(ctx, "no/key", append(who, client.Limit(1))...)), "limit 2 and cannot lower it; release"},
+	} {
+		if !errors.As(tc.err, new(*client.Error)) || !regexp.MustCompile(tc.want).MatchString(tc.err.Error()) {
+			t.Errorf("%v\nwant %s", tc.err, tc.want)
+		}
+	}
+}
+
+func TestALimitedWaitFailsWithoutAQuorum(t *testing.T) {
+	nodes := must[[]*lockd](t)(startCluster(3))
+	ctx, c := within(t), openAt(t, []string{nodes[0].url, nodes[1].url, nodes[2].url})
+	release(t, must[*client.Guard](t)(c.Lock(ctx, "quorum", client.TTL(2*time.Second))))
+	leader := must[*api.Leader](t)(c.Leader(ctx)).ClientURL
+	for _, n := range nodes {
+		if n.url == leader { // it accepts the command, and cannot commit it
+			defer stopAll(t, []*lockd{n})
+		} else {
+			stopAll(t, []*lockd{n})
+		}
+	}
+	if _, err := c.TryLock(ctx, "quorum", client.TTL(2*time.Second)); !errors.Is(err, client.ErrUnavailable) {
+		t.Error(err)
+	}
+	_ = c.Close(ctx) // no node can close a session
+}
