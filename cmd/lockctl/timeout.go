@@ -27,7 +27,7 @@ const (
 // longer while a node is working on a command.
 func withTimeout(ctx context.Context, c *cli.Context, wait time.Duration) (context.Context, context.CancelFunc) {
 	if c.IsSet("timeout") {
-		return context.WithTimeout(ctx, wait+c.Duration("timeout"))
+		return patience.WithFixedTimeout(ctx, wait+c.Duration("timeout"))
 	}
 	return patience.WithTimeout(ctx, wait+defaultTimeout, defaultTimeout, wait+maxCommandTime)
 }
