@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/text/unicode/norm"
+
 	"lockd/api"
 )
 
@@ -161,12 +163,12 @@ func (r *lockRequest) holdNames() []holdName {
 	return names
 }
 
-// canonicalRef returns the reference as the cluster spells it, except for Unicode
-// normalisation. It returns an invalid reference as it is, for the cluster to refuse.
+// canonicalRef returns the reference as the cluster spells it, so that all spellings share one
+// hold. It returns an invalid reference as it is, for the cluster to refuse.
 func canonicalRef(ref string) string {
 	clean := path.Clean(strings.TrimLeft(ref, "/"))
 	if clean == "." || clean == ".." || strings.HasPrefix(clean, "../") {
 		return ref
 	}
-	return clean
+	return norm.NFC.String(clean)
 }

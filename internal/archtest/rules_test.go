@@ -134,7 +134,7 @@ var layers = map[string]layer{
 	},
 	"client": {
 		inside:  []string{"api", patience, socket, textfile, usertoken, waitgroup},
-		outside: []string{jsonv2, "github.com/coder/websocket", xsys},
+		outside: []string{jsonv2, "github.com/coder/websocket", "golang.org/x/text/unicode/norm", xsys},
 		never:   []string{"log"},
 	},
 	"cmd/lockctl": {
