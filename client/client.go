@@ -54,8 +54,8 @@ type Client struct {
 // first lock opens a session. Errors wrap ErrConfig.
 //
 // The caller should Close the client. Without that, it keeps its locks until the process exits.
-// Once it has none, it closes its sessions and connections after three minutes, and sooner if the
-// process makes many more clients.
+// Once it has none, it closes its sessions and connections if the process makes many more clients.
+// A client that learns no voters (see Config.Addrs) also closes them within three minutes.
 func New(cfg Config) (*Client, error) {
 	cfg, err := cfg.withCredentials()
 	if err != nil {

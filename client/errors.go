@@ -135,6 +135,7 @@ var (
 	// ErrUnreachable is wrapped by the error of a request that reached no node.
 	ErrUnreachable = errors.New("client: node not reached")
 	// ErrUnavailable says that no node served at the end of a wait that Wait or NoWait has limited.
+	// Errors that wrap it also wrap context.DeadlineExceeded.
 	ErrUnavailable = errors.New("client: unavailable: no node serves")
 	// ErrReleased is the cause of a guard's context after Release.
 	ErrReleased = errors.New("client: lock released")

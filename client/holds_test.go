@@ -75,7 +75,7 @@ func TestALateCopyOfAnAbandonedAcquireIsRefused(t *testing.T) {
 			if _, err := c.Lock(ctx, "a"); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("error %v", err)
 			}
-			waitForBackground()
+			time.Sleep(DefaultTTL / 2) // the idle session is still open
 			var late fakeAnswer
 			for _, r := range f.seen("/v1/locks/acquire") {
 				if r.body.Refs[0].Ref == "a" {

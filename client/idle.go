@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A client that is never closed must not leak. So a session without locks is closed after
-// sessionIdle, and the connections follow by themselves. That is too slow for a program that makes
+// A client that is never closed must not leak. So a session without locks is closed after a
+// while, and the connections follow by themselves. That is too slow for a program that makes
 // a client for each request: there, new clients make the oldest ones disconnect. The next call of
 // such a client connects again.
 

@@ -37,8 +37,8 @@ const (
 	// lookupTimeout bounds the reads that only improve a message.
 	lookupTimeout = time.Second
 
-	// sessionIdle is how long a session without locks stays open.
-	sessionIdle = 90 * time.Second
+	// A session without locks stays open for its TTL, but for maxSessionIdle at most.
+	maxSessionIdle = time.Minute
 	// maxConnectedClients is how many clients of a process stay connected without locks when new ones come.
 	maxConnectedClients = 16
 

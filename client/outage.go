@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -57,12 +58,15 @@ func (c *Client) checkServing() {
 }
 
 // unavailable returns the error of an acquire that withOutageLimit has cancelled. It keeps what was
-// wrong with each node, and does not wrap context.Canceled: the caller has cancelled nothing.
+// wrong with each node. It is a timeout, and no context.Canceled: the caller has cancelled nothing.
 func unavailable(err error) error {
 	failed := unansweredError{}
 	if e, ok := errors.AsType[*unansweredError](err); ok {
 		failed = *e
 	}
-	failed.cause = ErrUnavailable
-	return &failed
+	failed.cause = errors.Join(context.DeadlineExceeded, ErrUnavailable)
+	if !failed.mayBeApplied && !errors.As(&failed, new(*Error)) {
+		failed.cause = errors.Join(failed.cause, ErrUnreachable)
+	}
+	return fmt.Errorf("unavailable: %w", &failed)
 }

@@ -226,7 +226,9 @@ func (s *session) expiryLoop() {
 		s.mu.Lock()
 		s.noteAwake()
 		s.mu.Unlock()
-		s.closeIfIdle(sessionIdle)
+		if s.c.learner == nil { // otherwise the keepalives are what keeps the addresses up to date
+			s.closeIfIdle(min(s.ttl, maxSessionIdle))
+		}
 	}
 }
 

@@ -326,7 +326,7 @@ func TestABlockedLoggerDelaysNoKeepalive(t *testing.T) {
 func TestAnIdleSessionIsClosedAndTheNextLockOpensAnother(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 		mustRelease(t, mustLock(t, c, "a"))
-		time.Sleep(sessionIdle + time.Second)
+		time.Sleep(DefaultTTL + time.Second)
 		sent := len(f.seen(""))
 		time.Sleep(time.Hour)
 		if closes, later := len(f.seen("/v1/sessions/s1")), len(f.seen(""))-sent; closes != 1 || later != 0 {
