@@ -182,7 +182,7 @@ func outcome(line string, err error) string {
 		return "cancelled"
 	case errors.Is(err, client.ErrLost), errors.Is(err, client.ErrReleased):
 		line = "lost"
-	case errors.Is(err, client.ErrUnreachable), errors.Is(err, client.ErrNoLeader), errors.Is(err, client.ErrOutcomeUnknown):
+	case errors.Is(err, client.ErrUnavailable):
 		line = "unavailable"
 	case isRefusal:
 		line = "refused " + string(refusal.Problem.Code)
