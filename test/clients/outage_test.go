@@ -84,7 +84,9 @@ func countsOutageFromStart(x *trial) {
 	x.killLeader()
 	x.must(holder.Release(x.Context()))
 	d.want("held 2")
+	d.do(step{Do: "release"}).want("released")
 
+	holder = x.occupy(name)
 	d.do(step{Do: "lock"})
 	x.await(1, 1)
 	x.idle(timeout - 500*time.Millisecond)
@@ -94,7 +96,7 @@ func countsOutageFromStart(x *trial) {
 	}
 	if x.language == "Go" {
 		x.StartAll()
-		x.breakLock()
+		x.must(holder.Release(x.Context()))
 		d.want("held .*")
 		return
 	}
