@@ -17,6 +17,7 @@ from typing import Any
 from ._calls import Call, Caller
 from ._cluster import Cluster, now
 from ._errors import Error, Refused, Unavailable
+from ._http import close_idle
 from ._limits import ATTEMPT, Limit, Overdue, Retry, Slots
 from ._options import DAY, Request, Settings, duration
 from ._query import Holder, read, read_holders
@@ -281,6 +282,8 @@ class Core:
         def forget(_: object) -> None:
             sessions.pop(session, None)
             self._sessions.discard(session)
+            if not self._sessions:
+                close_idle(self._caller.pool)
 
         if session in unused:
             unused.pop(session).cancel()
@@ -341,15 +344,16 @@ async def end_all() -> None:
 @atexit.register
 def release_forgotten() -> None:
     exiting.append(True)
-    if sessions:
+    if any(session.closing or not session.why_over() for session in list(sessions)):
         worker.run(end_all)
 
 
 def forget_parent() -> None:
     """A forked process must use neither the sessions nor the locks of its parent."""
-    for table in claims, sessions, unused:
-        inherited.append(table.copy())
-        table.clear()
+    inherited.append(sessions.copy())
+    claims.clear()
+    sessions.clear()
+    unused.clear()
 
 
 after_fork(forget_parent)

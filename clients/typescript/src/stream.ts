@@ -2,6 +2,7 @@
 // No lease depends on the stream. Without one, the next keepalive reports the loss.
 import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
@@ -79,8 +80,8 @@ async function watch(cluster: Cluster, sessions: () => Set<string>, onLoss: (ses
         if (entry.lost) onLoss(entry.lost.session);
         if (!unanswered.delete(entry.id)) continue;
         if (entry.status !== 200) return;
-        for (const session of entry.body.gone) onLoss(session);
-        for (const kept of entry.body.alive) if (kept.lost) onLoss(kept.id);
+        for (const session of entry.body.gone ?? []) onLoss(session);
+        for (const kept of entry.body.alive ?? []) if (kept.lost) onLoss(kept.id);
       }
     }
   } finally {
