@@ -325,6 +325,9 @@ func ended(ctx context.Context) error {
 // context.
 func merge(ctx, other context.Context) (context.Context, func()) {
 	merged, cancel := context.WithCancelCause(ctx)
+	if other.Err() != nil { // AfterFunc would cancel too late to keep a request from being sent
+		cancel(context.Cause(other))
+	}
 	stop := context.AfterFunc(other, func() { cancel(context.Cause(other)) })
 	return merged, func() {
 		stop()
