@@ -12,7 +12,8 @@ func TestWrongValuesAreRefusedByNameBeforeAnythingIsSent(t *testing.T) {
 		refused := func(name string) func(*Guard, error) {
 			return func(_ *Guard, err error) {
 				t.Helper()
-				if !errors.Is(err, ErrInvalidRequest) || !errors.As(err, new(*Error)) || !strings.Contains(err.Error(), name) {
+				isRefusal := errors.Is(err, ErrInvalidRequest) && errors.As(err, new(*Error))
+				if !isRefusal || !strings.Contains(err.Error(), name) {
 					t.Errorf("%s: %v", name, err)
 				}
 			}

@@ -290,13 +290,13 @@ func TestALossSaysWhetherThisProcessWasTooLate(t *testing.T) {
 			g := mustLock(t, c, "a")
 			clk.jump.Add(int64(DefaultTTL / 2)) // the lease outlasts this pause
 			time.Sleep(time.Minute)
+			f.react(neverAnswer)
 			if paused {
 				clk.jump.Add(int64(DefaultTTL))
-			} else {
-				f.react(neverAnswer)
 			}
 			<-g.Context().Done()
-			if err := g.Err(); !errors.Is(err, ErrLeaseExpired) || strings.Contains(err.Error(), "this process") != paused {
+			err := g.Err()
+			if !errors.Is(err, ErrLeaseExpired) || strings.Contains(err.Error(), "this process") != paused {
 				t.Errorf("paused %t: %v", paused, err)
 			}
 		})

@@ -60,7 +60,8 @@ func TestUnclosedClientsGiveUpTheirConnectionsAndSessions(t *testing.T) {
 				must[*api.LockState](t)(c.LockGet(within(t), "unclosed"))
 			}
 		}
-		if n := len(must[*api.SessionList](t)(holder.SessionList(within(t), client.Page{Limit: 1000})).Sessions); n > 50 {
+		list := must[*api.SessionList](t)(holder.SessionList(within(t), client.Page{Limit: 1000}))
+		if n := len(list.Sessions); n > 50 {
 			t.Errorf("%d sessions are open", n)
 		}
 		release(t, must[*client.Guard](t)(all[0].Lock(within(t), "unclosed", client.Latest())))

@@ -62,7 +62,7 @@ func checkUserModule(t *testing.T, folder string, env ...string) {
 		modules = append(modules, strings.Fields(line)[0])
 	}
 	if modules = slices.Compact(modules); len(modules) > maxModules {
-		t.Errorf("go.sum has %d modules; see what the client's packages and their tests import: %q", len(modules), modules)
+		t.Errorf("go.sum has %d modules; see what the client and its tests import: %q", len(modules), modules)
 	}
 	if out := shell(t, folder, "go run .", env...); strings.Count(out, "writing with token") != 2 {
 		t.Errorf("the example printed %q", out)
@@ -91,7 +91,8 @@ func publish(t *testing.T, host string) (commit string, env []string) {
 		git init -q --bare "$REPOSITORY"
 		export GIT_DIR="$REPOSITORY" GIT_WORK_TREE=.
 		echo "$files" | git update-index --add --remove --stdin
-		git update-ref HEAD "$(git -c user.name=test -c user.email=test@example.com commit-tree -m all "$(git write-tree)")"
+		commit=$(git -c user.name=test -c user.email=test@example.com commit-tree -m all "$(git write-tree)")
+		git update-ref HEAD "$commit"
 		git rev-parse HEAD`, "REPOSITORY="+filepath.Join(server, "lockd.git"))
 	return commit, []string{
 		"GIT_CONFIG_COUNT=3",
@@ -108,8 +109,9 @@ func TestTheClientAndBothProgramsInstallFromAGitURL(t *testing.T) {
 		shell(t, ".", `cd "$(go env GOMODCACHE)"
 			if [ -d "$HOST" ]; then chmod -R u+w "$HOST"; fi
 			rm -rf "$HOST" "cache/download/$HOST"
-			for info in $(grep -sl "$HOST" cache/vcs/*.info); do rm -rf "${info%.info}" "${info%.info}.lock" "$info"; done`,
-			"HOST="+host)
+			for info in $(grep -sl "$HOST" cache/vcs/*.info); do
+				rm -rf "${info%.info}" "${info%.info}.lock" "$info"
+			done`, "HOST="+host)
 	})
 	commit, env := publish(t, host)
 	blocks := codeBlocks(t, "### From a git URL", "sh")

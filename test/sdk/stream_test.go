@@ -194,7 +194,8 @@ func TestANodeReportsLossesOverTheStream(t *testing.T) {
 	if err := ended(t, broken); !errors.Is(err, client.ErrTaken) {
 		t.Errorf("broken: %v", err)
 	}
-	elsewhere(t, "POST", "/v1/locks/acquire", api.LockAcquire{Ref: "loss/moved", RunID: "loss-run", TTL: api.Duration(time.Second)})
+	elsewhere(t, "POST", "/v1/locks/acquire",
+		api.LockAcquire{Ref: "loss/moved", RunID: "loss-run", TTL: api.Duration(time.Second)})
 	if err := ended(t, moved); !errors.Is(err, client.ErrTaken) {
 		t.Errorf("moved: %v", err)
 	}
