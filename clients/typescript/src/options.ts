@@ -70,7 +70,8 @@ const text = (maxBytes: number): Rule => [
   (value) => typeof value === "string" && Buffer.byteLength(value) <= maxBytes && !/\p{Cc}/u.test(value),
 ];
 
-const flag: Rule = ["true or false", (value) => typeof value === "boolean"];
+/** Programs pass `shared: flags & READ`. A string is refused, because "false" would count as true. */
+const flag: Rule = ["true or false", (value) => typeof value === "boolean" || Number.isInteger(value)];
 
 const client: Rules<ClientOptions> = {
   credentials: ["a string: the path or the content of a file", (value) => typeof value === "string"],
