@@ -23,7 +23,7 @@
 //     next holder has the lock at once, and the context ends a moment later. After a break,
 //     [Config.LockDelay] keeps the lock closed for a while.
 //   - Another process releases the lock with the same run id, as "lockctl runs release"
-//     does. The context does not end.
+//     does. Here, too, the context ends a moment later.
 //
 // Therefore pass [Guard.Token] with each write, and let the storage refuse a token that is
 // lower than one it has seen.
