@@ -3,7 +3,6 @@ package clients
 import (
 	"bufio"
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -104,7 +103,7 @@ func newTrial(t *testing.T, command []string, closed bool) *trial {
 	var err error
 	x.admin, err = client.New(config)
 	x.must(err)
-	t.Cleanup(func() { _ = x.admin.Close(context.Background()) })
+	t.Cleanup(func() { _ = x.admin.Close(x.Context()) }) // which is done: the cluster may be dead
 	return x
 }
 
