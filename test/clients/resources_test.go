@@ -18,7 +18,9 @@ func keepsLockInCrowd(x *trial) {
 	x.occupy("busy")
 	d := x.console()
 	d.do(step{Do: "lock", Lock: "kept", Config: options{"ttl": shortTTL}}).want("held .*")
-	d.do(step{Do: "start", Count: 600, Names: []any{"busy"}, Options: options{"wait": shortTTL + 1}}).want("started")
+	for range 12 { // on a busy machine, the driver's own loop over all would block Node.js for too long
+		d.do(step{Do: "start", Count: 50, Names: []any{"busy"}, Options: options{"wait": shortTTL + 1}}).want("started")
+	}
 	x.idle((shortTTL + 1) * time.Second)
 	d.do(step{Do: "join"}).want(`((refused|unavailable)=\d+ ?)+`)
 	d.do(step{Do: "check", Lock: "kept"}).want("valid .*")
