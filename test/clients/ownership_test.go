@@ -170,6 +170,23 @@ func knowsLossesOfAbandonedRequests(x *trial) {
 	}
 }
 
+// cancelsUpgrade wants the cancelled request gone, because it would keep new readers out.
+func cancelsUpgrade(x *trial) {
+	reader, d := x.occupy(name, client.Shared()), x.console()
+	run := &ownRun{d: d, id: "job", about: "cancelled upgrade", claims: map[string]claim{}}
+	run.lock("one", "first", shared(name))
+	d.do(run.step("one", "second", exclusive(name)))
+	x.await(2, 1)
+	d.signal(os.Interrupt)
+	d.want("cancelled")
+	x.Await(patience, "the upgrade has left the queue", func() bool {
+		state, err := x.admin.LockGet(x.Context(), name)
+		return err == nil && len(state.Waiters) == 0
+	})
+	x.must(reader.Release(x.Context()))
+	run.verify(200 * time.Millisecond)
+}
+
 // ownRun is a run with several lock objects in one driver.
 type ownRun struct {
 	d         *driver

@@ -51,6 +51,7 @@ var scenarios = []struct {
 	{name: "runs no work under a released or lost lock", run: refusesDeadLocks},
 	{name: "knows at once what it has done to its own run", run: knowsOwnLosses},
 	{name: "knows what a request that it gave up has done to its run", run: knowsLossesOfAbandonedRequests},
+	{name: "withdraws a cancelled upgrade", run: cancelsUpgrade},
 	{name: "keeps its time limit without a quorum", run: limitsWaitWithoutQuorum},
 	{name: "keeps its time limit if all nodes are silent", run: limitsWaitInSilence},
 	{name: "keeps its time limit if all nodes are down", run: limitsWaitWithoutNodes},
