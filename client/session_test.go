@@ -290,13 +290,13 @@ func TestALossSaysWhetherThisProcessWasTooLate(t *testing.T) {
 			g := mustLock(t, c, "a")
 			clk.jump.Add(int64(DefaultTTL / 2)) // the lease outlasts this pause
 			time.Sleep(time.Minute)
+			f.react(neverAnswer)
 			if paused {
 				clk.jump.Add(int64(DefaultTTL))
-			} else {
-				f.react(neverAnswer)
 			}
 			<-g.Context().Done()
-			if err := g.Err(); !errors.Is(err, ErrLeaseExpired) || strings.Contains(err.Error(), "this process") != paused {
+			err := g.Err()
+			if !errors.Is(err, ErrLeaseExpired) || strings.Contains(err.Error(), "this process") != paused {
 				t.Errorf("paused %t: %v", paused, err)
 			}
 		})
@@ -326,7 +326,7 @@ func TestABlockedLoggerDelaysNoKeepalive(t *testing.T) {
 func TestAnIdleSessionIsClosedAndTheNextLockOpensAnother(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
 		mustRelease(t, mustLock(t, c, "a"))
-		time.Sleep(sessionIdle + time.Second)
+		time.Sleep(DefaultTTL + time.Second)
 		sent := len(f.seen(""))
 		time.Sleep(time.Hour)
 		if closes, later := len(f.seen("/v1/sessions/s1")), len(f.seen(""))-sent; closes != 1 || later != 0 {
