@@ -70,10 +70,15 @@ func checksValues(x *trial) {
 		}
 		for _, value := range wrong.values {
 			s := step{Names: []any{fmt.Sprint("name", clients)}, Key: wrong.option == "limit"}
-			if s.Options = (options{wrong.option: value}); slices.Contains([]string{"ttl", "lock_delay", "timeout"}, wrong.option) {
+			s.Options = options{wrong.option: value}
+			if slices.Contains([]string{"ttl", "lock_delay", "timeout"}, wrong.option) {
 				s.Config, s.Options = s.Options, nil
 			}
-			refuses(s, map[bool]string{true: refused, false: invalid}[wrong.wasRefused]+strings.Replace(wrong.option, "_", ".?", 1))
+			kind := invalid
+			if wrong.wasRefused {
+				kind = refused
+			}
+			refuses(s, kind+strings.Replace(wrong.option, "_", ".?", 1))
 		}
 	}
 	refuses(step{}, refused+"(ref|name)")
