@@ -85,6 +85,8 @@ type LockRelease struct {
 	Refs    []LockGive `json:"refs,omitzero"`
 	RunID   string     `json:"run_id"`
 	Session string     `json:"session,omitzero"`
+	// Withdraw only takes the run's waiting request out of the queue, and keeps its holds. It needs level 2.
+	Withdraw bool `json:"withdraw,omitzero"`
 	Once
 }
 

@@ -2082,6 +2082,7 @@ components:
         token: {$ref: '#/components/schemas/Token'}
         refs: {type: array, minItems: 1, maxItems: 64, items: {$ref: '#/components/schemas/LockGive'}}
         run_id: {$ref: '#/components/schemas/RunId'}
+        withdraw: {type: boolean, description: 'Only take the waiting request of the run out of the queue, and keep its holds. Needs level 2'}
     LockReleased:
       type: object
       required: [result, refs]

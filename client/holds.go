@@ -40,7 +40,7 @@ type hold struct {
 }
 
 // beginAcquire counts an acquire of the names. It waits for holds that are being
-// released, because that release would undo the new grant.
+// released and requests that are being withdrawn, because that would undo the new acquire.
 func (s *session) beginAcquire(ctx context.Context, names []holdName) error {
 	for {
 		released := s.tryBeginAcquire(names)
@@ -63,6 +63,9 @@ func (s *session) tryBeginAcquire(names []holdName) (released <-chan struct{}) {
 	for _, n := range names {
 		if h := s.holds[n]; h != nil && h.released != nil {
 			return h.released
+		}
+		if withdrawn := s.withdrawals[n]; withdrawn != nil {
+			return withdrawn
 		}
 	}
 	for _, n := range names {
@@ -196,6 +199,29 @@ func (s *session) releaseInBackground(holds []*hold) {
 			s.c.config.Logger.Error("lockd: an abandoned lock may stay held until its session ends",
 				"name", holds[0].name.name, "run", holds[0].name.run, "session", s.id, "error", err)
 		}
+	})
+}
+
+// withdrawInBackground takes an abandoned upgrade out of the queue, where it would keep new readers
+// out. A release would end the hold, on which guards still rely. The caller must hold s.mu.
+func (s *session) withdrawInBackground(names []holdName) {
+	if slices.ContainsFunc(names, func(n holdName) bool { return s.holds[n] == nil || s.holds[n].acquires > 0 }) {
+		return // another call may wait for the same request
+	}
+	first, withdrawn := names[0], make(chan struct{})
+	s.withdrawals[first] = withdrawn
+	s.c.goBackground(func() {
+		_, err := command[struct{}](context.Background(), s, "/v1/locks/release", queueing{}, func(once api.Once) any {
+			return api.LockRelease{Ref: first.name, RunID: first.run, Session: s.id, Withdraw: true, Once: once}
+		})
+		if err != nil && !errors.Is(err, ErrNotHeld) && s.ctx.Err() == nil { // such as a cluster at level 1
+			s.c.config.Logger.Warn("lockd: an abandoned upgrade may stay queued until the lock is released",
+				"name", first.name, "run", first.run, "error", err)
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.withdrawals, first)
+		close(withdrawn)
 	})
 }
 

@@ -158,7 +158,12 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 			s.requestAudit() // the last audit did not know of these holds
 		}
 	}
-	s.releaseInBackground(s.endAcquire(names, uncertain && err != nil))
+	isAbandoned := uncertain && err != nil
+	if unused := s.endAcquire(names, isAbandoned); len(unused) > 0 {
+		s.releaseInBackground(unused)
+	} else if isAbandoned && wait > 0 && !r.isKey {
+		s.withdrawInBackground(names)
+	}
 	isOver, inDoubt := s.ctx.Err() != nil, s.doubts != doubts
 	s.mu.Unlock()
 	if isOver {

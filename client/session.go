@@ -51,6 +51,8 @@ type session struct {
 	pause, pauseEnd time.Duration
 	guards          map[*guardState]struct{}
 	holds           map[holdName]*hold
+	// withdrawals has a channel for each request that is being withdrawn. It is closed afterwards.
+	withdrawals map[holdName]chan struct{}
 }
 
 // session returns the open session with that TTL, or opens one.
@@ -113,6 +115,7 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration) (*session, 
 	s := &session{
 		c: c, id: opened.ID, ttl: time.Duration(opened.TTLMS) * time.Millisecond, audit: make(chan struct{}, 1),
 		guards: make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
+		withdrawals: make(map[holdName]chan struct{}),
 	}
 	s.margin = c.config.margin(s.ttl)
 	if c.now()-r.sent >= s.ttl/3 {

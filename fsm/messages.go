@@ -205,6 +205,7 @@ func acquireFields(c *coder, x *gate.Acquire) {
 func releaseFields(c *coder, x *gate.Release) {
 	text(c, 1, &x.Run)
 	messages(c, 2, &x.Gives, giveFields)
+	boolean(c, 3, &x.Withdraw)
 	c.require(len(x.Gives) > 0, "names")
 }
 

@@ -120,6 +120,8 @@ type Give struct {
 type Release struct {
 	Run   string
 	Gives []Give
+	// Withdraw keeps all holds and ignores the tokens, so that a run can give up an upgrade (rule 9).
+	Withdraw bool
 }
 
 // Downgrade weakens a hold to Mode and Scope. The hold keeps its token. KeepMode and

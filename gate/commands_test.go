@@ -206,7 +206,7 @@ func (g *generator) acquire() *gate.Command {
 }
 
 func (g *generator) release() *gate.Command {
-	op := &gate.Release{Run: g.run()}
+	op := &gate.Release{Run: g.run(), Withdraw: g.chance(10)}
 	if held, _ := g.model.run(op.Run); len(held) > 0 && g.chance(70) {
 		for range 1 + g.n(2) {
 			op.Gives = append(op.Gives, g.give(held[g.n(len(held))]))

@@ -166,6 +166,9 @@ func digest(op Op) uint64 {
 		for _, g := range op.Gives {
 			h = h.name(g.Name).word(g.Token)
 		}
+		if op.Withdraw {
+			h = h.flag(true)
+		}
 	case *Downgrade:
 		h = h.word(3).text(op.Run).want(Want{op.Name, op.Mode, op.Scope}).word(op.Token).
 			flag(op.KeepMode).flag(op.KeepScope)

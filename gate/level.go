@@ -21,6 +21,9 @@ func (c *Command) Level() uint32 {
 	if _, ok := c.Op.(*NoteTransfer); ok {
 		return notesLevel
 	}
+	if op, ok := c.Op.(*Release); ok && op.Withdraw {
+		return 2
+	}
 	return 1
 }
 

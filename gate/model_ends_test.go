@@ -18,6 +18,9 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 	for _, give := range op.Gives {
 		h, has := m.held(op.Run, give.Name)
 		wanted := waits && slices.ContainsFunc(own.Wants, func(w gate.Want) bool { return w.Name == give.Name })
+		if op.Withdraw {
+			has, give.Token = false, 0
+		}
 		switch {
 		case has && (give.Token == 0 || give.Token == h.Token):
 			given = append(given, h)

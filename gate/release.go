@@ -13,7 +13,7 @@ func (t *Table) release(session SessionID, op *Release) Result {
 		return result
 	}
 	for _, g := range op.Gives {
-		if h := t.liveHoldOf(Owner{t.caller.User, op.Run}, g.Name); h != nil {
+		if h := t.liveHoldOf(Owner{t.caller.User, op.Run}, g.Name); h != nil && !op.Withdraw {
 			t.endHold(h, EndReleased, 0, nil, t.loser(h, session))
 		}
 	}
@@ -35,9 +35,9 @@ func (s *state) releasable(user User, op *Release) (result Result, withdrawn *Re
 			withdrawn = request
 		}
 		switch {
-		case h != nil && (g.Token == 0 || g.Token == h.Token):
+		case h != nil && !op.Withdraw && (g.Token == 0 || g.Token == h.Token):
 			result.Grants = append(result.Grants, grantOf(h))
-		case h == nil && g.Token == 0 && waits:
+		case waits && (op.Withdraw || h == nil && g.Token == 0):
 			result.Grants = append(result.Grants, Grant{Name: g.Name})
 		default:
 			result.Missing = append(result.Missing, g.Name)

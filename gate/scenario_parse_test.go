@@ -77,8 +77,8 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 		return nil
 	case "acquire":
 		return s.parseAcquire(p)
-	case "release":
-		op := &gate.Release{Run: p.plain[0]}
+	case "release", "withdraw":
+		op := &gate.Release{Run: p.plain[0], Withdraw: verb == "withdraw"}
 		p.cmd.Op = op
 		for _, word := range p.plain[1:] {
 			name, token, err := parseName(word)

@@ -89,7 +89,8 @@ func releaseLocks(r *request) operation.Operation {
 	var b api.LockRelease
 	r.read(&b)
 	r.checkRun(b.RunID)
-	return r.command(gate.Reference, &gate.Release{Run: b.RunID, Gives: r.gives(&b)}, b.Session, &b.Once)
+	op := &gate.Release{Run: b.RunID, Gives: r.gives(&b), Withdraw: b.Withdraw}
+	return r.command(gate.Reference, op, b.Session, &b.Once)
 }
 
 // gives returns the references that a release names, each once.
