@@ -16,6 +16,7 @@ from ._session import CLOCK_TICK
 from ._worker import closed_gate, worker
 
 ASYNC_ADVICE = "lockd.Client blocks: use `with`, or lockd.AsyncClient"
+GENERATOR_ADVICE = "a generator runs after its call has returned; lock inside it"
 
 
 class Lock(_BaseLock):
@@ -117,7 +118,10 @@ class Client(_BaseClient[Lock]):
         if inspect.iscoroutinefunction(function):
             raise TypeError("use lockd.AsyncClient to decorate an async function")
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-            raise TypeError("a generator runs after its call has returned; lock inside it")
+            raise TypeError(GENERATOR_ADVICE)
+
+        inner = inspect.unwrap(function)  # below contextmanager, for example
+        wraps_generator = inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner)
 
         @functools.wraps(function)
         def call_locked(*args: Any, **kwargs: Any) -> Any:
@@ -126,6 +130,9 @@ class Client(_BaseClient[Lock]):
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError("the function returned a coroutine, which would run without the lock")
+            body = getattr(result, "gen", result) if wraps_generator else None
+            if inspect.isgenerator(body) or inspect.isasyncgen(body):
+                raise TypeError(GENERATOR_ADVICE)
             return result
 
         return cast(F, call_locked)

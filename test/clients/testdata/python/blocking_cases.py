@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import functools
 import importlib.metadata
 import os
 import pickle
@@ -110,10 +112,12 @@ def test_the_decorator_locks_each_call() -> None:
         divide(1, b=1)
     for misuse in (lambda: client.lock("x")(divide), lambda: client.locked(divide),
                    lambda: client.locked("x")(generate), lambda: client.locked("x")(later),
-                   client.locked("x")(lambda: later())):
+                   client.locked("x")(lambda: later()), client.locked("x")(contextlib.contextmanager(generate)),
+                   client.locked("x")(functools.wraps(generate)(lambda: generate()))):
         with raises(TypeError):
             misuse()
         assert counts("x") == (0, 0)
+    assert client.locked("x")(functools.wraps(generate)(lambda: list(generate())))() == [1]
 
 
 def test_a_second_lock_of_a_run_takes_over() -> None:
