@@ -74,8 +74,7 @@ func TestCheckIsOKOnlyIfNothingIsMissingOrDiffers(t *testing.T) {
 
 		{"vvv", func(s *api.Status, l *thresholds) { // its last snapshot is from before a thaw, an upgrade and a backup
 			s.CatchingUp, s.Frozen, s.Level, s.Members[0].MaxLevel, l.backup = true, true, 1, 2, time.Hour
-			s.Members[0].NotReady = "it lacks 9 log entries"
-		}, "WARNING n1 cannot acknowledge the next log entry: it lacks"},
+		}, "WARNING n1 has not caught up since it started"},
 
 		{"v", valid(-year, year), ""},
 		{"v", valid(year, 3*year), "CRITICAL clients refuse n1: its certificate is not valid before"},
