@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime/debug"
 	"strings"
@@ -126,6 +127,15 @@ func TestALackOfDescriptorsAtAnyStepIsNoDamage(t *testing.T) {
 }
 
 func TestALimitOnTheSizeOfFilesIsNoDamage(t *testing.T) {
+	// The limit would also hit the file in which go test notes what the tests have opened.
+	if alone := "LOCKD_TEST_ALONE"; os.Getenv(alone) == "" {
+		child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), alone+"=1")
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
+	}
 	dir, _ := filledWithSnapshot(t, 23)
 	stores := open(t, dir)
 	must(t, errors.Join(stores.Log.DeleteRange(1, 50), stores.Close()))
