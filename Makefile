@@ -109,6 +109,7 @@ clients: http-deps ## run the same scenarios against the clients for Go, Python 
 	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip
 	test/clients/install.sh "$(CURDIR)/build/clients"
 	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(GO) test -count=1 -parallel 4 $(TESTFLAGS)
+	LOCKD_GIT_URL=1 $(GO) test -count=1 $(TESTFLAGS) -run FromAGitURL ./test/sdk
 
 packages: fault-deps dist-deps build/.debian ## test the release, the packages under systemd, the image and the manifests (root)
 	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps

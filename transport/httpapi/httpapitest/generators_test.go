@@ -1,4 +1,4 @@
-package api_test
+package httpapitest_test
 
 import (
 	"fmt"
@@ -57,7 +57,7 @@ func forEachProperty(t *testing.T, visit func(place, name string, schema object)
 func TestEachNumberOf64BitsHasItsFormat(t *testing.T) {
 	field := regexp.MustCompile("\\bu?int64 +`json:\"(\\w+)")
 	wide := map[string]bool{"pid": true} // a uint32 does not fit an int32
-	sources, _ := filepath.Glob("*.go")
+	sources, _ := filepath.Glob("../../../api/*.go")
 	for _, name := range sources {
 		source, err := os.ReadFile(name)
 		if err != nil {
