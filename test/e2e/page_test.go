@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -30,8 +31,10 @@ const (
 	pageKeepalive = 10 * time.Second
 	// pageGrace is how long a command may take to end.
 	pageGrace = 2 * time.Second
-	// maxPageLines keeps the programs short enough to be read by those who copy them.
-	maxPageLines = 30
+	// maxPageLines and maxPageColumns keep the programs small enough to be reviewed before they are
+	// copied. Without the second, a program would meet the first by growing wide.
+	maxPageLines   = 70
+	maxPageColumns = 100
 )
 
 // pageProgram is a program in docs/HTTP.md. It writes a line when it has its lock, and
@@ -46,13 +49,27 @@ type pageProgram struct {
 	token string
 }
 
-// pagePrograms returns the programs in docs/HTTP.md. It skips those whose tools are missing.
-func pagePrograms(t *testing.T) []pageProgram {
+// pageBlocks returns the blocks of docs/HTTP.md: the examples with curl, and the programs to copy.
+func pageBlocks(t *testing.T) (examples, programs []real.Block) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(real.Root(), "docs", "HTTP.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, b := range real.Blocks(string(text)) {
+		if b.Language == "sh" || b.Language == "json" {
+			examples = append(examples, b)
+		} else {
+			programs = append(programs, b)
+		}
+	}
+	return examples, programs
+}
+
+// pagePrograms returns the programs in docs/HTTP.md. It skips those whose tools are missing.
+func pagePrograms(t *testing.T) []pageProgram {
+	t.Helper()
+	_, blocks := pageBlocks(t)
 	known := map[string]pageProgram{
 		"bash": {
 			file: "lock.sh", tools: []string{"bash", "curl"},
@@ -62,10 +79,15 @@ func pagePrograms(t *testing.T) []pageProgram {
 		"js":     {file: "lock.mjs", tools: []string{"node"}},
 	}
 	var programs []pageProgram
-	for _, b := range real.Blocks(string(text)) {
+	for _, b := range blocks {
 		p, ok := known[b.Language]
 		if lines := strings.Count(b.Text, "\n"); !ok || lines > maxPageLines {
 			t.Fatalf("line %d: a program of %d lines in %q", b.Line, lines, b.Language)
+		}
+		for line := range strings.SplitSeq(b.Text, "\n") {
+			if len(line) > maxPageColumns {
+				t.Fatalf("the program at line %d has a line of %d columns: %s", b.Line, len(line), line)
+			}
 		}
 		delete(known, b.Language)
 		p.name, p.file = b.Language, filepath.Join(t.TempDir(), p.file)
@@ -154,6 +176,31 @@ func loseAnswers(t *testing.T, n *real.Node) string {
 	server := httptest.NewServer(proxy)
 	t.Cleanup(server.Close)
 	return server.URL
+}
+
+func TestThePagesResponsesAreReal(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("curl is missing: run 'make test' as root on Debian, or install it")
+	}
+	examples, _ := pageBlocks(t)
+	if len(examples) == 0 || len(examples)%2 != 0 {
+		t.Fatalf("the page has %d blocks of requests and responses, want pairs", len(examples))
+	}
+	node := real.Start(t, binaries, 1).Leader()
+	sessionID := regexp.MustCompile(`s\d+-[0-9a-f]+`)
+	varying := regexp.MustCompile(sessionID.String() + `|[\d.]+|\s`)
+	session := ""
+	for pair := range slices.Chunk(examples, 2) {
+		command := strings.ReplaceAll(pair[0].Text, "http://127.0.0.1:7420", node.URL)
+		got, err := exec.Command("sh", "-c", sessionID.ReplaceAllString(command, session)).Output()
+		if err != nil || varying.ReplaceAllString(string(got), "") != varying.ReplaceAllString(pair[1].Text, "") {
+			t.Fatalf("line %d prints (error: %v)\n%s\nand the page shows\n%s", pair[0].Line, err, got, pair[1].Text)
+		}
+		if session == "" {
+			session = string(sessionID.Find(got))
+		}
+	}
 }
 
 func TestThePagesProgramsHoldTheLockWhileTheyWork(t *testing.T) {
