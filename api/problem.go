@@ -11,18 +11,18 @@ const (
 	CodeInvalidRequest Code = "invalid_request"
 	// CodeUnauthenticated: The API token is missing, or no user has it any more. Get new credentials.
 	CodeUnauthenticated Code = "unauthenticated"
-	// CodeForbidden: No rule of the user allows this, or the node does not serve this request from where
-	// it came. The detail says which.
+	// CodeForbidden: No rule of the user allows this, or the node refuses the request's origin or Host
+	// header, or the path needs the Unix socket. The detail says which.
 	CodeForbidden Code = "forbidden"
 	// CodeSessionNotFound: The session has expired or was closed, and its locks are gone. Stop the work,
-	// then open a new one.
+	// then open a new session.
 	CodeSessionNotFound Code = "session_not_found"
-	// CodeNotFound: The API has no such path.
+	// CodeNotFound: The API has no such path, or a stream does not carry it.
 	CodeNotFound Code = "not_found"
 	// CodeMethodNotAllowed: The path takes another method. The header Allow lists them.
 	CodeMethodNotAllowed Code = "method_not_allowed"
 	// CodeOccupied: Another run holds the lock or waits ahead, or the name is blocked by a lock delay or
-	// min_hold. Try later, or wait in the queue.
+	// min_hold. Try later, or send wait to join the queue.
 	CodeOccupied Code = "occupied"
 	// CodeNotHeld: The run does not hold the name, or holds it with another fencing token. If it did
 	// before, it has lost the lock.
@@ -39,7 +39,7 @@ const (
 	// CodeSuperseded: A newer request with latest has taken the place of this one. Skip the work.
 	CodeSuperseded Code = "superseded"
 	// CodeStaleRequest: The client has acknowledged the answer to this seq, so the cluster has forgotten
-	// it. Use a new number.
+	// that answer. Use a new number.
 	CodeStaleRequest Code = "stale_request"
 	// CodeSeqReused: Another command of the session had this seq. Use a new number for each command.
 	CodeSeqReused Code = "seq_reused"
@@ -65,12 +65,13 @@ const (
 	CodeHeaderTooLarge Code = "header_too_large"
 	// CodeUpgradeRequired: The path takes only a WebSocket over HTTP/1.1.
 	CodeUpgradeRequired Code = "upgrade_required"
-	// CodeOverloaded: A limit of the cluster or the client's share of it is reached. Try again after
-	// Retry-After.
+	// CodeOverloaded: A limit of the cluster or of this client is reached, a node is short of memory, or
+	// the nodes' lock tables differ. Try again after Retry-After.
 	CodeOverloaded Code = "overloaded"
-	// CodeInternal: The node has failed. Its log has the cause.
+	// CodeInternal: The node failed to handle the request, or it hangs. See the detail and the node's log.
 	CodeInternal Code = "internal"
-	// CodeNoLeader: The node knows no leader, or has not caught up since it started. Try another node.
+	// CodeNoLeader: No leader answered, the leader cannot commit because disks stand still, or the node
+	// has not caught up since it started. Try again, at another node.
 	CodeNoLeader Code = "no_leader"
 	// CodeOutcomeUnknown: The command may have been applied, or may still be. With session and seq, send
 	// it again. Otherwise read the state of the lock.
