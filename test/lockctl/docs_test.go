@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,17 +25,44 @@ type step struct {
 	output *real.Block
 }
 
-// readSteps returns the blocks of commands of a page. Every other block must show the output
-// of the one before, or a file with its name in the first line.
-func readSteps(t *testing.T, page string) []step {
+// hiddenLine matches a line of a page that the test runs and readers do not see.
+var hiddenLine = regexp.MustCompile(`^<!-- test: (.*) -->$`)
+
+// pageHelpers are the shell functions for hidden lines. "await CONDITION" polls. After "stall", the
+// program sleep returns only at "wake", so that a page can write "sleep 30" for a job that takes a while.
+const pageHelpers = `
+await() { until eval "$1" >/dev/null 2>&1; do /bin/sleep 0.1; done; }
+stall() {
+	mkdir stalled && PATH=$PWD/stalled:$PATH
+	printf '#!/bin/sh\nuntil test -e woken; do /bin/sleep 0.1; done\n' >stalled/sleep
+	chmod +x stalled/sleep
+}
+wake() { touch woken; }
+`
+
+// readBlocks returns the fenced blocks of a page and, with the language "hidden", its hidden lines.
+func readBlocks(t *testing.T, page string) []real.Block {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
+	blocks := real.Blocks(string(text))
+	for i, line := range strings.Split(string(text), "\n") {
+		if match := hiddenLine.FindStringSubmatch(line); match != nil {
+			blocks = append(blocks, real.Block{Line: i + 1, Language: "hidden", Text: match[1]})
+		}
+	}
+	slices.SortFunc(blocks, func(a, b real.Block) int { return a.Line - b.Line })
+	return blocks
+}
+
+// readSteps returns the blocks of commands of a page. Every other block must show the output
+// of the one before, or a file with its name in the first line.
+func readSteps(t *testing.T, page string) []step {
 	var all []step
-	for _, b := range real.Blocks(string(text)) {
+	for _, b := range readBlocks(t, page) {
 		switch b.Language {
-		case "sh":
+		case "sh", "hidden":
 			all = append(all, step{Block: b})
 		case "crontab":
 			b.Text = regexp.MustCompile(`(?m)^(\S+ +){5}`).ReplaceAllString(b.Text, "")
@@ -87,6 +115,7 @@ func runSteps(t *testing.T, cluster *real.Cluster, all []step) {
 		return
 	}
 	var script strings.Builder
+	script.WriteString(pageHelpers)
 	for _, s := range all {
 		if _, err := exec.LookPath("jq"); err != nil && strings.Contains(s.Text, "jq ") {
 			t.Skip("jq is not installed")
