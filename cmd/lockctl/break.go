@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/term"
 
 	"lockd/api"
 	"lockd/client"
@@ -101,38 +98,6 @@ func (a *app) confirmBreak(ctx context.Context, n *nameState, reason string) err
 		return usageError("%s", text)
 	}
 	return a.confirm(ctx, n.name, "break it", "nothing was broken")
-}
-
-func (a *app) canAsk() bool {
-	stdin, ok := a.stdin.(*os.File)
-	return ok && term.IsTerminal(int(stdin.Fd()))
-}
-
-// confirm asks the user to type word in order to do action. Any other answer is an error that ends
-// with otherwise.
-func (a *app) confirm(ctx context.Context, word, action, otherwise string) error {
-	typed, err := a.ask(ctx, fmt.Sprintf("Type %s to %s: ", readableName(word), action))
-	if err == nil && typed != word {
-		return &exitError{exitRefused, fmt.Errorf("you did not type %s: %s", word, otherwise)}
-	}
-	return err
-}
-
-// ask returns the line that the user types, or the cause of ctx.
-func (a *app) ask(ctx context.Context, question string) (string, error) {
-	fmt.Fprint(a.stderr, question)
-	line := make(chan string, 1)
-	go func() { // a read from a terminal cannot be interrupted: it ends with the process
-		text, _ := bufio.NewReader(a.stdin).ReadString('\n') // what was typed counts
-		line <- strings.TrimSpace(text)
-	}()
-	select {
-	case typed := <-line:
-		return typed, nil
-	case <-ctx.Done():
-		fmt.Fprintln(a.stderr)
-		return "", context.Cause(ctx)
-	}
 }
 
 func breakToken(ctx context.Context, cluster *client.Client, n *nameState, token uint64, reason string) (*api.BrokenAnswer, error) {

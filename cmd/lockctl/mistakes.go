@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -229,9 +230,9 @@ func (a *app) confirmNames(c *cli.Context) error {
 var lockingCommands = []string{"lockctl run", "lockctl hold", "lockctl lock acquire"}
 
 // isAttended reports whether a question would be seen, and could be answered. A job in the background
-// would stop if it read from the terminal.
+// would stop if it read from the terminal. Input that is already waiting, or its end, is meant for CMD.
 func (a *app) isAttended() bool {
-	if !a.canAsk() || a.errScreen.width == 0 {
+	if !a.canAsk() || a.errScreen.width == 0 || a.hasInput() {
 		return false
 	}
 	foreground, err := unix.IoctlGetInt(int(a.stdin.(*os.File).Fd()), unix.TIOCGPGRP)
@@ -243,7 +244,7 @@ func (a *app) askToLock(ctx context.Context) error {
 	defer cancel()
 	typed, err := a.ask(ctx, fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. [y/N] ", questionTime))
 	switch {
-	case errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF):
 		a.say("no answer: going on, as in a script")
 	case err != nil:
 		return err

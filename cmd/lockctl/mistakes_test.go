@@ -72,11 +72,23 @@ func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
 
 func TestAQuestionWithoutAnAnswerDoesNotHangAScript(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		silent, w := io.Pipe()
+		silent, w, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer silent.Close()
 		defer w.Close()
 		a, began := &app{stdin: silent, stderr: io.Discard}, time.Now()
 		if err := a.askToLock(t.Context()); err != nil || time.Since(began) != questionTime {
 			t.Errorf("%v after %v", err, time.Since(began))
+		}
+		if _, err := w.WriteString("for CMD\n"); err != nil {
+			t.Fatal(err)
+		}
+		_ = w.Close()
+		synctest.Wait()
+		if left, err := io.ReadAll(silent); string(left) != "for CMD\n" {
+			t.Errorf("CMD reads %q, %v", left, err)
 		}
 	})
 }

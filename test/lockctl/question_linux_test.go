@@ -38,11 +38,20 @@ func openTerminal(t *testing.T) (user, program *os.File) {
 
 const question = "[y/N]"
 
+// ahead begins an answer that is typed before the script starts.
+const ahead = "ahead:"
+
 // atTerminal runs a script at a terminal, and types answer if lockctl asks. It returns the exit code
 // and what the terminal has shown.
 func atTerminal(t *testing.T, env []string, script, answer string) (code int, shown string) {
 	t.Helper()
 	user, program := openTerminal(t)
+	if input, ok := strings.CutPrefix(answer, ahead); ok {
+		if _, err := user.WriteString(input); err != nil {
+			t.Fatal(err)
+		}
+		answer = ""
+	}
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", script)
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, program, program, program
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
@@ -84,7 +93,7 @@ func TestADoubtfulCommandAsksAtATerminal(t *testing.T) {
 	}{
 		{hold, "n\n", 64, true, false},
 		{hold, "\n", 64, true, false},
-		{hold, "\x04", 64, true, false},  // Ctrl-D
+		{hold, "\x04", 0, true, true},    // the end of the input
 		{hold, "\x03", 130, true, false}, // Ctrl-C
 		{hold, "y\n", 0, true, true},
 		{run, "no\n", 64, true, false},
@@ -92,6 +101,9 @@ func TestADoubtfulCommandAsksAtATerminal(t *testing.T) {
 		{`eval "$(lockctl lock acquire $N --export --reason two $N-words)"`, "n\n", 64, true, false},
 		// CMD gets what is typed after the answer.
 		{`lockctl run $N ssh -- sh -c 'read line; test "$line" = next'`, "y\nnext\n", 0, true, true},
+		// Input that is already waiting belongs to CMD, and so does its end.
+		{`lockctl run $N ssh -- sh -c 'read line; test "$line" = first'`, ahead + "first\n", 0, false, true},
+		{"lockctl run $N ssh -- cat", ahead + "\x04", 0, false, true},
 		{run + " </dev/null", "", 0, false, true},
 		{run + " 2>/dev/null", "", 0, false, true},
 		{"set -m; " + run + " & wait $!", "", 0, false, true},

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+	"golang.org/x/term"
+)
+
+// inputInterval is how often a question looks for its answer. A blocking read cannot be interrupted,
+// and would take the input of the command that runs after the question.
+const inputInterval = 20 * time.Millisecond
+
+func (a *app) canAsk() bool {
+	stdin, ok := a.stdin.(*os.File)
+	return ok && term.IsTerminal(int(stdin.Fd()))
+}
+
+// confirm asks the user to type word in order to do action. Any other answer is an error that ends
+// with otherwise.
+func (a *app) confirm(ctx context.Context, word, action, otherwise string) error {
+	typed, err := a.ask(ctx, fmt.Sprintf("Type %s to %s: ", readableName(word), action))
+	if errors.Is(err, io.EOF) || err == nil && typed != word {
+		return &exitError{exitRefused, fmt.Errorf("you did not type %s: %s", word, otherwise)}
+	}
+	return err
+}
+
+// ask returns the line that the user types, and reads nothing beyond it. It fails with the cause of
+// ctx, or with io.EOF if the input ends before anything was typed. Stdin must be a file.
+func (a *app) ask(ctx context.Context, question string) (string, error) {
+	fmt.Fprint(a.stderr, question)
+	var line []byte
+	for next := make([]byte, 1); next[0] != '\n'; line = append(line, next[0]) {
+		err := a.awaitInput(ctx)
+		if err == nil {
+			if n, _ := a.stdin.Read(next); n > 0 {
+				continue
+			}
+			if len(line) > 0 { // what was typed counts
+				break
+			}
+			err = io.EOF // a terminal that has hung up fails in other ways
+		}
+		fmt.Fprintln(a.stderr)
+		return "", err
+	}
+	return strings.TrimSpace(string(line)), nil
+}
+
+// awaitInput waits until hasInput is true, or returns the cause of ctx.
+func (a *app) awaitInput(ctx context.Context) error {
+	for ctx.Err() == nil && !a.hasInput() {
+		select {
+		case <-time.After(inputInterval):
+		case <-ctx.Done():
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// hasInput reports whether a read from stdin, a file, would return at once. It calls select, because
+// poll does not work for terminals on macOS.
+func (a *app) hasInput() bool {
+	fd := int(a.stdin.(*os.File).Fd())
+	var readable unix.FdSet
+	readable.Set(fd)
+	n, err := unix.Select(fd+1, &readable, nil, nil, new(unix.Timeval))
+	return err == nil && n > 0
+}
