@@ -69,7 +69,7 @@ func isNodeURL(addr string) bool {
 }
 
 // learnSoon asks a node that has just served for the voters, in the background, if that is due. An
-// idle client asks nothing.
+// idle client asks nothing, and neither does one that newer clients have displaced.
 func (c *Client) learnSoon(at *node) {
 	if c.learner == nil {
 		return
@@ -77,8 +77,11 @@ func (c *Client) learnSoon(at *node) {
 	now, next := c.now(), c.learner.next.Load()
 	if int64(now) >= next && c.learner.next.CompareAndSwap(next, int64(now+learnEvery)) {
 		c.goBackground(func() {
-			if sleep(c.ctx, learnDelay) == nil {
-				c.learnFrom(at)
+			if sleep(c.ctx, learnDelay) != nil || !c.connected.Load() {
+				return
+			}
+			if c.learnFrom(at); !c.connected.Load() { // it was displaced while its connection was busy
+				c.disconnectIfIdle()
 			}
 		})
 	}
