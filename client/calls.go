@@ -175,7 +175,7 @@ func sessionPath(id string) string { return "/v1/sessions/" + url.PathEscape(id)
 
 // KeyAcquire acquires a key. If the request waits, KeyAcquire returns when it is decided.
 func (c *Client) KeyAcquire(ctx context.Context, r api.KeyAcquire) (*api.KeyAcquired, error) {
-	return changeRun(ctx, c, r.RunID, nil, func() (*api.KeyAcquired, error) {
+	return changeRun(ctx, c, r.RunID, among(keyName(r.RunID, r.Key)), nil, func() (*api.KeyAcquired, error) {
 		return post[api.KeyAcquired](ctx, c, "/v1/keys/acquire", r, true, pollTime(r.Wait, r.Poll))
 	})
 }
@@ -183,14 +183,14 @@ func (c *Client) KeyAcquire(ctx context.Context, r api.KeyAcquire) (*api.KeyAcqu
 // KeyRelease releases a key.
 func (c *Client) KeyRelease(ctx context.Context, r api.KeyRelease) (*api.KeyReleased, error) {
 	takes := func(held api.NamedHold) bool { return isNamed(held, r.Key, "", r.Token) }
-	return changeRun(ctx, c, r.RunID, takes, func() (*api.KeyReleased, error) {
+	return changeRun(ctx, c, r.RunID, among(keyName(r.RunID, r.Key)), takes, func() (*api.KeyReleased, error) {
 		return post[api.KeyReleased](ctx, c, "/v1/keys/release", r, isOnce(r.Session, r.Once), 0)
 	})
 }
 
 // KeyBreak ends the hold of a key with the given token, for an operator.
 func (c *Client) KeyBreak(ctx context.Context, r api.KeyBreak) (*api.BrokenAnswer, error) {
-	return c.breakHold(ctx, "/v1/keys/break", r, isOnce(r.Session, r.Once))
+	return c.breakHold(ctx, "/v1/keys/break", keyName("", r.Key), r, isOnce(r.Session, r.Once))
 }
 
 // KeyGet reads one key with its holders and waiting requests. If these are many, they come from
@@ -215,20 +215,32 @@ func (c *Client) KeyList(ctx context.Context, p Page, opts ...ReadOption) (*api.
 // LockAcquire acquires references. If the request waits, LockAcquire returns when it is
 // decided.
 func (c *Client) LockAcquire(ctx context.Context, r api.LockAcquire) (*api.LockAcquired, error) {
-	return changeRun(ctx, c, r.RunID, nil, func() (*api.LockAcquired, error) {
+	names := []holdName{refName(r.RunID, r.Ref)}
+	for _, want := range r.Refs {
+		names = append(names, refName(r.RunID, want.Ref))
+	}
+	return changeRun(ctx, c, r.RunID, among(names...), nil, func() (*api.LockAcquired, error) {
 		return post[api.LockAcquired](ctx, c, "/v1/locks/acquire", r, true, pollTime(r.Wait, r.Poll))
 	})
 }
 
 // LockRelease releases references, all or none.
 func (c *Client) LockRelease(ctx context.Context, r api.LockRelease) (*api.LockReleased, error) {
+	send := func() (*api.LockReleased, error) {
+		return post[api.LockReleased](ctx, c, "/v1/locks/release", r, isOnce(r.Session, r.Once), 0)
+	}
+	if r.Withdraw { // it takes no hold
+		return send()
+	}
+	names := []holdName{refName(r.RunID, r.Ref)}
+	for _, give := range r.Refs {
+		names = append(names, refName(r.RunID, give.Ref))
+	}
 	takes := func(held api.NamedHold) bool {
 		return isNamed(held, "", r.Ref, r.Token) ||
 			slices.ContainsFunc(r.Refs, func(give api.LockGive) bool { return isNamed(held, "", give.Ref, give.Token) })
 	}
-	return changeRun(ctx, c, r.RunID, takes, func() (*api.LockReleased, error) {
-		return post[api.LockReleased](ctx, c, "/v1/locks/release", r, isOnce(r.Session, r.Once), 0)
-	})
+	return changeRun(ctx, c, r.RunID, among(names...), takes, send)
 }
 
 // LockDowngrade weakens a hold.
@@ -237,20 +249,27 @@ func (c *Client) LockDowngrade(ctx context.Context, r api.LockDowngrade) (*api.L
 		has := strength{held.Mode == api.Exclusive, held.Scope == api.Tree}
 		return isNamed(held, "", r.Ref, r.Token) && has.weakened(r.Mode, r.Scope) != has
 	}
-	return changeRun(ctx, c, r.RunID, takes, func() (*api.LockAcquired, error) {
+	name := refName(r.RunID, r.Ref)
+	lift := c.process.beginDowngrade(name)
+	defer lift()
+	return changeRun(ctx, c, r.RunID, among(name), takes, func() (*api.LockAcquired, error) {
 		return post[api.LockAcquired](ctx, c, "/v1/locks/downgrade", r, isOnce(r.Session, r.Once), 0)
 	})
 }
 
 // LockBreak ends the hold of a reference with the given token, for an operator.
 func (c *Client) LockBreak(ctx context.Context, r api.LockBreak) (*api.BrokenAnswer, error) {
-	return c.breakHold(ctx, "/v1/locks/break", r, isOnce(r.Session, r.Once))
+	return c.breakHold(ctx, "/v1/locks/break", refName("", r.Ref), r, isOnce(r.Session, r.Once))
 }
 
-func (c *Client) breakHold(ctx context.Context, path string, body any, repeatable bool) (*api.BrokenAnswer, error) {
+// breakHold breaks a hold of name. The answer says of which run.
+func (c *Client) breakHold(
+	ctx context.Context, path string, name holdName, body any, repeatable bool,
+) (*api.BrokenAnswer, error) {
 	broken, err := post[api.BrokenAnswer](ctx, c, path, body, repeatable, 0)
 	if err == nil {
-		c.auditNow(ctx, broken.RunID, c.process.sessionsOfRun(broken.RunID))
+		name.run = broken.RunID
+		c.auditNow(ctx, name.run, c.process.sessionsOfRun(name.run), among(name))
 	}
 	return broken, err
 }
@@ -362,7 +381,7 @@ func (c *Client) RunGet(ctx context.Context, run string, opts ...ReadOption) (*a
 // RunRelease releases everything that a run holds, and withdraws its waiting request.
 func (c *Client) RunRelease(ctx context.Context, run string) (*api.ReleasedCount, error) {
 	takes := func(api.NamedHold) bool { return true }
-	return changeRun(ctx, c, run, takes, func() (*api.ReleasedCount, error) {
+	return changeRun(ctx, c, run, func(holdName) bool { return true }, takes, func() (*api.ReleasedCount, error) {
 		return remove[api.ReleasedCount](ctx, c, "/v1/runs?"+url.Values{"run_id": {run}}.Encode())
 	})
 }

@@ -68,6 +68,7 @@ type request struct {
 		Key, Ref, Session string
 		RunID             string `json:"run_id"`
 		Token             uint64
+		Withdraw          bool
 		Wait, Poll        api.Duration
 		Refs              []struct {
 			Ref   string

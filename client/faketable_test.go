@@ -154,6 +154,9 @@ func (f *fake) acquire(r *request) fakeAnswer {
 }
 
 func (f *fake) release(r *request) fakeAnswer {
+	if r.body.Withdraw {
+		return refusal(api.CodeNotHeld) // the table has no queue
+	}
 	names := r.names()
 	for i, n := range names {
 		token := r.body.Token

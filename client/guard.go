@@ -46,6 +46,11 @@ type guardState struct {
 // strength says how much a guard or a hold excludes.
 type strength struct{ exclusive, tree bool }
 
+// covers reports whether s is at least as strong as need.
+func (s strength) covers(need strength) bool {
+	return (s.exclusive || !need.exclusive) && (s.tree || !need.tree)
+}
+
 // weakened returns the strength after a downgrade to mode and scope.
 func (s strength) weakened(mode api.Mode, scope api.Scope) strength {
 	if mode == "" && scope == "" {
@@ -218,7 +223,8 @@ func (g *guardState) startRelease(ctx context.Context) {
 
 // Downgrade weakens the lock to the given mode and scope. An empty value keeps the present
 // one. The tokens stay the same. Waiting runs may get in at once. Other guards of the run
-// that have asked for more end with ErrTaken first.
+// that have asked for more end with ErrTaken first. A Lock of the run that has not returned
+// yet takes effect after the downgrade.
 //
 // It fails with ErrInvalidRequest if the lock would become stronger, and with ErrTaken if it
 // is no longer held. After an error of ctx the lock may or may not be weaker.
@@ -233,13 +239,14 @@ func (g *Guard) Downgrade(ctx context.Context, mode api.Mode, scope api.Scope) e
 	for _, h := range g.state.holds {
 		s.mu.Lock()
 		g.state.weaken(h, mode, scope)
-		known := grantedHold{h, h.token, h.uncertain}
+		known, lift := grantedHold{h, h.token, h.uncertain}, s.beginDowngrade(h.name)
 		s.mu.Unlock()
 		_, err := command[struct{}](ctx, s, "/v1/locks/downgrade", queueing{}, func(once api.Once) any {
 			return api.LockDowngrade{
 				Ref: h.name.name, RunID: h.name.run, Token: known.token, Mode: mode, Scope: scope, Session: s.id, Once: once,
 			}
 		})
+		lift()
 		if errors.Is(err, ErrNotHeld) {
 			if !known.uncertain { // otherwise it may be held with another token
 				s.revoke(known)

@@ -21,6 +21,23 @@ func (n holdName) is(held api.NamedHold) bool {
 	return held.Key+held.Ref == n.name && (held.Key != "") == n.isKey
 }
 
+// refName returns the name of a run's hold of ref, in any spelling.
+func refName(run, ref string) holdName { return holdName{run: run, name: canonicalRef(ref)} }
+
+func keyName(run, key string) holdName { return holdName{run: run, isKey: true, name: key} }
+
+// among returns a function that reports whether its argument is one of names.
+func among(names ...holdName) func(holdName) bool {
+	return func(n holdName) bool { return slices.Contains(names, n) }
+}
+
+func namesOf(holds []*hold) (names []holdName) {
+	for _, h := range holds {
+		names = append(names, h.name)
+	}
+	return names
+}
+
 // hold counts who uses a name in a run. The cluster does not count: all guards and
 // acquires of a run share one hold, and one release ends it. So the last user of the
 // hold releases it. session.mu guards all fields.
@@ -37,42 +54,83 @@ type hold struct {
 	givenUp bool
 	// released is set while the hold is being released, and closed afterwards.
 	released chan struct{}
+	// queued says that an abandoned request for the reference may still wait in the queue.
+	queued bool
+	// ownRun says that the run was made for the first acquire, so that it had no hold before.
+	ownRun bool
+	// downgraded and doubted are the session's epoch at the last downgrade and the last auditNow.
+	downgraded, doubted uint64
 }
 
-// beginAcquire counts an acquire of the names. It waits for holds that are being
-// released and requests that are being withdrawn, because that would undo the new acquire.
-func (s *session) beginAcquire(ctx context.Context, names []holdName) error {
-	for {
-		released := s.tryBeginAcquire(names)
-		if released == nil {
-			return nil
-		}
-		select {
-		case <-released:
-		case <-s.ctx.Done():
-			return errSessionOver
-		case <-ctx.Done():
-			return &unansweredError{cause: ended(ctx)}
+// barrier keeps new acquires of a name back while commands are under way that would undo them.
+type barrier struct {
+	commands int
+	lifted   chan struct{}
+}
+
+// raiseBarrier keeps new acquires of n back until lift is called. The caller must hold s.mu, but
+// not when it calls lift.
+func (s *session) raiseBarrier(n holdName) (lift func()) {
+	b := s.barriers[n]
+	if b == nil {
+		b = &barrier{lifted: make(chan struct{})}
+		s.barriers[n] = b
+	}
+	b.commands++
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if b.commands--; b.commands == 0 {
+			delete(s.barriers, n)
+			close(b.lifted)
 		}
 	}
 }
 
-func (s *session) tryBeginAcquire(names []holdName) (released <-chan struct{}) {
+// beginDowngrade is like raiseBarrier, and makes the acquires of n that are under way start again:
+// the cluster may grant them first and then downgrade the hold.
+func (s *session) beginDowngrade(n holdName) (lift func()) {
+	if h := s.holds[n]; h != nil {
+		s.epoch++
+		h.downgraded = s.epoch
+	}
+	return s.raiseBarrier(n)
+}
+
+// beginAcquire counts an acquire of the names, and returns the epoch at which it began. It waits
+// for barriers and for holds that are being released, because those would undo the new acquire.
+func (s *session) beginAcquire(ctx context.Context, names []holdName) (epoch uint64, err error) {
+	for {
+		epoch, ready := s.tryBeginAcquire(names)
+		if ready == nil {
+			return epoch, nil
+		}
+		select {
+		case <-ready:
+		case <-s.ctx.Done():
+			return 0, errSessionOver
+		case <-ctx.Done():
+			return 0, &unansweredError{cause: ended(ctx)}
+		}
+	}
+}
+
+func (s *session) tryBeginAcquire(names []holdName) (epoch uint64, ready <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, n := range names {
 		if h := s.holds[n]; h != nil && h.released != nil {
-			return h.released
+			return 0, h.released
 		}
-		if withdrawn := s.withdrawals[n]; withdrawn != nil {
-			return withdrawn
+		if b := s.barriers[n]; b != nil {
+			return 0, b.lifted
 		}
 	}
 	for _, n := range names {
 		s.hold(n).acquires++
 	}
 	s.lastUsed = s.c.now()
-	return nil
+	return s.epoch, nil
 }
 
 // hold returns the hold with that name, or a new one. The caller must hold s.mu and count a
@@ -88,18 +146,29 @@ func (s *session) hold(n holdName) *hold {
 	return h
 }
 
-// endAcquire ends the counting that beginAcquire began. uncertain says that the
-// cluster may have granted the names or may still do so. It returns the holds that the
-// caller must release. The caller must hold s.mu.
-func (s *session) endAcquire(names []holdName, uncertain bool) []*hold {
-	var unused []*hold
+// endAcquire ends the counting that beginAcquire began, and cleans up in the background after
+// abandoned acquires. uncertain says that the cluster may have granted r or may still do so.
+// mayWait says that r may be in the queue then. The caller must hold s.mu.
+func (s *session) endAcquire(r *lockRequest, names []holdName, uncertain, mayWait bool) {
+	var unused, used []*hold
 	for _, n := range names {
 		h := s.holds[n]
 		h.acquires--
-		h.uncertain = h.uncertain || uncertain
-		unused = append(unused, s.takeUnused(h)...)
+		h.uncertain, h.ownRun = h.uncertain || uncertain, r.ownRun
+		if taken := s.takeUnused(h); len(taken) > 0 {
+			unused = append(unused, h)
+		} else {
+			used = append(used, h)
+		}
 	}
-	return unused
+	s.releaseInBackground(unused) // that also withdraws r
+	for _, h := range used {
+		h.queued = h.queued || uncertain && mayWait && !r.isKey && len(unused) == 0
+		if h.queued && h.acquires == 0 { // another call may wait for the same request
+			h.queued = false
+			s.withdrawInBackground(h.name)
+		}
+	}
 }
 
 // takeUnused returns h if it has no users left but the cluster may still hold it. The caller
@@ -123,12 +192,13 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 	if len(holds) == 0 {
 		return nil
 	}
-	err := s.warnRivals(ctx, holds)
-	if err == nil {
-		err = s.sendRelease(ctx, holds)
+	own := s.withoutForeign(ctx, holds)
+	err := s.warnRivals(ctx, own)
+	if err == nil && len(own) > 0 {
+		err = s.sendRelease(ctx, own)
 	}
 	if errors.Is(err, ErrNotHeld) {
-		err = s.releaseRemaining(ctx, holds, err)
+		err = s.releaseRemaining(ctx, own, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -140,6 +210,30 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 		close(h.released)
 	}
 	return err
+}
+
+// withoutForeign withdraws the abandoned requests for references that were not seen granted, and
+// leaves out those that this session does not hold then. The run may hold them in another session,
+// as after an upgrade that still waited. If the cluster does not tell, it returns all holds.
+func (s *session) withoutForeign(ctx context.Context, holds []*hold) []*hold {
+	mayBeForeign := func(h *hold) bool { return h.token == 0 && !h.ownRun && !h.name.isKey }
+	if !slices.ContainsFunc(holds, mayBeForeign) {
+		return holds
+	}
+	for _, h := range holds {
+		if mayBeForeign(h) && s.withdraw(ctx, h.name) != nil {
+			return holds
+		}
+	}
+	ctx, stop := merge(ctx, s.ctx)
+	defer stop()
+	state, err := s.c.RunGet(ctx, holds[0].name.run, Most(math.MaxInt))
+	if err != nil || state.Hidden {
+		return holds
+	}
+	return slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool {
+		return mayBeForeign(h) && s.findHold(h.name, state) == nil
+	})
 }
 
 // releaseRemaining is called when the cluster has released none of the holds because it
@@ -204,25 +298,27 @@ func (s *session) releaseInBackground(holds []*hold) {
 
 // withdrawInBackground takes an abandoned upgrade out of the queue, where it would keep new readers
 // out. A release would end the hold, on which guards still rely. The caller must hold s.mu.
-func (s *session) withdrawInBackground(names []holdName) {
-	if slices.ContainsFunc(names, func(n holdName) bool { return s.holds[n] == nil || s.holds[n].acquires > 0 }) {
-		return // another call may wait for the same request
-	}
-	first, withdrawn := names[0], make(chan struct{})
-	s.withdrawals[first] = withdrawn
+func (s *session) withdrawInBackground(n holdName) {
+	lift := s.raiseBarrier(n)
 	s.c.goBackground(func() {
-		_, err := command[struct{}](context.Background(), s, "/v1/locks/release", queueing{}, func(once api.Once) any {
-			return api.LockRelease{Ref: first.name, RunID: first.run, Session: s.id, Withdraw: true, Once: once}
-		})
-		if err != nil && !errors.Is(err, ErrNotHeld) && s.ctx.Err() == nil { // such as a cluster at level 1
+		defer lift()
+		if err := s.withdraw(context.Background(), n); err != nil && s.ctx.Err() == nil {
 			s.c.config.Logger.Warn("lockd: an abandoned upgrade may stay queued until the lock is released",
-				"name", first.name, "run", first.run, "error", err)
+				"name", n.name, "run", n.run, "error", err)
 		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.withdrawals, first)
-		close(withdrawn)
 	})
+}
+
+// withdraw takes the run's request for a reference out of the queue, if it is there. A cluster at
+// level 1 refuses that.
+func (s *session) withdraw(ctx context.Context, n holdName) error {
+	_, err := command[struct{}](ctx, s, "/v1/locks/release", queueing{}, func(once api.Once) any {
+		return api.LockRelease{Ref: n.name, RunID: n.run, Session: s.id, Withdraw: true, Once: once}
+	})
+	if errors.Is(err, ErrNotHeld) {
+		return nil
+	}
+	return err
 }
 
 // reportLosses is told how many holds the cluster has taken from the session so far.
@@ -263,7 +359,8 @@ func (s *session) auditLoop() {
 	}
 }
 
-// auditRun revokes those holds of a run that the lock table no longer has.
+// auditRun revokes those holds of a run that the lock table no longer has, and ends the guards
+// that need more than their hold has.
 func (s *session) auditRun(ctx context.Context, run string, holds []grantedHold) error {
 	if len(holds) == 0 {
 		return nil
@@ -274,8 +371,11 @@ func (s *session) auditRun(ctx context.Context, run string, holds []grantedHold)
 	}
 	s.isAlive() // an expired lease is the better explanation
 	for _, known := range holds {
-		if !s.isHeld(known, state) {
+		// An acquire that was given up may have changed the token.
+		if held := s.findHold(known.hold.name, state); held == nil || !known.uncertain && held.Token != known.token {
 			s.revoke(known)
+		} else if !known.hold.name.isKey {
+			s.cancelStronger(known, strength{held.Mode != api.Shared, held.Scope != api.Node})
 		}
 	}
 	return nil
@@ -302,16 +402,29 @@ func (s *session) grantedHolds() map[string][]grantedHold {
 	return granted
 }
 
-// isHeld reports whether the run still has the hold in this session. The token must be
-// the same, unless an acquire that was given up may have changed it.
-func (s *session) isHeld(known grantedHold, run *api.RunState) bool {
+// findHold returns the hold that the run has in this session, or nil.
+func (s *session) findHold(n holdName, run *api.RunState) *api.NamedHold {
 	for i := range run.Holds {
-		held := &run.Holds[i]
-		if held.Session == s.id && known.hold.name.is(*held) {
-			return known.uncertain || held.Token == known.token
+		if held := &run.Holds[i]; held.Session == s.id && n.is(*held) {
+			return held
 		}
 	}
-	return false
+	return nil
+}
+
+// cancelStronger ends the guards of a hold that need more than it has. It does nothing if the hold
+// was granted again since it was copied.
+func (s *session) cancelStronger(known grantedHold, has strength) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if known.hold.token != known.token {
+		return
+	}
+	for g := range s.guards {
+		if i := slices.Index(g.holds, known.hold); i >= 0 && !has.covers(g.needs[i]) {
+			g.cancel(ErrTaken)
+		}
+	}
 }
 
 // revoke ends the guards of a hold that the cluster has taken. It does nothing if the
@@ -340,7 +453,8 @@ func (s *session) cancelGuards(h *hold) {
 // replace returns the successor of a hold whose guards have ended. Their Release then leaves the
 // name alone. The caller must hold s.mu.
 func (s *session) replace(h *hold) *hold {
-	next := &hold{name: h.name, acquires: h.acquires, uncertain: h.uncertain}
-	s.holds[h.name] = next
-	return next
+	next := *h
+	next.token, next.guards, next.givenUp = 0, 0, false
+	s.holds[h.name] = &next
+	return &next
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,7 +27,7 @@ func TestAnAbandonedAcquireIsWithdrawn(t *testing.T) {
 		}
 		waitForBackground()
 		acquired, released := f.seen("/v1/locks/acquire"), f.seen("/v1/locks/release")
-		if len(released) != 1 || released[0].body.RunID != "mine" || released[0].body.Refs[0].Token != 0 {
+		if len(released) != 1 || released[0].body.RunID != "mine" || !released[0].body.Withdraw {
 			t.Fatalf("%d releases", len(released))
 		}
 		if b := released[0].body; b.Acked < acquired[0].body.Seq {
@@ -128,7 +129,7 @@ func TestAnAbandonedAcquireKeepsTheOtherLocksOfItsRun(t *testing.T) {
 			t.Errorf("a is held by %q, the guard says %v", f.holder("a"), g.Err())
 		}
 		released := f.seen("/v1/locks/release")
-		if len(released) != 1 || len(released[0].body.Refs) != 1 || released[0].body.Refs[0].Ref != "b" {
+		if len(released) != 1 || !slices.Equal(released[0].names(), []string{"b"}) {
 			t.Errorf("%d releases", len(released))
 		}
 		mustRelease(t, g)
@@ -258,14 +259,39 @@ func TestABreakIsNoticedAfterAnAbandonedAcquire(t *testing.T) {
 		if err := g.Err(); err != nil {
 			t.Fatalf("lost when another lock was broken: %v", err)
 		}
+		before := len(f.seen("/v1/locks/release"))
 		f.free("a")
 		expectTaken(t, g, DefaultTTL)
 		waitForBackground()
-		if n := len(f.seen("/v1/locks/release")); n != 1 {
+		if n := len(f.seen("/v1/locks/release")) - before; n != 1 {
 			t.Errorf("%d releases, want one of what the abandoned acquire may hold", n)
 		}
 		if err := g.Release(t.Context()); !errors.Is(err, ErrTaken) {
 			t.Errorf("release says %v", err)
 		}
 	})
+}
+
+func TestAnAbandonedAcquireOfANamedRunIsReleasedIfItWasGranted(t *testing.T) {
+	for _, withdrawal := range []api.Code{"", api.CodeInvalidRequest} { // at level 2 and at level 1
+		inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
+			ctx, cancel := context.WithCancel(t.Context())
+			f.react(func(r *request) reaction {
+				if r.is("/v1/locks/acquire") {
+					cancel()
+				}
+				if r.body.Withdraw {
+					return reaction{problem: withdrawal}
+				}
+				return reaction{cutAfter: r.is("/v1/locks/acquire")}
+			})
+			if _, err := c.Lock(ctx, "a", WithRun("r")); !errors.Is(err, context.Canceled) {
+				t.Errorf("error %v", err)
+			}
+			time.Sleep(time.Second)
+			if run := f.holder("a"); run != "" {
+				t.Errorf("%s still holds it", run)
+			}
+		})
+	}
 }

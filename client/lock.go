@@ -55,6 +55,9 @@ func (c *Client) AcquireKey(ctx context.Context, key string, opts ...Option) (*G
 var (
 	// errSessionOver says that an acquire failed because its session ended.
 	errSessionOver = errors.New("the session ended")
+	// errTakenAtOnce says that another call of the run has taken or weakened a grant before its guard
+	// was returned.
+	errTakenAtOnce = fmt.Errorf("%w by another call of the run", ErrTaken)
 	// errOverdue says that a request was still queued after its wait.
 	errOverdue = errors.New("the wait is over")
 )
@@ -115,12 +118,12 @@ func (r *lockRequest) remainingWait(ctx context.Context, began time.Time) time.D
 }
 
 // canRepeat reports whether an acquire that failed with err can start again: because its
-// session ended, or because maxWait was over before ctx.
+// session ended, because its grant was taken at once, or because maxWait was over before ctx.
 func (r *lockRequest) canRepeat(err error) bool {
 	if r.latest {
 		return false // it would supersede newer requests
 	}
-	if errors.Is(err, errSessionOver) {
+	if errors.Is(err, errSessionOver) || errors.Is(err, errTakenAtOnce) {
 		return true
 	}
 	e, ok := errors.AsType[*Error](err)
@@ -134,14 +137,15 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 		return nil, err
 	}
 	names := r.holdNames()
-	if err := s.beginAcquire(ctx, names); err != nil {
+	began, err := s.beginAcquire(ctx, names)
+	if err != nil {
 		return nil, err
 	}
 	if context.Cause(s.ctx) == errIdle { // it was closed just before beginAcquire
 		return c.acquireOnce(ctx, r, wait)
 	}
 	s.mu.Lock()
-	losses, doubts := s.losses, s.doubts
+	losses := s.losses
 	s.mu.Unlock()
 	granted, err := s.sendAcquire(ctx, r, wait)
 	uncertain := err != nil && mayBeGranted(err)
@@ -158,24 +162,46 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 			s.requestAudit() // the last audit did not know of these holds
 		}
 	}
-	isAbandoned := uncertain && err != nil
-	if unused := s.endAcquire(names, isAbandoned); len(unused) > 0 {
-		s.releaseInBackground(unused)
-	} else if isAbandoned && wait > 0 && !r.isKey {
-		s.withdrawInBackground(names)
-	}
-	isOver, inDoubt := s.ctx.Err() != nil, s.doubts != doubts
-	s.mu.Unlock()
-	if isOver {
-		return nil, errors.Join(errSessionOver, err)
-	}
-	if guard != nil && !r.ownRun {
-		// Of two sessions that were granted the same hold, only the later one has it.
-		if rivals := s.rivals(guard.state.holds); len(rivals) > 0 || inDoubt {
-			c.auditNow(ctx, r.run, append(rivals, s))
+	inDoubt := false
+	for _, n := range names {
+		inDoubt = inDoubt || s.holds[n].doubted > began
+		if guard != nil && s.holds[n].downgraded > began {
+			guard.state.cancel(ErrTaken)
 		}
 	}
-	return guard, err
+	s.endAcquire(r, names, uncertain && err != nil, wait > 0)
+	isOver := s.ctx.Err() != nil
+	s.mu.Unlock()
+	switch {
+	case isOver:
+		return nil, errors.Join(errSessionOver, err)
+	case guard == nil || r.ownRun:
+		return guard, err
+	}
+	return s.confirm(ctx, r, guard, inDoubt)
+}
+
+// confirm returns a new guard unless another call of its run has taken or weakened the grant. In that
+// case it releases the guard. inDoubt says that an audit has missed the guard.
+func (s *session) confirm(ctx context.Context, r *lockRequest, guard *Guard, inDoubt bool) (*Guard, error) {
+	answered := true
+	// Of two sessions that were granted the same hold, only the later one has it.
+	if rivals := s.rivals(guard.state.holds); len(rivals) > 0 || inDoubt {
+		answered = s.c.auditNow(ctx, r.run, append(rivals, s), among(namesOf(guard.state.holds)...))
+	}
+	cause := guard.Err()
+	if cause == nil {
+		return guard, nil
+	}
+	guard.cleanup.Stop()
+	guard.state.startRelease(context.WithoutCancel(ctx))
+	switch {
+	case !errors.Is(cause, ErrTaken):
+		return nil, errSessionOver
+	case !answered && r.waitLimited:
+		return nil, fmt.Errorf("%w: no node has confirmed in time which session of the run has the lock", ErrUnavailable)
+	}
+	return nil, errTakenAtOnce
 }
 
 // mayBeGranted reports whether the cluster may have granted an acquire that failed with

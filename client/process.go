@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"lockd/api"
 )
@@ -77,30 +78,62 @@ func (s *session) rivals(holds []*hold) []*session {
 }
 
 // auditNow ends those guards of the run, in the given sessions, whose holds a command of c has taken.
-// It takes firstTimeout at most. A session whose cluster does not answer by then loses all guards
-// of the run if it shares a node with c.
-func (c *Client) auditNow(ctx context.Context, run string, sessions []*session) {
+// concerns selects the names of that command. auditNow takes firstTimeout at most, and reports whether
+// all reads were answered. Without an answer, a session that shares a node with c loses its guards
+// of those names.
+func (c *Client) auditNow(ctx context.Context, run string, sessions []*session, concerns func(holdName) bool) bool {
 	if len(sessions) == 0 {
-		return
+		return true
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), firstTimeout)
 	defer cancel()
 	var audits sync.WaitGroup
+	var unanswered atomic.Bool
 	for _, s := range sessions {
 		audits.Go(func() {
-			s.mu.Lock()
-			s.doubts++
-			s.mu.Unlock()
-			holds := s.grantedHolds()[run]
+			holds := s.doubt(run, concerns)
 			if s.auditRun(ctx, run, holds) == nil || !c.sharesNode(s.c) {
 				return
 			}
+			unanswered.Store(true)
 			for _, known := range holds {
 				s.giveUp(known.hold.name)
 			}
 		})
 	}
 	audits.Wait()
+	return !unanswered.Load()
+}
+
+// doubt marks the run's holds that concerns selects, and returns those that are granted.
+func (s *session) doubt(run string, concerns func(holdName) bool) (granted []grantedHold) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.epoch++
+	for n, h := range s.holds {
+		if n.run != run || !concerns(n) {
+			continue
+		}
+		if h.doubted = s.epoch; h.token != 0 && h.released == nil {
+			granted = append(granted, grantedHold{h, h.token, h.uncertain})
+		}
+	}
+	return granted
+}
+
+// beginDowngrade calls beginDowngrade of all sessions.
+func (p *process) beginDowngrade(n holdName) (lift func()) {
+	var lifts []func()
+	for _, s := range p.find(func(*session) bool { return true }) {
+		s.mu.Lock()
+		lifts = append(lifts, s.beginDowngrade(n))
+		s.mu.Unlock()
+	}
+	return func() {
+		for _, lift := range lifts {
+			lift()
+		}
+	}
 }
 
 func (c *Client) sharesNode(other *Client) bool {
@@ -150,7 +183,7 @@ func (s *session) warnRivals(ctx context.Context, holds []*hold) error {
 	err := s.c.endGuards(ctx, run, rivals, func(held api.NamedHold) bool {
 		return slices.ContainsFunc(holds, func(h *hold) bool { return h.name.is(held) })
 	})
-	s.c.auditNow(ctx, run, rivals)
+	s.c.auditNow(ctx, run, rivals, among(namesOf(holds)...))
 	return err
 }
 
@@ -166,14 +199,16 @@ func (s *session) auditRivals(ctx context.Context) {
 	}
 	s.mu.Unlock()
 	for run, holds := range unanswered {
-		s.c.auditNow(ctx, run, s.rivals(holds))
+		s.c.auditNow(ctx, run, s.rivals(holds), among(namesOf(holds)...))
 	}
 }
 
 // changeRun makes a call of the HTTP API that may take holds of the run from guards of this process.
-// takes selects the holds that it releases or weakens; it is nil for an acquire.
+// concerns selects the names of the call. takes selects the holds that it releases or weakens; it is
+// nil for an acquire.
 func changeRun[T any](
-	ctx context.Context, c *Client, run string, takes func(api.NamedHold) bool, send func() (*T, error),
+	ctx context.Context, c *Client, run string, concerns func(holdName) bool, takes func(api.NamedHold) bool,
+	send func() (*T, error),
 ) (*T, error) {
 	if takes != nil {
 		if err := c.endGuards(ctx, run, c.process.sessionsOfRun(run), takes); err != nil {
@@ -182,7 +217,7 @@ func changeRun[T any](
 	}
 	answer, err := send()
 	if err == nil {
-		c.auditNow(ctx, run, c.process.sessionsOfRun(run))
+		c.auditNow(ctx, run, c.process.sessionsOfRun(run), concerns)
 	}
 	return answer, err
 }

@@ -88,22 +88,31 @@ func TestAGuardThatStillHoldsItsLockDoesNotEnd(t *testing.T) {
 	release(t, g)
 }
 
-// The release that withdraws the upgrade also ends the shared hold.
-func TestAnUpgradeThatAnotherClientAbandonsEndsTheGuardFirst(t *testing.T) {
+func TestAnUpgradeThatAnotherClientAbandonsKeepsTheSharedHold(t *testing.T) {
 	ctx, c, other := within(t), unwarned(t), unwarned(t)
-	g := must[*client.Guard](t)(c.RLock(ctx, "abandoned", client.WithRun("abandoned")))
+	run := client.WithRun("abandoned")
+	g := must[*client.Guard](t)(c.RLock(ctx, "abandoned", run))
 	reader := must[*client.Guard](t)(other.RLock(ctx, "abandoned"))
-	short, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
-	defer cancel()
-	if _, err := other.Lock(short, "abandoned", client.WithRun("abandoned")); err == nil {
-		t.Fatal("granted")
+	abandonUpgrade(t, other, "abandoned")
+	// This call begins only when the client has cleaned up.
+	if _, err := other.TryLock(ctx, "abandoned", run); !errors.Is(err, client.ErrOccupied) {
+		t.Fatal(err)
 	}
-	for must[*api.LockState](t)(c.LockGet(ctx, "abandoned")).HolderCount > 1 {
+	if state := must[*api.LockState](t)(c.LockGet(ctx, "abandoned")); len(state.Waiters) > 0 {
+		t.Error("the upgrade still waits")
 	}
-	if !errors.Is(g.Err(), client.ErrTaken) {
-		t.Errorf("the guard says %v", g.Err())
-	}
+	release(t, g)
 	release(t, reader)
+}
+
+func TestAWithdrawalEndsNoGuard(t *testing.T) {
+	ctx, c := within(t), unwarned(t)
+	g := must[*client.Guard](t)(c.RLock(ctx, "withdrawal", client.WithRun("withdrawal")))
+	_, err := c.LockRelease(ctx, api.LockRelease{Ref: "withdrawal", RunID: "withdrawal", Withdraw: true})
+	if !errors.Is(err, client.ErrNotHeld) {
+		t.Errorf("error %v", err)
+	}
+	release(t, g)
 }
 
 func TestALostGuardDoesNotKeepTheNextHoldOfItsRun(t *testing.T) {
