@@ -118,13 +118,16 @@ func (r *lockRequest) remainingWait(ctx context.Context, began time.Time) time.D
 }
 
 // canRepeat reports whether an acquire that failed with err can start again: because its
-// session ended, because its grant was taken at once, or because maxWait was over before ctx.
+// session ended, or because maxWait was over before ctx.
 func (r *lockRequest) canRepeat(err error) bool {
 	if r.latest {
 		return false // it would supersede newer requests
 	}
-	if errors.Is(err, errSessionOver) || errors.Is(err, errTakenAtOnce) {
+	if errors.Is(err, errSessionOver) {
 		return true
+	}
+	if errors.Is(err, errTakenAtOnce) {
+		return true // it then takes effect after the other call
 	}
 	e, ok := errors.AsType[*Error](err)
 	return ok && !r.waitLimited && e.Problem.Code == api.CodeOccupied && e.Problem.WaitedMS != nil && !e.Problem.Withdrawn

@@ -136,7 +136,8 @@ func TestAnAuditEndsTheGuardsThatNeedMoreThanTheHoldHas(t *testing.T) {
 	ctx, c, run := within(t), unwarned(t), client.WithRun("weaker")
 	node := must[*client.Guard](t)(c.Lock(ctx, "weaker", run))
 	tree := must[*client.Guard](t)(c.Lock(ctx, "weaker", run, client.Tree()))
-	elsewhere(t, http.MethodPost, "/v1/locks/downgrade", api.LockDowngrade{Ref: "weaker", RunID: "weaker", Scope: api.Node})
+	downgrade := api.LockDowngrade{Ref: "weaker", RunID: "weaker", Scope: api.Node}
+	elsewhere(t, http.MethodPost, "/v1/locks/downgrade", downgrade)
 	must[*api.LockAcquired](t)(c.LockAcquire(ctx, api.LockAcquire{Ref: "weaker", RunID: "weaker"}))
 	if err := tree.Release(ctx); !errors.Is(err, client.ErrTaken) {
 		t.Errorf("the guard of the tree says %v", err)
