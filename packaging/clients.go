@@ -14,13 +14,13 @@ const copyClients = `umask 022; mkdir "$0"; cd clients
 
 // clientPackages have the commands that write each package to the folder above the client's.
 // The Python is Debian's, to which "make dist" adds pip, setuptools and wheel.
-var clientPackages = []struct{ folder, file, command string }{
-	{"python", "lockd-%s-py3-none-any.whl",
+var clientPackages = []struct{ folder, pattern, command string }{
+	{"python", "lockd-*-py3-none-any.whl",
 		"/usr/bin/python3 -m pip wheel --quiet --no-index --no-deps --no-build-isolation --wheel-dir .. ."},
-	{"typescript", "lockd-%s.tgz", "npm pack --loglevel error --ignore-scripts=false --pack-destination .."},
+	{"typescript", "lockd-*.tgz", "npm pack --loglevel error --ignore-scripts=false --pack-destination .."},
 }
 
-// writeClients adds the Python wheel and the npm tarball.
+// writeClients adds the Python wheel and the npm tarball. They have the version of their manifests.
 func (r *release) writeClients() error {
 	sources := filepath.Join(r.work, "clients")
 	if _, err := run(nil, "sh", "-ec", copyClients, sources); err != nil {
@@ -32,10 +32,14 @@ func (r *release) writeClients() error {
 		if err != nil {
 			return fmt.Errorf("clients/%s: %w", p.folder, err)
 		}
-		name := fmt.Sprintf(p.file, r.version)
-		content, err := os.ReadFile(filepath.Join(sources, name))
+		built, _ := filepath.Glob(filepath.Join(sources, p.pattern))
+		if len(built) != 1 {
+			return fmt.Errorf("clients/%s: want one %s, but found %q", p.folder, p.pattern, built)
+		}
+		name := filepath.Base(built[0])
+		content, err := os.ReadFile(built[0])
 		if err != nil {
-			return fmt.Errorf("clients/%s must have the version %s: %w", p.folder, r.version, err)
+			return err
 		}
 		if err := r.write(name, func(w io.Writer) error { _, err := w.Write(content); return err }); err != nil {
 			return err
