@@ -22,7 +22,7 @@ import (
 func TestPythonCases(t *testing.T) {
 	needDrivers(t)
 	t.Parallel()
-	for _, file := range []string{"asyncio_cases.py", "blocking_cases.py"} {
+	for _, file := range []string{"asyncio_cases.py", "blocking_cases.py", "finalizer_cases.py"} {
 		file = filepath.Join("testdata", "python", file)
 		source, err := os.ReadFile(file)
 		if err != nil {

@@ -83,7 +83,7 @@ class AsyncLock(_BaseLock):
         work = functools.partial(self._core.release, self._claim, has_failed)
         if self._begin_release():
             if waits:
-                await worker.run_async(work)
+                await worker.clean_up_async(work)
             else:
                 worker.start(work)
 
@@ -101,11 +101,14 @@ class PendingLock(Coroutine[Any, Any, AsyncLock]):
     """A lock that has not been asked for yet. Await it, or use it in one `async with` statement."""
 
     def __init__(self, client: AsyncClient, request: Request) -> None:
-        self._client, self._request = client, request
-        self._coroutine: Coroutine[Any, Any, AsyncLock] | None = None
+        # Python warns, under this name, if the coroutine is dropped before it has started.
+        self._coroutine = self._acquire(client, request)
+        cast(Any, self._coroutine).__qualname__ = "AsyncClient.lock" + ("_key" if request.kind == "key" else "")
+        self._is_used = False
 
-    async def _acquire(self) -> AsyncLock:
-        core, ticket = self._client._open_core(), Ticket(self._request)
+    @staticmethod
+    async def _acquire(client: AsyncClient, request: Request) -> AsyncLock:
+        core, ticket = client._open_core(), Ticket(request)
         try:
             return AsyncLock(core, await worker.run_async(lambda: core.acquire(ticket)))
         except asyncio.CancelledError:
@@ -117,11 +120,11 @@ class PendingLock(Coroutine[Any, Any, AsyncLock]):
             raise
 
     def _started(self) -> Coroutine[Any, Any, AsyncLock]:
-        self._coroutine = self._coroutine or self._acquire()
+        self._is_used = True
         return self._coroutine
 
     def __await__(self) -> Generator[Any, None, AsyncLock]:
-        if self._coroutine:
+        if self._is_used:
             raise Error("this lock has been used already; call client.lock() for each block")
         return self._started().__await__()
 
@@ -143,13 +146,18 @@ class PendingLock(Coroutine[Any, Any, AsyncLock]):
     async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
         await self._lock.__aexit__(kind, error, traceback)
 
+    def _refuse(self, advice: str) -> NoReturn:
+        if not self._is_used:
+            self.close()  # the error says more than the warning
+        raise TypeError(advice)
+
     if not TYPE_CHECKING:
 
         def __call__(self, *args: object, **kwargs: object) -> NoReturn:
-            raise TypeError(DECORATOR_ADVICE)
+            self._refuse(DECORATOR_ADVICE)
 
         def __enter__(self, *args: object) -> NoReturn:
-            raise TypeError("use `async with` for the locks of lockd.AsyncClient")
+            self._refuse("use `async with` for the locks of lockd.AsyncClient")
 
         __exit__ = __enter__
 
@@ -168,7 +176,7 @@ class AsyncClient(_BaseClient[PendingLock]):
     async def close(self) -> None:
         """Releases all locks, which then count as lost. Waiting calls and later ones raise Error."""
         self._is_closed = True
-        await worker.run_async(self._core().close, is_last=True)
+        await worker.clean_up_async(self._core().close, is_last=True)
 
     async def __aenter__(self) -> AsyncClient:
         self._open_core()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 import math
-from typing import TYPE_CHECKING, Any, NoReturn, cast
+from typing import TYPE_CHECKING, Any, Generator, NoReturn, cast
 
 from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._cluster import now
@@ -62,7 +62,7 @@ class Lock(_BaseLock):
         work = functools.partial(self._core.release, self._claim, has_failed)
         if self._begin_release():
             if waits:
-                worker.run(work)
+                worker.clean_up(work)
             else:
                 worker.start(work)
 
@@ -79,7 +79,12 @@ class Lock(_BaseLock):
         def __aenter__(self, *args: object) -> NoReturn:
             self._refuse(ASYNC_ADVICE)
 
-        __aexit__ = __await__ = __aenter__
+        __aexit__ = __aenter__
+
+        def __await__(self) -> Generator[None, None, Lock]:
+            """Returns the lock. Python's TypeError would leave it held, and some callers await all that they can."""
+            yield from ()
+            return self
 
 
 class Client(_BaseClient[Lock]):
@@ -96,7 +101,7 @@ class Client(_BaseClient[Lock]):
     def close(self) -> None:
         """Releases all locks, which then count as lost. Waiting calls and later ones raise Error."""
         self._is_closed = True
-        worker.run(self._core().close, is_last=True)
+        worker.clean_up(self._core().close, is_last=True)
 
     def __enter__(self) -> Client:
         self._open_core()

@@ -18,6 +18,7 @@ MAX_ANSWER_BYTES = 8 << 20
 MAX_IDLE = 60.0  # after that, a firewall may have forgotten a connection
 MAX_IDLE_CONNECTIONS = 48  # for all clients together
 RESOLVE_EVERY = 1.0
+NEXT_ADDRESS = 0.25  # how long a host's address may be silent before the next one is tried, too (RFC 8305)
 FAILURES = (OSError, ValueError, EOFError, asyncio.LimitOverrunError)  # what a bad node or route can cause
 
 
@@ -34,6 +35,7 @@ class Host:
         self._name, self._port = name, port
         self._found: list[Any] = []
         self._error = ""
+        self.last_reached: Any = None  # the address that is tried first
         self._is_asking, self._asked_at = False, -RESOLVE_EVERY
         with suppress(OSError):
             self._found = socket.getaddrinfo(name, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
@@ -47,7 +49,7 @@ class Host:
             await asyncio.sleep(0.005)
         if not self._found:
             raise OSError(self._error)
-        return self._found
+        return sorted(self._found, key=lambda found: bool(found[4] != self.last_reached))
 
     def _ask(self) -> None:
         try:
@@ -63,42 +65,68 @@ sockets: set[socket.socket] = set()
 
 
 async def dial(name: str, port: int) -> socket.socket:
+    """Returns a connection to the first address of the host that accepts one."""
     if (name, port) not in hosts:
         hosts[name, port] = Host(name, port)
-    failure = OSError()
-    for family, kind, protocol, _, target in await hosts[name, port].resolve():
-        try:
-            raw = socket.socket(family, kind, protocol)
-        except OSError as error:
-            failure = error
-            continue
-        sockets.add(raw)
-        try:
-            raw.setblocking(False)
-            await connect_socket(raw, target)
-            return raw
-        except BaseException as error:
-            sockets.discard(raw)
-            raw.close()
-            if not isinstance(error, OSError):
-                raise
-            failure = error
-    raise failure
-
-
-async def connect_socket(raw: socket.socket, target: Any) -> None:
-    """Is loop.sock_connect, but has stopped watching the socket when it returns or is cancelled."""
-    loop = asyncio.get_running_loop()
-    with suppress(BlockingIOError):
-        raw.connect(target)
-    ready: asyncio.Future[None] = loop.create_future()
-    loop.add_writer(raw, wake, ready)
+    host, failure = hosts[name, port], OSError()
+    untried = await host.resolve()
+    targets: dict[socket.socket, Any] = {}  # of the sockets that are connecting
     try:
-        await ready
+        while untried or targets:
+            try:
+                if untried:
+                    family, kind, protocol, _, target = untried.pop(0)
+                    targets[begin_connecting(socket.socket(family, kind, protocol), target)] = target
+            except OSError as error:
+                failure = error
+                continue
+            for raw in await writable(list(targets), NEXT_ADDRESS if untried else None):
+                if not (code := raw.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)):
+                    host.last_reached = targets.pop(raw)
+                    return raw
+                failure = OSError(code, f"cannot connect: {errno.errorcode.get(code)}")
+                del targets[raw]
+                close_socket(raw)
+        raise failure
     finally:
-        loop.remove_writer(raw)
-    if code := raw.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
-        raise OSError(code, f"cannot connect: {errno.errorcode.get(code)}")
+        for raw in targets:
+            close_socket(raw)
+
+
+def begin_connecting(raw: socket.socket, target: Any) -> socket.socket:
+    sockets.add(raw)
+    try:
+        raw.setblocking(False)
+        with suppress(BlockingIOError):
+            raw.connect(target)
+        return raw
+    except BaseException:
+        close_socket(raw)
+        raise
+
+
+def close_socket(raw: socket.socket) -> None:
+    sockets.discard(raw)
+    raw.close()
+
+
+async def writable(raws: list[socket.socket], timeout: float | None) -> set[socket.socket]:
+    """Waits until some of `raws` have connected or failed. Unlike loop.sock_connect, it watches none afterwards."""
+    def note(raw: socket.socket) -> None:
+        ready.add(raw)
+        wake(woken)
+
+    loop = asyncio.get_running_loop()
+    ready: set[socket.socket] = set()
+    woken: asyncio.Future[None] = loop.create_future()
+    try:
+        for raw in raws:
+            loop.add_writer(raw, note, raw)
+        await asyncio.wait([woken], timeout=timeout)
+    finally:
+        for raw in raws:
+            loop.remove_writer(raw)
+    return ready
 
 
 class Connection:

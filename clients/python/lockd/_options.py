@@ -63,6 +63,7 @@ def number(option: str, value: Any, rule: str, least: float, most: float) -> flo
 
 def seconds(option: str, value: object, least: float = 0, most: float = math.inf) -> float:
     bounds = f"{least:g} or more" if most == math.inf else f"from {least:g} to {most:g}"
+    value = 0 if value is False else value  # wait=False only tries; True has no such meaning
     return number(option, value, f"a number of seconds, {bounds}", least, most)
 
 

@@ -3,6 +3,9 @@
 Python runs signal handlers in the main thread, between any two instructions. So callers only hand
 over a job and wait. Their side changes no shared state in several steps and catches no OSError, which
 a handler's TimeoutError is. That rules out Thread.start, Event and call_soon_threadsafe on their side.
+
+A handler or a finalizer may also call a client, and the garbage collector runs finalizers in any thread.
+So callers share no mutex, and the thread never waits for another one.
 """
 
 from __future__ import annotations
@@ -13,13 +16,14 @@ import logging
 import os
 import selectors
 import socket
+import sys
 import threading
 from collections import deque
 from contextlib import closing, suppress
 from typing import Any, Callable, Coroutine, Generic, TypeVar, cast
 
 from ._cluster import now
-from ._errors import Unavailable
+from ._errors import Error, Unavailable
 
 T = TypeVar("T")
 Work = Callable[[], Coroutine[Any, Any, T]]
@@ -38,6 +42,7 @@ class Job(Generic[T]):
         self.work, self.notify = work, notify
         self.is_last = is_last  # an idle thread exits before it calls `notify`
         self.error: BaseException | None = None
+        self.posting = threading.Lock()  # the caller holds it while it may use the bell
 
     async def run(self) -> None:
         try:
@@ -61,7 +66,8 @@ class Worker:
         self._inbox: deque[Job[Any]] = deque()
         self._running = threading.Lock()  # only the thread takes it
         self._has_begun = [True]  # empty while a new thread has not yet looked at the inbox
-        self._mutex = threading.RLock()  # keeps _bell open during a send; a signal handler may enter again
+        self._own_threads: set[int] = set()  # several while one exits and the next starts
+        self._posting: list[Job[Any]] = []  # started jobs whose callers may still use the bell
         self._bell: socket.socket | None = None
         self._tasks: set[asyncio.Task[Any]] = set()
         self._last_jobs: list[Job[Any]] = []
@@ -70,14 +76,20 @@ class Worker:
 
     def run(self, work: Work[T], is_last: bool = False) -> T:
         """Runs `work` in the thread and waits for it. An interrupt ends only the waiting."""
+        if why := self._why_no_waiting():
+            raise Error(why)
         done = closed_gate()
         job = Job(work, done.release, is_last)
         self._post(job)
-        wait_at(done)
+        if not done.acquire(timeout=TICK):
+            self._start_thread()  # the caller may be a finalizer that holds up the thread that is starting
+            wait_at(done)
         return job.result()
 
     async def run_async(self, work: Work[T], is_last: bool = False) -> T:
         """Is `run` for a caller with an event loop of its own."""
+        if why := self._why_no_waiting():
+            raise Error(why)
         loop = asyncio.get_running_loop()
         done: asyncio.Future[None] = loop.create_future()
         job = Job(work, lambda: self.deliver(loop, lambda: wake(done)), is_last)
@@ -86,19 +98,46 @@ class Worker:
         return job.result()
 
     def start(self, work: Work[Any]) -> None:
-        """Is `run` without the waiting."""
-        self._post(Job(work, lambda: None))
+        """Is `run` without the waiting. It does nothing once Python has stopped its threads."""
+        if not sys.is_finalizing():
+            self._post(Job(work, lambda: None))
+
+    def clean_up(self, work: Work[None], is_last: bool = False) -> None:
+        """Is `run`, or `start` in a finalizer that cannot wait."""
+        if self._why_no_waiting():
+            self.start(work)
+        else:
+            self.run(work, is_last)
+
+    async def clean_up_async(self, work: Work[None], is_last: bool = False) -> None:
+        """Is `clean_up` for a caller with an event loop of its own."""
+        if self._why_no_waiting():
+            self.start(work)
+        else:
+            await self.run_async(work, is_last)
+
+    def _why_no_waiting(self) -> str:
+        if sys.is_finalizing():
+            return "Python is shutting down, so a finalizer can only release locks and close clients"
+        if threading.get_ident() in self._own_threads:
+            return "a finalizer that runs in lockd's own thread can only release locks and close clients"
+        return ""
 
     def _post(self, job: Job[Any]) -> None:
-        self._inbox.append(job)
-        with self._mutex:
-            if self._bell:
+        with job.posting:
+            self._inbox.append(job)
+            if bell := self._bell:
                 with suppress(BlockingIOError):  # it has been rung often enough
-                    self._bell.send(b"\0")
-            elif self._has_begun and not self._running.locked():
-                has_begun: list[bool] = []
-                _thread.start_new_thread(detach, (lambda: self._main(has_begun), "lockd"))
-                self._has_begun = has_begun
+                    bell.send(b"\0")
+            elif self._has_begun:
+                self._start_thread()
+
+    def _start_thread(self) -> None:
+        """Starts the thread unless it runs. If two start, one of them exits at once."""
+        if not self._running.locked():
+            has_begun: list[bool] = []
+            _thread.start_new_thread(call_in_named_thread, (lambda: self._main(has_begun), "lockd"))
+            self._has_begun = has_begun
 
     def stalled(self) -> float:
         """Returns for how long in total the thread could not run: the GIL, SIGSTOP, a suspended machine."""
@@ -137,7 +176,14 @@ class Worker:
                 loop.call_soon_threadsafe(call_all, callbacks)
 
     def _main(self, has_begun: list[bool]) -> None:
+        self._own_threads.add(threading.get_ident())
         has_begun.append(True)
+        try:
+            self._empty_inbox()
+        finally:
+            self._own_threads.discard(threading.get_ident())
+
+    def _empty_inbox(self) -> None:
         while self._inbox and self._running.acquire(blocking=False):
             try:
                 self._run_loop()
@@ -161,8 +207,7 @@ class Worker:
             try:
                 loop.run_until_complete(self._serve(ear))
             finally:
-                with self._mutex:
-                    self._bell = None
+                self._bell = None
                 self._flush()
 
     async def _serve(self, ear: socket.socket) -> None:
@@ -173,13 +218,15 @@ class Worker:
 
         loop, busy_at = asyncio.get_running_loop(), now()
         loop.add_reader(ear, hear)
-        while self._inbox or self._tasks or not self._last_jobs and now() - busy_at < LINGER:
+        while (self._inbox or self._tasks or not self._last_jobs and now() - busy_at < LINGER
+               or not self._remove_bell()):
             self._woken: asyncio.Future[None] = loop.create_future()
             self._clock = now(), self.stalled()
             while self._last_jobs:
                 self._last_jobs.pop().notify()
             for _ in range(min(len(self._inbox), BATCH)):
                 self._start(self._inbox.popleft())
+            self._posting = [job for job in self._posting if job.posting.locked()]
             if self._tasks:
                 busy_at = now()
             timer = loop.call_later(0 if self._inbox else TICK, wake, self._woken)
@@ -191,6 +238,13 @@ class Worker:
         for _ in range(3):  # transports close in later rounds of the loop
             await asyncio.sleep(0)
 
+    def _remove_bell(self) -> bool:
+        """Takes the bell away so that it can be closed. It fails if a caller may be about to ring it."""
+        bell, self._bell = self._bell, None
+        if self._inbox or any(job.posting.locked() for job in self._posting):
+            self._bell = bell
+        return not self._bell
+
     def _start(self, job: Job[Any]) -> None:
         def finish(_: object) -> None:
             if job.is_last:
@@ -199,6 +253,7 @@ class Worker:
             else:
                 job.notify()
 
+        self._posting.append(job)
         self.spawn(job.run()).add_done_callback(finish)
 
 
@@ -247,6 +302,13 @@ def wait_at(gate: threading.Lock) -> None:
 def detach(function: Callable[[], None], name: str) -> None:
     """Calls `function` in a new thread, or in this one if Python starts no more threads."""
     try:
+        _thread.start_new_thread(call_in_named_thread, (function, name))  # Thread.start would wait for the thread
+    except RuntimeError:
+        function()
+
+
+def call_in_named_thread(function: Callable[[], None], name: str) -> None:
+    try:
         threading.Thread(target=function, name=name, daemon=True).start()
     except RuntimeError:
         function()
@@ -261,6 +323,8 @@ def out_of_signals_reach(function: Callable[[], T]) -> T:
             errors.append(error)
         done.release()
 
+    if sys.is_finalizing():  # a new thread would never run
+        return function()
     values: list[T] = []
     errors: list[BaseException] = []
     done = closed_gate()

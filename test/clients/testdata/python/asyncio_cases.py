@@ -7,6 +7,7 @@ import resource
 import sys
 import threading
 import time
+import warnings
 
 import lockd
 from support import PATIENCE, TTL, ask, break_lock, counts, eventually, raises, run, sessions, until
@@ -126,8 +127,6 @@ async def test_misuse_holds_nothing() -> None:
     with raises(TypeError, "AsyncClient"):
         async with blocking.lock("x"):
             raise AssertionError("the body ran")
-    with raises(TypeError, "AsyncClient"):
-        await blocking.lock("x", wait=0)
     assert counts("x") == (0, 0)
     for once in client.lock("x"), await client.lock("y"):
         async with once as lock:
@@ -138,6 +137,28 @@ async def test_misuse_holds_nothing() -> None:
         with raises(lockd.Error):
             async with once:
                 raise AssertionError("the body ran")
+
+
+async def test_awaiting_a_blocking_lock_returns_it() -> None:
+    lock = lockd.Client(ttl=TTL).lock("x")
+    with await lock as same:
+        assert same is lock and counts("x") == (1, 0)
+    assert counts("x") == (0, 0)
+
+
+async def test_a_forgotten_await_warns() -> None:
+    client = lockd.AsyncClient(ttl=TTL)
+    with warnings.catch_warnings(record=True) as caught:
+        client.lock("x")
+        client.lock_key("k")
+        client.lock("x").close()
+        task = asyncio.create_task(client.lock("x"))
+        task.cancel()
+        await asyncio.wait([task])
+        del task
+    assert [(warning.category, str(warning.message), warning.filename) for warning in caught] == [
+        (RuntimeWarning, f"coroutine 'AsyncClient.{call}' was never awaited", __file__)
+        for call in ("lock", "lock_key")]
 
 
 async def test_thousands_wait_with_few_files() -> None:

@@ -8,6 +8,7 @@ import importlib.metadata
 import os
 import pickle
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -183,6 +184,29 @@ def test_forked_processes_leave_their_parent_alone() -> None:
             assert os.wait()[1] == 0
         assert counts("x") == (1, 1) and lock.token == 1
     waiter.result()
+
+
+def test_false_is_no_seconds() -> None:
+    client = lockd.Client(ttl=TTL, lock_delay=False)
+    with client.lock("x", wait=False, min_hold=False), raises(lockd.Refused, "held by run"):
+        client.lock("x", wait=False)
+
+
+def test_a_silent_address_of_a_host_is_passed_over() -> None:
+    def resolve(host: str, *args: object, **options: object) -> list[object]:
+        if host != "localhost" or options.get("flags"):
+            return real(host, *args, **options)
+        return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", target) for target in targets]
+
+    real, port = socket.getaddrinfo, int(os.environ["NODE_URL"].rpartition(":")[2])
+    with socket.socket() as refusing, socket.create_server(("127.0.0.1", 0), backlog=0) as silent:
+        refusing.bind(("127.0.0.1", 0))
+        targets = [silent.getsockname(), refusing.getsockname(), silent.getsockname(), ("127.0.0.1", port)]
+        with socket.create_connection(silent.getsockname()):  # fills the backlog, so Linux drops further SYNs
+            socket.getaddrinfo, files = resolve, os.listdir("/dev/fd")
+            with lockd.Client(f"http://localhost:{port}", ttl=TTL) as client, client.lock("x", wait=0):
+                assert counts("x") == (1, 0)
+            eventually(lambda: os.listdir("/dev/fd") == files)
 
 
 def test_errors_survive_pickle() -> None:
