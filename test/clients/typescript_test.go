@@ -39,10 +39,10 @@ func (x *trial) shell(folder, script string, args ...string) string {
 func TestNodeToolsCanUseThePackage(t *testing.T) {
 	tsc := filepath.Join(drivers, "typescript/node_modules/.bin/tsc")
 	for name, tool := range map[string]struct{ script, want string }{
-		"Jest": {`node_modules/.bin/jest --detectOpenHandles --testMatch '**/*.test.cjs'`, "2 passed, 2 total"},
+		"Jest": {`node_modules/.bin/jest --detectOpenHandles --testMatch '**/*.test.cjs'`, "3 passed, 3 total"},
 		"tsc":  {`"$1" --module commonjs commonjs.ts; node commonjs.js`, "1 compiled\n"},
 		"esbuild": {`node_modules/.bin/esbuild bundled.mts --bundle --platform=node --format=esm --target=node20 |
-			node --input-type=module`, "inside true\nlost true\n"},
+			node --input-type=module`, "inside true\nlost true\nadvice true\nadvice true\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := nodeTrial(t, "")
@@ -69,7 +69,9 @@ func TestNodeInstallsThePackageFromAFreshFolder(t *testing.T) {
 }
 
 func TestNodeCasesWithoutFaults(t *testing.T) {
-	for _, name := range []string{"bothForms", "cleanUpByHand", "missingAwait", "manyHolders"} {
+	for _, name := range []string{
+		"bothForms", "cleanUpByHand", "missingAwait", "plainUsing", "inspection", "extraKeys", "manyHolders",
+	} {
 		t.Run(name, func(t *testing.T) {
 			x := nodeTrial(t, name)
 			x.useProxy(withoutStream) // so that only the process itself can tell of a loss

@@ -110,15 +110,16 @@ export class Client {
     const running = run();
     this.#calls.set(cancel, running);
     const result = inForeground(running).finally(() => this.#calls.delete(cancel));
-    // "await using lock = client.lock(...)" fails in any case. Without this, it would take the lock and keep it.
-    return Object.defineProperty(result, Symbol.asyncDispose, {
-      get() {
-        const error = new TypeError(`an await is missing: write "await using lock = await client.${name}(...)"`);
-        cancel.abort(error);
-        result.then((lock) => (lock instanceof Lock ? lock.end() : undefined), () => {});
-        throw error;
-      },
-    });
+    // "using lock = client.lock(...)" fails in any case. Without this, it would take the lock and keep it.
+    const get = (target: object, key: string | symbol, receiver: unknown): unknown => {
+      if (key !== Symbol.dispose && key !== Symbol.asyncDispose) return Reflect.get(target, key, receiver);
+      const error = new TypeError(`an await is missing: write "await using lock = await client.${name}(...)"`);
+      cancel.abort(error);
+      result.then((lock) => (lock instanceof Lock ? lock.end() : undefined), () => {});
+      throw error;
+    };
+    // Jest and util.inspect would call a getter, but they cannot find these keys in a proxy.
+    return Object.setPrototypeOf(result, new Proxy(Object.create(Object.getPrototypeOf(result)), { get }));
   }
 
   #query(kind: "ref" | "key", name: string, signal: AbortSignal): Promise<Holder[]> {

@@ -25,6 +25,8 @@ const FINAL_CODES = [
  */
 const isCompiledUsing = (stack = "") => /\b(__addDisposableResource|__using)\b/.test(stack.split("\n")[2] ?? "");
 
+const USING_ADVICE = 'a release must be awaited: write "await using lock = await client.lock(...)"';
+
 /** A lock that Client has acquired. Declare it with `await using`, or call release. */
 export class Lock {
   readonly runId: string;
@@ -98,6 +100,23 @@ export class Lock {
     this.#session.hasLease();
     await this.end();
     if (this.#loss) throw this.#loss;
+  }
+
+  /**
+   * @internal Without this, a plain `using` would throw and keep the lock. Node.js's own `using` cannot be
+   * told from a library that inspects the lock, so its block runs, and the release follows in the background.
+   */
+  get [Symbol.dispose](): () => void {
+    if (isCompiledUsing(new Error().stack)) {
+      if (!this.#isEntered) void this.end();
+      throw new TypeError(USING_ADVICE);
+    }
+    return () => {
+      this.#session.hasLease();
+      void this.end();
+      process.emitWarning(`lockd: ${USING_ADVICE}`);
+      if (this.#loss && !this.#hasThrown) throw this.#loss;
+    };
   }
 
   /** Is release, but does not repeat a loss that check or token has thrown: the two would become a SuppressedError. */

@@ -4,7 +4,7 @@ import { Refused } from "./errors.js";
 
 /** The longest wait, TTL and minimum hold that the cluster accepts. */
 export const DAY_MS = 24 * 3600_000;
-const [MAX_REFS, MAX_LIMIT] = [64, 10_000];
+const [MAX_REFS, MAX_LIMIT, MAX_WARNINGS] = [64, 10_000, 100];
 
 export interface ClientOptions {
   /** A file of `lockctl user add`, or its content. The default is LOCKD_CREDENTIALS. */
@@ -123,18 +123,48 @@ const show = (value: unknown): string =>
 /** Makes wait, wait_ms and waitSeconds equal to waitMs. */
 const stem = (option: string): string => option.toLowerCase().replace(/[_-]/g, "").replace(/(ms|seconds|secs?)$/, "");
 
-function refuseUnknown(call: string, option: string): never {
-  const known = Object.keys(CALLS[call]);
-  const find = (names: string[]): string | undefined => names.find((name) => stem(name) === stem(option));
-  const owner = Object.keys(CALLS).find((other) => find(Object.keys(CALLS[other])));
-  const problem = `${call} has no option ${option}`;
-  if (find(known)) refuse(`${problem}; did you mean ${find(known)}?`);
-  const elsewhere = owner ? `${find(Object.keys(CALLS[owner]))} belongs to ${owner}; ` : "";
-  refuse(`${problem}; ${elsewhere}its options are ${known.join(", ")}`);
+/** The stems by which other libraries know an option. To ignore one would change what is locked, or for how long. */
+const SYNONYMS: Record<string, string[]> = {
+  addresses: ["addr", "addrs", "endpoints"],
+  ttlMs: ["lease", "expire", "expires", "expiry", "sessionttl"],
+  waitMs: ["block", "blocking", "nowait", "try", "maxwait", "waittime", "waittimeout", "acquiretimeout", "locktimeout"],
+  signal: ["abortsignal"],
+  runId: ["run"],
+  shared: ["exclusive", "mode", "readonly"],
+  tree: ["recursive", "scope", "subtree"],
+  limit: ["permits", "slots"],
+};
+
+/** Reports whether at most `edits` letters must be added, dropped, replaced or swapped to turn a into b. */
+function isNear(a: string, b: string, edits: number): boolean {
+  if (a === b) return true;
+  if (a[0] === b[0]) return isNear(a.slice(1), b.slice(1), edits);
+  const skips = [[1, 0], [0, 1], [1, 1], ...(a[0] === b[1] && a[1] === b[0] ? [[2, 2]] : [])];
+  return edits > 0 && skips.some(([inA, inB]) => isNear(a.slice(inA), b.slice(inB), edits - 1));
+}
+
+function resembles(key: string, option: string): boolean {
+  const [given, wanted] = [stem(key), stem(option)];
+  const edits = wanted.length < 8 ? 1 : 2;
+  return isNear(given, wanted, edits) || isNear(key, option, edits) || (SYNONYMS[option] ?? []).includes(given);
+}
+
+const warnedKeys = new Set<string>();
+
+/** Refuses a key that resembles an option of any call. Other keys may be the program's own configuration. */
+function checkUnknown(call: string, key: string): void {
+  const find = (owner: string): string | undefined => Object.keys(CALLS[owner]).find((name) => resembles(key, name));
+  const [problem, known] = [`${call} has no option ${key}`, `its options are ${Object.keys(CALLS[call]).join(", ")}`];
+  if (find(call)) refuse(`${problem}; did you mean ${find(call)}?`);
+  const owner = Object.keys(CALLS).find(find);
+  if (owner) refuse(`${problem}; ${find(owner)} belongs to ${owner}; ${known}`);
+  if (warnedKeys.has(key) || warnedKeys.size >= MAX_WARNINGS) return;
+  warnedKeys.add(key);
+  process.emitWarning(`lockd: ${problem}, and ignores it; ${known}`);
 }
 
 /**
- * Throws Refused, with the code invalid_request, for an unknown option or a bad value. An option that
+ * Throws Refused, with the code invalid_request, for a misnamed option or a bad value. An option that
  * is undefined or null counts as absent, but a waitMs of null could mean both "try" and "for ever".
  */
 export function checkOptions(call: Call, given: unknown): void {
@@ -149,7 +179,8 @@ export function checkOptions(call: Call, given: unknown): void {
     if (value === undefined || (value === null && option !== "waitMs")) continue;
     if (!Object.hasOwn(rules, option)) {
       if (value === false && Object.hasOwn(lock, option)) continue; // one object may serve lock and lockKey
-      refuseUnknown(call, option);
+      checkUnknown(call, option);
+      continue;
     }
     const [expected, accepts] = rules[option];
     const found = option === "credentials" ? typeof value : show(value);

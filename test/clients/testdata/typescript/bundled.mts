@@ -11,3 +11,14 @@ try {
 } catch (error) {
   console.log("lost", error instanceof LockLost);
 }
+
+const awaited = await client.lock("plain");
+for (const take of [() => awaited, () => client.lock("plain")]) {
+  try {
+    using held = take() as unknown as Disposable;
+    console.log("inside", held);
+  } catch (error) {
+    console.log("advice", /write "await using lock = await/.test(String(error)));
+  }
+  await (await client.lock("plain", { waitMs: 10_000 })).release();
+}

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { open, openSync, readdirSync, readlinkSync } from "node:fs";
 import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
+import { inspect } from "node:util";
 import * as esm from "lockd";
 
 const { Client, LockLost, Refused } = esm;
@@ -59,6 +60,46 @@ const cases = {
     await assert.rejects(client.lock("prod/db", { limit: 2 }), /limit belongs to lockKey/);
     assert.throws(() => new Client({ credentials: { token: "secret" } }), ({ message }) => !/secret/.test(message));
     await (await client.lock("prod/db", { waitMs: 0 })).release();
+  },
+
+  // These are the steps of Node.js's own `using`. bundled.mts has the compiled one.
+  async plainUsing() {
+    const client = new Client(LONG);
+    assert.throws(() => client.lock("prod/db")[Symbol.dispose], /an await is missing/);
+    const lock = await client.lock("prod/db", { waitMs: 10_000 });
+    const [dispose, warned] = [lock[Symbol.dispose], once(process, "warning")];
+    lock.check();
+    dispose.call(lock);
+    assert.match((await warned)[0].message, /await using/);
+    const next = await client.lock("prod/db", { waitMs: 10_000 });
+    await client.close();
+    assert.throws(() => next[Symbol.dispose](), LockLost);
+  },
+
+  async inspection() {
+    const pending = new Client(LONG).lock("prod/db");
+    inspect(pending, { showHidden: true, getters: true });
+    const lock = await pending;
+    inspect(lock, { showHidden: true, getters: true });
+    for (const key of Reflect.ownKeys(Object.getPrototypeOf(lock))) Reflect.get(lock, key);
+    lock.check();
+    await lock.release();
+  },
+
+  async extraKeys() {
+    const warned = [];
+    process.on("warning", ({ message }) => warned.push(message));
+    const extra = { port: 80, name: "app", tls: true, region: "eu", password: "secret", constructor: 1 };
+    const client = new Client({ ...LONG, ...extra });
+    await (await client.lock("prod/db", { ...extra, job: 7 })).release();
+    assert.deepEqual(warned.map((text) => /no option (\w+)/.exec(text)[1]), [...Object.keys(extra), "job"]);
+    assert.doesNotMatch(warned.join(), /secret/);
+    for (const key of ["wait", "wait_ms", "wiatMs", "waitMz", "shard", "timeout", "ttl", "exclusive", "mode", "limt"]) {
+      await assert.rejects(client.lock("prod/db", { [key]: 0 }), new RegExp(`no option ${key};`));
+    }
+    for (const key of ["tll", "address", "credential", "timeout", "lockDelay", "waitMs", "endpoints"]) {
+      assert.throws(() => new Client({ [key]: 5 }), Refused, key);
+    }
   },
 
   async cancelledUpgrade() {

@@ -11,6 +11,15 @@ test("a lock excludes others until its client is closed", async () => {
   expect(() => lock.check()).toThrow(LockLost);
 }, 40_000);
 
+test("matchers leave a lock alone", async () => {
+  const pending = new Client().lock("inspected");
+  expect(() => expect({ pending }).toEqual({ pending: Promise.resolve(), more: 1 })).toThrow(/more/);
+  const lock = await pending;
+  expect(() => expect({ lock }).toStrictEqual({ lock: { more: 1 } })).toThrow(/more/);
+  expect(lock).toMatchObject({ token: lock.token });
+  await lock.release();
+}, 40_000);
+
 test("fake timers do not stop keepalives", async () => {
   jest.useFakeTimers();
   const lock = await new Client({ ttlMs: 6000 }).lock("prod/db");
