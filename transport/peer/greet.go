@@ -102,6 +102,9 @@ func (p *Peer) greetAll() {
 					found = new(Greeting)
 				}
 				p.noteFound(address, found.ID, err)
+				if err == nil && p.awaitsMeeting(found.ID) {
+					failures.Add(1)
+				}
 			})
 		}
 		greeting.Wait()
@@ -116,6 +119,13 @@ func (p *Peer) greetAll() {
 		case <-time.After(pause):
 		}
 	}
+}
+
+// awaitsMeeting reports whether this node still has to meet a member. The greeting is then repeated,
+// because the member may crash before it has saved the address that it must dial.
+func (p *Peer) awaitsMeeting(id string) bool {
+	_, err := p.meetingWith(id)
+	return err != nil && p.config.Book.Address(id) != ""
 }
 
 // noteFound notes which of the members that have announced an address cannot be reached there.

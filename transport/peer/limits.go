@@ -69,7 +69,8 @@ const (
 	// redialAfter is the least time between two dials to the same address.
 	redialAfter = 100 * time.Millisecond
 	// greetEvery is the time between two greetings of a node, and greetRetry the time after
-	// a failed one. The end of a meeting and a new address start greetings at once.
+	// one that failed or has led to no meeting yet. The end of a meeting and a new address start greetings
+	// at once.
 	greetEvery = time.Minute
 	greetRetry = time.Second
 	// forgetEvery is the time between two checks whether a member has left the cluster.

@@ -113,3 +113,14 @@ func TestRequestsGoToTheProcessThatWasMet(t *testing.T) {
 		}
 	}
 }
+
+// A member that crashes right after a greeting has forgotten the address that it should dial.
+func TestAMemberIsGreetedAgainUntilItIsMet(t *testing.T) {
+	greeted := make(chan struct{}, 1)
+	forgetful := listen(t, func(c *Config) { c.HasBegun = func() bool { notify(greeted); return true } })
+	p := listenMeeting(t, "z")
+	p.learn("blue", forgetful.config.Book.Entries())
+	for range 4 { // the start and the news explain the first ones
+		receive(t, greeted, "a greeting")
+	}
+}
