@@ -115,10 +115,11 @@ packages: fault-deps dist-deps build/.debian ## test the release, the packages u
 	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
 	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(GO) test -count=1 $(TESTFLAGS)
 
+# debootstrap would choose cron for logrotate, and then fail to order the packages.
 build/.debian:
 	@scripts/install-tools.sh debootstrap=debootstrap
 	rm -rf --one-file-system $@.new && mkdir -p build
-	debootstrap --variant=minbase --include=systemd,rpm,passwd,logrotate trixie $@.new >/dev/null
+	debootstrap --variant=minbase --include=systemd,systemd-sysv,rpm,passwd,logrotate --exclude=cron,cron-daemon-common trixie $@.new >/dev/null
 	mv $@.new $@
 
 load: ## run 200 000 acquires and releases against nodes with the race detector
