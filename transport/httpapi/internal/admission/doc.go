@@ -11,8 +11,7 @@
 //  5. The window of a stream. Package stream refuses requests beyond api.MaxStreamInFlight and
 //     api.MaxStreamWaiting, and reads no message while the client reads no responses.
 //  6. startBatch. Package stream yields the processor while it starts the queries of a message.
-//  7. cancelPause. Package stream pauses while it cancels the waits of a closed stream.
-//  8. eventPause. An event stream of package httpapi collects events between its writes.
+//  7. eventPause. An event stream of package httpapi collects events between its writes.
 //
 // The package logs each refusal for a limit that has a metric. The logger must merge repeated lines.
 //

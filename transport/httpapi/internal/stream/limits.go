@@ -17,10 +17,6 @@ const (
 	// startBatch is how many queries of one message the node starts before it lets other goroutines run.
 	// Without it, other clients wait three times as long under `make attack ATTACK=bodiless-reads`.
 	startBatch = 32
-	// When a stream closes, the node cancels cancelBatch of its waits after each cancelPause. Tens of
-	// thousands at once would keep a processor from other clients.
-	cancelBatch = 128
-	cancelPause = 2 * time.Millisecond
 	// maxUnsent is how many entries may wait to be written to one stream before the node leaves
 	// out reports of losses. Responses have limits of their own: MaxStreamInFlight and
 	// MaxStreamWaiting.

@@ -128,20 +128,14 @@ func (s *stream) run() {
 	s.watcher.forget(s)
 }
 
-// cancelWaits cancels the waits one after the other, with pauses. Cancelling s.ctx would start a
+// cancelWaits cancels the waits one after the other. Cancelling s.ctx would start a
 // goroutine for each.
 func (s *stream) cancelWaits() {
 	s.mu.Lock()
 	ids := slices.Collect(maps.Keys(s.waiting))
 	s.mu.Unlock()
-	for i, id := range ids {
+	for _, id := range ids {
 		s.cancelWait(id)
-		if (i+1)%cancelBatch == 0 {
-			select {
-			case <-time.After(cancelPause):
-			case <-s.cutOff.Done():
-			}
-		}
 	}
 }
 
