@@ -28,6 +28,8 @@ const (
 	lockPoll = 10 * time.Second
 	// maxWait is the longest wait that the server accepts.
 	maxWait = 24 * time.Hour
+	// noToken is the highest valid fencing token, which no hold has.
+	noToken = 1<<53 - 1
 	// overdueTime is how long after the end of its wait a request may stay queued before the client withdraws it.
 	overdueTime = 2 * time.Second
 	// outageTime is how long after the end of its wait an acquire lasts while no node serves. It is longer

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"lockd/api"
+	"lockd/client/internal/wire"
 	"lockd/internal/patience"
 )
 
@@ -177,11 +179,27 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	s.mu.Unlock()
 	switch {
 	case isOver:
+		if uncertain && !r.latest {
+			s.refuseLateCopies(ctx, r.run)
+		}
 		return nil, errors.Join(errSessionOver, err)
 	case guard == nil || r.ownRun:
 		return guard, err
 	}
 	return s.confirm(ctx, r, guard, inDoubt)
+}
+
+// refuseLateCopies makes the cluster refuse the abandoned commands of a session that is over for this
+// client only. A late copy of an acquire would move the run's next hold back to that session. Any
+// numbered command does this, by what it acknowledges, so it sends a release that releases nothing.
+func (s *session) refuseLateCopies(ctx context.Context, run string) {
+	once := s.seqs.next()
+	raw, err := encode(api.KeyRelease{Key: run, RunID: run, Token: noToken, Session: s.id, Once: once})
+	if err == nil {
+		release := wire.Request{Method: http.MethodPost, Path: "/v1/keys/release", Body: raw}
+		_, err = s.c.doUntilDecided(ctx, &call{Request: release, repeatable: true})
+	}
+	s.seqs.finish(once, isTableRefusal(err))
 }
 
 // confirm returns a new guard unless another call of its run has taken or weakened the grant. In that
