@@ -47,7 +47,8 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // for good: SIGHUP must not kill a node that stops, either
 	p := &program{
-		env: env, stdin: os.Stdin, stdout: stdout, log: log, hangups: hangups, manager: sdnotify.New(env, os.Getpid()),
+		env: env, stdin: os.Stdin, stdout: stdout, log: log, flushLog: log.Flush,
+		hangups: hangups, manager: sdnotify.New(env, os.Getpid()),
 		installation: config.DefaultInstallation(), service: service.Default(stdout),
 	}
 	p.path, _ = exec.LookPath(args[0]) // without one, the node cannot restart itself
@@ -73,8 +74,10 @@ type program struct {
 	env         []string
 	stdin       io.Reader
 	stdout, log io.Writer
-	hangups     <-chan os.Signal
-	manager     *sdnotify.Notifier
+	// flushLog writes the lines that log has not written yet.
+	flushLog func()
+	hangups  <-chan os.Signal
+	manager  *sdnotify.Notifier
 
 	installation config.Installation
 	service      *service.Service

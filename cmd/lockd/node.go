@@ -90,5 +90,6 @@ func (p *program) serve(ctx context.Context, n *node) error {
 		return err
 	}
 	args := append([]string{p.path}, n.config.Source.Args...)
+	p.flushLog() // the next program would replace the lines that still wait
 	return fmt.Errorf("execute %s: %w", p.path, syscall.Exec(p.path, args, p.env))
 }

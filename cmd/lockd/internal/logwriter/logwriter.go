@@ -11,7 +11,7 @@ import (
 const (
 	// maxLogLines limits the lines that wait to be written.
 	maxLogLines = 4096
-	// lastLogLines is the time that Close gives the waiting lines.
+	// lastLogLines is the time that Close and Flush give the waiting lines.
 	lastLogLines = 500 * time.Millisecond
 )
 
@@ -21,6 +21,7 @@ type Writer struct {
 	out     io.Writer
 	lines   chan []byte
 	dropped atomic.Int64
+	flushes chan chan struct{}
 	closing chan struct{}
 	closed  chan struct{}
 }
@@ -28,7 +29,7 @@ type Writer struct {
 // New returns a Writer to out. The caller must close it.
 func New(out io.Writer) *Writer {
 	w := &Writer{
-		out: out, lines: make(chan []byte, maxLogLines),
+		out: out, lines: make(chan []byte, maxLogLines), flushes: make(chan chan struct{}),
 		closing: make(chan struct{}), closed: make(chan struct{}),
 	}
 	go w.run()
@@ -51,12 +52,33 @@ func (w *Writer) run() {
 		select {
 		case line := <-w.lines:
 			w.write(line)
+		case flushed := <-w.flushes:
+			w.drain()
+			close(flushed)
 		case <-w.closing:
-			for len(w.lines) > 0 {
-				w.write(<-w.lines)
-			}
+			w.drain()
 			return
 		}
+	}
+}
+
+func (w *Writer) drain() {
+	for len(w.lines) > 0 {
+		w.write(<-w.lines)
+	}
+}
+
+// Flush writes the waiting lines, for at most lastLogLines.
+func (w *Writer) Flush() {
+	flushed, late := make(chan struct{}), time.After(lastLogLines)
+	select {
+	case w.flushes <- flushed:
+	case <-late:
+		return
+	}
+	select {
+	case <-flushed:
+	case <-late:
 	}
 }
 
