@@ -45,7 +45,8 @@ func (p *Peer) announcements() []addressbook.Entry {
 	if p.config.ClusterID == "" {
 		return nil
 	}
-	return p.config.Book.Entries()
+	// A removed member stays in the book until forgetRemoved runs. A newcomer would count it, and try to reach it.
+	return slices.DeleteFunc(p.config.Book.Entries(), func(e addressbook.Entry) bool { return p.isRemoved(e.ID) })
 }
 
 // learn adds what another member knows to the address book, except for members that were

@@ -399,7 +399,7 @@ func (p *Peer) answer(conn *memberConn, h *hello, w *welcome) {
 		w.Adopted = p.adoptAddress(conn, h.ReachedAt)
 		w.Book, w.Founding, w.HasBegun = p.announcements(), p.config.Founding, p.config.HasBegun()
 	case purposeJoin:
-		w.Keys, w.Book = string(p.config.Keys().Text()), p.config.Book.Entries()
+		w.Keys, w.Book = string(p.config.Keys().Text()), p.announcements()
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -89,6 +90,34 @@ func TestARemovedMemberIsToldSo(t *testing.T) {
 	}
 	if err := receive(t, told, "the word"); !strings.Contains(err.Error(), "lockd join") {
 		t.Errorf("%v does not say what to do", err)
+	}
+}
+
+func TestANewcomerHearsNothingOfAMemberThatWasJustRemoved(t *testing.T) {
+	var removed atomic.Value
+	removed.Store("")
+	member := listen(t, func(c *Config) {
+		c.RemovalAdvice = func(id string) string {
+			if id == removed.Load() {
+				return "run lockd join"
+			}
+			return ""
+		}
+	})
+	former, newcomer := listen(t, func(*Config) {}), listen(t, func(*Config) {})
+	if _, err := former.Greet(t.Context(), member.Addr()); err != nil {
+		t.Fatal(err)
+	}
+	for _, id := range []string{"", former.config.ID} {
+		removed.Store(id)
+		greeting, err := newcomer.Greet(t.Context(), member.Addr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		listed := slices.ContainsFunc(greeting.Book, func(e addressbook.Entry) bool { return e.ID == former.config.ID })
+		if listed != (id == "") {
+			t.Errorf("with %q removed, the book is %v", id, greeting.Book)
+		}
 	}
 }
 
