@@ -46,7 +46,7 @@ type BrokenBy struct {
 	Client *Client `json:"client,omitzero"`
 }
 
-// Break is a hold that was broken.
+// Break is a hold that was broken. In a LossList it may also have expired.
 type Break struct {
 	Name
 	Ending
@@ -55,6 +55,13 @@ type Break struct {
 // BreakList is a page of GET /v1/breaks, the newest break first.
 type BreakList struct {
 	Breaks []Break `json:"breaks"`
+	// Next is the parameter after of the next page. It is absent on the last page.
+	Next string `json:"next,omitzero"`
+}
+
+// LossList is a page of GET /v1/losses: the holds that expired or were broken, the newest first.
+type LossList struct {
+	Losses []Break `json:"losses"`
 	// Next is the parameter after of the next page. It is absent on the last page.
 	Next string `json:"next,omitzero"`
 }

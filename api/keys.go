@@ -65,19 +65,22 @@ type KeyReleased struct {
 // KeyBreak is the body of POST /v1/keys/break. Session matters only for Once.
 type KeyBreak struct {
 	Key    string `json:"key"`
-	Token  uint64 `json:"token"`
+	Token  uint64 `json:"token,omitzero"`
 	Reason string `json:"reason"`
 	// Client says who breaks it, for the name's history.
 	Client  *Client `json:"client,omitzero"`
 	Session string  `json:"session,omitzero"`
 	Once
+	// Request, in place of Token, is the number of a waiting request that is to leave the queue. It needs level 2.
+	Request uint64 `json:"request,omitzero"`
 }
 
 // BrokenAnswer is the 200 answer to KeyBreak and LockBreak.
 type BrokenAnswer struct {
 	Result Result `json:"result"`
-	// RunID is the run that held it.
+	// RunID is the run that held it, or that waited.
 	RunID string `json:"run_id"`
+	// Token is 0 if a waiting request was removed.
 	Token uint64 `json:"token"`
 }
 

@@ -35,6 +35,10 @@ type LockAcquire struct {
 	Poll   *Duration `json:"poll,omitzero"`
 	Reason string    `json:"reason,omitzero"`
 	Once
+	// Limit is the number of runs that may hold each reference while this one does. Above 1 it needs
+	// level 2, and the holds are shared, so leave Mode out.
+	Limit uint32 `json:"limit,omitzero"`
+	Attributes
 }
 
 // Grant has the fields that the grant of a key and that of a reference have in common.
@@ -51,6 +55,12 @@ type LockGrant struct {
 	Mode  Mode   `json:"mode"`
 	Scope Scope  `json:"scope"`
 	Grant
+	// Limit and Slot are absent without a limit. Slot is the lowest number, from 0, that no other holder had.
+	Limit uint32  `json:"limit,omitzero"`
+	Slot  *uint32 `json:"slot,omitzero"`
+	Attributes
+	// EndsAt is when HoldFor is over.
+	EndsAt time.Time `json:"ends_at,omitzero"`
 }
 
 // LockAcquired is the 200 answer to LockAcquire and LockDowngrade.
@@ -112,12 +122,14 @@ type LockDowngrade struct {
 // LockBreak is the body of POST /v1/locks/break. Session matters only for Once.
 type LockBreak struct {
 	Ref    string `json:"ref"`
-	Token  uint64 `json:"token"`
+	Token  uint64 `json:"token,omitzero"`
 	Reason string `json:"reason"`
 	// Client says who breaks it, for the name's history.
 	Client  *Client `json:"client,omitzero"`
 	Session string  `json:"session,omitzero"`
 	Once
+	// Request, in place of Token, is the number of a waiting request that is to leave the queue. It needs level 2.
+	Request uint64 `json:"request,omitzero"`
 }
 
 // LockState is one reference: the answer to GET /v1/locks/{ref}.
@@ -128,6 +140,8 @@ type LockState struct {
 	CoveredBy []NamedHold `json:"covered_by"`
 	// WaitingAbove has the first requests for trees above this reference, without their blockers.
 	WaitingAbove []NamedWait `json:"waiting_above,omitzero"`
+	// Limit is the lowest of the holders' limits. It is absent if none has one.
+	Limit uint32 `json:"limit,omitzero"`
 }
 
 // LockList is a page of GET /v1/locks, sorted by reference.

@@ -110,7 +110,7 @@ paths:
       tags: [keys]
       operationId: breakKey
       summary: Take a hold away from its run, as an operator
-      description: Also opens a name that min_hold keeps closed. A lock delay alone cannot be broken
+      description: Also opens a name that min_hold keeps closed, or takes a waiting request out of the queue. A lock delay alone cannot be broken
       requestBody:
         required: true
         content:
@@ -189,7 +189,7 @@ paths:
     post:
       tags: [locks]
       operationId: acquireLocks
-      summary: Acquire references, all or none
+      summary: Acquire references, all or none, or any N of a pool
       description: |
         Send either `ref` with `mode` and `scope`, or `refs`. `wait`, `poll`, `ttl` and lost answers work as for keys.
       requestBody:
@@ -199,7 +199,7 @@ paths:
             schema: {$ref: '#/components/schemas/LockAcquire'}
       responses:
         "200":
-          description: The run holds all references.
+          description: The run holds all references in `locks`.
           headers: *headers
           content:
             application/json:
@@ -284,7 +284,7 @@ paths:
       tags: [locks]
       operationId: breakLock
       summary: Take a hold away from its run, as an operator
-      description: Also opens a name that min_hold keeps closed. A lock delay alone cannot be broken
+      description: Also opens a name that min_hold keeps closed, or takes a waiting request out of the queue. A lock delay alone cannot be broken
       requestBody:
         required: true
         content:
@@ -469,6 +469,31 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/BreakList'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/losses:
+    get:
+      tags: [locks]
+      operationId: listLosses
+      summary: Show the holds that have expired or were broken
+      description: The cluster remembers the last 4096 of each. At level 1 it has breaks only
+      parameters:
+        - {name: search, in: query, description: 'A part of the name, run, user, program, host or a reason, in upper or lower case', schema: {type: string, maxLength: 512}}
+        - $ref: '#/components/parameters/Prefix'
+        - $ref: '#/components/parameters/After'
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        "200":
+          description: A page of losses, the newest first.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/LossList'}
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -1844,11 +1869,22 @@ components:
       properties:
         run_id: {$ref: '#/components/schemas/RunId'}
         end: {type: string, enum: [expired, broken]}
+    Attributes:
+      type: object
+      description: Fields of an acquire of references that come back in its request, grants and holds. They need level 2
+      properties:
+        any: {type: integer, minimum: 1, maximum: 64, description: 'Makes the references a pool, of which the run gets this many'}
+        hold_for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. A persistent hold ends by itself this long after its grant. Not with min_hold'}
+    RequestNumber: {type: integer, format: int64, minimum: 1, description: The number of a waiting request}
+    Parked: {type: boolean, description: 'Too few references of the pool are in service, so the request keeps none from others'}
     HoldFields:
       type: object
-      description: "What a run holds. run_id is absent while a lock delay or min_hold keeps the name closed, scope for keys, limit and slot for references, and expires_in_ms if the leader did not answer"
+      description: "What a run holds. run_id is absent while a lock delay or min_hold keeps the name closed, scope for keys, limit and slot for references without a limit, and expires_in_ms and last_heard_ms if the leader did not answer"
       required: [token, mode, acquired_at, held_ms, client]
+      allOf: [{$ref: '#/components/schemas/Attributes'}]
       properties:
+        last_heard_ms: {$ref: '#/components/schemas/Milliseconds', description: Since the leader last renewed the session}
+        ends_at: {$ref: '#/components/schemas/Time', description: When hold_for is over}
         user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         session: {$ref: '#/components/schemas/SessionId'}
@@ -1871,8 +1907,12 @@ components:
       type: object
       description: A waiting request
       required: [run_id, session, mode, position, waited_ms, blocked_by, client]
-      additionalProperties: false
+      allOf: [{$ref: '#/components/schemas/Attributes'}]
+      unevaluatedProperties: false
       properties:
+        request: {$ref: '#/components/schemas/RequestNumber'}
+        parked: {$ref: '#/components/schemas/Parked'}
+        pool_size: {type: integer, minimum: 1, description: Of how many references the request wants `any`. GET /v1/runs names them}
         reason: {type: string, description: The first 128 bytes. GET /v1/runs has all}
         ref: {type: string, description: Only in waiting_above}
         limit: {type: integer, minimum: 1}
@@ -1963,20 +2003,26 @@ components:
         token: {$ref: '#/components/schemas/Token'}
     KeyBreak:
       type: object
-      required: [key, token, reason]
+      description: Send the token of a hold, or the number of a waiting request
+      required: [key, reason]
+      oneOf: [{required: [token]}, {required: [request]}]
       allOf: [{$ref: '#/components/schemas/OnceFields'}]
       unevaluatedProperties: false
       properties:
+        request: {$ref: '#/components/schemas/RequestNumber'}
         key: {$ref: '#/components/schemas/KeyName'}
         token: {$ref: '#/components/schemas/Token'}
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/ClientInfo'}
     LockBreak:
       type: object
-      required: [ref, token, reason]
+      description: Send the token of a hold, or the number of a waiting request
+      required: [ref, reason]
+      oneOf: [{required: [token]}, {required: [request]}]
       allOf: [{$ref: '#/components/schemas/OnceFields'}]
       unevaluatedProperties: false
       properties:
+        request: {$ref: '#/components/schemas/RequestNumber'}
         ref: {$ref: '#/components/schemas/Reference'}
         token: {$ref: '#/components/schemas/Token'}
         reason: {$ref: '#/components/schemas/Reason'}
@@ -1988,7 +2034,7 @@ components:
       properties:
         result: {type: string, const: broken}
         run_id: {$ref: '#/components/schemas/RunId'}
-        token: {$ref: '#/components/schemas/Token'}
+        token: {type: integer, format: int64, minimum: 0, description: The fencing token of the hold. 0 if a waiting request was removed}
     Key:
       type: object
       description: 'A page of the holders and of the waiting requests. Send `next` as `after` to get the next page'
@@ -2025,10 +2071,11 @@ components:
     LockAcquire:
       type: object
       description: Send either ref or refs
-      allOf: [{$ref: '#/components/schemas/AcquireFields'}]
+      allOf: [{$ref: '#/components/schemas/AcquireFields'}, {$ref: '#/components/schemas/Attributes'}]
       unevaluatedProperties: false
       oneOf: [{required: [ref]}, {required: [refs]}]
       properties:
+        limit: {type: integer, minimum: 1, maximum: 10000, description: 'How many runs may hold each reference while this one does. Above 1 it needs level 2, and the holds are shared, so leave mode out'}
         ref: {$ref: '#/components/schemas/Reference'}
         mode: {$ref: '#/components/schemas/Mode'}
         scope: {$ref: '#/components/schemas/Scope'}
@@ -2036,8 +2083,12 @@ components:
     LockGrant:
       type: object
       required: [ref, mode, scope, token]
-      additionalProperties: false
+      allOf: [{$ref: '#/components/schemas/Attributes'}]
+      unevaluatedProperties: false
       properties:
+        limit: {type: integer, minimum: 2}
+        slot: {$ref: '#/components/schemas/Slot'}
+        ends_at: {$ref: '#/components/schemas/Time', description: When hold_for is over}
         ref: {$ref: '#/components/schemas/Reference'}
         mode: {$ref: '#/components/schemas/Mode'}
         scope: {$ref: '#/components/schemas/Scope'}
@@ -2115,6 +2166,7 @@ components:
         holder_count: {$ref: '#/components/schemas/HolderCount'}
         waiter_count: {$ref: '#/components/schemas/WaiterCount'}
         next: {type: string}
+        limit: {type: integer, minimum: 2, description: The lowest limit of the holders. Absent if none has one}
         covered_by: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/NamedHold'}}
         waiting_above: {type: array, maxItems: 10, description: 'The first requests for trees above, without their blockers', items: {$ref: '#/components/schemas/Wait'}}
     LockList:
@@ -2221,9 +2273,12 @@ components:
       type: object
       description: Either key or refs
       required: [session, position, wait_ms, waited_ms, blocked_by, client]
-      additionalProperties: false
+      allOf: [{$ref: '#/components/schemas/Attributes'}]
+      unevaluatedProperties: false
       oneOf: [{required: [key]}, {required: [refs]}]
       properties:
+        request: {$ref: '#/components/schemas/RequestNumber'}
+        parked: {$ref: '#/components/schemas/Parked'}
         hidden: {$ref: '#/components/schemas/Hidden'}
         blocked_by_users: {type: array, items: {type: string}, description: 'The user of each run in blocked_by. Absent if all are nobody'}
         key: {$ref: '#/components/schemas/KeyName'}
@@ -2482,6 +2537,13 @@ components:
       additionalProperties: false
       properties:
         breaks: {type: array, items: {$ref: '#/components/schemas/Ending'}}
+        next: {type: string}
+    LossList:
+      type: object
+      required: [losses]
+      additionalProperties: false
+      properties:
+        losses: {type: array, items: {$ref: '#/components/schemas/Ending'}}
         next: {type: string}
     Leader:
       type: object
@@ -2761,7 +2823,7 @@ components:
         - {if: {properties: {code: {const: occupied}}}, then: {required: [result], oneOf: [{required: [key, holders, waiting]}, {required: [conflicts]}], properties: {result: {const: occupied}}}, else: {not: {anyOf: [{required: [holders]}, {required: [conflicts]}, {required: [waited_ms]}, {required: [withdrawn]}]}}}
         - {if: {properties: {code: {const: not_held}}}, then: {required: [result], oneOf: [{required: [key]}, {required: [refs]}], properties: {result: {const: not_held}}}, else: {not: {anyOf: [{required: [refs]}, {required: [attempting_run_id]}]}}}
         - {if: {properties: {code: {const: deadlock}}}, then: {required: [result], properties: {result: {const: deadlock}}}, else: {not: {required: [cycle]}}}
-        - {if: {properties: {code: {const: limit_mismatch}}}, then: {required: [limit]}, else: {not: {required: [limit]}}}
+        - {if: {properties: {code: {const: limit_mismatch}}}, else: {not: {required: [limit]}}}
       properties:
         user: {type: string, description: 'The caller, if the request is forbidden to that user. Every node would then say the same'}
         hidden: {$ref: '#/components/schemas/Hidden'}
@@ -2780,6 +2842,7 @@ components:
         conflicts: {type: array, description: The references that the acquire did not get. The list ends with the tenth hold in the way, items: {$ref: '#/components/schemas/Conflict'}}
         waited_ms: {$ref: '#/components/schemas/Milliseconds'}
         withdrawn: {type: boolean, description: 'The request left the queue because its names were released, or it was granted and lost before the node could tell'}
+        removed: {type: boolean, description: 'An operator has withdrawn the request. Do not queue again'}
         repeated: {type: boolean, description: 'An earlier copy of the command was refused. The answer names what is in the way now, which may be nothing'}
         attempting_run_id: {$ref: '#/components/schemas/RunId'}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}

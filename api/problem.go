@@ -185,6 +185,8 @@ type Problem struct {
 	// node could tell.
 	WaitedMS  *int64 `json:"waited_ms,omitzero"`
 	Withdrawn bool   `json:"withdrawn,omitzero"`
+	// Removed says that an operator has withdrawn the request. Detail has the reason.
+	Removed bool `json:"removed,omitzero"`
 	// Repeated says that an earlier copy of the command was refused (rule 12). The answer names what is in
 	// the way now, which may be nothing.
 	Repeated bool `json:"repeated,omitzero"`

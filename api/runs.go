@@ -7,7 +7,7 @@ type NamedHold struct {
 	Hold
 }
 
-// RunRequest is the request with which a run waits: for Key, perhaps with a Limit, or for Refs.
+// RunRequest is the request with which a run waits: for Key or for Refs, perhaps with a Limit.
 type RunRequest struct {
 	Key     string     `json:"key,omitzero"`
 	Limit   uint32     `json:"limit,omitzero"`
@@ -20,6 +20,10 @@ type RunRequest struct {
 	Blockers
 	Reason string `json:"reason,omitzero"`
 	Client Client `json:"client"`
+	// Request and Parked are as in Wait.
+	Request uint64 `json:"request,omitzero"`
+	Attributes
+	Parked bool `json:"parked,omitzero"`
 }
 
 // RunState is one run: the answer to GET /v1/runs/{run_id}.

@@ -87,11 +87,16 @@ type Hold struct {
 	ExpiresInMS *int64 `json:"expires_in_ms,omitzero"`
 	// Ended says how the last run's hold ended, if the name is closed.
 	Ended End `json:"ended,omitzero"`
-	// Limit and Slot are absent for references.
+	// Limit and Slot are absent for references without a limit.
 	Limit uint32  `json:"limit,omitzero"`
 	Slot  *uint32 `json:"slot,omitzero"`
 	// MinHoldUntil is absent without MinHold, and when that is over.
 	MinHoldUntil time.Time `json:"min_hold_until,omitzero"`
+	// LastHeardMS is the time since the leader last renewed the session's lease. It comes with ExpiresInMS.
+	LastHeardMS *int64 `json:"last_heard_ms,omitzero"`
+	Attributes
+	// EndsAt is when HoldFor is over.
+	EndsAt time.Time `json:"ends_at,omitzero"`
 }
 
 // HoldersAndWaiters is one page of the holders and of the waiting requests of a name.
@@ -115,7 +120,7 @@ type Wait struct {
 	Mode    Mode   `json:"mode"`
 	// Scope is absent for keys.
 	Scope Scope `json:"scope,omitzero"`
-	// Limit is absent for references.
+	// Limit is absent for references without a limit.
 	Limit  uint32 `json:"limit,omitzero"`
 	Latest bool   `json:"latest,omitzero"`
 	// Position in the queue, from 1.
@@ -124,6 +129,13 @@ type Wait struct {
 	Blockers
 	Reason string `json:"reason,omitzero"`
 	Client Client `json:"client"`
+	// Request is the request's number, by which a break removes it.
+	Request uint64 `json:"request,omitzero"`
+	Attributes
+	// PoolSize is the number of references of which the request wants Any. RunRequest names them.
+	PoolSize int `json:"pool_size,omitzero"`
+	// Parked says that fewer than Any of them are in service. The request then keeps none from others.
+	Parked bool `json:"parked,omitzero"`
 }
 
 // NamedWait is a waiting request with the reference that it wants.

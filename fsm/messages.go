@@ -199,7 +199,13 @@ func acquireFields(c *coder, x *gate.Acquire) {
 	boolean(c, 10, &x.Persistent)
 	boolean(c, 11, &x.Latest)
 	integer(c, 12, &x.MinHold)
+	message(c, 13, &x.Attributes, attributesFields)
 	c.require(len(x.Wants) > 0, "names")
+}
+
+func attributesFields(c *coder, x *gate.Attributes) {
+	integer(c, 1, &x.Any)
+	integer(c, 2, &x.HoldFor)
 }
 
 func releaseFields(c *coder, x *gate.Release) {
@@ -229,6 +235,7 @@ func breakFields(c *coder, x *gate.Break) {
 	integer(c, 2, &x.Token)
 	text(c, 3, &x.Reason)
 	message(c, 5, &x.Client, clientFields)
+	integer(c, 6, &x.Request)
 }
 
 func openSessionFields(c *coder, x *gate.OpenSession) {
@@ -277,6 +284,8 @@ func resultFields(c *coder, x *gate.Result) {
 	boolean(c, 21, &x.Hidden)
 	boolean(c, 22, &x.Repeated)
 	text(c, 23, &x.SupersededBy)
+	boolean(c, 24, &x.Removed)
+	text(c, 25, &x.Reason)
 }
 
 func grantFields(c *coder, x *gate.Grant) {
@@ -286,6 +295,9 @@ func grantFields(c *coder, x *gate.Grant) {
 	integer(c, 4, &x.Token)
 	pointer(c, 5, &x.Previous, endingFields)
 	integer(c, 6, &x.Slot)
+	integer(c, 7, &x.Limit)
+	message(c, 8, &x.Attributes, attributesFields)
+	integer(c, 9, &x.EndsAt)
 }
 
 func conflictFields(c *coder, x *gate.Conflict) {
@@ -346,6 +358,7 @@ func holdFields(c *coder, x *gate.Hold) {
 	sharedText(c, 14, &x.User)
 	integer(c, 15, &x.Slot)
 	pointer(c, 16, &x.Window, windowFields)
+	message(c, 17, &x.Attributes, attributesFields)
 }
 
 func windowFields(c *coder, x *gate.Window) {
@@ -443,6 +456,8 @@ func requestFields(c *coder, x *gate.Request) {
 	message(c, 13, &x.Caller, callerFields)
 	boolean(c, 14, &x.Latest)
 	integer(c, 15, &x.MinHold)
+	message(c, 16, &x.Attributes, attributesFields)
+	boolean(c, 17, &x.Parked)
 	c.require(len(x.Wants) > 0, "names")
 }
 

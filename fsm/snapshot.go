@@ -102,6 +102,7 @@ func (s *snapshot) write(to io.Writer) error {
 	writeRecords(&w, requestRecord, view.AllRequests(), requestFields)
 	writeRecords(&w, endingRecord, view.AllEndings(), endingFields)
 	writeRecords(&w, breakRecord, view.AllBreaks(), endingFields)
+	writeRecords(&w, breakRecord, view.AllExpiries(), endingFields)
 	writeRecord(&w, endRecord, &struct{}{}, func(*coder, *struct{}) {})
 	w.write(binary.LittleEndian.AppendUint32(nil, sum.Sum32()))
 	if w.err == nil {

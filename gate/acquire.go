@@ -39,14 +39,18 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 		return t.take(op, c)
 	}
 	isTry := op.Wait == 0 || cmd.Session.IsZero() && op.TTL == 0
-	if !t.grantableAtOnce(c, &t.effort) {
+	wants := t.grantableAtOnce(c, &t.effort)
+	if wants == nil {
 		if isTry {
 			return t.occupied(c)
 		}
 		return t.enqueue(cmd, op, c)
 	}
 	if waiting := t.requestOf(r.Owner()); waiting != nil && !isTry && r.mayJoin(waiting) && t.counters.Level() >= 2 {
-		return t.joinAndGrant(cmd, op, waiting)
+		return t.joinAndGrant(cmd, op, waiting, wants)
+	}
+	if c.hasChoice() {
+		c = t.claimOf(r.narrowed(wants))
 	}
 	return t.take(op, c)
 }
@@ -55,23 +59,18 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 // client until it enters a session. If the acquire asks for a lower limit than the
 // run's hold has, newRequest returns nil and heldLimit.
 func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, heldLimit uint32) {
-	wants, limit := op.Wants, op.Limit
-	if name := wants[0].Name; name.Kind == Key {
-		if own := s.holdOf(Owner{cmd.Caller.User, op.Run}, name); own != nil && !s.isLeftOver(own.Session) {
-			heldLimit = own.Limit
-		}
-		if limit != 0 && limit < heldLimit {
-			return nil, heldLimit
-		}
-		limit = cmp.Or(heldLimit, limit, 1)
-		if want := (Want{Name: name, Mode: keyMode(limit)}); want != wants[0] {
-			wants = []Want{want}
-		}
+	limit, ok := s.limitFor(Owner{cmd.Caller.User, op.Run}, op)
+	if !ok {
+		return nil, limit
+	}
+	wants := op.Wants
+	if want := (Want{Name: wants[0].Name, Mode: keyMode(limit)}); want.Name.Kind == Key && want != wants[0] {
+		wants = []Want{want}
 	}
 	return &Request{
 		Place: atTheEnd, Caller: cmd.Caller, Run: op.Run, Session: cmd.Session, Wants: wants, Limit: limit, Wait: op.Wait, Reason: op.Reason,
-		Persistent: op.Persistent, Latest: op.Latest, MinHold: op.MinHold,
-	}, heldLimit
+		Persistent: op.Persistent, Latest: op.Latest, MinHold: op.MinHold, Attributes: op.Attributes,
+	}, 0
 }
 
 // take grants an acquire that need not wait.
@@ -114,22 +113,26 @@ func (t *Table) grant(c claim) Result {
 // on the name, or nil. The new hold is then a copy of own that moves to another
 // session, is stronger, or both (rule 3).
 func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
-	h := &Hold{Name: w.Name, User: r.Caller.User, Run: r.Run, At: t.now}
+	h := &Hold{Name: w.Name, User: r.Caller.User, Run: r.Run, At: t.now, Limit: r.Limit, Attributes: r.Attributes}
 	if own != nil {
 		*h = *own
 	}
-	h.Mode, h.Scope, h.Limit, h.Token = w.Mode, w.Scope, r.Limit, t.nextToken()
+	h.Mode, h.Scope, h.Token = w.Mode, w.Scope, t.nextToken()
+	if h.Mode == Exclusive && h.Name.Kind == Reference {
+		h.Limit, h.Slot = 0, 0
+	}
 	h.Reason, h.Client, h.Request = r.Reason, r.Client, r.Number
 	if session := r.holdSession(); !session.IsZero() {
 		h.Session = session
 	}
+	t.noteService(h)
 	if own == nil {
 		if h.Limit > 1 {
 			h.Slot = t.freeSlot(h.Name)
 		}
-		if r.MinHold > 0 {
-			h.Window = &Window{Token: h.Token, Run: h.Run, Start: t.now, Length: r.MinHold}
-			t.timer(MinHold, h.Token, r.MinHold)
+		if length := max(r.MinHold, r.HoldFor); length > 0 {
+			h.Window = &Window{Token: h.Token, Run: h.Run, Start: t.now, Length: length}
+			t.timer(MinHold, h.Token, length)
 		}
 		t.putHold(h)
 		t.holdEvent(EventAcquired, h, h.Reason)
@@ -139,6 +142,11 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 	if stronger {
 		h.At = t.now
 	}
+	if h.HoldFor > 0 && !h.Session.IsZero() { // a client with a lease must not lose its lock unawares
+		t.timer(MinHold, h.Window.Token, 0)
+		h.HoldFor, h.Window = 0, nil
+	}
+	t.noteService(own)
 	t.dropHold(own)
 	t.remember(own, EndReplaced, nil)
 	t.putHold(h)
@@ -164,7 +172,11 @@ func (t *Table) acquired(c claim) Result {
 }
 
 func grantOf(h *Hold) Grant {
-	return Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot}
+	g := Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot}
+	if h.Name.Kind == Reference {
+		g.Limit, g.Attributes, g.EndsAt = h.Limit, h.Attributes, h.EndsAt()
+	}
+	return g
 }
 
 func (t *Table) nextToken() uint64 {
@@ -218,12 +230,15 @@ func (s *state) occupied(c claim) Result {
 			w.Scope = Node
 		}
 		x := Conflict{Name: w.Name, Waiting: s.waitingAt(w.Name)}
-		s.blockingHolds(c.Owner(), w.exclusiveIfKey(), func(h *Hold) bool {
+		add := func(h *Hold) bool {
 			x.Holders = append(x.Holders, *h)
 			return len(x.Holders) < left
-		})
+		}
+		if s.blockingHolds(c.Owner(), w.exclusiveIfKey(), add) && s.isFull(c, i) {
+			s.sharers(w.Name, add)
+		}
 		left -= len(x.Holders)
-		if first := s.firstRequest(c.Owner(), w.exclusiveIfKey()); len(x.Holders) > 0 || first != nil && first.Place.before(c.Place) {
+		if len(x.Holders) > 0 || s.blockedByRequest(c, w) {
 			r.Conflicts = append(r.Conflicts, x)
 		}
 	}
@@ -257,7 +272,7 @@ func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 	}
 	c := s.claimOf(r)
 	left := effort(MaxSearch)
-	if !left.spend(s.ownBelow(c)) || c.held() || s.grantableAtOnce(c, &left) {
+	if !left.spend(s.ownBelow(c)) || c.held() || s.grantableAtOnce(c, &left) != nil {
 		return Result{}, false
 	}
 	return s.occupied(c), true

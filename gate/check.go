@@ -17,7 +17,7 @@ func (t *Table) Check() error {
 		if c.tasks.Len() == 0 && !c.mayWait(r) {
 			c.fail("request %d of %q is not allowed but waits", r.Number, r.Run)
 		}
-		if c.tasks.Len() == 0 && c.grantable(c.claimOf(r)) {
+		if c.tasks.Len() == 0 && c.grantable(r) != nil {
 			c.fail("request %d of %q is grantable but waits", r.Number, r.Run)
 		}
 	}
@@ -49,11 +49,14 @@ func (c *checker) fail(format string, args ...any) {
 // records verifies what the rules say of the records.
 func (c *checker) records() {
 	v := &View{state: *c.state}
-	tokens, closed := make([]uint64, 0, c.holdCount), 0
+	tokens, closed, limited := make([]uint64, 0, c.holdCount), 0, 0
 	for h := range v.AllHolds() {
 		tokens = append(tokens, h.Token)
 		if c.hold(h); h.isClosed() {
 			closed++
+		}
+		if h.Limit > 1 {
+			limited++
 		}
 	}
 	slices.Sort(tokens)
@@ -63,7 +66,7 @@ func (c *checker) records() {
 	if c.holdsByRun.Len()+closed != c.holdCount {
 		c.fail("a run holds one name twice")
 	}
-	if c.slots.Len() != c.holds[Key].trees[Shared][Node].Len() {
+	if c.slots.Len() != limited {
 		c.fail("two holds have one slot")
 	}
 	for r := range v.AllRequests() {
@@ -104,11 +107,13 @@ func (c *checker) hold(h *Hold) {
 		c.fail("%v: token %d keeps it closed for ever", h.Name, h.Token)
 	case !h.Session.IsZero() && c.session(h.Session) == nil && !c.isLeftOver(h.Session):
 		c.fail("%v: session %v of token %d is gone", h.Name, h.Session, h.Token)
-	case h.Name.Kind == Reference && h.Limit != 0:
-		c.fail("%v: a reference with a limit", h.Name)
+	case h.Name.Kind == Reference && h.Limit != 0 && (h.Limit == 1 || h.Limit > MaxLimit || h.Mode != Shared):
+		c.fail("%v: a reference in mode %v with limit %d", h.Name, h.Mode, h.Limit)
+	case h.HoldFor > 0 && (h.Window == nil || !h.isPersistent()):
+		c.fail("%v: token %d is to end by itself, and has a session or no timer", h.Name, h.Token)
 	case h.Name.Kind == Key && (h.Limit == 0 || h.Limit > MaxLimit || h.Mode != keyMode(h.Limit) || h.Scope != Node):
 		c.fail("%v: a key's hold with limit %d", h.Name, h.Limit)
-	case h.Slot >= max(h.Limit, 1) || h.Limit > 1 && c.slotsBelow(h.Name, MaxLimit) > int(h.Limit):
+	case h.Slot >= max(h.Limit, 1) || h.Limit > 1 && c.holderCount(h.Name) > int(h.Limit):
 		c.fail("%v: slot %d, or more holders than %d", h.Name, h.Slot, h.Limit)
 	}
 	if h.Mode == Shared && !h.isClosed() {
@@ -162,6 +167,9 @@ func (c *checker) indexes() {
 		{"holds on references", sameItems(now.holds[Reference].all, anew.holds[Reference].all)},
 		{"requests for keys", sameItems(now.requests[Key].all, anew.requests[Key].all)},
 		{"requests for references", sameItems(now.requests[Reference].all, anew.requests[Reference].all)},
+		{"requests with a limit", sameItems(now.limited.all, anew.limited.all)},
+		{"requests for pools", sameItems(now.pools.all, anew.pools.all)},
+		{"rechecks counted", now.fullRechecks == anew.fullRechecks},
 		{"slots", sameItems(now.slots.All, anew.slots.All)},
 		{"latest requests", sameItems(now.latestRequests.All, anew.latestRequests.All)},
 		{"windows", sameItems(now.windows.All, anew.windows.All)},

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"slices"
 )
 
@@ -16,6 +17,7 @@ type claim struct {
 	leftOver bool
 }
 
+// claimOf returns the claim of a request. If the run holds enough names of a pool, it claims only those.
 func (s *state) claimOf(r *Request) claim {
 	c := claim{Request: r, joinedWants: r.Wants, own: make([]*Hold, len(r.Wants)), leftOver: s.isLeftOver(r.Session)}
 	for i, w := range r.Wants {
@@ -29,6 +31,11 @@ func (s *state) claimOf(r *Request) claim {
 				c.joinedWants = slices.Clone(r.Wants)
 			}
 			c.joinedWants[i] = joined
+		}
+	}
+	if r.hasChoice() && !c.leftOver {
+		if held := c.firstWants(c.heldIndexes()); held != nil {
+			return s.claimOf(r.narrowed(held))
 		}
 	}
 	return c
@@ -51,62 +58,104 @@ func (c claim) held() bool {
 	return true
 }
 
-// blockedByHold reports whether a hold of another run is in the way of the claim.
-func (s *state) blockedByHold(c claim) bool {
-	if c.leftOver {
-		return true
-	}
-	if c.Limit > 1 && !c.has(0) {
-		return s.vacancies(c.Wants[0].Name, c.Limit) == 0
-	}
-	for i, w := range c.joinedWants {
-		if !c.has(i) && s.hasBlockingHold(c.Owner(), w) {
-			return true
-		}
-	}
-	return false
+// blockedByHold reports whether holds of other runs are in the way of the claim's i-th want.
+func (s *state) blockedByHold(c claim, i int) bool {
+	return s.isFull(c, i) || s.hasBlockingHold(c.Owner(), c.joinedWants[i])
 }
 
 // blockedByRequest reports whether a request of another run that is ahead in the queue
-// is in the way of the claim.
-func (s *state) blockedByRequest(c claim) bool {
+// is in the way of one want of the claim.
+func (s *state) blockedByRequest(c claim, w Want) bool {
 	if s.requestsByNumber.Len() == 0 {
 		return false
 	}
-	for i, w := range c.joinedWants {
-		if c.has(i) {
-			continue
-		}
-		if first := s.firstRequest(c.Owner(), w.exclusiveIfKey()); first != nil && first.Place.before(c.Place) {
-			return true
-		}
-	}
-	return false
+	isAhead := func(r *Request) bool { return r != nil && r.Place.before(c.Place) }
+	return isAhead(s.firstRequest(c.Owner(), w.exclusiveIfKey())) || isAhead(s.firstRival(c.Owner(), c.Limit, w.Name))
 }
 
-// grantable reports whether the claim of a waiting request may be granted now (rules 5
-// and 7).
-func (s *state) grantable(c claim) bool {
+// available returns the wants that the claim would get now in its place (rules 5, 7 and 21), or nil.
+// inLine says that only requests are in its way, so that it might get them in another place.
+func (s *state) available(c claim) (wants []Want, inLine bool) {
+	switch {
+	case c.leftOver:
+		return nil, false
+	case c.hasChoice():
+		return s.choose(c), s.requestsByNumber.Len() > 0
+	}
+	for i := range c.joinedWants {
+		if !c.has(i) && s.blockedByHold(c, i) {
+			return nil, false
+		}
+	}
+	for i, w := range c.joinedWants {
+		if !c.has(i) && s.blockedByRequest(c, w) {
+			return nil, true
+		}
+	}
+	return c.Wants, false
+}
+
+// grantable returns the wants that a waiting request may be granted now, or nil.
+func (s *state) grantable(r *Request) []Want {
 	// Without a task, all requests have been checked against the present policy.
-	return !s.blockedByHold(c) && !s.blockedByRequest(c) && (s.tasks.Len() == 0 || s.mayWait(c.Request))
+	if r.Parked || s.tasks.Len() > 0 && !s.mayWait(r) {
+		return nil
+	}
+	wants, _ := s.available(s.claimOf(r))
+	return wants
 }
 
 // grantableAtOnce is grantable for a request that is not in the queue: it need not wait for
 // those that would stand behind it there.
-func (s *state) grantableAtOnce(c claim, left *effort) bool {
-	if s.blockedByHold(c) {
-		return false
+func (s *state) grantableAtOnce(c claim, left *effort) []Want {
+	own := s.requestOf(c.Owner())
+	if own != nil && own.Limit != c.Limit && slices.ContainsFunc(c.Wants, func(w Want) bool { return own.names(w.Name) }) {
+		return nil // the request would be granted as a hold with another limit
 	}
-	if own := s.requestOf(c.Owner()); own != nil && own.Limit != c.Limit && own.names(c.Wants[0].Name) {
-		return false // the request would be granted as a hold with another limit
-	}
-	if !s.blockedByRequest(c) {
-		return true
+	wants, inLine := s.available(c)
+	if wants != nil || !inLine {
+		return wants
 	}
 	turn, known := s.turnOf(c.Owner(), left)
+	if !known || turn == atTheEnd.Turn {
+		return nil
+	}
 	c.Place = frontOf(turn)
 	defer func() { c.Place = atTheEnd }()
-	return known && !s.blockedByRequest(c)
+	wants, _ = s.available(c)
+	return wants
+}
+
+// couldBeGranted reports whether the claim would get enough names if the queue were empty, and only those
+// holds were left for which stays is true. At each name it looks at most holds.
+func (s *state) couldBeGranted(c claim, stays func(*Hold) bool, most int) bool {
+	open := 0
+	for i, w := range c.joinedWants {
+		looks, blocked, sharers, allowed := 0, false, uint32(0), cmp.Or(c.Limit, noLimit)
+		goesOn := func() bool {
+			looks++
+			return !blocked && looks < most
+		}
+		if !c.has(i) {
+			s.blockingHolds(c.Owner(), w, func(h *Hold) bool {
+				blocked = stays(h)
+				return goesOn()
+			})
+		}
+		if !blocked && s.needsRoom(c, i) {
+			s.sharers(w.Name, func(h *Hold) bool {
+				if stays(h) {
+					sharers, allowed = sharers+1, min(allowed, cmp.Or(h.Limit, noLimit))
+					blocked = sharers >= allowed
+				}
+				return goesOn()
+			})
+		}
+		if !blocked {
+			open++
+		}
+	}
+	return open >= c.needs()
 }
 
 // blockingHolds calls yield for the holds that conflict with a want: those of other runs, and disowned ones.
@@ -155,32 +204,55 @@ func (s *state) stepsOf(r *Request) int {
 
 // firstRequest returns the first request in the queue that conflicts with a want and is
 // not the run's own, or nil.
-func (s *state) firstRequest(run Owner, w Want) (first *Request) {
+func (s *state) firstRequest(run Owner, w Want) *Request {
 	if s.requestsByNumber.Len() == 0 {
 		return nil
 	}
-	own := func(x queueEntry) bool { return x.Owner() == run }
-	consider := func(x queueEntry) bool {
-		if !own(x) && (first == nil || x.Place.before(first.Place)) {
-			first = x.Request
-		}
-		return own(x)
+	first := earliest{except: run}
+	first.among(&s.requests[w.Name.Kind], w)
+	return first.request
+}
+
+// earliest finds the request that stands first in the queue, apart from that of one run.
+type earliest struct {
+	except  Owner
+	request *Request
+}
+
+// consider looks at one entry. It reports whether the next one at the same text may still be the first.
+func (e *earliest) consider(x queueEntry) bool {
+	isOwn := x.Owner() == e.except
+	if !isOwn && (e.request == nil || x.Place.before(e.request.Place)) {
+		e.request = x.Request
 	}
+	return isOwn
+}
+
+// among looks at the requests in an index that conflict with w.
+func (e *earliest) among(x *conflictIndex[queueEntry], w Want) {
+	own := func(x queueEntry) bool { return x.Owner() == e.except }
 	for _, m := range conflictingModes(w.Mode) {
-		trees := &s.requests[w.Name.Kind].trees[m]
-		scanText(&trees[Node], w.Name.Text, consider)
-		scanText(&trees[Tree], w.Name.Text, consider)
+		trees := &x.trees[m]
+		scanText(&trees[Node], w.Name.Text, e.consider)
+		scanText(&trees[Tree], w.Name.Text, e.consider)
 		for above, ok := parent(w.Name.Text); ok && trees[Tree].Len() > 0; above, ok = parent(above) {
-			scanText(&trees[Tree], above, consider)
+			scanText(&trees[Tree], above, e.consider)
 		}
 		for scope := range trees {
 			if w.Scope == Tree {
 				below := w.Name.Text + "/"
 				if least, found := trees[scope].Least(indexKey{text: below}, isBelow[queueEntry](below), own); found {
-					consider(least)
+					e.consider(least)
 				}
 			}
 		}
 	}
-	return first
+}
+
+// at looks at the requests in an index that wait at a text, whatever they want there.
+func (e *earliest) at(x *conflictIndex[queueEntry], text string) {
+	for m := range x.trees {
+		scanText(&x.trees[m][Node], text, e.consider)
+		scanText(&x.trees[m][Tree], text, e.consider)
+	}
 }

@@ -6,7 +6,8 @@ import "time"
 // its window (rule 20). It then stays as a hold of no run, which is in the way of every run. Each of the two
 // has a timer at the leader, and the name opens with the last. The hold counts for its user's share until then.
 
-// Window is the time after a first grant in which no other run gets what was granted.
+// Window is the time after a first grant in which no other run gets what was granted. If the hold has a
+// HoldFor, it is that time instead: the hold ends with it, and leaves nothing closed (rule 22).
 type Window struct {
 	// Token, Run and Start are those of the first grant.
 	Token  uint64
@@ -18,6 +19,14 @@ type Window struct {
 // End returns when the window is over, by the clock of the leader that granted it.
 func (w *Window) End() Wall { return w.Start + Wall(w.Length.Milliseconds()) }
 
+// EndsAt returns when the hold ends by itself, or zero.
+func (h *Hold) EndsAt() Wall {
+	if h.HoldFor == 0 || h.Window == nil {
+		return 0
+	}
+	return h.Window.End()
+}
+
 // timer returns the timer of a leader that begins at now. A clock that is behind adds at most Length.
 func (w *Window) timer(now Wall) Timer {
 	passed := time.Duration(min(max(now, w.Start), w.End())-w.Start) * time.Millisecond
@@ -26,8 +35,8 @@ func (w *Window) timer(now Wall) Timer {
 
 // leaveClosed keeps the name of an ended hold closed, if its window or the lock delay requires that.
 func (t *Table) leaveClosed(h *Hold, end End, delay time.Duration) {
-	excludes, window := h.Mode == Exclusive || h.Name.Kind == Key, h.Window
-	if window != nil && (!excludes || end == EndBroken) {
+	excludes, window := h.Mode == Exclusive || h.Limit > 0, h.Window
+	if window != nil && (!excludes || end == EndBroken || h.HoldFor > 0) {
 		t.timer(MinHold, window.Token, 0)
 		window = nil
 	}
@@ -53,6 +62,10 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 	h, found := index.Get(token)
 	if !found {
 		return false
+	}
+	if h.HoldFor > 0 {
+		t.endHold(h, EndReleased, 0, nil, SessionID{})
+		return true
 	}
 	t.dropHold(h)
 	t.timer(kind, token, 0)

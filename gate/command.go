@@ -86,8 +86,8 @@ type Want struct {
 type Acquire struct {
 	Run   string
 	Wants []Want
-	// Limit is the number of holders of a key that the run allows; zero means that of
-	// its hold, else 1. Zero for references.
+	// Limit is the number of holders of each name that the run allows. For a key, zero means that of
+	// its hold, else 1. For references it is zero, or above 1 with all of Wants shared.
 	Limit uint32
 	// Wait queues the request for at most that long; zero only tries.
 	Wait time.Duration
@@ -107,6 +107,7 @@ type Acquire struct {
 	// queued, or zero. With it, the command joins that request or reports what became
 	// of it, and takes nothing.
 	Resume uint64
+	Attributes
 }
 
 // Give is one name of a release. A zero Token matches whatever the run holds.
@@ -143,6 +144,8 @@ type Break struct {
 	Reason string
 	// Client is what the operator says about itself, or zero.
 	Client Client
+	// Request, in place of Token, is the number of a request for Name that is to leave the queue (rule 9).
+	Request uint64
 }
 
 // OpenSession opens a session.

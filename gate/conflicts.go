@@ -14,8 +14,11 @@ import (
 // ancestors if an item there covers a tree, and, for a want of a tree, in the
 // contiguous range of texts below.
 type conflictIndex[T indexed] struct {
-	trees [2][2]cowtree.Tree[indexKey, T]
+	trees [3][2]cowtree.Tree[indexKey, T]
 }
+
+// parked takes the place of the mode in a conflictIndex, for requests that conflict with nothing (pool.go).
+const parked Mode = 2
 
 // indexed is an item of a conflictIndex.
 type indexed interface{ indexKey() indexKey }
@@ -36,6 +39,8 @@ type queueEntry struct {
 }
 
 func (w queueEntry) indexKey() indexKey { return indexKey{w.text, w.Place} }
+
+func standsBefore(a, b queueEntry) bool { return a.Place.before(b.Place) }
 
 // newConflictIndex returns an empty index. less is nil, or the order by which
 // cowtree.Tree.Least finds items.
@@ -72,6 +77,15 @@ func firstBytes(s string) (n uint64) {
 func (x *conflictIndex[T]) add(w Want, item T) { x.trees[w.Mode][w.Scope].Set(item.indexKey(), item) }
 
 func (x *conflictIndex[T]) remove(w Want, item T) { x.trees[w.Mode][w.Scope].Delete(item.indexKey()) }
+
+func (x *conflictIndex[T]) isEmpty() bool {
+	for m := range x.trees {
+		if x.trees[m][Node].Len()+x.trees[m][Tree].Len() > 0 {
+			return false
+		}
+	}
+	return true
+}
 
 // all yields every item, by mode, scope, text and number.
 func (x *conflictIndex[T]) all(yield func(T) bool) {

@@ -21,7 +21,8 @@ func (v *View) Grows(cmd *Command) bool {
 		return cmd.Seq > 0 && result.Code != Released
 	case *Break:
 		valid, _ := v.Valid(op.Name, op.Token)
-		return cmd.Seq > 0 && !valid
+		waiting := s.request(op.Request)
+		return cmd.Seq > 0 && !valid && (waiting == nil || !waiting.names(op.Name))
 	case *Downgrade:
 		return cmd.Seq > 0
 	}

@@ -78,7 +78,8 @@ func hashName(n Name) uint64 { return hashStart.name(n).sum() }
 
 func hashHold(x *Hold) uint64 {
 	return hashStart.word(1).want(x.strength()).word(uint64(x.Ended)<<32 | uint64(x.Limit)).text(string(x.User)).text(x.Run).id(x.Session).
-		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).word(uint64(x.Slot)).window(x.Window).sum()
+		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).word(uint64(x.Slot)).window(x.Window).
+		attributes(x.Attributes).sum()
 }
 
 func hashRequest(r *Request) uint64 {
@@ -91,7 +92,10 @@ func hashRequest(r *Request) uint64 {
 	for _, j := range r.Joins {
 		h = h.word(j.Session).word(j.Seq)
 	}
-	return h.sum()
+	if r.Parked {
+		h = h.flag(true)
+	}
+	return h.attributes(r.Attributes).sum()
 }
 
 func hashSession(x *Session) uint64 {
@@ -161,6 +165,7 @@ func digest(op Op) uint64 {
 		for _, w := range op.Wants {
 			h = h.want(w)
 		}
+		h = h.attributes(op.Attributes)
 	case *Release:
 		h = h.word(2).text(op.Run)
 		for _, g := range op.Gives {
@@ -174,6 +179,9 @@ func digest(op Op) uint64 {
 			flag(op.KeepMode).flag(op.KeepScope)
 	case *Break:
 		h = h.word(4).name(op.Name).word(op.Token).text(op.Reason).client(anywhere(op.Client))
+		if op.Request != 0 {
+			h = h.word(op.Request)
+		}
 	case *ReleaseRun:
 		h = h.word(5).text(op.Run)
 	case *CloseSession:

@@ -55,7 +55,7 @@ func (t *Table) remember(h *Hold, end End, by *Breaker) {
 	t.counters.Ending++
 	e := &Ending{Hold: h, End: end, Order: t.counters.Ending, EndedAt: t.now, By: by}
 	t.putEnding(e)
-	if end == EndBroken {
+	if end == EndBroken || end == EndExpired && t.counters.Level() >= 2 {
 		t.putBreak(e)
 	}
 	for i := range t.evictionQueues {
@@ -124,13 +124,18 @@ func (v *View) History(n Name) []*Ending {
 	return list[:min(len(list), MaxHistory)]
 }
 
-// putBreak remembers a broken hold apart from its name's history, which a busy name soon overwrites.
+// putBreak remembers a broken or expired hold apart from its name's history, which a busy name soon
+// overwrites. Each of the two has its own list, so that a session with many holds displaces no break.
 func (s *state) putBreak(e *Ending) {
-	s.breaks.Set(e.Order, e)
+	list, most := &s.breaks, MaxBreaks
+	if e.End == EndExpired {
+		list, most = &s.expiries, MaxExpiries
+	}
+	list.Set(e.Order, e)
 	s.hash += hashBreak(e)
-	if s.breaks.Len() > MaxBreaks {
-		oldest := first(1, s.breaks.All)[0]
-		s.breaks.Delete(oldest.Order)
+	if list.Len() > most {
+		oldest := first(1, list.All)[0]
+		list.Delete(oldest.Order)
 		s.hash -= hashBreak(oldest)
 	}
 }

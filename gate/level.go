@@ -18,10 +18,18 @@ func (c Counters) Level() uint32 { return c.Upgrades + 1 }
 // Level returns the lowest level that has the command's operation and all fields that it uses.
 // A node must keep the command out of a log that has not reached it.
 func (c *Command) Level() uint32 {
-	if _, ok := c.Op.(*NoteTransfer); ok {
+	isNew := false
+	switch op := c.Op.(type) {
+	case *NoteTransfer:
 		return notesLevel
+	case *Acquire:
+		isNew = op.Attributes != Attributes{} || op.Limit > 0 && len(op.Wants) > 0 && op.Wants[0].Name.Kind == Reference
+	case *Release:
+		isNew = op.Withdraw
+	case *Break:
+		isNew = op.Request != 0
 	}
-	if op, ok := c.Op.(*Release); ok && op.Withdraw {
+	if isNew {
 		return 2
 	}
 	return 1

@@ -17,7 +17,7 @@ const (
 	MaxClientBytes = 256
 	// MaxWants bounds the references that one acquire or release may name.
 	MaxWants = 64
-	// MaxLimit bounds the holders of one key.
+	// MaxLimit bounds the holders that a limit allows.
 	MaxLimit = 10_000
 	// All tokens are below MaxToken, so that every JSON reader can represent them
 	// exactly (RFC 8259, section 6).
@@ -30,6 +30,8 @@ const (
 	MaxWait = 24 * time.Hour
 	// MaxWindow bounds the MinHold of an acquire.
 	MaxWindow = 24 * time.Hour
+	// MaxHoldFor bounds the HoldFor of an acquire.
+	MaxHoldFor = 365 * 24 * time.Hour
 	// MaxLockDelay bounds a session's lock delay.
 	MaxLockDelay = 60 * time.Second
 
@@ -68,6 +70,8 @@ const (
 	MaxHistories = 16_384
 	// MaxBreaks bounds the broken holds that the table remembers, over all names.
 	MaxBreaks = 4096
+	// MaxExpiries bounds the expired holds that it remembers in the same way.
+	MaxExpiries = 4096
 	// MaxSteps bounds the work that the commands of one log entry do for others: a step
 	// ends one hold, or looks at one name of a request that may be grantable. Later entries
 	// go on with the rest. A command that finds them spent gets a hundredth of them.
@@ -83,7 +87,8 @@ const (
 	MaxMoved  = 500
 	// requestEffort is how many holds a search could look at in the time for one name of a request.
 	requestEffort = 8
-	// MaxListed bounds the runs of a cycle and the lists of View.Lock.
+	// MaxListed bounds the runs of a cycle and the lists of View.Lock. It also bounds the holds that
+	// are looked at to find out whether a name of a pool is in service.
 	MaxListed = 100
 	// MaxBlockers bounds the holds that a refusal lists for all its names together: thousands
 	// of refusals may be on their way to clients. It also bounds the runs that BlockedBy lists

@@ -69,7 +69,7 @@ func (l *Loader) Ending(x *Ending) {
 	l.table.putEnding(x)
 }
 
-// Break adds a remembered break.
+// Break adds a remembered break or expiry.
 func (l *Loader) Break(x *Ending) {
 	x.Hold.setSum()
 	l.table.putBreak(x)
@@ -133,6 +133,9 @@ func (v *View) rebuilt() *Table {
 		l.Ending(x)
 	}
 	for x := range v.AllBreaks() {
+		l.Break(x)
+	}
+	for x := range v.AllExpiries() {
 		l.Break(x)
 	}
 	l.Policy(v.Policy())

@@ -11,8 +11,10 @@ type Note struct {
 	// Level is that of a raised level, and Member the new leader after a transfer.
 	Level  uint32
 	Member string
-	// Request is a waiting request as it is after the change.
+	// Request is a waiting request as it is after the change, or as it was before its removal.
 	Request *Request
+	// Reason is why the request was removed.
+	Reason string
 }
 
 const notesLevel = 2

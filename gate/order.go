@@ -19,6 +19,9 @@ import (
 // algorithm is that of a topological order that is kept up to date: only requests that
 // stand between the two ends of a new edge are looked at (Pearce and Kelly, "A Dynamic
 // Topological Sort Algorithm for Directed Acyclic Graphs", 2006).
+//
+// A request for a pool, or for room at a reference, may wait for a hold and yet get by without it. The search
+// follows these edges, too. If it then finds a cycle, reduce.go decides.
 
 // Place is where a request stands in the queue.
 type Place struct {
@@ -67,11 +70,25 @@ func (s *state) turnOf(run Owner, left *effort) (turn uint64, known bool) {
 		if !left.spend(1 + strings.Count(h.Name.Text, "/")) { // it looks at all references above, too
 			return turn, false
 		}
-		if first := s.firstRequest(run, h.strength()); first != nil && !s.isDisowned(h.Session) {
+		if first := s.firstWaitingFor(h); first != nil && !s.isDisowned(h.Session) {
 			turn = min(turn, first.Place.Turn)
 		}
 	}
 	return turn, true
+}
+
+// firstWaitingFor returns the first request of another run that may have to wait for a hold, or nil.
+func (s *state) firstWaitingFor(h *Hold) *Request {
+	first := earliest{except: h.Owner()}
+	first.among(&s.requests[h.Name.Kind], h.strength())
+	if h.Name.Kind == Reference {
+		first.among(&s.pools, h.strength()) // they may be parked
+		first.at(&s.limited, h.Name.Text)
+		if s.lowestLimit(h.Name) > 0 {
+			first.at(&s.requests[Reference], h.Name.Text)
+		}
+	}
+	return first.request
 }
 
 // placing says where a request would go in the queue.
@@ -82,6 +99,8 @@ type placing struct {
 	// holders are the requests of this turn or a later one whose runs hold what the run
 	// would wait for, directly or through other runs. They must go ahead of it.
 	holders []*Request
+	// behind are those of them that must go behind it nevertheless: see reduce.
+	behind []*Request
 	// cycle is set if the run would wait for itself. It has the holds for which one run after the
 	// other waits; the last is the run's own.
 	cycle []*Hold
@@ -90,6 +109,11 @@ type placing struct {
 	left     *effort
 	// moves counts the names of the holders' requests.
 	moves int
+	// hasChoices says that the search has met a request that need not wait for every hold in its way. A cycle
+	// may then be no deadlock, and only sets mayDeadlock.
+	hasChoices, mayDeadlock bool
+	// stuck is nil, or has the only runs that the search follows. A cycle among them is a deadlock.
+	stuck map[Owner]bool
 }
 
 // edge says that a run waits for a hold.
@@ -108,6 +132,10 @@ func (s *state) placingOf(c claim, left *effort) (p placing, undecided bool) {
 	}
 	p.cameFrom = make(map[Owner]edge)
 	p.findHolders(c)
+	slices.SortFunc(p.holders, func(a, b *Request) int { return a.Place.compare(b.Place) })
+	if p.mayDeadlock && !p.isTooLarge() {
+		p.reduce(c)
+	}
 	return p, p.cycle == nil && p.isTooLarge()
 }
 
@@ -116,8 +144,11 @@ func (p *placing) isTooLarge() bool { return *p.left < 0 || p.moves > MaxMoved }
 // findHolders searches breadth first.
 func (p *placing) findHolders(c claim) {
 	for next := 0; ; next++ {
+		follow := func(h *Hold) bool { return p.follow(c.Owner(), h) }
 		for i, w := range c.joinedWants {
-			if !c.has(i) && !p.state.blockingHolds(c.Owner(), w, func(h *Hold) bool { return p.follow(c.Owner(), h) }) {
+			needsRoom := w.Name.Kind == Reference && p.state.needsRoom(c, i)
+			p.hasChoices = p.hasChoices || needsRoom || c.hasChoice()
+			if !c.has(i) && !p.state.blockingHolds(c.Owner(), w, follow) || needsRoom && !p.state.sharers(w.Name, follow) {
 				return
 			}
 		}
@@ -136,6 +167,13 @@ func (p *placing) follow(waiting Owner, h *Hold) bool {
 	holder := h.Owner()
 	p.left.spend(1)
 	if p.state.isDisowned(h.Session) { // it ends whatever its run waits for
+		return !p.isTooLarge()
+	}
+	if p.stuck != nil && !p.stuck[holder] {
+		return !p.isTooLarge()
+	}
+	if holder == p.run && p.hasChoices && p.stuck == nil {
+		p.mayDeadlock = true
 		return !p.isTooLarge()
 	}
 	if holder == p.run {
@@ -180,11 +218,16 @@ func (t *Table) lineUp(r *Request, p placing) {
 		r.Place = Place{Turn: r.Number}
 		return
 	}
+	t.moveAhead(p.behind, p.turn)
 	r.Place = t.nextAhead(p.turn)
-	slices.SortFunc(p.holders, func(a, b *Request) int { return b.Place.compare(a.Place) })
-	for _, old := range p.holders {
+	t.moveAhead(p.holders, p.turn)
+}
+
+// moveAhead puts requests at the front of a turn, in their order.
+func (t *Table) moveAhead(requests []*Request, turn uint64) {
+	for _, old := range slices.Backward(requests) {
 		moved := *old
-		moved.Place = t.nextAhead(p.turn)
+		moved.Place = t.nextAhead(turn)
 		t.dropRequest(old)
 		t.putRequest(&moved)
 		t.woken.requests = append(t.woken.requests, moved.Number)

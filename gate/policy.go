@@ -180,7 +180,7 @@ func (s *state) isRepeat(cmd *Command, op *Acquire) bool {
 	}
 	c, session := s.claimOf(r), r.holdSession()
 	if op.TTL > 0 && !op.Persistent {
-		return c.held() && s.privateOf(r.Owner(), r.Wants) != nil
+		return c.held() && s.privateOf(r.Owner(), c.Wants) != nil
 	}
 	return c.held() && (session.IsZero() || !slices.ContainsFunc(c.own, func(h *Hold) bool { return h.Session != session }))
 }

@@ -21,7 +21,7 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 	default:
 		return Result{Code: AlreadyWaiting, Run: r.Run, Request: waiting.Number}
 	}
-	if t.tooManyRequests(r.Wants, cmd.account()) || t.tooManyHolds(len(r.Wants), cmd.account()) {
+	if t.tooManyRequests(r.Wants, cmd.account()) || t.tooManyHolds(r.needs(), cmd.account()) {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
 	p, undecided := t.placingOf(c, &t.effort)
@@ -32,7 +32,7 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 	case undecided, !t.enterSession(op, r):
 		return Result{Code: Overloaded, Run: r.Run}
 	}
-	r.Number, r.At = t.nextNumber(), t.now
+	r.Number, r.At, r.Parked = t.nextNumber(), t.now, t.mustPark(c)
 	if cmd.Seq != 0 {
 		r.Joins = []Join{{cmd.Session.Number, cmd.Seq}}
 	}
@@ -46,7 +46,8 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 
 // mayJoin reports whether the request asks for the same as the one that its run waits with.
 func (r *Request) mayJoin(waiting *Request) bool {
-	return slices.Equal(r.Wants, waiting.Wants) && r.Limit == waiting.Limit && r.Latest == waiting.Latest && r.MinHold == waiting.MinHold
+	return slices.Equal(r.Wants, waiting.Wants) && r.Limit == waiting.Limit && r.Latest == waiting.Latest &&
+		r.MinHold == waiting.MinHold && r.Attributes == waiting.Attributes
 }
 
 // shortened cuts the middle out of a cycle of more than MaxListed runs.
@@ -74,7 +75,7 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 		r.Session = cmd.Session
 	}
 	if x := t.session(old.Session); op.TTL > 0 && (x == nil || !x.Private) {
-		entered := Request{Caller: r.Caller, Run: r.Run}
+		entered := Request{Caller: r.Caller, Run: r.Run, Wants: op.Wants}
 		if !t.enterSession(op, &entered) {
 			return Result{Code: Overloaded, Run: op.Run}
 		}
@@ -100,11 +101,11 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 // joinAndGrant answers a copy of the acquire that queued the request, if the copy need not wait (rule 6).
 // If the copy took the names for itself, the request would be granted next. That would move the holds
 // to the request's session, and revoke the fencing tokens that the copy has just got.
-func (t *Table) joinAndGrant(cmd *Command, op *Acquire, waiting *Request) Result {
+func (t *Table) joinAndGrant(cmd *Command, op *Acquire, waiting *Request, wants []Want) Result {
 	if result := t.rejoin(cmd, op, waiting); result.Code != Queued {
 		return result
 	}
-	return t.grantRequest(t.request(waiting.Number))
+	return t.grantRequest(t.request(waiting.Number), wants)
 }
 
 func (t *Table) queuedResult(r *Request) Result {
@@ -121,11 +122,20 @@ func (t *Table) since(at Wall) time.Duration {
 	return max(0, time.Duration(t.now-at)*time.Millisecond)
 }
 
-// grantRequest ends a request by its grant, and returns its result.
-func (t *Table) grantRequest(r *Request) Result {
+// grantRequest ends a request by the grant of wants, which are all or some of its own, and returns its result.
+func (t *Table) grantRequest(r *Request, wants []Want) Result {
 	t.dropRequest(r)
 	t.caller, t.byClient = r.Caller, true
-	result := t.grant(t.claimOf(r))
+	for _, w := range r.Wants {
+		switch {
+		case !slices.Contains(wants, w):
+			t.free(t.joined(r.Owner(), w))
+			t.wantEvent(EventLeft, r, w)
+		case t.firstRival(r.Owner(), r.Limit, w.Name) != nil:
+			t.free(Want{Name: w.Name}) // there may be room for the next
+		}
+	}
+	result := t.grant(t.claimOf(r.narrowed(wants)))
 	t.caller, t.byClient = Caller{}, false
 	if x := t.session(r.Session); x != nil && x.Private {
 		t.restart(x)
@@ -158,11 +168,27 @@ func (t *Table) leave(r *Request, code Code, withdrawn bool) {
 
 // dequeue takes a request out of the queue without a grant.
 func (t *Table) dequeue(r *Request) {
-	for _, w := range r.Wants {
-		t.free(t.joined(r.Owner(), w))
-	}
+	t.freeWants(r)
 	t.dropRequest(r)
 	t.requestEvent(EventLeft, r)
+}
+
+// remove takes a request out of the queue because an operator says so.
+func (t *Table) remove(op *Break) Result {
+	r := t.request(op.Request)
+	if r == nil || !r.names(op.Name) {
+		return Result{Code: NotHeld, Missing: []Name{op.Name}}
+	}
+	t.steps -= t.stepsOf(r)
+	t.note(Note{Kind: "request_removed", Request: r, Reason: op.Reason})
+	t.dequeue(r)
+	result := Result{
+		Code: Occupied, Run: r.Run, Session: r.Session, Limit: r.Limit, Waited: t.since(r.At),
+		Withdrawn: true, Removed: true, Reason: op.Reason,
+	}
+	t.settle(r, result, result)
+	t.endIfIdle(r.Session)
+	return Result{Code: Broken, Run: r.Run, Session: r.Session, Grants: []Grant{{Name: op.Name}}}
 }
 
 // settle answers the callers who wait for a request that ended, and stores the
@@ -177,9 +203,13 @@ func (t *Table) settle(r *Request, answer, reply Result) {
 
 func (t *Table) requestEvent(kind EventKind, r *Request) {
 	for _, w := range r.Wants {
-		t.event(Event{
-			Kind: kind, Name: w.Name, User: r.Caller.User, Run: r.Run, Session: r.Session, Mode: w.Mode, Scope: w.Scope,
-			Request: r.Number, Reason: r.Reason,
-		})
+		t.wantEvent(kind, r, w)
 	}
+}
+
+func (t *Table) wantEvent(kind EventKind, r *Request, w Want) {
+	t.event(Event{
+		Kind: kind, Name: w.Name, User: r.Caller.User, Run: r.Run, Session: r.Session, Mode: w.Mode, Scope: w.Scope,
+		Request: r.Number, Reason: r.Reason,
+	})
 }

@@ -15,8 +15,8 @@ type Hold struct {
 	// Ended says how the hold ended that left the name closed; zero for a
 	// hold that a run has.
 	Ended End
-	// Limit is how many holders of its key this one allows, and Slot its number among them, which is
-	// below Limit. Both are zero for references.
+	// Limit is how many holders of its name this one allows, and Slot its number among them, which is
+	// below Limit. Both are zero for a reference, unless it is shared with a limit.
 	Limit, Slot uint32
 	// Run is empty if the hold has ended and keeps the name closed: see closed.go.
 	User    User
@@ -33,6 +33,8 @@ type Hold struct {
 	Delay time.Duration
 	// Window is nil if the hold has none, or if it is over.
 	Window *Window
+	// Attributes are those of the acquire that got the first grant.
+	Attributes
 	// sum is the hash of all other fields, once the hold is in a table.
 	sum uint64
 }
@@ -71,6 +73,9 @@ type Request struct {
 	Client     *Client
 	// Joins are the numbered commands that get the request's result as their reply.
 	Joins []Join
+	Attributes
+	// Parked says that too few names of the request's pool are in service (rule 21).
+	Parked bool
 }
 
 // Join is one command that waits for a request.
@@ -238,7 +243,7 @@ type Task struct {
 	LockDelay time.Duration
 	// Queue is looked at for requests that may be grantable, if Session and Recheck are zero.
 	Queue Stretch
-	// Recheck is the number of the next request to be checked against a new policy.
+	// Recheck is the number of the next request to be checked against a new policy, and for being parked.
 	Recheck uint64
 }
 

@@ -110,6 +110,9 @@ func (t *Table) breakHold(op *Break) Result {
 	if !t.policy.MayBreak(t.caller.User, op.Name) {
 		return Result{Code: Forbidden, Missing: []Name{op.Name}}
 	}
+	if op.Request != 0 {
+		return t.remove(op)
+	}
 	found := t.holdWith(op.Name, op.Token)
 	// A mere lock delay stays: a break that is sent twice would end the one that it has left.
 	if found == nil || found.isClosed() && found.Window == nil {

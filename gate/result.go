@@ -21,7 +21,7 @@ const (
 	Deadlock Code = 6
 	// AlreadyWaiting: the run waits for another request, whose number is Request.
 	AlreadyWaiting Code = 7
-	// LimitMismatch: the run holds the key with Limit, and asked for a lower one.
+	// LimitMismatch: the run holds a name with Limit, zero for none, and asked for a lower one.
 	LimitMismatch Code = 8
 	// StaleRequest: the client has said that it saw this seq's answer.
 	StaleRequest Code = 9
@@ -99,6 +99,9 @@ type Result struct {
 	// More says that the command is not finished: there was too much to end. Whoever sent it
 	// must send it again, until More is false.
 	More bool
+	// Removed says that a Break has taken an Occupied request out of the queue, and Reason why.
+	Removed bool
+	Reason  string
 }
 
 // Grant is one name that a command granted, released or broke.
@@ -110,6 +113,11 @@ type Grant struct {
 	Token uint64
 	// Previous is how the last holder ended, if it ended badly; else nil.
 	Previous *Ending
+	// Limit is that of a hold on a reference; that of a key is in the Result.
+	Limit uint32
+	Attributes
+	// EndsAt is when HoldFor is over, or zero; for display.
+	EndsAt Wall
 }
 
 // Conflict is one name that a refused acquire did not get, and the holds in its way.

@@ -38,7 +38,7 @@ func (t *Table) newSession(x Session) *Session {
 func (t *Table) enterSession(op *Acquire, r *Request) bool {
 	x := t.session(r.Session)
 	if op.TTL > 0 {
-		if x = t.privateOf(r.Owner(), op.Wants); x != nil {
+		if x = t.privateOf(r.Owner(), r.Wants); x != nil {
 			t.restart(x)
 		} else {
 			x = t.newSession(Session{ID: SessionID{Nonce: op.Nonce}, TTL: op.TTL, Client: clientOf(op.Client, nil), Private: true})
@@ -199,8 +199,8 @@ func (t *Table) expire(op *Expire) Result {
 				continue
 			}
 			left -= t.stepsOf(r)
-			if t.grantable(t.claimOf(r)) { // a task would have found it
-				t.grantRequest(r)
+			if wants := t.grantable(r); wants != nil { // a task would have found it
+				t.grantRequest(r, wants)
 			} else {
 				t.leave(r, Occupied, false)
 			}

@@ -21,6 +21,10 @@ type state struct {
 	// holds and requests have one index for each kind of name.
 	holds    [3]conflictIndex[*Hold]
 	requests [3]conflictIndex[queueEntry]
+	// limited has the requests for references with a limit, too.
+	limited conflictIndex[queueEntry]
+	// pools has the requests that can be parked, too, always under their real modes.
+	pools conflictIndex[queueEntry]
 
 	holdsByRun     cowtree.Tree[runKey, *Hold]
 	holdsBySession cowtree.Tree[sessionKey, *Hold]
@@ -47,9 +51,13 @@ type state struct {
 	evictionQueues [2]cowtree.Tree[uint64, Name]
 	// breaks are the last MaxBreaks endings of broken holds, by order.
 	breaks cowtree.Tree[uint64, *Ending]
+	// expiries are the last MaxExpiries endings of expired holds, by order. Level 1 has none.
+	expiries cowtree.Tree[uint64, *Ending]
 
 	// holdCount, replyCount and endingCount count the records.
 	holdCount, replyCount, endingCount int
+	// fullRechecks counts the tasks that are still to look at every request.
+	fullRechecks int
 	// hash is the sum of the hashes of all records.
 	hash uint64
 }
@@ -151,6 +159,9 @@ func newState() state {
 		epoch:             epoch,
 		policy:            allowAll{},
 		breaks:            cowtree.New(epoch, byBreak),
+		expiries:          cowtree.New(epoch, byBreak),
+		limited:           newConflictIndex(epoch, standsBefore),
+		pools:             newConflictIndex(epoch, standsBefore),
 		holdsByRun:        cowtree.New(epoch, holdsOfRun),
 		holdsBySession:    cowtree.New(epoch, holdsOfSession),
 		slots:             cowtree.New(epoch, bySlot),
@@ -173,7 +184,7 @@ func newState() state {
 	}
 	for _, k := range kinds {
 		s.holds[k] = newConflictIndex[*Hold](epoch, nil)
-		s.requests[k] = newConflictIndex(epoch, func(a, b queueEntry) bool { return a.Place.before(b.Place) })
+		s.requests[k] = newConflictIndex(epoch, standsBefore)
 	}
 	return s
 }
@@ -348,15 +359,25 @@ func (s *state) dropRequest(r *Request) {
 
 // list puts a request into the conflict index at one name, if it wants that, as
 // what its run would hold there.
-func (s *state) list(r *Request, n Name) {
-	if w, named := r.want(n); named {
-		s.requests[n.Kind].add(s.joined(r.Owner(), w), queueEntry{r, n.Text})
-	}
-}
+func (s *state) list(r *Request, n Name) { s.changeList(r, n, (*conflictIndex[queueEntry]).add) }
 
-func (s *state) unlist(r *Request, n Name) {
-	if w, named := r.want(n); named {
-		s.requests[n.Kind].remove(s.joined(r.Owner(), w), queueEntry{r, n.Text})
+func (s *state) unlist(r *Request, n Name) { s.changeList(r, n, (*conflictIndex[queueEntry]).remove) }
+
+func (s *state) changeList(r *Request, n Name, change func(*conflictIndex[queueEntry], Want, queueEntry)) {
+	w, named := r.want(n)
+	if !named {
+		return
+	}
+	w, entry := s.joined(r.Owner(), w), queueEntry{r, n.Text}
+	if r.Any > 1 {
+		change(&s.pools, w, entry)
+	}
+	if r.Parked {
+		w.Mode = parked
+	}
+	change(&s.requests[n.Kind], w, entry)
+	if r.Limit > 1 && n.Kind == Reference {
+		change(&s.limited, w, entry)
 	}
 }
 
@@ -416,6 +437,9 @@ func (s *state) putTask(x *Task) {
 	if !x.Session.IsZero() {
 		s.tasksBySession.Set(x.Session.Number, x)
 	}
+	if x.Recheck == 1 {
+		s.fullRechecks++
+	}
 	s.hash += hashTask(x)
 }
 
@@ -423,6 +447,9 @@ func (s *state) dropTask(x *Task) {
 	s.tasks.Delete(x.Number)
 	s.tasksByStretch.Delete(x.Queue)
 	s.tasksBySession.Delete(x.Session.Number)
+	if x.Recheck == 1 {
+		s.fullRechecks--
+	}
 	s.hash -= hashTask(x)
 }
 

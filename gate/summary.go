@@ -11,7 +11,7 @@ type Summary struct {
 	// Holder has the lowest token of the Holders. It is nil if there is none.
 	Holder  *Hold
 	Holders int
-	// Limit is the lowest of a key's holders.
+	// Limit is the lowest of the holders that have one.
 	Limit uint32
 	// Longest came first of the Waiters. It is nil if there is none.
 	Longest *Request
@@ -59,16 +59,14 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 			x.Holder = h
 		}
 		x.Holders++
-		x.Limit = min(cmp.Or(x.Limit, h.Limit), h.Limit)
+		x.Limit = min(cmp.Or(x.Limit, h.Limit), cmp.Or(h.Limit, x.Limit))
 		x.Matches = x.Matches || search.Matches(n, h.Owner(), h.Client, h.Reason)
 	})
 	if !allHolds {
 		for _, x := range awaited {
 			x.Holder, _ = s.holds[x.Name.Kind].first(x.Name.Text)
 			x.Holders = s.holds[x.Name.Kind].countBefore(x.Name.Text, atTheEnd)
-			if x.Name.Kind == Key {
-				x.Limit = s.keyLimit(x.Name)
-			}
+			x.Limit = s.lowestLimit(x.Name)
 		}
 	}
 	return list, !allRequests || !allHolds
@@ -102,6 +100,7 @@ func scanReadable[T indexed](v *View, indexes *[3]conflictIndex[T], search Searc
 		for _, kind := range kinds {
 			scan(kind, Exclusive, scope)
 			scan(kind, Shared, scope)
+			scan(kind, parked, scope)
 		}
 	}
 	return left >= 0

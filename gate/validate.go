@@ -65,12 +65,18 @@ func (c *Command) validateOp() error {
 		if op.Latest && (op.Wait == 0 || c.Seq == 0) {
 			return errors.New("latest without a wait and a seq")
 		}
-		return op.validate()
+		if err := op.validate(); err != nil {
+			return err
+		}
+		return op.validateAttributes(c.Session)
 	case *Release:
 		return op.validate()
 	case *Downgrade:
 		return cmp.Or(CheckRun(op.Run), op.Name.validate(), validateToken(op.Token), validateStrength(op.Mode, op.Scope))
 	case *Break:
+		if op.Token != 0 && op.Request != 0 {
+			return errors.New("a token and a request")
+		}
 		return cmp.Or(op.Name.validate(), validateToken(op.Token), validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
 	case *OpenSession:
 		return cmp.Or(validateDuration("TTL", op.TTL, MinTTL, MaxTTL),
@@ -107,8 +113,11 @@ func (op *Acquire) validate() error {
 		if err := validateStrength(w.Mode, w.Scope); err != nil {
 			return err
 		}
+		if w.Name.Kind == Reference && op.Limit > 0 && (op.Limit == 1 || w.Mode == Exclusive) {
+			return fmt.Errorf("a limit of %d in mode %v", op.Limit, w.Mode)
+		}
 	}
-	if op.Limit > MaxLimit || op.Limit > 0 && op.Wants[0].Name.Kind == Reference {
+	if op.Limit > MaxLimit {
 		return fmt.Errorf("a limit of %d", op.Limit)
 	}
 	return nil

@@ -57,7 +57,7 @@ type Lock struct {
 	CoveredBy []Hold
 	// WaitingAbove are the first requests for trees above, at most MaxBlockers, without their Blockers.
 	WaitingAbove []QueuedRequest
-	// Limit is the lowest of a key's holders.
+	// Limit is the lowest of the holders. It is zero for a reference whose holders have none.
 	Limit uint32
 }
 
@@ -117,8 +117,8 @@ func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
 	s := &v.state
 	holds, requests := &s.holds[n.Kind], &s.requests[n.Kind]
 	l := Lock{Name: n, HolderCount: holds.countBefore(n.Text, atTheEnd), WaiterCount: int(s.waitingAt(n))}
-	if n.Kind == Key {
-		l.Limit = max(1, s.keyLimit(n))
+	if l.Limit = s.lowestLimit(n); n.Kind == Key {
+		l.Limit = max(1, l.Limit)
 	}
 	next := after
 	holders, moreHolders := holds.page(n.Text, Place{Turn: after.Holder}, most)
@@ -152,7 +152,10 @@ func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
 			scanText(&requests.trees[m][Tree], text, func(x queueEntry) bool {
 				if len(l.WaitingAbove) < MaxBlockers {
 					position := uint32(requests.countBefore(text, x.Place)) + 1
-					l.WaitingAbove = append(l.WaitingAbove, QueuedRequest{Request: x.Request, Name: Name{n.Kind, text}, Mode: Mode(m), Scope: Tree, Position: position})
+					above := Name{n.Kind, text}
+					want, _ := x.want(above)
+					mode := s.joined(x.Owner(), want).Mode
+					l.WaitingAbove = append(l.WaitingAbove, QueuedRequest{Request: x.Request, Name: above, Mode: mode, Scope: Tree, Position: position})
 				}
 				return len(l.WaitingAbove) < MaxBlockers
 			})
@@ -174,6 +177,9 @@ func (v *View) BlockedBy(r *Request) Blockers {
 		case b.has(i):
 		case v.mayRead(w.Name):
 			searchBlockers(&b, &s.holds[w.Name.Kind], w, atTheEnd, (*Hold).Owner)
+			if s.isFull(b.claim, i) {
+				s.sharers(w.Name, func(h *Hold) bool { return b.look(h.Owner()) })
+			}
 		default:
 			b.found.Hidden = true
 		}
@@ -181,6 +187,7 @@ func (v *View) BlockedBy(r *Request) Blockers {
 	for i, w := range b.joinedWants {
 		if !b.has(i) && v.mayRead(w.Name) {
 			searchBlockers(&b, &s.requests[w.Name.Kind], w, r.Place, queueEntry.Owner)
+			s.rivals(r.Limit, w.Name, func(x queueEntry) bool { return x.Place.before(r.Place) && b.look(x.Owner()) })
 		}
 	}
 	return b.found
@@ -431,3 +438,7 @@ func (v *View) AllEndings() iter.Seq[*Ending] {
 
 // AllBreaks yields the endings of the last MaxBreaks broken holds, oldest first.
 func (v *View) AllBreaks() iter.Seq[*Ending] { return v.state.breaks.All }
+
+// AllExpiries yields the endings of the last MaxExpiries expired holds, oldest first. A Loader takes them
+// as breaks.
+func (v *View) AllExpiries() iter.Seq[*Ending] { return v.state.expiries.All }

@@ -13,8 +13,9 @@ import (
 //     left. free notes what that covered.
 //   - It went ahead of others, or asks for less. woken.requests has its number.
 //
-// What waited for a request waits for its hold after the grant. Only at a key can a grant let the
-// next request in, and that is a later candidate. So one pass over the candidates is enough.
+// A grant seldom unblocks another request, because those behind it now conflict with its hold. At a key, the
+// next that fits is a later candidate already. The names of a pool that were not chosen, and a reference
+// with a limit, are noted as freed, and add candidates.
 
 // wakeList collects the candidates while a command is carried out.
 type wakeList struct {
@@ -22,6 +23,8 @@ type wakeList struct {
 	freed []Want
 	// requests are the numbers of requests that may be grantable.
 	requests []uint64
+	// service is what persistent holds covered that began, changed or ended.
+	service []Want
 	// candidates are all requests that are looked at.
 	candidates []*Request
 }
@@ -29,10 +32,18 @@ type wakeList struct {
 // free notes that something which covered w is gone or weaker.
 func (t *Table) free(w Want) { t.woken.freed = append(t.woken.freed, w) }
 
+// freeWants notes that a request is about to be in nobody's way.
+func (t *Table) freeWants(r *Request) {
+	for _, w := range r.Wants {
+		t.free(t.joined(r.Owner(), w))
+	}
+}
+
 // freeHold notes that a hold is about to end or weaken. If its run waits for the same
 // name, its request weakens too for the others, who saw it joined with the hold.
 func (t *Table) freeHold(h *Hold) {
 	t.free(h.strength())
+	t.noteService(h)
 	if r := t.requestOf(h.Owner()); r != nil {
 		if w, named := r.want(h.Name); named {
 			t.free(h.join(w))
@@ -45,33 +56,51 @@ func (t *Table) freeHold(h *Hold) {
 // are too many to look at, it leaves a task.
 func (t *Table) wake() {
 	if t.requestsByNumber.Len() > 0 {
-		candidates := t.woken.candidates[:0]
-		for _, number := range t.woken.requests {
-			if r := t.request(number); r != nil {
-				candidates = append(candidates, r)
-			}
-		}
-		for _, w := range t.woken.freed {
-			for text, ok := parent(w.Name.Text); ok && w.Name.Kind == Reference; text, ok = parent(text) {
-				candidates = t.lookAt(Stretch{Name: Name{Reference, text}, From: text}, candidates)
-			}
-			candidates = t.lookAt(Stretch{Name: w.Name, From: w.Name.Text, Tree: w.Scope == Tree}, candidates)
-		}
-		t.grantAll(candidates)
-		clear(candidates)
-		t.woken.candidates = candidates
+		t.woken.candidates = t.grantAll(t.woken.candidates)
 	}
-	t.woken.freed, t.woken.requests = t.woken.freed[:0], t.woken.requests[:0]
+	t.woken.reset()
 }
 
-// grantAll grants those of the candidates that are grantable.
-func (t *Table) grantAll(candidates []*Request) {
-	slices.SortFunc(candidates, func(a, b *Request) int { return a.Place.compare(b.Place) })
-	for _, r := range slices.Compact(candidates) {
-		if c := t.claimOf(r); t.grantable(c) {
-			t.grantRequest(r)
+func (w *wakeList) reset() {
+	w.freed, w.requests, w.service = w.freed[:0], w.requests[:0], w.service[:0]
+}
+
+// grantAll grants those of the candidates, and of the requests that t.woken leads to, that are grantable. It
+// returns the slice emptied, for reuse.
+func (t *Table) grantAll(candidates []*Request) []*Request {
+	candidates = t.collect(candidates)
+	for i := 0; i < len(candidates); i++ {
+		if wants := t.grantable(candidates[i]); wants != nil {
+			t.grantRequest(candidates[i], wants)
+		}
+		if len(t.woken.freed)+len(t.woken.service) > 0 {
+			candidates, i = t.collect(slices.Delete(candidates, 0, i+1)), -1
 		}
 	}
+	clear(candidates)
+	return candidates[:0]
+}
+
+// collect adds the requests that t.woken leads to, and returns the candidates in the order of the queue.
+func (t *Table) collect(candidates []*Request) []*Request {
+	t.reviewPools()
+	for i, r := range candidates {
+		candidates[i] = t.request(r.Number) // the review may have replaced it
+	}
+	for _, number := range t.woken.requests {
+		if r := t.request(number); r != nil {
+			candidates = append(candidates, r)
+		}
+	}
+	for _, w := range t.woken.freed {
+		for text, ok := parent(w.Name.Text); ok && w.Name.Kind == Reference; text, ok = parent(text) {
+			candidates = t.lookAt(Stretch{Name: Name{Reference, text}, From: text}, candidates)
+		}
+		candidates = t.lookAt(Stretch{Name: w.Name, From: w.Name.Text, Tree: w.Scope == Tree}, candidates)
+	}
+	t.woken.reset()
+	slices.SortFunc(candidates, func(a, b *Request) int { return a.Place.compare(b.Place) })
+	return slices.Compact(candidates)
 }
 
 // lookAt adds the requests of the stretch that may be grantable to the candidates. It
@@ -79,6 +108,9 @@ func (t *Table) grantAll(candidates []*Request) {
 func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 	for {
 		for _, r := range t.firstInLine(Name{x.Name.Kind, x.From}, x.After) {
+			if r.Any > 0 && slices.Contains(candidates, r) {
+				continue // it is the first at many names
+			}
 			if !t.spendSteps(r) {
 				t.addTask(Task{Queue: x})
 				return candidates
@@ -115,19 +147,15 @@ func (t *Table) spendSteps(r *Request) bool {
 }
 
 // firstInLine returns the requests at a name that may be grantable and stand after a place:
-// the shared ones before the first exclusive one, and that. It returns at most one more than
-// there are steps left.
+// the shared ones before the first exclusive one, and that. At a reference, a request with a limit counts
+// as exclusive here. It returns at most one more than there are steps left.
 func (t *Table) firstInLine(n Name, after Place) []*Request {
 	trees := &t.requests[n.Kind].trees
-	var exclusive *Request
+	first := earliest{request: t.firstRival(Owner{}, 0, n)}
 	for scope := range trees[Exclusive] {
-		scanText(&trees[Exclusive][scope], n.Text, func(x queueEntry) bool {
-			if exclusive == nil || x.Place.before(exclusive.Place) {
-				exclusive = x.Request
-			}
-			return false
-		})
+		scanText(&trees[Exclusive][scope], n.Text, first.consider)
 	}
+	exclusive := first.request
 	most := max(0, t.steps) + t.reserveSteps + 1
 	if n.Kind == Key {
 		scanText(&trees[Shared][Node], n.Text, func(head queueEntry) bool {
@@ -139,7 +167,7 @@ func (t *Table) firstInLine(n Name, after Place) []*Request {
 	for scope := range trees[Shared] {
 		count := 0
 		for x := range trees[Shared][scope].From(indexKey{n.Text, after}) {
-			if count == most || x.text != n.Text || exclusive != nil && exclusive.Place.before(x.Place) {
+			if count == most || x.text != n.Text || exclusive != nil && !x.Place.before(exclusive.Place) {
 				break
 			}
 			if after.before(x.Place) {

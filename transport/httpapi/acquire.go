@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"time"
 
 	"lockd/api"
@@ -56,4 +57,21 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	done := r.command(kind, op, f.session, f.once)
 	done.Poll = poll
 	return done
+}
+
+// attributes checks and converts the attributes of an acquire that names count different references.
+func (r *request) attributes(b *api.LockAcquire, count int) gate.Attributes {
+	a := gate.Attributes{Any: b.Any, HoldFor: time.Duration(b.HoldFor)}
+	checkRange(r, "any", a.Any, 1, api.MaxRefs)
+	checkRange(r, "hold_for", a.HoldFor, time.Second, gate.MaxHoldFor)
+	switch {
+	case int(a.Any) > count:
+		r.refuseField("any", fmt.Sprintf("is %d, but there are only %d different references; name more, or ask for fewer",
+			a.Any, count))
+	case a.HoldFor != 0 && b.MinHold != 0:
+		r.refuseField("hold_for", "cannot be combined with min_hold; send one of the two")
+	case a.HoldFor != 0 && !b.Persistent && (b.Session != "" || b.TTL != 0):
+		r.refuseField("hold_for", "is for persistent holds; send persistent, or neither session nor ttl")
+	}
+	return a
 }

@@ -34,27 +34,29 @@ func releaseKey(r *request) operation.Operation {
 func breakKey(r *request) operation.Operation {
 	var b api.KeyBreak
 	r.read(&b)
-	return r.breakHold(r.key("key", b.Key), b.Token, b.Reason, b.Client, b.Session, &b.Once)
+	op := &gate.Break{Name: r.key("key", b.Key), Token: b.Token, Request: b.Request, Reason: b.Reason}
+	return r.breakHold(op, b.Client, b.Session, &b.Once)
 }
 
-// breakHold breaks the hold of name with that token. The reason is kept in the name's
-// history.
-func (r *request) breakHold(
-	name gate.Name, token uint64, reason string, client *api.Client, session string, once *api.Once,
-) operation.Operation {
-	if token == 0 {
+// breakHold checks and completes op, which breaks a hold or removes a waiting request. The reason is kept
+// in the name's history, or told to the waiter.
+func (r *request) breakHold(op *gate.Break, client *api.Client, session string, once *api.Once) operation.Operation {
+	switch {
+	case op.Token == 0 && op.Request == 0:
 		r.refuseField("token", "is missing; send the token of the hold to be broken")
+	case op.Token != 0 && op.Request != 0:
+		r.refuseField("request", "cannot be combined with token; send the token of a hold, or the number of a request")
 	}
-	checkRange(r, "token", token, 1, gate.MaxToken-1)
-	if reason == "" {
+	checkRange(r, "token", op.Token, 1, gate.MaxToken-1)
+	checkRange(r, "request", op.Request, 1, gate.MaxToken-1)
+	if op.Reason == "" {
 		r.refuseField("reason", "is missing; say why, for the history of the lock")
 	}
-	r.checkText("reason", reason, gate.MaxReasonBytes)
-	op := &gate.Break{Name: name, Token: token, Reason: reason}
+	r.checkText("reason", op.Reason, gate.MaxReasonBytes)
 	if client != nil {
 		op.Client = r.client(client)
 	}
-	return r.command(name.Kind, op, session, once)
+	return r.command(op.Name.Kind, op, session, once)
 }
 
 func getKey(r *request) operation.Operation {
@@ -109,11 +111,19 @@ func getHistory(r *request) operation.Operation {
 }
 
 func listBreaks(r *request) operation.Operation {
-	q := readmodel.Query{Op: readmodel.OpBreaks, Text: r.nameParam("prefix"), Limit: r.pageSize()}
+	return r.listEndings(readmodel.Query{Op: readmodel.OpBreaks})
+}
+
+func listLosses(r *request) operation.Operation {
+	return r.listEndings(readmodel.Query{Op: readmodel.OpLosses, Search: r.nameParam("search")})
+}
+
+func (r *request) listEndings(q readmodel.Query) operation.Operation {
+	q.Text, q.Limit = r.nameParam("prefix"), r.pageSize()
 	if after := r.params.Get("after"); after != "" {
 		var err error
 		if q.Number, err = strconv.ParseUint(after, 10, 64); err != nil {
-			r.refuseField("after", "is not a place in the list of breaks; send next of the page before")
+			r.refuseField("after", "is not a place in this list; send next of the page before")
 		}
 	}
 	return r.ask(q)

@@ -13,7 +13,12 @@ import (
 func acquireLocks(r *request) operation.Operation {
 	var b api.LockAcquire
 	r.read(&b)
+	checkRange(r, "limit", b.Limit, 1, gate.MaxLimit)
 	op := &gate.Acquire{Wants: r.wants(&b)}
+	if b.Limit > 1 { // limit 1 is the exclusive mode
+		op.Limit = b.Limit
+	}
+	op.Attributes = r.attributes(&b, len(op.Wants))
 	return r.acquire(gate.Reference, op, acquireFields{
 		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once,
 	})
@@ -23,7 +28,7 @@ func acquireLocks(r *request) operation.Operation {
 func (r *request) wants(b *api.LockAcquire) []gate.Want {
 	if b.Refs == nil {
 		r.checkNamed(b.Ref)
-		return []gate.Want{r.want("", api.LockWant{Ref: b.Ref, Mode: b.Mode, Scope: b.Scope})}
+		return []gate.Want{r.limitedWant("", api.LockWant{Ref: b.Ref, Mode: b.Mode, Scope: b.Scope}, b.Limit)}
 	}
 	switch {
 	case b.Ref != "":
@@ -38,12 +43,24 @@ func (r *request) wants(b *api.LockAcquire) []gate.Want {
 	}
 	wants := make([]gate.Want, 0, len(b.Refs))
 	for i, ref := range b.Refs {
-		wants = append(wants, r.want(fmt.Sprintf("refs[%d].", i), ref))
+		wants = append(wants, r.limitedWant(fmt.Sprintf("refs[%d].", i), ref, b.Limit))
 	}
 	if r.problem != nil {
 		return nil
 	}
 	return gate.MergeWants(wants)
+}
+
+// limitedWant is want for an acquire with a limit, which decides the mode. limit is zero for none.
+func (r *request) limitedWant(path string, w api.LockWant, limit uint32) gate.Want {
+	if limit == 1 && w.Mode == api.Shared || limit > 1 && w.Mode == api.Exclusive {
+		r.refuseField(path+"mode", fmt.Sprintf("is %s, which contradicts a limit of %d; leave mode out", w.Mode, limit))
+	}
+	want := r.want(path, w)
+	if limit > 1 {
+		want.Mode = gate.Shared
+	}
+	return want
 }
 
 // want reads one reference of an acquire. Its fields begin with path.
@@ -150,7 +167,8 @@ func downgradeLock(r *request) operation.Operation {
 func breakLock(r *request) operation.Operation {
 	var b api.LockBreak
 	r.read(&b)
-	return r.breakHold(r.ref("ref", b.Ref), b.Token, b.Reason, b.Client, b.Session, &b.Once)
+	op := &gate.Break{Name: r.ref("ref", b.Ref), Token: b.Token, Request: b.Request, Reason: b.Reason}
+	return r.breakHold(op, b.Client, b.Session, &b.Once)
 }
 
 // getLock takes any path that canonicalises: unlike keys, all spellings of a reference

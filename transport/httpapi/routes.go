@@ -26,6 +26,7 @@ func (s *Server) lockRoutes() []route {
 		{"POST /v1/terraform/unlock", owner, terraformRelease, terraform.unlock, []string{"ref"}},
 		{"GET /v1/history", mayRead, getHistory, nil, []string{"key", "ref", "consistency"}},
 		{"GET /v1/breaks", mayRead, listBreaks, nil, []string{"prefix", "after", "limit", "consistency"}},
+		{"GET /v1/losses", mayRead, listLosses, nil, []string{"search", "prefix", "after", "limit", "consistency"}},
 		{"POST /v1/check", mayRead, checkToken, nil, read},
 		{"GET /v1/runs", mayRead, getRun, nil, []string{"run_id", "user", "after", "limit", "consistency"}},
 		{"DELETE /v1/runs", owner, releaseRun, nil, []string{"run_id"}},

@@ -148,7 +148,7 @@ func isUnlocked(info *lockInfo, state *api.LockState, endings []api.Ending) bool
 
 // breakHold is force-unlock for the hold of another user.
 func (h *terraformHandler) breakHold(ctx context.Context, r *request, name gate.Name, token uint64) operation.Response {
-	op := r.breakHold(name, token, "force-unlock", nil, "", new(api.Once))
+	op := r.breakHold(&gate.Break{Name: name, Token: token, Reason: "force-unlock"}, nil, "", new(api.Once))
 	switch reply, p := h.executor.Do(ctx, &op); {
 	case p != nil:
 		return operation.Refusal(p)

@@ -72,7 +72,7 @@ func recordBy(caller gate.Caller, isClient bool) auditlog.Record {
 
 func noteRecord(n *gate.Note) auditlog.Record {
 	r := recordBy(n.By, n.ByClient)
-	r.Kind, r.Level, r.Member = n.Kind, n.Level, n.Member
+	r.Kind, r.Level, r.Member, r.Reason = n.Kind, n.Level, n.Member, n.Reason
 	if request := n.Request; request != nil {
 		r.Owner, r.RunID, r.Session = request.Caller.User.Name(), request.Run, request.Session.String()
 	}

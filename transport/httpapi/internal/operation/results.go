@@ -74,10 +74,17 @@ func acquired(kind gate.Kind, r *gate.Result) any {
 	locks := make([]api.LockGrant, 0, len(r.Grants))
 	for i := range r.Grants {
 		grant := &r.Grants[i]
-		locks = append(locks, api.LockGrant{
+		lock := api.LockGrant{
 			Ref: grant.Name.Text, Mode: api.Mode(grant.Mode.String()), Scope: api.Scope(grant.Scope.String()),
-			Grant: granted(grant),
-		})
+			Grant: granted(grant), Attributes: readmodel.Attributes(grant.Attributes),
+		}
+		if grant.Limit > 0 {
+			lock.Limit, lock.Slot = grant.Limit, &grant.Slot
+		}
+		if grant.EndsAt != 0 {
+			lock.EndsAt = readmodel.WallTime(grant.EndsAt)
+		}
+		locks = append(locks, lock)
 	}
 	return &api.LockAcquired{
 		Result: api.Acquired, RunID: r.Run, Session: r.Session.String(), Reentrant: r.Reentrant,
@@ -112,7 +119,12 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 	case gate.Occupied:
 		return e.occupied(op, r)
 	case gate.NotHeld:
-		return notHeld(op.Kind, r)
+		p := notHeld(op.Kind, r)
+		if b, isBreak := op.Command.Op.(*gate.Break); isBreak && b.Request != 0 {
+			p.Detail = "no request with this number waits for the name; it was granted or has left, " +
+				"and nothing was changed, so look who holds the name now"
+		}
+		return p
 	case gate.Deadlock:
 		why := strings.Join(r.Cycle, " waits for ")
 		if r.Hidden {
@@ -128,11 +140,7 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 			"run %q waits for another acquire; send that one again to join it, release its names to withdraw it, "+
 				"or use another run_id", r.Run))
 	case gate.LimitMismatch:
-		p := api.NewProblem(api.CodeLimitMismatch, fmt.Sprintf(
-			"the run holds the key with limit %d and cannot lower it; send no limit, or release the key first",
-			r.Limit))
-		p.Limit = r.Limit
-		return p
+		return limitMismatch(op.Kind, r.Limit)
 	case gate.Superseded:
 		p := api.NewProblem(api.CodeSuperseded, fmt.Sprintf(
 			"run %q has asked for the same later; leave the work to it", r.SupersededBy))
@@ -164,6 +172,22 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 	panic(fmt.Sprintf("httpapi: a command ended with code %d", r.Code))
 }
 
+// limitMismatch refuses a lower limit than held, that of the run's hold, which is zero if it has none.
+func limitMismatch(kind gate.Kind, held uint32) *api.Problem {
+	detail := fmt.Sprintf("the run holds the key with limit %d and cannot lower it; send no limit, "+
+		"or release the key first", held)
+	switch {
+	case held == 0:
+		detail = "the run shares the reference without a limit, and cannot add one; release it first"
+	case kind == gate.Reference:
+		detail = fmt.Sprintf("the run holds the reference with limit %d and cannot lower it; send that limit, "+
+			"or release it first", held)
+	}
+	p := api.NewProblem(api.CodeLimitMismatch, detail)
+	p.Limit = held
+	return p
+}
+
 // occupied reports who holds what the request asked for.
 func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 	p := api.NewProblem(api.CodeOccupied, "")
@@ -188,8 +212,10 @@ func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 	if wasQueued {
 		p.WaitedMS = new(r.Waited.Milliseconds())
 	}
-	p.Withdrawn, p.Repeated = r.Withdrawn, r.Repeated
+	p.Withdrawn, p.Repeated, p.Removed = r.Withdrawn, r.Repeated, r.Removed
 	switch {
+	case r.Removed:
+		p.Detail = "an operator has taken the request out of the queue: " + r.Reason
 	case r.Withdrawn:
 		p.Detail = "the request has left the queue: its names were released, " +
 			"or it was granted and lost before this node could tell; acquire again if that was not meant"

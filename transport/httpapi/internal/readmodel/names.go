@@ -1,10 +1,6 @@
 package readmodel
 
 import (
-	"slices"
-	"strconv"
-	"strings"
-
 	"lockd/api"
 	"lockd/gate"
 )
@@ -20,7 +16,7 @@ func (t *tableReader) key(name gate.Name, after gate.Cursor, most int) api.KeySt
 
 func (t *tableReader) lock(name gate.Name, after gate.Cursor, most int) api.LockState {
 	l, page := t.holdersAndWaiters(name, after, most)
-	state := api.LockState{Ref: name.Text, HoldersAndWaiters: page}
+	state := api.LockState{Ref: name.Text, HoldersAndWaiters: page, Limit: l.Limit}
 	for i := range l.CoveredBy {
 		state.CoveredBy = append(state.CoveredBy, t.namedHold(&l.CoveredBy[i]))
 	}
@@ -86,24 +82,4 @@ func (t *tableReader) history(name gate.Name) api.History {
 		history.Endings = append(history.Endings, ending(e))
 	}
 	return history
-}
-
-func (t *tableReader) breaks(q *Query) api.BreakList {
-	var page api.BreakList
-	last := q.Number
-	for _, e := range slices.Backward(slices.Collect(t.view.AllBreaks())) {
-		if last != 0 && e.Order >= last || !strings.HasPrefix(e.Name.Text, q.Text) || !t.rules.Sees(e.Name, e.Scope) {
-			continue
-		}
-		if len(page.Breaks) == q.Limit || t.isFull() {
-			page.Next = strconv.FormatUint(last, 10)
-			break
-		}
-		broken, holder := api.Break{Ending: ending(e)}, Client(e.Client)
-		broken.Key, broken.Ref = keyAndRef(e.Name)
-		t.countBytes(e.Name.Text, e.Run, e.Reason, holder.Name, holder.Host,
-			e.By.Reason, e.By.Client.Name, e.By.Client.Host)
-		page.Breaks, last = append(page.Breaks, broken), e.Order
-	}
-	return page
 }

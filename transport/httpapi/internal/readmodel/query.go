@@ -23,6 +23,7 @@ const (
 	OpSessions   Op = "sessions"
 	OpReady      Op = "ready"
 	OpBreaks     Op = "breaks"
+	OpLosses     Op = "losses"
 	OpUser       Op = "user"
 	OpUsers      Op = "users"
 	OpAccess     Op = "access"
@@ -42,6 +43,8 @@ type Query struct {
 	Kind gate.Kind   `json:"kind,omitzero"`
 	// Text is a name, a run id or a prefix.
 	Text string `json:"text,omitzero"`
+	// Search is a part of any text of a loss.
+	Search string `json:"search,omitzero"`
 	// Limit is the size of a page. A page of names begins after After, one of a run's holds
 	// after the name After of Kind, one of the holders and waiters of a name after Cursor, and
 	// one of sessions or breaks after Number.
@@ -56,7 +59,7 @@ type Query struct {
 // IsList reports whether the response contains a list that can fill a page.
 func (q *Query) IsList() bool {
 	switch q.Op {
-	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpUsers:
+	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpLosses, OpUsers:
 		return true
 	}
 	return false
@@ -152,6 +155,8 @@ func (t *tableReader) answer(q *Query) any {
 		return t.oneSession(q)
 	case OpBreaks:
 		return t.breaks(q)
+	case OpLosses:
+		return t.losses(q)
 	case OpUser:
 		if u := t.users.ByName(q.User); u != nil {
 			return describeUser(u)

@@ -30,17 +30,32 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 		User: h.User.Name(), RunID: h.Run, Session: h.Session.String(), Token: h.Token, Mode: api.Mode(h.Mode.String()),
 		AcquiredAt: WallTime(h.At), HeldMS: t.since(h.At), Reason: h.Reason,
 		Client: Client(h.Client), ExpiresInMS: t.leaseLeft(h.Session), Ended: api.End(h.Ended.String()),
+		Attributes: Attributes(h.Attributes),
 	}
 	t.countBytes(hold.RunID, hold.Reason, hold.Client.Name, hold.Client.Host)
 	if h.Name.Kind == gate.Reference {
 		hold.Scope = api.Scope(h.Scope.String())
-	} else {
+	}
+	if h.Limit > 0 {
 		hold.Limit, hold.Slot = h.Limit, &h.Slot
 	}
-	if h.Window != nil {
+	switch {
+	case h.EndsAt() != 0:
+		hold.EndsAt = WallTime(h.EndsAt())
+	case h.Window != nil:
 		hold.MinHoldUntil = WallTime(h.Window.End())
 	}
+	if hold.ExpiresInMS != nil {
+		if session, found := t.whole.Session(h.Session); found {
+			hold.LastHeardMS = new(max(0, session.TTL.Milliseconds()-*hold.ExpiresInMS))
+		}
+	}
 	return hold
+}
+
+// Attributes describes the attributes of a request, a grant or a hold.
+func Attributes(a gate.Attributes) api.Attributes {
+	return api.Attributes{Any: a.Any, HoldFor: api.Duration(a.HoldFor)}
 }
 
 func (t *tableReader) namedHold(h *gate.Hold) api.NamedHold {
@@ -59,6 +74,10 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 			Position: w.Position, WaitedMS: t.since(w.Request.At), Blockers: blockers(w.Blockers),
 			Reason: shortened(w.Request.Reason, maxWaitReasonBytes),
 			Client: Client(w.Request.Client), Limit: w.Request.Limit, Latest: w.Request.Latest,
+			Request: w.Request.Number, Attributes: Attributes(w.Request.Attributes), Parked: w.Request.Parked,
+		}
+		if w.Request.Any > 0 {
+			wait.PoolSize = len(w.Request.Wants)
 		}
 		if w.Request.Wants[0].Name.Kind == gate.Reference {
 			wait.Scope = api.Scope(w.Scope.String())

@@ -73,10 +73,11 @@ func (t *tableReader) request(r *gate.Request, wants []gate.Want) *api.RunReques
 	state := &api.RunRequest{
 		Session: r.Session.String(), Position: position,
 		WaitMS: r.Wait.Milliseconds(), WaitedMS: t.since(r.At), Blockers: blockers(t.view.BlockedBy(r)),
-		Reason: r.Reason, Client: Client(r.Client),
+		Reason: r.Reason, Client: Client(r.Client), Limit: r.Limit,
+		Request: r.Number, Attributes: Attributes(r.Attributes), Parked: r.Parked,
 	}
 	if r.Wants[0].Name.Kind == gate.Key {
-		state.Key, state.Limit = r.Wants[0].Name.Text, r.Limit
+		state.Key = r.Wants[0].Name.Text
 		return state
 	}
 	for _, w := range wants {
