@@ -12,7 +12,7 @@ import (
 
 // checker sees everything that happens. From the events of the log it keeps simple lists of the
 // holds, requests and sessions, and checks against them what nodes do and what clients rely on.
-// rules.go, closed.go, tasks.go and users.go have the checks of commands.
+// rules.go, closed.go, pools.go, tasks.go and users.go have the checks of commands.
 type checker struct {
 	w *world
 	// log has the entries that at least one node has applied, and effects what each must do.
@@ -28,7 +28,9 @@ type checker struct {
 	requests []request
 	// granting is the request that was granted last.
 	granting request
-	sessions map[uint64]*sessionRecord
+	// poolGrants has the last answer to each acquire of a pool.
+	poolGrants map[string][]gate.Grant
+	sessions   map[uint64]*sessionRecord
 	// expired are the sessions that have expired. Those in ending are still in sessions, because tasks have
 	// yet to end their holds and requests.
 	expired map[uint64]*sessionRecord
@@ -67,8 +69,8 @@ func newChecker(w *world) *checker {
 	return &checker{
 		w: w, sessions: make(map[uint64]*sessionRecord), expired: make(map[uint64]*sessionRecord),
 		firstAnswers: make(map[seqKey]*firstAnswer), joined: make(map[uint64][]seqKey), timers: make(map[gate.Timer]*timer),
-		windows: make(map[uint64]window),
-		runOf:   make(map[uint64]string), revoked: make(map[uint64]bool), replacedBy: make(map[uint64]uint64),
+		windows: make(map[uint64]window), poolGrants: make(map[string][]gate.Grant),
+		runOf: make(map[uint64]string), revoked: make(map[uint64]bool), replacedBy: make(map[uint64]uint64),
 	}
 }
 
@@ -272,16 +274,16 @@ func (k *checker) clientHolds(h *clientHold) {
 		return
 	}
 	k.relied = slices.DeleteFunc(k.relied, func(x *clientHold) bool { return !k.reliesOn(x) })
-	holders := uint32(1)
+	holders, limit := uint32(1), h.limit
 	for _, x := range k.relied {
 		if x.run == h.run {
 			continue
 		}
 		if x.want.Name == h.want.Name {
-			holders++
+			holders, limit = holders+1, lowerLimit(limit, x.limit)
 		}
 		isKey := h.want.Name.Kind == gate.Key
-		if isKey && holders > h.limit || !isKey && conflict(x.want, h.want) {
+		if limit > 0 && holders > limit || !isKey && conflict(x.want, h.want) {
 			k.w.fail("client exclusion", "%s relies on token %d on %s while %s relies on token %d on %s",
 				h.worker.name(), h.token, wantText(h.want), x.worker.name(), x.token, wantText(x.want))
 		}

@@ -37,7 +37,7 @@ func (k *checker) leaveClosed(h hold, o *gate.Outcome, kind gate.EventKind) {
 	}
 	s := k.sessions[h.session]
 	h.delayed = kind != gate.EventReleased && s != nil && s.lockDelay > 0
-	if (h.delayed || h.window != 0) && (h.want.Mode == gate.Exclusive || h.want.Name.Kind == gate.Key) {
+	if (h.delayed || h.window != 0) && (h.want.Mode == gate.Exclusive || h.limit > 0) {
 		if h.delayed && !slices.Contains(o.Timers, gate.Timer{Kind: gate.LockDelay, ID: h.token, After: s.lockDelay}) {
 			k.w.fail("lock delay", "token %d of %s is %v without its lock delay of %v", h.token, h.run, kind, s.lockDelay)
 		}

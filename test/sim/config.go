@@ -92,6 +92,8 @@ type parameters struct {
 	// So are these: of latest and of min_hold in an acquire, of a large session, and of a command about
 	// a hold whose session is expiring.
 	latest, minHold, ballast, meetExpiry int
+	// And these: of a limit in an acquire of references, and of a pool.
+	refLimit, pool int
 	// rotates says that the API token of the user is rotated.
 	rotates bool
 	// checkQuorum makes a leader step down if it does not hear from a majority.
@@ -134,6 +136,7 @@ func newParameters(r rng) parameters {
 	for _, text := range []string{"a", "a/b", "a/b/c", "a/d", "e", "e/f"}[:2+r.n(5)] {
 		p.refs = append(p.refs, gate.Name{Kind: gate.Reference, Text: text})
 	}
+	p.refLimit, p.pool = [...]int{0, 400}[r.n(2)], [...]int{0, 400}[r.n(2)]
 	return p
 }
 

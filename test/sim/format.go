@@ -41,7 +41,7 @@ func commandText(cmd *gate.Command) string {
 		for _, w := range op.Wants {
 			fmt.Fprintf(&b, " %s", wantText(w))
 		}
-		fmt.Fprintf(&b, " wait %v ttl %v limit %d resume %d", op.Wait, op.TTL, op.Limit, op.Resume)
+		fmt.Fprintf(&b, " wait %v ttl %v limit %d any %d resume %d", op.Wait, op.TTL, op.Limit, op.Any, op.Resume)
 		fmt.Fprintf(&b, " latest %v min_hold %v API token %d", op.Latest, op.MinHold, cmd.Caller.Serial)
 	case *gate.Release:
 		fmt.Fprintf(&b, "release %s %v", op.Run, op.Gives)

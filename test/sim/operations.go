@@ -16,6 +16,8 @@ type clientHold struct {
 	limit   uint32
 	session *session
 	over    bool
+	// asked is the acquire that has returned the hold, or nil after a downgrade.
+	asked *gate.Acquire
 }
 
 // operate begins a random operation.
@@ -55,12 +57,25 @@ func (x *worker) operate() {
 	case 5:
 		x.downgrade(h)
 	case 6:
-		x.acquire([]gate.Want{h.want}, 0)
+		x.askAgain(h)
 	case 7:
 		x.read(false)
 	case 8:
-		x.call(&gate.Command{Op: &gate.ReleaseRun{Run: x.run}}, func(*gate.Result, *attempt) { x.proceed() })
-		x.dropAll()
+		x.releaseRun()
+	}
+}
+
+func (x *worker) releaseRun() {
+	x.call(&gate.Command{Op: &gate.ReleaseRun{Run: x.run}}, func(*gate.Result, *attempt) { x.proceed() })
+	x.dropAll()
+}
+
+// askAgain acquires a hold again. For a pool or a slot of a reference, it repeats the whole acquire.
+func (x *worker) askAgain(h *clientHold) {
+	if op := h.asked; op != nil && h.want.Name.Kind == gate.Reference && op.Any+op.Limit > 0 {
+		x.sendAcquire(&gate.Acquire{Run: x.run, Wants: op.Wants, Limit: op.Limit, Attributes: op.Attributes})
+	} else {
+		x.acquire([]gate.Want{h.want}, 0)
 	}
 }
 
@@ -91,7 +106,25 @@ func (x *worker) randomWait() time.Duration {
 	return x.rng.between(50*time.Millisecond, x.client.w.params.wait)
 }
 
-// acquire acquires all wants. The worker sometimes gives up before there is an answer.
+// addPoolAndLimit sometimes turns an acquire of references into one for a pool, and sometimes gives it a limit.
+func (x *worker) addPoolAndLimit(op *gate.Acquire) {
+	p, r := &x.client.w.params, &x.rng
+	if p.pool > 0 && r.chance(p.pool) {
+		for range 1 + r.n(3) {
+			op.Wants = append(op.Wants, gate.Want{Name: p.refs[r.n(len(p.refs))], Mode: op.Wants[0].Mode})
+		}
+		op.Wants = gate.MergeWants(op.Wants)
+		op.Any = uint32(min(1+r.n(2), len(op.Wants)))
+	}
+	if p.refLimit > 0 && r.chance(p.refLimit) {
+		op.Limit = uint32(2 + r.weighted(3, 1))
+		for i := range op.Wants {
+			op.Wants[i].Mode = gate.Shared
+		}
+	}
+}
+
+// acquire acquires wants, with random options.
 func (x *worker) acquire(wants []gate.Want, wait time.Duration) {
 	c := x.client
 	op := &gate.Acquire{Run: x.run, Wants: wants, Wait: wait}
@@ -101,11 +134,19 @@ func (x *worker) acquire(wants []gate.Want, wait time.Duration) {
 			op.Limit++
 		}
 	}
+	if wants[0].Name.Kind == gate.Reference {
+		x.addPoolAndLimit(op)
+	}
 	op.Latest = c.kind == withSeq && wait > 0 && x.rng.chance(c.w.params.latest)
 	if x.rng.chance(c.w.params.minHold) {
 		op.MinHold = x.rng.between(time.Millisecond, time.Second).Truncate(time.Millisecond)
 	}
-	cmd := &gate.Command{Op: op}
+	x.sendAcquire(op)
+}
+
+// sendAcquire sends op in the worker's session. The worker sometimes gives up before there is an answer.
+func (x *worker) sendAcquire(op *gate.Acquire) {
+	c, cmd := x.client, &gate.Command{Op: op}
 	switch {
 	case c.kind == withTTL && x.private == nil:
 		op.TTL, op.Nonce = max(c.w.params.ttl, gate.MinTTL), x.rng.uint64()
@@ -121,24 +162,27 @@ func (x *worker) acquire(wants []gate.Want, wait time.Duration) {
 		case result.Code != gate.Acquired || moved:
 			x.proceed()
 		case op.TTL > 0:
-			x.acquiredPrivately(result, a.sent, op.TTL)
+			x.acquiredPrivately(op, result, a.sent)
 		default:
-			x.acquired(result, x.session())
+			x.acquired(op, result, x.session())
 			x.proceed()
 		}
 	})
-	if k := x.current; c.mayOmitToken() && wait > 0 && x.rng.chance(100) {
-		c.after(x.rng.between(0, wait), func() { x.giveUp(k, wants) })
+	if k := x.current; c.mayOmitToken() && op.Wait > 0 && x.rng.chance(100) {
+		c.after(x.rng.between(0, op.Wait), func() { x.giveUp(k, op) })
 	}
 }
 
-// acquired notes the holds that an acquire or a downgrade has returned.
-func (x *worker) acquired(result *gate.Result, s *session) {
+// acquired notes the holds that an acquire has returned, or with a nil op a downgrade.
+func (x *worker) acquired(op *gate.Acquire, result *gate.Result, s *session) {
 	for _, g := range result.Grants {
 		x.drop(g.Name)
 		h := &clientHold{
 			worker: x, run: x.run, want: gate.Want{Name: g.Name, Mode: g.Mode, Scope: g.Scope},
-			token: g.Token, limit: result.Limit, session: s,
+			token: g.Token, limit: g.Limit, session: s, asked: op,
+		}
+		if g.Name.Kind == gate.Key {
+			h.limit = result.Limit
 		}
 		x.holds = append(x.holds, h)
 		x.client.w.checker.clientHolds(h)
@@ -147,11 +191,11 @@ func (x *worker) acquired(result *gate.Result, s *session) {
 
 // acquiredPrivately uses the private session of an acquire that was sent at sent. If the lease may
 // be over already, the worker first sends a keepalive.
-func (x *worker) acquiredPrivately(result *gate.Result, sent, ttl time.Duration) {
-	s := x.client.newSession(result.Session, ttl, sent)
+func (x *worker) acquiredPrivately(op *gate.Acquire, result *gate.Result, sent time.Duration) {
+	s := x.client.newSession(result.Session, op.TTL, sent)
 	x.private = s
 	use := func() {
-		x.acquired(result, s)
+		x.acquired(op, result, s)
 		s.keepAlive()
 		x.proceed()
 	}
@@ -173,13 +217,17 @@ func (x *worker) acquiredPrivately(result *gate.Result, sent, ttl time.Duration)
 }
 
 // giveUp abandons an acquire and releases what it may have acquired.
-func (x *worker) giveUp(k *call, wants []gate.Want) {
+func (x *worker) giveUp(k *call, op *gate.Acquire) {
 	if k.over || x.current != k {
 		return
 	}
 	k.finish()
+	if op.Any > 0 { // a release must name exactly what was granted
+		x.releaseRun()
+		return
+	}
 	var holds []*clientHold
-	for _, w := range wants {
+	for _, w := range op.Wants {
 		holds = append(holds, &clientHold{want: w})
 	}
 	x.release(holds)
@@ -246,7 +294,7 @@ func (x *worker) downgrade(h *clientHold) {
 	x.call(cmd, func(result *gate.Result, _ *attempt) {
 		switch result.Code {
 		case gate.Downgraded:
-			x.acquired(result, s)
+			x.acquired(nil, result, s)
 		case gate.NotHeld:
 			x.drop(h.want.Name)
 		}

@@ -20,7 +20,8 @@ type hold struct {
 	run     string
 	session uint64
 	token   uint64
-	limit   uint32
+	// limit is zero for a reference without one. slot counts only with a limit above 1.
+	limit, slot uint32
 	// window is the token of its window until that is over. delayed is set during its lock delay.
 	window  uint64
 	delayed bool
@@ -34,12 +35,27 @@ type request struct {
 	session uint64
 	wants   []gate.Want
 	limit   uint32
+	// any is the number of wants that a request for a pool needs, and else zero.
+	any     int
 	latest  bool
 	minHold time.Duration
 	// serial is that of the newest API token with which it was sent.
 	serial uint64
 	// holder says that the run held something while it waited.
 	holder bool
+}
+
+// requestOf returns the request that an acquire makes. It comes after all that are queued.
+func requestOf(cmd *gate.Command) request {
+	op := cmd.Op.(*gate.Acquire)
+	x := request{
+		number: 1 << 63, user: cmd.Caller.User, run: op.Run, session: cmd.Session.Number, wants: op.Wants,
+		limit: op.Limit, any: int(op.Any), latest: op.Latest, minHold: op.MinHold, serial: cmd.Caller.Serial,
+	}
+	if op.Wants[0].Name.Kind == gate.Key {
+		x.limit = max(x.limit, 1)
+	}
+	return x
 }
 
 // commandApplied checks the outcome of a command. withTasks says that the outcome also has work that
@@ -78,6 +94,7 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 	k.checkLatest(p.cmd, o)
 	// All names of one acquire may get the same token.
 	newToken := k.token
+	pools := k.poolAnswers(p, o, !repeated)
 	for i := range o.Events {
 		ev := &o.Events[i]
 		switch ev.Kind {
@@ -88,13 +105,16 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 		case gate.EventQueued:
 			k.queued(p, ev)
 		case gate.EventLeft:
-			k.left(p, ev)
+			k.left(p, o, ev)
 		case gate.EventSessionOpened, gate.EventSessionClosed, gate.EventSessionEnded:
 			k.sessionEvent(p, ev)
 		}
 	}
 	for i := range o.EndedRequests {
 		k.removeRequest(o.EndedRequests[i].Request)
+	}
+	for _, a := range pools {
+		k.checkPoolAnswer(a)
 	}
 }
 
@@ -128,27 +148,26 @@ func (k *checker) checkLatest(cmd *gate.Command, o *gate.Outcome) {
 func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken *uint64) {
 	h := hold{
 		want: gate.Want{Name: ev.Name, Mode: ev.Mode, Scope: ev.Scope}, user: ev.User, run: ev.Run,
-		session: ev.Session.Number, token: ev.Token, limit: o.Result.Limit,
+		session: ev.Session.Number, token: ev.Token,
 	}
-	for i := range o.EndedRequests {
-		if o.EndedRequests[i].Request == ev.Request {
-			h.limit = o.EndedRequests[i].Result.Limit
-		}
-	}
+	asked := k.askedBy(p, ev.Request)
+	var own *hold
 	i := slices.IndexFunc(k.holds, func(x hold) bool { return x.run == h.run && x.want.Name == h.want.Name })
 	if i >= 0 {
-		if h.window = k.holds[i].window; k.hasExpired(k.holds[i].session) {
+		own = &k.holds[i]
+		if h.window = own.window; k.hasExpired(k.holds[i].session) {
 			k.w.fail("expiry", "%s changes its hold on %v after its session has expired", h.run, ev.Name)
 		}
-	} else if length := k.minHoldOf(p, ev.Request); length > 0 {
-		k.openWindow(&h, o, ev.At, length)
+	} else if asked.minHold > 0 {
+		k.openWindow(&h, o, ev.At, asked.minHold)
 	}
 	sameToken := i >= 0 && k.holds[i].token == h.token
 	if op, ok := p.cmd.Op.(*gate.Downgrade); ok && op.Run == h.run && op.Name == ev.Name && sameToken {
-		h.limit = k.holds[i].limit
+		h.limit, h.slot = own.limit, own.slot
 		k.holds[i] = h
 		return
 	}
+	k.assignSlot(&h, own, asked.limit, cmp.Or(resultOf(o, ev.Request), &o.Result))
 	if again := sameToken && *newToken == h.token; !again {
 		if h.token <= k.token {
 			k.w.fail("tokens", "%v: token %d is granted to %s after %d", ev.Name, h.token, h.run, k.token)
@@ -157,7 +176,7 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 			k.replacedBy[k.holds[i].token] = h.token
 			k.revoked[k.holds[i].token] = k.holds[i].session != h.session
 		}
-		k.checkOrder(p, ev)
+		k.checkOrder(p, o, ev)
 	}
 	k.token, *newToken = max(k.token, h.token), h.token
 	k.runOf[h.token] = h.run
@@ -175,12 +194,12 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 	}
 }
 
-// minHoldOf returns the min_hold of a request that is being granted, or with number zero that of the command.
-func (k *checker) minHoldOf(p *proposal, number uint64) time.Duration {
-	if op, ok := p.cmd.Op.(*gate.Acquire); ok && number == 0 {
-		return op.MinHold
+// askedBy returns the request that is being granted, or with number zero that of the command.
+func (k *checker) askedBy(p *proposal, number uint64) request {
+	if _, ok := p.cmd.Op.(*gate.Acquire); ok && number == 0 {
+		return requestOf(p.cmd)
 	}
-	return cmp.Or(k.request(number), &k.granting).minHold
+	return *cmp.Or(k.request(number), &k.granting)
 }
 
 // isOwn reports whether a hold counts as the run's own. A closed name does not, nor does a hold whose
@@ -194,14 +213,14 @@ func (k *checker) checkExclusion(h *hold, moved bool) {
 	for i := range k.holds {
 		other := &k.holds[i]
 		if other.want.Name == h.want.Name {
-			holders, limit = holders+1, min(limit, other.limit)
+			holders, limit = holders+1, lowerLimit(limit, other.limit)
 		}
 		if conflict(other.want, h.want) && !k.isOwn(other, h.run) && !(moved && (other.run == "" || other.run == h.run)) {
 			k.w.fail("exclusion", "token %d of %s on %s conflicts with token %d of %q on %s",
 				h.token, h.run, wantText(h.want), other.token, other.run, wantText(other.want))
 		}
 	}
-	if h.want.Name.Kind == gate.Key && holders > limit {
+	if limit > 0 && holders > limit {
 		k.w.fail("exclusion", "%v has %d holders, its limit is %d", h.want.Name, holders, limit)
 	}
 }
@@ -258,15 +277,9 @@ func (k *checker) queued(p *proposal, ev *gate.Event) {
 		k.requests[last].wants = append(k.requests[last].wants, w)
 		return
 	}
-	op := p.cmd.Op.(*gate.Acquire)
-	limit := op.Limit
-	if ev.Name.Kind == gate.Key {
-		limit = max(limit, 1)
-	}
-	k.requests = append(k.requests, request{
-		number: ev.Request, user: ev.User, run: ev.Run, session: ev.Session.Number, wants: []gate.Want{w}, limit: limit,
-		latest: op.Latest, minHold: op.MinHold, serial: p.cmd.Caller.Serial, holder: k.holdsAny(ev.Run),
-	})
+	x := requestOf(p.cmd)
+	x.number, x.session, x.wants, x.holder = ev.Request, ev.Session.Number, []gate.Want{w}, k.holdsAny(ev.Run)
+	k.requests = append(k.requests, x)
 }
 
 // request returns the waiting request with that number, or nil.
@@ -281,9 +294,10 @@ func (k *checker) holdsAny(run string) bool {
 	return slices.ContainsFunc(k.holds, func(h hold) bool { return k.isOwn(&h, run) })
 }
 
-// left checks a request that ends without a grant. Each of its names has an event.
-func (k *checker) left(p *proposal, ev *gate.Event) {
-	if k.request(ev.Request) == nil {
+// left checks a request that ends without a grant. Each of its names has an event. So have the names of a
+// pool that a grant has not chosen.
+func (k *checker) left(p *proposal, o *gate.Outcome, ev *gate.Event) {
+	if k.request(ev.Request) == nil || isGranted(o, ev.Request) {
 		return
 	}
 	if op, ok := p.cmd.Op.(*gate.Expire); ok && slices.Contains(op.Requests, ev.Request) {
@@ -297,9 +311,9 @@ func (k *checker) removeRequest(number uint64) {
 }
 
 // checkOrder checks that a grant does not overtake an earlier request unless its run holds something, for which
-// others may wait (rules 5 and 7). Package gate compares the exact order with a model. The lists still describe the
-// table before the grant.
-func (k *checker) checkOrder(p *proposal, ev *gate.Event) {
+// others may wait (rules 5, 7 and 21). Package gate compares the exact order with a model. The lists still
+// describe the table before the grant.
+func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	var x request
 	if ev.Request != 0 {
 		q := k.request(ev.Request)
@@ -308,8 +322,13 @@ func (k *checker) checkOrder(p *proposal, ev *gate.Event) {
 		}
 		x, k.granting = *q, *q
 		defer k.removeRequest(x.number)
-	} else if op, ok := p.cmd.Op.(*gate.Acquire); ok {
-		x = request{number: 1 << 63, run: op.Run, wants: op.Wants, limit: max(op.Limit, 1), holder: k.holdsAny(op.Run)}
+		// The grant of names that a run holds already has no event.
+		for i := 0; i < len(o.EndedRequests) && o.EndedRequests[i].Request != x.number; i++ {
+			k.removeRequest(o.EndedRequests[i].Request)
+		}
+	} else if _, ok := p.cmd.Op.(*gate.Acquire); ok {
+		x = requestOf(p.cmd)
+		x.holder = k.holdsAny(x.run)
 	}
 	if x.run != ev.Run {
 		k.w.fail("order", "%s is granted %v without asking for it", ev.Run, ev.Name)
@@ -319,9 +338,20 @@ func (k *checker) checkOrder(p *proposal, ev *gate.Event) {
 		return
 	}
 	x.wants = k.strengthened(&x)
+	if x.any > 0 {
+		grants := cmp.Or(resultOf(o, ev.Request), &o.Result).Grants
+		x.wants = slices.DeleteFunc(x.wants, func(w gate.Want) bool {
+			return !slices.ContainsFunc(grants, func(g gate.Grant) bool { return g.Name == w.Name })
+		})
+	}
 	for i := range k.requests {
 		q := &k.requests[i]
-		if q.number < x.number && q.run != x.run && k.requestsConflict(q, &x) {
+		if q.number > x.number || !slices.ContainsFunc(x.wants, func(w gate.Want) bool { return k.competes(q, &x, w) }) {
+			continue
+		}
+		if k.isParked(q) {
+			k.w.stats.ParkedPassed++
+		} else {
 			k.w.fail("order", "%s is granted %v before the earlier request %d of %s", x.run, ev.Name, q.number, q.run)
 		}
 	}
@@ -344,20 +374,12 @@ func (k *checker) strengthened(x *request) []gate.Want {
 	return wants
 }
 
-// requestsConflict reports whether request x must not overtake request q.
-func (k *checker) requestsConflict(q, x *request) bool {
-	for _, a := range k.strengthened(q) {
-		for _, b := range x.wants {
-			if q.limit > 1 && a.Name == b.Name || conflict(a, b) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func wantsConflict(wants []gate.Want, w gate.Want) bool {
-	return slices.ContainsFunc(wants, func(x gate.Want) bool { return conflict(x, w) })
+// competes reports whether request x must not take w before request q, unless q is parked. Shared requests compete
+// for a name if one of them has a limit.
+func (k *checker) competes(q, x *request, w gate.Want) bool {
+	return q.run != x.run && slices.ContainsFunc(k.strengthened(q), func(a gate.Want) bool {
+		return max(q.limit, x.limit) > 1 && a.Name == w.Name || conflict(a, w)
+	})
 }
 
 // checkRequestsAreBlocked checks that each request has a reason to wait, unless a task is going to look at
@@ -373,17 +395,30 @@ func (k *checker) checkRequestsAreBlocked() {
 		if k.isRevoked(&x) || k.hasExpired(x.session) {
 			k.w.fail("users", "request %d of %s outlives its API token or its session", x.number, x.run)
 		}
-		x.wants = k.strengthened(&x)
-		isInTheWay := func(h hold) bool {
-			isSame := h.run == x.run && slices.ContainsFunc(x.wants, func(w gate.Want) bool { return w.Name == h.want.Name })
-			return (isSame || wantsConflict(x.wants, h.want)) && !k.isOwn(&h, x.run)
-		}
-		blocked := x.limit > 1 || slices.ContainsFunc(k.holds, isInTheWay) ||
-			slices.ContainsFunc(k.requests, func(q request) bool { return q.run != x.run && k.requestsConflict(&q, &x) })
-		if !blocked {
+		if k.isGrantable(&x) {
 			k.w.fail("order", "request %d of %s waits, but nothing blocks it", x.number, x.run)
 		}
 	}
+}
+
+// isGrantable reports whether a request can get enough of its names, wherever rule 5 may have placed it. A later
+// request can stand ahead of it only if its run has held something.
+func (k *checker) isGrantable(x *request) bool {
+	available := 0
+	for _, w := range k.strengthened(x) {
+		isLeftOver := func(h hold) bool { return h.run == x.run && h.want.Name == w.Name && k.hasExpired(h.session) }
+		if slices.ContainsFunc(k.holds, isLeftOver) {
+			return false
+		}
+		mayBeAhead := func(q request) bool {
+			return (q.number < x.number || q.holder) && k.competes(&q, x, w) && !k.isParked(&q)
+		}
+		if k.has(x.run, w) ||
+			!k.isTaken(x, w, func(*hold) bool { return true }) && !slices.ContainsFunc(k.requests, mayBeAhead) {
+			available++
+		}
+	}
+	return available >= x.needs()
 }
 
 // seqKey identifies a numbered command.

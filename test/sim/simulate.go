@@ -33,6 +33,9 @@ type Stats struct {
 	// EntriesWithTasks have left work for later entries. LeftOverBroken are the holds that were broken
 	// after their session had expired.
 	EntriesWithTasks, LeftOverBroken int
+	// Slots are the grants of a reference's slots after the first. PoolGrants are the grants of pools, and
+	// PoolRepeats those to a run that asked again. ParkedPassed are the grants that passed a parked request.
+	Slots, PoolGrants, PoolRepeats, ParkedPassed int
 }
 
 // Outcome is the result of a simulation.
@@ -283,4 +286,8 @@ func (s *Stats) Add(o *Stats) {
 	s.Rotations += o.Rotations
 	s.EntriesWithTasks += o.EntriesWithTasks
 	s.LeftOverBroken += o.LeftOverBroken
+	s.Slots += o.Slots
+	s.PoolGrants += o.PoolGrants
+	s.PoolRepeats += o.PoolRepeats
+	s.ParkedPassed += o.ParkedPassed
 }

@@ -67,7 +67,7 @@ func (k *checker) isOfTask(o *gate.Outcome, ev *gate.Event) bool {
 		return k.hasExpired(ev.Session.Number)
 	case gate.EventLeft:
 		x := k.request(ev.Request)
-		return x != nil && (k.hasExpired(x.session) || k.isRevoked(x))
+		return x != nil && (k.hasExpired(x.session) || k.isRevoked(x) || isGranted(o, x.number))
 	case gate.EventAcquired, gate.EventMoved:
 		return slices.ContainsFunc(o.EndedRequests, func(e gate.EndedRequest) bool { return e.Request == ev.Request })
 	case gate.EventSessionClosed:
