@@ -74,7 +74,7 @@ func (g *hold) blocks(op Op) bool {
 // delay returns the lock delay that certainly follows if the session expires or the hold is broken. It returns zero if the
 // hold may have been downgraded.
 func (g *hold) delay() int64 {
-	if g.weakFrom != Never || g.want.Shared && !g.want.Name.IsKey() {
+	if g.weakFrom != Never || g.want.Shared && !g.want.Name.IsKey() && g.grant.Limit == 0 {
 		return 0
 	}
 	return int64(g.grant.Delay)

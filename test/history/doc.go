@@ -4,8 +4,9 @@
 //
 //   - [Replay] applies the answers in the order of their log indices and tokens to a small sequential lock
 //     table. It finds conflicting and lost holds, tokens that do not rise, grants that overtake earlier
-//     requests, inconsistent reads, violated lock delays and windows, requests with latest that
-//     are superseded wrongly or not at all, and indices that contradict real time.
+//     requests, inconsistent reads, violated limits, lock delays and windows, pools that grant too many or too
+//     few names, requests with latest that are superseded wrongly or not at all, and indices that contradict
+//     real time.
 //   - [Linearize] ignores indices. It uses Porcupine to find an order of the operations that agrees with
 //     real time and with a sequential lock table.
 //   - [Leases] checks that no session ended before its TTL.

@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -211,7 +212,9 @@ func goodHistories() map[string]*script {
 }
 
 func TestGoodHistoriesAreAccepted(t *testing.T) {
-	for name, s := range goodHistories() {
+	good := goodHistories()
+	maps.Copy(good, goodPools())
+	for name, s := range good {
 		wrong := append(Replay(s.ops), Leases(s.ops)...)
 		more, undecided := Linearize(s.ops, time.Minute)
 		for _, v := range append(wrong, more...) {
@@ -226,7 +229,7 @@ func TestGoodHistoriesAreAccepted(t *testing.T) {
 // Each bad history is refused by Replay for its rule and, unless it shows in
 // indices or queues alone, by Linearize.
 func TestBadHistoriesAreRejected(t *testing.T) {
-	for _, c := range slices.Concat(badHistories(), badEndings(), badWindowsAndLatest()) {
+	for _, c := range slices.Concat(badHistories(), badEndings(), badWindowsAndLatest(), badPools()) {
 		if wrong := Replay(c.s.ops); !broken(wrong, c.rule) {
 			t.Errorf("%s: Replay finds %v, want %q", c.name, wrong, c.rule)
 		}

@@ -79,7 +79,7 @@ func prefix(byEnd []Op, n int) []Op {
 	for i := n; i < len(known); i++ {
 		op := &known[i]
 		op.Outcome, op.End = Unknown, Never
-		op.Wants = slices.Clone(op.Wants)
+		op.Wants = slices.Clone(op.asked())
 		for w := range op.Wants {
 			if op.Kind == Acquire {
 				op.Wants[w].Token = 0
@@ -117,7 +117,9 @@ func steps(ops []Op, sessions map[string]*lease) []porcupine.Operation {
 		if op.Outcome == None || op.Outcome == Gone || op.Outcome == Superseded || op.Kind == Read && op.Outcome != OK {
 			continue
 		}
-		all = append(all, porcupine.Operation{Input: op, Call: op.Start, Return: op.End})
+		for _, one := range alternatives(op) {
+			all = append(all, porcupine.Operation{Input: one, Call: op.Start, Return: op.End})
+		}
 		if l := sessions[op.Session]; l != nil && op.Kind == Acquire {
 			used[op.Session] = used[op.Session] || l.run == "" || !given[l.run]
 		}

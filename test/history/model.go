@@ -23,6 +23,8 @@ type held struct {
 	name         Name
 	run, session string
 	shared, tree bool
+	// limit is that of the acquire.
+	limit int
 	// token is zero if it is unknown.
 	token uint64
 	// hasDelay is set if the session has a lock delay, and hasWindow if the acquire had a MinHold. inDelay is set
@@ -91,6 +93,8 @@ func (t *table) acquire(op *Op) (bool, *table) {
 		return !t.free(op) || !op.Wants[0].Name.IsKey() && len(t.holds) > 0, t
 	case !free:
 		return false, t
+	case op.Any > 0 && (!op.hasRightNames() || slices.ContainsFunc(t.holds, func(h held) bool { return h.run == op.Run })):
+		return false, t // only one of the alternatives is applied
 	}
 	n := &table{highestToken: t.highestToken, endedSessions: t.endedSessions, finished: t.finished, holds: slices.Clone(t.holds)}
 	for _, w := range op.Wants {
@@ -100,7 +104,7 @@ func (t *table) acquire(op *Op) (bool, *table) {
 		n.highestToken = max(n.highestToken, w.Token)
 		n.holds = append(n.holds, held{
 			name: w.Name, run: op.Run, session: op.Session, shared: w.Shared, tree: w.Tree, token: w.Token, hasDelay: op.Delay > 0,
-			hasWindow: op.MinHold > 0,
+			hasWindow: op.MinHold > 0, limit: op.Limit,
 		})
 	}
 	slices.SortFunc(n.holds, func(a, b held) int {
@@ -112,16 +116,18 @@ func (t *table) acquire(op *Op) (bool, *table) {
 // free reports whether no hold conflicts with the acquire.
 func (t *table) free(op *Op) bool {
 	for _, w := range op.Wants {
-		same := 0
+		same, limit := 0, op.Limit
 		for _, h := range t.holds {
 			switch {
 			case w.Name.IsKey():
 				same++
 			case (!w.Shared || !h.shared) && (h.name == w.Name || covers(h.tree, h.name, w.Name) || covers(w.Tree, w.Name, h.name)):
 				return false
+			case h.name == w.Name:
+				same, limit = same+1, lowerLimit(limit, h.limit)
 			}
 		}
-		if w.Name.IsKey() && same >= max(op.Limit, 1) {
+		if (w.Name.IsKey() || limit > 0) && same >= max(limit, 1) {
 			return false
 		}
 	}
@@ -215,7 +221,7 @@ func (t *table) breakHold(op *Op) (bool, *table) {
 
 // startDelay starts the lock delay of the hold. It returns false if there is none.
 func (h *held) startDelay() bool {
-	h.inDelay = h.hasDelay && (!h.shared || h.name.IsKey())
+	h.inDelay = h.hasDelay && (!h.shared || h.name.IsKey() || h.limit > 0)
 	return h.inDelay
 }
 

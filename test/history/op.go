@@ -100,8 +100,13 @@ type Op struct {
 	Again   bool   `json:"again,omitempty"`
 	Session string `json:"session,omitempty"`
 	Wants   []Want `json:"wants,omitempty"`
-	// Limit is the limit of a key; zero means 1.
+	// Limit is that of an acquire. Zero means 1 for a key, and no limit for references. References with a limit
+	// must be shared.
 	Limit int `json:"limit,omitempty"`
+	// An acquire with Any asks for that many names of Pool. Wants has the granted names if the outcome is OK, and
+	// else all. A partition with pools must have no holds without a session: the checks do not know parked requests.
+	Any  int    `json:"any,omitempty"`
+	Pool []Want `json:"pool,omitempty"`
 	// TTL is that of an opened session. Delay is the lock delay of the session of an acquire.
 	TTL   time.Duration `json:"ttl,omitempty"`
 	Delay time.Duration `json:"delay,omitempty"`

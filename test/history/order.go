@@ -130,15 +130,23 @@ func (r *replay) checkOrder() {
 			if passed.want.Token >= waited.want.Token {
 				break
 			}
-			if passed.grant.Start > waited.grant.Queued[0] && passed.grant.Run != waited.grant.Run && wantsConflict(passed.grant, waited.grant) {
+			if passed.grant.Start > waited.grant.Queued[0] && passed.grant.Run != waited.grant.Run && passed.competesWith(waited.grant) {
 				r.violated(Order, fmt.Sprintf("%s passed %s", passed.grant.Run, waited.grant.Run), waited.grant, passed.grant)
 			}
 		}
 	}
 }
 
-func wantsConflict(a, b Op) bool {
-	return slices.ContainsFunc(a.Wants, func(x Want) bool {
-		return slices.ContainsFunc(b.Wants, func(y Want) bool { return conflict(x, y) })
+// competesWith reports whether the acquire of the hold had to queue behind another. Shared acquires compete for a
+// name if one of them has a limit. Of a pool, only the name that was granted counts.
+func (g *hold) competesWith(earlier Op) bool {
+	wants, hasLimit := g.grant.Wants, max(g.grant.Limit, earlier.Limit) > 1
+	if g.grant.Any > 0 {
+		wants = []Want{g.want}
+	}
+	return slices.ContainsFunc(wants, func(x Want) bool {
+		return slices.ContainsFunc(earlier.asked(), func(y Want) bool {
+			return conflict(x, y) || hasLimit && x.Name == y.Name
+		})
 	})
 }

@@ -28,6 +28,7 @@ func Replay(ops []Op) []Violation {
 		r.checkOrder()
 		r.checkLockDelays()
 		r.checkLatest()
+		r.checkPools()
 		wrong = append(wrong, r.wrong...)
 	}
 	return wrong
@@ -257,6 +258,9 @@ func (r *replay) grantOne(g *hold, at uint64) {
 	if sharers > 0 && sharers >= g.grant.Limit {
 		r.violated(Exclusion, fmt.Sprintf("%d others hold %s", sharers, g.want.Name), g.grant)
 	}
+	if !g.want.Name.IsKey() {
+		r.checkRoom(g, at)
+	}
 	r.state[g] = true
 }
 
@@ -331,7 +335,7 @@ func (r *replay) checkRefusal(op Op) {
 			r.violated(Phantom, h.Run+" was granted it later", g.grant, op)
 		case g.endIndex != 0 && g.endIndex < op.Index && op.Exact, g.by < op.Start:
 			r.violated(StaleRead, h.Run+" is named as holder", g.grant, op)
-		case !g.blocks(op):
+		case !g.blocks(op) && !r.mayFill(g, op):
 			r.violated(Phantom, h.Run+" is named, but does not conflict", g.grant, op)
 		}
 	}

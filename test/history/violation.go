@@ -23,6 +23,7 @@ const (
 	Delay     Rule = "a lock delay was not kept"
 	Window    Rule = "a window was not kept"
 	NotLatest Rule = "not only the newest request waits"
+	PoolSize  Rule = "a pool has granted the wrong names"
 	Twice     Rule = "a hold ended twice"
 	BadRecord Rule = "the history is not usable"
 )
