@@ -180,6 +180,7 @@ func acquireBody(op *history.Op, wait time.Duration, once api.Once) (string, any
 	}
 	body := api.LockAcquire{
 		RunID: op.Run, Session: session, TTL: api.Duration(op.TTL), Wait: api.Duration(wait), Poll: &poll, Once: once,
+		Limit: uint32(op.Limit), Attributes: api.Attributes{Any: uint32(op.Any)},
 	}
 	for _, want := range op.Wants {
 		mode, scope := modeAndScope(want)
@@ -254,6 +255,9 @@ func addAnswer(op *history.Op, a answer, outcome history.Outcome) {
 		}](a)
 		op.Wants[0].Token = granted.Token
 		setTokens(op, granted.Locks)
+		if op.Any > 0 && len(granted.Locks) > 0 {
+			op.Wants = grantedWants(granted.Locks)
+		}
 	}
 }
 

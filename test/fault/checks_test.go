@@ -168,6 +168,7 @@ func (r *trial) check(ops []history.Op) {
 		r.Errorf("%d operations succeeded: the scenario tests nothing", counts[history.OK])
 	}
 	r.checkCoverage(ops)
+	r.checkPoolCoverage(ops)
 	began := time.Now()
 	wrong := append(history.Replay(ops), history.Leases(ops)...)
 	replayed := time.Since(began)

@@ -259,17 +259,22 @@ func (c *httpClient) releaseOthersHold() {
 	c.once(op, http.MethodPost, "/v1/keys/release", api.KeyRelease{Key: op.Wants[0].Name.Text(), RunID: op.Run})
 }
 
-// cycle acquires locks, holds them for a moment and releases them. If an outcome stays
-// unknown, it closes the session or lets it expire.
+// cycle is cycleWith for random names.
 func (c *httpClient) cycle(ctx context.Context) {
-	wants := c.pick()
+	op := c.op(history.Acquire, c.pick())
+	op.Limit = limitOf(op.Wants[0].Name)
+	c.cycleWith(ctx, op)
+}
+
+// cycleWith sends the acquire op, holds the locks for a moment and releases them. If an outcome
+// stays unknown, it closes the session or lets it expire.
+func (c *httpClient) cycleWith(ctx context.Context, op history.Op) {
 	wait := time.Duration(0)
 	if c.random.IntN(2) == 0 {
 		wait = waitTime
 	}
 	c.runs++
-	op := c.op(history.Acquire, wants)
-	op.Run, op.Limit, op.Delay = fmt.Sprintf("%s-%d", c.name, c.runs), limitOf(wants[0].Name), c.session.delay
+	op.Run, op.Delay = fmt.Sprintf("%s-%d", c.name, c.runs), c.session.delay
 	outcome := c.command(&op, wait > 0, func(once api.Once) (string, any) { return acquireBody(&op, wait, once) })
 	c.finish(op, outcome)
 	if outcome == history.OK {

@@ -34,6 +34,9 @@ const (
 	deployPoll   = 40 * time.Millisecond
 	deployHold   = time.Second
 	deployThink  = 300 * time.Millisecond
+	// Pool clients compete for three references, as a pool and with refLimit.
+	poolClients = 4
+	refLimit    = 2
 	// A watcher reads every watchEvery, with up to maxWatches reads under way.
 	watchEvery = 30 * time.Millisecond
 	maxWatches = 64

@@ -129,6 +129,10 @@ func (r *trial) begin(s scenario) {
 		w := newHTTPClient(fmt.Sprintf("deployer-%d", i+1), r.urls(), i, r.recorder)
 		r.all.Go(func() { w.run(ctx, func(ctx context.Context) { w.deploy(ctx, superseded) }) })
 	}
+	for i := range poolClients {
+		w := newHTTPClient(fmt.Sprintf("pool-%d", i+1), r.urls(), i, r.recorder)
+		r.all.Go(func() { w.run(ctx, w.usePool) })
+	}
 	for i, url := range r.urls() {
 		r.all.Go(func() { watch(ctx, fmt.Sprintf("watcher-%d", i+1), url, r.recorder) })
 	}

@@ -1,0 +1,72 @@
+package fault
+
+import (
+	"context"
+	"slices"
+
+	"lockd/api"
+	"lockd/test/history"
+)
+
+// poolRoot is above the references for which the pool clients compete. Only they use it.
+const poolRoot = "family-pool"
+
+// usePool acquires and releases references with a limit or from a pool, or competes with such acquires.
+// It then reads a name, which shows holds whose acquire had no answer.
+func (c *httpClient) usePool(ctx context.Context) {
+	pool := []history.Want{
+		{Name: history.Ref(poolRoot + "/a")}, {Name: history.Ref(poolRoot + "/b")}, {Name: history.Ref(poolRoot + "/c")},
+	}
+	op := c.op(history.Acquire, slices.Clone(pool))
+	switch chance := c.random.IntN(100); {
+	case chance < 35:
+		op.Any = 1 + c.random.IntN(2)
+	case chance < 50:
+		op.Any, op.Limit = 1+c.random.IntN(2), refLimit
+	case chance < 85:
+		op.Wants, op.Limit = op.Wants[:1], refLimit
+	case chance < 95:
+		op.Wants = []history.Want{{Name: pool[0].Name, Shared: true}}
+	default:
+		op.Wants = []history.Want{{Name: history.Ref(poolRoot), Tree: true, Shared: chance < 97}}
+	}
+	for i := range op.Wants {
+		op.Wants[i].Shared = op.Wants[i].Shared || op.Limit > 0
+	}
+	if op.Any > 0 {
+		op.Pool = slices.Clone(op.Wants)
+	}
+	c.cycleWith(ctx, op)
+	c.read(pool[c.random.IntN(len(pool))].Name)
+}
+
+// grantedWants returns every lock of an answer, so that the checker also sees one that was not asked for.
+func grantedWants(locks []api.LockGrant) (wants []history.Want) {
+	for _, l := range locks {
+		wants = append(wants, history.Want{
+			Name: history.Ref(l.Ref), Shared: l.Mode == api.Shared, Tree: l.Scope == api.Tree, Token: l.Token,
+		})
+	}
+	return wants
+}
+
+// checkPoolCoverage fails if no reference with a limit was granted, or no pool.
+func (r *trial) checkPoolCoverage(ops []history.Op) {
+	r.Helper()
+	var limited, pools, unknown int
+	for _, op := range ops {
+		if op.Outcome == history.OK && op.Limit > 0 && !op.Wants[0].Name.IsKey() {
+			limited++
+		}
+		switch {
+		case op.Any > 0 && op.Outcome == history.OK:
+			pools++
+		case op.Any > 0 && op.Outcome == history.Unknown:
+			unknown++
+		}
+	}
+	r.Logf("%d grants of references with a limit, %d of pools; %d acquires of pools are unknown", limited, pools, unknown)
+	if limited == 0 || pools == 0 {
+		r.Error("no limit or no pool was granted: the scenario tests too little")
+	}
+}
