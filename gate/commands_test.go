@@ -175,10 +175,7 @@ func (g *generator) acquire() *gate.Command {
 			a.Limit = uint32(1 + g.n(5))
 		}
 	} else {
-		for range 1 + g.n(3) {
-			a.Wants = append(a.Wants, gate.Want{Name: g.ref(), Mode: g.mode(), Scope: g.scope()})
-		}
-		a.Wants = gate.MergeWants(a.Wants)
+		g.references(a)
 	}
 	a.Persistent = g.chance(15)
 	if g.chance(15) {
@@ -187,9 +184,13 @@ func (g *generator) acquire() *gate.Command {
 	if g.chance(20) {
 		// As a waiting request, to join or supersede it.
 		if r, waits := g.model.waiting([]string{a.Run, g.run()}[g.n(2)]); waits {
-			a.Wants, a.Limit, a.MinHold = r.Wants, r.Limit, r.MinHold
+			a.Wants, a.Limit, a.MinHold, a.Attributes = r.Wants, r.Limit, r.MinHold, r.Attributes
 		}
 	}
+	if a.Persistent && a.MinHold == 0 && a.Wants[0].Name.Kind == gate.Reference && g.chance(40) {
+		a.HoldFor = time.Hour
+	}
+	a.Persistent = a.Persistent || a.HoldFor > 0
 	if g.chance(20) {
 		a.TTL, a.Nonce = 10*time.Second, g.fresh()
 		if g.chance(70) {
@@ -203,6 +204,27 @@ func (g *generator) acquire() *gate.Command {
 		a.Latest = cmd.Seq != 0 && g.chance(50)
 	}
 	return cmd
+}
+
+// references makes an acquire one of references, sometimes with a limit, or as a pool.
+func (g *generator) references(a *gate.Acquire) {
+	isPool, count := g.chance(30), 1+g.n(3)
+	if isPool {
+		count += 2
+	}
+	if g.chance(25) {
+		a.Limit = uint32(2 + g.n(2))
+	}
+	for range count {
+		w := gate.Want{Name: g.ref(), Mode: g.mode(), Scope: g.scope()}
+		if a.Limit > 0 {
+			w.Mode = gate.Shared
+		}
+		a.Wants = append(a.Wants, w)
+	}
+	if a.Wants = gate.MergeWants(a.Wants); isPool {
+		a.Any = uint32(1 + g.n(min(3, len(a.Wants))))
+	}
 }
 
 func (g *generator) release() *gate.Command {
@@ -257,6 +279,10 @@ func (g *generator) downgrade() *gate.Command {
 }
 
 func (g *generator) breakHold() *gate.Command {
+	if r, waits := g.model.waiting(g.run()); waits && g.chance(40) {
+		name := []gate.Name{r.Wants[0].Name, g.ref()}[g.n(2)]
+		return g.in(&gate.Break{Name: name, Request: r.Number, Reason: "in the way"}, 70)
+	}
 	h, ok := g.hold()
 	if !ok {
 		h.Name, h.Token = g.key(), 1

@@ -127,7 +127,7 @@ func adoptHolders(want *gate.Result, got gate.Result) {
 // do not say which of several cycles a refusal names.
 func (p *pair) adoptCycle(cmd *gate.Command, want *gate.Result, got gate.Result) {
 	a, ok := cmd.Op.(*gate.Acquire)
-	if !ok || want.Code != gate.Deadlock || !p.model.isCycle(got.Cycle, a.Run, a.Wants, max(a.Limit, 1)) {
+	if !ok || want.Code != gate.Deadlock || !p.model.isCycle(got.Cycle, p.model.requestOf(cmd.Session, a, a.Limit)) {
 		return
 	}
 	want.Cycle = got.Cycle
@@ -362,6 +362,9 @@ func (p *pair) reload() error {
 		l.Ending(e)
 	}
 	for e := range v.AllBreaks() {
+		l.Break(e)
+	}
+	for e := range v.AllExpiries() {
 		l.Break(e)
 	}
 	table, err := l.Table()

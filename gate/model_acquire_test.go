@@ -12,39 +12,26 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 	if !fits {
 		return gate.Result{Code: gate.LimitMismatch, Run: a.Run, Limit: limit}
 	}
+	request := m.requestOf(session, a, limit)
 	if a.Resume != 0 {
-		return m.resume(session, a, limit)
-	}
-	request := gate.Request{
-		Persistent: a.Persistent, Latest: a.Latest, MinHold: a.MinHold,
-		Run: a.Run, Session: session, Wants: a.Wants, Limit: limit, Wait: a.Wait, At: m.now,
-		Reason: a.Reason, Client: &a.Client,
+		return m.resume(session, a, m.asked(request))
 	}
 	own, waits := m.waiting(a.Run)
 	repeats := waits && a.Wait > 0 && reflect.DeepEqual(own.Wants, a.Wants) &&
-		own.Limit == limit && own.Latest == a.Latest && own.MinHold == a.MinHold
-	if m.grantable(a.Run, a.Wants, limit, m.requests[:m.frontOf(m.turnOf(a.Run))]) {
-		if repeats {
-			if joined := m.join(own, session, seq, a); joined.Code != gate.Queued {
-				return joined
-			}
-			own, _ = m.waiting(a.Run)
-			return m.grantWaiting(own)
+		own.Limit == limit && own.Latest == a.Latest && own.MinHold == a.MinHold && own.Attributes == a.Attributes
+	granted, ok := m.obtainable(request, m.requests)
+	if !ok {
+		granted, ok = m.obtainable(request, m.requests[:m.frontOf(m.turnOf(a.Run))])
+	}
+	if ok && repeats && len(m.lacking(a.Run, granted.Wants, limit)) > 0 {
+		if joined := m.join(own, session, seq, a); joined.Code != gate.Queued {
+			return joined
 		}
-		request.Session = m.sessionFor(session, a)
-		m.sayClient(&request)
-		result := m.grant(request)
-		if waits && !result.Reentrant {
-			place := slices.IndexFunc(m.requests, func(r gate.Request) bool { return r.Number == own.Number })
-			m.requests = slices.Delete(m.requests, place, place+1)
-			if m.cycle(own.Run, own.Wants, own.Limit) == nil {
-				own.Place.Turn = min(own.Place.Turn, m.turnOf(own.Run))
-				m.lineUp(own)
-			} else {
-				m.requests = slices.Insert(m.requests, place, own)
-			}
-		}
-		return result
+		own, _ = m.waiting(a.Run)
+		return m.grantWaiting(own, granted.Wants)
+	}
+	if ok {
+		return m.grantAtOnce(granted, a)
 	}
 	if a.Wait == 0 {
 		return m.occupied(a.Run, a.Wants, limit, m.requests)
@@ -55,7 +42,7 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 		}
 		return m.join(own, session, seq, a)
 	}
-	if cycle := m.cycle(a.Run, a.Wants, limit); cycle != nil {
+	if cycle := m.cycle(request); cycle != nil {
 		return gate.Result{Code: gate.Deadlock, Run: a.Run, Cycle: cycle}
 	}
 	request.Session = m.sessionFor(session, a)
@@ -63,6 +50,7 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 	m.counters.Number++
 	request.Number = m.counters.Number
 	request.Place.Turn = min(request.Number, m.turnOf(a.Run))
+	request.Parked = m.mustPark(request)
 	m.lineUp(request)
 	m.timer(gate.RequestWait, request.Number, request.Wait)
 	for _, w := range a.Wants {
@@ -73,6 +61,33 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 	}
 	m.supersede(request)
 	return m.queued(request.Number)
+}
+
+// requestOf is the request that an acquire makes.
+func (m *model) requestOf(session gate.SessionID, a *gate.Acquire, limit uint32) gate.Request {
+	return gate.Request{
+		Persistent: a.Persistent, Latest: a.Latest, MinHold: a.MinHold,
+		Run: a.Run, Session: session, Wants: a.Wants, Limit: limit, Wait: a.Wait, At: m.now,
+		Reason: a.Reason, Client: &a.Client, Attributes: a.Attributes,
+	}
+}
+
+// grantAtOnce grants a request that need not wait. The run's waiting request may get another place by that.
+func (m *model) grantAtOnce(r gate.Request, a *gate.Acquire) gate.Result {
+	chosen := *a
+	chosen.Wants = r.Wants
+	r.Session = m.sessionFor(r.Session, &chosen)
+	m.sayClient(&r)
+	result := m.grant(r)
+	if own, waits := m.waiting(r.Run); waits && !result.Reentrant {
+		place := len(m.ahead(own))
+		m.requests = slices.Delete(m.requests, place, place+1)
+		moved := own
+		if moved.Place.Turn = min(own.Place.Turn, m.turnOf(own.Run)); !m.lineUp(moved) {
+			m.requests = slices.Insert(m.requests, place, own)
+		}
+	}
+	return result
 }
 
 // supersede is rule 19.
@@ -144,9 +159,11 @@ func (m *model) grant(r gate.Request) gate.Result {
 }
 
 // grantWaiting takes a request out of the queue, grants it and answers its callers.
-func (m *model) grantWaiting(r gate.Request) gate.Result {
-	m.requests = slices.DeleteFunc(m.requests, func(x gate.Request) bool { return x.Number == r.Number })
-	result := m.grant(r)
+func (m *model) grantWaiting(r gate.Request, wants []gate.Want) gate.Result {
+	others := r
+	others.Wants = slices.DeleteFunc(slices.Clone(r.Wants), func(w gate.Want) bool { return slices.Contains(wants, w) })
+	m.leave(others)
+	result := m.grant(only(r, wants))
 	result.Waited = m.since(r.At)
 	m.answer(r, result, nil)
 	return result
@@ -161,9 +178,20 @@ func (m *model) restartPrivate(id gate.SessionID) {
 	}
 }
 
+func grantOf(h gate.Hold) gate.Grant {
+	g := gate.Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot, Attributes: h.Attributes}
+	if h.Name.Kind == gate.Reference {
+		g.Limit = h.Limit
+	}
+	if h.HoldFor > 0 {
+		g.EndsAt = h.Window.Start + gate.Wall(h.HoldFor.Milliseconds())
+	}
+	return g
+}
+
 // granted tells of a hold what its run is told.
 func (m *model) granted(h gate.Hold) gate.Grant {
-	g := gate.Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot}
+	g := grantOf(h)
 	if e, known := m.lastEnding(h.Name); known && bad(e.End) {
 		g.Previous = &e
 	}
@@ -181,15 +209,16 @@ func (m *model) take(r gate.Request, full gate.Want, old gate.Hold, moved bool) 
 	if r.Persistent {
 		h.Session = gate.SessionID{}
 	}
-	h.Slot, h.Window = old.Slot, old.Window
 	if old.Token == 0 {
-		h.Slot = m.freeSlot(h.Name)
-		if r.MinHold > 0 {
-			h.Window = &gate.Window{Token: h.Token, Run: h.Run, Start: m.now, Length: r.MinHold}
-			m.timer(gate.MinHold, h.Token, r.MinHold)
+		m.begin(&h, r)
+	} else {
+		h.Window, h.Attributes = old.Window, old.Attributes
+		if h.Limit, h.Slot = old.Limit, old.Slot; h.Name.Kind == gate.Reference && h.Mode == gate.Exclusive {
+			h.Limit, h.Slot = 0, 0
 		}
-	}
-	if old.Token != 0 {
+		if moved && h.HoldFor > 0 {
+			h.Window, h.HoldFor = nil, 0
+		}
 		m.removeHold(old)
 		m.remember(old, gate.EndReplaced, nil)
 		if strength(old) == full {
@@ -224,6 +253,17 @@ func (m *model) take(r gate.Request, full gate.Want, old gate.Hold, moved bool) 
 	return h
 }
 
+// begin gives a hold what only its first grant decides.
+func (m *model) begin(h *gate.Hold, r gate.Request) {
+	if h.Attributes = r.Attributes; r.Limit > 0 {
+		h.Slot = m.freeSlot(h.Name)
+	}
+	if length := r.MinHold + r.HoldFor; length > 0 {
+		h.Window = &gate.Window{Token: h.Token, Run: h.Run, Start: m.now, Length: length}
+		m.timer(gate.MinHold, h.Token, length)
+	}
+}
+
 // join makes the acquire wait for the run's identical request, which moves to
 // the acquire's session. With a ttl, a request stays in a private session.
 func (m *model) join(own gate.Request, session gate.SessionID, seq uint64, a *gate.Acquire) gate.Result {
@@ -255,13 +295,14 @@ func (m *model) waitingFor(request uint64) int {
 // resume only tells what became of the request that an earlier copy queued.
 // Names that the run held already when the request was granted, and whose tokens
 // are lower therefore, need only be held still.
-func (m *model) resume(session gate.SessionID, a *gate.Acquire, limit uint32) gate.Result {
+func (m *model) resume(session gate.SessionID, a *gate.Acquire, r gate.Request) gate.Result {
+	limit := r.Limit
 	if own, waits := m.waiting(a.Run); waits && own.Number == a.Resume {
 		return m.join(own, session, 0, a)
 	}
 	result := gate.Result{Code: gate.Acquired, Run: a.Run, Limit: limit}
 	var granted, highest uint64
-	for _, w := range a.Wants {
+	for _, w := range r.Wants {
 		h, ok := m.held(a.Run, w.Name)
 		if !ok || strength(h) != m.full(a.Run, w, limit) {
 			granted = 0
@@ -276,7 +317,7 @@ func (m *model) resume(session gate.SessionID, a *gate.Acquire, limit uint32) ga
 		result.At = max(result.At, h.At)
 	}
 	if granted == 0 || highest > granted {
-		result = m.occupied(a.Run, a.Wants, limit, m.requests)
+		result = m.occupied(a.Run, r.Wants, limit, m.requests)
 		result.Withdrawn = true
 	}
 	return result

@@ -25,7 +25,7 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		case has && (give.Token == 0 || give.Token == h.Token):
 			given = append(given, h)
 			withdraw = withdraw || wanted
-			result.Grants = append(result.Grants, gate.Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot})
+			result.Grants = append(result.Grants, grantOf(h))
 		case !has && wanted && give.Token == 0:
 			withdraw = true
 			result.Grants = append(result.Grants, gate.Grant{Name: give.Name})
@@ -89,12 +89,20 @@ func (m *model) downgrade(op *gate.Downgrade) gate.Result {
 		})
 	}
 	return gate.Result{
-		Code: gate.Downgraded, Run: op.Run, Session: h.Session, At: h.At, Limit: h.Limit,
+		Code: gate.Downgraded, Run: op.Run, Session: h.Session, At: h.At,
 		Grants: []gate.Grant{m.granted(h)},
 	}
 }
 
 func (m *model) breakHold(op *gate.Break) gate.Result {
+	for _, r := range m.queue(op.Name) {
+		if r.Number == op.Request {
+			removed := m.over(r, m.leave(r))
+			removed.Conflicts, removed.Withdrawn, removed.Removed, removed.Reason = nil, true, true, op.Reason
+			m.answer(r, removed, nil)
+			return gate.Result{Code: gate.Broken, Run: r.Run, Session: r.Session, Grants: []gate.Grant{{Name: op.Name}}}
+		}
+	}
 	for _, h := range m.holds {
 		// A lock delay is not broken: a break sent twice would end the delay
 		// that the first one left behind.
@@ -112,7 +120,7 @@ func (m *model) breakHold(op *gate.Break) gate.Result {
 		}
 		return gate.Result{
 			Code: gate.Broken, Run: h.Run, Session: h.Session,
-			Grants: []gate.Grant{{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot}},
+			Grants: []gate.Grant{grantOf(h)},
 		}
 	}
 	return gate.Result{Code: gate.NotHeld, Missing: []gate.Name{op.Name}}
@@ -160,10 +168,10 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 	if bad(end) {
 		h.Delay = s.LockDelay
 	}
-	if end == gate.EndBroken {
+	if end == gate.EndBroken || h.HoldFor > 0 {
 		h.Window = nil
 	}
-	if (h.Delay > 0 || h.Window != nil) && (h.Mode == gate.Exclusive || h.Name.Kind == gate.Key) {
+	if (h.Delay > 0 || h.Window != nil) && (h.Mode == gate.Exclusive || h.Limit > 0) {
 		h.Run, h.Session, h.Ended, h.Request = "", gate.SessionID{}, end, 0
 		m.putHold(h)
 		m.timer(gate.LockDelay, h.Token, h.Delay)
@@ -179,7 +187,7 @@ func (m *model) withdraw(r gate.Request) {
 
 // over is the late answer of a request that was not granted.
 func (m *model) over(r gate.Request, ahead []gate.Request) gate.Result {
-	result := m.occupied(r.Run, r.Wants, r.Limit, ahead)
+	result := m.occupied(r.Run, m.asked(r).Wants, r.Limit, ahead)
 	result.Session, result.Waited = r.Session, m.since(r.At)
 	return result
 }
@@ -239,6 +247,14 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 			}
 		}
 	}
+	for _, token := range op.Windows {
+		for _, h := range slices.Clone(m.holds) {
+			if h.HoldFor > 0 && h.Window.Token == token {
+				m.endHold(h, gate.EndReleased, nil)
+				result.Count++
+			}
+		}
+	}
 	for _, h := range slices.Clone(m.holds) {
 		if h.Delay > 0 && slices.Contains(op.Delays, h.Token) {
 			h.Delay = 0
@@ -259,8 +275,7 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 				continue
 			}
 			result.Count++
-			if m.grantable(r.Run, r.Wants, r.Limit, m.ahead(r)) {
-				m.grantWaiting(r)
+			if m.grantIfItCan(r) {
 				continue
 			}
 			ahead := m.leave(r)

@@ -2,7 +2,6 @@ package gate_test
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 
@@ -84,7 +83,7 @@ func (m *model) holdsInTheWay(run string, wants []gate.Want, limit uint32) []gat
 func (m *model) requestsInTheWay(run string, wants []gate.Want, limit uint32, ahead []gate.Request) []gate.Request {
 	var found []gate.Request
 	for _, r := range ahead {
-		if r.Run != run && m.excludes(r, run, wants, limit) {
+		if r.Run != run && !r.Parked && m.excludes(r, run, wants, limit) {
 			found = append(found, r)
 		}
 	}
@@ -96,50 +95,12 @@ func (m *model) ahead(r gate.Request) []gate.Request {
 	return m.requests[:slices.IndexFunc(m.requests, func(x gate.Request) bool { return x.Number == r.Number })]
 }
 
-// turnOf is the earliest turn of those that wait for what the run holds.
-func (m *model) turnOf(run string) uint64 {
-	turn := uint64(math.MaxUint64)
-	for _, r := range m.requests {
-		if r.Run != run && slices.Contains(m.holders(r.Run), run) {
-			turn = min(turn, r.Place.Turn)
-		}
-	}
-	return turn
-}
-
-// frontOf is where the requests of a turn begin in the queue.
-func (m *model) frontOf(turn uint64) int {
-	for i, r := range m.requests {
-		if r.Place.Turn >= turn {
-			return i
-		}
-	}
-	return len(m.requests)
-}
-
-// lineUp puts a request at the front of its turn, behind those whose runs hold what it
-// waits for, directly or through others.
-func (m *model) lineUp(r gate.Request) {
-	m.requests = append(m.requests, r)
-	var first, rest []gate.Request
-	for _, x := range m.requests {
-		if x.Number != r.Number && x.Place.Turn >= r.Place.Turn && m.path(r.Run, x.Run) != nil {
-			x.Place.Turn = r.Place.Turn
-			first = append(first, x)
-		} else if x.Number != r.Number {
-			rest = append(rest, x)
-		}
-	}
-	m.requests = rest
-	m.requests = slices.Insert(rest, m.frontOf(r.Place.Turn), append(first, r)...)
-}
-
 // excludes says whether a waiting request and the wants of another run
-// conflict. Two requests for one semaphore do: they are served in order.
+// conflict. Two requests for one name do if either has a limit: they are served in order.
 func (m *model) excludes(r gate.Request, run string, wants []gate.Want, limit uint32) bool {
 	for _, theirs := range r.Wants {
 		for _, ours := range wants {
-			if ours.Name.Kind == gate.Key && ours.Name == theirs.Name {
+			if max(limit, r.Limit) > 0 && ours.Name == theirs.Name {
 				return true
 			}
 			if conflict(m.full(r.Run, theirs, r.Limit), m.full(run, ours, limit)) {
@@ -150,110 +111,23 @@ func (m *model) excludes(r gate.Request, run string, wants []gate.Want, limit ui
 	return false
 }
 
-// holders lists the runs for whose holds a run waits: the (a) of rule 5.
-func (m *model) holders(run string) []string {
-	r, ok := m.waiting(run)
-	if !ok {
-		return nil
-	}
-	var runs []string
-	for _, h := range m.holdsInTheWay(run, m.lacking(run, r.Wants, r.Limit), r.Limit) {
-		if h.Run != "" {
-			runs = append(runs, h.Run)
-		}
-	}
-	slices.Sort(runs)
-	return slices.Compact(runs)
-}
-
-// path is a way from one run to another along holders; nil if there is none.
-func (m *model) path(from, to string) []string {
-	if from == to {
-		return []string{from}
-	}
-	came := map[string]string{from: ""}
-	for next := []string{from}; len(next) > 0; next = next[1:] {
-		for _, run := range m.holders(next[0]) {
-			if _, seen := came[run]; seen {
-				continue
-			}
-			came[run] = next[0]
-			if run == to {
-				var back []string
-				for at := to; at != ""; at = came[at] {
-					back = append(back, at)
-				}
-				slices.Reverse(back)
-				return back
-			}
-			next = append(next, run)
-		}
-	}
-	return nil
-}
-
-// grantable is rules 5 and 7 for an acquire with those ahead in the queue.
-func (m *model) grantable(run string, wants []gate.Want, limit uint32, ahead []gate.Request) bool {
-	wants = m.lacking(run, wants, limit)
-	if len(wants) == 0 {
-		return true
-	}
-	if len(m.requestsInTheWay(run, wants, limit, ahead)) > 0 {
-		return false
-	}
-	if key := wants[0].Name; key.Kind == gate.Key {
-		if own, waits := m.waiting(run); waits && own.Wants[0].Name == key && own.Limit != limit {
-			return false
-		}
-		holders := m.holdsOn(key)
-		with := uint32(len(holders) + 1)
-		return with <= limit && !slices.ContainsFunc(holders, func(h gate.Hold) bool { return with > h.Limit })
-	}
-	return len(m.holdsInTheWay(run, wants, limit)) == 0
-}
-
 func (m *model) freeSlot(name gate.Name) (slot uint32) {
-	for name.Kind == gate.Key && slices.ContainsFunc(m.holdsOn(name), func(h gate.Hold) bool { return h.Slot == slot }) {
+	for slices.ContainsFunc(m.holdsOn(name), func(h gate.Hold) bool { return h.Limit > 0 && h.Slot == slot }) {
 		slot++
 	}
 	return slot
 }
 
-// cycle is rule 6 for an acquire that would have to wait: the runs of a cycle
-// of holders that it would close, or nil.
-func (m *model) cycle(run string, wants []gate.Want, limit uint32) []string {
-	for _, h := range m.holdsInTheWay(run, wants, limit) {
-		if h.Run == "" {
-			continue
-		}
-		if back := m.path(h.Run, run); back != nil {
-			return append([]string{run}, back...)
-		}
-	}
-	return nil
-}
-
-// isCycle says whether the runs are a cycle that the refused acquire would
-// close: each run waits for a hold of the next, and the last for one of its own.
-func (m *model) isCycle(cycle []string, run string, wants []gate.Want, limit uint32) bool {
-	if len(cycle) < 3 || cycle[0] != run || cycle[len(cycle)-1] != run {
-		return false
-	}
-	if !slices.ContainsFunc(m.holdsInTheWay(run, wants, limit), func(h gate.Hold) bool { return h.Run == cycle[1] }) {
-		return false
-	}
-	for i := 1; i+1 < len(cycle); i++ {
-		if !slices.Contains(m.holders(cycle[i]), cycle[i+1]) {
-			return false
-		}
-	}
-	return true
-}
-
 // limitFor is the limit that an acquire asks for, or that of the run's hold. fits is false if it asks for less.
 func (m *model) limitFor(a *gate.Acquire) (limit uint32, fits bool) {
 	if a.Wants[0].Name.Kind != gate.Key {
-		return 0, true
+		for _, w := range a.Wants {
+			h, holds := m.held(a.Run, w.Name)
+			if holds && a.Limit > 0 && h.Mode == gate.Shared && (h.Limit == 0 || a.Limit < h.Limit) {
+				return h.Limit, false
+			}
+		}
+		return a.Limit, true
 	}
 	if h, holds := m.held(a.Run, a.Wants[0].Name); holds {
 		return h.Limit, a.Limit == 0 || a.Limit >= h.Limit
@@ -261,14 +135,14 @@ func (m *model) limitFor(a *gate.Acquire) (limit uint32, fits bool) {
 	return max(a.Limit, 1), true
 }
 
-// limitOf is the lowest limit of the key's holders; false if there is none.
-func (m *model) limitOf(key gate.Name) (limit uint32, held bool) {
-	for _, h := range m.holdsOn(key) {
-		if !held || h.Limit < limit {
-			limit, held = h.Limit, true
+// limitOf is the lowest limit of the name's holders, or zero if none has one.
+func (m *model) limitOf(name gate.Name) (limit uint32) {
+	for _, h := range m.holdsOn(name) {
+		if h.Limit > 0 && (limit == 0 || h.Limit < limit) {
+			limit = h.Limit
 		}
 	}
-	return limit, held
+	return limit
 }
 
 // queue lists the requests that wait at the very name, in order.
@@ -291,6 +165,9 @@ func (m *model) conflicts(run string, wants []gate.Want, limit uint32, ahead []g
 		c.Holders = m.holdsInTheWay(run, one, limit)
 		if isSemaphore(wants, limit) {
 			c.Holders = m.holdsOn(w.Name)
+		} else if m.isFull(gate.Request{Run: run, Limit: limit}, w, m.holds) {
+			isExclusive := func(h gate.Hold) bool { return h.Mode == gate.Exclusive }
+			c.Holders = append(c.Holders, slices.DeleteFunc(m.holdsOn(w.Name), isExclusive)...)
 		}
 		if len(c.Holders) > 0 || len(m.requestsInTheWay(run, one, limit, ahead)) > 0 {
 			found = append(found, c)
@@ -312,32 +189,4 @@ func (m *model) holdsOn(name gate.Name) []gate.Hold {
 func byName(a, b gate.Hold) int {
 	return cmp.Or(cmp.Compare(a.Name.Kind, b.Name.Kind), cmp.Compare(a.Name.Text, b.Name.Text),
 		cmp.Compare(a.Run, b.Run), cmp.Compare(a.Token, b.Token))
-}
-
-// deadlocked says whether some runs wait for each other's holds. At a semaphore they wait
-// for all who have a slot.
-func (m *model) deadlocked() bool {
-	waitFor := func(run string) []string {
-		if r, ok := m.waiting(run); ok && isSemaphore(r.Wants, r.Limit) {
-			var runs []string
-			for _, h := range m.holdsOn(r.Wants[0].Name) {
-				runs = append(runs, h.Run)
-			}
-			return runs
-		}
-		return m.holders(run)
-	}
-	for _, r := range m.requests {
-		seen := map[string]bool{}
-		for next := waitFor(r.Run); len(next) > 0; next = next[1:] {
-			if next[0] == r.Run {
-				return true
-			}
-			if !seen[next[0]] {
-				seen[next[0]] = true
-				next = append(next, waitFor(next[0])...)
-			}
-		}
-	}
-	return false
 }

@@ -30,10 +30,8 @@ func (b *replies) ranges() []gate.SeqRange {
 // Lock is what a reader is told about one name.
 func (m *model) Lock(name gate.Name) gate.Lock {
 	lock := gate.Lock{Name: name, Holders: m.holdsOn(name)}
-	if limit, used := m.limitOf(name); used {
-		lock.Limit = limit
-	} else if name.Kind == gate.Key {
-		lock.Limit = 1
+	if lock.Limit = m.limitOf(name); name.Kind == gate.Key {
+		lock.Limit = max(1, lock.Limit)
 	}
 	for i, r := range m.queue(name) {
 		w := r.Wants[slices.IndexFunc(r.Wants, func(w gate.Want) bool { return w.Name == name })]
@@ -61,12 +59,12 @@ func shownMode(w gate.Want, limit uint32) gate.Mode {
 
 // blockedBy lists the runs in the way of a request, sorted: holders, and those ahead.
 func (m *model) blockedBy(r gate.Request) []string {
-	runs := m.holders(r.Run)
+	var runs []string
 	for _, earlier := range m.requestsInTheWay(r.Run, m.lacking(r.Run, r.Wants, r.Limit), r.Limit, m.ahead(r)) {
 		runs = append(runs, earlier.Run)
 	}
-	if isSemaphore(r.Wants, r.Limit) {
-		for _, h := range m.holdsOn(r.Wants[0].Name) {
+	for _, c := range m.conflicts(r.Run, r.Wants, r.Limit, nil) {
+		for _, h := range c.Holders {
 			if h.Run != "" {
 				runs = append(runs, h.Run)
 			}
@@ -242,16 +240,16 @@ func (w *lines) session(s gate.Session) {
 func (w *lines) hold(h gate.Hold) { w.add("%s", holdLine(h)) }
 
 func holdLine(h gate.Hold) string {
-	return fmt.Sprintf("hold %v %q %v %v run=%s session=%v token=%d at=%d reason=%q client=%v limit=%d request=%d ended=%v delay=%v slot=%d window=%v",
+	return fmt.Sprintf("hold %v %q %v %v run=%s session=%v token=%d at=%d reason=%q client=%v limit=%d request=%d ended=%v delay=%v slot=%d window=%v %+v",
 		h.Name.Kind, h.Name.Text, h.Mode, h.Scope, h.Run, h.Session, h.Token, h.At, h.Reason, clientOf(h.Client),
-		h.Limit, h.Request, h.Ended, h.Delay, h.Slot, h.Window)
+		h.Limit, h.Request, h.Ended, h.Delay, h.Slot, h.Window, h.Attributes)
 }
 
 func (w *lines) request(r gate.Request) { w.add("%s", requestLine(r)) }
 
 func requestLine(r gate.Request) string {
-	return fmt.Sprintf("request %d run=%s session=%v wants=%v limit=%d wait=%v at=%d reason=%q client=%v",
-		r.Number, r.Run, r.Session, wantsText(r.Wants), r.Limit, r.Wait, r.At, r.Reason, clientOf(r.Client))
+	return fmt.Sprintf("request %d run=%s session=%v wants=%v limit=%d wait=%v at=%d reason=%q client=%v %+v parked=%t",
+		r.Number, r.Run, r.Session, wantsText(r.Wants), r.Limit, r.Wait, r.At, r.Reason, clientOf(r.Client), r.Attributes, r.Parked)
 }
 
 func (w *lines) reply(session, seq, request uint64, result *gate.Result) {
@@ -311,8 +309,10 @@ func resultLine(r gate.Result) string {
 		r.Code, r.Run, r.Session, r.Reentrant, r.Withdrawn, r.At, r.Limit, r.Request, r.Position, r.Waiting)
 	parts.add("wait=%v waited=%v ttl=%v delay=%v count=%d cycle=%v missing=%v repeated=%t by=%s",
 		r.Wait, r.Waited, r.TTL, r.LockDelay, r.Count, r.Cycle, r.Missing, r.Repeated, r.SupersededBy)
+	parts.add("removed=%t reason=%q", r.Removed, r.Reason)
 	for _, g := range r.Grants {
 		parts.add("granted %v %q %v %v token=%d slot=%d", g.Name.Kind, g.Name.Text, g.Mode, g.Scope, g.Token, g.Slot)
+		parts.add("limit=%d %+v until=%d", g.Limit, g.Attributes, g.EndsAt)
 		if g.Previous != nil {
 			parts.add("previous run=%s %v", g.Previous.Run, g.Previous.End)
 		}

@@ -108,11 +108,11 @@ func (m *model) repeat(k *kept, cmd *gate.Command) gate.Result {
 	result.Repeated = result.Code == gate.Occupied || result.Code == gate.Deadlock
 	if a, ok := cmd.Op.(*gate.Acquire); ok {
 		limit, fits := m.limitFor(a)
-		switch {
+		switch r := m.asked(m.requestOf(cmd.Session, a, limit)); {
 		case fits && result.Code == gate.Occupied:
-			result.Conflicts = m.conflicts(a.Run, a.Wants, limit, m.requests)
+			result.Conflicts = m.conflicts(a.Run, r.Wants, limit, m.requests)
 		case fits && result.Code == gate.Deadlock:
-			result.Cycle = m.cycle(a.Run, a.Wants, limit)
+			result.Cycle = m.cycle(r)
 		}
 	}
 	return result
@@ -217,14 +217,21 @@ func (m *model) perform(cmd *gate.Command) gate.Result {
 func (m *model) settle() {
 	for {
 		m.closeEmptyPrivate()
-		i := slices.IndexFunc(m.requests, func(r gate.Request) bool {
-			return m.grantable(r.Run, r.Wants, r.Limit, m.ahead(r))
-		})
-		if i < 0 {
+		for i, r := range m.requests {
+			m.requests[i].Parked = m.mustPark(r)
+		}
+		if !slices.ContainsFunc(slices.Clone(m.requests), m.grantIfItCan) {
 			return
 		}
-		m.grantWaiting(m.requests[i])
 	}
+}
+
+func (m *model) grantIfItCan(r gate.Request) bool {
+	granted, ok := m.obtainable(r, m.ahead(r))
+	if ok {
+		m.grantWaiting(r, granted.Wants)
+	}
+	return ok
 }
 
 func (m *model) closeEmptyPrivate() {

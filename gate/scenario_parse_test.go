@@ -92,7 +92,7 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 		return p.parseDowngrade()
 	case "break":
 		name, token, err := parseName(p.plain[0])
-		p.cmd.Op = &gate.Break{Name: name, Token: token, Reason: "stuck"}
+		p.cmd.Op = &gate.Break{Name: name, Token: token, Request: s.request(p.options["request"]), Reason: "stuck"}
 		return err
 	case "release-run":
 		p.cmd.Op = &gate.ReleaseRun{Run: p.plain[0]}
@@ -129,6 +129,16 @@ func (s *scenario) parseAcquire(p *parsed) error {
 		return err
 	}
 	op.Limit = uint32(limit)
+	for i := range op.Wants {
+		if limit > 1 && op.Wants[i].Name.Kind == gate.Reference {
+			op.Wants[i].Mode = gate.Shared
+		}
+	}
+	count, err := p.number("any")
+	if err != nil {
+		return err
+	}
+	op.Any = uint32(count)
 	if _, private := p.options["ttl"]; private {
 		op.Nonce = uint64(s.applied)
 	}
@@ -137,7 +147,9 @@ func (s *scenario) parseAcquire(p *parsed) error {
 	if op.Resume, err = p.number("resume"); err != nil {
 		return err
 	}
-	return p.durations(map[string]*time.Duration{"ttl": &op.TTL, "wait": &op.Wait, "min_hold": &op.MinHold})
+	return p.durations(map[string]*time.Duration{
+		"ttl": &op.TTL, "wait": &op.Wait, "min_hold": &op.MinHold, "hold_for": &op.HoldFor,
+	})
 }
 
 func (p *parsed) parseDowngrade() error {

@@ -21,9 +21,9 @@ import (
 // and to the model beside it; both must do what the line says.
 //
 //	open SESSION [ttl=10s] [delay=5s]      close SESSION
-//	acquire RUN NAME... [limit=N] [latest=yes] [min_hold=10s] [wait=20s] [session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
+//	acquire RUN NAME... [limit=N] [any=N] [latest=yes] [min_hold=10s | hold_for=1h] [wait=20s] [session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
 //	release RUN NAME[@TOKEN]... [session=S ...]
-//	downgrade RUN NAME [token=N]           break NAME@TOKEN
+//	downgrade RUN NAME [token=N]           break NAME@TOKEN | break NAME request=RUN
 //	release-run RUN                        term N
 //	expire [term=N] SESSION... #REQUEST... @DELAY... ~WINDOW...
 //	show NAME                              check NAME@TOKEN
@@ -214,6 +214,9 @@ func (s *scenario) lockSeen(lock gate.Lock) string {
 	}
 	for _, x := range lock.Waiters {
 		part := fmt.Sprintf("%s waits at %d", x.Request.Run, x.Position)
+		if x.Request.Parked {
+			part += " (parked)"
+		}
 		if len(x.BlockedBy) > 0 {
 			part += " for " + strings.Join(runsOf(x.BlockedBy), ",")
 		}

@@ -15,6 +15,9 @@ func commandText(cmd *gate.Command) string {
 	case *gate.Acquire:
 		w.add("acquire %s %s", op.Run, wantsWords(op.Wants))
 		w.some("limit", op.Limit)
+		w.some("any", op.Any)
+		w.some("hold_for", op.HoldFor)
+		w.some("persistent", op.Persistent)
 		w.some("wait", op.Wait)
 		w.some("ttl", op.TTL)
 		w.some("min_hold", op.MinHold)
@@ -30,6 +33,7 @@ func commandText(cmd *gate.Command) string {
 		w.some("token", op.Token)
 	case *gate.Break:
 		w.add("break %s", nameWord(op.Name)+tokenWord(op.Token))
+		w.some("request", op.Request)
 	case *gate.OpenSession:
 		w.add("open ttl=%v", op.TTL)
 		w.some("delay", op.LockDelay)
@@ -122,7 +126,7 @@ func resultText(r gate.Result) string {
 		for _, g := range r.Grants {
 			w.add("%s", grantText(g))
 		}
-		if r.Code == gate.Acquired && r.Limit > 1 {
+		if r.Code == gate.Acquired && r.Limit > 1 && r.Grants[0].Name.Kind == gate.Key {
 			w.add("limit=%d slot=%d", r.Limit, r.Grants[0].Slot)
 		}
 		if r.Reentrant {
@@ -131,6 +135,10 @@ func resultText(r gate.Result) string {
 	case gate.Queued:
 		w.add("position=%d of %d", r.Position, r.Waiting)
 	case gate.Occupied:
+		if r.Removed {
+			w.add("removed: %s", r.Reason)
+			break
+		}
 		if r.Withdrawn {
 			w.add("withdrawn")
 			break
@@ -166,6 +174,12 @@ func grantText(g gate.Grant) string {
 		text += ":tree"
 	}
 	text += tokenWord(g.Token)
+	if g.Limit > 0 {
+		text += fmt.Sprintf(" (slot %d of %d)", g.Slot, g.Limit)
+	}
+	if g.HoldFor > 0 {
+		text += fmt.Sprintf(" (for %v)", g.HoldFor)
+	}
 	if g.Previous != nil {
 		text += fmt.Sprintf(" (previous %s %v)", g.Previous.Run, g.Previous.End)
 	}

@@ -1,0 +1,140 @@
+package gate_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"lockd/gate"
+)
+
+// crowded makes a command of a history in which most runs hold something and wait for more.
+func (g *generator) crowded() *gate.Command {
+	if len(g.model.sessions) == 0 {
+		return &gate.Command{Op: &gate.OpenSession{TTL: time.Minute}}
+	}
+	if g.chance(25) {
+		return g.release()
+	}
+	a := &gate.Acquire{Run: g.run(), Wait: time.Minute, Persistent: g.chance(15)}
+	g.references(a)
+	return &gate.Command{Session: g.model.sessions[0].ID, Op: a}
+}
+
+// The other random histories seldom have a cycle through a pool or a slot. Here a run takes nothing while it
+// waits, so no deadlock may remain: every request that was accepted is granted in the end.
+func TestPoolsAndLimitsLeaveNoDeadlock(t *testing.T) {
+	refused, parked := 0, 0
+	for seed := range rounds(t, 60) {
+		h := newHistory(seeded{rand.New(rand.NewPCG(uint64(seed), 4))})
+		h.thorough = 1000
+		apply := func(cmd *gate.Command) gate.Result {
+			h.told = append(h.told, commandText(cmd))
+			out, err := h.apply(cmd, 1)
+			if err != nil {
+				t.Fatalf("seed %d: %v\n%s", seed, err, h.story())
+			}
+			return out.Result
+		}
+		for range 60 {
+			cmd := h.crowded()
+			if a, isAcquire := cmd.Op.(*gate.Acquire); isAcquire {
+				if r, waits := h.pair.model.waiting(a.Run); waits {
+					if r.Parked {
+						parked++
+					}
+					continue
+				}
+			}
+			if apply(cmd).Code == gate.Deadlock {
+				refused++
+			}
+		}
+		for range len(universeRuns) {
+			for _, run := range universeRuns {
+				if holds, request := h.pair.model.run(run); request == nil && len(holds) > 0 {
+					apply(&gate.Command{Op: &gate.ReleaseRun{Run: run}})
+				}
+			}
+		}
+		if left := h.table.Snapshot().Size().Requests; left > 0 {
+			t.Fatalf("seed %d: %d requests wait for ever\n%s", seed, left, h.story())
+		}
+	}
+	if refused == 0 || parked == 0 {
+		t.Errorf("%d deadlocks were refused, and %d requests were parked", refused, parked)
+	}
+}
+
+func TestParkingManyRequestsIsSpreadOverEntries(t *testing.T) {
+	const waiters = 500
+	table := gate.New()
+	apply := func(session gate.SessionID, op gate.Op) gate.Outcome {
+		return table.Apply(&gate.Command{Session: session, Op: op}, 1)
+	}
+	var pool []gate.Want
+	for _, text := range []string{"a", "b", "c"} {
+		pool = append(pool, gate.Want{Name: gate.Name{Kind: gate.Reference, Text: text}})
+	}
+	countParked := func() (count int) {
+		for r := range table.Snapshot().AllRequests() {
+			if r.Parked {
+				count++
+			}
+		}
+		return count
+	}
+	// finish lets the table do its tasks, and checks that each entry does a part.
+	finish := func(before, want int) {
+		t.Helper()
+		for range waiters {
+			now := countParked()
+			if change := max(now-before, before-now); change > gate.MaxSteps {
+				t.Fatalf("one entry has changed %d requests", change)
+			}
+			before = now
+			apply(gate.SessionID{}, &gate.Expire{})
+		}
+		if err := table.Check(); err != nil || before != want {
+			t.Fatalf("%d requests are parked, want %d: %v", before, want, err)
+		}
+	}
+	apply(gate.SessionID{}, &gate.RaiseLevel{Level: 2})
+	session := apply(gate.SessionID{}, &gate.OpenSession{TTL: time.Minute}).Result.Session
+	apply(gate.SessionID{}, &gate.Acquire{Run: "broken", Wants: pool[:1]})
+	apply(session, &gate.Acquire{Run: "job", Wants: pool[1:2]})
+	apply(session, &gate.Acquire{Run: "repair", Wants: pool[1:2], Wait: time.Minute, Persistent: true})
+	for i := range waiters {
+		apply(session, &gate.Acquire{Run: fmt.Sprint("w", i), Wants: pool, Wait: time.Minute, Attributes: gate.Attributes{Any: 2}})
+	}
+	finish(0, 0)
+	apply(gate.SessionID{}, &gate.ReleaseRun{Run: "job"})
+	finish(0, waiters)
+	if got := apply(session, &gate.Acquire{Run: "single", Wants: pool[2:]}).Result.Code; got != gate.Acquired {
+		t.Errorf("the free name is kept from others: %v", got)
+	}
+	apply(gate.SessionID{}, &gate.ReleaseRun{Run: "broken"})
+	finish(waiters, 0)
+	ended := apply(gate.SessionID{}, &gate.ReleaseRun{Run: "single"}).EndedRequests
+	if len(ended) != 1 || ended[0].Result.Run != "w0" {
+		t.Errorf("the first waiter has lost its place: %+v", ended)
+	}
+}
+
+func TestTheNewFieldsNeedLevelTwo(t *testing.T) {
+	ref, key := []gate.Want{{Name: gate.Name{Kind: gate.Reference}}}, []gate.Want{{Name: gate.Name{Kind: gate.Key}}}
+	for op, want := range map[gate.Op]uint32{
+		&gate.Acquire{Wants: key, Limit: 2}:                                1,
+		&gate.Acquire{Wants: ref}:                                          1,
+		&gate.Break{Token: 1}:                                              1,
+		&gate.Acquire{Wants: ref, Limit: 2}:                                2,
+		&gate.Acquire{Wants: ref, Attributes: gate.Attributes{Any: 1}}:     2,
+		&gate.Acquire{Wants: ref, Attributes: gate.Attributes{HoldFor: 1}}: 2,
+		&gate.Break{Request: 1}:                                            2,
+	} {
+		if got := (&gate.Command{Op: op}).Level(); got != want {
+			t.Errorf("%+v needs level %d, want %d", op, got, want)
+		}
+	}
+}
