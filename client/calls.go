@@ -188,7 +188,8 @@ func (c *Client) KeyRelease(ctx context.Context, r api.KeyRelease) (*api.KeyRele
 	})
 }
 
-// KeyBreak ends the hold of a key with the given token, for an operator.
+// KeyBreak ends the hold of a key with the given token, for an operator. With r.Request in place of
+// the token, it takes that waiting request out of the queue.
 func (c *Client) KeyBreak(ctx context.Context, r api.KeyBreak) (*api.BrokenAnswer, error) {
 	return c.breakHold(ctx, "/v1/keys/break", keyName("", r.Key), r, isOnce(r.Session, r.Once))
 }
@@ -213,7 +214,8 @@ func (c *Client) KeyList(ctx context.Context, p Page, opts ...ReadOption) (*api.
 }
 
 // LockAcquire acquires references. If the request waits, LockAcquire returns when it is
-// decided.
+// decided. Without Session and TTL the hold is persistent: it outlives this process, until it is
+// released or r.HoldFor is over.
 func (c *Client) LockAcquire(ctx context.Context, r api.LockAcquire) (*api.LockAcquired, error) {
 	names := []holdName{refName(r.RunID, r.Ref)}
 	for _, want := range r.Refs {
@@ -257,7 +259,7 @@ func (c *Client) LockDowngrade(ctx context.Context, r api.LockDowngrade) (*api.L
 	})
 }
 
-// LockBreak ends the hold of a reference with the given token, for an operator.
+// LockBreak is KeyBreak for a reference.
 func (c *Client) LockBreak(ctx context.Context, r api.LockBreak) (*api.BrokenAnswer, error) {
 	return c.breakHold(ctx, "/v1/locks/break", refName("", r.Ref), r, isOnce(r.Session, r.Once))
 }
@@ -304,6 +306,18 @@ func (c *Client) Breaks(ctx context.Context, p Page, opts ...ReadOption) (*api.B
 		}
 		return len(all.Breaks), all.Next
 	})
+}
+
+// LossList reads the recent expiries and breaks, the newest first. If search is not empty, it must be in
+// the name, run id, user, program, host or a reason; case does not matter. Nodes of version 0.1.0
+// answer ErrNotFound.
+func (c *Client) LossList(ctx context.Context, search string, p Page, opts ...ReadOption) (*api.LossList, error) {
+	return getAll(ctx, c, "/v1/losses", p, opts, func(all, page *api.LossList) (int, string) {
+		if all != page {
+			all.Losses, all.Next = append(all.Losses, page.Losses...), page.Next
+		}
+		return len(all.Losses), all.Next
+	}, "search", search)
 }
 
 // Check reports whether a token belongs to a present hold.

@@ -29,6 +29,8 @@ type Client struct {
 	runs      atomic.Uint64
 	// quietUntil, on the clock now, is when the client may log again that no node serves.
 	quietUntil atomic.Int64
+	// warnedOfMode and warnedOfLevel say that the client has logged why it ignores a limit.
+	warnedOfMode, warnedOfLevel atomic.Bool
 	// learner is nil if the client must keep to the addresses that it was given.
 	learner *learner
 	// served, on the clock now, is when checkServing last succeeded. checking says that it is under way.

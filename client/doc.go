@@ -33,6 +33,11 @@
 //
 // [Client.Campaign] elects a leader with a lock, and [Client.Observe] follows who leads.
 //
+// # Several holders, and pools
+//
+// [Limit] admits several holders, each with a [Guard.Slot] of its own. [Any] locks some of the
+// references of [Client.LockAll], and [Guard.Refs] returns which.
+//
 // # Runs
 //
 // A run is what holds a lock. Each call of Lock is a run of its own, so that two goroutines
@@ -55,4 +60,5 @@
 //
 // Methods such as [Client.KeyAcquire] make one call of the HTTP API each. They are for tools.
 // The client does not keep the sessions alive that are opened with them.
+// [Client.LockAcquire] also makes holds that outlive the process, and end after their HoldFor.
 package client

@@ -41,6 +41,9 @@ func (e *Error) Error() string {
 // Unwrap lets errors.Is find the code, as in errors.Is(err, ErrOccupied).
 func (e *Error) Unwrap() error { return codeError(e.Problem.Code) }
 
+// Is lets errors.Is find ErrRemoved.
+func (e *Error) Is(target error) bool { return target == ErrRemoved && e.Problem.Removed }
+
 // newError returns the error for a response that is no success.
 func newError(response *wire.Response) *Error {
 	e := &Error{Node: response.Node, RequestID: response.RequestID, RetryAfter: response.RetryAfter}
@@ -137,6 +140,9 @@ var (
 	// ErrUnavailable says that no node served at the end of a wait that Wait or NoWait has limited.
 	// Errors that wrap it also wrap context.DeadlineExceeded.
 	ErrUnavailable = errors.New("client: unavailable: no node serves")
+	// ErrRemoved says that an operator has taken a waiting request out of the queue. The message has
+	// the operator's reason. Errors that match it also match ErrOccupied.
+	ErrRemoved = errors.New("client: removed from the queue")
 	// ErrReleased is the cause of a guard's context after Release.
 	ErrReleased = errors.New("client: lock released")
 	// ErrLost is wrapped by the errors below, which say how a lock was lost.

@@ -9,7 +9,9 @@ import (
 	"os/signal"
 	"sync"
 	"syscall"
+	"time"
 
+	"lockd/api"
 	"lockd/client"
 )
 
@@ -110,7 +112,7 @@ func ExampleLimit() {
 		log.Fatal(err)
 	}
 	for n := 1; n <= 3; n++ {
-		slot, err := c.AcquireKey(ctx, "backups", client.Limit(2), client.NoWait())
+		slot, err := c.TryLock(ctx, "backups", client.Limit(2))
 		if errors.Is(err, client.ErrOccupied) {
 			fmt.Println("backup", n, "has to wait")
 			continue
@@ -119,12 +121,34 @@ func ExampleLimit() {
 			log.Fatal(err)
 		}
 		defer slot.Release(ctx)
-		fmt.Println("backup", n, "runs")
+		fmt.Println("backup", n, "runs in slot", slot.Slot())
 	}
 	// Output:
-	// backup 1 runs
-	// backup 2 runs
+	// backup 1 runs in slot 0
+	// backup 2 runs in slot 1
 	// backup 3 has to wait
+}
+
+// A test takes any free device. One device is out of service for two hours.
+func ExampleAny() {
+	ctx := context.Background()
+	c, err := client.Default()
+	if err != nil {
+		log.Fatal(err)
+	}
+	repair := api.LockAcquire{Ref: "lab/galaxy", RunID: "repair", Reason: "screen broken"}
+	repair.HoldFor = api.Duration(2 * time.Hour)
+	if _, err := c.LockAcquire(ctx, repair); err != nil {
+		log.Fatal(err)
+	}
+
+	device, err := c.LockAll(ctx, []client.Ref{{Ref: "lab/galaxy"}, {Ref: "lab/pixel"}}, client.Any(1))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer device.Release(ctx)
+	fmt.Println("testing on", device.Refs()[0])
+	// Output: testing on lab/pixel
 }
 
 // A worker leads until it gets SIGTERM. If it loses the lock, it stops working and campaigns again.

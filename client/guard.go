@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -29,8 +30,9 @@ type guardState struct {
 	s     *session
 	run   string
 	isKey bool
-	slot  int
 	holds []*hold
+	// slots has the slot of each name that was granted one. It never changes.
+	slots map[string]int
 	// needs has the mode and scope that the guard relies on, for each of holds. session.mu guards it.
 	needs    []strength
 	previous *api.Previous
@@ -66,7 +68,9 @@ func (r *lockRequest) need(grant api.LockGrant) strength {
 	found := false
 	for _, ref := range r.refs {
 		if ref.Ref == grant.Ref {
-			asked = strength{asked.exclusive || ref.Mode != api.Shared, asked.tree || ref.Scope == api.Tree}
+			// If the run holds the name exclusively, that alone keeps the limit.
+			exclusive := r.limit <= 1 && ref.Mode != api.Shared || r.limit > 1 && grant.Mode != api.Shared
+			asked = strength{asked.exclusive || exclusive, asked.tree || ref.Scope == api.Tree}
 			found = true
 		}
 	}
@@ -79,16 +83,25 @@ func (r *lockRequest) need(grant api.LockGrant) strength {
 // newGuard returns the guard of granted names. The caller must hold s.mu, and the session
 // must not have ended.
 func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired) *Guard {
-	g := &guardState{s: s, run: r.run, isKey: r.isKey, slot: granted.slot, released: make(chan struct{})}
+	g := &guardState{s: s, run: r.run, isKey: r.isKey, released: make(chan struct{})}
 	g.ctx, g.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	for _, grant := range granted.locks {
 		h := s.hold(holdName{run: r.run, isKey: r.isKey, name: grant.Ref})
 		if h.givenUp {
 			h = s.replace(h)
 		}
+		if h.guards > 0 && !r.isKey && grant.Mode == api.Exclusive {
+			s.noteUpgrade(h)
+		}
 		h.guards++
 		h.token = max(h.token, grant.Token)
 		g.holds, g.needs = append(g.holds, h), append(g.needs, r.need(grant))
+		if grant.Slot != nil {
+			if g.slots == nil {
+				g.slots = make(map[string]int, len(granted.locks))
+			}
+			g.slots[grant.Ref] = int(*grant.Slot)
+		}
 		if g.previous == nil {
 			g.previous = grant.Previous
 		}
@@ -97,6 +110,16 @@ func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired
 	guard := &Guard{state: g}
 	guard.cleanup = runtime.AddCleanup(guard, (*guardState).logForgotten, g)
 	return guard
+}
+
+// noteUpgrade records that h is exclusive, and so has no slot any more. A downgrade must then end the
+// guards that were granted one. The caller must hold s.mu.
+func (s *session) noteUpgrade(h *hold) {
+	for g := range s.guards {
+		if _, hasSlot := g.slots[h.name.name]; hasSlot && slices.Contains(g.holds, h) {
+			g.needs[slices.Index(g.holds, h)].exclusive = true
+		}
+	}
 }
 
 func (g *guardState) logForgotten() {
@@ -137,8 +160,27 @@ func (g *Guard) Tokens() map[string]uint64 {
 	return tokens
 }
 
-// Slot returns a number from 0 to below the Limit that no other holder of the key has. It is 0 for references.
-func (g *Guard) Slot() int { return g.state.slot }
+// Refs returns the references that the guard holds, sorted and in canonical form. With Any, these are
+// the ones that the cluster has chosen. It returns nil for a key.
+func (g *Guard) Refs() []string {
+	if g.state.isKey {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(g.Tokens()))
+}
+
+// Slot returns a number from 0 to below the Limit that no other holder of the name has. It is 0 without
+// a limit. For several references, Slot returns the slot of the first of Refs.
+func (g *Guard) Slot() int { return g.state.slots[slices.Min(slices.Collect(maps.Keys(g.Tokens())))] }
+
+// Slots returns the slot of each name, in its canonical form. It is 0 for a name without a limit.
+func (g *Guard) Slots() map[string]int {
+	slots := make(map[string]int, len(g.state.holds))
+	for name := range g.Tokens() {
+		slots[name] = g.state.slots[name]
+	}
+	return slots
+}
 
 // Previous says who held the lock last, if that hold expired or was broken. What the lock
 // protects may then be in a bad state. Otherwise Previous returns nil.

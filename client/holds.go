@@ -245,8 +245,15 @@ func (s *session) releaseRemaining(ctx context.Context, holds []*hold, notHeld e
 		}
 		return errors.Join(ErrTaken, notHeld)
 	}
+	var missing []string
+	if refusal, ok := errors.AsType[*Error](notHeld); ok {
+		missing = refusal.Problem.Refs
+	}
 	var failed error
-	for i := range holds {
+	for i, h := range holds {
+		if h.token == 0 && slices.Contains(missing, h.name.name) {
+			continue // as for most references of a pool whose acquire was given up
+		}
 		one := holds[i : i+1]
 		err := s.sendRelease(ctx, one)
 		if errors.Is(err, ErrNotHeld) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"lockd/api"
@@ -21,7 +22,8 @@ import (
 // session ends, and after 24 hours; it then queues again.
 //
 // The error wraps the one of ctx, an *Error such as ErrOccupied or ErrDeadlock,
-// ErrUnavailable or ErrClosed. A wrong option is an ErrInvalidRequest.
+// ErrUnavailable or ErrClosed. A wrong option is an ErrInvalidRequest. If an operator takes
+// the call out of the queue, it fails with ErrRemoved and does not queue again.
 func (c *Client) Lock(ctx context.Context, ref string, opts ...Option) (*Guard, error) {
 	return c.LockAll(ctx, []Ref{{Ref: ref}}, opts...)
 }
@@ -39,14 +41,14 @@ func (c *Client) TryLock(ctx context.Context, ref string, opts ...Option) (*Guar
 
 // LockAll locks all references at once or none, and holds none while it waits. It
 // returns one guard for all. Shared and Tree apply to the references that have no Mode
-// or Scope.
+// or Scope. With Any, it locks only some of the references.
 func (c *Client) LockAll(ctx context.Context, refs []Ref, opts ...Option) (*Guard, error) {
 	r := c.newRequest(opts)
 	r.setRefs(refs)
 	return c.acquire(ctx, r)
 }
 
-// AcquireKey locks a key, which is an opaque name. With Limit the key is a semaphore.
+// AcquireKey locks a key, which is an opaque name that no tree lock covers.
 // AcquireKey waits like Lock. It ignores Shared and Tree.
 func (c *Client) AcquireKey(ctx context.Context, key string, opts ...Option) (*Guard, error) {
 	r := c.newRequest(opts)
@@ -69,6 +71,7 @@ func (c *Client) acquire(ctx context.Context, r *lockRequest) (*Guard, error) {
 	if err := r.validate(c.config.LockDelay); err != nil {
 		return nil, fmt.Errorf("client: lock %v: %w", r, err)
 	}
+	c.dropContradictedLimit(r)
 	limited := ctx
 	if r.waitLimited && !patience.IsSet(ctx) { // lockctl has a limit of its own
 		var stop func()
@@ -77,6 +80,7 @@ func (c *Client) acquire(ctx context.Context, r *lockRequest) (*Guard, error) {
 		r.overdue = time.Now().Add(r.wait + overdueTime)
 	}
 	guard, err := c.acquireUntilDecided(limited, r)
+	c.warnOfRefusedLimit(r, err)
 	if err == nil {
 		return guard, nil
 	}
@@ -98,6 +102,9 @@ func (c *Client) acquireUntilDecided(ctx context.Context, r *lockRequest) (*Guar
 			return guard, nil
 		case c.ctx.Err() != nil:
 			err = ErrClosed
+		case r.dropRefusedLimit(err):
+			err = nil
+		case errors.Is(err, ErrRemoved): // even if its session has ended meanwhile
 		case r.canRepeat(err):
 			err = sleep(ctx, backoff(attempts))
 		}
@@ -170,7 +177,7 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	inDoubt := false
 	for _, n := range names {
 		inDoubt = inDoubt || s.holds[n].doubted > began
-		if guard != nil && s.holds[n].downgraded > began {
+		if guard != nil && s.holds[n].downgraded > began && slices.Contains(namesOf(guard.state.holds), n) {
 			guard.state.cancel(ErrTaken)
 		}
 	}
@@ -266,7 +273,6 @@ func (q queueing) poll() time.Duration {
 type acquired struct {
 	locks   []api.LockGrant
 	session string
-	slot    int
 }
 
 func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time.Duration) (acquired, error) {
@@ -285,11 +291,12 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 		if err != nil {
 			return acquired{}, err
 		}
-		return acquired{[]api.LockGrant{{Ref: granted.Key, Grant: granted.Grant}}, granted.Session, int(granted.Slot)}, nil
+		grant := api.LockGrant{Ref: granted.Key, Grant: granted.Grant, Slot: &granted.Slot}
+		return acquired{locks: []api.LockGrant{grant}, session: granted.Session}, nil
 	}
 	granted, err := command[api.LockAcquired](ctx, s, "/v1/locks/acquire", q, func(once api.Once) any {
 		return api.LockAcquire{
-			Refs: r.refs, RunID: r.run, Session: s.id,
+			Refs: r.refs, RunID: r.run, Session: s.id, Limit: r.limit, Attributes: r.attributes,
 			Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 			Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
 		}

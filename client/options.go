@@ -1,6 +1,7 @@
 package client
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -43,17 +44,28 @@ func NoWait() Option { return Wait(0) }
 // Reason is shown to users who ask who holds the lock.
 func Reason(text string) Option { return func(r *lockRequest) { r.reason = text } }
 
-// Limit lets n runs hold a key while this one does, as far as they allow it, too. n is 1 to 10 000,
-// and 1 by default. A run that holds the key with a higher limit gets ErrLimitMismatch.
-// References ignore it.
+// Limit lets n runs hold the lock while this one does, as far as they allow it, too. n is 1 to 10 000.
+// Guard.Slot tells the holders apart. A run that holds the lock with a higher limit gets ErrLimitMismatch.
+//
+// A reference is locked in shared mode, or with n = 1 exclusively, which may be an upgrade. The client
+// locks references without the limit, and logs a warning once, in two cases: the cluster has not finished
+// its upgrade from 0.1.0, or the call names a mode that contradicts n. The lock is then exclusive, unless
+// the call asks for a shared one.
 func Limit(n uint32) Option { return func(r *lockRequest) { r.limit, r.hasLimit = n, true } }
+
+// Any makes the references of LockAll a pool: the call locks n of them, whichever are free first.
+// Guard.Refs returns those. n is from 1 to the number of different references. The cluster prefers
+// references that the run already holds, so calls that share a run get the same ones.
+//
+// A cluster that has not finished its upgrade from 0.1.0 refuses it with ErrInvalidRequest.
+func Any(n uint32) Option { return func(r *lockRequest) { r.attributes.Any, r.isPool = n, true } }
 
 // Latest lets only the newest call wait. An older one of the same user, with Latest and the same names,
 // fails with ErrSuperseded. A call that loses its place in the queue fails, too, because it
 // would come back as the newest.
 func Latest() Option { return func(r *lockRequest) { r.latest = true } }
 
-// MinHold keeps an exclusive lock, or the slot of a key, closed to every run until d after the grant, even if
+// MinHold keeps an exclusive lock, or a slot, closed to every run until d after the grant, even if
 // it is released or this process dies. That includes a grant that comes as the call is cancelled.
 // d is at most 24 hours.
 func MinHold(d time.Duration) Option { return func(r *lockRequest) { r.minHold = d } }
@@ -80,6 +92,11 @@ type lockRequest struct {
 	ttl     time.Duration
 	latest  bool
 	minHold time.Duration
+	// attributes are sent as they are, with references only.
+	attributes api.Attributes
+	isPool     bool
+	// limitRefused says that the cluster has refused the request with its limit, which is now zero.
+	limitRefused bool
 	// wait is used if waitLimited is set.
 	wait        time.Duration
 	waitLimited bool
@@ -110,8 +127,13 @@ func (r *lockRequest) validate(lockDelay time.Duration) error {
 		return invalid("there are no names to lock; pass at least one reference")
 	case r.isKey && r.key == "", slices.ContainsFunc(r.refs, func(ref Ref) bool { return ref.Ref == "" }):
 		return invalid("the name of the lock is empty")
-	case r.isKey && r.hasLimit && (r.limit < 1 || r.limit > maxLimit):
+	case r.hasLimit && (r.limit < 1 || r.limit > maxLimit):
 		return invalid("the limit is %d; it must be from 1 to %d", r.limit, maxLimit)
+	case r.isKey && r.isPool:
+		return invalid("Any chooses among references; pass them to LockAll")
+	case r.isPool && (r.attributes.Any < 1 || int(r.attributes.Any) > len(r.holdNames())):
+		return invalid("any is %d; it must be from 1 to %d, the number of different references",
+			r.attributes.Any, len(r.holdNames()))
 	case r.wait < 0 || r.wait > maxWait:
 		return invalid("the wait is %v; it must be from 0s to %v", r.wait, maxWait)
 	case r.minHold < 0 || r.minHold > maxMinHold:
@@ -145,6 +167,9 @@ func (r *lockRequest) String() string {
 	var names []string
 	for _, ref := range r.refs {
 		names = append(names, ref.Ref)
+	}
+	if r.isPool {
+		return fmt.Sprintf("any %d of %s", r.attributes.Any, strings.Join(names, ", "))
 	}
 	return strings.Join(names, ", ")
 }

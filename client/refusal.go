@@ -18,8 +18,14 @@ func (e *Error) explanation() string {
 	case api.CodeAlreadyWaiting:
 		return "the run already waits for another lock, and can wait for only one at a time"
 	case api.CodeLimitMismatch:
-		return fmt.Sprintf("the run holds the key with limit %d and cannot lower it; release the key first", p.Limit)
+		if p.Limit == 0 {
+			return p.Detail
+		}
+		return fmt.Sprintf("the run holds the lock with limit %d and cannot lower it; release it first", p.Limit)
 	case api.CodeOccupied:
+		if p.Removed {
+			return p.Detail
+		}
 		var reasons []string
 		if p.Key != "" {
 			reasons = append(reasons, conflictText("key "+p.Key, p.Holders, nil))

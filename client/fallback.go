@@ -1,0 +1,49 @@
+package client
+
+import (
+	"errors"
+	"slices"
+
+	"lockd/api"
+)
+
+// In version 0.1.0, references ignored Limit. A program that passed it got the lock without a limit,
+// and must still get it where the limit cannot be honoured.
+
+// dropContradictedLimit removes the limit from a request that also names the opposite mode, such as
+// RLock with Limit(1). The cluster would refuse it.
+func (c *Client) dropContradictedLimit(r *lockRequest) {
+	opposite := api.Exclusive
+	if r.limit == 1 {
+		opposite = api.Shared
+	}
+	if r.limit == 0 || !slices.ContainsFunc(r.refs, func(ref Ref) bool { return ref.Mode == opposite }) {
+		return
+	}
+	if !c.warnedOfMode.Swap(true) {
+		c.warn("lockd: the limit is ignored, because the mode contradicts it; leave out one of them",
+			"names", r.String(), "limit", r.limit, "mode", opposite)
+	}
+	r.limit = 0
+}
+
+// dropRefusedLimit removes the limit from a request that failed with err, if the limit may be the
+// cause, and reports whether it has. Version 0.1.0 and level 1 have no code of their own for that, so
+// only the answer to the next attempt shows it. The client does not remember the refusal, because the
+// upgrade may finish at any time.
+func (r *lockRequest) dropRefusedLimit(err error) bool {
+	if r.isKey || r.limit == 0 || r.isPool || !errors.Is(err, ErrInvalidRequest) {
+		return false
+	}
+	r.limit, r.limitRefused = 0, r.limit > 1 // a limit of 1 loses nothing
+	return true
+}
+
+// warnOfRefusedLimit logs once for each client that the cluster has accepted a request only without its
+// limit. err is the outcome of the request.
+func (c *Client) warnOfRefusedLimit(r *lockRequest, err error) {
+	if r.limitRefused && !errors.Is(err, ErrInvalidRequest) && !c.warnedOfLevel.Swap(true) {
+		c.warn("lockd: the limit is ignored, because the cluster has no limits on references yet; "+
+			"upgrade all nodes, then run `lockctl upgrade finish`", "names", r.String())
+	}
+}
