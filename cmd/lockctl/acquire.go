@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -58,8 +59,11 @@ func acquireFlags() []acquireFlag {
 			Usage: "let the cluster keep the lock closed until `DURATION` after the grant, " +
 				"even if the hold ends sooner"}},
 		{inAll, &cli.StringFlag{Name: "reason", Usage: "`TEXT` for people who ask why it is held"}},
-		{inRun, &cli.UintFlag{Name: "limit", DefaultText: "1", Usage: "let `N` runs hold the key while this one does"}},
-		{inKey, &cli.UintFlag{Name: "limit", DefaultText: "1", Usage: "let `N` runs hold it while this one does"}},
+		{inAll, &cli.UintFlag{Name: "limit", DefaultText: "1", Usage: "let `N` runs hold it while this one does"}},
+		{inRun | inHold | inLock, &cli.UintFlag{Name: "any", DefaultText: "all",
+			Usage: "lock only `N` of the references, whichever are free first"}},
+		{inHold, &cli.DurationFlag{Name: "for", DefaultText: "until it is released",
+			Usage: "let the cluster release it `DURATION` after the grant, such as 2h or 3d"}},
 		{inRun | inHold | inLock, &cli.BoolFlag{Name: "shared", Usage: "let other shared locks in"}},
 		{inRun, &cli.BoolFlag{Name: "tree", Usage: "lock everything below the reference, too"}},
 		{inHold | inLock, &cli.BoolFlag{Name: "tree", Usage: "lock everything below the references, too"}},
@@ -102,20 +106,47 @@ func keyRequest(c *cli.Context, key string) api.KeyAcquire {
 
 // lockRequest returns the request of "lock acquire" and "hold". A flag that the command lacks counts as zero.
 func lockRequest(c *cli.Context, refs []string) api.LockAcquire {
-	wants := make([]api.LockWant, len(refs))
-	for i, ref := range refs {
-		wants[i] = wantedStrength(c)
-		wants[i].Ref = ref
-	}
 	return api.LockAcquire{
-		Refs:    wants,
+		Refs:    wantsOf(refs, wantedStrength(c)),
 		RunID:   c.String("run-id"),
 		Session: c.String("session"),
 		TTL:     api.Duration(c.Duration("ttl")),
 		Wait:    api.Duration(c.Duration("wait")),
 		MinHold: api.Duration(c.Duration("min-hold")),
 		Reason:  c.String("reason"),
+		Limit:   limitOf(c),
+
+		Attributes: attributesOf(c),
 	}
+}
+
+// attributesOf returns the attributes that the flags ask for.
+func attributesOf(c *cli.Context) api.Attributes {
+	return api.Attributes{Any: uint32(min(c.Uint("any"), math.MaxUint32)), HoldFor: api.Duration(c.Duration("for"))}
+}
+
+// wantsOf returns refs, each with the mode and the scope of strength.
+func wantsOf(refs []string, strength api.LockWant) []api.LockWant {
+	wants := make([]api.LockWant, len(refs))
+	for i, ref := range refs {
+		wants[i] = strength
+		wants[i].Ref = ref
+	}
+	return wants
+}
+
+// maxHoldFor is the cluster's limit for --for.
+const maxHoldFor = 365 * 24 * time.Hour
+
+// checkAcquireFlags refuses the flags of an acquire of refs if they contradict each other.
+func checkAcquireFlags(c *cli.Context, refs []string) error {
+	switch d := c.Duration("for"); {
+	case c.IsSet("limit") && c.Bool("shared"):
+		return usageError("choose --limit or --shared, not both: --shared lets any number of runs in")
+	case c.IsSet("for") && (d < time.Second || d > maxHoldFor):
+		return usageError("--for %v: choose from 1s to 365d", d)
+	}
+	return checkPool(c, refs)
 }
 
 // clientOptions returns the options of "run" for the flags that are given. "run" itself adds those for
@@ -130,6 +161,7 @@ func clientOptions(c *cli.Context) (options []client.Option) {
 	addIf(c.IsSet("min-hold"), client.MinHold(c.Duration("min-hold")))
 	addIf(c.IsSet("reason"), client.Reason(c.String("reason")))
 	addIf(c.IsSet("limit"), client.Limit(limitOf(c)))
+	addIf(c.IsSet("any"), client.Any(attributesOf(c).Any))
 	addIf(c.Bool("shared"), client.Shared())
 	addIf(c.Bool("tree"), client.Tree())
 	return options

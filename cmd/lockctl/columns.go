@@ -45,6 +45,10 @@ var columns = []column{
 	{header: "LIMIT", optional: true,
 		hold: func(h api.Hold) any { return limitText(h.Limit) },
 		wait: func(w api.Wait) any { return limitText(w.Limit) }},
+	{header: "ENDS", optional: true, hold: func(h api.Hold) any { return timeText(h.EndsAt) }},
+	{header: "HEARD", optional: true, shrink: 2, hold: func(h api.Hold) any { return optionalSpan(h.LastHeardMS) }},
+	{header: "POOL", optional: true, wait: func(w api.Wait) any { return poolCell(w) }},
+	{header: "REQUEST", optional: true, shrink: 2, wait: func(w api.Wait) any { return tokenText(w.Request) }},
 
 	// tables.go computes the cells of these.
 	{header: "STATE", coloured: true},
@@ -56,6 +60,7 @@ var columns = []column{
 	{header: "TIMING", optional: true},
 	{header: "KEYS", optional: true},
 	{header: "CLOCK", optional: true},
+	{header: "WHY", optional: true, shrink: 1},
 	{header: "PEERS", shrink: 2},
 	{header: "SESSION", shrink: 4},
 	{header: "CLIENTS", shrink: 5},

@@ -28,7 +28,8 @@ func (e *explainedError) Unwrap() error { return e.err }
 // in the way without their references. tree says that the request was for whole trees.
 func explainConflicts(ctx context.Context, cluster *client.Client, err error, tree bool) error {
 	refused, ok := errors.AsType[*client.Error](err)
-	if !ok || refused.Problem.Code != api.CodeOccupied || len(refused.Problem.Conflicts) == 0 {
+	if !ok || refused.Problem.Code != api.CodeOccupied || refused.Problem.Removed ||
+		len(refused.Problem.Conflicts) == 0 {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)

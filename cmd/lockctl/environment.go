@@ -17,7 +17,7 @@ const (
 	// variableToken has their fencing tokens, in the same order.
 	variableToken = "LOCKD_FENCE"
 	variableRun   = "LOCKD_RUN_ID"
-	// variableSlot has the slot of the innermost key.
+	// variableSlot has the slots of the innermost lock with a limit, in the order of its names.
 	variableSlot = "LOCKD_SLOT"
 	// variableOuterRuns has the runs of all "lockctl run" around a command, one in each line.
 	variableOuterRuns = "LOCKD_OUTER_RUNS"
@@ -38,6 +38,15 @@ func lockVariables(run, session string, names []string, tokens []uint64) []strin
 		variables = append(variables, variableSession+"="+session)
 	}
 	return variables
+}
+
+// slotVariable returns LOCKD_SLOT as NAME=VALUE. A name that slots lacks has slot 0.
+func slotVariable(names []string, slots map[string]int) string {
+	lines := make([]int, len(names))
+	for i, name := range names {
+		lines[i] = slots[name]
+	}
+	return variableSlot + "=" + joined(lines, "\n")
 }
 
 // withVariables returns the environment with some variables set anew.

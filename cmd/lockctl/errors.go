@@ -36,7 +36,7 @@ var exitCodes = []struct{ code, meaning string }{
 	{"1", "refused: not held, a deadlock, a lower limit; for \"check\" a warning"},
 	{"64", "wrong flags or arguments"},
 	{"69", "no node answers, or the cluster has no quorum or is frozen"},
-	{"75", "occupied, also after --wait; or superseded"},
+	{"75", "occupied, also after --wait; superseded; or taken out of the queue"},
 	{"77", "access denied"},
 	{"79", "the lock was lost while CMD ran"},
 	{"124", "--max-hold was over"},
@@ -191,7 +191,7 @@ func refusalText(p *api.Problem) string {
 	if len(p.Cycle) > 0 {
 		reasons = append(reasons, "waiting would close a cycle: "+strings.Join(p.Cycle, " -> "))
 	}
-	if len(reasons) == 0 {
+	if len(reasons) == 0 || p.Removed {
 		reasons = []string{p.Detail}
 	}
 	return string(p.Code) + ": " + strings.Join(reasons, "; ")

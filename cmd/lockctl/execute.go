@@ -116,15 +116,17 @@ func (x *execution) lockAndRun(ctx context.Context, c *cli.Context) error {
 		return err
 	}
 	defer file.Close() // nil is allowed, and nothing was written
-	if x.guard, err = x.acquire(ctx, c); err != nil {
+	waitForHints := startKindHints(ctx, c, x.cluster, kindOf(c), x.names, x.sayWaiting)
+	x.guard, err = x.acquire(ctx, c)
+	x.grantedAt = time.Now()
+	if waitForHints(); err != nil {
 		return err
 	}
-	x.grantedAt = time.Now()
 	defer x.noteOldCredentials(ctx, x.cluster, nil) // after the release, so that no waiter pays for it
 	names, tokens := x.grants()
 	x.status.granted(names, x.guard.Tokens())
-	if x.isKey {
-		x.status.Slot = new(x.guard.Slot())
+	if x.hasSlots() {
+		x.status.Slot, x.status.Slots = new(x.guard.Slot()), x.guard.Slots()
 	}
 	x.sayPrevious(strings.Join(names, ", "), x.guard.Previous())
 	x.detail("run %s holds %s with token %s", x.runID, strings.Join(names, ", "), joined(tokens, ", "))
@@ -225,8 +227,8 @@ func (x *execution) processConfig(file *os.File) supervise.Config {
 	variables := append(lockVariables(x.guard.Run(), "", names, tokens),
 		variableOuterRuns+"="+strings.Join(append(x.outerRuns(), x.guard.Run()), "\n"),
 		variableOuterTokens+"="+strings.Join(append(x.outerTokens(), joined(tokens, "\n")), "\n"))
-	if x.isKey {
-		variables = append(variables, fmt.Sprint(variableSlot, "=", x.guard.Slot()))
+	if x.hasSlots() {
+		variables = append(variables, slotVariable(names, x.guard.Slots()))
 	}
 	config := supervise.Config{
 		Path: x.path, Args: x.command, Env: withVariables(x.env, variables),

@@ -24,7 +24,7 @@ var foreignFlags = map[string]string{
 	"pass-stdin":               "Leave it out: CMD gets lockctl's stdin",
 	"try":                      "Write --wait DURATION",
 	"name":                     "Write --reason TEXT",
-	"nonblock=":                "To let N runs in at the same time, write --key --limit N",
+	"nonblock=":                "To let N runs in at the same time, write --limit N",
 	"http-addr":                "Write --addr URLS",
 	"endpoints":                "Write --addr URLS",
 	"token":                    "Write --token-file FILE, because everybody can read the arguments of a process",

@@ -19,6 +19,7 @@ func (a *app) sections() []section {
 		{"Take locks", []*cli.Command{a.runCommand(), a.holdCommand(), a.releaseCommand(), a.breakCommand()}},
 		{"Look at locks", []*cli.Command{
 			a.whyCommand(), a.listCommand(), a.topCommand(), a.uiCommand(), a.watchCommand(), a.historyCommand(),
+			a.lossesCommand(),
 		}},
 		{"Single steps for scripts", []*cli.Command{
 			group("key", "concurrency keys", a.keyAcquire(), a.keyRelease(), a.getCommand(key), a.pageCommand(key)),

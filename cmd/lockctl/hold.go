@@ -29,9 +29,13 @@ who holds and why. "lockctl release" finds it on this machine; on another one, a
 --run-id that "hold" prints. If the lock is occupied, also by an earlier "hold" of your
 own, the exit code is 75; with --wait lockctl stands in the queue first.
 
+With --for the hold also ends by itself. Holding it again with the same --run-id does not
+change that end. A held reference is out of service for "lockctl run --any".
+
   lockctl hold prod --tree --reason "migrating disks, ask Ann"
+  lockctl hold prod --tree --for 2h --reason "the sale begins"
   lockctl release prod`,
-		Flags:        flagsOf(inHold, "reason"),
+		Flags:        flagsOf(inHold, "reason for"),
 		BashComplete: a.complete(completeNames(reference)),
 		Action:       a.request(1, api.MaxRefs, a.hold),
 	}
@@ -44,6 +48,10 @@ func (a *app) hold(ctx context.Context, r *request) error {
 	if r.String("reason") == "" {
 		return usageError("%s: add --reason TEXT, for others who want the lock", r.Command.HelpName)
 	}
+	if err := checkAcquireFlags(r.Context, r.args); err != nil {
+		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
+	}
+	defer a.hintKinds(ctx, r, reference)()
 	ask := lockRequest(r.Context, r.args)
 	if ask.RunID == "" {
 		ask.RunID = newRun()
@@ -51,7 +59,8 @@ func (a *app) hold(ctx context.Context, r *request) error {
 			a.say("%v. To release the lock, you will need --run-id %s", err, pasteable(ask.RunID))
 		}
 	}
-	if err := a.refuseOuterLocks(ctx, r, ask.RunID, reference, ask.Refs); err != nil {
+	var err error
+	if ask.Refs, err = a.avoidOuterLocks(ctx, r, ask.RunID, reference); err != nil {
 		return err
 	}
 	if ask.Wait > 0 {
@@ -65,10 +74,13 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		if !errors.Is(err, client.ErrOutcomeUnknown) && !r.IsSet("run-id") {
 			a.forgetRun(ask.RunID)
 		}
-		return mayBeHeld(err, slices.Concat([]string{"release", "--run-id", ask.RunID}, r.args)...)
+		return mayHoldReferences(err, ask, !r.IsSet("run-id"), "release")
 	}
 	if got.Reentrant && r.IsSet("run-id") { // otherwise lockctl has asked again after a lost answer
 		a.say("run %s already held this", got.RunID)
+	}
+	if got.Reentrant && r.IsSet("run-id") && r.IsSet("for") {
+		a.say("warning: --for does not change the end of a hold. To set another end, release it first")
 	}
 	return a.printAcquired(got)
 }

@@ -30,7 +30,8 @@ func (a *app) keyAcquire() *cli.Command {
 			if err := a.checkLease(r.Context); err != nil {
 				return err
 			}
-			if err := a.refuseOuterLocks(ctx, r, run, key, []api.LockWant{{Ref: r.args[0]}}); err != nil {
+			defer a.hintKinds(ctx, r, key)()
+			if _, err := a.avoidOuterLocks(ctx, r, run, key); err != nil {
 				return err
 			}
 			got, err := r.cluster.KeyAcquire(ctx, keyRequest(r.Context, r.args[0]))

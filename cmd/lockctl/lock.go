@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -21,8 +20,11 @@ them.
 
 With --export lockctl prints commands for a shell to evaluate. They set LOCKD_REF,
 LOCKD_RUN_ID, LOCKD_SESSION and LOCKD_FENCE (the token), which "lockctl keepalive" and
-"lockctl lock release" read. Without --run-id the shell becomes a run of its own. If
-the lock is not granted, the evaluated command fails with lockctl's exit code.
+"lockctl lock release" read, and with --limit also LOCKD_SLOT. Without --run-id the shell
+becomes a run of its own. If the lock is not granted, the evaluated command fails with
+lockctl's exit code.
+
+With --any N lockctl locks N of the references, and prints only those.
 
   eval "$(lockctl lock acquire prod/db --ttl 10m --wait 1h --export)" || exit
   lockctl lock acquire prod/db prod/api --run-id "$BUILD_ID"
@@ -45,16 +47,24 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if err := a.checkLease(r.Context); err != nil {
 		return err
 	}
-	if err := a.refuseOuterLocks(ctx, r, ask.RunID, reference, ask.Refs); err != nil {
+	if err := checkAcquireFlags(r.Context, r.args); err != nil {
+		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
+	}
+	defer a.hintKinds(ctx, r, reference)()
+	var err error
+	if ask.Refs, err = a.avoidOuterLocks(ctx, r, ask.RunID, reference); err != nil {
 		return err
 	}
 	got, err := r.cluster.LockAcquire(ctx, ask)
-	release := slices.Concat([]string{"lock", "release", "--run-id", ask.RunID}, r.args)
 	if err != nil {
-		return mayBeHeld(err, release...)
+		return mayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
 	}
 	if r.Bool("export") {
-		if err := a.printExports(got); err != nil {
+		if err := a.printExports(got, ask.Limit > 0); err != nil {
+			release := []string{"lock", "release", "--run-id", ask.RunID}
+			for _, l := range got.Locks {
+				release = append(release, l.Ref)
+			}
 			return fmt.Errorf("%w\nThe lock is held. This releases it: lockctl %s", err, quotedWords(release))
 		}
 		return nil
@@ -70,15 +80,23 @@ func (a *app) printAcquired(got *api.LockAcquired) error {
 }
 
 // printExports prints shell commands that set the variables of the locks.
-func (a *app) printExports(got *api.LockAcquired) error {
+func (a *app) printExports(got *api.LockAcquired, hasSlots bool) error {
 	var names []string
 	var tokens []uint64
+	slots := make(map[string]int)
 	for _, l := range got.Locks {
 		names, tokens = append(names, l.Ref), append(tokens, l.Token)
+		if l.Slot != nil {
+			slots[l.Ref] = int(*l.Slot)
+		}
 		a.sayPrevious(l.Ref, l.Previous)
 	}
+	variables := lockVariables(got.RunID, got.Session, names, tokens)
+	if hasSlots {
+		variables = append(variables, slotVariable(names, slots))
+	}
 	text := "unset " + variableSession + "\n"
-	for _, v := range lockVariables(got.RunID, got.Session, names, tokens) {
+	for _, v := range variables {
 		name, value, _ := strings.Cut(v, "=")
 		text += fmt.Sprintf("export %s=%s\n", name, shellQuote(value))
 	}

@@ -26,6 +26,8 @@ type nameState struct {
 	// HoldersAndWaiters is a part of answer.
 	*api.HoldersAndWaiters
 	coveredBy []api.NamedHold
+	// limit is the lowest of the holders' limits. It is at most 1 if they have none.
+	limit uint32
 	// answer is the API's own form.
 	answer any
 }
@@ -40,11 +42,14 @@ func (n *nameState) coveringHolds() []api.Hold {
 }
 
 func keyState(k *api.KeyState) *nameState {
-	return &nameState{kind: key, name: k.Key, HoldersAndWaiters: &k.HoldersAndWaiters, answer: k}
+	return &nameState{kind: key, name: k.Key, HoldersAndWaiters: &k.HoldersAndWaiters, limit: k.Limit, answer: k}
 }
 
 func lockState(l *api.LockState) *nameState {
-	return &nameState{kind: reference, name: l.Ref, HoldersAndWaiters: &l.HoldersAndWaiters, coveredBy: l.CoveredBy, answer: l}
+	return &nameState{
+		kind: reference, name: l.Ref, HoldersAndWaiters: &l.HoldersAndWaiters, coveredBy: l.CoveredBy,
+		limit: l.Limit, answer: l,
+	}
 }
 
 // free reports whether a request for the name would be granted at once.
@@ -156,6 +161,7 @@ func (a *app) getCommand(k kind) *cli.Command {
 		Flags:        []cli.Flag{staleFlag()},
 		BashComplete: a.complete(completeNames(k)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			defer a.hintKinds(ctx, r, k)()
 			got, err := k.get(ctx, r.cluster, r.args[0], readOptions(r.Context)...)
 			if err != nil {
 				return err
@@ -215,6 +221,7 @@ func (a *app) historyCommand() *cli.Command {
 		Description: `The newest comes first: released, closed (with its session), expired, broken (by whom
 and why) or replaced (by a new token of the same run). The cluster remembers the last
 8 for each of the names that were used most recently, and the last 4096 breaks of all names.
+"lockctl losses" lists the expiries and breaks of all names.
 
   lockctl history prod/db
   lockctl history --key deploy -o plain | cut -f1,2
@@ -235,6 +242,7 @@ and why) or replaced (by a new token of the same run). The cluster remembers the
 			if _, err := a.arguments(r.Context, 1, 1); err != nil {
 				return err
 			}
+			defer a.hintKinds(ctx, r, kindOf(r.Context))()
 			name := api.Name{Ref: r.args[0]}
 			if kindOf(r.Context) == key {
 				name = api.Name{Key: r.args[0]}

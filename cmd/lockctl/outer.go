@@ -1,8 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,14 +45,16 @@ func (a *app) inherited(all, innermost string) []string {
 type outerLock struct {
 	run string
 	api.NamedHold
-	// name is what was wanted.
-	name string
+	// name is what was wanted, in canonical form, and typed how the command line spells it.
+	name, typed string
 	// covers says that the lock is as strong as the wanted one.
 	covers bool
 }
 
-// outerLocks returns the locks of outer runs that overlap the wanted ones.
-func (a *app) outerLocks(ctx context.Context, cluster *client.Client, k kind, wants []api.LockWant) ([]outerLock, error) {
+// outerLocks returns the locks of outer runs that overlap the wanted ones, which have that limit.
+func (a *app) outerLocks(
+	ctx context.Context, cluster *client.Client, k kind, wants []api.LockWant, limit uint32,
+) ([]outerLock, error) {
 	outer := a.outerRuns()
 	if len(outer) == 0 {
 		return nil, nil
@@ -83,8 +86,8 @@ func (a *app) outerLocks(ctx context.Context, cluster *client.Client, k kind, wa
 		}
 		for _, h := range state.Holds {
 			for i, w := range wants {
-				if overlaps, covers := compareLocks(h, k, names[i], w); overlaps {
-					found = append(found, outerLock{id, h, names[i], covers})
+				if overlaps, covers := compareLocks(h, k, names[i], w, limit); overlaps {
+					found = append(found, outerLock{id, h, names[i], w.Ref, covers})
 				}
 			}
 		}
@@ -93,26 +96,32 @@ func (a *app) outerLocks(ctx context.Context, cluster *client.Client, k kind, wa
 }
 
 // compareLocks says whether a hold overlaps a lock that is wanted, and whether it is as strong.
-func compareLocks(h api.NamedHold, k kind, name string, w api.LockWant) (overlaps, covers bool) {
+func compareLocks(h api.NamedHold, k kind, name string, w api.LockWant, limit uint32) (overlaps, covers bool) {
 	if k == key {
 		return h.Key == name, h.Key == name
 	}
 	same, above := h.Ref == name, h.Scope == api.Tree && strings.HasPrefix(name, h.Ref+"/")
 	below := w.Scope == api.Tree && h.Ref != "" && strings.HasPrefix(h.Ref, name+"/")
-	covers = (same || above) && (h.Scope == api.Tree || w.Scope != api.Tree) && (h.Mode != api.Shared || w.Mode == api.Shared)
+	excludes := h.Mode != api.Shared || w.Mode == api.Shared || same && h.Limit > 0 && h.Limit <= limit
+	covers = (same || above) && (h.Scope == api.Tree || w.Scope != api.Tree) && excludes
 	return same || above || below, covers
 }
 
-// refuseOuterLocks returns an error if an outer run holds what the run wants.
-func (a *app) refuseOuterLocks(ctx context.Context, r *request, run string, k kind, wants []api.LockWant) error {
+// avoidOuterLocks returns the names that the run can ask for: all arguments of r, or the rest of a pool.
+// It returns an error if an outer run holds what the run needs.
+func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k kind) ([]api.LockWant, error) {
+	wants := wantsOf(r.args, wantedStrength(r.Context))
 	if slices.Contains(a.outerRuns(), run) {
-		return nil // a run never waits for itself
+		return wants, nil // a run never waits for itself
 	}
-	found, err := a.outerLocks(ctx, r.cluster, k, wants)
+	found, err := a.outerLocks(ctx, r.cluster, k, wants, limitOf(r.Context))
 	if err != nil || len(found) == 0 {
-		return err
+		return wants, err
 	}
-	return found[0].refusal("To take it once more as the same run, add --run-id " + pasteable(found[0].run))
+	if rest := restOfPool(r.args, attributesOf(r.Context).Any, found); rest != nil {
+		return wantsOf(rest, wantedStrength(r.Context)), nil
+	}
+	return nil, found[0].refusal("To take it once more as the same run, add --run-id " + pasteable(found[0].run))
 }
 
 func (l outerLock) refusal(advice string) error {
@@ -121,38 +130,60 @@ func (l outerLock) refusal(advice string) error {
 }
 
 // enterOuterLock is for "run" inside another one. If an outer run holds what CMD needs, CMD
-// takes the place of lockctl with --inside, and cannot start without.
+// takes the place of lockctl with --inside, and cannot start without. For a pool, the other references may do.
 func (x *execution) enterOuterLock(ctx context.Context) error {
-	k, wants := reference, make([]api.LockWant, len(x.names))
+	k := reference
 	if x.isKey {
 		k = key
 	}
-	for i, name := range x.names {
-		wants[i] = x.want
-		wants[i].Ref = name
-	}
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.timeout)
 	defer cancel()
-	found, err := x.outerLocks(ctx, x.cluster, k, wants)
+	found, err := x.outerLocks(ctx, x.cluster, k, wantsOf(x.names, x.want), x.limit)
 	if err != nil || len(found) == 0 {
 		return err
 	}
-	tokens := make(map[string]uint64)
-	for _, l := range found {
-		if l.covers && l.run == found[0].run {
-			tokens[l.name] = l.Token
+	covering := coveringLocks(found, cmp.Or(int(x.anyOf), len(x.names)))
+	switch rest := restOfPool(x.names, x.anyOf, found); {
+	case covering != nil && x.inside:
+		return x.runInside(covering)
+	case rest != nil:
+		x.names = rest
+		return nil
+	case covering != nil:
+		return covering[0].refusal("To run " + x.command[0] + " under that lock, add --inside")
+	}
+	return found[0].refusal("Let the outer lockctl take all that the inner one needs")
+}
+
+// coveringLocks returns locks of one run that cover count different names, or nil.
+func coveringLocks(found []outerLock, count int) []outerLock {
+	for _, candidate := range found {
+		byName := make(map[string]outerLock)
+		for _, l := range found {
+			if l.covers && l.run == candidate.run {
+				byName[l.name] = l
+			}
+		}
+		if len(byName) >= count {
+			byNames := func(a, b outerLock) int { return cmp.Compare(a.name, b.name) }
+			return slices.SortedFunc(maps.Values(byName), byNames)[:count]
 		}
 	}
-	switch {
-	case len(tokens) < len(x.names):
-		return found[0].refusal("Let the outer lockctl take all that the inner one needs")
-	case !x.inside:
-		return found[0].refusal("To run " + x.command[0] + " under that lock, add --inside")
+	return nil
+}
+
+// runInside replaces lockctl with CMD, which gets the variables of the locks.
+func (x *execution) runInside(locks []outerLock) error {
+	tokens, slots := make(map[string]uint64), make(map[string]int)
+	for _, l := range locks {
+		if tokens[l.name] = l.Token; l.Slot != nil {
+			slots[l.name] = int(*l.Slot)
+		}
 	}
 	names, values := sortedTokens(tokens)
-	env := withVariables(x.env, lockVariables(found[0].run, "", names, values))
-	if slot := found[0].Slot; slot != nil {
-		env = withVariables(env, []string{fmt.Sprint(variableSlot, "=", *slot)})
+	variables := lockVariables(locks[0].run, "", names, values)
+	if len(slots) > 0 || x.hasSlots() {
+		variables = append(variables, slotVariable(names, slots))
 	}
-	return cannotStart(syscall.Exec(x.path, x.command, env))
+	return cannotStart(syscall.Exec(x.path, x.command, withVariables(x.env, variables)))
 }

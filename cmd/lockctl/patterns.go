@@ -39,7 +39,7 @@ func patternNote(c *cli.Context, command, name string) string {
 		return treeNote(name, c.Bool("tree"))
 	case "list", "lock list", "key list":
 		return wildcardNote(name, "For all names that begin alike, write "+prefixCommand(command, name))
-	case "watch", "top", "history --breaks":
+	case "watch", "top", "history --breaks", "losses":
 		// One prefix stands for keys, too, which may begin with a slash. So it is sent as it is.
 		if prefix := referencePrefix(name); prefix != name && !strings.Contains(name, "*") {
 			return "only keys can match " + pasteable(name) + ", because references are stored without extra " +

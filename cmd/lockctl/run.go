@@ -26,8 +26,11 @@ func (a *app) runCommand() *cli.Command {
 a daemon running. It locks several references together or none of them. CMD finds
 LOCKD_REF, LOCKD_RUN_ID and LOCKD_FENCE (the token) in its environment. With several
 references, each has a line of its own, sorted by name. Pass the token to the resource
-that the lock protects. With --key, LOCKD_SLOT has a number from 0 that no other holder has.
-LOCKD_OUTER_RUNS and LOCKD_OUTER_FENCES tell a nested lockctl what is held around it.
+that the lock protects. With --limit or --key, LOCKD_SLOT has a number from 0 that no other
+holder has. LOCKD_OUTER_RUNS and LOCKD_OUTER_FENCES tell a nested lockctl what is held around it.
+
+With --any N the references are a pool. lockctl locks N of them, and LOCKD_REF has only
+those. "lockctl hold" takes a reference out of service.
 
 If the lock is lost, CMD and all that it has started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
@@ -50,9 +53,10 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
   lockctl run prod/db -- ./migrate.sh
   lockctl run -n --reason nightly jobs/backup -- backup --full || exit
   lockctl run -n --min-hold 5m jobs/report -- ./report.sh  # from cron, on every machine
-  lockctl run --key --limit 3 build-slots -- make all`,
+  lockctl run --limit 3 build-slots -- make all
+  lockctl run --any 1 lab/pixel lab/galaxy lab/iphone -- sh -c 'test-on "$LOCKD_REF"'`,
 		Flags: flagsOf(inRun,
-			"shared exclusive tree key limit flock inside nonblock wait latest conflict-exit-code reason run-id ttl",
+			"shared exclusive tree limit any key flock inside nonblock wait latest conflict-exit-code reason run-id ttl",
 			&cli.BoolFlag{Name: "exclusive", Aliases: []string{"x", "e"}, Hidden: true}, // the default, which users of flock(1) write out
 			&cli.BoolFlag{Name: "key", Usage: "lock a concurrency key instead of references"},
 			&cli.StringFlag{Name: "flock", Usage: "lock `FILE` with flock(2) first, against programs that do not know lockd; CMD does not inherit this lock"},
@@ -98,7 +102,9 @@ type runOptions struct {
 	names         []string
 	isKey, shared bool
 	// want is how references are locked.
-	want               api.LockWant
+	want api.LockWant
+	// limit and anyOf are --limit and --any, or zero.
+	limit, anyOf       uint32
 	inside             bool
 	runID, reason      string
 	path               string
@@ -120,6 +126,9 @@ type runOptions struct {
 // killMargin is how long before the end of the lease KILL is sent.
 func (o *runOptions) killMargin() time.Duration { return max(minKillMargin, o.ttl/20) }
 
+// hasSlots reports whether CMD gets LOCKD_SLOT.
+func (o *runOptions) hasSlots() bool { return o.isKey || o.limit > 0 }
+
 func (a *app) runOptions(c *cli.Context) (*runOptions, error) {
 	o := &runOptions{
 		names: c.Args().Slice(), isKey: c.Bool("key"), shared: c.Bool("shared"), want: wantedStrength(c), inside: c.Bool("inside"), runID: c.String("run-id"), reason: c.String("reason"),
@@ -127,7 +136,7 @@ func (a *app) runOptions(c *cli.Context) (*runOptions, error) {
 		wait: c.Duration("wait"), ttl: c.Duration("ttl"), minHold: c.Duration("min-hold"), maxHold: c.Duration("max-hold"),
 		continueWhenLost: c.String("on-lost") == "continue", stopSignal: parseSignal(c.String("signal")), killAfter: c.Duration("kill-after"),
 		exitCodeIfOccupied: c.Int("conflict-exit-code"), statusFile: c.String("status-file"), verbose: c.Bool("verbose"),
-		withParent: c.Bool("with-parent"),
+		withParent: c.Bool("with-parent"), limit: limitOf(c), anyOf: attributesOf(c).Any,
 	}
 	if !c.IsSet("kill-after") {
 		o.killAfter = min(defaultKillAfter, o.ttl/4)
@@ -168,8 +177,8 @@ func (o *runOptions) validate(c *cli.Context) error {
 		return usageError("only one --key at a time")
 	case o.isKey && (o.shared || c.Bool("tree")):
 		return usageError("--shared and --tree are for references, not for a --key")
-	case !o.isKey && c.IsSet("limit"):
-		return usageError("--limit needs --key")
+	case o.isKey && c.IsSet("any"):
+		return usageError("--any is for references, not for a --key")
 	case o.inside && (o.flock != "" || o.statusFile != "" || o.minHold > 0 || o.maxHold > 0 || o.withParent):
 		return usageError("--inside cannot be combined with --flock, --status-file, --min-hold, --max-hold or --with-parent: add them to the outer lockctl run")
 	case o.shared && c.Bool("exclusive"):
@@ -191,7 +200,7 @@ func (o *runOptions) validate(c *cli.Context) error {
 	case !o.continueWhenLost && c.String("on-lost") != "stop":
 		return usageError("--on-lost %q: choose stop or continue", c.String("on-lost"))
 	}
-	return nil
+	return checkAcquireFlags(c, o.names)
 }
 
 // parseSignal returns the signal with that name or number, or 0.

@@ -59,6 +59,15 @@ func requestedNames(r *api.RunRequest) []string {
 	return names
 }
 
+// requestText names what a request waits for, in a cell or a short line.
+func requestText(r *api.RunRequest) string {
+	text := wantedText(requestedNames(r), r.Any, " ")
+	if r.Parked {
+		text += " (parked)"
+	}
+	return text
+}
+
 // runKey identifies a run. user is empty for a run without a token.
 type runKey struct{ user, id string }
 

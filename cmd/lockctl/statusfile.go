@@ -29,13 +29,17 @@ type statusFile struct {
 	path string
 
 	State string `json:"state"`
-	// Refs are in canonical form once the lock is granted.
+	// Refs are in canonical form once the lock is granted. With --any they are missing until then, and
+	// Pool has the references to choose from.
 	Refs    []string          `json:"refs,omitzero"`
+	Any     uint32            `json:"any,omitzero"`
+	Pool    []string          `json:"pool,omitzero"`
 	Key     string            `json:"key,omitzero"`
 	RunID   string            `json:"run_id"`
 	Token   uint64            `json:"token,omitzero"`
 	Tokens  map[string]uint64 `json:"tokens,omitzero"`
 	Slot    *int              `json:"slot,omitzero"`
+	Slots   map[string]int    `json:"slots,omitzero"`
 	Reason  string            `json:"reason,omitzero"`
 	Command []string          `json:"command"`
 	// PID is CMD's.
@@ -56,9 +60,12 @@ type statusFile struct {
 
 func newStatusFile(o *runOptions) *statusFile {
 	s := &statusFile{path: o.statusFile, State: stateWaiting, RunID: o.runID, Reason: o.reason, Command: o.command, WaitingAt: timestamp()}
-	if o.isKey {
+	switch {
+	case o.isKey:
 		s.Key = o.names[0]
-	} else {
+	case o.anyOf > 0:
+		s.Any, s.Pool = o.anyOf, o.names
+	default:
 		s.Refs = o.names
 	}
 	return s

@@ -50,23 +50,29 @@ func nameTable(n *nameState) *table {
 
 // queueTable lists the waiting requests of one name in their order.
 func queueTable(waiters []api.Wait) *table {
-	t := &table{columns: []string{"QUEUE", "RUN", "MODE", "WAITS", "BEHIND", "CLIENT"}}
+	t := &table{columns: []string{"QUEUE", "RUN", "MODE", "WAITS", "BEHIND", "CLIENT", "LIMIT", "POOL", "REQUEST"}}
 	for _, w := range waiters {
-		t.add(w.Position, w.RunID, w.Mode, span(w.WaitedMS), strings.TrimPrefix(behindText(w.Blockers), "behind "), clientText(w.Client))
+		t.add(w.Position, w.RunID, w.Mode, span(w.WaitedMS),
+			strings.TrimPrefix(behindText(w.Blockers), "behind "), clientText(w.Client),
+			limitText(w.Limit), poolCell(w), tokenText(w.Request))
 	}
-	return t
+	return t.readable()
 }
 
 // namesTable has one row for each name.
 func namesTable(names []*nameState) *table {
-	t := &table{columns: []string{"KIND", "NAME", "HOLDERS", "WAITING", "RUN", "FOR", "CLIENT", "REASON", "USER"}}
+	t := &table{columns: []string{
+		"KIND", "NAME", "HOLDERS", "WAITING", "RUN", "FOR", "CLIENT", "REASON", "USER", "LIMIT", "ENDS", "HEARD",
+	}}
 	for _, n := range names {
 		if len(n.Holders) == 0 {
-			t.add(n.kind, n.name, 0, n.WaiterCount, "", "", "", "", "")
+			t.add(n.kind, n.name, 0, n.WaiterCount, "", "", "", "", "", "", "", "")
 			continue
 		}
 		h := n.Holders[0]
-		t.add(n.kind, n.name, n.HolderCount, n.WaiterCount, runText(h.RunID), span(h.HeldMS), clientText(h.Client), h.Reason, h.User)
+		t.add(n.kind, n.name, n.HolderCount, n.WaiterCount, runText(h.RunID), span(h.HeldMS),
+			clientText(h.Client), h.Reason, h.User,
+			limitText(n.limit), timeText(h.EndsAt), optionalSpan(h.LastHeardMS))
 	}
 	return t
 }
@@ -84,9 +90,10 @@ func keyReleasedTable(got *api.KeyReleased) *table {
 }
 
 func locksAcquiredTable(got *api.LockAcquired) *table {
-	t := &table{columns: []string{"RESULT", "REF", "RUN", "MODE", "TOKEN", "SESSION"}}
+	t := &table{columns: []string{"RESULT", "REF", "RUN", "MODE", "TOKEN", "SESSION", "SLOT", "ENDS"}}
 	for _, l := range got.Locks {
-		t.add(got.Result, l.Ref, got.RunID, string(l.Mode)+"/"+string(l.Scope), l.Token, got.Session)
+		t.add(got.Result, l.Ref, got.RunID, string(l.Mode)+"/"+string(l.Scope), l.Token, got.Session,
+			slotText(api.Hold{Limit: l.Limit, Slot: l.Slot}), timeText(l.EndsAt))
 	}
 	return t
 }
@@ -101,7 +108,7 @@ func locksReleasedTable(got *api.LockReleased, run string) *table {
 
 func brokenTable(name string, got *api.BrokenAnswer) *table {
 	t := &table{columns: []string{"RESULT", "NAME", "RUN", "TOKEN"}}
-	t.add(got.Result, name, runText(got.RunID), got.Token)
+	t.add(got.Result, name, runText(got.RunID), tokenText(got.Token))
 	return t
 }
 
@@ -113,12 +120,20 @@ func releasedTable(what, id string, got *api.ReleasedCount) *table {
 }
 
 func runTable(run *api.RunState) *table {
-	t := &table{columns: []string{"STATE", "NAME", "MODE", "TOKEN", "FOR", "LEASE", "CLIENT", "REASON"}}
+	t := &table{columns: []string{
+		"STATE", "NAME", "MODE", "TOKEN", "FOR", "LEASE", "CLIENT", "REASON",
+		"SLOT", "LIMIT", "ENDS", "HEARD", "POOL", "REQUEST",
+	}}
 	for _, h := range run.Holds {
-		t.add("holds", h.Key+h.Ref, modeText(h.Hold), h.Token, span(h.HeldMS), optionalSpan(h.ExpiresInMS), clientText(h.Client), h.Reason)
+		t.add("holds", h.Key+h.Ref, modeText(h.Hold), h.Token, span(h.HeldMS), optionalSpan(h.ExpiresInMS),
+			clientText(h.Client), h.Reason,
+			slotText(h.Hold), limitText(h.Limit), timeText(h.EndsAt), optionalSpan(h.LastHeardMS), "", "")
 	}
 	if r := run.Request; r != nil {
-		t.add("waits", strings.Join(requestedNames(r), " "), "", "", span(r.WaitedMS), "", clientText(r.Client), behindText(r.Blockers))
+		pool := poolCell(api.Wait{Attributes: r.Attributes, PoolSize: len(r.Refs), Parked: r.Parked})
+		t.add("waits", strings.Join(requestedNames(r), " "), "", "", span(r.WaitedMS), "",
+			clientText(r.Client), behindText(r.Blockers),
+			"", limitText(r.Limit), "", "", pool, tokenText(r.Request))
 	}
 	return t
 }
@@ -299,6 +314,14 @@ func optionalSpan(ms *int64) string {
 	return span(*ms)
 }
 
+// timeText is empty for the zero time.
+func timeText(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.Local().Format(time.DateTime)
+}
+
 // byteText formats a number of bytes for people.
 func byteText(bytes uint64) string {
 	const units = "KMGTPE"
@@ -347,7 +370,7 @@ func closedText(h api.Hold) string {
 	return "until " + h.MinHoldUntil.Local().Format(time.DateTime) + " (--min-hold of its last holder)"
 }
 
-// limitText and slotText are empty unless the run allows other holders of a key.
+// limitText and slotText are empty unless the run has a limit that allows other holders.
 func limitText(limit uint32) string {
 	if limit <= 1 {
 		return ""
@@ -389,6 +412,9 @@ func holdText(h api.Hold) string {
 	text := fmt.Sprintf("run %s since %s (%s)", h.RunID, h.AcquiredAt.Local().Format(time.TimeOnly), span(h.HeldMS))
 	if h.RunID == "" {
 		text = "closed " + closedText(h)
+	}
+	if !h.EndsAt.IsZero() {
+		text += " until " + timeText(h.EndsAt)
 	}
 	if from := byText(h.User, clientText(h.Client)); from != "" {
 		text += ", " + from

@@ -89,7 +89,9 @@ func checkValues(c *cli.Context) error {
 		case isDurationFlag(f) && c.Duration(name) < 0:
 			return fmt.Errorf("--%s %v: a duration cannot be negative", name, c.Duration(name))
 		case name == "limit" && c.Uint(name) == 0: // the cluster would take it for the default
-			return fmt.Errorf("--%s 0: choose at least 1. To keep all runs out, take the key yourself", name)
+			return fmt.Errorf("--%s 0: choose at least 1. To keep all runs out, take the lock yourself", name)
+		case name == "any" && c.Uint(name) == 0:
+			return fmt.Errorf("--%s 0: choose at least 1", name)
 		}
 	}
 	return nil

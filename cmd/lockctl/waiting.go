@@ -110,7 +110,7 @@ func (x *execution) sayWaiting(format string, args ...any) {
 func (x *execution) notice(ctx context.Context) (text, situation string) {
 	ctx, cancel := context.WithTimeout(ctx, noticeInterval)
 	defer cancel()
-	names := readableName(strings.Join(x.names, ", "))
+	names := readableName(wantedText(x.names, x.anyOf, ", "))
 	own, err := x.cluster.RunGet(ctx, x.runID, client.Most(1))
 	if err != nil {
 		return fmt.Sprintf("waiting for %s: the cluster does not answer at the moment", names), "no answer"
@@ -123,6 +123,9 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 	if x.waitForever && x.timeout != defaultTimeout {
 		text += ". --timeout does not limit this: --wait does"
 	}
+	if r.Parked {
+		text += "\n  " + parkedText(r.Any)
+	}
 	for _, blocker := range blockingRuns(r.Blockers)[:min(len(r.BlockedBy), maxBlockers)] {
 		if run, err := x.cluster.RunGet(ctx, blocker.id, client.OfUser(blocker.user), client.Most(maxRead)); err == nil {
 			text += "\n  " + blockerText(run, requestedNames(r))
@@ -133,7 +136,7 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 	} else if more > 0 {
 		text += fmt.Sprintf("\n  and %d more", more)
 	}
-	return text, fmt.Sprint(r.Position, r.BlockedBy)
+	return text, fmt.Sprint(r.Position, r.BlockedBy, r.Parked)
 }
 
 // blockerText says what a run that is in the way holds, or that it waits itself.

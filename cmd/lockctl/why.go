@@ -20,7 +20,8 @@ func (a *app) whyCommand() *cli.Command {
 		Name: "why", Usage: "explain why you do not get a lock: who holds it, who waits for whom, and what to do", ArgsUsage: "NAME",
 		Description: `NAME is a reference, or with --key a concurrency key: the same text may be both. "why" looks
 further than "get": at locks of a whole tree above a reference, at what the runs in the
-way hold elsewhere and wait for themselves, and for runs that wait for each other.
+way hold elsewhere and wait for themselves, and for runs that wait for each other. For a
+run that waits for a pool, it shows who holds each reference of that pool.
 
   lockctl why prod/db
   lockctl why --key deploy
@@ -28,6 +29,7 @@ way hold elsewhere and wait for themselves, and for runs that wait for each othe
 		Flags:        []cli.Flag{keyFlag(), staleFlag()},
 		BashComplete: a.complete(completeKind),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			defer a.hintKinds(ctx, r, kindOf(r.Context))()
 			e, err := explainName(ctx, r, kindOf(r.Context), r.args[0])
 			if err != nil {
 				return err
@@ -69,6 +71,8 @@ type explanation struct {
 	Above []treeRequest `json:"above"`
 	// Runs lists the runs in the way, with all that they hold and wait for.
 	Runs []*api.RunState `json:"runs"`
+	// Pool lists the references of the pools for which the waiting requests wait.
+	Pool []*api.LockState `json:"pool,omitempty"`
 	// Circle lists runs that wait for each other, if any. The last one is the first again.
 	Circle []string `json:"circle,omitempty"`
 	// Next lists what you can do.
@@ -99,7 +103,9 @@ func explainName(ctx context.Context, r *request, k kind, name string) (*explana
 	case *api.LockState:
 		e.Lock = answer
 		for _, w := range answer.WaitingAbove {
-			e.Above = append(e.Above, treeRequest{Ref: w.Ref, User: w.User, RunID: w.RunID})
+			if !w.Parked {
+				e.Above = append(e.Above, treeRequest{Ref: w.Ref, User: w.User, RunID: w.RunID})
+			}
 		}
 	}
 	switch {
@@ -109,12 +115,15 @@ func explainName(ctx context.Context, r *request, k kind, name string) (*explana
 		e.State = "delayed"
 	case len(n.coveredBy) > 0:
 		e.State = "covered"
-	case len(n.Waiters)+len(e.Above) > 0:
+	case len(e.Above) > 0, slices.ContainsFunc(n.Waiters, func(w api.Wait) bool { return !w.Parked }):
 		e.State = "queued"
 	default:
 		e.State = "free"
 	}
 	if err := e.findRuns(ctx, r); err != nil {
+		return nil, err
+	}
+	if err := e.findPool(ctx, r); err != nil {
 		return nil, err
 	}
 	e.Circle = findCircle(e.Runs)
@@ -169,7 +178,7 @@ func findRun(runs []*api.RunState, id runKey) *api.RunState {
 }
 
 // findCircle finds runs that wait for each other. The cluster refuses a request that
-// would deadlock, except when it is about a slot of a key with a limit.
+// would deadlock, except when it is about a slot of a name with a limit, or about a pool.
 func findCircle(runs []*api.RunState) (ids []string) {
 	var visit func(path []runKey, visited map[runKey]bool) []runKey
 	visit = func(path []runKey, visited map[runKey]bool) []runKey {
@@ -208,7 +217,7 @@ func (e *explanation) steps() []step {
 		return []step{{"lockctl run " + name + " -- CMD", "take it"}}
 	}
 	all := []step{
-		{"lockctl run " + name + " -- CMD", fmt.Sprintf("wait for it, as number %d of the queue", e.WaiterCount+1)},
+		e.runStep(),
 		{"lockctl watch " + pasteable(e.name), "see when something happens to it"},
 		{"lockctl history " + name, "see how its last holds ended"},
 	}
@@ -218,6 +227,10 @@ func (e *explanation) steps() []step {
 		} else if !h.MinHoldUntil.IsZero() {
 			all = append(all, step{breakCommandLine(e.nameState, h, "WHY"), "open it now"})
 		}
+	}
+	if len(e.Waiters) > 0 && e.Waiters[0].Request != 0 {
+		w := e.Waiters[0]
+		all = append(all, step{removeCommandLine(e.nameState, w, "WHY"), "take " + w.RunID + " out of the queue"})
 	}
 	for _, h := range e.coveredBy {
 		if h.RunID != "" {
@@ -232,6 +245,18 @@ func (e *explanation) steps() []step {
 		all = append(all, step{"lockctl why " + pasteable(t.Ref), "see what " + t.RunID + " waits for"})
 	}
 	return all
+}
+
+// runStep returns the step that takes a name which is in use.
+func (e *explanation) runStep() step {
+	command := "lockctl run " + e.kind.flag() + pasteable(e.name) + " -- CMD"
+	if e.kind == reference && e.limit > 1 {
+		command = fmt.Sprintf("lockctl run --limit %d %s -- CMD", e.limit, pasteable(e.name))
+		if e.HolderCount < int(e.limit) && e.WaiterCount+len(e.Above)+len(e.coveredBy) == 0 {
+			return step{command, "take a free slot"}
+		}
+	}
+	return step{command, fmt.Sprintf("wait for it, as number %d of the queue", e.WaiterCount+1)}
 }
 
 // hintOtherKind helps somebody who confuses keys and references.
@@ -282,6 +307,8 @@ func (e *explanation) text(on screen) string {
 		}
 		b.WriteString(moreText(e.WaiterCount))
 	}
+	section("Waiting for a pool", e.poolWaiterLines())
+	section("In the pool", e.poolMemberLines())
 	section("In the way elsewhere", e.elsewhereLines())
 	if len(e.Circle) > 0 {
 		section("Circle", []string{strings.Join(e.Circle, " -> ") + " wait for each other: none goes on until somebody else releases a lock"})
@@ -322,6 +349,8 @@ func (e *explanation) headline(on screen) string {
 		return name + " is not held, but run " + printable(e.Above[0].RunID) + " " + on.paint(yellow, "waits for all of "+printable(e.Above[0].Ref))
 	case e.State == "queued":
 		return name + " is not held, but " + on.paint(yellow, "others wait for it")
+	case e.kind == reference && e.limit > 1:
+		return fmt.Sprintf("%s is %s by %d of at most %d runs", name, on.paint(red, "held"), e.HolderCount, e.limit)
 	case len(e.Holders) == 1:
 		return name + " is " + on.paint(red, "held") + " by " + printable(runText(e.Holders[0].RunID))
 	}
@@ -335,22 +364,29 @@ func (e *explanation) facts(h api.Hold) [][2]string {
 		pid = fmt.Sprint(h.Client.PID)
 	}
 	if run := e.run(runKey{h.User, h.RunID}); run != nil && run.Request != nil {
-		waits = "itself for " + strings.Join(requestedNames(run.Request), " ") + ", " + behindText(run.Request.Blockers)
+		waits = "itself for " + requestText(run.Request) + ", " + behindText(run.Request.Blockers)
 	}
 	switch {
 	case h.ExpiresInMS != nil:
 		left = span(*h.ExpiresInMS) + " of its lease, unless its client renews it"
 	case h.RunID == "":
 		left = "closed " + closedText(h)
+	case !h.EndsAt.IsZero():
+		rest := max(time.Until(h.EndsAt), 0).Milliseconds()
+		left = span(rest) + ": it ends by itself at " + timeText(h.EndsAt)
 	case h.Session == "":
 		left = "no end: it has no session and stays until it is released or broken"
+	}
+	heard := ""
+	if h.LastHeardMS != nil {
+		heard = span(*h.LastHeardMS) + " ago"
 	}
 	return [][2]string{
 		{"run", runText(h.RunID) + " (" + modeText(h) + ")"},
 		{"user", h.User}, {"token", fmt.Sprint(h.Token)}, {"slot", slotText(h)}, {"limit", limitText(h.Limit)},
 		{"host", h.Client.Host}, {"pid", pid}, {"program", h.Client.Name},
 		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + span(h.HeldMS) + " ago)"},
-		{"reason", h.Reason}, {"left", left}, {"waits", waits},
+		{"reason", h.Reason}, {"heard", heard}, {"left", left}, {"waits", waits},
 	}
 }
 
@@ -378,7 +414,7 @@ func (e *explanation) elsewhereLines() []string {
 		for _, h := range run.Holds {
 			name := h.Key + h.Ref
 			told := name == e.name || slices.ContainsFunc(e.coveredBy, func(c api.NamedHold) bool { return c.Token == h.Token })
-			if told || holdsIt && !strings.HasPrefix(name, e.name+"/") {
+			if told || e.isInPool(h) || holdsIt && !strings.HasPrefix(name, e.name+"/") {
 				continue
 			}
 			lines = append(lines, fmt.Sprintf("run %s holds %s (%s) for %s, token %d", run.RunID, name, modeText(h.Hold), span(h.HeldMS), h.Token))

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/client"
+)
+
+// A key and a reference with the same name are different locks, and no tree lock covers a key. People who
+// mix the two kinds believe that they are protected, so lockctl tells them on stderr.
+
+const (
+	// hintTime bounds the reads for the hints of one command.
+	hintTime = time.Second
+	// maxHinted bounds the names of one command that get a hint. Each costs a read.
+	maxHinted = 4
+)
+
+// startKindHints looks for uses of the other kind of name while the command goes on, and passes them to
+// say. A read that fails or is forbidden gives no hint. The caller must call wait.
+func startKindHints(
+	ctx context.Context, c *cli.Context, cluster *client.Client, k kind, names []string, say func(string, ...any),
+) (wait func()) {
+	options, tree := append(readOptions(c), client.Most(1)), c.Bool("tree")
+	ctx, cancel := context.WithTimeout(ctx, min(hintTime, c.Duration("timeout")))
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer cancel()
+		for _, name := range names[:min(len(names), maxHinted)] {
+			hint := ""
+			if k == key {
+				hint = keyHint(ctx, cluster, name, options)
+			} else {
+				hint = referenceHint(ctx, cluster, cleanReference(name), tree, options)
+			}
+			if hint != "" {
+				say("note: %s", hint)
+			}
+		}
+	}()
+	return func() { <-done }
+}
+
+// hintKinds is startKindHints for a command whose arguments are names of kind k.
+func (a *app) hintKinds(ctx context.Context, r *request, k kind) (wait func()) {
+	return startKindHints(ctx, r.Context, r.cluster, k, r.args, a.say)
+}
+
+// keyHint says if a tree lock covers the name of a key, or if the reference of that name is in use.
+func keyHint(ctx context.Context, cluster *client.Client, name string, options []client.ReadOption) string {
+	state, err := cluster.LockGet(ctx, name, options...)
+	if err != nil {
+		return "" // not every key is a valid reference, and a rule is for one kind
+	}
+	isHeld := func(h api.NamedHold) bool { return h.RunID != "" }
+	if i := slices.IndexFunc(state.CoveredBy, isHeld); i >= 0 {
+		h := state.CoveredBy[i]
+		return fmt.Sprintf("keys ignore tree locks, so the key %s is not covered by the tree %s, which is held by %s",
+			readableName(name), readableName(h.Ref), holdText(h.Hold))
+	}
+	if state.HolderCount+state.WaiterCount == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the reference %s is in use, and is another lock than this key. See: lockctl why %s",
+		readableName(state.Ref), pasteable(state.Ref))
+}
+
+// referenceHint says if the key with the name of a reference is in use or, for a tree, a key below it.
+func referenceHint(
+	ctx context.Context, cluster *client.Client, name string, tree bool, options []client.ReadOption,
+) string {
+	if state, err := cluster.KeyGet(ctx, name, options...); err == nil && !keyState(state).free() {
+		return fmt.Sprintf("the key %s is in use, and is another lock than this reference. See: lockctl why --key %s",
+			readableName(name), pasteable(name))
+	}
+	if !tree {
+		return ""
+	}
+	below, err := cluster.KeyList(ctx, client.Page{Prefix: name + "/", Limit: 1}, options...)
+	if err != nil || len(below.Keys) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("keys ignore tree locks, and the key %s is in use. See: lockctl key list %s",
+		readableName(below.Keys[0].Key), pasteable(name+"/"))
+}

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"lockd/api"
+	"lockd/client"
+)
+
+// This file has the part of "why" that explains what the waiter of a pool waits for.
+
+// poolRuns returns the runs that wait for the name as one of a pool.
+func (e *explanation) poolRuns() (runs []*api.RunState) {
+	for _, w := range shown(e.Waiters) {
+		if run := e.run(runKey{w.User, w.RunID}); w.Any > 0 && run != nil && run.Request != nil {
+			runs = append(runs, run)
+		}
+	}
+	return runs
+}
+
+// findPool reads the references for which poolRuns wait, api.MaxRefs at most.
+func (e *explanation) findPool(ctx context.Context, r *request) error {
+	var names []string
+	for _, run := range e.poolRuns() {
+		names = append(names, requestedNames(run.Request)...)
+	}
+	names = distinctReferences(names)
+	for _, name := range names[:min(len(names), api.MaxRefs)] {
+		state, err := r.cluster.LockGet(ctx, name, append(readOptions(r.Context), client.Most(maxShown))...)
+		if errors.Is(err, client.ErrForbidden) {
+			continue // the rules have changed since the run was read
+		}
+		if err != nil {
+			return err
+		}
+		e.Pool = append(e.Pool, state)
+	}
+	return nil
+}
+
+// poolWaiterLines says what each of poolRuns waits for.
+func (e *explanation) poolWaiterLines() (lines []string) {
+	for _, run := range e.poolRuns() {
+		r := run.Request
+		line := "run " + run.RunID + " waits for " + wantedText(requestedNames(r), r.Any, ", ")
+		if r.Hidden {
+			line += " and names that you may not read"
+		}
+		if r.Parked {
+			line += "; " + parkedText(r.Any)
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// poolMemberLines says who holds each reference of the pools.
+func (e *explanation) poolMemberLines() (lines []string) {
+	for _, state := range e.Pool {
+		name, holds := readableName(state.Ref), state.Holders
+		if len(holds) == 0 && len(state.CoveredBy) > 0 {
+			name, holds = treeAbove(state.Ref, state.CoveredBy[0].Ref), []api.Hold{state.CoveredBy[0].Hold}
+		}
+		switch {
+		case len(holds) == 0:
+			lines = append(lines, name+" is not held")
+		case holds[0].RunID != "" && holds[0].Session == "" && holds[0].Mode == api.Exclusive:
+			lines = append(lines, fmt.Sprintf("%s is out of service, held by %s", name, holdText(holds[0])))
+		default:
+			lines = append(lines, conflictText(name, holds))
+		}
+	}
+	return lines
+}
+
+// isInPool reports whether poolMemberLines describes the hold.
+func (e *explanation) isInPool(h api.NamedHold) bool {
+	return slices.ContainsFunc(e.Pool, func(state *api.LockState) bool { return state.Ref == h.Ref })
+}
