@@ -17,6 +17,11 @@ func (e *Error) explanation() string {
 	switch p.Code {
 	case api.CodeAlreadyWaiting:
 		return "the run already waits for another lock, and can wait for only one at a time"
+	case api.CodeInvalidRequest:
+		// This package misspells no field. Version 0.1.0 has no code for an unknown one.
+		if field, _, found := strings.Cut(p.Detail, " is unknown; leave it out"); found {
+			return "node " + e.Node + " is too old for the " + field + "; upgrade the cluster"
+		}
 	case api.CodeLimitMismatch:
 		if p.Limit == 0 {
 			return p.Detail

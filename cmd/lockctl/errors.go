@@ -181,6 +181,11 @@ func (a *app) refusal(err error) error {
 
 // refusalText says what was refused and who is in the way.
 func refusalText(p *api.Problem) string {
+	// lockctl misspells no field. Version 0.1.0 has no code for an unknown one.
+	field, _, found := strings.Cut(p.Detail, " is unknown; leave it out")
+	if found && p.Code == api.CodeInvalidRequest {
+		return string(p.Code) + ": the node is too old for the " + field + "; upgrade the cluster"
+	}
 	var reasons []string
 	if p.Key != "" && p.Code == api.CodeOccupied {
 		reasons = append(reasons, conflictText("key "+readableName(p.Key), p.Holders))

@@ -103,7 +103,7 @@ func TestALimitThatCannotBeHonouredGivesTheLockOf010(t *testing.T) {
 		}
 		w.Header().Set(api.HeaderNode, "old")
 		w.WriteHeader(http.StatusBadRequest)
-		refusal, _ := api.Marshal(api.NewProblem(api.CodeInvalidRequest, `field "limit" is unknown`))
+		refusal, _ := api.Marshal(api.NewProblem(api.CodeInvalidRequest, `field "limit" is unknown; leave it out`))
 		_, _ = w.Write(refusal)
 	})
 	ctx, refs, guard := within(t), poolOf(t, "ab"), must[*client.Guard](t)
@@ -112,7 +112,8 @@ func TestALimitThatCannotBeHonouredGivesTheLockOf010(t *testing.T) {
 		t.Errorf("a second holder: %v", err)
 	}
 	release(t, exclusive)
-	if _, err := c.LockAll(ctx, refs, client.Limit(3), client.Any(1)); !errors.Is(err, client.ErrInvalidRequest) {
+	_, err := c.LockAll(ctx, refs, client.Limit(3), client.Any(1))
+	if !errors.Is(err, client.ErrInvalidRequest) || !strings.Contains(err.Error(), "too old") {
 		t.Errorf("a pool: %v", err)
 	}
 	release(t, guard(c.RLock(ctx, refs[0].Ref, client.Limit(1))))
