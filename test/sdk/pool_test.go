@@ -60,7 +60,10 @@ func intercepting(
 		}
 	})
 	logger := slog.New(slog.NewTextHandler(log, nil))
-	c := must[*client.Client](t)(client.New(client.Config{Addrs: []string{address}, PlainHTTP: true, Logger: logger}))
+	c := must[*client.Client](t)(client.New(client.Config{
+		Addrs: []string{address}, PlainHTTP: true, Logger: logger,
+		TTL: time.Hour, // closing an idle session would release what the client has forgotten
+	}))
 	t.Cleanup(func() { closeNow(t, c) })
 	return c
 }
