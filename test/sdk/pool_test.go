@@ -3,6 +3,7 @@ package sdk
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"io"
 	"log/slog"
@@ -250,7 +251,8 @@ func TestAWaiterQueuesAgainAfterItsSessionButNotAfterItsRemoval(t *testing.T) {
 }
 
 func TestAHoldForEndsByItselfAndIsNoLoss(t *testing.T) {
-	ctx, c, refs := within(t), connect(t), poolOf(t, "abc")
+	ctx, c, prefix := within(t), connect(t), rand.Text() // the losses of an earlier run of this test stay
+	refs := []client.Ref{{Ref: prefix + "/a"}, {Ref: prefix + "/b"}, {Ref: prefix + "/c"}}
 	ask := api.LockAcquire{Refs: refs, RunID: t.Name(), Reason: "Firmware"}
 	ask.HoldFor = api.Duration(time.Second)
 	for _, l := range must[*api.LockAcquired](t)(c.LockAcquire(ctx, ask)).Locks[:2] {
@@ -258,7 +260,7 @@ func TestAHoldForEndsByItselfAndIsNoLoss(t *testing.T) {
 	}
 	release(t, must[*client.Guard](t)(c.Lock(ctx, refs[2].Ref)))
 	for search, want := range map[string]int{"firmware": 2, "/B": 1, "other": 0} {
-		got := must[*api.LossList](t)(c.LossList(ctx, search, client.Page{Prefix: t.Name()})).Losses
+		got := must[*api.LossList](t)(c.LossList(ctx, search, client.Page{Prefix: prefix})).Losses
 		if len(got) != want || want > 0 && got[0].Ref != refs[1].Ref {
 			t.Errorf("%s: %+v", search, got)
 		}
