@@ -36,7 +36,7 @@ var exitCodes = []struct{ code, meaning string }{
 	{"1", "refused: not held, a deadlock, a lower limit; for \"check\" a warning"},
 	{"64", "wrong flags or arguments"},
 	{"69", "no node answers, or the cluster has no quorum or is frozen"},
-	{"75", "occupied, also after --wait; or superseded"},
+	{"75", "occupied, also after --wait; superseded; or taken out of the queue"},
 	{"77", "access denied"},
 	{"79", "the lock was lost while CMD ran"},
 	{"124", "--max-hold was over"},
@@ -181,6 +181,11 @@ func (a *app) refusal(err error) error {
 
 // refusalText says what was refused and who is in the way.
 func refusalText(p *api.Problem) string {
+	// lockctl misspells no field. Version 0.1.0 has no code for an unknown one.
+	field, _, found := strings.Cut(p.Detail, " is unknown; leave it out")
+	if found && p.Code == api.CodeInvalidRequest {
+		return string(p.Code) + ": the node is too old for the " + field + "; upgrade the cluster"
+	}
 	var reasons []string
 	if p.Key != "" && p.Code == api.CodeOccupied {
 		reasons = append(reasons, conflictText("key "+readableName(p.Key), p.Holders))
@@ -191,7 +196,7 @@ func refusalText(p *api.Problem) string {
 	if len(p.Cycle) > 0 {
 		reasons = append(reasons, "waiting would close a cycle: "+strings.Join(p.Cycle, " -> "))
 	}
-	if len(reasons) == 0 {
+	if len(reasons) == 0 || p.Removed {
 		reasons = []string{p.Detail}
 	}
 	return string(p.Code) + ": " + strings.Join(reasons, "; ")
