@@ -96,12 +96,13 @@ operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades 
 	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
 	LOCKD_OPERATIONS=all $(GO) test -count=1 -parallel 3 $(TESTFLAGS) -run TestOperations ./test/fault
 
-recipes: ## run docs/recipes (Ansible from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
+recipes: ## run docs/recipes (Ansible and HAProxy from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
 	@$(MAKE) -s http-deps lockctl-deps || echo 'The recipes that need these tools will be skipped.'
 	@scripts/install-tools.sh ansible-playbook=ansible-core || echo 'The recipe for Ansible will be skipped.'
+	@scripts/install-tools.sh haproxy=haproxy || echo 'The recipe for HAProxy will be skipped.'
 	@command -v tofu || test -d build/tofu/bin || micromamba create -q -y -p "$(CURDIR)/build/tofu" -c conda-forge opentofu || \
 		echo 'The recipe for Terraform will be skipped: install OpenTofu or micromamba.'
-	PATH="$$PATH:$(CURDIR)/build/tofu/bin" $(GO) test -count=1 -v -run 'TestTheRecipesWork|TestOpenTofu' ./test/lockctl
+	PATH="$$PATH:/usr/sbin:$(CURDIR)/build/tofu/bin" $(GO) test -count=1 -v -run 'TestTheRecipesWork|TestOpenTofu' ./test/lockctl
 	@scripts/install-tools.sh npm=npm
 	cd test/tools/generated && $(GO) test -count=1 $(TESTFLAGS) .
 

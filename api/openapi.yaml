@@ -426,6 +426,66 @@ paths:
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/fleetlock/{base}/v1/pre-reboot:
+    post:
+      tags: [locks]
+      operationId: fleetLockPreReboot
+      summary: Take a reboot slot, for Zincati and other FleetLock clients
+      description: |
+        The slot is a persistent hold on REF/`group`, and its run is `id`. The request never waits: without a free slot,
+        the answer is 409. A machine that holds a slot gets 200 again, whatever the limit is now. A limit above 1 needs level 2.
+      parameters:
+        - $ref: '#/components/parameters/FleetLockBase'
+        - $ref: '#/components/parameters/FleetLockProtocol'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/FleetLockRequest'}
+      responses:
+        "200":
+          description: The machine holds a slot
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Confirmation'}
+        "400": {$ref: '#/components/responses/FleetLockRefused'}
+        "401": {$ref: '#/components/responses/FleetLockRefused'}
+        "403": {$ref: '#/components/responses/FleetLockRefused'}
+        "409": {$ref: '#/components/responses/FleetLockRefused'}
+        "413": {$ref: '#/components/responses/FleetLockRefused'}
+        "429": {$ref: '#/components/responses/FleetLockRefused'}
+        "500": {$ref: '#/components/responses/FleetLockRefused'}
+        "503": {$ref: '#/components/responses/FleetLockRefused'}
+  /v1/fleetlock/{base}/v1/steady-state:
+    post:
+      tags: [locks]
+      operationId: fleetLockSteadyState
+      summary: Release a reboot slot, for Zincati and other FleetLock clients
+      description: |
+        The answer is 200 even if the machine holds no slot. The limit need not be that of the grant.
+      parameters:
+        - $ref: '#/components/parameters/FleetLockBase'
+        - $ref: '#/components/parameters/FleetLockProtocol'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/FleetLockRequest'}
+      responses:
+        "200":
+          description: The machine holds no slot. `refs` is empty if it held none before this request
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/LockReleased'}
+        "400": {$ref: '#/components/responses/FleetLockRefused'}
+        "401": {$ref: '#/components/responses/FleetLockRefused'}
+        "403": {$ref: '#/components/responses/FleetLockRefused'}
+        "413": {$ref: '#/components/responses/FleetLockRefused'}
+        "429": {$ref: '#/components/responses/FleetLockRefused'}
+        "500": {$ref: '#/components/responses/FleetLockRefused'}
+        "503": {$ref: '#/components/responses/FleetLockRefused'}
   /v1/history:
     get:
       tags: [locks]
@@ -1067,6 +1127,30 @@ paths:
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/profile/{kind}:
+    get:
+      tags: [cluster]
+      operationId: profile
+      summary: Get a CPU or heap profile of this node
+      description: >-
+        For admins. A node takes one profile at a time, and answers 429 meanwhile. It collects its garbage before a heap profile.
+      parameters:
+        - {name: kind, in: path, required: true, description: cpu or heap, schema: {type: string, pattern: '^(cpu|heap)$'}}
+        - {name: seconds, in: query, description: How long a CPU profile measures. The default is 10, schema: {type: integer, minimum: 1, maximum: 120}}
+        - {name: node, in: query, description: Refuse the request unless it has reached the node with this name, schema: {type: string}}
+      responses:
+        "200":
+          description: The profile, in the format of pprof.
+          headers: *headers
+          content:
+            application/octet-stream:
+              schema: {type: string}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/snapshot:
     get:
       tags: [cluster]
@@ -1636,6 +1720,8 @@ components:
   parameters:
     KeyPath: {name: key, in: path, required: true, description: 'The key. It may contain slashes. For a key with an empty, `.` or `..` segment use GET /v1/keys?key=', schema: {type: string, minLength: 1, maxLength: 512}}
     RefPath: {name: ref, in: path, required: true, description: The reference. It may contain slashes, schema: {type: string, minLength: 1}}
+    FleetLockBase: {name: base, in: path, required: true, description: 'REF/limit/N: a reference, and how many machines of one group may reboot at a time (1 to 10000)', schema: {type: string, minLength: 1}}
+    FleetLockProtocol: {name: Fleet-Lock-Protocol, in: header, required: true, description: The protocol demands it, schema: {type: string, pattern: '^true$'}}
     RunPath: {name: run_id, in: path, required: true, description: 'The run id. Write a slash in it as %2F. Some proxies decode that: then use /v1/runs?run_id=', schema: {type: string, minLength: 1, maxLength: 128}}
     RunParam: {name: run_id, in: query, required: true, description: The run id, schema: {type: string, minLength: 1, maxLength: 128}}
     UserPath: {name: name, in: path, required: true, description: The name of the user, schema: {type: string}}
@@ -1685,6 +1771,12 @@ components:
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [unauthenticated]}}}
+    FleetLockRefused:
+      description: A problem in the form of FleetLock
+      headers: *headers
+      content:
+        application/json:
+          schema: {$ref: '#/components/schemas/FleetLockError'}
     UserNotFound:
       description: 'user_not_found: no user has this name'
       headers: *headers
@@ -2105,6 +2197,24 @@ components:
         reentrant: {type: boolean}
         locks: {type: array, items: {$ref: '#/components/schemas/LockGrant'}}
         acquired_at: {$ref: '#/components/schemas/Time'}
+    FleetLockRequest:
+      type: object
+      required: [client_params]
+      description: Other fields are ignored
+      properties:
+        client_params:
+          type: object
+          required: [id, group]
+          properties:
+            id: {$ref: '#/components/schemas/RunId'}
+            group: {type: string, pattern: '^[a-zA-Z0-9.-]+$'}
+    FleetLockError:
+      type: object
+      required: [kind, value]
+      additionalProperties: false
+      properties:
+        kind: {type: string, minLength: 1, description: The `code` of the problem}
+        value: {type: string, minLength: 1, description: The `detail` of the problem}
     TerraformLock:
       type: object
       required: [ID]

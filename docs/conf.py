@@ -36,5 +36,5 @@ def prepare(app, name, source):
 
 def setup(app):
     app.connect("source-read", prepare)
-    for language in "crontab", "hcl":
+    for language in "crontab", "haproxy", "hcl":
         app.add_lexer(language, TextLexer)

@@ -36,6 +36,7 @@ func (a *app) sections() []section {
 				a.memberList(), a.memberInvite(), a.memberRemove(), a.memberReplace()),
 			group("snapshot", "backups", a.snapshotSave(), a.snapshotInspect()), a.thawCommand(),
 			group("upgrade", "new behaviour after an upgrade", a.upgradeFinish()),
+			a.profileCommand(),
 		}},
 		{"Users and access", []*cli.Command{
 			a.authorityCommand(),

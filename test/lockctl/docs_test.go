@@ -67,7 +67,7 @@ func readSteps(t *testing.T, page string) []step {
 		case "crontab":
 			b.Text = regexp.MustCompile(`(?m)^(\S+ +){5}`).ReplaceAllString(b.Text, "")
 			all = append(all, step{Block: b})
-		case "yaml", "ini", "hcl":
+		case "yaml", "ini", "hcl", "toml", "groovy", "bash":
 			b.Text = fmt.Sprintf("cat >%s <<'EOF'\n%s\nEOF", filepath.Base(strings.Fields(b.Text)[1]), b.Text)
 			all = append(all, step{Block: b})
 		case "text":

@@ -38,32 +38,90 @@ var recipes = map[string]struct{ needs, check string }{
 	"github.md": {"", `
 		SECRET=$(cat credentials) RUNNER_TEMP=$PWD env -u LOCKD_ADDR -u LOCKD_TOKEN bash -ec "$(sed '1,/run: |/d' deploy.yml)" 2>log || cat log
 		echo deploys/shop | diff - ran`},
-	"reboot.md": {"", `
+	"reboot.md": {"curl", `
 		echo reboot | diff - ran
-		lockctl run -n -E 0 --key reboots -- echo too early
-		unit >/dev/null; lockctl run -n --key reboots -- true
+		lockctl run -n -E 0 shop/reboot -- echo too early
+		unit >/dev/null; lockctl run -n shop/reboot -- true
 		unit 2>/dev/null; grep -q SuccessExitStatus=$? *.service || echo the unit fails`},
+	"jenkins.md": {"pgrep", jenkinsCheck},
+	"handover.md": {"", `
+		printf '\ndeploys/shop\n' | diff - ran
+		lockctl run -n deploys/shop -- true
+		lockctl history deploys/shop -o plain | grep -q replaced || echo the lock was free in between`},
 	"leader.md": {"", `
 		unit 2>>log & unit 2>>log &
 		until grep -sq waiting log; do sleep 0.1; done
 		for n in 1 2; do until test "$(grep -sc . ran)" = $n; do sleep 0.1; done; kill $(tail -1 ran); done; wait`},
 }
 
+// recipesWithServers are the pages that need more than one node and a shell.
+var recipesWithServers = map[string]struct {
+	needs string
+	test  func(t *testing.T, page string)
+}{
+	"chat.md":    {"curl", testChat},
+	"haproxy.md": {"haproxy", testHAProxy},
+}
+
+// jenkinsCheck runs the sh step of the Jenkinsfile. abort signals the processes of a step as Jenkins's
+// ProcessTree.killRecursively does: children first, each once, with one deadline for all to exit.
+const jenkinsCheck = `
+	sed -n "s/^ *sh '\(.*\)'$/\1/p" Jenkinsfile >script.sh
+	export LOCKD_CREDENTIALS=$PWD/credentials BUILD_URL=https://ci.example.com/job/shop/7/
+	build() { rm -f started; env -u LOCKD_ADDR -u LOCKD_TOKEN sh -xe script.sh >log 2>&1 & step=$!; }
+	tree() { for child in $(pgrep -P $1); do tree $child; done; echo $1; }
+	abort() {
+		ticks=5
+		for pid in $(tree $step); do
+			kill $pid
+			while test -e /proc/$pid && ((ticks-- > 0)); do sleep 0.1; done
+		done
+		wait $step
+	} 2>/dev/null
+	next() { lockctl run --wait 10s deploys/shop -- "$@" 2>next.log || echo "after an abort: $* fails: $(cat next.log)"; }
+
+	build; wait $step || cat log
+	lockctl history deploys/shop -o json | grep -q $BUILD_URL || echo no link to the build
+	lockctl lock acquire deploys/shop --run-id first >/dev/null
+	build; await 'grep waiting log'; abort
+	await 'lockctl list deploys/shop -o plain | cut -f4 | grep -x 0'
+	lockctl lock release deploys/shop --run-id first >/dev/null
+	echo deploys/shop | diff - ran
+
+	printf '%s\n' '#!/bin/sh' 'clean() { trap "" TERM; sleep 1; touch cleaned; exit 1; }' \
+		'trap clean TERM; touch started; for i in $(seq 60); do sleep 1; done' >deploy.sh
+	build; await 'test -e started'; abort; next test -e cleaned
+	printf '#!/bin/sh\ntrap "" TERM; echo $$ >started; exec sleep 60\n' >deploy.sh
+	build; await 'test -s started'; abort; next test ! -e /proc/$(cat started)`
+
+func shellSteps(text string) []step { return []step{{Block: real.Block{Text: text}}} }
+
+func needProgram(t *testing.T, program string) {
+	if _, err := exec.LookPath(program); program != "" && err != nil {
+		t.Skipf("%s is not installed: see `make recipes`", program)
+	}
+}
+
 func TestTheRecipesWork(t *testing.T) {
 	emptyState := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(emptyState.Close)
 	pages, _ := filepath.Glob(filepath.Join(real.Root(), "docs/recipes/*.md"))
-	if len(pages) != len(recipes) {
-		t.Fatalf("%d recipes are tested of %s", len(recipes), strings.Join(pages, ", "))
+	if tested := len(recipes) + len(recipesWithServers); len(pages) != tested {
+		t.Fatalf("%d recipes are tested of %s", tested, strings.Join(pages, ", "))
 	}
-	script := func(text string) []step { return []step{{Block: real.Block{Text: text}}} }
 	for name, recipe := range recipes {
 		t.Run(name, func(t *testing.T) {
-			if _, err := exec.LookPath(recipe.needs); recipe.needs != "" && err != nil {
-				t.Skipf("%s is not installed: see `make recipes`", recipe.needs)
-			}
+			needProgram(t, recipe.needs)
 			page := readSteps(t, filepath.Join(real.Root(), "docs/recipes", name))
-			runSteps(t, real.Start(t, binaries, 1), slices.Concat(script(recipeSetUp+"export TF_HTTP_ADDRESS="+emptyState.URL), page, script(recipe.check)))
+			setUp := shellSteps(recipeSetUp + "export TF_HTTP_ADDRESS=" + emptyState.URL)
+			runSteps(t, real.Start(t, binaries, 1), slices.Concat(setUp, page, shellSteps(recipe.check)))
+		})
+	}
+	for name, recipe := range recipesWithServers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel() // they mostly wait
+			needProgram(t, recipe.needs)
+			recipe.test(t, filepath.Join(real.Root(), "docs/recipes", name))
 		})
 	}
 }

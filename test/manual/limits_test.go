@@ -47,6 +47,7 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"numbers in `done`", count(gate.MaxDone)},
 			{"sessions in one keepalive", count(api.MaxKeepalives)},
 			{"entries of one page of a list", count(api.MaxListed) + "; the default is " + count(api.DefaultListed)},
+			{"`seconds` of a CPU profile", span(api.MaxProfileTime) + "; the default is " + span(api.DefaultProfileTime)},
 			{"body", count(api.MaxBodyBytes>>10) + " KiB"},
 		}),
 		"\n## The lock table\n\nBeyond these limits, the answer is `429 overloaded`, and nothing changes.\n",

@@ -104,7 +104,8 @@ func (h *harness) checkRight(route, body, user, way string, want int) {
 	locker.post("/v1/keys/acquire", `{"key":"prod/x","run_id":"r","session":"`+session.ID+`"}`).is(200)
 	locker.acquire(`"ref":"prod/x","run_id":"r","session":"` + session.ID + `"`).is(200)
 
-	fill := strings.NewReplacer("{id}", session.ID, "{name}", "locker", "{file}", "style.css", "{run_id}", "r", "{key...}", "prod/x", "{ref...}", "prod/x").Replace
+	fill := strings.NewReplacer("{id}", session.ID, "{name}", "locker", "{file}", "style.css", "{run_id}", "r", "{key...}", "prod/x", "{ref...}", "prod/x",
+		"{base...}", "prod/limit/1", "{kind}", "heap").Replace
 	method, path, _ := strings.Cut(fill(route), " ")
 	if body = fill(body); strings.HasPrefix(body, "?") {
 		query, rest, _ := strings.Cut(body, "|")
@@ -115,7 +116,7 @@ func (h *harness) checkRight(route, body, user, way string, want int) {
 	got := &answer{t: h.t}
 	switch {
 	case way == "http":
-		got = caller.call(ctx, method, path, body)
+		got = caller.call(ctx, method, path, body, "Fleet-Lock-Protocol", "true")
 	case user == "nobody": // gets no stream at all
 		_, refused, _ := websocket.Dial(ctx, "ws://n1/v1/stream", &websocket.DialOptions{HTTPClient: h.serve().client})
 		got.status, want = refused.StatusCode, 401

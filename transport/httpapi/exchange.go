@@ -50,7 +50,8 @@ func (x *exchange) readBody() ([]byte, *api.Problem) {
 	if x.r.ContentLength == 0 || x.r.Body == nil {
 		return nil, nil
 	}
-	if p := checkMedia(x.r.Header); p != nil {
+	// FleetLock prescribes no media type, and the example in its specification declares a form.
+	if p := checkMedia(x.r.Header); p != nil && !x.isFleetLock() {
 		return nil, p
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(x.w, x.r.Body, api.MaxBodyBytes))
@@ -111,6 +112,9 @@ func (x *exchange) send(a operation.Response) {
 	contentType := api.ContentJSON
 	if a.Status >= http.StatusBadRequest {
 		contentType = api.ContentProblem
+	}
+	if p, refused := a.Body.(*api.Problem); refused && x.isFleetLock() {
+		contentType, a.Body = api.ContentJSON, fleetLockError{p.Code, p.Detail}
 	}
 	switch a.Status {
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:

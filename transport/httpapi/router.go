@@ -11,7 +11,7 @@ import (
 // route is one line of the API.
 type route struct {
 	// pattern is the method and the path. The path may contain one {name} for a segment, or
-	// end in {name...} for the rest.
+	// one {name...} for any number of segments.
 	pattern string
 	// need is what the caller must have, over HTTP and over a stream.
 	need right

@@ -10,6 +10,7 @@ func (s *Server) lockRoutes() []route {
 	keys := []string{"key", "prefix", "after", "limit", "consistency"}
 	locks := []string{"ref", "prefix", "after", "limit", "consistency"}
 	terraform := &terraformHandler{s.executor}
+	fleetLock := &fleetLockHandler{s.executor}
 	return []route{
 		{"POST /v1/keys/acquire", mayLock, acquireKey, nil, nil},
 		{"POST /v1/keys/release", owner, releaseKey, nil, nil},
@@ -24,6 +25,8 @@ func (s *Server) lockRoutes() []route {
 		{"GET /v1/locks/{ref...}", mayRead, getLock, nil, page},
 		{"POST /v1/terraform/lock", mayLock, nil, terraform.lock, []string{"ref"}},
 		{"POST /v1/terraform/unlock", owner, terraformRelease, terraform.unlock, []string{"ref"}},
+		{"POST /v1/fleetlock/{base...}/v1/pre-reboot", mayLock, nil, fleetLock.preReboot, nil},
+		{"POST /v1/fleetlock/{base...}/v1/steady-state", owner, nil, fleetLock.steadyState, nil},
 		{"GET /v1/history", mayRead, getHistory, nil, []string{"key", "ref", "consistency"}},
 		{"GET /v1/breaks", mayRead, listBreaks, nil, []string{"prefix", "after", "limit", "consistency"}},
 		{"GET /v1/losses", mayRead, listLosses, nil, []string{"search", "prefix", "after", "limit", "consistency"}},
@@ -74,6 +77,7 @@ func (s *Server) clusterRoutes() []route {
 	status := &statusHandler{s.config.Node, s.executor, s.config.Membership, s.config.Clock}
 	voters := &voterHandler{node: s.config.Node, self: s.config.ClientURL}
 	maintenance := &adminHandler{&s.config, s.limits.Backups}
+	profiles := &profileHandler{&s.config, s.limits.Profiles, s.draining}
 	members := &memberHandler{s.config.Node, s.config.Membership}
 	events := &eventHandler{
 		node: s.config.Node, auth: s.auth, limit: s.limits.EventStreams, metrics: s.metrics,
@@ -86,6 +90,7 @@ func (s *Server) clusterRoutes() []route {
 		{"POST /v1/leader/transfer", admin, nil, maintenance.transferLeadership, nil},
 		{"GET /v1/snapshot", admin, nil, maintenance.serveBackup, nil},
 		{"POST /v1/snapshot/saved", admin, nil, maintenance.noteBackup, nil},
+		{"GET /v1/profile/{kind}", admin, nil, profiles.serveProfile, []string{"seconds", "node"}},
 		{"POST /v1/thaw", admin, nil, maintenance.thaw, nil},
 		{"POST /v1/upgrade/finish", admin, nil, maintenance.finishUpgrade, nil},
 		{"POST /v1/restart", viaSocket, nil, maintenance.restart, nil},

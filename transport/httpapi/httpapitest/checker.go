@@ -82,9 +82,13 @@ func (c *Checker) find(request *http.Request) *operation {
 
 // common counts the literal segments that match; 0 if the path does not.
 func (o *operation) common(segments []string) int {
-	last := len(o.segments) - 1
-	if len(segments) < len(o.segments) || len(segments) > len(o.segments) && !strings.HasPrefix(o.segments[last], "{") {
+	wildcard := slices.IndexFunc(o.segments, func(s string) bool { return strings.HasPrefix(s, "{") })
+	surplus := len(segments) - len(o.segments)
+	if surplus < 0 || surplus > 0 && wildcard < 0 {
 		return 0
+	}
+	if surplus > 0 { // the parameter contains slashes
+		segments = slices.Concat(segments[:wildcard], segments[wildcard+surplus:])
 	}
 	common := 0
 	for i, segment := range o.segments {

@@ -95,8 +95,8 @@ type Limits struct {
 	// These also have a rate. A report describes the node or the cluster. It costs about as much as
 	// fifty commands, and monitoring needs only a few each second.
 	Lists, Reports, Overviews *Limit
-	// Backups allows one at a time.
-	Backups *Limit
+	// Each of these allows one at a time.
+	Backups, Profiles *Limit
 
 	proxies     proxies
 	connections *connections
@@ -143,7 +143,8 @@ func New(config Config) (*Limits, error) {
 			units: limiter.New(1, 1), wait: reportWait, behindProxies: true, refusal: tooManyReads,
 			rate: newRateLimit(1, 1, int(overviewDeposit.Microseconds()), overviewDivisor*overviewDeposit),
 		},
-		Backups: &Limit{units: limiter.New(1, 1), refusal: "this node is writing another backup" + later},
+		Backups:  &Limit{units: limiter.New(1, 1), refusal: "this node is writing another backup" + later},
+		Profiles: &Limit{units: limiter.New(1, 1), refusal: "this node is taking another profile" + later},
 
 		proxies:     config.Proxies,
 		connections: newConnections(config.MaxConnections, log.reporter("connections", config.MaxConnections)),

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/client"
+)
+
+// profileTime is how long a node may need to collect its garbage and send a profile, beyond --timeout.
+const profileTime = 30 * time.Second
+
+func (a *app) profileCommand() *cli.Command {
+	return &cli.Command{
+		Name: "profile", Usage: "write a CPU or heap profile of a node", ArgsUsage: "cpu|heap FILE",
+		Description: `It is for admins. The node keeps serving, and takes one profile at a time. One of your addresses
+must lead to it. Through the Unix socket, this also works without a quorum. Read FILE with
+"go tool pprof".
+
+  sudo lockctl profile heap heap.pprof
+  lockctl profile cpu cpu.pprof --node n2 --seconds 30`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "node", Usage: "profile the node `NAME`; needed if you have several addresses"},
+			&cli.IntFlag{
+				Name: "seconds", Usage: "measure the CPU for `N` seconds", Value: int(api.DefaultProfileTime.Seconds()),
+			},
+		},
+		Action: a.request(2, 2, func(_ context.Context, r *request) error {
+			kind, path := api.ProfileKind(r.args[0]), r.args[1]
+			duration, err := profileDuration(r, kind)
+			if err != nil {
+				return err
+			}
+			if err := saveProfile(r, kind, duration, path); err != nil {
+				return err
+			}
+			return a.printChange(&api.Done{Detail: fmt.Sprintf("the %s profile is in %s", kind, path)}, nil)
+		}),
+	}
+}
+
+func profileDuration(r *request, kind api.ProfileKind) (time.Duration, error) {
+	switch seconds, most := r.Int("seconds"), int(api.MaxProfileTime.Seconds()); {
+	case kind == api.ProfileHeap && r.IsSet("seconds"):
+		return 0, usageError("--seconds is for CPU profiles: leave it out")
+	case kind == api.ProfileHeap:
+		return 0, nil
+	case kind != api.ProfileCPU:
+		return 0, usageError("there is no profile %q: choose cpu or heap", kind)
+	case seconds < 1 || seconds > most:
+		return 0, usageError("--seconds %d: choose 1 to %d", seconds, most)
+	default:
+		return time.Duration(seconds) * time.Second, nil
+	}
+}
+
+// saveProfile opens the file first, so that a wrong path costs no measurement. A failure of the node
+// leaves the file as it was.
+func saveProfile(r *request, kind api.ProfileKind, duration time.Duration, path string) error {
+	old, statErr := os.Lstat(path)
+	if path == "-" || statErr == nil && !old.Mode().IsRegular() {
+		return usageError("%s is not a regular file: name the file for the profile", path)
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	ctx, cancel := withTimeout(r.Context.Context, r.Context, duration+profileTime)
+	defer cancel()
+	var profile bytes.Buffer
+	if err := r.cluster.Profile(ctx, &profile, r.String("node"), kind, duration); err != nil {
+		if statErr != nil {
+			_ = os.Remove(path) // the node's error matters more
+		}
+		return explainProfile(err)
+	}
+	_, err = file.Write(profile.Bytes())
+	return errors.Join(err, file.Truncate(int64(profile.Len())), file.Close())
+}
+
+func explainProfile(err error) error {
+	if errors.Is(err, client.ErrConfig) {
+		return usageError("--node: %v", err)
+	}
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Problem.Code == api.CodeNotFound {
+		return fmt.Errorf("%w\nlockd 0.1.0 takes no profiles: upgrade the node", err)
+	}
+	return err
+}

@@ -1,0 +1,181 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"lockd/api"
+	"lockd/gate"
+	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/readmodel"
+)
+
+// This file serves FleetLock (https://coreos.github.io/zincati/development/fleetlock/protocol/). A slot
+// must outlast the reboot, so it is a persistent hold. Zincati reboots after any 2xx, so a request never
+// waits: it would get a 202.
+
+const (
+	fleetLockPrefix = "/v1/fleetlock/"
+	fleetLockHeader = "Fleet-Lock-Protocol"
+	// fleetLockClient is the name of the client in the holds. Zincati sends no User-Agent.
+	fleetLockClient = "fleetlock"
+)
+
+var (
+	// fleetLockBase matches the part of the path that the operator chooses. A client that resolves its
+	// path against a base URL without a final slash drops the last segment. With this order that is an
+	// error, and not another reference.
+	fleetLockBase  = regexp.MustCompile(`^(.+)/limit/([0-9]+)$`)
+	fleetLockGroup = regexp.MustCompile(`^[a-zA-Z0-9.-]+$`)
+)
+
+// fleetLockError is the form in which FleetLock clients expect a problem.
+type fleetLockError struct {
+	Kind  api.Code `json:"kind"`
+	Value string   `json:"value"`
+}
+
+func (x *exchange) isFleetLock() bool { return strings.HasPrefix(x.r.URL.Path, fleetLockPrefix) }
+
+// rebootSlot is what a FleetLock request is about.
+type rebootSlot struct {
+	// name is the reference of the base URL, with the machine's group as one more segment.
+	name    gate.Name
+	limit   uint32
+	machine string
+}
+
+// readRebootSlot ignores unknown fields, because the protocol is not ours.
+func (r *request) readRebootSlot(header http.Header) rebootSlot {
+	if header.Get(fleetLockHeader) != "true" {
+		r.refuseField("fleet-lock-protocol", "is missing; send this header with the value true")
+	}
+	ref, limit := r.readFleetLockBase()
+	var body struct {
+		Params struct {
+			ID    string `json:"id"`
+			Group string `json:"group"`
+		} `json:"client_params"`
+	}
+	if err := api.Unmarshal(r.body, &body); err != nil {
+		r.refuseField("body", `is not FleetLock's; send {"client_params":{"id":"…","group":"…"}}`)
+	}
+	id, group := body.Params.ID, body.Params.Group
+	r.checkName("client_params.id", id, gate.CheckRun(id))
+	if !fleetLockGroup.MatchString(group) || group == "." || group == ".." {
+		r.refuseField("client_params.group", fmt.Sprintf(
+			`is %.40q; send letters, digits, "." and "-", but not "." or ".." alone`, group))
+	}
+	return rebootSlot{name: r.ref("ref", ref.Text+"/"+group), limit: limit, machine: id}
+}
+
+func (r *request) readFleetLockBase() (ref gate.Name, limit uint32) {
+	base, err := url.PathUnescape(r.arg)
+	parts := fleetLockBase.FindStringSubmatch(base)
+	if err != nil || parts == nil {
+		r.refuseField("base_url", "must end in "+fleetLockPrefix+"REF/limit/N/, with the final slash")
+		return gate.Name{}, 0
+	}
+	n, err := strconv.ParseUint(parts[2], 10, 32)
+	if err != nil || n < 1 || n > gate.MaxLimit {
+		r.refuseField("limit", fmt.Sprintf("is %.40s; send a value from 1 to %d", parts[2], gate.MaxLimit))
+	}
+	return r.ref("ref", parts[1]), uint32(n)
+}
+
+// fleetLockHandler answers in the form that Zincati expects.
+type fleetLockHandler struct{ executor *operation.Executor }
+
+func (h *fleetLockHandler) preReboot(x *exchange, r *request) {
+	slot := r.readRebootSlot(x.r.Header)
+	acquire := &gate.Acquire{
+		Run: slot.machine, Wants: []gate.Want{{Name: slot.name}}, Reason: "reboot",
+		Client: gate.Client{Name: fleetLockClient, Host: r.who.Address, Address: r.share()},
+	}
+	if slot.limit > 1 { // a plain exclusive lock needs no level
+		acquire.Limit, acquire.Wants[0].Mode = slot.limit, gate.Shared
+	}
+	op := r.command(gate.Reference, acquire, "", new(api.Once))
+	if r.problem != nil {
+		x.refuse(r.problem)
+		return
+	}
+	var response operation.Response
+	switch reply, p := h.executor.Do(x.r.Context(), &op); {
+	case p != nil:
+		response = operation.Refusal(p)
+	case reply.Result.Code == gate.Acquired:
+		x.send(slotHeld(reply.Index, slot))
+		return
+	case reply.Result.Code == gate.Occupied:
+		response = operation.Refusal(noFreeSlot(slot, reply.Result.Conflicts))
+		response.Index = reply.Index
+	default:
+		response = h.executor.Result(&op, reply)
+	}
+	if response.Status == http.StatusConflict || response.Status == http.StatusBadRequest {
+		response = h.unlessHeld(x.r.Context(), r, slot, response)
+	}
+	x.send(response)
+}
+
+// unlessHeld returns refusal unless the machine holds a slot already. If the limit in its URL has changed
+// since the grant, the repeat can be refused as an upgrade, as a lower limit, or for the cluster's level.
+func (h *fleetLockHandler) unlessHeld(
+	ctx context.Context, r *request, slot rebootSlot, refusal operation.Response,
+) operation.Response {
+	op := r.ask(readmodel.Query{Op: readmodel.OpRun, Text: slot.machine, Limit: api.MaxListed})
+	response, _ := h.executor.Answer(ctx, &op)
+	if response.Status != http.StatusOK {
+		return response
+	}
+	var run api.RunState
+	if err := api.Unmarshal(operation.Marshal(response.Body), &run); err != nil {
+		return operation.Refusal(api.NewProblem(api.CodeInternal, "the leader's response is malformed: "+err.Error()))
+	}
+	if slices.ContainsFunc(run.Holds, func(h api.NamedHold) bool { return h.Ref == slot.name.Text }) {
+		return slotHeld(response.Index, slot)
+	}
+	return refusal
+}
+
+// steadyState succeeds without a hold, too: Zincati calls it at each start.
+func (h *fleetLockHandler) steadyState(x *exchange, r *request) {
+	slot := r.readRebootSlot(x.r.Header)
+	op := r.releaseRef(slot.name, slot.machine)
+	if r.problem != nil {
+		x.refuse(r.problem)
+		return
+	}
+	switch reply, p := h.executor.Do(x.r.Context(), &op); {
+	case p != nil:
+		x.refuse(p)
+	case reply.Result.Code == gate.NotHeld:
+		x.send(unlocked(reply.Index))
+	default:
+		x.send(h.executor.Result(&op, reply))
+	}
+}
+
+func slotHeld(index uint64, slot rebootSlot) operation.Response {
+	return operation.Response{Status: http.StatusOK, Index: index, Body: api.Done{
+		Detail: fmt.Sprintf("%s holds a slot of %s", slot.machine, slot.name.Text),
+	}}
+}
+
+// noFreeSlot names a holder, because the detail is all that Zincati logs.
+func noFreeSlot(slot rebootSlot, conflicts []gate.Conflict) *api.Problem {
+	why := "others wait for it, or it is blocked for a while"
+	if len(conflicts) > 0 && len(conflicts[0].Holders) > 0 && conflicts[0].Holders[0].Run != "" {
+		h := &conflicts[0].Holders[0]
+		why = fmt.Sprintf("run %q holds %s", h.Run, h.Name.Text)
+	}
+	return api.NewProblem(api.CodeOccupied, fmt.Sprintf(
+		"%s has no free slot: %s; see `lockctl why %[1]s`", slot.name.Text, why))
+}
