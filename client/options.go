@@ -127,7 +127,7 @@ func (r *lockRequest) validate(lockDelay time.Duration) error {
 		return invalid("there are no names to lock; pass at least one reference")
 	case r.isKey && r.key == "", slices.ContainsFunc(r.refs, func(ref Ref) bool { return ref.Ref == "" }):
 		return invalid("the name of the lock is empty")
-	case r.hasLimit && (r.limit < 1 || r.limit > maxLimit):
+	case r.hasLimit && r.isKey && r.limit < 1, r.limit > maxLimit: // for references, zero is no limit
 		return invalid("the limit is %d; it must be from 1 to %d", r.limit, maxLimit)
 	case r.isKey && r.isPool:
 		return invalid("Any chooses among references; pass them to LockAll")

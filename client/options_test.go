@@ -28,7 +28,7 @@ func TestWrongValuesAreRefusedByNameBeforeAnythingIsSent(t *testing.T) {
 				refused(name)(c.AcquireKey(t.Context(), "k", option))
 			}
 		}
-		refused("limit")(c.Lock(t.Context(), "a", Limit(0)))
+		refused("limit")(c.Lock(t.Context(), "a", Limit(maxLimit+1)))
 		refused("any is 0")(c.Lock(t.Context(), "a", Any(0)))
 		refused("from 1 to 2")(c.LockAll(t.Context(), []Ref{{Ref: "a"}, {Ref: "/a"}, {Ref: "b"}}, Any(3)))
 		refused("LockAll")(c.AcquireKey(t.Context(), "k", Any(1)))
