@@ -112,8 +112,8 @@ func plan(operations int) []action {
 func newWorld(config Config) *world {
 	r := newRNG(config.Seed)
 	w := &world{config: config, params: newParameters(r), trace: config.Trace, rng: newRNG(config.Seed, 1), storage: make(storage)}
-	if config.Bug != NoBug { // large sessions take time, and help to find none of these
-		w.params.ballast = 0
+	if config.Bug != NoBug { // large sessions, limits on references and pools help to find none of these
+		w.params.ballast, w.params.refLimit, w.params.pool = 0, 0, 0
 	}
 	w.checker = newChecker(w)
 	for i := range w.params.nodes {
