@@ -132,8 +132,21 @@ func (k *checker) poolAnswers(p *proposal, o *gate.Outcome, isFirst bool) (all [
 	return all
 }
 
-// checkPoolAnswer checks, after the events of its entry, that a run holds exactly as many names of a pool as it has
-// asked for. If it asks again while it has these holds, it must get the same names.
+// checkCompletePools checks the answers whose tokens have all been granted, and returns the others. The check cannot
+// wait for the last event: the grant of the run's waiting request may replace these holds in the same outcome.
+func (k *checker) checkCompletePools(answers []poolAnswer) (rest []poolAnswer) {
+	for _, a := range answers {
+		if slices.ContainsFunc(a.result.Grants, func(g gate.Grant) bool { return g.Token > k.token }) {
+			rest = append(rest, a)
+		} else {
+			k.checkPoolAnswer(a)
+		}
+	}
+	return rest
+}
+
+// checkPoolAnswer checks that a run holds exactly as many names of a pool as it has asked for. If it asks again
+// while it has these holds, it must get the same names.
 func (k *checker) checkPoolAnswer(a poolAnswer) {
 	x, grants := &a.request, a.result.Grants
 	isHeld := func(g gate.Grant) bool {

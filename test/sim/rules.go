@@ -96,6 +96,7 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 	newToken := k.token
 	pools := k.poolAnswers(p, o, !repeated)
 	for i := range o.Events {
+		pools = k.checkCompletePools(pools)
 		ev := &o.Events[i]
 		switch ev.Kind {
 		case gate.EventAcquired, gate.EventMoved:
