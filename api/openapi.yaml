@@ -1371,9 +1371,10 @@ paths:
       summary: Search and sort keys and references
       description: >-
         The node answers from its own lock table, also without a leader, but with 503 until it has caught up once since it started.
-        It looks at 30 000 holds and as many waiting requests at most.
+        It looks at 30 000 holds and as many waiting requests at most. A reference that the caller may not read is listed
+        with its tree holds and tree requests, if they cover a name that the caller may read.
       parameters:
-        - {name: search, in: query, description: 'Only names where this text is in the name or in a run id, user, host or reason, in upper or lower case', schema: {type: string, maxLength: 512}}
+        - {name: search, in: query, description: 'Only names where this text is in the name or in a run id, user, program, host or reason, in upper or lower case', schema: {type: string, maxLength: 512}}
         - $ref: '#/components/parameters/Prefix'
         - {name: order, in: query, description: '`tree` lists the next segment after the prefix, by name', schema: {type: string, enum: [contended, oldest, waiting, tree], default: contended}}
         - {name: skip, in: query, description: How many names to leave out, schema: {type: integer, minimum: 0}}
@@ -2397,6 +2398,12 @@ components:
       additionalProperties: false
       properties:
         names: {type: array, items: {$ref: '#/components/schemas/Summary'}}
+        above:
+          type: array
+          items: {$ref: '#/components/schemas/Summary'}
+          description: >-
+            The references above `prefix`, and above `search` read as a reference, whose tree is held or waited for.
+            Only their holds and requests with the scope `tree` count
         total: {type: integer, minimum: 0, description: 'How many names were found, on all pages'}
         partial: {type: boolean, description: 'There were too many records to look at all'}
         staleness_ms: {type: integer, format: int64, minimum: 0, description: 'How old the table may be. Absent if the node cannot know'}
@@ -2415,6 +2422,9 @@ components:
         below: {type: integer, minimum: 0, description: 'The references in use below a tree lock, or below any reference in the order `tree`'}
         waiting_below: {type: integer, minimum: 0, description: 'Their waiting requests'}
         covered_by: {type: string, description: 'The nearest reference above with a tree lock'}
+        awaited_tree: {type: string, description: 'The nearest reference above for whose tree a request waits'}
+        ignored_tree: {type: string, description: 'The nearest reference with a tree lock that would cover this key if it were a reference'}
+        other_kind_in_use: {type: boolean, description: 'The same text is in use both as a key and as a reference'}
     Waiter:
       type: object
       required: [run_id, waited_ms]
@@ -2423,6 +2433,10 @@ components:
         user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         waited_ms: {$ref: '#/components/schemas/Milliseconds'}
+        mode: {$ref: '#/components/schemas/Mode'}
+        scope: {$ref: '#/components/schemas/Scope'}
+        reason: {type: string, description: 'Its first 128 bytes'}
+        client: {$ref: '#/components/schemas/Client'}
     Activity:
       type: object
       required: [since, samples, elections]

@@ -20,6 +20,9 @@ const (
 // the lock table of the node that was asked, and needs no leader.
 type Overview struct {
 	Names []Summary `json:"names"`
+	// Above has the references above the prefix, and above the search read as a reference, whose tree is
+	// held or waited for. Their summaries leave out the holds and requests that have the scope Node.
+	Above []Summary `json:"above,omitzero"`
 	// Total counts the names that were found, on all pages.
 	Total int `json:"total"`
 	// Partial says that there were too many holds or requests to look at. A prefix narrows the search.
@@ -45,6 +48,12 @@ type Summary struct {
 	WaitingBelow int `json:"waiting_below,omitzero"`
 	// CoveredBy is the nearest reference above with a tree lock.
 	CoveredBy string `json:"covered_by,omitzero"`
+	// AwaitedTree is the nearest reference above for whose tree a request waits.
+	AwaitedTree string `json:"awaited_tree,omitzero"`
+	// IgnoredTree is the nearest reference with a tree lock that would cover this key if it were a reference.
+	IgnoredTree string `json:"ignored_tree,omitzero"`
+	// OtherKindInUse says that the same text is in use both as a key and as a reference.
+	OtherKindInUse bool `json:"other_kind_in_use,omitzero"`
 }
 
 // Waiter is a waiting request in brief.
@@ -52,6 +61,11 @@ type Waiter struct {
 	User     string `json:"user,omitzero"`
 	RunID    string `json:"run_id"`
 	WaitedMS int64  `json:"waited_ms"`
+	// Mode and Scope are what it wants of this name. Scope is absent for keys.
+	Mode   Mode   `json:"mode,omitzero"`
+	Scope  Scope  `json:"scope,omitzero"`
+	Reason string `json:"reason,omitzero"`
+	Client Client `json:"client,omitzero"`
 }
 
 // Activity is the answer to GET /v1/activity: what the cluster did while one node was running.

@@ -3,6 +3,8 @@ package gate
 import (
 	"cmp"
 	"strings"
+
+	"lockd/gate/internal/cowtree"
 )
 
 // Summary is a name in brief, for a list of many.
@@ -16,6 +18,8 @@ type Summary struct {
 	// Longest came first of the Waiters. It is nil if there is none.
 	Longest *Request
 	Waiters int
+	// TreeHeld and TreeAwaited say that one of the holds, or of the requests, has the scope Tree.
+	TreeHeld, TreeAwaited bool
 	// Matches says that Search.Matches accepted one of the name's holds or requests.
 	Matches bool
 }
@@ -50,6 +54,8 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 			x.Longest = r.Request
 		}
 		x.Waiters++
+		want, _ := r.want(n)
+		x.TreeAwaited = x.TreeAwaited || want.Scope == Tree
 		x.Matches = x.Matches || search.Matches(n, r.Owner(), r.Client, r.Reason)
 	})
 	awaited := list
@@ -59,6 +65,7 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 			x.Holder = h
 		}
 		x.Holders++
+		x.TreeHeld = x.TreeHeld || h.Scope == Tree
 		x.Limit = min(cmp.Or(x.Limit, h.Limit), h.Limit)
 		x.Matches = x.Matches || search.Matches(n, h.Owner(), h.Client, h.Reason)
 	})
@@ -105,6 +112,40 @@ func scanReadable[T indexed](v *View, indexes *[3]conflictIndex[T], search Searc
 		}
 	}
 	return left >= 0
+}
+
+// TreeLock describes a reference as the names below it meet it: with only the holds and requests that
+// have the scope Tree. It returns the first most of each, the requests without their Blockers, and sets
+// neither Next nor what is above. It ignores what the reader may read.
+func (v *View) TreeLock(ref string, most int) Lock {
+	requests := &v.state.requests[Reference]
+	holds, queue := v.state.holds[Reference].onlyTrees(), requests.onlyTrees()
+	l := Lock{
+		Name:        Name{Reference, ref},
+		HolderCount: holds.countBefore(ref, atTheEnd), WaiterCount: queue.countBefore(ref, atTheEnd),
+	}
+	holders, _ := holds.page(ref, Place{}, most)
+	for _, h := range holders {
+		l.Holders = append(l.Holders, *h)
+	}
+	waiters, _ := queue.page(ref, Place{}, most)
+	for _, x := range waiters {
+		want, _ := x.want(l.Name)
+		l.Waiters = append(l.Waiters, QueuedRequest{
+			Request: x.Request, Name: l.Name, Mode: want.Mode, Scope: Tree,
+			Position: uint32(requests.countBefore(ref, x.Place)) + 1,
+		})
+	}
+	return l
+}
+
+// onlyTrees returns a copy of the index, for reading, without the items that have the scope Node.
+func (x *conflictIndex[T]) onlyTrees() *conflictIndex[T] {
+	trees := newConflictIndex[T](new(cowtree.Epoch), nil)
+	for m := range x.trees {
+		trees.trees[m][Tree] = x.trees[m][Tree]
+	}
+	return &trees
 }
 
 // Extremes are what monitoring wants to know of a table. A time is zero if there is no such record.

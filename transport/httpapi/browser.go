@@ -143,3 +143,12 @@ func (l *loginCodes) redeem(code string, now time.Time) string {
 	}
 	return c.token
 }
+
+// programOf returns the User-Agent of a request. For the node's own page it returns a name that says more
+// than the "Mozilla/5.0" with which every browser begins.
+func programOf(r *http.Request) string {
+	if r.Header.Get("Sec-Fetch-Site") == "same-origin" {
+		return "lockd-page"
+	}
+	return r.UserAgent()
+}

@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,6 +52,94 @@ func TestAnOverviewSearchesAndSorts(t *testing.T) {
 		}
 		ci.get("/v1/overview?order=best").is(400)
 		ci.get("/v1/overview?skip=-1").is(400)
+	})
+}
+
+// trees returns the tree locks that an overview reports above the query, and above each name.
+func (h *harness) trees(query string) string {
+	var page api.Overview
+	h.get("/v1/overview?" + query).is(200).read(&page)
+	var parts []string
+	for _, n := range page.Above {
+		parts = append(parts, fmt.Sprintf("above %s:%d:%d", n.Ref, n.HolderCount, n.WaiterCount))
+	}
+	for _, n := range page.Names {
+		parts = append(parts, fmt.Sprintf("%s(%s|%s|%s)", n.Key+n.Ref, n.CoveredBy, n.AwaitedTree, n.IgnoredTree))
+	}
+	return strings.Join(parts, " ")
+}
+
+func TestAnOverviewTellsOfTreeLocksAboveTheQuery(t *testing.T) {
+	withClosed(t, func(t *testing.T, h *harness) {
+		ci := h.user("ci", "lock *")
+		for i, fields := range []string{
+			`"pay","mode":"shared"`, `"pay","mode":"shared","scope":"tree"`, `"pay/eu/x"`,
+			`"prod/api"`, `"prod","scope":"tree"`, `"plain"`,
+		} {
+			ci.acquire(fmt.Sprintf(`"run_id":"run-%d","ttl":"1h","wait":"1h","poll":"0s","ref":%s`, i, fields))
+		}
+		ci.post("/v1/keys/acquire", `{"key":"pay/key","run_id":"r"}`).is(200)
+		for query, want := range map[string]string{
+			"search=pay/refunds":           "above pay:1:0",
+			"search=/pay//us/refunds":      "above pay:1:0",
+			"search=payroll/x":             "",
+			"search=plain/x":               "",
+			"search=prod/db":               "above prod:0:1",
+			"search=prod/":                 "above prod:0:1 prod/api(|prod|)",
+			"prefix=pay/":                  "above pay:1:0 pay/eu/x(pay||) pay/key(||pay)",
+			"prefix=pay/&search=refunds":   "above pay:1:0",
+			"prefix=pay/eu/&order=tree":    "above pay:1:0 pay/eu/x(pay||)",
+			"prefix=pay/u&search=pay/us/x": "above pay:1:0",
+		} {
+			if got := ci.trees(query); got != want {
+				t.Errorf("%s: %s, want %s", query, got, want)
+			}
+		}
+		if got := h.user("ann", "read prod").trees("search=pay/refunds"); got != "" {
+			t.Errorf("a reader of other names gets %s", got)
+		}
+	})
+}
+
+func TestAReaderOfNamesBelowATreeLockSeesItAndNothingElseOfItsReference(t *testing.T) {
+	withClosed(t, func(t *testing.T, h *harness) {
+		ops, dev := h.user("ops", "lock *"), h.user("dev", "lock prod/*")
+		ops.acquire(`"run_id":"secret","ref":"prod","mode":"shared"`).is(200)
+		if got := dev.overview(""); got != "0" {
+			t.Errorf("a hold of prod alone is shown: %s", got)
+		}
+		ops.acquire(`"run_id":"audit","ref":"prod","mode":"shared","scope":"tree"`).is(200)
+		ops.acquire(`"run_id":"freeze","ref":"prod","scope":"tree","ttl":"1h","wait":"1h","poll":"0s"`).is(202)
+		ops.acquire(`"run_id":"secret-too","ref":"prod","ttl":"1h","wait":"1h","poll":"0s"`).is(202)
+		ops.acquire(`"run_id":"other","ref":"pro","scope":"tree"`).is(200)
+		for query, want := range map[string]string{
+			"": "1 prod:1:1:0", "order=tree": "1 prod:1:1:0", "prefix=pr": "1 prod:1:1:0",
+			"search=freeze": "1 prod:1:1:0", "search=secret": "0", "prefix=prod/": "0",
+		} {
+			if got := dev.overview(query); got != want {
+				t.Errorf("%s: %s, want %s", query, got, want)
+			}
+		}
+	})
+}
+
+func TestAnOverviewFindsProgramsAndNamesOfBothKinds(t *testing.T) {
+	withClosed(t, func(t *testing.T, h *harness) {
+		ci := h.user("ci", "lock *")
+		var session api.SessionOpened
+		ci.post("/v1/sessions", `{"ttl":"1h","client":{"name":"Backup.sh"}}`).read(&session)
+		ci.acquire(`"run_id":"a","refs":[{"ref":"db"},{"ref":"d"}]`).is(200)
+		ci.acquire(`"run_id":"b","ref":"db","wait":"1h","poll":"0s","session":"` + session.ID + `"`).is(202)
+		ci.post("/v1/keys/acquire", `{"key":"db","run_id":"r"}`).is(200)
+		ci.get("/v1/overview?search=backup.SH").shows(`"name":"Backup.sh"`)
+		for user, want := range map[*harness]int{ci: 2, h.user("ann", "read db"): 0} {
+			var page api.Overview
+			user.get("/v1/overview").read(&page)
+			both := slices.DeleteFunc(page.Names, func(n api.Summary) bool { return !n.OtherKindInUse })
+			if len(both) != want {
+				t.Errorf("%d names are in use as both kinds, want %d", len(both), want)
+			}
+		}
 	})
 }
 

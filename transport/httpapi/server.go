@@ -163,7 +163,7 @@ func (s *Server) serve(x *exchange, route *route, arg string) {
 		return
 	}
 	defer permit.Release()
-	r := &request{arg: arg, who: &x.who, agent: x.r.UserAgent(), need: route.need}
+	r := &request{arg: arg, who: &x.who, agent: programOf(x.r), need: route.need}
 	r.readParams(x.r.URL.RawQuery, route.params)
 	if method, _ := route.split(); r.problem == nil && method == http.MethodPost {
 		r.body, r.problem = x.readBody()

@@ -6,5 +6,5 @@
 // version of the table, and so decides whether a read is linearizable.
 //
 // Start at [Answer] in query.go. names.go, runs.go, users.go and overview.go each build some of the
-// responses, from the parts in records.go.
+// responses, from the parts in records.go. trees.go finds the tree locks above what a caller may read.
 package readmodel

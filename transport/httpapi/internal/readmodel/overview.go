@@ -27,7 +27,12 @@ func Overview(view *gate.View, user gate.User, q *OverviewQuery, now time.Time) 
 type overviewRow struct {
 	*gate.Summary
 	below, waitingBelow int
-	coveredBy           string
+	treesAbove
+}
+
+// treesAbove are the nearest tree locks above a name, as in api.Summary.
+type treesAbove struct {
+	coveredBy, awaitedTree, ignoredTree string
 }
 
 func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
@@ -40,7 +45,9 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 			return strings.HasPrefix(x.Name.Text, q.Search)
 		}), named...)
 	}
-	rows := slices.DeleteFunc(withTreeLocks(found), func(r overviewRow) bool { return !r.Matches })
+	found = append(found, t.treeSummaries(t.unreadableAncestors(q.Prefix), search)...)
+	above := t.treeSummaries(ancestorsOfQuery(q), search)
+	rows := slices.DeleteFunc(withTreeLocks(found, above), func(r overviewRow) bool { return !r.Matches })
 	if q.Order == api.AsTree {
 		rows = oneLevel(rows, q.Prefix)
 	}
@@ -52,7 +59,50 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 		}
 		page.Names = append(page.Names, t.summary(row))
 	}
+	for _, x := range above {
+		page.Above = append(page.Above, t.summary(overviewRow{Summary: x}))
+	}
 	return page
+}
+
+// ancestorsOfQuery returns the references above the prefix and above the search, sorted.
+func ancestorsOfQuery(q *OverviewQuery) []string {
+	refs := slices.Collect(ancestors(q.Prefix))
+	if name, err := gate.ParseReference(q.Search); err == nil {
+		refs = slices.AppendSeq(refs, ancestors(name.Text))
+		if strings.HasSuffix(q.Search, "/") {
+			refs = append(refs, name.Text)
+		}
+	}
+	slices.Sort(refs)
+	return slices.Compact(refs)
+}
+
+// treeSummaries describes the tree holds and tree requests at refs that the caller sees.
+func (t *tableReader) treeSummaries(refs []string, search gate.Search) (list []*gate.Summary) {
+	for _, ref := range refs {
+		l := t.view.TreeLock(ref, partSize)
+		if l.HolderCount+l.WaiterCount == 0 || !t.rules.Sees(l.Name, gate.Tree) {
+			continue
+		}
+		x := &gate.Summary{
+			Name: l.Name, Holders: l.HolderCount, Waiters: l.WaiterCount,
+			TreeHeld: l.HolderCount > 0, TreeAwaited: l.WaiterCount > 0,
+		}
+		for _, h := range l.Holders {
+			x.Holder = cmp.Or(x.Holder, &h)
+			x.Matches = x.Matches || search.Matches(l.Name, h.Owner(), h.Client, h.Reason)
+		}
+		for _, w := range l.Waiters {
+			r := w.Request
+			if x.Longest == nil || r.Number < x.Longest.Number {
+				x.Longest = r
+			}
+			x.Matches = x.Matches || search.Matches(l.Name, r.Owner(), r.Client, r.Reason)
+		}
+		list = append(list, x)
+	}
+	return list
 }
 
 // matcher returns a function for gate.Search that looks for a text, in upper or lower case.
@@ -61,31 +111,46 @@ func matcher(search string) func(gate.Name, gate.Owner, *gate.Client, string) bo
 	has := func(text string) bool { return strings.Contains(strings.ToLower(text), search) }
 	return func(name gate.Name, run gate.Owner, c *gate.Client, reason string) bool {
 		return search == "" || has(name.Text) || has(run.Run) || has(run.User.Name()) ||
-			has(reason) || c != nil && has(c.Host)
+			has(reason) || c != nil && (has(c.Name) || has(c.Host))
 	}
 }
 
-// withTreeLocks returns a row for each name, and relates each tree lock to the references below it.
-func withTreeLocks(found []*gate.Summary) []overviewRow {
-	rows, trees := make([]overviewRow, len(found)), make(map[string]*overviewRow)
-	for i, x := range found {
-		if rows[i].Summary = x; x.Holder != nil && x.Holder.Scope == gate.Tree {
+// withTreeLocks returns a row for each name in found, and relates each tree lock to the names below it.
+// above has the tree locks that a prefix has kept out of found.
+func withTreeLocks(found, above []*gate.Summary) []overviewRow {
+	rows, trees := make([]overviewRow, len(above)+len(found)), make(map[string]*overviewRow)
+	for i, x := range slices.Concat(above, found) {
+		if rows[i].Summary = x; x.TreeHeld || x.TreeAwaited {
 			trees[x.Name.Text] = &rows[i]
 		}
 	}
-	for i, x := range found {
-		for at := 0; len(trees) > 0 && x.Name.Kind == gate.Reference && at < len(x.Name.Text); at++ {
-			if x.Name.Text[at] != '/' {
-				continue
-			}
-			if tree := trees[x.Name.Text[:at]]; tree != nil {
-				tree.below++
-				tree.waitingBelow += x.Waiters
-				rows[i].coveredBy = tree.Name.Text
+	rows = rows[len(above):]
+	for i := 0; i < len(rows) && len(trees) > 0; i++ {
+		for ref := range ancestors(rows[i].Name.Text) {
+			if tree := trees[ref]; tree != nil {
+				rows[i].putBelow(tree)
 			}
 		}
 	}
 	return rows
+}
+
+// putBelow notes a tree lock above the row's name. The nearest must come last.
+func (r *overviewRow) putBelow(tree *overviewRow) {
+	if r.Name.Kind == gate.Key {
+		if tree.TreeHeld {
+			r.ignoredTree = tree.Name.Text
+		}
+		return
+	}
+	if tree.TreeAwaited {
+		r.awaitedTree = tree.Name.Text
+	}
+	if tree.TreeHeld {
+		tree.below++
+		tree.waitingBelow += r.Waiters
+		r.coveredBy = tree.Name.Text
+	}
 }
 
 // oneLevel merges the references that have the same segment after prefix. Keys belong to the top level.
@@ -109,7 +174,7 @@ func oneLevel(rows []overviewRow, prefix string) (level []overviewRow) {
 			merged.below++
 			merged.waitingBelow += row.Waiters
 		} else {
-			merged.Summary, merged.coveredBy = row.Summary, row.coveredBy
+			merged.Summary, merged.treesAbove = row.Summary, row.treesAbove
 		}
 	}
 	return level
@@ -150,14 +215,42 @@ func (t *tableReader) summary(row overviewRow) api.Summary {
 	x := api.Summary{
 		HolderCount: row.Holders, WaiterCount: row.Waiters, Below: row.below,
 		WaitingBelow: row.waitingBelow, CoveredBy: row.coveredBy,
+		AwaitedTree: row.awaitedTree, IgnoredTree: row.ignoredTree,
+		OtherKindInUse: row.Holders+row.Waiters > 0 && t.isOtherKindInUse(row.Name),
 	}
 	x.Key, x.Ref = keyAndRef(row.Name)
-	t.countBytes(row.Name.Text, row.coveredBy)
+	t.countBytes(row.Name.Text, row.coveredBy, row.awaitedTree, row.ignoredTree)
 	if row.Holder != nil {
 		x.Holder, x.Limit = new(t.hold(row.Holder)), row.Limit
 	}
-	if r := row.Longest; r != nil {
-		x.Longest = &api.Waiter{User: r.Caller.User.Name(), RunID: r.Run, WaitedMS: t.since(r.At)}
+	if row.Longest != nil {
+		x.Longest = t.briefWaiter(row.Longest, row.Name)
 	}
 	return x
+}
+
+func (t *tableReader) briefWaiter(r *gate.Request, name gate.Name) *api.Waiter {
+	want := r.Wants[slices.IndexFunc(r.Wants, func(w gate.Want) bool { return w.Name == name })]
+	waiter := &api.Waiter{
+		User: r.Caller.User.Name(), RunID: r.Run, WaitedMS: t.since(r.At), Mode: api.Mode(want.Mode.String()),
+		Reason: shortened(r.Reason, maxWaitReasonBytes), Client: Client(r.Client),
+	}
+	if name.Kind == gate.Reference {
+		waiter.Scope = api.Scope(want.Scope.String())
+	}
+	t.countBytes(waiter.RunID, waiter.Reason, waiter.Client.Name, waiter.Client.Host)
+	return waiter
+}
+
+// isOtherKindInUse reports whether the caller may read a name of the other kind with the same text, and
+// that name has a hold or a request.
+func (t *tableReader) isOtherKindInUse(name gate.Name) bool {
+	other := gate.Key
+	if name.Kind == gate.Key {
+		other = gate.Reference
+	}
+	for first := range t.view.Names(other, name.Text, "") {
+		return first.Text == name.Text
+	}
+	return false
 }
