@@ -1,6 +1,7 @@
 // The fragment of the address says what the page shows, so that links, reloads and Back work:
 //
 //   view=cluster           the cluster in place of the locks
+//   view=losses, older     the expiries and breaks in place of the list, and a page of them
 //   search, order, skip    the list
 //   open                   an open branch of the tree; it may be repeated
 //   key or ref, after      the chosen lock, and a page of its queue
@@ -16,6 +17,8 @@ export function link(changes) {
   }
   return `#${next}`.replaceAll("%2F", "/");
 }
+
+export const linkToView = (view) => link({ view, older: "" });
 
 export const linkToLock = ({ key, ref }) => link({ key, ref, after: "" });
 

@@ -1,43 +1,55 @@
-// The dialog that breaks a hold. It keeps the token that it has shown, whatever happens to the lock
-// meanwhile, so that it cannot hit the next holder.
+// The dialogs that take something from another run: a hold, or a place in the queue. Each keeps the token
+// or the request number that it has shown, whatever happens meanwhile, so that it cannot hit the next one.
 
 import { get, pathOf, send } from "./api.js";
-import { byID, update } from "./dom.js";
-import { count, duration, fact, holder, nameText, text, time } from "./format.js";
+import { ask, reasonField } from "./dialog.js";
+import { h } from "./dom.js";
+import { count, duration, fact, holder, nameText, path, text, time } from "./format.js";
 
 // askToBreak takes the state of the lock, and the summaries of the references below it.
 export async function askToBreak(name, hold, state, below) {
   // Only users who may read all names see the sessions of others.
   const session = hold.session ? await get(`sessions/${hold.session}`).catch(() => null) : { lock_delay_ms: 0 };
-  const dialog = byID("break"), form = dialog.querySelector("form"), confirm = byID("break-confirm");
-  update("break-title", "Take ", text(nameText(name)), " away?");
-  update("break-facts",
-    fact("Holder", holder(hold)),
-    hold.reason && fact("Reason", text(hold.reason)),
-    fact("Held for", `${duration(hold.held_ms)}, since `, time(hold.acquired_at)),
-    fact("Its owner", hold.session
-      ? "is told within a keepalive. lockctl run then stops its command. Until then the work goes on."
-      : "is not told, because the hold has no session. If it still works, it goes on."),
-    fact("Next", next(hold, state, below), (name.key || hold.mode === "exclusive") && delay(session)),
-    fact("Token", `${hold.token}. A later holder has another one and is not touched.`));
-  update("break-error");
-  form.reset();
-  confirm.disabled = false;
-  byID("break-cancel").onclick = () => dialog.close();
-  form.onsubmit = async (event) => {
-    event.preventDefault();
-    confirm.disabled = true;
-    try {
-      await send("POST", `${pathOf(name)}/break`, { ...name, token: hold.token, reason: byID("break-reason").value.trim() });
-      dialog.close();
-      update("said", `The lock was taken away from ${hold.run_id}.`);
-    } catch (error) {
-      confirm.disabled = error.code === "not_held";
-      update("break-error", confirm.disabled ? "This hold has ended meanwhile. Nothing was changed." : error.message);
-    }
-  };
-  dialog.showModal();
+  ask({
+    title: ["Take ", path(nameText(name)), " away?"],
+    facts: h("dl", {}, holdInBrief(hold),
+      hold.last_heard_ms !== undefined && fact("Last heard", `${duration(hold.last_heard_ms)} ago`),
+      fact("Its owner", hold.session
+        ? "is told within a keepalive. lockctl run then stops its command. Until then the work goes on."
+        : "is not told, because the hold has no session. If it still works, it goes on."),
+      fact("Next", next(hold, state, below), (name.key || hold.mode === "exclusive" || hold.limit > 1) && delay(session)),
+      fact("Token", `${hold.token}. A later holder has another one and is not touched.`)),
+    fields: reasonField("Your reason, for the history of the lock"),
+    confirm: "Take it away", isDangerous: true, gone: "This hold has ended meanwhile.",
+    async act({ reason }) {
+      await send("POST", `${pathOf(name)}/break`, { ...name, token: hold.token, reason });
+      return `The lock was taken away from ${hold.run_id}.`;
+    },
+  });
 }
+
+export function askToRemove(name, wait) {
+  ask({
+    title: ["Take this request out of the queue of ", path(nameText(name)), "?"],
+    facts: h("dl", {},
+      fact("Waiter", holder(wait)),
+      wait.reason && fact("Reason", text(wait.reason)),
+      fact("Waiting for", duration(wait.waited_ms)),
+      fact("Its owner", "is refused with your reason. The request leaves all its queues, and its run keeps its holds.")),
+    fields: reasonField("Your reason, for the waiter"),
+    confirm: "Take it out", isDangerous: true, gone: "This request was granted or has left the queue meanwhile.",
+    async act({ reason }) {
+      await send("POST", `${pathOf(name)}/break`, { ...name, request: wait.request, reason });
+      return `The request of ${wait.run_id} was taken out of the queue.`;
+    },
+  });
+}
+
+export const holdInBrief = (hold) => [
+  fact("Holder", holder(hold)),
+  hold.reason && fact("Reason", text(hold.reason)),
+  fact("Held for", `${duration(hold.held_ms)}, since `, time(hold.acquired_at)),
+];
 
 function next(hold, state, below) {
   const first = state.waiters.find((wait) => wait.position === 1) ?? state.waiting_above?.[0];

@@ -2,7 +2,7 @@
 
 import { get } from "./api.js";
 import { h, svg } from "./dom.js";
-import { bytes, count, duration, number, sub, table, time } from "./format.js";
+import { bytes, count, duration, number, separated, sub, table, time } from "./format.js";
 
 const shownElections = 10;
 
@@ -31,6 +31,19 @@ function shortcoming({ id, state, suffrage, healthy, replaceable, applied_lag, t
   if (suffrage !== "voter" && voters < maxVoters) return `${id} has no vote`;
   if (table === "differs") return `${id} has another table`;
   return applied_lag > maxLag && `${id} is behind`;
+}
+
+// withoutLeader says what to do when the node knows no leader.
+export function withoutLeader(status) {
+  const command = (line) => h("code", {}, line);
+  if (quorum(status).canCommit) {
+    return ["Enough nodes answer to elect one. If this lasts, run ", command("lockctl check"), "."];
+  }
+  const missing = status.members.filter((member) => member.suffrage === "voter" && !member.healthy);
+  const names = separated(" and ", missing.map((member) => linkToNode(member, member.id) || member.id));
+  return [h("b", {}, "Next: start lockd on ", names, ", or repair the network."), " No lock is lost that way. ",
+    command("lockctl status"), " says what fails. Only if their disks are gone for good, stop lockd on ",
+    `${status.node} and run `, command("sudo lockd recover"), " there. It shows a plan and changes nothing."];
 }
 
 // linkToNode opens the same view at another node.

@@ -4,8 +4,9 @@ import { h } from "./dom.js";
 
 const numbers = new Intl.NumberFormat(undefined, { maximumFractionDigits: 1 });
 const exactTimes = new Intl.DateTimeFormat(undefined, { dateStyle: "full", timeStyle: "long" });
-const dayTimes = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
-const times = new Intl.DateTimeFormat(undefined, { timeStyle: "medium" });
+const clock = { hour: "numeric", minute: "2-digit", timeZoneName: "short" };
+const dayTimes = new Intl.DateTimeFormat(undefined, { ...clock, year: "numeric", month: "short", day: "numeric" });
+const times = new Intl.DateTimeFormat(undefined, { ...clock, second: "2-digit" });
 
 export const number = (n) => numbers.format(n);
 export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
@@ -20,7 +21,7 @@ export function duration(ms) {
 
 export const bytes = (n) => (n >= 2 ** 30 ? `${number(n / 2 ** 30)} GiB` : `${number(n / 2 ** 20)} MiB`);
 
-// time shows a time in the reader's zone, or a text in its place. Hovering shows it exactly.
+// time shows a time in the reader's zone, which it names, or a text in its place. Hovering shows it exactly.
 export function time(at, shown) {
   const date = new Date(at);
   const format = date.toDateString() === new Date().toDateString() ? times : dayTimes;
@@ -33,25 +34,58 @@ export const visible = (s) => s.replace(/\p{C}/gu, (c) => `\\u{${c.codePointAt(0
 // text shows what a client has chosen.
 export const text = (s) => s && h("bdi", {}, visible(s));
 
+// path shows a name, or a line with names in it. It isolates each segment, because two segments in a
+// right-to-left script would otherwise change places.
+export const path = (s) =>
+  h("bdi", { dir: "ltr" }, separated("/", visible(s).split("/").map((part) => h("bdi", { dir: "ltr" }, part))));
+
+// plainPath is path for places that take no elements. It puts a left-to-right mark before each slash.
+export const plainPath = (s) => visible(s).replaceAll("/", "\u200e/");
+
 export const nameText = (name) => name.key ?? name.ref;
 
-// joined puts a dot between the parts that are not empty.
-export const joined = (...parts) => parts.filter(Boolean).flatMap((part, i) => (i ? [" · ", part] : [part]));
+// separated puts the separator between the parts that are not empty.
+export const separated = (separator, parts) =>
+  parts.filter(Boolean).flatMap((part, i) => (i ? [separator, part] : [part]));
+
+export const joined = (...parts) => separated(" · ", parts);
 
 export const sub = (...children) => h("div", { class: "sub" }, children);
 export const fact = (term, ...description) => [h("dt", {}, term), h("dd", {}, description)];
-export const commands = (...lines) => h("div", { class: "commands" }, lines.filter(Boolean).map((line) => h("code", {}, line)));
+export const commands = (...lines) => h("div", { class: "commands" }, lines.filter(Boolean).map((line) => h("code", {}, path(line))));
 
-export function holder({ run_id, user, client }) {
-  return [h("b", {}, text(run_id)), user && ` (${user})`, client.host && [" on ", text(client.host)], client.pid && `, pid ${client.pid}`];
+// program names the program and host of a hold, request or ending. The run id stands in if it has neither.
+export function program({ run_id, client }) {
+  return separated(" on ", [text(client?.name), text(client?.host)]).concat(isDescribed(client) ? [] : text(run_id));
 }
 
+const isDescribed = (client) => Boolean(client?.name || client?.host);
+
+// details follows program in small print: the parts, the user and the run id. A phone leaves out the run id.
+export function details({ run_id, user, client }, ...parts) {
+  const shown = joined(...parts, user);
+  return [shown, isDescribed(client) && h("span", { class: "run" }, shown.length > 0 && " · ", text(run_id))];
+}
+
+export function holder(record) {
+  const { user, client } = record;
+  return [h("b", {}, program(record)), client?.pid && `, pid ${client.pid}`, user && ` (${user})`];
+}
+
+export const msUntil = (at) => Math.max(0, Date.parse(at) - Date.now());
+
+// endOf says when a hold with hold_for ends.
+export const endOf = ({ ends_at }) => [`in ${duration(msUntil(ends_at))}, at `, time(ends_at)];
+
+// brokenBy says who broke a hold, and why.
+export const brokenBy = (by) => [" by ", text(by.user ?? by.address ?? "root"), ": “", text(by.reason), "”"];
+
 export const closedBecause = ({ ended, min_hold_until }) =>
-  min_hold_until ? `its last holder has reserved it until ${new Date(min_hold_until).toLocaleString()}`
+  min_hold_until ? ["its last holder has reserved it until ", time(min_hold_until)]
     : ended === "broken" ? "its last hold was broken" : "its holder expired";
 
 // table takes the names of the columns. Those in numeric are aligned to the right.
-export function table(label, columns, numeric, rows) {
+export function table(label, columns, numeric, rows, kind) {
   const head = columns.map((name) => h("th", { scope: "col", class: numeric.includes(name) && "num" }, name));
-  return h("table", { "aria-label": label }, h("thead", {}, h("tr", {}, head)), h("tbody", {}, rows));
+  return h("table", { "aria-label": label, class: kind }, h("thead", {}, h("tr", {}, head)), h("tbody", {}, rows));
 }

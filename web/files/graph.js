@@ -2,11 +2,11 @@
 
 import { get } from "./api.js";
 import { h, svg } from "./dom.js";
-import { nameText, sub, visible } from "./format.js";
+import { nameText, plainPath, sub } from "./format.js";
 
 // The graph begins with the first holders and waiters, and follows up to maxRuns runs.
 const maxHolders = 4, maxWaiters = 5, maxRuns = 12;
-const box = { width: 126, height: 40, gapX: 12, gapY: 24, letters: 18 };
+const box = { width: 126, height: 54, gapX: 12, gapY: 24, letters: 18 };
 
 // graph returns false if the queue says it all: each run waits for the one before it.
 export async function graph(state, consistency) {
@@ -28,8 +28,8 @@ async function findRuns(state, consistency) {
   let isCut = holds.length > maxHolders || state.waiter_count > maxWaiters;
   const find = (id, user = "nobody") => runs.find((run) => run.id === id && run.user === user);
   const add = (id, user = "nobody") => find(id, user) ?? runs[runs.push({ id, user, blockers: [], role: "in the way" }) - 1];
-  for (const hold of holds.slice(0, maxHolders)) Object.assign(add(hold.run_id, hold.user), { isHere: true, holds: true, role: "holds" });
-  for (const wait of state.waiters.slice(0, maxWaiters)) Object.assign(add(wait.run_id, wait.user), { isHere: true, request: wait, role: "waits" });
+  for (const hold of holds.slice(0, maxHolders)) Object.assign(add(hold.run_id, hold.user), { isHere: true, holds: true, role: "holds", client: hold.client });
+  for (const wait of state.waiters.slice(0, maxWaiters)) Object.assign(add(wait.run_id, wait.user), { isHere: true, request: wait, role: "waits", client: wait.client });
   for (const run of runs) { // the list grows meanwhile
     if (!run.request) await describe(run, consistency);
     run.request?.blocked_by.forEach((id, i) => {
@@ -46,7 +46,9 @@ async function findRuns(state, consistency) {
 async function describe(run, consistency) {
   const { request, holds } = await get("runs", { run_id: run.id, user: run.user, consistency, limit: 1 }).catch(() => ({}));
   run.request = request;
-  if (request) run.role = `wants ${nameText(request.refs?.[0] ?? request)}`;
+  run.client ??= (request ?? holds?.[0])?.client;
+  if (request?.any) run.role = `wants any ${request.any} of ${request.refs.length}`;
+  else if (request) run.role = `wants ${nameText(request.refs?.[0] ?? request)}`;
   else if (!run.holds && holds?.length) run.role = `holds ${nameText(holds[0])}`;
 }
 
@@ -80,15 +82,17 @@ function draw(runs, levels) {
     run.y = 2 + row * stepY;
   }));
   const short = (label) => (label.length > box.letters ? `${label.slice(0, box.letters - 1)}…` : label);
-  const spoken = runs.flatMap((run) => run.blockers.map((blocker) => `${run.id} waits for ${blocker.id}.`)).join(" ");
+  const lines = ({ id, client }) => (client?.name ? [client.name, client.host ?? id] : [id, client?.host ?? ""]);
+  const label = (run) => lines(run).filter(Boolean).join(" on ");
+  const spoken = runs.flatMap((run) => run.blockers.map((to) => `${label(run)} waits for ${label(to)}.`)).join(" ");
   return svg("svg", { class: "graph", role: "img", "aria-label": spoken, width, height, viewBox: `0 0 ${width} ${height}` },
     svg("marker", { id: "arrow", markerWidth: 7, markerHeight: 7, refX: 7, refY: 3.5, orient: "auto" }, svg("path", { d: "M0 0L7 3.5L0 7z" })),
     runs.map((run) => run.blockers.map((blocker) => svg("path", { d: arrow(run, blocker), "marker-end": "url(#arrow)" }))),
     runs.map((run) => svg("g", { class: run.holds && "holds" },
-      svg("title", {}, `${run.id} ${run.role}`),
+      svg("title", {}, plainPath(`${label(run)} (run ${run.id}) ${run.role}`)),
       svg("rect", { x: run.x - box.width / 2, y: run.y, width: box.width, height: box.height, rx: 6 }),
-      svg("text", { x: run.x, y: run.y + 17 }, short(visible(run.id))),
-      svg("text", { x: run.x, y: run.y + 32 }, short(visible(run.role))))));
+      [...lines(run), run.role].map((line, i) =>
+        svg("text", { x: run.x, y: run.y + 17 + 14 * i }, plainPath(short(line)))))));
 }
 
 // arrow goes around the boxes between two runs that are not on neighbouring levels.

@@ -3,7 +3,10 @@
 import { address, chosenName, link, linkToLock } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
-import { closedBecause, commands, count, duration, joined, nameText, number, sub, table, text, time } from "./format.js";
+import {
+  closedBecause, commands, count, details, duration, endOf, joined, msUntil, nameText, number, path, program, sub,
+  table, text, time,
+} from "./format.js";
 
 const pageSize = 100;
 const maxOpen = 16;
@@ -20,15 +23,34 @@ export async function list() {
     if (error.code !== "no_leader") throw error;
   });
   if (!page) return h("div", { class: "empty" }, h("h2", {}, "This node does not know the locks yet"));
-  if (page.total === 0 && !page.partial) return empty(search);
+  const above = page.above?.map(treeAbove);
+  if (page.total === 0 && !page.partial) return [above, empty(search, Boolean(above))];
   const rows = order === "tree" ? await branch(page.names, "", search) : page.names.map((name) => row(name, nameText(name)));
-  return [table("Locks", ["Name", "Held by", "Reason", "For", "Waiting"], ["For", "Waiting"], rows), pages(page, Number(skip ?? 0))];
+  return [above, table("Locks", ["Name", "Held by", "Reason", "For", "Waiting"], ["For", "Waiting"], rows, "locks"),
+    pages(page, Number(skip ?? 0))];
 }
 
-function empty(search) {
+// treeAbove tells of a tree lock that covers the searched name, or waits to.
+function treeAbove({ ref, holder, longest }) {
+  const tree = h("a", { href: linkToLock({ ref }) }, path(ref));
+  const who = (record) => [program(record), record.user && ` (${record.user})`,
+    record.reason && [": “", text(record.reason), "”"], ". "];
+  const keptOut = ({ mode }) => (mode === "shared" ? "exclusive locks" : "locks");
+  return h("div", { class: "notice", "data-key": ref },
+    holder && h("p", {}, h("b", {}, "A tree lock covers ", tree, " and all below. "),
+      holder.run_id ? ["Held by ", who(holder)] : ["It is closed, because ", closedBecause(holder), ". "],
+      `Other runs get no ${keptOut(holder)} there. `, holder.ends_at && ["It ends ", endOf(holder), "."]),
+    longest && h("p", {}, h("b", {}, "A tree lock waits for ", tree, " and all below. "),
+      `Asked for ${duration(longest.waited_ms)} ago by `, who(longest),
+      `New ${keptOut(longest)} there wait behind it.`));
+}
+
+function empty(search, isBelowTree) {
   if (search) {
-    return h("div", { class: "empty" }, h("h2", {}, "No lock in use matches “", text(search), "”"),
-      h("p", {}, "A free lock may have a history. Look it up as a ", h("a", { href: linkToLock({ ref: search }) }, "reference"),
+    const [before, after] = isBelowTree ? ["“", "” has no lock of its own"] : ["No lock in use matches “", "”"];
+    return h("div", { class: "unmatched" }, h("h2", {}, before, path(search), after),
+      h("p", {}, "It may have a history. Look it up as a ",
+        h("a", { href: linkToLock({ ref: search }) }, "reference"),
         " or as a ", h("a", { href: linkToLock({ key: search }) }, "key"), "."));
   }
   return h("div", { class: "empty" }, h("h2", {}, "No locks are held"),
@@ -46,8 +68,7 @@ function pages({ names, total, partial }, skip) {
 }
 
 // branch returns the rows of one level of the tree, each followed by those below it if it is open.
-// cover is the nearest tree lock above.
-function branch(names, prefix, search, cover) {
+function branch(names, prefix, search) {
   const open = address().getAll("open").slice(-maxOpen);
   const indent = () => prefix.split("/").slice(1).map(() => h("span", { class: "indent" }));
   return Promise.all(names.map(async (name) => {
@@ -56,13 +77,13 @@ function branch(names, prefix, search, cover) {
       class: "toggle", "aria-expanded": String(isOpen), "aria-label": `Below ${name.ref}`,
       href: link({ open: isOpen ? open.filter((ref) => ref !== name.ref) : [...open, name.ref] }),
     }, isOpen ? "▾" : "▸");
-    const own = row({ covered_by: cover, ...name }, nameText(name).slice(prefix.length), [indent(), toggle]);
+    const own = row(name, nameText(name).slice(prefix.length), [indent(), toggle]);
     if (!isOpen) return own;
     const below = `${name.ref}/`;
     const page = await get("overview", { search, order: "tree", prefix: below, limit: pageSize });
     const more = page.total - page.names.length;
-    return [own, await branch(page.names, below, search, name.holder?.scope === "tree" ? name.ref : cover),
-      more > 0 && h("tr", {}, h("td", { colspan: 4 }, h("a", { href: link({ order: "", skip: "", search: below }) }, `${number(more)} more below `, text(name.ref))))];
+    return [own, await branch(page.names, below, search),
+      more > 0 && h("tr", {}, h("td", { colspan: 5 }, h("a", { href: link({ order: "", skip: "", search: below }) }, `${number(more)} more below `, path(name.ref))))];
   }));
 }
 
@@ -76,18 +97,33 @@ function row(name, label, before) {
   };
   return h("tr", { "data-key": key ? `key ${key}` : `ref ${ref}`, class: isChosen && "chosen", onclick },
     h("th", { scope: "row" }, h("div", { class: "branch" }, before, h("div", {},
-      h("a", { class: "name", href: linkToLock(name), "aria-current": isChosen && "true" }, text(label)),
+      h("a", { class: "name", href: linkToLock(name), "aria-current": isChosen && "true" }, path(label)),
       sub(joined(key && "key", name.limit > 1 && `${name.holder_count} of ${name.limit} slots`,
-        holder?.scope === "tree" ? "and all below" : name.below && `${number(name.below)} below`))))),
+        holder?.scope === "tree" ? "and all below" : name.below && `${number(name.below)} below`)),
+      otherKind(name)))),
     h("td", {}, heldBy(name)),
     h("td", { title: holder?.reason }, text(holder?.reason)),
-    h("td", { class: "num" }, holder?.run_id && time(holder.acquired_at, duration(holder.held_ms))),
-    h("td", { class: "num" }, waiting ? [h("b", { class: "warn" }, number(waiting)), sub(text(longest?.run_id) ?? "below it")] : sub(0)));
+    h("td", { class: "num" }, holder?.run_id && time(holder.acquired_at, duration(holder.held_ms)),
+      holder?.ends_at && sub(time(holder.ends_at, `${duration(msUntil(holder.ends_at))} left`))),
+    h("td", { class: waiting ? "num" : "num none" }, waiting ? queue(waiting, longest) : sub(0)));
 }
 
-function heldBy({ ref, holder, holder_count, covered_by }) {
-  if (!holder) return covered_by && sub("covered by ", text(covered_by));
+function queue(waiting, longest) {
+  return [h("b", { class: "warn" }, number(waiting), h("span", { class: "phone" }, " waiting")),
+    sub(longest ? `first for ${duration(longest.waited_ms)}` : "below it")];
+}
+
+// otherKind warns that keys and references do not exclude each other.
+function otherKind({ key, other_kind_in_use, ignored_tree }) {
+  const warning = joined(other_kind_in_use && `also in use as a ${key ? "reference" : "key"}`,
+    ignored_tree && ["ignores the tree lock on ", path(ignored_tree)]);
+  return warning.length > 0 && h("div", { class: "sub warn" }, warning);
+}
+
+function heldBy({ ref, holder, holder_count, covered_by, awaited_tree, limit }) {
+  if (!holder && covered_by) return sub("covered by ", path(covered_by));
+  if (!holder) return awaited_tree && sub("a tree lock waits for ", path(awaited_tree));
   const others = holder_count > 1 && h("span", { class: "sub" }, ` and ${number(holder_count - 1)} more`);
   if (!holder.run_id) return [h("span", { class: "warn" }, "closed"), others, sub(closedBecause(holder))];
-  return [text(holder.run_id), others, sub(joined(holder.user, text(holder.client.host), ref && holder.mode === "shared" && "shared"))];
+  return [program(holder), others, sub(details(holder, ref && holder.mode === "shared" && !limit && "shared"))];
 }

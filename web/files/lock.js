@@ -2,66 +2,140 @@
 
 import { address, link, linkToLock } from "./address.js";
 import { get, pathOf } from "./api.js";
-import { askToBreak } from "./break.js";
+import { askToBreak, askToRemove } from "./break.js";
 import { h } from "./dom.js";
-import { closedBecause, commands, duration, fact, holder, joined, nameText, number, sub, text, time } from "./format.js";
+import {
+  brokenBy, closedBecause, commands, details, duration, endOf, fact, holder, joined, nameText, number, path, program,
+  sub, text, time,
+} from "./format.js";
 import { graph } from "./graph.js";
+import { askToHold, askToRelease, askToWithdraw, hasLevel2, mayRelease, mayWithdraw } from "./hold.js";
+import { queue } from "./queue.js";
 
 const pageSize = 20;
-const maxBlockers = 3;
 
 export const title = (name) =>
-  h("div", { class: "title" }, h("h2", {}, text(nameText(name))), h("a", { href: linkToLock({}), "aria-keyshortcuts": "Escape" }, "Close"));
+  h("div", { class: "title" }, h("h2", {}, path(nameText(name))), h("a", { href: linkToLock({}), "aria-keyshortcuts": "Escape" }, "Close"));
 
-// lock reads from the node's own table if consistency is "stale". No lock can be broken then.
-export async function lock(name, consistency) {
-  const after = address().get("after");
-  const [state, history, permission, below] = await Promise.all([
-    get(pathOf(name), { ...name, after, consistency, limit: pageSize }),
-    get("history", { ...name, consistency }),
-    consistency ? {} : get("can", { ...name, verb: "break" }),
+// lock reads from the node's own table if there is no leader. It offers no action then.
+export async function lock(name, status, access) {
+  const after = address().get("after"), consistency = !status.leader && "stale";
+  const may = async (verb) => !consistency && (await get("can", { ...name, verb })).allowed;
+  const [{ state, endings, isTreeOnly }, mayLock, mayBreak, below, otherKind] = await Promise.all([
+    read(name, after, consistency), name.ref && may("lock"), may("break"),
     name.ref && get("overview", { prefix: `${name.ref}/`, limit: pageSize }).catch(() => null),
+    otherKindNotice(name, consistency),
   ]);
   const references = below?.names.filter((other) => other.ref) ?? [];
   const isTree = state.holders.some((hold) => hold.scope === "tree");
-  const onBreak = permission.allowed && ((hold) => askToBreak(name, hold, state, references));
+  const holdActions = (hold) => [
+    !consistency && mayRelease(hold, access) && button("primary", "Release …", () => askToRelease(name, hold)),
+    mayBreak && button("danger", "Take it away …", () => askToBreak(name, hold, state, references)),
+  ];
+  const waitAction = (wait) => (!consistency && name.ref && mayWithdraw(wait, access)
+    ? button("plain", "Stop waiting …", () => askToWithdraw(name, wait, status))
+    : mayBreak && hasLevel2(status) && button("plain", "Take it out of the queue …", () => askToRemove(name, wait)));
   return h("div", { "data-key": JSON.stringify(name) },
     title(state), sub(summary(state)),
-    state.holders.map((hold) => holdFacts(hold, onBreak)),
-    lines("Covered by", state.covered_by?.map((hold) => elsewhere(hold, hold.run_id ? [holder(hold), " holds it and all below"] : "closed"))),
-    lines("Waiting for a tree above", state.waiting_above?.map((wait) => elsewhere(wait, holder(wait)))),
-    lines(`Waiting: ${number(state.waiter_count)}`, state.waiters.map((wait) => waiter(wait, name))),
+    isTreeOnly && h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks."),
+    otherKind,
+    state.holders.map((hold) => holdFacts(hold, holdActions)),
+    lines("Covered by", state.covered_by?.map((hold) => elsewhere(hold, treeHold(hold)))),
+    lines("Waiting for a tree above", state.waiting_above?.map((wait) =>
+      elsewhere(wait, joined(holder(wait), text(wait.reason), `for ${duration(wait.waited_ms)}`)))),
+    lines(`Waiting: ${number(state.waiter_count)}`, await queue(state, consistency, waitAction)),
     (after || state.next) && h("p", { class: "sub" }, joined(
       after && h("a", { href: link({ after: "" }) }, "Back to the first"), state.next && h("a", { href: link({ after: state.next }) }, "Show the next"))),
+    mayLock && !isTree && h("p", {}, button(false, "Hold it and all below …", () => askToHold(state.ref, status))),
+    h("p", { class: "sub rights" }, missingRights(state, status, mayLock, mayBreak)),
     !after && await graph(state, consistency),
-    lines(isTree ? "It covers" : "In use below", references.map((other) =>
-      elsewhere(other, joined(other.holder?.run_id && ["held by ", text(other.holder.run_id)], other.waiter_count && `${number(other.waiter_count)} waiting`)))),
-    below?.total > pageSize && sub(h("a", { href: link({ search: `${name.ref}/`, order: "", skip: "" }) }, `List all ${number(below.total)}`)),
-    lines("Before", history.endings.map(ending)),
-    h("h3", {}, "In a terminal"), terminal(state));
+    lines(isTree ? "It covers" : "In use below", references.map((other) => elsewhere(other, joined(
+      other.holder?.run_id && ["held by ", program(other.holder)],
+      other.waiter_count && `${number(other.waiter_count)} waiting`)))),
+    below?.total > pageSize && sub(h("a", { href: link({ search: `${name.ref}/`, view: "", order: "", skip: "" }) }, `List all ${number(below.total)}`)),
+    lines("Before", endings.map(ending)),
+    !isTreeOnly && [h("h3", {}, "In a terminal"), terminal(state)]);
 }
 
-function summary({ key, limit, holder_count, waiter_count, covered_by }) {
-  const unheld = waiter_count || covered_by?.length ? "not held itself" : "free";
+// read falls back to the list of references, which has the tree locks above what the user may read (rule 16).
+async function read(name, after, consistency) {
+  try {
+    const [state, { endings }] = await Promise.all([
+      get(pathOf(name), { ...name, after, consistency, limit: pageSize }), get("history", { ...name, consistency }),
+    ]);
+    return { state, endings };
+  } catch (error) {
+    if (error.code !== "forbidden" || !name.ref) throw error;
+    const { locks: [state] } = await get("locks", { prefix: name.ref, consistency, limit: 1 });
+    if (state?.ref !== name.ref) throw error;
+    return { state, endings: [], isTreeOnly: true };
+  }
+}
+
+// otherKindNotice warns that keys and references do not exclude each other. The user may have no rule for the
+// other kind, and not every key is a valid reference.
+async function otherKindNotice(name, consistency) {
+  const other = name.key ? { ref: name.key } : { key: name.ref };
+  const state = await get(pathOf(other), { ...other, consistency, limit: 1 }).catch(() => null);
+  const tree = state?.covered_by?.at(0) ?? state?.waiting_above?.at(0);
+  const isInUse = state?.holder_count > 0 || state?.waiter_count > 0;
+  return (isInUse || tree) && h("div", { class: "notice" },
+    isInUse && h("p", {}, "The ", h("a", { href: linkToLock(other) }, name.key ? "reference" : "key", " of this name"),
+      " is in use, too. A key and a reference do not exclude each other."),
+    tree && h("p", {}, "The tree lock on ", h("a", { href: linkToLock({ ref: tree.ref }) }, path(tree.ref)),
+      " does not cover this key. Keys ignore trees: lock the reference instead."));
+}
+
+// missingRights explains the actions that the panel does not offer.
+function missingRights({ key, ref, holder_count, waiter_count }, status, mayLock, mayBreak) {
+  if (!status.leader) return "Without a leader, no lock can be changed.";
+  const rule = (verb) => h("code", {}, `${verb} `, path(key ? `key:${key}` : ref));
+  return [
+    ref && !mayLock && ["To hold this tree, you need a rule such as ", rule("lock"), ". "],
+    !mayBreak && holder_count + waiter_count > 0 &&
+      ["To take it from a holder, or a waiter out of the queue, you need a rule such as ", rule("break"), "."],
+    mayBreak && waiter_count > 0 && !hasLevel2(status) &&
+      ["Taking a waiter out of the queue needs ", h("code", {}, "lockctl upgrade finish"), "."],
+  ];
+}
+
+function summary({ key, limit, holder_count, waiter_count, covered_by, waiting_above }) {
+  const unheld = waiter_count || covered_by?.length || waiting_above?.length ? "not held itself" : "free";
   return joined(key ? "key" : "reference", !holder_count && unheld,
     limit > 1 ? `${holder_count} of ${limit} slots taken` : holder_count > 1 && `${number(holder_count)} holders`);
 }
 
+const button = (kind, label, onclick) => h("button", { class: kind, "data-key": label, onclick }, label);
+
 const lines = (heading, items) => items?.length > 0 && [h("h3", {}, heading), h("ol", { class: "lines" }, items)];
 
-const elsewhere = ({ ref }, what) => h("li", {}, h("div", {}, h("a", { href: linkToLock({ ref }) }, text(ref)), sub(what)));
+const elsewhere = ({ ref }, what) => h("li", {}, h("div", {}, h("a", { href: linkToLock({ ref }) }, path(ref)), sub(what)));
 
-function holdFacts(hold, onBreak) {
-  if (!hold.run_id) return h("p", { class: "warn" }, `Closed, because ${closedBecause(hold)}. It opens by itself.`);
+function treeHold(hold) {
+  if (!hold.run_id) return "closed";
+  return joined([holder(hold), " holds it and all below"], text(hold.reason), hold.ends_at && ["ends ", endOf(hold)]);
+}
+
+function holdFacts(hold, actions) {
+  if (!hold.run_id) return h("p", { class: "warn" }, "Closed, because ", closedBecause(hold), ". It opens by itself.");
   return h("div", { class: "hold", "data-key": hold.token },
     h("dl", {},
       fact("Holder", holder(hold)),
       hold.reason && fact("Reason", text(hold.reason)),
       fact("Since", `${duration(hold.held_ms)} ago, `, time(hold.acquired_at)),
+      hold.session && fact("Last heard", lastHeard(hold)),
+      hold.ends_at ? fact("Ends", endOf(hold)) : fact("Lease", lease(hold)),
       hold.limit > 1 && fact("Slot", `${hold.slot}, with a limit of ${hold.limit}`),
-      fact("Lease", lease(hold)),
-      fact("Token", joined(String(hold.token), hold.scope && hold.mode, hold.scope === "tree" && "and all below"))),
-    onBreak && h("button", { class: "danger", onclick: () => onBreak(hold) }, "Take it away from ", text(hold.run_id), " …"));
+      fact("Token", joined(String(hold.token), hold.scope && hold.mode, hold.scope === "tree" && "and all below")),
+      h("dt", { class: "run" }, "Run"), h("dd", { class: "run" }, text(hold.run_id))),
+    h("div", { class: "actions" }, actions(hold)));
+}
+
+// lastHeard marks a holder that has been silent for half its TTL. The clients renew well before that.
+function lastHeard({ last_heard_ms, expires_in_ms }) {
+  if (last_heard_ms === undefined) return "not known at present";
+  const ago = `${duration(last_heard_ms)} ago`;
+  return last_heard_ms > expires_in_ms ? h("b", { class: "warn" }, `${ago}: its keepalive is overdue`) : ago;
 }
 
 function lease({ session, expires_in_ms }) {
@@ -69,22 +143,14 @@ function lease({ session, expires_in_ms }) {
   return expires_in_ms === undefined ? "not known at present" : `ends in ${duration(expires_in_ms)} unless it is renewed`;
 }
 
-function waiter(wait, name) {
-  const blockers = wait.blocked_by.slice(0, maxBlockers);
-  const hasMore = wait.more_blockers || wait.blocked_by.length > maxBlockers;
-  return h("li", {}, h("span", { class: "sub" }, number(wait.position)),
-    h("div", {}, text(wait.run_id), " ",
-      h("span", { class: "sub" }, joined(wait.user, text(wait.client.host), name.ref && wait.mode === "shared" && "shared", wait.scope === "tree" && "all below",
-        wait.limit > 1 && `limit ${wait.limit}`, text(wait.reason))),
-      sub(joined(blockers.length && ["behind ", text(blockers.join(", ")), hasMore && " and others"], wait.hidden && "also wants locks that you may not read"))),
-    h("span", { class: "sub" }, time(Date.now() - wait.waited_ms, duration(wait.waited_ms))));
-}
-
-function ending({ run_id, end, by, held_ms, ended_at }) {
+function ending(ended) {
+  const { end, by, reason, held_ms, ended_at } = ended;
   const how = { closed: "released with its session", replaced: "got a new token" }[end] ?? end;
   return h("li", {},
-    h("div", {}, text(run_id), " ", h("span", { class: end === "expired" || by ? "sub warn" : "sub" }, `${how} after ${duration(held_ms)}`,
-      by && [" by ", text(by.user ?? by.address ?? "root"), ": “", text(by.reason), "”"])),
+    h("div", {}, program(ended),
+      h("div", { class: end === "expired" || by ? "sub warn" : "sub" },
+        `${how} after ${duration(held_ms)}`, by && brokenBy(by)),
+      sub(details(ended, text(reason)))),
     h("span", { class: "sub" }, time(ended_at)));
 }
 

@@ -1,17 +1,21 @@
 // Signs in, shows the views that the address names, and keeps them up to date.
 
-import { address, chosenName, link, linkToLock } from "./address.js";
+import { address, chosenName, link, linkToLock, linkToView } from "./address.js";
 import { get, send } from "./api.js";
-import { cluster, linkToNode, quorum } from "./cluster.js";
+import { cluster, linkToNode, quorum, withoutLeader } from "./cluster.js";
 import { byID, h, update } from "./dom.js";
-import { joined, nameText, time } from "./format.js";
+import { joined, nameText, path, plainPath, time } from "./format.js";
+import { askToHold, mayHoldSomeTree } from "./hold.js";
 import { list, orders } from "./list.js";
 import { follow } from "./live.js";
 import { lock, title } from "./lock.js";
+import { losses, recentLosses } from "./losses.js";
 
 // The page reads again after busyMS if there were events, and after idleMS without: a failed node
 // and a renewed lease make none.
 const busyMS = 1000, idleMS = 3000, typingMS = 150;
+
+const views = new Map([["", "Locks"], ["losses", "Lost"], ["cluster", "Cluster"]]);
 
 const state = {
   status: null, access: null, mustSignIn: false,
@@ -60,13 +64,15 @@ function readViews(show) {
   if (address().get("view") === "cluster") return [access, status.then(async () => show("cluster", await cluster(state.status)))];
   const name = chosenName();
   const showLock = async () => {
-    if (!state.status) await status;
-    show("lock", await lock(name, !state.status.leader && "stale").catch((error) => {
+    if (!state.status || !state.access) await Promise.all([status, access]);
+    show("lock", await lock(name, state.status, state.access).catch((error) => {
       if (!["forbidden", "invalid_request"].includes(error.code) && !state.status.catching_up) throw error;
-      return [title(name), h("p", {}, error.message)];
+      return [title(name), h("p", {}, path(error.message))];
     }));
   };
-  return [status, access, list().then((view) => show("list", view)), name && showLock()];
+  const isLosses = address().get("view") === "losses";
+  return [status, access, name && showLock(), (isLosses ? losses() : list()).then((view) => show("list", view)),
+    isLosses ? show("recent", false) : recentLosses().then((view) => show("recent", view))];
 }
 
 function showHeader() {
@@ -81,6 +87,7 @@ function showHeader() {
       isLive ? "live" : h("b", { class: "warn" }, "not live")));
   }
   update("user", access && access.user !== "nobody" && [access.user, h("button", { class: "plain", onclick: signOut }, "Sign out")]);
+  byID("hold-tree").hidden = !(status?.leader && mayHoldSomeTree(access));
   update("banner", notices(isUnreachable).map((notice) => notice && h("p", {}, notice)));
 }
 
@@ -93,12 +100,13 @@ function notices(isUnreachable) {
   }
   if (status.catching_up) {
     return [[h("b", {}, status.leader ? `${status.node} is catching up.` : "There is no leader."),
-      ` ${status.node} has not caught up since it started, and does not know which locks are held. `,
-      !status.leader && ["Start the other nodes: ", h("code", {}, "lockctl status"), " says which are missing."]]];
+      ` ${status.node} has not caught up since it started, and does not know which locks are held.`],
+    !status.leader && withoutLeader(status)];
   }
   return [
     status.leader ? failure && [failure.message, age]
       : [h("b", {}, "There is no leader."), ` ${status.node} can neither grant nor release locks, and shows what it knew last.`],
+    !status.leader && withoutLeader(status),
     status.leader && !quorum(status).canCommit && [h("b", {}, "Commands wait."),
       " Too few nodes can acknowledge them. ", h("code", {}, "lockctl status"), " says why."],
     status.frozen && [h("b", {}, "The cluster is frozen"), " after a restore, and grants no locks. ",
@@ -116,11 +124,12 @@ async function navigate() {
     return signIn({ code });
   }
   if (state.mustSignIn) return;
-  const isCluster = address().get("view") === "cluster", name = !isCluster && chosenName(), panel = byID("lock");
-  document.title = `${isCluster ? "Cluster" : name ? nameText(name) : "Locks"} · lockd`;
-  update("views", h("a", { href: link({ view: "" }), "aria-current": !isCluster && "page" }, "Locks"),
-    h("a", { href: link({ view: "cluster" }), "aria-current": isCluster && "page" }, "Cluster"));
-  update("orders", orders());
+  const view = views.has(address().get("view")) ? address().get("view") : "";
+  const isCluster = view === "cluster", name = !isCluster && chosenName(), panel = byID("lock");
+  document.title = `${name ? plainPath(nameText(name)) : views.get(view)} · lockd`;
+  update("views", [...views].map(([id, label]) =>
+    h("a", { href: linkToView(id), "aria-current": id === view && "page" }, label)));
+  update("orders", view === "" && orders());
   const search = address().get("search") ?? "";
   if (byID("search").value.trim() !== search) byID("search").value = search;
   const wasInPanel = panel.contains(document.activeElement);
@@ -140,8 +149,8 @@ function showOnly(ids) {
 
 async function askToSignIn(why) {
   Object.assign(state, { mustSignIn: true, access: null });
-  for (const id of ["views", "health", "user", "banner", "list", "lock", "cluster"]) update(id);
-  byID("break").close();
+  for (const id of ["views", "health", "user", "banner", "list", "recent", "lock", "cluster"]) update(id);
+  byID("action").close();
   // The cookie may be that of an earlier cluster at this address, while this one is open.
   if ((await fetch("v1/status", { credentials: "omit" }).catch(() => ({}))).ok) return signOut();
   update("login-error", why);
@@ -172,16 +181,20 @@ byID("login").onsubmit = (event) => {
   signIn({ token: pasted.match(/"token":\s*"([^"]+)"/)?.[1] ?? pasted });
 };
 
+byID("hold-tree").onclick = () => askToHold(chosenName()?.ref ?? byID("search").value.trim(), state.status);
+// A dialog may have changed something, and the event about it may be late.
+byID("action").onclose = () => state.mustSignIn || refresh();
+
 let typing;
 byID("search").oninput = ({ target }) => {
-  history.replaceState(null, "", link({ search: target.value.trim(), skip: "" }));
+  history.replaceState(null, "", link({ search: target.value.trim(), skip: "", older: "" }));
   clearTimeout(typing);
   typing = setTimeout(navigate, typingMS);
 };
 
 document.onkeydown = (event) => {
-  if (byID("break").open || state.mustSignIn || event.ctrlKey || event.metaKey || event.altKey) return;
-  const stops = [byID("search"), ...document.querySelectorAll("#list .name")];
+  if (byID("action").open || state.mustSignIn || event.ctrlKey || event.metaKey || event.altKey) return;
+  const stops = [byID("search"), ...document.querySelectorAll("#locks .name")];
   const at = stops.indexOf(event.target), step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   if (step && at >= 0) stops[at + step]?.focus();
   else if (event.key === "/" && at !== 0) stops[0].focus();

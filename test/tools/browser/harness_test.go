@@ -62,11 +62,22 @@ func (c *cluster) post(path, body string, args ...any) []byte {
 	return answer
 }
 
-// acquire takes a reference or joins its queue. fields are more fields of the request.
-func (c *cluster) acquire(ref, run, host, reason, fields string) {
+// session opens a session that no client renews. client is "PROGRAM on HOST", or a host alone.
+func (c *cluster) session(client, ttl string) string {
+	program, host, found := strings.Cut(client, " on ")
+	if !found {
+		program, host = "", client
+	}
 	var session api.SessionOpened
-	_ = api.Unmarshal(c.post("/v1/sessions", `{"ttl":"10m","client":{"host":%q,"pid":20911}}`, host), &session) // or the acquire fails
-	c.post("/v1/locks/acquire", `{"ref":%q,"run_id":%q,"session":%q,"reason":%q,"wait":"1h","poll":"0s"%s}`, ref, run, session.ID, reason, fields)
+	opened := c.post("/v1/sessions", `{"ttl":%q,"client":{"name":%q,"host":%q,"pid":20911}}`, ttl, program, host)
+	_ = api.Unmarshal(opened, &session) // or the acquire fails
+	return session.ID
+}
+
+// acquire takes a reference or joins its queue. fields are more fields of the request.
+func (c *cluster) acquire(ref, run, client, reason, fields string) {
+	c.post("/v1/locks/acquire", `{"ref":%q,"run_id":%q,"session":%q,"reason":%q,"wait":"1h","poll":"0s"%s}`,
+		ref, run, c.session(client, "10m"), reason, fields)
 }
 
 func (c *cluster) release(ref, run string) {
@@ -175,6 +186,14 @@ func (b *tab) evaluate(expression string) string {
 func (b *tab) show(fragment string) {
 	b.t.Helper()
 	b.evaluate("location.hash = " + strconv.Quote(fragment))
+}
+
+// clickOn waits for the visible button whose label begins with label, and clicks it.
+func (b *tab) clickOn(label string) {
+	b.t.Helper()
+	click := fmt.Sprintf(`[...document.querySelectorAll("button")].
+		find(e => e.checkVisibility() && e.innerText.startsWith(%q))?.dispatchEvent(new MouseEvent("click"))`, label)
+	real.Await(b.t, patience, "the button "+label, func() bool { return b.evaluate(click) == "true" })
 }
 
 // text returns what can be read in the visible elements that match css, with single spaces.

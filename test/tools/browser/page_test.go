@@ -15,12 +15,12 @@ import (
 
 // withThreeLocks takes prod/db with all below it, prod/api, for which two runs wait, and a key.
 func (c *cluster) withThreeLocks() {
-	c.acquire("prod/db", "maintenance", "ops-1", "moving disks until 14:00", `,"scope":"tree"`)
-	c.acquire("prod/api", "ci-4698", "runner-2", "deploy v41", "")
+	c.acquire("prod/db", "maintenance", "move-disks on ops-1", "moving disks until 14:00", `,"scope":"tree"`)
+	c.acquire("prod/api", "ci-4698", "deploy.sh on runner-2", "deploy v41", "")
 	c.release("prod/api", "ci-4698")
-	c.acquire("prod/api", "ci-4711", "runner-3", "deploy v42", "")
-	c.acquire("prod/api", "ci-4712", "runner-5", "deploy v43", "")
-	c.acquire("prod/api", "backup", "ops-1", "", `,"mode":"shared"`)
+	c.acquire("prod/api", "ci-4711", "deploy.sh on runner-3", "deploy v42", "")
+	c.acquire("prod/api", "ci-4712", "deploy.sh on runner-5", "deploy v43", "")
+	c.acquire("prod/api", "backup", "pg_dump on ops-1", "", `,"mode":"shared"`)
 	c.post("/v1/keys/acquire", `{"key":"devices","run_id":"nightly-17","limit":5,"reason":"UI tests"}`)
 }
 
@@ -40,7 +40,9 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	b.sees("#list .name", "^prod/api$")
 	b.pressSlash()
 	b.press(kb.ArrowDown + kb.Enter)
-	b.sees("#lock", `ci-4711 .*runner-3.* deploy v42 .*ends in \d+ min.* 1 ci-4712 .*deploy v43 behind ci-4711.* 2 backup.* ci-4698 released.*lockctl why prod/api`)
+	b.sees("#lock", `Holder deploy.sh on runner-3.* deploy v42 .*Last heard \d+ s ago .*ends in \d+ min.* Run ci-4711`+
+		`.* 1 deploy.sh on runner-5 deploy v43 .*ci-4712 behind deploy.sh on runner-3.* 2 pg_dump on ops-1`+
+		`.* deploy.sh on runner-2 released.*lockctl why prod/api`)
 	b.sees(".graph", "^$")
 	b.press(kb.Escape)
 	b.sees(":focus", "^prod/api$")
@@ -49,19 +51,19 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	b.look("three")
 
 	b.press(kb.Tab + kb.Tab + kb.Enter)
-	b.sees("dialog", "Holder ci-4711.* Held for .* is told .* Next ci-4712")
+	b.sees("dialog", "Holder deploy.sh on runner-3.* Held for .* is told .* Next deploy.sh on runner-5")
 	b.look("break")
 	c.Leader().Kill()
 	b.sees("#health", "2 of 3 nodes, none may fail · n. leads · live")
 	b.press(kb.Enter + "runner is dead" + kb.Enter) // the first Enter lacks a reason
-	b.sees("#lock", "Holder ci-4712.*ci-4711 broken after .* by anna: “runner is dead”")
+	b.sees("#lock", "Holder deploy.sh on runner-5.*runner-3 broken after .* by anna: “runner is dead”")
 
 	b.click("#lock .danger")
-	b.sees("dialog", "Holder ci-4712")
+	b.sees("dialog", "Holder deploy.sh on runner-5")
 	c.release("prod/api", "ci-4712")
-	b.sees("#lock", "Holder backup")
+	b.sees("#lock", "Holder pg_dump")
 	b.press("too late" + kb.Enter)
-	b.sees("dialog", "Holder ci-4712.*has ended meanwhile")
+	b.sees("dialog", "Holder deploy.sh on runner-5.*has ended meanwhile")
 	b.press(kb.Escape)
 
 	b.show("view=cluster")
@@ -74,8 +76,9 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	}
 	b.sees("#health", "1 of 3 nodes, too few · no leader · not live")
 	b.show("ref=prod/api")
-	b.sees("body", "There is no leader.*prod/db.*Holder backup")
-	b.sees("#lock .danger", "^$")
+	b.sees("body", "There is no leader.*prod/db.*runner is dead.*Holder pg_dump.*no lock can be changed")
+	b.sees("#banner", `Next: start lockd on n\d and n\d, or repair.*stop lockd on n\d and run sudo lockd recover`)
+	b.sees("main button", "^$")
 	b.look("no-leader")
 	node.Kill()
 	b.sees("#banner", "This node does not answer. What you see is from")
@@ -103,7 +106,8 @@ func TestAUserSeesWhatTheRulesAllow(t *testing.T) {
 	}
 	b.click("#list tr:last-child .name")
 	b.sees("#lock", `Holder <img.*lockctl why 'prod/<img .*>'\\''\$\(reboot\)'`)
-	b.sees("#lock button", "^$")
+	b.sees("main button", "^$")
+	b.sees(".rights", "To hold this tree, you need a rule such as lock prod/.* such as break prod/")
 	b.look("hostile")
 	b.show("key=devices")
 	b.sees("#lock", "bob has no rule")
@@ -122,8 +126,8 @@ func TestAUserSeesWhatTheRulesAllow(t *testing.T) {
 func TestTheTreeOpensAndTheGraphLeadsToTheCause(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	c.withThreeLocks()
-	c.acquire("prod/api", "report", "bi-2", "", `,"mode":"shared"`)
-	c.acquire("prod/db/users", "ci-4711", "runner-3", "migration", "")
+	c.acquire("prod/api", "report", "report.py on bi-2", "", `,"mode":"shared"`)
+	c.acquire("prod/db/users", "ci-4711", "deploy.sh on runner-3", "migration", "")
 	b.open(c.link(c.Nodes[0], real.Credentials()) + "&order=tree")
 	b.sees("#list .name", "^prod devices$")
 	b.click(`[aria-label="Below prod"]`)
@@ -133,7 +137,9 @@ func TestTheTreeOpensAndTheGraphLeadsToTheCause(t *testing.T) {
 	b.click(`[data-key="ref prod/db"] .name`)
 	b.sees("#lock", "It covers prod/db/users 1 waiting")
 	b.click(`[data-key="ref prod/api"] .name`)
-	b.sees(".graph", "^ci-4711 waits for maintenance. ci-4712 waits for ci-4711. backup waits for ci-4712. report waits for ci-4712.$")
+	b.sees(".graph", "^deploy.sh on runner-3 waits for move-disks on ops-1. "+
+		"deploy.sh on runner-5 waits for deploy.sh on runner-3. pg_dump on ops-1 waits for deploy.sh on runner-5. "+
+		"report.py on bi-2 waits for deploy.sh on runner-5.$")
 	b.look("tree")
 }
 
@@ -195,7 +201,7 @@ func TestTenThousandHoldsAndAQueueOfTenThousand(t *testing.T) {
 	b.click(`#list [data-key="next"]`)
 	b.sees("#list", "101 to 200 of")
 	b.click(`#lock p a`)
-	b.sees("#lock", "Waiting: 10,000 21 job")
+	b.sees("#lock", "Waiting: 10,000 21 worker-7 job")
 }
 
 func TestAFrozenClusterSaysSo(t *testing.T) {
@@ -208,7 +214,7 @@ func TestAFrozenClusterSaysSo(t *testing.T) {
 	survivor.Command, survivor.Args = "recover", []string{"--apply"}
 	survivor.Start()
 	b.open(c.link(survivor, real.Credentials()) + "&ref=prod/api")
-	b.sees("body", "The cluster is frozen.*lockctl thaw.*devices.*Take it away from ci-4711")
+	b.sees("body", "The cluster is frozen.*lockctl thaw.*devices.*runner-3.*Take it away")
 	b.look("frozen")
 	c.post("/v1/thaw", `{"now":true}`)
 	b.sees("#banner, #list .name", "^devices$")

@@ -1,0 +1,79 @@
+// The dialogs for the user's own locks: hold a tree, stop waiting for it, and release it.
+
+import { linkToLock } from "./address.js";
+import { send } from "./api.js";
+import { holdInBrief } from "./break.js";
+import { ask, choiceField, reasonField, textField } from "./dialog.js";
+import { h } from "./dom.js";
+import { path } from "./format.js";
+
+const runPrefix = "page-";
+// The request has a private session that no client renews, so that it keeps its place when the tab closes.
+const wait = "1h", ttl = "61m";
+const ends = [
+  ["30m", "30 minutes"], ["1h", "1 hour"], ["2h", "2 hours"], ["4h", "4 hours"], ["12h", "12 hours"],
+  ["24h", "1 day"], ["72h", "3 days"], ["168h", "7 days"], ["", "Never: until it is released"],
+];
+
+// hasLevel2 reports whether the cluster takes hold_for, withdraw and the break of a request.
+export const hasLevel2 = (status) => status.level >= 2;
+
+export const mayHoldSomeTree = (access) =>
+  Boolean(access?.allow.some((rule) => /^(admin$|(lock|break) (?!key:))/.test(rule)));
+
+const isOwn = (record, access) => (record.user ?? "nobody") === access?.user;
+
+// mayRelease accepts only persistent holds. A hold with a session has a program that releases it.
+export const mayRelease = (hold, access) => Boolean(hold.scope) && !hold.session && isOwn(hold, access);
+
+// mayWithdraw accepts only requests that the page has made. A program would queue again.
+export const mayWithdraw = (request, access) => request.run_id.startsWith(runPrefix) && isOwn(request, access);
+
+export function askToHold(name, status) {
+  // The run id stays while the dialog is open, so that a second try after a lost response gets the same hold.
+  const run_id = runPrefix + crypto.getRandomValues(new BigUint64Array(1))[0].toString(36);
+  ask({
+    title: "Hold a tree",
+    facts: h("p", {}, "No other run gets this reference or one below it. Present holders finish first: the request ",
+      "waits for them for up to an hour, also if you close this page. Keys are not covered."),
+    fields: [
+      textField("ref", "Reference", { value: name, autocapitalize: "off", spellcheck: "false", autofocus: !name && "" }),
+      reasonField("Your reason, for those who want the lock", Boolean(name)),
+      hasLevel2(status) ? choiceField("end", "It ends by itself after", ends, "2h")
+        : h("p", {}, "It stays until it is released. An end needs ", h("code", {}, "lockctl upgrade finish"), "."),
+    ],
+    confirm: "Hold it",
+    async act({ ref, reason, end }) {
+      const { result } = await send("POST", "locks/acquire", {
+        ref, scope: "tree", run_id, reason, persistent: true, hold_for: end || undefined, wait, ttl, poll: "0s",
+      });
+      location.hash = linkToLock({ ref });
+      return result === "queued" ? `Your request for ${ref} waits.` : `You hold ${ref} and all below.`;
+    },
+  });
+}
+
+export function askToRelease({ ref }, hold) {
+  ask({
+    title: ["Release ", path(ref), "?"],
+    facts: h("dl", {}, holdInBrief(hold)),
+    confirm: "Release it", gone: "This hold has ended meanwhile.",
+    async act() {
+      await send("POST", "locks/release", { ref, run_id: hold.run_id, token: hold.token });
+      return `${ref} was released.`;
+    },
+  });
+}
+
+export function askToWithdraw({ ref }, { run_id }, status) {
+  ask({
+    title: ["Stop waiting for ", path(ref), "?"],
+    facts: h("p", {}, "The requests that wait behind yours go on."),
+    confirm: "Stop waiting", gone: "This request was granted or has left the queue meanwhile.",
+    async act() {
+      // Without withdraw, the release also ends a hold that was granted meanwhile.
+      await send("POST", "locks/release", { ref, run_id, withdraw: hasLevel2(status) || undefined });
+      return `Your request for ${ref} has left the queue.`;
+    },
+  });
+}

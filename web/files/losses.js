@@ -1,0 +1,58 @@
+// The holds that expired or were broken, newest first. They come from the node's own table, as the list of
+// locks does, so they need no leader.
+
+import { address, link, linkToLock, linkToView } from "./address.js";
+import { get } from "./api.js";
+import { h } from "./dom.js";
+import { brokenBy, details, duration, joined, nameText, path, program, sub, table, text, time } from "./format.js";
+
+const pageSize = 50;
+// Below the list of locks stand the first losses that match the search, or else those of the last hour.
+const recentSize = 5, recentMS = 3600000;
+
+// read returns nothing if the node has not caught up.
+function read(limit, after) {
+  return get("losses", { search: address().get("search"), after, limit, consistency: "stale" }).catch((error) => {
+    if (error.code !== "no_leader") throw error;
+  });
+}
+
+export async function losses() {
+  const { search, older } = Object.fromEntries(address());
+  const page = await read(pageSize, older);
+  if (!page) return h("div", { class: "empty" }, h("h2", {}, "This node does not know the locks yet"));
+  const none = search ? ["No expiry or break matches “", path(search), "”"] : "No lock has expired or was broken";
+  return [
+    page.losses.length > 0 ? lossTable(page.losses) : h("div", { class: "empty" }, h("h2", {}, none)),
+    h("p", { class: "pages sub" },
+      older && h("a", { "data-key": "newest", href: link({ older: "" }) }, "Back to the newest"),
+      page.next && h("a", { "data-key": "next", href: link({ older: page.next }) }, "Older")),
+  ];
+}
+
+export async function recentLosses() {
+  const isSearch = address().has("search");
+  const page = await read(recentSize);
+  const shown = page?.losses.filter((loss) => isSearch || Date.now() - Date.parse(loss.ended_at) < recentMS);
+  return shown?.length > 0 && [
+    h("h2", {}, isSearch ? "Expired or broken" : "Expired or broken in the last hour"), lossTable(shown),
+    h("p", { class: "pages sub" }, h("a", { href: linkToView("losses") }, "List all")),
+  ];
+}
+
+const lossTable = (list) =>
+  table("Expired or broken", ["Name", "Was held by", "Reason", "Ended"], ["Ended"], list.map(row), "losses");
+
+function row(loss) {
+  const { key, scope, token, end, by, reason, held_ms, ended_at } = loss;
+  const onclick = ({ target }) => {
+    if (!target.closest("a") && getSelection().isCollapsed) location.hash = linkToLock(loss);
+  };
+  return h("tr", { "data-key": `${token} ${nameText(loss)}`, onclick },
+    h("th", { scope: "row" }, h("a", { class: "name", href: linkToLock(loss) }, path(nameText(loss))),
+      sub(joined(key && "key", scope === "tree" && "and all below"))),
+    h("td", {}, program(loss), sub(details(loss))),
+    h("td", {}, text(reason),
+      h("div", { class: "sub warn whole" }, `${end} after ${duration(held_ms)}`, by && brokenBy(by))),
+    h("td", { class: "num" }, `${duration(Math.max(0, Date.now() - Date.parse(ended_at)))} ago`, sub(time(ended_at))));
+}

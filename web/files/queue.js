@@ -1,0 +1,55 @@
+// The waiting requests of one lock, and what each waits for.
+
+import { linkToLock } from "./address.js";
+import { get } from "./api.js";
+import { h } from "./dom.js";
+import { details, duration, joined, number, path, program, separated, sub, text, time } from "./format.js";
+
+const maxBlockers = 3;
+// The names of a pool cost a request for each waiter, so only the first maxPools waiters get them.
+const maxPools = 5, maxPoolNames = 8;
+
+// queue returns a list item for each waiter in state. action returns the button for one of them, or false.
+export async function queue(state, consistency, action) {
+  const pools = new Map(await Promise.all(state.waiters.filter((wait) => wait.any).slice(0, maxPools)
+    .map(async (wait) => [wait, await poolOf(wait, consistency)])));
+  const known = [...state.holders, ...state.waiters, ...(state.covered_by ?? []), ...(state.waiting_above ?? [])];
+  return state.waiters.map((wait) => h("li", { "data-key": `${wait.user} ${wait.run_id}` },
+    h("span", { class: "sub" }, number(wait.position)),
+    h("div", {}, program(wait),
+      sub(details(wait, text(wait.reason), ...wishes(wait))),
+      wait.any && sub(pool(wait, pools.get(wait))),
+      wait.parked && h("div", { class: "sub warn" },
+        `parked: fewer than ${wait.any} of its names are in service, so others may pass it`),
+      sub(joined(behind(wait, known), wait.hidden && "also wants locks that you may not read")),
+      action(wait)),
+    h("span", { class: "sub" }, time(Date.now() - wait.waited_ms, duration(wait.waited_ms)))));
+}
+
+function wishes({ mode, scope, limit, hold_for }) {
+  return [limit > 1 ? `limit ${limit}` : scope && mode === "shared" && "shared", scope === "tree" && "all below",
+    hold_for && `to hold for ${hold_for}`];
+}
+
+// poolOf returns the references of a waiter's pool that the user may read. The waiter's user may be gone.
+async function poolOf({ run_id, user = "nobody", request }, consistency) {
+  const run = await get("runs", { run_id, user, consistency, limit: 1 }).catch(() => ({}));
+  return run.request?.request === request ? run.request.refs : undefined;
+}
+
+function pool({ any, pool_size }, refs = []) {
+  const names = refs.slice(0, maxPoolNames).map(({ ref }) => h("a", { href: linkToLock({ ref }) }, path(ref)));
+  if (names.length === 0) return `waits for any ${any} of ${pool_size} names`;
+  const more = pool_size - names.length;
+  return [`waits for any ${any} of `, separated(", ", names), more > 0 && ` and ${more} more`];
+}
+
+// behind names the first blockers: by program if they are among the known holds and requests, else by run id.
+function behind({ blocked_by, blocked_by_users, more_blockers }, known) {
+  const blockers = blocked_by.slice(0, maxBlockers).map((run_id, i) => {
+    const user = blocked_by_users?.[i] ?? "nobody";
+    return program(known.find((other) => other.run_id === run_id && (other.user ?? "nobody") === user) ?? { run_id });
+  });
+  const hasMore = more_blockers || blocked_by.length > maxBlockers;
+  return blockers.length > 0 && ["behind ", separated(", ", blockers), hasMore && " and others"];
+}
