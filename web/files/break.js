@@ -17,7 +17,7 @@ export async function askToBreak(name, hold, state, below) {
       fact("Its owner", hold.session
         ? "is told within a keepalive. lockctl run then stops its command. Until then the work goes on."
         : "is not told, because the hold has no session. If it still works, it goes on."),
-      fact("Next", next(hold, state, below), (name.key || hold.mode === "exclusive" || hold.limit > 1) && delay(session)),
+      fact("Next", next(hold, state, below), (hold.mode === "exclusive" || hold.limit) && delay(session)),
       fact("Token", `${hold.token}. A later holder has another one and is not touched.`)),
     fields: reasonField("Your reason, for the history of the lock"),
     confirm: "Take it away", isDangerous: true, gone: "This hold has ended meanwhile.",
@@ -35,7 +35,7 @@ export function askToRemove(name, wait) {
       fact("Waiter", holder(wait)),
       wait.reason && fact("Reason", text(wait.reason)),
       fact("Waiting for", duration(wait.waited_ms)),
-      fact("Its owner", "is refused with your reason. The request leaves all its queues, and its run keeps its holds.")),
+      fact("Its owner", "is refused with your reason. The request leaves all its queues. The run keeps its holds.")),
     fields: reasonField("Your reason, for the waiter"),
     confirm: "Take it out", isDangerous: true, gone: "This request was granted or has left the queue meanwhile.",
     async act({ reason }) {

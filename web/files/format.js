@@ -72,10 +72,15 @@ export function holder(record) {
   return [h("b", {}, program(record)), client?.pid && `, pid ${client.pid}`, user && ` (${user})`];
 }
 
-export const msUntil = (at) => Math.max(0, Date.parse(at) - Date.now());
+// timeLeft has two units, because duration alone would make "2 h" of almost three.
+export function timeLeft(until) {
+  const ms = Math.max(0, Date.parse(until) - Date.now()), minutes = Math.floor(ms / 60000);
+  if (minutes < 120) return duration(ms);
+  return `${duration(ms)} ${minutes < 2880 ? `${minutes % 60} min` : `${Math.floor(minutes / 60) % 24} h`}`;
+}
 
 // endOf says when a hold with hold_for ends.
-export const endOf = ({ ends_at }) => [`in ${duration(msUntil(ends_at))}, at `, time(ends_at)];
+export const endOf = ({ ends_at }) => [`in ${timeLeft(ends_at)}, at `, time(ends_at)];
 
 // brokenBy says who broke a hold, and why.
 export const brokenBy = (by) => [" by ", text(by.user ?? by.address ?? "root"), ": “", text(by.reason), "”"];

@@ -28,8 +28,10 @@ async function findRuns(state, consistency) {
   let isCut = holds.length > maxHolders || state.waiter_count > maxWaiters;
   const find = (id, user = "nobody") => runs.find((run) => run.id === id && run.user === user);
   const add = (id, user = "nobody") => find(id, user) ?? runs[runs.push({ id, user, blockers: [], role: "in the way" }) - 1];
-  for (const hold of holds.slice(0, maxHolders)) Object.assign(add(hold.run_id, hold.user), { isHere: true, holds: true, role: "holds", client: hold.client });
-  for (const wait of state.waiters.slice(0, maxWaiters)) Object.assign(add(wait.run_id, wait.user), { isHere: true, request: wait, role: "waits", client: wait.client });
+  const addHere = ({ run_id, user, client }, fields) =>
+    Object.assign(add(run_id, user), { isHere: true, client }, fields);
+  for (const hold of holds.slice(0, maxHolders)) addHere(hold, { holds: true, role: "holds" });
+  for (const wait of state.waiters.slice(0, maxWaiters)) addHere(wait, { request: wait, role: "waits" });
   for (const run of runs) { // the list grows meanwhile
     if (!run.request) await describe(run, consistency);
     run.request?.blocked_by.forEach((id, i) => {

@@ -37,7 +37,8 @@ export function askToHold(name, status) {
     facts: h("p", {}, "No other run gets this reference or one below it. Present holders finish first: the request ",
       "waits for them for up to an hour, also if you close this page. Keys are not covered."),
     fields: [
-      textField("ref", "Reference", { value: name, autocapitalize: "off", spellcheck: "false", autofocus: !name && "" }),
+      textField("ref", "Reference",
+        { value: name, autocapitalize: "off", spellcheck: "false", autofocus: !name && "" }),
       reasonField("Your reason, for those who want the lock", Boolean(name)),
       hasLevel2(status) ? choiceField("end", "It ends by itself after", ends, "2h")
         : h("p", {}, "It stays until it is released. An end needs ", h("code", {}, "lockctl upgrade finish"), "."),

@@ -4,8 +4,8 @@ import { address, chosenName, link, linkToLock } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
 import {
-  closedBecause, commands, count, details, duration, endOf, joined, msUntil, nameText, number, path, program, sub,
-  table, text, time,
+  closedBecause, commands, count, details, duration, endOf, joined, nameText, number, path, program, sub,
+  table, text, time, timeLeft,
 } from "./format.js";
 
 const pageSize = 100;
@@ -83,7 +83,8 @@ function branch(names, prefix, search) {
     const page = await get("overview", { search, order: "tree", prefix: below, limit: pageSize });
     const more = page.total - page.names.length;
     return [own, await branch(page.names, below, search),
-      more > 0 && h("tr", {}, h("td", { colspan: 5 }, h("a", { href: link({ order: "", skip: "", search: below }) }, `${number(more)} more below `, path(name.ref))))];
+      more > 0 && h("tr", {}, h("td", { colspan: 5 },
+        h("a", { href: link({ order: "", skip: "", search: below }) }, `${number(more)} more below `, path(name.ref))))];
   }));
 }
 
@@ -104,13 +105,13 @@ function row(name, label, before) {
     h("td", {}, heldBy(name)),
     h("td", { title: holder?.reason }, text(holder?.reason)),
     h("td", { class: "num" }, holder?.run_id && time(holder.acquired_at, duration(holder.held_ms)),
-      holder?.ends_at && sub(time(holder.ends_at, `${duration(msUntil(holder.ends_at))} left`))),
+      holder?.ends_at && h("div", { class: "sub whole" }, time(holder.ends_at, `${timeLeft(holder.ends_at)} left`))),
     h("td", { class: waiting ? "num" : "num none" }, waiting ? queue(waiting, longest) : sub(0)));
 }
 
 function queue(waiting, longest) {
   return [h("b", { class: "warn" }, number(waiting), h("span", { class: "phone" }, " waiting")),
-    sub(longest ? `first for ${duration(longest.waited_ms)}` : "below it")];
+    sub(longest ? `first for ${duration(longest.waited_ms)}` : "below it"), longest?.parked && sub("parked")];
 }
 
 // otherKind warns that keys and references do not exclude each other.

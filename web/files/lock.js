@@ -15,7 +15,8 @@ import { queue } from "./queue.js";
 const pageSize = 20;
 
 export const title = (name) =>
-  h("div", { class: "title" }, h("h2", {}, path(nameText(name))), h("a", { href: linkToLock({}), "aria-keyshortcuts": "Escape" }, "Close"));
+  h("div", { class: "title" }, h("h2", {}, path(nameText(name))),
+    h("a", { href: linkToLock({}), "aria-keyshortcuts": "Escape" }, "Close"));
 
 // lock reads from the node's own table if there is no leader. It offers no action then.
 export async function lock(name, status, access) {
@@ -52,7 +53,8 @@ export async function lock(name, status, access) {
     lines(isTree ? "It covers" : "In use below", references.map((other) => elsewhere(other, joined(
       other.holder?.run_id && ["held by ", program(other.holder)],
       other.waiter_count && `${number(other.waiter_count)} waiting`)))),
-    below?.total > pageSize && sub(h("a", { href: link({ search: `${name.ref}/`, view: "", order: "", skip: "" }) }, `List all ${number(below.total)}`)),
+    below?.total > pageSize && sub(h("a", { href: link({ search: `${name.ref}/`, view: "", order: "", skip: "" }) },
+      `List all ${number(below.total)}`)),
     lines("Before", endings.map(ending)),
     !isTreeOnly && [h("h3", {}, "In a terminal"), terminal(state)]);
 }
@@ -109,7 +111,8 @@ const button = (kind, label, onclick) => h("button", { class: kind, "data-key": 
 
 const lines = (heading, items) => items?.length > 0 && [h("h3", {}, heading), h("ol", { class: "lines" }, items)];
 
-const elsewhere = ({ ref }, what) => h("li", {}, h("div", {}, h("a", { href: linkToLock({ ref }) }, path(ref)), sub(what)));
+const elsewhere = ({ ref }, what) =>
+  h("li", {}, h("div", {}, h("a", { href: linkToLock({ ref }) }, path(ref)), sub(what)));
 
 function treeHold(hold) {
   if (!hold.run_id) return "closed";

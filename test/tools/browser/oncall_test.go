@@ -48,14 +48,15 @@ func TestThePageTellsWhatHasDiedAndWhatIsSilent(t *testing.T) {
 func TestASearchBelowATreeLockDoesNotLookFree(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	c.acquire("payments/api", "ci-1", "deploy.sh on runner-3", "deploy v42", "")
-	c.acquire("payments", "freeze", "lockctl on ann-laptop", "audit", `,"scope":"tree","persistent":true,"hold_for":"3h"`)
+	c.acquire("payments", "freeze", "lockctl on ann-laptop", "audit",
+		`,"scope":"tree","persistent":true,"hold_for":"3h"`)
 	b.open(c.link(c.Nodes[0], c.user("dev", "lock payments/*")) + "&search=payments/refunds")
 	b.sees("#list", "^A tree lock waits for payments and all below.*ann-laptop.*“audit”.*has no lock of its own")
 	c.release("payments/api", "ci-1")
-	b.sees("#list", "^A tree lock covers payments and all below.*“audit”.* It ends in 2 h, at")
+	b.sees("#list", "^A tree lock covers payments and all below.*“audit”.* It ends in 2 h 59 min, at")
 	b.look("below-freeze")
 	b.show("ref=payments/refunds")
-	b.sees("main", "payments and all below lockctl on ann-laptop .* 2 h left.*not held itself Covered by payments")
+	b.sees("main", "payments and all below lockctl on ann-laptop .* 2 h 59 min left.*not held itself Covered by payments")
 	b.click("#list .name")
 	b.sees("#lock", "only its tree locks.*Reason audit.*Ends in 2 h.*a rule such as break payments")
 	b.sees("#lock button", "^$")
@@ -125,8 +126,9 @@ func TestThePageShowsSlotsPoolsAndBothKindsOfAName(t *testing.T) {
 	b.look("pool")
 }
 
-// startsOfSegments is a function that returns where the letters א, ב and ג stand in an element, left to right.
-const startsOfSegments = `(css => {
+// segmentOrder is a JavaScript function. It numbers the letters א, ב and ג in an element, and returns the
+// numbers as they stand from left to right.
+const segmentOrder = `(css => {
 	const found = [], texts = document.createTreeWalker(document.querySelector(css), NodeFilter.SHOW_TEXT);
 	for (let text; text = texts.nextNode(); ) {
 		for (const {0: letter, index} of text.data.matchAll(/[אבג]/g)) {
@@ -146,7 +148,7 @@ func TestRightToLeftSegmentsKeepTheirOrder(t *testing.T) {
 	b.open(c.link(c.Nodes[0], real.Credentials()) + "&ref=" + ref)
 	b.sees("main", ref+".*lockctl why")
 	for _, css := range []string{"#list .name", "#lock h2", "#lock .commands code"} {
-		if got := b.evaluate(startsOfSegments + "('" + css + "')"); got != "123" {
+		if got := b.evaluate(segmentOrder + "('" + css + "')"); got != "123" {
 			t.Errorf("%s shows the segments in the order %s", css, got)
 		}
 	}

@@ -21,7 +21,8 @@ func (c *cluster) withThreeLocks() {
 	c.acquire("prod/api", "ci-4711", "deploy.sh on runner-3", "deploy v42", "")
 	c.acquire("prod/api", "ci-4712", "deploy.sh on runner-5", "deploy v43", "")
 	c.acquire("prod/api", "backup", "pg_dump on ops-1", "", `,"mode":"shared"`)
-	c.post("/v1/keys/acquire", `{"key":"devices","run_id":"nightly-17","limit":5,"reason":"UI tests"}`)
+	c.post("/v1/keys/acquire", `{"key":"devices","run_id":"nightly-17","limit":5,"reason":"UI tests",`+
+		`"session":%q,"persistent":true}`, c.session("pytest on lab-1", "10m"))
 }
 
 func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
