@@ -66,6 +66,8 @@ type Waiter struct {
 	Scope  Scope  `json:"scope,omitzero"`
 	Reason string `json:"reason,omitzero"`
 	Client Client `json:"client,omitzero"`
+	// Parked is as in Wait.
+	Parked bool `json:"parked,omitzero"`
 }
 
 // Activity is the answer to GET /v1/activity: what the cluster did while one node was running.

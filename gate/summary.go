@@ -13,12 +13,13 @@ type Summary struct {
 	// Holder has the lowest token of the Holders. It is nil if there is none.
 	Holder  *Hold
 	Holders int
-	// Limit is the lowest of a key's holders.
+	// Limit is the lowest of the holders that have one.
 	Limit uint32
 	// Longest came first of the Waiters. It is nil if there is none.
 	Longest *Request
 	Waiters int
-	// TreeHeld and TreeAwaited say that one of the holds, or of the requests, has the scope Tree.
+	// TreeHeld and TreeAwaited say that one of the holds, or of the requests, has the scope Tree. A parked
+	// request does not count, because no other waits behind it.
 	TreeHeld, TreeAwaited bool
 	// Matches says that Search.Matches accepted one of the name's holds or requests.
 	Matches bool
@@ -55,7 +56,7 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 		}
 		x.Waiters++
 		want, _ := r.want(n)
-		x.TreeAwaited = x.TreeAwaited || want.Scope == Tree
+		x.TreeAwaited = x.TreeAwaited || want.Scope == Tree && !r.Parked
 		x.Matches = x.Matches || search.Matches(n, r.Owner(), r.Client, r.Reason)
 	})
 	awaited := list
@@ -66,16 +67,14 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 		}
 		x.Holders++
 		x.TreeHeld = x.TreeHeld || h.Scope == Tree
-		x.Limit = min(cmp.Or(x.Limit, h.Limit), h.Limit)
+		x.Limit = min(cmp.Or(x.Limit, h.Limit), cmp.Or(h.Limit, x.Limit))
 		x.Matches = x.Matches || search.Matches(n, h.Owner(), h.Client, h.Reason)
 	})
 	if !allHolds {
 		for _, x := range awaited {
 			x.Holder, _ = s.holds[x.Name.Kind].first(x.Name.Text)
 			x.Holders = s.holds[x.Name.Kind].countBefore(x.Name.Text, atTheEnd)
-			if x.Name.Kind == Key {
-				x.Limit = s.keyLimit(x.Name)
-			}
+			x.Limit = s.lowestLimit(x.Name)
 		}
 	}
 	return list, !allRequests || !allHolds
@@ -109,6 +108,7 @@ func scanReadable[T indexed](v *View, indexes *[3]conflictIndex[T], search Searc
 		for _, kind := range kinds {
 			scan(kind, Exclusive, scope)
 			scan(kind, Shared, scope)
+			scan(kind, parked, scope)
 		}
 	}
 	return left >= 0

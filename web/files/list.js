@@ -42,7 +42,7 @@ function treeAbove({ ref, holder, longest }) {
       `Other runs get no ${keptOut(holder)} there. `, holder.ends_at && ["It ends ", endOf(holder), "."]),
     longest && h("p", {}, h("b", {}, "A tree lock waits for ", tree, " and all below. "),
       `Asked for ${duration(longest.waited_ms)} ago by `, who(longest),
-      `New ${keptOut(longest)} there wait behind it.`));
+      longest.parked ? "It is parked, so others may pass it." : `New ${keptOut(longest)} there wait behind it.`));
 }
 
 function empty(search, isBelowTree) {

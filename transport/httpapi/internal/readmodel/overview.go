@@ -87,7 +87,7 @@ func (t *tableReader) treeSummaries(refs []string, search gate.Search) (list []*
 		}
 		x := &gate.Summary{
 			Name: l.Name, Holders: l.HolderCount, Waiters: l.WaiterCount,
-			TreeHeld: l.HolderCount > 0, TreeAwaited: l.WaiterCount > 0,
+			TreeHeld: l.HolderCount > 0,
 		}
 		for _, h := range l.Holders {
 			x.Holder = cmp.Or(x.Holder, &h)
@@ -95,6 +95,7 @@ func (t *tableReader) treeSummaries(refs []string, search gate.Search) (list []*
 		}
 		for _, w := range l.Waiters {
 			r := w.Request
+			x.TreeAwaited = x.TreeAwaited || !r.Parked
 			if x.Longest == nil || r.Number < x.Longest.Number {
 				x.Longest = r
 			}
@@ -233,7 +234,7 @@ func (t *tableReader) briefWaiter(r *gate.Request, name gate.Name) *api.Waiter {
 	want := r.Wants[slices.IndexFunc(r.Wants, func(w gate.Want) bool { return w.Name == name })]
 	waiter := &api.Waiter{
 		User: r.Caller.User.Name(), RunID: r.Run, WaitedMS: t.since(r.At), Mode: api.Mode(want.Mode.String()),
-		Reason: shortened(r.Reason, maxWaitReasonBytes), Client: Client(r.Client),
+		Reason: shortened(r.Reason, maxWaitReasonBytes), Client: Client(r.Client), Parked: r.Parked,
 	}
 	if name.Kind == gate.Reference {
 		waiter.Scope = api.Scope(want.Scope.String())
