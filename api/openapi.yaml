@@ -314,7 +314,8 @@ paths:
       summary: List the references in use, or show one
       description: |
         The list shows at most ten holders and ten waiting requests of each reference. To see more of them, name the reference
-        and send its `next` as `after`.
+        and send its `next` as `after`. A reference that the caller may not read is listed with its tree holds and tree requests,
+        if they cover a name that the caller may read.
       parameters:
         - $ref: '#/components/parameters/RefParam'
         - $ref: '#/components/parameters/Prefix'

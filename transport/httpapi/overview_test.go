@@ -120,6 +120,24 @@ func TestAReaderOfNamesBelowATreeLockSeesItAndNothingElseOfItsReference(t *testi
 				t.Errorf("%s: %s, want %s", query, got, want)
 			}
 		}
+		ops.acquire(`"run_id":"audit","ref":"prod/api","mode":"shared"`).is(200)
+		for query, want := range map[string]string{
+			"": "prod:1:1 prod/api:1:0 ", "limit=1": "prod:1:1 next prod",
+			"after=prod": "prod/api:1:0 ", "prefix=prod/": "prod/api:1:0 ",
+		} {
+			var page api.LockList
+			dev.get("/v1/locks?" + query).is(200).read(&page)
+			got := ""
+			for _, l := range page.Locks {
+				got += fmt.Sprintf("%s:%d:%d ", l.Ref, len(l.Holders), len(l.Waiters))
+			}
+			if page.Next != "" {
+				got += "next " + page.Next
+			}
+			if got != want || strings.Contains(fmt.Sprint(page), "secret") {
+				t.Errorf("the list with %q is %s, want %s and no other run: %v", query, got, want, page)
+			}
+		}
 	})
 }
 

@@ -50,25 +50,33 @@ func (t *tableReader) holdersAndWaiters(
 
 func (t *tableReader) keys(q *Query) api.KeyList {
 	page := api.KeyList{Index: t.index}
-	page.Next = t.eachName(q, func(n gate.Name) { page.Keys = append(page.Keys, t.key(n, gate.Cursor{}, partSize)) })
+	page.Next = t.eachName(q, func(n gate.Name, _ bool) {
+		page.Keys = append(page.Keys, t.key(n, gate.Cursor{}, partSize))
+	})
 	return page
 }
 
 func (t *tableReader) locks(q *Query) api.LockList {
 	page := api.LockList{Index: t.index}
-	page.Next = t.eachName(q, func(n gate.Name) { page.Locks = append(page.Locks, t.lock(n, gate.Cursor{}, partSize)) })
+	page.Next = t.eachName(q, func(n gate.Name, isReadable bool) {
+		if isReadable {
+			page.Locks = append(page.Locks, t.lock(n, gate.Cursor{}, partSize))
+		} else {
+			page.Locks = append(page.Locks, t.treeLock(n))
+		}
+	})
 	return page
 }
 
 // eachName calls add for each name of one page. It returns the name after which the next
 // page begins, if there is one.
-func (t *tableReader) eachName(q *Query, add func(gate.Name)) (next string) {
+func (t *tableReader) eachName(q *Query, add func(name gate.Name, isReadable bool)) (next string) {
 	left := q.Limit
-	for name := range t.view.Names(q.Kind, q.Text, q.After) {
+	for name, isReadable := range t.visibleNames(q) {
 		if left == 0 || t.isFull() {
 			return next
 		}
-		add(name)
+		add(name, isReadable)
 		next = name.Text
 		left--
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockd/api"
 	"lockd/fsm/access"
 	"lockd/gate"
 )
@@ -33,4 +34,47 @@ func (t *tableReader) unreadableAncestors(prefix string) (refs []string) {
 		_, isReadable := t.rules.Allows(access.Read, gate.Name{Kind: gate.Reference, Text: ref})
 		return isReadable || !strings.HasPrefix(ref, prefix)
 	})
+}
+
+// visibleNames yields the names of a list, sorted: those in use that the caller may read, and the references
+// whose tree locks cover such a name. The second value is true for the former.
+func (t *tableReader) visibleNames(q *Query) iter.Seq2[gate.Name, bool] {
+	var above []string
+	if q.Kind == gate.Reference {
+		above = slices.DeleteFunc(t.unreadableAncestors(q.Text), func(ref string) bool {
+			l := t.view.TreeLock(ref, 0)
+			return ref <= q.After || l.HolderCount+l.WaiterCount == 0
+		})
+	}
+	return func(yield func(name gate.Name, isReadable bool) bool) {
+		left := above
+		for name := range t.view.Names(q.Kind, q.Text, q.After) {
+			for ; len(left) > 0 && left[0] < name.Text; left = left[1:] {
+				if !yield(gate.Name{Kind: gate.Reference, Text: left[0]}, false) {
+					return
+				}
+			}
+			if !yield(name, true) {
+				return
+			}
+		}
+		for _, ref := range left {
+			if !yield(gate.Name{Kind: gate.Reference, Text: ref}, false) {
+				return
+			}
+		}
+	}
+}
+
+// treeLock describes a reference that the caller may not read, by its first tree holds and tree requests.
+func (t *tableReader) treeLock(name gate.Name) api.LockState {
+	l := t.view.TreeLock(name.Text, partSize)
+	for i, w := range l.Waiters {
+		l.Waiters[i].Blockers = t.view.BlockedBy(w.Request)
+	}
+	t.countBytes(name.Text)
+	return api.LockState{Ref: name.Text, HoldersAndWaiters: api.HoldersAndWaiters{
+		Holders: t.holds(l.Holders), Waiters: t.waiters(l.Waiters),
+		HolderCount: l.HolderCount, WaiterCount: l.WaiterCount,
+	}}
 }
