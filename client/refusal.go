@@ -17,9 +17,20 @@ func (e *Error) explanation() string {
 	switch p.Code {
 	case api.CodeAlreadyWaiting:
 		return "the run already waits for another lock, and can wait for only one at a time"
+	case api.CodeInvalidRequest:
+		// This package misspells no field. Version 0.1.0 has no code for an unknown one.
+		if field, _, found := strings.Cut(p.Detail, " is unknown; leave it out"); found {
+			return "node " + e.Node + " is too old for the " + field + "; upgrade the cluster"
+		}
 	case api.CodeLimitMismatch:
-		return fmt.Sprintf("the run holds the key with limit %d and cannot lower it; release the key first", p.Limit)
+		if p.Limit == 0 {
+			return p.Detail
+		}
+		return fmt.Sprintf("the run holds the lock with limit %d and cannot lower it; release it first", p.Limit)
 	case api.CodeOccupied:
+		if p.Removed {
+			return p.Detail
+		}
 		var reasons []string
 		if p.Key != "" {
 			reasons = append(reasons, conflictText("key "+p.Key, p.Holders, nil))

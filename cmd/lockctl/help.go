@@ -19,6 +19,7 @@ func (a *app) sections() []section {
 		{"Take locks", []*cli.Command{a.runCommand(), a.holdCommand(), a.releaseCommand(), a.breakCommand()}},
 		{"Look at locks", []*cli.Command{
 			a.whyCommand(), a.listCommand(), a.topCommand(), a.uiCommand(), a.watchCommand(), a.historyCommand(),
+			a.lossesCommand(),
 		}},
 		{"Single steps for scripts", []*cli.Command{
 			group("key", "concurrency keys", a.keyAcquire(), a.keyRelease(), a.getCommand(key), a.pageCommand(key)),
@@ -35,6 +36,7 @@ func (a *app) sections() []section {
 				a.memberList(), a.memberInvite(), a.memberRemove(), a.memberReplace()),
 			group("snapshot", "backups", a.snapshotSave(), a.snapshotInspect()), a.thawCommand(),
 			group("upgrade", "new behaviour after an upgrade", a.upgradeFinish()),
+			a.profileCommand(),
 		}},
 		{"Users and access", []*cli.Command{
 			a.authorityCommand(),
