@@ -38,13 +38,17 @@ class _BaseClient(Generic[L]):
         self._is_closed = False
 
     def lock(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
-             reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0) -> L:
+             reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
+             limit: int | None = None, any: int | None = None) -> L:
         """Locks all references, such as "prod/db", or none. docs/CLIENTS.md describes the options.
+
+        limit: how many runs may hold each reference. The lock's `slot` tells them apart.
+        any: locks only that many of the references, whichever are free. The lock's `refs` says which.
 
         It waits without end, or for `wait`. It raises Refused or Unavailable, and then nothing stays
         locked or queued. That also holds for a cancelled task and the exception of a signal handler.
         """
-        return self._acquire(for_refs(refs, shared, tree, wait, reason, run_id, latest, min_hold))
+        return self._acquire(for_refs(refs, shared, tree, limit, any, wait, reason, run_id, latest, min_hold))
 
     def lock_key(self, key: str, *, limit: int = 1, wait: float | None = None,
                  reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0) -> L:
@@ -52,9 +56,13 @@ class _BaseClient(Generic[L]):
         return self._acquire(for_key(key, limit, wait, reason, run_id, latest, min_hold))
 
     def locked(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
-               reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0) -> Callable[[F], F]:
-        """Returns a decorator that holds the lock during each call of a function. The options are those of `lock`."""
-        request = for_refs(refs, shared, tree, wait, reason, run_id, latest, min_hold)
+               reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
+               limit: int | None = None) -> Callable[[F], F]:
+        """Returns a decorator that holds the lock during each call of a function.
+
+        The options are those of `lock`, except `any`: the function could not tell which references it has.
+        """
+        request = for_refs(refs, shared, tree, limit, None, wait, reason, run_id, latest, min_hold)
         return lambda function: self._decorate(function, request)
 
     @abstractmethod
@@ -80,13 +88,19 @@ class _BaseLock:
     run_id: str
     tokens: dict[str, int]
     """The fencing token of each name."""
+    refs: list[str]
+    """The references that were granted, in canonical form and sorted. It is empty for a key."""
     slot: int
-    """A number below the key's limit that no other holder has."""
+    """A number below the limit that no other holder has, or 0. For several references, it is that of the first."""
+    slots: dict[str, int]
+    """The slot of each name."""
     previous: dict[str, str] | None
     """The last holder, if its hold expired or was broken. It may have left its work half done."""
 
     def __init__(self, core: Core, claim: Claim) -> None:
-        self.run_id, self.tokens, self.slot = claim.run_id, dict(claim.tokens), claim.slot
+        self.run_id, self.tokens, self.slots = claim.run_id, dict(claim.tokens), dict(claim.slots)
+        self.refs = sorted(claim.tokens) if claim.request.kind == "ref" else []
+        self.slot = self.slots[min(self.slots)]
         self.previous = claim.previous
         self._core, self._claim = core, claim
         self._block: dict[None, object] = {}  # the one block that this lock serves

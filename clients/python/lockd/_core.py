@@ -12,7 +12,7 @@ import atexit
 import os
 import threading
 from contextlib import suppress
-from typing import Any
+from typing import Any, Container
 
 from ._calls import Call, Caller
 from ._cluster import Cluster, now
@@ -118,7 +118,8 @@ class Core:
             waited_most = problem.get("waited_ms", 0) >= DAY * 1000 / 2 and "withdrawn" not in problem
             if waited_most and claim.request.wait > DAY and now() < deadline and not claim.request.latest:
                 return
-            await self._name_trees(claim.request, error)
+            if not error.removed:
+                await self._name_trees(claim.request, error)
         raise error
 
     async def _name_trees(self, request: Request, refusal: Refused) -> None:
@@ -170,8 +171,7 @@ class Core:
             claim.call = None
             raise Retry()
         grants = answer.get("locks", [answer])
-        claim.tokens = {grant.get("ref") or grant["key"]: grant["token"] for grant in grants}
-        claim.slot = answer.get("slot", 0)
+        note_grant(claim, grants)
         claim.previous = next((grant["previous"] for grant in grants if "previous" in grant), None)
         if claim.is_in_doubt:
             await session.audit([claim], Limit(RELEASE_WAIT, RELEASE_WAIT))
@@ -246,6 +246,8 @@ class Core:
             return
         await asyncio.sleep(0)  # an aborted acquire finishes its seq first
         try:
+            if claim.call and not claim.tokens and any(rival.tokens for rival in rivals(claim)):
+                await self._spare_rivals(claim, session)
             if claim.call and not claim.tokens:
                 await self._displace_rivals(claim)
             if claim.call and not claim.tokens and all(c.is_released and not c.tokens for c in session.claims):
@@ -268,13 +270,22 @@ class Core:
             oldest = next(iter(unused))
             sessions[oldest]._close_session(oldest)
 
+    async def _spare_rivals(self, claim: Claim, session: Session) -> None:
+        """Finds out what an abandoned acquire has taken over, so that the other locks of its run stay valid."""
+        try:
+            holds = await session.recall(claim, Limit(RELEASE_WAIT, RELEASE_WAIT))
+        except Error:
+            return  # the outcome stays unknown
+        if holds:
+            note_grant(claim, holds)
+            await self._displace_rivals(claim)
+        else:
+            claim.call = None
+
     def _forget(self, claim: Claim, session: Session) -> None:
         session.claims.discard(claim)
         self._claims.discard(claim)
-        for key in claim.keys:
-            claims[key].discard(claim)
-            if not claims[key]:
-                del claims[key]
+        keep_names(claim, ())
         if not self._claims:
             self._caller.pool.keep_reserve(False)
 
@@ -330,6 +341,25 @@ async def wait_while_working(caller: Caller, task: asyncio.Future[Any], limit: L
 def rivals(claim: Claim) -> list[Claim]:
     """Returns the other claims of this process with the same run id and a name in common."""
     return list({rival for key in claim.keys for rival in claims.get(key, ()) if rival is not claim})
+
+
+def note_grant(claim: Claim, grants: list[dict[str, Any]]) -> None:
+    """Records the holds of a claim. The other references of a pool no longer make it anyone's rival."""
+    kind = claim.request.kind
+    claim.tokens = {grant[kind]: grant["token"] for grant in grants}
+    claim.slots = {grant[kind]: grant.get("slot", 0) for grant in grants}
+    if "any" in claim.request.fields:
+        keep_names(claim, claim.tokens)
+
+
+def keep_names(claim: Claim, names: Container[str]) -> None:
+    """Takes a claim out of `claims`, except at `names`."""
+    for key in claim.keys:
+        if key[2] not in names:
+            claims[key].discard(claim)
+            if not claims[key]:
+                del claims[key]
+    claim.keys = [key for key in claim.keys if key[2] in names]
 
 
 exiting: list[bool] = []

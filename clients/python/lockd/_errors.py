@@ -9,12 +9,14 @@ class Error(Exception):
 
 class Refused(Error):
     """The cluster has refused a request. `code` says why, such as "occupied", "deadlock" or
-    "forbidden". `problem` is the whole answer (api/openapi.yaml), with the holders."""
+    "forbidden". `problem` is the whole answer (api/openapi.yaml), with the holders. `removed` says
+    that an operator took the request out of the queue, so the program should not ask again."""
 
     def __init__(self, problem: dict[str, Any]) -> None:
         super().__init__(problem)
         self.problem = problem
         self.code: str = problem.get("code", "")
+        self.removed = bool(problem.get("removed"))
         self._text = ""
 
     def __str__(self) -> str:

@@ -61,6 +61,13 @@ def number(option: str, value: Any, rule: str, least: float, most: float) -> flo
     return float(value)
 
 
+def count(option: str, value: object, most: int, why_most: str = "") -> int:
+    rule = f"a whole number from 1 to {most}{why_most}"
+    if (result := number(option, value, rule, 1, most)) % 1:
+        refuse(option, rule, value)
+    return int(result)
+
+
 def seconds(option: str, value: object, least: float = 0, most: float = math.inf) -> float:
     bounds = f"{least:g} or more" if most == math.inf else f"from {least:g} to {most:g}"
     value = 0 if value is False else value  # wait=False only tries; True has no such meaning
@@ -104,19 +111,26 @@ def check_settings(addresses: object, credentials: object, ttl: float, lock_dela
     return Settings(seconds("ttl", ttl, 1, DAY), seconds("lock_delay", lock_delay, 0, MAX_LOCK_DELAY), *limits)
 
 
-def for_refs(refs: Sequence[str], shared: bool, tree: bool, *common: Any) -> Request:
+def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, any_of: int | None,
+             *common: Any) -> Request:
     if not 1 <= len(refs) <= MAX_REFS:
         refuse("refs", f"1 to {MAX_REFS} names", len(refs))
     mode, scope = "shared" if flag("shared", shared) else "exclusive", "tree" if flag("tree", tree) else "node"
-    wants = [{"ref": name("each of refs", ref), "mode": mode, "scope": scope} for ref in refs]
-    return new_request("ref", tuple(dict.fromkeys(map(canonical, refs))), {"refs": wants}, *common)
+    fields: dict[str, Any] = {}
+    if limit is not None and (most_holders := count("limit", limit, MAX_LIMIT)) > 1:
+        mode, fields["limit"] = "shared", most_holders
+    elif limit is not None and shared:  # else it is a plain lock, which a cluster at level 1 grants, too
+        refuse("limit", "above 1 for a shared lock", limit)
+    fields["refs"] = [{"ref": name("each of refs", ref), "mode": mode, "scope": scope} for ref in refs]
+    names = tuple(dict.fromkeys(map(canonical, refs)))
+    if any_of is not None:
+        fields["any"] = count("any", any_of, len(names), " (the number of different references)")
+    return new_request("ref", names, fields, *common)
 
 
 def for_key(key: str, limit: int | None, *common: Any) -> Request:
-    rule = f"a whole number from 1 to {MAX_LIMIT}"
-    if limit is not None and number("limit", limit, rule, 1, MAX_LIMIT) % 1:
-        refuse("limit", rule, limit)
-    return new_request("key", (name("key", key),), {"key": key, "limit": limit and int(limit)}, *common)
+    fields = {"key": key, "limit": None if limit is None else count("limit", limit, MAX_LIMIT)}
+    return new_request("key", (name("key", key),), fields, *common)
 
 
 def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait: float | None, reason: str | None,

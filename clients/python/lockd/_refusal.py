@@ -7,7 +7,7 @@ from typing import Any, Mapping
 
 ADVICE = {
     "already_waiting": "the run already waits for another lock; wait for that first, or use another run_id",
-    "limit_mismatch": "the run holds the key with a higher limit; release it first",
+    "limit_mismatch": "the run holds the name with a higher limit; release it first",
     "session_not_found": "the session of this client has expired or was closed",
     "overloaded": "the cluster has too many requests, holds or sessions, perhaps from this user or address alone",
 }
@@ -28,6 +28,8 @@ def describe(problem: Mapping[str, Any], states: Mapping[str, Any] | None = None
         return "waiting would close a cycle: " + " -> ".join(problem["cycle"])
     if problem.get("code") != "occupied":
         return ADVICE.get(problem.get("code", ""), str(problem.get("detail")))
+    if problem.get("removed"):
+        return str(problem.get("detail"))  # only this text contains the operator's reason
     reasons = [describe_conflict(conflict["ref"], conflict["holders"], (states or {}).get(conflict["ref"], {}), is_tree)
                for conflict in problem.get("conflicts", [])]
     if "key" in problem:

@@ -39,7 +39,7 @@ class Claim:
         self.session: Session | None = None
         self.call: Call | None = None  # the acquire, from when it is sent until it is refused
         self.tokens: dict[str, int] = {}
-        self.slot = 0
+        self.slots: dict[str, int] = {}
         self.previous: dict[str, str] | None = None
         self.is_in_doubt = False  # the grant may be out of date when it arrives
         self.why_lost = ""
@@ -51,6 +51,10 @@ class Claim:
         if not self.is_released and self.session and (why := self.session.why_over()):
             self.why_lost = self.why_lost or why
         return self.why_lost or ("it was released" if self.is_released else "")
+
+    def abandoned_seq(self) -> int:
+        """Returns the seq of the acquire if its outcome is unknown, or else 0."""
+        return int(self.call.body["seq"]) if self.call and self.call.body and not self.tokens else 0
 
     def loss(self) -> LockLost:
         return LockLost(f"{', '.join(self.tokens) or 'the place in the queue'} is lost: {self.why_not_held()}")
@@ -81,6 +85,7 @@ class Session:
         self._lease = now(), worker.stalled()  # as of the last keepalive
         self._losses = 0
         self._unaudited: set[Claim] = set()
+        self._recalls: set[Limit] = set()
         self._tasks: list[asyncio.Task[None]] = []
         self._auditor: asyncio.Task[None] | None = None
         self._open_limit = Limit()  # the calls that need the session have limits of their own
@@ -101,6 +106,8 @@ class Session:
         self._why_over = self.why_over() or why
         for claim in self.claims:
             claim.lose(self._why_over)
+        for limit in self._recalls:  # the rivals must count as lost before the session frees their names
+            limit.abort(Retry())
         for task in self._tasks:
             task.cancel()
 
@@ -242,6 +249,42 @@ class Session:
         for give in claim.tokens.items() if len(claim.tokens) > 1 else ():  # a release is all or nothing
             await self._give_back(claim, [give])
 
+    async def recall(self, claim: Claim, limit: Limit) -> list[dict[str, Any]]:
+        """Ends an acquire whose outcome is unknown, and returns the holds that it has got. It releases nothing.
+
+        It raises Error if the outcome stays unknown, as it does for a waiting request at level 1.
+        """
+        kind, names = claim.request.kind, claim.request.names
+        if self.why_over():
+            raise Retry()
+        self._recalls.add(limit)
+        try:
+            await self._release_nothing(claim, {"token": NO_TOKEN}, limit)  # no late copy can outdate the read now
+            run = await self._read_run(claim.run_id, limit)
+            if self._is_waiting(claim, run):
+                await self._release_nothing(claim, {"withdraw": True}, limit)
+                run = await self._read_run(claim.run_id, limit)
+        finally:
+            self._recalls.discard(limit)
+        return [hold for hold in run["holds"] if hold.get(kind) in names and hold.get("session") == self.id]
+
+    async def _release_nothing(self, claim: Claim, fields: dict[str, Any], limit: Limit) -> None:
+        """Sends a release that ends no hold. It makes the cluster refuse late copies of the claim's acquire."""
+        body = {claim.request.kind: claim.request.names[0], "run_id": claim.run_id, **fields}
+        try:
+            await self.command(Call("POST", claim.request.path + "/release", limit, body, is_cleanup=True,
+                                    gives_up=claim.abandoned_seq()))
+        except Refused as refusal:
+            if refusal.code != "not_held":
+                raise
+
+    def _is_waiting(self, claim: Claim, run: dict[str, Any]) -> bool:
+        """Reports whether the waiting request of `run` is that of `claim`."""
+        waiting = run.get("request", {})
+        is_key = claim.request.kind == "key"
+        wanted = {waiting.get("key")} if is_key else {want["ref"] for want in waiting.get("refs", [])}
+        return waiting.get("session") == self.id and wanted == set(claim.request.names)
+
     async def withdraw(self, claim: Claim) -> None:
         """Undoes an acquire whose outcome is unknown. Each release also makes the cluster refuse late copies."""
         names = claim.request.names
@@ -262,10 +305,11 @@ class Session:
         await self._give_back(claim, [(names[0], NO_TOKEN)])  # no late copy can outdate the read now
         run = await self._read_run(claim.run_id, self._cleanup_limit())
         sessions = {hold[kind]: hold.get("session") for hold in run["holds"] if kind in hold}
-        waiting = run.get("request", {})
-        wanted = {waiting.get("key")} if kind == "key" else {want["ref"] for want in waiting.get("refs", [])}
-        if waiting.get("session") != self.id or wanted != set(names):
+        if not self._is_waiting(claim, run):
             return tuple(name for name in names if sessions.get(name) == self.id)
+        with suppress(Refused):  # for a key, and at level 1
+            await self._release_nothing(claim, {"withdraw": True}, self._cleanup_limit())
+            return await self._names_to_withdraw(claim)  # it may have been granted since the read
         if own := tuple(name for name in names if sessions.get(name, self.id) == self.id):
             return own
         # The request would strengthen holds of another session. Move it to a new session, and close that.
@@ -286,7 +330,7 @@ class Session:
         gives = [{claim.request.kind: name, "token": token} if token else {claim.request.kind: name}
                  for name, token in holds]
         body: dict[str, Any] = {**(gives[0] if len(gives) == 1 else {"refs": gives}), "run_id": claim.run_id}
-        gives_up = claim.call.body["seq"] if claim.call and claim.call.body and not claim.tokens else 0
+        gives_up = claim.abandoned_seq()
         limit, failure = self._cleanup_limit(), None
         while not self._has_expired():
             try:
