@@ -9,7 +9,7 @@ import { Deadline } from "./deadline.js";
 import { isRefused, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
 import { type Holder, readHolders, statePath } from "./holders.js";
 import { Lock } from "./lock.js";
-import { checkName, checkOptions, checkRefs, DAY_MS } from "./options.js";
+import { checkName, checkOptions, DAY_MS, refFields, warnOnce } from "./options.js";
 import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
 import { describeRefusal } from "./refusals.js";
 import { hasSessions, Session } from "./session.js";
@@ -17,6 +17,9 @@ import { TICK_MS } from "./stream.js";
 
 /** How long a refused call waits for the name of a tree, and for its session to be closed. */
 const AFTER_REFUSAL_MS = 1000;
+
+const LIMIT_IGNORED = "the limit is ignored, because the cluster has no limits on references yet; " +
+  "upgrade all nodes, then run `lockctl upgrade finish`";
 
 const printable = (text: string) => [...text.replace(/\p{C}/gu, "")].slice(0, 64).join("");
 
@@ -44,14 +47,11 @@ export class Client {
   }
 
   /**
-   * Locks all references, such as "prod/db", or none. It rejects with Refused, Unavailable or the reason
-   * of options.signal, and then nothing stays locked or queued.
+   * Locks all references, such as "prod/db", or none; with options.any, that many of them. It rejects with
+   * Refused, Unavailable or the reason of options.signal, and then nothing stays locked or queued.
    */
   lock(refs: string | string[], options: LockOptions = {}): Promise<Lock> {
-    return this.#call("lock", options, (signal) => {
-      const [mode, scope] = [options.shared ? "shared" : "exclusive", options.tree ? "tree" : "node"];
-      return this.#acquire({ refs: checkRefs(refs).map((ref) => ({ ref, mode, scope })) }, options, signal);
-    });
+    return this.#call("lock", options, (signal) => this.#acquireRefs(refs, options, signal));
   }
 
   /** Locks a key, which up to options.limit runs may hold. It waits and fails like lock. */
@@ -127,6 +127,27 @@ export class Client {
     return readHolders(this.#cluster, kind, name, { signal, deadline: new Deadline(this.#timeoutMs) });
   }
 
+  /** Version 0.1.0 ignored a limit on references. Programs that pass one must keep working at level 1. */
+  async #acquireRefs(refs: string | string[], options: LockOptions, signal: AbortSignal): Promise<Lock> {
+    const fields = refFields(refs, options);
+    const withoutLimit = refFields(refs, { shared: options.shared, tree: options.tree });
+    try {
+      return await this.#acquire(fields, options, signal);
+    } catch (error) {
+      if (!fields.limit || fields.any || !isRefused(error, "invalid_request")) throw error;
+    }
+    // That refusal has no code of its own. Only the next answer shows whether the limit was its cause.
+    const warn = () => warnOnce("level", LIMIT_IGNORED);
+    try {
+      const lock = await this.#acquire(withoutLimit, options, signal);
+      warn();
+      return lock;
+    } catch (error) {
+      if (isRefused(error, "occupied")) warn();
+      throw error;
+    }
+  }
+
   async #acquire(names: Json, options: AcquireOptions, signal: AbortSignal): Promise<Lock> {
     const { waitMs = Infinity, reason, runId, latest, minHoldMs } = options;
     const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
@@ -166,6 +187,7 @@ export class Client {
 
   /** Adds to the message of a refusal which tree or request is in the way. The refusal does not name them. */
   async #explain(refusal: Refused, names: Json): Promise<void> {
+    if (refusal.removed) return;
     const wantsTree = names.refs?.[0].scope === "tree";
     const states = new Map<string, Json>();
     const reword = () => {

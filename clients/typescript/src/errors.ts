@@ -9,11 +9,14 @@ export class LockdError extends Error {
 export class Refused extends LockdError {
   /** Says why, such as "occupied", "deadlock" or "forbidden". */
   readonly code: string;
+  /** An operator took the request out of the queue, so the program should not ask again. */
+  readonly removed: boolean;
 
   /** @param problem the whole answer (api/openapi.yaml), with the holders */
   constructor(readonly problem: Record<string, unknown>) {
     super(describeRefusal(problem));
     this.code = String(problem.code);
+    this.removed = problem.removed === true;
   }
 }
 

@@ -20,6 +20,8 @@ export interface Holder {
   user: string;
   shared: boolean;
   tree: boolean;
+  /** Is 0 for a hold without a limit. */
+  slot: number;
   /** The time of the grant, by the leader's clock. */
   since: Date;
 }
@@ -36,6 +38,7 @@ function holderOf(name: string, hold: Json): Holder {
     user: hold.user ?? "",
     shared: hold.mode === "shared",
     tree: hold.scope === "tree",
+    slot: hold.slot ?? 0,
     since: new Date(hold.acquired_at),
   };
 }

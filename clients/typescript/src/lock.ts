@@ -4,8 +4,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { inForeground, now } from "./clock.js";
 import type { Cluster, Json } from "./cluster.js";
 import { Deadline } from "./deadline.js";
-import { isRefused, LockdError, LockLost, Refused } from "./errors.js";
-import { addClaim, canonical, type Claim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
+import { isRefused, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+import { recall } from "./recall.js";
+import { addClaim, canonical, type Claim, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
 import { closeSession, type Session } from "./session.js";
 import { watchLock } from "./stream.js";
 
@@ -32,8 +33,12 @@ export class Lock {
   readonly runId: string;
   /** The fencing token of each name. */
   readonly tokens = new Map<string, number>();
-  /** A number below the key's limit that no other holder has. */
+  /** The references that were granted, in canonical form and sorted. It is empty for a key. */
+  readonly refs: string[] = [];
+  /** A number below the limit that no other holder has, or 0. For several references, it is that of the first. */
   slot = 0;
+  /** The slot of each name. */
+  readonly slots = new Map<string, number>();
   /** The last holder, if its hold expired or was broken. It may have left its work half done. */
   previous?: { run_id: string; end: string };
 
@@ -141,7 +146,7 @@ export class Lock {
   async acquire(fields: Json, waitEnd: number, deadline: Deadline, cancel: AbortSignal): Promise<void> {
     const signal = AbortSignal.any([cancel, this.signal]);
     signal.throwIfAborted();
-    const body = { ...this.#names, ...fields, run_id: this.runId, session: this.#session.id, seq: 1 };
+    const body: Json = { ...this.#names, ...fields, run_id: this.runId, session: this.#session.id, seq: 1 };
     const pollUntil = fields.wait ? waitEnd + WAIT_SLACK_MS : undefined;
     const send = async (body: Json, pollUntil?: number) =>
       (await this.#cluster.call("POST", this.#path + "/acquire", body, { signal, deadline, pollUntil })).body;
@@ -155,24 +160,30 @@ export class Lock {
         if (isOverdue) answer = await send({ ...body, wait: undefined, latest: undefined, seq: 2 });
         else answer = await send(body, pollUntil);
       }
+      if (body.any) narrowClaim(this.#claim, answer.locks.map(({ ref }: Json) => `ref ${ref}`));
       if (answer.session !== this.#session.id) this.lose();
       else await settleGrant(this.#claim);
       this.check();
       if (this.#claim.isContested) cancel.throwIfAborted();
       this.#hold(answer);
     } catch (error) {
-      const isFinal = !isOverdue && isRefused(error, ...FINAL_CODES) && !(error as Refused).problem.withdrawn;
-      if (!isFinal) await settleAbandonment(this.#claim);
+      const isFinal = !isOverdue && error instanceof Refused && FINAL_CODES.includes(error.code) &&
+        (error.removed || !error.problem.withdrawn);
+      // After an outage, a recall would only make the call miss its time limit.
+      const tryRecall = async () => !(error instanceof Unavailable) && recall(this.#cluster, body, this.signal);
+      if (!isFinal) await settleAbandonment(this.#claim, tryRecall);
       throw error;
     }
   }
 
   #hold(answer: Json): void {
-    this.slot = answer.slot ?? 0;
     for (const grant of answer.locks ?? [answer]) {
       this.tokens.set(grant.ref ?? grant.key, grant.token);
+      this.slots.set(grant.ref ?? grant.key, grant.slot ?? 0);
+      if (grant.ref) this.refs.push(grant.ref);
       this.previous ??= grant.previous;
     }
+    [this.slot] = this.slots.values();
     this.#unwatch = watchLock(this.#cluster, this.#session.id, this);
   }
 

@@ -1,6 +1,8 @@
 // The options of all calls, and their checks.
 import { inspect } from "node:util";
+import type { Json } from "./cluster.js";
 import { Refused } from "./errors.js";
+import { canonical } from "./runs.js";
 
 /** The longest wait, TTL and minimum hold that the cluster accepts. */
 export const DAY_MS = 24 * 3600_000;
@@ -42,6 +44,13 @@ export interface LockOptions extends AcquireOptions {
   shared?: boolean;
   /** Also locks everything below the references. */
   tree?: boolean;
+  /**
+   * How many runs may hold each reference. Lock.slot tells them apart. It is ignored, with a warning, if
+   * the cluster has not finished its upgrade from 0.1.0, or if it is 1 and `shared` is set.
+   */
+  limit?: number;
+  /** Locks only that many of the references, whichever are free. Lock.refs says which. */
+  any?: number;
 }
 
 export interface KeyOptions extends AcquireOptions {
@@ -73,6 +82,11 @@ const text = (maxBytes: number): Rule => [
 /** Programs pass `shared: flags & READ`. A string is refused, because "false" would count as true. */
 const flag: Rule = ["true or false", (value) => typeof value === "boolean" || Number.isInteger(value)];
 
+const count = (most: number): Rule => [
+  `a whole number from 1 to ${most}`,
+  (value) => typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= most,
+];
+
 const client: Rules<ClientOptions> = {
   credentials: ["a string: the path or the content of a file", (value) => typeof value === "string"],
   addresses: ["an array of URLs as strings", (value) => Array.isArray(value) && [...value].every(isName)],
@@ -94,15 +108,9 @@ const acquire: Rules<AcquireOptions> = {
   minHoldMs: milliseconds(0, DAY_MS),
 };
 
-const lock: Rules<LockOptions> = { ...acquire, shared: flag, tree: flag };
+const lock: Rules<LockOptions> = { ...acquire, shared: flag, tree: flag, limit: count(MAX_LIMIT), any: count(MAX_REFS) };
 
-const lockKey: Rules<KeyOptions> = {
-  ...acquire,
-  limit: [
-    `a whole number from 1 to ${MAX_LIMIT}`,
-    (value) => typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= MAX_LIMIT,
-  ],
-};
+const lockKey: Rules<KeyOptions> = { ...acquire, limit: count(MAX_LIMIT) };
 
 export type Call = "new Client" | "lock" | "lockKey" | "holders" | "keyHolders";
 
@@ -133,6 +141,7 @@ const SYNONYMS: Record<string, string[]> = {
   shared: ["exclusive", "mode", "readonly"],
   tree: ["recursive", "scope", "subtree"],
   limit: ["permits", "slots"],
+  any: ["anyof", "oneof"],
 };
 
 /** Reports whether at most `edits` letters must be added, dropped, replaced or swapped to turn a into b. */
@@ -149,7 +158,14 @@ function resembles(key: string, option: string): boolean {
   return isNear(given, wanted, edits) || isNear(key, option, edits) || (SYNONYMS[option] ?? []).includes(given);
 }
 
-const warnedKeys = new Set<string>();
+const warnedTopics = new Set<string>();
+
+/** @internal Emits a process warning, unless there has been one on that topic. */
+export function warnOnce(topic: string, text: string): void {
+  if (warnedTopics.has(topic) || warnedTopics.size >= MAX_WARNINGS) return;
+  warnedTopics.add(topic);
+  process.emitWarning(`lockd: ${text}`);
+}
 
 /** Refuses a key that resembles an option of any call. Other keys may be the program's own configuration. */
 function checkUnknown(call: string, key: string): void {
@@ -158,9 +174,7 @@ function checkUnknown(call: string, key: string): void {
   if (find(call)) refuse(`${problem}; did you mean ${find(call)}?`);
   const owner = Object.keys(CALLS).find(find);
   if (owner) refuse(`${problem}; ${find(owner)} belongs to ${owner}; ${known}`);
-  if (warnedKeys.has(key) || warnedKeys.size >= MAX_WARNINGS) return;
-  warnedKeys.add(key);
-  process.emitWarning(`lockd: ${problem}, and ignores it; ${known}`);
+  warnOnce(`key ${key}`, `${problem}, and ignores it; ${known}`);
 }
 
 /**
@@ -193,9 +207,24 @@ export function checkName(parameter: string, name: unknown): void {
 }
 
 /** Returns a copy of refs as an array. */
-export function checkRefs(refs: string | readonly string[]): string[] {
+function checkRefs(refs: string | readonly string[]): string[] {
   const all = Array.isArray(refs) ? [...refs] : [refs];
   if (all.length === 0 || all.length > MAX_REFS) refuse(`refs must have 1 to ${MAX_REFS} names, not ${all.length}`);
   all.forEach((ref) => checkName("each of refs", ref));
   return all;
+}
+
+/** @internal Returns the fields of an acquire that say what to lock. checkOptions must have accepted options. */
+export function refFields(refs: string | readonly string[], options: LockOptions): Json {
+  const all = checkRefs(refs);
+  const [any, different] = [options.any ?? undefined, new Set(all.map(canonical)).size];
+  if (any && any > different) {
+    refuse(`any must be a whole number from 1 to ${different} (the number of different references), not ${any}`);
+  }
+  // Version 0.1.0 accepted this, so it cannot be an error.
+  if (options.limit === 1 && options.shared) warnOnce("mode", "lock ignores limit 1, because shared is set");
+  // Limit 1 is a plain lock, which a cluster at level 1 grants, too.
+  const limit = options.limit && options.limit > 1 ? options.limit : undefined;
+  const [mode, scope] = [options.shared || limit ? "shared" : "exclusive", options.tree ? "tree" : "node"];
+  return { refs: all.map((ref) => ({ ref, mode, scope })), limit, any };
 }

@@ -12,7 +12,7 @@ export interface Surroundings {
 const TEXTS = new Map<string, (problem: Json) => string>(Object.entries({
   deadlock: (p: Json) => `waiting would close a cycle of runs${p.cycle ? `: ${p.cycle.join(" -> ")}` : ""}`,
   already_waiting: () => "the run already waits for another lock; await that first, or use another runId",
-  limit_mismatch: (p: Json) => `the run holds the key with limit ${p.limit} and cannot lower it; release it first`,
+  limit_mismatch: (p: Json) => `the run holds the name with limit ${p.limit} and cannot lower it; release it first`,
   overloaded: () => "the cluster, or your share of it, has too many locks, waiting requests or sessions",
   unauthenticated: () => "the cluster needs valid credentials; set LOCKD_CREDENTIALS or the option credentials",
   session_not_found: () => "the session has expired or was closed",
@@ -55,6 +55,7 @@ function describeConflict(name: string, holds: Json[], { wantsTree, states }: Su
 /** Returns the message of a refusal, which begins with its code. */
 export function describeRefusal(problem: Json, surroundings: Surroundings = {}): string {
   if (problem.code !== "occupied") return `${problem.code}: ${TEXTS.get(problem.code)?.(problem) ?? problem.detail}`;
+  if (problem.removed) return `occupied: ${problem.detail}`; // only this text contains the operator's reason
   if (problem.withdrawn) return "occupied: the request has left the queue, because its run has released the name";
   const conflicts: Json[] = problem.key ? [{ ref: `key ${problem.key}`, holders: problem.holders }] : problem.conflicts;
   if (!conflicts) return `occupied: ${problem.detail}`;

@@ -9,8 +9,8 @@ const [CONFIRM_MS, ABANDON_MS] = [5000, 1000];
 /** A lock, from its request until its session is closed. */
 export interface Claim {
   readonly runId: string;
-  /** Canonical names, each with its kind as a prefix. */
-  readonly names: string[];
+  /** Canonical names, each with its kind as a prefix. Change them only with narrowClaim. */
+  names: string[];
   readonly session: string;
   /** Is the same object for claims that certainly have the same cluster and user. */
   readonly cluster: object;
@@ -58,6 +58,13 @@ export function removeClaim(claim: Claim): void {
   }
 }
 
+/** Leaves a claim for a pool only the names that it was granted. */
+export function narrowClaim(claim: Claim, names: string[]): void {
+  removeClaim(claim);
+  claim.names = names;
+  addClaim(claim);
+}
+
 /** Asks the cluster, because a rival may have another cluster or user, and answers may overtake each other. */
 async function confirm(claim: Claim, timeoutMs: number): Promise<void> {
   const kept = await claim.ask(claim.session, timeoutMs).catch(() => undefined);
@@ -77,10 +84,14 @@ export async function settleGrant(claim: Claim): Promise<void> {
 /**
  * Marks the locks as lost whose holds the request of claim may have taken, or may still take. It
  * must finish before the session of claim is closed, which frees those holds for other runs.
+ *
+ * recall tries to end the request without a release, and reports whether it has.
  */
-export async function settleAbandonment(claim: Claim): Promise<void> {
+export async function settleAbandonment(claim: Claim, recall: () => Promise<boolean>): Promise<void> {
+  const hasEnded = holdersBeside(claim).length > 0 && (await recall());
   const why = "this process has given up a request for it with the same run id, which may have taken it over";
   await Promise.all(holdersBeside(claim).map(async (rival) => {
+    if (hasEnded) return confirm(rival, ABANDON_MS);
     if (rival.cluster === claim.cluster) return rival.lose(why);
     const isSameRun = rival.ask(claim.session, ABANDON_MS).catch(() => true);
     await confirm(rival, ABANDON_MS);

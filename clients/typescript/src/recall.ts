@@ -1,0 +1,43 @@
+// Ends an acquire whose outcome is unknown, without releasing what its run holds.
+import { clearTimeout, setTimeout } from "node:timers";
+import type { Cluster, Json } from "./cluster.js";
+import { isRefused } from "./errors.js";
+
+/** How long a cancelled call may take to save the other locks of its run. */
+const RECALL_MS = 2000;
+/** A release that names this token releases nothing. */
+const NO_TOKEN = Number.MAX_SAFE_INTEGER;
+/** Lock numbers its own commands up to this seq. */
+const LAST_SEQ = 3;
+
+/**
+ * Reports whether the cluster can no longer grant `acquire`, which is the body of a request. The cluster
+ * may have granted it already. A waiting request cannot be recalled at level 1, or if it is for a key.
+ */
+export async function recall(cluster: Cluster, acquire: Json, cancel: AbortSignal): Promise<boolean> {
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), RECALL_MS);
+  const signal = AbortSignal.any([cancel, timeout.signal]);
+  const { run_id, session, key, refs } = acquire;
+  const release = async (fields: Json): Promise<void> => {
+    const [path, name] = refs ? ["/v1/locks/release", { ref: refs[0].ref }] : ["/v1/keys/release", { key }];
+    try {
+      await cluster.call("POST", path, { ...name, run_id, session, acked: LAST_SEQ, ...fields }, { signal });
+    } catch (error) {
+      if (!isRefused(error, "not_held")) throw error;
+    }
+  };
+  try {
+    // Its "acked" makes the cluster refuse late copies of the acquire, which would outdate the read.
+    await release({ seq: LAST_SEQ + 1, token: NO_TOKEN });
+    const path = `/v1/runs?${new URLSearchParams({ run_id, limit: "1" })}`;
+    const { body: run } = await cluster.call("GET", path, undefined, { signal, isCommand: false });
+    // Another call of the run may have moved the request to its own session, and still wants it.
+    if (run.request?.session === session) await release({ seq: LAST_SEQ + 2, withdraw: true });
+    return true;
+  } catch {
+    return false;
+  } finally {
+    clearTimeout(timer);
+  }
+}
