@@ -12,7 +12,9 @@ export interface Surroundings {
 const TEXTS = new Map<string, (problem: Json) => string>(Object.entries({
   deadlock: (p: Json) => `waiting would close a cycle of runs${p.cycle ? `: ${p.cycle.join(" -> ")}` : ""}`,
   already_waiting: () => "the run already waits for another lock; await that first, or use another runId",
-  limit_mismatch: (p: Json) => `the run holds the name with limit ${p.limit} and cannot lower it; release it first`,
+  limit_mismatch: (p: Json) => (p.limit
+    ? `the run holds the name with limit ${p.limit} and cannot lower it; release it first`
+    : "the run shares the reference without a limit, and cannot add one; release it first"),
   overloaded: () => "the cluster, or your share of it, has too many locks, waiting requests or sessions",
   unauthenticated: () => "the cluster needs valid credentials; set LOCKD_CREDENTIALS or the option credentials",
   session_not_found: () => "the session has expired or was closed",
