@@ -20,6 +20,7 @@ type options map[string]any
 //	start    does that Count times at once, in the background: "started"
 //	join     waits for those, and counts the first words of their results: "held=2 refused=1"
 //	check    asks Lock for its token: "valid TOKEN"
+//	refs     asks Lock for its slot, references and their slots: "slot 1 of a=1 b=0"
 //	enter    runs a block under Lock, which prints "inside" first: "released"
 //	release  releases Lock: "released"
 //	close    closes Client: "closed"
@@ -28,7 +29,7 @@ type options map[string]any
 //	exhaust  opens files until that fails: "exhausted"
 //	block    holds the GIL or the event loop for Count seconds: "blocked"
 //
-// An error is "refused CODE", "invalid", "unavailable", "lost" or "failed", and then its message.
+// An error is "refused CODE", "removed", "invalid", "unavailable", "lost" or "failed", and then its message.
 // SIGINT makes lock respond "cancelled". The program exits normally at the end of its input.
 type step struct {
 	Do string

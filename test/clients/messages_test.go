@@ -29,6 +29,8 @@ var wrongValues = []wrongValue{
 	{option: "limit", values: []any{10_001}, wasRefused: true},
 	{option: "limit", values: []any{-1, 1.5, "2", true}, wasRefused: true, isUntyped: true},
 	{option: "limit", values: []any{"NaN", "Infinity"}, isUntyped: true},
+	{option: "any", values: []any{0, 2}},
+	{option: "any", values: []any{-1, 0.5, "1", true, "NaN"}, isUntyped: true},
 	{option: "wait", values: []any{-1, -0.001}},
 	{option: "wait", values: []any{"NaN", "-Infinity", "5", true, []int{1}}, isUntyped: true},
 	{option: "min_hold", values: []any{-1}},
@@ -79,6 +81,10 @@ func checksValues(x *trial) {
 				kind = refused
 			}
 			refuses(s, kind+strings.Replace(wrong.option, "_", ".?", 1))
+			if s.Key {
+				s.Key = false
+				refuses(s, kind+wrong.option)
+			}
 		}
 	}
 	refuses(step{}, refused+"(ref|name)")

@@ -1,12 +1,15 @@
 package clients
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -170,12 +173,38 @@ func knowsLossesOfAbandonedRequests(x *trial) {
 	}
 }
 
-// cancelsUpgrade wants the cancelled request gone, because it would keep new readers out.
+// cancelsUpgrade wants the cancelled request gone, because it would keep new readers out. The weaker lock stays.
 func cancelsUpgrade(x *trial) {
 	reader, d := x.occupy(name, client.Shared()), x.console()
 	run := &ownRun{d: d, id: "job", about: "cancelled upgrade", claims: map[string]claim{}}
 	run.lock("one", "first", shared(name))
-	d.do(run.step("one", "second", exclusive(name)))
+	for _, owner := range []string{"one", "two"} {
+		d.do(run.step(owner, "second", exclusive(name)))
+		x.await(2, 1)
+		d.signal(os.Interrupt)
+		d.want("cancelled")
+		x.await(2, 0)
+	}
+	x.must(reader.Release(x.Context()))
+	run.verify(200 * time.Millisecond)
+	d.do(step{Do: "check", Lock: "first"}).want("valid 2")
+	d.do(step{Do: "release", Lock: "first"}).want("released")
+	x.awaitLocks()
+}
+
+// worksAtLevel1 has a proxy refuse the fields that need level 2.
+func worksAtLevel1(x *trial) {
+	newField := regexp.MustCompile(`"(withdraw|limit|any)"`)
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // the node refuses a part
+		body = newField.ReplaceAll(body, []byte(`"unknown"`))
+		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+		withoutStream(node, w, r)
+	})
+	reader, d := x.occupy(name, client.Shared()), x.console()
+	run := &ownRun{d: d, id: "job", about: "level 1", claims: map[string]claim{}}
+	run.lock("one", "first", shared(name))
+	d.do(run.step("two", "second", exclusive(name)))
 	x.await(2, 1)
 	d.signal(os.Interrupt)
 	d.want("cancelled")
@@ -185,6 +214,16 @@ func cancelsUpgrade(x *trial) {
 	})
 	x.must(reader.Release(x.Context()))
 	run.verify(200 * time.Millisecond)
+
+	d.do(step{Do: "lock", Names: []any{"one"}, Options: options{"limit": 1}}).want("held .*")
+	d.do(step{Do: "lock", Names: pool, Options: options{"any": 1}}).want("refused invalid_request .*")
+	limited := step{Do: "lock", Names: []any{"two"}, Options: options{"limit": 2, "wait": 0}}
+	if x.language == "Python" { // the other two ignored a limit in version 0.1.0
+		d.do(limited).want("refused invalid_request .*")
+		return
+	}
+	d.do(limited).want("held .*")
+	d.do(limited).want("refused occupied .*")
 }
 
 // ownRun is a run with several lock objects in one driver.

@@ -71,6 +71,7 @@ func TestNodeInstallsThePackageFromAFreshFolder(t *testing.T) {
 func TestNodeCasesWithoutFaults(t *testing.T) {
 	for _, name := range []string{
 		"bothForms", "cleanUpByHand", "missingAwait", "plainUsing", "inspection", "extraKeys", "manyHolders",
+		"sharedWithLimit1",
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := nodeTrial(t, name)
@@ -83,7 +84,7 @@ func TestNodeCasesWithoutFaults(t *testing.T) {
 	}
 }
 
-func TestNodeCountsAHoldAsLostIfItsUpgradeIsCancelled(t *testing.T) {
+func TestNodeKeepsAHoldIfItsUpgradeIsCancelled(t *testing.T) {
 	x := nodeTrial(t, "cancelledUpgrade")
 	d := x.start(job{})
 	d.want("ready")

@@ -127,7 +127,7 @@ type step struct {
 	}
 	Options struct {
 		Wait         *float64
-		Limit        *uint32
+		Limit, Any   *uint32
 		Shared, Tree bool
 		Reason       string
 		Run          string  `json:"run_id"`
@@ -163,6 +163,9 @@ func (s step) take(ctx context.Context, c *client.Client, number int) (*client.G
 	if o.Limit != nil {
 		options = append(options, client.Limit(*o.Limit))
 	}
+	if o.Any != nil {
+		options = append(options, client.Any(*o.Any))
+	}
 	if s.Key {
 		return c.AcquireKey(ctx, numbered(s.Names[0], number), options...)
 	}
@@ -184,6 +187,8 @@ func outcome(line string, err error) string {
 		line = "lost"
 	case errors.Is(err, client.ErrUnavailable):
 		line = "unavailable"
+	case errors.Is(err, client.ErrRemoved):
+		line = "removed"
 	case isRefusal:
 		line = "refused " + string(refusal.Problem.Code)
 	case errors.Is(err, client.ErrConfig):
@@ -217,7 +222,7 @@ func (c *console) run(ctx context.Context) {
 
 func (c *console) do(ctx context.Context, s step) (string, error) {
 	switch s.Do {
-	case "check", "enter", "release":
+	case "check", "refs", "enter", "release":
 		guard, _ := c.guards.Load(s.Lock)
 		return useGuard(ctx, guard.(*client.Guard), s.Do)
 	case "join":
@@ -287,6 +292,12 @@ func useGuard(ctx context.Context, guard *client.Guard, do string) (string, erro
 			return "", fmt.Errorf("%w: %w", client.ErrLost, err)
 		}
 		return fmt.Sprint("valid ", guard.Token()), nil
+	case "refs":
+		line := fmt.Sprint("slot ", guard.Slot(), " of")
+		for _, ref := range guard.Refs() {
+			line += fmt.Sprint(" ", ref, "=", guard.Slots()[ref])
+		}
+		return line, nil
 	case "enter": // work in Go runs under the guard's context
 		if err := context.Cause(guard.Context()); err != nil {
 			return "", err

@@ -67,6 +67,7 @@ async function outcome(action: () => Promise<string>): Promise<string> {
     return await action();
   } catch (error) {
     if (error === "cancelled") return error;
+    if (error instanceof Refused && error.removed) return `removed ${error.message}`;
     if (error instanceof Refused) return `refused ${error.code} ${error.message}`;
     if (error instanceof TypeError || error instanceof RangeError) return `invalid ${error.message}`;
     if (error instanceof LockLost) return `lost ${error.message}`;
@@ -104,6 +105,10 @@ const steps = {
   },
   async check(step: Step): Promise<string> {
     return `valid ${locks.get(step.Lock)!.token}`;
+  },
+  async refs(step: Step): Promise<string> {
+    const lock = locks.get(step.Lock)!;
+    return [`slot ${lock.slot} of`, ...lock.refs.map((ref) => `${ref}=${lock.slots.get(ref)}`)].join(" ");
   },
   async enter(step: Step): Promise<string> {
     await using lock = locks.get(step.Lock)!;

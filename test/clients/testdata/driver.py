@@ -64,7 +64,7 @@ def outcome(action: Callable[..., str], *args: object) -> str:
     except KeyboardInterrupt:
         return "cancelled"
     except lockd.Refused as error:
-        return f"refused {error.code} {error}"
+        return f"removed {error}" if error.removed else f"refused {error.code} {error}"
     except (ValueError, TypeError) as error:
         return f"invalid {error}"
     except lockd.LockLost as error:
@@ -121,6 +121,10 @@ class Console:
 
     def check(self, step: Step) -> str:
         return f"valid {self.locks[step['Lock']].token}"
+
+    def refs(self, step: Step) -> str:
+        lock = self.locks[step["Lock"]]
+        return " ".join([f"slot {lock.slot} of", *(f"{ref}={lock.slots[ref]}" for ref in lock.refs)])
 
     def enter(self, step: Step) -> str:
         with self.locks[step["Lock"]]:

@@ -67,6 +67,36 @@ async def test_a_task_may_be_cancelled_at_any_moment() -> None:
         kept.check()
 
 
+async def test_a_request_for_a_pool_may_be_cancelled_at_any_moment() -> None:
+    client = lockd.AsyncClient(ttl=TTL)
+    async with client.lock("a") as kept:  # the session stays, so closing it cleans up nothing
+        for step in range(40):
+            task = asyncio.create_task(client.lock(*"abcd", any=2, run_id=f"run-{step}" * (step % 2)))
+            await asyncio.sleep(step / 10_000)
+            if not task.cancel():
+                await task.result().release()
+            await asyncio.wait([task])
+        await asyncio.to_thread(eventually, lambda: [state["ref"] for state in ask("/v1/locks")["locks"]] == ["a"])
+        await until("a", 1, 0)
+        kept.check()
+
+
+async def test_tasks_share_a_limit() -> None:
+    client, both = lockd.AsyncClient(ttl=TTL), asyncio.Event()
+
+    @client.locked("x", limit=2)
+    async def work() -> None:
+        await both.wait()
+
+    tasks = asyncio.gather(work(), work(), work())
+    await until("x", 2, 1)
+    assert sorted(holder.slot for holder in await client.holders("x")) == [0, 1]
+    both.set()
+    await tasks
+    with raises(lockd.Invalid, "above 1 for a shared lock"):
+        client.lock("x", shared=True, limit=1)
+
+
 async def test_a_lost_lock_cancels_its_block() -> None:
     client = lockd.AsyncClient(ttl=TTL)
     async with client.lock("outer"):

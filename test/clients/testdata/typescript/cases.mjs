@@ -57,7 +57,7 @@ const cases = {
     assert.throws(() => client.lock("prod/db")[Symbol.asyncDispose], /an await is missing/);
     await assert.rejects(client.lock("prod/db", async () => {}), /options of lock must be an object/);
     await assert.rejects(client.lock("prod/db", AbortSignal.abort()), /options of lock must be an object/);
-    await assert.rejects(client.lock("prod/db", { limit: 2 }), /limit belongs to lockKey/);
+    await assert.rejects(client.lockKey("k", { any: 1 }), /any belongs to lock/);
     assert.throws(() => new Client({ credentials: { token: "secret" } }), ({ message }) => !/secret/.test(message));
     await (await client.lock("prod/db", { waitMs: 0 })).release();
   },
@@ -114,8 +114,15 @@ const cases = {
     await awaitFault();
     cancel.abort("cancelled");
     await assert.rejects(upgrade, /cancelled/);
-    assert.throws(() => reader.check(), LockLost);
+    reader.check();
     unrelated.check();
+  },
+
+  async sharedWithLimit1() {
+    const [client, warned] = [new Client(LONG), once(process, "warning")];
+    const options = { shared: true, limit: 1, waitMs: 0 };
+    await Promise.all([client.lock("prod/db", options), client.lock("prod/db", options)]);
+    assert.match((await warned)[0].message, /ignores limit 1/);
   },
 
   async twoClusters() {
