@@ -108,7 +108,9 @@ const acquire: Rules<AcquireOptions> = {
   minHoldMs: milliseconds(0, DAY_MS),
 };
 
-const lock: Rules<LockOptions> = { ...acquire, shared: flag, tree: flag, limit: count(MAX_LIMIT), any: count(MAX_REFS) };
+const lock: Rules<LockOptions> = {
+  ...acquire, shared: flag, tree: flag, limit: count(MAX_LIMIT), any: count(MAX_REFS),
+};
 
 const lockKey: Rules<KeyOptions> = { ...acquire, limit: count(MAX_LIMIT) };
 
