@@ -3,6 +3,7 @@ package sdk
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"io"
 	"log/slog"
@@ -60,7 +61,10 @@ func intercepting(
 		}
 	})
 	logger := slog.New(slog.NewTextHandler(log, nil))
-	c := must[*client.Client](t)(client.New(client.Config{Addrs: []string{address}, PlainHTTP: true, Logger: logger}))
+	c := must[*client.Client](t)(client.New(client.Config{
+		Addrs: []string{address}, PlainHTTP: true, Logger: logger,
+		TTL: time.Hour, // closing an idle session would release what the client has forgotten
+	}))
 	t.Cleanup(func() { closeNow(t, c) })
 	return c
 }
@@ -103,7 +107,7 @@ func TestALimitThatCannotBeHonouredGivesTheLockOf010(t *testing.T) {
 		}
 		w.Header().Set(api.HeaderNode, "old")
 		w.WriteHeader(http.StatusBadRequest)
-		refusal, _ := api.Marshal(api.NewProblem(api.CodeInvalidRequest, `field "limit" is unknown`))
+		refusal, _ := api.Marshal(api.NewProblem(api.CodeInvalidRequest, `field "limit" is unknown; leave it out`))
 		_, _ = w.Write(refusal)
 	})
 	ctx, refs, guard := within(t), poolOf(t, "ab"), must[*client.Guard](t)
@@ -112,7 +116,8 @@ func TestALimitThatCannotBeHonouredGivesTheLockOf010(t *testing.T) {
 		t.Errorf("a second holder: %v", err)
 	}
 	release(t, exclusive)
-	if _, err := c.LockAll(ctx, refs, client.Limit(3), client.Any(1)); !errors.Is(err, client.ErrInvalidRequest) {
+	_, err := c.LockAll(ctx, refs, client.Limit(3), client.Any(1))
+	if !errors.Is(err, client.ErrInvalidRequest) || !strings.Contains(err.Error(), "too old") {
 		t.Errorf("a pool: %v", err)
 	}
 	release(t, guard(c.RLock(ctx, refs[0].Ref, client.Limit(1))))
@@ -246,7 +251,8 @@ func TestAWaiterQueuesAgainAfterItsSessionButNotAfterItsRemoval(t *testing.T) {
 }
 
 func TestAHoldForEndsByItselfAndIsNoLoss(t *testing.T) {
-	ctx, c, refs := within(t), connect(t), poolOf(t, "abc")
+	ctx, c, prefix := within(t), connect(t), rand.Text() // the losses of an earlier run of this test stay
+	refs := []client.Ref{{Ref: prefix + "/a"}, {Ref: prefix + "/b"}, {Ref: prefix + "/c"}}
 	ask := api.LockAcquire{Refs: refs, RunID: t.Name(), Reason: "Firmware"}
 	ask.HoldFor = api.Duration(time.Second)
 	for _, l := range must[*api.LockAcquired](t)(c.LockAcquire(ctx, ask)).Locks[:2] {
@@ -254,7 +260,7 @@ func TestAHoldForEndsByItselfAndIsNoLoss(t *testing.T) {
 	}
 	release(t, must[*client.Guard](t)(c.Lock(ctx, refs[2].Ref)))
 	for search, want := range map[string]int{"firmware": 2, "/B": 1, "other": 0} {
-		got := must[*api.LossList](t)(c.LossList(ctx, search, client.Page{Prefix: t.Name()})).Losses
+		got := must[*api.LossList](t)(c.LossList(ctx, search, client.Page{Prefix: prefix})).Losses
 		if len(got) != want || want > 0 && got[0].Ref != refs[1].Ref {
 			t.Errorf("%s: %+v", search, got)
 		}
