@@ -81,7 +81,7 @@ func checksValues(x *trial) {
 				kind = refused
 			}
 			refuses(s, kind+strings.Replace(wrong.option, "_", ".?", 1))
-			if s.Key {
+			if s.Key && (value != 0 || x.language == "Python") { // the other two take 0 for no limit on a reference
 				s.Key = false
 				refuses(s, kind+wrong.option)
 			}
@@ -94,6 +94,9 @@ func checksValues(x *trial) {
 		refuses(step{Names: []any{"a"}, Options: options{"shard": true}}, invalid+"shard")
 		refuses(step{Names: []any{"b"}, Config: options{"tll": 5}}, invalid+"tll")
 		d.do(step{Do: "lock", Names: []any{"c"}, Options: options{"wait": "Infinity"}}).want("held .*")
+	}
+	if x.language != "Python" {
+		d.do(step{Do: "lock", Names: []any{"unlimited"}, Options: options{"limit": 0}}).want("held .*")
 	}
 	if x.language == "TypeScript" {
 		refuses(step{Names: []any{"d"}, Options: options{"=wait": 0}}, invalid+"waitMs")

@@ -82,9 +82,9 @@ const text = (maxBytes: number): Rule => [
 /** Programs pass `shared: flags & READ`. A string is refused, because "false" would count as true. */
 const flag: Rule = ["true or false", (value) => typeof value === "boolean" || Number.isInteger(value)];
 
-const count = (most: number): Rule => [
-  `a whole number from 1 to ${most}`,
-  (value) => typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= most,
+const count = (most: number, least = 1): Rule => [
+  `a whole number from ${least} to ${most}`,
+  (value) => typeof value === "number" && Number.isInteger(value) && value >= least && value <= most,
 ];
 
 const client: Rules<ClientOptions> = {
@@ -109,7 +109,8 @@ const acquire: Rules<AcquireOptions> = {
 };
 
 const lock: Rules<LockOptions> = {
-  ...acquire, shared: flag, tree: flag, limit: count(MAX_LIMIT), any: count(MAX_REFS),
+  ...acquire, shared: flag, tree: flag, any: count(MAX_REFS),
+  limit: count(MAX_LIMIT, 0), // version 0.1.0 accepted 0, which means no limit
 };
 
 const lockKey: Rules<KeyOptions> = { ...acquire, limit: count(MAX_LIMIT) };
