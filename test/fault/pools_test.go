@@ -15,7 +15,9 @@ const poolRoot = "family-pool"
 // It then reads a name, which shows holds whose acquire had no answer.
 func (c *httpClient) usePool(ctx context.Context) {
 	pool := []history.Want{
-		{Name: history.Ref(poolRoot + "/a")}, {Name: history.Ref(poolRoot + "/b")}, {Name: history.Ref(poolRoot + "/c")},
+		{Name: history.Ref(poolRoot + "/a")},
+		{Name: history.Ref(poolRoot + "/b")},
+		{Name: history.Ref(poolRoot + "/c")},
 	}
 	op := c.op(history.Acquire, slices.Clone(pool))
 	switch chance := c.random.IntN(100); {
@@ -65,7 +67,7 @@ func (r *trial) checkPoolCoverage(ops []history.Op) {
 			unknown++
 		}
 	}
-	r.Logf("%d grants of references with a limit, %d of pools; %d acquires of pools are unknown", limited, pools, unknown)
+	r.Logf("%d grants of references with a limit, %d of pools; %d pools without an answer", limited, pools, unknown)
 	if limited == 0 || pools == 0 {
 		r.Error("no limit or no pool was granted: the scenario tests too little")
 	}

@@ -87,13 +87,14 @@ func (t *table) step(op *Op) (bool, *table) {
 
 func (t *table) acquire(op *Op) (bool, *table) {
 	free := t.free(op) && !slices.Contains(t.endedSessions, op.Session)
+	isOwn := func(h held) bool { return h.run == op.Run }
 	switch {
 	case op.Outcome == Occupied:
 		// A reference may also be refused because of an earlier request that waits for another hold.
 		return !t.free(op) || !op.Wants[0].Name.IsKey() && len(t.holds) > 0, t
 	case !free:
 		return false, t
-	case op.Any > 0 && (!op.hasRightNames() || slices.ContainsFunc(t.holds, func(h held) bool { return h.run == op.Run })):
+	case op.Any > 0 && (!op.hasRightNames() || slices.ContainsFunc(t.holds, isOwn)):
 		return false, t // only one of the alternatives is applied
 	}
 	n := &table{highestToken: t.highestToken, endedSessions: t.endedSessions, finished: t.finished, holds: slices.Clone(t.holds)}

@@ -130,7 +130,8 @@ func (r *replay) checkOrder() {
 			if passed.want.Token >= waited.want.Token {
 				break
 			}
-			if passed.grant.Start > waited.grant.Queued[0] && passed.grant.Run != waited.grant.Run && passed.competesWith(waited.grant) {
+			if passed.grant.Start > waited.grant.Queued[0] && passed.grant.Run != waited.grant.Run &&
+				passed.competesWith(waited.grant) {
 				r.violated(Order, fmt.Sprintf("%s passed %s", passed.grant.Run, waited.grant.Run), waited.grant, passed.grant)
 			}
 		}

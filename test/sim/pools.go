@@ -174,6 +174,6 @@ func (k *checker) checkPoolAnswer(a poolAnswer) {
 	}
 	k.w.stats.PoolRepeats++
 	if !slices.EqualFunc(before, grants, func(a, b gate.Grant) bool { return a.Name == b.Name }) {
-		k.w.fail("pool", "%s asks again for %d of %v and gets other names: %s", x.run, x.any, x.wants, resultText(a.result))
+		k.w.fail("pool", "%s asks again for %v and gets other names: %s", x.run, x.wants, resultText(a.result))
 	}
 }

@@ -347,7 +347,8 @@ func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	}
 	for i := range k.requests {
 		q := &k.requests[i]
-		if q.number > x.number || !slices.ContainsFunc(x.wants, func(w gate.Want) bool { return k.competes(q, &x, w) }) {
+		competes := func(w gate.Want) bool { return k.competes(q, &x, w) }
+		if q.number > x.number || !slices.ContainsFunc(x.wants, competes) {
 			continue
 		}
 		if k.isParked(q) {
