@@ -175,14 +175,14 @@ func TestBugsOfTheEnvironmentAreDetected(t *testing.T) {
 		checks []string
 	}{
 		{"keepalives and reads without a read index", NoReadIndex, 3, []string{"expiry", "client exclusion", "reads"}},
-		{"leadership confirmed from when the response arrives", LeaseFromResponse, 217, []string{"expiry", "client exclusion", "reads"}},
-		{"keepalives acknowledged during an expiry", AckDuringExpiry, 3, []string{"expiry", "client exclusion"}},
+		{"leadership confirmed from when the response arrives", LeaseFromResponse, 278, []string{"expiry", "client exclusion", "reads"}},
+		{"keepalives acknowledged during an expiry", AckDuringExpiry, 22, []string{"expiry", "client exclusion"}},
 		{"reads and keepalives served before the leader is ready", ServeBeforeReady, 9, []string{"expiry", "client exclusion", "reads"}},
 		{"entries committed without a quorum", CommitWithoutQuorum, 0, []string{"log", "replicas differ"}},
 		{"forwarded commands applied twice", ForwardTwice, 1, []string{"copies"}},
-		{"client leases that start with the answer", ClientLeaseFromAnswer, 812, []string{"client exclusion", "expiry"}},
-		{"a lease margin smaller than the difference of clocks", SmallMargin, 13, []string{"client exclusion"}},
-		{"storage that ignores tokens", NoFencing, 19, []string{"fencing"}},
+		{"client leases that start with the answer", ClientLeaseFromAnswer, 897, []string{"client exclusion", "expiry"}},
+		{"a lease margin smaller than the difference of clocks", SmallMargin, 29, []string{"client exclusion"}},
+		{"storage that ignores tokens", NoFencing, 23, []string{"fencing"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var detected *Failure
