@@ -355,11 +355,15 @@ func element[T any](c *coder, num protowire.Number, x *T, fields func(*coder, *T
 		}
 		return 0
 	}
-	c.buf = protowire.AppendTag(c.buf, num, protowire.BytesType)
+	c.buf = append(protowire.AppendTag(c.buf, num, protowire.BytesType), 0) // most lengths take one byte
 	start := len(c.buf)
 	fields(c, x)
 	n := len(c.buf) - start
+	if n < 0x80 {
+		c.buf[start-1] = byte(n)
+		return n
+	}
 	var length [10]byte
-	c.buf = slices.Insert(c.buf, start, protowire.AppendVarint(length[:0], uint64(n))...)
+	c.buf = slices.Replace(c.buf, start-1, start, protowire.AppendVarint(length[:0], uint64(n))...)
 	return n
 }

@@ -86,9 +86,8 @@ func (s *snapshot) Release() {}
 
 func (s *snapshot) write(to io.Writer) error {
 	view, users := s.view, access.Of(s.view)
-	buffer, sum := bufio.NewWriterSize(to, snapshotBufferBytes), crc32.New(castagnoli)
-	w := snapshotWriter{to: io.MultiWriter(buffer, sum)}
-	w.write(append([]byte(snapshotMagic), version))
+	sum := crc32.New(castagnoli)
+	w := snapshotWriter{to: io.MultiWriter(to, sum), coder: coder{buf: append([]byte(snapshotMagic), version)}}
 	writeRecord(&w, headerRecord, &header{
 		Index: s.index, Counters: view.Counters(), Configuration: s.configuration, Access: users.Header(), Changes: s.changes,
 	}, headerFields)
@@ -104,11 +103,9 @@ func (s *snapshot) write(to io.Writer) error {
 	writeRecords(&w, breakRecord, view.AllBreaks(), endingFields)
 	writeRecords(&w, breakRecord, view.AllExpiries(), endingFields)
 	writeRecord(&w, endRecord, &struct{}{}, func(*coder, *struct{}) {})
-	w.write(binary.LittleEndian.AppendUint32(nil, sum.Sum32()))
-	if w.err == nil {
-		w.err = buffer.Flush()
-	}
-	if w.err != nil {
+	w.flush()
+	w.coder.buf = binary.LittleEndian.AppendUint32(w.coder.buf, sum.Sum32())
+	if w.flush(); w.err != nil {
 		return fmt.Errorf("snapshot: %w", w.err)
 	}
 	return nil
@@ -116,25 +113,32 @@ func (s *snapshot) write(to io.Writer) error {
 
 // snapshotWriter writes records until the first error.
 type snapshotWriter struct {
-	to  io.Writer
-	buf []byte
-	err error
+	to io.Writer
+	// coder has the records that are not written yet. To write each by itself would take longer.
+	coder coder
+	err   error
 }
 
-func (w *snapshotWriter) write(b []byte) {
+func (w *snapshotWriter) flush() {
 	if w.err == nil {
-		_, w.err = w.to.Write(b)
+		_, w.err = w.to.Write(w.coder.buf)
 	}
+	w.coder.buf = w.coder.buf[:0]
 }
 
 func writeRecord[T any](w *snapshotWriter, kind byte, x *T, fields func(*coder, *T)) {
-	w.buf = encode(append(w.buf[:0], kind, 0, 0, 0, 0), x, fields)
-	size := len(w.buf) - 5
+	c := &w.coder
+	c.buf = append(c.buf, kind, 0, 0, 0, 0)
+	start := len(c.buf)
+	fields(c, x)
+	size := len(c.buf) - start
 	if size > maxRecordBytes {
 		w.err = fmt.Errorf("a record of %d bytes is above the limit of %d", size, maxRecordBytes)
 	}
-	binary.LittleEndian.PutUint32(w.buf[1:], uint32(size))
-	w.write(w.buf)
+	binary.LittleEndian.PutUint32(c.buf[start-4:], uint32(size))
+	if len(c.buf) >= snapshotBufferBytes {
+		w.flush()
+	}
 }
 
 func writeRecords[T any](w *snapshotWriter, kind byte, xs iter.Seq[*T], fields func(*coder, *T)) {

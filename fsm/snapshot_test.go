@@ -199,7 +199,9 @@ func snapshotOf(records ...[]byte) []byte {
 
 func record[T any](kind byte, x *T, fields func(*coder, *T)) []byte {
 	var b bytes.Buffer
-	writeRecord(&snapshotWriter{to: &b}, kind, x, fields)
+	w := snapshotWriter{to: &b}
+	writeRecord(&w, kind, x, fields)
+	w.flush()
 	return b.Bytes()
 }
 

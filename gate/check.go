@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+
+	"lockd/gate/internal/cowtree"
 )
 
 // Check verifies every invariant of the table and returns an error that names
@@ -50,8 +52,20 @@ func (c *checker) fail(format string, args ...any) {
 func (c *checker) records() {
 	v := &View{state: *c.state}
 	tokens, closed, limited := make([]uint64, 0, c.holdCount), 0, 0
+	// Plain holds are the bulk of a large table. They overlap each other only if they have the same name, and
+	// then come one after the other. So most of them need no search among the plain holds.
+	withoutPlain, last := *c.state, Name{}
+	for _, k := range kinds {
+		withoutPlain.holds[k].trees[Exclusive][Node] = cowtree.Tree[indexKey, *Hold]{}
+	}
 	for h := range v.AllHolds() {
 		tokens = append(tokens, h.Token)
+		among := c.state
+		if h.Mode == Exclusive && h.Scope == Node && !h.isClosed() && h.Name != last {
+			among = &withoutPlain
+		}
+		last = h.Name
+		c.overlaps(h, among)
 		if c.hold(h); h.isClosed() {
 			closed++
 		}
@@ -116,12 +130,16 @@ func (c *checker) hold(h *Hold) {
 	case h.Slot >= max(h.Limit, 1) || h.Limit > 1 && c.holderCount(h.Name) > int(h.Limit):
 		c.fail("%v: slot %d, or more holders than %d", h.Name, h.Slot, h.Limit)
 	}
+}
+
+// overlaps looks for holds of other runs that h must not overlap.
+func (c *checker) overlaps(h *Hold, among *state) {
 	if h.Mode == Shared && !h.isClosed() {
 		return // what it overlaps is exclusive and looks for it
 	}
 	// A closed name may overlap other holds of its former run.
 	former := Owner{}
-	c.blockingHolds(h.Owner(), h.strength(), func(other *Hold) bool {
+	among.blockingHolds(h.Owner(), h.strength(), func(other *Hold) bool {
 		switch {
 		case other.Owner() == h.Owner(): // it is left over
 		case h.isClosed() && (former == Owner{} || former == other.Owner()):
