@@ -19,7 +19,7 @@ const (
 	EventMoved EventKind = "moved"
 	// EventQueued: A request began to wait for the name.
 	EventQueued EventKind = "queued"
-	// EventLeft: A request left the queue without a grant.
+	// EventLeft: A request left the queue of a name without a grant of that name.
 	EventLeft EventKind = "left"
 	// EventSessionOpened: A session was opened.
 	EventSessionOpened EventKind = "session_opened"

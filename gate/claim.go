@@ -98,7 +98,7 @@ func (s *state) available(c claim) (wants []Want, inLine bool) {
 // grantable returns the wants that a waiting request may be granted now, or nil.
 func (s *state) grantable(r *Request) []Want {
 	// Without a task, all requests have been checked against the present policy.
-	if r.Parked || s.tasks.Len() > 0 && !s.mayWait(r) {
+	if s.tasks.Len() > 0 && !s.mayWait(r) {
 		return nil
 	}
 	wants, _ := s.available(s.claimOf(r))

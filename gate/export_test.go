@@ -6,3 +6,14 @@ func (t *Table) WithoutTasks() *Table {
 	t.maxSteps = 1 << 20
 	return t
 }
+
+// WithSteps lowers MaxSteps, so that small histories leave tasks.
+func (t *Table) WithSteps(steps int) *Table {
+	t.maxSteps = steps
+	return t
+}
+
+// IsWronglyParked reports whether no task is left, and yet a request is parked that should not be, or the reverse.
+func (t *Table) IsWronglyParked(r *Request) bool {
+	return t.tasks.Len() == 0 && r.Parked != t.mustPark(t.claimOf(r))
+}

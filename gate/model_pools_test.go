@@ -67,7 +67,7 @@ func (m *model) obtainable(r gate.Request, ahead []gate.Request) (granted gate.R
 			cmp.Compare(slices.Index(turns, a), slices.Index(turns, b)))
 	})
 	all := append(m.had(r), free...)
-	if r.Parked || len(all) < needs(r) {
+	if len(all) < needs(r) {
 		return r, false
 	}
 	return only(r, all[:needs(r)]), true

@@ -105,8 +105,12 @@ func (t *Table) noteService(h *Hold) {
 // reviewPools parks the requests that the command has left with too few names, and brings back those
 // that have enough again. If there are too many to look at, it leaves a task.
 func (t *Table) reviewPools() {
+	first := len(t.woken.requests)
 	for _, w := range t.woken.service {
 		finished := t.pools.conflicting(w, func(x queueEntry) bool {
+			if w.Scope == Tree && slices.Contains(t.woken.requests[first:], x.Number) {
+				return true // it has several names in the tree
+			}
 			if !t.spendSteps(x.Request) {
 				return false
 			}

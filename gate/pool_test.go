@@ -138,3 +138,87 @@ func TestTheNewFieldsNeedLevelTwo(t *testing.T) {
 		}
 	}
 }
+
+// levelTwo is a table with the real bound on an entry's work, and a session.
+type levelTwo struct {
+	*gate.Table
+	session gate.SessionID
+}
+
+func newLevelTwo() levelTwo {
+	table := gate.New()
+	table.Apply(&gate.Command{Op: &gate.RaiseLevel{Level: 2}}, 1)
+	return levelTwo{table, table.Apply(&gate.Command{Op: &gate.OpenSession{TTL: time.Minute}}, 1).Result.Session}
+}
+
+// ask waits for count of the words, which are written as in a scenario, or with 0 for all.
+func (x levelTwo) ask(run string, count uint32, words ...string) {
+	op := &gate.Acquire{Run: run, Wait: time.Minute, Persistent: run == "ops", Attributes: gate.Attributes{Any: count}}
+	for _, word := range words {
+		want, _ := parseWant(word)
+		op.Wants = append(op.Wants, want)
+	}
+	x.Apply(&gate.Command{Session: x.session, Op: op}, 1)
+}
+
+func TestAPoolAmongManyReadersHidesNoneOfThem(t *testing.T) {
+	x := newLevelTwo()
+	x.ask("writer", 0, "a", "b")
+	x.ask("other", 0, "c")
+	x.ask("pool", 2, "a:shared", "b:shared", "c:shared")
+	for i := range gate.MaxSteps {
+		x.ask(fmt.Sprint("reader", i), 0, "a:shared")
+	}
+	x.ask("late", 0, "b:shared")
+	x.Apply(&gate.Command{Op: &gate.ReleaseRun{Run: "writer"}}, 1)
+	for range 10 {
+		x.Apply(&gate.Command{Op: &gate.Expire{}}, 1)
+	}
+	if left := x.Snapshot().Size().Requests; left != 0 {
+		t.Errorf("%d requests still wait: %v", left, x.Check())
+	}
+}
+
+func TestALargePoolDoesNotDelayTheReturnOfAnother(t *testing.T) {
+	x := newLevelTwo()
+	var large []string
+	for i := range 20 {
+		large = append(large, fmt.Sprintf("lab/a%02d", i))
+	}
+	x.ask("ops", 0, "lab:tree")
+	x.ask("large", 2, large...)
+	x.ask("small", 2, "lab/y", "lab/z")
+	if ended := x.Apply(&gate.Command{Op: &gate.ReleaseRun{Run: "ops"}}, 1).EndedRequests; len(ended) != 2 {
+		t.Errorf("the end of the freeze has granted %d of 2 requests", len(ended))
+	}
+}
+
+// The model has no tasks. Check finds a request that they have left behind although it is grantable.
+func TestTasksForgetNoRequestForAPoolOrASlot(t *testing.T) {
+	for seed := range rounds(t, 200) {
+		g := newGenerator(seeded{rand.New(rand.NewPCG(uint64(seed), 5))}, newModel())
+		x := newLevelTwo()
+		x.WithSteps(1 + seed%8)
+		for step := range 80 {
+			run := fmt.Sprint("r", g.n(12))
+			cmd := &gate.Command{Op: &gate.ReleaseRun{Run: run}}
+			if g.chance(65) {
+				a := &gate.Acquire{Run: run, Wait: time.Minute, Persistent: g.chance(25)}
+				g.references(a)
+				cmd = &gate.Command{Session: x.session, Op: a}
+			}
+			x.Apply(cmd, 1)
+			for range g.n(3) * 10 {
+				x.Apply(&gate.Command{Op: &gate.Expire{}}, 1)
+			}
+			if err := x.Check(); err != nil {
+				t.Fatalf("seed %d, step %d: %v", seed, step, err)
+			}
+			for r := range x.Snapshot().AllRequests() {
+				if x.IsWronglyParked(r) {
+					t.Fatalf("seed %d, step %d: request %d has Parked %t", seed, step, r.Number, r.Parked)
+				}
+			}
+		}
+	}
+}

@@ -108,8 +108,8 @@ func (t *Table) collect(candidates []*Request) []*Request {
 func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 	for {
 		for _, r := range t.firstInLine(Name{x.Name.Kind, x.From}, x.After) {
-			if r.Any > 0 && slices.Contains(candidates, r) {
-				continue // it is the first at many names
+			if r.isLastInLine(x.From) && slices.Contains(candidates, r) {
+				continue // a request for a pool is often the first at all its names
 			}
 			if !t.spendSteps(r) {
 				t.addTask(Task{Queue: x})
@@ -131,6 +131,16 @@ func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 		}
 		x.From, x.After = next, Place{}
 	}
+}
+
+// isLastInLine reports whether the request is for a pool, and ends the list of firstInLine at a text. Only such
+// a request may cost no steps: lookAt learns that the list was cut by running out of them.
+func (r *Request) isLastInLine(text string) bool {
+	if r.Any == 0 {
+		return false
+	}
+	w, _ := r.want(Name{Reference, text})
+	return w.Mode == Exclusive || r.Limit > 1
 }
 
 // spendSteps reports whether there are steps left to look at the request.
