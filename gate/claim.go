@@ -109,7 +109,8 @@ func (s *state) grantable(r *Request) []Want {
 // those that would stand behind it there.
 func (s *state) grantableAtOnce(c claim, left *effort) []Want {
 	own := s.requestOf(c.Owner())
-	if own != nil && own.Limit != c.Limit && slices.ContainsFunc(c.Wants, func(w Want) bool { return own.names(w.Name) }) {
+	isAwaited := func(w Want) bool { return own.names(w.Name) }
+	if own != nil && own.Limit != c.Limit && slices.ContainsFunc(c.Wants, isAwaited) {
 		return nil // the request would be granted as a hold with another limit
 	}
 	wants, inLine := s.available(c)

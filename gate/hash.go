@@ -78,8 +78,8 @@ func hashName(n Name) uint64 { return hashStart.name(n).sum() }
 
 func hashHold(x *Hold) uint64 {
 	return hashStart.word(1).want(x.strength()).word(uint64(x.Ended)<<32 | uint64(x.Limit)).text(string(x.User)).text(x.Run).id(x.Session).
-		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).word(uint64(x.Slot)).window(x.Window).
-		attributes(x.Attributes).sum()
+		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).
+		word(uint64(x.Slot)).window(x.Window).attributes(x.Attributes).sum()
 }
 
 func hashRequest(r *Request) uint64 {

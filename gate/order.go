@@ -148,7 +148,8 @@ func (p *placing) findHolders(c claim) {
 		for i, w := range c.joinedWants {
 			needsRoom := w.Name.Kind == Reference && p.state.needsRoom(c, i)
 			p.hasChoices = p.hasChoices || needsRoom || c.hasChoice()
-			if !c.has(i) && !p.state.blockingHolds(c.Owner(), w, follow) || needsRoom && !p.state.sharers(w.Name, follow) {
+			if !c.has(i) && !p.state.blockingHolds(c.Owner(), w, follow) ||
+				needsRoom && !p.state.sharers(w.Name, follow) {
 				return
 			}
 		}

@@ -35,7 +35,8 @@ func (p *placing) reduce(c claim) {
 		})
 	}
 	if stuck[p.run] && !p.isTooLarge() {
-		among := placing{state: p.state, run: p.run, turn: p.turn, left: p.left, stuck: stuck, cameFrom: make(map[Owner]edge)}
+		among := placing{state: p.state, run: p.run, turn: p.turn, left: p.left, stuck: stuck}
+		among.cameFrom = make(map[Owner]edge)
 		among.findHolders(c)
 		p.cycle = among.cycle
 	}

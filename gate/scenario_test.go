@@ -21,7 +21,8 @@ import (
 // and to the model beside it; both must do what the line says.
 //
 //	open SESSION [ttl=10s] [delay=5s]      close SESSION
-//	acquire RUN NAME... [limit=N] [any=N] [latest=yes] [min_hold=10s | hold_for=1h] [wait=20s] [session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
+//	acquire RUN NAME... [limit=N] [any=N] [latest=yes] [min_hold=10s | hold_for=1h] [wait=20s]
+//		[session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
 //	release RUN NAME[@TOKEN]... [session=S ...]
 //	downgrade RUN NAME [token=N]           break NAME@TOKEN | break NAME request=RUN
 //	release-run RUN                        term N

@@ -48,8 +48,8 @@ func (w Want) exclusiveIfKey() Want {
 
 // lowestLimit returns the lowest limit of a name's holders, or zero if none has a limit.
 func (s *state) lowestLimit(n Name) uint32 {
-	h, found := s.slots.Least(slotKey{name: n}, func(h *Hold) bool { return h.Name == n }, func(*Hold) bool { return false })
-	if found {
+	isOnName, none := func(h *Hold) bool { return h.Name == n }, func(*Hold) bool { return false }
+	if h, found := s.slots.Least(slotKey{name: n}, isOnName, none); found {
 		return h.Limit
 	}
 	if n.Kind == Key && s.holderCount(n) > 0 {

@@ -155,7 +155,9 @@ func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
 					above := Name{n.Kind, text}
 					want, _ := x.want(above)
 					mode := s.joined(x.Owner(), want).Mode
-					l.WaitingAbove = append(l.WaitingAbove, QueuedRequest{Request: x.Request, Name: above, Mode: mode, Scope: Tree, Position: position})
+					l.WaitingAbove = append(l.WaitingAbove, QueuedRequest{
+						Request: x.Request, Name: above, Mode: mode, Scope: Tree, Position: position,
+					})
 				}
 				return len(l.WaitingAbove) < MaxBlockers
 			})
