@@ -98,7 +98,7 @@ func (s *state) available(c claim) (wants []Want, inLine bool) {
 // grantable returns the wants that a waiting request may be granted now, or nil.
 func (s *state) grantable(r *Request) []Want {
 	// Without a task, all requests have been checked against the present policy.
-	if r.Parked || s.tasks.Len() > 0 && !s.mayWait(r) {
+	if s.tasks.Len() > 0 && !s.mayWait(r) {
 		return nil
 	}
 	wants, _ := s.available(s.claimOf(r))
@@ -109,7 +109,8 @@ func (s *state) grantable(r *Request) []Want {
 // those that would stand behind it there.
 func (s *state) grantableAtOnce(c claim, left *effort) []Want {
 	own := s.requestOf(c.Owner())
-	if own != nil && own.Limit != c.Limit && slices.ContainsFunc(c.Wants, func(w Want) bool { return own.names(w.Name) }) {
+	isAwaited := func(w Want) bool { return own.names(w.Name) }
+	if own != nil && own.Limit != c.Limit && slices.ContainsFunc(c.Wants, isAwaited) {
 		return nil // the request would be granted as a hold with another limit
 	}
 	wants, inLine := s.available(c)
