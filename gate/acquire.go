@@ -67,8 +67,12 @@ func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, heldLimit uin
 	if want := (Want{Name: wants[0].Name, Mode: keyMode(limit)}); want.Name.Kind == Key && want != wants[0] {
 		wants = []Want{want}
 	}
+	session := cmd.Session
+	if op.Any > 0 && op.TTL > 0 {
+		session = s.formerSession(Owner{cmd.Caller.User, op.Run}, wants) // until enterSession decides
+	}
 	return &Request{
-		Place: atTheEnd, Caller: cmd.Caller, Run: op.Run, Session: cmd.Session, Wants: wants, Limit: limit, Wait: op.Wait, Reason: op.Reason,
+		Place: atTheEnd, Caller: cmd.Caller, Run: op.Run, Session: session, Wants: wants, Limit: limit, Wait: op.Wait, Reason: op.Reason,
 		Persistent: op.Persistent, Latest: op.Latest, MinHold: op.MinHold, Attributes: op.Attributes,
 	}, 0
 }

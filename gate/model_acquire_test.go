@@ -65,6 +65,12 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 
 // requestOf is the request that an acquire makes.
 func (m *model) requestOf(session gate.SessionID, a *gate.Acquire, limit uint32) gate.Request {
+	for _, h := range slices.Backward(m.holds) { // a repeat with a ttl is of the session that the first copy opened
+		inPool := a.Any > 0 && slices.ContainsFunc(a.Wants, func(w gate.Want) bool { return w.Name == h.Name })
+		if s := m.session(h.Session); a.TTL > 0 && inPool && h.Run == a.Run && s != nil && s.Private {
+			session = s.ID
+		}
+	}
 	return gate.Request{
 		Persistent: a.Persistent, Latest: a.Latest, MinHold: a.MinHold,
 		Run: a.Run, Session: session, Wants: a.Wants, Limit: limit, Wait: a.Wait, At: m.now,

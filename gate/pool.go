@@ -58,6 +58,20 @@ func (c claim) heldIndexes() (indexes []int) {
 	return indexes
 }
 
+// formerSession returns the private session that an earlier copy of an acquire with a TTL may have opened:
+// that of the run's oldest hold in the pool that has one. It is zero if there is none.
+func (s *state) formerSession(run Owner, pool []Want) SessionID {
+	oldest := &Hold{Token: MaxToken}
+	for _, w := range pool {
+		if h := s.holdOf(run, w.Name); h != nil && h.Token < oldest.Token {
+			if x := s.session(h.Session); x != nil && x.Private {
+				oldest = h
+			}
+		}
+	}
+	return oldest.Session
+}
+
 // choose returns the wants of a pool that the claim would get now, or nil.
 func (s *state) choose(c claim) []Want {
 	type option struct {
