@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"lockd/cluster/internal/router"
@@ -75,9 +76,15 @@ func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 			return fmt.Errorf("%w: %q", ErrUnknownMember, to)
 		}
 	}
-	return n.router.Retry(ctx, n.router.AnswerDeadline, func(ctx context.Context, leader router.Leader) (err error) {
-		if leader.Self != nil || leader.Peer != id {
-			_, err = router.Transfer.AskOnce(ctx, n.router, leader, id)
+	// The news of the next leader can overtake the response of the old one. The next must not be asked, too.
+	var asked router.Leader
+	return n.router.Retry(ctx, n.router.AnswerDeadline, func(ctx context.Context, leader router.Leader) error {
+		if id == "" && asked.IsKnown() && leader.Peer != asked.Peer || leader.Self == nil && leader.Peer == id {
+			return nil
+		}
+		_, err := router.Transfer.AskOnce(ctx, n.router, leader, id)
+		if errors.Is(err, ErrOutcomeUnknown) {
+			asked = leader
 		}
 		return err
 	})
