@@ -164,7 +164,7 @@ func (r *Recorder) Activity(size gate.Size) api.Activity {
 	}
 	isOld := func(e api.Election) bool { return now.At.Sub(e.At).Abs() > electionAge }
 	return api.Activity{
-		Since: byPresentClock(r.since), Samples: samples,
+		Since: r.since.UTC(), Samples: samples, // "lockd restart" knows the process by Since
 		Elections: slices.DeleteFunc(slices.Clone(r.elections), isOld),
 	}
 }

@@ -37,3 +37,15 @@ func TestTheRecorderKeepsAnHourOfSamplesAndADayOfElections(t *testing.T) {
 		}
 	})
 }
+
+// "lockd restart" takes another Since for another process. The real clock is needed: its wall time and its
+// monotonic time never advance by quite the same.
+func TestSinceIsTheSameInEveryAnswer(t *testing.T) {
+	r := NewRecorder(prometheus.NewRegistry(), time.Now)
+	first := r.Activity(gate.Size{}).Since
+	for range 1000 {
+		if since := r.Activity(gate.Size{}).Since; !since.Equal(first) {
+			t.Fatalf("%v, and then %v", first, since)
+		}
+	}
+}
