@@ -1934,7 +1934,7 @@ components:
     Seq: {type: integer, format: int64, minimum: 1, description: 'The number of this command in its session, from 1. The cluster applies a command once, however often you send it'}
     Acked: {type: integer, format: int64, minimum: 0, description: You have seen the answers to all seqs up to this one}
     Done: {type: array, maxItems: 4096, items: {type: integer, format: int64, minimum: 1}, description: Later seqs whose answers you have seen}
-    Slot: {type: integer, minimum: 0, description: The lowest number that no other holder of the key had. It is below the limit}
+    Slot: {type: integer, minimum: 0, description: The lowest number that no other holder of the name had. It is below the limit}
     Reason: {type: string, maxLength: 512}
     Empty: {type: object, additionalProperties: false}
     Readiness:

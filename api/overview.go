@@ -37,7 +37,7 @@ type Summary struct {
 	// Holder is the first of HolderCount holds.
 	Holder      *Hold `json:"holder,omitzero"`
 	HolderCount int   `json:"holder_count"`
-	// Limit is that of a key.
+	// Limit is the lowest of the holders' limits. It is absent if none has one.
 	Limit uint32 `json:"limit,omitzero"`
 	// Longest has waited longest of WaiterCount requests.
 	Longest     *Waiter `json:"longest,omitzero"`

@@ -33,8 +33,8 @@ const (
 	// CodeAlreadyWaiting: The run already waits for something else. A run has one waiting request at a
 	// time.
 	CodeAlreadyWaiting Code = "already_waiting"
-	// CodeLimitMismatch: The run already holds the key with a higher limit. Release it before you ask for
-	// a lower one.
+	// CodeLimitMismatch: The run already holds the name with a higher limit, or shares it without one.
+	// Release it before you ask for a lower one.
 	CodeLimitMismatch Code = "limit_mismatch"
 	// CodeSuperseded: A newer request with latest has taken the place of this one. Skip the work.
 	CodeSuperseded Code = "superseded"

@@ -32,7 +32,7 @@ type wakeList struct {
 // free notes that something which covered w is gone or weaker.
 func (t *Table) free(w Want) { t.woken.freed = append(t.woken.freed, w) }
 
-// freeWants notes that a request is about to be in nobody's way.
+// freeWants notes that a request is about to stop blocking others: it leaves the queue, or is parked.
 func (t *Table) freeWants(r *Request) {
 	for _, w := range r.Wants {
 		t.free(t.joined(r.Owner(), w))
