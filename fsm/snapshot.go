@@ -97,7 +97,7 @@ func (s *snapshot) write(to io.Writer) error {
 	writeRecords(&w, taskRecord, view.AllTasks(), taskFields)
 	writeRecords(&w, acksRecord, view.AllAcks(), acksFields)
 	writeRecords(&w, replyRecord, view.AllReplies(), replyFields)
-	writeRecords(&w, holdRecord, view.AllHolds(), holdFields)
+	writeRecords(&w, holdRecord, view.BorrowedHolds(), holdFields)
 	writeRecords(&w, requestRecord, view.AllRequests(), requestFields)
 	writeRecords(&w, endingRecord, view.AllEndings(), endingFields)
 	writeRecords(&w, breakRecord, view.AllBreaks(), endingFields)

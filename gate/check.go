@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-
-	"lockd/gate/internal/cowtree"
 )
 
 // Check verifies every invariant of the table and returns an error that names
@@ -50,15 +48,15 @@ func (c *checker) fail(format string, args ...any) {
 
 // records verifies what the rules say of the records.
 func (c *checker) records() {
-	v := &View{state: *c.state}
+	v := &View{state: c.state}
 	tokens, closed, limited := make([]uint64, 0, c.holdCount), 0, 0
 	// Plain holds are the bulk of a large table. They overlap each other only if they have the same name, and
 	// then come one after the other. So most of them need no search among the plain holds.
 	withoutPlain, last := *c.state, Name{}
 	for _, k := range kinds {
-		withoutPlain.holds[k].trees[Exclusive][Node] = cowtree.Tree[indexKey, *Hold]{}
+		withoutPlain.holds[k].trees[Exclusive][Node] = index[indexKey, nameEntry, *Hold]{}
 	}
-	for h := range v.AllHolds() {
+	for h := range v.BorrowedHolds() {
 		tokens = append(tokens, h.Token)
 		among := c.state
 		if h.Mode == Exclusive && h.Scope == Node && !h.isClosed() && h.Name != last {
@@ -171,18 +169,18 @@ func (c *checker) history(h *history) {
 // indexes rebuilds the table from its records and compares all that was derived
 // from them.
 func (c *checker) indexes() {
-	now, anew := c.state, &(&View{state: *c.state}).rebuilt().state
+	now, anew := c.state, &(&View{state: c.state}).rebuilt().state
 	for _, x := range []struct {
 		what string
 		same bool
 	}{
-		{"holds by run", sameItems(now.holdsByRun.All, anew.holdsByRun.All)},
-		{"holds by session", sameItems(now.holdsBySession.All, anew.holdsBySession.All)},
+		{"holds by run", sameHolds(now.holdsByRun.All, anew.holdsByRun.All)},
+		{"holds by session", sameHolds(now.holdsBySession.All, anew.holdsBySession.All)},
 		{"lock delays", sameItems(now.lockDelays.All, anew.lockDelays.All)},
 		{"requests by run", sameItems(now.requestsByRun.All, anew.requestsByRun.All)},
 		{"requests by session", sameItems(now.requestsBySession.All, anew.requestsBySession.All)},
-		{"holds on keys", sameItems(now.holds[Key].all, anew.holds[Key].all)},
-		{"holds on references", sameItems(now.holds[Reference].all, anew.holds[Reference].all)},
+		{"holds on keys", sameHolds(now.holds[Key].all, anew.holds[Key].all)},
+		{"holds on references", sameHolds(now.holds[Reference].all, anew.holds[Reference].all)},
 		{"requests for keys", sameItems(now.requests[Key].all, anew.requests[Key].all)},
 		{"requests for references", sameItems(now.requests[Reference].all, anew.requests[Reference].all)},
 		{"requests with a limit", sameItems(now.limited.all, anew.limited.all)},
@@ -195,6 +193,7 @@ func (c *checker) indexes() {
 		{"histories that ended well", sameItems(now.evictionQueues[endedWell].All, anew.evictionQueues[endedWell].All)},
 		{"histories that ended badly", sameItems(now.evictionQueues[endedBadly].All, anew.evictionQueues[endedBadly].All)},
 		{"holds counted", now.holdCount == anew.holdCount},
+		{"holds stored", len(slices.Collect(now.holdStore.All)) == anew.holdCount},
 		{"replies counted", now.replyCount == anew.replyCount},
 		{"endings counted", now.endingCount == anew.endingCount},
 		{"tasks", sameItems(now.tasks.All, anew.tasks.All)},
@@ -210,4 +209,9 @@ func (c *checker) indexes() {
 
 func sameItems[T comparable](a, b iter.Seq[T]) bool {
 	return slices.Equal(slices.Collect(a), slices.Collect(b))
+}
+
+// sameHolds compares hashes, because each reading of a packed hold makes a new one.
+func sameHolds(a, b iter.Seq[*Hold]) bool {
+	return slices.EqualFunc(slices.Collect(a), slices.Collect(b), func(a, b *Hold) bool { return a.sum == b.sum })
 }

@@ -230,7 +230,7 @@ func (e *earliest) consider(x queueEntry) bool {
 }
 
 // among looks at the requests in an index that conflict with w.
-func (e *earliest) among(x *conflictIndex[queueEntry], w Want) {
+func (e *earliest) among(x *requestIndex, w Want) {
 	own := func(x queueEntry) bool { return x.Owner() == e.except }
 	for _, m := range conflictingModes(w.Mode) {
 		trees := &x.trees[m]
@@ -251,7 +251,7 @@ func (e *earliest) among(x *conflictIndex[queueEntry], w Want) {
 }
 
 // at looks at the requests in an index that wait at a text, whatever they want there.
-func (e *earliest) at(x *conflictIndex[queueEntry], text string) {
+func (e *earliest) at(x *requestIndex, text string) {
 	for m := range x.trees {
 		scanText(&x.trees[m][Node], text, e.consider)
 		scanText(&x.trees[m][Tree], text, e.consider)

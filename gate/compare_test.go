@@ -32,7 +32,7 @@ type pair struct {
 }
 
 func newPair(names []gate.Name, runs []string) *pair {
-	p := &pair{table: gate.New().WithoutTasks(), model: newModel(), names: names, runs: runs, running: map[gate.Timer]bool{}, thorough: 1}
+	p := &pair{table: gate.New().WithoutTasks().WithLooseHolds(2), model: newModel(), names: names, runs: runs, running: map[gate.Timer]bool{}, thorough: 1}
 	// The model knows the highest level only.
 	p.table.Apply(&gate.Command{Op: &gate.RaiseLevel{Level: gate.MaxLevel}}, 0)
 	p.model.counters.Upgrades = gate.MaxLevel - 1
@@ -374,6 +374,6 @@ func (p *pair) reload() error {
 	if got, want := table.Snapshot().Hash(), v.Hash(); got != want {
 		return fmt.Errorf("%w: hash %x after the reload, %x before", errDiffer, got, want)
 	}
-	p.table = table.WithoutTasks()
+	p.table = table.WithoutTasks().WithLooseHolds(0)
 	return p.compareStates()
 }

@@ -13,9 +13,14 @@ import (
 // holds. Conflicts of a reference are in three places: at the same text, at the
 // ancestors if an item there covers a tree, and, for a want of a tree, in the
 // contiguous range of texts below.
-type conflictIndex[T indexed] struct {
-	trees [3][2]cowtree.Tree[indexKey, T]
+type conflictIndex[E entry[indexKey, T], T indexed] struct {
+	trees [3][2]index[indexKey, E, T]
 }
+
+type (
+	holdIndex    = conflictIndex[nameEntry, *Hold]
+	requestIndex = conflictIndex[queueEntry, queueEntry]
+)
 
 // parked takes the place of the mode in a conflictIndex, for requests that conflict with nothing (pool.go).
 const parked Mode = 2
@@ -30,6 +35,13 @@ type indexKey struct {
 	place Place
 }
 
+func (k indexKey) compare(other indexKey) int {
+	if c := strings.Compare(k.text, other.text); c != 0 {
+		return c
+	}
+	return k.place.compare(other.place)
+}
+
 func (h *Hold) indexKey() indexKey { return indexKey{h.Name.Text, Place{Turn: h.Token}} }
 
 // queueEntry is a request in the queue of one of the names that it wants.
@@ -40,45 +52,45 @@ type queueEntry struct {
 
 func (w queueEntry) indexKey() indexKey { return indexKey{w.text, w.Place} }
 
-func standsBefore(a, b queueEntry) bool { return a.Place.before(b.Place) }
+func (w queueEntry) key(*holdStore) indexKey { return w.indexKey() }
 
-// newConflictIndex returns an empty index. less is nil, or the order by which
-// cowtree.Tree.Least finds items.
-func newConflictIndex[T indexed](epoch *cowtree.Epoch, less func(a, b T) bool) (x conflictIndex[T]) {
-	order := &cowtree.Order[indexKey, T]{
-		Less: less,
-		Rank: func(k indexKey) uint64 { return firstBytes(k.text) },
-		Compare: func(item T, k indexKey) int {
-			at := item.indexKey()
-			if c := strings.Compare(at.text, k.text); c != 0 {
-				return c
-			}
-			return at.place.compare(k.place)
-		},
-	}
+func (w queueEntry) record(*holdStore) queueEntry { return w }
+
+var requestsOfName = &cowtree.Order[probe[indexKey], queueEntry]{
+	Rank:    rankOfText,
+	Compare: func(w queueEntry, p probe[indexKey]) int { return w.indexKey().compare(p.key) },
+	Less:    func(a, b queueEntry) bool { return a.Place.before(b.Place) },
+}
+
+func newConflictIndex[E entry[indexKey, T], T indexed](epoch *cowtree.Epoch, order *cowtree.Order[probe[indexKey], E],
+) (x conflictIndex[E, T]) {
 	for m := range x.trees {
 		for s := range x.trees[m] {
-			x.trees[m][s] = cowtree.New(epoch, order)
+			x.trees[m][s].tree = cowtree.New(epoch, order)
 		}
 	}
 	return x
 }
 
-// firstBytes returns the first eight bytes of a text as a number that keeps the
-// order of texts.
-func firstBytes(s string) (n uint64) {
-	for i := range min(len(s), 8) {
-		n |= uint64(s[i]) << (56 - 8*i)
+const rankBytes = 8
+
+// rankOfText returns the first rankBytes of a text as a number that keeps the order of texts.
+func rankOfText(p probe[indexKey]) (n uint64) {
+	for i := range min(len(p.key.text), rankBytes) {
+		n |= uint64(p.key.text[i]) << (56 - 8*i)
 	}
 	return n
 }
 
-// add puts an item in as covering w.
-func (x *conflictIndex[T]) add(w Want, item T) { x.trees[w.Mode][w.Scope].Set(item.indexKey(), item) }
+// of returns the tree of the items that cover what w does.
+func (x *conflictIndex[E, T]) of(w Want) *index[indexKey, E, T] { return &x.trees[w.Mode][w.Scope] }
 
-func (x *conflictIndex[T]) remove(w Want, item T) { x.trees[w.Mode][w.Scope].Delete(item.indexKey()) }
+// addRequest puts an entry in as covering w.
+func addRequest(x *requestIndex, w Want, e queueEntry) { x.of(w).Set(e.indexKey(), e) }
 
-func (x *conflictIndex[T]) isEmpty() bool {
+func removeRequest(x *requestIndex, w Want, e queueEntry) { x.of(w).Delete(e.indexKey()) }
+
+func (x *conflictIndex[E, T]) isEmpty() bool {
 	for m := range x.trees {
 		if x.trees[m][Node].Len()+x.trees[m][Tree].Len() > 0 {
 			return false
@@ -88,7 +100,7 @@ func (x *conflictIndex[T]) isEmpty() bool {
 }
 
 // all yields every item, by mode, scope, text and number.
-func (x *conflictIndex[T]) all(yield func(T) bool) {
+func (x *conflictIndex[E, T]) all(yield func(T) bool) {
 	for m := range x.trees {
 		for s := range x.trees[m] {
 			for item := range x.trees[m][s].All {
@@ -102,7 +114,7 @@ func (x *conflictIndex[T]) all(yield func(T) bool) {
 
 // at calls yield for the items at text, tree by tree, until it returns false. It
 // reports whether it went through all of them.
-func (x *conflictIndex[T]) at(text string, yield func(T) bool) bool {
+func (x *conflictIndex[E, T]) at(text string, yield func(T) bool) bool {
 	for m := range x.trees {
 		for s := range x.trees[m] {
 			if !scanText(&x.trees[m][s], text, yield) {
@@ -115,7 +127,7 @@ func (x *conflictIndex[T]) at(text string, yield func(T) bool) bool {
 
 // page returns the items at text that stand after a place, in order: at most most of them,
 // and whether there are more.
-func (x *conflictIndex[T]) page(text string, after Place, most int) (items []T, more bool) {
+func (x *conflictIndex[E, T]) page(text string, after Place, most int) (items []T, more bool) {
 	for m := range x.trees {
 		for s := range x.trees[m] {
 			found := 0
@@ -138,7 +150,7 @@ func (x *conflictIndex[T]) page(text string, after Place, most int) (items []T, 
 }
 
 // countBefore counts the items at text that stand before a place.
-func (x *conflictIndex[T]) countBefore(text string, end Place) (count int) {
+func (x *conflictIndex[E, T]) countBefore(text string, end Place) (count int) {
 	for m := range x.trees {
 		for s := range x.trees[m] {
 			count += x.trees[m][s].Count(indexKey{text: text}, indexKey{text, end})
@@ -148,7 +160,7 @@ func (x *conflictIndex[T]) countBefore(text string, end Place) (count int) {
 }
 
 // first returns one of the items at text.
-func (x *conflictIndex[T]) first(text string) (item T, found bool) {
+func (x *conflictIndex[E, T]) first(text string) (item T, found bool) {
 	x.at(text, func(i T) bool {
 		item, found = i, true
 		return false
@@ -158,7 +170,7 @@ func (x *conflictIndex[T]) first(text string) (item T, found bool) {
 
 // conflicting calls yield for the items that conflict with w until it returns
 // false. It reports whether it went through all of them.
-func (x *conflictIndex[T]) conflicting(w Want, yield func(T) bool) bool {
+func (x *conflictIndex[E, T]) conflicting(w Want, yield func(T) bool) bool {
 	for _, m := range conflictingModes(w.Mode) {
 		trees := &x.trees[m]
 		if !scanText(&trees[Node], w.Name.Text, yield) || !scanText(&trees[Tree], w.Name.Text, yield) ||
@@ -171,7 +183,7 @@ func (x *conflictIndex[T]) conflicting(w Want, yield func(T) bool) bool {
 
 // conflictingBelow is conflicting for the items below w's name, where only a
 // tree reaches.
-func (x *conflictIndex[T]) conflictingBelow(w Want, yield func(T) bool) bool {
+func (x *conflictIndex[E, T]) conflictingBelow(w Want, yield func(T) bool) bool {
 	if w.Scope != Tree {
 		return true
 	}
@@ -193,7 +205,7 @@ func conflictingModes(m Mode) []Mode {
 }
 
 // next returns the first text at or after from that has an item.
-func (x *conflictIndex[T]) next(from string) (text string, found bool) {
+func (x *conflictIndex[E, T]) next(from string) (text string, found bool) {
 	for m := range x.trees {
 		for s := range x.trees[m] {
 			for item := range x.trees[m][s].From(indexKey{text: from}) {
@@ -212,7 +224,7 @@ func isBelow[T indexed](prefix string) func(T) bool {
 	return func(item T) bool { return strings.HasPrefix(item.indexKey().text, prefix) }
 }
 
-func scanText[T indexed](tree *cowtree.Tree[indexKey, T], text string, yield func(T) bool) bool {
+func scanText[E entry[indexKey, T], T indexed](tree *index[indexKey, E, T], text string, yield func(T) bool) bool {
 	for item := range tree.From(indexKey{text: text}) {
 		if item.indexKey().text != text {
 			break
@@ -224,7 +236,7 @@ func scanText[T indexed](tree *cowtree.Tree[indexKey, T], text string, yield fun
 	return true
 }
 
-func scanAncestors[T indexed](tree *cowtree.Tree[indexKey, T], text string, yield func(T) bool) bool {
+func scanAncestors[E entry[indexKey, T], T indexed](tree *index[indexKey, E, T], text string, yield func(T) bool) bool {
 	if tree.Len() == 0 {
 		return true
 	}
@@ -236,7 +248,7 @@ func scanAncestors[T indexed](tree *cowtree.Tree[indexKey, T], text string, yiel
 	return true
 }
 
-func scanPrefix[T indexed](tree *cowtree.Tree[indexKey, T], prefix string, yield func(T) bool) bool {
+func scanPrefix[E entry[indexKey, T], T indexed](tree *index[indexKey, E, T], prefix string, yield func(T) bool) bool {
 	for item := range tree.From(indexKey{text: prefix}) {
 		if !strings.HasPrefix(item.indexKey().text, prefix) {
 			break

@@ -13,6 +13,12 @@ func (t *Table) WithSteps(steps int) *Table {
 	return t
 }
 
+// WithLooseHolds lowers looseHolds, so that small tables pack their holds.
+func (t *Table) WithLooseHolds(holds int) *Table {
+	t.holdStore.MostLoose = holds
+	return t
+}
+
 // IsWronglyParked reports whether no task is left, and yet a request is parked that should not be, or the reverse.
 func (t *Table) IsWronglyParked(r *Request) bool {
 	return t.tasks.Len() == 0 && r.Parked != t.mustPark(t.claimOf(r))

@@ -8,7 +8,7 @@ import "fmt"
 type Loader struct {
 	table *Table
 	// holds and requests are put into the table once all are known.
-	holds    []*Hold
+	holds    holdFiller
 	requests []*Request
 	err      error
 }
@@ -52,7 +52,7 @@ func (l *Loader) ShareClient(x *Hold) {
 // Hold adds a hold.
 func (l *Loader) Hold(x *Hold) {
 	if x.Session.IsZero() || l.table.isLeftOver(x.Session) || l.alive(x.Session.Number, "a hold") {
-		l.holds = append(l.holds, x)
+		l.holds.add(&l.table.state, x)
 	}
 }
 
@@ -102,7 +102,7 @@ func (l *Loader) Table() (*Table, error) {
 }
 
 func (l *Loader) finish() {
-	l.table.putHolds(l.holds)
+	l.holds.fill(&l.table.state)
 	for _, r := range l.requests {
 		l.table.putRequest(r)
 	}

@@ -72,16 +72,19 @@ func TestHoldsAreLoadedUnlessTheyBreakARule(t *testing.T) {
 func TestCheckFindsIndexesThatDiffer(t *testing.T) {
 	for what, corrupt := range map[string]func(*Table, *Hold){
 		"a hold that its run lacks":            func(t *Table, h *Hold) { t.holdsByRun.Delete(runKey{h.Owner(), h.Name}) },
-		"a hold that the conflict index lacks": func(t *Table, h *Hold) { t.holds[Reference].remove(h.strength(), h) },
+		"a hold that the conflict index lacks": func(t *Table, h *Hold) { t.holds[Reference].of(h.strength()).Delete(h.indexKey()) },
 		"a hold that its session lacks":        func(t *Table, h *Hold) { t.holdsBySession.Delete(sessionKey{3, 1}) },
 		"a hold that is a lock delay too":      func(t *Table, h *Hold) { t.lockDelays.Set(h.Token, h) },
 		"another hold under the run": func(t *Table, h *Hold) {
 			other := *h
-			t.holdsByRun.Set(runKey{h.Owner(), h.Name}, &other)
+			other.At++
+			other.setSum()
+			t.holdsByRun.Set(h.runKey(), runEntry(t.holdStore.Add(&other)))
 		},
-		"another hash":       func(t *Table, _ *Hold) { t.hash++ },
-		"a wrong count":      func(t *Table, _ *Hold) { t.replyCount++ },
-		"usage without uses": func(t *Table, h *Hold) { t.count(usageKey{name: h.Name}, 1, 0, 0) },
+		"a hold that no index has": func(t *Table, h *Hold) { t.holdStore.Add(h) },
+		"another hash":             func(t *Table, _ *Hold) { t.hash++ },
+		"a wrong count":            func(t *Table, _ *Hold) { t.replyCount++ },
+		"usage without uses":       func(t *Table, h *Hold) { t.count(usageKey{name: h.Name}, 1, 0, 0) },
 	} {
 		table, err := loaded(heldBy("r1", "a", Exclusive, Node, 1), heldBy("r2", "b", Exclusive, Node, 2))
 		if err != nil || table.Check() != nil {

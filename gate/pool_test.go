@@ -198,7 +198,7 @@ func TestTasksForgetNoRequestForAPoolOrASlot(t *testing.T) {
 	for seed := range rounds(t, 200) {
 		g := newGenerator(seeded{rand.New(rand.NewPCG(uint64(seed), 5))}, newModel())
 		x := newLevelTwo()
-		x.WithSteps(1 + seed%8)
+		x.WithSteps(1 + seed%8).WithLooseHolds(seed % 5)
 		for step := range 80 {
 			run := fmt.Sprint("r", g.n(12))
 			cmd := &gate.Command{Op: &gate.ReleaseRun{Run: run}}

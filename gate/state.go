@@ -3,31 +3,31 @@ package gate
 import (
 	"cmp"
 	"iter"
-	"slices"
 	"strings"
 
 	"lockd/gate/internal/cowtree"
+	"lockd/gate/internal/packed"
 )
 
 // state is the whole content of a table: its records, each in every index that
 // finds it. A Table changes its state through the put and drop methods only,
-// which keep the indexes, the counts and the hash together. A copy of a state is
-// a version of the table once the epoch has advanced.
+// which keep the indexes, the counts and the hash together. Those of holds are in holds.go.
 type state struct {
 	epoch    *cowtree.Epoch
 	counters Counters
 	policy   Policy
 
-	// holds and requests have one index for each kind of name.
-	holds    [3]conflictIndex[*Hold]
-	requests [3]conflictIndex[queueEntry]
+	// holdStore contains the holds. holds and requests have one index for each kind of name.
+	holdStore *holdStore
+	holds     [3]holdIndex
+	requests  [3]requestIndex
 	// limited has the requests for references with a limit, too.
-	limited conflictIndex[queueEntry]
+	limited requestIndex
 	// pools has the requests that can be parked, too, always under their real modes.
-	pools conflictIndex[queueEntry]
+	pools requestIndex
 
-	holdsByRun     cowtree.Tree[runKey, *Hold]
-	holdsBySession cowtree.Tree[sessionKey, *Hold]
+	holdsByRun     index[runKey, runEntry, *Hold]
+	holdsBySession index[sessionKey, sessionEntry, *Hold]
 	lockDelays     cowtree.Tree[uint64, *Hold]  // by token
 	windows        cowtree.Tree[uint64, *Hold]  // by the token of the window
 	slots          cowtree.Tree[slotKey, *Hold] // holds with a limit above one
@@ -113,19 +113,6 @@ var (
 	byBreak   = &cowtree.Order[uint64, *Ending]{Rank: ownRank}
 	byEnding  = &cowtree.Order[uint64, Name]{Rank: ownRank}
 
-	holdsOfRun = &cowtree.Order[runKey, *Hold]{
-		Rank: func(k runKey) uint64 { return hashOwner(k.run) },
-		Compare: func(h *Hold, k runKey) int {
-			if c := compareOwners(h.Owner(), k.run); c != 0 {
-				return c
-			}
-			return compareNames(h.Name, k.name)
-		},
-	}
-	holdsOfSession = &cowtree.Order[sessionKey, *Hold]{
-		Rank:    func(k sessionKey) uint64 { return k.session },
-		Compare: func(h *Hold, k sessionKey) int { return cmp.Compare(h.Token, k.number) },
-	}
 	requestOfRun = &cowtree.Order[Owner, *Request]{
 		Rank:    hashOwner,
 		Compare: func(r *Request, run Owner) int { return compareOwners(r.Owner(), run) },
@@ -160,10 +147,8 @@ func newState() state {
 		policy:            allowAll{},
 		breaks:            cowtree.New(epoch, byBreak),
 		expiries:          cowtree.New(epoch, byBreak),
-		limited:           newConflictIndex(epoch, standsBefore),
-		pools:             newConflictIndex(epoch, standsBefore),
-		holdsByRun:        cowtree.New(epoch, holdsOfRun),
-		holdsBySession:    cowtree.New(epoch, holdsOfSession),
+		limited:           newConflictIndex(epoch, requestsOfName),
+		pools:             newConflictIndex(epoch, requestsOfName),
 		slots:             cowtree.New(epoch, bySlot),
 		windows:           cowtree.New(epoch, byToken),
 		lockDelays:        cowtree.New(epoch, byToken),
@@ -183,150 +168,20 @@ func newState() state {
 		s.evictionQueues[i] = cowtree.New(epoch, byEnding)
 	}
 	for _, k := range kinds {
-		s.holds[k] = newConflictIndex[*Hold](epoch, nil)
-		s.requests[k] = newConflictIndex(epoch, standsBefore)
+		s.holds[k] = newConflictIndex(epoch, holdsOfName)
+		s.requests[k] = newConflictIndex(epoch, requestsOfName)
 	}
+	s.holdsByRun.tree, s.holdsBySession.tree = cowtree.New(epoch, holdsOfRun), cowtree.New(epoch, holdsOfSession)
+	s.useStore(packed.New(epoch, holdCodec, looseHolds))
 	return s
 }
 
-func (s *state) putHold(h *Hold) { s.changeHold(h, true) }
-
-func (s *state) dropHold(h *Hold) { s.changeHold(h, false) }
-
-// changeHold puts a hold in, or takes it out. If its run waits, the conflict index
-// shows the run's request as what the run would hold once it is granted, so the
-// request is taken out before and put back after.
-func (s *state) changeHold(h *Hold, put bool) {
-	waiting := s.requestOf(h.Owner())
-	if waiting != nil {
-		s.unlist(waiting, h.Name)
-	}
-	if put {
-		s.indexHold(h)
-	} else {
-		s.unindexHold(h)
-	}
-	if waiting != nil {
-		s.list(waiting, h.Name)
-	}
-}
-
-// setSum hashes a new hold, or a copy of an old one. A hold that a table has already keeps
-// its sum, so that nothing is written while others read it.
-func (h *Hold) setSum() uint64 {
-	if sum := hashHold(h); h.sum != sum {
-		h.sum = sum
-	}
-	return h.sum
-}
-
-func (s *state) indexHold(h *Hold) {
-	s.holdCount++
-	s.hash += h.setSum()
-	s.holds[h.Name.Kind].add(h.strength(), h)
-	s.countHold(h, 1)
-	if h.Limit > 1 {
-		s.slots.Set(h.slotKey(), h)
-	}
-	s.indexTimers(h)
-	if h.isClosed() {
-		return
-	}
-	s.holdsByRun.Set(runKey{h.Owner(), h.Name}, h)
-	if !h.Session.IsZero() {
-		s.holdsBySession.Set(sessionKey{h.Session.Number, h.Token}, h)
-	}
-}
-
-func (s *state) indexTimers(h *Hold) {
-	if h.Delay > 0 {
-		s.lockDelays.Set(h.Token, h)
-	}
-	if h.Window != nil {
-		s.windows.Set(h.Window.Token, h)
-	}
-}
-
-// putHolds is putHold for all holds of a table that has no requests yet.
-func (s *state) putHolds(holds []*Hold) {
-	var conflicts [3][2][2][]*Hold // by kind, mode and scope
-	ofRuns := make([]*Hold, 0, len(holds))
-	ofSessions := make([]sessionHold, 0, len(holds))
-	var shared []*Hold
-	ofAccounts := make(map[string]int)
-	for _, h := range holds {
-		s.hash += h.setSum()
-		same := &conflicts[h.Name.Kind][h.Mode][h.Scope]
-		*same = append(*same, h)
-		if h.Limit > 1 {
-			shared = append(shared, h)
-		}
-		ofAccounts[accountOf(h.User, h.Client)]++
-		s.indexTimers(h)
-		if h.isClosed() {
-			continue
-		}
-		ofRuns = append(ofRuns, h)
-		if !h.Session.IsZero() {
-			ofSessions = append(ofSessions, sessionHold{sessionKey{h.Session.Number, h.Token}, h})
-		}
-	}
-	s.holdCount = len(holds)
-	for account, count := range ofAccounts { //archtest:any-order each has a usage of its own
-		s.count(usageKey{account: account}, 0, count, 0)
-	}
-	for _, k := range kinds {
-		for m := range conflicts[k] {
-			for scope, same := range conflicts[k][m] {
-				s.holds[k].trees[m][scope].Fill(same, (*Hold).indexKey)
-			}
-		}
-	}
-	s.holdsByRun.Fill(ofRuns, func(h *Hold) runKey { return runKey{h.Owner(), h.Name} })
-	s.holdsBySession.Fill(sortedBySession(ofSessions), func(h *Hold) sessionKey { return sessionKey{h.Session.Number, h.Token} })
-	s.slots.Fill(shared, (*Hold).slotKey)
-}
-
-type sessionHold struct {
-	sessionKey
-	hold *Hold
-}
-
-// sortedBySession returns the holds in the order of holdsBySession. Fill would sort them,
-// too, but load two holds from memory for each comparison: 0.4 s for a million holds.
-func sortedBySession(holds []sessionHold) []*Hold {
-	slices.SortFunc(holds, func(a, b sessionHold) int {
-		if c := cmp.Compare(a.session, b.session); c != 0 {
-			return c
-		}
-		return cmp.Compare(a.number, b.number)
-	})
-	sorted := make([]*Hold, len(holds))
-	for i := range holds {
-		sorted[i] = holds[i].hold
-	}
-	return sorted
-}
-
-func (s *state) unindexHold(h *Hold) {
-	s.holdCount--
-	s.hash -= h.sum
-	s.holds[h.Name.Kind].remove(h.strength(), h)
-	s.countHold(h, -1)
-	if h.Limit > 1 {
-		s.slots.Delete(h.slotKey())
-	}
-	if h.Window != nil {
-		s.windows.Delete(h.Window.Token)
-	}
-	if h.isClosed() {
-		s.lockDelays.Delete(h.Token)
-		return
-	}
-	s.holdsByRun.Delete(runKey{h.Owner(), h.Name})
-	if !h.Session.IsZero() {
-		s.holdsBySession.Delete(sessionKey{h.Session.Number, h.Token})
-	}
+// snapshot returns a version that never changes.
+func (s *state) snapshot() *state {
+	version, store := *s, *s.holdStore
+	version.useStore(&store)
+	s.epoch.Advance()
+	return &version
 }
 
 func (s *state) putRequest(r *Request) {
@@ -359,11 +214,11 @@ func (s *state) dropRequest(r *Request) {
 
 // list puts a request into the conflict index at one name, if it wants that, as
 // what its run would hold there.
-func (s *state) list(r *Request, n Name) { s.changeList(r, n, (*conflictIndex[queueEntry]).add) }
+func (s *state) list(r *Request, n Name) { s.changeList(r, n, addRequest) }
 
-func (s *state) unlist(r *Request, n Name) { s.changeList(r, n, (*conflictIndex[queueEntry]).remove) }
+func (s *state) unlist(r *Request, n Name) { s.changeList(r, n, removeRequest) }
 
-func (s *state) changeList(r *Request, n Name, change func(*conflictIndex[queueEntry], Want, queueEntry)) {
+func (s *state) changeList(r *Request, n Name, change func(*requestIndex, Want, queueEntry)) {
 	w, named := r.want(n)
 	if !named {
 		return

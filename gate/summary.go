@@ -3,8 +3,6 @@ package gate
 import (
 	"cmp"
 	"strings"
-
-	"lockd/gate/internal/cowtree"
 )
 
 // Summary is a name in brief, for a list of many.
@@ -39,7 +37,7 @@ type Search struct {
 // takes about a microsecond for each record. partial says that it has reached search.Most; the
 // names with waiting requests have their holders even then.
 func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
-	s := &v.state
+	s := v.state
 	byName := make(map[Name]*Summary)
 	of := func(n Name) *Summary {
 		x := byName[n]
@@ -82,7 +80,7 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 
 // scanReadable calls add for the items of a search, and reports whether it has reached the last.
 // Tree locks come first, because they are few and concern many.
-func scanReadable[T indexed](v *View, indexes *[3]conflictIndex[T], search Search, add func(Name, T)) bool {
+func scanReadable[E entry[indexKey, T], T indexed](v *View, indexes *[3]conflictIndex[E, T], search Search, add func(Name, T)) bool {
 	left := search.Most
 	scan := func(kind Kind, m Mode, scope Scope) {
 		from, more := v.seek(Name{kind, search.Prefix})
@@ -140,8 +138,8 @@ func (v *View) TreeLock(ref string, most int) Lock {
 }
 
 // onlyTrees returns a copy of the index, for reading, without the items that have the scope Node.
-func (x *conflictIndex[T]) onlyTrees() *conflictIndex[T] {
-	trees := newConflictIndex[T](new(cowtree.Epoch), nil)
+func (x *conflictIndex[E, T]) onlyTrees() *conflictIndex[E, T] {
+	var trees conflictIndex[E, T]
 	for m := range x.trees {
 		trees.trees[m][Tree] = x.trees[m][Tree]
 	}
@@ -159,10 +157,10 @@ type Extremes struct {
 
 // Extremes looks at every hold and every queue.
 func (v *View) Extremes() Extremes {
-	s := &v.state
+	s := v.state
 	x := Extremes{Persistent: s.holdsByRun.Len() - s.holdsBySession.Len()}
-	for h := range s.holdsByRun.All {
-		if x.OldestHold == 0 || h.At < x.OldestHold {
+	for h := range s.holdStore.All {
+		if !h.isClosed() && (x.OldestHold == 0 || h.At < x.OldestHold) {
 			x.OldestHold = h.At
 		}
 	}

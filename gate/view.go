@@ -10,7 +10,7 @@ import (
 // View is one version of a table. It never changes, and any number of goroutines may
 // read it. Callers must not change what its methods return.
 type View struct {
-	state state
+	state *state
 	// nextReadable is nil unless the view is Restricted.
 	nextReadable func(Name) (Name, bool)
 }
@@ -35,11 +35,7 @@ func (v *View) mayRead(n Name) bool {
 }
 
 // Snapshot returns the present version in constant time.
-func (t *Table) Snapshot() *View {
-	v := &View{state: t.state}
-	t.epoch.Advance()
-	return v
-}
+func (t *Table) Snapshot() *View { return &View{state: t.snapshot()} }
 
 // Lock is one name with a part of its holders and waiters. An unused name has no
 // holders, no waiters and, if it is a key, limit 1.
@@ -98,7 +94,7 @@ type Size struct{ Holds, Requests, Sessions, Replies, Endings int }
 
 // Size returns how much the version holds.
 func (v *View) Size() Size {
-	s := &v.state
+	s := v.state
 	return Size{s.holdCount, s.requestsByNumber.Len(), s.sessions.Len(), s.replyCount, s.endingCount}
 }
 
@@ -114,7 +110,7 @@ func (v *View) Lock(n Name) Lock { return v.LockAfter(n, Cursor{}, MaxListed) }
 // LockAfter returns the holders and waiters of a name that come after a place, at most
 // most of each.
 func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
-	s := &v.state
+	s := v.state
 	holds, requests := &s.holds[n.Kind], &s.requests[n.Kind]
 	l := Lock{Name: n, HolderCount: holds.countBefore(n.Text, atTheEnd), WaiterCount: int(s.waitingAt(n))}
 	if l.Limit = s.lowestLimit(n); n.Kind == Key {
@@ -172,7 +168,7 @@ func (v *View) Place(r *Request) (position, waiting uint32) { return v.state.pla
 
 // BlockedBy returns the runs that a waiting request waits for.
 func (v *View) BlockedBy(r *Request) Blockers {
-	s := &v.state
+	s := v.state
 	b := blockerSearch{claim: s.claimOf(r)}
 	for i, w := range b.joinedWants {
 		switch {
@@ -218,7 +214,7 @@ func (b *blockerSearch) look(run Owner) bool {
 // searchBlockers looks at the items that conflict with w and that stand before end.
 // It differs from conflictIndex.conflicting in that it passes over the later requests of a
 // long queue.
-func searchBlockers[T indexed](b *blockerSearch, x *conflictIndex[T], w Want, end Place, runOf func(T) Owner) {
+func searchBlockers[E entry[indexKey, T], T indexed](b *blockerSearch, x *conflictIndex[E, T], w Want, end Place, runOf func(T) Owner) {
 	w = w.exclusiveIfKey()
 	at := func(m Mode, scope Scope, text string) bool {
 		for item := range x.trees[m][scope].From(indexKey{text: text}) {
@@ -253,7 +249,7 @@ func searchBlockers[T indexed](b *blockerSearch, x *conflictIndex[T], w Want, en
 // hold or a request, sorted by text.
 func (v *View) Names(kind Kind, prefix, after string) iter.Seq[Name] {
 	return func(yield func(Name) bool) {
-		s := &v.state
+		s := v.state
 		from := prefix
 		if after >= from {
 			from = after + "\x00"
@@ -416,6 +412,25 @@ func (v *View) AllHolds() iter.Seq[*Hold] {
 			for h := range v.state.holds[k].all {
 				if !yield(h) {
 					return
+				}
+			}
+		}
+	}
+}
+
+// BorrowedHolds is AllHolds for a caller that keeps no hold, and no pointer of one, until the next. It
+// makes no garbage.
+func (v *View) BorrowedHolds() iter.Seq[*Hold] {
+	return func(yield func(*Hold) bool) {
+		buffer := new(Hold)
+		for _, k := range kinds {
+			for m := range v.state.holds[k].trees {
+				for _, x := range v.state.holds[k].trees[m] {
+					for e := range x.tree.All {
+						if !yield(x.holds.Borrow(e.ref, buffer)) {
+							return
+						}
+					}
 				}
 			}
 		}

@@ -1,7 +1,6 @@
 package cowtree
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 	"sort"
@@ -12,9 +11,9 @@ const (
 	// minItems.
 	maxItems = 63
 	minItems = maxItems / 4
-	// filledItems is how many items the nodes of a tree get from Fill, at most: there
-	// is room for some more before a node must split.
-	filledItems = maxItems * 3 / 4
+	// spareItems is for how many more items a node gets memory when it is copied or grows. To double
+	// it, as append does, would leave a large tree half empty.
+	spareItems = 4
 )
 
 // Epoch tells the nodes that a snapshot may have from those that are new. All
@@ -148,11 +147,23 @@ func (n *node[T]) all(yield func(T) bool) bool {
 
 // From returns the items that do not come before the key, in order.
 func (t *Tree[K, T]) From(key K) iter.Seq[T] {
-	return func(yield func(T) bool) {
-		if t.Len() > 0 {
-			t.ascend(t.root, t.order.Rank(key), key, yield)
-		}
+	return func(yield func(T) bool) { t.Ascend(key, yield) }
+}
+
+// Ascend calls yield for the items of From until it returns false.
+func (t *Tree[K, T]) Ascend(key K, yield func(T) bool) {
+	if t.Len() > 0 {
+		t.ascend(t.root, t.order.Rank(key), key, yield)
 	}
+}
+
+// First returns the first item that does not come before the key.
+func (t *Tree[K, T]) First(key K) (item T, found bool) {
+	t.Ascend(key, func(first T) bool {
+		item, found = first, true
+		return false
+	})
+	return item, found
 }
 
 func (t *Tree[K, T]) ascend(n *node[T], rank uint64, from K, yield func(T) bool) bool {
@@ -231,6 +242,9 @@ func (t *Tree[K, T]) Count(from, to K) int { return max(0, t.before(to)-t.before
 
 // before counts the items that come before the key.
 func (t *Tree[K, T]) before(key K) (count int) {
+	if t.Len() == 0 {
+		return 0
+	}
 	rank := t.order.Rank(key)
 	for n := t.root; n != nil; {
 		i, found := t.search(n, rank, key)
@@ -252,9 +266,14 @@ func (t *Tree[K, T]) before(key K) (count int) {
 // writable returns the node at p, or a copy in its place if a snapshot has it.
 func (t *Tree[K, T]) writable(p **node[T]) *node[T] {
 	if n := *p; n.epoch != t.epoch.number {
-		*p = &node[T]{entries: slices.Clone(n.entries), children: slices.Clone(n.children), epoch: t.epoch.number, size: n.size, least: n.least}
+		*p = &node[T]{roomy(n.entries), slices.Clone(n.children), t.epoch.number, n.size, n.least}
 	}
 	return *p
+}
+
+// roomy returns a copy of entries with room for spareItems more.
+func roomy[T any](entries []entry[T]) []entry[T] {
+	return append(slices.Grow([]entry[T](nil), len(entries)+spareItems), entries...)
 }
 
 // Update returns where the item of the key lies, or nil. The caller may change it
@@ -290,52 +309,6 @@ func (t *Tree[K, T]) Set(key K, item T) (old T, replaced bool) {
 	return old, replaced
 }
 
-// Fill adds all items to an empty tree, which is much faster than to Set each. keyOf
-// returns the key of an item. Only one of the items that have the same key is added.
-func (t *Tree[K, T]) Fill(items []T, keyOf func(T) K) {
-	entries := make([]entry[T], len(items))
-	for i, item := range items {
-		entries[i] = entry[T]{t.order.Rank(keyOf(item)), item}
-	}
-	compare := func(a, b entry[T]) int {
-		if c := cmp.Compare(a.rank, b.rank); c != 0 || t.order.Compare == nil {
-			return c
-		}
-		return t.order.Compare(a.item, keyOf(b.item))
-	}
-	slices.SortFunc(entries, compare)
-	entries = slices.CompactFunc(entries, func(a, b entry[T]) bool { return compare(a, b) == 0 })
-	t.root = t.build(entries, nil)
-}
-
-// build returns the root of a tree that has the entries, which are in order, above the
-// children. It makes one level of nodes. The entries between these nodes, if there are
-// several, go to the level above.
-func (t *Tree[K, T]) build(entries []entry[T], children []*node[T]) *node[T] {
-	var nodes []*node[T]
-	var between []entry[T]
-	for left := len(entries)/(filledItems+1) + 1; left > 0; left-- {
-		size := (len(entries) - (left - 1)) / left
-		n := &node[T]{entries: make([]entry[T], size, maxItems+1), epoch: t.epoch.number}
-		copy(n.entries, entries)
-		if children != nil {
-			n.children = slices.Clone(children[:size+1])
-			children = children[size+1:]
-		}
-		n.size = n.countItems()
-		t.findLeast(n)
-		nodes = append(nodes, n)
-		if left > 1 {
-			between = append(between, entries[size])
-			entries = entries[size+1:]
-		}
-	}
-	if len(nodes) == 1 {
-		return nodes[0]
-	}
-	return t.build(between, nodes)
-}
-
 func (n *node[T]) countItems() int {
 	count := len(n.entries)
 	for _, child := range n.children {
@@ -352,6 +325,9 @@ func (t *Tree[K, T]) set(n *node[T], key K, e entry[T]) (old T, replaced bool) {
 		old, n.entries[i].item = n.entries[i].item, e.item
 		return old, true
 	case n.children == nil:
+		if len(n.entries) == cap(n.entries) {
+			n.entries = roomy(n.entries)
+		}
 		n.entries = slices.Insert(n.entries, i, e)
 		n.size++
 		return old, false

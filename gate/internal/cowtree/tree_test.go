@@ -216,7 +216,11 @@ func TestAFilledTreeEqualsOneThatGrew(t *testing.T) {
 			for _, item := range items {
 				grown.Set(item, item)
 			}
-			filled.Fill(append(items, items[:size/2]...), func(item int) int { return item })
+			var filler Filler[int]
+			for _, item := range slices.Concat(items, items[:size/2]) {
+				filled.Collect(&filler, item, item)
+			}
+			filled.Fill(&filler, func(item int) int { return item })
 			checkNodes(t, &filled)
 			if !slices.Equal(itemsOf(&filled), itemsOf(&grown)) {
 				t.Fatalf("%d items: the filled tree has others", size)
