@@ -2,7 +2,7 @@ package gate
 
 import (
 	"cmp"
-	"strings"
+	"encoding/binary"
 
 	"lockd/gate/internal/cowtree"
 	"lockd/gate/internal/packed"
@@ -117,23 +117,21 @@ var holdsOfSession = &cowtree.Order[probe[sessionKey], sessionEntry]{
 // nameEntry is a hold in state.holds. It contains the beginning of the name, so that a search seldom
 // needs the store.
 type nameEntry struct {
-	ref packed.Ref
-	// head are the bytes that follow those of the rank. size is that of the name, or more than headEnd.
-	head [headEnd - rankBytes]byte
-	size uint8
+	ref  packed.Ref
+	head head
 }
 
-const headEnd = 23
+// head contains the bytes of a text from rankBytes to headEnd, and then the text's size, or headEnd+1 if
+// it is longer. Texts of equal rank and different heads are in the order of their heads.
+type head [2]uint64
 
-func headOf(text string) (head string, size int) {
-	return text[min(len(text), rankBytes):min(len(text), headEnd)], min(len(text), headEnd+1)
-}
+const headEnd = rankBytes + 15
 
-func newNameEntry(ref packed.Ref, text string) nameEntry {
-	head, size := headOf(text)
-	e := nameEntry{ref: ref, size: uint8(size)}
-	copy(e.head[:], head)
-	return e
+func headOf(text string) head {
+	var b [16]byte
+	copy(b[:15], text[min(len(text), rankBytes):])
+	b[15] = byte(min(len(text), headEnd+1))
+	return head{binary.BigEndian.Uint64(b[:]), binary.BigEndian.Uint64(b[8:])}
 }
 
 func (e nameEntry) record(holds *holdStore) *Hold { return holds.Get(e.ref) }
@@ -146,12 +144,8 @@ func (e nameEntry) key(holds *holdStore) indexKey {
 var holdsOfName = &cowtree.Order[probe[indexKey], nameEntry]{
 	Rank: rankOfText,
 	Compare: func(e nameEntry, p probe[indexKey]) int {
-		head, size := headOf(p.key.text)
-		if c := strings.Compare(string(e.head[:max(0, min(int(e.size), headEnd)-rankBytes)]), head); c != 0 {
-			return c
-		}
-		if c := cmp.Compare(int(e.size), size); c != 0 {
-			return c
+		if other := headOf(p.key.text); other != e.head {
+			return cmp.Or(cmp.Compare(e.head[0], other[0]), cmp.Compare(e.head[1], other[1]))
 		}
 		return e.key(p.holds).compare(p.key)
 	},

@@ -1,10 +1,5 @@
 package gate
 
-import (
-	"lockd/gate/internal/cowtree"
-	"lockd/gate/internal/packed"
-)
-
 // This file keeps the indexes of holds, their counts and the hash together.
 
 func (s *state) putHold(h *Hold) { s.changeHold(h, true) }
@@ -42,8 +37,8 @@ func (h *Hold) runKey() runKey { return runKey{h.Owner(), h.Name} }
 
 func (h *Hold) sessionKey() sessionKey { return sessionKey{h.Session.Number, h.Token} }
 
-// storeHold does all that a new hold needs, but for the indexes that a holdFiller fills.
-func (s *state) storeHold(h *Hold) packed.Ref {
+// noteHold counts and hashes a new hold, and indexes its timers.
+func (s *state) noteHold(h *Hold) {
 	s.holdCount++
 	s.hash += h.setSum()
 	s.countHold(h, 1)
@@ -53,12 +48,12 @@ func (s *state) storeHold(h *Hold) packed.Ref {
 	if h.Window != nil {
 		s.windows.Set(h.Window.Token, h)
 	}
-	return s.holdStore.Add(h)
 }
 
 func (s *state) indexHold(h *Hold) {
-	ref := s.storeHold(h)
-	s.holds[h.Name.Kind].of(h.strength()).Set(h.indexKey(), newNameEntry(ref, h.Name.Text))
+	s.noteHold(h)
+	ref := s.holdStore.Add(h)
+	s.holds[h.Name.Kind].of(h.strength()).Set(h.indexKey(), nameEntry{ref, headOf(h.Name.Text)})
 	if h.Limit > 1 {
 		s.slots.Set(h.slotKey(), h)
 	}
@@ -101,40 +96,4 @@ func (s *state) useStore(store *holdStore) {
 			s.holds[k].trees[m][Node].holds, s.holds[k].trees[m][Tree].holds = store, store
 		}
 	}
-}
-
-// A holdFiller does putHold for all holds of a table that has no requests yet.
-type holdFiller struct {
-	byName    [3][2][2]cowtree.Filler[nameEntry] // by kind, mode and scope
-	byRun     cowtree.Filler[runEntry]
-	bySession cowtree.Filler[sessionEntry]
-	bySlot    cowtree.Filler[*Hold]
-}
-
-func (f *holdFiller) add(s *state, h *Hold) {
-	ref, byName := s.storeHold(h), &f.byName[h.Name.Kind][h.Mode][h.Scope]
-	s.holds[h.Name.Kind].of(h.strength()).Collect(byName, h.indexKey(), newNameEntry(ref, h.Name.Text))
-	if h.Limit > 1 {
-		s.slots.Collect(&f.bySlot, h.slotKey(), h)
-	}
-	if h.isClosed() {
-		return
-	}
-	s.holdsByRun.Collect(&f.byRun, h.runKey(), runEntry(ref))
-	if !h.Session.IsZero() {
-		s.holdsBySession.Collect(&f.bySession, h.sessionKey(), sessionEntry{ref, h.Token})
-	}
-}
-
-func (f *holdFiller) fill(s *state) {
-	for _, k := range kinds {
-		for m := range f.byName[k] {
-			for scope := range f.byName[k][m] {
-				s.holds[k].trees[m][scope].Fill(&f.byName[k][m][scope])
-			}
-		}
-	}
-	s.holdsByRun.Fill(&f.byRun)
-	s.holdsBySession.Fill(&f.bySession)
-	s.slots.Fill(&f.bySlot, (*Hold).slotKey)
 }

@@ -10,7 +10,11 @@ import (
 const filledItems = maxItems * 3 / 4
 
 // A Filler collects the items for Fill. The zero value is empty.
-type Filler[T any] struct{ entries []entry[T] }
+type Filler[T any] struct {
+	// Precedes may be nil. If it returns true, a comes before b, and Fill need not compare them.
+	Precedes func(a, b T) bool
+	entries  []entry[T]
+}
 
 // Collect adds an item to f.
 func (t *Tree[K, T]) Collect(f *Filler[T], key K, item T) {
@@ -25,8 +29,11 @@ func (t *Tree[K, T]) Collect(f *Filler[T], key K, item T) {
 // that have the same key is added.
 func (t *Tree[K, T]) Fill(f *Filler[T], keyOf func(T) K) {
 	compare := func(a, b entry[T]) int {
-		if t.order.Compare == nil {
+		switch {
+		case t.order.Compare == nil:
 			return 0
+		case f.Precedes != nil && f.Precedes(a.item, b.item):
+			return -1
 		}
 		return t.order.Compare(a.item, keyOf(b.item))
 	}

@@ -1,7 +1,6 @@
 package packed
 
 import (
-	"bytes"
 	"encoding/binary"
 	"math"
 	"sort"
@@ -14,8 +13,8 @@ const (
 	// rowBytes is the size of a row of page.table: the Ref's distance from page.first, and the
 	// record's offset in page.records, as two 16-bit numbers.
 	rowBytes = 4
-	// sharedBytes is the beginning of a page in which Writer.SharedText looks for a text.
-	sharedBytes = 512
+	// sharedTexts is how many texts the records of a page can share.
+	sharedTexts = 12
 )
 
 // A page contains records in the order of their Refs. Only live changes.
@@ -49,6 +48,13 @@ func (p *page) find(ref Ref) (row int, found bool) {
 type Writer struct {
 	first, last    Ref
 	table, records []byte
+	// shared are the first texts that SharedText has written.
+	shared []sharedText
+}
+
+type sharedText struct {
+	text string
+	at   int
 }
 
 // begin starts the next record. It returns false if the page is full.
@@ -69,7 +75,8 @@ func (w *Writer) begin(ref Ref) bool {
 func (w *Writer) finish() page {
 	both, rows := string(w.table)+string(w.records), len(w.table)/rowBytes
 	p := page{w.first, w.last, 1<<rows - 1, both[:len(w.table)], both[len(w.table):]}
-	w.table, w.records = w.table[:0], w.records[:0]
+	clear(w.shared)
+	w.table, w.records, w.shared = w.table[:0], w.records[:0], w.shared[:0]
 	return p
 }
 
@@ -85,13 +92,20 @@ func (w *Writer) Text(s string) {
 // SharedText is Text for a text that other records of the page may have, too. It then writes only
 // where the text is.
 func (w *Writer) SharedText(s string) {
-	at := bytes.Index(w.records[:min(len(w.records), sharedBytes)], []byte(s))
-	if at < 0 || s == "" {
+	if s == "" {
 		w.Text(s)
 		return
 	}
-	w.Number(uint64(len(s))<<1 | 1)
-	w.Number(uint64(at))
+	for _, known := range w.shared {
+		if known.text == s {
+			w.Number(uint64(len(s))<<1 | 1)
+			w.Number(uint64(known.at))
+			return
+		}
+	}
+	if w.Text(s); len(w.shared) < sharedTexts {
+		w.shared = append(w.shared, sharedText{s, len(w.records) - len(s)})
+	}
 }
 
 // A Reader decodes one record, in the order in which a Writer has written it.

@@ -10,6 +10,9 @@ import (
 // Ref names a record of one Store. No two records get the same Ref.
 type Ref uint64
 
+// Nth returns how many records were added to the Store before this one.
+func (r Ref) Nth() int { return int(r&^neverPacked) - 1 }
+
 // neverPacked is set in the Ref of a record that Codec.Fits has refused.
 const neverPacked Ref = 1 << 63
 
@@ -32,9 +35,10 @@ type Store[T any] struct {
 	// loose contains the records that are not packed. young counts those that will be.
 	loose cowtree.Tree[Ref, record[T]]
 	young int
-	// pages are ordered by their last Ref.
-	pages cowtree.Tree[Ref, page]
-	last  Ref
+	// pages are ordered by their last Ref. All records up to packedUntil are in them.
+	pages       cowtree.Tree[Ref, page]
+	packedUntil Ref
+	last        Ref
 	// writer is only a buffer. Snapshots do not use it.
 	writer *Writer
 }
@@ -71,26 +75,50 @@ func (s *Store[T]) Add(x *T) Ref {
 	return ref
 }
 
-// packOldest moves the oldest loose records to a new page.
+// Load is Add for the first records of a Store, which it packs at once. The caller must call Flush
+// before any other method.
+func (s *Store[T]) Load(x *T) Ref {
+	if !s.codec.Fits(x) {
+		return s.Add(x)
+	}
+	s.last++
+	s.pack(s.last, x)
+	return s.last
+}
+
+// pack adds a record to the page that is being written, or to the next.
+func (s *Store[T]) pack(ref Ref, x *T) {
+	for !s.writer.begin(ref) {
+		s.Flush()
+	}
+	s.codec.Pack(s.writer, x)
+}
+
+// Flush finishes the page that is being written.
+func (s *Store[T]) Flush() {
+	if p := s.writer.finish(); p.rows() > 0 {
+		s.pages.Set(p.last, p)
+		s.packedUntil = max(s.packedUntil, p.last)
+	}
+}
+
+// packOldest packs as many of the oldest loose records as a page can have.
 func (s *Store[T]) packOldest() {
-	for x := range s.loose.All {
-		if x.ref >= neverPacked || !s.writer.begin(x.ref) {
-			break
-		}
-		s.codec.Pack(s.writer, x.value)
+	for range min(s.young, pageRecords) {
+		x, _ := s.loose.First(0)
+		s.loose.Delete(x.ref)
+		s.young--
+		s.pack(x.ref, x.value)
 	}
-	p := s.writer.finish()
-	for row := range p.rows() {
-		s.loose.Delete(p.ref(row))
-	}
-	s.young -= p.rows()
-	s.pages.Set(p.last, p)
+	s.Flush()
 }
 
 // Find returns a record if it is loose. Otherwise it returns nil, and a Reader of the record.
 func (s *Store[T]) Find(ref Ref) (*T, Reader) {
-	if x, found := s.loose.Get(ref); found {
-		return x.value, Reader{}
+	if ref > s.packedUntil {
+		if x, found := s.loose.Get(ref); found {
+			return x.value, Reader{}
+		}
 	}
 	p, row := s.locate(ref)
 	return nil, p.reader(row)
@@ -165,21 +193,12 @@ func (s *Store[T]) Delete(ref Ref) {
 
 // repack writes the remaining records of a page anew, so that the memory of the others is free.
 func (s *Store[T]) repack(old page) {
-	flush := func() {
-		if p := s.writer.finish(); p.rows() > 0 {
-			s.pages.Set(p.last, p)
-		}
-	}
 	buffer := new(T)
 	for row := range old.rows() {
-		if !old.isLive(row) {
-			continue
+		if old.isLive(row) {
+			s.codec.Unpack(old.reader(row), buffer)
+			s.pack(old.ref(row), buffer)
 		}
-		for !s.writer.begin(old.ref(row)) { // records grow if a text that they shared is gone
-			flush()
-		}
-		s.codec.Unpack(old.reader(row), buffer)
-		s.codec.Pack(s.writer, buffer)
 	}
-	flush()
+	s.Flush()
 }

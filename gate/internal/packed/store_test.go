@@ -51,6 +51,13 @@ func TestEachVersionKeepsItsRecords(t *testing.T) {
 		random, epoch := rand.New(rand.NewPCG(1, uint64(seed))), new(cowtree.Epoch)
 		text := func() string { return strings.Repeat("ab"[random.IntN(2):], []int{0, 1, 9, 250, 1500}[random.IntN(5)]) }
 		s, want, refs := New(epoch, codec, mostLoose), make(map[Ref]sample), []Ref(nil)
+		for range 50 * seed {
+			x := sample{own: text(), shared: text(), unusual: random.IntN(10) == 0}
+			refs = append(refs, s.Load(&x))
+			want[refs[len(refs)-1]] = x
+		}
+		s.Flush()
+		epoch.Advance()
 		version, wantThen := *s, maps.Clone(want)
 		for step := range 20_000 {
 			if grows := step%8000 < 4000; len(refs) > 0 && (random.IntN(4) == 0) == grows {
@@ -79,10 +86,11 @@ func TestEachVersionKeepsItsRecords(t *testing.T) {
 func TestAPageIsSplitIfItsRecordsLoseTheTextThatTheyShared(t *testing.T) {
 	s, want := New(new(cowtree.Epoch), codec, pageRecords-1), make(map[Ref]sample)
 	for i := range pageRecords {
-		x := sample{shared: strings.Repeat("s", sharedBytes-10)}
-		if i >= pageRecords/2 {
-			x.own = strings.Repeat("o", 2000)
+		x := sample{shared: strings.Repeat("s", 3000)}
+		if i >= pageRecords/2 && i < pageRecords/2+sharedTexts { // they will use up the shared texts
+			x.shared = strings.Repeat("t", i)
 		}
+		x.own = strings.Repeat("o", 500)
 		want[s.Add(&x)] = x
 	}
 	for ref := Ref(1); ref <= pageRecords/2; ref++ {

@@ -1,0 +1,75 @@
+package router
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"lockd/cluster/internal/collector"
+	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/leader"
+	"lockd/cluster/internal/reads"
+)
+
+// queryPatience is how long queries wait at most for those before them to be answered.
+const queryPatience = 3 * time.Millisecond
+
+// A Query is a read that may share a message with others.
+type Query struct {
+	reads.Request
+	// Done receives Nth and the response, once. It must not block. The errors are those of Retry.
+	Done func(nth int, response reads.Response, err error)
+	Nth  int
+	// Context is done when the caller no longer waits. Done is called nevertheless.
+	Context context.Context
+}
+
+func (r *Router) newQueryCollector() *collector.Collector[Query] {
+	return collector.New(collector.Config[Query]{
+		Send: r.sendQueries, Spawn: r.env.Spawn, Patience: queryPatience,
+		MaxBatch: reads.MaxBatch, MaxPending: env.Unreserved(leader.MaxConfirmations),
+	})
+}
+
+// Submit has the leader run the queries linearizably. It does not wait.
+func (r *Router) Submit(queries ...Query) {
+	refused, err := r.queries.Add(queries...)
+	for _, q := range refused {
+		q.Done(q.Nth, reads.Response{}, err)
+	}
+}
+
+// sendQueries asks for the queries together. Those that the leader leaves out then go one by one.
+func (r *Router) sendQueries(queries []Query) {
+	if len(queries) == 1 {
+		r.sendQuery(queries[0])
+		return
+	}
+	var responses []reads.Response
+	var err error
+	if r.replica.Level() >= env.TagsLevel {
+		requests := make([]reads.Request, len(queries))
+		for i := range queries {
+			requests[i] = queries[i].Request
+		}
+		if responses, err = readAll.Ask(r.env.Running, r, requests); err != nil && r.env.Running.Err() != nil {
+			err = fmt.Errorf("%w: %v", errs.ErrShuttingDown, err)
+		}
+	}
+	for i, q := range queries {
+		switch {
+		case err != nil:
+			q.Done(q.Nth, reads.Response{}, err)
+		case i < len(responses):
+			q.Done(q.Nth, responses[i], nil)
+		case !r.env.Spawn(func() { r.sendQuery(q) }):
+			q.Done(q.Nth, reads.Response{}, errs.ErrShuttingDown)
+		}
+	}
+}
+
+func (r *Router) sendQuery(q Query) {
+	response, err := Read.Ask(q.Context, r, q.Request)
+	q.Done(q.Nth, response, err)
+}

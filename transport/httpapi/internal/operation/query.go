@@ -1,0 +1,142 @@
+package operation
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"lockd/api"
+	"lockd/cluster"
+	"lockd/gate"
+	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/problem"
+	"lockd/transport/httpapi/internal/readmodel"
+)
+
+func (e *Executor) limitOf(q *readmodel.Query) *admission.Limit {
+	if q.IsList() {
+		return e.limits.Lists
+	}
+	return e.limits.Reads
+}
+
+func (e *Executor) read(ctx context.Context, op *Operation) Response {
+	permit, p := e.limitOf(op.Query).Acquire(ctx, op.Client, 1)
+	if p != nil {
+		return Refusal(p)
+	}
+	var answer []byte
+	defer func() { permit.ReleasePage(len(answer)) }()
+	q := query{op.Query, e.clock}
+	if !op.Stale {
+		fresh, index, err := e.querier.Query(ctx, q)
+		answer = fresh
+		return responseOf(answer, index, err)
+	}
+	answer, index, age, err := e.querier.QueryStale(ctx, q)
+	if errors.Is(err, cluster.ErrNoLeader) {
+		return Refusal(problem.NotCaughtUp())
+	}
+	a := responseOf(answer, index, err)
+	if _, refused := a.Body.(*api.Problem); !refused {
+		a.StalenessMS = new(max(0, age.Milliseconds()))
+	}
+	return a
+}
+
+// responseOf returns the response for what query.Answer has returned.
+func responseOf(answer []byte, index uint64, err error) Response {
+	switch {
+	case err != nil:
+		return Refusal(NodeProblem(err, nil))
+	case len(answer) > 2:
+		return Response{Status: int(binary.BigEndian.Uint16(answer)), Body: jsontext.Value(answer[2:]), Index: index}
+	}
+	return Refusal(api.NewProblem(api.CodeInternal,
+		"the leader does not understand this read; look at its log, and let all nodes run the same version"))
+}
+
+// Queries collects linearizable queries that go to the node together, and need no goroutine. One
+// goroutine uses it. The zero value is empty.
+type Queries struct {
+	queries []cluster.Query
+	permits []admission.Permit
+}
+
+// TryAdd adds op to batch if it is a linearizable query that need not wait for its client's limits. Otherwise
+// it returns false, and op is for Answer. The caller must Submit the batch.
+func (e *Executor) TryAdd(batch *Queries, op *Operation) bool {
+	if op.Query == nil || op.Stale || e.submitter == nil {
+		return false
+	}
+	permit, isFree := e.limitOf(op.Query).TryAcquire(op.Client)
+	if isFree {
+		batch.queries, batch.permits = append(batch.queries, query{op.Query, e.clock}), append(batch.permits, permit)
+	}
+	return isFree
+}
+
+// Submit does not wait: it calls done once for each query, with its place in batch. done must not block.
+func (e *Executor) Submit(ctx context.Context, batch Queries, done func(nth int, a Response)) {
+	if len(batch.queries) == 0 {
+		return
+	}
+	e.submitter.SubmitQueries(ctx, batch.queries, func(nth int, answer []byte, index uint64, err error) {
+		batch.permits[nth].ReleasePage(len(answer))
+		done(nth, responseOf(answer, index, err))
+	})
+}
+
+// query is a cluster.Query. Nodes of different versions exchange what Encode and Answer return.
+type query struct {
+	query *readmodel.Query
+	clock func() time.Time
+}
+
+// Encode returns the JSON of the query.
+func (q query) Encode() []byte { return Marshal(q.query) }
+
+// Answer returns the status of the response in two bytes, and then its JSON. It returns nothing if
+// this build does not know the query.
+func (q query) Answer(view *gate.View, index uint64, lease readmodel.Lease) []byte {
+	body, status := readmodel.Answer(q.query, view, index, lease, q.clock()), http.StatusOK
+	switch body := body.(type) {
+	case nil:
+		return nil
+	case *api.Problem:
+		status = body.Status
+	}
+	return append(binary.BigEndian.AppendUint16(nil, uint16(status)), Marshal(body)...)
+}
+
+// NewReader returns the function with which a node answers the encoded queries of other nodes.
+func NewReader(clock func() time.Time) cluster.Reader {
+	return func(view *gate.View, index uint64, lease readmodel.Lease, encoded []byte) []byte {
+		var q readmodel.Query
+		if err := api.Unmarshal(encoded, &q); err != nil {
+			return nil
+		}
+		return query{&q, clock}.Answer(view, index, lease)
+	}
+}
+
+// querier has the methods of *cluster.Node that take a query as it is.
+type querier interface {
+	Query(ctx context.Context, q cluster.Query) (answer []byte, index uint64, err error)
+	QueryStale(ctx context.Context, q cluster.Query) (answer []byte, index uint64, age time.Duration, err error)
+}
+
+// encodingQuerier is the querier of any other Node.
+type encodingQuerier struct{ node Node }
+
+func (e encodingQuerier) Query(ctx context.Context, q cluster.Query) ([]byte, uint64, error) {
+	return e.node.Read(ctx, q.Encode())
+}
+
+func (e encodingQuerier) QueryStale(ctx context.Context, q cluster.Query) ([]byte, uint64, time.Duration, error) {
+	return e.node.ReadStale(ctx, q.Encode())
+}
