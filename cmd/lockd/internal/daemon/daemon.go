@@ -96,6 +96,7 @@ func Run(ctx context.Context, c *config.Config, dir *enroll.Dir, process Process
 		config: c, process: process, logger: logdedupe.New(options), fatal: make(chan error, 1),
 		memory: memory.Limit(memory.Available(os.DirFS("/")), os.Getenv),
 	}
+	defer d.memory.Close()
 	if process.Certificate != nil {
 		process.Certificate.logger = d.logger
 	}

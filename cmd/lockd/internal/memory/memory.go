@@ -25,8 +25,6 @@ const (
 	// heapPercent is the share that Go's heap may grow to. The rest is for the kernel's
 	// part: connections and files.
 	heapPercent = 80
-	// usualGCPercent takes a quarter less memory than Go's default of 100.
-	usualGCPercent = 75
 	// recheckMemory is how old the measurement of live data may be while memory is short, unless
 	// measuring would take more than one part in recheckShare of the time.
 	recheckMemory = 500 * time.Millisecond
@@ -37,6 +35,7 @@ const (
 type Watcher struct {
 	limit   uint64
 	samples []metrics.Sample
+	closed  chan struct{}
 	// cycles is the number of garbage collections at the time at.
 	cycles uint64
 	at     time.Time
@@ -47,17 +46,22 @@ type Watcher struct {
 // Limit makes the process keep within limit, the bytes that the system gives it, or
 // within GOMEMLIMIT if that is less. The variables GOGC and GOMEMLIMIT keep their meaning.
 func Limit(limit uint64, env func(string) string) *Watcher {
-	if env("GOGC") == "" {
-		debug.SetGCPercent(usualGCPercent)
-	}
 	if env("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(min(limit, math.MaxInt64) / 100 * heapPercent))
 	} else {
 		limit = min(limit, uint64(debug.SetMemoryLimit(-1)))
 	}
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/cycles/total:gc-cycles"}}
-	return &Watcher{limit: limit, samples: samples}
+	m := &Watcher{limit: limit, samples: samples, closed: make(chan struct{})}
+	if env("GOGC") == "" {
+		debug.SetGCPercent(firstGCPercent)
+		tuneGC(limit, m.closed)
+	}
+	return m
 }
+
+// Close leaves GOGC as it is from now on.
+func (m *Watcher) Close() { close(m.closed) }
 
 // LimitBytes returns how much memory the process may use.
 func (m *Watcher) LimitBytes() uint64 { return m.limit }

@@ -53,6 +53,7 @@ func TestMemoryIsShortWhileLiveDataTakesTooMuch(t *testing.T) {
 	limit, percent := debug.SetMemoryLimit(-1), debug.SetGCPercent(100)
 	t.Cleanup(func() { debug.SetMemoryLimit(limit); debug.SetGCPercent(percent) })
 	m := Limit(500<<20, func(string) string { return "" })
+	defer m.Close()
 	runtime.GC()
 	if m.Left() != cluster.MemoryEnough {
 		t.Error("short at the start")
