@@ -1,10 +1,16 @@
 package fsm
 
 import (
-	"bytes"
+	"errors"
+	"flag"
 	"fmt"
 	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
 	"testing"
+	"time"
 
 	"lockd/fsm/membership"
 	"lockd/gate"
@@ -91,46 +97,53 @@ func BenchmarkApplyBatchOfThousand(b *testing.B) {
 	}
 }
 
-// millionHolds returns a snapshot of a table with a million holds.
-func millionHolds(b *testing.B) *snapshot {
-	const n = 1_000_000
-	l := gate.NewLoader(gate.Counters{Token: n, Number: 1})
-	client := sampleClient()
-	session := gate.Session{ID: gate.SessionID{Number: 1, Nonce: 2}, Client: &client}
-	l.Session(&session)
-	for i := range n {
-		l.Hold(&gate.Hold{
-			Name: key(fmt.Sprintf("tenant-%d/job-%d", i%1000, i)), Run: fmt.Sprintf("run-%d", i), Token: uint64(i + 1),
-			Session: session.ID, At: 1_767_225_600_000, Client: &client, Limit: 1,
-		})
-	}
-	table, err := l.Table()
-	if err != nil {
-		b.Fatal(err)
-	}
-	return &snapshot{view: table.Snapshot(), members: new(membership.Registry), index: 1}
-}
+var tableSize = flag.Int("holds", 1_000_000, "the holds of BenchmarkLargeTable")
 
-func BenchmarkSnapshotOfAMillionHolds(b *testing.B) {
-	taken := millionHolds(b)
-	b.ReportAllocs()
+// BenchmarkLargeTable fills a table with acquires, writes its snapshot and reads it. Each of its 1000
+// sessions has a user of its own, because one user may have only a tenth of the holds.
+func BenchmarkLargeTable(b *testing.B) {
+	liveBytes := func() float64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return float64(stats.HeapAlloc)
+	}
+	measure := func(unit string, work func()) {
+		began := time.Now()
+		work()
+		b.ReportMetric(float64(time.Since(began).Nanoseconds())/float64(*tableSize), unit)
+	}
 	for b.Loop() {
-		if err := taken.write(io.Discard); err != nil {
+		table, before := gate.New(), liveBytes()
+		measure("ns/acquire", func() { fill(b, table, *tableSize) })
+		b.ReportMetric((liveBytes()-before)/float64(*tableSize), "bytes/hold")
+		measure("ns/hold-collected", runtime.GC)
+		file, err := os.Create(filepath.Join(b.TempDir(), "snapshot"))
+		measure("ns/hold-written", func() {
+			err = errors.Join(err, (&snapshot{view: table.Snapshot(), members: new(membership.Registry)}).write(file))
+		})
+		measure("ns/hold-read", func() {
+			_, readErr := readSnapshot(io.NewSectionReader(file, 0, math.MaxInt64))
+			err = errors.Join(err, readErr, file.Close())
+		})
+		if err != nil {
 			b.Fatal(err)
 		}
 	}
 }
 
-func BenchmarkRestoreOfAMillionHolds(b *testing.B) {
-	var file bytes.Buffer
-	if err := millionHolds(b).write(&file); err != nil {
-		b.Fatal(err)
+func fill(b *testing.B, table *gate.Table, holds int) {
+	var sessions [1000]gate.Command
+	for i := range sessions {
+		sessions[i].Caller.User = gate.User(fmt.Sprint("tenant-", i, "#1"))
+		sessions[i].Op = &gate.OpenSession{TTL: time.Minute, Client: sampleClient(), Nonce: math.MaxUint64}
+		sessions[i].Session = table.Apply(&sessions[i], 0).Result.Session
 	}
-	b.SetBytes(int64(file.Len()))
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := readSnapshot(bytes.NewReader(file.Bytes())); err != nil {
-			b.Fatal(err)
+	for i := range holds {
+		cmd, name := sessions[i%len(sessions)], key(fmt.Sprintf("tenant-%d/job-%d", i%len(sessions), i))
+		cmd.Op = &gate.Acquire{Run: fmt.Sprint("run-", i), Wants: []gate.Want{{Name: name}}}
+		if code := table.Apply(&cmd, 1_767_225_600_000).Result.Code; code != gate.Acquired {
+			b.Fatal(code)
 		}
 	}
 }

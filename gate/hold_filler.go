@@ -63,6 +63,9 @@ func (f *holdFiller) add(s *state, h *Hold) {
 
 func (f *holdFiller) fill(s *state) {
 	s.holdStore.Flush()
+	f.byRun.Precedes = func(a, b runEntry) bool { return f.previous[packed.Ref(b).Nth()] == packed.Ref(a) }
+	s.holdsByRun.Fill(&f.byRun)
+	f.previous = nil
 	for _, k := range kinds {
 		for m := range f.byName[k] {
 			for scope := range f.byName[k][m] {
@@ -70,8 +73,6 @@ func (f *holdFiller) fill(s *state) {
 			}
 		}
 	}
-	f.byRun.Precedes = func(a, b runEntry) bool { return f.previous[packed.Ref(b).Nth()] == packed.Ref(a) }
-	s.holdsByRun.Fill(&f.byRun)
 	s.holdsBySession.Fill(&f.bySession)
 	s.slots.Fill(&f.bySlot, (*Hold).slotKey)
 }

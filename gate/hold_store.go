@@ -9,7 +9,7 @@ import (
 )
 
 // The holds are in a packed.Store, and their large indexes contain packed.Refs. Two lookups of one hold
-// may so return different pointers.
+// may therefore return different pointers.
 
 type holdStore = packed.Store[Hold]
 

@@ -82,3 +82,29 @@ func TestNamesStayInOrderWhereverTheyDiffer(t *testing.T) {
 		t.Errorf("got %q, want %q", got, texts)
 	}
 }
+
+func TestAVersionKeepsItsHoldsWhileTheTablePacksAndEndsThem(t *testing.T) {
+	table := New().WithLooseHolds(3)
+	var want []Hold
+	add := func() {
+		token := uint64(table.holdCount + 1)
+		want = append(want, Hold{Name: ref(strings.Repeat("a", int(token))), Run: "r", Token: token})
+		table.putHold(new(want[token-1]))
+		want[token-1].setSum()
+	}
+	for range 10 {
+		add()
+	}
+	view := table.Snapshot()
+	for range 10 {
+		add()
+	}
+	for i := range want {
+		table.dropHold(&want[i])
+	}
+	if got, _ := view.RunHolds(Owner{Run: "r"}, Name{}, 100); !slices.EqualFunc(got, want[:10], isCopyOf) {
+		t.Errorf("got %v", got)
+	}
+}
+
+func isCopyOf(a *Hold, b Hold) bool { return *a == b }

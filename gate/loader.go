@@ -4,10 +4,10 @@ import "fmt"
 
 // Loader builds a table from the records of a View. They must come in the order of
 // the View's All methods: sessions and tasks first, then acks, replies, holds, requests,
-// endings and breaks. The Loader keeps what it is given.
+// endings and breaks. The Loader may keep what it is given.
 type Loader struct {
 	table *Table
-	// holds and requests are put into the table once all are known.
+	// holds and requests are put into the indexes once all are known.
 	holds    holdFiller
 	requests []*Request
 	err      error

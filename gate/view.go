@@ -418,8 +418,8 @@ func (v *View) AllHolds() iter.Seq[*Hold] {
 	}
 }
 
-// BorrowedHolds is AllHolds for a caller that keeps no hold, and no pointer of one, until the next. It
-// makes no garbage.
+// BorrowedHolds is AllHolds without garbage. Each hold and its Client are valid only until the next
+// iteration.
 func (v *View) BorrowedHolds() iter.Seq[*Hold] {
 	return func(yield func(*Hold) bool) {
 		buffer := new(Hold)

@@ -13,15 +13,21 @@ const filledItems = maxItems * 3 / 4
 type Filler[T any] struct {
 	// Precedes may be nil. If it returns true, a comes before b, and Fill need not compare them.
 	Precedes func(a, b T) bool
-	entries  []entry[T]
+	// chunks contain the entries. One slice would take up to three times the memory while it grows, and a node
+	// that reads a snapshot has little to spare.
+	chunks [][]entry[T]
 }
+
+// chunkItems bounds a chunk of a Filler.
+const chunkItems = 4096
 
 // Collect adds an item to f.
 func (t *Tree[K, T]) Collect(f *Filler[T], key K, item T) {
-	if len(f.entries) == cap(f.entries) { // append would grow by a quarter, and leave more garbage
-		f.entries = slices.Grow(f.entries, len(f.entries))
+	if len(f.chunks) == 0 || len(f.chunks[len(f.chunks)-1]) == chunkItems {
+		f.chunks = append(f.chunks, make([]entry[T], 0, min(len(f.chunks), 1)*chunkItems))
 	}
-	f.entries = append(f.entries, entry[T]{t.order.Rank(key), item})
+	last := &f.chunks[len(f.chunks)-1]
+	*last = append(*last, entry[T]{t.order.Rank(key), item})
 }
 
 // Fill moves the items of f to an empty tree, which is much faster than to Set each. It is fastest if
@@ -37,7 +43,9 @@ func (t *Tree[K, T]) Fill(f *Filler[T], keyOf func(T) K) {
 		}
 		return t.order.Compare(a.item, keyOf(b.item))
 	}
-	rest := sortedByRank(f.entries)
+	rest := slices.Concat(f.chunks...)
+	f.chunks = nil
+	rest = sortedByRank(rest)
 	entries := rest[:0]
 	for len(rest) > 0 {
 		size, ascends := 1, true
@@ -51,7 +59,7 @@ func (t *Tree[K, T]) Fill(f *Filler[T], keyOf func(T) K) {
 		}
 		entries, rest = append(entries, same...), rest[size:]
 	}
-	f.entries, t.root = nil, t.build(entries, nil)
+	t.root = t.build(entries, nil)
 }
 
 // sortedByRank is a radix sort, which is stable. It overwrites entries.

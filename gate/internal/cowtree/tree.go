@@ -325,7 +325,7 @@ func (t *Tree[K, T]) set(n *node[T], key K, e entry[T]) (old T, replaced bool) {
 		old, n.entries[i].item = n.entries[i].item, e.item
 		return old, true
 	case n.children == nil:
-		if len(n.entries) == cap(n.entries) {
+		if len(n.entries) == cap(n.entries) && i < len(n.entries) { // ascending keys soon fill what Insert adds
 			n.entries = roomy(n.entries)
 		}
 		n.entries = slices.Insert(n.entries, i, e)

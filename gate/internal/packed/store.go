@@ -35,7 +35,7 @@ type Store[T any] struct {
 	// loose contains the records that are not packed. young counts those that will be.
 	loose cowtree.Tree[Ref, record[T]]
 	young int
-	// pages are ordered by their last Ref. All records up to packedUntil are in them.
+	// pages are ordered by their last Ref. No loose record has a Ref up to packedUntil.
 	pages       cowtree.Tree[Ref, page]
 	packedUntil Ref
 	last        Ref
