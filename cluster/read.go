@@ -23,24 +23,57 @@ type Query interface {
 // Read returns what Config.Reader makes of the query, and the index of the table's
 // version that it read. That version has everything that was answered anywhere in
 // the cluster before the call. The leader serves the read, whichever node is asked.
-// The caller owns the answer. Errors: ErrNoLeader, ErrOverloaded, ErrShuttingDown,
+// The caller owns the answer, which is nil if the Reader has panicked: the node logs that and goes on.
+// Errors: ErrNoLeader, ErrOverloaded, ErrShuttingDown,
 // and the context's together with ErrNoLeader.
 func (n *Node) Read(ctx context.Context, query []byte) (answer []byte, index uint64, err error) {
-	return n.read(ctx, reads.Request{Encoded: query})
-}
-
-// Query is Read for a query that is encoded only if another node leads.
-func (n *Node) Query(ctx context.Context, query Query) (answer []byte, index uint64, err error) {
-	return n.read(ctx, reads.Request{Query: query})
-}
-
-func (n *Node) read(ctx context.Context, request reads.Request) ([]byte, uint64, error) {
 	if !n.calls.Add() {
 		return nil, 0, ErrShuttingDown
 	}
 	defer n.calls.Done()
-	response, err := router.Read.Ask(ctx, n.router, request)
+	response, err := router.Read.Ask(ctx, n.router, reads.Request{Encoded: query})
 	return response.Answer, response.Index, err
+}
+
+// Query is Read for a query that is encoded only if another node leads. Queries that are made at the same
+// time go to the leader together. The query must not change afterwards, even if ctx is done.
+func (n *Node) Query(ctx context.Context, query Query) (answer []byte, index uint64, err error) {
+	type result struct {
+		answer []byte
+		index  uint64
+		err    error
+	}
+	results := make(chan result, 1)
+	n.SubmitQueries(ctx, []Query{query}, func(_ int, answer []byte, index uint64, err error) {
+		results <- result{answer, index, err}
+	})
+	select {
+	case r := <-results:
+		return r.answer, r.index, r.err
+	case <-ctx.Done():
+		return nil, 0, fmt.Errorf("%w: %w", ErrNoLeader, ctx.Err())
+	}
+}
+
+// SubmitQueries is Query for many queries at once. It does not wait: it calls done once for each, with its
+// place in queries, in any order, and possibly before it returns. done must not block, and may be called
+// from several goroutines at a time.
+func (n *Node) SubmitQueries(ctx context.Context, queries []Query,
+	done func(nth int, answer []byte, index uint64, err error),
+) {
+	if !n.calls.Add() {
+		for i := range queries {
+			done(i, nil, 0, ErrShuttingDown)
+		}
+		return
+	}
+	defer n.calls.Done()
+	finish := func(nth int, r reads.Response, err error) { done(nth, r.Answer, r.Index, err) }
+	all := make([]router.Query, len(queries))
+	for i, q := range queries {
+		all[i] = router.Query{Request: reads.Request{Query: q}, Done: finish, Nth: i, Context: ctx}
+	}
+	n.router.Submit(all...)
 }
 
 // ReadStale is Read without asking the leader: it answers from this node's own version of

@@ -204,6 +204,25 @@ func TestRequestsOfOneMessageShareALogEntryAndAreAnsweredEachByItsID(t *testing.
 	})
 }
 
+// The first queries need no goroutine. The others exceed the client's share, and wait.
+func TestEachQueryOfAMessageGetsItsOwnAnswer(t *testing.T) {
+	withStream(t, func(t *testing.T, h *harness, k *streamClient) {
+		for range 3 {
+			var requests []string
+			for id := 1; id <= 100; id++ {
+				requests = append(requests, fmt.Sprintf(`{"id":%d,"method":"GET","path":"/v1/keys/k%d"}`, id, id))
+			}
+			k.send("[" + strings.Join(requests, ",") + "]")
+			for range requests {
+				m := k.answer()
+				if m.Status != 200 || !strings.Contains(string(m.Body), fmt.Sprintf(`"key":"k%d"`, m.ID)) {
+					t.Fatalf("%d: %d %s", m.ID, m.Status, m.Body)
+				}
+			}
+		}
+	})
+}
+
 func TestAWaitIsToldAtOnceAndItsEndLaterOutOfOrder(t *testing.T) {
 	withStream(t, func(t *testing.T, h *harness, k *streamClient) {
 		session := h.open("1h")

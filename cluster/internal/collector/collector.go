@@ -15,8 +15,8 @@ type Config[T any] struct {
 	Spawn func(func()) bool
 	// MaxBatch bounds the calls of a batch, and MaxPending those of all unfinished batches.
 	MaxBatch, MaxPending int
-	// Patience is how long a batch waits at most for the one before it. A long link or a lost leader
-	// so delays no call twice.
+	// Patience is how long a batch waits at most for the one before it. Without that bound, a call on a
+	// long link would wait for two round trips.
 	Patience time.Duration
 }
 

@@ -166,6 +166,14 @@ func (t *Term) Read(ctx context.Context, request reads.Request) (reads.Response,
 	return t.config.Reader.Read(ctx, request, t.Timers.TTLLeft)
 }
 
+// ReadAll is Read for several queries. Like reads.Reader.ReadAll, it may leave out the last ones.
+func (t *Term) ReadAll(ctx context.Context, requests []reads.Request) ([]reads.Response, error) {
+	if err := t.confirm(ctx, env.Unreserved(MaxConfirmations)); err != nil {
+		return nil, err
+	}
+	return t.config.Reader.ReadAll(ctx, requests, t.Timers.TTLLeft)
+}
+
 // Refusal returns the table's refusal of an acquire, which must be RefusableByRead. It changes nothing,
 // so it needs no log entry. If the command must go through the log, the error is ErrNotApplied.
 func (t *Term) Refusal(ctx context.Context, cmd *gate.Command) (batcher.Result, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"runtime/debug"
 	"time"
 
 	"lockd/cluster/internal/env"
@@ -11,6 +12,16 @@ import (
 	"lockd/cluster/internal/replica"
 	"lockd/gate"
 	"lockd/internal/limiter"
+)
+
+const (
+	// MaxBatch bounds the queries of one message to the leader. The message, and its response, end with the
+	// query or the answer that reaches MaxBatchBytes.
+	MaxBatch      = 128
+	MaxBatchBytes = 128 << 10
+	// maxBatchTime is after how long the leader begins no more query of a message, so that costly queries do
+	// not hold back the answers to cheap ones.
+	maxBatchTime = 10 * time.Millisecond
 )
 
 // TTLLeft returns how much of a session's TTL is left. Only the leader knows that.
@@ -26,6 +37,14 @@ type Query interface {
 type Request struct {
 	Query   Query
 	Encoded []byte
+}
+
+// Encode returns the encoded form.
+func (r Request) Encode() []byte {
+	if r.Query != nil {
+		return r.Query.Encode()
+	}
+	return r.Encoded
 }
 
 // Response is what a query made of the table at Index.
@@ -65,13 +84,41 @@ func New(e *env.Env, r *replica.Replica, encoded func(*gate.View, uint64, TTLLef
 // Read runs a query against the latest version of the table. If too many run, it returns ErrOverloaded
 // while the node that asks still waits: that node would otherwise take the leader for lost.
 func (r *Reader) Read(ctx context.Context, request Request, left TTLLeft) (Response, error) {
+	responses, err := r.ReadAll(ctx, []Request{request}, left)
+	if err != nil {
+		return Response{}, err
+	}
+	return responses[0], nil
+}
+
+// ReadAll is Read for several queries. It leaves out the rest when the answers have reached MaxBatchBytes, or
+// have taken maxBatchTime.
+func (r *Reader) ReadAll(ctx context.Context, requests []Request, left TTLLeft) ([]Response, error) {
 	if err := r.running.AcquireWithin(ctx, "", 1, r.env.Timing.LeaderWait/2); err != nil {
-		return Response{}, fmt.Errorf("%w: too many reads: %w", errs.ErrOverloaded, err)
+		return nil, fmt.Errorf("%w: too many reads: %w", errs.ErrOverloaded, err)
 	}
 	defer r.running.Release("", 1)
 	view, index := r.replica.FSM.View()
-	if request.Query != nil {
-		return Response{request.Query.Answer(view, index, left), index}, nil
+	responses, began := make([]Response, 0, len(requests)), time.Now()
+	for i, size := 0, 0; i < len(requests) && size < MaxBatchBytes; i++ {
+		answer := r.answer(requests[i], view, index, left)
+		responses, size = append(responses, Response{answer, index}), size+len(answer)
+		if time.Since(began) >= maxBatchTime {
+			break
+		}
 	}
-	return Response{r.encoded(view, index, left, request.Encoded), index}, nil
+	return responses, nil
+}
+
+// answer returns nil for a query that panics. The node goes on, because a query cannot damage the table.
+func (r *Reader) answer(request Request, view *gate.View, index uint64, left TTLLeft) []byte {
+	defer func() {
+		if crash := recover(); crash != nil {
+			r.env.Logger.Error("a query panicked", "panic", crash, "stack", string(debug.Stack()))
+		}
+	}()
+	if request.Query != nil {
+		return request.Query.Answer(view, index, left)
+	}
+	return r.encoded(view, index, left, request.Encoded)
 }

@@ -1,7 +1,9 @@
 package router
 
 import (
+	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"lockd/cluster/internal/batcher"
@@ -24,18 +26,49 @@ import (
 const MaxKeepaliveIDs = 4096
 
 var readRequest = rpc.Codec[reads.Request]{
-	Append: func(b []byte, r reads.Request) []byte {
-		if r.Query != nil {
-			r.Encoded = r.Query.Encode()
-		}
-		return append(b, r.Encoded...)
-	},
+	Append: func(b []byte, r reads.Request) []byte { return append(b, r.Encode()...) },
 	Decode: func(d *rpc.Decoder) reads.Request { return reads.Request{Encoded: d.Rest()} },
 }
 
 var readResponse = rpc.Codec[reads.Response]{
 	Append: func(b []byte, r reads.Response) []byte { return append(rpc.AppendNumbers(b, r.Index), r.Answer...) },
 	Decode: func(d *rpc.Decoder) reads.Response { return reads.Response{Index: d.Number(), Answer: d.Rest()} },
+}
+
+// readRequests leaves out the queries that do not fit. The leader's response then lacks them, too.
+var readRequests = rpc.Codec[[]reads.Request]{
+	Append: func(b []byte, all []reads.Request) []byte {
+		for i := 0; i < len(all) && len(b) < reads.MaxBatchBytes; i++ {
+			b = rpc.AppendBytes(b, all[i].Encode())
+		}
+		return b
+	},
+	Decode: func(d *rpc.Decoder) (all []reads.Request) {
+		for d.More() && len(all) < reads.MaxBatch {
+			all = append(all, reads.Request{Encoded: d.Bytes()})
+		}
+		return all
+	},
+}
+
+var readResponses = rpc.Codec[[]reads.Response]{
+	Append: func(b []byte, all []reads.Response) []byte {
+		size := 0
+		for _, r := range all {
+			size += len(r.Answer) + 2*binary.MaxVarintLen64
+		}
+		b = slices.Grow(b, size)
+		for _, r := range all {
+			b = rpc.AppendBytes(rpc.AppendNumbers(b, r.Index), r.Answer)
+		}
+		return b
+	},
+	Decode: func(d *rpc.Decoder) (all []reads.Response) {
+		for d.More() && len(all) < reads.MaxBatch {
+			all = append(all, reads.Response{Index: d.Number(), Answer: d.Bytes()})
+		}
+		return all
+	},
 }
 
 var refusalRequest = wholeMessage(fsm.AppendCommand, fsm.DecodeCommand, errs.ErrNotApplied)

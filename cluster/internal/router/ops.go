@@ -18,13 +18,19 @@ import (
 
 // ops lists all that a node may ask of the leader.
 var ops = []interface{ handle(*Router, *rpc.Server) }{
-	&Read, &Refusal, &keepalive, &Transfer, &ChangeMembers, &ChangeUsers, &Fence, &ReportShortage,
+	&Read, &readAll, &Refusal, &keepalive, &Transfer, &ChangeMembers, &ChangeUsers, &Fence, &ReportShortage,
 }
 
 // Read runs a query linearizably.
 var Read = Op[reads.Request, reads.Response]{
 	Method: method(rpc.KindRead, readRequest, readResponse),
 	run:    (*leader.Term).Read,
+}
+
+// readAll runs several queries linearizably, but may leave out the last ones. Router.Submit asks it.
+var readAll = Op[[]reads.Request, []reads.Response]{
+	Method: method(rpc.KindReads, readRequests, readResponses),
+	run:    (*leader.Term).ReadAll,
 }
 
 // Refusal asks whether the table refuses an acquire that is RefusableByRead.

@@ -3,6 +3,8 @@ package router
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"lockd/cluster/internal/collector"
@@ -42,13 +44,20 @@ func (r *Router) Submit(queries ...Query) {
 
 // sendQueries asks for the queries together. Those that the leader leaves out then go one by one.
 func (r *Router) sendQueries(queries []Query) {
+	queries = slices.DeleteFunc(queries, func(q Query) bool {
+		err := q.Context.Err()
+		if err != nil {
+			q.Done(q.Nth, reads.Response{}, fmt.Errorf("%w: %w", errs.ErrNoLeader, err))
+		}
+		return err != nil
+	})
 	if len(queries) == 1 {
 		r.sendQuery(queries[0])
 		return
 	}
 	var responses []reads.Response
 	var err error
-	if r.replica.Level() >= env.TagsLevel {
+	if len(queries) > 0 && r.replica.Level() >= env.TagsLevel {
 		requests := make([]reads.Request, len(queries))
 		for i := range queries {
 			requests[i] = queries[i].Request
@@ -57,14 +66,16 @@ func (r *Router) sendQueries(queries []Query) {
 			err = fmt.Errorf("%w: %v", errs.ErrShuttingDown, err)
 		}
 	}
+	var alone sync.WaitGroup
+	defer alone.Wait()
 	for i, q := range queries {
 		switch {
 		case err != nil:
 			q.Done(q.Nth, reads.Response{}, err)
 		case i < len(responses):
 			q.Done(q.Nth, responses[i], nil)
-		case !r.env.Spawn(func() { r.sendQuery(q) }):
-			q.Done(q.Nth, reads.Response{}, errs.ErrShuttingDown)
+		default:
+			alone.Go(func() { r.sendQuery(q) })
 		}
 	}
 }

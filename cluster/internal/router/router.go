@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"lockd/cluster/internal/collector"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/leader"
@@ -21,12 +22,14 @@ type Router struct {
 	leadership *leader.Leadership
 	peers      *rpc.Client
 	keepalives keepaliveCollector
+	queries    *collector.Collector[Query]
 }
 
 // New returns a Router, and has server run the Ops of other nodes while this node leads.
 func New(e *env.Env, rep *replica.Replica, l *leader.Leadership, peers *rpc.Client, server *rpc.Server) *Router {
 	r := &Router{env: e, replica: rep, leadership: l, peers: peers}
 	r.keepalives.env, r.keepalives.peers = e, peers
+	r.queries = r.newQueryCollector()
 	for _, op := range ops {
 		op.handle(r, server)
 	}

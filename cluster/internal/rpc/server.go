@@ -34,7 +34,7 @@ func (s *Server) Handle(kind byte, handler func(ctx context.Context, payload []b
 // Serve handles one request on a goroutine of its own, and calls reply once.
 func (s *Server) Serve(ctx context.Context, kind byte, payload []byte, reply func(payload []byte, last bool)) {
 	handler, client := s.handlers[kind], ""
-	if kind == KindRead || kind == KindRefusal {
+	if kind == KindRead || kind == KindReads || kind == KindRefusal {
 		client = "reads"
 	}
 	switch {

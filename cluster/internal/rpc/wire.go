@@ -39,6 +39,8 @@ const (
 	KindFence byte = 13
 	// KindDiskProbe asks a member whether an fsync takes less than some time. StatusOK says that it does.
 	KindDiskProbe byte = 14
+	// KindReads carries several queries. The response may lack the answers to the last ones.
+	KindReads byte = 15
 )
 
 // The status that a response begins with, as on the wire.

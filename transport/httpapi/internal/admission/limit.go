@@ -33,10 +33,7 @@ func newQuota(log *limitLog, what string, all int, refusal string) *Limit {
 // Acquire takes n units for c. It returns a problem with api.CodeOverloaded if they are not free in
 // time, or if ctx is done while it waits. Otherwise the caller must release the permit, once.
 func (l *Limit) Acquire(ctx context.Context, c *Client, n int) (Permit, *api.Problem) {
-	account := c.Account()
-	if account == "" && l.behindProxies {
-		account = c.Address
-	}
+	account := l.accountOf(c)
 	if l.take(ctx, account, n) {
 		return Permit{l, account, n}, nil
 	}
@@ -44,6 +41,26 @@ func (l *Limit) Acquire(ctx context.Context, c *Client, n int) (Permit, *api.Pro
 		l.report(account)
 	}
 	return Permit{}, api.NewProblem(api.CodeOverloaded, l.refusal)
+}
+
+// TryAcquire takes one unit for c if that needs no wait. It reports no refusal.
+func (l *Limit) TryAcquire(c *Client) (_ Permit, taken bool) {
+	permit := Permit{l, l.accountOf(c), 1}
+	if !l.units.TryAcquire(permit.account, 1) {
+		return Permit{}, false
+	}
+	if l.rate != nil && l.rate.charge(permit.account, l.rate.deposit) > 0 {
+		permit.ReleasePage(0)
+		return Permit{}, false
+	}
+	return permit, true
+}
+
+func (l *Limit) accountOf(c *Client) string {
+	if account := c.Account(); account != "" || !l.behindProxies {
+		return account
+	}
+	return c.Address
 }
 
 func (l *Limit) take(ctx context.Context, account string, n int) bool {

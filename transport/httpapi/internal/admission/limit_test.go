@@ -177,3 +177,23 @@ func TestOneClientOfAProxyCannotTakeAllOverviews(t *testing.T) {
 		}
 	})
 }
+
+func TestATryKeepsToTheShareAndTheRate(t *testing.T) {
+	withLimits(t, func(t *testing.T, l *Limits) {
+		takeAll := func(pages int) (taken int) {
+			var permits []Permit
+			for permit, ok := l.Lists.TryAcquire(from("a")); ok; permit, ok = l.Lists.TryAcquire(from("a")) {
+				permits = append(permits, permit)
+			}
+			for _, permit := range permits {
+				permit.ReleasePage(pages * pageBytes)
+			}
+			return len(permits)
+		}
+		small, full, inDebt := takeAll(0), takeAll(1), takeAll(0)
+		time.Sleep(refillTime + time.Millisecond)
+		if later := takeAll(0); small != maxClientLists || full != small || inDebt != 0 || later != small {
+			t.Errorf("%d small pages, %d full ones, then %d, and later %d", small, full, inDebt, later)
+		}
+	})
+}

@@ -29,15 +29,26 @@ func (e *Executor) read(ctx context.Context, op *Operation) Response {
 	if p != nil {
 		return Refusal(p)
 	}
+	q := query{op.Query, e.clock}
+	if !op.Stale && e.direct != nil {
+		// The permit counts until the node is done with the query, even if the client has gone.
+		responses := make(chan Response, 1)
+		e.Submit(ctx, Queries{[]cluster.Query{q}, []admission.Permit{permit}}, func(_ int, a Response) { responses <- a })
+		select {
+		case a := <-responses:
+			return a
+		case <-ctx.Done():
+			return responseOf(nil, 0, errors.Join(cluster.ErrNoLeader, ctx.Err()))
+		}
+	}
 	var answer []byte
 	defer func() { permit.ReleasePage(len(answer)) }()
-	q := query{op.Query, e.clock}
 	if !op.Stale {
-		fresh, index, err := e.querier.Query(ctx, q)
+		fresh, index, err := e.node.Read(ctx, q.Encode())
 		answer = fresh
 		return responseOf(answer, index, err)
 	}
-	answer, index, age, err := e.querier.QueryStale(ctx, q)
+	answer, index, age, err := e.readStale(ctx, q)
 	if errors.Is(err, cluster.ErrNoLeader) {
 		return Refusal(problem.NotCaughtUp())
 	}
@@ -46,6 +57,13 @@ func (e *Executor) read(ctx context.Context, op *Operation) Response {
 		a.StalenessMS = new(max(0, age.Milliseconds()))
 	}
 	return a
+}
+
+func (e *Executor) readStale(ctx context.Context, q query) (answer []byte, index uint64, age time.Duration, err error) {
+	if e.direct != nil {
+		return e.direct.QueryStale(ctx, q)
+	}
+	return e.node.ReadStale(ctx, q.Encode())
 }
 
 // responseOf returns the response for what query.Answer has returned.
@@ -70,7 +88,7 @@ type Queries struct {
 // TryAdd adds op to batch if it is a linearizable query that need not wait for its client's limits. Otherwise
 // it returns false, and op is for Answer. The caller must Submit the batch.
 func (e *Executor) TryAdd(batch *Queries, op *Operation) bool {
-	if op.Query == nil || op.Stale || e.submitter == nil {
+	if op.Query == nil || op.Stale || e.direct == nil {
 		return false
 	}
 	permit, isFree := e.limitOf(op.Query).TryAcquire(op.Client)
@@ -85,7 +103,7 @@ func (e *Executor) Submit(ctx context.Context, batch Queries, done func(nth int,
 	if len(batch.queries) == 0 {
 		return
 	}
-	e.submitter.SubmitQueries(ctx, batch.queries, func(nth int, answer []byte, index uint64, err error) {
+	e.direct.SubmitQueries(ctx, batch.queries, func(nth int, answer []byte, index uint64, err error) {
 		batch.permits[nth].ReleasePage(len(answer))
 		done(nth, responseOf(answer, index, err))
 	})
@@ -122,21 +140,4 @@ func NewReader(clock func() time.Time) cluster.Reader {
 		}
 		return query{&q, clock}.Answer(view, index, lease)
 	}
-}
-
-// querier has the methods of *cluster.Node that take a query as it is.
-type querier interface {
-	Query(ctx context.Context, q cluster.Query) (answer []byte, index uint64, err error)
-	QueryStale(ctx context.Context, q cluster.Query) (answer []byte, index uint64, age time.Duration, err error)
-}
-
-// encodingQuerier is the querier of any other Node.
-type encodingQuerier struct{ node Node }
-
-func (e encodingQuerier) Query(ctx context.Context, q cluster.Query) ([]byte, uint64, error) {
-	return e.node.Read(ctx, q.Encode())
-}
-
-func (e encodingQuerier) QueryStale(ctx context.Context, q cluster.Query) ([]byte, uint64, time.Duration, error) {
-	return e.node.ReadStale(ctx, q.Encode())
 }

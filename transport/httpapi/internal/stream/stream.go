@@ -37,7 +37,7 @@ type stream struct {
 	// ctx is cancelled when the stream closes. The node then stops waiting on behalf of its requests.
 	ctx    context.Context
 	cancel context.CancelFunc
-	// tasks are the goroutines of queries and keepalives.
+	// tasks are the goroutines of keepalives, and of the queries that are stale or must wait.
 	tasks sync.WaitGroup
 	// leaderTerm is the term of the leader that the client knows. Only the writer uses it.
 	leaderTerm uint64
@@ -209,7 +209,7 @@ func (s *stream) wakeWriter() {
 }
 
 // handleMessage decodes the requests of one message and carries them out. Its commands go to
-// the node together.
+// the node together, and so do its queries, unless they must wait for the client's limits.
 func (s *stream) handleMessage(message []byte) error {
 	requests, err := api.UnmarshalStreamRequests(message)
 	if err != nil {
@@ -218,6 +218,13 @@ func (s *stream) handleMessage(message []byte) error {
 	begun, queries := time.Now(), 0
 	commands := make([]*gate.Command, 0, len(requests))
 	senders := make([]*request, 0, len(requests))
+	var batch operation.Queries
+	var askers []*request
+	defer func() { // after a panic, too, because the batch holds permits
+		s.config.Executor.Submit(s.ctx, batch, func(nth int, a operation.Response) {
+			s.finish(askers[nth], outgoing{response: a})
+		})
+	}()
 	for i := range requests {
 		r := &requests[i]
 		if r.Cancel {
@@ -230,6 +237,8 @@ func (s *stream) handleMessage(message []byte) error {
 		case q.op.Command != nil:
 			commands = append(commands, q.op.Command)
 			senders = append(senders, q)
+		case s.config.Executor.TryAdd(&batch, &q.op):
+			askers = append(askers, q)
 		default:
 			s.tasks.Go(func() {
 				defer s.recover()
