@@ -90,6 +90,12 @@ func BenchmarkTableSize(b *testing.B) {
 			return &gate.Command{Op: &gate.OpenSession{TTL: time.Hour, Nonce: uint64(i) + 1, Client: client}}
 		},
 		"hold": func(i int) *gate.Command { return take(fmt.Sprintf("prod/invoices/%015d", i), gate.Node, i) },
+		"hold with a limit": func(i int) *gate.Command {
+			cmd := take(fmt.Sprintf("prod/invoices/%015d", i), gate.Node, i)
+			op := cmd.Op.(*gate.Acquire)
+			op.Limit, op.Wants[0].Mode = 2, gate.Shared
+			return cmd
+		},
 		"request": func(i int) *gate.Command {
 			if i == 0 {
 				return take("prod", gate.Tree, i) // the others wait for it
