@@ -90,9 +90,15 @@ func TestARestoredTableEqualsTheWrittenOne(t *testing.T) {
 	}
 }
 
+// The hold has a limit, because a plain one is packed and has no Client in memory at all.
 func TestARestoredHoldKeepsNoCopyOfItsSessionsClient(t *testing.T) {
-	f := New(Config{})
-	if err := restore(f, busyLog(t).snapshot(t)); err != nil {
+	before, f := &testLog{fsm: New(Config{})}, New(Config{})
+	table := before.fsm.table
+	id := table.Apply(&gate.Command{Op: &gate.OpenSession{TTL: gate.MinTTL, Client: sampleClient()}}, 0).Result.Session
+	wants := []gate.Want{{Name: ref("prod/db"), Mode: gate.Shared}}
+	acquire := &gate.Acquire{Run: "r", Wants: wants, Limit: 2, Client: sampleClient()}
+	table.Apply(&gate.Command{Session: id, Op: acquire}, 0)
+	if err := restore(f, before.snapshot(t)); err != nil {
 		t.Fatal(err)
 	}
 	view, _ := f.View()
