@@ -342,6 +342,7 @@ func badWindowsAndLatest() []badHistory {
 // several times. What was shown before the last grant is of an earlier one.
 func TestAcquiresAgainByOneRunAreToldSeparateAcquires(t *testing.T) {
 	again := func(op *Op) { op.Again = true; op.Start = 0 }
+	andKeptB := func(op *Op) { op.Wants = append(op.Wants, Want{Name: "r:top/b", Token: 2}) }
 	for name, s := range map[string]*script{
 		"answered": new(script).read(a, Holder{Run: "x", Token: 1}).acquire(a, "y", 0, by(Holder{Name: a, Run: "x", Token: 1})).
 			acquire(a, "y2", 2).release(a, "y2", 2).acquire(a, "x", 3, again).read(a, Holder{Run: "x", Token: 3}),
@@ -349,6 +350,8 @@ func TestAcquiresAgainByOneRunAreToldSeparateAcquires(t *testing.T) {
 		"below a refused tree": new(script).acquire("r:top", "y", 0, func(op *Op) { op.Wants[0].Tree = true }, by(Holder{Name: "r:top", Run: "x", Token: 1})).
 			acquire("r:top/b", "x", 2, again),
 		"broken": new(script).read(a, Holder{Run: "x", Token: 1}).breaks(a, "x", 1).acquire(a, "x", 2, again),
+		"one of two is broken": new(script).read("r:top/a", Holder{Run: "x", Token: 1}).breaks("r:top/a", "x", 1).
+			read("r:top/b", Holder{Run: "x", Token: 2}).read("r:top/a").acquire("r:top/a", "x", 9, again, andKeptB),
 		"three times": new(script).read(a, Holder{Run: "x", Token: 1}).read(a, Holder{Run: "x", Token: 2}).
 			acquire(a, "x", 3, again),
 	} {
@@ -357,6 +360,10 @@ func TestAcquiresAgainByOneRunAreToldSeparateAcquires(t *testing.T) {
 		if wrong = append(wrong, Replay(ops)...); len(wrong) > 0 || len(undecided) > 0 {
 			t.Errorf("%s: %v %v", name, wrong, undecided)
 		}
+	}
+	half := new(script).read("r:top/b", Holder{Run: "x", Token: 2}).read("r:top/a").acquire("r:top/a", "x", 9, again, andKeptB)
+	if wrong, _ := Linearize(SeparateAcquires(half.ops), time.Minute); len(wrong) == 0 {
+		t.Error("two names are granted one after the other without a break, and nothing is wrong")
 	}
 	later := new(script).acquire(a, "x", 3, again).read(a, Holder{Run: "x", Token: 4})
 	if wrong := Replay(SeparateAcquires(later.ops)); !broken(wrong, Tokens) {

@@ -10,6 +10,7 @@ import (
 // with a smaller token than the last grant belongs to an earlier acquire, which was never answered and may have ended
 // at any time. SeparateAcquires does not change ops.
 func SeparateAcquires(ops []Op) []Op {
+	ops = splitRegrants(ops)
 	last := lastTokens(ops)
 	if len(last) == 0 {
 		return ops
@@ -65,6 +66,39 @@ func SeparateAcquires(ops []Op) []Op {
 	return ops
 }
 
+// splitRegrants makes two acquires of one that got only some of its names anew: an operator had broken them after an
+// earlier acquire, and the run had kept the others (rule 3). The acquire of the kept names comes first.
+func splitRegrants(ops []Op) (split []Op) {
+	broken := make(map[holdKey]uint64)
+	for _, op := range ops {
+		if op.Kind == Break && op.mayBeApplied() {
+			key := holdKey{op.Run, op.Wants[0].Name}
+			broken[key] = min(cmp.Or(broken[key], op.Wants[0].Token), op.Wants[0].Token)
+		}
+	}
+	for _, op := range ops {
+		kept, anew := op, op
+		kept.Wants, anew.Wants = nil, nil
+		kept.Index, kept.Exact, kept.Queued = 0, false, nil
+		var brokenToken uint64
+		for _, w := range op.Wants {
+			if token := broken[holdKey{op.Run, w.Name}]; token != 0 && token < w.Token {
+				anew.Wants, brokenToken = append(anew.Wants, w), token
+			} else {
+				kept.Wants = append(kept.Wants, w)
+			}
+		}
+		isLater := func(w Want) bool { return w.Token >= brokenToken+uint64(len(op.Wants)) }
+		if op.Kind == Acquire && op.Again && len(anew.Wants) > 0 && len(kept.Wants) > 0 &&
+			!slices.ContainsFunc(kept.Wants, isLater) {
+			split = append(split, kept, anew)
+		} else {
+			split = append(split, op)
+		}
+	}
+	return split
+}
+
 // A lastGrant is the last known grant of a name to a run with Again.
 type lastGrant struct {
 	op    Op
@@ -80,6 +114,9 @@ func lastTokens(ops []Op) map[holdKey]lastGrant {
 				last[holdKey{op.Run, w.Name}] = lastGrant{op, w.Token}
 			}
 			lowest := slices.MinFunc(op.Wants, func(a, b Want) int { return cmp.Compare(a.Token, b.Token) })
+			if kept, isSplit := last[holdKey{run: op.Run}]; isSplit {
+				lowest.Token = min(lowest.Token, kept.token)
+			}
 			last[holdKey{run: op.Run}] = lastGrant{op, lowest.Token}
 		}
 	}
