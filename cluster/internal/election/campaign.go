@@ -60,6 +60,8 @@ type Campaigner struct {
 	abortPoll func()
 	// stood is when the last poll succeeded, and yielded when this node last gave way to another.
 	stood, yielded time.Time
+	// handedOver is when this node last asked another to take its place as the leader.
+	handedOver time.Time
 	// round is the latest round of pre-votes that raft has begun by itself, nil once it is decided.
 	round    *round
 	campaign campaign
@@ -140,10 +142,19 @@ func (c *Campaigner) mayStand() bool {
 	}
 	c.mu.Lock()
 	isPreVoting := c.round != nil && c.round.request.Term > c.config.Raft.CurrentTerm()
+	hasSuccessor := time.Since(c.handedOver) < c.config.Timeout
 	c.mu.Unlock()
 	role := c.config.Raft.State()
-	return (role == raft.Follower || role == raft.Candidate && isPreVoting) &&
+	return !hasSuccessor && (role == raft.Follower || role == raft.Candidate && isPreVoting) &&
 		slices.Contains(c.config.Voters(), c.config.Self)
+}
+
+// HandingOver keeps this node from standing for one Timeout. A leader may learn of its successor's term
+// before the successor's requests for votes arrive, and would then split the vote.
+func (c *Campaigner) HandingOver() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.handedOver = time.Now()
 }
 
 // stand has raft ask for votes.

@@ -119,6 +119,9 @@ func (t *Transport) Open(r *raft.Raft, reload func(change func(*raft.ReloadableC
 // Campaign has raft stand for election whenever the leader is lost, until the node stops.
 func (t *Transport) Campaign() { t.campaigner.Run(t.env.Running) }
 
+// HandingOver is election.Campaigner.HandingOver.
+func (t *Transport) HandingOver() { t.campaigner.HandingOver() }
+
 // Stop stops the goroutines that receive. Config.Network stays open. A method named Close would be
 // called by raft.
 func (t *Transport) Stop() {

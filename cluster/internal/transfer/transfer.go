@@ -71,6 +71,7 @@ func (t *Transferer) resignTo(ctx context.Context, to raft.ServerID) error {
 		return nil
 	}
 	transport := t.replica.Transport
+	transport.HandingOver()
 	err := transport.TimeoutNow(to, raft.ServerAddress(to), &raft.TimeoutNowRequest{RPCHeader: transport.Header()},
 		new(raft.TimeoutNowResponse))
 	if err == nil {
