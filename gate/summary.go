@@ -34,7 +34,7 @@ type Search struct {
 }
 
 // Summaries describes the names that are in use and that the reader may read, in no useful order. It
-// takes about a microsecond for each record. partial says that it has reached search.Most; the
+// takes a few microseconds for each record. partial says that it has reached search.Most; the
 // names with waiting requests have their holders even then.
 func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 	s := v.state
@@ -80,7 +80,9 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 
 // scanReadable calls add for the items of a search, and reports whether it has reached the last.
 // Tree locks come first, because they are few and concern many.
-func scanReadable[E entry[indexKey, T], T indexed](v *View, indexes *[3]conflictIndex[E, T], search Search, add func(Name, T)) bool {
+func scanReadable[E entry[indexKey, T], T indexed](v *View, indexes *[3]conflictIndex[E, T], search Search,
+	add func(Name, T),
+) bool {
 	left := search.Most
 	scan := func(kind Kind, m Mode, scope Scope) {
 		from, more := v.seek(Name{kind, search.Prefix})

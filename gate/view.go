@@ -214,7 +214,9 @@ func (b *blockerSearch) look(run Owner) bool {
 // searchBlockers looks at the items that conflict with w and that stand before end.
 // It differs from conflictIndex.conflicting in that it passes over the later requests of a
 // long queue.
-func searchBlockers[E entry[indexKey, T], T indexed](b *blockerSearch, x *conflictIndex[E, T], w Want, end Place, runOf func(T) Owner) {
+func searchBlockers[E entry[indexKey, T], T indexed](b *blockerSearch, x *conflictIndex[E, T], w Want, end Place,
+	runOf func(T) Owner,
+) {
 	w = w.exclusiveIfKey()
 	at := func(m Mode, scope Scope, text string) bool {
 		for item := range x.trees[m][scope].From(indexKey{text: text}) {

@@ -361,7 +361,8 @@ func TestAcquiresAgainByOneRunAreToldSeparateAcquires(t *testing.T) {
 			t.Errorf("%s: %v %v", name, wrong, undecided)
 		}
 	}
-	half := new(script).read("r:top/b", Holder{Run: "x", Token: 2}).read("r:top/a").acquire("r:top/a", "x", 9, again, andKeptB)
+	half := new(script).read("r:top/b", Holder{Run: "x", Token: 2}).read("r:top/a").
+		acquire("r:top/a", "x", 9, again, andKeptB)
 	if wrong, _ := Linearize(SeparateAcquires(half.ops), time.Minute); len(wrong) == 0 {
 		t.Error("two names are granted one after the other without a break, and nothing is wrong")
 	}

@@ -33,7 +33,8 @@ func (e *Executor) read(ctx context.Context, op *Operation) Response {
 	if !op.Stale && e.direct != nil {
 		// The permit counts until the node is done with the query, even if the client has gone.
 		responses := make(chan Response, 1)
-		e.Submit(ctx, Queries{[]cluster.Query{q}, []admission.Permit{permit}}, func(_ int, a Response) { responses <- a })
+		alone := Queries{[]cluster.Query{q}, []admission.Permit{permit}}
+		e.Submit(ctx, alone, func(_ int, a Response) { responses <- a })
 		select {
 		case a := <-responses:
 			return a
