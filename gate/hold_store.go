@@ -62,7 +62,7 @@ func unpackHold(r packed.Reader, h *Hold) {
 		}
 		*h.Client = Client{Name: r.Text(), Host: r.Text(), PID: uint32(pid - 1), Address: r.Text()}
 	}
-	if r.Copies { // nobody needs the hash of a borrowed hold
+	if r.Copies { // a borrowed hold needs no hash
 		h.setSum()
 	}
 }
