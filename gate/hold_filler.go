@@ -12,8 +12,9 @@ type holdFiller struct {
 	bySession cowtree.Filler[sessionEntry]
 	bySlot    cowtree.Filler[*Hold]
 
-	// previous has for each hold of the store an earlier one of its run with a lower name, or zero. lastOfRun has
-	// the last holds of some runs. To read the holds again for their order would take a fifth of a restart.
+	// previous[ref.Nth()] is an earlier hold of the same run with a lower name, or zero. It saves reading
+	// the holds again to sort them, which would take a fifth of the time to load a snapshot. lastOfRun
+	// contains the last hold of each recent run.
 	previous  []packed.Ref
 	lastOfRun map[Owner]*lastHold
 }

@@ -113,5 +113,5 @@ func (e *Env) Wait(ctx context.Context, calls *waitgroup.Group) error {
 func Unreserved(limit int) int { return limit - limit/4 }
 
 // TagsLevel is the level (rule 18) from which commands carry tags (package outcomes), queries share a
-// message, followers take long messages, and they are patient enough for fewer messages of an idle leader.
+// message, followers take long messages, and an idle leader may send fewer.
 const TagsLevel = 2

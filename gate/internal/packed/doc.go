@@ -6,8 +6,8 @@
 // which is a number, so that they contain no pointers either. Like a cowtree.Tree, a copy of a Store
 // is a snapshot of it once the epoch has advanced.
 //
-// A million holds take half the memory that they would as objects
-// (BenchmarkLargeTable in package fsm; docs/PERFORMANCE.md).
+// A million holds take two fifths less memory than they would as objects (BenchmarkTableSize in
+// package cluster).
 //
 // Start at store.go. page.go has the format of a page, which is never stored or sent.
 package packed
