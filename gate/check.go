@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 )
 
@@ -11,7 +12,7 @@ import (
 // those that are broken, if any. It reads the whole table and changes nothing.
 func (t *Table) Check() error {
 	c := checker{state: &t.state}
-	c.records()
+	c.records(nil)
 	c.indexes()
 	for r := range c.requestsByNumber.All {
 		if c.tasks.Len() == 0 && !c.mayWait(r) {
@@ -26,9 +27,9 @@ func (t *Table) Check() error {
 
 // checkRecords is Check for a table that was made from its records just now, so that
 // its indexes agree.
-func (t *Table) checkRecords() error {
+func (t *Table) checkRecords(together Together) error {
 	c := checker{state: &t.state}
-	c.records()
+	c.records(together)
 	return errors.Join(c.broken...)
 }
 
@@ -46,41 +47,62 @@ func (c *checker) fail(format string, args ...any) {
 	}
 }
 
-// records verifies what the rules say of the records.
-func (c *checker) records() {
-	v := &View{state: c.state}
-	tokens, closed, limited := make([]uint64, 0, c.holdCount), 0, 0
+// A holdChecker verifies a part of the holds, and counts them.
+type holdChecker struct {
+	checker
+	tokens          []uint64
+	closed, limited int
+}
+
+// check verifies the holds of View.BorrowedHolds whose positions are at least from, and less than to.
+func (c *holdChecker) check(from, to int) {
+	c.tokens = make([]uint64, 0, c.holdCount/2+1)
 	// Plain holds are the bulk of a large table. They overlap each other only if they have the same name, and
-	// then come one after the other. So most of them need no search among the plain holds.
+	// then come one after the other. So most of them need no search among the plain holds. The first one does,
+	// because the hold before it is in another part.
 	withoutPlain, last := *c.state, Name{}
 	for _, k := range kinds {
 		withoutPlain.holds[k].trees[Exclusive][Node] = index[indexKey, nameEntry, *Hold]{}
 	}
-	for h := range v.BorrowedHolds() {
-		tokens = append(tokens, h.Token)
+	for h := range c.borrowedHolds(from, to) {
 		among := c.state
-		if h.Mode == Exclusive && h.Scope == Node && !h.isClosed() && h.Name != last {
+		if h.Mode == Exclusive && h.Scope == Node && !h.isClosed() && h.Name != last && len(c.tokens) > 0 {
 			among = &withoutPlain
 		}
-		last = h.Name
+		c.tokens, last = append(c.tokens, h.Token), h.Name
 		c.overlaps(h, among)
 		if c.hold(h); h.isClosed() {
-			closed++
+			c.closed++
 		}
 		if h.Limit > 1 {
-			limited++
+			c.limited++
 		}
 	}
+}
+
+// holdRecords verifies the holds, in two halves.
+func (c *checker) holdRecords(together Together) {
+	a, b := &holdChecker{checker: checker{state: c.state}}, &holdChecker{checker: checker{state: c.state}}
+	together.run(func() { a.check(0, c.holdCount/2) }, func() { b.check(c.holdCount/2, math.MaxInt) })
+	c.broken = slices.Concat(c.broken, a.broken, b.broken)
+	c.broken = c.broken[:min(len(c.broken), maxBroken)]
+	tokens := append(a.tokens, b.tokens...)
 	slices.Sort(tokens)
 	if n := len(slices.Compact(tokens)); n != c.holdCount {
 		c.fail("%d holds have %d tokens", c.holdCount, n)
 	}
-	if c.holdsByRun.Len()+closed != c.holdCount {
+	if c.holdsByRun.Len()+a.closed+b.closed != c.holdCount {
 		c.fail("a run holds one name twice")
 	}
-	if c.slots.Len() != limited {
+	if c.slots.Len() != a.limited+b.limited {
 		c.fail("two holds have one slot")
 	}
+}
+
+// records verifies what the rules say of the records.
+func (c *checker) records(together Together) {
+	v := &View{state: c.state}
+	c.holdRecords(together)
 	for r := range v.AllRequests() {
 		if x := c.session(r.Session); r.Number > c.counters.Number || x == nil && c.tasks.Len() == 0 {
 			c.fail("request %d is above the counter or has no session", r.Number)

@@ -1,55 +1,89 @@
 package gate
 
 import (
+	"slices"
+
 	"lockd/gate/internal/cowtree"
 	"lockd/gate/internal/packed"
 )
 
 // A holdFiller does putHold for all holds of a table that has no requests yet.
 type holdFiller struct {
-	byName    [3][2][2]cowtree.Filler[nameEntry] // by kind, mode and scope
+	byName    [3][2][2]nameFiller // by kind, mode and scope
 	byRun     cowtree.Filler[runEntry]
 	bySession cowtree.Filler[sessionEntry]
 	bySlot    cowtree.Filler[*Hold]
 
-	// previous[ref.Nth()] is an earlier hold of the same run with a lower name, or zero. It saves reading
-	// the holds again to sort them, which would take a fifth of the time to load a snapshot. lastOfRun
-	// contains the last hold of each recent run.
-	previous  []packed.Ref
-	lastOfRun map[Owner]*lastHold
+	runs runOrder
+}
+
+// A runOrder notes which hold of a run came before which. That saves reading the holds again to sort them,
+// which would take a fifth of the time to load a snapshot.
+type runOrder struct {
+	// previous[ref.Nth()] is an earlier hold of the same run with a lower name, or zero.
+	previous []packed.Ref
+	// Recent runs have a place, by their hash. tags has a part of the hash, and last the run's last hold, from
+	// its second on. So runs with one hold touch little memory.
+	tags []uint8
+	last []lastHold
 }
 
 type lastHold struct {
-	name Name
-	ref  packed.Ref
+	runKey
+	ref packed.Ref
 }
 
-// rememberedRuns bounds holdFiller.lastOfRun.
+// rememberedRuns bounds the places of a runOrder.
 const rememberedRuns = 16_384
 
-// notePrevious adds the hold to f.previous.
-func (f *holdFiller) notePrevious(h *Hold, ref packed.Ref) {
-	last := f.lastOfRun[h.Owner()]
-	if last == nil {
-		last = new(lastHold)
-		if f.lastOfRun == nil {
-			f.lastOfRun = make(map[Owner]*lastHold)
-		} else if len(f.lastOfRun) == rememberedRuns {
-			clear(f.lastOfRun)
+func (o *runOrder) add(h *Hold, ref packed.Ref) {
+	if n := len(o.previous); n == cap(o.previous) {
+		o.previous = slices.Grow(o.previous, n)
+		if places := min(2*n+1, rememberedRuns); places > len(o.tags) {
+			o.tags, o.last = make([]uint8, places), make([]lastHold, places)
 		}
-		f.lastOfRun[h.Owner()] = last
 	}
-	if compareNames(last.name, h.Name) >= 0 {
-		last.ref = 0
+	hash, previous := hashOwner(h.Owner()), packed.Ref(0)
+	place, tag := hash%uint64(len(o.tags)), uint8(hash>>56)
+	if last := &o.last[place]; o.tags[place] == tag {
+		if last.run == h.Owner() && compareNames(last.name, h.Name) < 0 {
+			previous = last.ref
+		}
+		*last = lastHold{h.runKey(), ref}
 	}
-	f.previous, *last = append(f.previous, last.ref), lastHold{h.Name, ref}
+	o.tags[place], o.previous = tag, append(o.previous, previous)
+}
+
+func (o *runOrder) precedes(a, b runEntry) bool {
+	return o.previous[packed.Ref(b).Nth()] == packed.Ref(a)
+}
+
+// A nameFiller notes whether the holds of an index come in its order, as those of a snapshot do. Then
+// they need not be read again to sort them.
+type nameFiller struct {
+	cowtree.Filler[nameEntry]
+	last      indexKey
+	unordered bool
+}
+
+func (f *nameFiller) add(to *index[indexKey, nameEntry, *Hold], h *Hold, ref packed.Ref) {
+	key := h.indexKey()
+	f.last, f.unordered = key, f.unordered || f.last.compare(key) >= 0
+	to.Collect(&f.Filler, key, nameEntry{ref, headOf(h.Name.Text)})
+}
+
+func (f *nameFiller) fill(to *index[indexKey, nameEntry, *Hold]) {
+	if !f.unordered {
+		f.Precedes = func(a, b nameEntry) bool { return a.ref.Nth() < b.ref.Nth() }
+	}
+	to.Fill(&f.Filler)
 }
 
 func (f *holdFiller) add(s *state, h *Hold) {
 	s.noteHold(h)
-	ref, byName := s.holdStore.Load(h), &f.byName[h.Name.Kind][h.Mode][h.Scope]
-	s.holds[h.Name.Kind].of(h.strength()).Collect(byName, h.indexKey(), nameEntry{ref, headOf(h.Name.Text)})
-	f.notePrevious(h, ref)
+	ref := s.holdStore.Load(h)
+	f.byName[h.Name.Kind][h.Mode][h.Scope].add(s.holds[h.Name.Kind].of(h.strength()), h, ref)
+	f.runs.add(h, ref)
 	if h.Limit > 1 {
 		s.slots.Collect(&f.bySlot, h.slotKey(), h)
 	}
@@ -62,18 +96,20 @@ func (f *holdFiller) add(s *state, h *Hold) {
 	}
 }
 
-func (f *holdFiller) fill(s *state) {
+func (f *holdFiller) fill(s *state, together Together) {
 	s.holdStore.Flush()
-	f.byRun.Precedes = func(a, b runEntry) bool { return f.previous[packed.Ref(b).Nth()] == packed.Ref(a) }
-	s.holdsByRun.Fill(&f.byRun)
-	f.previous = nil
-	for _, k := range kinds {
-		for m := range f.byName[k] {
-			for scope := range f.byName[k][m] {
-				s.holds[k].trees[m][scope].Fill(&f.byName[k][m][scope])
+	together.run(func() {
+		f.byRun.Precedes = f.runs.precedes
+		s.holdsByRun.Fill(&f.byRun)
+		s.holdsBySession.Fill(&f.bySession)
+	}, func() {
+		for _, k := range kinds {
+			for m := range f.byName[k] {
+				for scope := range f.byName[k][m] {
+					f.byName[k][m][scope].fill(&s.holds[k].trees[m][scope])
+				}
 			}
 		}
-	}
-	s.holdsBySession.Fill(&f.bySession)
-	s.slots.Fill(&f.bySlot, (*Hold).slotKey)
+		s.slots.Fill(&f.bySlot, (*Hold).slotKey)
+	})
 }

@@ -1,5 +1,7 @@
 package gate
 
+import "iter"
+
 // This file keeps the indexes of holds, their counts and the hash together.
 
 func (s *state) putHold(h *Hold) { s.changeHold(h, true) }
@@ -94,6 +96,24 @@ func (s *state) useStore(store *holdStore) {
 	for _, k := range kinds {
 		for m := range s.holds[k].trees {
 			s.holds[k].trees[m][Node].holds, s.holds[k].trees[m][Tree].holds = store, store
+		}
+	}
+}
+
+// borrowedHolds yields the holds of View.BorrowedHolds whose positions are at least from, and less than to.
+func (s *state) borrowedHolds(from, to int) iter.Seq[*Hold] {
+	return func(yield func(*Hold) bool) {
+		buffer, passed := new(Hold), 0
+		for _, k := range kinds {
+			for m := range s.holds[k].trees {
+				for _, x := range s.holds[k].trees[m] {
+					for e := range x.tree.All {
+						if passed++; passed > to || passed > from && !yield(x.holds.Borrow(e.ref, buffer)) {
+							return
+						}
+					}
+				}
+			}
 		}
 	}
 }

@@ -250,7 +250,7 @@ func TestAFullTableOfHistoriesIsRestored(t *testing.T) {
 func (l *limited) reloaded() *View {
 	l.Helper()
 	table := l.Snapshot().rebuilt()
-	if err := table.checkRecords(); err != nil {
+	if err := table.checkRecords(nil); err != nil {
 		l.Fatal(err)
 	}
 	return table.Snapshot()

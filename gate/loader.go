@@ -6,11 +6,27 @@ import "fmt"
 // the View's All methods: sessions and tasks first, then acks, replies, holds, requests,
 // endings and breaks. The Loader may keep what it is given.
 type Loader struct {
+	// Together may be set, to make Table faster.
+	Together Together
+
 	table *Table
 	// holds and requests are put into the indexes once all are known.
 	holds    holdFiller
 	requests []*Request
 	err      error
+}
+
+// Together runs two functions, perhaps at the same time, and returns when both have returned. Nil runs one
+// after the other. The table is the same either way.
+type Together func(a, b func())
+
+func (t Together) run(a, b func()) {
+	if t != nil {
+		t(a, b)
+		return
+	}
+	a()
+	b()
 }
 
 // NewLoader starts an empty table with the given counters.
@@ -42,8 +58,11 @@ func (l *Loader) Reply(x *Reply) {
 }
 
 // ShareClient saves memory: if the hold's client equals that of its session, it points the hold to the session's
-// record. It changes x, so x must not be in a table yet.
+// record. It changes x, so x must not be in a table yet. A hold that will be packed needs no such record.
 func (l *Loader) ShareClient(x *Hold) {
+	if x.isPlain() {
+		return
+	}
 	if session := l.table.session(x.Session); session != nil && session.Client != nil && x.Client != nil && *x.Client == *session.Client {
 		x.Client = session.Client
 	}
@@ -95,14 +114,14 @@ func (l *Loader) Table() (*Table, error) {
 		return nil, l.err
 	}
 	l.finish()
-	if err := l.table.checkRecords(); err != nil {
+	if err := l.table.checkRecords(l.Together); err != nil {
 		return nil, err
 	}
 	return l.table, nil
 }
 
 func (l *Loader) finish() {
-	l.holds.fill(&l.table.state)
+	l.holds.fill(&l.table.state, l.Together)
 	for _, r := range l.requests {
 		l.table.putRequest(r)
 	}

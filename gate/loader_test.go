@@ -1,6 +1,13 @@
 package gate
 
-import "testing"
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"lockd/internal/twocores"
+)
 
 var loadedSession = SessionID{Number: 3, Nonce: 4}
 
@@ -20,7 +27,8 @@ func keyHeldBy(run, text string, limit uint32, token uint64) *Hold {
 }
 
 func loaded(holds ...*Hold) (*Table, error) {
-	l := NewLoader(Counters{Token: 99, Number: 9})
+	l := NewLoader(Counters{Token: uint64(max(99, len(holds))), Number: 9})
+	l.Together = twocores.Run
 	l.Session(&Session{ID: loadedSession})
 	for _, h := range holds {
 		l.Hold(h)
@@ -65,6 +73,61 @@ func TestHoldsAreLoadedUnlessTheyBreakARule(t *testing.T) {
 		}
 		if err == nil && table.Check() != nil {
 			t.Errorf("%s: loaded, but %v", c.what, table.Check())
+		}
+	}
+}
+
+// manyHolds returns holds in the order of their names, which the indexes cannot tell apart by their beginning.
+// Runs of one name belong to two users.
+func manyHolds(count, runs int) (holds []*Hold) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for i := range count {
+		name := fmt.Sprintf("a/long/beginning/that/all/names/have/%06d", i)
+		h := heldBy(fmt.Sprint("run-", random.IntN(runs)), name, Exclusive, Node, uint64(count-i))
+		h.User = User(fmt.Sprint("user-", random.IntN(2)))
+		holds = append(holds, h)
+	}
+	return holds
+}
+
+func TestLoadedIndexesEqualThoseOfSingleHoldsInAnyOrder(t *testing.T) {
+	for _, runs := range []int{1, 50, 5000} {
+		for order, arrange := range map[string]func([]*Hold){
+			"ascending":  func([]*Hold) {},
+			"descending": slices.Reverse[[]*Hold],
+			"one early":  func(all []*Hold) { all[7], all[900] = all[900], all[7] },
+		} {
+			holds, want := manyHolds(2000, runs), New()
+			for _, h := range holds {
+				want.putHold(h)
+			}
+			arrange(holds)
+			got, err := loaded(holds...)
+			if err != nil {
+				t.Fatalf("%d runs, %s: %v", runs, order, err)
+			}
+			if !sameHolds(got.holds[Reference].all, want.holds[Reference].all) ||
+				!sameHolds(got.holdsByRun.All, want.holdsByRun.All) ||
+				!sameHolds(got.holdsBySession.All, want.holdsBySession.All) {
+				t.Errorf("%d runs, %s: an index differs", runs, order)
+			}
+		}
+	}
+}
+
+func TestABrokenHoldIsFoundAtEveryPosition(t *testing.T) {
+	const count = 9
+	for what, corrupt := range map[string]func(h, before *Hold){
+		"one name twice":    func(h, before *Hold) { h.Name, h.Run = before.Name, "another" },
+		"one token twice":   func(h, before *Hold) { h.Token = before.Token },
+		"a token too large": func(h, _ *Hold) { h.Token = 100 },
+	} {
+		for at := 1; at < count; at++ {
+			holds := manyHolds(count, 3)
+			corrupt(holds[at], holds[at-1])
+			if _, err := loaded(holds...); err == nil {
+				t.Errorf("%s, at position %d: loaded", what, at)
+			}
 		}
 	}
 }

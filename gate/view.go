@@ -422,22 +422,7 @@ func (v *View) AllHolds() iter.Seq[*Hold] {
 
 // BorrowedHolds is AllHolds without garbage. Each hold and its Client are valid only until the next
 // iteration.
-func (v *View) BorrowedHolds() iter.Seq[*Hold] {
-	return func(yield func(*Hold) bool) {
-		buffer := new(Hold)
-		for _, k := range kinds {
-			for m := range v.state.holds[k].trees {
-				for _, x := range v.state.holds[k].trees[m] {
-					for e := range x.tree.All {
-						if !yield(x.holds.Borrow(e.ref, buffer)) {
-							return
-						}
-					}
-				}
-			}
-		}
-	}
-}
+func (v *View) BorrowedHolds() iter.Seq[*Hold] { return v.state.borrowedHolds(0, math.MaxInt) }
 
 // AllRequests yields the waiting requests by number.
 func (v *View) AllRequests() iter.Seq[*Request] { return v.state.requestsByNumber.All }

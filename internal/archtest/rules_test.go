@@ -48,7 +48,7 @@ var layers = map[string]layer{
 			"encoding/json", "context", "runtime"}, nondeterminism...),
 	},
 	"fsm": {
-		inside:  []string{"gate", memberid},
+		inside:  []string{"gate", memberid, "internal/twocores"},
 		outside: []string{raft, hclog, "google.golang.org/protobuf/encoding/protowire"},
 		never:   append([]string{"net/http", "encoding/json", "log", "log/slog", "os"}, nondeterminism...),
 	},

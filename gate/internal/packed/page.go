@@ -73,7 +73,11 @@ func (w *Writer) begin(ref Ref) bool {
 
 // finish returns the page and empties w.
 func (w *Writer) finish() page {
-	both, rows := string(w.table)+string(w.records), len(w.table)/rowBytes
+	var b strings.Builder
+	b.Grow(len(w.table) + len(w.records))
+	b.Write(w.table)
+	b.Write(w.records)
+	both, rows := b.String(), len(w.table)/rowBytes
 	p := page{w.first, w.last, 1<<rows - 1, both[:len(w.table)], both[len(w.table):]}
 	clear(w.shared)
 	w.table, w.records, w.shared = w.table[:0], w.records[:0], w.shared[:0]
