@@ -192,6 +192,8 @@ paths:
       summary: Acquire references, all or none, or any N of a pool
       description: |
         Send either `ref` with `mode` and `scope`, or `refs`. `wait`, `poll`, `ttl` and lost answers work as for keys.
+
+        With `any`, the references are a pool, and `locks` in the answer lists those that were granted.
       requestBody:
         required: true
         content:
@@ -968,7 +970,7 @@ paths:
       tags: [users]
       operationId: removeUser
       summary: Remove a user
-      description: The user's sessions expire. Holds without a session stay until they are broken
+      description: The user's sessions expire. Holds without a session stay until they are broken, or their hold_for is over
       parameters:
         - $ref: '#/components/parameters/UserPath'
       responses:
@@ -1429,8 +1431,8 @@ paths:
       summary: Carry many requests at once over one connection
       description: |
         A WebSocket (RFC 6455) with text messages. A client sends arrays of StreamRequest, a node sends arrays of
-        StreamMessage. Every command, query and keepalive of this document works over a stream, with the same status and
-        body. docs/STREAM.md describes the protocol and shows a transcript.
+        StreamMessage. The commands, queries and keepalives work over a stream, with the same status and body.
+        docs/STREAM.md lists their paths, describes the protocol and shows a transcript.
       responses:
         "101":
           description: The connection is now a stream.
@@ -1929,7 +1931,7 @@ components:
       maxLength: 128
     SessionId: {type: string, minLength: 1}
     Token: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: The fencing token}
-    Mode: {type: string, enum: [exclusive, shared], description: 'An acquire without it is exclusive'}
+    Mode: {type: string, enum: [exclusive, shared], description: 'An acquire without it is exclusive, unless it has a limit above 1'}
     Scope: {type: string, enum: [node, tree], description: 'An acquire without it locks the node alone'}
     Seq: {type: integer, format: int64, minimum: 1, description: 'The number of this command in its session, from 1. The cluster applies a command once, however often you send it'}
     Acked: {type: integer, format: int64, minimum: 0, description: You have seen the answers to all seqs up to this one}
@@ -2048,7 +2050,7 @@ components:
         run_id: {$ref: '#/components/schemas/RunId'}
         ttl: {$ref: '#/components/schemas/Duration', description: 'The lock ends this long after its last keepalive. Send one every third of this time'}
         wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may stand in the queue. Without it, the answer to a taken lock is `occupied`'}
-        persistent: {type: boolean, description: 'The hold belongs to no session and stays until it is released or broken. session or ttl is then for the waiting request alone.'}
+        persistent: {type: boolean, description: 'The hold belongs to no session and stays until it is released or broken, or its hold_for is over. session or ttl is then for the waiting request alone.'}
         latest: {type: boolean, description: 'Once queued, the request ends your older waiting one that said latest and has the same names. That is answered `superseded`. Needs wait, session and seq'}
         min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends sooner after its first grant, what it held exclusively, or its slot, stays closed to every run for the rest'}
         poll: {$ref: '#/components/schemas/Duration', description: 'After this time the answer is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
@@ -2331,8 +2333,8 @@ components:
       required: [run_id, token, mode, end, acquired_at, ended_at, held_ms]
       additionalProperties: false
       properties:
-        key: {type: string, description: Only in a list of breaks}
-        ref: {type: string, description: Only in a list of breaks}
+        key: {type: string, description: Only in a list of breaks or losses}
+        ref: {type: string, description: Only in a list of breaks or losses}
         user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {$ref: '#/components/schemas/Token'}
@@ -2967,11 +2969,11 @@ components:
         waiting: {type: integer, minimum: 0}
         conflicts: {type: array, description: The references that the acquire did not get. The list ends with the tenth hold in the way, items: {$ref: '#/components/schemas/Conflict'}}
         waited_ms: {$ref: '#/components/schemas/Milliseconds'}
-        withdrawn: {type: boolean, description: 'The request left the queue because its names were released, or it was granted and lost before the node could tell'}
+        withdrawn: {type: boolean, description: 'The request left the queue because its names were released or an operator removed it, or it was granted and lost before the node could tell'}
         removed: {type: boolean, description: 'An operator has withdrawn the request. Do not queue again'}
         repeated: {type: boolean, description: 'An earlier copy of the command was refused. The answer names what is in the way now, which may be nothing'}
         attempting_run_id: {$ref: '#/components/schemas/RunId'}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
         cycle: {type: array, items: {$ref: '#/components/schemas/RunId'}, description: Each run waits for the next. A repeated command is answered without it if the runs no longer wait for each other.}
-        limit: {type: integer, minimum: 1, description: The limit with which the run holds the key}
+        limit: {type: integer, minimum: 1, description: 'The limit with which the run holds the name. Absent if it shares a reference without one'}
         superseded_by: {$ref: '#/components/schemas/RunId', description: The run of the newer request}
