@@ -2,15 +2,23 @@ package httpapi_test
 
 import (
 	"bytes"
+	"context"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"lockd/cluster"
 	"lockd/gate"
 	"lockd/transport/httpapi"
+	"lockd/transport/httpapi/internal/admission"
+	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/readmodel"
 )
 
 // wrappedNode is no *cluster.Node, so the API encodes its queries as it does for another node.
@@ -62,4 +70,39 @@ func countingReader(decoded *atomic.Int32) cluster.Reader {
 		}
 		return read(view, index, lease, query)
 	}
+}
+
+// Otherwise a client that hangs up at once could fill the node's queue of queries, at the cost of all others.
+func TestAQueryCountsAgainstItsClientUntilTheNodeIsDoneWithIt(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		limits, err := admission.New(admission.Config{
+			MaxConnections: 100, PageBytes: 1 << 20, Logger: hclog.NewNullLogger(), Registry: prometheus.NewRegistry(),
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		client, proceed := new(admission.Client), make(chan struct{})
+		free := func() (n int) {
+			for ; ; n++ {
+				permit, taken := limits.Reads.TryAcquire(client)
+				if !taken {
+					return n
+				}
+				defer permit.Release()
+			}
+		}
+		// The node reads the clock while it answers.
+		executor := operation.NewExecutor(h.node, limits, func() time.Time { <-proceed; return time.Now() })
+		query := &readmodel.Query{Op: readmodel.OpCheck, Kind: gate.Key, Text: "k"}
+		ctx, leave := context.WithTimeout(t.Context(), time.Second)
+		defer leave()
+		before := free()
+		executor.Answer(ctx, &operation.Operation{Client: client, Query: query})
+		during := free()
+		close(proceed)
+		synctest.Wait()
+		if after := free(); during != before-1 || after != before {
+			t.Errorf("free reads: %d at first, %d after the client has gone, %d at the end", before, during, after)
+		}
+	})
 }
