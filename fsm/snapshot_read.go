@@ -27,7 +27,8 @@ type snapshotContent struct {
 // or not a snapshot, and ErrNewer if a newer lockd has written it.
 func readSnapshot(from io.Reader) (*snapshotContent, error) {
 	r, l := &snapshotReader{from: bufio.NewReaderSize(from, snapshotBufferBytes)}, new(snapshotLoader)
-	var err error
+	// The other core sets err, which may be read only after the loop.
+	err := io.ErrUnexpectedEOF
 	for x := range twocores.Ahead(func(yield func(decodedRecord) bool) { err = r.readFile(yield) }) {
 		l.load(x)
 	}
@@ -206,6 +207,8 @@ func (l *snapshotLoader) load(record decodedRecord) {
 		} else {
 			l.table.Ending(x)
 		}
+	default:
+		panic(fmt.Sprintf("fsm: a decoded %T is not loaded", x))
 	}
 }
 

@@ -58,8 +58,8 @@ type holdChecker struct {
 func (c *holdChecker) check(from, to int) {
 	c.tokens = make([]uint64, 0, c.holdCount/2+1)
 	// Plain holds are the bulk of a large table. They overlap each other only if they have the same name, and
-	// then come one after the other. So most of them need no search among the plain holds. The first one does,
-	// because the hold before it is in another part.
+	// then come one after the other. So most of them need no search among the plain holds. The first hold
+	// of a part needs that search, because the hold before it is in another part.
 	withoutPlain, last := *c.state, Name{}
 	for _, k := range kinds {
 		withoutPlain.holds[k].trees[Exclusive][Node] = index[indexKey, nameEntry, *Hold]{}

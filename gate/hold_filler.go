@@ -22,9 +22,10 @@ type holdFiller struct {
 type runOrder struct {
 	// previous[ref.Nth()] is an earlier hold of the same run with a lower name, or zero.
 	previous []packed.Ref
-	// Recent runs have a place, by their hash. tags has a part of the hash, and last the run's last hold, from
-	// its second on. So runs with one hold touch little memory.
+	// A run's hash chooses its bucket. tags[bucket] is a part of the hash of the bucket's latest run.
 	tags []uint8
+	// last[bucket] is that run's latest hold. It is written only when a tag repeats, so that runs with one
+	// hold touch little memory.
 	last []lastHold
 }
 
@@ -33,25 +34,25 @@ type lastHold struct {
 	ref packed.Ref
 }
 
-// rememberedRuns bounds the places of a runOrder.
+// rememberedRuns bounds the buckets of a runOrder.
 const rememberedRuns = 16_384
 
 func (o *runOrder) add(h *Hold, ref packed.Ref) {
 	if n := len(o.previous); n == cap(o.previous) {
 		o.previous = slices.Grow(o.previous, n)
-		if places := min(2*n+1, rememberedRuns); places > len(o.tags) {
-			o.tags, o.last = make([]uint8, places), make([]lastHold, places)
+		if buckets := min(2*n+1, rememberedRuns); buckets > len(o.tags) {
+			o.tags, o.last = make([]uint8, buckets), make([]lastHold, buckets)
 		}
 	}
 	hash, previous := hashOwner(h.Owner()), packed.Ref(0)
-	place, tag := hash%uint64(len(o.tags)), uint8(hash>>56)
-	if last := &o.last[place]; o.tags[place] == tag {
+	bucket, tag := hash%uint64(len(o.tags)), uint8(hash>>56)
+	if last := &o.last[bucket]; o.tags[bucket] == tag {
 		if last.run == h.Owner() && compareNames(last.name, h.Name) < 0 {
 			previous = last.ref
 		}
 		*last = lastHold{h.runKey(), ref}
 	}
-	o.tags[place], o.previous = tag, append(o.previous, previous)
+	o.tags[bucket], o.previous = tag, append(o.previous, previous)
 }
 
 func (o *runOrder) precedes(a, b runEntry) bool {
@@ -101,6 +102,7 @@ func (f *holdFiller) fill(s *state, together Together) {
 	together.run(func() {
 		f.byRun.Precedes = f.runs.precedes
 		s.holdsByRun.Fill(&f.byRun)
+		f.runs = runOrder{} // frees its memory
 		s.holdsBySession.Fill(&f.bySession)
 	}, func() {
 		for _, k := range kinds {
