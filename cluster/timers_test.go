@@ -88,6 +88,50 @@ func TestWaitsAndLockDelaysEndAlthoughLeadershipIsTransferredInALoop(t *testing.
 	})
 }
 
+// Rule 22. Each new leader must count the time that has passed under the others.
+func TestAHoldWithAnEndEndsOnTimeUnderAnyLeader(t *testing.T) {
+	const holdFor = time.Minute
+	names := []string{n1, n2, n3}
+	for what, disturb := range map[string]func(*testing.T, *testCluster){
+		"one leader": func(*testing.T, *testCluster) {},
+		"transfers": func(t *testing.T, c *testCluster) {
+			defer transferInALoop(t, c, time.Second)()
+			time.Sleep(10 * time.Second)
+		},
+		"all nodes restart": func(_ *testing.T, c *testCluster) {
+			for _, name := range names {
+				c.stop(name)
+			}
+			time.Sleep(10 * time.Second)
+			for _, name := range names {
+				c.start(name)
+			}
+		},
+	} {
+		t.Run(what, func(t *testing.T) {
+			inCluster(t, func(t *testing.T, c *testCluster) {
+				name := gate.Name{Kind: gate.Reference, Text: "prod"}
+				isHeld := func() bool {
+					view, _ := c.leader().replica.FSM.View()
+					return len(view.Lock(name).Holders) > 0
+				}
+				op := &gate.Acquire{Run: "r", Wants: []gate.Want{{Name: name}}}
+				op.HoldFor = holdFor
+				do(t, c.leader(), &gate.Command{Op: op}, gate.Acquired)
+				began := time.Now()
+				time.Sleep(10 * time.Second)
+				disturb(t, c)
+				if time.Sleep(holdFor - time.Since(began) - 100*time.Millisecond); !isHeld() {
+					t.Errorf("gone after %s", time.Since(began))
+				}
+				if time.Sleep(time.Second); isHeld() {
+					t.Errorf("held after %s", time.Since(began))
+				}
+			})
+		})
+	}
+}
+
 // Rule 8, while leadership moves all the time.
 func TestAcknowledgedKeepalivesCountAcrossTransfers(t *testing.T) {
 	for _, every := range []time.Duration{0, 130 * time.Millisecond, 950 * time.Millisecond} {
