@@ -9,7 +9,7 @@ type EventKind string
 const (
 	// EventAcquired: A run was granted a name, or its hold has a new mode or scope.
 	EventAcquired EventKind = "acquired"
-	// EventReleased: A run released a hold, or its session was closed.
+	// EventReleased: A run released a hold, its session was closed, or its hold_for was over.
 	EventReleased EventKind = "released"
 	// EventExpired: A hold ended because its session expired.
 	EventExpired EventKind = "expired"

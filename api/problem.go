@@ -49,8 +49,8 @@ const (
 	// CodeUsersRefused: The change of users is not possible, for example because the name is taken. The
 	// detail says why.
 	CodeUsersRefused Code = "users_refused"
-	// CodeUpgradeRefused: The request needs a finished upgrade, or the upgrade cannot be finished yet. The
-	// detail says what is missing.
+	// CodeUpgradeRefused: The upgrade cannot be finished yet, or the node cannot restart itself. The
+	// detail says why.
 	CodeUpgradeRefused Code = "upgrade_refused"
 	// CodeUserNotFound: No user has this name.
 	CodeUserNotFound Code = "user_not_found"

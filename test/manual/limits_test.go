@@ -39,9 +39,11 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"length of a client's name, and of its host", count(gate.MaxClientBytes) + " bytes"},
 			{"references in one acquire or release", count(gate.MaxWants)},
 			{"`limit`", "1 to " + count(gate.MaxLimit)},
+			{"`any`", "1 to the number of references in the request"},
 			{"`ttl`", span(gate.MinTTL) + " to " + span(gate.MaxTTL)},
 			{"`wait`", span(gate.MaxWait)},
 			{"`min_hold`", span(gate.MaxWindow)},
+			{"`hold_for`", fmt.Sprintf("1 s to %d days", gate.MaxHoldFor/(24*time.Hour))},
 			{"`lock_delay`", span(gate.MaxLockDelay)},
 			{"`poll`", span(api.MaxPoll) + "; the default is " + span(api.DefaultPoll)},
 			{"numbers in `done`", count(gate.MaxDone)},
@@ -73,6 +75,7 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"names whose last hold was released", count(gate.MaxHistories)},
 			{"names whose last hold expired or was broken", count(gate.MaxHistories)},
 			{"breaks", count(gate.MaxBreaks)},
+			{"expired holds", count(gate.MaxExpiries)},
 		}),
 	}
 	Check(t, "limits.md", strings.Join(sections, ""))
