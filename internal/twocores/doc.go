@@ -2,8 +2,8 @@
 // faster.
 //
 // A node uses it to read a snapshot: it decodes records while it builds the table, and then indexes and checks
-// the table in two parts. With a million holds that saves a third of the time (go test ./fsm -run '^$'
-// -bench LargeTable, once with GOMAXPROCS=1 and once without).
+// the table in two parts. With a million holds that saves about a third of the time of a restart
+// (workload W9 in docs/PERFORMANCE.md).
 //
 // A panic on the second core ends the process: the caller cannot recover from it.
 package twocores
