@@ -165,7 +165,7 @@ fuzz: ## run every fuzz test for FUZZTIME (30s)
 	@$(GO) list -f '{{.Dir}}' ./... | while read -r folder; do \
 		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$$folder"/*_test.go 2>/dev/null); do \
 			echo "== $$target ($$folder)"; \
-			(cd "$$folder" && $(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) .) || exit 1; \
+			(cd "$$folder" && $(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x .) || exit 1; \
 		done; \
 	done
 
