@@ -6,7 +6,7 @@ import "fmt"
 // the View's All methods: sessions and tasks first, then acks, replies, holds, requests,
 // endings and breaks. The Loader may keep what it is given.
 type Loader struct {
-	// Together may be set, to make Table faster.
+	// Together lets Table use a second core. It may be nil.
 	Together Together
 
 	table *Table
