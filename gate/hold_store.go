@@ -88,6 +88,7 @@ func (e runEntry) key(holds *holdStore) runKey {
 }
 
 var holdsOfRun = &cowtree.Order[probe[runKey], runEntry]{
+	Wide: true,
 	Rank: func(p probe[runKey]) uint64 { return hashOwner(p.key.run) },
 	Compare: func(e runEntry, p probe[runKey]) int {
 		k := e.key(p.holds)
@@ -110,6 +111,7 @@ func (e sessionEntry) record(holds *holdStore) *Hold { return holds.Get(e.ref) }
 func (e sessionEntry) key(*holdStore) sessionKey { return sessionKey{number: e.token} }
 
 var holdsOfSession = &cowtree.Order[probe[sessionKey], sessionEntry]{
+	Wide:    true,
 	Rank:    func(p probe[sessionKey]) uint64 { return p.key.session },
 	Compare: func(e sessionEntry, p probe[sessionKey]) int { return cmp.Compare(e.token, p.key.number) },
 }
@@ -142,6 +144,7 @@ func (e nameEntry) key(holds *holdStore) indexKey {
 }
 
 var holdsOfName = &cowtree.Order[probe[indexKey], nameEntry]{
+	Wide: true,
 	Rank: rankOfText,
 	Compare: func(e nameEntry, p probe[indexKey]) int {
 		if other := headOf(p.key.text); other != e.head {

@@ -5,10 +5,6 @@ import (
 	"slices"
 )
 
-// filledItems is how many items the nodes of a tree get from Fill, at most: there is room for some
-// more before a node must split.
-const filledItems = maxItems * 3 / 4
-
 // A Filler collects the items for Fill. The zero value is empty.
 type Filler[T any] struct {
 	// Precedes may be nil. If it returns true, a comes before b, and Fill need not compare them.
@@ -95,6 +91,7 @@ func sortedByRank[T any](entries []entry[T]) []entry[T] {
 func (t *Tree[K, T]) build(entries []entry[T], children []*node[T]) *node[T] {
 	var nodes []*node[T]
 	var between []entry[T]
+	filledItems := t.order.maxItems() * 3 / 4 // leaves room for some more before a node must split
 	for left := len(entries)/(filledItems+1) + 1; left > 0; left-- {
 		size := (len(entries) - (left - 1)) / left
 		n := &node[T]{entries: roomy(entries[:size]), epoch: t.epoch.number}

@@ -7,10 +7,8 @@ import (
 )
 
 const (
-	// maxItems bounds the items of a node. All nodes but the root have at least
-	// minItems.
-	maxItems = 63
-	minItems = maxItems / 4
+	// narrowItems and wideItems bound the items of a node; see Order.Wide.
+	narrowItems, wideItems = 63, 255
 	// spareItems is for how many more items a node gets memory when it is copied or grows. To double
 	// it, as append does, would leave a large tree half empty.
 	spareItems = 4
@@ -42,7 +40,22 @@ type Order[K, T any] struct {
 	// Less, if set, is a second order of the items. Least finds the least item of a
 	// range in it.
 	Less func(a, b T) bool
+	// Wide gives the tree fewer and larger nodes, for millions of items. The garbage collector has less
+	// to visit, but a change after a snapshot has more to copy. With a million holds it takes a fifth off
+	// the p99 of a cycle (W9 in bench).
+	Wide bool
 }
+
+// maxItems bounds the items of a node.
+func (o *Order[K, T]) maxItems() int {
+	if o.Wide {
+		return wideItems
+	}
+	return narrowItems
+}
+
+// minItems is how many items each node but the root has at least.
+func (o *Order[K, T]) minItems() int { return o.maxItems() / 4 }
 
 type entry[T any] struct {
 	rank uint64
@@ -302,7 +315,7 @@ func (t *Tree[K, T]) Set(key K, item T) (old T, replaced bool) {
 	}
 	root := t.writable(&t.root)
 	old, replaced = t.set(root, key, entry[T]{t.order.Rank(key), item})
-	if len(root.entries) > maxItems {
+	if len(root.entries) > t.order.maxItems() {
 		t.root = &node[T]{children: []*node[T]{root}, epoch: t.epoch.number, size: root.size}
 		t.split(t.root, 0)
 	}
@@ -336,7 +349,7 @@ func (t *Tree[K, T]) set(n *node[T], key K, e entry[T]) (old T, replaced bool) {
 	if old, replaced = t.set(child, key, e); !replaced {
 		n.size++
 	}
-	if len(child.entries) > maxItems {
+	if len(child.entries) > t.order.maxItems() {
 		t.split(n, i)
 	}
 	return old, replaced
@@ -417,7 +430,7 @@ func (t *Tree[K, T]) removeLast(n *node[T]) entry[T] {
 // refill merges child i with a neighbour if it has too few items, or moves one
 // item over from the neighbour if both together are too many for one node.
 func (t *Tree[K, T]) refill(n *node[T], i int) {
-	if len(n.children[i].entries) >= minItems {
+	if len(n.children[i].entries) >= t.order.minItems() {
 		return
 	}
 	l := max(i-1, 0)
@@ -428,7 +441,7 @@ func (t *Tree[K, T]) refill(n *node[T], i int) {
 		t.findLeast(right)
 	}()
 	switch {
-	case len(left.entries)+len(right.entries) < maxItems:
+	case len(left.entries)+len(right.entries) < t.order.maxItems():
 		left.entries = append(append(left.entries, n.entries[l]), right.entries...)
 		left.children = append(left.children, right.children...)
 		n.entries = slices.Delete(n.entries, l, l+1)

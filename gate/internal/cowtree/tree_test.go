@@ -15,6 +15,8 @@ var byHundreds = &Order[int, int]{
 
 var byNumber = &Order[int, int]{Rank: func(key int) uint64 { return uint64(key) }}
 
+var wide = &Order[int, int]{Rank: byHundreds.Rank, Compare: byHundreds.Compare, Wide: true}
+
 func itemsOf(t *Tree[int, int]) (items []int) {
 	for item := range t.All {
 		items = append(items, item)
@@ -31,7 +33,7 @@ func checkNodes(t *testing.T, tree *Tree[int, int]) {
 	depths := make(map[int]bool)
 	var visit func(n *node[int], depth int)
 	visit = func(n *node[int], depth int) {
-		if count := len(n.entries); count > maxItems || n != tree.root && count < minItems {
+		if count := len(n.entries); count > tree.order.maxItems() || n != tree.root && count < tree.order.minItems() {
 			t.Fatalf("a node of %d items", count)
 		}
 		if n.size != n.countItems() {
@@ -63,7 +65,7 @@ func TestATreeIsASortedListAndItsSnapshotsStay(t *testing.T) {
 		snapshot Tree[int, int]
 		items    []int
 	}
-	for _, order := range []*Order[int, int]{byNumber, byHundreds} {
+	for _, order := range []*Order[int, int]{byNumber, byHundreds, wide} {
 		random := rand.New(rand.NewPCG(7, 11))
 		epoch := new(Epoch)
 		tree, list := New(epoch, order), []int(nil)
@@ -208,7 +210,7 @@ func TestAFilledTreeEqualsOneThatGrew(t *testing.T) {
 	for size := range 300 {
 		sizes = append(sizes, size)
 	}
-	for _, order := range []*Order[int, int]{byNumber, byHundreds} {
+	for _, order := range []*Order[int, int]{byNumber, byHundreds, wide} {
 		for _, size := range sizes {
 			epoch := new(Epoch)
 			filled, grown := New(epoch, order), New(epoch, order)
@@ -233,6 +235,32 @@ func TestAFilledTreeEqualsOneThatGrew(t *testing.T) {
 			}
 			checkNodes(t, &filled)
 		}
+	}
+}
+
+func TestAWideTreeHasFewerNodes(t *testing.T) {
+	var nodes func(n *node[int]) int
+	nodes = func(n *node[int]) int {
+		count := 1
+		for _, child := range n.children {
+			count += nodes(child)
+		}
+		return count
+	}
+	build := func(order *Order[int, int]) (grownNodes, filledNodes int) {
+		grown, filled := New(new(Epoch), order), New(new(Epoch), order)
+		var filler Filler[int]
+		for _, item := range rand.New(rand.NewPCG(1, 2)).Perm(100_000) {
+			grown.Set(item, item)
+			filled.Collect(&filler, item, item)
+		}
+		filled.Fill(&filler, func(item int) int { return item })
+		checkNodes(t, &grown)
+		return nodes(grown.root), nodes(filled.root)
+	}
+	narrowGrown, narrowFilled := build(byHundreds)
+	if grown, filled := build(wide); 3*grown > narrowGrown || 3*filled > narrowFilled {
+		t.Errorf("%d and %d nodes, against %d and %d", grown, filled, narrowGrown, narrowFilled)
 	}
 }
 
