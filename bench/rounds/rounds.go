@@ -100,22 +100,8 @@ func (p *Plan) once(ctx context.Context, step Step, driver system.Driver, round 
 	}
 	return step.Workload.Run(ctx, workload.Round{
 		Config: config, System: driver.Name(), Service: service, Number: round, Report: found.Add,
-		StartSecond: func(ctx context.Context) (system.Service, error) { return p.startSecond(ctx, driver, dir) },
 		Progress: func(format string, args ...any) {
 			fmt.Fprintf(p.Progress, "%s "+format+"\n", append([]any{time.Now().Format(time.TimeOnly)}, args...)...)
 		},
 	})
-}
-
-// startSecond starts a service beside the one whose files are in dir.
-func (p *Plan) startSecond(ctx context.Context, driver system.Driver, dir string) (system.Service, error) {
-	const portsOfFirst = 100
-	site := system.Site{Dir: filepath.Join(dir, "second")}
-	if p.Port != 0 {
-		site.Port = p.Port + portsOfFirst
-	}
-	if err := os.Mkdir(site.Dir, 0o700); err != nil {
-		return nil, err
-	}
-	return driver.Start(ctx, site)
 }

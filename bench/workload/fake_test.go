@@ -37,9 +37,6 @@ type faults struct {
 type fake struct {
 	faults
 
-	// extra is added to the time of each call.
-	extra time.Duration
-
 	mu     sync.Mutex
 	fence  uint64
 	holds  map[string]system.Hold
@@ -128,7 +125,6 @@ type fakeClient struct {
 // call takes the time of a call, and waits for a leader.
 func (c *fakeClient) call() {
 	time.Sleep(callTime)
-	time.Sleep(c.extra)
 	if _, writing, _ := c.Snapshots(0); writing {
 		time.Sleep(snapshotDelay)
 	}

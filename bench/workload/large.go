@@ -30,7 +30,7 @@ func largeTable(ctx context.Context, b *bench) (err error) {
 		}
 	}()
 	held, before := 0, []int64(nil)
-	for _, size := range slices.Compact([]int{min(fewHeld, b.Large), min(10_000, b.Large), b.Large}) {
+	for _, size := range slices.Compact([]int{min(10, b.Large), min(10_000, b.Large), b.Large}) {
 		if err := b.fill(ctx, all, held, size); err != nil {
 			return err
 		}
@@ -48,9 +48,6 @@ func largeTable(ctx context.Context, b *bench) (err error) {
 		return err
 	}
 	if err := b.measureSnapshots(ctx, held, snapshots); err != nil {
-		return err
-	}
-	if err := b.compareWithFew(ctx, held); err != nil {
 		return err
 	}
 	return b.measureRestart(ctx, held)

@@ -23,8 +23,6 @@ const (
 	fillers = 1024
 	// cyclers is the number of clients that measure the cost of a cycle in W9.
 	cyclers = 64
-	// fewHeld is the number of locks with which W9 compares.
-	fewHeld = 10
 	// lightClients is the number of clients that measure latency while snapshots are written.
 	lightClients = 4
 	// snapshotTimeout limits the wait for a snapshot of each node. The measurement continues for

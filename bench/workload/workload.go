@@ -129,9 +129,6 @@ type Round struct {
 	Config
 	System  string
 	Service system.Service
-	// StartSecond starts another service of the same kind, which the caller closes. If it is nil, W9
-	// compares with none.
-	StartSecond func(context.Context) (system.Service, error)
 	// Number is part of the lock names, so that rounds share no locks.
 	Number int
 	// Report receives each finished line.
