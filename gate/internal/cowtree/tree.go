@@ -41,8 +41,8 @@ type Order[K, T any] struct {
 	// range in it.
 	Less func(a, b T) bool
 	// Wide gives the tree fewer and larger nodes, for millions of items. The garbage collector has less
-	// to visit, but a change after a snapshot has more to copy. With a million holds it takes a fifth off
-	// the p99 of a cycle (W9 in bench).
+	// to visit, but a change after a snapshot has more to copy. With a million holds, the collector takes
+	// 5 % of the CPU time instead of 9 % (profiles of W9 in bench).
 	Wide bool
 }
 
