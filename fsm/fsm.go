@@ -54,13 +54,26 @@ type Applied struct {
 	Level uint32
 }
 
+// lockTable is a *gate.Table. With that type in a field of FSM, each package that imports fsm would
+// compile the table's generic trees again (see gate.View).
+type lockTable interface {
+	ApplyEntry(commands []*gate.Command, now gate.Wall) []gate.Outcome
+	SetPolicy(policy gate.Policy, now gate.Wall) gate.Outcome
+	RaiseCounters(floor uint64)
+	JumpAndFreeze(jump uint64) error
+	Counters() gate.Counters
+	Hash() uint64
+	Snapshot() *gate.View
+	Check() error
+}
+
 // FSM is the replicated lock table, together with the registries of members and users. Raft calls Apply, StoreConfiguration, Snapshot and
 // Restore, one at a time. The other methods are safe for concurrent use.
 type FSM struct {
 	config Config
 
 	mu    sync.Mutex
-	table *gate.Table
+	table lockTable
 	// index is the last log entry that table includes.
 	index uint64
 	// view is the snapshot of table that View returns; nil until the next call of View.

@@ -17,7 +17,7 @@ import (
 
 // snapshotContent is what a snapshot contains.
 type snapshotContent struct {
-	table   *gate.Table
+	table   lockTable
 	members *membership.Registry
 	users   *access.Registry
 	header  *header

@@ -93,7 +93,7 @@ func TestARestoredTableEqualsTheWrittenOne(t *testing.T) {
 // The hold has a limit, because a plain one is packed and has no Client in memory at all.
 func TestARestoredHoldKeepsNoCopyOfItsSessionsClient(t *testing.T) {
 	before, f := &testLog{fsm: New(Config{})}, New(Config{})
-	table := before.fsm.table
+	table := before.fsm.table.(*gate.Table)
 	id := table.Apply(&gate.Command{Op: &gate.OpenSession{TTL: gate.MinTTL, Client: sampleClient()}}, 0).Result.Session
 	wants := []gate.Want{{Name: ref("prod/db"), Mode: gate.Shared}}
 	acquire := &gate.Acquire{Run: "r", Wants: wants, Limit: 2, Client: sampleClient()}

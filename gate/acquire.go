@@ -263,7 +263,7 @@ func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 	if !cmd.RefusableByRead() {
 		panic("gate: Refusal of a command that must go through the log")
 	}
-	s := v.state
+	s := stateIn(v)
 	if _, ok := s.checkCaller(cmd); !ok {
 		return Result{}, false
 	}

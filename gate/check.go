@@ -191,7 +191,7 @@ func (c *checker) history(h *history) {
 // indexes rebuilds the table from its records and compares all that was derived
 // from them.
 func (c *checker) indexes() {
-	now, anew := c.state, &(&View{state: c.state}).rebuilt().state
+	now, anew := c.state, &rebuild(&View{state: c.state}).state
 	for _, x := range []struct {
 		what string
 		same bool

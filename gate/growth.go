@@ -4,7 +4,7 @@ package gate
 // memory or of room in a queue refuses such commands first: what gives a lock back, or
 // renews it, must go on.
 func (v *View) Grows(cmd *Command) bool {
-	s := v.state
+	s := stateIn(v)
 	if cmd.Seq > 0 {
 		cache, _ := s.replies.Get(cmd.Session.Number)
 		if _, repeated := cache.find(cmd.Seq); repeated {

@@ -118,7 +118,7 @@ func (s *state) previous(n Name) *Ending {
 // History returns how the last holds on n ended, the newest first, at most
 // MaxHistory.
 func (v *View) History(n Name) []*Ending {
-	h, _ := v.state.histories.Get(n)
+	h, _ := stateIn(v).histories.Get(n)
 	list := slices.Clone(h.endings)
 	slices.Reverse(list)
 	return list[:min(len(list), MaxHistory)]

@@ -36,7 +36,7 @@ func expiring(t *testing.T, level uint32) *limited {
 	l.session = own
 	l.apply(&Acquire{Run: "other", Wants: []Want{{Name: slotsKey}}, Limit: 2}, Acquired)
 	l.apply(&Expire{Sessions: []uint64{big.Number}}, Expired)
-	l.Table = l.Snapshot().rebuilt()
+	l.Table = rebuild(l.Snapshot())
 	l.apply(&StartTerm{Leader: "n2"}, TermStarted)
 	if l.holdOf(Owner{Run: "big"}, ref("top/node")) == nil {
 		t.Fatal("no hold is left over")

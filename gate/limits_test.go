@@ -249,7 +249,7 @@ func TestAFullTableOfHistoriesIsRestored(t *testing.T) {
 // reloaded is the newest version of the table that is made of the table's records.
 func (l *limited) reloaded() *View {
 	l.Helper()
-	table := l.Snapshot().rebuilt()
+	table := rebuild(l.Snapshot())
 	if err := table.checkRecords(nil); err != nil {
 		l.Fatal(err)
 	}

@@ -127,8 +127,8 @@ func (l *Loader) finish() {
 	}
 }
 
-// rebuilt returns a table of the view's records, each put in anew.
-func (v *View) rebuilt() *Table {
+// rebuild returns a table of the view's records, each put in anew.
+func rebuild(v *View) *Table {
 	l := NewLoader(v.Counters())
 	for x := range v.AllSessions() {
 		l.Session(x)

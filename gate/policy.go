@@ -64,7 +64,9 @@ func (allowAll) MayBreak(User, Name) bool { return true }
 func (allowAll) Sees(User, Want) bool     { return true }
 
 // Policy returns the policy of this version.
-func (v *View) Policy() Policy { return v.state.policy }
+//
+//go:noinline
+func (v *View) Policy() Policy { return stateIn(v).policy }
 
 // SetPolicy replaces the policy, as a log entry of its own. Waiting requests that the new policy
 // does not allow are never granted, and end in this entry or in the next ones. Holds stay.

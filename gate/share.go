@@ -33,7 +33,7 @@ func exceeds(used, more, limit int, account string, ofAccount uint32) bool {
 // HasLargeShare reports whether the account of a command has more than a tenth of the table's
 // records. While memory is short, such an account must not get more.
 func (v *View) HasLargeShare(cmd *Command) bool {
-	s := v.state
+	s := stateIn(v)
 	u := s.usageOf(usageKey{account: cmd.account()})
 	return Share*int(u.sessions+u.holds+u.waiting) > s.sessions.Len()+s.holdCount+s.requestsByNumber.Len()
 }

@@ -37,7 +37,7 @@ type Search struct {
 // takes a few microseconds for each record. partial says that it has reached search.Most; the
 // names with waiting requests have their holders even then.
 func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
-	s := v.state
+	s := stateIn(v)
 	byName := make(map[Name]*Summary)
 	of := func(n Name) *Summary {
 		x := byName[n]
@@ -118,8 +118,8 @@ func scanReadable[E entry[indexKey, T], T indexed](v *View, indexes *[3]conflict
 // have the scope Tree. It returns the first most of each, the requests without their Blockers, and sets
 // neither Next nor what is above. It ignores what the reader may read.
 func (v *View) TreeLock(ref string, most int) Lock {
-	requests := &v.state.requests[Reference]
-	holds, queue := v.state.holds[Reference].onlyTrees(), requests.onlyTrees()
+	requests := &stateIn(v).requests[Reference]
+	holds, queue := stateIn(v).holds[Reference].onlyTrees(), requests.onlyTrees()
 	l := Lock{
 		Name:        Name{Reference, ref},
 		HolderCount: holds.countBefore(ref, atTheEnd), WaiterCount: queue.countBefore(ref, atTheEnd),
@@ -159,7 +159,7 @@ type Extremes struct {
 
 // Extremes looks at every hold and every queue.
 func (v *View) Extremes() Extremes {
-	s := v.state
+	s := stateIn(v)
 	x := Extremes{Persistent: s.holdsByRun.Len() - s.holdsBySession.Len()}
 	for h := range s.holdStore.All {
 		if !h.isClosed() && (x.OldestHold == 0 || h.At < x.OldestHold) {

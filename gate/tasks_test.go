@@ -21,7 +21,7 @@ func (l *limited) goOn(done func(Outcome)) {
 		l.check()
 		if entry == 2 {
 			want := l.Snapshot().Hash()
-			l.Table = l.Snapshot().rebuilt()
+			l.Table = rebuild(l.Snapshot())
 			if got := l.Snapshot().Hash(); got != want {
 				l.Fatalf("the restored table has hash %x, want %x", got, want)
 			}

@@ -10,10 +10,15 @@ import (
 // View is one version of a table. It never changes, and any number of goroutines may
 // read it. Callers must not change what its methods return.
 type View struct {
-	state *state
+	// state is a *state. Go compiles the generic trees again in each package that can see their types,
+	// which takes seconds. So no field, signature or inlined method of View may name them; that is the
+	// reason for go:noinline on the small methods. internal/archtest checks it.
+	state any
 	// nextReadable is nil unless the view is Restricted.
 	nextReadable func(Name) (Name, bool)
 }
+
+func stateIn(v *View) *state { return v.state.(*state) }
 
 // Restricted returns the view for a reader who may not read all names. Its methods Names, RunHolds and
 // BlockedBy leave out the others, without looking at each. nextReadable returns the first
@@ -93,16 +98,22 @@ type Blockers struct {
 type Size struct{ Holds, Requests, Sessions, Replies, Endings int }
 
 // Size returns how much the version holds.
+//
+//go:noinline
 func (v *View) Size() Size {
-	s := v.state
+	s := stateIn(v)
 	return Size{s.holdCount, s.requestsByNumber.Len(), s.sessions.Len(), s.replyCount, s.endingCount}
 }
 
 // Counters returns the replicated scalars.
-func (v *View) Counters() Counters { return v.state.counters }
+//
+//go:noinline
+func (v *View) Counters() Counters { return stateIn(v).counters }
 
 // Hash returns the state hash: equal for equal versions, on every node.
-func (v *View) Hash() uint64 { return v.state.stateHash() }
+//
+//go:noinline
+func (v *View) Hash() uint64 { return stateIn(v).stateHash() }
 
 // Lock returns the first MaxListed holders and waiters of a name.
 func (v *View) Lock(n Name) Lock { return v.LockAfter(n, Cursor{}, MaxListed) }
@@ -110,7 +121,7 @@ func (v *View) Lock(n Name) Lock { return v.LockAfter(n, Cursor{}, MaxListed) }
 // LockAfter returns the holders and waiters of a name that come after a place, at most
 // most of each.
 func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
-	s := v.state
+	s := stateIn(v)
 	holds, requests := &s.holds[n.Kind], &s.requests[n.Kind]
 	l := Lock{Name: n, HolderCount: holds.countBefore(n.Text, atTheEnd), WaiterCount: int(s.waitingAt(n))}
 	if l.Limit = s.lowestLimit(n); n.Kind == Key {
@@ -164,11 +175,13 @@ func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
 
 // Place returns a waiting request's position, from 1, in the longest of the
 // queues that it stands in, and that queue's length.
-func (v *View) Place(r *Request) (position, waiting uint32) { return v.state.place(r) }
+//
+//go:noinline
+func (v *View) Place(r *Request) (position, waiting uint32) { return stateIn(v).place(r) }
 
 // BlockedBy returns the runs that a waiting request waits for.
 func (v *View) BlockedBy(r *Request) Blockers {
-	s := v.state
+	s := stateIn(v)
 	b := blockerSearch{claim: s.claimOf(r)}
 	for i, w := range b.joinedWants {
 		switch {
@@ -249,9 +262,11 @@ func searchBlockers[E entry[indexKey, T], T indexed](b *blockerSearch, x *confli
 
 // Names yields the names of a kind that begin with prefix, come after after, and have a
 // hold or a request, sorted by text.
+//
+//go:noinline
 func (v *View) Names(kind Kind, prefix, after string) iter.Seq[Name] {
 	return func(yield func(Name) bool) {
-		s := v.state
+		s := stateIn(v)
 		from := prefix
 		if after >= from {
 			from = after + "\x00"
@@ -279,7 +294,7 @@ func (v *View) Names(kind Kind, prefix, after string) iter.Seq[Name] {
 func (v *View) RunHolds(run Owner, after Name, most int) (holds []*Hold, more bool) {
 	for {
 		from, found := v.seek(Name{after.Kind, after.Text + "\x00"})
-		next := first(1, v.state.holdsByRun.From(runKey{run, from}))
+		next := first(1, stateIn(v).holdsByRun.From(runKey{run, from}))
 		if !found || len(next) == 0 || next[0].Owner() != run {
 			return holds, false
 		}
@@ -293,27 +308,31 @@ func (v *View) RunHolds(run Owner, after Name, most int) (holds []*Hold, more bo
 }
 
 // HoldOf returns the hold of a run on a name, or nil.
-func (v *View) HoldOf(run Owner, n Name) *Hold { return v.state.holdOf(run, n) }
+func (v *View) HoldOf(run Owner, n Name) *Hold { return stateIn(v).holdOf(run, n) }
 
 // CountRunHolds returns the number of a run's holds.
+//
+//go:noinline
 func (v *View) CountRunHolds(run Owner) int {
 	const afterAllKinds = math.MaxUint8
-	return v.state.holdsByRun.Count(runKey{run: run}, runKey{run, Name{Kind: afterAllKinds}})
+	return stateIn(v).holdsByRun.Count(runKey{run: run}, runKey{run, Name{Kind: afterAllKinds}})
 }
 
 // RequestOf returns the request that a run waits for, or nil.
-func (v *View) RequestOf(run Owner) *Request { return v.state.requestOf(run) }
+func (v *View) RequestOf(run Owner) *Request { return stateIn(v).requestOf(run) }
 
 // Session returns a live session.
+//
+//go:noinline
 func (v *View) Session(id SessionID) (*Session, bool) {
-	x := v.state.session(id)
+	x := stateIn(v).session(id)
 	return x, x != nil
 }
 
 // Sessions returns the live sessions whose number comes after after, by
 // number: at most most of them, and whether there are more.
 func (v *View) Sessions(after uint64, most int) (sessions []*Session, more bool) {
-	for x := range v.state.sessions.From(after + 1) {
+	for x := range stateIn(v).sessions.From(after + 1) {
 		if len(sessions) == most {
 			return sessions, true
 		}
@@ -325,24 +344,26 @@ func (v *View) Sessions(after uint64, most int) (sessions []*Session, more bool)
 // SessionHolds counts the holds and requests of a session.
 func (v *View) SessionHolds(number uint64) (holds, requests int) {
 	from, to := sessionKey{session: number}, sessionKey{session: number + 1}
-	return v.state.holdsBySession.Count(from, to), v.state.requestsBySession.Count(from, to)
+	return stateIn(v).holdsBySession.Count(from, to), stateIn(v).requestsBySession.Count(from, to)
 }
 
 // Valid reports whether token is a living hold on n. current has the tokens of the first
 // MaxListed holds, in order.
 func (v *View) Valid(n Name, token uint64) (valid bool, current []uint64) {
-	first, _ := v.state.holds[n.Kind].page(n.Text, Place{}, MaxListed)
+	first, _ := stateIn(v).holds[n.Kind].page(n.Text, Place{}, MaxListed)
 	for _, h := range first {
 		if !h.isClosed() {
 			current = append(current, h.Token)
 		}
 	}
-	h := v.state.holdWith(n, token)
+	h := stateIn(v).holdWith(n, token)
 	return h != nil && !h.isClosed(), current
 }
 
 // Timers yields every timer that a new leader must run, with its full time
 // (rule 8). A window gets only its remaining time, computed from the leader's wall time now (rule 20).
+//
+//go:noinline
 func (v *View) Timers(now Wall) iter.Seq[Timer] {
 	return func(yield func(Timer) bool) {
 		if f := v.Counters().Freeze; f.Thawing && !yield(Timer{Kind: LockDelay, ID: wholeTable, After: f.Wait}) {
@@ -358,17 +379,17 @@ func (v *View) Timers(now Wall) iter.Seq[Timer] {
 				return
 			}
 		}
-		for h := range v.state.lockDelays.All {
+		for h := range stateIn(v).lockDelays.All {
 			if !yield(Timer{Kind: LockDelay, ID: h.Token, After: h.Delay}) {
 				return
 			}
 		}
-		for h := range v.state.windows.All {
+		for h := range stateIn(v).windows.All {
 			if !yield(h.Window.timer(now)) {
 				return
 			}
 		}
-		if v.state.tasks.Len() > 0 {
+		if stateIn(v).tasks.Len() > 0 {
 			yield(Timer{Kind: Unfinished, After: 1})
 		}
 	}
@@ -378,15 +399,21 @@ func (v *View) Timers(now Wall) iter.Seq[Timer] {
 // the order of these methods, makes an equal table.
 
 // AllSessions yields the live sessions by number.
-func (v *View) AllSessions() iter.Seq[*Session] { return v.state.sessions.All }
+//
+//go:noinline
+func (v *View) AllSessions() iter.Seq[*Session] { return stateIn(v).sessions.All }
 
 // AllTasks yields the unfinished work, oldest first.
-func (v *View) AllTasks() iter.Seq[*Task] { return v.state.tasks.All }
+//
+//go:noinline
+func (v *View) AllTasks() iter.Seq[*Task] { return stateIn(v).tasks.All }
 
 // AllAcks yields which replies the sessions' clients have seen, by session.
+//
+//go:noinline
 func (v *View) AllAcks() iter.Seq[*Acks] {
 	return func(yield func(*Acks) bool) {
-		for x := range v.state.replies.All {
+		for x := range stateIn(v).replies.All {
 			if hashAcks(&x.Acks) != 0 && !yield(&x.Acks) {
 				return
 			}
@@ -395,9 +422,11 @@ func (v *View) AllAcks() iter.Seq[*Acks] {
 }
 
 // AllReplies yields the replies that were not seen, by session and seq.
+//
+//go:noinline
 func (v *View) AllReplies() iter.Seq[*Reply] {
 	return func(yield func(*Reply) bool) {
-		for cache := range v.state.replies.All {
+		for cache := range stateIn(v).replies.All {
 			for _, r := range cache.replies {
 				if !yield(r) {
 					return
@@ -408,10 +437,12 @@ func (v *View) AllReplies() iter.Seq[*Reply] {
 }
 
 // AllHolds yields the holds by kind, mode, scope and name.
+//
+//go:noinline
 func (v *View) AllHolds() iter.Seq[*Hold] {
 	return func(yield func(*Hold) bool) {
 		for _, k := range kinds {
-			for h := range v.state.holds[k].all {
+			for h := range stateIn(v).holds[k].all {
 				if !yield(h) {
 					return
 				}
@@ -422,15 +453,21 @@ func (v *View) AllHolds() iter.Seq[*Hold] {
 
 // BorrowedHolds is AllHolds without garbage. Each hold and its Client are valid only until the next
 // iteration.
-func (v *View) BorrowedHolds() iter.Seq[*Hold] { return v.state.borrowedHolds(0, math.MaxInt) }
+//
+//go:noinline
+func (v *View) BorrowedHolds() iter.Seq[*Hold] { return stateIn(v).borrowedHolds(0, math.MaxInt) }
 
 // AllRequests yields the waiting requests by number.
-func (v *View) AllRequests() iter.Seq[*Request] { return v.state.requestsByNumber.All }
+//
+//go:noinline
+func (v *View) AllRequests() iter.Seq[*Request] { return stateIn(v).requestsByNumber.All }
 
 // AllEndings yields the remembered endings, those of a name in log order.
+//
+//go:noinline
 func (v *View) AllEndings() iter.Seq[*Ending] {
 	return func(yield func(*Ending) bool) {
-		for h := range v.state.histories.All {
+		for h := range stateIn(v).histories.All {
 			for _, e := range h.endings {
 				if !yield(e) {
 					return
@@ -441,8 +478,12 @@ func (v *View) AllEndings() iter.Seq[*Ending] {
 }
 
 // AllBreaks yields the endings of the last MaxBreaks broken holds, oldest first.
-func (v *View) AllBreaks() iter.Seq[*Ending] { return v.state.breaks.All }
+//
+//go:noinline
+func (v *View) AllBreaks() iter.Seq[*Ending] { return stateIn(v).breaks.All }
 
 // AllExpiries yields the endings of the last MaxExpiries expired holds, oldest first. A Loader takes them
 // as breaks.
-func (v *View) AllExpiries() iter.Seq[*Ending] { return v.state.expiries.All }
+//
+//go:noinline
+func (v *View) AllExpiries() iter.Seq[*Ending] { return stateIn(v).expiries.All }
