@@ -1,18 +1,17 @@
 package attack
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"slices"
 	"sync"
 	"time"
 
+	"lockd/test/httpcall"
 	"lockd/test/real"
 )
 
@@ -28,20 +27,8 @@ func newHTTP(from string) *http.Client {
 // send sends a request and returns the status and the body of the answer. The status is 0 if
 // there is no answer.
 func send(ctx context.Context, client *http.Client, method, url, body string) (status int, answer []byte) {
-	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewBufferString(body))
-	if err != nil {
-		panic(err)
-	}
-	response, err := client.Do(r)
-	if err != nil {
-		return 0, nil
-	}
-	defer response.Body.Close()
-	answer, err = io.ReadAll(response.Body)
-	if err != nil {
-		return 0, nil
-	}
-	return response.StatusCode, answer
+	r := httpcall.Client{HTTP: client}.Do(ctx, method, url, body)
+	return r.Status, r.Body
 }
 
 // wait returns after d, or when ctx ends. It reports whether ctx goes on.

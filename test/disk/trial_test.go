@@ -3,17 +3,15 @@
 package disk
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"testing"
 	"time"
 
 	"lockd/api"
+	"lockd/test/httpcall"
 	"lockd/test/real"
 )
 
@@ -40,37 +38,8 @@ func newTrial(t *testing.T, args ...string) *trial {
 
 // call sends one request to the node. It returns an error unless the answer is 200.
 func (x *trial) call(n *real.Node, method, path string, body, answer any) error {
-	x.t.Helper()
-	sent, err := json.Marshal(body)
-	if err != nil {
-		x.t.Fatal(err)
-	}
-	if body == nil {
-		sent = nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), callTime)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, n.URL+path, bytes.NewReader(sent))
-	if err != nil {
-		x.t.Fatal(err)
-	}
-	request.Header.Set("Content-Type", api.ContentJSON)
-	response, err := x.HTTP.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if err != nil {
-		return err
-	}
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s %s: %d %s", method, path, response.StatusCode, text)
-	}
-	if answer == nil {
-		return nil
-	}
-	return json.Unmarshal(text, answer)
+	client := httpcall.Client{HTTP: x.HTTP, Timeout: callTime}
+	return client.Do(context.Background(), method, n.URL+path, body).OK(answer)
 }
 
 // hold acquires a new key for a new run, and remembers the hold.

@@ -124,8 +124,8 @@ func TestReferenceLocks(t *testing.T) {
 		}
 	})
 	t.Run("a reader that needs no quorum gets an answer and its age", func(t *testing.T) {
-		if r := k.get("/v1/locks?consistency=stale"); r.header.Get(api.HeaderStaleness) == "" {
-			t.Errorf("no %s in %v", api.HeaderStaleness, r.header)
+		if r := k.get("/v1/locks?consistency=stale"); r.Header.Get(api.HeaderStaleness) == "" {
+			t.Errorf("no %s in %v", api.HeaderStaleness, r.Header)
 		}
 	})
 }

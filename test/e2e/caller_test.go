@@ -1,15 +1,14 @@
 package e2e
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"testing"
 	"time"
 
 	"lockd/api"
+	"lockd/test/httpcall"
 	"lockd/test/real"
 )
 
@@ -34,10 +33,8 @@ func (k *caller) only(n *real.Node) *caller {
 
 // reply is an answer that agrees with openapi.yaml.
 type reply struct {
-	tb     testing.TB
-	status int
-	header http.Header
-	body   []byte
+	httpcall.Response
+	tb testing.TB
 }
 
 // attempt makes one call. It returns an error if the connection fails.
@@ -45,40 +42,19 @@ func (k *caller) attempt(method, path string, body any) (*reply, error) {
 	k.tb.Helper()
 	node := k.nodes[k.turn%len(k.nodes)]
 	k.turn++
-	var sent []byte
-	if body != nil {
-		var err error
-		if sent, err = json.Marshal(body); err != nil {
-			k.tb.Fatal(err)
+	check := func(request *http.Request, sent []byte, answer *http.Response) {
+		if err := checker.Check(request, sent, answer); err != nil {
+			k.tb.Errorf("%s: %v", node.Name, err)
+		}
+		for _, name := range []string{api.HeaderNode, api.HeaderIndex, api.HeaderRequestID} {
+			if answer.Header.Get(name) == "" {
+				k.tb.Errorf("%s %s %s: no %s", node.Name, method, path, name)
+			}
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, node.URL+path, bytes.NewReader(sent))
-	if err != nil {
-		k.tb.Fatal(err)
-	}
-	if body != nil {
-		request.Header.Set("Content-Type", api.ContentJSON)
-	}
-	answer, err := k.c.HTTP.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close()
-	if err := checker.Check(request, sent, answer); err != nil {
-		k.tb.Errorf("%s: %v", node.Name, err)
-	}
-	for _, name := range []string{api.HeaderNode, api.HeaderIndex, api.HeaderRequestID} {
-		if answer.Header.Get(name) == "" {
-			k.tb.Errorf("%s %s %s: no %s", node.Name, method, path, name)
-		}
-	}
-	text, err := io.ReadAll(answer.Body)
-	if err != nil {
-		return nil, err
-	}
-	return &reply{tb: k.tb, status: answer.StatusCode, header: answer.Header, body: text}, nil
+	client := httpcall.Client{HTTP: k.c.HTTP, Timeout: callTimeout, Inspect: check}
+	r := client.Do(context.Background(), method, node.URL+path, body)
+	return &reply{r, k.tb}, r.Err
 }
 
 // call makes one call and expects an answer with the given status.
@@ -88,8 +64,8 @@ func (k *caller) call(status int, method, path string, body any) *reply {
 	if err != nil {
 		k.tb.Fatal(err)
 	}
-	if r.status != status {
-		k.tb.Fatalf("%s %s: %d, want %d: %s", method, path, r.status, status, r.body)
+	if r.Status != status {
+		k.tb.Fatalf("%s %s: %d, want %d: %s", method, path, r.Status, status, r.Body)
 	}
 	return r
 }
@@ -108,8 +84,8 @@ func (k *caller) get(path string) *reply {
 func read[T any](r *reply) T {
 	r.tb.Helper()
 	var value T
-	if err := json.Unmarshal(r.body, &value); err != nil {
-		r.tb.Fatalf("%v: %s", err, r.body)
+	if err := json.Unmarshal(r.Body, &value); err != nil {
+		r.tb.Fatalf("%v: %s", err, r.Body)
 	}
 	return value
 }

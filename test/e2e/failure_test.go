@@ -39,7 +39,7 @@ func TestLocksSurviveTheKillOfTheLeader(t *testing.T) {
 		var next api.KeyAcquired
 		c.Await(maxGap, "a survivor grants again", func() bool {
 			r, err := survivors.attempt(http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key + "-next", RunID: "other"})
-			if err != nil || r.status != http.StatusOK {
+			if err != nil || r.Status != http.StatusOK {
 				return false
 			}
 			next = read[api.KeyAcquired](r)
@@ -126,7 +126,7 @@ func TestANodeBehindTheLogCatchesUpFromASnapshot(t *testing.T) {
 	c.AwaitReady(behind)
 	c.Await(maxGap, "the restarted node has the last key", func() bool {
 		r, err := k.only(behind).attempt(http.MethodGet, "/v1/keys/key-299?consistency=stale", nil)
-		return err == nil && r.status == http.StatusOK && read[api.KeyState](r).HolderRunID == "holder"
+		return err == nil && r.Status == http.StatusOK && read[api.KeyState](r).HolderRunID == "holder"
 	})
 	c.AwaitEqualTables(maxGap, c.Nodes...)
 	for _, n := range c.Nodes {

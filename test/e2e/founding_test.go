@@ -1,11 +1,9 @@
 package e2e
 
 import (
-	"bytes"
-	"encoding/json"
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math/rand/v2"
 	"net/http"
@@ -18,6 +16,7 @@ import (
 
 	"lockd/api"
 	"lockd/cluster/datadir"
+	"lockd/test/httpcall"
 	"lockd/test/real"
 )
 
@@ -286,17 +285,9 @@ func TestNodesKilledWhileTheyFoundACluster(t *testing.T) {
 // post makes one request of one node, which need not belong to a cluster.
 func post(t *testing.T, c *real.Cluster, n *real.Node, path string, body any) (status int, text []byte) {
 	t.Helper()
-	sent, err := json.Marshal(body)
-	if err != nil {
-		t.Fatal(err)
+	answer := httpcall.Client{HTTP: c.HTTP}.Do(context.Background(), http.MethodPost, n.URL+path, body)
+	if answer.Err != nil {
+		t.Fatal(answer.Err)
 	}
-	answer, err := c.HTTP.Post(n.URL+path, api.ContentJSON, bytes.NewReader(sent))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	if text, err = io.ReadAll(answer.Body); err != nil {
-		t.Fatal(err)
-	}
-	return answer.StatusCode, text
+	return answer.Status, answer.Body
 }

@@ -290,7 +290,7 @@ func surviveLossOfLeader(t *testing.T, signal syscall.Signal) {
 	leader.Signal(signal)
 	c.Await(pageTTL+maxGap, "a lock without keepalives ends", func() bool {
 		r, err := k.attempt(http.MethodGet, "/v1/keys/silent", nil)
-		return err == nil && r.status == http.StatusOK && !read[api.KeyState](r).Occupied
+		return err == nil && r.Status == http.StatusOK && !read[api.KeyState](r).Occupied
 	})
 	for name, h := range held {
 		if got := k.lock(name); got.HolderCount == 0 {

@@ -37,7 +37,7 @@ func TestARestartedNodeServesNoLockDataUntilItHasCaughtUp(t *testing.T) {
 			t.Error(err)
 			return 0, ""
 		}
-		return r.status, string(r.body)
+		return r.Status, string(r.Body)
 	}
 	var asking sync.WaitGroup // each refusal first waits for a leader
 	want := func(token, path string, status int, words string) {

@@ -59,7 +59,7 @@ func TestAQueuedRequestIsGrantedWithTheRelease(t *testing.T) {
 		go func() {
 			r, err := newCaller(t, c).only(node).attempt(http.MethodPost, "/v1/locks/acquire",
 				api.LockAcquire{Ref: "r", RunID: "second", TTL: api.Duration(time.Minute), Wait: api.Duration(time.Minute)})
-			if err != nil || r.status != http.StatusOK {
+			if err != nil || r.Status != http.StatusOK {
 				t.Errorf("%s: %v %+v", node.Name, err, r)
 			}
 			granted <- time.Now()

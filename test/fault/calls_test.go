@@ -1,32 +1,21 @@
 package fault
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"time"
 
 	"lockd/api"
 	"lockd/test/history"
+	"lockd/test/httpcall"
 	"lockd/test/real"
 )
 
 // An answer is the result of one attempt.
-type answer struct {
-	status int
-	index  uint64
-	node   string
-	body   []byte
-	// unsent means that no byte of the request has reached a node.
-	unsent bool
-	err    error
-}
+type answer struct{ httpcall.Response }
 
 // caller makes single attempts over HTTP.
 type caller struct {
@@ -49,50 +38,19 @@ func (c *caller) withToken(token string) *caller {
 	return &caller{http: &http.Client{Transport: c.transport}, transport: c.transport, token: token}
 }
 
-// send makes one attempt. A body that can be read only once keeps net/http from repeating
-// the request.
+// send makes one attempt, which net/http does not repeat.
 func (c *caller) send(ctx context.Context, timeout time.Duration, method, base, path string, body any) answer {
-	var text io.Reader
-	var length int64
-	if body != nil {
-		raw, err := json.Marshal(body)
-		if err != nil {
-			panic(err)
-		}
-		text, length = io.NopCloser(bytes.NewReader(raw)), int64(len(raw))
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, base+path, text)
-	if err != nil {
-		panic(err)
-	}
-	if body != nil {
-		request.ContentLength = length
-		request.Header.Set("Content-Type", api.ContentJSON)
-	}
-	if c.token != "" {
-		request.Header.Set("Authorization", "Bearer "+c.token)
-	}
-	got, err := c.http.Do(request)
-	if err != nil {
-		var failed *net.OpError
-		return answer{err: err, unsent: errors.As(err, &failed) && failed.Op == "dial"}
-	}
-	defer got.Body.Close()
-	a := answer{status: got.StatusCode, node: got.Header.Get(api.HeaderNode)}
-	a.index, _ = strconv.ParseUint(got.Header.Get(api.HeaderIndex), 10, 64)
-	a.body, a.err = io.ReadAll(got.Body)
-	return a
+	client := httpcall.Client{HTTP: c.http, Timeout: timeout, Token: c.token, Once: true}
+	return answer{client.Do(ctx, method, base+path, body)}
 }
 
 // problem returns the problem in the answer, or an empty one.
 func (a *answer) problem() api.Problem {
 	var p api.Problem
-	if a.err != nil || a.status < 400 {
+	if a.Err != nil || a.Status < 400 {
 		return p
 	}
-	if err := json.Unmarshal(a.body, &p); err != nil {
+	if err := json.Unmarshal(a.Body, &p); err != nil {
 		p.Code, p.Applied = api.CodeInternal, api.AppliedUnknown
 	}
 	return p
@@ -100,13 +58,13 @@ func (a *answer) problem() api.Problem {
 
 // outcome returns what the answer says about the command.
 func (a *answer) outcome() history.Outcome {
-	if a.err != nil {
-		if a.unsent {
+	if a.Err != nil {
+		if a.Unsent() {
 			return history.None
 		}
 		return history.Unknown
 	}
-	if a.status < 400 {
+	if a.Status < 400 {
 		return history.OK
 	}
 	switch p := a.problem(); {
@@ -129,8 +87,8 @@ func (a *answer) outcome() history.Outcome {
 
 func decode[T any](a answer) T {
 	var v T
-	if err := json.Unmarshal(a.body, &v); err != nil {
-		panic("fault: not an answer of lockd: " + string(a.body))
+	if err := json.Unmarshal(a.Body, &v); err != nil {
+		panic("fault: not an answer of lockd: " + string(a.Body))
 	}
 	return v
 }

@@ -131,9 +131,9 @@ func (r *trial) get(path string, into any) error {
 	for _, url := range r.urls() {
 		a := c.send(context.Background(), answerTime, http.MethodGet, url, path, nil)
 		if a.outcome() == history.OK {
-			return json.Unmarshal(a.body, into)
+			return json.Unmarshal(a.Body, into)
 		}
-		last = fmt.Errorf("GET %s: %d %w %s", path, a.status, a.err, a.body)
+		last = fmt.Errorf("GET %s: %d %w %s", path, a.Status, a.Err, a.Body)
 	}
 	return last
 }

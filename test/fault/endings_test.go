@@ -123,12 +123,12 @@ func (p *prober) measure(e ending, key string) error {
 func (p *prober) ask(node int, path string, body, into any) error {
 	a := p.caller.send(context.Background(), 2*drainTime, http.MethodPost, p.nodes[node], path, body)
 	if a.outcome() != history.OK {
-		return fmt.Errorf("POST %s: %d %v %s", path, a.status, a.err, a.body)
+		return fmt.Errorf("POST %s: %d %v %s", path, a.Status, a.Err, a.Body)
 	}
 	if into == nil {
 		return nil
 	}
-	return json.Unmarshal(a.body, into)
+	return json.Unmarshal(a.Body, into)
 }
 
 func (p *prober) open(ttl, delay time.Duration) (string, error) {
@@ -174,7 +174,7 @@ func (p *prober) closed(key string) (from, to time.Time, err error) {
 	from = time.Now()
 	a := p.caller.send(context.Background(), drainTime, http.MethodDelete, p.nodes[2], "/v1/sessions/"+session, nil)
 	if a.outcome() != history.OK {
-		err = fmt.Errorf("DELETE %s: %d %w %s", session, a.status, a.err, a.body)
+		err = fmt.Errorf("DELETE %s: %d %w %s", session, a.Status, a.Err, a.Body)
 	}
 	return from, time.Now(), err
 }
@@ -251,7 +251,7 @@ func (p *prober) brokenLate(key string) (from, to time.Time, err error) {
 	late := api.KeyBreak{Key: key, Token: held.Token, Reason: "to see when it opens"}
 	a := p.caller.send(ctx, drainTime, http.MethodPost, p.nodes[0], "/v1/keys/break", late)
 	if a.outcome() != history.OK && a.outcome() != history.NotHeld {
-		err = fmt.Errorf("break: %d %v %s", a.status, a.err, a.body)
+		err = fmt.Errorf("break: %d %v %s", a.Status, a.Err, a.Body)
 	}
 	return from, time.Now(), err
 }

@@ -182,10 +182,10 @@ func (c *httpClient) finish(op history.Op, outcome history.Outcome) {
 func (c *httpClient) once(op history.Op, method, path string, body any) (answer, history.Outcome) {
 	a := c.caller.send(context.Background(), answerTime, method, c.node(false), path, body)
 	outcome := a.outcome()
-	if a.err != nil || outcome == history.None {
+	if a.Err != nil || outcome == history.None {
 		c.node(true)
 	}
-	op.Node, op.Index, op.Exact = a.node, a.index, true
+	op.Node, op.Index, op.Exact = a.Node(), a.Index(), true
 	if op.Kind == history.Read && outcome == history.OK {
 		op.Holders = shownIn(a, op.Wants[0].Name)
 	}
@@ -324,7 +324,7 @@ func (c *httpClient) command(op *history.Op, waits bool, body func(api.Once) (pa
 	for {
 		a := c.caller.send(context.Background(), pollTime+answerTime, http.MethodPost, c.node(failed), path, sent)
 		outcome := a.outcome()
-		queued := a.err == nil && a.status == http.StatusAccepted
+		queued := a.Err == nil && a.Status == http.StatusAccepted
 		switch {
 		case queued:
 			mayBeIn = true
@@ -334,13 +334,13 @@ func (c *httpClient) command(op *history.Op, waits bool, body func(api.Once) (pa
 		case outcome == history.Gone && mayBeIn:
 			// An earlier attempt may have been applied before the session ended.
 			c.recorder.Add(history.Op{
-				Client: c.name, Node: a.node, Kind: history.Keepalive, Outcome: history.Gone,
+				Client: c.name, Node: a.Node(), Kind: history.Keepalive, Outcome: history.Gone,
 				Session: op.Session, Start: op.Start, End: history.Now(), Note: "told to " + op.Run,
 			})
 			return history.Unknown
 		case outcome != history.None:
 			// A node may repeat a command with a seq by itself.
-			op.Node, op.Index, op.Exact = a.node, a.index, once.Seq == 0
+			op.Node, op.Index, op.Exact = a.Node(), a.Index(), once.Seq == 0
 			addAnswer(op, a, outcome)
 			return outcome
 		}
@@ -445,13 +445,13 @@ func (c *httpClient) acquireWithTTL(ctx context.Context) {
 	path, body := acquireBody(&op, wait, api.Once{})
 	a := c.caller.send(context.Background(), wait+answerTime, http.MethodPost, c.node(false), path, body)
 	outcome := a.outcome()
-	if a.err != nil || outcome == history.None {
+	if a.Err != nil || outcome == history.None {
 		c.node(true)
 	}
-	if a.err == nil && a.status == http.StatusAccepted {
+	if a.Err == nil && a.Status == http.StatusAccepted {
 		outcome = history.Unknown // the node is shutting down, and the request is queued
 	}
-	op.Node, op.Index, op.Exact = a.node, a.index, wait == 0
+	op.Node, op.Index, op.Exact = a.Node(), a.Index(), wait == 0
 	addAnswer(&op, a, outcome)
 	c.finish(op, outcome)
 	if outcome != history.None && outcome != history.Occupied {
@@ -499,7 +499,7 @@ func watch(ctx context.Context, name, node string, recorder *history.Recorder) {
 				a := picker.caller.send(context.Background(), 2*answerTime, http.MethodGet, node, readPath(wanted), nil)
 				op.End = history.Now()
 				if op.Outcome = a.outcome(); op.Outcome == history.OK {
-					op.Node, op.Index, op.Holders = a.node, a.index, shownIn(a, wanted)
+					op.Node, op.Index, op.Holders = a.Node(), a.Index(), shownIn(a, wanted)
 					recorder.Add(op)
 				}
 				<-free

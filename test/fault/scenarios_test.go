@@ -225,8 +225,8 @@ func cutFollower(r *trial, n int) func() {
 		}
 		a := filler.send(r.Context(), answerTime, http.MethodPost, leader.URL, "/v1/keys/acquire",
 			api.KeyAcquire{Key: fmt.Sprint("probe-filler-", index), RunID: "probe"})
-		if a.index > index {
-			index, grown = a.index, time.Now()
+		if a.Index() > index {
+			index, grown = a.Index(), time.Now()
 		}
 	}
 	return r.network.heal

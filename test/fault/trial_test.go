@@ -153,7 +153,7 @@ func (r *trial) holdForever(ctx context.Context) {
 		a := w.caller.send(context.Background(), answerTime, http.MethodPost, w.node(n%5 == 0), "/v1/keys/acquire",
 			api.KeyAcquire{Key: op.Wants[0].Name.Text(), RunID: op.Run})
 		outcome := a.outcome()
-		op.Node, op.Index, op.Exact = a.node, a.index, true
+		op.Node, op.Index, op.Exact = a.Node(), a.Index(), true
 		addAnswer(&op, a, outcome)
 		w.finish(op, outcome)
 		real.Pause(ctx, 200*time.Millisecond)

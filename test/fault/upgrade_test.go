@@ -5,7 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +20,7 @@ import (
 
 	"lockd/client"
 	"lockd/gate"
+	"lockd/test/httpcall"
 	"lockd/test/real"
 )
 
@@ -135,13 +136,12 @@ func (u *upgraded) restart(lockd string, nodes ...*real.Node) {
 
 // urgent sends a command of the next level and returns the answer.
 func (u *upgraded) urgent(n *real.Node) string {
-	answer, err := u.HTTP.Post(n.URL+"/v1/keys/acquire", "application/json", strings.NewReader(`{"key":"k","run_id":"r","urgent":true}`))
-	if err != nil {
-		u.t.Fatal(err)
+	const body = `{"key":"k","run_id":"r","urgent":true}`
+	answer := httpcall.Client{HTTP: u.HTTP}.Do(u.t.Context(), http.MethodPost, n.URL+"/v1/keys/acquire", body)
+	if answer.Err != nil {
+		u.t.Fatal(answer.Err)
 	}
-	defer answer.Body.Close()
-	text, _ := io.ReadAll(answer.Body)
-	return string(text)
+	return string(answer.Body)
 }
 
 // load takes one lock from several goroutines, and holds another all the time, until stop is called.

@@ -1,7 +1,6 @@
 package real
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -19,6 +18,7 @@ import (
 	"lockd/internal/clusterkey"
 	"lockd/internal/unixsocket"
 	"lockd/internal/usertoken"
+	"lockd/test/httpcall"
 )
 
 // closedKey and closedUser are the same for all closed clusters, so that each process of a test knows them.
@@ -75,9 +75,9 @@ func (c *Cluster) addUser() bool {
 	root := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return unixsocket.Dial(ctx, c.Nodes[0].Socket())
 	}}}
-	body := must(api.Marshal(api.UserAdd{Name: closedUser.User, Token: closedUser.Token, Allow: []string{"admin"}}))
-	answer, err := root.Post("http://localhost/v1/users", api.ContentJSON, bytes.NewReader(body))
-	return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
+	user := api.UserAdd{Name: closedUser.User, Token: closedUser.Token, Allow: []string{"admin"}}
+	client := httpcall.Client{HTTP: &root}
+	return client.Do(context.Background(), http.MethodPost, "http://localhost/v1/users", user).OK(nil) == nil
 }
 
 // ServeTLS lets the nodes of NewClosed speak TLS on loopback, too. They must not run yet.

@@ -3,10 +3,8 @@ package real
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"lockd/api"
+	"lockd/test/httpcall"
 )
 
 // Node is one member of a Cluster. It keeps its files and ports when its process is restarted.
@@ -227,27 +225,19 @@ func (n *Node) Answers(path string) bool {
 // Get returns the status and the body that the node answers to GET path, and 0 if it does not
 // answer.
 func (n *Node) Get(path string) (status int, body []byte) {
-	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL+path, nil)
-	if err != nil {
-		n.tb.Fatal(err)
-	}
-	answer, err := n.cluster.HTTP.Do(request)
-	if err != nil {
-		return 0, nil
-	}
-	defer answer.Body.Close()
-	if body, err = io.ReadAll(answer.Body); err != nil {
-		return 0, nil
-	}
-	return answer.StatusCode, body
+	r := n.probe(path)
+	return r.Status, r.Body
+}
+
+func (n *Node) probe(path string) httpcall.Response {
+	client := httpcall.Client{HTTP: n.cluster.HTTP, Timeout: probeTimeout}
+	return client.Do(context.Background(), http.MethodGet, n.URL+path, nil)
 }
 
 // Voters returns how many members have a vote, as far as the node knows.
 func (n *Node) Voters() int {
-	var status api.Status
-	if _, body := n.Get("/v1/status"); json.Unmarshal(body, &status) != nil {
+	status, err := n.Status()
+	if err != nil {
 		return 0
 	}
 	voters := 0

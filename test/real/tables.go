@@ -1,10 +1,6 @@
 package real
 
 import (
-	"context"
-	"encoding/json"
-	"fmt"
-	"net/http"
 	"time"
 
 	"lockd/api"
@@ -33,20 +29,6 @@ func (c *Cluster) AwaitEqualTables(within time.Duration, nodes ...*Node) {
 
 // Status returns the answer to GET /v1/status.
 func (n *Node) Status() (status api.Status, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL+"/v1/status", nil)
-	if err != nil {
-		return status, err
-	}
-	answer, err := n.cluster.HTTP.Do(request)
-	if err != nil {
-		return status, err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return status, fmt.Errorf("%s: status %d", n.Name, answer.StatusCode)
-	}
-	err = json.NewDecoder(answer.Body).Decode(&status)
+	err = n.probe("/v1/status").OK(&status)
 	return status, err
 }

@@ -1,7 +1,6 @@
 package sdk
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/test/httpcall"
 )
 
 const soon = 20 * time.Second
@@ -68,17 +68,9 @@ func release(t *testing.T, g *client.Guard) {
 // elsewhere sends a command as another process would. The clients of this one learn of it from the node.
 func elsewhere(t *testing.T, method, path string, body any) {
 	t.Helper()
-	var raw []byte
-	if body != nil {
-		raw = must[[]byte](t)(api.Marshal(body))
-	}
-	request := must[*http.Request](t)(http.NewRequest(method, os.Getenv("LOCKD_ADDR")+path, bytes.NewReader(raw)))
-	request.Header.Set("Content-Type", api.ContentJSON)
-	request.Close = true
-	response := must[*http.Response](t)(http.DefaultClient.Do(request))
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		t.Fatalf("%s %s: %s", method, path, response.Status)
+	other := httpcall.Client{HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
+	if err := other.Do(context.Background(), method, os.Getenv("LOCKD_ADDR")+path, body).OK(nil); err != nil {
+		t.Fatalf("%s %s: %v", method, path, err)
 	}
 }
 

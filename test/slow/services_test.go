@@ -1,13 +1,11 @@
 package slow
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +15,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/test/httpcall"
 	"lockd/test/real"
 )
 
@@ -64,31 +63,17 @@ type caller struct {
 }
 
 func (c caller) post(path string, body, response any) error {
-	text, err := json.Marshal(body)
-	if err != nil {
-		return err
+	client := httpcall.Client{HTTP: c.http, Timeout: c.timeout}
+	got := client.Do(context.Background(), http.MethodPost, c.node.URL+path, body)
+	if got.Err != nil {
+		return cmp.Or(errors.Unwrap(got.Err), got.Err) // without the URL, so that failures of one kind are equal
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.node.URL+path, bytes.NewReader(text))
-	if err != nil {
-		return err
-	}
-	request.Header.Set("Content-Type", api.ContentJSON)
-	got, err := c.http.Do(request)
-	if err != nil {
-		return errors.Unwrap(err) // without the URL, so that failures of one kind are equal
-	}
-	defer got.Body.Close()
-	if text, err = io.ReadAll(got.Body); err != nil {
-		return err
-	}
-	if got.StatusCode >= 300 {
+	if got.Status >= 300 {
 		var problem api.Problem
-		_ = json.Unmarshal(text, &problem) // the errors of etcd have another form
-		return refusal{got.StatusCode, problem.Code, problem.Applied}
+		_ = json.Unmarshal(got.Body, &problem) // the errors of etcd have another form
+		return refusal{got.Status, problem.Code, problem.Applied}
 	}
-	return json.Unmarshal(text, response)
+	return json.Unmarshal(got.Body, response)
 }
 
 type lockd struct{}

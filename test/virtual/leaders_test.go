@@ -23,7 +23,7 @@ func (w *world) takeKey(node, key string, limit time.Duration) bool {
 	}
 	var g api.KeyAcquired
 	a.into(w, &g)
-	w.checker.granted(from, a.index, &hold{name: name{key, 1}, run: run, token: g.Token})
+	w.checker.granted(from, a.Index(), &hold{name: name{key, 1}, run: run, token: g.Token})
 	return true
 }
 
@@ -36,7 +36,7 @@ func (w *world) readKey(node, key string, limit time.Duration) bool {
 	var s api.KeyState
 	a.into(w, &s)
 	w.checker.read(name{key, 1}, a.sent, tokensOf(s.Holders))
-	w.checker.answered(a.from, a.index, "GET "+key)
+	w.checker.answered(a.from, a.Index(), "GET "+key)
 	return true
 }
 
@@ -88,7 +88,7 @@ func (w *world) takeKeyInShortSession(node, key string) *lease {
 		time.Second)
 	var g api.KeyAcquired
 	a.into(w, &g)
-	w.checker.granted(from, a.index, &hold{name: name{key, 1}, run: run, token: g.Token, lease: l})
+	w.checker.granted(from, a.Index(), &hold{name: name{key, 1}, run: run, token: g.Token, lease: l})
 	return l
 }
 
@@ -162,7 +162,7 @@ func TestForwardedReleaseWhoseAnswerIsLostIsNotSentAgain(t *testing.T) {
 		follower := w.followers(leader)[0]
 		take := api.KeyAcquire{Key: "k", RunID: w.run("owner")}
 		if a := w.send(follower, http.MethodPost, "/v1/keys/acquire", take, time.Second); !a.ok() {
-			t.Fatalf("no grant in calm times: %s", a.body)
+			t.Fatalf("no grant in calm times: %s", a.Body)
 		}
 		w.setHealthy(false)
 		w.network.cut(leader, follower)
@@ -172,7 +172,7 @@ func TestForwardedReleaseWhoseAnswerIsLostIsNotSentAgain(t *testing.T) {
 		})
 		give := api.KeyRelease{Key: take.Key, RunID: take.RunID}
 		if a := w.send(follower, http.MethodPost, "/v1/keys/release", give, requestLimit); !a.ok() {
-			t.Errorf("answer %d %s, want that of the first copy", a.status, a.code)
+			t.Errorf("answer %d %s, want that of the first copy", a.Status, a.code)
 		}
 	})
 }

@@ -35,7 +35,7 @@ func (c *worker) sendUntilDecided(method, path string, body any, limit time.Dura
 		a = c.world.send(c.node(), method, path, body, limit)
 		if !a.isUndecided() {
 			if a.code != api.CodeSessionNotFound && a.code != api.CodeInvalidRequest {
-				c.world.checker.answered(a.from, a.index, method+" "+path)
+				c.world.checker.answered(a.from, a.Index(), method+" "+path)
 			}
 			return a, unknown, from
 		}
@@ -43,7 +43,7 @@ func (c *worker) sendUntilDecided(method, path string, body any, limit time.Dura
 		if time.Since(began) > patience {
 			return a, unknown, from
 		}
-		if a.status != http.StatusAccepted {
+		if a.Status != http.StatusAccepted {
 			time.Sleep(time.Duration(20+c.rng.IntN(200)) * time.Millisecond)
 		}
 	}
@@ -71,7 +71,7 @@ func (c *worker) open() bool {
 		c.world.sleep(100 * time.Millisecond)
 		return false
 	}
-	c.world.checker.answered(a.from, a.index, "open")
+	c.world.checker.answered(a.from, a.Index(), "open")
 	var s api.SessionOpened
 	a.into(c.world, &s)
 	c.lease, c.seq = c.world.checker.opened(s.ID, ttl, a.sent), 0
@@ -219,7 +219,7 @@ func (c *worker) acquire(path, run string, wait time.Duration, body any) (*answe
 }
 
 func (c *worker) granted(from position, a *answer, again bool, holds ...*hold) {
-	index := a.index
+	index := a.Index()
 	if again {
 		index = 0
 	}
@@ -239,13 +239,13 @@ func (c *worker) checkRefusal(a *answer, latest bool) bool {
 	case api.CodeSuperseded:
 		c.world.counters.superseded.Add(1)
 		if !latest {
-			c.world.violated("an acquire without latest by %s is superseded: %s", c.name, a.body)
+			c.world.violated("an acquire without latest by %s is superseded: %s", c.name, a.Body)
 		}
 	case api.CodeSessionNotFound:
 		c.world.checker.gone(c.lease, "an acquire")
 		return false
 	case api.CodeInvalidRequest, api.CodeSeqReused, api.CodeStaleRequest, api.CodeAlreadyWaiting, api.CodeLimitMismatch, api.CodeNotHeld:
-		c.world.violated("an acquire of a new run by %s in %s: %s: %s", c.name, c.lease.id, a.code, a.body)
+		c.world.violated("an acquire of a new run by %s in %s: %s: %s", c.name, c.lease.id, a.code, a.Body)
 	}
 	return !a.isUndecided()
 }
@@ -273,7 +273,7 @@ func (c *worker) release(path string, body any, holds ...*hold) bool {
 		b.forget(holds...)
 		return false
 	case a.code != api.CodeNotHeld:
-		c.world.violated("a release by %s in %s: %s: %s", c.name, c.lease.id, a.code, a.body)
+		c.world.violated("a release by %s in %s: %s: %s", c.name, c.lease.id, a.code, a.Body)
 	case !once && again:
 		b.forget(holds...)
 	default:

@@ -25,7 +25,7 @@ func (c *worker) readNames() {
 				var s api.KeyState
 				a.into(w, &s)
 				w.checker.read(n, a.sent, tokensOf(s.Holders))
-				w.checker.answered(a.from, a.index, "GET "+n.text)
+				w.checker.answered(a.from, a.Index(), "GET "+n.text)
 			}
 			continue
 		}
@@ -35,7 +35,7 @@ func (c *worker) readNames() {
 			var s api.LockState
 			a.into(w, &s)
 			w.checker.read(n, a.sent, tokensOf(s.Holders))
-			w.checker.answered(a.from, a.index, "GET "+n.text)
+			w.checker.answered(a.from, a.Index(), "GET "+n.text)
 		}
 	}
 }
