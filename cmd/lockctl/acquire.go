@@ -11,6 +11,8 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
 )
 
 // acquirers is a set of the commands that acquire locks.
@@ -91,9 +93,9 @@ func flagsOf(command acquirers, first string, own ...cli.Flag) (flags []cli.Flag
 }
 
 // keyRequest returns the request of "key acquire".
-func keyRequest(c *cli.Context, key string) api.KeyAcquire {
+func keyRequest(c *cli.Context, name string) api.KeyAcquire {
 	return api.KeyAcquire{
-		Key:     key,
+		Key:     name,
 		RunID:   c.String("run-id"),
 		Session: c.String("session"),
 		TTL:     api.Duration(c.Duration("ttl")),
@@ -107,7 +109,7 @@ func keyRequest(c *cli.Context, key string) api.KeyAcquire {
 // lockRequest returns the request of "lock acquire" and "hold". A flag that the command lacks counts as zero.
 func lockRequest(c *cli.Context, refs []string) api.LockAcquire {
 	return api.LockAcquire{
-		Refs:    wantsOf(refs, wantedStrength(c)),
+		Refs:    locks.Wants(refs, wantedStrength(c)),
 		RunID:   c.String("run-id"),
 		Session: c.String("session"),
 		TTL:     api.Duration(c.Duration("ttl")),
@@ -125,16 +127,6 @@ func attributesOf(c *cli.Context) api.Attributes {
 	return api.Attributes{Any: uint32(min(c.Uint("any"), math.MaxUint32)), HoldFor: api.Duration(c.Duration("for"))}
 }
 
-// wantsOf returns refs, each with the mode and the scope of strength.
-func wantsOf(refs []string, strength api.LockWant) []api.LockWant {
-	wants := make([]api.LockWant, len(refs))
-	for i, ref := range refs {
-		wants[i] = strength
-		wants[i].Ref = ref
-	}
-	return wants
-}
-
 // maxHoldFor is the cluster's limit for --for.
 const maxHoldFor = 365 * 24 * time.Hour
 
@@ -142,9 +134,9 @@ const maxHoldFor = 365 * 24 * time.Hour
 func checkAcquireFlags(c *cli.Context, refs []string) error {
 	switch d := c.Duration("for"); {
 	case c.IsSet("limit") && c.Bool("shared"):
-		return usageError("choose --limit or --shared, not both: --shared lets any number of runs in")
+		return exit.Usagef("choose --limit or --shared, not both: --shared lets any number of runs in")
 	case c.IsSet("for") && (d < time.Second || d > maxHoldFor):
-		return usageError("--for %v: choose from 1s to 365d", d)
+		return exit.Usagef("--for %v: choose from 1s to 365d", d)
 	}
 	return checkPool(c, refs)
 }

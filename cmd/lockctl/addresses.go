@@ -11,6 +11,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
 )
 
 const (
@@ -49,8 +50,8 @@ func hasURL(list []string, url string) bool {
 // noteOldCredentials warns if the addresses in the credentials reach too few voters. outcome is that
 // of the command: only a cluster that has served it is asked.
 func (a *app) noteOldCredentials(ctx context.Context, cluster *client.Client, outcome error) {
-	code := exitCode(ctx, outcome)
-	if !a.hasAddrsOfCredentials() || code != exitOK && code != exitRefused && code != exitOccupied {
+	code := exit.Code(ctx, outcome)
+	if !a.hasAddrsOfCredentials() || code != exit.OK && code != exit.Refused && code != exit.Occupied {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)

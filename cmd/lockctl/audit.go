@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/cmd/lockctl/internal/exit"
 	"lockd/internal/auditlog"
 )
 
@@ -47,15 +48,15 @@ part of a rotated log, also as .gz or .bz2. The cluster is not asked.
 
 func (a *app) printReport(report *auditlog.Report, overlap, gaps bool) error {
 	summary := fmt.Sprintf("%d changes, %d of them in more than one file", report.Changes, report.Compared)
-	switch err := a.printLines(report, slices.Concat(report.Faults, report.Ends, report.Gaps, []string{summary})...); {
+	switch err := a.out.PrintLines(report, slices.Concat(report.Faults, report.Ends, report.Gaps, []string{summary})...); {
 	case err != nil:
 		return err
 	case len(report.Faults) > 0:
-		return &exitError{exitRefused, errors.New("lines were changed, removed or added")}
+		return exit.With(exit.Refused, errors.New("lines were changed, removed or added"))
 	case len(report.Gaps) > 0 && !gaps:
-		return &exitError{exitRefused, errors.New("lines are missing where a gap is marked. If that node was down or its disk was full, add --gaps")}
+		return exit.With(exit.Refused, errors.New("lines are missing where a gap is marked. If that node was down or its disk was full, add --gaps"))
 	case len(report.Ends) > 0 && !overlap:
-		return &exitError{exitRefused, errors.New("the files differ at their ends. If they were copied or rotated at different times, add --overlap")}
+		return exit.With(exit.Refused, errors.New("the files differ at their ends. If they were copied or rotated at different times, add --overlap"))
 	}
 	return nil
 }

@@ -12,6 +12,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) breakCommand() *cli.Command {
@@ -42,10 +45,10 @@ numbers. The waiter is told the reason and does not queue again: its lockctl exi
 				return err
 			}
 			if c.String("reason") == "" {
-				return usageError("%s: add --reason TEXT, for the holder and for the history", c.Command.HelpName)
+				return exit.Usagef("%s: add --reason TEXT, for the holder and for the history", c.Command.HelpName)
 			}
 			if c.IsSet("token") && c.IsSet("request") {
-				return usageError("%s: choose --token or --request, not both", c.Command.HelpName)
+				return exit.Usagef("%s: choose --token or --request, not both", c.Command.HelpName)
 			}
 			cluster, err := a.connect(c, nil)
 			if err != nil {
@@ -63,24 +66,24 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 	// The time in which a person confirms does not count for --timeout.
 	reading, cancel := context.WithTimeout(ctx, c.Duration("timeout"))
 	defer cancel()
-	waitForHints := startKindHints(reading, c, cluster, kindOf(c), []string{name}, a.say)
-	n, err := kindOf(c).get(reading, cluster, name)
+	waitForHints := startKindHints(reading, c, cluster, kindOf(c), []string{name}, a.out.Say)
+	n, err := kindOf(c).Get(reading, cluster, name)
 	if waitForHints(); err != nil {
 		return err
 	}
 	if c.IsSet("request") {
 		return a.removeWaiter(ctx, c, cluster, n)
 	}
-	if len(n.Holders) == 0 && len(n.coveredBy) > 0 {
-		h := n.coveredBy[0]
-		return &exitError{exitRefused, fmt.Errorf("no run holds %s itself, so there is nothing to break. %s",
-			readableName(n.name), conflictText(treeAbove(n.name, h.Ref), []api.Hold{h.Hold}))}
+	if len(n.Holders) == 0 && len(n.CoveredBy) > 0 {
+		h := n.CoveredBy[0]
+		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break. %s",
+			render.Name(n.Name), render.Conflict(render.TreeAbove(n.Name, h.Ref), []api.Hold{h.Hold})))
 	}
 	if len(n.Holders) == 0 {
-		return &exitError{exitRefused, fmt.Errorf("no run holds %s itself, so there is nothing to break; \"lockctl why %s%s\" shows what is in the way",
-			n.name, n.kind.flag(), pasteable(n.name))}
+		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break; \"lockctl why %s%s\" shows what is in the way",
+			n.Name, n.Kind.Flag(), render.Pasteable(n.Name)))
 	}
-	if err := a.printTable(a.stderr, a.errScreen, holdsTable(&nameState{name: n.name, HoldersAndWaiters: &api.HoldersAndWaiters{Holders: n.Holders}})); err != nil {
+	if err := a.out.SayTable(render.HoldsTable(&locks.Entry{Name: n.Name, HoldersAndWaiters: &api.HoldersAndWaiters{Holders: n.Holders}})); err != nil {
 		return err
 	}
 	token := c.Uint64("token")
@@ -96,38 +99,38 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 	if err != nil {
 		return err
 	}
-	return a.print(broken, brokenTable(n.name, broken))
+	return a.out.Print(broken, brokenTable(n.Name, broken))
 }
 
 // confirmBreak asks the user to type the name.
-func (a *app) confirmBreak(ctx context.Context, n *nameState, reason string) error {
+func (a *app) confirmBreak(ctx context.Context, n *locks.Entry, reason string) error {
 	if len(n.Holders) > 1 || !a.canAsk() {
 		text := "there is no terminal on which you could confirm: choose the hold by its token:"
 		if len(n.Holders) > 1 {
-			text = fmt.Sprintf("%s has %d holders: choose one by its token:", n.name, len(n.Holders))
+			text = fmt.Sprintf("%s has %d holders: choose one by its token:", n.Name, len(n.Holders))
 		}
-		for _, h := range shown(n.Holders) {
+		for _, h := range render.Shown(n.Holders) {
 			text += "\n  " + breakCommandLine(n, h, reason)
 		}
-		return usageError("%s", text)
+		return exit.Usagef("%s", text)
 	}
-	return a.confirm(ctx, n.name, "break it", "nothing was broken")
+	return a.confirm(ctx, n.Name, "break it", "nothing was broken")
 }
 
 // removeWaiter takes the request that --request names out of the queue of n.
-func (a *app) removeWaiter(ctx context.Context, c *cli.Context, cluster *client.Client, n *nameState) error {
+func (a *app) removeWaiter(ctx context.Context, c *cli.Context, cluster *client.Client, n *locks.Entry) error {
 	number, reason := c.Uint64("request"), c.String("reason")
 	isNamed := func(w api.Wait) bool { return w.Request == number }
 	if len(n.Waiters) > 0 && n.Waiters[0].Request == 0 {
-		return &exitError{exitFailed,
-			errors.New("the nodes are too old to take a waiter out of the queue: upgrade them")}
+		return exit.With(exit.Failed,
+			errors.New("the nodes are too old to take a waiter out of the queue: upgrade them"))
 	}
 	if !slices.ContainsFunc(n.Waiters, isNamed) {
-		text := fmt.Sprintf("no request %d waits for %s", number, readableName(n.name))
-		for _, w := range shown(n.Waiters) {
+		text := fmt.Sprintf("no request %d waits for %s", number, render.Name(n.Name))
+		for _, w := range render.Shown(n.Waiters) {
 			text += "\n  " + removeCommandLine(n, w, reason) + "  # run " + w.RunID
 		}
-		return &exitError{exitRefused, errors.New(text)}
+		return exit.With(exit.Refused, errors.New(text))
 	}
 	ctx, cancel := withTimeout(ctx, c, 0)
 	defer cancel()
@@ -135,30 +138,30 @@ func (a *app) removeWaiter(ctx context.Context, c *cli.Context, cluster *client.
 	if err != nil {
 		return err
 	}
-	return a.print(removed, brokenTable(n.name, removed))
+	return a.out.Print(removed, brokenTable(n.Name, removed))
 }
 
 // sendBreak sends ask, which has a reason and a token or a request, for the name n.
 func sendBreak(
-	ctx context.Context, cluster *client.Client, n *nameState, ask api.LockBreak,
+	ctx context.Context, cluster *client.Client, n *locks.Entry, ask api.LockBreak,
 ) (*api.BrokenAnswer, error) {
 	host, _ := os.Hostname() // a machine without a name has none in the history
-	self := &api.Client{Name: printable(filepath.Base(os.Args[0])), Host: printable(host), PID: uint32(os.Getpid())}
-	if n.kind == key {
+	self := &api.Client{Name: render.Printable(filepath.Base(os.Args[0])), Host: render.Printable(host), PID: uint32(os.Getpid())}
+	if n.Kind == locks.Key {
 		return cluster.KeyBreak(ctx,
-			api.KeyBreak{Key: n.name, Token: ask.Token, Request: ask.Request, Reason: ask.Reason, Client: self})
+			api.KeyBreak{Key: n.Name, Token: ask.Token, Request: ask.Request, Reason: ask.Reason, Client: self})
 	}
-	ask.Ref, ask.Client = n.name, self
+	ask.Ref, ask.Client = n.Name, self
 	return cluster.LockBreak(ctx, ask)
 }
 
 // breakCommandLine returns the command that breaks one hold.
-func breakCommandLine(n *nameState, h api.Hold, reason string) string {
-	return fmt.Sprintf("lockctl break %s%s --token %d --reason %s", n.kind.flag(), pasteable(n.name), h.Token, pasteable(reason))
+func breakCommandLine(n *locks.Entry, h api.Hold, reason string) string {
+	return fmt.Sprintf("lockctl break %s%s --token %d --reason %s", n.Kind.Flag(), render.Pasteable(n.Name), h.Token, render.Pasteable(reason))
 }
 
 // removeCommandLine returns the command that takes one request out of the queue.
-func removeCommandLine(n *nameState, w api.Wait, reason string) string {
+func removeCommandLine(n *locks.Entry, w api.Wait, reason string) string {
 	return fmt.Sprintf("lockctl break %s%s --request %d --reason %s",
-		n.kind.flag(), pasteable(n.name), w.Request, pasteable(reason))
+		n.Kind.Flag(), render.Pasteable(n.Name), w.Request, render.Pasteable(reason))
 }

@@ -14,6 +14,8 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) leaderShow() *cli.Command {
@@ -46,7 +48,7 @@ func (a *app) printLeader(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	return a.print(got, leaderTable(got))
+	return a.out.Print(got, leaderTable(got))
 }
 
 func (a *app) statusCommand() *cli.Command {
@@ -66,7 +68,7 @@ what to do next. For monitoring there is "lockctl check".
 			if err != nil {
 				return err
 			}
-			if err := a.print(s, statusTable(s)); err != nil {
+			if err := a.out.Print(s, statusTable(s)); err != nil {
 				return err
 			}
 			healthy, voters := countVoters(s, api.Member.IsReady)
@@ -79,12 +81,12 @@ what to do next. For monitoring there is "lockctl check".
 			}
 			verdict := ""
 			if len(problems) == 0 {
-				verdict = a.errScreen.paint(green, "ok") + ": "
+				verdict = a.out.ErrScreen.Paint(render.Green, "ok") + ": "
 			}
 			leader, term := leaderOf(s)
-			a.say("%sleader %s in term %d; %d of %d voters are healthy", verdict, leader, term, healthy, voters)
+			a.out.Say("%sleader %s in term %d; %d of %d voters are healthy", verdict, leader, term, healthy, voters)
 			if len(s.Members) == 1 {
-				a.say("this is a cluster of one, which stops if its node fails")
+				a.out.Say("this is a cluster of one, which stops if its node fails")
 			}
 			return nil
 		}),
@@ -92,7 +94,7 @@ what to do next. For monitoring there is "lockctl check".
 }
 
 func (a *app) sayProblem(p problem) {
-	a.say("%s: %s; %s", a.errScreen.paint(p.level.colour(), strings.ToLower(p.level.String())), p.what, p.remedy)
+	a.out.Say("%s: %s; %s", a.out.ErrScreen.Paint(p.level.colour(), strings.ToLower(p.level.String())), p.what, p.remedy)
 }
 
 const (
@@ -174,7 +176,7 @@ func noLeader(s *api.Status) error {
 	if s.CatchingUp {
 		text += "; " + catchingUp(s).what
 	}
-	return &exitError{exitNoQuorum, errors.New(text)}
+	return exit.With(exit.NoQuorum, errors.New(text))
 }
 
 // catchingUp is the problem of a status with CatchingUp. Only the node that was asked reports it.
@@ -195,7 +197,7 @@ func unansweredText(m api.Member) string {
 }
 
 func stalledText(m api.Member) string {
-	return fmt.Sprintf("the disk of %s has stood still for %s", m.ID, span(m.StalledMS))
+	return fmt.Sprintf("the disk of %s has stood still for %s", m.ID, render.Span(m.StalledMS))
 }
 
 func answers(m api.Member) bool { return m.Healthy }
@@ -255,7 +257,9 @@ const (
 
 func (l level) String() string { return [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}[l] }
 
-func (l level) colour() string { return [...]string{green, yellow, red, yellow}[l] }
+func (l level) colour() string {
+	return [...]string{render.Green, render.Yellow, render.Red, render.Yellow}[l]
+}
 
 // problem is something wrong with the cluster, and what to do about it.
 type problem struct {
@@ -365,7 +369,7 @@ UNKNOWN: lockctl has no access, or wrong flags.
 			},
 		}, thresholdFlags()...),
 		OnUsageError: func(_ *cli.Context, err error, _ bool) error {
-			return &exitError{int(levelUnknown), err}
+			return exit.With(int(levelUnknown), err)
 		},
 		Action: func(c *cli.Context) error {
 			limits := readThresholds(c)
@@ -382,7 +386,7 @@ UNKNOWN: lockctl has no access, or wrong flags.
 			})(c)
 			if err != nil {
 				p := problem{level: levelUnknown, what: err.Error()}
-				if exitCode(c.Context, err) == exitNoQuorum {
+				if exit.Code(c.Context, err) == exit.NoQuorum {
 					p.level = levelCritical
 				}
 				h.add(p)
@@ -397,7 +401,7 @@ UNKNOWN: lockctl has no access, or wrong flags.
 			if err := a.printHealth(h, limits); err != nil || h.Exit == 0 {
 				return err
 			}
-			return &exitError{code: h.Exit}
+			return exit.Silent(h.Exit)
 		},
 	}
 }
@@ -459,7 +463,7 @@ func (h *health) measure(ctx context.Context, cluster *client.Client, s *api.Sta
 	}
 	h.ReadMS = time.Since(begin).Milliseconds() + 1 // a read takes longer than a limit of 0
 	if l := limits.read.level(h.ReadMS); l != levelOK {
-		h.add(problem{level: l, what: fmt.Sprintf("a read took %s", span(h.ReadMS))})
+		h.add(problem{level: l, what: fmt.Sprintf("a read took %s", render.Span(h.ReadMS))})
 	}
 	return nil
 }
@@ -490,7 +494,7 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 		found = append(found, findDelays(s, m, limits)...)
 		add(limits.lag.level(int64(m.AppliedLag)), "look at its load and its disk", "%s is %d log entries behind", m.ID, m.AppliedLag)
 		if m.LastContactMS != nil {
-			add(limits.contact.level(*m.LastContactMS), "look at the network between the nodes", "%s has not heard from the leader for %s", m.ID, span(*m.LastContactMS))
+			add(limits.contact.level(*m.LastContactMS), "look at the network between the nodes", "%s has not heard from the leader for %s", m.ID, render.Span(*m.LastContactMS))
 		}
 		if free, known := freePercent(m.Disk); known {
 			// Less is worse here, so compare the negative numbers.
@@ -522,7 +526,7 @@ func findProblems(s *api.Status, limits thresholds) []problem {
 	if age := time.Since(s.BackupAt); limits.backup > 0 && s.BackupAt.IsZero() {
 		add(levelWarning, "run: lockctl snapshot save FILE", "there is no backup")
 	} else if limits.backup > 0 && age > limits.backup {
-		add(levelWarning, "run: lockctl snapshot save FILE", "the last backup is %s old", span(age.Milliseconds()))
+		add(levelWarning, "run: lockctl snapshot save FILE", "the last backup is %s old", render.Span(age.Milliseconds()))
 	} else if limits.backup > 0 && -age > max(limits.clock, ownClockSlack) {
 		add(levelWarning, "correct the clocks, then run: lockctl snapshot save FILE",
 			"the age of the last backup is unknown: its time is %s", offsetText(-age))
@@ -558,18 +562,18 @@ func findDelays(s *api.Status, m api.Member, limits thresholds) (found []problem
 // printHealth writes one line in the format of Nagios plugins. Behind the bar comes
 // what Nagios calls performance data.
 func (a *app) printHealth(h *health, limits thresholds) error {
-	text := printable(strings.Join(h.Problems, "; "))
+	text := render.Printable(strings.Join(h.Problems, "; "))
 	if text == "" {
 		text = fmt.Sprintf("leader %s in term %d, %d of %d voters healthy", h.Leader, h.Term, h.Healthy, h.Voters)
 	}
-	switch a.output {
-	case outputJSON:
-		return a.printJSON(h)
-	case outputPlain:
-		_, err := fmt.Fprintf(a.stdout, "%s\t%s\n", h.level, text)
+	switch a.out.Format {
+	case render.FormatJSON:
+		return a.out.PrintJSON(h)
+	case render.FormatPlain:
+		_, err := fmt.Fprintf(a.out.Stdout, "%s\t%s\n", h.level, text)
 		return err
 	}
-	line := "LOCKD " + a.screen.paint(h.level.colour(), h.level.String()) + ": " + strings.ReplaceAll(text, "|", "/")
+	line := "LOCKD " + a.out.Screen.Paint(h.level.colour(), h.level.String()) + ": " + strings.ReplaceAll(text, "|", "/")
 	if h.Leader != "" {
 		line += fmt.Sprintf(" | read=%dms;%d;%d healthy=%d;;;0;%d lag=%d;%d;%d contact=%dms;%d;%d disk_free=%d%%;%d:;%d:",
 			h.ReadMS, limits.read.warning, limits.read.critical, h.Healthy, h.Voters, h.Lag, limits.lag.warning, limits.lag.critical,
@@ -578,6 +582,6 @@ func (a *app) printHealth(h *health, limits thresholds) error {
 			h.FsyncMS, limits.fsync.warning, limits.fsync.critical,
 			h.RoundTripMS, limits.roundTrip.warning, limits.roundTrip.critical, h.StalledMS)
 	}
-	_, err := io.WriteString(a.stdout, line+"\n")
+	_, err := io.WriteString(a.out.Stdout, line+"\n")
 	return err
 }

@@ -228,7 +228,7 @@ func TestNothingIsGreenWhileTheNodeCatchesUp(t *testing.T) {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
 			var said strings.Builder
-			a := &app{stdout: &said, stderr: &said}
+			a := testApp(&said)
 			code := a.run(t.Context(), strings.Fields("lockctl --timeout 30s --addr "+node.URL+" "+line))
 			text := strings.ToLower(said.String())
 			if code != want || !strings.Contains(text, "warning: n1 has not caught up") || strings.Contains(text, "ok:") {

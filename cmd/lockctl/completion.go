@@ -12,6 +12,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 const (
@@ -47,9 +50,9 @@ nodes. If the cluster does not answer within half a second, it offers no names.
 			}
 			script, err := completionScripts.ReadFile("completion/lockctl." + args[0])
 			if err != nil {
-				return usageError("%s: %q: choose bash, zsh or fish", c.Command.HelpName, args[0])
+				return exit.Usagef("%s: %q: choose bash, zsh or fish", c.Command.HelpName, args[0])
 			}
-			_, err = a.stdout.Write(script)
+			_, err = a.out.Stdout.Write(script)
 			return err
 		},
 	}
@@ -72,7 +75,7 @@ type candidates func(context.Context, *completion) []candidate
 // flagCandidates complete the values of flags.
 var flagCandidates = map[string]candidates{
 	"run-id": completeRuns, "session": completeSessions, "token": completeTokens,
-	"output": completeWords(outputs...), "o": completeWords(outputs...), "kind": completeWords(api.EventKinds...), "on-lost": completeWords("stop", "continue"),
+	"output": completeWords(render.Formats...), "o": completeWords(render.Formats...), "kind": completeWords(api.EventKinds...), "on-lost": completeWords("stop", "continue"),
 }
 
 // complete completes subcommands, flags and their values, and arguments. It prints one
@@ -94,7 +97,7 @@ func (a *app) complete(arguments candidates) cli.BashCompleteFunc {
 		if find == nil {
 			return
 		}
-		a.output = outputTable // the word at the cursor may be an unfinished --output
+		a.out.Format = render.FormatTable // the word at the cursor may be an unfinished --output
 		ctx, cancel := context.WithTimeout(c.Context, completionTimeout)
 		defer cancel()
 		cluster, err := a.connect(c, nil)
@@ -106,7 +109,7 @@ func (a *app) complete(arguments candidates) cli.BashCompleteFunc {
 		slices.SortStableFunc(found, func(a, b candidate) int { return strings.Compare(a.word, b.word) })
 		found = slices.CompactFunc(found, func(a, b candidate) bool { return a.word == b.word })
 		for _, x := range found[:min(len(found), maxCandidates)] {
-			fmt.Fprintf(a.stdout, "%s\t%s\n", printable(x.word), printable(x.about))
+			fmt.Fprintf(a.out.Stdout, "%s\t%s\n", render.Printable(x.word), render.Printable(x.about))
 		}
 	}
 }
@@ -148,16 +151,16 @@ func completeWords[W ~string](words ...W) candidates {
 }
 
 // completeNames completes keys or references.
-func completeNames(k kind) candidates {
+func completeNames(k locks.Kind) candidates {
 	return func(ctx context.Context, c *completion) []candidate {
-		names, _, _, _ := k.list(ctx, c.cluster, client.Page{Prefix: c.current, Limit: maxCandidates})
+		names, _, _, _ := k.List(ctx, c.cluster, client.Page{Prefix: c.current, Limit: maxCandidates})
 		var all []candidate
 		for _, n := range names {
 			about := "waited for"
 			if len(n.Holders) > 0 {
-				about = strings.TrimSuffix("held by "+runText(n.Holders[0].RunID)+": "+n.Holders[0].Reason, ": ")
+				about = strings.TrimSuffix("held by "+render.Run(n.Holders[0].RunID)+": "+n.Holders[0].Reason, ": ")
 			}
-			all = append(all, candidate{n.name, about})
+			all = append(all, candidate{n.Name, about})
 		}
 		return all
 	}
@@ -171,14 +174,14 @@ func completeKind(ctx context.Context, c *completion) []candidate {
 // completeRuns completes runs that hold or wait for something.
 func completeRuns(ctx context.Context, c *completion) []candidate {
 	var all []candidate
-	for _, k := range []kind{key, reference} {
-		names, _, _, _ := k.list(ctx, c.cluster, client.Page{Limit: api.MaxListed})
+	for _, k := range []locks.Kind{locks.Key, locks.Reference} {
+		names, _, _, _ := k.List(ctx, c.cluster, client.Page{Limit: api.MaxListed})
 		for _, n := range names {
 			for _, h := range n.Holders {
-				all = append(all, candidate{h.RunID, "holds " + n.name})
+				all = append(all, candidate{h.RunID, "holds " + n.Name})
 			}
 			for _, w := range n.Waiters {
-				all = append(all, candidate{w.RunID, "waits for " + n.name})
+				all = append(all, candidate{w.RunID, "waits for " + n.Name})
 			}
 		}
 	}
@@ -192,20 +195,20 @@ func completeSessions(ctx context.Context, c *completion) []candidate {
 	}
 	var all []candidate
 	for _, s := range got.Sessions {
-		all = append(all, candidate{s.ID, clientText(s.Client)})
+		all = append(all, candidate{s.ID, render.Client(s.Client)})
 	}
 	return all
 }
 
 // completeTokens completes the tokens of the name that is on the command line.
 func completeTokens(ctx context.Context, c *completion) []candidate {
-	n, err := kindOf(c.Context).get(ctx, c.cluster, c.Args().First(), client.Most(maxCandidates))
+	n, err := kindOf(c.Context).Get(ctx, c.cluster, c.Args().First(), client.Most(maxCandidates))
 	if err != nil {
 		return nil
 	}
 	var all []candidate
 	for _, h := range n.Holders {
-		all = append(all, candidate{fmt.Sprint(h.Token), "held by " + runText(h.RunID)})
+		all = append(all, candidate{fmt.Sprint(h.Token), "held by " + render.Run(h.RunID)})
 	}
 	return all
 }

@@ -10,6 +10,8 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // lookupTime bounds the reads that only make a message more exact.
@@ -42,11 +44,11 @@ func explainConflicts(ctx context.Context, cluster *client.Client, err error, tr
 }
 
 func locateConflict(ctx context.Context, cluster *client.Client, c api.Conflict, tree bool) string {
-	name := readableName(c.Ref)
+	name := render.Name(c.Ref)
 	if len(c.Holders) > 0 && !tree && c.Holders[0].Scope != api.Tree {
-		return conflictText(name, c.Holders)
+		return render.Conflict(name, c.Holders)
 	}
-	state, err := cluster.LockGet(ctx, c.Ref, client.Most(maxRead))
+	state, err := cluster.LockGet(ctx, c.Ref, client.Most(locks.MaxRead))
 	if err != nil {
 		state = &api.LockState{}
 	}
@@ -54,36 +56,31 @@ func locateConflict(ctx context.Context, cluster *client.Client, c api.Conflict,
 		if len(state.WaitingAbove) > 0 {
 			w := state.WaitingAbove[0]
 			return fmt.Sprintf("%s is below the tree %s, for which run %s waits before you",
-				name, readableName(w.Ref), w.RunID)
+				name, render.Name(w.Ref), w.RunID)
 		}
-		return conflictText(name, nil)
+		return render.Conflict(name, nil)
 	}
 	first := c.Holders[0]
 	isFirst := func(h api.Hold) bool { return h.Token == first.Token && h.RunID == first.RunID }
 	if slices.ContainsFunc(state.Holders, isFirst) {
-		return conflictText(name, c.Holders)
+		return render.Conflict(name, c.Holders)
 	}
 	for _, h := range state.CoveredBy {
 		if isFirst(h.Hold) {
-			return conflictText(treeAbove(c.Ref, h.Ref), c.Holders)
+			return render.Conflict(render.TreeAbove(c.Ref, h.Ref), c.Holders)
 		}
 	}
 	if !tree { // the hold has ended, or this user may not read it
-		return conflictText(name+", or a tree above it,", c.Holders)
+		return render.Conflict(name+", or a tree above it,", c.Holders)
 	}
-	if run, err := cluster.RunGet(ctx, first.RunID, client.OfUser(first.User), client.Most(maxRead)); err == nil {
+	if run, err := cluster.RunGet(ctx, first.RunID, client.OfUser(first.User), client.Most(locks.MaxRead)); err == nil {
 		for _, h := range run.Holds {
 			if isFirst(h.Hold) && strings.HasPrefix(h.Ref, c.Ref+"/") {
-				return conflictText("the tree "+name+" contains "+readableName(h.Ref)+", which", c.Holders)
+				return render.Conflict("the tree "+name+" contains "+render.Name(h.Ref)+", which", c.Holders)
 			}
 		}
 	}
-	return conflictText("a reference in or above the tree "+name, c.Holders)
-}
-
-// treeAbove returns the subject of a sentence about the tree that covers ref.
-func treeAbove(ref, tree string) string {
-	return readableName(ref) + " is below the tree " + readableName(tree) + ", which"
+	return render.Conflict("a reference in or above the tree "+name, c.Holders)
 }
 
 // releaseLocks releases the references of each run, all of them or none. If that fails for one run,
@@ -96,9 +93,9 @@ func (a *app) releaseLocks(ctx context.Context, r *request, runs []runRefs, rele
 		if err == nil {
 			released(give.run)
 			for _, ref := range got.Refs {
-				good = append(good, readableName(ref)+" was released")
+				good = append(good, render.Name(ref)+" was released")
 			}
-			failed = append(failed, a.print(got, locksReleasedTable(got, give.run)))
+			failed = append(failed, a.out.Print(got, locksReleasedTable(got, give.run)))
 			continue
 		}
 		refused, ok := errors.AsType[*client.Error](err)
@@ -108,7 +105,7 @@ func (a *app) releaseLocks(ctx context.Context, r *request, runs []runRefs, rele
 		}
 		failed = append(failed, err)
 		for _, ref := range give.refs {
-			switch name := readableName(ref.Ref); {
+			switch name := render.Name(ref.Ref); {
 			case isNotHeld:
 				bad = append(bad, name+" was not released: "+whyKept(ctx, r.cluster, give.run, ref, &refused.Problem))
 			case errors.Is(err, client.ErrOutcomeUnknown):
@@ -139,9 +136,9 @@ type runRefs struct {
 func whyKept(ctx context.Context, cluster *client.Client, run string, give api.LockGive, p *api.Problem) string {
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
-	state, err := cluster.LockGet(ctx, give.Ref, client.Most(maxShown))
+	state, err := cluster.LockGet(ctx, give.Ref, client.Most(render.MaxShown))
 	if err != nil {
-		state = &api.LockState{Ref: cleanReference(give.Ref)}
+		state = &api.LockState{Ref: locks.Clean(give.Ref)}
 	}
 	switch {
 	case !slices.Contains(p.Refs, state.Ref):
@@ -151,13 +148,13 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 	case slices.ContainsFunc(state.Holders, func(h api.Hold) bool { return h.RunID == run }) && give.Token != 0:
 		return fmt.Sprintf("run %s holds it with another token than %d", run, give.Token)
 	case len(state.Holders) > 0 && state.Holders[0].RunID == "":
-		return conflictText("it", state.Holders)
+		return render.Conflict("it", state.Holders)
 	case len(state.Holders) > 0:
 		return fmt.Sprintf("it is held by run %s, not by %s: add --run-id, or see \"lockctl break --help\"",
 			state.Holders[0].RunID, run)
 	case len(state.CoveredBy) > 0:
 		h := state.CoveredBy[0]
-		return "no run holds it itself. " + conflictText(treeAbove(state.Ref, h.Ref), []api.Hold{h.Hold})
+		return "no run holds it itself. " + render.Conflict(render.TreeAbove(state.Ref, h.Ref), []api.Hold{h.Hold})
 	}
 	return "no run holds it"
 }

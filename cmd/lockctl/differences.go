@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // ownClockSlack is how far the clock of lockctl's machine may differ from the cluster's at least. The
@@ -105,7 +106,7 @@ func clockError(s *api.Status, m api.Member, limit time.Duration, now time.Time)
 // offsetText returns, for example, "3s ahead" or "730d behind".
 func offsetText(offset time.Duration) string {
 	const day = 24 * time.Hour
-	text := span(offset.Abs().Milliseconds())
+	text := render.Span(offset.Abs().Milliseconds())
 	if offset.Abs() >= 2*day {
 		text = fmt.Sprintf("%dd", offset.Abs().Round(day)/day)
 	}

@@ -7,6 +7,8 @@ import (
 	"os/user"
 	"slices"
 	"strings"
+
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // The variables by which a command or a shell knows its locks. Those that say where
@@ -32,7 +34,7 @@ func lockVariables(run, session string, names []string, tokens []uint64) []strin
 	variables := []string{
 		variableRef + "=" + strings.Join(names, "\n"),
 		variableRun + "=" + run,
-		variableToken + "=" + joined(tokens, "\n"),
+		variableToken + "=" + render.Joined(tokens, "\n"),
 	}
 	if session != "" {
 		variables = append(variables, variableSession+"="+session)
@@ -46,7 +48,7 @@ func slotVariable(names []string, slots map[string]int) string {
 	for i, name := range names {
 		lines[i] = slots[name]
 	}
-	return variableSlot + "=" + joined(lines, "\n")
+	return variableSlot + "=" + render.Joined(lines, "\n")
 }
 
 // withVariables returns the environment with some variables set anew.
@@ -56,14 +58,6 @@ func withVariables(env, variables []string) []string {
 		return slices.ContainsFunc(variables, func(v string) bool { return strings.HasPrefix(v, name+"=") })
 	})
 	return append(env, variables...)
-}
-
-func joined[T any](values []T, separator string) string {
-	words := make([]string, len(values))
-	for i, v := range values {
-		words[i] = fmt.Sprint(v)
-	}
-	return strings.Join(words, separator)
 }
 
 // newRun returns the id of a new run. It says whose it is.
@@ -79,30 +73,4 @@ func userAtHost() string {
 		name += "@" + host
 	}
 	return name
-}
-
-// quotedWords returns words as part of a POSIX shell's command line.
-func quotedWords(words []string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = pasteable(w)
-	}
-	return strings.Join(quoted, " ")
-}
-
-// pasteable is shellQuote for a command line that a person reads before pasting it.
-func pasteable(text string) string {
-	if printable(text) == text {
-		return shellQuote(text)
-	}
-	return "$" + strings.ReplaceAll(shellQuote(printable(strings.ReplaceAll(text, `\`, `\\`))), `'\''`, `\'`) // bash, zsh and ksh
-}
-
-// shellQuote returns text as one word of a POSIX shell's command line.
-func shellQuote(text string) string {
-	const harmless = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:@%+,="
-	if text != "" && strings.Trim(text, harmless) == "" {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

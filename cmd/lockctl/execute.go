@@ -17,6 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
@@ -24,7 +26,7 @@ import (
 const parentInterval = 200 * time.Millisecond
 
 // errParentEnded is the cause of a context that --with-parent has cancelled.
-var errParentEnded = &exitError{exitSignal + int(syscall.SIGHUP), errors.New("the process that started lockctl has ended (--with-parent)")}
+var errParentEnded = exit.With(exit.Signal+int(syscall.SIGHUP), errors.New("the process that started lockctl has ended (--with-parent)"))
 
 // errOverdue says why the supervisor has killed CMD although the lease still lasts.
 var errOverdue = errors.New("lockctl was paused or got no processor time for most of --ttl, " +
@@ -51,7 +53,7 @@ func (a *app) execute(ctx context.Context, c *cli.Context, o *runOptions) error 
 		x.waitUntil = time.Now().Add(o.wait)
 	}
 	if err := x.status.write(); err != nil {
-		return &exitError{exitFailed, err}
+		return exit.With(exit.Failed, err)
 	}
 	if o.withParent {
 		var stop func()
@@ -62,9 +64,9 @@ func (a *app) execute(ctx context.Context, c *cli.Context, o *runOptions) error 
 	if err != nil && errors.Is(context.Cause(ctx), errParentEnded) {
 		err = errParentEnded
 	}
-	code := exitCode(ctx, err)
+	code := exit.Code(ctx, err)
 	x.status.finish(code, explain(err))
-	if code == exitOK && !x.verbose {
+	if code == exit.OK && !x.verbose {
 		err = nil // as in sayWaiting
 	}
 	return errors.Join(err, x.status.write())
@@ -102,7 +104,7 @@ func (x *execution) lockAndRun(ctx context.Context, c *cli.Context) error {
 		config.TTL = x.ttl
 		config.Margin = min(x.killAfter+x.killMargin(), x.ttl/2)
 		config.PlainHTTP = false
-		config.Logger = slog.New(slog.NewTextHandler(x.stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		config.Logger = slog.New(slog.NewTextHandler(x.out.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	})
 	if err != nil {
 		return err
@@ -129,7 +131,7 @@ func (x *execution) lockAndRun(ctx context.Context, c *cli.Context) error {
 		x.status.Slot, x.status.Slots = new(x.guard.Slot()), x.guard.Slots()
 	}
 	x.sayPrevious(strings.Join(names, ", "), x.guard.Previous())
-	x.detail("run %s holds %s with token %s", x.runID, strings.Join(names, ", "), joined(tokens, ", "))
+	x.detail("run %s holds %s with token %s", x.runID, strings.Join(names, ", "), render.Joined(tokens, ", "))
 	return x.runLocked(ctx, file)
 }
 
@@ -138,14 +140,14 @@ func (x *execution) closeSession(ctx context.Context) {
 	ctx, cancel := forCleanup(ctx, maxCleanupTime)
 	defer cancel()
 	if err := x.cluster.Close(ctx); err != nil {
-		x.say("%v", err)
+		x.out.Say("%v", err)
 	}
 }
 
 // detail says what only --verbose asks for.
 func (x *execution) detail(format string, args ...any) {
 	if x.verbose {
-		x.say(format, args...)
+		x.out.Say(format, args...)
 	}
 }
 
@@ -165,8 +167,8 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	process, err := supervise.Start(ctx, x.processConfig(file))
 	if errors.Is(err, supervise.ErrNoTimeLeft) {
 		x.status.lost(client.ErrLeaseExpired)
-		x.say("%s was not started, because the lock was lost before: %v", x.command[0], client.ErrLeaseExpired)
-		return &exitError{code: exitLost}
+		x.out.Say("%s was not started, because the lock was lost before: %v", x.command[0], client.ErrLeaseExpired)
+		return exit.Silent(exit.Lost)
 	}
 	if err != nil {
 		x.release(ctx)
@@ -177,7 +179,7 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	}
 	x.status.PID = process.PID()
 	if err := x.status.write(); err != nil {
-		x.say("%v", err)
+		x.out.Say("%v", err)
 	}
 	why := x.awaitEnd(process)
 	killed, survivors := false, ""
@@ -187,8 +189,8 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	process.Close()
 	if survivors != "" {
 		x.status.lost(x.guard.Err())
-		x.say("the lock was lost: %v. lockctl cannot end these, and they go on without the lock: %s", x.guard.Err(), survivors)
-		return &exitError{code: exitLost}
+		x.out.Say("the lock was lost: %v. lockctl cannot end these, and they go on without the lock: %s", x.guard.Err(), survivors)
+		return exit.Silent(exit.Lost)
 	}
 	code, margin := process.ExitCode(), x.guard.Lease()+process.SinceEnd()
 	x.status.ended(code)
@@ -199,25 +201,25 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	case commandOverdue:
 		x.release(ctx)
 		x.status.lost(errOverdue)
-		x.say("%s was ended by SIGKILL: %v", x.command[0], errOverdue)
-		return &exitError{code: exitLost}
+		x.out.Say("%s was ended by SIGKILL: %v", x.command[0], errOverdue)
+		return exit.Silent(exit.Lost)
 	case parentEnded:
 		x.release(ctx)
 		return errParentEnded
 	case maxHoldOver:
 		x.status.State = stateMaxHold
-		x.say("%s was ended because --max-hold %v was over", x.command[0], x.maxHold)
+		x.out.Say("%s was ended because --max-hold %v was over", x.command[0], x.maxHold)
 		if !x.release(ctx) {
-			return &exitError{code: exitLost}
+			return exit.Silent(exit.Lost)
 		}
-		return &exitError{code: exitMaxHold}
+		return exit.Silent(exit.MaxHold)
 	}
-	x.detail("%s ended with %d, %s before the end of the lease", x.command[0], code, span(margin.Milliseconds()))
+	x.detail("%s ended with %d, %s before the end of the lease", x.command[0], code, render.Span(margin.Milliseconds()))
 	if !x.release(ctx) {
-		return &exitError{code: exitLost}
+		return exit.Silent(exit.Lost)
 	}
 	if code != 0 {
-		return &exitError{code: code}
+		return exit.Silent(code)
 	}
 	return nil
 }
@@ -226,7 +228,7 @@ func (x *execution) processConfig(file *os.File) supervise.Config {
 	names, tokens := x.grants()
 	variables := append(lockVariables(x.guard.Run(), "", names, tokens),
 		variableOuterRuns+"="+strings.Join(append(x.outerRuns(), x.guard.Run()), "\n"),
-		variableOuterTokens+"="+strings.Join(append(x.outerTokens(), joined(tokens, "\n")), "\n"))
+		variableOuterTokens+"="+strings.Join(append(x.outerTokens(), render.Joined(tokens, "\n")), "\n"))
 	if x.hasSlots() {
 		variables = append(variables, slotVariable(names, x.guard.Slots()))
 	}
@@ -234,15 +236,15 @@ func (x *execution) processConfig(file *os.File) supervise.Config {
 		Path: x.path, Args: x.command, Env: withVariables(x.env, variables),
 		StopSignal: x.stopSignal, KillAfter: x.killAfter, Keep: file,
 		BeforeSuspend: func() {
-			x.say("stopped. lockctl does not renew the lock while it is stopped: the lock is lost in %s unless you continue it",
-				span(x.guard.Left().Milliseconds()))
+			x.out.Say("stopped. lockctl does not renew the lock while it is stopped: the lock is lost in %s unless you continue it",
+				render.Span(x.guard.Left().Milliseconds()))
 		},
-		Warn: func(err error) { x.say("%v", err) },
+		Warn: func(err error) { x.out.Say("%v", err) },
 	}
 	if !x.continueWhenLost {
 		config.TimeLeft = func() time.Duration { return x.guard.Lease() - x.killMargin() }
 	}
-	for i, stream := range []any{x.stdin, x.stdout, x.stderr} {
+	for i, stream := range []any{x.stdin, x.out.Stdout, x.out.Stderr} {
 		f, _ := stream.(*os.File) // CMD gets no stream that is not a file
 		config.Files[i] = f
 	}
@@ -285,7 +287,7 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 			if !x.continueWhenLost {
 				return lockLost
 			}
-			x.say("the lock was lost, but %s continues: %v", x.command[0], x.guard.Err())
+			x.out.Say("the lock was lost, but %s continues: %v", x.command[0], x.guard.Err())
 			lost = nil
 		}
 	}
@@ -302,13 +304,13 @@ func (x *execution) lost(killed bool) error {
 	text := fmt.Sprintf("%s was ended by %s because the lock was lost: %v", x.command[0], unix.SignalName(signal), cause)
 	if errors.Is(cause, client.ErrLeaseExpired) {
 		if margin := int64(*x.status.MarginMS); margin > 0 {
-			text += fmt.Sprintf(". It ended %s before another run could get the lock", span(margin))
+			text += fmt.Sprintf(". It ended %s before another run could get the lock", render.Span(margin))
 		} else {
-			text += fmt.Sprintf(". That was late: another run may have held the lock for %s", span(-margin))
+			text += fmt.Sprintf(". That was late: another run may have held the lock for %s", render.Span(-margin))
 		}
 	}
-	x.say("%s", text)
-	return &exitError{code: exitLost}
+	x.out.Say("%s", text)
+	return exit.Silent(exit.Lost)
 }
 
 // release returns false if the lock had been lost before.
@@ -319,10 +321,10 @@ func (x *execution) release(ctx context.Context) bool {
 	switch {
 	case errors.Is(err, client.ErrLost):
 		x.status.lost(err)
-		x.say("%s has ended, but the lock had been lost before: %v", x.command[0], err)
+		x.out.Say("%s has ended, but the lock had been lost before: %v", x.command[0], err)
 		return false
 	case err != nil:
-		x.say("%v", fmt.Errorf("the lock could not be released and stays until its lease ends: %w", err))
+		x.out.Say("%v", fmt.Errorf("the lock could not be released and stays until its lease ends: %w", err))
 	default:
 		x.status.released()
 	}

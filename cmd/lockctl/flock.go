@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"lockd/cmd/lockctl/internal/exit"
 )
 
 // lockFile takes the lock of --flock, and returns nil without one. It comes before the
@@ -31,10 +33,10 @@ func (x *execution) lockFile(ctx context.Context) (*os.File, error) {
 		}
 		_ = file.Close() // nothing was written
 	}
-	if ctx.Err() != nil || errors.As(err, new(*exitError)) {
+	if ctx.Err() != nil || errors.As(err, new(*exit.Error)) {
 		return nil, err
 	}
-	return nil, &exitError{exitFailed, fmt.Errorf("--flock %s: %w", x.flock, err)}
+	return nil, exit.With(exit.Failed, fmt.Errorf("--flock %s: %w", x.flock, err))
 }
 
 func (x *execution) waitForFile(ctx context.Context, file *os.File) error {
@@ -47,7 +49,7 @@ func (x *execution) waitForFile(ctx context.Context, file *os.File) error {
 		return err
 	}
 	occupied := func() error {
-		return &exitError{x.exitCodeIfOccupied, fmt.Errorf("occupied: %s has locked %s", lockerOf(file), x.flock)}
+		return exit.With(x.exitCodeIfOccupied, fmt.Errorf("occupied: %s has locked %s", lockerOf(file), x.flock))
 	}
 	if !x.waitForever && x.wait <= 0 {
 		return occupied()

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockctl/internal/locks"
 )
 
 // section is a heading of "lockctl --help" with its commands.
@@ -22,9 +24,9 @@ func (a *app) sections() []section {
 			a.lossesCommand(),
 		}},
 		{"Single steps for scripts", []*cli.Command{
-			group("key", "concurrency keys", a.keyAcquire(), a.keyRelease(), a.getCommand(key), a.pageCommand(key)),
+			group("key", "concurrency keys", a.keyAcquire(), a.keyRelease(), a.getCommand(locks.Key), a.pageCommand(locks.Key)),
 			group("lock", "reference locks",
-				a.lockAcquire(), a.lockRelease(), a.lockDowngrade(), a.getCommand(reference), a.pageCommand(reference)),
+				a.lockAcquire(), a.lockRelease(), a.lockDowngrade(), a.getCommand(locks.Reference), a.pageCommand(locks.Reference)),
 			group("session", "sessions", a.sessionOpen(), a.sessionKeepalive(), a.sessionClose(), a.sessionList()),
 			a.keepaliveCommand(),
 			group("runs", "what a run holds and waits for", a.runsShow(), a.runsRelease()),

@@ -10,6 +10,8 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // A key and a reference with the same name are different locks, and no tree lock covers a key. People who
@@ -25,7 +27,7 @@ const (
 // startKindHints looks for uses of the other kind of name while the command goes on, and passes them to
 // say. A read that fails or is forbidden gives no hint. The caller must call wait.
 func startKindHints(
-	ctx context.Context, c *cli.Context, cluster *client.Client, k kind, names []string, say func(string, ...any),
+	ctx context.Context, c *cli.Context, cluster *client.Client, k locks.Kind, names []string, say func(string, ...any),
 ) (wait func()) {
 	options, tree := append(readOptions(c), client.Most(1)), c.Bool("tree")
 	ctx, cancel := context.WithTimeout(ctx, min(hintTime, c.Duration("timeout")))
@@ -35,10 +37,10 @@ func startKindHints(
 		defer cancel()
 		for _, name := range names[:min(len(names), maxHinted)] {
 			hint := ""
-			if k == key {
+			if k == locks.Key {
 				hint = keyHint(ctx, cluster, name, options)
 			} else {
-				hint = referenceHint(ctx, cluster, cleanReference(name), tree, options)
+				hint = referenceHint(ctx, cluster, locks.Clean(name), tree, options)
 			}
 			if hint != "" {
 				say("note: %s", hint)
@@ -49,8 +51,8 @@ func startKindHints(
 }
 
 // hintKinds is startKindHints for a command whose arguments are names of kind k.
-func (a *app) hintKinds(ctx context.Context, r *request, k kind) (wait func()) {
-	return startKindHints(ctx, r.Context, r.cluster, k, r.args, a.say)
+func (a *app) hintKinds(ctx context.Context, r *request, k locks.Kind) (wait func()) {
+	return startKindHints(ctx, r.Context, r.cluster, k, r.args, a.out.Say)
 }
 
 // keyHint says if a tree lock covers the name of a key, or if the reference of that name is in use.
@@ -63,22 +65,22 @@ func keyHint(ctx context.Context, cluster *client.Client, name string, options [
 	if i := slices.IndexFunc(state.CoveredBy, isHeld); i >= 0 {
 		h := state.CoveredBy[i]
 		return fmt.Sprintf("keys ignore tree locks, so the key %s is not covered by the tree %s, which is held by %s",
-			readableName(name), readableName(h.Ref), holdText(h.Hold))
+			render.Name(name), render.Name(h.Ref), render.Hold(h.Hold))
 	}
 	if state.HolderCount+state.WaiterCount == 0 {
 		return ""
 	}
 	return fmt.Sprintf("the reference %s is in use, and is another lock than this key. See: lockctl why %s",
-		readableName(state.Ref), pasteable(state.Ref))
+		render.Name(state.Ref), render.Pasteable(state.Ref))
 }
 
 // referenceHint says if the key with the name of a reference is in use or, for a tree, a key below it.
 func referenceHint(
 	ctx context.Context, cluster *client.Client, name string, tree bool, options []client.ReadOption,
 ) string {
-	if state, err := cluster.KeyGet(ctx, name, options...); err == nil && !keyState(state).free() {
+	if state, err := cluster.KeyGet(ctx, name, options...); err == nil && !locks.OfKey(state).Free() {
 		return fmt.Sprintf("the key %s is in use, and is another lock than this reference. See: lockctl why --key %s",
-			readableName(name), pasteable(name))
+			render.Name(name), render.Pasteable(name))
 	}
 	if !tree {
 		return ""
@@ -88,5 +90,5 @@ func referenceHint(
 		return ""
 	}
 	return fmt.Sprintf("keys ignore tree locks, and the key %s is in use. See: lockctl key list %s",
-		readableName(below.Keys[0].Key), pasteable(name+"/"))
+		render.Name(below.Keys[0].Key), render.Pasteable(name+"/"))
 }

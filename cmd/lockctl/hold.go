@@ -14,6 +14,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // Each "lockctl hold" is a run of its own. People share accounts, and machines share host
@@ -36,7 +39,7 @@ change that end. A held reference is out of service for "lockctl run --any".
   lockctl hold prod --tree --for 2h --reason "the sale begins"
   lockctl release prod`,
 		Flags:        flagsOf(inHold, "reason for"),
-		BashComplete: a.complete(completeNames(reference)),
+		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action:       a.request(1, api.MaxRefs, a.hold),
 	}
 }
@@ -46,28 +49,28 @@ const waitingTTL = 30 * time.Second
 
 func (a *app) hold(ctx context.Context, r *request) error {
 	if r.String("reason") == "" {
-		return usageError("%s: add --reason TEXT, for others who want the lock", r.Command.HelpName)
+		return exit.Usagef("%s: add --reason TEXT, for others who want the lock", r.Command.HelpName)
 	}
 	if err := checkAcquireFlags(r.Context, r.args); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}
-	defer a.hintKinds(ctx, r, reference)()
+	defer a.hintKinds(ctx, r, locks.Reference)()
 	ask := lockRequest(r.Context, r.args)
 	if ask.RunID == "" {
 		ask.RunID = newRun()
 		if err := a.rememberRun(ask.RunID); err != nil {
-			a.say("%v. To release the lock, you will need --run-id %s", err, pasteable(ask.RunID))
+			a.out.Say("%v. To release the lock, you will need --run-id %s", err, render.Pasteable(ask.RunID))
 		}
 	}
 	var err error
-	if ask.Refs, err = a.avoidOuterLocks(ctx, r, ask.RunID, reference); err != nil {
+	if ask.Refs, err = a.avoidOuterLocks(ctx, r, ask.RunID, locks.Reference); err != nil {
 		return err
 	}
 	if ask.Wait > 0 {
 		ask.TTL, ask.Persistent = api.Duration(waitingTTL), true
 	}
 	got, err := r.cluster.LockAcquire(ctx, ask)
-	if cause, ok := errors.AsType[interrupted](context.Cause(ctx)); ok && err != nil && withdraw(ctx, r, ask.RunID) {
+	if cause, ok := errors.AsType[exit.Interrupted](context.Cause(ctx)); ok && err != nil && withdraw(ctx, r, ask.RunID) {
 		err = cause
 	}
 	if err != nil {
@@ -77,10 +80,10 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		return mayHoldReferences(err, ask, !r.IsSet("run-id"), "release")
 	}
 	if got.Reentrant && r.IsSet("run-id") { // otherwise lockctl has asked again after a lost answer
-		a.say("run %s already held this", got.RunID)
+		a.out.Say("run %s already held this", got.RunID)
 	}
 	if got.Reentrant && r.IsSet("run-id") && r.IsSet("for") {
-		a.say("warning: --for does not change the end of a hold. To set another end, release it first")
+		a.out.Say("warning: --for does not change the end of a hold. To set another end, release it first")
 	}
 	return a.printAcquired(got)
 }
@@ -116,7 +119,7 @@ has happened to each. To release what a script has acquired, use "lockctl lock r
 
   lockctl release prod`,
 		Flags:        []cli.Flag{&cli.StringFlag{Name: "run-id", DefaultText: "yours on this machine", Usage: "`ID` of the run that holds it"}},
-		BashComplete: a.complete(completeNames(reference)),
+		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action:       a.request(1, api.MaxRefs, a.release),
 	}
 }
@@ -153,7 +156,7 @@ func (a *app) release(ctx context.Context, r *request) error {
 func holderAmong(ctx context.Context, cluster *client.Client, own []string, ref string) (string, error) {
 	state, err := cluster.LockGet(ctx, ref)
 	if errors.Is(err, client.ErrForbidden) { // a user who has lost the rule can still read the own runs
-		isRef := func(h api.NamedHold) bool { return h.Ref == cleanReference(ref) }
+		isRef := func(h api.NamedHold) bool { return h.Ref == locks.Clean(ref) }
 		for _, run := range own {
 			if state, err := cluster.RunGet(ctx, run); err == nil && slices.ContainsFunc(state.Holds, isRef) {
 				return run, nil

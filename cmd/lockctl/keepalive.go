@@ -14,6 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/patience"
 )
 
@@ -57,7 +59,7 @@ func (a *app) keepalive(c *cli.Context) error {
 		session = args[0]
 	}
 	if session == "" {
-		return usageError("%s: name a session, or let \"lockctl lock acquire --ttl DURATION --export\" set %s", c.Command.HelpName, variableSession)
+		return exit.Usagef("%s: name a session, or let \"lockctl lock acquire --ttl DURATION --export\" set %s", c.Command.HelpName, variableSession)
 	}
 	owner, err := findOwner(c)
 	if err != nil {
@@ -92,7 +94,7 @@ func findOwner(c *cli.Context) (*os.Process, error) {
 	}
 	owner, err := os.FindProcess(pid)
 	if err != nil || pid <= 1 || hasEnded(owner) && !c.Bool("continued") {
-		return nil, usageError("%s: there is no process %d: add --pid", c.Command.HelpName, pid)
+		return nil, exit.Usagef("%s: there is no process %d: add --pid", c.Command.HelpName, pid)
 	}
 	return owner, nil
 }
@@ -151,7 +153,7 @@ func keepWhileRunning(ctx context.Context, cluster *client.Client, session strin
 		case errors.Is(err, client.ErrSessionNotFound) && elapsed(sent, now) < ttl:
 			return nil // it cannot have expired yet, so it ended with the release of its last lock
 		case errors.Is(err, client.ErrSessionNotFound):
-			return &exitError{exitLost, fmt.Errorf("session %s has expired: its locks are lost", session)}
+			return exit.With(exit.Lost, fmt.Errorf("session %s has expired: its locks are lost", session))
 		}
 	}
 }
@@ -185,7 +187,7 @@ func (a *app) startBackground(c *cli.Context, session string, owner int) error {
 		}
 	}
 	cmd := exec.Command(program, append(args, "--", session)...)
-	cmd.Env, cmd.Stderr = a.env, a.stderr
+	cmd.Env, cmd.Stderr = a.env, a.out.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("continue in the background: %w", err)
@@ -195,7 +197,7 @@ func (a *app) startBackground(c *cli.Context, session string, owner int) error {
 		PID     int    `json:"pid"`
 		Owner   int    `json:"owner"`
 	}{session, cmd.Process.Pid, owner}
-	t := &table{columns: []string{"SESSION", "PID", "KEPT FOR PID"}}
-	t.add(answer.Session, answer.PID, answer.Owner)
-	return a.print(answer, t)
+	t := &render.Table{Columns: []string{"SESSION", "PID", "KEPT FOR PID"}}
+	t.Add(answer.Session, answer.PID, answer.Owner)
+	return a.out.Print(answer, t)
 }

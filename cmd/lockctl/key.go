@@ -11,6 +11,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) keyAcquire() *cli.Command {
@@ -21,7 +24,7 @@ func (a *app) keyAcquire() *cli.Command {
   lockctl key acquire deploy --run-id "$BUILD_ID"
   lockctl key acquire licences --limit 5 --run-id "$BUILD_ID" --ttl 1m --wait 10m`,
 		Flags:        flagsOf(inKey, ""),
-		BashComplete: a.complete(completeNames(key)),
+		BashComplete: a.complete(completeNames(locks.Key)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			run := r.String("run-id")
 			if run == "" {
@@ -30,8 +33,8 @@ func (a *app) keyAcquire() *cli.Command {
 			if err := a.checkLease(r.Context); err != nil {
 				return err
 			}
-			defer a.hintKinds(ctx, r, key)()
-			if _, err := a.avoidOuterLocks(ctx, r, run, key); err != nil {
+			defer a.hintKinds(ctx, r, locks.Key)()
+			if _, err := a.avoidOuterLocks(ctx, r, run, locks.Key); err != nil {
 				return err
 			}
 			got, err := r.cluster.KeyAcquire(ctx, keyRequest(r.Context, r.args[0]))
@@ -39,7 +42,7 @@ func (a *app) keyAcquire() *cli.Command {
 				return mayBeHeld(err, "key", "release", r.args[0], "--run-id", run)
 			}
 			a.sayPrevious(got.Key, got.Previous)
-			return a.print(got, keyAcquiredTable(got))
+			return a.out.Print(got, keyAcquiredTable(got))
 		}),
 	}
 }
@@ -49,7 +52,7 @@ func (a *app) keyRelease() *cli.Command {
 		Name: "release", Usage: "give a key back, or leave its queue", ArgsUsage: "KEY",
 		Description:  `  lockctl key release deploy --run-id "$BUILD_ID"`,
 		Flags:        []cli.Flag{runFlag(), tokenFlag()},
-		BashComplete: a.complete(completeNames(key)),
+		BashComplete: a.complete(completeNames(locks.Key)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			run, err := a.holdingRun(r.Context)
 			if err != nil {
@@ -59,7 +62,7 @@ func (a *app) keyRelease() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return a.print(got, keyReleasedTable(got))
+			return a.out.Print(got, keyReleasedTable(got))
 		}),
 	}
 }
@@ -78,13 +81,13 @@ func mayBeHeld(err error, release ...string) error {
 	if !errors.Is(err, client.ErrOutcomeUnknown) {
 		return err
 	}
-	return fmt.Errorf("%w\nThe lock may be held now. This releases it: lockctl %s", err, quotedWords(release))
+	return fmt.Errorf("%w\nThe lock may be held now. This releases it: lockctl %s", err, render.QuotedWords(release))
 }
 
 // needsRun refuses an acquire without a run. LOCKD_RUN_ID is no default: child processes
 // inherit it, and two that have the same run do not exclude each other.
 func needsRun(c *cli.Context) error {
-	return usageError("%s: which run takes it? Set --run-id to an ID that is different in each execution of your script", c.Command.HelpName)
+	return exit.Usagef("%s: which run takes it? Set --run-id to an ID that is different in each execution of your script", c.Command.HelpName)
 }
 
 // holdingRun returns the run whose hold a command releases or weakens. A script that was
@@ -95,10 +98,10 @@ func (a *app) holdingRun(c *cli.Context) (string, error) {
 	case c.String("run-id") != "":
 		return c.String("run-id"), nil
 	case run == "":
-		return "", usageError("%s: which run holds it? Add --run-id, which \"lockctl why\" shows", c.Command.HelpName)
+		return "", exit.Usagef("%s: which run holds it? Add --run-id, which \"lockctl why\" shows", c.Command.HelpName)
 	case slices.Contains(strings.Split(a.getenv(variableOuterRuns), "\n"), run):
-		return "", usageError("%s: the \"lockctl run\" around this script holds the lock and releases it at the end. To change it now, add --run-id %s",
-			c.Command.HelpName, pasteable(run))
+		return "", exit.Usagef("%s: the \"lockctl run\" around this script holds the lock and releases it at the end. To change it now, add --run-id %s",
+			c.Command.HelpName, render.Pasteable(run))
 	}
 	return run, nil
 }
@@ -108,11 +111,11 @@ func (a *app) holdingRun(c *cli.Context) (string, error) {
 func (a *app) checkLease(c *cli.Context) error {
 	switch {
 	case c.IsSet("session") && c.IsSet("ttl"):
-		return usageError("%s: choose --session or --ttl, not both", c.Command.HelpName)
+		return exit.Usagef("%s: choose --session or --ttl, not both", c.Command.HelpName)
 	case c.Duration("wait") > 0 && !c.IsSet("session") && c.Duration("ttl") == 0:
-		return usageError("%s: --wait needs --ttl or --session", c.Command.HelpName)
+		return exit.Usagef("%s: --wait needs --ttl or --session", c.Command.HelpName)
 	case c.IsSet("ttl") && c.Duration("ttl") == 0:
-		a.say("warning: --ttl 0 opens no session, so the lock stays until it is released or broken")
+		a.out.Say("warning: --ttl 0 opens no session, so the lock stays until it is released or broken")
 	}
 	return nil
 }
@@ -120,6 +123,6 @@ func (a *app) checkLease(c *cli.Context) error {
 // sayPrevious warns if the last holder's session expired or its hold was broken.
 func (a *app) sayPrevious(name string, p *api.Previous) {
 	if p != nil {
-		a.say("the last holder of %s, run %s, ended badly (%s): check what it left behind", readableName(name), p.RunID, p.End)
+		a.out.Say("the last holder of %s, run %s, ended badly (%s): check what it left behind", render.Name(name), p.RunID, p.End)
 	}
 }

@@ -2,12 +2,14 @@ package main
 
 import (
 	"context"
-	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) listCommand() *cli.Command {
@@ -26,7 +28,7 @@ each waiting request. Names without any are left out.
 			staleFlag(),
 		},
 		BashComplete: a.complete(func(ctx context.Context, c *completion) []candidate {
-			return append(completeNames(key)(ctx, c), completeNames(reference)(ctx, c)...)
+			return append(completeNames(locks.Key)(ctx, c), completeNames(locks.Reference)(ctx, c)...)
 		}),
 		Action: a.request(0, 1, a.list),
 	}
@@ -43,16 +45,16 @@ type listing struct {
 func (a *app) list(ctx context.Context, r *request) error {
 	holders, waiters := r.Bool("holders"), r.Bool("waiters")
 	if r.Int("max") < 1 {
-		return usageError("%s: --max %d: choose at least 1", r.Command.HelpName, r.Int("max"))
+		return exit.Usagef("%s: --max %d: choose at least 1", r.Command.HelpName, r.Int("max"))
 	}
 	page := client.Page{Limit: r.Int("max")}
 	if len(r.args) == 1 {
 		page.Prefix = r.args[0]
 	}
 	l := &listing{Keys: []*api.KeyState{}, Locks: []*api.LockState{}}
-	var names []*nameState
-	for _, k := range []kind{key, reference} {
-		got, next, _, err := k.list(ctx, r.cluster, page, readOptions(r.Context)...)
+	var names []*locks.Entry
+	for _, k := range []locks.Kind{locks.Key, locks.Reference} {
+		got, next, _, err := k.List(ctx, r.cluster, page, readOptions(r.Context)...)
 		if err != nil {
 			return err
 		}
@@ -63,11 +65,11 @@ func (a *app) list(ctx context.Context, r *request) error {
 			}
 		}
 		for _, n := range got {
-			if holders != waiters && !n.keepOnly(holders) {
+			if holders != waiters && !keepOnly(n, holders) {
 				continue
 			}
 			names = append(names, n)
-			switch answer := n.answer.(type) {
+			switch answer := n.Answer.(type) {
 			case *api.KeyState:
 				l.Keys = append(l.Keys, answer)
 			case *api.LockState:
@@ -76,12 +78,12 @@ func (a *app) list(ctx context.Context, r *request) error {
 		}
 	}
 	if l.More {
-		a.say("there are more than --max %d: choose a longer PREFIX or a larger --max", r.Int("max"))
+		a.out.Say("there are more than --max %d: choose a longer PREFIX or a larger --max", r.Int("max"))
 	}
 	if holders || waiters {
-		return a.print(l, withKinds(holdsTable(names...), names))
+		return a.out.Print(l, render.WithKinds(render.HoldsTable(names...), names))
 	}
-	return a.print(l, namesTable(names))
+	return a.out.Print(l, namesTable(names))
 }
 
 // maxLines is how many holds and waiting requests a list has before it shows only the first of
@@ -89,11 +91,11 @@ func (a *app) list(ctx context.Context, r *request) error {
 const maxLines = 10_000
 
 // readRest reads the holders and waiting requests that a list of names leaves out.
-func (a *app) readRest(ctx context.Context, r *request, names []*nameState) error {
+func (a *app) readRest(ctx context.Context, r *request, names []*locks.Entry) error {
 	lines, cut := 0, false
 	for _, n := range names {
 		if n.Next != "" && lines < maxLines {
-			whole, err := n.kind.get(ctx, r.cluster, n.name, readOptions(r.Context)...)
+			whole, err := n.Kind.Get(ctx, r.cluster, n.Name, readOptions(r.Context)...)
 			if err != nil {
 				return err
 			}
@@ -102,31 +104,18 @@ func (a *app) readRest(ctx context.Context, r *request, names []*nameState) erro
 		lines, cut = lines+len(n.Holders)+len(n.Waiters), cut || n.Next != ""
 	}
 	if cut {
-		a.say("there are so many that some names show only the first: choose a longer PREFIX")
+		a.out.Say("there are so many that some names show only the first: choose a longer PREFIX")
 	}
 	return nil
 }
 
 // keepOnly removes the waiting requests, or else the holds, and reports whether
 // anything is left.
-func (n *nameState) keepOnly(holders bool) bool {
+func keepOnly(n *locks.Entry, holders bool) bool {
 	if holders {
 		n.Waiters = []api.Wait{}
 	} else {
 		n.Holders = []api.Hold{}
 	}
 	return len(n.Holders)+len(n.Waiters) > 0
-}
-
-// withKinds puts the column KIND in front of holdsTable(names...).
-func withKinds(t *table, names []*nameState) *table {
-	t.columns = slices.Concat([]string{"KIND"}, t.columns)
-	i := 0
-	for _, n := range names {
-		for range len(n.Holders) + len(n.Waiters) {
-			t.rows[i] = slices.Concat([]string{string(n.kind)}, t.rows[i])
-			i++
-		}
-	}
-	return t
 }

@@ -10,6 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) lockAcquire() *cli.Command {
@@ -31,7 +34,7 @@ With --any N lockctl locks N of the references, and prints only those.
   lockctl lock acquire prod --tree --run-id freeze --reason "moving disks"`,
 		Flags: flagsOf(inLock, "",
 			&cli.BoolFlag{Name: "export", Usage: "print commands that make a shell remember the locks"}),
-		BashComplete: a.complete(completeNames(reference)),
+		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action:       a.request(1, api.MaxRefs, a.acquireLocks),
 	}
 }
@@ -50,9 +53,9 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if err := checkAcquireFlags(r.Context, r.args); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}
-	defer a.hintKinds(ctx, r, reference)()
+	defer a.hintKinds(ctx, r, locks.Reference)()
 	var err error
-	if ask.Refs, err = a.avoidOuterLocks(ctx, r, ask.RunID, reference); err != nil {
+	if ask.Refs, err = a.avoidOuterLocks(ctx, r, ask.RunID, locks.Reference); err != nil {
 		return err
 	}
 	got, err := r.cluster.LockAcquire(ctx, ask)
@@ -65,7 +68,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 			for _, l := range got.Locks {
 				release = append(release, l.Ref)
 			}
-			return fmt.Errorf("%w\nThe lock is held. This releases it: lockctl %s", err, quotedWords(release))
+			return fmt.Errorf("%w\nThe lock is held. This releases it: lockctl %s", err, render.QuotedWords(release))
 		}
 		return nil
 	}
@@ -76,7 +79,7 @@ func (a *app) printAcquired(got *api.LockAcquired) error {
 	for _, l := range got.Locks {
 		a.sayPrevious(l.Ref, l.Previous)
 	}
-	return a.print(got, locksAcquiredTable(got))
+	return a.out.Print(got, locksAcquiredTable(got))
 }
 
 // printExports prints shell commands that set the variables of the locks.
@@ -98,9 +101,9 @@ func (a *app) printExports(got *api.LockAcquired, hasSlots bool) error {
 	text := "unset " + variableSession + "\n"
 	for _, v := range variables {
 		name, value, _ := strings.Cut(v, "=")
-		text += fmt.Sprintf("export %s=%s\n", name, shellQuote(value))
+		text += fmt.Sprintf("export %s=%s\n", name, render.ShellQuote(value))
 	}
-	_, err := io.WriteString(a.stdout, text)
+	_, err := io.WriteString(a.out.Stdout, text)
 	return err
 }
 
@@ -114,14 +117,14 @@ lost before.
   lockctl lock release || echo "the lock was lost on the way"
   lockctl lock release prod/db prod/api --run-id "$BUILD_ID"`,
 		Flags:        []cli.Flag{runFlag(), tokenFlag()},
-		BashComplete: a.complete(completeNames(reference)),
+		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action: a.request(0, api.MaxRefs, func(ctx context.Context, r *request) error {
 			run, err := a.holdingRun(r.Context)
 			if err != nil {
 				return err
 			}
 			if r.IsSet("token") && len(r.args) != 1 {
-				return usageError("%s: --token needs exactly one reference", r.Command.HelpName)
+				return exit.Usagef("%s: --token needs exactly one reference", r.Command.HelpName)
 			}
 			refs := make([]api.LockGive, len(r.args))
 			for i, ref := range r.args {
@@ -141,16 +144,16 @@ lost before.
 func (a *app) exportedLocks(r *request) ([]api.LockGive, error) {
 	names, tokens := a.getenv(variableRef), strings.Split(a.getenv(variableToken), "\n")
 	if names == "" {
-		return nil, usageError("%s: name the references, or let \"lockctl lock acquire --export\" set %s", r.Command.HelpName, variableRef)
+		return nil, exit.Usagef("%s: name the references, or let \"lockctl lock acquire --export\" set %s", r.Command.HelpName, variableRef)
 	}
 	var refs []api.LockGive
 	for i, name := range strings.Split(names, "\n") {
 		if i >= len(tokens) {
-			return nil, usageError("%s: %s has fewer lines than %s", r.Command.HelpName, variableToken, variableRef)
+			return nil, exit.Usagef("%s: %s has fewer lines than %s", r.Command.HelpName, variableToken, variableRef)
 		}
 		token, err := strconv.ParseUint(tokens[i], 10, 64)
 		if err != nil {
-			return nil, usageError("%s: %s: %w", r.Command.HelpName, variableToken, err)
+			return nil, exit.Usagef("%s: %s: %w", r.Command.HelpName, variableToken, err)
 		}
 		refs = append(refs, api.LockGive{Ref: name, Token: token})
 	}
@@ -166,7 +169,7 @@ func (a *app) lockDowngrade() *cli.Command {
 			&cli.BoolFlag{Name: "shared", Usage: "from exclusive to shared"},
 			&cli.BoolFlag{Name: "node", Usage: "from the whole tree to the reference alone"},
 		},
-		BashComplete: a.complete(completeNames(reference)),
+		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			run, err := a.holdingRun(r.Context)
 			if err != nil {
@@ -180,7 +183,7 @@ func (a *app) lockDowngrade() *cli.Command {
 				ask.Scope = api.Node
 			}
 			if ask.Mode == "" && ask.Scope == "" {
-				return usageError("%s: add --shared, --node or both", r.Command.HelpName)
+				return exit.Usagef("%s: add --shared, --node or both", r.Command.HelpName)
 			}
 			got, err := r.cluster.LockDowngrade(ctx, ask)
 			if err != nil {

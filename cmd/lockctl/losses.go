@@ -9,6 +9,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) lossesCommand() *cli.Command {
@@ -28,7 +31,7 @@ its upgrade from 0.1.0 is finished, it remembers only breaks.
 			&cli.StringFlag{Name: "after", Usage: "go on at `POSITION`, which lockctl prints if there are more"},
 			staleFlag(),
 		},
-		BashComplete: a.complete(completeNames(reference)),
+		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action:       a.request(0, 1, a.losses),
 	}
 }
@@ -40,36 +43,36 @@ func (a *app) losses(ctx context.Context, r *request) error {
 	}
 	got, err := r.cluster.LossList(ctx, r.String("search"), page, readOptions(r.Context)...)
 	if errors.Is(err, client.ErrNotFound) {
-		return &exitError{exitFailed,
-			errors.New("the nodes are too old to list losses: upgrade them, or use \"lockctl history --breaks\"")}
+		return exit.With(exit.Failed,
+			errors.New("the nodes are too old to list losses: upgrade them, or use \"lockctl history --breaks\""))
 	}
 	if err != nil {
 		return err
 	}
 	a.sayMore(got.Next)
-	return a.print(got, lossesTable(got))
+	return a.out.Print(got, lossesTable(got))
 }
 
-func lossesTable(got *api.LossList) *table {
-	t := &table{columns: []string{
+func lossesTable(got *api.LossList) *render.Table {
+	t := &render.Table{Columns: []string{
 		"ENDED", "END", "KIND", "NAME", "CLIENT", "REASON", "BY", "WHY", "RUN", "TOKEN", "HELD", "USER",
 	}}
 	for _, l := range got.Losses {
-		k, holder, breaker, why := reference, "", "", ""
+		k, holder, breaker, why := locks.Reference, "", "", ""
 		if l.Key != "" {
-			k = key
+			k = locks.Key
 		}
 		if l.Client != nil {
-			holder = clientText(*l.Client)
+			holder = render.Client(*l.Client)
 		}
 		if l.By != nil {
 			if breaker, why = l.By.Address, l.By.Reason; l.By.Client != nil {
-				breaker = clientText(*l.By.Client)
+				breaker = render.Client(*l.By.Client)
 			}
-			breaker = byText(l.By.User, breaker)
+			breaker = render.By(l.By.User, breaker)
 		}
-		t.add(l.EndedAt.Local().Format(time.DateTime), l.End, k, l.Key+l.Ref, holder, l.Reason, breaker, why,
-			runText(l.RunID), l.Token, span(l.HeldMS), l.User)
+		t.Add(l.EndedAt.Local().Format(time.DateTime), l.End, k, l.Key+l.Ref, holder, l.Reason, breaker, why,
+			render.Run(l.RunID), l.Token, render.Span(l.HeldMS), l.User)
 	}
 	return t
 }

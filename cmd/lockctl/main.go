@@ -8,15 +8,15 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/buildinfo"
 )
 
@@ -24,22 +24,18 @@ import (
 var version = "0.1.0-dev"
 
 func main() {
-	a := &app{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, env: os.Environ()}
+	a := &app{stdin: os.Stdin, out: &render.Printer{Stdout: os.Stdout, Stderr: os.Stderr}, env: os.Environ()}
 	os.Exit(a.run(context.Background(), os.Args))
 }
 
 // app is one execution of lockctl.
 type app struct {
-	stdin          io.Reader
-	stdout, stderr io.Writer
-	env            []string
+	stdin io.Reader
+	out   *render.Printer
+	env   []string
 
 	// args are all arguments, afterDashes those that follow "--".
 	args, afterDashes []string
-	// output is the value of --output.
-	output string
-	// screen describes stdout, errScreen stderr.
-	screen, errScreen screen
 	// socketDenied says that lockctl would have used the Unix socket of a node, if it were root.
 	socketDenied bool
 	// config is that of the last client that connect has made.
@@ -52,26 +48,26 @@ type app struct {
 
 // run does what args ask and returns the exit code.
 func (a *app) run(ctx context.Context, args []string) int {
-	ctx, stop := interruptible(ctx)
+	ctx, stop := exit.Interruptible(ctx)
 	defer stop()
-	a.screen, a.errScreen = screenOf(a.stdout, a.getenv), screenOf(a.stderr, a.getenv)
+	a.out.Screen, a.out.ErrScreen = render.ScreenOf(a.out.Stdout, a.getenv), render.ScreenOf(a.out.Stderr, a.getenv)
 	err := a.dispatch(ctx, a.root(), args)
 	if text := explain(err); text != "" {
-		a.say("%s", text)
+		a.out.Say("%s", text)
 	}
-	code := exitCode(ctx, err)
-	if a.mistake != nil && code == exitUsage {
-		a.say("%v", a.mistake)
+	code := exit.Code(ctx, err)
+	if a.mistake != nil && code == exit.Usage {
+		a.out.Say("%v", a.mistake)
 	}
 	if a.exports && err != nil {
 		// The shell ignores the exit code of the lockctl in eval "$(lockctl ...)".
-		fmt.Fprintf(a.stdout, "(exit %d)\n", code)
+		fmt.Fprintf(a.out.Stdout, "(exit %d)\n", code)
 	}
-	if a.socketDenied && explain(err) != "" && (code == exitDenied || code == exitNoQuorum) {
-		a.say("a node runs on this machine. Set LOCKD_CREDENTIALS, or run: sudo %s", a.commandLine())
+	if a.socketDenied && explain(err) != "" && (code == exit.Denied || code == exit.NoQuorum) {
+		a.out.Say("a node runs on this machine. Set LOCKD_CREDENTIALS, or run: sudo %s", a.commandLine())
 	}
 	if a.hasAddrsOfCredentials() && errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrNoLeader) {
-		a.say("if members were replaced, the addresses in the credentials are out of date: get new ones")
+		a.out.Say("if members were replaced, the addresses in the credentials are out of date: get new ones")
 	}
 	return code
 }
@@ -100,7 +96,7 @@ func (a *app) dispatch(ctx context.Context, root *cli.App, args []string) error 
 	}
 	for _, word := range args {
 		if !utf8.ValidString(word) {
-			return usageError("%q is not UTF-8", word)
+			return exit.Usagef("%q is not UTF-8", word)
 		}
 	}
 	if len(others) > 0 {
@@ -118,29 +114,6 @@ func (a *app) getenv(name string) string {
 	return ""
 }
 
-// interruptible returns a context that a signal cancels, with an interrupted as the
-// cause. Signals that lockctl was started to ignore (nohup) do not.
-func interruptible(ctx context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	signals := make(chan os.Signal, 1)
-	for _, s := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
-		if !signal.Ignored(s) {
-			signal.Notify(signals, s)
-		}
-	}
-	go func() {
-		select {
-		case s := <-signals:
-			cancel(interrupted{s.(syscall.Signal)})
-		case <-ctx.Done():
-		}
-	}()
-	return ctx, func() {
-		signal.Stop(signals)
-		cancel(nil)
-	}
-}
-
 // root is the tree of commands. --help, completion, the manual pages and
 // docs/lockctl/commands.md are made from it.
 func (a *app) root() *cli.App {
@@ -148,9 +121,9 @@ func (a *app) root() *cli.App {
 		Name:        "lockctl",
 		Usage:       "take locks of a lockd cluster, and see who holds them",
 		UsageText:   "lockctl COMMAND [flags] [arguments]",
-		Description: description + "\n\nExit codes:\n\n" + exitCodeList(),
+		Description: description + "\n\nExit codes:\n\n" + exit.List(),
 		Version:     buildinfo.Describe(version),
-		Writer:      a.stdout, ErrWriter: a.stderr,
+		Writer:      a.out.Stdout, ErrWriter: a.out.Stderr,
 		HideHelpCommand:      true,
 		ExitErrHandler:       func(*cli.Context, error) {},
 		Flags:                a.commonFlags(),
@@ -195,7 +168,7 @@ func needsCommand(c *cli.Context) error {
 		} else if c.Command.Name == "lock" { // as in "etcdctl lock NAME CMD"
 			hint += ". To run a command under a lock, write: lockctl run REF -- CMD"
 		}
-		return usageError("%s: there is no command %q.%s", c.Command.HelpName, word, hint)
+		return exit.Usagef("%s: there is no command %q.%s", c.Command.HelpName, word, hint)
 	}
 	c.App.Writer = c.App.ErrWriter
 	show := cli.ShowSubcommandHelp
@@ -205,7 +178,7 @@ func needsCommand(c *cli.Context) error {
 	if err := show(c); err != nil {
 		return err
 	}
-	return usageError("%s: add a command", c.Command.HelpName)
+	return exit.Usagef("%s: add a command", c.Command.HelpName)
 }
 
 // badFlags handles flags that cannot be parsed.
@@ -222,7 +195,7 @@ func badFlags(c *cli.Context, err error, _ bool) error {
 		name = strings.TrimSuffix(name, ": parse error")
 		text = fmt.Sprintf("--%s takes no value. %s", name, foreignFlags[name+"="])
 	}
-	return usageError("%s: %s", c.Command.HelpName, strings.TrimRight(text, ". "))
+	return exit.Usagef("%s: %s", c.Command.HelpName, strings.TrimRight(text, ". "))
 }
 
 // commonFlags are those of every command.
@@ -239,7 +212,7 @@ func (a *app) commonFlags() []cli.Flag {
 			DefaultText: "5s, or up to 1m while a node is working on the command",
 		},
 		&cli.StringFlag{
-			Name: "output", Aliases: []string{"o"}, Value: outputTable, Destination: &a.output,
+			Name: "output", Aliases: []string{"o"}, Value: render.FormatTable, Destination: &a.out.Format,
 			Usage: "answer in `FORMAT`: table, json, or plain (tabs and no header, for cut and awk)",
 		},
 	}
@@ -248,8 +221,8 @@ func (a *app) commonFlags() []cli.Flag {
 // checkCommandLine runs before every command, and before the groups above it.
 func (a *app) checkCommandLine(c *cli.Context) error {
 	err := checkValues(c)
-	if !slices.Contains(outputs, a.output) {
-		err = fmt.Errorf("--output %q: choose %s", a.output, strings.Join(outputs, ", "))
+	if !slices.Contains(render.Formats, a.out.Format) {
+		err = fmt.Errorf("--output %q: choose %s", a.out.Format, strings.Join(render.Formats, ", "))
 	}
 	if err != nil {
 		return c.Command.OnUsageError(c, err, false)
@@ -262,7 +235,7 @@ func (a *app) checkCommandLine(c *cli.Context) error {
 // configuration.
 func (a *app) connect(c *cli.Context, change func(*client.Config)) (*client.Client, error) {
 	if c.Duration("timeout") <= 0 {
-		return nil, usageError("--timeout %v: choose a positive duration", c.Duration("timeout"))
+		return nil, exit.Usagef("--timeout %v: choose a positive duration", c.Duration("timeout"))
 	}
 	config := client.ConfigFromEnv()
 	config.Logger = slog.New(slog.DiscardHandler)
@@ -283,7 +256,7 @@ func (a *app) connect(c *cli.Context, change func(*client.Config)) (*client.Clie
 		switch path, err := a.findSocket(c); {
 		case err == nil:
 			config.Addrs = []string{"unix:" + path}
-		case exitCode(c.Context, err) == exitDenied:
+		case exit.Code(c.Context, err) == exit.Denied:
 			a.socketDenied = true
 		}
 	}
@@ -339,7 +312,7 @@ func (a *app) arguments(c *cli.Context, least, most int) ([]string, error) {
 		case -1:
 			want = fmt.Sprintf("at least %d", least)
 		}
-		return nil, usageError("%s: expected %s, got %d arguments", c.Command.HelpName, want, len(args))
+		return nil, exit.Usagef("%s: expected %s, got %d arguments", c.Command.HelpName, want, len(args))
 	}
 	return args, nil
 }

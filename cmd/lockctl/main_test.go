@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 var update = flag.Bool("update", false, "write the golden files and docs/lockctl/commands.md anew")
@@ -34,7 +37,7 @@ func golden(t *testing.T, file, got string) {
 // parse returns the command that a command line would run, and its arguments.
 func parse(t *testing.T, words []string) (command string, args []string, err error) {
 	t.Helper()
-	a := &app{stdout: io.Discard, stderr: io.Discard}
+	a := testApp(io.Discard)
 	root := a.root()
 	for _, c := range documentedCommands(root)[1:] {
 		c.Action = func(c *cli.Context) (err error) {
@@ -75,14 +78,14 @@ func TestAMistypedWordGetsASuggestion(t *testing.T) {
 		"run -o r":             `--output "r": choose table, json, plain`,
 	} {
 		_, _, err := parse(t, append([]string{"lockctl"}, strings.Fields(line)...))
-		if err == nil || exitCode(t.Context(), err) != exitUsage || !strings.Contains(err.Error(), want) {
+		if err == nil || exit.Code(t.Context(), err) != exit.Usage || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", line, err)
 		}
 	}
 }
 
 func TestEveryCommandHasAnExampleThatIsRight(t *testing.T) {
-	for _, c := range documentedCommands((&app{}).root())[1:] {
+	for _, c := range documentedCommands(testApp(io.Discard).root())[1:] {
 		found := false
 		for line := range strings.SplitSeq(c.Description, "\n") {
 			at := strings.Index(line, "lockctl ")
@@ -111,7 +114,7 @@ func TestEveryCommandHasAnExampleThatIsRight(t *testing.T) {
 func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Commands\n\nThis page says what `lockctl COMMAND --help` says. Every command also takes the flags of [lockctl](#lockctl) itself.\n\n")
-	all := documentedCommands((&app{}).root())
+	all := documentedCommands(testApp(io.Discard).root())
 	for _, c := range all {
 		b.WriteString("- [`" + c.HelpName + "`](#" + pageName(c) + "): " + c.Usage + "\n")
 	}
@@ -139,7 +142,7 @@ func TestCompletion(t *testing.T) {
 		"key get -- --":          "",
 	} {
 		var out strings.Builder
-		a := &app{stdout: &out, stderr: &out}
+		a := testApp(&out)
 		args := slices.Concat([]string{"lockctl"}, strings.Split(line, " "), []string{completionFlag})
 		if code := a.run(t.Context(), args); code != 0 {
 			t.Errorf("%q: exit code %d", line, code)
@@ -155,33 +158,12 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-func TestShellQuote(t *testing.T) {
-	for text, want := range map[string]string{
-		"prod/db": "prod/db", "": "''", "two words": "'two words'", "it's": `'it'\''s'`, "a;b": "'a;b'", "größe": "'größe'",
-	} {
-		if got := shellQuote(text); got != want {
-			t.Errorf("%q: %s, want %s", text, got, want)
-		}
-	}
-}
-
-func TestNamesThatDeceiveAreQuoted(t *testing.T) {
-	for name, want := range map[string]struct{ readable, pasteable string }{
-		"prod/db": {"prod/db", "prod/db"}, "two words": {"two words", "'two words'"}, "größe": {"größe", "'größe'"},
-		"x ": {`"x "`, "'x '"}, "x\u00a0y": {`"x\u00a0y"`, `$'x\u00a0y'`}, "a\u202e'b\\": {`"a\u202e'b\\"`, `$'a\u202e\'b\\'`},
-	} {
-		if got := readableName(name); got != want.readable {
-			t.Errorf("%q is shown as %s, want %s", name, got, want.readable)
-		}
-		if got := pasteable(name); got != want.pasteable {
-			t.Errorf("%q is to be pasted as %s, want %s", name, got, want.pasteable)
-		}
-	}
-}
-
 func TestVariablesReplaceInheritedOnes(t *testing.T) {
 	got := withVariables([]string{"A=1", "LOCKD_FENCE=old", "LOCKD_ADDR=x"}, lockVariables("me", "", []string{"a", "b"}, []uint64{7, 8}))
 	if want := []string{"A=1", "LOCKD_ADDR=x", "LOCKD_REF=a\nb", "LOCKD_RUN_ID=me", "LOCKD_FENCE=7\n8"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+// testApp returns an app that writes everything to w.
+func testApp(w io.Writer) *app { return &app{out: &render.Printer{Stdout: w, Stderr: w}} }

@@ -18,6 +18,8 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/unixsocket"
 )
 
@@ -45,7 +47,7 @@ the node on this machine or, if there is none, a node that LOCKD_ADDR or your cr
 		if err != nil {
 			return err
 		}
-		return a.print(got, membersTable(got))
+		return a.out.Print(got, membersTable(got))
 	})
 	local := command.Action
 	command.Action = func(c *cli.Context) error {
@@ -74,7 +76,7 @@ func (a *app) listMembersOfStatus(ctx context.Context, r *request) error {
 	if s.CatchingUp {
 		a.sayProblem(catchingUp(s))
 	}
-	return a.print(got, membersTable(got))
+	return a.out.Print(got, membersTable(got))
 }
 
 func (a *app) memberInvite() *cli.Command {
@@ -105,17 +107,17 @@ damaged. The member stays until the new machine has joined.
 		if err != nil {
 			return err
 		}
-		defer a.say("if the new machine has another address, clients need it: in LOCKD_ADDR, or in new credentials")
+		defer a.out.Say("if the new machine has another address, clients need it: in LOCKD_ADDR, or in new credentials")
 		return a.printInvitation(got)
 	})
 }
 
 func (a *app) printInvitation(got *api.Invitation) error {
-	a.say("run this on the new machine before %s, and keep it secret until then:", got.ExpiresAt.Local().Format(time.TimeOnly))
-	if a.output == outputJSON {
-		return a.printJSON(got)
+	a.out.Say("run this on the new machine before %s, and keep it secret until then:", got.ExpiresAt.Local().Format(time.TimeOnly))
+	if a.out.Format == render.FormatJSON {
+		return a.out.PrintJSON(got)
 	}
-	_, err := fmt.Fprintln(a.stdout, got.Command)
+	_, err := fmt.Fprintln(a.out.Stdout, got.Command)
 	return err
 }
 
@@ -133,15 +135,15 @@ the place of one: "lockctl member replace". lockctl waits until the members have
 			return err
 		}
 		if !haveLeft(ctx, r.cluster, r.args) {
-			a.say("%s", got.Detail)
+			a.out.Say("%s", got.Detail)
 		}
-		t := &table{columns: []string{"RESULT", "NAME"}}
+		t := &render.Table{Columns: []string{"RESULT", "NAME"}}
 		for _, name := range r.args {
-			t.add("removed", name)
+			t.Add("removed", name)
 		}
-		err = a.print(got, t)
-		a.say("%s", clientAdvice(before, r.args))
-		a.say("%s", rotationAdvice(got.KeyFile))
+		err = a.out.Print(got, t)
+		a.out.Say("%s", clientAdvice(before, r.args))
+		a.out.Say("%s", rotationAdvice(got.KeyFile))
 		return err
 	})
 }
@@ -168,7 +170,7 @@ func haveLeft(ctx context.Context, cluster *client.Client, names []string) bool 
 
 // rotationAdvice says how to change the cluster key, which is in that file.
 func rotationAdvice(keyFile string) string {
-	file := shellQuote(keyFile)
+	file := render.ShellQuote(keyFile)
 	round := func(keys string) string {
 		return fmt.Sprintf("cat %s | sudo tee %s >/dev/null && sudo systemctl reload lockd", keys, file)
 	}
@@ -192,7 +194,7 @@ with --tls-cert have certificates of another authority.
 	}, 0, 0, func(ctx context.Context, r *request) error {
 		text, err := r.cluster.ClientAuthority(ctx)
 		if err == nil {
-			_, err = a.stdout.Write(text)
+			_, err = a.out.Stdout.Write(text)
 		}
 		return err
 	})
@@ -237,11 +239,11 @@ func (a *app) findSocket(c *cli.Context) (string, error) {
 		case errors.Is(err, fs.ErrNotExist):
 			continue
 		case errors.Is(err, fs.ErrPermission):
-			return "", &exitError{exitDenied, fmt.Errorf("%s is only for root and the user of lockd. Run: sudo %s", path, a.commandLine())}
+			return "", exit.With(exit.Denied, fmt.Errorf("%s is only for root and the user of lockd. Run: sudo %s", path, a.commandLine()))
 		case errors.Is(err, syscall.ECONNREFUSED):
-			return "", &exitError{exitNoQuorum, fmt.Errorf("lockd does not run: nothing listens on %s. Start it, or run this on another member", path)}
+			return "", exit.With(exit.NoQuorum, fmt.Errorf("lockd does not run: nothing listens on %s. Start it, or run this on another member", path))
 		}
-		return "", &exitError{exitNoQuorum, err}
+		return "", exit.With(exit.NoQuorum, err)
 	}
 	err := fmt.Errorf("there is no %s. Run this on a member of the cluster, "+
 		"or name the socket of its lockd with --socket", strings.Join(paths, " and no "))
@@ -249,7 +251,7 @@ func (a *app) findSocket(c *cli.Context) (string, error) {
 	if len(paths) > 1 && remote != "" {
 		err = fmt.Errorf("%w: %w", errNeedsSocket, err)
 	}
-	return "", &exitError{exitNoQuorum, err}
+	return "", exit.With(exit.NoQuorum, err)
 }
 
 // trusts reports whether a file belongs to root or to the person who runs lockctl. In a directory such as
@@ -267,7 +269,7 @@ func (a *app) trusts(path string) bool {
 func (a *app) commandLine() string {
 	words := []string{"lockctl"}
 	for _, word := range a.args[1:] {
-		words = append(words, shellQuote(word))
+		words = append(words, render.ShellQuote(word))
 	}
 	return strings.Join(words, " ")
 }

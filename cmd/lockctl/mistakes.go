@@ -15,6 +15,8 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/textfile"
 )
 
@@ -36,7 +38,7 @@ type mistake struct {
 }
 
 func (m *mistake) String() string {
-	return fmt.Sprintf("%s. You may have meant:\n  lockctl %s", m.why, quotedWords(m.meant))
+	return fmt.Sprintf("%s. You may have meant:\n  lockctl %s", m.why, render.QuotedWords(m.meant))
 }
 
 // operand is a word of the command line that is no flag, no value of a flag and no command.
@@ -127,7 +129,7 @@ func unquotedText(args []string, operands []operand, i int, takesNames bool) *mi
 	text := strings.Join(args[first.at-1:end], " ")
 	return &mistake{
 		why: fmt.Sprintf("without quotes, %s is only %s, and %s is no part of it",
-			flag, pasteable(first.value), pasteable(strings.Join(args[first.at:end], " "))),
+			flag, render.Pasteable(first.value), render.Pasteable(strings.Join(args[first.at:end], " "))),
 		meant:     slices.Concat(args[1:first.at-1], []string{text}, args[end:]),
 		otherwise: "put all names before " + flag,
 	}
@@ -191,11 +193,11 @@ func forgottenDashes(args []string, program operand, lacksName bool) *mistake {
 		inserted = []string{"REF", "--"}
 	}
 	m := &mistake{
-		why:   fmt.Sprintf("%s is a program, but CMD begins only after the first \"--\"", pasteable(program.word)),
+		why:   fmt.Sprintf("%s is a program, but CMD begins only after the first \"--\"", render.Pasteable(program.word)),
 		meant: slices.Concat(args[1:program.at], inserted, args[program.at:]),
 	}
 	if m.otherwise = "make it the first name"; !strings.Contains(program.word, "/") {
-		m.otherwise = "write " + pasteable("/"+program.word) + ", which is the same reference"
+		m.otherwise = "write " + render.Pasteable("/"+program.word) + ", which is the same reference"
 	}
 	return m
 }
@@ -212,13 +214,13 @@ func (a *app) confirmNames(c *cli.Context) error {
 	if c.Command.Name != "run" {
 		names = slices.Concat(names, a.afterDashes)
 	} else if len(a.afterDashes) > 0 {
-		runs = ", and runs " + quotedWords(a.afterDashes) + " on this machine"
+		runs = ", and runs " + render.QuotedWords(a.afterDashes) + " on this machine"
 	}
 	quoted := make([]string, len(names))
 	for i, name := range names {
-		quoted[i] = pasteable(name)
+		quoted[i] = render.Pasteable(name)
 	}
-	a.say("warning: this locks %d names (%s)%s.\nThat looks wrong: %v\nIf it is right, %s.",
+	a.out.Say("warning: this locks %d names (%s)%s.\nThat looks wrong: %v\nIf it is right, %s.",
 		len(names), strings.Join(quoted, ", "), runs, m, m.otherwise)
 	if !a.isAttended() {
 		return nil
@@ -232,7 +234,7 @@ var lockingCommands = []string{"lockctl run", "lockctl hold", "lockctl lock acqu
 // isAttended reports whether a question would be seen, and could be answered. A job in the background
 // would stop if it read from the terminal. Input that is already waiting, or its end, is meant for CMD.
 func (a *app) isAttended() bool {
-	if !a.canAsk() || a.errScreen.width == 0 || a.hasInput() {
+	if !a.canAsk() || a.out.ErrScreen.Width == 0 || a.hasInput() {
 		return false
 	}
 	foreground, err := unix.IoctlGetInt(int(a.stdin.(*os.File).Fd()), unix.TIOCGPGRP)
@@ -245,12 +247,12 @@ func (a *app) askToLock(ctx context.Context) error {
 	typed, err := a.ask(ctx, fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. [y/N] ", questionTime))
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF):
-		a.say("no answer: going on, as in a script")
+		a.out.Say("no answer: going on, as in a script")
 	case err != nil:
 		return err
 	case !strings.EqualFold(typed, "y") && !strings.EqualFold(typed, "yes"):
-		a.say("nothing was locked")
-		return &exitError{code: exitUsage} // 1 could be CMD's exit code
+		a.out.Say("nothing was locked")
+		return exit.Silent(exit.Usage) // 1 could be CMD's exit code
 	}
 	return nil
 }

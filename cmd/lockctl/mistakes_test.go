@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
@@ -57,12 +59,12 @@ func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
 		for i := range args {
 			args[i] = strings.ReplaceAll(args[i], "_", " ")
 		}
-		a := &app{stdout: io.Discard, stderr: io.Discard}
+		a := testApp(io.Discard)
 		root := a.root()
 		command, _ := arrange(root, args, true)
 		got := ""
 		if m := findMistake(findCommand(root.Commands, command[1:]), args); m != nil {
-			got = quotedWords(m.meant)
+			got = render.QuotedWords(m.meant)
 		}
 		if got != meant {
 			t.Errorf("%s: suggests %q, want %q", line, got, meant)
@@ -78,7 +80,7 @@ func TestAQuestionWithoutAnAnswerDoesNotHangAScript(t *testing.T) {
 		}
 		defer silent.Close()
 		defer w.Close()
-		a, began := &app{stdin: silent, stderr: io.Discard}, time.Now()
+		a, began := &app{stdin: silent, out: &render.Printer{Stderr: io.Discard}}, time.Now()
 		if err := a.askToLock(t.Context()); err != nil || time.Since(began) != questionTime {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
@@ -125,7 +127,7 @@ func TestDurationsMayHaveDaysAndWeeks(t *testing.T) {
 func TestTheHelpListsEachCommandOnceBelowAHeading(t *testing.T) {
 	for _, args := range [][]string{{"lockctl", "--help"}, {"lockctl"}} {
 		var help strings.Builder
-		a := &app{stdout: &help, stderr: &help}
+		a := testApp(&help)
 		a.run(t.Context(), args)
 		if !strings.Contains(help.String(), "COMMANDS:\n   Take locks:\n     run ") {
 			t.Errorf("%q:\n%s", args, &help)

@@ -2,115 +2,26 @@ package main
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
-
-// kind says what a name is. The same text may be a key and a reference.
-type kind string
-
-const (
-	key       kind = "key"
-	reference kind = "reference"
-)
-
-// nameState is the common form of api.KeyState and api.LockState.
-type nameState struct {
-	kind kind
-	name string
-	// HoldersAndWaiters is a part of answer.
-	*api.HoldersAndWaiters
-	coveredBy []api.NamedHold
-	// limit is the lowest of the holders' limits. It is at most 1 if they have none.
-	limit uint32
-	// answer is the API's own form.
-	answer any
-}
-
-// coveringHolds returns the holds on the name and on the trees above it.
-func (n *nameState) coveringHolds() []api.Hold {
-	holds := slices.Clone(n.Holders)
-	for _, h := range n.coveredBy {
-		holds = append(holds, h.Hold)
-	}
-	return holds
-}
-
-func keyState(k *api.KeyState) *nameState {
-	return &nameState{kind: key, name: k.Key, HoldersAndWaiters: &k.HoldersAndWaiters, limit: k.Limit, answer: k}
-}
-
-func lockState(l *api.LockState) *nameState {
-	return &nameState{
-		kind: reference, name: l.Ref, HoldersAndWaiters: &l.HoldersAndWaiters, coveredBy: l.CoveredBy,
-		limit: l.Limit, answer: l,
-	}
-}
-
-// free reports whether a request for the name would be granted at once.
-func (n *nameState) free() bool { return n.HolderCount+n.WaiterCount+len(n.coveredBy) == 0 }
-
-func (k kind) get(ctx context.Context, cluster *client.Client, name string, opts ...client.ReadOption) (*nameState, error) {
-	if k == key {
-		got, err := cluster.KeyGet(ctx, name, opts...)
-		if err != nil {
-			return nil, err
-		}
-		return keyState(got), nil
-	}
-	got, err := cluster.LockGet(ctx, name, opts...)
-	if err != nil {
-		return nil, err
-	}
-	return lockState(got), nil
-}
-
-// list returns a part of the names, the name after which the next part begins ("" if there is
-// none), and the API's own form.
-func (k kind) list(ctx context.Context, cluster *client.Client, page client.Page, opts ...client.ReadOption) (names []*nameState, next string, answer any, err error) {
-	if k == key {
-		got, err := cluster.KeyList(ctx, page, opts...)
-		if err != nil {
-			return nil, "", nil, err
-		}
-		for i := range got.Keys {
-			names = append(names, keyState(&got.Keys[i]))
-		}
-		return names, got.Next, got, nil
-	}
-	page.Prefix, page.After = referencePrefix(page.Prefix), referencePrefix(page.After)
-	got, err := cluster.LockList(ctx, page, opts...)
-	if err != nil {
-		return nil, "", nil, err
-	}
-	for i := range got.Locks {
-		names = append(names, lockState(&got.Locks[i]))
-	}
-	return names, got.Next, got, nil
-}
 
 func keyFlag() cli.Flag {
 	return &cli.BoolFlag{Name: "key", Usage: "NAME is a concurrency key, not a reference"}
 }
 
-func kindOf(c *cli.Context) kind {
+func kindOf(c *cli.Context) locks.Kind {
 	if c.Bool("key") {
-		return key
+		return locks.Key
 	}
-	return reference
-}
-
-// flag is what makes a NAME on a command line one of this kind.
-func (k kind) flag() string {
-	if k == key {
-		return "--key "
-	}
-	return ""
+	return locks.Reference
 }
 
 func staleFlag() cli.Flag {
@@ -136,7 +47,7 @@ func pageFlags() []cli.Flag {
 func pageOf(r *request) (client.Page, error) {
 	page := client.Page{After: r.String("after"), Limit: r.Int("max")}
 	if page.Limit < 1 {
-		return page, usageError("%s: --max %d: choose at least 1", r.Command.HelpName, page.Limit)
+		return page, exit.Usagef("%s: --max %d: choose at least 1", r.Command.HelpName, page.Limit)
 	}
 	if len(r.args) == 1 {
 		page.Prefix = r.args[0]
@@ -146,12 +57,12 @@ func pageOf(r *request) (client.Page, error) {
 
 func (a *app) sayMore(next string) {
 	if next != "" {
-		a.say("there are more: add --after %s", pasteable(next))
+		a.out.Say("there are more: add --after %s", render.Pasteable(next))
 	}
 }
 
 // getCommand is "key get" and "lock get".
-func (a *app) getCommand(k kind) *cli.Command {
+func (a *app) getCommand(k locks.Kind) *cli.Command {
 	c := &cli.Command{
 		Name: "get", Usage: "show who holds a key and who waits for it", ArgsUsage: "KEY",
 		Description: `"lockctl why" shows more.
@@ -162,14 +73,14 @@ func (a *app) getCommand(k kind) *cli.Command {
 		BashComplete: a.complete(completeNames(k)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			defer a.hintKinds(ctx, r, k)()
-			got, err := k.get(ctx, r.cluster, r.args[0], readOptions(r.Context)...)
+			got, err := k.Get(ctx, r.cluster, r.args[0], readOptions(r.Context)...)
 			if err != nil {
 				return err
 			}
-			return a.print(got.answer, nameTable(got))
+			return a.out.Print(got.Answer, render.NameTable(got))
 		}),
 	}
-	if k == reference {
+	if k == locks.Reference {
 		c.Usage, c.ArgsUsage = "show who holds a reference, who waits, and which tree locks cover it", "REF"
 		c.Description = `"lockctl why" shows more.
 
@@ -180,7 +91,7 @@ func (a *app) getCommand(k kind) *cli.Command {
 }
 
 // pageCommand is "key list" and "lock list".
-func (a *app) pageCommand(k kind) *cli.Command {
+func (a *app) pageCommand(k locks.Kind) *cli.Command {
 	c := &cli.Command{
 		Name: "list", Usage: "list the keys that are held or waited for", ArgsUsage: "[PREFIX]",
 		Description: `"lockctl list" shows keys and references together.
@@ -194,7 +105,7 @@ func (a *app) pageCommand(k kind) *cli.Command {
 			if err != nil {
 				return err
 			}
-			names, next, answer, err := k.list(ctx, r.cluster, page, readOptions(r.Context)...)
+			names, next, answer, err := k.List(ctx, r.cluster, page, readOptions(r.Context)...)
 			if err != nil {
 				return err
 			}
@@ -202,10 +113,10 @@ func (a *app) pageCommand(k kind) *cli.Command {
 			if err := a.readRest(ctx, r, names); err != nil {
 				return err
 			}
-			return a.print(answer, holdsTable(names...))
+			return a.out.Print(answer, render.HoldsTable(names...))
 		}),
 	}
-	if k == reference {
+	if k == locks.Reference {
 		c.Usage = "list the references that are held or waited for"
 		c.Description = `"lockctl list" shows keys and references together.
 
@@ -237,14 +148,14 @@ and why) or replaced (by a new token of the same run). The cluster remembers the
 				if err != nil {
 					return err
 				}
-				return a.print(got, breaksTable(got))
+				return a.out.Print(got, breaksTable(got))
 			}
 			if _, err := a.arguments(r.Context, 1, 1); err != nil {
 				return err
 			}
 			defer a.hintKinds(ctx, r, kindOf(r.Context))()
 			name := api.Name{Ref: r.args[0]}
-			if kindOf(r.Context) == key {
+			if kindOf(r.Context) == locks.Key {
 				name = api.Name{Key: r.args[0]}
 			}
 			got, err := r.cluster.History(ctx, name, readOptions(r.Context)...)
@@ -252,9 +163,9 @@ and why) or replaced (by a new token of the same run). The cluster remembers the
 				return err
 			}
 			if len(got.Endings) == 0 {
-				a.say("the cluster remembers no hold of %s", readableName(r.args[0]))
+				a.out.Say("the cluster remembers no hold of %s", render.Name(r.args[0]))
 			}
-			return a.print(got, historyTable(got))
+			return a.out.Print(got, historyTable(got))
 		}),
 	}
 }

@@ -12,6 +12,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
@@ -53,7 +56,7 @@ type outerLock struct {
 
 // outerLocks returns the locks of outer runs that overlap the wanted ones, which have that limit.
 func (a *app) outerLocks(
-	ctx context.Context, cluster *client.Client, k kind, wants []api.LockWant, limit uint32,
+	ctx context.Context, cluster *client.Client, k locks.Kind, wants []api.LockWant, limit uint32,
 ) ([]outerLock, error) {
 	outer := a.outerRuns()
 	if len(outer) == 0 {
@@ -63,12 +66,12 @@ func (a *app) outerLocks(
 	// After sudo, an outer run is another user's. Only its token proves that: any user can choose the same run id.
 	users, tokens := make(map[string]string), a.outerTokens()
 	for i, w := range wants {
-		state, err := k.get(ctx, cluster, w.Ref)
+		state, err := k.Get(ctx, cluster, w.Ref)
 		if err != nil {
 			return nil, err
 		}
-		names[i] = state.name // in its canonical form
-		for _, h := range state.coveringHolds() {
+		names[i] = state.Name // in its canonical form
+		for _, h := range state.CoveringHolds() {
 			if slices.Contains(tokens, strconv.FormatUint(h.Token, 10)) {
 				users[h.RunID] = h.User
 			}
@@ -96,8 +99,8 @@ func (a *app) outerLocks(
 }
 
 // compareLocks says whether a hold overlaps a lock that is wanted, and whether it is as strong.
-func compareLocks(h api.NamedHold, k kind, name string, w api.LockWant, limit uint32) (overlaps, covers bool) {
-	if k == key {
+func compareLocks(h api.NamedHold, k locks.Kind, name string, w api.LockWant, limit uint32) (overlaps, covers bool) {
+	if k == locks.Key {
 		return h.Key == name, h.Key == name
 	}
 	same, above := h.Ref == name, h.Scope == api.Tree && strings.HasPrefix(name, h.Ref+"/")
@@ -109,8 +112,8 @@ func compareLocks(h api.NamedHold, k kind, name string, w api.LockWant, limit ui
 
 // avoidOuterLocks returns the names that the run can ask for: all arguments of r, or the rest of a pool.
 // It returns an error if an outer run holds what the run needs.
-func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k kind) ([]api.LockWant, error) {
-	wants := wantsOf(r.args, wantedStrength(r.Context))
+func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k locks.Kind) ([]api.LockWant, error) {
+	wants := locks.Wants(r.args, wantedStrength(r.Context))
 	if slices.Contains(a.outerRuns(), run) {
 		return wants, nil // a run never waits for itself
 	}
@@ -119,26 +122,26 @@ func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k kin
 		return wants, err
 	}
 	if rest := restOfPool(r.args, attributesOf(r.Context).Any, found); rest != nil {
-		return wantsOf(rest, wantedStrength(r.Context)), nil
+		return locks.Wants(rest, wantedStrength(r.Context)), nil
 	}
-	return nil, found[0].refusal("To take it once more as the same run, add --run-id " + pasteable(found[0].run))
+	return nil, found[0].refusal("To take it once more as the same run, add --run-id " + render.Pasteable(found[0].run))
 }
 
 func (l outerLock) refusal(advice string) error {
-	return usageError("%s overlaps a lock that this script runs under: run %s holds %s, and would have to end first. %s",
-		readableName(l.name), l.run, readableName(l.Key+l.Ref), advice)
+	return exit.Usagef("%s overlaps a lock that this script runs under: run %s holds %s, and would have to end first. %s",
+		render.Name(l.name), l.run, render.Name(l.Key+l.Ref), advice)
 }
 
 // enterOuterLock is for "run" inside another one. If an outer run holds what CMD needs, CMD
 // takes the place of lockctl with --inside, and cannot start without. For a pool, the other references may do.
 func (x *execution) enterOuterLock(ctx context.Context) error {
-	k := reference
+	k := locks.Reference
 	if x.isKey {
-		k = key
+		k = locks.Key
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.timeout)
 	defer cancel()
-	found, err := x.outerLocks(ctx, x.cluster, k, wantsOf(x.names, x.want), x.limit)
+	found, err := x.outerLocks(ctx, x.cluster, k, locks.Wants(x.names, x.want), x.limit)
 	if err != nil || len(found) == 0 {
 		return err
 	}

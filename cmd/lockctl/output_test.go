@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mattn/go-runewidth"
-
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 var day = time.Date(2026, 11, 22, 3, 33, 5, 0, time.UTC)
@@ -35,7 +35,7 @@ func exampleRef() *api.LockState {
 func exampleExplanation() *explanation {
 	state := exampleRef()
 	e := &explanation{
-		nameState: lockState(state), Lock: state, State: "held", Above: []treeRequest{{Ref: "prod", RunID: "c"}},
+		Entry: locks.OfLock(state), Lock: state, State: "held", Above: []treeRequest{{Ref: "prod", RunID: "c"}},
 		Runs: []*api.RunState{
 			{
 				RunID: "deploy-42",
@@ -88,106 +88,30 @@ func TestTheFormsOfOutputStayAsTheyAre(t *testing.T) {
 	time.Local = time.UTC
 	t.Cleanup(func() { time.Local = zone })
 	all := &listing{Keys: []*api.KeyState{{Key: "k", HoldersAndWaiters: api.HoldersAndWaiters{Holders: []api.Hold{}, Waiters: []api.Wait{}}, Limit: 3}}, Locks: []*api.LockState{exampleRef()}}
-	names := []*nameState{keyState(all.Keys[0]), lockState(all.Locks[0])}
+	names := []*locks.Entry{locks.OfKey(all.Keys[0]), locks.OfLock(all.Locks[0])}
 	e := exampleExplanation()
 	for name, answer := range map[string]struct {
-		json  any
-		table *table
+		json any
+		rows *render.Table
 	}{
-		"get":     {exampleRef(), nameTable(lockState(exampleRef()))},
-		"why":     {e, nameTable(e.nameState)},
+		"get":     {exampleRef(), render.NameTable(locks.OfLock(exampleRef()))},
+		"why":     {e, render.NameTable(e.Entry)},
 		"list":    {all, namesTable(names)},
-		"holders": {all, withKinds(holdsTable(names...), names)},
+		"holders": {all, render.WithKinds(render.HoldsTable(names...), names)},
 		"status":  {exampleStatus(), statusTable(exampleStatus())},
 		"history": {exampleHistory(), historyTable(exampleHistory())},
 	} {
-		for _, form := range outputs {
-			if name == "why" && form == outputTable {
+		for _, form := range render.Formats {
+			if name == "why" && form == render.FormatTable {
 				continue // it is text for people
 			}
 			var out strings.Builder
-			a := &app{output: form, stdout: &out}
-			if err := a.print(answer.json, answer.table); err != nil {
+			a := &render.Printer{Format: form, Stdout: &out}
+			if err := a.Print(answer.json, answer.rows); err != nil {
 				t.Fatal(err)
 			}
 			golden(t, filepath.Join("testdata", name+"."+form), out.String())
 		}
 	}
-	golden(t, filepath.Join("testdata", "why.table"), e.text(screen{}))
-}
-
-func TestPlainHasNoHeaderAndOneFieldForEachColumn(t *testing.T) {
-	var out strings.Builder
-	a := &app{output: outputPlain, stdout: &out, screen: screen{width: 20, colour: true}}
-	if err := a.print(nil, nameTable(lockState(exampleRef()))); err != nil {
-		t.Fatal(err)
-	}
-	lines := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
-	if len(lines) != 3 {
-		t.Fatalf("%q", lines)
-	}
-	for _, line := range lines {
-		if fields := strings.Split(line, "\t"); len(fields) != len(nameTable(lockState(exampleRef())).columns) || fields[0] != "prod/db" || strings.ContainsAny(line, "…\x1b") {
-			t.Errorf("%q", line)
-		}
-	}
-}
-
-func exampleTable() *table {
-	t := &table{columns: []string{"NAME", "STATE", "RUN", "MODE", "TOKEN", "FOR", "CLIENT", "REASON"}}
-	t.add("prod/db", "holds", "deploy-42", "exclusive/node", 17, "4m12s", "ci@build7 (pid 4242)", "moving the tables of 部署")
-	t.add("prod/db", "waits", "b", "shared", "", "3s", "", "behind deploy-42")
-	return t
-}
-
-func linesOn(t *testing.T, s screen) []string {
-	t.Helper()
-	var out strings.Builder
-	if err := (&app{output: outputTable}).printTable(&out, s, exampleTable()); err != nil {
-		t.Fatal(err)
-	}
-	return strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
-}
-
-func TestATableIsNeverWiderThanTheTerminal(t *testing.T) {
-	for columns := 1; columns < 140; columns++ {
-		for _, line := range linesOn(t, screen{width: columns}) {
-			if runewidth.StringWidth(line) > columns {
-				t.Errorf("%d columns: %q", columns, line)
-			}
-		}
-	}
-}
-
-func TestANarrowTerminalLosesTheLeastImportantColumnsFirst(t *testing.T) {
-	for columns, want := range map[int]string{
-		0:  "prod/db  holds  deploy-42  exclusive/node  17     4m12s  ci@build7 (pid 4242)  moving the tables of 部署",
-		90: "prod/db  holds  deploy-42  exclusive/node  17     4m12s  ci@build7 (pid 4242)  moving the…",
-		80: "prod/db  holds  deploy-42  exclusive/node  17     4m12s  ci@build7 (pid…  movin…",
-		55: "prod/db  holds  deploy-42  exclu…  17     4m12s  ci@bu…",
-		45: "prod/db  holds  deploy-42  17     4m12s",
-	} {
-		if got := linesOn(t, screen{width: columns})[1]; got != want {
-			t.Errorf("%d columns: %q, want %q", columns, got, want)
-		}
-	}
-}
-
-func TestOnlyStatesHaveColours(t *testing.T) {
-	lines := linesOn(t, screen{colour: true})
-	if !strings.HasPrefix(lines[0], bold+"NAME"+reset) || !strings.HasPrefix(lines[2], "prod/db  "+yellow+"waits"+reset+"  b ") {
-		t.Errorf("%q", lines)
-	}
-}
-
-func TestNamesCannotSteerTheTerminal(t *testing.T) {
-	for format, want := range map[string]string{outputPlain: "a?[2Jb?c?d\t-\n", outputTable: `"a\x1b[2Jb?c\nd"  -` + "\n"} {
-		var out strings.Builder
-		tab := table{columns: []string{"NAME", "RUN"}}
-		tab.add("a\x1b[2Jb\tc\nd", "")
-		a := app{output: format}
-		if err := a.printTable(&out, screen{}, &tab); err != nil || !strings.HasSuffix(out.String(), want) {
-			t.Errorf("%s: %q, %v", format, out.String(), err)
-		}
-	}
+	golden(t, filepath.Join("testdata", "why.table"), e.text(render.Screen{}))
 }

@@ -1,11 +1,13 @@
 package main
 
 import (
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // References look like paths, so people write them as they would for a shell: prod/, 'prod/*',
@@ -24,7 +26,7 @@ func (a *app) notePatterns(c *cli.Context) {
 	}
 	for _, name := range names {
 		if note := patternNote(c, command, name); note != "" {
-			a.say("%s", note)
+			a.out.Say("%s", note)
 		}
 	}
 }
@@ -41,11 +43,11 @@ func patternNote(c *cli.Context, command, name string) string {
 		return wildcardNote(name, "For all names that begin alike, write "+prefixCommand(command, name))
 	case "watch", "top", "history --breaks", "losses":
 		// One prefix stands for keys, too, which may begin with a slash. So it is sent as it is.
-		if prefix := referencePrefix(name); prefix != name && !strings.Contains(name, "*") {
-			return "only keys can match " + pasteable(name) + ", because references are stored without extra " +
+		if prefix := locks.CleanPrefix(name); prefix != name && !strings.Contains(name, "*") {
+			return "only keys can match " + render.Pasteable(name) + ", because references are stored without extra " +
 				"slashes and dots. For references, write " + prefixCommand(command, prefix)
 		}
-		return wildcardNote(name, "For all names that begin alike, write "+prefixCommand(command, referencePrefix(name)))
+		return wildcardNote(name, "For all names that begin alike, write "+prefixCommand(command, locks.CleanPrefix(name)))
 	case "why", "history", "break", "release", "lock get", "lock release", "lock downgrade", "key get", "key release":
 		return wildcardNote(name, "To see all names that begin alike, write "+prefixCommand("list", name))
 	}
@@ -56,13 +58,13 @@ func wildcardNote(name, advice string) string {
 	if !strings.Contains(name, "*") {
 		return ""
 	}
-	return "warning: * is no wildcard, so " + pasteable(name) + " is taken literally. " + advice
+	return "warning: * is no wildcard, so " + render.Pasteable(name) + " is taken literally. " + advice
 }
 
 // prefixCommand returns the command line for all names that begin like pattern.
 func prefixCommand(command, pattern string) string {
 	if prefix, _, _ := strings.Cut(pattern, "*"); prefix != "" {
-		command += " " + pasteable(prefix)
+		command += " " + render.Pasteable(prefix)
 	}
 	return "lockctl " + command
 }
@@ -73,29 +75,16 @@ func treeNote(name string, tree bool) string {
 	if isPattern && !strings.Contains(before, "/") {
 		before += "/" // prod* stands for prod and what is below it
 	}
-	root := cleanReference(before[:strings.LastIndexByte(before, '/')+1])
-	advice := "To lock " + pasteable(root) + " and everything below it, write " + pasteable(root) + " --tree"
+	root := locks.Clean(before[:strings.LastIndexByte(before, '/')+1])
+	advice := "To lock " + render.Pasteable(root) + " and everything below it, write " + render.Pasteable(root) + " --tree"
 	switch {
 	case isPattern && root == "":
 		return wildcardNote(name, "No lock covers all references: name each top one, and add --tree")
 	case isPattern:
-		return "warning: there are no wildcards, so this locks only the name " + pasteable(name) + ". " + advice
+		return "warning: there are no wildcards, so this locks only the name " + render.Pasteable(name) + ". " + advice
 	case !tree && root != "" && (strings.HasSuffix(name, "/") || strings.HasSuffix(name, "/.")):
-		return "warning: " + pasteable(name) + " is the same as " + pasteable(root) +
+		return "warning: " + render.Pasteable(name) + " is the same as " + render.Pasteable(root) +
 			", and locks nothing below it. " + advice
 	}
 	return ""
-}
-
-// cleanReference spells a reference as the cluster does, except for Unicode normalisation.
-func cleanReference(ref string) string { return path.Clean("/" + ref)[1:] }
-
-// referencePrefix spells the beginning of a reference as the cluster does. The last segment may be
-// unfinished, so it stays as it is.
-func referencePrefix(prefix string) string {
-	folder, last := path.Split(prefix)
-	if folder = cleanReference(folder); folder == "" {
-		return last
-	}
-	return folder + "/" + last
 }

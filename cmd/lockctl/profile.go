@@ -12,6 +12,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
 )
 
 // profileTime is how long a node may need to collect its garbage and send a profile, beyond --timeout.
@@ -49,13 +50,13 @@ must lead to it. Through the Unix socket, this also works without a quorum. Read
 func profileDuration(r *request, kind api.ProfileKind) (time.Duration, error) {
 	switch seconds, most := r.Int("seconds"), int(api.MaxProfileTime.Seconds()); {
 	case kind == api.ProfileHeap && r.IsSet("seconds"):
-		return 0, usageError("--seconds is for CPU profiles: leave it out")
+		return 0, exit.Usagef("--seconds is for CPU profiles: leave it out")
 	case kind == api.ProfileHeap:
 		return 0, nil
 	case kind != api.ProfileCPU:
-		return 0, usageError("there is no profile %q: choose cpu or heap", kind)
+		return 0, exit.Usagef("there is no profile %q: choose cpu or heap", kind)
 	case seconds < 1 || seconds > most:
-		return 0, usageError("--seconds %d: choose 1 to %d", seconds, most)
+		return 0, exit.Usagef("--seconds %d: choose 1 to %d", seconds, most)
 	default:
 		return time.Duration(seconds) * time.Second, nil
 	}
@@ -66,7 +67,7 @@ func profileDuration(r *request, kind api.ProfileKind) (time.Duration, error) {
 func saveProfile(r *request, kind api.ProfileKind, duration time.Duration, path string) error {
 	old, statErr := os.Lstat(path)
 	if path == "-" || statErr == nil && !old.Mode().IsRegular() {
-		return usageError("%s is not a regular file: name the file for the profile", path)
+		return exit.Usagef("%s is not a regular file: name the file for the profile", path)
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
@@ -88,7 +89,7 @@ func saveProfile(r *request, kind api.ProfileKind, duration time.Duration, path 
 
 func explainProfile(err error) error {
 	if errors.Is(err, client.ErrConfig) {
-		return usageError("--node: %v", err)
+		return exit.Usagef("--node: %v", err)
 	}
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Problem.Code == api.CodeNotFound {
 		return fmt.Errorf("%w\nlockd 0.1.0 takes no profiles: upgrade the node", err)

@@ -11,6 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
+
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // inputInterval is how often a question looks for its answer. A blocking read cannot be interrupted,
@@ -25,9 +28,9 @@ func (a *app) canAsk() bool {
 // confirm asks the user to type word in order to do action. Any other answer is an error that ends
 // with otherwise.
 func (a *app) confirm(ctx context.Context, word, action, otherwise string) error {
-	typed, err := a.ask(ctx, fmt.Sprintf("Type %s to %s: ", readableName(word), action))
+	typed, err := a.ask(ctx, fmt.Sprintf("Type %s to %s: ", render.Name(word), action))
 	if errors.Is(err, io.EOF) || err == nil && typed != word {
-		return &exitError{exitRefused, fmt.Errorf("you did not type %s: %s", word, otherwise)}
+		return exit.With(exit.Refused, fmt.Errorf("you did not type %s: %s", word, otherwise))
 	}
 	return err
 }
@@ -35,7 +38,7 @@ func (a *app) confirm(ctx context.Context, word, action, otherwise string) error
 // ask returns the line that the user types, and reads nothing beyond it. It fails with the cause of
 // ctx, or with io.EOF if the input ends before anything was typed. Stdin must be a file.
 func (a *app) ask(ctx context.Context, question string) (string, error) {
-	fmt.Fprint(a.stderr, question)
+	fmt.Fprint(a.out.Stderr, question)
 	var line []byte
 	for next := make([]byte, 1); next[0] != '\n'; line = append(line, next[0]) {
 		err := a.awaitInput(ctx)
@@ -48,7 +51,7 @@ func (a *app) ask(ctx context.Context, question string) (string, error) {
 			}
 			err = io.EOF // a terminal that has hung up fails in other ways
 		}
-		fmt.Fprintln(a.stderr)
+		fmt.Fprintln(a.out.Stderr)
 		return "", err
 	}
 	return strings.TrimSpace(string(line)), nil

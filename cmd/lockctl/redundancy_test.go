@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // statusOf returns a cluster with a well member for each letter: v votes, and f follows without a vote.
@@ -96,11 +97,11 @@ func TestCheckIsOKOnlyIfNothingIsMissingOrDiffers(t *testing.T) {
 
 func TestStatusHasColumnsForWhatDiffers(t *testing.T) {
 	s := statusOf("vvv")
-	if got := statusTable(s).readable().columns; got[len(got)-1] != "READY" {
+	if got := strings.Fields(render.Screen{}.Lines(statusTable(s))[0]); got[len(got)-1] != "READY" {
 		t.Errorf("equal members have the columns %q", got)
 	}
 	s.Members[2].TimingMultiplier, s.Members[2].ClusterKeys, s.Members[2].ClockOffsetMS = 2, "bb,aa", new(int64(-9000))
-	rows := statusTable(s).rows
+	rows := statusTable(s).Rows
 	if got := fmt.Sprint(rows[0][13:], rows[2][13:]); got != "[1 aa -] [2 bb,aa 9s behind]" {
 		t.Error(got)
 	}

@@ -16,6 +16,8 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
@@ -62,7 +64,7 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
 			&cli.StringFlag{Name: "flock", Usage: "lock `FILE` with flock(2) first, against programs that do not know lockd; CMD does not inherit this lock"},
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
-			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exitOccupied, Usage: "exit with `N` if the lock is occupied, or --latest gives up"},
+			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied, Usage: "exit with `N` if the lock is occupied, or --latest gives up"},
 			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs", Usage: "end CMD after `DURATION`, and exit with 124"},
 			&cli.BoolFlag{Name: "with-parent", Usage: "end CMD when the process that started lockctl ends, such as the shell of a CI job, or sshd"},
 			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` happens to CMD when the lock is lost: stop or continue"},
@@ -146,11 +148,11 @@ func (a *app) runOptions(c *cli.Context) (*runOptions, error) {
 	}
 	if len(o.names) > 1 && o.command == nil {
 		at := len(a.args) - len(o.names) + 1
-		command := quotedWords(a.args[at:])
+		command := render.QuotedWords(a.args[at:])
 		if needsShell(a.args[at]) { // consul lock has one
-			command = "sh -c " + pasteable(strings.Join(a.args[at:], " "))
+			command = "sh -c " + render.Pasteable(strings.Join(a.args[at:], " "))
 		}
-		return nil, usageError("lockctl run: put -- before CMD: lockctl %s -- %s", quotedWords(a.args[1:at]), command)
+		return nil, exit.Usagef("lockctl run: put -- before CMD: lockctl %s -- %s", render.QuotedWords(a.args[1:at]), command)
 	}
 	if err := o.validate(c); err != nil {
 		return nil, fmt.Errorf("lockctl run: %w", err)
@@ -160,7 +162,7 @@ func (a *app) runOptions(c *cli.Context) (*runOptions, error) {
 	if o.path, err = exec.LookPath(o.command[0]); err != nil {
 		err = cannotStart(err)
 		if needsShell(o.command[0]) {
-			err = fmt.Errorf("%w. There is no shell between lockctl and CMD: write -- sh -c %s", err, pasteable(strings.Join(o.command, " ")))
+			err = fmt.Errorf("%w. There is no shell between lockctl and CMD: write -- sh -c %s", err, render.Pasteable(strings.Join(o.command, " ")))
 		}
 		return nil, err
 	}
@@ -170,35 +172,35 @@ func (a *app) runOptions(c *cli.Context) (*runOptions, error) {
 func (o *runOptions) validate(c *cli.Context) error {
 	switch {
 	case o.stopSignal == 0:
-		return usageError("--signal %q: choose a name such as TERM, or a number. To share the lock, write --shared", c.String("signal"))
+		return exit.Usagef("--signal %q: choose a name such as TERM, or a number. To share the lock, write --shared", c.String("signal"))
 	case len(o.names) == 0 || len(o.command) == 0:
-		return usageError("name what to lock and what to run: lockctl run REF... -- CMD [ARG...]")
+		return exit.Usagef("name what to lock and what to run: lockctl run REF... -- CMD [ARG...]")
 	case o.isKey && len(o.names) > 1:
-		return usageError("only one --key at a time")
+		return exit.Usagef("only one --key at a time")
 	case o.isKey && (o.shared || c.Bool("tree")):
-		return usageError("--shared and --tree are for references, not for a --key")
+		return exit.Usagef("--shared and --tree are for references, not for a --key")
 	case o.isKey && c.IsSet("any"):
-		return usageError("--any is for references, not for a --key")
+		return exit.Usagef("--any is for references, not for a --key")
 	case o.inside && (o.flock != "" || o.statusFile != "" || o.minHold > 0 || o.maxHold > 0 || o.withParent):
-		return usageError("--inside cannot be combined with --flock, --status-file, --min-hold, --max-hold or --with-parent: add them to the outer lockctl run")
+		return exit.Usagef("--inside cannot be combined with --flock, --status-file, --min-hold, --max-hold or --with-parent: add them to the outer lockctl run")
 	case o.shared && c.Bool("exclusive"):
-		return usageError("choose --exclusive or --shared, not both")
+		return exit.Usagef("choose --exclusive or --shared, not both")
 	case c.Bool("nonblock") && c.IsSet("wait"):
-		return usageError("choose --nonblock or --wait, not both")
+		return exit.Usagef("choose --nonblock or --wait, not both")
 	case o.ttl < time.Second:
-		return usageError("--ttl %v: choose at least 1s", o.ttl)
+		return exit.Usagef("--ttl %v: choose at least 1s", o.ttl)
 	case c.IsSet("max-hold") && o.maxHold == 0:
-		return usageError("--max-hold must be longer than 0")
+		return exit.Usagef("--max-hold must be longer than 0")
 	case o.shared && o.minHold > 0:
-		return usageError("--min-hold keeps only exclusive locks closed: leave out --shared")
+		return exit.Usagef("--min-hold keeps only exclusive locks closed: leave out --shared")
 	case c.Bool("latest") && !o.waitForever && o.wait == 0:
-		return usageError("--latest is for a run that waits: leave out --nonblock, or give --wait a time")
+		return exit.Usagef("--latest is for a run that waits: leave out --nonblock, or give --wait a time")
 	case o.killAfter+minKillMargin > o.ttl/2:
-		return usageError("--kill-after %v needs a --ttl of at least %v", o.killAfter, 2*(o.killAfter+minKillMargin))
+		return exit.Usagef("--kill-after %v needs a --ttl of at least %v", o.killAfter, 2*(o.killAfter+minKillMargin))
 	case o.exitCodeIfOccupied < 0 || o.exitCodeIfOccupied > 255:
-		return usageError("-E %d: an exit code is 0 to 255", o.exitCodeIfOccupied)
+		return exit.Usagef("-E %d: an exit code is 0 to 255", o.exitCodeIfOccupied)
 	case !o.continueWhenLost && c.String("on-lost") != "stop":
-		return usageError("--on-lost %q: choose stop or continue", c.String("on-lost"))
+		return exit.Usagef("--on-lost %q: choose stop or continue", c.String("on-lost"))
 	}
 	return checkAcquireFlags(c, o.names)
 }
@@ -218,7 +220,7 @@ func cannotStart(err error) error {
 		err = fmt.Errorf("%w. %s", err, hint)
 	}
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
-		return &exitError{exitNotFound, err}
+		return exit.With(exit.NotFound, err)
 	}
-	return &exitError{exitCannotExec, err}
+	return exit.With(exit.CannotExec, err)
 }

@@ -7,6 +7,8 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) runsShow() *cli.Command {
@@ -25,9 +27,9 @@ func (a *app) runsShow() *cli.Command {
 				return err
 			}
 			if got.Hidden {
-				a.say("the run also holds or wants names that you may not read")
+				a.out.Say("the run also holds or wants names that you may not read")
 			}
-			return a.print(got, runTable(got))
+			return a.out.Print(got, runTable(got))
 		}),
 	}
 }
@@ -42,26 +44,14 @@ func (a *app) runsRelease() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return a.print(got, releasedTable("RUN", r.args[0], got))
+			return a.out.Print(got, releasedTable("RUN", r.args[0], got))
 		}),
 	}
 }
 
-// requestedNames lists the names that a request waits for.
-func requestedNames(r *api.RunRequest) []string {
-	if r.Key != "" {
-		return []string{r.Key}
-	}
-	names := make([]string, len(r.Refs))
-	for i, want := range r.Refs {
-		names[i] = want.Ref
-	}
-	return names
-}
-
 // requestText names what a request waits for, in a cell or a short line.
 func requestText(r *api.RunRequest) string {
-	text := wantedText(requestedNames(r), r.Any, " ")
+	text := render.Wanted(locks.Requested(r), r.Any, " ")
 	if r.Parked {
 		text += " (parked)"
 	}

@@ -8,6 +8,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
 )
 
 func (a *app) sessionOpen() *cli.Command {
@@ -31,7 +32,7 @@ func (a *app) sessionOpen() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return a.print(got, sessionOpenedTable(got))
+			return a.out.Print(got, sessionOpenedTable(got))
 		}),
 	}
 }
@@ -46,10 +47,10 @@ func (a *app) sessionKeepalive() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if err := a.print(got, sessionsKeptTable(got)); err != nil || len(got.Gone) == 0 {
+			if err := a.out.Print(got, sessionsKeptTable(got)); err != nil || len(got.Gone) == 0 {
 				return err
 			}
-			return &exitError{exitRefused, fmt.Errorf("%d of %d sessions have ended, with all their locks", len(got.Gone), len(r.args))}
+			return exit.With(exit.Refused, fmt.Errorf("%d of %d sessions have ended, with all their locks", len(got.Gone), len(r.args)))
 		}),
 	}
 }
@@ -64,7 +65,7 @@ func (a *app) sessionClose() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return a.print(got, releasedTable("SESSION", r.args[0], got))
+			return a.out.Print(got, releasedTable("SESSION", r.args[0], got))
 		}),
 	}
 }
@@ -83,7 +84,7 @@ func (a *app) sessionList() *cli.Command {
 				return err
 			}
 			a.sayMore(got.Next)
-			return a.print(got, sessionsTable(got))
+			return a.out.Print(got, sessionsTable(got))
 		}),
 	}
 }

@@ -12,6 +12,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/atomicfile"
 	"lockd/internal/backup"
 )
@@ -31,16 +34,16 @@ disk. "lockd init --from FILE" restores it.
 			ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // the time to save does not count
 			defer cancel()
 			if _, err := r.cluster.SnapshotSaved(ctx); err != nil {
-				a.say("the backup is saved, but monitoring does not know: %v", err)
+				a.out.Say("the backup is saved, but monitoring does not know: %v", err)
 			}
-			return a.print(info, backupTable(info))
+			return a.out.Print(info, backupTable(info))
 		}),
 	}
 }
 
 func saveBackup(r *request, path string) (info backup.Info, err error) {
 	if old, err := os.Lstat(path); path == "-" || err == nil && !old.Mode().IsRegular() {
-		return info, usageError("%s is not a regular file: name the file for the backup", path)
+		return info, exit.Usagef("%s is not a regular file: name the file for the backup", path)
 	}
 	file, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part*")
 	if err != nil {
@@ -74,18 +77,18 @@ func (a *app) snapshotInspect() *cli.Command {
 			defer file.Close()
 			info, _, err := backup.Read(file)
 			if errors.Is(err, backup.ErrDamaged) {
-				return &exitError{exitRefused, err}
+				return exit.With(exit.Refused, err)
 			} else if err != nil {
 				return err
 			}
-			return a.print(info, backupTable(info))
+			return a.out.Print(info, backupTable(info))
 		},
 	}
 }
 
-func backupTable(b backup.Info) *table {
-	t := &table{columns: []string{"TAKEN", "HOLDS", "SESSIONS", "USERS", "INDEX", "TOKEN", "LEVEL", "CLUSTER", "VERSION"}}
-	t.add(b.TakenAt.Format(time.RFC3339), b.Holds, b.Sessions, b.Users, b.Index, b.HighestToken, b.Level, b.Cluster, b.Version)
+func backupTable(b backup.Info) *render.Table {
+	t := &render.Table{Columns: []string{"TAKEN", "HOLDS", "SESSIONS", "USERS", "INDEX", "TOKEN", "LEVEL", "CLUSTER", "VERSION"}}
+	t.Add(b.TakenAt.Format(time.RFC3339), b.Holds, b.Sessions, b.Users, b.Index, b.HighestToken, b.Level, b.Cluster, b.Version)
 	return t
 }
 
@@ -104,23 +107,23 @@ the sessions from before. Grants begin when the longest of their TTLs is over.
   sudo lockctl thaw`,
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still counts on a lease"}},
 		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
-			var held []*nameState
-			for _, k := range []kind{reference, key} { // first, because this waits for a leader
-				names, next, _, err := k.list(ctx, r.cluster, client.Page{Limit: api.DefaultListed})
+			var held []*locks.Entry
+			for _, k := range []locks.Kind{locks.Reference, locks.Key} { // first, because this waits for a leader
+				names, next, _, err := k.List(ctx, r.cluster, client.Page{Limit: api.DefaultListed})
 				if err != nil {
 					return err
 				}
 				if held = append(held, names...); next != "" {
-					a.say(`these are the first %ss; "lockctl list" shows all`, k)
+					a.out.Say(`these are the first %ss; "lockctl list" shows all`, k)
 				}
 			}
 			if s, err := r.cluster.Status(ctx); err != nil || !s.Frozen {
 				return a.printChange(&api.Done{Detail: "the cluster is not frozen"}, err)
 			}
-			if err := a.printTable(a.stderr, a.errScreen, holdsTable(held...)); err != nil {
+			if err := a.out.SayTable(render.HoldsTable(held...)); err != nil {
 				return err
 			}
-			a.say("%s", thawAdvice)
+			a.out.Say("%s", thawAdvice)
 			if a.canAsk() {
 				if err := a.confirm(r.Context.Context, "yes", "thaw the cluster", "it stays frozen"); err != nil {
 					return err

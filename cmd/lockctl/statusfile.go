@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // The states of "run".
@@ -115,7 +117,7 @@ func (s *statusFile) write() error {
 	if s.path == "" {
 		return nil
 	}
-	text, err := indentedJSON(s)
+	text, err := render.IndentedJSON(s)
 	if err != nil {
 		return fmt.Errorf("--status-file: %w", err)
 	}

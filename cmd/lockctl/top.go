@@ -15,6 +15,8 @@ import (
 	"golang.org/x/term"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 const (
@@ -43,13 +45,13 @@ prints once.
 			switch {
 			case first.err != nil:
 				return first.err
-			case a.output != outputTable:
-				return a.print(first, topTable(first.Overview))
-			case a.screen.width == 0 || !isFile || !term.IsTerminal(int(in.Fd())) || a.getenv("TERM") == "dumb":
-				if err := a.printLines(nil, append(first.header(), "")...); err != nil {
+			case a.out.Format != render.FormatTable:
+				return a.out.Print(first, topTable(first.Overview))
+			case a.out.Screen.Width == 0 || !isFile || !term.IsTerminal(int(in.Fd())) || a.getenv("TERM") == "dumb":
+				if err := a.out.PrintLines(nil, append(first.header(), "")...); err != nil {
 					return err
 				}
-				return a.print(first, topTable(first.Overview))
+				return a.out.Print(first, topTable(first.Overview))
 			}
 			return a.runTop(r, in, &topScreen{topReading: first})
 		}),
@@ -85,11 +87,11 @@ func readTop(ctx context.Context, r *request, explained api.Name) *topReading {
 	return t
 }
 
-func splitName(n api.Name) (kind, string) {
+func splitName(n api.Name) (locks.Kind, string) {
 	if n.Key != "" {
-		return key, n.Key
+		return locks.Key, n.Key
 	}
-	return reference, n.Ref
+	return locks.Reference, n.Ref
 }
 
 func (t *topReading) header() []string {
@@ -114,27 +116,27 @@ func (t *topReading) header() []string {
 	}
 	longest := "none"
 	if names := t.longest.Names; len(names) > 0 && names[0].Longest != nil {
-		longest = fmt.Sprintf("%s, %s for %s", names[0].Longest.RunID, span(names[0].Longest.WaitedMS), names[0].Key+names[0].Ref)
+		longest = fmt.Sprintf("%s, %s for %s", names[0].Longest.RunID, render.Span(names[0].Longest.WaitedMS), names[0].Key+names[0].Ref)
 	}
 	return append(lines, "Longest wait: "+longest)
 }
 
-func topTable(o *api.Overview) *table {
-	t := &table{columns: []string{"NAME", "KIND", "WAITING", "LONGEST", "RUN", "HELD", "CLIENT", "REASON"}}
+func topTable(o *api.Overview) *render.Table {
+	t := &render.Table{Columns: []string{"NAME", "KIND", "WAITING", "LONGEST", "RUN", "HELD", "CLIENT", "REASON"}}
 	for _, n := range o.Names {
 		k, name := splitName(n.Name)
 		var longest, run, held string
 		if n.Longest != nil {
-			longest = span(n.Longest.WaitedMS)
+			longest = render.Span(n.Longest.WaitedMS)
 		}
 		h := cmp.Or(n.Holder, new(api.Hold))
 		if n.Holder != nil {
-			run, held = runText(h.RunID), span(h.HeldMS)
+			run, held = render.Run(h.RunID), render.Span(h.HeldMS)
 		}
 		if n.HolderCount > 1 {
 			run += fmt.Sprintf(" +%d", n.HolderCount-1)
 		}
-		t.add(name, k, n.WaiterCount+n.WaitingBelow, longest, run, held, clientText(h.Client), h.Reason)
+		t.Add(name, k, n.WaiterCount+n.WaitingBelow, longest, run, held, render.Client(h.Client), h.Reason)
 	}
 	return t
 }
@@ -155,15 +157,15 @@ func (a *app) runTop(r *request, in *os.File, s *topScreen) error {
 		return err
 	}
 	defer term.Restore(int(in.Fd()), before)
-	fmt.Fprint(a.stdout, enterScreen)
-	defer fmt.Fprint(a.stdout, leaveScreen)
+	fmt.Fprint(a.out.Stdout, enterScreen)
+	defer fmt.Fprint(a.out.Stdout, leaveScreen)
 	keys := make(chan byte)
 	go readKeys(in, keys) // it ends with the process: nothing interrupts the read of a terminal
 	var reading chan *topReading
 	for due := time.After(topEvery); ; {
 		_, height, _ := term.GetSize(int(in.Fd()))
-		lines := a.drawTop(s, screenOf(a.stdout, a.getenv), cmp.Or(height, 24))
-		fmt.Fprint(a.stdout, cursorHome+eraseLine+strings.Join(lines, "\r\n"+eraseLine)+eraseBelow)
+		lines := a.drawTop(s, render.ScreenOf(a.out.Stdout, a.getenv), cmp.Or(height, 24))
+		fmt.Fprint(a.out.Stdout, cursorHome+eraseLine+strings.Join(lines, "\r\n"+eraseLine)+eraseBelow)
 		select {
 		case <-r.Done():
 			return context.Cause(r.Context.Context)
@@ -224,13 +226,13 @@ func (s *topScreen) press(pressed byte) bool {
 }
 
 // drawTop returns the lines of a screen.
-func (a *app) drawTop(s *topScreen, on screen, height int) (lines []string) {
+func (a *app) drawTop(s *topScreen, on render.Screen, height int) (lines []string) {
 	state := ""
 	if s.err != nil {
 		state = "NOT LIVE: " + strings.Join(strings.Fields(explain(s.err)), " ")
 	}
 	for _, line := range append(s.header(), state) {
-		lines = append(lines, runewidth.Truncate(printable(line), on.width, "…"))
+		lines = append(lines, runewidth.Truncate(render.Printable(line), on.Width, "…"))
 	}
 	room := max(2, height-len(lines)-2)
 	if s.explained != (api.Name{}) {
@@ -242,16 +244,16 @@ func (a *app) drawTop(s *topScreen, on screen, height int) (lines []string) {
 		return append(lines, "", "Up, Down: scroll   Enter: back   q: quit")
 	}
 	const mark, noMark = "> ", "  "
-	on.width = max(1, on.width-len(mark))
-	t := topTable(s.Overview).readable()
-	widths, at := on.fit(t), s.position()
-	lines = append(lines, noMark+strings.TrimSpace(on.line(nil, t.columns, widths)))
-	for i := max(0, at+2-room); i < min(len(t.rows), max(at+1, room-1)); i++ {
+	on.Width = max(1, on.Width-len(mark))
+	list, at := on.Lines(topTable(s.Overview)), s.position()
+	header, rows := list[0], list[1:]
+	lines = append(lines, noMark+strings.TrimSpace(header))
+	for i := max(0, at+2-room); i < min(len(rows), max(at+1, room-1)); i++ {
 		before := noMark
 		if i == at {
 			before = mark
 		}
-		lines = append(lines, before+strings.TrimSpace(on.line(t.columns, t.rows[i], widths)))
+		lines = append(lines, before+strings.TrimSpace(rows[i]))
 	}
 	return append(lines, "", fmt.Sprintf("Names in use: %d   Up, Down: choose   Enter: why   q: quit", s.Overview.Total))
 }

@@ -30,10 +30,10 @@ browser, and could use it first: on a shared machine, use --print.
 			}
 			if browser := a.browser(); browser != "" && !r.Bool("print") {
 				if err := exec.Command(browser, link.URL).Start(); err != nil {
-					a.say("%v; open the link yourself", err)
+					a.out.Say("%v; open the link yourself", err)
 				}
 			}
-			return a.printLines(link, link.URL)
+			return a.out.PrintLines(link, link.URL)
 		}),
 	}
 }

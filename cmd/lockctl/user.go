@@ -15,6 +15,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/textfile"
 )
 
@@ -71,11 +74,11 @@ their file has it. Locks and sessions stay.
 func (a *app) writeCredentials(ctx context.Context, r *request, issue func() (*api.Credentials, error)) error {
 	path := cmp.Or(r.String("file"), r.args[0]+".lockd")
 	if path == "-" {
-		return a.printCredentials(ctx, r, issue, a.stdout)
+		return a.printCredentials(ctx, r, issue, a.out.Stdout)
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return &exitError{exitRefused, fmt.Errorf("%w. Nothing was changed: name a new file with --file", err)}
+		return exit.With(exit.Refused, fmt.Errorf("%w. Nothing was changed: name a new file with --file", err))
 	}
 	if uid, err := strconv.Atoi(a.getenv("SUDO_UID")); err == nil && os.Geteuid() == 0 {
 		_ = file.Chown(uid, -1) // otherwise it stays root's
@@ -84,7 +87,7 @@ func (a *app) writeCredentials(ctx context.Context, r *request, issue func() (*a
 		_ = os.Remove(path) // it has nothing of use
 		return err
 	}
-	a.say("wrote the credentials of %s. Keep them secret, and use them with LOCKD_CREDENTIALS=%s", r.args[0], pasteable(path))
+	a.out.Say("wrote the credentials of %s. Keep them secret, and use them with LOCKD_CREDENTIALS=%s", r.args[0], render.Pasteable(path))
 	return nil
 }
 
@@ -92,7 +95,7 @@ func (a *app) printCredentials(ctx context.Context, r *request, issue func() (*a
 	if status, err := r.cluster.Status(ctx); err == nil {
 		for _, m := range status.Members {
 			if m.ClientURL == "" {
-				a.say("%s does not answer, so the credentials will lack its address", m.ID)
+				a.out.Say("%s does not answer, so the credentials will lack its address", m.ID)
 			}
 		}
 	}
@@ -101,7 +104,7 @@ func (a *app) printCredentials(ctx context.Context, r *request, issue func() (*a
 		return err
 	}
 	if err := (client.Config{Addrs: credentials.Addresses, Credentials: "these"}).Validate(); err != nil {
-		a.say("%v. Clients will need LOCKD_ADDR beside these credentials, unless the nodes get an --advertise with https", err)
+		a.out.Say("%v. Clients will need LOCKD_ADDR beside these credentials, unless the nodes get an --advertise with https", err)
 	}
 	if credentials.CA == "" { // the nodes have certificates of another authority, which this call may know
 		credentials.CA = certificatesIn(cmp.Or(r.String("cacert"), a.getenv("LOCKD_CACERT")))
@@ -135,7 +138,7 @@ func (a *app) userList() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return a.print(got, usersTable(got.Users...))
+			return a.out.Print(got, usersTable(got.Users...))
 		}),
 	}
 }
@@ -148,7 +151,7 @@ func (a *app) userShow() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return a.print(got, usersTable(*got))
+			return a.out.Print(got, usersTable(*got))
 		}),
 	}
 }
@@ -164,7 +167,7 @@ can release it.
 		Flags: []cli.Flag{allowFlag(&rules), &cli.BoolFlag{Name: "none", Usage: "take all rules away"}},
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			if r.Bool("none") != (len(rules) == 0) {
-				return usageError("%s: give --allow RULE for each rule that the user is to have, or else --none", r.Command.HelpName)
+				return exit.Usagef("%s: give --allow RULE for each rule that the user is to have, or else --none", r.Command.HelpName)
 			}
 			return a.printChange(r.cluster.UserSet(ctx, r.args[0], rules...))
 		}),
@@ -188,7 +191,7 @@ func (a *app) printChange(got *api.Done, err error) error {
 	if err != nil {
 		return err
 	}
-	return a.printLines(got, got.Detail)
+	return a.out.PrintLines(got, got.Detail)
 }
 
 func (a *app) canCommand() *cli.Command {
@@ -210,10 +213,10 @@ func (a *app) canCommand() *cli.Command {
 			case err != nil:
 				return err
 			case got.Allowed:
-				return a.printLines(got, "yes: "+got.Rule)
+				return a.out.PrintLines(got, "yes: "+got.Rule)
 			default:
 				text := fmt.Sprintf("no: no rule allows it. %s has: %s", r.args[0], cmp.Or(strings.Join(got.Allow, "; "), "none"))
-				return cmp.Or[error](a.printLines(got, text), &exitError{code: exitRefused})
+				return cmp.Or[error](a.out.PrintLines(got, text), exit.Silent(exit.Refused))
 			}
 		}),
 	}
@@ -227,7 +230,7 @@ func (a *app) accessShow() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return a.print(got, accessTable(got))
+			return a.out.Print(got, accessTable(got))
 		}),
 	}
 }
@@ -248,7 +251,7 @@ func (a *app) accessClose() *cli.Command {
 			}
 			if !r.Bool("yes") {
 				if !a.canAsk() {
-					return usageError("there is no terminal on which you could confirm: add --yes")
+					return exit.Usagef("there is no terminal on which you could confirm: add --yes")
 				}
 				if err := a.confirm(r.Context.Context, "yes", "close the cluster", "nothing was changed"); err != nil {
 					return err
@@ -264,14 +267,14 @@ func (a *app) accessClose() *cli.Command {
 // showWhatCloses lists what clients without a token have. It also lists the users, because any
 // client of an open cluster could have added one.
 func (a *app) showWhatCloses(ctx context.Context, r *request) error {
-	var names []*nameState
+	var names []*locks.Entry
 	sessions, err := r.cluster.SessionList(ctx, client.Page{Limit: maxLines})
 	if err != nil {
 		return err
 	}
 	more := sessions.Next
-	for _, k := range []kind{key, reference} {
-		got, next, _, err := k.list(ctx, r.cluster, client.Page{Limit: maxLines})
+	for _, k := range []locks.Kind{locks.Key, locks.Reference} {
+		got, next, _, err := k.List(ctx, r.cluster, client.Page{Limit: maxLines})
 		if err != nil {
 			return err
 		}
@@ -286,19 +289,19 @@ func (a *app) showWhatCloses(ctx context.Context, r *request) error {
 		n.Waiters = slices.DeleteFunc(n.Waiters, func(w api.Wait) bool { return w.User != "" })
 	}
 	sessions.Sessions = slices.DeleteFunc(sessions.Sessions, func(s api.SessionState) bool { return s.User != "" })
-	show := func(t *table, what, fate string) {
-		if len(t.rows) == 0 {
-			a.say("no %s", what)
+	show := func(t *render.Table, what, fate string) {
+		if len(t.Rows) == 0 {
+			a.out.Say("no %s", what)
 			return
 		}
-		a.say("these %s%s:", what, fate)
-		err = cmp.Or(err, a.printTable(a.stderr, a.errScreen, t))
+		a.out.Say("these %s%s:", what, fate)
+		err = cmp.Or(err, a.out.SayTable(t))
 	}
-	show(holdsTable(names...), "holds or requests belong to nobody", ". Requests will end. Holds will end with their sessions, or stay until you break them")
+	show(render.HoldsTable(names...), "holds or requests belong to nobody", ". Requests will end. Holds will end with their sessions, or stay until you break them")
 	show(sessionsTable(sessions), "sessions belong to nobody", " and will expire")
 	show(usersTable(users.Users...), "users will have access, beside root on the Unix socket of a node", "")
 	if more != "" {
-		a.say("there may be more: lockctl has looked at the first %d of each", maxLines)
+		a.out.Say("there may be more: lockctl has looked at the first %d of each", maxLines)
 	}
 	return err
 }

@@ -13,6 +13,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 const (
@@ -44,17 +47,17 @@ func (x *execution) acquire(ctx context.Context, c *cli.Context) (*client.Guard,
 	stopNotices()
 	refused, ok := errors.AsType[*client.Error](err)
 	switch {
-	case ok && refusalExitCodes[refused.Problem.Code] == exitOccupied:
+	case ok && exit.OfRefusal(refused.Problem.Code) == exit.Occupied:
 		text := refusalText(&refused.Problem)
 		if explained, ok := explainConflicts(ctx, x.cluster, err, c.Bool("tree")).(*explainedError); ok {
 			text = explained.text
 		}
-		return nil, &exitError{x.exitCodeIfOccupied, errors.New(text)}
+		return nil, exit.With(x.exitCodeIfOccupied, errors.New(text))
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
-		return nil, usageError("%s", refusalText(&refused.Problem))
-	case ok && exitCode(ctx, err) == exitRefused: // 1 could be CMD's exit code
-		return nil, &exitError{exitFailed, err}
-	case errors.As(context.Cause(ctx), new(interrupted)):
+		return nil, exit.Usagef("%s", refusalText(&refused.Problem))
+	case ok && exit.Code(ctx, err) == exit.Refused: // 1 could be CMD's exit code
+		return nil, exit.With(exit.Failed, err)
+	case errors.As(context.Cause(ctx), new(exit.Interrupted)):
 		return nil, context.Cause(ctx) // the end of the session withdraws the request
 	}
 	return guard, err
@@ -100,8 +103,8 @@ func (x *execution) showNotices(ctx context.Context) (stop func()) {
 // sayWaiting says nothing with -E 0, because cron would send a mail from each machine that came
 // second.
 func (x *execution) sayWaiting(format string, args ...any) {
-	if x.exitCodeIfOccupied != exitOK || x.verbose {
-		x.say(format, args...)
+	if x.exitCodeIfOccupied != exit.OK || x.verbose {
+		x.out.Say(format, args...)
 	}
 }
 
@@ -110,7 +113,7 @@ func (x *execution) sayWaiting(format string, args ...any) {
 func (x *execution) notice(ctx context.Context) (text, situation string) {
 	ctx, cancel := context.WithTimeout(ctx, noticeInterval)
 	defer cancel()
-	names := readableName(wantedText(x.names, x.anyOf, ", "))
+	names := render.Name(render.Wanted(x.names, x.anyOf, ", "))
 	own, err := x.cluster.RunGet(ctx, x.runID, client.Most(1))
 	if err != nil {
 		return fmt.Sprintf("waiting for %s: the cluster does not answer at the moment", names), "no answer"
@@ -124,11 +127,11 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 		text += ". --timeout does not limit this: --wait does"
 	}
 	if r.Parked {
-		text += "\n  " + parkedText(r.Any)
+		text += "\n  " + render.Parked(r.Any)
 	}
 	for _, blocker := range blockingRuns(r.Blockers)[:min(len(r.BlockedBy), maxBlockers)] {
-		if run, err := x.cluster.RunGet(ctx, blocker.id, client.OfUser(blocker.user), client.Most(maxRead)); err == nil {
-			text += "\n  " + blockerText(run, requestedNames(r))
+		if run, err := x.cluster.RunGet(ctx, blocker.id, client.OfUser(blocker.user), client.Most(locks.MaxRead)); err == nil {
+			text += "\n  " + blockerText(run, locks.Requested(r))
 		}
 	}
 	if more := len(r.BlockedBy) - maxBlockers; r.MoreBlockers {
@@ -146,15 +149,15 @@ func blockerText(run *api.RunState, wanted []string) string {
 		for _, w := range wanted {
 			switch {
 			case name == w, strings.HasPrefix(name, w+"/"):
-				return readableName(name) + " is held by " + holdText(h.Hold)
+				return render.Name(name) + " is held by " + render.Hold(h.Hold)
 			case h.Scope == api.Tree && strings.HasPrefix(w, name+"/"):
-				return treeAbove(w, name) + " is held by " + holdText(h.Hold)
+				return render.TreeAbove(w, name) + " is held by " + render.Hold(h.Hold)
 			}
 		}
 	}
 	text := "run " + run.RunID + " waits, too, and came first"
-	if run.Request != nil && clientText(run.Request.Client) != "" {
-		text += ", " + clientText(run.Request.Client)
+	if run.Request != nil && render.Client(run.Request.Client) != "" {
+		text += ", " + render.Client(run.Request.Client)
 	}
 	return text
 }

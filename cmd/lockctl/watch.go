@@ -4,17 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"strings"
 	"syscall"
 
-	"github.com/mattn/go-runewidth"
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) watchCommand() *cli.Command {
@@ -29,12 +30,12 @@ With -o json each event is one line; its id can be given to --after.
   lockctl watch --kind expired,broken -o json | jq -r .run_id
   lockctl watch jobs/backup --kind released --count 1 && echo "it is over"`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "kind", Usage: "show only these `KINDS`, separated by commas: " + joined(api.EventKinds, ", ")},
+			&cli.StringFlag{Name: "kind", Usage: "show only these `KINDS`, separated by commas: " + render.Joined(api.EventKinds, ", ")},
 			&cli.StringFlag{Name: "after", Usage: "start after the event `ID`"},
 			&cli.UintFlag{Name: "count", Usage: "end after `N` events"},
 		},
 		BashComplete: a.complete(func(ctx context.Context, c *completion) []candidate {
-			return append(completeNames(key)(ctx, c), completeNames(reference)(ctx, c)...)
+			return append(completeNames(locks.Key)(ctx, c), completeNames(locks.Reference)(ctx, c)...)
 		}),
 		Action: a.watch,
 	}
@@ -63,10 +64,10 @@ func (a *app) watch(c *cli.Context) error {
 			return a.refusal(err)
 		}
 		a.noteOldCredentials(ctx, cluster, nil)
-		a.say("watching")
+		a.out.Say("watching")
 	}
 	err = a.showEvents(ctx, c, cluster, filter)
-	if i, ok := errors.AsType[interrupted](context.Cause(ctx)); ok && i.signal == syscall.SIGINT {
+	if i, ok := errors.AsType[exit.Interrupted](context.Cause(ctx)); ok && i.Signal == syscall.SIGINT {
 		return nil
 	}
 	return a.refusal(err)
@@ -79,7 +80,7 @@ func eventKinds(c *cli.Context) ([]api.EventKind, error) {
 		if slices.Contains(api.EventKinds, kind) {
 			kinds = append(kinds, kind)
 		} else if word != "" {
-			return nil, usageError("%s: --kind %q: choose from %s", c.Command.HelpName, word, joined(api.EventKinds, ", "))
+			return nil, exit.Usagef("%s: --kind %q: choose from %s", c.Command.HelpName, word, render.Joined(api.EventKinds, ", "))
 		}
 	}
 	return kinds, nil
@@ -112,7 +113,7 @@ func (a *app) showEvents(ctx context.Context, c *cli.Context, cluster *client.Cl
 				break
 			}
 			if err == nil {
-				err = a.printEvent(event)
+				err = a.out.PrintEvent(event)
 			}
 			if left--; err != nil || left == 0 {
 				return err
@@ -126,34 +127,6 @@ func (a *app) showEvents(ctx context.Context, c *cli.Context, cluster *client.Cl
 		if filter.After, err = lastEvent(ctx, c, cluster); err != nil {
 			return err
 		}
-		a.say("events are missing here: no node has them any more. \"lockctl list\" shows the present state")
+		a.out.Say("events are missing here: no node has them any more. \"lockctl list\" shows the present state")
 	}
-}
-
-// eventWidths are the widths of the columns. Later events are not known yet, so a
-// longer cell moves the columns behind it.
-var eventWidths = []int{12, 15, 24, 24, 8, 0}
-
-func (a *app) printEvent(e client.Event) error {
-	t := eventTable(e)
-	switch a.output {
-	case outputJSON:
-		line, err := api.Marshal(struct {
-			ID string `json:"id"`
-			api.Event
-		}{e.ID, e.Event})
-		if err == nil {
-			_, err = fmt.Fprintf(a.stdout, "%s\n", line)
-		}
-		return err
-	case outputPlain:
-		return a.printTable(a.stdout, a.screen, t)
-	}
-	t = t.readable()
-	widths := slices.Clone(eventWidths)
-	for i, cell := range t.rows[0] {
-		widths[i] = max(widths[i], runewidth.StringWidth(cell))
-	}
-	_, err := io.WriteString(a.stdout, a.screen.line(t.columns, t.rows[0], widths))
-	return err
 }

@@ -13,6 +13,8 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) whyCommand() *cli.Command {
@@ -34,31 +36,25 @@ run that waits for a pool, it shows who holds each reference of that pool.
 			if err != nil {
 				return err
 			}
-			if a.output == outputTable {
-				_, err := io.WriteString(a.stdout, e.text(a.screen))
+			if a.out.Format == render.FormatTable {
+				_, err := io.WriteString(a.out.Stdout, e.text(a.out.Screen))
 				return err
 			}
-			return a.print(e, nameTable(e.nameState))
+			return a.out.Print(e, render.NameTable(e.Entry))
 		}),
 	}
 }
 
-const (
-	// maxRuns bounds the runs that one explanation looks at.
-	maxRuns = 64
-	// maxRead bounds what it reads of each name and each run.
-	maxRead = 100
-	// maxShown bounds the lines of each section.
-	maxShown = 20
-)
+// maxRuns bounds the runs that one explanation looks at.
+const maxRuns = 64
 
 func whyOptions(c *cli.Context) []client.ReadOption {
-	return append(readOptions(c), client.Most(maxRead))
+	return append(readOptions(c), client.Most(locks.MaxRead))
 }
 
 // explanation is the JSON form of "why".
 type explanation struct {
-	*nameState `json:"-"`
+	*locks.Entry `json:"-"`
 
 	// Either Key or Lock is the name as the API answers it.
 	Key  *api.KeyState  `json:"key,omitempty"`
@@ -91,13 +87,13 @@ type step struct {
 	Effect  string `json:"effect"`
 }
 
-func explainName(ctx context.Context, r *request, k kind, name string) (*explanation, error) {
-	n, err := k.get(ctx, r.cluster, name, whyOptions(r.Context)...)
+func explainName(ctx context.Context, r *request, k locks.Kind, name string) (*explanation, error) {
+	n, err := k.Get(ctx, r.cluster, name, whyOptions(r.Context)...)
 	if err != nil {
 		return nil, err
 	}
-	e := &explanation{nameState: n, Above: []treeRequest{}, Runs: []*api.RunState{}}
-	switch answer := n.answer.(type) {
+	e := &explanation{Entry: n, Above: []treeRequest{}, Runs: []*api.RunState{}}
+	switch answer := n.Answer.(type) {
 	case *api.KeyState:
 		e.Key = answer
 	case *api.LockState:
@@ -113,7 +109,7 @@ func explainName(ctx context.Context, r *request, k kind, name string) (*explana
 		e.State = "held"
 	case len(n.Holders) > 0:
 		e.State = "delayed"
-	case len(n.coveredBy) > 0:
+	case len(n.CoveredBy) > 0:
 		e.State = "covered"
 	case len(e.Above) > 0, slices.ContainsFunc(n.Waiters, func(w api.Wait) bool { return !w.Parked }):
 		e.State = "queued"
@@ -138,7 +134,7 @@ func explainName(ctx context.Context, r *request, k kind, name string) (*explana
 // for, and so on.
 func (e *explanation) findRuns(ctx context.Context, r *request) error {
 	var queue []runKey
-	for _, h := range e.coveringHolds() {
+	for _, h := range e.CoveringHolds() {
 		queue = append(queue, runKey{h.User, h.RunID})
 	}
 	for _, w := range e.Waiters {
@@ -212,47 +208,47 @@ func findCircle(runs []*api.RunState) (ids []string) {
 
 // steps lists what can be done.
 func (e *explanation) steps() []step {
-	name := e.kind.flag() + pasteable(e.name)
+	name := e.Kind.Flag() + render.Pasteable(e.Name)
 	if e.State == "free" {
 		return []step{{"lockctl run " + name + " -- CMD", "take it"}}
 	}
 	all := []step{
 		e.runStep(),
-		{"lockctl watch " + pasteable(e.name), "see when something happens to it"},
+		{"lockctl watch " + render.Pasteable(e.Name), "see when something happens to it"},
 		{"lockctl history " + name, "see how its last holds ended"},
 	}
-	for _, h := range shown(e.Holders) {
+	for _, h := range render.Shown(e.Holders) {
 		if h.RunID != "" {
-			all = append(all, step{breakCommandLine(e.nameState, h, "WHY"), "take it away from " + h.RunID + ", if that is dead"})
+			all = append(all, step{breakCommandLine(e.Entry, h, "WHY"), "take it away from " + h.RunID + ", if that is dead"})
 		} else if !h.MinHoldUntil.IsZero() {
-			all = append(all, step{breakCommandLine(e.nameState, h, "WHY"), "open it now"})
+			all = append(all, step{breakCommandLine(e.Entry, h, "WHY"), "open it now"})
 		}
 	}
 	if len(e.Waiters) > 0 && e.Waiters[0].Request != 0 {
 		w := e.Waiters[0]
-		all = append(all, step{removeCommandLine(e.nameState, w, "WHY"), "take " + w.RunID + " out of the queue"})
+		all = append(all, step{removeCommandLine(e.Entry, w, "WHY"), "take " + w.RunID + " out of the queue"})
 	}
-	for _, h := range e.coveredBy {
+	for _, h := range e.CoveredBy {
 		if h.RunID != "" {
-			command := "lockctl runs show " + pasteable(h.RunID)
+			command := "lockctl runs show " + render.Pasteable(h.RunID)
 			if h.User != "" {
 				command += " --user " + h.User
 			}
 			all = append(all, step{command, "see the tree lock that covers it"})
 		}
 	}
-	for _, t := range shown(e.Above) {
-		all = append(all, step{"lockctl why " + pasteable(t.Ref), "see what " + t.RunID + " waits for"})
+	for _, t := range render.Shown(e.Above) {
+		all = append(all, step{"lockctl why " + render.Pasteable(t.Ref), "see what " + t.RunID + " waits for"})
 	}
 	return all
 }
 
 // runStep returns the step that takes a name which is in use.
 func (e *explanation) runStep() step {
-	command := "lockctl run " + e.kind.flag() + pasteable(e.name) + " -- CMD"
-	if e.kind == reference && e.limit > 1 {
-		command = fmt.Sprintf("lockctl run --limit %d %s -- CMD", e.limit, pasteable(e.name))
-		if e.HolderCount < int(e.limit) && e.WaiterCount+len(e.Above)+len(e.coveredBy) == 0 {
+	command := "lockctl run " + e.Kind.Flag() + render.Pasteable(e.Name) + " -- CMD"
+	if e.Kind == locks.Reference && e.Limit > 1 {
+		command = fmt.Sprintf("lockctl run --limit %d %s -- CMD", e.Limit, render.Pasteable(e.Name))
+		if e.HolderCount < int(e.Limit) && e.WaiterCount+len(e.Above)+len(e.CoveredBy) == 0 {
 			return step{command, "take a free slot"}
 		}
 	}
@@ -261,50 +257,45 @@ func (e *explanation) runStep() step {
 
 // hintOtherKind helps somebody who confuses keys and references.
 func (e *explanation) hintOtherKind(ctx context.Context, r *request) error {
-	other := key
-	if e.kind == key {
-		other = reference
+	other := locks.Key
+	if e.Kind == locks.Key {
+		other = locks.Reference
 	}
-	n, err := other.get(ctx, r.cluster, e.name, readOptions(r.Context)...)
+	n, err := other.Get(ctx, r.cluster, e.Name, readOptions(r.Context)...)
 	if errors.Is(err, client.ErrInvalidRequest) || errors.Is(err, client.ErrForbidden) {
 		return nil // not every key is a valid reference, and a rule is for one kind
 	}
-	if err == nil && !n.free() {
-		e.Next = append(e.Next, step{"lockctl why " + other.flag() + pasteable(n.name), "the " + string(other) + " of that name is in use"})
+	if err == nil && !n.Free() {
+		e.Next = append(e.Next, step{"lockctl why " + other.Flag() + render.Pasteable(n.Name), "the " + string(other) + " of that name is in use"})
 	}
 	return err
 }
 
 // text explains the name to a person.
-func (e *explanation) text(on screen) string {
+func (e *explanation) text(on render.Screen) string {
 	var b strings.Builder
 	b.WriteString(e.headline(on) + "\n")
 	section := func(title string, lines []string) {
 		if len(lines) > 0 {
-			b.WriteString("\n" + on.paint(bold, title) + "\n")
-			for _, l := range shown(lines) {
-				b.WriteString("  " + printable(l) + "\n")
+			b.WriteString("\n" + on.Paint(render.Bold, title) + "\n")
+			for _, l := range render.Shown(lines) {
+				b.WriteString("  " + render.Printable(l) + "\n")
 			}
 			b.WriteString(moreText(len(lines)))
 		}
 	}
-	for _, h := range shown(e.Holders) {
+	for _, h := range render.Shown(e.Holders) {
 		b.WriteString("\n")
 		for _, fact := range e.facts(h) {
 			if fact[1] != "" {
-				fmt.Fprintf(&b, "  %-8s %s\n", fact[0], printable(fact[1]))
+				fmt.Fprintf(&b, "  %-8s %s\n", fact[0], render.Printable(fact[1]))
 			}
 		}
 	}
 	b.WriteString(moreText(e.HolderCount))
 	section("Above it", e.aboveLines())
 	if len(e.Waiters) > 0 {
-		t := queueTable(shown(e.Waiters))
-		widths := on.fit(t)
-		b.WriteString("\n" + on.line(nil, t.columns, widths))
-		for _, cells := range t.rows {
-			b.WriteString(on.line(t.columns, cells, widths))
-		}
+		b.WriteString("\n" + strings.Join(on.Lines(queueTable(render.Shown(e.Waiters))), ""))
 		b.WriteString(moreText(e.WaiterCount))
 	}
 	section("Waiting for a pool", e.poolWaiterLines())
@@ -325,36 +316,33 @@ func (e *explanation) text(on screen) string {
 	return b.String()
 }
 
-// shown returns the part of a list that is shown to a person.
-func shown[T any](list []T) []T { return list[:min(len(list), maxShown)] }
-
 // moreText says how many of a list are not shown.
 func moreText(count int) string {
-	if count <= maxShown {
+	if count <= render.MaxShown {
 		return ""
 	}
-	return fmt.Sprintf("  ... and %d more\n", count-maxShown)
+	return fmt.Sprintf("  ... and %d more\n", count-render.MaxShown)
 }
 
-func (e *explanation) headline(on screen) string {
-	name := string(e.kind) + " " + readableName(e.name)
+func (e *explanation) headline(on render.Screen) string {
+	name := string(e.Kind) + " " + render.Name(e.Name)
 	switch {
 	case e.State == "free":
-		return name + " is " + on.paint(green, "free")
+		return name + " is " + on.Paint(render.Green, "free")
 	case e.State == "covered":
-		return name + " is " + on.paint(yellow, "covered") + ": " + printable(runText(e.coveredBy[0].RunID)) + " holds a lock of a whole tree above it"
+		return name + " is " + on.Paint(render.Yellow, "covered") + ": " + render.Printable(render.Run(e.CoveredBy[0].RunID)) + " holds a lock of a whole tree above it"
 	case e.State == "delayed":
-		return name + " is " + on.paint(yellow, "closed") + " " + closedText(e.Holders[0])
+		return name + " is " + on.Paint(render.Yellow, "closed") + " " + render.Closed(e.Holders[0])
 	case e.State == "queued" && len(e.Waiters) == 0:
-		return name + " is not held, but run " + printable(e.Above[0].RunID) + " " + on.paint(yellow, "waits for all of "+printable(e.Above[0].Ref))
+		return name + " is not held, but run " + render.Printable(e.Above[0].RunID) + " " + on.Paint(render.Yellow, "waits for all of "+render.Printable(e.Above[0].Ref))
 	case e.State == "queued":
-		return name + " is not held, but " + on.paint(yellow, "others wait for it")
-	case e.kind == reference && e.limit > 1:
-		return fmt.Sprintf("%s is %s by %d of at most %d runs", name, on.paint(red, "held"), e.HolderCount, e.limit)
+		return name + " is not held, but " + on.Paint(render.Yellow, "others wait for it")
+	case e.Kind == locks.Reference && e.Limit > 1:
+		return fmt.Sprintf("%s is %s by %d of at most %d runs", name, on.Paint(render.Red, "held"), e.HolderCount, e.Limit)
 	case len(e.Holders) == 1:
-		return name + " is " + on.paint(red, "held") + " by " + printable(runText(e.Holders[0].RunID))
+		return name + " is " + on.Paint(render.Red, "held") + " by " + render.Printable(render.Run(e.Holders[0].RunID))
 	}
-	return fmt.Sprintf("%s is %s by %d runs", name, on.paint(red, "held"), e.HolderCount)
+	return fmt.Sprintf("%s is %s by %d runs", name, on.Paint(render.Red, "held"), e.HolderCount)
 }
 
 // facts describes one hold.
@@ -364,28 +352,28 @@ func (e *explanation) facts(h api.Hold) [][2]string {
 		pid = fmt.Sprint(h.Client.PID)
 	}
 	if run := e.run(runKey{h.User, h.RunID}); run != nil && run.Request != nil {
-		waits = "itself for " + requestText(run.Request) + ", " + behindText(run.Request.Blockers)
+		waits = "itself for " + requestText(run.Request) + ", " + render.Behind(run.Request.Blockers)
 	}
 	switch {
 	case h.ExpiresInMS != nil:
-		left = span(*h.ExpiresInMS) + " of its lease, unless its client renews it"
+		left = render.Span(*h.ExpiresInMS) + " of its lease, unless its client renews it"
 	case h.RunID == "":
-		left = "closed " + closedText(h)
+		left = "closed " + render.Closed(h)
 	case !h.EndsAt.IsZero():
 		rest := max(time.Until(h.EndsAt), 0).Milliseconds()
-		left = span(rest) + ": it ends by itself at " + timeText(h.EndsAt)
+		left = render.Span(rest) + ": it ends by itself at " + render.Time(h.EndsAt)
 	case h.Session == "":
 		left = "no end: it has no session and stays until it is released or broken"
 	}
 	heard := ""
 	if h.LastHeardMS != nil {
-		heard = span(*h.LastHeardMS) + " ago"
+		heard = render.Span(*h.LastHeardMS) + " ago"
 	}
 	return [][2]string{
-		{"run", runText(h.RunID) + " (" + modeText(h) + ")"},
-		{"user", h.User}, {"token", fmt.Sprint(h.Token)}, {"slot", slotText(h)}, {"limit", limitText(h.Limit)},
+		{"run", render.Run(h.RunID) + " (" + render.Mode(h) + ")"},
+		{"user", h.User}, {"token", fmt.Sprint(h.Token)}, {"slot", render.Slot(h)}, {"limit", render.Limit(h.Limit)},
 		{"host", h.Client.Host}, {"pid", pid}, {"program", h.Client.Name},
-		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + span(h.HeldMS) + " ago)"},
+		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + render.Span(h.HeldMS) + " ago)"},
 		{"reason", h.Reason}, {"heard", heard}, {"left", left}, {"waits", waits},
 	}
 }
@@ -393,8 +381,8 @@ func (e *explanation) facts(h api.Hold) [][2]string {
 // aboveLines describes tree locks above the reference, and requests for them.
 func (e *explanation) aboveLines() []string {
 	var lines []string
-	for _, h := range e.coveredBy {
-		lines = append(lines, fmt.Sprintf("the whole tree (%s, token %d) is held by %s", modeText(h.Hold), h.Token, holdText(h.Hold)))
+	for _, h := range e.CoveredBy {
+		lines = append(lines, fmt.Sprintf("the whole tree (%s, token %d) is held by %s", render.Mode(h.Hold), h.Token, render.Hold(h.Hold)))
 	}
 	for _, t := range e.Above {
 		lines = append(lines, fmt.Sprintf("run %s waits for all of %s: new requests wait behind it", t.RunID, t.Ref))
@@ -413,11 +401,11 @@ func (e *explanation) elsewhereLines() []string {
 		holdsIt := slices.ContainsFunc(e.Holders, func(h api.Hold) bool { return h.User == run.User && h.RunID == run.RunID })
 		for _, h := range run.Holds {
 			name := h.Key + h.Ref
-			told := name == e.name || slices.ContainsFunc(e.coveredBy, func(c api.NamedHold) bool { return c.Token == h.Token })
-			if told || e.isInPool(h) || holdsIt && !strings.HasPrefix(name, e.name+"/") {
+			told := name == e.Name || slices.ContainsFunc(e.CoveredBy, func(c api.NamedHold) bool { return c.Token == h.Token })
+			if told || e.isInPool(h) || holdsIt && !strings.HasPrefix(name, e.Name+"/") {
 				continue
 			}
-			lines = append(lines, fmt.Sprintf("run %s holds %s (%s) for %s, token %d", run.RunID, name, modeText(h.Hold), span(h.HeldMS), h.Token))
+			lines = append(lines, fmt.Sprintf("run %s holds %s (%s) for %s, token %d", run.RunID, name, render.Mode(h.Hold), render.Span(h.HeldMS), h.Token))
 		}
 	}
 	return lines

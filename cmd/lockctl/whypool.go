@@ -8,13 +8,15 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // This file has the part of "why" that explains what the waiter of a pool waits for.
 
 // poolRuns returns the runs that wait for the name as one of a pool.
 func (e *explanation) poolRuns() (runs []*api.RunState) {
-	for _, w := range shown(e.Waiters) {
+	for _, w := range render.Shown(e.Waiters) {
 		if run := e.run(runKey{w.User, w.RunID}); w.Any > 0 && run != nil && run.Request != nil {
 			runs = append(runs, run)
 		}
@@ -26,11 +28,11 @@ func (e *explanation) poolRuns() (runs []*api.RunState) {
 func (e *explanation) findPool(ctx context.Context, r *request) error {
 	var names []string
 	for _, run := range e.poolRuns() {
-		names = append(names, requestedNames(run.Request)...)
+		names = append(names, locks.Requested(run.Request)...)
 	}
-	names = distinctReferences(names)
+	names = locks.Distinct(names)
 	for _, name := range names[:min(len(names), api.MaxRefs)] {
-		state, err := r.cluster.LockGet(ctx, name, append(readOptions(r.Context), client.Most(maxShown))...)
+		state, err := r.cluster.LockGet(ctx, name, append(readOptions(r.Context), client.Most(render.MaxShown))...)
 		if errors.Is(err, client.ErrForbidden) {
 			continue // the rules have changed since the run was read
 		}
@@ -46,12 +48,12 @@ func (e *explanation) findPool(ctx context.Context, r *request) error {
 func (e *explanation) poolWaiterLines() (lines []string) {
 	for _, run := range e.poolRuns() {
 		r := run.Request
-		line := "run " + run.RunID + " waits for " + wantedText(requestedNames(r), r.Any, ", ")
+		line := "run " + run.RunID + " waits for " + render.Wanted(locks.Requested(r), r.Any, ", ")
 		if r.Hidden {
 			line += " and names that you may not read"
 		}
 		if r.Parked {
-			line += "; " + parkedText(r.Any)
+			line += "; " + render.Parked(r.Any)
 		}
 		lines = append(lines, line)
 	}
@@ -61,17 +63,17 @@ func (e *explanation) poolWaiterLines() (lines []string) {
 // poolMemberLines says who holds each reference of the pools.
 func (e *explanation) poolMemberLines() (lines []string) {
 	for _, state := range e.Pool {
-		name, holds := readableName(state.Ref), state.Holders
+		name, holds := render.Name(state.Ref), state.Holders
 		if len(holds) == 0 && len(state.CoveredBy) > 0 {
-			name, holds = treeAbove(state.Ref, state.CoveredBy[0].Ref), []api.Hold{state.CoveredBy[0].Hold}
+			name, holds = render.TreeAbove(state.Ref, state.CoveredBy[0].Ref), []api.Hold{state.CoveredBy[0].Hold}
 		}
 		switch {
 		case len(holds) == 0:
 			lines = append(lines, name+" is not held")
 		case holds[0].RunID != "" && holds[0].Session == "" && holds[0].Mode == api.Exclusive:
-			lines = append(lines, fmt.Sprintf("%s is out of service, held by %s", name, holdText(holds[0])))
+			lines = append(lines, fmt.Sprintf("%s is out of service, held by %s", name, render.Hold(holds[0])))
 		default:
-			lines = append(lines, conflictText(name, holds))
+			lines = append(lines, render.Conflict(name, holds))
 		}
 	}
 	return lines

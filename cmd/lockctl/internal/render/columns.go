@@ -1,10 +1,11 @@
-package main
+package render
 
 import (
 	"cmp"
 	"slices"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/locks"
 )
 
 // A column describes the columns with one header, in all tables.
@@ -27,30 +28,30 @@ type column struct {
 // holds in "-o plain", so add a new one behind the last.
 var columns = []column{
 	{header: "RUN",
-		hold: func(h api.Hold) any { return runText(h.RunID) }, wait: func(w api.Wait) any { return w.RunID }},
+		hold: func(h api.Hold) any { return Run(h.RunID) }, wait: func(w api.Wait) any { return w.RunID }},
 	{header: "MODE", shrink: 11,
-		hold: func(h api.Hold) any { return modeText(h) }, wait: func(w api.Wait) any { return w.Mode }},
+		hold: func(h api.Hold) any { return Mode(h) }, wait: func(w api.Wait) any { return w.Mode }},
 	{header: "TOKEN", hold: func(h api.Hold) any { return h.Token }},
 	{header: "FOR",
-		hold: func(h api.Hold) any { return span(h.HeldMS) }, wait: func(w api.Wait) any { return span(w.WaitedMS) }},
-	{header: "LEASE", shrink: 10, hold: func(h api.Hold) any { return optionalSpan(h.ExpiresInMS) }},
+		hold: func(h api.Hold) any { return Span(h.HeldMS) }, wait: func(w api.Wait) any { return Span(w.WaitedMS) }},
+	{header: "LEASE", shrink: 10, hold: func(h api.Hold) any { return OptionalSpan(h.ExpiresInMS) }},
 	{header: "CLIENT", shrink: 3,
-		hold: func(h api.Hold) any { return clientText(h.Client) },
-		wait: func(w api.Wait) any { return clientText(w.Client) }},
+		hold: func(h api.Hold) any { return Client(h.Client) },
+		wait: func(w api.Wait) any { return Client(w.Client) }},
 	{header: "REASON", shrink: 1,
-		hold: func(h api.Hold) any { return h.Reason }, wait: func(w api.Wait) any { return behindText(w.Blockers) }},
+		hold: func(h api.Hold) any { return h.Reason }, wait: func(w api.Wait) any { return Behind(w.Blockers) }},
 	{header: "USER", optional: true,
 		hold: func(h api.Hold) any { return h.User }, wait: func(w api.Wait) any { return w.User }},
-	{header: "SLOT", optional: true, hold: func(h api.Hold) any { return slotText(h) }},
+	{header: "SLOT", optional: true, hold: func(h api.Hold) any { return Slot(h) }},
 	{header: "LIMIT", optional: true,
-		hold: func(h api.Hold) any { return limitText(h.Limit) },
-		wait: func(w api.Wait) any { return limitText(w.Limit) }},
-	{header: "ENDS", optional: true, hold: func(h api.Hold) any { return timeText(h.EndsAt) }},
-	{header: "HEARD", optional: true, shrink: 2, hold: func(h api.Hold) any { return optionalSpan(h.LastHeardMS) }},
-	{header: "POOL", optional: true, wait: func(w api.Wait) any { return poolCell(w) }},
-	{header: "REQUEST", optional: true, shrink: 2, wait: func(w api.Wait) any { return tokenText(w.Request) }},
+		hold: func(h api.Hold) any { return Limit(h.Limit) },
+		wait: func(w api.Wait) any { return Limit(w.Limit) }},
+	{header: "ENDS", optional: true, hold: func(h api.Hold) any { return Time(h.EndsAt) }},
+	{header: "HEARD", optional: true, shrink: 2, hold: func(h api.Hold) any { return OptionalSpan(h.LastHeardMS) }},
+	{header: "POOL", optional: true, wait: func(w api.Wait) any { return Pool(w) }},
+	{header: "REQUEST", optional: true, shrink: 2, wait: func(w api.Wait) any { return Token(w.Request) }},
 
-	// tables.go computes the cells of these.
+	// The functions that build the other tables compute the cells of these.
 	{header: "STATE", coloured: true},
 	{header: "ROLE", coloured: true},
 	{header: "EVENT", coloured: true},
@@ -121,4 +122,51 @@ func holdCells(name, state string, h *api.Hold, w *api.Wait) []any {
 		}
 	}
 	return cells
+}
+
+// HoldsTable has a row for each hold and each waiting request of the names. For a
+// request, REASON says which runs come before it.
+func HoldsTable(names ...*locks.Entry) *Table {
+	t := &Table{Columns: holdHeaders()}
+	for _, n := range names {
+		for _, h := range n.Holders {
+			t.addHold(n.Name, "holds", h)
+		}
+		for _, w := range n.Waiters {
+			t.Add(holdCells(n.Name, "waits", nil, &w)...)
+		}
+	}
+	return t
+}
+
+func (t *Table) addHold(name, state string, h api.Hold) {
+	if h.RunID == "" && state == "holds" {
+		state = "closed"
+	}
+	t.Add(holdCells(name, state, &h, nil)...)
+}
+
+// NameTable is HoldsTable for one name, with the tree locks that cover it.
+func NameTable(n *locks.Entry) *Table {
+	t := HoldsTable(n)
+	for _, h := range n.CoveredBy {
+		t.addHold(n.Name, "covers", h.Hold)
+	}
+	if n.Free() {
+		t.Add(holdCells(n.Name, "free", nil, nil)...)
+	}
+	return t
+}
+
+// WithKinds puts the column KIND in front of HoldsTable(names...).
+func WithKinds(t *Table, names []*locks.Entry) *Table {
+	t.Columns = slices.Concat([]string{"KIND"}, t.Columns)
+	i := 0
+	for _, n := range names {
+		for range len(n.Holders) + len(n.Waiters) {
+			t.Rows[i] = slices.Concat([]string{string(n.Kind)}, t.Rows[i])
+			i++
+		}
+	}
+	return t
 }

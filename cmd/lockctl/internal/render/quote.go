@@ -1,0 +1,54 @@
+package render
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Name returns a name as people see it. It is quoted if it would look like another
+// name, or could steer the terminal.
+func Name(name string) string {
+	if strings.TrimSpace(name) != name || Printable(name) != name {
+		return strconv.Quote(name)
+	}
+	return name
+}
+
+// Printable escapes characters that steer the terminal, turn text around or cannot be seen.
+func Printable(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if strconv.IsPrint(r) {
+			b.WriteRune(r)
+		} else {
+			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	return b.String()
+}
+
+// QuotedWords returns words as part of a POSIX shell's command line.
+func QuotedWords(words []string) string {
+	quoted := make([]string, len(words))
+	for i, w := range words {
+		quoted[i] = Pasteable(w)
+	}
+	return strings.Join(quoted, " ")
+}
+
+// Pasteable is ShellQuote for a command line that a person reads before pasting it.
+func Pasteable(text string) string {
+	if Printable(text) == text {
+		return ShellQuote(text)
+	}
+	return "$" + strings.ReplaceAll(ShellQuote(Printable(strings.ReplaceAll(text, `\`, `\\`))), `'\''`, `\'`) // bash, zsh and ksh
+}
+
+// ShellQuote returns text as one word of a POSIX shell's command line.
+func ShellQuote(text string) string {
+	const harmless = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:@%+,="
+	if text != "" && strings.Trim(text, harmless) == "" {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

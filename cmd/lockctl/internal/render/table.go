@@ -1,0 +1,174 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/mattn/go-runewidth"
+	"golang.org/x/term"
+)
+
+// Table is an answer in rows and columns.
+type Table struct {
+	Columns []string
+	Rows    [][]string
+}
+
+// Add appends a row. An empty cell becomes "-", so that awk counts the same fields in
+// every line.
+func (t *Table) Add(cells ...any) {
+	row := make([]string, len(cells))
+	for i, c := range cells {
+		row[i] = strings.ReplaceAll(fmt.Sprint(c), "\t", "?") // else there would be a column more
+		if row[i] == "" {
+			row[i] = "-"
+		}
+	}
+	t.Rows = append(t.Rows, row)
+}
+
+// readable returns the table for people.
+func (t *Table) readable() *Table {
+	readable := &Table{Rows: make([][]string, len(t.Rows))}
+	for i, header := range t.Columns {
+		hasValue := func(cells []string) bool { return cells[i] != "-" }
+		if i > 0 && columnOf(header).optional && !slices.ContainsFunc(t.Rows, hasValue) {
+			continue
+		}
+		readable.Columns = append(readable.Columns, header)
+		for j, cells := range t.Rows {
+			readable.Rows[j] = append(readable.Rows[j], Name(cells[i]))
+		}
+	}
+	return readable
+}
+
+// tabsOnly replaces all control characters except the tabs between columns.
+func tabsOnly(r rune) rune {
+	if r != '\t' && unicode.IsControl(r) {
+		return '?'
+	}
+	return r
+}
+
+// Screen describes where text goes to. The zero value is a file or a pipe.
+type Screen struct {
+	// Width is in columns; 0 is unlimited.
+	Width  int
+	colour bool
+}
+
+// ScreenOf describes w. NO_COLOR and TERM=dumb turn colour off.
+func ScreenOf(w any, getenv func(string) string) Screen {
+	file, ok := w.(interface{ Fd() uintptr })
+	if !ok || !term.IsTerminal(int(file.Fd())) {
+		return Screen{}
+	}
+	width, _, err := term.GetSize(int(file.Fd()))
+	if err != nil || width == 0 {
+		width = 80
+	}
+	return Screen{Width: width, colour: getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"}
+}
+
+// The colours for Paint.
+const (
+	Bold   = "\x1b[1m"
+	Red    = "\x1b[31m"
+	Green  = "\x1b[32m"
+	Yellow = "\x1b[33m"
+	reset  = "\x1b[0m"
+)
+
+// Paint returns text in a colour, if the screen has colours.
+func (s Screen) Paint(colour, text string) string {
+	if !s.colour || colour == "" {
+		return text
+	}
+	return colour + text + reset
+}
+
+// colours gives words a colour in the columns that are coloured.
+var colours = map[string]string{
+	"leader": Green, "candidate": Yellow, "down": Red, "shutdown": Red,
+	"free": Green, "acquired": Green, "alive": Green,
+	"joining": Yellow, "leaving": Yellow, "waits": Yellow, "queued": Yellow, "covers": Yellow, "delayed": Yellow,
+	"moved": Yellow, "replaced": Yellow,
+	"expired": Red, "broken": Red, "gone": Red, "session_expired": Red,
+}
+
+const (
+	columnGap = "  "
+	// minColumn is how narrow a column becomes before it is left out.
+	minColumn = 6
+)
+
+// Lines lays out the header and each row of t for people. Each line ends with a newline.
+func (s Screen) Lines(t *Table) []string {
+	t = t.readable()
+	widths := s.fit(t)
+	lines := []string{s.line(nil, t.Columns, widths)}
+	for _, cells := range t.Rows {
+		lines = append(lines, s.line(t.Columns, cells, widths))
+	}
+	return lines
+}
+
+// fit returns the widths of the columns; 0 leaves one out.
+func (s Screen) fit(t *Table) []int {
+	widths := make([]int, len(t.Columns))
+	excess := -s.Width - len(columnGap)
+	for i, name := range t.Columns {
+		widths[i] = runewidth.StringWidth(name)
+		for _, cells := range t.Rows {
+			widths[i] = max(widths[i], runewidth.StringWidth(cells[i]))
+		}
+		excess += widths[i] + len(columnGap)
+	}
+	for _, leaveOut := range []bool{false, true} {
+		for _, i := range shrinkOrder(t.Columns) {
+			switch {
+			case s.Width == 0 || excess <= 0:
+			case leaveOut:
+				excess -= widths[i] + len(columnGap)
+				widths[i] = 0
+			case widths[i] > minColumn:
+				width := max(widths[i]-excess, minColumn, len(t.Columns[i]))
+				excess -= widths[i] - width
+				widths[i] = width
+			}
+		}
+	}
+	return widths
+}
+
+// line lays out one row, and cuts it at the edge of the screen. headers is nil for the header row.
+func (s Screen) line(headers, cells []string, widths []int) string {
+	var b strings.Builder
+	used, gap := 0, ""
+	for i, cell := range cells {
+		room := widths[i]
+		if room == 0 {
+			continue
+		}
+		if s.Width > 0 {
+			room = min(room, s.Width-used-len(gap))
+		}
+		if room <= 0 {
+			break
+		}
+		text := runewidth.Truncate(cell, room, "…")
+		colour := ""
+		if headers == nil {
+			colour = Bold
+		} else if columnOf(headers[i]).coloured {
+			colour = colours[cell]
+		}
+		b.WriteString(gap + s.Paint(colour, text))
+		used += len(gap) + runewidth.StringWidth(text)
+		gap = strings.Repeat(" ", widths[i]-runewidth.StringWidth(text)) + columnGap
+	}
+	return b.String() + "\n"
+}

@@ -1,0 +1,199 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/api"
+)
+
+// Span formats milliseconds for people.
+func Span(ms int64) string {
+	d := time.Duration(ms) * time.Millisecond
+	switch {
+	case d < time.Second:
+		return d.String()
+	case d < time.Minute:
+		return d.Round(100 * time.Millisecond).String()
+	}
+	return d.Round(time.Second).String()
+}
+
+// OptionalSpan is Span, or empty for nil.
+func OptionalSpan(ms *int64) string {
+	if ms == nil {
+		return ""
+	}
+	return Span(*ms)
+}
+
+// Time is empty for the zero time.
+func Time(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.Local().Format(time.DateTime)
+}
+
+// By says which user did something, and from where. Each may be unknown.
+func By(user, from string) string {
+	if user == "" || from == "" {
+		return user + from
+	}
+	return user + " from " + from
+}
+
+// Client says which program on which machine holds or waits.
+func Client(c api.Client) string {
+	text := c.Name
+	if c.Host != "" {
+		text += "@" + c.Host
+	}
+	if c.PID != 0 {
+		text += fmt.Sprintf(" (pid %d)", c.PID)
+	}
+	return text
+}
+
+// Run names the holder. A closed name belongs to no run.
+func Run(run string) string {
+	if run == "" {
+		return "(closed)"
+	}
+	return run
+}
+
+// Mode returns the mode of a hold, with its scope if it has one.
+func Mode(h api.Hold) string {
+	if h.Scope == "" {
+		return string(h.Mode)
+	}
+	return string(h.Mode) + "/" + string(h.Scope)
+}
+
+// Closed says for how long a hold that has ended keeps its name closed.
+func Closed(h api.Hold) string {
+	if h.MinHoldUntil.IsZero() {
+		return "for the lock delay of its last holder"
+	}
+	return "until " + h.MinHoldUntil.Local().Format(time.DateTime) + " (--min-hold of its last holder)"
+}
+
+// Limit is empty unless limit allows other holders.
+func Limit(limit uint32) string {
+	if limit <= 1 {
+		return ""
+	}
+	return fmt.Sprint(limit)
+}
+
+// Slot is empty unless the hold has a limit that allows other holders.
+func Slot(h api.Hold) string {
+	if h.Slot == nil || h.Limit <= 1 {
+		return ""
+	}
+	return fmt.Sprint(*h.Slot)
+}
+
+// Token is empty for zero.
+func Token(token uint64) string {
+	if token == 0 {
+		return ""
+	}
+	return fmt.Sprint(token)
+}
+
+// Behind names the runs for which a request waits. It is empty if there are none.
+func Behind(b api.Blockers) string {
+	runs := b.BlockedBy
+	if b.Hidden {
+		runs = append(slices.Clip(runs), "(hidden)")
+	}
+	if len(runs) == 0 {
+		return ""
+	}
+	text := "behind " + strings.Join(runs, " ")
+	if b.MoreBlockers {
+		text += " ..."
+	}
+	return text
+}
+
+// Hold says in one line who holds, since when, where and why.
+func Hold(h api.Hold) string {
+	text := fmt.Sprintf("run %s since %s (%s)", h.RunID, h.AcquiredAt.Local().Format(time.TimeOnly), Span(h.HeldMS))
+	if h.RunID == "" {
+		text = "closed " + Closed(h)
+	}
+	if !h.EndsAt.IsZero() {
+		text += " until " + Time(h.EndsAt)
+	}
+	if from := By(h.User, Client(h.Client)); from != "" {
+		text += ", " + from
+	}
+	if h.Reason != "" {
+		text += ": " + h.Reason
+	}
+	return text
+}
+
+// Conflict says who holds a name that was refused.
+func Conflict(name string, holders []api.Hold) string {
+	if len(holders) == 0 {
+		return name + " has a queue, and others stand in it before you"
+	}
+	text := name + " is held by " + Hold(holders[0])
+	if holders[0].RunID == "" {
+		text = name + " is " + Hold(holders[0])
+	}
+	if more := len(holders) - 1; more > 0 {
+		text += fmt.Sprintf(" (and %d more)", more)
+	}
+	return text
+}
+
+// TreeAbove returns the subject of a sentence about the tree that covers ref.
+func TreeAbove(ref, tree string) string {
+	return Name(ref) + " is below the tree " + Name(tree) + ", which"
+}
+
+// Wanted names what a request asks for. count is its --any, or zero.
+func Wanted(names []string, count uint32, separator string) string {
+	if count == 0 {
+		return strings.Join(names, separator)
+	}
+	return fmt.Sprintf("any %d of %s", count, strings.Join(names, separator))
+}
+
+// Pool describes the pool of a waiting request, if it has one.
+func Pool(w api.Wait) string {
+	switch {
+	case w.Any == 0:
+		return ""
+	case w.Parked:
+		return fmt.Sprintf("%d of %d, parked", w.Any, w.PoolSize)
+	}
+	return fmt.Sprintf("%d of %d", w.Any, w.PoolSize)
+}
+
+// Parked explains why a request for count references of a pool is parked.
+func Parked(count uint32) string {
+	return fmt.Sprintf("parked: fewer than %d of them are in service, so others may take the free ones", count)
+}
+
+// Joined is strings.Join for values of any type.
+func Joined[T any](values []T, separator string) string {
+	words := make([]string, len(values))
+	for i, v := range values {
+		words[i] = fmt.Sprint(v)
+	}
+	return strings.Join(words, separator)
+}
+
+// MaxShown bounds the items of a list in a message.
+const MaxShown = 20
+
+// Shown returns the part of a list that is shown to a person.
+func Shown[T any](list []T) []T { return list[:min(len(list), MaxShown)] }
