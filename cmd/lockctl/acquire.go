@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"slices"
 	"strings"
@@ -12,7 +13,9 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // acquirers is a set of the commands that acquire locks.
@@ -172,3 +175,29 @@ func wantedStrength(c *cli.Context) (w api.LockWant) {
 
 // limitOf returns --limit. The cluster refuses the largest number.
 func limitOf(c *cli.Context) uint32 { return uint32(min(c.Uint("limit"), math.MaxUint32)) }
+
+// avoidOuterLocks returns the names that the run can ask for: all arguments of r, or the rest of a pool.
+// It returns an error if an outer run holds what the run needs.
+func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k locks.Kind) ([]api.LockWant, error) {
+	wants := locks.Wants(r.args, wantedStrength(r.Context))
+	if slices.Contains(a.env.OuterRuns(), run) {
+		return wants, nil // a run never waits for itself
+	}
+	found, err := a.env.OuterLocks(ctx, r.cluster, k, wants, limitOf(r.Context))
+	if err != nil || len(found) == 0 {
+		return wants, err
+	}
+	if rest := lockenv.RestOfPool(r.args, attributesOf(r.Context).Any, found); rest != nil {
+		return locks.Wants(rest, wantedStrength(r.Context)), nil
+	}
+	return nil, found[0].Refusal("To take it once more as the same run, add --run-id " + render.Pasteable(found[0].Run))
+}
+
+// checkPool refuses an --any that the references can never satisfy. With --any N they are a pool, and
+// the cluster grants N of them.
+func checkPool(c *cli.Context, refs []string) error {
+	if n := len(locks.Distinct(refs)); c.Uint("any") > uint(n) {
+		return exit.Usagef("--any %d: choose at most %d, the number of different references", c.Uint("any"), n)
+	}
+	return nil
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/internal/textfile"
 )
 
@@ -62,7 +63,7 @@ func arrange(root *cli.App, args []string, dashes bool) (command, others []strin
 func splitShort(known []cli.Flag, word string) (split []string) {
 	letters, isFlag := strings.CutPrefix(word, "-")
 	name, _, _ := strings.Cut(letters, "=")
-	if !isFlag || strings.HasPrefix(letters, "-") || findFlag(known, name) != nil || foreignFlags[name] != "" {
+	if !isFlag || strings.HasPrefix(letters, "-") || findFlag(known, name) != nil || advice.IsForeignFlag(name) {
 		return nil
 	}
 	for i := 1; i < len(word); i++ {
@@ -157,3 +158,14 @@ type optionalFlag struct{ describedFlag }
 
 func (optionalFlag) GetDefaultText() string { return "" }
 func (f optionalFlag) String() string       { return cli.FlagStringer(f) }
+
+// usualWords translates "help COMMAND" and "version", which most tools understand.
+func usualWords(args []string) []string {
+	switch {
+	case len(args) > 1 && args[1] == "help":
+		return append(slices.Concat(args[:1], args[2:]), "--help")
+	case len(args) == 2 && args[1] == "version":
+		return []string{args[0], "--version"}
+	}
+	return args
+}

@@ -12,7 +12,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -55,8 +57,8 @@ numbers. The waiter is told the reason and does not queue again: its lockctl exi
 				return err
 			}
 			defer func() { _ = cluster.Close(context.WithoutCancel(c.Context)) }() // it has no session that could fail to end
-			err = a.refusal(a.breakHold(c.Context, c, cluster, args[0]))
-			a.noteOldCredentials(c.Context, cluster, err)
+			err = advice.Refusal(a.out, a.breakHold(c.Context, c, cluster, args[0]))
+			health.NoteOldCredentials(c.Context, a.out, cluster, a.config, err)
 			return err
 		},
 	}
@@ -66,7 +68,7 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 	// The time in which a person confirms does not count for --timeout.
 	reading, cancel := context.WithTimeout(ctx, c.Duration("timeout"))
 	defer cancel()
-	waitForHints := startKindHints(reading, c, cluster, kindOf(c), []string{name}, a.out.Say)
+	waitForHints := a.hintKinds(reading, &request{c, []string{name}, cluster}, kindOf(c))
 	n, err := kindOf(c).Get(reading, cluster, name)
 	if waitForHints(); err != nil {
 		return err
@@ -110,7 +112,7 @@ func (a *app) confirmBreak(ctx context.Context, n *locks.Entry, reason string) e
 			text = fmt.Sprintf("%s has %d holders: choose one by its token:", n.Name, len(n.Holders))
 		}
 		for _, h := range render.Shown(n.Holders) {
-			text += "\n  " + breakCommandLine(n, h, reason)
+			text += "\n  " + advice.BreakCommand(n, h, reason)
 		}
 		return exit.Usagef("%s", text)
 	}
@@ -128,7 +130,7 @@ func (a *app) removeWaiter(ctx context.Context, c *cli.Context, cluster *client.
 	if !slices.ContainsFunc(n.Waiters, isNamed) {
 		text := fmt.Sprintf("no request %d waits for %s", number, render.Name(n.Name))
 		for _, w := range render.Shown(n.Waiters) {
-			text += "\n  " + removeCommandLine(n, w, reason) + "  # run " + w.RunID
+			text += "\n  " + advice.RemoveCommand(n, w, reason) + "  # run " + w.RunID
 		}
 		return exit.With(exit.Refused, errors.New(text))
 	}
@@ -153,15 +155,4 @@ func sendBreak(
 	}
 	ask.Ref, ask.Client = n.Name, self
 	return cluster.LockBreak(ctx, ask)
-}
-
-// breakCommandLine returns the command that breaks one hold.
-func breakCommandLine(n *locks.Entry, h api.Hold, reason string) string {
-	return fmt.Sprintf("lockctl break %s%s --token %d --reason %s", n.Kind.Flag(), render.Pasteable(n.Name), h.Token, render.Pasteable(reason))
-}
-
-// removeCommandLine returns the command that takes one request out of the queue.
-func removeCommandLine(n *locks.Entry, w api.Wait, reason string) string {
-	return fmt.Sprintf("lockctl break %s%s --request %d --reason %s",
-		n.Kind.Flag(), render.Pasteable(n.Name), w.Request, render.Pasteable(reason))
 }

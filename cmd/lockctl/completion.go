@@ -13,6 +13,7 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -220,7 +221,7 @@ func completeNodes(ctx context.Context, c *completion) []candidate {
 	}
 	var all []candidate
 	for _, m := range got.Members {
-		all = append(all, candidate{m.ID, roleText(m)})
+		all = append(all, candidate{m.ID, health.RoleText(m)})
 	}
 	return all
 }

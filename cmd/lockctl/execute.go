@@ -17,7 +17,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/health"
+	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
 )
@@ -65,7 +68,7 @@ func (a *app) execute(ctx context.Context, c *cli.Context, o *runOptions) error 
 		err = errParentEnded
 	}
 	code := exit.Code(ctx, err)
-	x.status.finish(code, explain(err))
+	x.status.finish(code, advice.Explain(err))
 	if code == exit.OK && !x.verbose {
 		err = nil // as in sayWaiting
 	}
@@ -118,19 +121,20 @@ func (x *execution) lockAndRun(ctx context.Context, c *cli.Context) error {
 		return err
 	}
 	defer file.Close() // nil is allowed, and nothing was written
-	waitForHints := startKindHints(ctx, c, x.cluster, kindOf(c), x.names, x.sayWaiting)
+	subject := advice.Subject{Kind: kindOf(c), Names: x.names, Tree: c.Bool("tree"), Timeout: x.timeout}
+	waitForHints := advice.StartKindHints(ctx, x.cluster, subject, x.sayWaiting)
 	x.guard, err = x.acquire(ctx, c)
 	x.grantedAt = time.Now()
 	if waitForHints(); err != nil {
 		return err
 	}
-	defer x.noteOldCredentials(ctx, x.cluster, nil) // after the release, so that no waiter pays for it
+	defer health.NoteOldCredentials(ctx, x.out, x.cluster, x.config, nil) // after the release, so that no waiter pays for it
 	names, tokens := x.grants()
 	x.status.granted(names, x.guard.Tokens())
 	if x.hasSlots() {
 		x.status.Slot, x.status.Slots = new(x.guard.Slot()), x.guard.Slots()
 	}
-	x.sayPrevious(strings.Join(names, ", "), x.guard.Previous())
+	advice.SayPrevious(x.out, strings.Join(names, ", "), x.guard.Previous())
 	x.detail("run %s holds %s with token %s", x.runID, strings.Join(names, ", "), render.Joined(tokens, ", "))
 	return x.runLocked(ctx, file)
 }
@@ -175,7 +179,7 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 		if ctx.Err() != nil || errors.Is(err, supervise.ErrSupervisor) {
 			return err
 		}
-		return cannotStart(err)
+		return advice.CannotStart(err)
 	}
 	x.status.PID = process.PID()
 	if err := x.status.write(); err != nil {
@@ -226,14 +230,14 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 
 func (x *execution) processConfig(file *os.File) supervise.Config {
 	names, tokens := x.grants()
-	variables := append(lockVariables(x.guard.Run(), "", names, tokens),
-		variableOuterRuns+"="+strings.Join(append(x.outerRuns(), x.guard.Run()), "\n"),
-		variableOuterTokens+"="+strings.Join(append(x.outerTokens(), render.Joined(tokens, "\n")), "\n"))
+	variables := append(lockenv.Variables(x.guard.Run(), "", names, tokens),
+		lockenv.OuterRuns+"="+strings.Join(append(x.env.OuterRuns(), x.guard.Run()), "\n"),
+		lockenv.OuterTokens+"="+strings.Join(append(x.env.OuterTokens(), render.Joined(tokens, "\n")), "\n"))
 	if x.hasSlots() {
-		variables = append(variables, slotVariable(names, x.guard.Slots()))
+		variables = append(variables, lockenv.SlotVariable(names, x.guard.Slots()))
 	}
 	config := supervise.Config{
-		Path: x.path, Args: x.command, Env: withVariables(x.env, variables),
+		Path: x.path, Args: x.command, Env: x.env.With(variables),
 		StopSignal: x.stopSignal, KillAfter: x.killAfter, Keep: file,
 		BeforeSuspend: func() {
 			x.out.Say("stopped. lockctl does not renew the lock while it is stopped: the lock is lost in %s unless you continue it",

@@ -2,18 +2,22 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -77,7 +81,7 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		if !errors.Is(err, client.ErrOutcomeUnknown) && !r.IsSet("run-id") {
 			a.forgetRun(ask.RunID)
 		}
-		return mayHoldReferences(err, ask, !r.IsSet("run-id"), "release")
+		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "release")
 	}
 	if got.Reentrant && r.IsSet("run-id") { // otherwise lockctl has asked again after a lost answer
 		a.out.Say("run %s already held this", got.RunID)
@@ -177,7 +181,7 @@ func holderAmong(ctx context.Context, cluster *client.Client, own []string, ref 
 // runsFolder has an empty file for each run of "lockctl hold". It follows the XDG Base
 // Directory Specification.
 func (a *app) runsFolder() (string, error) {
-	state := a.getenv("XDG_STATE_HOME")
+	state := a.env.Get("XDG_STATE_HOME")
 	if state == "" {
 		home, err := os.UserHomeDir()
 		if err != nil {
@@ -219,4 +223,19 @@ func (a *app) forgetRun(run string) {
 	if folder, err := a.runsFolder(); err == nil {
 		_ = os.Remove(filepath.Join(folder, run))
 	}
+}
+
+// newRun returns the id of a new run. It says whose it is.
+func newRun() string { return userAtHost() + "-" + strings.ToLower(rand.Text()[:8]) }
+
+// userAtHost names the person who runs lockctl.
+func userAtHost() string {
+	name := fmt.Sprintf("uid%d", os.Getuid())
+	if u, err := user.Current(); err == nil && u.Username != "" {
+		name = u.Username
+	}
+	if host, err := os.Hostname(); err == nil && host != "" {
+		name += "@" + host
+	}
+	return name
 }

@@ -14,7 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/patience"
 )
@@ -54,12 +56,12 @@ func (a *app) keepalive(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	session := a.getenv(variableSession)
+	session := a.env.Get(lockenv.Session)
 	if len(args) == 1 {
 		session = args[0]
 	}
 	if session == "" {
-		return exit.Usagef("%s: name a session, or let \"lockctl lock acquire --ttl DURATION --export\" set %s", c.Command.HelpName, variableSession)
+		return exit.Usagef("%s: name a session, or let \"lockctl lock acquire --ttl DURATION --export\" set %s", c.Command.HelpName, lockenv.Session)
 	}
 	owner, err := findOwner(c)
 	if err != nil {
@@ -78,7 +80,7 @@ func (a *app) keepalive(c *cli.Context) error {
 		return nil // a short script has released its last lock
 	}
 	if err != nil {
-		return a.refusal(err)
+		return advice.Refusal(a.out, err)
 	}
 	if c.Bool("background") {
 		return a.startBackground(c, session, owner.Pid)

@@ -2,16 +2,15 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -39,9 +38,9 @@ func (a *app) keyAcquire() *cli.Command {
 			}
 			got, err := r.cluster.KeyAcquire(ctx, keyRequest(r.Context, r.args[0]))
 			if err != nil {
-				return mayBeHeld(err, "key", "release", r.args[0], "--run-id", run)
+				return advice.MayBeHeld(err, "key", "release", r.args[0], "--run-id", run)
 			}
-			a.sayPrevious(got.Key, got.Previous)
+			advice.SayPrevious(a.out, got.Key, got.Previous)
 			return a.out.Print(got, keyAcquiredTable(got))
 		}),
 	}
@@ -68,20 +67,11 @@ func (a *app) keyRelease() *cli.Command {
 }
 
 func runFlag() cli.Flag {
-	return &cli.StringFlag{Name: "run-id", Usage: "`ID` of the run that holds it (" + variableRun + ")"}
+	return &cli.StringFlag{Name: "run-id", Usage: "`ID` of the run that holds it (" + lockenv.Run + ")"}
 }
 
 func tokenFlag() cli.Flag {
 	return &cli.Uint64Flag{Name: "token", Usage: "change it only if its token is still `N`"}
-}
-
-// mayBeHeld adds the command that releases a lock to the error of its acquire, if that may have
-// been granted.
-func mayBeHeld(err error, release ...string) error {
-	if !errors.Is(err, client.ErrOutcomeUnknown) {
-		return err
-	}
-	return fmt.Errorf("%w\nThe lock may be held now. This releases it: lockctl %s", err, render.QuotedWords(release))
 }
 
 // needsRun refuses an acquire without a run. LOCKD_RUN_ID is no default: child processes
@@ -93,13 +83,13 @@ func needsRun(c *cli.Context) error {
 // holdingRun returns the run whose hold a command releases or weakens. A script that was
 // started by "lockctl run" has inherited the run, but must not change its lock by mistake.
 func (a *app) holdingRun(c *cli.Context) (string, error) {
-	run := a.getenv(variableRun)
+	run := a.env.Get(lockenv.Run)
 	switch {
 	case c.String("run-id") != "":
 		return c.String("run-id"), nil
 	case run == "":
 		return "", exit.Usagef("%s: which run holds it? Add --run-id, which \"lockctl why\" shows", c.Command.HelpName)
-	case slices.Contains(strings.Split(a.getenv(variableOuterRuns), "\n"), run):
+	case slices.Contains(strings.Split(a.env.Get(lockenv.OuterRuns), "\n"), run):
 		return "", exit.Usagef("%s: the \"lockctl run\" around this script holds the lock and releases it at the end. To change it now, add --run-id %s",
 			c.Command.HelpName, render.Pasteable(run))
 	}
@@ -118,11 +108,4 @@ func (a *app) checkLease(c *cli.Context) error {
 		a.out.Say("warning: --ttl 0 opens no session, so the lock stays until it is released or broken")
 	}
 	return nil
-}
-
-// sayPrevious warns if the last holder's session expired or its hold was broken.
-func (a *app) sayPrevious(name string, p *api.Previous) {
-	if p != nil {
-		a.out.Say("the last holder of %s, run %s, ended badly (%s): check what it left behind", render.Name(name), p.RunID, p.End)
-	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -10,7 +11,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -60,7 +64,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	}
 	got, err := r.cluster.LockAcquire(ctx, ask)
 	if err != nil {
-		return mayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
+		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
 	}
 	if r.Bool("export") {
 		if err := a.printExports(got, ask.Limit > 0); err != nil {
@@ -77,7 +81,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 
 func (a *app) printAcquired(got *api.LockAcquired) error {
 	for _, l := range got.Locks {
-		a.sayPrevious(l.Ref, l.Previous)
+		advice.SayPrevious(a.out, l.Ref, l.Previous)
 	}
 	return a.out.Print(got, locksAcquiredTable(got))
 }
@@ -92,13 +96,13 @@ func (a *app) printExports(got *api.LockAcquired, hasSlots bool) error {
 		if l.Slot != nil {
 			slots[l.Ref] = int(*l.Slot)
 		}
-		a.sayPrevious(l.Ref, l.Previous)
+		advice.SayPrevious(a.out, l.Ref, l.Previous)
 	}
-	variables := lockVariables(got.RunID, got.Session, names, tokens)
+	variables := lockenv.Variables(got.RunID, got.Session, names, tokens)
 	if hasSlots {
-		variables = append(variables, slotVariable(names, slots))
+		variables = append(variables, lockenv.SlotVariable(names, slots))
 	}
-	text := "unset " + variableSession + "\n"
+	text := "unset " + lockenv.Session + "\n"
 	for _, v := range variables {
 		name, value, _ := strings.Cut(v, "=")
 		text += fmt.Sprintf("export %s=%s\n", name, render.ShellQuote(value))
@@ -142,18 +146,18 @@ lost before.
 
 // exportedLocks reads the variables that "lock acquire --export" has set.
 func (a *app) exportedLocks(r *request) ([]api.LockGive, error) {
-	names, tokens := a.getenv(variableRef), strings.Split(a.getenv(variableToken), "\n")
+	names, tokens := a.env.Get(lockenv.Ref), strings.Split(a.env.Get(lockenv.Token), "\n")
 	if names == "" {
-		return nil, exit.Usagef("%s: name the references, or let \"lockctl lock acquire --export\" set %s", r.Command.HelpName, variableRef)
+		return nil, exit.Usagef("%s: name the references, or let \"lockctl lock acquire --export\" set %s", r.Command.HelpName, lockenv.Ref)
 	}
 	var refs []api.LockGive
 	for i, name := range strings.Split(names, "\n") {
 		if i >= len(tokens) {
-			return nil, exit.Usagef("%s: %s has fewer lines than %s", r.Command.HelpName, variableToken, variableRef)
+			return nil, exit.Usagef("%s: %s has fewer lines than %s", r.Command.HelpName, lockenv.Token, lockenv.Ref)
 		}
 		token, err := strconv.ParseUint(tokens[i], 10, 64)
 		if err != nil {
-			return nil, exit.Usagef("%s: %s: %w", r.Command.HelpName, variableToken, err)
+			return nil, exit.Usagef("%s: %s: %w", r.Command.HelpName, lockenv.Token, err)
 		}
 		refs = append(refs, api.LockGive{Ref: name, Token: token})
 	}
@@ -192,4 +196,37 @@ func (a *app) lockDowngrade() *cli.Command {
 			return a.printAcquired(got)
 		}),
 	}
+}
+
+// releaseLocks releases the references of each run, all of them or none. If that fails for one run,
+// the error says what has happened to each reference. released is called for each run that succeeds.
+func (a *app) releaseLocks(ctx context.Context, r *request, runs []runRefs, released func(run string)) error {
+	var failed []error
+	var bad, good []string
+	for _, give := range runs {
+		got, err := r.cluster.LockRelease(ctx, api.LockRelease{RunID: give.run, Refs: give.refs})
+		if err == nil {
+			released(give.run)
+			for _, ref := range got.Refs {
+				good = append(good, render.Name(ref)+" was released")
+			}
+			failed = append(failed, a.out.Print(got, locksReleasedTable(got, give.run)))
+			continue
+		}
+		if refused, ok := errors.AsType[*client.Error](err); len(runs) == 1 &&
+			(!ok || refused.Problem.Code != api.CodeNotHeld) {
+			return err
+		}
+		failed = append(failed, err)
+		for _, ref := range give.refs {
+			bad = append(bad, advice.NotReleased(ctx, r.cluster, give.run, ref, err))
+		}
+	}
+	return advice.PartlyReleased(errors.Join(failed...), bad, good)
+}
+
+// runRefs is one release: the references that a run gives back.
+type runRefs struct {
+	run  string
+	refs []api.LockGive
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -15,7 +14,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/health"
+	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/buildinfo"
 )
@@ -32,7 +34,7 @@ func main() {
 type app struct {
 	stdin io.Reader
 	out   *render.Printer
-	env   []string
+	env   lockenv.Env
 
 	// args are all arguments, afterDashes those that follow "--".
 	args, afterDashes []string
@@ -50,9 +52,9 @@ type app struct {
 func (a *app) run(ctx context.Context, args []string) int {
 	ctx, stop := exit.Interruptible(ctx)
 	defer stop()
-	a.out.Screen, a.out.ErrScreen = render.ScreenOf(a.out.Stdout, a.getenv), render.ScreenOf(a.out.Stderr, a.getenv)
+	a.out.Screen, a.out.ErrScreen = render.ScreenOf(a.out.Stdout, a.env.Get), render.ScreenOf(a.out.Stderr, a.env.Get)
 	err := a.dispatch(ctx, a.root(), args)
-	if text := explain(err); text != "" {
+	if text := advice.Explain(err); text != "" {
 		a.out.Say("%s", text)
 	}
 	code := exit.Code(ctx, err)
@@ -63,12 +65,8 @@ func (a *app) run(ctx context.Context, args []string) int {
 		// The shell ignores the exit code of the lockctl in eval "$(lockctl ...)".
 		fmt.Fprintf(a.out.Stdout, "(exit %d)\n", code)
 	}
-	if a.socketDenied && explain(err) != "" && (code == exit.Denied || code == exit.NoQuorum) {
-		a.out.Say("a node runs on this machine. Set LOCKD_CREDENTIALS, or run: sudo %s", a.commandLine())
-	}
-	if a.hasAddrsOfCredentials() && errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrNoLeader) {
-		a.out.Say("if members were replaced, the addresses in the credentials are out of date: get new ones")
-	}
+	access := advice.Access{SocketDenied: a.socketDenied, FromCredentials: health.FromCredentials(a.config)}
+	access.SayRemedies(a.out, a.commandLine(), err, code)
 	return code
 }
 
@@ -103,15 +101,6 @@ func (a *app) dispatch(ctx context.Context, root *cli.App, args []string) error 
 		command = append(command, "--")
 	}
 	return root.RunContext(ctx, append(command, others...))
-}
-
-func (a *app) getenv(name string) string {
-	for _, e := range a.env {
-		if value, found := strings.CutPrefix(e, name+"="); found {
-			return value
-		}
-	}
-	return ""
 }
 
 // root is the tree of commands. --help, completion, the manual pages and
@@ -162,13 +151,7 @@ func needsCommand(c *cli.Context) error {
 		}
 		var likely string
 		_, _ = fmt.Sscanf(cli.SuggestCommand(c.Command.VisibleCommands(), word), cli.SuggestDidYouMeanTemplate, &likely) // "" if there is none
-		hint := suggestion(word, likely) + " There are " + strings.Join(names, ", ")
-		if known := foreignCommands[c.Command.HelpName+" "+word]; known != "" {
-			hint = " Write lockctl " + known
-		} else if c.Command.Name == "lock" { // as in "etcdctl lock NAME CMD"
-			hint += ". To run a command under a lock, write: lockctl run REF -- CMD"
-		}
-		return exit.Usagef("%s: there is no command %q.%s", c.Command.HelpName, word, hint)
+		return advice.UnknownCommand(c.Command.HelpName, word, likely, names)
 	}
 	c.App.Writer = c.App.ErrWriter
 	show := cli.ShowSubcommandHelp
@@ -186,14 +169,9 @@ func badFlags(c *cli.Context, err error, _ bool) error {
 	// The library has no error value for an unknown flag.
 	text := explainValue(c.Command.Flags, err.Error())
 	if name, unknown := strings.CutPrefix(text, "flag provided but not defined: -"); unknown {
-		hint := " " + foreignFlags[name]
-		if hint == " " {
-			hint = suggestion(name, cli.SuggestFlag(c.Command.Flags, name, false))
-		}
-		text = fmt.Sprintf("there is no flag %q.%s", name, hint)
+		text = advice.UnknownFlag(name, cli.SuggestFlag(c.Command.Flags, name, false))
 	} else if _, name, found := strings.Cut(text, "\" for -"); found && strings.HasPrefix(text, "invalid boolean value") {
-		name = strings.TrimSuffix(name, ": parse error")
-		text = fmt.Sprintf("--%s takes no value. %s", name, foreignFlags[name+"="])
+		text = advice.UnwantedValue(strings.TrimSuffix(name, ": parse error"))
 	}
 	return exit.Usagef("%s: %s", c.Command.HelpName, strings.TrimRight(text, ". "))
 }
@@ -293,9 +271,9 @@ func (a *app) requestOver(connect func(*cli.Context) (*client.Client, error), le
 		defer cancel()
 		defer func() { _ = cluster.Close(ctx) }() // it has no session that could fail to end
 		err = do(ctx, &request{c, args, cluster})
-		err = a.refusal(explainConflicts(c.Context, cluster, err, c.Bool("tree")))
+		err = advice.Refusal(a.out, advice.LocateConflicts(c.Context, cluster, err, c.Bool("tree")))
 		if name := c.Command.Name; name != "status" && name != "check" { // these two report it themselves
-			a.noteOldCredentials(ctx, cluster, err)
+			health.NoteOldCredentials(ctx, a.out, cluster, a.config, err)
 		}
 		return err
 	}

@@ -158,12 +158,5 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-func TestVariablesReplaceInheritedOnes(t *testing.T) {
-	got := withVariables([]string{"A=1", "LOCKD_FENCE=old", "LOCKD_ADDR=x"}, lockVariables("me", "", []string{"a", "b"}, []uint64{7, 8}))
-	if want := []string{"A=1", "LOCKD_ADDR=x", "LOCKD_REF=a\nb", "LOCKD_RUN_ID=me", "LOCKD_FENCE=7\n8"}; !slices.Equal(got, want) {
-		t.Errorf("%q, want %q", got, want)
-	}
-}
-
 // testApp returns an app that writes everything to w.
 func testApp(w io.Writer) *app { return &app{out: &render.Printer{Stdout: w, Stderr: w}} }

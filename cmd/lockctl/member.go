@@ -18,7 +18,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/unixsocket"
 )
@@ -74,7 +76,7 @@ func (a *app) listMembersOfStatus(ctx context.Context, r *request) error {
 	}
 	slices.SortStableFunc(got.Members, func(a, b api.MemberEntry) int { return cmp.Compare(a.Name, b.Name) })
 	if s.CatchingUp {
-		a.sayProblem(catchingUp(s))
+		health.CatchingUp(s).Say(a.out)
 	}
 	return a.out.Print(got, membersTable(got))
 }
@@ -142,8 +144,8 @@ the place of one: "lockctl member replace". lockctl waits until the members have
 			t.Add("removed", name)
 		}
 		err = a.out.Print(got, t)
-		a.out.Say("%s", clientAdvice(before, r.args))
-		a.out.Say("%s", rotationAdvice(got.KeyFile))
+		a.out.Say("%s", advice.UpdateClients(before, r.args))
+		a.out.Say("%s", advice.RotateKey(got.KeyFile))
 		return err
 	})
 }
@@ -166,22 +168,6 @@ func haveLeft(ctx context.Context, cluster *client.Client, names []string) bool 
 			return false
 		}
 	}
-}
-
-// rotationAdvice says how to change the cluster key, which is in that file.
-func rotationAdvice(keyFile string) string {
-	file := render.ShellQuote(keyFile)
-	round := func(keys string) string {
-		return fmt.Sprintf("cat %s | sudo tee %s >/dev/null && sudo systemctl reload lockd", keys, file)
-	}
-	return `whoever has the cluster key can still pose as any member. To lock the removed machines out, change it:
-  umask 077; sudo cat ` + file + ` >old.key; lockd key >new.key    # here; then copy both files to all members
-Then run the first of these lines on all members, then the second on all, then the third:
-  ` + round("old.key new.key") + `
-  ` + round("new.key old.key") + `
-  ` + round("new.key") + `
-Clients trust an authority that comes from this key. Before the second line, give each a new file: lockctl user rotate NAME.
-At last delete old.key and new.key everywhere. Without systemd, send each lockd a SIGHUP instead of the reload.`
 }
 
 func (a *app) authorityCommand() *cli.Command {
@@ -222,7 +208,7 @@ func (a *app) localCommand(c *cli.Command, least, most int, do func(context.Cont
 // not make lockctl change another cluster.
 func (a *app) findSocket(c *cli.Context) (string, error) {
 	paths := defaultSockets
-	if path, found := strings.CutPrefix(cmp.Or(c.String("addr"), a.getenv("LOCKD_ADDR")), "unix:"); found {
+	if path, found := strings.CutPrefix(cmp.Or(c.String("addr"), a.env.Get("LOCKD_ADDR")), "unix:"); found {
 		paths = []string{path}
 	}
 	if path := c.String("socket"); path != "" {
@@ -247,7 +233,7 @@ func (a *app) findSocket(c *cli.Context) (string, error) {
 	}
 	err := fmt.Errorf("there is no %s. Run this on a member of the cluster, "+
 		"or name the socket of its lockd with --socket", strings.Join(paths, " and no "))
-	remote := c.String("addr") + a.getenv("LOCKD_ADDR") + c.String("credentials") + a.getenv("LOCKD_CREDENTIALS")
+	remote := c.String("addr") + a.env.Get("LOCKD_ADDR") + c.String("credentials") + a.env.Get("LOCKD_CREDENTIALS")
 	if len(paths) > 1 && remote != "" {
 		err = fmt.Errorf("%w: %w", errNeedsSocket, err)
 	}
@@ -262,7 +248,7 @@ func (a *app) trusts(path string) bool {
 		return true // no connection can be made, and that error says why
 	}
 	owner := int(info.Sys().(*syscall.Stat_t).Uid)
-	return owner == 0 || owner == os.Geteuid() || strconv.Itoa(owner) == a.getenv("SUDO_UID")
+	return owner == 0 || owner == os.Geteuid() || strconv.Itoa(owner) == a.env.Get("SUDO_UID")
 }
 
 // commandLine returns this command line for a shell.

@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/textfile"
@@ -255,4 +256,22 @@ func (a *app) askToLock(ctx context.Context) error {
 		return exit.Silent(exit.Usage) // 1 could be CMD's exit code
 	}
 	return nil
+}
+
+// notePatterns says on stderr which arguments of a command are taken more literally than they look.
+func (a *app) notePatterns(c *cli.Context) {
+	names, command := c.Args().Slice(), strings.TrimPrefix(c.Command.HelpName, "lockctl ")
+	if command != "run" {
+		names = slices.Concat(names, a.afterDashes)
+	} else if a.afterDashes == nil {
+		return // CMD is among the names, and runOptions refuses that
+	}
+	if command == "history" && c.Bool("breaks") {
+		command = "history --breaks"
+	}
+	for _, name := range names {
+		if note := advice.PatternNote(command, name, c.Bool("key"), c.Bool("tree")); note != "" {
+			a.out.Say("%s", note)
+		}
+	}
 }

@@ -95,19 +95,6 @@ func TestAQuestionWithoutAnAnswerDoesNotHangAScript(t *testing.T) {
 	})
 }
 
-func TestPatternsPointToTheirTree(t *testing.T) {
-	for name, want := range map[string]string{
-		"prod/": "write prod --tree", "/prod//": "write prod --tree", "prod/.": "write prod --tree",
-		"prod/*": "write prod --tree", "prod/**": "write prod --tree", "prod/...": "write prod --tree",
-		"prod*": "write prod --tree", "prod/db-*": "write prod --tree", "a/b/*/c": "write a/b --tree",
-		"*": "No lock covers all", "prod": "", "/var/lock/x": "", "/": "",
-	} {
-		if got := treeNote(name, false); !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("%s: %q", name, got)
-		}
-	}
-}
-
 func TestDurationsMayHaveDaysAndWeeks(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"1d": 24 * time.Hour, "1d12h": 36 * time.Hour, ".5d": 12 * time.Hour, "1w1d": 192 * time.Hour,

@@ -8,6 +8,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -168,4 +169,11 @@ and why) or replaced (by a new token of the same run). The cluster remembers the
 			return a.out.Print(got, historyTable(got))
 		}),
 	}
+}
+
+// hintKinds is advice.StartKindHints for a command whose arguments are names of kind k.
+func (a *app) hintKinds(ctx context.Context, r *request, k locks.Kind) (wait func()) {
+	return advice.StartKindHints(ctx, r.cluster, advice.Subject{
+		Kind: k, Names: r.args, Tree: r.Bool("tree"), Timeout: r.Duration("timeout"), Options: readOptions(r.Context),
+	}, a.out.Say)
 }

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/cmd/lockctl/internal/why"
 )
 
 var day = time.Date(2026, 11, 22, 3, 33, 5, 0, time.UTC)
@@ -32,10 +34,10 @@ func exampleRef() *api.LockState {
 	}
 }
 
-func exampleExplanation() *explanation {
+func exampleExplanation() *why.Explanation {
 	state := exampleRef()
-	e := &explanation{
-		Entry: locks.OfLock(state), Lock: state, State: "held", Above: []treeRequest{{Ref: "prod", RunID: "c"}},
+	e := &why.Explanation{
+		Entry: locks.OfLock(state), Lock: state, State: "held", Above: []why.TreeRequest{{Ref: "prod", RunID: "c"}},
 		Runs: []*api.RunState{
 			{
 				RunID: "deploy-42",
@@ -48,7 +50,7 @@ func exampleExplanation() *explanation {
 		},
 		Circle: []string{"deploy-42", "other", "deploy-42"},
 	}
-	e.Next = e.steps()
+	e.Next = e.Steps()
 	return e
 }
 
@@ -98,7 +100,7 @@ func TestTheFormsOfOutputStayAsTheyAre(t *testing.T) {
 		"why":     {e, render.NameTable(e.Entry)},
 		"list":    {all, namesTable(names)},
 		"holders": {all, render.WithKinds(render.HoldsTable(names...), names)},
-		"status":  {exampleStatus(), statusTable(exampleStatus())},
+		"status":  {exampleStatus(), health.StatusTable(exampleStatus())},
 		"history": {exampleHistory(), historyTable(exampleHistory())},
 	} {
 		for _, form := range render.Formats {
@@ -113,5 +115,5 @@ func TestTheFormsOfOutputStayAsTheyAre(t *testing.T) {
 			golden(t, filepath.Join("testdata", name+"."+form), out.String())
 		}
 	}
-	golden(t, filepath.Join("testdata", "why.table"), e.text(render.Screen{}))
+	golden(t, filepath.Join("testdata", "why.table"), e.Text(render.Screen{}))
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 )
 
@@ -81,18 +81,8 @@ func saveProfile(r *request, kind api.ProfileKind, duration time.Duration, path 
 		if statErr != nil {
 			_ = os.Remove(path) // the node's error matters more
 		}
-		return explainProfile(err)
+		return advice.ProfileFailed(err)
 	}
 	_, err = file.Write(profile.Bytes())
 	return errors.Join(err, file.Truncate(int64(profile.Len())), file.Close())
-}
-
-func explainProfile(err error) error {
-	if errors.Is(err, client.ErrConfig) {
-		return exit.Usagef("--node: %v", err)
-	}
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Problem.Code == api.CodeNotFound {
-		return fmt.Errorf("%w\nlockd 0.1.0 takes no profiles: upgrade the node", err)
-	}
-	return err
 }

@@ -2,9 +2,7 @@ package main
 
 import (
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -16,8 +14,8 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
-	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
@@ -148,11 +146,7 @@ func (a *app) runOptions(c *cli.Context) (*runOptions, error) {
 	}
 	if len(o.names) > 1 && o.command == nil {
 		at := len(a.args) - len(o.names) + 1
-		command := render.QuotedWords(a.args[at:])
-		if needsShell(a.args[at]) { // consul lock has one
-			command = "sh -c " + render.Pasteable(strings.Join(a.args[at:], " "))
-		}
-		return nil, exit.Usagef("lockctl run: put -- before CMD: lockctl %s -- %s", render.QuotedWords(a.args[1:at]), command)
+		return nil, advice.MissingDashes(a.args[1:at], a.args[at:])
 	}
 	if err := o.validate(c); err != nil {
 		return nil, fmt.Errorf("lockctl run: %w", err)
@@ -160,11 +154,7 @@ func (a *app) runOptions(c *cli.Context) (*runOptions, error) {
 	o.clientOptions = append(clientOptions(c), client.TTL(o.ttl), client.WithRun(o.runID))
 	var err error
 	if o.path, err = exec.LookPath(o.command[0]); err != nil {
-		err = cannotStart(err)
-		if needsShell(o.command[0]) {
-			err = fmt.Errorf("%w. There is no shell between lockctl and CMD: write -- sh -c %s", err, render.Pasteable(strings.Join(o.command, " ")))
-		}
-		return nil, err
+		return nil, advice.NotInPath(err, o.command)
 	}
 	return o, nil
 }
@@ -211,16 +201,4 @@ func parseSignal(text string) syscall.Signal {
 		return syscall.Signal(n)
 	}
 	return unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(text), "SIG"))
-}
-
-// cannotStart says whether CMD was not found or cannot be executed.
-func cannotStart(err error) error {
-	errno, _ := errors.AsType[syscall.Errno](err)
-	if hint := startHints[errno]; hint != "" && !errors.As(err, new(*exec.Error)) { // the file had been found
-		err = fmt.Errorf("%w. %s", err, hint)
-	}
-	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
-		return exit.With(exit.NotFound, err)
-	}
-	return exit.With(exit.CannotExec, err)
 }

@@ -5,10 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"lockd/api"
 	"lockd/client"
-	"lockd/cmd/lockctl/internal/locks"
-	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) runsShow() *cli.Command {
@@ -47,27 +44,4 @@ func (a *app) runsRelease() *cli.Command {
 			return a.out.Print(got, releasedTable("RUN", r.args[0], got))
 		}),
 	}
-}
-
-// requestText names what a request waits for, in a cell or a short line.
-func requestText(r *api.RunRequest) string {
-	text := render.Wanted(locks.Requested(r), r.Any, " ")
-	if r.Parked {
-		text += " (parked)"
-	}
-	return text
-}
-
-// runKey identifies a run. user is empty for a run without a token.
-type runKey struct{ user, id string }
-
-// blockingRuns returns the runs for which a request waits.
-func blockingRuns(b api.Blockers) []runKey {
-	runs := make([]runKey, len(b.BlockedBy))
-	for i, id := range b.BlockedBy {
-		if runs[i].id = id; i < len(b.BlockedByUsers) && b.BlockedByUsers[i] != api.UserNobody {
-			runs[i].user = b.BlockedByUsers[i]
-		}
-	}
-	return runs
 }

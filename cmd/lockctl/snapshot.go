@@ -12,6 +12,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -92,12 +93,6 @@ func backupTable(b backup.Info) *render.Table {
 	return t
 }
 
-const thawAdvice = `the holds with a session will end, and the others stay. This table may lack the last changes, so make sure of this:
-  - No node of the lost cluster runs, or can start again.
-  - Clients of the lost cluster may still count on leases that this table does not know. Those are over after their TTL.
-  - Holds without a session that were taken later are missing: stop their work. Those that were released later are back: break them.
-  - Users and tokens that were removed later are back: see "lockctl user list".`
-
 func (a *app) thawCommand() *cli.Command {
 	return &cli.Command{
 		Name: "thaw", Usage: "let a restored cluster grant locks again",
@@ -123,7 +118,7 @@ the sessions from before. Grants begin when the longest of their TTLs is over.
 			if err := a.out.SayTable(render.HoldsTable(held...)); err != nil {
 				return err
 			}
-			a.out.Say("%s", thawAdvice)
+			a.out.Say("%s", advice.BeforeThaw)
 			if a.canAsk() {
 				if err := a.confirm(r.Context.Context, "yes", "thaw the cluster", "it stays frozen"); err != nil {
 					return err

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 	"time"
 
@@ -13,17 +12,6 @@ import (
 
 // The tables of all answers. Scripts count their columns in "-o plain": new columns
 // go to the end. Package render has the columns of holds, and says how a column looks to people.
-
-// queueTable lists the waiting requests of one name in their order.
-func queueTable(waiters []api.Wait) *render.Table {
-	t := &render.Table{Columns: []string{"QUEUE", "RUN", "MODE", "WAITS", "BEHIND", "CLIENT", "LIMIT", "POOL", "REQUEST"}}
-	for _, w := range waiters {
-		t.Add(w.Position, w.RunID, w.Mode, render.Span(w.WaitedMS),
-			strings.TrimPrefix(render.Behind(w.Blockers), "behind "), render.Client(w.Client),
-			render.Limit(w.Limit), render.Pool(w), render.Token(w.Request))
-	}
-	return t
-}
 
 // namesTable has one row for each name.
 func namesTable(names []*locks.Entry) *render.Table {
@@ -135,30 +123,6 @@ func leaderTable(got *api.Leader) *render.Table {
 	return t
 }
 
-func statusTable(s *api.Status) *render.Table {
-	t := &render.Table{Columns: []string{
-		"NODE", "ROLE", "TERM", "LAG", "CONTACT", "VERSION", "DISK", "CLIENTS", "PEERS",
-		"FSYNC", "RTT", "READY", "STALLED", "TIMING", "KEYS", "CLOCK",
-	}}
-	for _, m := range s.Members {
-		if !m.Healthy {
-			t.Add(m.ID, roleText(m), "", "", "", "", "", m.ClientURL, m.PeerAddr, "", "", "no", "", "", "", "")
-			continue
-		}
-		disk, ready := "", "no"
-		if m.IsReady() {
-			ready = "yes"
-		}
-		if free, known := freePercent(m.Disk); known {
-			disk = fmt.Sprintf("%d%% used, %s free", 100-free, byteText(m.Disk.FreeBytes))
-		}
-		t.Add(m.ID, roleText(m), m.Term, m.AppliedLag, render.OptionalSpan(m.LastContactMS), m.Version, disk,
-			m.ClientURL, m.PeerAddr, measuredSpan(m.FsyncMS), measuredSpan(m.RoundTripMS), ready,
-			measuredSpan(float64(m.StalledMS)), timingSetting.cell(s, m), keysSetting.cell(s, m), clockCell(s, m))
-	}
-	return t
-}
-
 func membersTable(got *api.MemberList) *render.Table {
 	t := &render.Table{Columns: []string{"NAME", "STATE", "PEERS", "ID", "REPLACEABLE"}}
 	for _, m := range got.Members {
@@ -223,28 +187,4 @@ func accessTable(got *api.Access) *render.Table {
 	}
 	t.Add(state, got.User, strings.Join(got.Allow, "; "))
 	return t
-}
-
-// measuredSpan is span with tenths for short times. Zero means that nothing was measured.
-func measuredSpan(ms float64) string {
-	switch {
-	case ms == 0:
-		return ""
-	case ms < 10:
-		return fmt.Sprintf("%.1fms", max(ms, 0.1))
-	}
-	return render.Span(int64(ms))
-}
-
-// byteText formats a number of bytes for people.
-func byteText(bytes uint64) string {
-	const units = "KMGTPE"
-	value, unit := float64(bytes), -1
-	for value >= 1024 && unit < len(units)-1 {
-		value, unit = value/1024, unit+1
-	}
-	if unit < 0 {
-		return fmt.Sprintf("%dB", bytes)
-	}
-	return fmt.Sprintf("%.1f%ciB", value, units[unit])
 }

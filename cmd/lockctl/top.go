@@ -15,8 +15,11 @@ import (
 	"golang.org/x/term"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/cmd/lockctl/internal/why"
 )
 
 const (
@@ -47,7 +50,7 @@ prints once.
 				return first.err
 			case a.out.Format != render.FormatTable:
 				return a.out.Print(first, topTable(first.Overview))
-			case a.out.Screen.Width == 0 || !isFile || !term.IsTerminal(int(in.Fd())) || a.getenv("TERM") == "dumb":
+			case a.out.Screen.Width == 0 || !isFile || !term.IsTerminal(int(in.Fd())) || a.env.Get("TERM") == "dumb":
 				if err := a.out.PrintLines(nil, append(first.header(), "")...); err != nil {
 					return err
 				}
@@ -65,7 +68,7 @@ type topReading struct {
 	Overview *api.Overview `json:"overview"`
 
 	longest *api.Overview
-	why     *explanation
+	why     *why.Explanation
 	err     error
 }
 
@@ -81,7 +84,7 @@ func readTop(ctx context.Context, r *request, explained api.Name) *topReading {
 	t.longest, errs[3] = r.cluster.Overview(ctx, search, api.ByWait, 1)
 	if explained != (api.Name{}) {
 		k, name := splitName(explained)
-		t.why, errs[4] = explainName(ctx, r, k, name)
+		t.why, errs[4] = why.Explain(ctx, r.cluster, k, name)
 	}
 	t.err = cmp.Or(errs[:]...)
 	return t
@@ -97,7 +100,7 @@ func splitName(n api.Name) (locks.Kind, string) {
 func (t *topReading) header() []string {
 	var nodes []string
 	for _, m := range t.Status.Members {
-		nodes = append(nodes, m.ID+" "+roleText(m))
+		nodes = append(nodes, m.ID+" "+health.RoleText(m))
 	}
 	if t.Status.Leader == nil {
 		nodes = append(nodes, "NO LEADER: the list may be out of date")
@@ -164,7 +167,7 @@ func (a *app) runTop(r *request, in *os.File, s *topScreen) error {
 	var reading chan *topReading
 	for due := time.After(topEvery); ; {
 		_, height, _ := term.GetSize(int(in.Fd()))
-		lines := a.drawTop(s, render.ScreenOf(a.out.Stdout, a.getenv), cmp.Or(height, 24))
+		lines := a.drawTop(s, render.ScreenOf(a.out.Stdout, a.env.Get), cmp.Or(height, 24))
 		fmt.Fprint(a.out.Stdout, cursorHome+eraseLine+strings.Join(lines, "\r\n"+eraseLine)+eraseBelow)
 		select {
 		case <-r.Done():
@@ -229,7 +232,7 @@ func (s *topScreen) press(pressed byte) bool {
 func (a *app) drawTop(s *topScreen, on render.Screen, height int) (lines []string) {
 	state := ""
 	if s.err != nil {
-		state = "NOT LIVE: " + strings.Join(strings.Fields(explain(s.err)), " ")
+		state = "NOT LIVE: " + strings.Join(strings.Fields(advice.Explain(s.err)), " ")
 	}
 	for _, line := range append(s.header(), state) {
 		lines = append(lines, runewidth.Truncate(render.Printable(line), on.Width, "…"))
@@ -237,7 +240,7 @@ func (a *app) drawTop(s *topScreen, on render.Screen, height int) (lines []strin
 	room := max(2, height-len(lines)-2)
 	if s.explained != (api.Name{}) {
 		if s.why != nil {
-			text := strings.Split(strings.TrimSpace(s.why.text(on)), "\n")
+			text := strings.Split(strings.TrimSpace(s.why.Text(on)), "\n")
 			s.scrolled = min(s.scrolled, max(0, len(text)-room))
 			lines = append(lines, text[s.scrolled:min(len(text), s.scrolled+room)]...)
 		}

@@ -41,11 +41,11 @@ browser, and could use it first: on a shared machine, use --print.
 // browser returns the program that opens a link, or "".
 func (a *app) browser() string {
 	switch {
-	case a.getenv("BROWSER") != "":
-		return a.getenv("BROWSER")
+	case a.env.Get("BROWSER") != "":
+		return a.env.Get("BROWSER")
 	case runtime.GOOS == "darwin":
 		return "open"
-	case a.getenv("DISPLAY")+a.getenv("WAYLAND_DISPLAY") != "":
+	case a.env.Get("DISPLAY")+a.env.Get("WAYLAND_DISPLAY") != "":
 		return "xdg-open"
 	}
 	return ""

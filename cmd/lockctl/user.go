@@ -80,7 +80,7 @@ func (a *app) writeCredentials(ctx context.Context, r *request, issue func() (*a
 	if err != nil {
 		return exit.With(exit.Refused, fmt.Errorf("%w. Nothing was changed: name a new file with --file", err))
 	}
-	if uid, err := strconv.Atoi(a.getenv("SUDO_UID")); err == nil && os.Geteuid() == 0 {
+	if uid, err := strconv.Atoi(a.env.Get("SUDO_UID")); err == nil && os.Geteuid() == 0 {
 		_ = file.Chown(uid, -1) // otherwise it stays root's
 	}
 	if err := cmp.Or(a.printCredentials(ctx, r, issue, file), file.Sync(), file.Close()); err != nil {
@@ -107,7 +107,7 @@ func (a *app) printCredentials(ctx context.Context, r *request, issue func() (*a
 		a.out.Say("%v. Clients will need LOCKD_ADDR beside these credentials, unless the nodes get an --advertise with https", err)
 	}
 	if credentials.CA == "" { // the nodes have certificates of another authority, which this call may know
-		credentials.CA = certificatesIn(cmp.Or(r.String("cacert"), a.getenv("LOCKD_CACERT")))
+		credentials.CA = certificatesIn(cmp.Or(r.String("cacert"), a.env.Get("LOCKD_CACERT")))
 	}
 	text, err := api.Marshal(credentials)
 	if err == nil {

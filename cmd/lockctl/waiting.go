@@ -5,17 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
-	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
-	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/cmd/lockctl/internal/why"
 )
 
 const (
@@ -23,8 +22,6 @@ const (
 	firstNotice = 100 * time.Millisecond
 	// noticeInterval is how often it then looks whether that has changed.
 	noticeInterval = 3 * time.Second
-	// maxBlockers bounds the runs that one notice names.
-	maxBlockers = 3
 )
 
 // acquire waits for the lock. Without --wait it fails early if the cluster does not answer:
@@ -48,13 +45,10 @@ func (x *execution) acquire(ctx context.Context, c *cli.Context) (*client.Guard,
 	refused, ok := errors.AsType[*client.Error](err)
 	switch {
 	case ok && exit.OfRefusal(refused.Problem.Code) == exit.Occupied:
-		text := refusalText(&refused.Problem)
-		if explained, ok := explainConflicts(ctx, x.cluster, err, c.Bool("tree")).(*explainedError); ok {
-			text = explained.text
-		}
+		text := advice.RefusalText(advice.LocateConflicts(ctx, x.cluster, err, c.Bool("tree")))
 		return nil, exit.With(x.exitCodeIfOccupied, errors.New(text))
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
-		return nil, exit.Usagef("%s", refusalText(&refused.Problem))
+		return nil, exit.Usagef("%s", advice.RefusalText(err))
 	case ok && exit.Code(ctx, err) == exit.Refused: // 1 could be CMD's exit code
 		return nil, exit.With(exit.Failed, err)
 	case errors.As(context.Cause(ctx), new(exit.Interrupted)):
@@ -126,38 +120,5 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 	if x.waitForever && x.timeout != defaultTimeout {
 		text += ". --timeout does not limit this: --wait does"
 	}
-	if r.Parked {
-		text += "\n  " + render.Parked(r.Any)
-	}
-	for _, blocker := range blockingRuns(r.Blockers)[:min(len(r.BlockedBy), maxBlockers)] {
-		if run, err := x.cluster.RunGet(ctx, blocker.id, client.OfUser(blocker.user), client.Most(locks.MaxRead)); err == nil {
-			text += "\n  " + blockerText(run, locks.Requested(r))
-		}
-	}
-	if more := len(r.BlockedBy) - maxBlockers; r.MoreBlockers {
-		text += "\n  and others"
-	} else if more > 0 {
-		text += fmt.Sprintf("\n  and %d more", more)
-	}
-	return text, fmt.Sprint(r.Position, r.BlockedBy, r.Parked)
-}
-
-// blockerText says what a run that is in the way holds, or that it waits itself.
-func blockerText(run *api.RunState, wanted []string) string {
-	for _, h := range run.Holds {
-		name := h.Key + h.Ref
-		for _, w := range wanted {
-			switch {
-			case name == w, strings.HasPrefix(name, w+"/"):
-				return render.Name(name) + " is held by " + render.Hold(h.Hold)
-			case h.Scope == api.Tree && strings.HasPrefix(w, name+"/"):
-				return render.TreeAbove(w, name) + " is held by " + render.Hold(h.Hold)
-			}
-		}
-	}
-	text := "run " + run.RunID + " waits, too, and came first"
-	if run.Request != nil && render.Client(run.Request.Client) != "" {
-		text += ", " + render.Client(run.Request.Client)
-	}
-	return text
+	return text + why.Blockers(ctx, x.cluster, r), fmt.Sprint(r.Position, r.BlockedBy, r.Parked)
 }

@@ -13,7 +13,9 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -61,16 +63,16 @@ func (a *app) watch(c *cli.Context) error {
 	defer func() { _ = cluster.Close(context.WithoutCancel(ctx)) }() // it has no session that could fail to end
 	if filter.After == "" {
 		if filter.After, err = lastEvent(ctx, c, cluster); err != nil {
-			return a.refusal(err)
+			return advice.Refusal(a.out, err)
 		}
-		a.noteOldCredentials(ctx, cluster, nil)
+		health.NoteOldCredentials(ctx, a.out, cluster, a.config, nil)
 		a.out.Say("watching")
 	}
 	err = a.showEvents(ctx, c, cluster, filter)
 	if i, ok := errors.AsType[exit.Interrupted](context.Cause(ctx)); ok && i.Signal == syscall.SIGINT {
 		return nil
 	}
-	return a.refusal(err)
+	return advice.Refusal(a.out, err)
 }
 
 func eventKinds(c *cli.Context) ([]api.EventKind, error) {

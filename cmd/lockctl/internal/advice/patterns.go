@@ -1,10 +1,7 @@
-package main
+package advice
 
 import (
-	"slices"
 	"strings"
-
-	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -13,32 +10,15 @@ import (
 // References look like paths, so people write them as they would for a shell: prod/, 'prod/*',
 // /var/lock. All of these are valid, and none does what it seems to do.
 
-// notePatterns says on stderr which arguments of a command are taken more literally than they look.
-func (a *app) notePatterns(c *cli.Context) {
-	names, command := c.Args().Slice(), strings.TrimPrefix(c.Command.HelpName, "lockctl ")
-	if command != "run" {
-		names = slices.Concat(names, a.afterDashes)
-	} else if a.afterDashes == nil {
-		return // CMD is among the names, and runOptions refuses that
-	}
-	if command == "history" && c.Bool("breaks") {
-		command = "history --breaks"
-	}
-	for _, name := range names {
-		if note := patternNote(c, command, name); note != "" {
-			a.out.Say("%s", note)
-		}
-	}
-}
-
-// patternNote returns "" if there is nothing to say about name.
-func patternNote(c *cli.Context, command, name string) string {
+// PatternNote says that command, such as "lock get", takes name more literally than it looks. It
+// returns "" if there is nothing to say. isKey and tree are --key and --tree.
+func PatternNote(command, name string, isKey, tree bool) string {
 	switch command {
 	case "run", "hold", "lock acquire", "key acquire":
-		if command == "key acquire" || c.Bool("key") {
+		if command == "key acquire" || isKey {
 			return wildcardNote(name, "A key has nothing below it: use a reference with --tree")
 		}
-		return treeNote(name, c.Bool("tree"))
+		return treeNote(name, tree)
 	case "list", "lock list", "key list":
 		return wildcardNote(name, "For all names that begin alike, write "+prefixCommand(command, name))
 	case "watch", "top", "history --breaks", "losses":

@@ -1,4 +1,4 @@
-package main
+package advice
 
 import (
 	"context"
@@ -26,9 +26,9 @@ type explainedError struct {
 func (e *explainedError) Error() string { return e.text }
 func (e *explainedError) Unwrap() error { return e.err }
 
-// explainConflicts names the tree in a refusal that a tree lock has caused: the API lists the holds
+// LocateConflicts names the tree in a refusal that a tree lock has caused: the API lists the holds
 // in the way without their references. tree says that the request was for whole trees.
-func explainConflicts(ctx context.Context, cluster *client.Client, err error, tree bool) error {
+func LocateConflicts(ctx context.Context, cluster *client.Client, err error, tree bool) error {
 	refused, ok := errors.AsType[*client.Error](err)
 	if !ok || refused.Problem.Code != api.CodeOccupied || refused.Problem.Removed ||
 		len(refused.Problem.Conflicts) == 0 {
@@ -83,39 +83,20 @@ func locateConflict(ctx context.Context, cluster *client.Client, c api.Conflict,
 	return render.Conflict("a reference in or above the tree "+name, c.Holders)
 }
 
-// releaseLocks releases the references of each run, all of them or none. If that fails for one run,
-// the error says what has happened to each reference. released is called for each run that succeeds.
-func (a *app) releaseLocks(ctx context.Context, r *request, runs []runRefs, released func(run string)) error {
-	var failed []error
-	var bad, good []string
-	for _, give := range runs {
-		got, err := r.cluster.LockRelease(ctx, api.LockRelease{RunID: give.run, Refs: give.refs})
-		if err == nil {
-			released(give.run)
-			for _, ref := range got.Refs {
-				good = append(good, render.Name(ref)+" was released")
-			}
-			failed = append(failed, a.out.Print(got, locksReleasedTable(got, give.run)))
-			continue
-		}
-		refused, ok := errors.AsType[*client.Error](err)
-		isNotHeld := ok && refused.Problem.Code == api.CodeNotHeld
-		if !isNotHeld && len(runs) == 1 {
-			return err
-		}
-		failed = append(failed, err)
-		for _, ref := range give.refs {
-			switch name := render.Name(ref.Ref); {
-			case isNotHeld:
-				bad = append(bad, name+" was not released: "+whyKept(ctx, r.cluster, give.run, ref, &refused.Problem))
-			case errors.Is(err, client.ErrOutcomeUnknown):
-				bad = append(bad, fmt.Sprintf("%s may have been released: %v", name, err))
-			default:
-				bad = append(bad, fmt.Sprintf("%s was not released: %v", name, err))
-			}
-		}
+// NotReleased says what has happened to give, whose release by run has failed with err.
+func NotReleased(ctx context.Context, cluster *client.Client, run string, give api.LockGive, err error) string {
+	name := render.Name(give.Ref)
+	switch refused, ok := errors.AsType[*client.Error](err); {
+	case ok && refused.Problem.Code == api.CodeNotHeld:
+		return name + " was not released: " + whyKept(ctx, cluster, run, give, &refused.Problem)
+	case errors.Is(err, client.ErrOutcomeUnknown):
+		return fmt.Sprintf("%s may have been released: %v", name, err)
 	}
-	err := errors.Join(failed...)
+	return fmt.Sprintf("%s was not released: %v", name, err)
+}
+
+// PartlyReleased replaces the message of err with a line for each reference, unless bad is empty.
+func PartlyReleased(err error, bad, good []string) error {
 	if len(bad) == 0 {
 		return err
 	}
@@ -124,12 +105,6 @@ func (a *app) releaseLocks(ctx context.Context, r *request, runs []runRefs, rele
 		text = string(api.CodeNotHeld) + ": " + text
 	}
 	return &explainedError{err, text}
-}
-
-// runRefs is one release: the references that a run gives back.
-type runRefs struct {
-	run  string
-	refs []api.LockGive
 }
 
 // whyKept says why a release that was refused with p has not released give.

@@ -1,4 +1,4 @@
-package main
+package health
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 const (
@@ -21,13 +22,14 @@ const (
 	addressTimeout = 1500 * time.Millisecond
 )
 
-func (a *app) hasAddrsOfCredentials() bool {
-	return a.config.Credentials != "" && len(a.config.Addrs) == 0
+// FromCredentials reports whether a client with config takes its addresses from the credentials.
+func FromCredentials(config client.Config) bool {
+	return config.Credentials != "" && len(config.Addrs) == 0
 }
 
 // tooFewVoters returns a problem if the cluster can outlive all of the voters that the given addresses
 // name. The client of lockctl learns the others, but each new process starts from these again.
-func (a *app) tooFewVoters(given, voters []string) (p problem, found bool) {
+func tooFewVoters(config client.Config, given, voters []string) (p Problem, found bool) {
 	reached := 0
 	for _, url := range voters {
 		if hasURL(given, url) {
@@ -35,23 +37,25 @@ func (a *app) tooFewVoters(given, voters []string) (p problem, found bool) {
 		}
 	}
 	source, remedy := "LOCKD_ADDR or --addr", "use "+strings.Join(voters, ",")
-	if a.hasAddrsOfCredentials() {
+	if FromCredentials(config) {
 		source = "the credentials"
 		remedy = "get new ones with `lockctl user rotate NAME`, or set LOCKD_ADDR=" + strings.Join(voters, ",")
 	}
 	what := fmt.Sprintf("the addresses in %s are out of date: they reach %d of %d voters", source, reached, len(voters))
-	return problem{levelWarning, what, remedy}, 2*reached < len(voters)
+	return Problem{levelWarning, what, remedy}, 2*reached < len(voters)
 }
 
 func hasURL(list []string, url string) bool {
 	return slices.ContainsFunc(list, func(other string) bool { return strings.EqualFold(other, url) })
 }
 
-// noteOldCredentials warns if the addresses in the credentials reach too few voters. outcome is that
+// NoteOldCredentials warns if the addresses in the credentials reach too few voters. outcome is that
 // of the command: only a cluster that has served it is asked.
-func (a *app) noteOldCredentials(ctx context.Context, cluster *client.Client, outcome error) {
+func NoteOldCredentials(
+	ctx context.Context, out *render.Printer, cluster *client.Client, config client.Config, outcome error,
+) {
 	code := exit.Code(ctx, outcome)
-	if !a.hasAddrsOfCredentials() || code != exit.OK && code != exit.Refused && code != exit.Occupied {
+	if !FromCredentials(config) || code != exit.OK && code != exit.Refused && code != exit.Occupied {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
@@ -64,14 +68,16 @@ func (a *app) noteOldCredentials(ctx context.Context, cluster *client.Client, ou
 	// If no address is a member's, the answer came through a proxy.
 	isDirect := hasURL(given, got.Self) ||
 		slices.ContainsFunc(got.ClientURLs, func(url string) bool { return hasURL(given, url) })
-	if p, found := a.tooFewVoters(given, got.ClientURLs); found && isDirect {
-		a.sayProblem(p)
+	if p, found := tooFewVoters(config, given, got.ClientURLs); found && isDirect {
+		p.Say(out)
 	}
 }
 
 // findAddressProblems tries the addresses that lockctl was given, as a client would. It is no problem
 // that somebody names a single node or a proxy on purpose.
-func (a *app) findAddressProblems(ctx context.Context, cluster *client.Client, s *api.Status) (found []problem) {
+func findAddressProblems(
+	ctx context.Context, cluster *client.Client, config client.Config, s *api.Status,
+) (found []Problem) {
 	given := cluster.Addrs()
 	var members, voters, toTry []string
 	names := make(map[string]string)
@@ -86,19 +92,19 @@ func (a *app) findAddressProblems(ctx context.Context, cluster *client.Client, s
 		}
 	}
 	strangers := slices.DeleteFunc(slices.Clone(given), func(url string) bool { return hasURL(members, url) })
-	outdated, isOutdated := a.tooFewVoters(given, voters)
-	isOutdated = isOutdated && (a.hasAddrsOfCredentials() || len(strangers) > 0 && len(given) > 1)
+	outdated, isOutdated := tooFewVoters(config, given, voters)
+	isOutdated = isOutdated && (FromCredentials(config) || len(strangers) > 0 && len(given) > 1)
 	if isOutdated {
 		toTry = append(toTry, strangers...)
 	}
-	for i, err := range a.tryAddresses(ctx, toTry) {
+	for i, err := range tryAddresses(ctx, config, toTry) {
 		switch name := names[toTry[i]]; {
 		case name == "" && err == nil: // a proxy, or another name of a node
 			isOutdated = false
 		case name != "" && err != nil && ctx.Err() == nil:
 			lines := strings.Split(err.Error(), "\n") // the last one is about the address
 			what := fmt.Sprintf("%s runs, but clients cannot use it: %s", name, strings.TrimSpace(lines[len(lines)-1]))
-			found = append(found, problem{levelWarning, what, "look at its certificate and the way to its client port"})
+			found = append(found, Problem{levelWarning, what, "look at its certificate and the way to its client port"})
 		}
 	}
 	if isOutdated {
@@ -108,13 +114,13 @@ func (a *app) findAddressProblems(ctx context.Context, cluster *client.Client, s
 }
 
 // tryAddresses returns for each address nil if a node answers there, and otherwise why not.
-func (a *app) tryAddresses(ctx context.Context, addrs []string) []error {
+func tryAddresses(ctx context.Context, config client.Config, addrs []string) []error {
 	ctx, cancel := context.WithTimeout(ctx, addressTimeout)
 	defer cancel()
 	errs := make([]error, len(addrs))
 	var trying sync.WaitGroup
 	for i, addr := range addrs {
-		config := a.config
+		config := config
 		config.Addrs = []string{addr}
 		trying.Go(func() {
 			node, err := client.New(config)
@@ -129,30 +135,4 @@ func (a *app) tryAddresses(ctx context.Context, addrs []string) []error {
 	}
 	trying.Wait()
 	return errs
-}
-
-// clientAdvice says what clients need after the members with these names or ids have left. before is
-// the status from before that, or nil.
-func clientAdvice(before *api.Status, names []string) string {
-	addresses := "`lockctl status` shows them"
-	if before != nil {
-		var urls, silent []string
-		for _, m := range before.Members {
-			switch {
-			case slices.Contains(names, m.ID), slices.Contains(names, m.MemberID), m.State == api.MemberLeaving:
-			case m.ClientURL == "":
-				silent = append(silent, m.ID)
-			default:
-				urls = append(urls, m.ClientURL)
-			}
-		}
-		addresses = "LOCKD_ADDR=" + strings.Join(urls, ",")
-		if len(silent) > 0 {
-			addresses += " and the address of " + strings.Join(silent, " and ")
-		}
-	}
-	return "clients need the addresses of the members that stay: " + addresses + `
-Credentials keep the addresses of the day on which they were made. Give each user new ones: lockctl user rotate NAME.
-Running clients learn the voters by themselves only over TLS with the cluster's own CA, and only until they exit.
-Update load balancers and Prometheus, too.`
 }

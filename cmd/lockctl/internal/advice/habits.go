@@ -1,10 +1,16 @@
-package main
+package advice
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
+
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 // foreignFlags says what to write instead of a flag of flock(1), consul lock or etcdctl, where the
@@ -46,6 +52,34 @@ var foreignCommands = map[string]string{
 	"lockctl unlock":     "release",
 }
 
+// UnknownCommand refuses word after parent, such as "lockctl key". names are the commands that parent
+// has, and likely is the most similar one.
+func UnknownCommand(parent, word, likely string, names []string) error {
+	hint := suggestion(word, likely) + " There are " + strings.Join(names, ", ")
+	if known := foreignCommands[parent+" "+word]; known != "" {
+		hint = " Write lockctl " + known
+	} else if parent == "lockctl lock" { // as in "etcdctl lock NAME CMD"
+		hint += ". To run a command under a lock, write: lockctl run REF -- CMD"
+	}
+	return exit.Usagef("%s: there is no command %q.%s", parent, word, hint)
+}
+
+// IsForeignFlag reports whether UnknownFlag knows name from another tool.
+func IsForeignFlag(name string) bool { return foreignFlags[name] != "" }
+
+// UnknownFlag says what to write instead of the flag name. likely is the most similar flag.
+func UnknownFlag(name, likely string) string {
+	if IsForeignFlag(name) {
+		return fmt.Sprintf("there is no flag %q. %s", name, foreignFlags[name])
+	}
+	return fmt.Sprintf("there is no flag %q.%s", name, suggestion(name, likely))
+}
+
+// UnwantedValue says what to write instead of a value for the boolean flag name.
+func UnwantedValue(name string) string {
+	return fmt.Sprintf("--%s takes no value. %s", name, foreignFlags[name+"="])
+}
+
 // suggestion returns the question whether likely was meant, or "" if it does not look like word.
 // Package cli suggests something for each word.
 func suggestion(word, likely string) string {
@@ -71,13 +105,32 @@ func needsShell(command string) bool {
 	return strings.ContainsAny(command, " \t\n;&|<>$()=") || slices.Contains(shellWords, command)
 }
 
-// usualWords translates "help COMMAND" and "version", which most tools understand.
-func usualWords(args []string) []string {
-	switch {
-	case len(args) > 1 && args[1] == "help":
-		return append(slices.Concat(args[:1], args[2:]), "--help")
-	case len(args) == 2 && args[1] == "version":
-		return []string{args[0], "--version"}
+// CannotStart says whether CMD was not found or cannot be executed.
+func CannotStart(err error) error {
+	errno, _ := errors.AsType[syscall.Errno](err)
+	if hint := startHints[errno]; hint != "" && !errors.As(err, new(*exec.Error)) { // the file had been found
+		err = fmt.Errorf("%w. %s", err, hint)
 	}
-	return args
+	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
+		return exit.With(exit.NotFound, err)
+	}
+	return exit.With(exit.CannotExec, err)
+}
+
+// NotInPath is CannotStart for the error of exec.LookPath. It also recognises a command for a shell.
+func NotInPath(err error, command []string) error {
+	if !needsShell(command[0]) {
+		return CannotStart(err)
+	}
+	return fmt.Errorf("%w. There is no shell between lockctl and CMD: write -- sh -c %s",
+		CannotStart(err), render.Pasteable(strings.Join(command, " ")))
+}
+
+// MissingDashes refuses a "lockctl run" that has no "--" between the words before and command.
+func MissingDashes(before, command []string) error {
+	text := render.QuotedWords(command)
+	if needsShell(command[0]) { // consul lock has one
+		text = "sh -c " + render.Pasteable(strings.Join(command, " "))
+	}
+	return exit.Usagef("lockctl run: put -- before CMD: lockctl %s -- %s", render.QuotedWords(before), text)
 }

@@ -1,4 +1,4 @@
-package main
+package why
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 // This file has the part of "why" that explains what the waiter of a pool waits for.
 
 // poolRuns returns the runs that wait for the name as one of a pool.
-func (e *explanation) poolRuns() (runs []*api.RunState) {
+func (e *Explanation) poolRuns() (runs []*api.RunState) {
 	for _, w := range render.Shown(e.Waiters) {
 		if run := e.run(runKey{w.User, w.RunID}); w.Any > 0 && run != nil && run.Request != nil {
 			runs = append(runs, run)
@@ -25,14 +25,14 @@ func (e *explanation) poolRuns() (runs []*api.RunState) {
 }
 
 // findPool reads the references for which poolRuns wait, api.MaxRefs at most.
-func (e *explanation) findPool(ctx context.Context, r *request) error {
+func (e *Explanation) findPool(ctx context.Context, r reader) error {
 	var names []string
 	for _, run := range e.poolRuns() {
 		names = append(names, locks.Requested(run.Request)...)
 	}
 	names = locks.Distinct(names)
 	for _, name := range names[:min(len(names), api.MaxRefs)] {
-		state, err := r.cluster.LockGet(ctx, name, append(readOptions(r.Context), client.Most(render.MaxShown))...)
+		state, err := r.cluster.LockGet(ctx, name, r.with(client.Most(render.MaxShown))...)
 		if errors.Is(err, client.ErrForbidden) {
 			continue // the rules have changed since the run was read
 		}
@@ -45,7 +45,7 @@ func (e *explanation) findPool(ctx context.Context, r *request) error {
 }
 
 // poolWaiterLines says what each of poolRuns waits for.
-func (e *explanation) poolWaiterLines() (lines []string) {
+func (e *Explanation) poolWaiterLines() (lines []string) {
 	for _, run := range e.poolRuns() {
 		r := run.Request
 		line := "run " + run.RunID + " waits for " + render.Wanted(locks.Requested(r), r.Any, ", ")
@@ -61,7 +61,7 @@ func (e *explanation) poolWaiterLines() (lines []string) {
 }
 
 // poolMemberLines says who holds each reference of the pools.
-func (e *explanation) poolMemberLines() (lines []string) {
+func (e *Explanation) poolMemberLines() (lines []string) {
 	for _, state := range e.Pool {
 		name, holds := render.Name(state.Ref), state.Holders
 		if len(holds) == 0 && len(state.CoveredBy) > 0 {
@@ -80,6 +80,6 @@ func (e *explanation) poolMemberLines() (lines []string) {
 }
 
 // isInPool reports whether poolMemberLines describes the hold.
-func (e *explanation) isInPool(h api.NamedHold) bool {
+func (e *Explanation) isInPool(h api.NamedHold) bool {
 	return slices.ContainsFunc(e.Pool, func(state *api.LockState) bool { return state.Ref == h.Ref })
 }

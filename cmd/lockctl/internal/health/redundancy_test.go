@@ -1,4 +1,4 @@
-package main
+package health
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/client"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -28,20 +29,20 @@ func statusOf(letters string) *api.Status {
 
 func TestCheckIsOKOnlyIfNothingIsMissingOrDiffers(t *testing.T) {
 	const year = 365 * 24 * time.Hour
-	last := func(change func(*api.Member)) func(*api.Status, *thresholds) {
-		return func(s *api.Status, _ *thresholds) { change(&s.Members[len(s.Members)-1]) }
+	last := func(change func(*api.Member)) func(*api.Status, *Thresholds) {
+		return func(s *api.Status, _ *Thresholds) { change(&s.Members[len(s.Members)-1]) }
 	}
-	ahead := func(d time.Duration) func(*api.Status, *thresholds) {
+	ahead := func(d time.Duration) func(*api.Status, *Thresholds) {
 		return last(func(m *api.Member) { m.ClockOffsetMS = new(d.Milliseconds()) })
 	}
-	valid := func(from, until time.Duration) func(*api.Status, *thresholds) {
+	valid := func(from, until time.Duration) func(*api.Status, *Thresholds) {
 		return last(func(m *api.Member) {
 			m.Certificate = &api.Validity{NotBefore: time.Now().Add(from), NotAfter: time.Now().Add(until)}
 		})
 	}
 	for _, c := range []struct {
 		members string
-		change  func(*api.Status, *thresholds)
+		change  func(*api.Status, *Thresholds)
 		want    string // the beginning of the only problem
 	}{
 		{"v", nil, ""}, {"vvv", nil, ""}, {"vvvvv", nil, ""}, {"vvvvvf", nil, ""},
@@ -51,7 +52,7 @@ func TestCheckIsOKOnlyIfNothingIsMissingOrDiffers(t *testing.T) {
 		{"vf", last(func(m *api.Member) { m.Healthy = false }), "WARNING n2 does not answer"},
 		{"vvvv", last(func(m *api.Member) { m.State = api.MemberLeaving }), "WARNING n4 is still leaving"},
 		{"vvv", last(func(m *api.Member) { m.Replaceable = true }), "WARNING n3 is to be replaced"},
-		{"v", func(_ *api.Status, l *thresholds) { l.voters = 3 }, "WARNING 1 of 3 expected members vote"},
+		{"v", func(_ *api.Status, l *Thresholds) { l.Voters = 3 }, "WARNING 1 of 3 expected members vote"},
 
 		{"vvv", last(func(m *api.Member) { m.Version = "2" }),
 			"WARNING the nodes run 2 different versions: 1 on n1 and n2, 2 on n3"},
@@ -64,24 +65,24 @@ func TestCheckIsOKOnlyIfNothingIsMissingOrDiffers(t *testing.T) {
 		{"vvv", ahead(5 * time.Second), ""},
 		{"vvv", ahead(2 * year), "WARNING the clock of n3 is 730d ahead"},
 		{"vvv", ahead(-6 * time.Second), "WARNING the clock of n3 is 6s behind"},
-		{"vvv", func(s *api.Status, _ *thresholds) {
+		{"vvv", func(s *api.Status, _ *Thresholds) {
 			s.Time, s.Members[1].ClockOffsetMS = s.Time.Add(time.Hour), new(-time.Hour.Milliseconds())
 			s.Members[2].ClockOffsetMS = s.Members[1].ClockOffsetMS
 		}, "WARNING the clock of n1 is 1h0m0s ahead"},
-		{"v", func(s *api.Status, _ *thresholds) { s.Time = s.Time.Add(-year) },
+		{"v", func(s *api.Status, _ *Thresholds) { s.Time = s.Time.Add(-year) },
 			"WARNING by the clock of this machine, the cluster's is 365d behind"},
-		{"v", func(s *api.Status, l *thresholds) { s.BackupAt, l.backup = s.Time.Add(year), time.Hour },
+		{"v", func(s *api.Status, l *Thresholds) { s.BackupAt, l.Backup = s.Time.Add(year), time.Hour },
 			"WARNING the age of the last backup is unknown"},
 
-		{"vvv", func(s *api.Status, l *thresholds) { // its last snapshot is from before a thaw, an upgrade and a backup
-			s.CatchingUp, s.Frozen, s.Level, s.Members[0].MaxLevel, l.backup = true, true, 1, 2, time.Hour
+		{"vvv", func(s *api.Status, l *Thresholds) { // its last snapshot is from before a thaw, an upgrade and a backup
+			s.CatchingUp, s.Frozen, s.Level, s.Members[0].MaxLevel, l.Backup = true, true, 1, 2, time.Hour
 		}, "WARNING n1 has not caught up since it started"},
 
 		{"v", valid(-year, year), ""},
 		{"v", valid(year, 3*year), "CRITICAL clients refuse n1: its certificate is not valid before"},
 		{"vvv", valid(-year, -time.Hour), "WARNING clients refuse n3: its certificate expired at"},
 	} {
-		s, limits := statusOf(c.members), defaultThresholds
+		s, limits := statusOf(c.members), DefaultThresholds
 		if c.change != nil {
 			c.change(s, &limits)
 		}
@@ -97,11 +98,11 @@ func TestCheckIsOKOnlyIfNothingIsMissingOrDiffers(t *testing.T) {
 
 func TestStatusHasColumnsForWhatDiffers(t *testing.T) {
 	s := statusOf("vvv")
-	if got := strings.Fields(render.Screen{}.Lines(statusTable(s))[0]); got[len(got)-1] != "READY" {
+	if got := strings.Fields(render.Screen{}.Lines(StatusTable(s))[0]); got[len(got)-1] != "READY" {
 		t.Errorf("equal members have the columns %q", got)
 	}
 	s.Members[2].TimingMultiplier, s.Members[2].ClusterKeys, s.Members[2].ClockOffsetMS = 2, "bb,aa", new(int64(-9000))
-	rows := statusTable(s).Rows
+	rows := StatusTable(s).Rows
 	if got := fmt.Sprint(rows[0][13:], rows[2][13:]); got != "[1 aa -] [2 bb,aa 9s behind]" {
 		t.Error(got)
 	}
@@ -109,17 +110,9 @@ func TestStatusHasColumnsForWhatDiffers(t *testing.T) {
 
 func TestAddressesMustReachAVoterThatOutlivesAnyMinority(t *testing.T) {
 	for given, want := range map[string]bool{"": true, "ab": true, "abxy": true, "abC": false, "abcde": false} {
-		if _, got := new(app).tooFewVoters(strings.Split(given, ""), strings.Split("abcde", "")); got != want {
+		_, got := tooFewVoters(client.Config{}, strings.Split(given, ""), strings.Split("abcde", ""))
+		if got != want {
 			t.Errorf("%q reach too few of five: %v", given, got)
 		}
-	}
-}
-
-func TestMemberRemoveNamesTheAddressesThatStay(t *testing.T) {
-	s := statusOf("vvvvv")
-	s.Members[4].ClientURL = ""
-	const want = "LOCKD_ADDR=https://n3,https://n4 and the address of n5\n"
-	if got := clientAdvice(s, []string{"n1", "n2"}); !strings.Contains(got, want) {
-		t.Error(got)
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package health
 
 import (
 	"fmt"
@@ -61,11 +61,11 @@ func (t setting) cell(s *api.Status, m api.Member) string {
 }
 
 // findDifferences looks for settings in which the members differ.
-func findDifferences(s *api.Status) (found []problem) {
+func findDifferences(s *api.Status) (found []Problem) {
 	for _, t := range []setting{versionSetting, timingSetting, keysSetting} {
 		if groups := t.groups(s); len(groups) > 1 {
 			what := fmt.Sprintf("the nodes run %d different %s: %s", len(groups), t.plural, strings.Join(groups, ", "))
-			found = append(found, problem{levelWarning, what, t.remedy})
+			found = append(found, Problem{levelWarning, what, t.remedy})
 		}
 	}
 	return found
@@ -117,36 +117,36 @@ func offsetText(offset time.Duration) string {
 }
 
 func clockCell(s *api.Status, m api.Member) string {
-	if offset := clockError(s, m, defaultThresholds.clock, time.Now()); offset != 0 {
+	if offset := clockError(s, m, DefaultThresholds.Clock, time.Now()); offset != 0 {
 		return offsetText(offset)
 	}
 	return ""
 }
 
 // findWrongClocks compares the members' clocks with each other, and with now.
-func findWrongClocks(s *api.Status, limit time.Duration, now time.Time) (found []problem) {
+func findWrongClocks(s *api.Status, limit time.Duration, now time.Time) (found []Problem) {
 	const remedy = "set it, for example with NTP; lockd needs no restart"
 	for _, m := range s.Members {
 		if offset := clockError(s, m, limit, now); offset != 0 {
 			what := fmt.Sprintf("the clock of %s is %s", m.ID, offsetText(offset))
-			found = append(found, problem{levelWarning, what, remedy})
+			found = append(found, Problem{levelWarning, what, remedy})
 		}
 	}
 	offset := s.Time.Add(clusterClock(s, now)).Sub(now)
 	if !s.Time.IsZero() && offset.Abs() > max(limit, ownClockSlack) {
 		what := fmt.Sprintf("by the clock of this machine, the cluster's is %s", offsetText(offset))
-		found = append(found, problem{levelWarning, what, "find the wrong one and " + remedy})
+		found = append(found, Problem{levelWarning, what, "find the wrong one and " + remedy})
 	}
 	return found
 }
 
 // findInvalidCertificates looks for members that a client with the clock now would refuse. That is
 // critical if it would refuse all that answer.
-func findInvalidCertificates(s *api.Status, now time.Time) (found []problem) {
+func findInvalidCertificates(s *api.Status, now time.Time) (found []Problem) {
 	severity := levelCritical
 	for _, m := range s.Members {
 		if why := certificateFault(m, now); why != "" {
-			found = append(found, problem{
+			found = append(found, Problem{
 				what:   fmt.Sprintf("clients refuse %s: its certificate %s", m.ID, why),
 				remedy: "correct its clock, or replace the files of its tls-cert",
 			})

@@ -1,8 +1,9 @@
-package main
+package advice
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"syscall"
 
@@ -12,8 +13,8 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// explain says what went wrong and what to do. It returns "" if there is nothing to say.
-func explain(err error) string {
+// Explain says what went wrong and what to do. It returns "" if there is nothing to say.
+func Explain(err error) string {
 	own, isOwn := errors.AsType[*exit.Error](err)
 	if err == nil || isOwn && own.Err == nil {
 		return ""
@@ -31,9 +32,27 @@ func explain(err error) string {
 	return text
 }
 
-// refusal turns the API's refusal into an error for people. With -o json it also
+// Access describes how lockctl has tried to reach the cluster.
+type Access struct {
+	// SocketDenied says that lockctl would have used the Unix socket of a node, if it were root.
+	SocketDenied bool
+	// FromCredentials says that the addresses are those in the credentials.
+	FromCredentials bool
+}
+
+// SayRemedies says how else commandLine could reach the cluster, if err and its exit code call for that.
+func (a Access) SayRemedies(out *render.Printer, commandLine string, err error, code int) {
+	if a.SocketDenied && Explain(err) != "" && (code == exit.Denied || code == exit.NoQuorum) {
+		out.Say("a node runs on this machine. Set LOCKD_CREDENTIALS, or run: sudo %s", commandLine)
+	}
+	if a.FromCredentials && errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrNoLeader) {
+		out.Say("if members were replaced, the addresses in the credentials are out of date: get new ones")
+	}
+}
+
+// Refusal turns the API's refusal into an error for people. With -o json it also
 // prints the API's own error to stdout.
-func (a *app) refusal(err error) error {
+func Refusal(out *render.Printer, err error) error {
 	refused, ok := errors.AsType[*client.Error](err)
 	if !ok || errors.As(err, new(*exit.Error)) {
 		return err
@@ -42,23 +61,25 @@ func (a *app) refusal(err error) error {
 	if code == exit.NoQuorum {
 		return err
 	}
-	if a.out.Format == render.FormatJSON && refused.Problem.Code != "" {
-		if err := a.out.PrintJSON(&refused.Problem); err != nil {
+	if out.Format == render.FormatJSON && refused.Problem.Code != "" {
+		if err := out.PrintJSON(&refused.Problem); err != nil {
 			return err
 		}
 	}
-	text := refusalText(&refused.Problem)
-	if code == exit.Denied && refused.Problem.User == "" {
+	text := RefusalText(err)
+	if code == exit.Denied && refused.Problem.User == "" && !errors.As(err, new(*explainedError)) {
 		text = err.Error() // each node, or a proxy before it, may say something else
-	}
-	if explained, ok := errors.AsType[*explainedError](err); ok {
-		text = explained.text
 	}
 	return exit.With(code, errors.New(text))
 }
 
-// refusalText says what was refused and who is in the way.
-func refusalText(p *api.Problem) string {
+// RefusalText says what was refused and who is in the way. err must wrap a client.Error.
+func RefusalText(err error) string {
+	if explained, ok := errors.AsType[*explainedError](err); ok {
+		return explained.text
+	}
+	refused, _ := errors.AsType[*client.Error](err)
+	p := &refused.Problem
 	// lockctl misspells no field. Version 0.1.0 has no code for an unknown one.
 	field, _, found := strings.Cut(p.Detail, " is unknown; leave it out")
 	if found && p.Code == api.CodeInvalidRequest {
@@ -78,4 +99,15 @@ func refusalText(p *api.Problem) string {
 		reasons = []string{p.Detail}
 	}
 	return string(p.Code) + ": " + strings.Join(reasons, "; ")
+}
+
+// ProfileFailed adds what to do to an error of client.Profile.
+func ProfileFailed(err error) error {
+	if errors.Is(err, client.ErrConfig) {
+		return exit.Usagef("--node: %v", err)
+	}
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Problem.Code == api.CodeNotFound {
+		return fmt.Errorf("%w\nlockd 0.1.0 takes no profiles: upgrade the node", err)
+	}
+	return err
 }

@@ -1,4 +1,4 @@
-package main
+package health
 
 import (
 	"fmt"
@@ -11,9 +11,9 @@ const maxVoters = 5
 
 // findMissingVotes looks for members that give less redundancy than their number suggests. It leaves
 // voters that fail to findProblems.
-func findMissingVotes(s *api.Status, leastVoters int) (found []problem) {
+func findMissingVotes(s *api.Status, leastVoters int) (found []Problem) {
 	warn := func(remedy, format string, args ...any) {
-		found = append(found, problem{levelWarning, fmt.Sprintf(format, args...), remedy})
+		found = append(found, Problem{levelWarning, fmt.Sprintf(format, args...), remedy})
 	}
 	_, voters := countVoters(s, answers)
 	for _, m := range s.Members {

@@ -1,9 +1,6 @@
-package main
+package health
 
 import (
-	"encoding/json"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +8,14 @@ import (
 
 	"lockd/api"
 )
+
+// exampleStatus has a leader, a follower and a voter that does not answer.
+func exampleStatus() *api.Status {
+	s := statusOf("vvv")
+	s.Members[0].Role, s.Members[1].Role = "leader", "follower"
+	s.Members[2] = api.Member{ID: "n3", State: api.MemberVoter, Suffrage: "voter", Trouble: "connection refused"}
+	return s
+}
 
 // wellStatus is exampleStatus with three voters that have no problem.
 func wellStatus() *api.Status {
@@ -64,7 +69,7 @@ func TestWeighFindsWhatIsWrongWithTheMembers(t *testing.T) {
 	} {
 		s := wellStatus()
 		c.change(&s.Members[1])
-		found := findProblems(s, defaultThresholds)
+		found := findProblems(s, DefaultThresholds)
 		if c.want == levelOK {
 			if len(found) != 0 {
 				t.Errorf("%s: %+v", c.name, found)
@@ -93,8 +98,8 @@ func TestItIsCriticalIfCommandsMustWaitForATroubledVoter(t *testing.T) {
 		s := wellStatus()
 		c.n2(&s.Members[1])
 		c.n3(&s.Members[2])
-		found := findProblems(s, defaultThresholds)
-		isIt := func(p problem) bool { return p.level == levelCritical && strings.Contains(p.what, c.part) }
+		found := findProblems(s, DefaultThresholds)
+		isIt := func(p Problem) bool { return p.level == levelCritical && strings.Contains(p.what, c.part) }
 		if !slices.ContainsFunc(found, isIt) || !hasQuorum(s) {
 			t.Errorf("%s: quorum %v, %+v", c.name, hasQuorum(s), found)
 		}
@@ -159,7 +164,7 @@ func TestARoleSaysWhatAMemberDoes(t *testing.T) {
 		"leaving":  {Healthy: true, Suffrage: "voter", State: api.MemberLeaving, Role: "follower"},
 		"down":     {Suffrage: "voter", State: api.MemberLeaving},
 	} {
-		if got := roleText(m); got != want {
+		if got := RoleText(m); got != want {
 			t.Errorf("%+v: %s, want %s", m, got, want)
 		}
 	}
@@ -176,9 +181,9 @@ func TestTheWorstProblemIsTheState(t *testing.T) {
 		{[]level{levelCritical, levelUnknown}, levelCritical},
 		{[]level{levelWarning, levelUnknown}, levelUnknown},
 	} {
-		var h health
+		var h Report
 		for _, s := range c.problems {
-			h.add(problem{level: s})
+			h.add(Problem{level: s})
 		}
 		if h.level != c.want {
 			t.Errorf("%v: %v", c.problems, h.level)
@@ -186,54 +191,11 @@ func TestTheWorstProblemIsTheState(t *testing.T) {
 	}
 }
 
-func TestRunsThatWaitForEachOtherAreACircle(t *testing.T) {
-	waits := func(run string, behind ...string) *api.RunState {
-		return &api.RunState{RunID: run, Request: &api.RunRequest{Blockers: blockedBy(behind...)}}
-	}
-	runs := []*api.RunState{{RunID: "x"}, waits("a", "x", "b"), waits("b", "c"), waits("c", "a")}
-	if got := findCircle(runs); !slices.Equal(got, []string{"a", "b", "c", "a"}) {
-		t.Errorf("%q", got)
-	}
-	if got := findCircle(append(runs[:3:3], waits("c", "x"))); got != nil {
-		t.Errorf("%q where there is none", got)
-	}
-}
-
 func TestANodeThatHasNotCaughtUpIsAWarning(t *testing.T) {
 	s := wellStatus()
 	s.CatchingUp = true
-	found := findProblems(s, defaultThresholds)
+	found := findProblems(s, DefaultThresholds)
 	if len(found) != 1 || found[0].level != levelWarning || !strings.Contains(found[0].what, "n1 has not caught up") {
 		t.Errorf("%+v", found)
-	}
-}
-
-// A real node that knows its leader catches up too soon for a test.
-func TestNothingIsGreenWhileTheNodeCatchesUp(t *testing.T) {
-	s := wellStatus()
-	s.CatchingUp = true
-	for i := range s.Members {
-		s.Members[i].ClientURL = ""
-	}
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(api.HeaderNode, "n1")
-		var answer any = api.KeyList{}
-		if r.URL.Path == "/v1/status" {
-			answer = s
-		}
-		_ = json.NewEncoder(w).Encode(answer) // lockctl reports a failure
-	}))
-	t.Cleanup(node.Close)
-	for line, want := range map[string]int{"status": 0, "check": 1, "check --serving": 1} {
-		t.Run(line, func(t *testing.T) {
-			t.Parallel()
-			var said strings.Builder
-			a := testApp(&said)
-			code := a.run(t.Context(), strings.Fields("lockctl --timeout 30s --addr "+node.URL+" "+line))
-			text := strings.ToLower(said.String())
-			if code != want || !strings.Contains(text, "warning: n1 has not caught up") || strings.Contains(text, "ok:") {
-				t.Errorf("exit code %d:\n%s", code, &said)
-			}
-		})
 	}
 }

@@ -1,12 +1,10 @@
-package main
+package advice
 
 import (
 	"context"
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/urfave/cli/v2"
 
 	"lockd/api"
 	"lockd/client"
@@ -24,23 +22,31 @@ const (
 	maxHinted = 4
 )
 
-// startKindHints looks for uses of the other kind of name while the command goes on, and passes them to
+// Subject describes the names of a command.
+type Subject struct {
+	Kind  locks.Kind
+	Names []string
+	// Tree is --tree, Timeout is --timeout, and Options are those of the command's own reads.
+	Tree    bool
+	Timeout time.Duration
+	Options []client.ReadOption
+}
+
+// StartKindHints looks for uses of the other kind of name while the command goes on, and passes them to
 // say. A read that fails or is forbidden gives no hint. The caller must call wait.
-func startKindHints(
-	ctx context.Context, c *cli.Context, cluster *client.Client, k locks.Kind, names []string, say func(string, ...any),
-) (wait func()) {
-	options, tree := append(readOptions(c), client.Most(1)), c.Bool("tree")
-	ctx, cancel := context.WithTimeout(ctx, min(hintTime, c.Duration("timeout")))
+func StartKindHints(ctx context.Context, cluster *client.Client, s Subject, say func(string, ...any)) (wait func()) {
+	options := append(slices.Clip(s.Options), client.Most(1))
+	ctx, cancel := context.WithTimeout(ctx, min(hintTime, s.Timeout))
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		defer cancel()
-		for _, name := range names[:min(len(names), maxHinted)] {
+		for _, name := range s.Names[:min(len(s.Names), maxHinted)] {
 			hint := ""
-			if k == locks.Key {
+			if s.Kind == locks.Key {
 				hint = keyHint(ctx, cluster, name, options)
 			} else {
-				hint = referenceHint(ctx, cluster, locks.Clean(name), tree, options)
+				hint = referenceHint(ctx, cluster, locks.Clean(name), s.Tree, options)
 			}
 			if hint != "" {
 				say("note: %s", hint)
@@ -48,11 +54,6 @@ func startKindHints(
 		}
 	}()
 	return func() { <-done }
-}
-
-// hintKinds is startKindHints for a command whose arguments are names of kind k.
-func (a *app) hintKinds(ctx context.Context, r *request, k locks.Kind) (wait func()) {
-	return startKindHints(ctx, r.Context, r.cluster, k, r.args, a.out.Say)
 }
 
 // keyHint says if a tree lock covers the name of a key, or if the reference of that name is in use.

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"syscall"
+	"time"
+
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/lockenv"
+	"lockd/cmd/lockctl/internal/locks"
+)
+
+// enterOuterLock is for "run" inside another one. If an outer run holds what CMD needs, CMD
+// takes the place of lockctl with --inside, and cannot start without. For a pool, the other references may do.
+func (x *execution) enterOuterLock(ctx context.Context) error {
+	k := locks.Reference
+	if x.isKey {
+		k = locks.Key
+	}
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.timeout)
+	defer cancel()
+	found, err := x.env.OuterLocks(ctx, x.cluster, k, locks.Wants(x.names, x.want), x.limit)
+	if err != nil || len(found) == 0 {
+		return err
+	}
+	covering := lockenv.Covering(found, cmp.Or(int(x.anyOf), len(x.names)))
+	switch rest := lockenv.RestOfPool(x.names, x.anyOf, found); {
+	case covering != nil && x.inside:
+		return x.runInside(covering)
+	case rest != nil:
+		x.names = rest
+		return nil
+	case covering != nil:
+		return covering[0].Refusal("To run " + x.command[0] + " under that lock, add --inside")
+	}
+	return found[0].Refusal("Let the outer lockctl take all that the inner one needs")
+}
+
+// runInside replaces lockctl with CMD, which gets the variables of the locks.
+func (x *execution) runInside(held []lockenv.OuterLock) error {
+	tokens, slots := make(map[string]uint64), make(map[string]int)
+	for _, l := range held {
+		if tokens[l.Name] = l.Token; l.Slot != nil {
+			slots[l.Name] = int(*l.Slot)
+		}
+	}
+	names, values := sortedTokens(tokens)
+	variables := lockenv.Variables(held[0].Run, "", names, values)
+	if len(slots) > 0 || x.hasSlots() {
+		variables = append(variables, lockenv.SlotVariable(names, slots))
+	}
+	return advice.CannotStart(syscall.Exec(x.path, x.command, x.env.With(variables)))
+}

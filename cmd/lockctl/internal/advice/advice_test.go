@@ -1,0 +1,51 @@
+package advice
+
+import (
+	"errors"
+	"strings"
+	"syscall"
+	"testing"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+)
+
+func TestMemberRemoveNamesTheAddressesThatStay(t *testing.T) {
+	s := new(api.Status)
+	for _, id := range strings.Fields("n1 n2 n3 n4 n5") {
+		s.Members = append(s.Members, api.Member{ID: id, ClientURL: "https://" + id})
+	}
+	s.Members[4].ClientURL = ""
+	const want = "LOCKD_ADDR=https://n3,https://n4 and the address of n5\n"
+	if got := UpdateClients(s, []string{"n1", "n2"}); !strings.Contains(got, want) {
+		t.Error(got)
+	}
+}
+
+func TestPatternsPointToTheirTree(t *testing.T) {
+	for name, want := range map[string]string{
+		"prod/": "write prod --tree", "/prod//": "write prod --tree", "prod/.": "write prod --tree",
+		"prod/*": "write prod --tree", "prod/**": "write prod --tree", "prod/...": "write prod --tree",
+		"prod*": "write prod --tree", "prod/db-*": "write prod --tree", "a/b/*/c": "write a/b --tree",
+		"*": "No lock covers all", "prod": "", "/var/lock/x": "", "/": "",
+	} {
+		if got := treeNote(name, false); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
+func TestAnErrorComesWithTheNextStep(t *testing.T) {
+	for want, err := range map[string]error{
+		"":                                   exit.Silent(exit.Lost),
+		"run: wrong\nTry: lockctl --help":    exit.Usagef("lockctl run: wrong"),
+		"\nIs the cluster running?":          syscall.ECONNREFUSED,
+		"\nThe cluster has no leader.":       errors.Join(client.ErrNoLeader, syscall.ECONNREFUSED),
+		"releases it: lockctl release 'a b'": MayBeHeld(client.ErrOutcomeUnknown, "release", "a b"),
+	} {
+		if got := Explain(err); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%v: %q lacks %q", err, got, want)
+		}
+	}
+}

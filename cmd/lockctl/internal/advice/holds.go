@@ -1,0 +1,57 @@
+package advice
+
+import (
+	"errors"
+	"fmt"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// MayBeHeld adds the command that releases a lock to the error of its acquire, if that may have
+// been granted.
+func MayBeHeld(err error, release ...string) error {
+	if !errors.Is(err, client.ErrOutcomeUnknown) {
+		return err
+	}
+	return fmt.Errorf("%w\nThe lock may be held now. This releases it: lockctl %s", err, render.QuotedWords(release))
+}
+
+// MayHoldReferences is MayBeHeld for the error of ask, which may be for a pool. release is the command
+// that releases references. isNewRun says that the run holds nothing else.
+func MayHoldReferences(err error, ask api.LockAcquire, isNewRun bool, release ...string) error {
+	release = append(release, "--run-id", ask.RunID)
+	switch {
+	case ask.Any == 0:
+		for _, want := range ask.Refs {
+			release = append(release, want.Ref)
+		}
+		return MayBeHeld(err, release...)
+	case isNewRun:
+		return MayBeHeld(err, "runs", "release", ask.RunID)
+	case errors.Is(err, client.ErrOutcomeUnknown): // a release of the whole pool would be refused
+		return fmt.Errorf("%w\nA part of the pool may be held now. This shows which: lockctl runs show %s",
+			err, render.Pasteable(ask.RunID))
+	}
+	return err
+}
+
+// SayPrevious warns if the last holder's session expired or its hold was broken.
+func SayPrevious(out *render.Printer, name string, p *api.Previous) {
+	if p != nil {
+		out.Say("the last holder of %s, run %s, ended badly (%s): check what it left behind", render.Name(name), p.RunID, p.End)
+	}
+}
+
+// BreakCommand returns the command that breaks one hold.
+func BreakCommand(n *locks.Entry, h api.Hold, reason string) string {
+	return fmt.Sprintf("lockctl break %s%s --token %d --reason %s", n.Kind.Flag(), render.Pasteable(n.Name), h.Token, render.Pasteable(reason))
+}
+
+// RemoveCommand returns the command that takes one request out of the queue.
+func RemoveCommand(n *locks.Entry, w api.Wait, reason string) string {
+	return fmt.Sprintf("lockctl break %s%s --request %d --reason %s",
+		n.Kind.Flag(), render.Pasteable(n.Name), w.Request, render.Pasteable(reason))
+}

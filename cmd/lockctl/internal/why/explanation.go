@@ -1,0 +1,254 @@
+package why
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// maxRuns bounds the runs that one explanation looks at.
+const maxRuns = 64
+
+// Explanation is the JSON form of "why".
+type Explanation struct {
+	*locks.Entry `json:"-"`
+
+	// Either Key or Lock is the name as the API answers it.
+	Key  *api.KeyState  `json:"key,omitempty"`
+	Lock *api.LockState `json:"lock,omitempty"`
+	// State is free, held, delayed (by a lock delay or min_hold), covered (by a tree lock above) or
+	// queued (not held, but others wait before you).
+	State string `json:"state"`
+	// Above lists requests for a whole tree above the reference. New requests below
+	// wait behind them.
+	Above []TreeRequest `json:"above"`
+	// Runs lists the runs in the way, with all that they hold and wait for.
+	Runs []*api.RunState `json:"runs"`
+	// Pool lists the references of the pools for which the waiting requests wait.
+	Pool []*api.LockState `json:"pool,omitempty"`
+	// Circle lists runs that wait for each other, if any. The last one is the first again.
+	Circle []string `json:"circle,omitempty"`
+	// Next lists what you can do.
+	Next []Step `json:"next"`
+}
+
+// TreeRequest is a waiting request for the whole tree at Ref.
+type TreeRequest struct {
+	Ref   string `json:"ref"`
+	User  string `json:"user,omitempty"`
+	RunID string `json:"run_id"`
+}
+
+// Step is a command to copy.
+type Step struct {
+	Command string `json:"command"`
+	Effect  string `json:"effect"`
+}
+
+// reader reads the cluster for one explanation.
+type reader struct {
+	cluster *client.Client
+	options []client.ReadOption
+}
+
+// with returns the options of all reads, followed by more.
+func (r reader) with(more ...client.ReadOption) []client.ReadOption {
+	return slices.Concat(r.options, more)
+}
+
+// Explain reads a name and all that is in its way, each read with options. It returns the errors of
+// the client as they are.
+func Explain(
+	ctx context.Context, cluster *client.Client, k locks.Kind, name string, options ...client.ReadOption,
+) (*Explanation, error) {
+	r := reader{cluster, options}
+	n, err := k.Get(ctx, r.cluster, name, r.with(client.Most(locks.MaxRead))...)
+	if err != nil {
+		return nil, err
+	}
+	e := &Explanation{Entry: n, Above: []TreeRequest{}, Runs: []*api.RunState{}}
+	switch answer := n.Answer.(type) {
+	case *api.KeyState:
+		e.Key = answer
+	case *api.LockState:
+		e.Lock = answer
+		for _, w := range answer.WaitingAbove {
+			if !w.Parked {
+				e.Above = append(e.Above, TreeRequest{Ref: w.Ref, User: w.User, RunID: w.RunID})
+			}
+		}
+	}
+	switch {
+	case slices.ContainsFunc(n.Holders, func(h api.Hold) bool { return h.RunID != "" }):
+		e.State = "held"
+	case len(n.Holders) > 0:
+		e.State = "delayed"
+	case len(n.CoveredBy) > 0:
+		e.State = "covered"
+	case len(e.Above) > 0, slices.ContainsFunc(n.Waiters, func(w api.Wait) bool { return !w.Parked }):
+		e.State = "queued"
+	default:
+		e.State = "free"
+	}
+	if err := e.findRuns(ctx, r); err != nil {
+		return nil, err
+	}
+	if err := e.findPool(ctx, r); err != nil {
+		return nil, err
+	}
+	e.Circle = findCircle(e.Runs)
+	e.Next = e.Steps()
+	if e.State == "free" {
+		return e, e.hintOtherKind(ctx, r)
+	}
+	return e, nil
+}
+
+// findRuns reads the runs that a new request would wait for, the runs that they wait
+// for, and so on.
+func (e *Explanation) findRuns(ctx context.Context, r reader) error {
+	var queue []runKey
+	for _, h := range e.CoveringHolds() {
+		queue = append(queue, runKey{h.User, h.RunID})
+	}
+	for _, w := range e.Waiters {
+		queue = append(queue, runKey{w.User, w.RunID})
+	}
+	for _, t := range e.Above {
+		queue = append(queue, runKey{t.User, t.RunID})
+	}
+	for ; len(queue) > 0 && len(e.Runs) < maxRuns; queue = queue[1:] {
+		if queue[0].id == "" || e.run(queue[0]) != nil {
+			continue
+		}
+		options := r.with(client.Most(locks.MaxRead), client.OfUser(queue[0].user))
+		run, err := r.cluster.RunGet(ctx, queue[0].id, options...)
+		if errors.Is(err, client.ErrUserNotFound) {
+			continue // the hold has outlived its user
+		}
+		if err != nil {
+			return err
+		}
+		e.Runs = append(e.Runs, run)
+		if run.Request != nil {
+			queue = append(queue, blockingRuns(run.Request.Blockers)...)
+		}
+	}
+	return nil
+}
+
+func (e *Explanation) run(id runKey) *api.RunState { return findRun(e.Runs, id) }
+
+func findRun(runs []*api.RunState, id runKey) *api.RunState {
+	for _, r := range runs {
+		if (runKey{r.User, r.RunID}) == id {
+			return r
+		}
+	}
+	return nil
+}
+
+// findCircle finds runs that wait for each other. The cluster refuses a request that
+// would deadlock, except when it is about a slot of a name with a limit, or about a pool.
+func findCircle(runs []*api.RunState) (ids []string) {
+	var visit func(path []runKey, visited map[runKey]bool) []runKey
+	visit = func(path []runKey, visited map[runKey]bool) []runKey {
+		run := findRun(runs, path[len(path)-1])
+		if run == nil || run.Request == nil {
+			return nil
+		}
+		for _, next := range blockingRuns(run.Request.Blockers) {
+			if next == path[0] {
+				return append(path, next)
+			}
+			if !visited[next] {
+				visited[next] = true
+				if found := visit(append(slices.Clone(path), next), visited); found != nil {
+					return found
+				}
+			}
+		}
+		return nil
+	}
+	for _, r := range runs {
+		if found := visit([]runKey{{r.User, r.RunID}}, make(map[runKey]bool)); found != nil {
+			for _, run := range found {
+				ids = append(ids, run.id)
+			}
+			return ids
+		}
+	}
+	return nil
+}
+
+// Steps lists what can be done.
+func (e *Explanation) Steps() []Step {
+	name := e.Kind.Flag() + render.Pasteable(e.Name)
+	if e.State == "free" {
+		return []Step{{"lockctl run " + name + " -- CMD", "take it"}}
+	}
+	all := []Step{
+		e.runStep(),
+		{"lockctl watch " + render.Pasteable(e.Name), "see when something happens to it"},
+		{"lockctl history " + name, "see how its last holds ended"},
+	}
+	for _, h := range render.Shown(e.Holders) {
+		if h.RunID != "" {
+			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), "take it away from " + h.RunID + ", if that is dead"})
+		} else if !h.MinHoldUntil.IsZero() {
+			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), "open it now"})
+		}
+	}
+	if len(e.Waiters) > 0 && e.Waiters[0].Request != 0 {
+		w := e.Waiters[0]
+		all = append(all, Step{advice.RemoveCommand(e.Entry, w, "WHY"), "take " + w.RunID + " out of the queue"})
+	}
+	for _, h := range e.CoveredBy {
+		if h.RunID != "" {
+			command := "lockctl runs show " + render.Pasteable(h.RunID)
+			if h.User != "" {
+				command += " --user " + h.User
+			}
+			all = append(all, Step{command, "see the tree lock that covers it"})
+		}
+	}
+	for _, t := range render.Shown(e.Above) {
+		all = append(all, Step{"lockctl why " + render.Pasteable(t.Ref), "see what " + t.RunID + " waits for"})
+	}
+	return all
+}
+
+// runStep returns the step that takes a name which is in use.
+func (e *Explanation) runStep() Step {
+	command := "lockctl run " + e.Kind.Flag() + render.Pasteable(e.Name) + " -- CMD"
+	if e.Kind == locks.Reference && e.Limit > 1 {
+		command = fmt.Sprintf("lockctl run --limit %d %s -- CMD", e.Limit, render.Pasteable(e.Name))
+		if e.HolderCount < int(e.Limit) && e.WaiterCount+len(e.Above)+len(e.CoveredBy) == 0 {
+			return Step{command, "take a free slot"}
+		}
+	}
+	return Step{command, fmt.Sprintf("wait for it, as number %d of the queue", e.WaiterCount+1)}
+}
+
+// hintOtherKind helps somebody who confuses keys and references.
+func (e *Explanation) hintOtherKind(ctx context.Context, r reader) error {
+	other := locks.Key
+	if e.Kind == locks.Key {
+		other = locks.Reference
+	}
+	n, err := other.Get(ctx, r.cluster, e.Name, r.options...)
+	if errors.Is(err, client.ErrInvalidRequest) || errors.Is(err, client.ErrForbidden) {
+		return nil // not every key is a valid reference, and a rule is for one kind
+	}
+	if err == nil && !n.Free() {
+		e.Next = append(e.Next, Step{"lockctl why " + other.Flag() + render.Pasteable(n.Name), "the " + string(other) + " of that name is in use"})
+	}
+	return err
+}

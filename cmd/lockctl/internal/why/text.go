@@ -1,0 +1,172 @@
+package why
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/api"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// Text explains the name to a person.
+func (e *Explanation) Text(on render.Screen) string {
+	var b strings.Builder
+	b.WriteString(e.headline(on) + "\n")
+	section := func(title string, lines []string) {
+		if len(lines) > 0 {
+			b.WriteString("\n" + on.Paint(render.Bold, title) + "\n")
+			for _, l := range render.Shown(lines) {
+				b.WriteString("  " + render.Printable(l) + "\n")
+			}
+			b.WriteString(moreText(len(lines)))
+		}
+	}
+	for _, h := range render.Shown(e.Holders) {
+		b.WriteString("\n")
+		for _, fact := range e.facts(h) {
+			if fact[1] != "" {
+				fmt.Fprintf(&b, "  %-8s %s\n", fact[0], render.Printable(fact[1]))
+			}
+		}
+	}
+	b.WriteString(moreText(e.HolderCount))
+	section("Above it", e.aboveLines())
+	if len(e.Waiters) > 0 {
+		b.WriteString("\n" + strings.Join(on.Lines(queueTable(render.Shown(e.Waiters))), ""))
+		b.WriteString(moreText(e.WaiterCount))
+	}
+	section("Waiting for a pool", e.poolWaiterLines())
+	section("In the pool", e.poolMemberLines())
+	section("In the way elsewhere", e.elsewhereLines())
+	if len(e.Circle) > 0 {
+		section("Circle", []string{strings.Join(e.Circle, " -> ") + " wait for each other: none goes on until somebody else releases a lock"})
+	}
+	longest := 0
+	for _, s := range e.Next {
+		longest = max(longest, len(s.Command))
+	}
+	var next []string
+	for _, s := range e.Next {
+		next = append(next, fmt.Sprintf("%-*s  # %s", longest, s.Command, s.Effect))
+	}
+	section("Next", next)
+	return b.String()
+}
+
+// moreText says how many of a list are not shown.
+func moreText(count int) string {
+	if count <= render.MaxShown {
+		return ""
+	}
+	return fmt.Sprintf("  ... and %d more\n", count-render.MaxShown)
+}
+
+func (e *Explanation) headline(on render.Screen) string {
+	name := string(e.Kind) + " " + render.Name(e.Name)
+	switch {
+	case e.State == "free":
+		return name + " is " + on.Paint(render.Green, "free")
+	case e.State == "covered":
+		return name + " is " + on.Paint(render.Yellow, "covered") + ": " + render.Printable(render.Run(e.CoveredBy[0].RunID)) + " holds a lock of a whole tree above it"
+	case e.State == "delayed":
+		return name + " is " + on.Paint(render.Yellow, "closed") + " " + render.Closed(e.Holders[0])
+	case e.State == "queued" && len(e.Waiters) == 0:
+		return name + " is not held, but run " + render.Printable(e.Above[0].RunID) + " " + on.Paint(render.Yellow, "waits for all of "+render.Printable(e.Above[0].Ref))
+	case e.State == "queued":
+		return name + " is not held, but " + on.Paint(render.Yellow, "others wait for it")
+	case e.Kind == locks.Reference && e.Limit > 1:
+		return fmt.Sprintf("%s is %s by %d of at most %d runs", name, on.Paint(render.Red, "held"), e.HolderCount, e.Limit)
+	case len(e.Holders) == 1:
+		return name + " is " + on.Paint(render.Red, "held") + " by " + render.Printable(render.Run(e.Holders[0].RunID))
+	}
+	return fmt.Sprintf("%s is %s by %d runs", name, on.Paint(render.Red, "held"), e.HolderCount)
+}
+
+// facts describes one hold.
+func (e *Explanation) facts(h api.Hold) [][2]string {
+	pid, waits, left := "", "", "until its session "+h.Session+" ends"
+	if h.Client.PID != 0 {
+		pid = fmt.Sprint(h.Client.PID)
+	}
+	if run := e.run(runKey{h.User, h.RunID}); run != nil && run.Request != nil {
+		waits = "itself for " + requestText(run.Request) + ", " + render.Behind(run.Request.Blockers)
+	}
+	switch {
+	case h.ExpiresInMS != nil:
+		left = render.Span(*h.ExpiresInMS) + " of its lease, unless its client renews it"
+	case h.RunID == "":
+		left = "closed " + render.Closed(h)
+	case !h.EndsAt.IsZero():
+		rest := max(time.Until(h.EndsAt), 0).Milliseconds()
+		left = render.Span(rest) + ": it ends by itself at " + render.Time(h.EndsAt)
+	case h.Session == "":
+		left = "no end: it has no session and stays until it is released or broken"
+	}
+	heard := ""
+	if h.LastHeardMS != nil {
+		heard = render.Span(*h.LastHeardMS) + " ago"
+	}
+	return [][2]string{
+		{"run", render.Run(h.RunID) + " (" + render.Mode(h) + ")"},
+		{"user", h.User}, {"token", fmt.Sprint(h.Token)}, {"slot", render.Slot(h)}, {"limit", render.Limit(h.Limit)},
+		{"host", h.Client.Host}, {"pid", pid}, {"program", h.Client.Name},
+		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + render.Span(h.HeldMS) + " ago)"},
+		{"reason", h.Reason}, {"heard", heard}, {"left", left}, {"waits", waits},
+	}
+}
+
+// aboveLines describes tree locks above the reference, and requests for them.
+func (e *Explanation) aboveLines() []string {
+	var lines []string
+	for _, h := range e.CoveredBy {
+		lines = append(lines, fmt.Sprintf("the whole tree (%s, token %d) is held by %s", render.Mode(h.Hold), h.Token, render.Hold(h.Hold)))
+	}
+	for _, t := range e.Above {
+		lines = append(lines, fmt.Sprintf("run %s waits for all of %s: new requests wait behind it", t.RunID, t.Ref))
+	}
+	return lines
+}
+
+// elsewhereLines describes what the runs in the way hold elsewhere: below a reference
+// whose tree is wanted, or what a holder waits for itself.
+func (e *Explanation) elsewhereLines() []string {
+	var lines []string
+	for _, run := range e.Runs {
+		if run.Hidden {
+			lines = append(lines, fmt.Sprintf("run %s also holds or wants names that you may not read", run.RunID))
+		}
+		holdsIt := slices.ContainsFunc(e.Holders, func(h api.Hold) bool { return h.User == run.User && h.RunID == run.RunID })
+		for _, h := range run.Holds {
+			name := h.Key + h.Ref
+			told := name == e.Name || slices.ContainsFunc(e.CoveredBy, func(c api.NamedHold) bool { return c.Token == h.Token })
+			if told || e.isInPool(h) || holdsIt && !strings.HasPrefix(name, e.Name+"/") {
+				continue
+			}
+			lines = append(lines, fmt.Sprintf("run %s holds %s (%s) for %s, token %d", run.RunID, name, render.Mode(h.Hold), render.Span(h.HeldMS), h.Token))
+		}
+	}
+	return lines
+}
+
+// queueTable lists the waiting requests of one name in their order.
+func queueTable(waiters []api.Wait) *render.Table {
+	t := &render.Table{Columns: []string{"QUEUE", "RUN", "MODE", "WAITS", "BEHIND", "CLIENT", "LIMIT", "POOL", "REQUEST"}}
+	for _, w := range waiters {
+		t.Add(w.Position, w.RunID, w.Mode, render.Span(w.WaitedMS),
+			strings.TrimPrefix(render.Behind(w.Blockers), "behind "), render.Client(w.Client),
+			render.Limit(w.Limit), render.Pool(w), render.Token(w.Request))
+	}
+	return t
+}
+
+// requestText names what a request waits for, in a cell or a short line.
+func requestText(r *api.RunRequest) string {
+	text := render.Wanted(locks.Requested(r), r.Any, " ")
+	if r.Parked {
+		text += " (parked)"
+	}
+	return text
+}
