@@ -24,7 +24,7 @@ part of a rotated log, also as .gz or .bz2. The cluster is not asked.
 			&cli.BoolFlag{Name: "overlap", Usage: "accept files that begin or end at different changes, as those of a busy cluster do"},
 		},
 		Action: func(c *cli.Context) error {
-			names, err := a.arguments(c, 1, -1)
+			names, err := a.line.Arguments(c, 1, -1)
 			if err != nil {
 				return err
 			}

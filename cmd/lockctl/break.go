@@ -42,7 +42,7 @@ numbers. The waiter is told the reason and does not queue again: its lockctl exi
 		},
 		BashComplete: a.complete(completeKind),
 		Action: func(c *cli.Context) error {
-			args, err := a.arguments(c, 1, 1)
+			args, err := a.line.Arguments(c, 1, 1)
 			if err != nil {
 				return err
 			}
@@ -106,7 +106,7 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 
 // confirmBreak asks the user to type the name.
 func (a *app) confirmBreak(ctx context.Context, n *locks.Entry, reason string) error {
-	if len(n.Holders) > 1 || !a.canAsk() {
+	if len(n.Holders) > 1 || !a.line.CanAsk() {
 		text := "there is no terminal on which you could confirm: choose the hold by its token:"
 		if len(n.Holders) > 1 {
 			text = fmt.Sprintf("%s has %d holders: choose one by its token:", n.Name, len(n.Holders))
@@ -116,7 +116,7 @@ func (a *app) confirmBreak(ctx context.Context, n *locks.Entry, reason string) e
 		}
 		return exit.Usagef("%s", text)
 	}
-	return a.confirm(ctx, n.Name, "break it", "nothing was broken")
+	return a.line.Confirm(ctx, n.Name, "break it", "nothing was broken")
 }
 
 // removeWaiter takes the request that --request names out of the queue of n.

@@ -12,6 +12,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
@@ -19,9 +20,6 @@ import (
 )
 
 const (
-	// completionFlag is the last argument when a shell asks for candidates. Package
-	// cli then calls BashComplete instead of the command's action.
-	completionFlag = "--generate-shell-completion"
 	// completionTimeout bounds what a press of the tab key may take.
 	completionTimeout = 500 * time.Millisecond
 	// maxCandidates bounds the names that are offered.
@@ -45,7 +43,7 @@ nodes. If the cluster does not answer within half a second, it offers no names.
   lockctl completion fish > ~/.config/fish/completions/lockctl.fish`,
 		BashComplete: a.complete(completeWords("bash", "zsh", "fish")),
 		Action: func(c *cli.Context) error {
-			args, err := a.arguments(c, 1, 1)
+			args, err := a.line.Arguments(c, 1, 1)
 			if err != nil {
 				return err
 			}
@@ -84,11 +82,11 @@ var flagCandidates = map[string]candidates{
 // shell offers files.
 func (a *app) complete(arguments candidates) cli.BashCompleteFunc {
 	return func(c *cli.Context) {
-		words := a.args[:len(a.args)-1]
+		words := a.line.Args[:len(a.line.Args)-1]
 		current, previous := words[len(words)-1], words[len(words)-2]
 		find := arguments
 		switch {
-		case takesValue(c.Command.Flags, previous):
+		case cmdline.TakesValue(c.Command.Flags, previous):
 			find = flagCandidates[strings.TrimLeft(previous, "-")]
 		case strings.HasPrefix(current, "-"):
 			find = completeFlags(c.Command.Flags)
@@ -113,12 +111,6 @@ func (a *app) complete(arguments candidates) cli.BashCompleteFunc {
 			fmt.Fprintf(a.out.Stdout, "%s\t%s\n", render.Printable(x.word), render.Printable(x.about))
 		}
 	}
-}
-
-func takesValue(flags []cli.Flag, word string) bool {
-	name := strings.TrimLeft(word, "-")
-	f := findFlag(flags, name)
-	return name != word && f != nil && f.TakesValue()
 }
 
 func completeFlags(flags []cli.Flag) candidates {

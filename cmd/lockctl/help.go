@@ -1,70 +1,61 @@
 package main
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/urfave/cli/v2"
 
+	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/locks"
 )
 
-// section is a heading of "lockctl --help" with its commands.
-type section struct {
-	title    string
-	commands []*cli.Command
-}
-
 // sections has all commands, in the order of the help.
-func (a *app) sections() []section {
-	return []section{
-		{"Take locks", []*cli.Command{a.runCommand(), a.holdCommand(), a.releaseCommand(), a.breakCommand()}},
-		{"Look at locks", []*cli.Command{
+func (a *app) sections() []cmdline.Section {
+	return []cmdline.Section{
+		{Title: "Take locks", Commands: []*cli.Command{
+			a.runCommand(), a.holdCommand(), a.releaseCommand(), a.breakCommand(),
+		}},
+		{Title: "Look at locks", Commands: []*cli.Command{
 			a.whyCommand(), a.listCommand(), a.topCommand(), a.uiCommand(), a.watchCommand(), a.historyCommand(),
 			a.lossesCommand(),
 		}},
-		{"Single steps for scripts", []*cli.Command{
-			group("key", "concurrency keys", a.keyAcquire(), a.keyRelease(), a.getCommand(locks.Key), a.pageCommand(locks.Key)),
-			group("lock", "reference locks",
+		{Title: "Single steps for scripts", Commands: []*cli.Command{
+			cmdline.Group("key", "concurrency keys", a.keyAcquire(), a.keyRelease(), a.getCommand(locks.Key), a.pageCommand(locks.Key)),
+			cmdline.Group("lock", "reference locks",
 				a.lockAcquire(), a.lockRelease(), a.lockDowngrade(), a.getCommand(locks.Reference), a.pageCommand(locks.Reference)),
-			group("session", "sessions", a.sessionOpen(), a.sessionKeepalive(), a.sessionClose(), a.sessionList()),
+			cmdline.Group("session", "sessions", a.sessionOpen(), a.sessionKeepalive(), a.sessionClose(), a.sessionList()),
 			a.keepaliveCommand(),
-			group("runs", "what a run holds and waits for", a.runsShow(), a.runsRelease()),
+			cmdline.Group("runs", "what a run holds and waits for", a.runsShow(), a.runsRelease()),
 		}},
-		{"Operate the cluster", []*cli.Command{
+		{Title: "Operate the cluster", Commands: []*cli.Command{
 			a.statusCommand(), a.checkCommand(),
-			group("leader", "the cluster's leader", a.leaderShow(), a.leaderTransfer()),
-			group("member", "who belongs to the cluster",
+			cmdline.Group("leader", "the cluster's leader", a.leaderShow(), a.leaderTransfer()),
+			cmdline.Group("member", "who belongs to the cluster",
 				a.memberList(), a.memberInvite(), a.memberRemove(), a.memberReplace()),
-			group("snapshot", "backups", a.snapshotSave(), a.snapshotInspect()), a.thawCommand(),
-			group("upgrade", "new behaviour after an upgrade", a.upgradeFinish()),
+			cmdline.Group("snapshot", "backups", a.snapshotSave(), a.snapshotInspect()), a.thawCommand(),
+			cmdline.Group("upgrade", "new behaviour after an upgrade", a.upgradeFinish()),
 			a.profileCommand(),
 		}},
-		{"Users and access", []*cli.Command{
+		{Title: "Users and access", Commands: []*cli.Command{
 			a.authorityCommand(),
-			group("user", "who may do what",
+			cmdline.Group("user", "who may do what",
 				a.userAdd(), a.userList(), a.userShow(), a.userSet(), a.userRotate(), a.userRemove()),
 			a.canCommand(),
-			group("access", "whether the cluster needs tokens", a.accessShow(), a.accessClose()),
-			group("audit", "the record of all changes", a.auditVerify()),
+			cmdline.Group("access", "whether the cluster needs tokens", a.accessShow(), a.accessClose()),
+			cmdline.Group("audit", "the record of all changes", a.auditVerify()),
 		}},
-		{"Your shell", []*cli.Command{a.completionCommand(), a.manCommand(), supervisorCommand()}},
+		{Title: "Your shell", Commands: []*cli.Command{a.completionCommand(), a.manCommand(), supervisorCommand()}},
 	}
 }
 
-// addSections gives root its commands and a help that lists them by section. The categories of
-// package cli would be sorted by name.
-func addSections(root *cli.App, sections []section) {
-	var lists []string
-	for _, s := range sections {
-		list := "\n   " + s.title + ":"
-		for _, c := range s.commands {
-			if !c.Hidden {
-				list += fmt.Sprintf("\n     %-12s%s", c.Name, c.Usage)
+func (a *app) manCommand() *cli.Command {
+	return &cli.Command{
+		Name: "man", Usage: "write the manual pages", ArgsUsage: "DIR", Hidden: true,
+		Description: "  lockctl man build/man/man1",
+		Action: func(c *cli.Context) error {
+			args, err := a.line.Arguments(c, 1, 1)
+			if err != nil {
+				return err
 			}
-		}
-		lists, root.Commands = append(lists, list), append(root.Commands, s.commands...)
+			return cmdline.WriteManual(c.App, version, args[0])
+		},
 	}
-	root.CustomAppHelpTemplate = strings.Replace(cli.AppHelpTemplate,
-		`{{template "visibleCommandCategoryTemplate" .}}`, strings.Join(lists, "\n"), 1)
 }

@@ -7,26 +7,27 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"slices"
-	"strings"
-	"unicode/utf8"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/cmd/lockctl/internal/run"
 	"lockd/internal/buildinfo"
+	"lockd/internal/patience"
 )
 
 // version is set by the linker in a release.
 var version = "0.1.0-dev"
 
 func main() {
-	a := &app{stdin: os.Stdin, out: &render.Printer{Stdout: os.Stdout, Stderr: os.Stderr}, env: os.Environ()}
+	a := newApp(os.Stdin, os.Stdout, os.Stderr, os.Environ())
 	os.Exit(a.run(context.Background(), os.Args))
 }
 
@@ -35,72 +36,41 @@ type app struct {
 	stdin io.Reader
 	out   *render.Printer
 	env   lockenv.Env
+	line  *cmdline.Line
 
-	// args are all arguments, afterDashes those that follow "--".
-	args, afterDashes []string
 	// socketDenied says that lockctl would have used the Unix socket of a node, if it were root.
 	socketDenied bool
 	// config is that of the last client that connect has made.
 	config client.Config
-	// mistake is what looks wrong in args, until the user has been told.
-	mistake *mistake
-	// exports says that a shell evaluates stdout.
-	exports bool
+}
+
+func newApp(stdin io.Reader, stdout, stderr io.Writer, env lockenv.Env) *app {
+	out := &render.Printer{
+		Stdout: stdout, Screen: render.ScreenOf(stdout, env.Get),
+		Stderr: stderr, ErrScreen: render.ScreenOf(stderr, env.Get),
+	}
+	return &app{stdin: stdin, out: out, env: env, line: &cmdline.Line{Stdin: stdin, Out: out}}
 }
 
 // run does what args ask and returns the exit code.
 func (a *app) run(ctx context.Context, args []string) int {
 	ctx, stop := exit.Interruptible(ctx)
 	defer stop()
-	a.out.Screen, a.out.ErrScreen = render.ScreenOf(a.out.Stdout, a.env.Get), render.ScreenOf(a.out.Stderr, a.env.Get)
-	err := a.dispatch(ctx, a.root(), args)
+	err := a.line.Run(ctx, a.root(), args)
 	if text := advice.Explain(err); text != "" {
 		a.out.Say("%s", text)
 	}
 	code := exit.Code(ctx, err)
-	if a.mistake != nil && code == exit.Usage {
-		a.out.Say("%v", a.mistake)
+	if code == exit.Usage {
+		a.line.SayMistake()
 	}
-	if a.exports && err != nil {
+	if err != nil && a.line.Enables("lockctl lock acquire", "--export") {
 		// The shell ignores the exit code of the lockctl in eval "$(lockctl ...)".
 		fmt.Fprintf(a.out.Stdout, "(exit %d)\n", code)
 	}
 	access := advice.Access{SocketDenied: a.socketDenied, FromCredentials: health.FromCredentials(a.config)}
-	access.SayRemedies(a.out, a.commandLine(), err, code)
+	access.SayRemedies(a.out, a.line.String(), err, code)
 	return code
-}
-
-// dispatch runs the command that args name, or completes args.
-func (a *app) dispatch(ctx context.Context, root *cli.App, args []string) error {
-	a.args = args
-	if last := len(args) - 1; last > 1 && args[last] == completionFlag {
-		if strings.HasPrefix(args[last-1], "-") {
-			last-- // a flag that may be unfinished
-		}
-		if slices.Contains(args[:last], "--") {
-			return nil
-		}
-		command, others := arrange(root, args[:last], true)
-		return root.RunContext(ctx, slices.Concat(command, others, []string{"--generate-bash-completion"}))
-	}
-	if at := slices.Index(args, "--"); at >= 0 {
-		args, a.afterDashes = args[:at], args[at+1:]
-	}
-	command, others := arrange(root, usualWords(args), a.afterDashes != nil)
-	if named := findCommand(root.Commands, command[1:]); named != nil {
-		a.mistake = findMistake(named, a.args)
-		a.exports = named.HelpName == "lockctl lock acquire" &&
-			(slices.Contains(command, "--export") || slices.Contains(command, "--export=true"))
-	}
-	for _, word := range args {
-		if !utf8.ValidString(word) {
-			return exit.Usagef("%q is not UTF-8", word)
-		}
-	}
-	if len(others) > 0 {
-		command = append(command, "--")
-	}
-	return root.RunContext(ctx, append(command, others...))
 }
 
 // root is the tree of commands. --help, completion, the manual pages and
@@ -115,18 +85,10 @@ func (a *app) root() *cli.App {
 		Writer:      a.out.Stdout, ErrWriter: a.out.Stderr,
 		HideHelpCommand:      true,
 		ExitErrHandler:       func(*cli.Context, error) {},
-		Flags:                a.commonFlags(),
-		Action:               needsCommand,
-		OnUsageError:         badFlags,
 		EnableBashCompletion: true,
 		BashComplete:         a.complete(nil),
 	}
-	addSections(root, a.sections())
-	a.prepare(root.Name, root.Commands)
-	root.Setup()
-	for _, c := range root.Commands {
-		c.HelpName = root.Name + " " + c.Name // Setup has put the root's name before it once more
-	}
+	a.line.Prepare(root, a.sections(), a.commonFlags)
 	return root
 }
 
@@ -138,44 +100,6 @@ and 7430.
 Flags may stand anywhere before "--". A DURATION is 90s, 10m, 2h30m, 1d or 1w; a number
 alone is in seconds.`
 
-func group(name, usage string, commands ...*cli.Command) *cli.Command {
-	return &cli.Command{Name: name, Usage: usage, Subcommands: commands, Action: needsCommand}
-}
-
-// needsCommand handles a command line that names no command, or an unknown one.
-func needsCommand(c *cli.Context) error {
-	if word := c.Args().First(); word != "" {
-		var names []string
-		for _, known := range c.Command.VisibleCommands() {
-			names = append(names, known.Name)
-		}
-		var likely string
-		_, _ = fmt.Sscanf(cli.SuggestCommand(c.Command.VisibleCommands(), word), cli.SuggestDidYouMeanTemplate, &likely) // "" if there is none
-		return advice.UnknownCommand(c.Command.HelpName, word, likely, names)
-	}
-	c.App.Writer = c.App.ErrWriter
-	show := cli.ShowSubcommandHelp
-	if c.Command.Name == c.App.Name {
-		show = cli.ShowAppHelp
-	}
-	if err := show(c); err != nil {
-		return err
-	}
-	return exit.Usagef("%s: add a command", c.Command.HelpName)
-}
-
-// badFlags handles flags that cannot be parsed.
-func badFlags(c *cli.Context, err error, _ bool) error {
-	// The library has no error value for an unknown flag.
-	text := explainValue(c.Command.Flags, err.Error())
-	if name, unknown := strings.CutPrefix(text, "flag provided but not defined: -"); unknown {
-		text = advice.UnknownFlag(name, cli.SuggestFlag(c.Command.Flags, name, false))
-	} else if _, name, found := strings.Cut(text, "\" for -"); found && strings.HasPrefix(text, "invalid boolean value") {
-		text = advice.UnwantedValue(strings.TrimSuffix(name, ": parse error"))
-	}
-	return exit.Usagef("%s: %s", c.Command.HelpName, strings.TrimRight(text, ". "))
-}
-
 // commonFlags are those of every command.
 func (a *app) commonFlags() []cli.Flag {
 	return []cli.Flag{
@@ -186,7 +110,7 @@ func (a *app) commonFlags() []cli.Flag {
 		&cli.StringFlag{Name: "client-cert", Usage: "`FILE` with your certificate, for a proxy that asks for one (LOCKD_CLIENT_CERT)"},
 		&cli.StringFlag{Name: "client-key", Usage: "`FILE` with the key of your certificate (LOCKD_CLIENT_KEY)"},
 		&cli.DurationFlag{
-			Name: "timeout", Value: defaultTimeout, Usage: "give up after `DURATION` without an answer",
+			Name: "timeout", Value: run.DefaultTimeout, Usage: "give up after `DURATION` without an answer",
 			DefaultText: "5s, or up to 1m while a node is working on the command",
 		},
 		&cli.StringFlag{
@@ -194,19 +118,6 @@ func (a *app) commonFlags() []cli.Flag {
 			Usage: "answer in `FORMAT`: table, json, or plain (tabs and no header, for cut and awk)",
 		},
 	}
-}
-
-// checkCommandLine runs before every command, and before the groups above it.
-func (a *app) checkCommandLine(c *cli.Context) error {
-	err := checkValues(c)
-	if !slices.Contains(render.Formats, a.out.Format) {
-		err = fmt.Errorf("--output %q: choose %s", a.out.Format, strings.Join(render.Formats, ", "))
-	}
-	if err != nil {
-		return c.Command.OnUsageError(c, err, false)
-	}
-	a.notePatterns(c)
-	return a.confirmNames(c)
 }
 
 // connect returns a client as the flags and the environment say. change may adapt its
@@ -259,7 +170,7 @@ func (a *app) request(least, most int, do func(context.Context, *request) error)
 // requestOver is request with a client that connect returns.
 func (a *app) requestOver(connect func(*cli.Context) (*client.Client, error), least, most int, do func(context.Context, *request) error) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		args, err := a.arguments(c, least, most)
+		args, err := a.line.Arguments(c, least, most)
 		if err != nil {
 			return err
 		}
@@ -279,18 +190,15 @@ func (a *app) requestOver(connect func(*cli.Context) (*client.Client, error), le
 	}
 }
 
-// arguments returns the command's arguments and checks their number.
-func (a *app) arguments(c *cli.Context, least, most int) ([]string, error) {
-	args := slices.Concat(c.Args().Slice(), a.afterDashes)
-	if len(args) < least || most >= 0 && len(args) > most {
-		want := fmt.Sprintf("%d to %d", least, most)
-		switch most {
-		case least:
-			want = fmt.Sprint(least)
-		case -1:
-			want = fmt.Sprintf("at least %d", least)
-		}
-		return nil, exit.Usagef("%s: expected %s, got %d arguments", c.Command.HelpName, want, len(args))
+// maxCommandTime is how long lockctl waits while a node is working on its command, beyond --wait. "run"
+// needs two commands to take a lock, and a node may work on each for 25 s.
+const maxCommandTime = time.Minute
+
+// withTimeout returns a context that is done after wait and --timeout. Without that flag, it lasts
+// longer while a node is working on a command.
+func withTimeout(ctx context.Context, c *cli.Context, wait time.Duration) (context.Context, context.CancelFunc) {
+	if c.IsSet("timeout") {
+		return patience.WithFixedTimeout(ctx, wait+c.Duration("timeout"))
 	}
-	return args, nil
+	return patience.WithTimeout(ctx, wait+run.DefaultTimeout, run.DefaultTimeout, wait+maxCommandTime)
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
-	"lockd/cmd/lockctl/internal/render"
 )
 
 var update = flag.Bool("update", false, "write the golden files and docs/lockctl/commands.md anew")
@@ -39,14 +39,14 @@ func parse(t *testing.T, words []string) (command string, args []string, err err
 	t.Helper()
 	a := testApp(io.Discard)
 	root := a.root()
-	for _, c := range documentedCommands(root)[1:] {
+	for _, c := range cmdline.DocumentedCommands(root)[1:] {
 		c.Action = func(c *cli.Context) (err error) {
 			command = c.Command.HelpName
-			args, err = a.arguments(c, 0, -1)
+			args, err = a.line.Arguments(c, 0, -1)
 			return err
 		}
 	}
-	err = a.dispatch(t.Context(), root, words)
+	err = a.line.Run(t.Context(), root, words)
 	return command, args, err
 }
 
@@ -85,7 +85,7 @@ func TestAMistypedWordGetsASuggestion(t *testing.T) {
 }
 
 func TestEveryCommandHasAnExampleThatIsRight(t *testing.T) {
-	for _, c := range documentedCommands(testApp(io.Discard).root())[1:] {
+	for _, c := range cmdline.DocumentedCommands(testApp(io.Discard).root())[1:] {
 		found := false
 		for line := range strings.SplitSeq(c.Description, "\n") {
 			at := strings.Index(line, "lockctl ")
@@ -114,12 +114,12 @@ func TestEveryCommandHasAnExampleThatIsRight(t *testing.T) {
 func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Commands\n\nThis page says what `lockctl COMMAND --help` says. Every command also takes the flags of [lockctl](#lockctl) itself.\n\n")
-	all := documentedCommands(testApp(io.Discard).root())
+	all := cmdline.DocumentedCommands(testApp(io.Discard).root())
 	for _, c := range all {
-		b.WriteString("- [`" + c.HelpName + "`](#" + pageName(c) + "): " + c.Usage + "\n")
+		b.WriteString("- [`" + c.HelpName + "`](#" + cmdline.PageName(c) + "): " + c.Usage + "\n")
 	}
 	for _, c := range all {
-		b.WriteString("\n## " + pageName(c) + "\n\n" + markdown(c, "Flags:"))
+		b.WriteString("\n## " + cmdline.PageName(c) + "\n\n" + cmdline.Markdown(c, "Flags:"))
 	}
 	golden(t, filepath.Join("..", "..", "docs", "lockctl", "commands.md"), b.String())
 }
@@ -143,7 +143,7 @@ func TestCompletion(t *testing.T) {
 	} {
 		var out strings.Builder
 		a := testApp(&out)
-		args := slices.Concat([]string{"lockctl"}, strings.Split(line, " "), []string{completionFlag})
+		args := slices.Concat([]string{"lockctl"}, strings.Split(line, " "), []string{cmdline.CompletionFlag})
 		if code := a.run(t.Context(), args); code != 0 {
 			t.Errorf("%q: exit code %d", line, code)
 		}
@@ -159,4 +159,20 @@ func TestCompletion(t *testing.T) {
 }
 
 // testApp returns an app that writes everything to w.
-func testApp(w io.Writer) *app { return &app{out: &render.Printer{Stdout: w, Stderr: w}} }
+func testApp(w io.Writer) *app { return newApp(nil, w, w, nil) }
+
+func TestTheHelpListsEachCommandOnceBelowAHeading(t *testing.T) {
+	for _, args := range [][]string{{"lockctl", "--help"}, {"lockctl"}} {
+		var help strings.Builder
+		a := testApp(&help)
+		a.run(t.Context(), args)
+		if !strings.Contains(help.String(), "COMMANDS:\n   Take locks:\n     run ") {
+			t.Errorf("%q:\n%s", args, &help)
+		}
+		for _, c := range a.root().VisibleCommands() {
+			if n := strings.Count(help.String(), "\n     "+c.Name+"  "); n != 1 {
+				t.Errorf("%q lists %s %d times", args, c.Name, n)
+			}
+		}
+	}
+}

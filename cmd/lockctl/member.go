@@ -225,7 +225,7 @@ func (a *app) findSocket(c *cli.Context) (string, error) {
 		case errors.Is(err, fs.ErrNotExist):
 			continue
 		case errors.Is(err, fs.ErrPermission):
-			return "", exit.With(exit.Denied, fmt.Errorf("%s is only for root and the user of lockd. Run: sudo %s", path, a.commandLine()))
+			return "", exit.With(exit.Denied, fmt.Errorf("%s is only for root and the user of lockd. Run: sudo %s", path, a.line.String()))
 		case errors.Is(err, syscall.ECONNREFUSED):
 			return "", exit.With(exit.NoQuorum, fmt.Errorf("lockd does not run: nothing listens on %s. Start it, or run this on another member", path))
 		}
@@ -249,13 +249,4 @@ func (a *app) trusts(path string) bool {
 	}
 	owner := int(info.Sys().(*syscall.Stat_t).Uid)
 	return owner == 0 || owner == os.Geteuid() || strconv.Itoa(owner) == a.env.Get("SUDO_UID")
-}
-
-// commandLine returns this command line for a shell.
-func (a *app) commandLine() string {
-	words := []string{"lockctl"}
-	for _, word := range a.args[1:] {
-		words = append(words, render.ShellQuote(word))
-	}
-	return strings.Join(words, " ")
 }

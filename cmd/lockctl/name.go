@@ -151,7 +151,7 @@ and why) or replaced (by a new token of the same run). The cluster remembers the
 				}
 				return a.out.Print(got, breaksTable(got))
 			}
-			if _, err := a.arguments(r.Context, 1, 1); err != nil {
+			if _, err := a.line.Arguments(r.Context, 1, 1); err != nil {
 				return err
 			}
 			defer a.hintKinds(ctx, r, kindOf(r.Context))()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"os/exec"
@@ -12,10 +13,11 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/health"
+	"lockd/cmd/lockctl/internal/run"
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
@@ -72,14 +74,25 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
 			&cli.BoolFlag{Name: "verbose", Usage: "say on stderr when the lock is granted and when CMD ends"},
 		),
 		BashComplete: a.complete(completeKind),
-		Action: func(c *cli.Context) error {
-			o, err := a.runOptions(c)
-			if err != nil {
-				return err
-			}
-			return a.execute(c.Context, c, o)
-		},
+		Action:       a.execute,
 	}
+}
+
+func (a *app) execute(c *cli.Context) error {
+	o, err := a.runOptions(c)
+	if err != nil {
+		return err
+	}
+	return run.Execute(c.Context, run.Host{
+		Stdin: a.stdin, Out: a.out, Env: a.env,
+		Connect: func(change func(*client.Config)) (*client.Client, error) { return a.connect(c, change) },
+		WithTimeout: func(ctx context.Context, wait time.Duration) (context.Context, context.CancelFunc) {
+			return withTimeout(ctx, c, wait)
+		},
+		AfterRelease: func(ctx context.Context, cluster *client.Client) {
+			health.NoteOldCredentials(ctx, a.out, cluster, a.config, nil)
+		},
+	}, o)
 }
 
 // supervisorCommand is the second process of "run".
@@ -90,109 +103,76 @@ func supervisorCommand() *cli.Command {
 	}
 }
 
-const (
-	// defaultKillAfter is the time between the first signal and KILL.
-	defaultKillAfter = 5 * time.Second
-	// minKillMargin is how long before the end of the lease KILL is sent, at least.
-	minKillMargin = 200 * time.Millisecond
-)
+// defaultKillAfter is the time between the first signal and KILL.
+const defaultKillAfter = 5 * time.Second
 
-// runOptions is what "run" was asked to do.
-type runOptions struct {
-	names         []string
-	isKey, shared bool
-	// want is how references are locked.
-	want api.LockWant
-	// limit and anyOf are --limit and --any, or zero.
-	limit, anyOf       uint32
-	inside             bool
-	runID, reason      string
-	path               string
-	command            []string
-	clientOptions      []client.Option
-	flock              string
-	waitForever        bool
-	wait, ttl          time.Duration
-	minHold, maxHold   time.Duration
-	continueWhenLost   bool
-	stopSignal         syscall.Signal
-	killAfter          time.Duration
-	exitCodeIfOccupied int
-	statusFile         string
-	verbose            bool
-	withParent         bool
-}
-
-// killMargin is how long before the end of the lease KILL is sent.
-func (o *runOptions) killMargin() time.Duration { return max(minKillMargin, o.ttl/20) }
-
-// hasSlots reports whether CMD gets LOCKD_SLOT.
-func (o *runOptions) hasSlots() bool { return o.isKey || o.limit > 0 }
-
-func (a *app) runOptions(c *cli.Context) (*runOptions, error) {
-	o := &runOptions{
-		names: c.Args().Slice(), isKey: c.Bool("key"), shared: c.Bool("shared"), want: wantedStrength(c), inside: c.Bool("inside"), runID: c.String("run-id"), reason: c.String("reason"),
-		command: a.afterDashes, flock: c.String("flock"), waitForever: !c.IsSet("wait") && !c.Bool("nonblock"),
-		wait: c.Duration("wait"), ttl: c.Duration("ttl"), minHold: c.Duration("min-hold"), maxHold: c.Duration("max-hold"),
-		continueWhenLost: c.String("on-lost") == "continue", stopSignal: parseSignal(c.String("signal")), killAfter: c.Duration("kill-after"),
-		exitCodeIfOccupied: c.Int("conflict-exit-code"), statusFile: c.String("status-file"), verbose: c.Bool("verbose"),
-		withParent: c.Bool("with-parent"), limit: limitOf(c), anyOf: attributesOf(c).Any,
+func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
+	o := &run.Options{
+		Kind: kindOf(c), Names: c.Args().Slice(), Command: a.line.AfterDashes,
+		Want: wantedStrength(c), Limit: limitOf(c), AnyOf: attributesOf(c).Any,
+		RunID: c.String("run-id"), Reason: c.String("reason"), TTL: c.Duration("ttl"), Timeout: c.Duration("timeout"),
+		Wait: c.Duration("wait"), WaitForever: !c.IsSet("wait") && !c.Bool("nonblock"),
+		Inside: c.Bool("inside"), Flock: c.String("flock"), ExitCodeIfOccupied: c.Int("conflict-exit-code"),
+		MaxHold: c.Duration("max-hold"), WithParent: c.Bool("with-parent"),
+		ContinueWhenLost: c.String("on-lost") == "continue", StopSignal: parseSignal(c.String("signal")),
+		KillAfter: c.Duration("kill-after"), StatusFile: c.String("status-file"), Verbose: c.Bool("verbose"),
 	}
 	if !c.IsSet("kill-after") {
-		o.killAfter = min(defaultKillAfter, o.ttl/4)
+		o.KillAfter = min(defaultKillAfter, o.TTL/4)
 	}
-	if o.runID == "" {
-		o.runID = "lockctl-" + strings.ToLower(rand.Text()[:12])
+	if o.RunID == "" {
+		o.RunID = "lockctl-" + strings.ToLower(rand.Text()[:12])
 	}
-	if len(o.names) > 1 && o.command == nil {
-		at := len(a.args) - len(o.names) + 1
-		return nil, advice.MissingDashes(a.args[1:at], a.args[at:])
+	if len(o.Names) > 1 && o.Command == nil {
+		at := len(a.line.Args) - len(o.Names) + 1
+		return nil, advice.MissingDashes(a.line.Args[1:at], a.line.Args[at:])
 	}
-	if err := o.validate(c); err != nil {
+	if err := checkRunFlags(c, o); err != nil {
 		return nil, fmt.Errorf("lockctl run: %w", err)
 	}
-	o.clientOptions = append(clientOptions(c), client.TTL(o.ttl), client.WithRun(o.runID))
+	o.ClientOptions = append(clientOptions(c), client.TTL(o.TTL), client.WithRun(o.RunID))
 	var err error
-	if o.path, err = exec.LookPath(o.command[0]); err != nil {
-		return nil, advice.NotInPath(err, o.command)
+	if o.Path, err = exec.LookPath(o.Command[0]); err != nil {
+		return nil, advice.NotInPath(err, o.Command)
 	}
 	return o, nil
 }
 
-func (o *runOptions) validate(c *cli.Context) error {
+func checkRunFlags(c *cli.Context, o *run.Options) error {
+	isKey, shared, minHold := c.Bool("key"), c.Bool("shared"), c.Duration("min-hold")
 	switch {
-	case o.stopSignal == 0:
+	case o.StopSignal == 0:
 		return exit.Usagef("--signal %q: choose a name such as TERM, or a number. To share the lock, write --shared", c.String("signal"))
-	case len(o.names) == 0 || len(o.command) == 0:
+	case len(o.Names) == 0 || len(o.Command) == 0:
 		return exit.Usagef("name what to lock and what to run: lockctl run REF... -- CMD [ARG...]")
-	case o.isKey && len(o.names) > 1:
+	case isKey && len(o.Names) > 1:
 		return exit.Usagef("only one --key at a time")
-	case o.isKey && (o.shared || c.Bool("tree")):
+	case isKey && (shared || c.Bool("tree")):
 		return exit.Usagef("--shared and --tree are for references, not for a --key")
-	case o.isKey && c.IsSet("any"):
+	case isKey && c.IsSet("any"):
 		return exit.Usagef("--any is for references, not for a --key")
-	case o.inside && (o.flock != "" || o.statusFile != "" || o.minHold > 0 || o.maxHold > 0 || o.withParent):
+	case o.Inside && (o.Flock != "" || o.StatusFile != "" || minHold > 0 || o.MaxHold > 0 || o.WithParent):
 		return exit.Usagef("--inside cannot be combined with --flock, --status-file, --min-hold, --max-hold or --with-parent: add them to the outer lockctl run")
-	case o.shared && c.Bool("exclusive"):
+	case shared && c.Bool("exclusive"):
 		return exit.Usagef("choose --exclusive or --shared, not both")
 	case c.Bool("nonblock") && c.IsSet("wait"):
 		return exit.Usagef("choose --nonblock or --wait, not both")
-	case o.ttl < time.Second:
-		return exit.Usagef("--ttl %v: choose at least 1s", o.ttl)
-	case c.IsSet("max-hold") && o.maxHold == 0:
+	case o.TTL < time.Second:
+		return exit.Usagef("--ttl %v: choose at least 1s", o.TTL)
+	case c.IsSet("max-hold") && o.MaxHold == 0:
 		return exit.Usagef("--max-hold must be longer than 0")
-	case o.shared && o.minHold > 0:
+	case shared && minHold > 0:
 		return exit.Usagef("--min-hold keeps only exclusive locks closed: leave out --shared")
-	case c.Bool("latest") && !o.waitForever && o.wait == 0:
+	case c.Bool("latest") && !o.WaitForever && o.Wait == 0:
 		return exit.Usagef("--latest is for a run that waits: leave out --nonblock, or give --wait a time")
-	case o.killAfter+minKillMargin > o.ttl/2:
-		return exit.Usagef("--kill-after %v needs a --ttl of at least %v", o.killAfter, 2*(o.killAfter+minKillMargin))
-	case o.exitCodeIfOccupied < 0 || o.exitCodeIfOccupied > 255:
-		return exit.Usagef("-E %d: an exit code is 0 to 255", o.exitCodeIfOccupied)
-	case !o.continueWhenLost && c.String("on-lost") != "stop":
+	case o.KillAfter+run.MinKillMargin > o.TTL/2:
+		return exit.Usagef("--kill-after %v needs a --ttl of at least %v", o.KillAfter, 2*(o.KillAfter+run.MinKillMargin))
+	case o.ExitCodeIfOccupied < 0 || o.ExitCodeIfOccupied > 255:
+		return exit.Usagef("-E %d: an exit code is 0 to 255", o.ExitCodeIfOccupied)
+	case !o.ContinueWhenLost && c.String("on-lost") != "stop":
 		return exit.Usagef("--on-lost %q: choose stop or continue", c.String("on-lost"))
 	}
-	return checkAcquireFlags(c, o.names)
+	return checkAcquireFlags(c, o.Names)
 }
 
 // parseSignal returns the signal with that name or number, or 0.

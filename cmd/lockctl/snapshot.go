@@ -67,7 +67,7 @@ func (a *app) snapshotInspect() *cli.Command {
 
   sudo lockctl snapshot inspect /var/backups/lockd.backup`,
 		Action: func(c *cli.Context) error {
-			args, err := a.arguments(c, 1, 1)
+			args, err := a.line.Arguments(c, 1, 1)
 			if err != nil {
 				return err
 			}
@@ -119,8 +119,8 @@ the sessions from before. Grants begin when the longest of their TTLs is over.
 				return err
 			}
 			a.out.Say("%s", advice.BeforeThaw)
-			if a.canAsk() {
-				if err := a.confirm(r.Context.Context, "yes", "thaw the cluster", "it stays frozen"); err != nil {
+			if a.line.CanAsk() {
+				if err := a.line.Confirm(r.Context.Context, "yes", "thaw the cluster", "it stays frozen"); err != nil {
 					return err
 				}
 			}

@@ -250,10 +250,10 @@ func (a *app) accessClose() *cli.Command {
 				return err
 			}
 			if !r.Bool("yes") {
-				if !a.canAsk() {
+				if !a.line.CanAsk() {
 					return exit.Usagef("there is no terminal on which you could confirm: add --yes")
 				}
-				if err := a.confirm(r.Context.Context, "yes", "close the cluster", "nothing was changed"); err != nil {
+				if err := a.line.Confirm(r.Context.Context, "yes", "close the cluster", "nothing was changed"); err != nil {
 					return err
 				}
 			}

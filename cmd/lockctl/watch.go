@@ -45,7 +45,7 @@ With -o json each event is one line; its id can be given to --after.
 
 func (a *app) watch(c *cli.Context) error {
 	ctx := c.Context
-	args, err := a.arguments(c, 0, 1)
+	args, err := a.line.Arguments(c, 0, 1)
 	if err != nil {
 		return err
 	}

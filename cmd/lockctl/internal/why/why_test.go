@@ -1,9 +1,11 @@
 package why
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -30,14 +32,15 @@ func TestRunsThatWaitForEachOtherAreACircle(t *testing.T) {
 func TestAnExplanationFollowsTheHolderToWhatItWaitsFor(t *testing.T) {
 	waits := &api.RunRequest{Refs: []api.LockWant{{Ref: "jobs"}}, Blockers: api.Blockers{BlockedBy: []string{"b"}}}
 	held := api.HoldersAndWaiters{HolderCount: 1, Holders: []api.Hold{{RunID: "a", Token: 7}}}
-	answers := make(chan any, 3) // in the order of the reads
-	answers <- api.LockState{Ref: "db", HoldersAndWaiters: held}
-	answers <- api.RunState{RunID: "a", Request: waits}
-	answers <- api.RunState{RunID: "b", Holds: []api.NamedHold{{Ref: "jobs"}}}
-	close(answers)
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	answers := map[string]any{
+		"db": api.LockState{Ref: "db", HoldersAndWaiters: held},
+		"a":  api.RunState{RunID: "a", Request: waits},
+		"b":  api.RunState{RunID: "b", Holds: []api.NamedHold{{Ref: "jobs"}}},
+	}
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(api.HeaderNode, "n1")
-		_ = json.NewEncoder(w).Encode(<-answers) // Explain reports a failure
+		name := cmp.Or(r.URL.Query().Get("ref"), r.URL.Query().Get("run_id"), path.Base(r.URL.Path))
+		_ = json.NewEncoder(w).Encode(answers[name]) // Explain reports a failure
 	}))
 	defer node.Close()
 	cluster, err := client.New(client.Config{Addrs: []string{node.URL}, PlainHTTP: true})

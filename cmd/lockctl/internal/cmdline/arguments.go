@@ -1,4 +1,4 @@
-package main
+package cmdline
 
 import (
 	"slices"
@@ -112,53 +112,6 @@ func findFlag(flags []cli.Flag, name string) cli.DocGenerationFlag {
 	return nil
 }
 
-// prepare completes commands that stand below parent.
-func (a *app) prepare(parent string, commands []*cli.Command) {
-	help := cli.SubcommandHelpTemplate + "\nGLOBAL OPTIONS:\n"
-	var common []cli.Flag
-	for _, f := range a.commonFlags() {
-		help += "   " + f.String() + "\n"
-		common = append(common, commonFlag{f.(describedFlag)})
-	}
-	for _, c := range commands {
-		c.HelpName = parent + " " + c.Name
-		c.HideHelpCommand = true // else "help" could not be an argument
-		c.CustomHelpTemplate = help
-		for i, f := range c.Flags {
-			if f, ok := f.(describedFlag); ok && slices.Contains([]string{"false", "0", "0s"}, f.GetDefaultText()) {
-				c.Flags[i] = optionalFlag{f}
-			}
-		}
-		c.Flags = slices.Concat(c.Flags, []cli.Flag{cli.HelpFlag}, common)
-		if c.OnUsageError == nil {
-			c.OnUsageError = badFlags
-		}
-		c.Before = a.checkCommandLine
-		if c.BashComplete == nil {
-			c.BashComplete = a.complete(nil)
-		}
-		a.prepare(c.HelpName, c.Subcommands)
-	}
-}
-
-// describedFlag is implemented by all flags of package cli.
-type describedFlag interface {
-	cli.DocGenerationFlag
-	cli.CategorizableFlag
-}
-
-// commonFlag is a flag that the help of a command lists apart from the command's own.
-type commonFlag struct{ describedFlag }
-
-func (commonFlag) IsVisible() bool { return false }
-
-// optionalFlag is a flag whose default is zero, which means that it is not given. The
-// help does not mention that default.
-type optionalFlag struct{ describedFlag }
-
-func (optionalFlag) GetDefaultText() string { return "" }
-func (f optionalFlag) String() string       { return cli.FlagStringer(f) }
-
 // usualWords translates "help COMMAND" and "version", which most tools understand.
 func usualWords(args []string) []string {
 	switch {
@@ -168,4 +121,11 @@ func usualWords(args []string) []string {
 		return []string{args[0], "--version"}
 	}
 	return args
+}
+
+// TakesValue reports whether word is one of flags, and needs a value.
+func TakesValue(flags []cli.Flag, word string) bool {
+	name := strings.TrimLeft(word, "-")
+	f := findFlag(flags, name)
+	return name != word && f != nil && f.TakesValue()
 }

@@ -1,4 +1,4 @@
-package main
+package run
 
 import (
 	"context"
@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/urfave/cli/v2"
-
+	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/why"
 )
@@ -26,17 +26,17 @@ const (
 
 // acquire waits for the lock. Without --wait it fails early if the cluster does not answer:
 // the wait itself has no end.
-func (x *execution) acquire(ctx context.Context, c *cli.Context) (*client.Guard, error) {
-	leader, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.timeout)
+func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
+	leader, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.Timeout)
 	defer cancel()
 	if _, err := x.cluster.Leader(leader); err != nil {
 		return nil, err
 	}
-	options := x.clientOptions
+	options := x.ClientOptions
 	if !x.waitUntil.IsZero() {
 		wait := max(time.Until(x.waitUntil), 0)
 		options = append(slices.Clone(options), client.Wait(wait))
-		ctx, cancel = withTimeout(ctx, c, wait)
+		ctx, cancel = x.WithTimeout(ctx, wait)
 		defer cancel()
 	}
 	stopNotices := x.showNotices(ctx)
@@ -45,8 +45,8 @@ func (x *execution) acquire(ctx context.Context, c *cli.Context) (*client.Guard,
 	refused, ok := errors.AsType[*client.Error](err)
 	switch {
 	case ok && exit.OfRefusal(refused.Problem.Code) == exit.Occupied:
-		text := advice.RefusalText(advice.LocateConflicts(ctx, x.cluster, err, c.Bool("tree")))
-		return nil, exit.With(x.exitCodeIfOccupied, errors.New(text))
+		text := advice.RefusalText(advice.LocateConflicts(ctx, x.cluster, err, x.Want.Scope == api.Tree))
+		return nil, exit.With(x.ExitCodeIfOccupied, errors.New(text))
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, exit.Usagef("%s", advice.RefusalText(err))
 	case ok && exit.Code(ctx, err) == exit.Refused: // 1 could be CMD's exit code
@@ -58,11 +58,11 @@ func (x *execution) acquire(ctx context.Context, c *cli.Context) (*client.Guard,
 }
 
 func (x *execution) lockNames(ctx context.Context, options []client.Option) (*client.Guard, error) {
-	if x.isKey {
-		return x.cluster.AcquireKey(ctx, x.names[0], options...)
+	if x.Kind == locks.Key {
+		return x.cluster.AcquireKey(ctx, x.Names[0], options...)
 	}
-	refs := make([]client.Ref, len(x.names))
-	for i, name := range x.names {
+	refs := make([]client.Ref, len(x.Names))
+	for i, name := range x.Names {
 		refs[i].Ref = name
 	}
 	return x.cluster.LockAll(ctx, refs, options...)
@@ -97,8 +97,8 @@ func (x *execution) showNotices(ctx context.Context) (stop func()) {
 // sayWaiting says nothing with -E 0, because cron would send a mail from each machine that came
 // second.
 func (x *execution) sayWaiting(format string, args ...any) {
-	if x.exitCodeIfOccupied != exit.OK || x.verbose {
-		x.out.Say(format, args...)
+	if x.ExitCodeIfOccupied != exit.OK || x.Verbose {
+		x.Out.Say(format, args...)
 	}
 }
 
@@ -107,8 +107,8 @@ func (x *execution) sayWaiting(format string, args ...any) {
 func (x *execution) notice(ctx context.Context) (text, situation string) {
 	ctx, cancel := context.WithTimeout(ctx, noticeInterval)
 	defer cancel()
-	names := render.Name(render.Wanted(x.names, x.anyOf, ", "))
-	own, err := x.cluster.RunGet(ctx, x.runID, client.Most(1))
+	names := render.Name(render.Wanted(x.Names, x.AnyOf, ", "))
+	own, err := x.cluster.RunGet(ctx, x.RunID, client.Most(1))
 	if err != nil {
 		return fmt.Sprintf("waiting for %s: the cluster does not answer at the moment", names), "no answer"
 	}
@@ -117,7 +117,7 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 		return "", "" // granted just now, or not in the queue yet
 	}
 	text = fmt.Sprintf("waiting for %s, place %d in the queue", names, r.Position)
-	if x.waitForever && x.timeout != defaultTimeout {
+	if x.WaitForever && x.Timeout != DefaultTimeout {
 		text += ". --timeout does not limit this: --wait does"
 	}
 	return text + why.Blockers(ctx, x.cluster, r), fmt.Sprint(r.Position, r.BlockedBy, r.Parked)

@@ -1,4 +1,4 @@
-package main
+package cmdline
 
 import (
 	"context"
@@ -89,7 +89,7 @@ func findMistake(command *cli.Command, args []string) *mistake {
 	operands := operandsOf(command, args)
 	isRun, dashes := command.HelpName == "lockctl run", slices.Index(args, "--")
 	if isRun && dashes < 0 {
-		return nil // runOptions refuses that
+		return nil // "run" refuses that
 	}
 	takesNames := !strings.HasPrefix(command.HelpName, "lockctl session ")
 	for i := range operands {
@@ -204,29 +204,29 @@ func forgottenDashes(args []string, program operand, lacksName bool) *mistake {
 }
 
 // confirmNames says what a doubtful command line would lock, and asks if a person can answer. For a
-// command that takes only one name, a usage error follows, and app.run adds the mistake to it.
-func (a *app) confirmNames(c *cli.Context) error {
-	m := a.mistake
+// command that takes only one name, a usage error follows, and SayMistake adds the mistake to it.
+func (l *Line) confirmNames(c *cli.Context) error {
+	m := l.mistake
 	if m == nil || !slices.Contains(lockingCommands, c.Command.HelpName) || c.Bool("key") {
 		return nil
 	}
-	a.mistake = nil
+	l.mistake = nil
 	names, runs := c.Args().Slice(), ""
 	if c.Command.Name != "run" {
-		names = slices.Concat(names, a.afterDashes)
-	} else if len(a.afterDashes) > 0 {
-		runs = ", and runs " + render.QuotedWords(a.afterDashes) + " on this machine"
+		names = slices.Concat(names, l.AfterDashes)
+	} else if len(l.AfterDashes) > 0 {
+		runs = ", and runs " + render.QuotedWords(l.AfterDashes) + " on this machine"
 	}
 	quoted := make([]string, len(names))
 	for i, name := range names {
 		quoted[i] = render.Pasteable(name)
 	}
-	a.out.Say("warning: this locks %d names (%s)%s.\nThat looks wrong: %v\nIf it is right, %s.",
+	l.Out.Say("warning: this locks %d names (%s)%s.\nThat looks wrong: %v\nIf it is right, %s.",
 		len(names), strings.Join(quoted, ", "), runs, m, m.otherwise)
-	if !a.isAttended() {
+	if !l.isAttended() {
 		return nil
 	}
-	return a.askToLock(c.Context)
+	return l.askToLock(c.Context)
 }
 
 // lockingCommands lock any number of references.
@@ -234,44 +234,44 @@ var lockingCommands = []string{"lockctl run", "lockctl hold", "lockctl lock acqu
 
 // isAttended reports whether a question would be seen, and could be answered. A job in the background
 // would stop if it read from the terminal. Input that is already waiting, or its end, is meant for CMD.
-func (a *app) isAttended() bool {
-	if !a.canAsk() || a.out.ErrScreen.Width == 0 || a.hasInput() {
+func (l *Line) isAttended() bool {
+	if !l.CanAsk() || l.Out.ErrScreen.Width == 0 || l.hasInput() {
 		return false
 	}
-	foreground, err := unix.IoctlGetInt(int(a.stdin.(*os.File).Fd()), unix.TIOCGPGRP)
+	foreground, err := unix.IoctlGetInt(int(l.Stdin.(*os.File).Fd()), unix.TIOCGPGRP)
 	return err != nil || foreground == unix.Getpgrp() // only the controlling terminal has a foreground
 }
 
-func (a *app) askToLock(ctx context.Context) error {
+func (l *Line) askToLock(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, questionTime)
 	defer cancel()
-	typed, err := a.ask(ctx, fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. [y/N] ", questionTime))
+	typed, err := l.ask(ctx, fmt.Sprintf("Lock them? Without an answer, lockctl does so in %v. [y/N] ", questionTime))
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF):
-		a.out.Say("no answer: going on, as in a script")
+		l.Out.Say("no answer: going on, as in a script")
 	case err != nil:
 		return err
 	case !strings.EqualFold(typed, "y") && !strings.EqualFold(typed, "yes"):
-		a.out.Say("nothing was locked")
+		l.Out.Say("nothing was locked")
 		return exit.Silent(exit.Usage) // 1 could be CMD's exit code
 	}
 	return nil
 }
 
 // notePatterns says on stderr which arguments of a command are taken more literally than they look.
-func (a *app) notePatterns(c *cli.Context) {
+func (l *Line) notePatterns(c *cli.Context) {
 	names, command := c.Args().Slice(), strings.TrimPrefix(c.Command.HelpName, "lockctl ")
 	if command != "run" {
-		names = slices.Concat(names, a.afterDashes)
-	} else if a.afterDashes == nil {
-		return // CMD is among the names, and runOptions refuses that
+		names = slices.Concat(names, l.AfterDashes)
+	} else if l.AfterDashes == nil {
+		return // CMD is among the names, and "run" refuses that
 	}
 	if command == "history" && c.Bool("breaks") {
 		command = "history --breaks"
 	}
 	for _, name := range names {
 		if note := advice.PatternNote(command, name, c.Bool("key"), c.Bool("tree")); note != "" {
-			a.out.Say("%s", note)
+			l.Out.Say("%s", note)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package run
 
 import (
 	"crypto/rand"
@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -60,15 +61,15 @@ type statusFile struct {
 	Error    string   `json:"error,omitzero"`
 }
 
-func newStatusFile(o *runOptions) *statusFile {
-	s := &statusFile{path: o.statusFile, State: stateWaiting, RunID: o.runID, Reason: o.reason, Command: o.command, WaitingAt: timestamp()}
+func newStatusFile(o *Options) *statusFile {
+	s := &statusFile{path: o.StatusFile, State: stateWaiting, RunID: o.RunID, Reason: o.Reason, Command: o.Command, WaitingAt: timestamp()}
 	switch {
-	case o.isKey:
-		s.Key = o.names[0]
-	case o.anyOf > 0:
-		s.Any, s.Pool = o.anyOf, o.names
+	case o.Kind == locks.Key:
+		s.Key = o.Names[0]
+	case o.AnyOf > 0:
+		s.Any, s.Pool = o.AnyOf, o.Names
 	default:
-		s.Refs = o.names
+		s.Refs = o.Names
 	}
 	return s
 }

@@ -1,4 +1,4 @@
-package main
+package run
 
 import (
 	"cmp"
@@ -14,25 +14,21 @@ import (
 // enterOuterLock is for "run" inside another one. If an outer run holds what CMD needs, CMD
 // takes the place of lockctl with --inside, and cannot start without. For a pool, the other references may do.
 func (x *execution) enterOuterLock(ctx context.Context) error {
-	k := locks.Reference
-	if x.isKey {
-		k = locks.Key
-	}
-	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.timeout)
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.Timeout)
 	defer cancel()
-	found, err := x.env.OuterLocks(ctx, x.cluster, k, locks.Wants(x.names, x.want), x.limit)
+	found, err := x.Env.OuterLocks(ctx, x.cluster, x.Kind, locks.Wants(x.Names, x.Want), x.Limit)
 	if err != nil || len(found) == 0 {
 		return err
 	}
-	covering := lockenv.Covering(found, cmp.Or(int(x.anyOf), len(x.names)))
-	switch rest := lockenv.RestOfPool(x.names, x.anyOf, found); {
-	case covering != nil && x.inside:
+	covering := lockenv.Covering(found, cmp.Or(int(x.AnyOf), len(x.Names)))
+	switch rest := lockenv.RestOfPool(x.Names, x.AnyOf, found); {
+	case covering != nil && x.Inside:
 		return x.runInside(covering)
 	case rest != nil:
-		x.names = rest
+		x.Names = rest
 		return nil
 	case covering != nil:
-		return covering[0].Refusal("To run " + x.command[0] + " under that lock, add --inside")
+		return covering[0].Refusal("To run " + x.Command[0] + " under that lock, add --inside")
 	}
 	return found[0].Refusal("Let the outer lockctl take all that the inner one needs")
 }
@@ -50,5 +46,5 @@ func (x *execution) runInside(held []lockenv.OuterLock) error {
 	if len(slots) > 0 || x.hasSlots() {
 		variables = append(variables, lockenv.SlotVariable(names, slots))
 	}
-	return advice.CannotStart(syscall.Exec(x.path, x.command, x.env.With(variables)))
+	return advice.CannotStart(syscall.Exec(x.Path, x.Command, x.Env.With(variables)))
 }

@@ -1,4 +1,4 @@
-package main
+package run
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"lockd/api"
 	"lockd/cmd/lockctl/internal/exit"
 )
 
@@ -20,12 +21,12 @@ import (
 // cluster's lock: a program on this machine must not keep other machines waiting. A
 // missing file is created, as flock(1) does.
 func (x *execution) lockFile(ctx context.Context) (*os.File, error) {
-	if x.flock == "" {
+	if x.Flock == "" {
 		return nil, nil
 	}
-	file, err := os.OpenFile(x.flock, os.O_RDONLY|os.O_CREATE|syscall.O_NOCTTY|syscall.O_NONBLOCK, 0o666) // a FIFO would wait
+	file, err := os.OpenFile(x.Flock, os.O_RDONLY|os.O_CREATE|syscall.O_NOCTTY|syscall.O_NONBLOCK, 0o666) // a FIFO would wait
 	if errors.Is(err, syscall.EISDIR) {
-		file, err = os.Open(x.flock)
+		file, err = os.Open(x.Flock)
 	}
 	if err == nil {
 		if err = x.waitForFile(ctx, file); err == nil {
@@ -36,12 +37,12 @@ func (x *execution) lockFile(ctx context.Context) (*os.File, error) {
 	if ctx.Err() != nil || errors.As(err, new(*exit.Error)) {
 		return nil, err
 	}
-	return nil, exit.With(exit.Failed, fmt.Errorf("--flock %s: %w", x.flock, err))
+	return nil, exit.With(exit.Failed, fmt.Errorf("--flock %s: %w", x.Flock, err))
 }
 
 func (x *execution) waitForFile(ctx context.Context, file *os.File) error {
 	how := unix.LOCK_EX
-	if x.shared {
+	if x.Want.Mode == api.Shared {
 		how = unix.LOCK_SH
 	}
 	fd := int(file.Fd())
@@ -49,16 +50,16 @@ func (x *execution) waitForFile(ctx context.Context, file *os.File) error {
 		return err
 	}
 	occupied := func() error {
-		return exit.With(x.exitCodeIfOccupied, fmt.Errorf("occupied: %s has locked %s", lockerOf(file), x.flock))
+		return exit.With(x.ExitCodeIfOccupied, fmt.Errorf("occupied: %s has locked %s", lockerOf(file), x.Flock))
 	}
-	if !x.waitForever && x.wait <= 0 {
+	if !x.WaitForever && x.Wait <= 0 {
 		return occupied()
 	}
-	x.sayWaiting("waiting for the lock of %s, which %s holds", x.flock, lockerOf(file))
+	x.sayWaiting("waiting for the lock of %s, which %s holds", x.Flock, lockerOf(file))
 	granted := make(chan error, 1)
 	go func() { granted <- unix.Flock(fd, how) }() // nothing interrupts it: it ends with the process
 	var timeout <-chan time.Time
-	if !x.waitForever {
+	if !x.WaitForever {
 		timeout = time.After(time.Until(x.waitUntil))
 	}
 	select {

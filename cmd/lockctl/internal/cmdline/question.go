@@ -1,4 +1,4 @@
-package main
+package cmdline
 
 import (
 	"context"
@@ -20,15 +20,16 @@ import (
 // and would take the input of the command that runs after the question.
 const inputInterval = 20 * time.Millisecond
 
-func (a *app) canAsk() bool {
-	stdin, ok := a.stdin.(*os.File)
+// CanAsk reports whether Stdin is a terminal, which Confirm needs.
+func (l *Line) CanAsk() bool {
+	stdin, ok := l.Stdin.(*os.File)
 	return ok && term.IsTerminal(int(stdin.Fd()))
 }
 
-// confirm asks the user to type word in order to do action. Any other answer is an error that ends
+// Confirm asks the user to type word in order to do action. Any other answer is an error that ends
 // with otherwise.
-func (a *app) confirm(ctx context.Context, word, action, otherwise string) error {
-	typed, err := a.ask(ctx, fmt.Sprintf("Type %s to %s: ", render.Name(word), action))
+func (l *Line) Confirm(ctx context.Context, word, action, otherwise string) error {
+	typed, err := l.ask(ctx, fmt.Sprintf("Type %s to %s: ", render.Name(word), action))
 	if errors.Is(err, io.EOF) || err == nil && typed != word {
 		return exit.With(exit.Refused, fmt.Errorf("you did not type %s: %s", word, otherwise))
 	}
@@ -37,13 +38,13 @@ func (a *app) confirm(ctx context.Context, word, action, otherwise string) error
 
 // ask returns the line that the user types, and reads nothing beyond it. It fails with the cause of
 // ctx, or with io.EOF if the input ends before anything was typed. Stdin must be a file.
-func (a *app) ask(ctx context.Context, question string) (string, error) {
-	fmt.Fprint(a.out.Stderr, question)
+func (l *Line) ask(ctx context.Context, question string) (string, error) {
+	fmt.Fprint(l.Out.Stderr, question)
 	var line []byte
 	for next := make([]byte, 1); next[0] != '\n'; line = append(line, next[0]) {
-		err := a.awaitInput(ctx)
+		err := l.awaitInput(ctx)
 		if err == nil {
-			if n, _ := a.stdin.Read(next); n > 0 {
+			if n, _ := l.Stdin.Read(next); n > 0 {
 				continue
 			}
 			if len(line) > 0 { // what was typed counts
@@ -51,15 +52,15 @@ func (a *app) ask(ctx context.Context, question string) (string, error) {
 			}
 			err = io.EOF // a terminal that has hung up fails in other ways
 		}
-		fmt.Fprintln(a.out.Stderr)
+		fmt.Fprintln(l.Out.Stderr)
 		return "", err
 	}
 	return strings.TrimSpace(string(line)), nil
 }
 
 // awaitInput waits until hasInput is true, or returns the cause of ctx.
-func (a *app) awaitInput(ctx context.Context) error {
-	for ctx.Err() == nil && !a.hasInput() {
+func (l *Line) awaitInput(ctx context.Context) error {
+	for ctx.Err() == nil && !l.hasInput() {
 		select {
 		case <-time.After(inputInterval):
 		case <-ctx.Done():
@@ -70,8 +71,8 @@ func (a *app) awaitInput(ctx context.Context) error {
 
 // hasInput reports whether a read from stdin, a file, would return at once. It calls select, because
 // poll does not work for terminals on macOS.
-func (a *app) hasInput() bool {
-	fd := int(a.stdin.(*os.File).Fd())
+func (l *Line) hasInput() bool {
+	fd := int(l.Stdin.(*os.File).Fd())
 	var readable unix.FdSet
 	readable.Set(fd)
 	n, err := unix.Select(fd+1, &readable, nil, nil, new(unix.Timeval))

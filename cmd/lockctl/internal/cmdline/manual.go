@@ -1,4 +1,4 @@
-package main
+package cmdline
 
 import (
 	"fmt"
@@ -13,32 +13,24 @@ import (
 // The manual pages and docs/lockctl/commands.md say what --help says. Both are made
 // from the same Markdown.
 
-func (a *app) manCommand() *cli.Command {
-	return &cli.Command{
-		Name: "man", Usage: "write the manual pages", ArgsUsage: "DIR", Hidden: true,
-		Description: "  lockctl man build/man/man1",
-		Action: func(c *cli.Context) error {
-			args, err := a.arguments(c, 1, 1)
-			if err != nil {
-				return err
-			}
-			if err := os.MkdirAll(args[0], 0o755); err != nil {
-				return err
-			}
-			for _, page := range documentedCommands(c.App) {
-				name := pageName(page)
-				text := fmt.Sprintf("%% %s 1 \"\" \"lockd %s\"\n\n# NAME\n\n%s - %s\n\n# SYNOPSIS\n\n%s", strings.ToUpper(name), version, name, page.Usage, markdown(page, "# OPTIONS"))
-				if err := os.WriteFile(filepath.Join(args[0], name+".1"), md2man.Render([]byte(text)), 0o644); err != nil {
-					return err
-				}
-			}
-			return nil
-		},
+// WriteManual writes a manual page for each of DocumentedCommands into dir, which it creates.
+func WriteManual(root *cli.App, version, dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
 	}
+	for _, page := range DocumentedCommands(root) {
+		name := PageName(page)
+		text := fmt.Sprintf("%% %s 1 \"\" \"lockd %s\"\n\n# NAME\n\n%s - %s\n\n# SYNOPSIS\n\n%s",
+			strings.ToUpper(name), version, name, page.Usage, Markdown(page, "# OPTIONS"))
+		if err := os.WriteFile(filepath.Join(dir, name+".1"), md2man.Render([]byte(text)), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// documentedCommands lists lockctl itself and the visible commands that do something.
-func documentedCommands(root *cli.App) []*cli.Command {
+// DocumentedCommands lists lockctl itself and the visible commands that do something.
+func DocumentedCommands(root *cli.App) []*cli.Command {
 	return commandsBelow(&cli.Command{
 		HelpName: root.Name, Usage: root.Usage, Description: root.Description, Flags: root.Flags, Subcommands: root.Commands,
 	})
@@ -57,10 +49,11 @@ func commandsBelow(c *cli.Command) []*cli.Command {
 	return all
 }
 
-func pageName(c *cli.Command) string { return strings.ReplaceAll(c.HelpName, " ", "-") }
+// PageName returns the name of the manual page of c, such as lockctl-lock-get.
+func PageName(c *cli.Command) string { return strings.ReplaceAll(c.HelpName, " ", "-") }
 
-// markdown describes a command. heading stands above its flags.
-func markdown(c *cli.Command, heading string) string {
+// Markdown describes a command. heading stands above its flags.
+func Markdown(c *cli.Command, heading string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "    %s\n\n", strings.TrimSpace(c.HelpName+" [flags] "+c.ArgsUsage))
 	b.WriteString(strings.ReplaceAll(indentExamples(c.Description), "<", "\\<") + "\n\n")

@@ -1,16 +1,35 @@
-package main
+package cmdline
 
 import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/urfave/cli/v2"
+
 	"lockd/cmd/lockctl/internal/render"
 )
+
+// exampleRoot has a few commands and flags of lockctl.
+func exampleRoot() *cli.App {
+	flags := []cli.Flag{
+		&cli.BoolFlag{Name: "shared"}, &cli.BoolFlag{Name: "tree"}, &cli.StringFlag{Name: "client-name"},
+		&cli.StringFlag{Name: "reason"}, &cli.StringFlag{Name: "run-id"}, &cli.DurationFlag{Name: "ttl"},
+		&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}}, &cli.DurationFlag{Name: "wait", Aliases: []string{"w"}},
+		&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}},
+	}
+	command := func(name string) *cli.Command { return &cli.Command{Name: name, Flags: slices.Clone(flags)} }
+	root := &cli.App{Name: "lockctl"}
+	new(Line).Prepare(root, []Section{{Commands: []*cli.Command{
+		command("run"), command("hold"), Group("lock", "", command("acquire")), Group("session", "", command("open")),
+	}}}, func() []cli.Flag { return []cli.Flag{&cli.StringFlag{Name: "output", Aliases: []string{"o"}}} })
+	return root
+}
 
 func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -59,8 +78,7 @@ func TestMistakesAreToldFromRightCommandLines(t *testing.T) {
 		for i := range args {
 			args[i] = strings.ReplaceAll(args[i], "_", " ")
 		}
-		a := testApp(io.Discard)
-		root := a.root()
+		root := exampleRoot()
 		command, _ := arrange(root, args, true)
 		got := ""
 		if m := findMistake(findCommand(root.Commands, command[1:]), args); m != nil {
@@ -80,8 +98,8 @@ func TestAQuestionWithoutAnAnswerDoesNotHangAScript(t *testing.T) {
 		}
 		defer silent.Close()
 		defer w.Close()
-		a, began := &app{stdin: silent, out: &render.Printer{Stderr: io.Discard}}, time.Now()
-		if err := a.askToLock(t.Context()); err != nil || time.Since(began) != questionTime {
+		l, began := &Line{Stdin: silent, Out: &render.Printer{Stderr: io.Discard}}, time.Now()
+		if err := l.askToLock(t.Context()); err != nil || time.Since(began) != questionTime {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 		if _, err := w.WriteString("for CMD\n"); err != nil {
@@ -111,18 +129,10 @@ func TestDurationsMayHaveDaysAndWeeks(t *testing.T) {
 	}
 }
 
-func TestTheHelpListsEachCommandOnceBelowAHeading(t *testing.T) {
-	for _, args := range [][]string{{"lockctl", "--help"}, {"lockctl"}} {
-		var help strings.Builder
-		a := testApp(&help)
-		a.run(t.Context(), args)
-		if !strings.Contains(help.String(), "COMMANDS:\n   Take locks:\n     run ") {
-			t.Errorf("%q:\n%s", args, &help)
-		}
-		for _, c := range a.root().VisibleCommands() {
-			if n := strings.Count(help.String(), "\n     "+c.Name+"  "); n != 1 {
-				t.Errorf("%q lists %s %d times", args, c.Name, n)
-			}
-		}
+func TestABooleanFlagTakesYesAndNo(t *testing.T) {
+	command, _ := arrange(exampleRoot(), strings.Fields("lockctl run r --shared=Yes -n=off --reason=no --tree"), true)
+	const want = "lockctl run --shared=true --nonblock=false --reason=no --tree"
+	if got := strings.Join(command, " "); got != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }

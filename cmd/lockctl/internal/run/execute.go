@@ -1,4 +1,4 @@
-package main
+package run
 
 import (
 	"context"
@@ -13,13 +13,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
-	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
@@ -37,9 +36,8 @@ var errOverdue = errors.New("lockctl was paused or got no processor time for mos
 
 // execution is one "lockctl run".
 type execution struct {
-	*app
-	*runOptions
-	timeout time.Duration
+	Host
+	*Options
 	// waitUntil is the end of --wait; zero without a limit.
 	waitUntil time.Time
 	status    *statusFile
@@ -50,26 +48,28 @@ type execution struct {
 	parentEnded <-chan struct{}
 }
 
-func (a *app) execute(ctx context.Context, c *cli.Context, o *runOptions) error {
-	x := &execution{app: a, runOptions: o, timeout: c.Duration("timeout"), status: newStatusFile(o)}
-	if !o.waitForever {
-		x.waitUntil = time.Now().Add(o.wait)
+// Execute takes the lock, runs CMD and releases the lock. The error has lockctl's exit code, which is
+// CMD's if the lock lasted. With Inside, CMD may replace this process, and Execute does not return.
+func Execute(ctx context.Context, host Host, o *Options) error {
+	x := &execution{Host: host, Options: o, status: newStatusFile(o)}
+	if !o.WaitForever {
+		x.waitUntil = time.Now().Add(o.Wait)
 	}
 	if err := x.status.write(); err != nil {
 		return exit.With(exit.Failed, err)
 	}
-	if o.withParent {
+	if o.WithParent {
 		var stop func()
 		ctx, stop = x.bindToParent(ctx)
 		defer stop()
 	}
-	err := x.lockAndRun(ctx, c)
+	err := x.lockAndRun(ctx)
 	if err != nil && errors.Is(context.Cause(ctx), errParentEnded) {
 		err = errParentEnded
 	}
 	code := exit.Code(ctx, err)
 	x.status.finish(code, advice.Explain(err))
-	if code == exit.OK && !x.verbose {
+	if code == exit.OK && !x.Verbose {
 		err = nil // as in sayWaiting
 	}
 	return errors.Join(err, x.status.write())
@@ -100,14 +100,14 @@ func (x *execution) bindToParent(ctx context.Context) (context.Context, func()) 
 	}
 }
 
-func (x *execution) lockAndRun(ctx context.Context, c *cli.Context) error {
+func (x *execution) lockAndRun(ctx context.Context) error {
 	var err error
-	x.cluster, err = x.connect(c, func(config *client.Config) {
-		config.Name = filepath.Base(x.command[0]) // others see who works under the lock
-		config.TTL = x.ttl
-		config.Margin = min(x.killAfter+x.killMargin(), x.ttl/2)
+	x.cluster, err = x.Connect(func(config *client.Config) {
+		config.Name = filepath.Base(x.Command[0]) // others see who works under the lock
+		config.TTL = x.TTL
+		config.Margin = min(x.KillAfter+x.killMargin(), x.TTL/2)
 		config.PlainHTTP = false
-		config.Logger = slog.New(slog.NewTextHandler(x.out.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		config.Logger = slog.New(slog.NewTextHandler(x.Out.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	})
 	if err != nil {
 		return err
@@ -121,21 +121,21 @@ func (x *execution) lockAndRun(ctx context.Context, c *cli.Context) error {
 		return err
 	}
 	defer file.Close() // nil is allowed, and nothing was written
-	subject := advice.Subject{Kind: kindOf(c), Names: x.names, Tree: c.Bool("tree"), Timeout: x.timeout}
+	subject := advice.Subject{Kind: x.Kind, Names: x.Names, Tree: x.Want.Scope == api.Tree, Timeout: x.Timeout}
 	waitForHints := advice.StartKindHints(ctx, x.cluster, subject, x.sayWaiting)
-	x.guard, err = x.acquire(ctx, c)
+	x.guard, err = x.acquire(ctx)
 	x.grantedAt = time.Now()
 	if waitForHints(); err != nil {
 		return err
 	}
-	defer health.NoteOldCredentials(ctx, x.out, x.cluster, x.config, nil) // after the release, so that no waiter pays for it
+	defer x.AfterRelease(ctx, x.cluster)
 	names, tokens := x.grants()
 	x.status.granted(names, x.guard.Tokens())
 	if x.hasSlots() {
 		x.status.Slot, x.status.Slots = new(x.guard.Slot()), x.guard.Slots()
 	}
-	advice.SayPrevious(x.out, strings.Join(names, ", "), x.guard.Previous())
-	x.detail("run %s holds %s with token %s", x.runID, strings.Join(names, ", "), render.Joined(tokens, ", "))
+	advice.SayPrevious(x.Out, strings.Join(names, ", "), x.guard.Previous())
+	x.detail("run %s holds %s with token %s", x.RunID, strings.Join(names, ", "), render.Joined(tokens, ", "))
 	return x.runLocked(ctx, file)
 }
 
@@ -144,14 +144,14 @@ func (x *execution) closeSession(ctx context.Context) {
 	ctx, cancel := forCleanup(ctx, maxCleanupTime)
 	defer cancel()
 	if err := x.cluster.Close(ctx); err != nil {
-		x.out.Say("%v", err)
+		x.Out.Say("%v", err)
 	}
 }
 
 // detail says what only --verbose asks for.
 func (x *execution) detail(format string, args ...any) {
-	if x.verbose {
-		x.out.Say(format, args...)
+	if x.Verbose {
+		x.Out.Say(format, args...)
 	}
 }
 
@@ -171,7 +171,7 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	process, err := supervise.Start(ctx, x.processConfig(file))
 	if errors.Is(err, supervise.ErrNoTimeLeft) {
 		x.status.lost(client.ErrLeaseExpired)
-		x.out.Say("%s was not started, because the lock was lost before: %v", x.command[0], client.ErrLeaseExpired)
+		x.Out.Say("%s was not started, because the lock was lost before: %v", x.Command[0], client.ErrLeaseExpired)
 		return exit.Silent(exit.Lost)
 	}
 	if err != nil {
@@ -183,7 +183,7 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	}
 	x.status.PID = process.PID()
 	if err := x.status.write(); err != nil {
-		x.out.Say("%v", err)
+		x.Out.Say("%v", err)
 	}
 	why := x.awaitEnd(process)
 	killed, survivors := false, ""
@@ -193,7 +193,7 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	process.Close()
 	if survivors != "" {
 		x.status.lost(x.guard.Err())
-		x.out.Say("the lock was lost: %v. lockctl cannot end these, and they go on without the lock: %s", x.guard.Err(), survivors)
+		x.Out.Say("the lock was lost: %v. lockctl cannot end these, and they go on without the lock: %s", x.guard.Err(), survivors)
 		return exit.Silent(exit.Lost)
 	}
 	code, margin := process.ExitCode(), x.guard.Lease()+process.SinceEnd()
@@ -205,20 +205,20 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	case commandOverdue:
 		x.release(ctx)
 		x.status.lost(errOverdue)
-		x.out.Say("%s was ended by SIGKILL: %v", x.command[0], errOverdue)
+		x.Out.Say("%s was ended by SIGKILL: %v", x.Command[0], errOverdue)
 		return exit.Silent(exit.Lost)
 	case parentEnded:
 		x.release(ctx)
 		return errParentEnded
 	case maxHoldOver:
 		x.status.State = stateMaxHold
-		x.out.Say("%s was ended because --max-hold %v was over", x.command[0], x.maxHold)
+		x.Out.Say("%s was ended because --max-hold %v was over", x.Command[0], x.MaxHold)
 		if !x.release(ctx) {
 			return exit.Silent(exit.Lost)
 		}
 		return exit.Silent(exit.MaxHold)
 	}
-	x.detail("%s ended with %d, %s before the end of the lease", x.command[0], code, render.Span(margin.Milliseconds()))
+	x.detail("%s ended with %d, %s before the end of the lease", x.Command[0], code, render.Span(margin.Milliseconds()))
 	if !x.release(ctx) {
 		return exit.Silent(exit.Lost)
 	}
@@ -231,24 +231,24 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 func (x *execution) processConfig(file *os.File) supervise.Config {
 	names, tokens := x.grants()
 	variables := append(lockenv.Variables(x.guard.Run(), "", names, tokens),
-		lockenv.OuterRuns+"="+strings.Join(append(x.env.OuterRuns(), x.guard.Run()), "\n"),
-		lockenv.OuterTokens+"="+strings.Join(append(x.env.OuterTokens(), render.Joined(tokens, "\n")), "\n"))
+		lockenv.OuterRuns+"="+strings.Join(append(x.Env.OuterRuns(), x.guard.Run()), "\n"),
+		lockenv.OuterTokens+"="+strings.Join(append(x.Env.OuterTokens(), render.Joined(tokens, "\n")), "\n"))
 	if x.hasSlots() {
 		variables = append(variables, lockenv.SlotVariable(names, x.guard.Slots()))
 	}
 	config := supervise.Config{
-		Path: x.path, Args: x.command, Env: x.env.With(variables),
-		StopSignal: x.stopSignal, KillAfter: x.killAfter, Keep: file,
+		Path: x.Path, Args: x.Command, Env: x.Env.With(variables),
+		StopSignal: x.StopSignal, KillAfter: x.KillAfter, Keep: file,
 		BeforeSuspend: func() {
-			x.out.Say("stopped. lockctl does not renew the lock while it is stopped: the lock is lost in %s unless you continue it",
+			x.Out.Say("stopped. lockctl does not renew the lock while it is stopped: the lock is lost in %s unless you continue it",
 				render.Span(x.guard.Left().Milliseconds()))
 		},
-		Warn: func(err error) { x.out.Say("%v", err) },
+		Warn: func(err error) { x.Out.Say("%v", err) },
 	}
-	if !x.continueWhenLost {
+	if !x.ContinueWhenLost {
 		config.TimeLeft = func() time.Duration { return x.guard.Lease() - x.killMargin() }
 	}
-	for i, stream := range []any{x.stdin, x.out.Stdout, x.out.Stderr} {
+	for i, stream := range []any{x.Stdin, x.Out.Stdout, x.Out.Stderr} {
 		f, _ := stream.(*os.File) // CMD gets no stream that is not a file
 		config.Files[i] = f
 	}
@@ -269,14 +269,14 @@ const (
 // awaitEnd returns when CMD has ended or must end.
 func (x *execution) awaitEnd(process *supervise.Process) endReason {
 	var maxHold <-chan time.Time
-	if x.maxHold > 0 {
-		maxHold = time.After(time.Until(x.grantedAt.Add(x.maxHold)))
+	if x.MaxHold > 0 {
+		maxHold = time.After(time.Until(x.grantedAt.Add(x.MaxHold)))
 	}
 	lost := x.guard.Context().Done()
 	for {
 		select {
 		case <-process.Done():
-			if x.guard.Err() != nil && !x.continueWhenLost {
+			if x.guard.Err() != nil && !x.ContinueWhenLost {
 				return lockLost // while lockctl was stopped
 			}
 			if process.Overdue() {
@@ -288,10 +288,10 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 		case <-x.parentEnded:
 			return parentEnded
 		case <-lost:
-			if !x.continueWhenLost {
+			if !x.ContinueWhenLost {
 				return lockLost
 			}
-			x.out.Say("the lock was lost, but %s continues: %v", x.command[0], x.guard.Err())
+			x.Out.Say("the lock was lost, but %s continues: %v", x.Command[0], x.guard.Err())
 			lost = nil
 		}
 	}
@@ -301,11 +301,11 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 func (x *execution) lost(killed bool) error {
 	cause := x.guard.Err()
 	x.status.lost(cause)
-	signal := x.stopSignal
+	signal := x.StopSignal
 	if killed {
 		signal = unix.SIGKILL
 	}
-	text := fmt.Sprintf("%s was ended by %s because the lock was lost: %v", x.command[0], unix.SignalName(signal), cause)
+	text := fmt.Sprintf("%s was ended by %s because the lock was lost: %v", x.Command[0], unix.SignalName(signal), cause)
 	if errors.Is(cause, client.ErrLeaseExpired) {
 		if margin := int64(*x.status.MarginMS); margin > 0 {
 			text += fmt.Sprintf(". It ended %s before another run could get the lock", render.Span(margin))
@@ -313,7 +313,7 @@ func (x *execution) lost(killed bool) error {
 			text += fmt.Sprintf(". That was late: another run may have held the lock for %s", render.Span(-margin))
 		}
 	}
-	x.out.Say("%s", text)
+	x.Out.Say("%s", text)
 	return exit.Silent(exit.Lost)
 }
 
@@ -325,10 +325,10 @@ func (x *execution) release(ctx context.Context) bool {
 	switch {
 	case errors.Is(err, client.ErrLost):
 		x.status.lost(err)
-		x.out.Say("%s has ended, but the lock had been lost before: %v", x.command[0], err)
+		x.Out.Say("%s has ended, but the lock had been lost before: %v", x.Command[0], err)
 		return false
 	case err != nil:
-		x.out.Say("%v", fmt.Errorf("the lock could not be released and stays until its lease ends: %w", err))
+		x.Out.Say("%v", fmt.Errorf("the lock could not be released and stays until its lease ends: %w", err))
 	default:
 		x.status.released()
 	}

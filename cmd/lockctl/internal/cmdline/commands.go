@@ -1,0 +1,133 @@
+package cmdline
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/exit"
+)
+
+// Section is a heading of "lockctl --help" with its commands.
+type Section struct {
+	Title    string
+	Commands []*cli.Command
+}
+
+// Group returns a command that only has others below it.
+func Group(name, usage string, commands ...*cli.Command) *cli.Command {
+	return &cli.Command{Name: name, Usage: usage, Subcommands: commands, Action: needsCommand}
+}
+
+// Prepare gives root its commands, and gives each of them the flags that common returns, a help and the
+// checks of l. A command without a completion of its own gets that of root.
+func (l *Line) Prepare(root *cli.App, sections []Section, common func() []cli.Flag) {
+	root.Flags, root.Action, root.OnUsageError = common(), needsCommand, badFlags
+	addSections(root, sections)
+	l.prepare(root.Name, root.Commands, common, root.BashComplete)
+	root.Setup()
+	for _, c := range root.Commands {
+		c.HelpName = root.Name + " " + c.Name // Setup has put the root's name before it once more
+	}
+}
+
+// addSections gives root its commands and a help that lists them by section. The categories of
+// package cli would be sorted by name.
+func addSections(root *cli.App, sections []Section) {
+	var lists []string
+	for _, s := range sections {
+		list := "\n   " + s.Title + ":"
+		for _, c := range s.Commands {
+			if !c.Hidden {
+				list += fmt.Sprintf("\n     %-12s%s", c.Name, c.Usage)
+			}
+		}
+		lists, root.Commands = append(lists, list), append(root.Commands, s.Commands...)
+	}
+	root.CustomAppHelpTemplate = strings.Replace(cli.AppHelpTemplate,
+		`{{template "visibleCommandCategoryTemplate" .}}`, strings.Join(lists, "\n"), 1)
+}
+
+// prepare completes commands that stand below parent.
+func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cli.Flag, complete cli.BashCompleteFunc) {
+	help := cli.SubcommandHelpTemplate + "\nGLOBAL OPTIONS:\n"
+	var common []cli.Flag
+	for _, f := range flags() {
+		help += "   " + f.String() + "\n"
+		common = append(common, commonFlag{f.(describedFlag)})
+	}
+	for _, c := range commands {
+		c.HelpName = parent + " " + c.Name
+		c.HideHelpCommand = true // else "help" could not be an argument
+		c.CustomHelpTemplate = help
+		for i, f := range c.Flags {
+			if f, ok := f.(describedFlag); ok && slices.Contains([]string{"false", "0", "0s"}, f.GetDefaultText()) {
+				c.Flags[i] = optionalFlag{f}
+			}
+		}
+		c.Flags = slices.Concat(c.Flags, []cli.Flag{cli.HelpFlag}, common)
+		if c.OnUsageError == nil {
+			c.OnUsageError = badFlags
+		}
+		c.Before = l.checkCommandLine
+		if c.BashComplete == nil {
+			c.BashComplete = complete
+		}
+		l.prepare(c.HelpName, c.Subcommands, flags, complete)
+	}
+}
+
+// describedFlag is implemented by all flags of package cli.
+type describedFlag interface {
+	cli.DocGenerationFlag
+	cli.CategorizableFlag
+}
+
+// commonFlag is a flag that the help of a command lists apart from the command's own.
+type commonFlag struct{ describedFlag }
+
+func (commonFlag) IsVisible() bool { return false }
+
+// optionalFlag is a flag whose default is zero, which means that it is not given. The
+// help does not mention that default.
+type optionalFlag struct{ describedFlag }
+
+func (optionalFlag) GetDefaultText() string { return "" }
+func (f optionalFlag) String() string       { return cli.FlagStringer(f) }
+
+// needsCommand handles a command line that names no command, or an unknown one.
+func needsCommand(c *cli.Context) error {
+	if word := c.Args().First(); word != "" {
+		var names []string
+		for _, known := range c.Command.VisibleCommands() {
+			names = append(names, known.Name)
+		}
+		var likely string
+		_, _ = fmt.Sscanf(cli.SuggestCommand(c.Command.VisibleCommands(), word), cli.SuggestDidYouMeanTemplate, &likely) // "" if there is none
+		return advice.UnknownCommand(c.Command.HelpName, word, likely, names)
+	}
+	c.App.Writer = c.App.ErrWriter
+	show := cli.ShowSubcommandHelp
+	if c.Command.Name == c.App.Name {
+		show = cli.ShowAppHelp
+	}
+	if err := show(c); err != nil {
+		return err
+	}
+	return exit.Usagef("%s: add a command", c.Command.HelpName)
+}
+
+// badFlags handles flags that cannot be parsed.
+func badFlags(c *cli.Context, err error, _ bool) error {
+	// The library has no error value for an unknown flag.
+	text := explainValue(c.Command.Flags, err.Error())
+	if name, unknown := strings.CutPrefix(text, "flag provided but not defined: -"); unknown {
+		text = advice.UnknownFlag(name, cli.SuggestFlag(c.Command.Flags, name, false))
+	} else if _, name, found := strings.Cut(text, "\" for -"); found && strings.HasPrefix(text, "invalid boolean value") {
+		text = advice.UnwantedValue(strings.TrimSuffix(name, ": parse error"))
+	}
+	return exit.Usagef("%s: %s", c.Command.HelpName, strings.TrimRight(text, ". "))
+}

@@ -1,0 +1,118 @@
+package cmdline
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// A Line is the command line of one execution of lockctl. Set Stdin and Out, call Prepare, then Run.
+type Line struct {
+	// Stdin has the answers to questions.
+	Stdin io.Reader
+	Out   *render.Printer
+	// Args are all arguments, AfterDashes those that follow "--". Run sets both.
+	Args, AfterDashes []string
+
+	// name is the HelpName of the command, and command its words and flags as arrange returns them.
+	name    string
+	command []string
+	// mistake is what looks wrong in Args, until the user has been told.
+	mistake *mistake
+}
+
+// CompletionFlag is the last argument when a shell asks for candidates. Package
+// cli then calls BashComplete instead of the command's action.
+const CompletionFlag = "--generate-shell-completion"
+
+// Run runs the command that args name, or completes args.
+func (l *Line) Run(ctx context.Context, root *cli.App, args []string) error {
+	l.Args = args
+	if last := len(args) - 1; last > 1 && args[last] == CompletionFlag {
+		if strings.HasPrefix(args[last-1], "-") {
+			last-- // a flag that may be unfinished
+		}
+		if slices.Contains(args[:last], "--") {
+			return nil
+		}
+		command, others := arrange(root, args[:last], true)
+		return root.RunContext(ctx, slices.Concat(command, others, []string{"--generate-bash-completion"}))
+	}
+	if at := slices.Index(args, "--"); at >= 0 {
+		args, l.AfterDashes = args[:at], args[at+1:]
+	}
+	command, others := arrange(root, usualWords(args), l.AfterDashes != nil)
+	if named := findCommand(root.Commands, command[1:]); named != nil {
+		l.mistake = findMistake(named, l.Args)
+		l.name, l.command = named.HelpName, command
+	}
+	for _, word := range args {
+		if !utf8.ValidString(word) {
+			return exit.Usagef("%q is not UTF-8", word)
+		}
+	}
+	if len(others) > 0 {
+		command = append(command, "--")
+	}
+	return root.RunContext(ctx, append(command, others...))
+}
+
+// checkCommandLine runs before every command, and before the groups above it.
+func (l *Line) checkCommandLine(c *cli.Context) error {
+	err := checkValues(c)
+	if !slices.Contains(render.Formats, l.Out.Format) {
+		err = fmt.Errorf("--output %q: choose %s", l.Out.Format, strings.Join(render.Formats, ", "))
+	}
+	if err != nil {
+		return c.Command.OnUsageError(c, err, false)
+	}
+	l.notePatterns(c)
+	return l.confirmNames(c)
+}
+
+// Arguments returns the command's arguments, with those after "--". It returns a usage error unless
+// there are least to most of them; a negative most means any number.
+func (l *Line) Arguments(c *cli.Context, least, most int) ([]string, error) {
+	args := slices.Concat(c.Args().Slice(), l.AfterDashes)
+	if len(args) < least || most >= 0 && len(args) > most {
+		want := fmt.Sprintf("%d to %d", least, most)
+		switch most {
+		case least:
+			want = fmt.Sprint(least)
+		case -1:
+			want = fmt.Sprintf("at least %d", least)
+		}
+		return nil, exit.Usagef("%s: expected %s, got %d arguments", c.Command.HelpName, want, len(args))
+	}
+	return args, nil
+}
+
+// String returns the line for a shell.
+func (l *Line) String() string {
+	words := []string{"lockctl"}
+	for _, word := range l.Args[1:] {
+		words = append(words, render.ShellQuote(word))
+	}
+	return strings.Join(words, " ")
+}
+
+// Enables reports whether the line names command, such as "lockctl hold", and switches its boolean
+// flag on. It also works for a line that cannot be parsed.
+func (l *Line) Enables(command, flag string) bool {
+	return l.name == command && (slices.Contains(l.command, flag) || slices.Contains(l.command, flag+"=true"))
+}
+
+// SayMistake says what the line probably meant, unless it looks right or the user has been told.
+func (l *Line) SayMistake() {
+	if l.mistake != nil {
+		l.Out.Say("%v", l.mistake)
+	}
+}

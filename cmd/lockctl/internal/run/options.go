@@ -1,0 +1,56 @@
+package run
+
+import (
+	"context"
+	"io"
+	"syscall"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/lockenv"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// Options say what to lock and what to run. Most are the flags of the same names. The caller checks
+// that they do not contradict each other.
+type Options struct {
+	Kind  locks.Kind
+	Names []string
+	// Want has the mode and the scope of the references.
+	Want api.LockWant
+	// Limit and AnyOf are --limit and --any, or zero.
+	Limit, AnyOf uint32
+	// ClientOptions are those of the acquire, except for the wait.
+	ClientOptions []client.Option
+	// Path is the program that Command[0] names.
+	Path    string
+	Command []string
+
+	RunID, Reason, Flock, StatusFile                           string
+	Wait, TTL, Timeout, MaxHold, KillAfter                     time.Duration
+	WaitForever, Inside, ContinueWhenLost, Verbose, WithParent bool
+	StopSignal                                                 syscall.Signal
+	ExitCodeIfOccupied                                         int
+}
+
+// Host is what Execute needs from the program around it. All fields are required, except for Stdin.
+type Host struct {
+	// CMD inherits Env, and those of Stdin, Out.Stdout and Out.Stderr that are files.
+	Stdin io.Reader
+	Out   *render.Printer
+	Env   lockenv.Env
+	// Connect returns a client whose configuration change has adapted. Execute closes it.
+	Connect func(change func(*client.Config)) (*client.Client, error)
+	// WithTimeout bounds a command to the cluster that may stand in the queue for wait.
+	WithTimeout func(ctx context.Context, wait time.Duration) (context.Context, context.CancelFunc)
+	// AfterRelease is for work that no waiter should pay for. It is called only if the lock was granted.
+	AfterRelease func(context.Context, *client.Client)
+}
+
+// killMargin is how long before the end of the lease KILL is sent.
+func (o *Options) killMargin() time.Duration { return max(MinKillMargin, o.TTL/20) }
+
+// hasSlots reports whether CMD gets LOCKD_SLOT.
+func (o *Options) hasSlots() bool { return o.Kind == locks.Key || o.Limit > 0 }
