@@ -48,7 +48,8 @@ part of a rotated log, also as .gz or .bz2. The cluster is not asked.
 
 func (a *app) printReport(report *auditlog.Report, overlap, gaps bool) error {
 	summary := fmt.Sprintf("%d changes, %d of them in more than one file", report.Changes, report.Compared)
-	switch err := a.out.PrintLines(report, slices.Concat(report.Faults, report.Ends, report.Gaps, []string{summary})...); {
+	lines := slices.Concat(report.Faults, report.Ends, report.Gaps, []string{summary})
+	switch err := a.out.PrintLines(report, lines...); {
 	case err != nil:
 		return err
 	case len(report.Faults) > 0:

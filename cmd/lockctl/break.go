@@ -148,7 +148,9 @@ func sendBreak(
 	ctx context.Context, cluster *client.Client, n *locks.Entry, ask api.LockBreak,
 ) (*api.BrokenAnswer, error) {
 	host, _ := os.Hostname() // a machine without a name has none in the history
-	self := &api.Client{Name: render.Printable(filepath.Base(os.Args[0])), Host: render.Printable(host), PID: uint32(os.Getpid())}
+	self := &api.Client{
+		Name: render.Printable(filepath.Base(os.Args[0])), Host: render.Printable(host), PID: uint32(os.Getpid()),
+	}
 	if n.Kind == locks.Key {
 		return cluster.KeyBreak(ctx,
 			api.KeyBreak{Key: n.Name, Token: ask.Token, Request: ask.Request, Reason: ask.Reason, Client: self})

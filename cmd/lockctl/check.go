@@ -37,7 +37,8 @@ UNKNOWN: lockctl has no access, or wrong flags.
 			&cli.DurationFlag{Name: "backup-age", DefaultText: "any", Usage: "the last backup is older than `DURATION`"},
 			&cli.IntFlag{Name: "voters", DefaultText: "any", Usage: "fewer than `N` members vote"},
 			&cli.DurationFlag{
-				Name: "clock-warning", Value: health.DefaultThresholds.Clock, Usage: "a node's clock is off by `DURATION`",
+				Name: "clock-warning", Value: health.DefaultThresholds.Clock,
+				Usage: "a node's clock is off by `DURATION`",
 			},
 		}, thresholdFlags()...),
 		OnUsageError: func(_ *cli.Context, err error, _ bool) error { return exit.With(health.ExitUnknown, err) },

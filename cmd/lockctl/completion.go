@@ -164,6 +164,10 @@ func completeKind(ctx context.Context, c *completion) []candidate {
 	return completeNames(kindOf(c.Context))(ctx, c)
 }
 
+func completeBothKinds(ctx context.Context, c *completion) []candidate {
+	return append(completeNames(locks.Key)(ctx, c), completeNames(locks.Reference)(ctx, c)...)
+}
+
 // completeRuns completes runs that hold or wait for something.
 func completeRuns(ctx context.Context, c *completion) []candidate {
 	var all []candidate

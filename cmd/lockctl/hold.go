@@ -74,7 +74,8 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		ask.TTL, ask.Persistent = api.Duration(waitingTTL), true
 	}
 	got, err := r.cluster.LockAcquire(ctx, ask)
-	if cause, ok := errors.AsType[exit.Interrupted](context.Cause(ctx)); ok && err != nil && withdraw(ctx, r, ask.RunID) {
+	cause, interrupted := errors.AsType[exit.Interrupted](context.Cause(ctx))
+	if interrupted && err != nil && withdraw(ctx, r, ask.RunID) {
 		err = cause
 	}
 	if err != nil {

@@ -6,8 +6,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
-	"lockd/client"
-	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -27,10 +25,8 @@ each waiting request. Names without any are left out.
 			&cli.IntFlag{Name: "max", Value: 1000, Usage: "show at most `N` keys and N references"},
 			staleFlag(),
 		},
-		BashComplete: a.complete(func(ctx context.Context, c *completion) []candidate {
-			return append(completeNames(locks.Key)(ctx, c), completeNames(locks.Reference)(ctx, c)...)
-		}),
-		Action: a.request(0, 1, a.list),
+		BashComplete: a.complete(completeBothKinds),
+		Action:       a.request(0, 1, a.list),
 	}
 }
 
@@ -44,12 +40,9 @@ type listing struct {
 
 func (a *app) list(ctx context.Context, r *request) error {
 	holders, waiters := r.Bool("holders"), r.Bool("waiters")
-	if r.Int("max") < 1 {
-		return exit.Usagef("%s: --max %d: choose at least 1", r.Command.HelpName, r.Int("max"))
-	}
-	page := client.Page{Limit: r.Int("max")}
-	if len(r.args) == 1 {
-		page.Prefix = r.args[0]
+	page, err := pageOf(r)
+	if err != nil {
+		return err
 	}
 	l := &listing{Keys: []*api.KeyState{}, Locks: []*api.LockState{}}
 	var names []*locks.Entry

@@ -58,10 +58,8 @@ func lossesTable(got *api.LossList) *render.Table {
 		"ENDED", "END", "KIND", "NAME", "CLIENT", "REASON", "BY", "WHY", "RUN", "TOKEN", "HELD", "USER",
 	}}
 	for _, l := range got.Losses {
-		k, holder, breaker, why := locks.Reference, "", "", ""
-		if l.Key != "" {
-			k = locks.Key
-		}
+		k, name := locks.Split(l.Name)
+		holder, breaker, why := "", "", ""
 		if l.Client != nil {
 			holder = render.Client(*l.Client)
 		}
@@ -71,7 +69,7 @@ func lossesTable(got *api.LossList) *render.Table {
 			}
 			breaker = render.By(l.By.User, breaker)
 		}
-		t.Add(l.EndedAt.Local().Format(time.DateTime), l.End, k, l.Key+l.Ref, holder, l.Reason, breaker, why,
+		t.Add(l.EndedAt.Local().Format(time.DateTime), l.End, k, name, holder, l.Reason, breaker, why,
 			render.Run(l.RunID), l.Token, render.Span(l.HeldMS), l.User)
 	}
 	return t

@@ -166,7 +166,8 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 	case c.Bool("latest") && !o.WaitForever && o.Wait == 0:
 		return exit.Usagef("--latest is for a run that waits: leave out --nonblock, or give --wait a time")
 	case o.KillAfter+run.MinKillMargin > o.TTL/2:
-		return exit.Usagef("--kill-after %v needs a --ttl of at least %v", o.KillAfter, 2*(o.KillAfter+run.MinKillMargin))
+		return exit.Usagef("--kill-after %v needs a --ttl of at least %v",
+			o.KillAfter, 2*(o.KillAfter+run.MinKillMargin))
 	case o.ExitCodeIfOccupied < 0 || o.ExitCodeIfOccupied > 255:
 		return exit.Usagef("-E %d: an exit code is 0 to 255", o.ExitCodeIfOccupied)
 	case !o.ContinueWhenLost && c.String("on-lost") != "stop":

@@ -88,7 +88,9 @@ func (a *app) snapshotInspect() *cli.Command {
 }
 
 func backupTable(b backup.Info) *render.Table {
-	t := &render.Table{Columns: []string{"TAKEN", "HOLDS", "SESSIONS", "USERS", "INDEX", "TOKEN", "LEVEL", "CLUSTER", "VERSION"}}
+	t := &render.Table{Columns: []string{
+		"TAKEN", "HOLDS", "SESSIONS", "USERS", "INDEX", "TOKEN", "LEVEL", "CLUSTER", "VERSION",
+	}}
 	t.Add(b.TakenAt.Format(time.RFC3339), b.Holds, b.Sessions, b.Users, b.Index, b.HighestToken, b.Level, b.Cluster, b.Version)
 	return t
 }

@@ -79,9 +79,9 @@ func runTable(run *api.RunState) *render.Table {
 		"SLOT", "LIMIT", "ENDS", "HEARD", "POOL", "REQUEST",
 	}}
 	for _, h := range run.Holds {
-		t.Add("holds", h.Key+h.Ref, render.Mode(h.Hold), h.Token, render.Span(h.HeldMS), render.OptionalSpan(h.ExpiresInMS),
-			render.Client(h.Client), h.Reason,
-			render.Slot(h.Hold), render.Limit(h.Limit), render.Time(h.EndsAt), render.OptionalSpan(h.LastHeardMS), "", "")
+		t.Add("holds", h.Key+h.Ref, render.Mode(h.Hold), h.Token, render.Span(h.HeldMS),
+			render.OptionalSpan(h.ExpiresInMS), render.Client(h.Client), h.Reason, render.Slot(h.Hold),
+			render.Limit(h.Limit), render.Time(h.EndsAt), render.OptionalSpan(h.LastHeardMS), "", "")
 	}
 	if r := run.Request; r != nil {
 		pool := render.Pool(api.Wait{Attributes: r.Attributes, PoolSize: len(r.Refs), Parked: r.Parked})
@@ -110,7 +110,9 @@ func sessionsKeptTable(got *api.KeptAlive) *render.Table {
 }
 
 func sessionsTable(got *api.SessionList) *render.Table {
-	t := &render.Table{Columns: []string{"SESSION", "TTL", "LEASE", "OPENED", "HOLDS", "WAITS", "LOST", "CLIENT", "USER"}}
+	t := &render.Table{Columns: []string{
+		"SESSION", "TTL", "LEASE", "OPENED", "HOLDS", "WAITS", "LOST", "CLIENT", "USER",
+	}}
 	for _, s := range got.Sessions {
 		t.Add(s.ID, render.Span(s.TTLMS), render.OptionalSpan(s.ExpiresInMS), s.OpenedAt.Local().Format(time.DateTime), s.Holds, s.Requests, s.Lost, render.Client(s.Client), s.User)
 	}
@@ -155,13 +157,12 @@ func historyTable(got *api.History) *render.Table {
 }
 
 func breaksTable(got *api.BreakList) *render.Table {
-	t := &render.Table{Columns: []string{"BROKEN", "KIND", "NAME", "BREAKER", "FROM", "RUN", "TOKEN", "HELD", "REASON", "USER"}}
+	t := &render.Table{Columns: []string{
+		"BROKEN", "KIND", "NAME", "BREAKER", "FROM", "RUN", "TOKEN", "HELD", "REASON", "USER",
+	}}
 	for _, b := range got.Breaks {
-		k := locks.Reference
-		if b.Key != "" {
-			k = locks.Key
-		}
-		t.Add(b.EndedAt.Local().Format(time.DateTime), k, b.Key+b.Ref, cmp.Or(b.By.User, api.UserNobody), b.By.Address,
+		k, name := locks.Split(b.Name)
+		t.Add(b.EndedAt.Local().Format(time.DateTime), k, name, cmp.Or(b.By.User, api.UserNobody), b.By.Address,
 			b.RunID, b.Token, render.Span(b.HeldMS), b.By.Reason, b.User)
 	}
 	return t

@@ -83,18 +83,11 @@ func readTop(ctx context.Context, r *request, explained api.Name) *topReading {
 	t.Overview, errs[2] = r.cluster.Overview(ctx, search, api.ByContention, topNames)
 	t.longest, errs[3] = r.cluster.Overview(ctx, search, api.ByWait, 1)
 	if explained != (api.Name{}) {
-		k, name := splitName(explained)
+		k, name := locks.Split(explained)
 		t.why, errs[4] = why.Explain(ctx, r.cluster, k, name)
 	}
 	t.err = cmp.Or(errs[:]...)
 	return t
-}
-
-func splitName(n api.Name) (locks.Kind, string) {
-	if n.Key != "" {
-		return locks.Key, n.Key
-	}
-	return locks.Reference, n.Ref
 }
 
 func (t *topReading) header() []string {
@@ -127,7 +120,7 @@ func (t *topReading) header() []string {
 func topTable(o *api.Overview) *render.Table {
 	t := &render.Table{Columns: []string{"NAME", "KIND", "WAITING", "LONGEST", "RUN", "HELD", "CLIENT", "REASON"}}
 	for _, n := range o.Names {
-		k, name := splitName(n.Name)
+		k, name := locks.Split(n.Name)
 		var longest, run, held string
 		if n.Longest != nil {
 			longest = render.Span(n.Longest.WaitedMS)

@@ -16,7 +16,6 @@ import (
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
-	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -36,10 +35,8 @@ With -o json each event is one line; its id can be given to --after.
 			&cli.StringFlag{Name: "after", Usage: "start after the event `ID`"},
 			&cli.UintFlag{Name: "count", Usage: "end after `N` events"},
 		},
-		BashComplete: a.complete(func(ctx context.Context, c *completion) []candidate {
-			return append(completeNames(locks.Key)(ctx, c), completeNames(locks.Reference)(ctx, c)...)
-		}),
-		Action: a.watch,
+		BashComplete: a.complete(completeBothKinds),
+		Action:       a.watch,
 	}
 }
 

@@ -56,7 +56,8 @@ func treeNote(name string, tree bool) string {
 		before += "/" // prod* stands for prod and what is below it
 	}
 	root := locks.Clean(before[:strings.LastIndexByte(before, '/')+1])
-	advice := "To lock " + render.Pasteable(root) + " and everything below it, write " + render.Pasteable(root) + " --tree"
+	advice := "To lock " + render.Pasteable(root) + " and everything below it, write " +
+		render.Pasteable(root) + " --tree"
 	switch {
 	case isPattern && root == "":
 		return wildcardNote(name, "No lock covers all references: name each top one, and add --tree")

@@ -20,7 +20,8 @@ func exampleRoot() *cli.App {
 	flags := []cli.Flag{
 		&cli.BoolFlag{Name: "shared"}, &cli.BoolFlag{Name: "tree"}, &cli.StringFlag{Name: "client-name"},
 		&cli.StringFlag{Name: "reason"}, &cli.StringFlag{Name: "run-id"}, &cli.DurationFlag{Name: "ttl"},
-		&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}}, &cli.DurationFlag{Name: "wait", Aliases: []string{"w"}},
+		&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}},
+		&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}},
 		&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}},
 	}
 	command := func(name string) *cli.Command { return &cli.Command{Name: name, Flags: slices.Clone(flags)} }

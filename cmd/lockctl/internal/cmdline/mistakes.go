@@ -194,7 +194,8 @@ func forgottenDashes(args []string, program operand, lacksName bool) *mistake {
 		inserted = []string{"REF", "--"}
 	}
 	m := &mistake{
-		why:   fmt.Sprintf("%s is a program, but CMD begins only after the first \"--\"", render.Pasteable(program.word)),
+		why: fmt.Sprintf("%s is a program, but CMD begins only after the first \"--\"",
+			render.Pasteable(program.word)),
 		meant: slices.Concat(args[1:program.at], inserted, args[program.at:]),
 	}
 	if m.otherwise = "make it the first name"; !strings.Contains(program.word, "/") {

@@ -166,7 +166,8 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 	if age := time.Since(s.BackupAt); limits.Backup > 0 && s.BackupAt.IsZero() {
 		add(levelWarning, "run: lockctl snapshot save FILE", "there is no backup")
 	} else if limits.Backup > 0 && age > limits.Backup {
-		add(levelWarning, "run: lockctl snapshot save FILE", "the last backup is %s old", render.Span(age.Milliseconds()))
+		add(levelWarning, "run: lockctl snapshot save FILE", "the last backup is %s old",
+			render.Span(age.Milliseconds()))
 	} else if limits.Backup > 0 && -age > max(limits.Clock, ownClockSlack) {
 		add(levelWarning, "correct the clocks, then run: lockctl snapshot save FILE",
 			"the age of the last backup is unknown: its time is %s", offsetText(-age))

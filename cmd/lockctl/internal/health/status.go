@@ -74,7 +74,7 @@ func RoleText(m api.Member) string {
 	return m.Role
 }
 
-// measuredSpan is span with tenths for short times. Zero means that nothing was measured.
+// measuredSpan is render.Span with tenths for short times. Zero means that nothing was measured.
 func measuredSpan(ms float64) string {
 	switch {
 	case ms == 0:

@@ -28,6 +28,14 @@ func (k Kind) Flag() string {
 	return ""
 }
 
+// Split returns the kind and the text of n.
+func Split(n api.Name) (Kind, string) {
+	if n.Key != "" {
+		return Key, n.Key
+	}
+	return Reference, n.Ref
+}
+
 // Entry is the common form of api.KeyState and api.LockState.
 type Entry struct {
 	Kind Kind

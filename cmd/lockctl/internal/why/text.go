@@ -78,7 +78,8 @@ func (e *Explanation) headline(on render.Screen) string {
 	case e.State == "queued":
 		return name + " is not held, but " + on.Paint(render.Yellow, "others wait for it")
 	case e.Kind == locks.Reference && e.Limit > 1:
-		return fmt.Sprintf("%s is %s by %d of at most %d runs", name, on.Paint(render.Red, "held"), e.HolderCount, e.Limit)
+		return fmt.Sprintf("%s is %s by %d of at most %d runs",
+			name, on.Paint(render.Red, "held"), e.HolderCount, e.Limit)
 	case len(e.Holders) == 1:
 		return name + " is " + on.Paint(render.Red, "held") + " by " + render.Printable(render.Run(e.Holders[0].RunID))
 	}
@@ -141,7 +142,8 @@ func (e *Explanation) elsewhereLines() []string {
 		holdsIt := slices.ContainsFunc(e.Holders, func(h api.Hold) bool { return h.User == run.User && h.RunID == run.RunID })
 		for _, h := range run.Holds {
 			name := h.Key + h.Ref
-			told := name == e.Name || slices.ContainsFunc(e.CoveredBy, func(c api.NamedHold) bool { return c.Token == h.Token })
+			told := name == e.Name ||
+				slices.ContainsFunc(e.CoveredBy, func(c api.NamedHold) bool { return c.Token == h.Token })
 			if told || e.isInPool(h) || holdsIt && !strings.HasPrefix(name, e.Name+"/") {
 				continue
 			}
@@ -153,7 +155,9 @@ func (e *Explanation) elsewhereLines() []string {
 
 // queueTable lists the waiting requests of one name in their order.
 func queueTable(waiters []api.Wait) *render.Table {
-	t := &render.Table{Columns: []string{"QUEUE", "RUN", "MODE", "WAITS", "BEHIND", "CLIENT", "LIMIT", "POOL", "REQUEST"}}
+	t := &render.Table{Columns: []string{
+		"QUEUE", "RUN", "MODE", "WAITS", "BEHIND", "CLIENT", "LIMIT", "POOL", "REQUEST",
+	}}
 	for _, w := range waiters {
 		t.Add(w.Position, w.RunID, w.Mode, render.Span(w.WaitedMS),
 			strings.TrimPrefix(render.Behind(w.Blockers), "behind "), render.Client(w.Client),
