@@ -35,6 +35,9 @@ const (
 	usertoken  = "internal/usertoken"
 )
 
+// ctl is the folder of the packages of lockctl. Each imports only those whose rows follow its own.
+const ctl = "cmd/lockctl/internal/"
+
 // nondeterminism lists the standard packages whose results differ between
 // replicas or runs.
 var nondeterminism = []string{"math/rand", "math/rand/v2", "crypto/rand", "hash/maphash"}
@@ -143,9 +146,39 @@ var layers = map[string]layer{
 	"cmd/lockctl": {
 		inside: []string{"internal/buildinfo", "api", "client", "internal/auditlog",
 			atomicfile, backup, patience, socket, textfile},
-		outside: []string{cli, "github.com/cpuguy83/go-md2man/v2", "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
+		outside: []string{cli, "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
+	ctl + "cmdline": {
+		inside:  []string{ctl + "advice", ctl + "render", ctl + "exit", textfile},
+		outside: []string{cli, "github.com/cpuguy83/go-md2man/v2", "golang.org/x/term", xsys},
+		never:   []string{"log"},
+	},
+	ctl + "run": {
+		inside: []string{"api", "client", ctl + "why", ctl + "advice", ctl + "lockenv", ctl + "supervise",
+			ctl + "render", ctl + "locks", ctl + "exit", patience},
+		outside: []string{xsys},
+		never:   []string{"log"},
+	},
+	ctl + "why": {
+		inside: []string{"api", "client", ctl + "advice", ctl + "render", ctl + "locks"}, never: []string{"log"},
+	},
+	ctl + "health": {inside: []string{"api", "client", ctl + "render", ctl + "exit"}, never: []string{"log"}},
+	ctl + "advice": {
+		inside: []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit"}, never: []string{"log"},
+	},
+	ctl + "lockenv": {
+		inside: []string{"api", "client", ctl + "supervise", ctl + "render", ctl + "locks", ctl + "exit"},
+		never:  []string{"log"},
+	},
+	ctl + "render": {
+		inside:  []string{"api", "client", ctl + "locks"},
+		outside: []string{"github.com/mattn/go-runewidth", "golang.org/x/term"},
+		never:   []string{"log"},
+	},
+	ctl + "locks":     {inside: []string{"api", "client"}, never: []string{"log"}},
+	ctl + "exit":      {inside: []string{"api", "client"}, outside: []string{xsys}, never: []string{"log"}},
+	ctl + "supervise": {outside: []string{"golang.org/x/term", xsys}, never: []string{"log"}},
 	"cmd/lockd": {
 		inside:  []string{"internal/buildinfo", "internal/sdnotify", clusterkey, memberid, textfile},
 		outside: []string{cli},
