@@ -4,13 +4,14 @@ import { performance } from "node:perf_hooks";
 import { clearTimeout, setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { awake, measureStalls, now, whenDue } from "./clock.js";
-import { isOutOfFiles, type Pool, startRequest } from "./connections.js";
+import { isOutOfFiles, type Pool, type StartRequest, startRequest } from "./connections.js";
 import { Deadline, PROBE_EVERY_MS, PROBE_MS } from "./deadline.js";
 import { isRefused, LockdError, Refused, Unavailable } from "./errors.js";
+import type { Json } from "./json.js";
 import { ATTEMPT_MS } from "./limits.js";
 import { pace } from "./pacing.js";
 import { readText } from "./text.js";
-import { type Request, type StartRequest, Transport } from "./transport.js";
+import { type Request, Transport } from "./transport.js";
 
 const LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"];
 /** For a node that answers probes to answer a command. It gives up after 25 s. */
@@ -32,8 +33,6 @@ const MAX_LEARNED = 8;
 const NODE_URL = /^https:\/\/([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i;
 /** After these, another node or a later attempt may succeed. */
 const RETRY_CODES = ["no_leader", "outcome_unknown", "shutting_down", "internal", "overloaded", "unauthenticated", "not_found", "method_not_allowed"];
-
-export type Json = Record<string, any>;
 
 export interface CallOptions {
   deadline?: Deadline;

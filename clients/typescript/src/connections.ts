@@ -15,6 +15,9 @@ const IDLE_MS = 60_000;
 /** Requests of one pool never wait for those of another. "queue" stands in for a missing stream. */
 export type Pool = "keepalives" | "probes" | "commands" | "queue";
 
+export type StartRequest =
+  (method: string, url: string, headers: Record<string, string>, pool?: Pool) => http.ClientRequest;
+
 const agents = new Map<string, http.Agent>();
 const spares: number[] = [];
 const resolved = new Map<string, [address: string | dns.LookupAddress[], family?: number]>();

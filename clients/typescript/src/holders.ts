@@ -1,5 +1,6 @@
 // Reads who holds a name.
-import type { CallOptions, Cluster, Json } from "./cluster.js";
+import type { CallOptions, Cluster } from "./cluster.js";
+import type { Json } from "./json.js";
 
 /** The largest page that a node gives. */
 const PAGE_SIZE = 1000;

@@ -2,9 +2,10 @@
 import { clearTimeout, setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inForeground, now } from "./clock.js";
-import type { Cluster, Json } from "./cluster.js";
+import type { Cluster } from "./cluster.js";
 import { Deadline } from "./deadline.js";
 import { isRefused, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+import type { Json } from "./json.js";
 import { recall } from "./recall.js";
 import { addClaim, canonical, type Claim, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
 import { closeSession, type Session } from "./session.js";

@@ -2,7 +2,7 @@
 import type { Socket } from "node:net";
 import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
 import { awake } from "./clock.js";
-import type { Json } from "./cluster.js";
+import type { Json } from "./json.js";
 import { CLOSE, frame, frames, PING, TEXT, TICK_MS } from "./stream.js";
 
 const PING_EVERY_MS = 1000;

@@ -1,7 +1,7 @@
 // The options of all calls, and their checks.
 import { inspect } from "node:util";
-import type { Json } from "./cluster.js";
 import { Refused } from "./errors.js";
+import type { Json } from "./json.js";
 import { canonical } from "./runs.js";
 
 /** The longest wait, TTL and minimum hold that the cluster accepts. */

@@ -1,5 +1,5 @@
 // Words the cluster's refusals for the user of a library. The cluster's own texts advise on HTTP.
-import type { Json } from "./cluster.js";
+import type { Json } from "./json.js";
 
 /** What the client has found out about an occupied reference, beyond the refusal. */
 export interface Surroundings {

@@ -1,7 +1,7 @@
 // An acquire with the run id and a name of another lock takes that lock's hold over (rule 3). This
 // file makes sure that the other lock knows it first, if it belongs to this process.
 import { waitAtMost } from "./clock.js";
-import type { Json } from "./cluster.js";
+import type { Json } from "./json.js";
 
 /** How long a cluster may take to say whether a hold is intact. A cancelled call waits less. */
 const [CONFIRM_MS, ABANDON_MS] = [5000, 1000];

@@ -2,10 +2,11 @@
 import { clearInterval, setInterval } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { measureStalls, now, stalled, unlessAborted, waitAtMost, whenDue } from "./clock.js";
-import type { Cluster, Json } from "./cluster.js";
+import type { Cluster } from "./cluster.js";
 import { freeSpareFile, reserveFiles } from "./connections.js";
 import { Deadline, MAX_STALL_MS } from "./deadline.js";
 import { Unavailable } from "./errors.js";
+import type { Json } from "./json.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
 
 /** How long a cancelled call waits for a session that is being opened, in order to close it. */

@@ -5,9 +5,8 @@ import type { Socket } from "node:net";
 import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { now } from "./clock.js";
-import type { Cluster } from "./cluster.js";
+import type { StartRequest } from "./connections.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
-import type { StartRequest } from "./transport.js";
 
 export const [TEXT, CLOSE, PING] = [1, 8, 9]; // opcodes of RFC 6455
 /** How soon a new lock is watched. */
@@ -50,6 +49,13 @@ export async function open(start: StartRequest, address: string): Promise<Socket
     });
     request.on("response", (response) => response.destroy()).on("error", reject).on("close", reject).end();
   }).finally(() => clearTimeout(timer));
+}
+
+/** What it takes to open a stream to a cluster. */
+interface Cluster {
+  readonly request: StartRequest;
+  /** Returns the address of the node to ask. */
+  pick(): string;
 }
 
 /** Calls onLoss with each of sessions that has lost something, until none is left or the stream fails. */

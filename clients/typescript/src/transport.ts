@@ -3,9 +3,9 @@ import type http from "node:http";
 import { setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { unlessAborted } from "./clock.js";
-import type { Json } from "./cluster.js";
-import { freeSpareFile, isOutOfFiles, MAX_COMMANDS, type Pool } from "./connections.js";
+import { freeSpareFile, isOutOfFiles, MAX_COMMANDS, type Pool, type StartRequest } from "./connections.js";
 import { Refused } from "./errors.js";
+import type { Json } from "./json.js";
 import { type Answer, Multiplexer } from "./multiplexer.js";
 import { open } from "./stream.js";
 
@@ -25,9 +25,6 @@ export interface Request {
   /** How long the node may hold back its answer to a waiting acquire. */
   pollMs?: number;
 }
-
-export type StartRequest =
-  (method: string, url: string, headers: Record<string, string>, pool?: Pool) => http.ClientRequest;
 
 export class Transport {
   readonly #start: StartRequest;
