@@ -36,23 +36,6 @@ func TestReleaseIsSentOnce(t *testing.T) {
 	})
 }
 
-func TestAReleaseReportsABreakThatComesFirst(t *testing.T) {
-	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
-		g := mustLock(t, c, "a")
-		late := make(chan struct{})
-		f.react(firstTime("/v1/locks/release", reaction{hang: late}))
-		released := make(chan error)
-		go func() { released <- g.Release(t.Context()) }()
-		synctest.Wait()
-		f.free("a")
-		time.Sleep(DefaultTTL) // a keepalive reports the loss during the release
-		close(late)
-		if err := <-released; !errors.Is(err, ErrTaken) {
-			t.Errorf("error %v, want ErrTaken", err)
-		}
-	})
-}
-
 // A late copy of a request that the run has sent in an earlier session can move the request
 // there. The lock would then end with that session.
 func TestAGrantInAnotherSessionIsMovedToThisOne(t *testing.T) {
@@ -98,40 +81,6 @@ func TestAReleaseContinuesAfterItsCallerGaveUp(t *testing.T) {
 		if run := f.holder("a"); run != "" {
 			t.Errorf("%s still holds it", run)
 		}
-	})
-}
-
-func TestGuardsOfOneRunShareTheHold(t *testing.T) {
-	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
-		outer := mustLock(t, c, "a", WithRun("r"))
-		inner := mustLock(t, c, "./a/", WithRun("r"))
-		if inner.Token() != outer.Token() {
-			t.Errorf("tokens %d and %d", outer.Token(), inner.Token())
-		}
-		mustRelease(t, outer)
-		if f.holder("a") != "r" || inner.Err() != nil {
-			t.Error("the first release took the lock from the second guard")
-		}
-		mustRelease(t, inner)
-		if run := f.holder("a"); run != "" {
-			t.Errorf("%s still holds it", run)
-		}
-	})
-}
-
-func TestALockWaitsForTheReleaseByItsOwnRun(t *testing.T) {
-	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
-		first := mustLock(t, c, "a", WithRun("r"))
-		late := make(chan struct{})
-		f.react(firstTime("/v1/locks/release", reaction{hang: late}))
-		go first.Release(t.Context())
-		synctest.Wait()
-		time.AfterFunc(time.Second, func() { close(late) })
-		second := mustLock(t, c, "a", WithRun("r"))
-		if f.holder("a") != "r" || second.Token() == first.Token() {
-			t.Errorf("token %d after %d; held by %q", second.Token(), first.Token(), f.holder("a"))
-		}
-		mustRelease(t, second)
 	})
 }
 

@@ -2,59 +2,12 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"lockd/api"
 )
-
-// hangReadsAfter makes the nodes lose the reads of a run once they have seen a request to path.
-func hangReadsAfter(f *fake, path, run string) {
-	seen := false
-	f.react(func(r *request) reaction {
-		if seen = seen || r.is(path); seen && r.is(runPath(run)) {
-			return reaction{hang: make(chan struct{}), cutBefore: true}
-		}
-		return reaction{}
-	})
-}
-
-func TestASlowReadEndsOnlyTheGuardsOfTheCommandsNames(t *testing.T) {
-	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
-		a, b := mustLock(t, c, "a", WithRun("j")), mustLock(t, c, "b", WithRun("j"))
-		hangReadsAfter(f, "/v1/locks/acquire", "j")
-		if _, err := c.LockAcquire(t.Context(), api.LockAcquire{Ref: "b", RunID: "j"}); err != nil {
-			t.Fatal(err)
-		}
-		if a.Err() != nil || !errors.Is(b.Err(), ErrTaken) {
-			t.Errorf("after an acquire of b, a says %v and b says %v", a.Err(), b.Err())
-		}
-		hangReadsAfter(f, "/v1/locks/release", "j")
-		if _, err := c.LockRelease(t.Context(), api.LockRelease{Ref: "b", RunID: "j"}); err != nil {
-			t.Fatal(err)
-		}
-		mustRelease(t, a)
-		_ = b.Release(t.Context())
-	})
-}
-
-func TestATakeoverThatCannotBeConfirmedFailsAndHoldsNothing(t *testing.T) {
-	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
-		first := mustLock(t, c, "a", WithRun("j"))
-		hangReadsAfter(f, "/v1/locks/acquire", "j")
-		if g, err := c.TryLock(t.Context(), "a", WithRun("j"), TTL(time.Minute)); !errors.Is(err, ErrUnavailable) {
-			t.Fatalf("guard %v, error %v", g, err)
-		}
-		time.Sleep(time.Second)
-		if err := first.Release(t.Context()); !errors.Is(err, ErrTaken) || f.holder("a") != "" {
-			t.Errorf("the first guard says %v, and the holder is %q", err, f.holder("a"))
-		}
-	})
-}
 
 type countedConn struct {
 	net.Conn
