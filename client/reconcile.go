@@ -1,0 +1,129 @@
+package client
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"lockd/api"
+)
+
+// reportLosses is told how many holds the cluster has taken from the session so far.
+// If there are new ones, auditLoop finds out which.
+func (s *session) reportLosses(total uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if total > s.losses {
+		s.losses = total
+		s.requestAudit()
+	}
+}
+
+func (s *session) requestAudit() {
+	select {
+	case s.audit <- struct{}{}:
+	default: // one is due already
+	}
+}
+
+// auditLoop compares the holds with the lock table whenever an audit was requested.
+func (s *session) auditLoop() {
+	for {
+		select {
+		case <-s.audit:
+		case <-s.ctx.Done():
+			return
+		}
+		for run, holds := range s.grantedHolds() {
+			if s.auditRun(s.ctx, run, holds) != nil {
+				s.requestAudit()
+				if sleep(s.ctx, maxBackoff) != nil {
+					return
+				}
+				break
+			}
+		}
+	}
+}
+
+// auditRun revokes those holds of a run that the lock table no longer has, and ends the guards
+// that need more than their hold has.
+func (s *session) auditRun(ctx context.Context, run string, holds []grantedHold) error {
+	if len(holds) == 0 {
+		return nil
+	}
+	state, err := s.c.RunGet(ctx, run, Most(math.MaxInt))
+	if err != nil {
+		return err
+	}
+	s.isAlive() // an expired lease is the better explanation
+	for _, known := range holds {
+		// An acquire that was given up may have changed the token.
+		if held := s.findHold(known.hold.name, state); held == nil || !known.uncertain && held.Token != known.token {
+			s.revoke(known)
+		} else if !known.hold.name.isKey {
+			s.cancelStronger(known, strength{held.Mode != api.Shared, held.Scope != api.Node})
+		}
+	}
+	return nil
+}
+
+// grantedHold is a copy of what was known about a hold when an audit began.
+type grantedHold struct {
+	hold      *hold
+	token     uint64
+	uncertain bool
+}
+
+// grantedHolds returns, by run, the holds that the cluster has granted and that are not
+// being released.
+func (s *session) grantedHolds() map[string][]grantedHold {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	granted := make(map[string][]grantedHold)
+	for n, h := range s.holds {
+		if h.token != 0 && h.released == nil {
+			granted[n.run] = append(granted[n.run], grantedHold{h, h.token, h.uncertain})
+		}
+	}
+	return granted
+}
+
+// findHold returns the hold that the run has in this session, or nil.
+func (s *session) findHold(n holdName, run *api.RunState) *api.NamedHold {
+	for i := range run.Holds {
+		if held := &run.Holds[i]; held.Session == s.id && n.is(*held) {
+			return held
+		}
+	}
+	return nil
+}
+
+// cancelStronger ends the guards of a hold that need more than it has. It does nothing if the hold
+// was granted again since it was copied.
+func (s *session) cancelStronger(known grantedHold, has strength) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if known.hold.token != known.token {
+		return
+	}
+	for g := range s.guards {
+		if i := slices.Index(g.holds, known.hold); i >= 0 && !has.covers(g.needs[i]) {
+			g.cancel(ErrTaken)
+		}
+	}
+}
+
+// revoke ends the guards of a hold that the cluster has taken. It does nothing if the
+// hold was granted again or released since it was copied. Acquires that are under way
+// go on: what they are granted is a new hold.
+func (s *session) revoke(known grantedHold) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := known.hold
+	if s.holds[h.name] != h || h.released != nil || known != (grantedHold{h, h.token, h.uncertain}) {
+		return
+	}
+	s.cancelGuards(h)
+	s.releaseInBackground(s.takeUnused(s.replace(h)))
+}

@@ -1,0 +1,153 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"lockd/api"
+)
+
+// release releases holds of one run and one kind that takeUnused has returned. It
+// waits for the answer or for the end of the session. It returns ErrTaken if the
+// cluster had taken one of them.
+func (s *session) release(ctx context.Context, holds []*hold) error {
+	if len(holds) == 0 {
+		return nil
+	}
+	own := s.withoutForeign(ctx, holds)
+	err := s.warnRivals(ctx, own)
+	if err == nil && len(own) > 0 {
+		err = s.sendRelease(ctx, own)
+	}
+	if errors.Is(err, ErrNotHeld) {
+		err = s.releaseRemaining(ctx, own, err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastUsed = s.c.now()
+	for _, h := range holds {
+		if s.holds[h.name] == h {
+			delete(s.holds, h.name)
+		}
+		close(h.released)
+	}
+	return err
+}
+
+// withoutForeign withdraws the abandoned requests for references that were not seen granted, and
+// leaves out those that this session does not hold then. The run may hold them in another session,
+// as after an upgrade that still waited. If the cluster does not tell, it returns all holds.
+func (s *session) withoutForeign(ctx context.Context, holds []*hold) []*hold {
+	mayBeForeign := func(h *hold) bool { return h.token == 0 && !h.ownRun && !h.name.isKey }
+	if !slices.ContainsFunc(holds, mayBeForeign) {
+		return holds
+	}
+	for _, h := range holds {
+		if mayBeForeign(h) && s.withdraw(ctx, h.name) != nil {
+			return holds
+		}
+	}
+	ctx, stop := merge(ctx, s.ctx)
+	defer stop()
+	state, err := s.c.RunGet(ctx, holds[0].name.run, Most(math.MaxInt))
+	if err != nil || state.Hidden {
+		return holds
+	}
+	return slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool {
+		return mayBeForeign(h) && s.findHold(h.name, state) == nil
+	})
+}
+
+// releaseRemaining is called when the cluster has released none of the holds because it
+// does not have all of them.
+func (s *session) releaseRemaining(ctx context.Context, holds []*hold, notHeld error) error {
+	if len(holds) == 1 {
+		if holds[0].token == 0 {
+			return nil // it was never granted
+		}
+		return errors.Join(ErrTaken, notHeld)
+	}
+	var missing []string
+	if refusal, ok := errors.AsType[*Error](notHeld); ok {
+		missing = refusal.Problem.Refs
+	}
+	var failed error
+	for i, h := range holds {
+		if h.token == 0 && slices.Contains(missing, h.name.name) {
+			continue // as for most references of a pool whose acquire was given up
+		}
+		one := holds[i : i+1]
+		err := s.sendRelease(ctx, one)
+		if errors.Is(err, ErrNotHeld) {
+			err = s.releaseRemaining(ctx, one, err)
+		}
+		failed = errors.Join(failed, err)
+	}
+	return failed
+}
+
+func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
+	// A release names the token, so that it does not end what another process has
+	// acquired for the same run.
+	token := func(h *hold) uint64 {
+		if h.uncertain {
+			return 0
+		}
+		return h.token
+	}
+	first := holds[0]
+	path, body := "/v1/locks/release", func(once api.Once) any {
+		r := api.LockRelease{RunID: first.name.run, Session: s.id, Once: once}
+		for _, h := range holds {
+			r.Refs = append(r.Refs, api.LockGive{Ref: h.name.name, Token: token(h)})
+		}
+		return r
+	}
+	if first.name.isKey {
+		path, body = "/v1/keys/release", func(once api.Once) any {
+			return api.KeyRelease{Key: first.name.name, RunID: first.name.run, Token: token(first), Session: s.id, Once: once}
+		}
+	}
+	_, err := command[struct{}](ctx, s, path, queueing{}, body)
+	return err
+}
+
+// releaseInBackground releases holds whose acquire was given up.
+func (s *session) releaseInBackground(holds []*hold) {
+	if len(holds) == 0 {
+		return
+	}
+	s.c.goBackground(func() {
+		if err := s.release(context.Background(), holds); err != nil && s.ctx.Err() == nil {
+			s.c.config.Logger.Error("lockd: an abandoned lock may stay held until its session ends",
+				"name", holds[0].name.name, "run", holds[0].name.run, "session", s.id, "error", err)
+		}
+	})
+}
+
+// withdrawInBackground takes an abandoned upgrade out of the queue, where it would keep new readers
+// out. A release would end the hold, on which guards still rely. The caller must hold s.mu.
+func (s *session) withdrawInBackground(n holdName) {
+	lift := s.raiseBarrier(n)
+	s.c.goBackground(func() {
+		defer lift()
+		if err := s.withdraw(context.Background(), n); err != nil && s.ctx.Err() == nil {
+			s.c.config.Logger.Warn("lockd: an abandoned upgrade may stay queued until the lock is released",
+				"name", n.name, "run", n.run, "error", err)
+		}
+	})
+}
+
+// withdraw takes the run's request for a reference out of the queue, if it is there. A cluster at
+// level 1 refuses that.
+func (s *session) withdraw(ctx context.Context, n holdName) error {
+	_, err := command[struct{}](ctx, s, "/v1/locks/release", queueing{}, func(once api.Once) any {
+		return api.LockRelease{Ref: n.name, RunID: n.run, Session: s.id, Withdraw: true, Once: once}
+	})
+	if errors.Is(err, ErrNotHeld) {
+		return nil
+	}
+	return err
+}
