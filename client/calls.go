@@ -252,8 +252,8 @@ func (c *Client) LockDowngrade(ctx context.Context, r api.LockDowngrade) (*api.L
 		return isNamed(held, "", r.Ref, r.Token) && has.weakened(r.Mode, r.Scope) != has
 	}
 	name := refName(r.RunID, r.Ref)
-	lift := c.process.beginDowngrade(name)
-	defer lift()
+	unblock := c.process.beginDowngrade(name)
+	defer unblock()
 	return changeRun(ctx, c, r.RunID, among(name), takes, func() (*api.LockAcquired, error) {
 		return post[api.LockAcquired](ctx, c, "/v1/locks/downgrade", r, isOnce(r.Session, r.Once), 0)
 	})
@@ -395,7 +395,7 @@ func (c *Client) RunGet(ctx context.Context, run string, opts ...ReadOption) (*a
 // RunRelease releases everything that a run holds, and withdraws its waiting request.
 func (c *Client) RunRelease(ctx context.Context, run string) (*api.ReleasedCount, error) {
 	takes := func(api.NamedHold) bool { return true }
-	return changeRun(ctx, c, run, func(holdName) bool { return true }, takes, func() (*api.ReleasedCount, error) {
+	return changeRun(ctx, c, run, anyName, takes, func() (*api.ReleasedCount, error) {
 		return remove[api.ReleasedCount](ctx, c, "/v1/runs?"+url.Values{"run_id": {run}}.Encode())
 	})
 }

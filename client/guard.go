@@ -281,14 +281,15 @@ func (g *Guard) Downgrade(ctx context.Context, mode api.Mode, scope api.Scope) e
 	for _, h := range g.state.holds {
 		s.mu.Lock()
 		g.state.weaken(h, mode, scope)
-		known, lift := grantedHold{h, h.token, h.uncertain}, s.beginDowngrade(h.name)
+		known := h.snapshot()
+		s.beginDowngrade(h.name)
 		s.mu.Unlock()
 		_, err := command[struct{}](ctx, s, "/v1/locks/downgrade", queueing{}, func(once api.Once) any {
 			return api.LockDowngrade{
 				Ref: h.name.name, RunID: h.name.run, Token: known.token, Mode: mode, Scope: scope, Session: s.id, Once: once,
 			}
 		})
-		lift()
+		s.unblockAcquires(h.name)
 		if errors.Is(err, ErrNotHeld) {
 			if !known.uncertain { // otherwise it may be held with another token
 				s.revoke(known)

@@ -29,6 +29,8 @@ func among(names ...holdName) func(holdName) bool {
 	return func(n holdName) bool { return slices.Contains(names, n) }
 }
 
+func anyName(holdName) bool { return true }
+
 func namesOf(holds []*hold) (names []holdName) {
 	for _, h := range holds {
 		names = append(names, h.name)
@@ -50,85 +52,102 @@ type hold struct {
 	uncertain bool
 	// givenUp says that the guards have ended, although the cluster may still have the hold.
 	givenUp bool
-	// released is set while the hold is being released, and closed afterwards.
-	released chan struct{}
+	// releasing says that the hold has no users left and is being released.
+	releasing bool
 	// queued says that an abandoned request for the reference may still wait in the queue.
 	queued bool
 	// ownRun says that the run was made for the first acquire, so that it had no hold before.
 	ownRun bool
-	// downgraded and doubted are the session's epoch at the last downgrade and the last auditNow.
-	downgraded, doubted uint64
 }
 
-// barrier keeps new acquires of a name back while commands are under way that would undo them.
-type barrier struct {
+// pendingAcquire is an acquire whose guard does not exist yet. The cluster may have granted it
+// already, so code that cancels guards leaves a note here. session.mu guards the notes.
+type pendingAcquire struct {
+	names []holdName
+	// losses is session.losses when the acquire began.
+	losses uint64
+	// downgraded lists the names that were downgraded meanwhile.
+	downgraded []holdName
+	// mayBeTaken says that another call of this process may have taken one of the names meanwhile.
+	mayBeTaken bool
+}
+
+func (a *pendingAcquire) wasDowngraded(h *hold) bool { return slices.Contains(a.downgraded, h.name) }
+
+// acquireBlock makes new acquires of a name wait while commands are in flight that would undo
+// them: a release, a withdrawal or a downgrade.
+type acquireBlock struct {
 	commands int
-	lifted   chan struct{}
+	// done is closed after the last of the commands.
+	done chan struct{}
 }
 
-// raiseBarrier keeps new acquires of n back until lift is called. The caller must hold s.mu, but
-// not when it calls lift.
-func (s *session) raiseBarrier(n holdName) (lift func()) {
-	b := s.barriers[n]
-	if b == nil {
-		b = &barrier{lifted: make(chan struct{})}
-		s.barriers[n] = b
+// blockAcquires makes new acquires of n wait until unblockAcquires is called as often. The caller
+// must hold s.mu.
+func (s *session) blockAcquires(n holdName) {
+	b := s.blocks[n]
+	if b.commands++; b.commands == 1 {
+		b.done = make(chan struct{})
 	}
-	b.commands++
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if b.commands--; b.commands == 0 {
-			delete(s.barriers, n)
-			close(b.lifted)
+	s.blocks[n] = b
+}
+
+// unblockAcquires undoes one call of blockAcquires. The caller must not hold s.mu.
+func (s *session) unblockAcquires(n holdName) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b := s.blocks[n]
+	if b.commands--; b.commands > 0 {
+		s.blocks[n] = b
+		return
+	}
+	delete(s.blocks, n)
+	close(b.done)
+}
+
+// beginDowngrade is like blockAcquires, and makes the pending acquires of n start again: the
+// cluster may grant them first and then downgrade the hold.
+func (s *session) beginDowngrade(n holdName) {
+	for a := range s.pending {
+		if slices.Contains(a.names, n) {
+			a.downgraded = append(a.downgraded, n)
 		}
 	}
+	s.blockAcquires(n)
 }
 
-// beginDowngrade is like raiseBarrier, and makes the acquires of n that are under way start again:
-// the cluster may grant them first and then downgrade the hold.
-func (s *session) beginDowngrade(n holdName) (lift func()) {
-	if h := s.holds[n]; h != nil {
-		s.epoch++
-		h.downgraded = s.epoch
-	}
-	return s.raiseBarrier(n)
-}
-
-// beginAcquire counts an acquire of the names, and returns the epoch at which it began. It waits
-// for barriers and for holds that are being released, because those would undo the new acquire.
-func (s *session) beginAcquire(ctx context.Context, names []holdName) (epoch uint64, err error) {
+// beginAcquire waits until none of the names is blocked, and then counts an acquire of them.
+func (s *session) beginAcquire(ctx context.Context, names []holdName) (*pendingAcquire, error) {
 	for {
-		epoch, ready := s.tryBeginAcquire(names)
-		if ready == nil {
-			return epoch, nil
+		a, unblocked := s.tryBeginAcquire(names)
+		if a != nil {
+			return a, nil
 		}
 		select {
-		case <-ready:
+		case <-unblocked:
 		case <-s.ctx.Done():
-			return 0, errSessionOver
+			return nil, errSessionOver
 		case <-ctx.Done():
-			return 0, &unansweredError{cause: ended(ctx)}
+			return nil, &unansweredError{cause: ended(ctx)}
 		}
 	}
 }
 
-func (s *session) tryBeginAcquire(names []holdName) (epoch uint64, ready <-chan struct{}) {
+func (s *session) tryBeginAcquire(names []holdName) (a *pendingAcquire, unblocked <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, n := range names {
-		if h := s.holds[n]; h != nil && h.released != nil {
-			return 0, h.released
-		}
-		if b := s.barriers[n]; b != nil {
-			return 0, b.lifted
+		if b, isBlocked := s.blocks[n]; isBlocked {
+			return nil, b.done
 		}
 	}
 	for _, n := range names {
 		s.hold(n).acquires++
 	}
 	s.lastUsed = s.c.now()
-	return s.epoch, nil
+	a = &pendingAcquire{names: names, losses: s.losses}
+	s.pending[a] = struct{}{}
+	return a, nil
 }
 
 // hold returns the hold with that name, or a new one. The caller must hold s.mu and count a
@@ -137,7 +156,7 @@ func (s *session) hold(n holdName) *hold {
 	h := s.holds[n]
 	// A hold that is being released can only be met if the client and the cluster
 	// spell a name differently.
-	if h == nil || h.released != nil {
+	if h == nil || h.releasing {
 		h = &hold{name: n}
 		s.holds[n] = h
 	}
@@ -147,9 +166,10 @@ func (s *session) hold(n holdName) *hold {
 // endAcquire ends the counting that beginAcquire began, and cleans up in the background after
 // abandoned acquires. uncertain says that the cluster may have granted r or may still do so.
 // mayWait says that r may be in the queue then. The caller must hold s.mu.
-func (s *session) endAcquire(r *lockRequest, names []holdName, uncertain, mayWait bool) {
+func (s *session) endAcquire(r *lockRequest, a *pendingAcquire, uncertain, mayWait bool) {
+	delete(s.pending, a)
 	var unused, used []*hold
-	for _, n := range names {
+	for _, n := range a.names {
 		h := s.holds[n]
 		h.acquires--
 		h.uncertain, h.ownRun = h.uncertain || uncertain, r.ownRun
@@ -179,7 +199,8 @@ func (s *session) takeUnused(h *hold) []*hold {
 		delete(s.holds, h.name)
 		return nil
 	}
-	h.released = make(chan struct{})
+	h.releasing = true
+	s.blockAcquires(h.name)
 	return []*hold{h}
 }
 

@@ -148,17 +148,13 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	if err != nil {
 		return nil, err
 	}
-	names := r.holdNames()
-	began, err := s.beginAcquire(ctx, names)
+	pending, err := s.beginAcquire(ctx, r.holdNames())
 	if err != nil {
 		return nil, err
 	}
 	if context.Cause(s.ctx) == errIdle { // it was closed just before beginAcquire
 		return c.acquireOnce(ctx, r, wait)
 	}
-	s.mu.Lock()
-	losses := s.losses
-	s.mu.Unlock()
 	granted, err := s.sendAcquire(ctx, r, wait)
 	uncertain := err != nil && mayBeGranted(err)
 	if errors.Is(err, errOverdue) {
@@ -170,18 +166,14 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	var guard *Guard
 	if err == nil && s.ctx.Err() == nil {
 		guard = s.newGuard(ctx, r, granted)
-		if s.losses != losses {
+		if s.losses != pending.losses {
 			s.requestAudit() // the last audit did not know of these holds
 		}
-	}
-	inDoubt := false
-	for _, n := range names {
-		inDoubt = inDoubt || s.holds[n].doubted > began
-		if guard != nil && s.holds[n].downgraded > began && slices.Contains(namesOf(guard.state.holds), n) {
+		if slices.ContainsFunc(guard.state.holds, pending.wasDowngraded) {
 			guard.state.cancel(ErrTaken)
 		}
 	}
-	s.endAcquire(r, names, uncertain && err != nil, wait > 0)
+	s.endAcquire(r, pending, uncertain && err != nil, wait > 0)
 	isOver := s.ctx.Err() != nil
 	s.mu.Unlock()
 	switch {
@@ -193,7 +185,7 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	case guard == nil || r.ownRun:
 		return guard, err
 	}
-	return s.confirm(ctx, r, guard, inDoubt)
+	return s.confirm(ctx, r, guard, pending.mayBeTaken)
 }
 
 // refuseLateCopies makes the cluster refuse the abandoned commands of a session that is over for this
@@ -210,11 +202,11 @@ func (s *session) refuseLateCopies(ctx context.Context, run string) {
 }
 
 // confirm returns a new guard unless another call of its run has taken or weakened the grant. In that
-// case it releases the guard. inDoubt says that an audit has missed the guard.
-func (s *session) confirm(ctx context.Context, r *lockRequest, guard *Guard, inDoubt bool) (*Guard, error) {
+// case it releases the guard. mayBeTaken is that of its pendingAcquire.
+func (s *session) confirm(ctx context.Context, r *lockRequest, guard *Guard, mayBeTaken bool) (*Guard, error) {
 	answered := true
 	// Of two sessions that were granted the same hold, only the later one has it.
-	if rivals := s.rivals(guard.state.holds); len(rivals) > 0 || inDoubt {
+	if rivals := s.rivals(guard.state.holds); len(rivals) > 0 || mayBeTaken {
 		answered = s.c.auditNow(ctx, r.run, append(rivals, s), among(namesOf(guard.state.holds)...))
 	}
 	cause := guard.Err()

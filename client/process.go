@@ -87,11 +87,14 @@ func (c *Client) auditNow(ctx context.Context, run string, sessions []*session, 
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), firstTimeout)
 	defer cancel()
+	affected := func(n holdName) bool { return n.run == run && concerns(n) }
 	var audits sync.WaitGroup
 	var unanswered atomic.Bool
 	for _, s := range sessions {
 		audits.Go(func() {
-			holds := s.doubt(run, concerns)
+			// In this order, an acquire that returns between the two calls is in the snapshot.
+			s.markPending(affected)
+			holds := s.grantedHolds(affected)[run]
 			if s.auditRun(ctx, run, holds) == nil || !c.sharesNode(s.c) {
 				return
 			}
@@ -105,33 +108,26 @@ func (c *Client) auditNow(ctx context.Context, run string, sessions []*session, 
 	return !unanswered.Load()
 }
 
-// doubt marks the run's holds that concerns selects, and returns those that are granted.
-func (s *session) doubt(run string, concerns func(holdName) bool) (granted []grantedHold) {
+// markPending sets mayBeTaken in the pending acquires of the names that concerns selects.
+func (s *session) markPending(concerns func(holdName) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.epoch++
-	for n, h := range s.holds {
-		if n.run != run || !concerns(n) {
-			continue
-		}
-		if h.doubted = s.epoch; h.token != 0 && h.released == nil {
-			granted = append(granted, grantedHold{h, h.token, h.uncertain})
-		}
+	for a := range s.pending {
+		a.mayBeTaken = a.mayBeTaken || slices.ContainsFunc(a.names, concerns)
 	}
-	return granted
 }
 
-// beginDowngrade calls beginDowngrade of all sessions.
-func (p *process) beginDowngrade(n holdName) (lift func()) {
-	var lifts []func()
-	for _, s := range p.find(func(*session) bool { return true }) {
+// beginDowngrade calls beginDowngrade of all sessions. Call unblock after the downgrade.
+func (p *process) beginDowngrade(n holdName) (unblock func()) {
+	sessions := p.find(func(*session) bool { return true })
+	for _, s := range sessions {
 		s.mu.Lock()
-		lifts = append(lifts, s.beginDowngrade(n))
+		s.beginDowngrade(n)
 		s.mu.Unlock()
 	}
 	return func() {
-		for _, lift := range lifts {
-			lift()
+		for _, s := range sessions {
+			s.unblockAcquires(n)
 		}
 	}
 }

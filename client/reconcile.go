@@ -34,7 +34,7 @@ func (s *session) auditLoop() {
 		case <-s.ctx.Done():
 			return
 		}
-		for run, holds := range s.grantedHolds() {
+		for run, holds := range s.grantedHolds(anyName) {
 			if s.auditRun(s.ctx, run, holds) != nil {
 				s.requestAudit()
 				if sleep(s.ctx, maxBackoff) != nil {
@@ -75,15 +75,18 @@ type grantedHold struct {
 	uncertain bool
 }
 
-// grantedHolds returns, by run, the holds that the cluster has granted and that are not
+// snapshot copies what is known about h. The caller must hold session.mu.
+func (h *hold) snapshot() grantedHold { return grantedHold{h, h.token, h.uncertain} }
+
+// grantedHolds returns, by run, the selected holds that the cluster has granted and that are not
 // being released.
-func (s *session) grantedHolds() map[string][]grantedHold {
+func (s *session) grantedHolds(selects func(holdName) bool) map[string][]grantedHold {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	granted := make(map[string][]grantedHold)
 	for n, h := range s.holds {
-		if h.token != 0 && h.released == nil {
-			granted[n.run] = append(granted[n.run], grantedHold{h, h.token, h.uncertain})
+		if h.token != 0 && !h.releasing && selects(n) {
+			granted[n.run] = append(granted[n.run], h.snapshot())
 		}
 	}
 	return granted
@@ -121,7 +124,7 @@ func (s *session) revoke(known grantedHold) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := known.hold
-	if s.holds[h.name] != h || h.released != nil || known != (grantedHold{h, h.token, h.uncertain}) {
+	if s.holds[h.name] != h || h.releasing || known != h.snapshot() {
 		return
 	}
 	s.cancelGuards(h)

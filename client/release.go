@@ -25,13 +25,15 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 		err = s.releaseRemaining(ctx, own, err)
 	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.lastUsed = s.c.now()
 	for _, h := range holds {
 		if s.holds[h.name] == h {
 			delete(s.holds, h.name)
 		}
-		close(h.released)
+	}
+	s.mu.Unlock()
+	for _, h := range holds {
+		s.unblockAcquires(h.name)
 	}
 	return err
 }
@@ -130,9 +132,9 @@ func (s *session) releaseInBackground(holds []*hold) {
 // withdrawInBackground takes an abandoned upgrade out of the queue, where it would keep new readers
 // out. A release would end the hold, on which guards still rely. The caller must hold s.mu.
 func (s *session) withdrawInBackground(n holdName) {
-	lift := s.raiseBarrier(n)
+	s.blockAcquires(n)
 	s.c.goBackground(func() {
-		defer lift()
+		defer s.unblockAcquires(n)
 		if err := s.withdraw(context.Background(), n); err != nil && s.ctx.Err() == nil {
 			s.c.config.Logger.Warn("lockd: an abandoned upgrade may stay queued until the lock is released",
 				"name", n.name, "run", n.run, "error", err)

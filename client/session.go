@@ -42,9 +42,6 @@ type session struct {
 	leaseEnd time.Duration
 	// losses is how many holds the cluster has taken from the session so far.
 	losses uint64
-	// epoch grows with each downgrade and each call of auditNow. Both miss the guards whose grant is
-	// still on its way, so they leave the epoch in the hold.
-	epoch uint64
 	// These times are on the clock of the client. lastUsed is when an acquire last began or a hold was
 	// released, and lastAwake when the process was last seen to run.
 	lastUsed, lastAwake time.Duration
@@ -52,8 +49,8 @@ type session struct {
 	pause, pauseEnd time.Duration
 	guards          map[*guardState]struct{}
 	holds           map[holdName]*hold
-	// barriers has the names that are being downgraded, or whose request is being withdrawn.
-	barriers map[holdName]*barrier
+	pending         map[*pendingAcquire]struct{}
+	blocks          map[holdName]acquireBlock
 }
 
 // session returns the open session with that TTL, or opens one.
@@ -116,7 +113,7 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration) (*session, 
 	s := &session{
 		c: c, id: opened.ID, ttl: time.Duration(opened.TTLMS) * time.Millisecond, audit: make(chan struct{}, 1),
 		guards: make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
-		barriers: make(map[holdName]*barrier),
+		pending: make(map[*pendingAcquire]struct{}), blocks: make(map[holdName]acquireBlock),
 	}
 	s.margin = c.config.margin(s.ttl)
 	if c.now()-r.sent >= s.ttl/3 {
