@@ -271,7 +271,7 @@ func (c *Client) breakHold(
 	broken, err := post[api.BrokenAnswer](ctx, c, path, body, repeatable, 0)
 	if err == nil {
 		name.run = broken.RunID
-		c.auditNow(ctx, name.run, c.process.sessionsOfRun(name.run), among(name))
+		c.reconcileNow(ctx, name.run, c.process.sessionsOfRun(name.run), among(name))
 	}
 	return broken, err
 }

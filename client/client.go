@@ -177,7 +177,7 @@ func (c *Client) close(ctx context.Context) error {
 	c.process.removeClient(c)
 	var failed error
 	for _, s := range open {
-		s.auditRivals(ctx)
+		s.reconcileBeforeClose(ctx)
 		if err := s.close(ctx); err != nil && failed == nil {
 			failed = fmt.Errorf("client: session %s was not closed and will expire: %w", s.id, err)
 		}

@@ -87,7 +87,7 @@ func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired
 	g.ctx, g.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	for _, grant := range granted.locks {
 		h := s.hold(holdName{run: r.run, isKey: r.isKey, name: grant.Ref})
-		if h.givenUp {
+		if h.presumedLost {
 			h = s.replace(h)
 		}
 		if h.guards > 0 && !r.isKey && grant.Mode == api.Exclusive {

@@ -50,13 +50,14 @@ type hold struct {
 	// uncertain says that an acquire was given up before its outcome was known. The
 	// cluster may hold the name although token is zero, or with a later token.
 	uncertain bool
-	// givenUp says that the guards have ended, although the cluster may still have the hold.
-	givenUp bool
+	// presumedLost says that the guards were cancelled, although the cluster may still have the hold.
+	presumedLost bool
 	// releasing says that the hold has no users left and is being released.
 	releasing bool
 	// queued says that an abandoned request for the reference may still wait in the queue.
 	queued bool
-	// ownRun says that the run was made for the first acquire, so that it had no hold before.
+	// ownRun says that the run was made for the first acquire. No other session then holds the
+	// name, which spares an abandoned acquire a withdrawal for each reference, and a read.
 	ownRun bool
 }
 
@@ -217,7 +218,7 @@ func (s *session) cancelGuards(h *hold) {
 // name alone. The caller must hold s.mu.
 func (s *session) replace(h *hold) *hold {
 	next := *h
-	next.token, next.guards, next.givenUp = 0, 0, false
+	next.token, next.guards, next.presumedLost = 0, 0, false
 	s.holds[h.name] = &next
 	return &next
 }

@@ -167,7 +167,7 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	if err == nil && s.ctx.Err() == nil {
 		guard = s.newGuard(ctx, r, granted)
 		if s.losses != pending.losses {
-			s.requestAudit() // the last audit did not know of these holds
+			s.requestReconcile() // the last comparison did not know of these holds
 		}
 		if slices.ContainsFunc(guard.state.holds, pending.wasDowngraded) {
 			guard.state.cancel(ErrTaken)
@@ -206,8 +206,8 @@ func (s *session) refuseLateCopies(ctx context.Context, run string) {
 func (s *session) confirm(ctx context.Context, r *lockRequest, guard *Guard, mayBeTaken bool) (*Guard, error) {
 	answered := true
 	// Of two sessions that were granted the same hold, only the later one has it.
-	if rivals := s.rivals(guard.state.holds); len(rivals) > 0 || mayBeTaken {
-		answered = s.c.auditNow(ctx, r.run, append(rivals, s), among(namesOf(guard.state.holds)...))
+	if others := s.otherSessionsWith(guard.state.holds); len(others) > 0 || mayBeTaken {
+		answered = s.c.reconcileNow(ctx, r.run, append(others, s), among(namesOf(guard.state.holds)...))
 	}
 	cause := guard.Err()
 	if cause == nil {

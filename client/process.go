@@ -70,41 +70,43 @@ func (p *process) sessionsOfRun(run string) []*session {
 	})
 }
 
-// rivals returns the other sessions that hold or ask for one of the holds.
-func (s *session) rivals(holds []*hold) []*session {
+// otherSessionsWith returns the other sessions that hold or ask for one of the holds.
+func (s *session) otherSessionsWith(holds []*hold) []*session {
 	return s.c.process.find(func(other *session) bool {
 		return other != s && slices.ContainsFunc(holds, func(h *hold) bool { return other.holds[h.name] != nil })
 	})
 }
 
-// auditNow ends those guards of the run, in the given sessions, whose holds a command of c has taken.
-// concerns selects the names of that command. auditNow takes firstTimeout at most, and reports whether
-// all reads were answered. Without an answer, a session that shares a node with c loses its guards
-// of those names.
-func (c *Client) auditNow(ctx context.Context, run string, sessions []*session, concerns func(holdName) bool) bool {
+// reconcileNow cancels those guards of the run, in the given sessions, whose holds a command of c has
+// taken. concerns selects the names of that command. reconcileNow takes firstTimeout at most, and
+// reports whether all reads were answered. Without an answer, a session that shares a node with c
+// loses its guards of those names.
+func (c *Client) reconcileNow(
+	ctx context.Context, run string, sessions []*session, concerns func(holdName) bool,
+) bool {
 	if len(sessions) == 0 {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), firstTimeout)
 	defer cancel()
 	affected := func(n holdName) bool { return n.run == run && concerns(n) }
-	var audits sync.WaitGroup
+	var reads sync.WaitGroup
 	var unanswered atomic.Bool
 	for _, s := range sessions {
-		audits.Go(func() {
+		reads.Go(func() {
 			// In this order, an acquire that returns between the two calls is in the snapshot.
 			s.markPending(affected)
 			holds := s.grantedHolds(affected)[run]
-			if s.auditRun(ctx, run, holds) == nil || !c.sharesNode(s.c) {
+			if s.reconcileRun(ctx, run, holds) == nil || !c.sharesNode(s.c) {
 				return
 			}
 			unanswered.Store(true)
 			for _, known := range holds {
-				s.giveUp(known.hold.name)
+				s.presumeLost(known.hold.name)
 			}
 		})
 	}
-	audits.Wait()
+	reads.Wait()
 	return !unanswered.Load()
 }
 
@@ -136,9 +138,11 @@ func (c *Client) sharesNode(other *Client) bool {
 	return slices.ContainsFunc(c.nodes.given, func(at *node) bool { return findNode(other.nodes.given, at.url) >= 0 })
 }
 
-// endGuards ends those guards of the run, in the given sessions, whose holds the next command of c
-// will take. After an error the caller must not send that command.
-func (c *Client) endGuards(ctx context.Context, run string, sessions []*session, takes func(api.NamedHold) bool) error {
+// cancelGuardsBefore cancels those guards of the run, in the given sessions, whose holds the next
+// command of c will take. After an error the caller must not send that command.
+func (c *Client) cancelGuardsBefore(
+	ctx context.Context, run string, sessions []*session, takes func(api.NamedHold) bool,
+) error {
 	if len(sessions) == 0 {
 		return nil
 	}
@@ -149,43 +153,45 @@ func (c *Client) endGuards(ctx context.Context, run string, sessions []*session,
 	for _, held := range state.Holds {
 		for _, s := range sessions {
 			if held.Session == s.id && takes(held) {
-				s.giveUp(holdName{run: run, isKey: held.Key != "", name: held.Key + held.Ref})
+				s.presumeLost(holdName{run: run, isKey: held.Key != "", name: held.Key + held.Ref})
 			}
 		}
 	}
 	return nil
 }
 
-// giveUp ends the guards of a hold that the cluster may still have. So their Release still sends a release.
-func (s *session) giveUp(name holdName) {
+// presumeLost cancels the guards of a hold that the cluster may still have. So their Release still
+// sends a release.
+func (s *session) presumeLost(name holdName) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h := s.holds[name]; h != nil && h.guards > 0 {
-		h.givenUp = true
+		h.presumedLost = true
 		s.cancelGuards(h)
 	}
 }
 
-// warnRivals prepares the release of holds whose acquire was given up. That acquire may have moved
-// another session's hold. If it has not, the release ends that hold, because it names no token.
-func (s *session) warnRivals(ctx context.Context, holds []*hold) error {
+// cancelOtherGuards prepares the release of holds whose acquire was given up. That acquire may
+// have moved another session's hold. If it has not, the release frees that hold, because it names
+// no token.
+func (s *session) cancelOtherGuards(ctx context.Context, holds []*hold) error {
 	holds = slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool { return !h.uncertain })
 	if len(holds) == 0 {
 		return nil
 	}
 	ctx, stop := merge(ctx, s.ctx)
 	defer stop()
-	run, rivals := holds[0].name.run, s.rivals(holds)
-	err := s.c.endGuards(ctx, run, rivals, func(held api.NamedHold) bool {
+	run, others := holds[0].name.run, s.otherSessionsWith(holds)
+	err := s.c.cancelGuardsBefore(ctx, run, others, func(held api.NamedHold) bool {
 		return slices.ContainsFunc(holds, func(h *hold) bool { return h.name.is(held) })
 	})
-	s.c.auditNow(ctx, run, rivals, among(namesOf(holds)...))
+	s.c.reconcileNow(ctx, run, others, among(namesOf(holds)...))
 	return err
 }
 
-// auditRivals is called before the session is closed. Its acquires without an answer may have moved
-// the holds of other sessions, which the close would then release.
-func (s *session) auditRivals(ctx context.Context) {
+// reconcileBeforeClose is called before the session is closed. Its unanswered acquires may have
+// moved the holds of other sessions, which the close would then release.
+func (s *session) reconcileBeforeClose(ctx context.Context) {
 	unanswered := make(map[string][]*hold)
 	s.mu.Lock()
 	for name, h := range s.holds {
@@ -195,7 +201,7 @@ func (s *session) auditRivals(ctx context.Context) {
 	}
 	s.mu.Unlock()
 	for run, holds := range unanswered {
-		s.c.auditNow(ctx, run, s.rivals(holds), among(namesOf(holds)...))
+		s.c.reconcileNow(ctx, run, s.otherSessionsWith(holds), among(namesOf(holds)...))
 	}
 }
 
@@ -207,13 +213,13 @@ func changeRun[T any](
 	send func() (*T, error),
 ) (*T, error) {
 	if takes != nil {
-		if err := c.endGuards(ctx, run, c.process.sessionsOfRun(run), takes); err != nil {
+		if err := c.cancelGuardsBefore(ctx, run, c.process.sessionsOfRun(run), takes); err != nil {
 			return nil, err
 		}
 	}
 	answer, err := send()
 	if err == nil {
-		c.auditNow(ctx, run, c.process.sessionsOfRun(run), concerns)
+		c.reconcileNow(ctx, run, c.process.sessionsOfRun(run), concerns)
 	}
 	return answer, err
 }

@@ -9,34 +9,34 @@ import (
 )
 
 // reportLosses is told how many holds the cluster has taken from the session so far.
-// If there are new ones, auditLoop finds out which.
+// If there are new ones, reconcileLoop finds out which.
 func (s *session) reportLosses(total uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if total > s.losses {
 		s.losses = total
-		s.requestAudit()
+		s.requestReconcile()
 	}
 }
 
-func (s *session) requestAudit() {
+func (s *session) requestReconcile() {
 	select {
-	case s.audit <- struct{}{}:
+	case s.reconcileDue <- struct{}{}:
 	default: // one is due already
 	}
 }
 
-// auditLoop compares the holds with the lock table whenever an audit was requested.
-func (s *session) auditLoop() {
+// reconcileLoop compares the holds with the lock table after each call of requestReconcile.
+func (s *session) reconcileLoop() {
 	for {
 		select {
-		case <-s.audit:
+		case <-s.reconcileDue:
 		case <-s.ctx.Done():
 			return
 		}
 		for run, holds := range s.grantedHolds(anyName) {
-			if s.auditRun(s.ctx, run, holds) != nil {
-				s.requestAudit()
+			if s.reconcileRun(s.ctx, run, holds) != nil {
+				s.requestReconcile()
 				if sleep(s.ctx, maxBackoff) != nil {
 					return
 				}
@@ -46,9 +46,9 @@ func (s *session) auditLoop() {
 	}
 }
 
-// auditRun revokes those holds of a run that the lock table no longer has, and ends the guards
+// reconcileRun revokes those holds of a run that the lock table no longer has, and ends the guards
 // that need more than their hold has.
-func (s *session) auditRun(ctx context.Context, run string, holds []grantedHold) error {
+func (s *session) reconcileRun(ctx context.Context, run string, holds []holdSnapshot) error {
 	if len(holds) == 0 {
 		return nil
 	}
@@ -68,22 +68,22 @@ func (s *session) auditRun(ctx context.Context, run string, holds []grantedHold)
 	return nil
 }
 
-// grantedHold is a copy of what was known about a hold when an audit began.
-type grantedHold struct {
+// holdSnapshot is a copy of what was known about a hold before a read or a command.
+type holdSnapshot struct {
 	hold      *hold
 	token     uint64
 	uncertain bool
 }
 
 // snapshot copies what is known about h. The caller must hold session.mu.
-func (h *hold) snapshot() grantedHold { return grantedHold{h, h.token, h.uncertain} }
+func (h *hold) snapshot() holdSnapshot { return holdSnapshot{h, h.token, h.uncertain} }
 
 // grantedHolds returns, by run, the selected holds that the cluster has granted and that are not
 // being released.
-func (s *session) grantedHolds(selects func(holdName) bool) map[string][]grantedHold {
+func (s *session) grantedHolds(selects func(holdName) bool) map[string][]holdSnapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	granted := make(map[string][]grantedHold)
+	granted := make(map[string][]holdSnapshot)
 	for n, h := range s.holds {
 		if h.token != 0 && !h.releasing && selects(n) {
 			granted[n.run] = append(granted[n.run], h.snapshot())
@@ -104,7 +104,7 @@ func (s *session) findHold(n holdName, run *api.RunState) *api.NamedHold {
 
 // cancelStronger ends the guards of a hold that need more than it has. It does nothing if the hold
 // was granted again since it was copied.
-func (s *session) cancelStronger(known grantedHold, has strength) {
+func (s *session) cancelStronger(known holdSnapshot, has strength) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if known.hold.token != known.token {
@@ -120,7 +120,7 @@ func (s *session) cancelStronger(known grantedHold, has strength) {
 // revoke ends the guards of a hold that the cluster has taken. It does nothing if the
 // hold was granted again or released since it was copied. Acquires that are under way
 // go on: what they are granted is a new hold.
-func (s *session) revoke(known grantedHold) {
+func (s *session) revoke(known holdSnapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := known.hold

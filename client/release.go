@@ -16,8 +16,8 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 	if len(holds) == 0 {
 		return nil
 	}
-	own := s.withoutForeign(ctx, holds)
-	err := s.warnRivals(ctx, own)
+	own := s.withoutHeldElsewhere(ctx, holds)
+	err := s.cancelOtherGuards(ctx, own)
 	if err == nil && len(own) > 0 {
 		err = s.sendRelease(ctx, own)
 	}
@@ -38,16 +38,16 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 	return err
 }
 
-// withoutForeign withdraws the abandoned requests for references that were not seen granted, and
-// leaves out those that this session does not hold then. The run may hold them in another session,
-// as after an upgrade that still waited. If the cluster does not tell, it returns all holds.
-func (s *session) withoutForeign(ctx context.Context, holds []*hold) []*hold {
-	mayBeForeign := func(h *hold) bool { return h.token == 0 && !h.ownRun && !h.name.isKey }
-	if !slices.ContainsFunc(holds, mayBeForeign) {
+// withoutHeldElsewhere withdraws the abandoned requests for references that were not seen granted,
+// and leaves out those that this session does not hold then. The run may hold them in another
+// session, as after an upgrade that still waited. If the cluster does not tell, it returns all holds.
+func (s *session) withoutHeldElsewhere(ctx context.Context, holds []*hold) []*hold {
+	mayBeElsewhere := func(h *hold) bool { return h.token == 0 && !h.ownRun && !h.name.isKey }
+	if !slices.ContainsFunc(holds, mayBeElsewhere) {
 		return holds
 	}
 	for _, h := range holds {
-		if mayBeForeign(h) && s.withdraw(ctx, h.name) != nil {
+		if mayBeElsewhere(h) && s.withdraw(ctx, h.name) != nil {
 			return holds
 		}
 	}
@@ -58,7 +58,7 @@ func (s *session) withoutForeign(ctx context.Context, holds []*hold) []*hold {
 		return holds
 	}
 	return slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool {
-		return mayBeForeign(h) && s.findHold(h.name, state) == nil
+		return mayBeElsewhere(h) && s.findHold(h.name, state) == nil
 	})
 }
 

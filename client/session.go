@@ -33,8 +33,8 @@ type session struct {
 	// ctx ends with the session. Its cause says why.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// audit (capacity 1) wakes auditLoop.
-	audit chan struct{}
+	// reconcileDue (capacity 1) wakes reconcileLoop.
+	reconcileDue chan struct{}
 
 	mu sync.Mutex
 	// leaseEnd, on the clock of the client, is when the guards end unless a later
@@ -85,7 +85,7 @@ func (c *Client) session(ctx context.Context, ttl time.Duration) (*session, erro
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	slot.session = s
-	for _, loop := range []func(){s.keepaliveLoop, s.expiryLoop, s.auditLoop} {
+	for _, loop := range []func(){s.keepaliveLoop, s.expiryLoop, s.reconcileLoop} {
 		if !c.goBackground(loop) {
 			c.process.removeSession(s)
 			return nil, ErrClosed
@@ -111,8 +111,9 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration) (*session, 
 		return nil, err
 	}
 	s := &session{
-		c: c, id: opened.ID, ttl: time.Duration(opened.TTLMS) * time.Millisecond, audit: make(chan struct{}, 1),
-		guards: make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
+		c: c, id: opened.ID, ttl: time.Duration(opened.TTLMS) * time.Millisecond,
+		reconcileDue: make(chan struct{}, 1),
+		guards:       make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
 		pending: make(map[*pendingAcquire]struct{}), blocks: make(map[holdName]acquireBlock),
 	}
 	s.margin = c.config.margin(s.ttl)
