@@ -175,18 +175,24 @@ func (s *session) presumeLost(name holdName) {
 // have moved another session's hold. If it has not, the release frees that hold, because it names
 // no token.
 func (s *session) cancelOtherGuards(ctx context.Context, holds []*hold) error {
-	holds = slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool { return !h.uncertain })
 	if len(holds) == 0 {
 		return nil
 	}
 	ctx, stop := merge(ctx, s.ctx)
 	defer stop()
-	run, others := holds[0].name.run, s.otherSessionsWith(holds)
-	err := s.c.cancelGuardsBefore(ctx, run, others, func(held api.NamedHold) bool {
+	err := s.c.cancelGuardsBefore(ctx, holds[0].name.run, s.otherSessionsWith(holds), func(held api.NamedHold) bool {
 		return slices.ContainsFunc(holds, func(h *hold) bool { return h.name.is(held) })
 	})
-	s.c.reconcileNow(ctx, run, others, among(namesOf(holds)...))
+	s.reconcileOthers(ctx, holds)
 	return err
+}
+
+// reconcileOthers calls reconcileNow for the other sessions that use one of the holds, which are
+// of one run.
+func (s *session) reconcileOthers(ctx context.Context, holds []*hold) {
+	if len(holds) > 0 {
+		s.c.reconcileNow(ctx, holds[0].name.run, s.otherSessionsWith(holds), among(namesOf(holds)...))
+	}
 }
 
 // reconcileBeforeClose is called before the session is closed. Its unanswered acquires may have
@@ -200,8 +206,8 @@ func (s *session) reconcileBeforeClose(ctx context.Context) {
 		}
 	}
 	s.mu.Unlock()
-	for run, holds := range unanswered {
-		s.c.reconcileNow(ctx, run, s.otherSessionsWith(holds), among(namesOf(holds)...))
+	for _, holds := range unanswered {
+		s.reconcileOthers(ctx, holds)
 	}
 }
 

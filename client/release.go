@@ -17,13 +17,15 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 		return nil
 	}
 	own := s.withoutHeldElsewhere(ctx, holds)
-	err := s.cancelOtherGuards(ctx, own)
+	uncertain := slices.DeleteFunc(slices.Clone(own), func(h *hold) bool { return !h.uncertain })
+	err := s.cancelOtherGuards(ctx, uncertain)
 	if err == nil && len(own) > 0 {
 		err = s.sendRelease(ctx, own)
 	}
 	if errors.Is(err, ErrNotHeld) {
 		err = s.releaseRemaining(ctx, own, err)
 	}
+	s.reconcileOthers(ctx, uncertain) // they may have been granted a name just before the release
 	s.mu.Lock()
 	s.lastUsed = s.c.now()
 	for _, h := range holds {
