@@ -58,9 +58,10 @@ type link struct {
 	sent []string
 }
 
-// fault delays the next request of one kind, or drops all of them.
+// fault delays the next request of one kind, or drops or refuses all of them.
 type fault struct {
-	drops bool
+	// action is "delay", "drop" or "refuse".
+	action string
 	// ofResponse lets the request through, and hits its response.
 	ofResponse bool
 	hit        bool
@@ -108,6 +109,10 @@ func (l *link) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	f := l.record(kindOf(r, body))
+	if f != nil && f.action == "refuse" {
+		http.Error(w, "refused by a proxy", http.StatusForbidden)
+		return
+	}
 	if f != nil && !f.ofResponse {
 		f.wait(r)
 		r = r.WithContext(context.WithoutCancel(r.Context())) // it arrives even if its sender has given up
@@ -147,7 +152,7 @@ func (l *link) record(kind string) *fault {
 		l.sent = append(l.sent, kind)
 	}
 	f := l.faults[kind]
-	if f == nil || f.hit && !f.drops {
+	if f == nil || f.hit && f.action == "delay" {
 		return nil
 	}
 	f.hit = true
@@ -156,17 +161,17 @@ func (l *link) record(kind string) *fault {
 
 // wait returns when a delayed message is delivered. It never returns for a dropped one.
 func (f *fault) wait(r *http.Request) {
-	if f.drops {
+	if f.action == "drop" {
 		<-r.Context().Done()
 		panic(http.ErrAbortHandler)
 	}
 	<-f.delivered
 }
 
-func (l *link) addFault(kind string, drops, ofResponse bool) {
+func (l *link) addFault(kind, action string, ofResponse bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.faults[kind] = &fault{drops: drops, ofResponse: ofResponse, delivered: make(chan struct{})}
+	l.faults[kind] = &fault{action: action, ofResponse: ofResponse, delivered: make(chan struct{})}
 }
 
 // deliver removes a fault, and reports whether it has hit a message.

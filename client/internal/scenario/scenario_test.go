@@ -148,7 +148,7 @@ func (w *world) close() {
 	for name, l := range w.links {
 		for _, kind := range l.faultyKinds() {
 			if !l.deliver(kind) && !w.t.Failed() {
-				w.t.Errorf("%s has sent no %s for the network to delay or drop", name, kind)
+				w.t.Errorf("%s has sent no %s for the fault to hit", name, kind)
 			}
 		}
 	}

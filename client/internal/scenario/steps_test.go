@@ -35,12 +35,12 @@ func (w *world) do(words []string) {
 	case first == "sent":
 		_, l := w.client(second)
 		w.note("%s", cmp.Or(l.takeSent(), "nothing"))
-	case first == "delay" || first == "drop":
+	case first == "delay" || first == "drop" || first == "refuse":
 		_, l := w.client(second)
-		l.addFault(rest[0], first == "drop", slices.Contains(rest, "response"))
+		l.addFault(rest[0], first, slices.Contains(rest, "response"))
 	case first == "deliver":
 		if _, l := w.client(second); !l.deliver(rest[0]) {
-			w.t.Fatalf("%q: the network has delayed or dropped no such message", words)
+			w.t.Fatalf("%q: no fault has hit such a message", words)
 		}
 	case first == "cancel":
 		w.cancels[second]()
