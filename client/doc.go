@@ -61,4 +61,6 @@
 // Methods such as [Client.KeyAcquire] make one call of the HTTP API each. They are for tools.
 // The client does not keep the sessions alive that are opened with them.
 // [Client.LockAcquire] also makes holds that outlive the process, and end after their HoldFor.
+//
+// To change this package, start with DESIGN.md and lock.go.
 package client
