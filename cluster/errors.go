@@ -3,7 +3,7 @@ package cluster
 import (
 	"errors"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/events"
 )
 
@@ -11,35 +11,35 @@ import (
 var (
 	// ErrNoLeader: no leader was found in time. The command was not applied and never
 	// will be.
-	ErrNoLeader = errs.ErrNoLeader
+	ErrNoLeader = env.ErrNoLeader
 	// ErrStalled comes together with ErrNoLeader: there is a leader, but earlier commands have held up
 	// this one for too long.
-	ErrStalled = errs.ErrStalled
+	ErrStalled = env.ErrStalled
 	// ErrOutcomeUnknown: the command may have been applied, or may still be.
-	ErrOutcomeUnknown = errs.ErrOutcomeUnknown
+	ErrOutcomeUnknown = env.ErrOutcomeUnknown
 	// ErrOverloaded: a queue is full or a member's memory is short. The command was not
 	// applied.
-	ErrOverloaded = errs.ErrOverloaded
+	ErrOverloaded = env.ErrOverloaded
 	// ErrShuttingDown: the node is shutting down. The command was not applied.
-	ErrShuttingDown = errs.ErrShuttingDown
+	ErrShuttingDown = env.ErrShuttingDown
 	// ErrInvalid: the command is not one that a client may send, or the leader runs an
 	// older release and cannot read it. It was not applied.
-	ErrInvalid = errs.ErrInvalid
+	ErrInvalid = env.ErrInvalid
 	// ErrTooOld: the node has dropped the events.
 	ErrTooOld = events.ErrTooOld
 	// ErrUnknownMember: the cluster has no member with that name.
 	ErrUnknownMember = errors.New("no such member")
 	// ErrTransferFailed: the leader did not change.
-	ErrTransferFailed = errs.ErrTransferFailed
+	ErrTransferFailed = env.ErrTransferFailed
 
 	// ErrJoinRefused: the cluster does not take this node as a member. Config.OnFatal gets it.
 	ErrJoinRefused = errors.New("the cluster refuses this node")
 	// ErrTableWrong: this node's lock table is not that of the others. Config.OnFatal gets it, and
 	// then each Start returns it.
-	ErrTableWrong = errs.ErrTableWrong
+	ErrTableWrong = env.ErrTableWrong
 	// ErrTablesDiffer: the lock tables of some nodes differ, and it is unclear which are wrong. So
 	// the lock was not acquired.
-	ErrTablesDiffer = errs.ErrTablesDiffer
+	ErrTablesDiffer = env.ErrTablesDiffer
 
 	// ErrConfig is wrapped by every error of Config.Validate.
 	ErrConfig = errors.New("bad configuration")

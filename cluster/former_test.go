@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/batcher"
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/reads"
 	"lockd/cluster/internal/router"
 	"lockd/fsm"
@@ -88,7 +88,7 @@ func TestCommandThatEntersTheLogInALaterTermIsNotApplied(t *testing.T) {
 		}
 		batch, came := one(acquire("run-1", "k"))
 		leader.proposer.RouteTo(router.Leader{Self: former}).Send(batch, func() {})
-		wantError(t, (<-came).Err, errs.ErrNotApplied)
+		wantError(t, (<-came).Err, env.ErrNotApplied)
 		if view, _ := leader.replica.FSM.View(); view.Size().Holds > 0 {
 			t.Error("the command was applied")
 		}

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/cluster/internal/diskwatch"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/health"
 	"lockd/cluster/internal/replica"
@@ -67,7 +66,7 @@ func (j *joiner) join() {
 
 // askToJoin asks one member after the other until the leader has answered.
 func (j *joiner) askToJoin() membership.Result {
-	wait := j.env.Timing.Answer + diskwatch.MostSyncs*j.replica.Disk.Figures().Sync
+	wait := j.env.Timing.Answer + env.MostSyncs*j.replica.Disk.Figures().Sync
 	ctx, cancel := context.WithTimeout(j.env.Running, wait)
 	defer cancel()
 	join := &membership.Join{ID: string(j.env.ID), Nonce: j.nonce}

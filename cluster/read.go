@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"lockd/cluster/internal/diskwatch"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/reads"
 	"lockd/cluster/internal/router"
 	"lockd/fsm"
@@ -133,7 +133,7 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	}
 	// This node's disk may have to write the entry first, and then the one that tells it of the commit.
 	disk, timing := n.replica.Disk.Figures(), &n.env.Timing
-	wait := min(timing.LeaderWait+diskwatch.MostSyncs*disk.Sync, timing.LongestWait())
+	wait := min(timing.LeaderWait+env.MostSyncs*disk.Sync, timing.LongestWait())
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	select {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/expiry"
 	"lockd/gate"
 )
@@ -190,7 +190,7 @@ func TestAFormerLeaderRenewsNoSession(t *testing.T) {
 		if err := leader.TransferLeadership(within(t, 5*time.Second), ""); err != nil {
 			t.Fatal(err)
 		}
-		wantError(t, former.Timers.Renew([]expiry.Renewal{{ID: id}}), errs.ErrNotApplied)
+		wantError(t, former.Timers.Renew([]expiry.Renewal{{ID: id}}), env.ErrNotApplied)
 		if left, _ := former.Timers.TTLLeft(id); left > 59*time.Second {
 			t.Errorf("%s are left", left)
 		}

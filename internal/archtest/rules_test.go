@@ -64,18 +64,15 @@ var layers = map[string]layer{
 	},
 	// These parts of a node work without raft, and without the other parts.
 	"cluster/internal/batcher": {
-		inside: []string{"cluster/internal/env", "cluster/internal/errs", "cluster/internal/notify",
-			"cluster/internal/outcomes", "cluster/internal/waits", "gate"},
+		inside: []string{"cluster/internal/env", "cluster/internal/outcomes", "cluster/internal/waits", "gate"},
 	},
-	"cluster/internal/errs":   {inside: []string{"gate"}},
-	"cluster/internal/events": {inside: []string{"cluster/internal/notify", "fsm", "gate"}},
-	"cluster/internal/notify": {},
+	"cluster/internal/events": {inside: []string{"cluster/internal/env", "fsm", "gate"}},
 	"cluster/internal/waits":  {inside: []string{"gate"}},
 
-	"cluster/internal/env":       {inside: []string{"cluster/internal/errs", waitgroup}, outside: []string{raft, hclog}},
-	"cluster/internal/diskwatch": {never: []string{"net", "os", "log", "log/slog"}},
-	"cluster/internal/election":  {outside: []string{raft, hclog}, never: []string{"net", "os", "log", "log/slog"}},
-	"cluster/internal/outcomes":  {inside: []string{"fsm", "gate"}, never: []string{"net", "os", "log", "log/slog"}},
+	"cluster/internal/env": {inside: []string{"gate", waitgroup}, outside: []string{raft, hclog},
+		never: []string{"net", "os", "log", "log/slog"}},
+	"cluster/internal/election": {outside: []string{raft, hclog}, never: []string{"net", "os", "log", "log/slog"}},
+	"cluster/internal/outcomes": {inside: []string{"fsm", "gate"}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/internal/votestore": {inside: []string{"cluster/raftstore"}, outside: []string{raft},
 		never: []string{"net", "os", "log", "log/slog"}},
 

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
-	"lockd/cluster/internal/notify"
 	"lockd/gate"
 )
 
@@ -25,7 +23,7 @@ type Batcher struct {
 	// route returns where batches go at present; never nil.
 	route func() *Route
 	// rerouted is notified whenever route may return something else.
-	rerouted *notify.Notifier
+	rerouted *env.Notifier
 	// grows reports whether a command may let the lock table grow.
 	grows func(*gate.Command) bool
 	stop  <-chan struct{}
@@ -69,7 +67,7 @@ func RemoteRoute(send func(batch []*Proposal, done func())) *Route {
 }
 
 // New returns a Batcher, which sends nothing before Run. The parameters are described at its fields.
-func New(clock func() time.Time, route func() *Route, rerouted *notify.Notifier, grows func(*gate.Command) bool,
+func New(clock func() time.Time, route func() *Route, rerouted *env.Notifier, grows func(*gate.Command) bool,
 	stop <-chan struct{},
 ) *Batcher {
 	return &Batcher{
@@ -82,11 +80,11 @@ func New(clock func() time.Time, route func() *Route, rerouted *notify.Notifier,
 // let the lock table grow.
 func (b *Batcher) Put(proposals ...*Proposal) {
 	rest, err := b.enqueue(proposals, env.Unreserved(MaxQueuedCommands), env.Unreserved(MaxQueuedBytes))
-	if errors.Is(err, errs.ErrOverloaded) {
+	if errors.Is(err, env.ErrOverloaded) {
 		var urgent []*Proposal
 		for _, p := range rest {
 			if b.grows(p.Command) {
-				p.Finish(Result{Err: errs.ErrOverloaded})
+				p.Finish(Result{Err: env.ErrOverloaded})
 			} else {
 				urgent = append(urgent, p)
 			}
@@ -102,11 +100,11 @@ func (b *Batcher) enqueue(proposals []*Proposal, commands, bytes int) (rest []*P
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed {
-		return proposals, errs.ErrShuttingDown
+		return proposals, env.ErrShuttingDown
 	}
 	for i, p := range proposals {
 		if !b.queue.hasRoom(p, commands, bytes) {
-			rest, err = proposals[i:], errs.ErrOverloaded
+			rest, err = proposals[i:], env.ErrOverloaded
 			break
 		}
 		b.queue.push(p)
@@ -280,5 +278,5 @@ func (b *Batcher) close() {
 	}
 	b.closed = true
 	b.mu.Unlock()
-	FailAll(rest, errs.ErrShuttingDown)
+	FailAll(rest, env.ErrShuttingDown)
 }

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
-	"lockd/cluster/internal/notify"
 	"lockd/cluster/internal/waits"
 	"lockd/gate"
 )
@@ -31,7 +29,7 @@ func commandOf(text string) *gate.Command {
 
 func testBatcher() (*Batcher, chan struct{}) {
 	stop := make(chan struct{})
-	return New(time.Now, nil, new(notify.Notifier), isAcquire, stop), stop
+	return New(time.Now, nil, new(env.Notifier), isAcquire, stop), stop
 }
 
 func TestBatchesAreBounded(t *testing.T) {
@@ -75,7 +73,7 @@ func TestAFullQueueTakesReleasesLonger(t *testing.T) {
 		for put(command) == nil {
 			taken++
 		}
-		wantError(t, put(command), errs.ErrOverloaded)
+		wantError(t, put(command), env.ErrOverloaded)
 		return taken
 	}
 	for _, size := range []int{0, 1 << 10} {
@@ -89,8 +87,8 @@ func TestAFullQueueTakesReleasesLonger(t *testing.T) {
 	}
 	close(stop)
 	b.close()
-	wantError(t, put("release"), errs.ErrShuttingDown)
-	wantError(t, put("acquire"), errs.ErrShuttingDown)
+	wantError(t, put("release"), env.ErrShuttingDown)
+	wantError(t, put("acquire"), env.ErrShuttingDown)
 }
 
 // Of commands that arrive together, those that have room are queued in their order.
@@ -105,7 +103,7 @@ func TestOnlyCommandsWithoutRoomAreRefused(t *testing.T) {
 		}
 		batch = append(batch, &Proposal{Command: commandOf(command), Encoded: []byte(command),
 			Nth: i, Done: func(_ int, a Result) {
-				wantError(t, a.Err, errs.ErrOverloaded)
+				wantError(t, a.Err, env.ErrOverloaded)
 				refused++
 			}})
 	}
@@ -126,13 +124,13 @@ func TestAbandonedProposalIsNotSent(t *testing.T) {
 	b, _ := testBatcher()
 	p := &Proposal{Done: func(int, Result) { t.Error("an abandoned proposal was answered") }}
 	b.Put(p)
-	if a, abandoned := p.Abandon(nil); !abandoned || !errors.Is(a.Err, errs.ErrNotApplied) {
+	if a, abandoned := p.Abandon(nil); !abandoned || !errors.Is(a.Err, env.ErrNotApplied) {
 		t.Errorf("abandoned %t, error %v", abandoned, a.Err)
 	}
 	if batch := b.take(); len(batch) != 0 {
 		t.Errorf("a batch of %d", len(batch))
 	}
-	p.Finish(Result{Err: errs.ErrNotApplied})
+	p.Finish(Result{Err: env.ErrNotApplied})
 }
 
 // slowBatcher returns a batcher whose leader takes round for each batch, and the sizes
@@ -142,7 +140,7 @@ func slowBatcher(round time.Duration) (b *Batcher, stop chan struct{}, sizes fun
 	var sent []int
 	to := &Route{slots: make(chan struct{}, 1), minCallers: minLeaderCallers}
 	stop = make(chan struct{})
-	b = New(time.Now, func() *Route { return to }, new(notify.Notifier), isAcquire, stop)
+	b = New(time.Now, func() *Route { return to }, new(env.Notifier), isAcquire, stop)
 	to.Send = func(batch []*Proposal, over func()) {
 		mu.Lock()
 		sent = append(sent, len(batch))
@@ -313,7 +311,7 @@ func wantError(t *testing.T, err, want error) {
 func TestAbandonedProposalCancelsItsReservation(t *testing.T) {
 	p := &Proposal{Done: func(int, Result) { t.Error("an abandoned proposal was answered") }}
 	p.MarkSent()
-	if a, abandoned := p.Abandon(nil); !abandoned || !errors.Is(a.Err, errs.ErrOutcomeUnknown) {
+	if a, abandoned := p.Abandon(nil); !abandoned || !errors.Is(a.Err, env.ErrOutcomeUnknown) {
 		t.Errorf("abandoned %t, error %v", abandoned, a.Err)
 	}
 	r := waits.NewRegistry()

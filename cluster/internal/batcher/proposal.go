@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/waits"
 	"lockd/gate"
@@ -70,10 +70,10 @@ func (p *Proposal) Finish(a Result) {
 // returns false if Done is called instead.
 func (p *Proposal) Abandon(reason error) (a Result, abandoned bool) {
 	if p.state.CompareAndSwap(proposalQueued, proposalAbandoned) {
-		return Result{Err: fmt.Errorf("%w: %w", errs.ErrNotApplied, reason)}, true
+		return Result{Err: fmt.Errorf("%w: %w", env.ErrNotApplied, reason)}, true
 	}
 	if p.state.CompareAndSwap(proposalSent, proposalAbandoned) {
-		return Result{Err: fmt.Errorf("%w: %w", errs.ErrOutcomeUnknown, reason)}, true
+		return Result{Err: fmt.Errorf("%w: %w", env.ErrOutcomeUnknown, reason)}, true
 	}
 	return Result{}, false
 }

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 )
 
 // Config configures a Collector. All fields are required.
@@ -47,12 +47,12 @@ func (c *Collector[T]) Add(calls ...T) (refused []T, err error) {
 	defer c.mu.Unlock()
 	for i, call := range calls {
 		if c.pending == c.config.MaxPending {
-			return calls[i:], errs.ErrOverloaded
+			return calls[i:], env.ErrOverloaded
 		}
 		if before := c.last; before == nil || before.isSent || len(before.calls) == c.config.MaxBatch {
 			next := &batch[T]{finished: make(chan struct{})}
 			if !c.config.Spawn(func() { c.send(next, before) }) {
-				return calls[i:], errs.ErrShuttingDown
+				return calls[i:], env.ErrShuttingDown
 			}
 			c.last = next
 		}

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 )
 
 func TestCallsWaitForTheLastBatchButNotLong(t *testing.T) {
@@ -59,10 +59,10 @@ func TestCallsBeyondTheLimitAreRefusedUntilABatchIsFinished(t *testing.T) {
 			t.Errorf("%v: %v were refused: %v", calls, refused, err)
 		}
 	}
-	add(2, errs.ErrOverloaded, 1, 2, 3, 4, 5)
+	add(2, env.ErrOverloaded, 1, 2, 3, 4, 5)
 	spawned[0]()
 	add(0, nil, 4, 5, 6)
 	spawned[1]()
 	runs = false
-	add(2, errs.ErrShuttingDown, 7, 8)
+	add(2, env.ErrShuttingDown, 7, 8)
 }

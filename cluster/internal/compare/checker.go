@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/fsm"
@@ -63,7 +62,7 @@ func New(e *env.Env, r *replica.Replica, peers *rpc.Client, server *rpc.Server, 
 // CheckNotWrong returns ErrTableWrong if the node with this store has exited with it before.
 func CheckNotWrong(stable raft.StableStore) error {
 	if reason, err := stable.Get([]byte(wrongKey)); err == nil && len(reason) > 0 {
-		return fmt.Errorf("%w: %s", errs.ErrTableWrong, reason)
+		return fmt.Errorf("%w: %s", env.ErrTableWrong, reason)
 	}
 	return nil
 }
@@ -89,10 +88,10 @@ func (c *Checker) StateOf(member raft.ServerID) string {
 	return c.others[member].state
 }
 
-// Dispute returns an errs.Dispute while tables differ and it is unclear which are wrong, else nil.
+// Dispute returns an env.Dispute while tables differ and it is unclear which are wrong, else nil.
 func (c *Checker) Dispute() error {
 	if names := c.dispute.Load(); names != nil {
-		return errs.Dispute(*names)
+		return env.Dispute(*names)
 	}
 	return nil
 }
@@ -168,7 +167,7 @@ func (c *Checker) exitDiverged(index uint64, majority []raft.ServerID) {
 	if err := c.replica.Stores.Stable.Set([]byte(wrongKey), []byte(reason)); err != nil {
 		c.env.Logger.Error("this node can start again with its wrong table", "error", err)
 	}
-	c.env.Fatal(fmt.Errorf("%w: %s", errs.ErrTableWrong, reason))
+	c.env.Fatal(fmt.Errorf("%w: %s", env.ErrTableWrong, reason))
 }
 
 func (c *Checker) setDispute(others []raft.ServerID) {
@@ -182,7 +181,7 @@ func (c *Checker) setDispute(others []raft.ServerID) {
 	names := namesOf(append(others, c.env.ID))
 	if last := c.dispute.Swap(&names); last == nil || *last != names {
 		c.storeDispute(others)
-		c.env.Logger.Error("no locks can be granted", "error", errs.Dispute(names))
+		c.env.Logger.Error("no locks can be granted", "error", env.Dispute(names))
 	}
 }
 

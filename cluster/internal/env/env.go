@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"lockd/cluster/internal/errs"
 	"lockd/internal/waitgroup"
 
 	"github.com/hashicorp/go-hclog"
@@ -78,7 +77,7 @@ func (e *Env) Pause(ctx context.Context, changed <-chan struct{}) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-e.Running.Done():
-		return errs.ErrShuttingDown
+		return ErrShuttingDown
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"sync"
 
-	"lockd/cluster/internal/notify"
+	"lockd/cluster/internal/env"
 	"lockd/fsm"
 	"lockd/gate"
 )
@@ -55,7 +55,7 @@ type Log struct {
 	floor EventID
 	// last is the latest event, or floor.
 	last      EventID
-	published notify.Notifier
+	published env.Notifier
 }
 
 const eventsPerBlock = 1024

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/gate"
 )
 
@@ -53,7 +53,7 @@ func (t *Timers) Renew(renewals []Renewal) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.leading.Err() != nil {
-		return errs.ErrLeadershipLost
+		return env.ErrLeadershipLost
 	}
 	for _, r := range renewals {
 		if session, _ := r.session(view); session != nil {
@@ -80,9 +80,9 @@ func (t *Timers) Leases(ctx context.Context, renewals []Renewal, patience time.D
 		select {
 		case <-expired:
 		case <-impatient:
-			return nil, errs.ErrExpiring
+			return nil, env.ErrExpiring
 		case <-t.leading.Done():
-			return nil, errs.ErrLeadershipLost
+			return nil, env.ErrLeadershipLost
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

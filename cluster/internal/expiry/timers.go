@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/notify"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/timekeeper"
 	"lockd/fsm"
@@ -36,7 +35,7 @@ type Timers struct {
 	// changed holds a value when a timer was set.
 	changed chan struct{}
 	// expired is notified after each expiry that was applied.
-	expired notify.Notifier
+	expired env.Notifier
 
 	// mu guards keeper, which is nil until Start.
 	mu     sync.Mutex

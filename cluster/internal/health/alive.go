@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 
 	"github.com/hashicorp/raft"
 )
@@ -38,7 +38,7 @@ func (m *Monitor) Alive(ctx context.Context) error {
 			return nil
 		}
 		switch err := m.env.Pause(ctx, waitsForPing); {
-		case errors.Is(err, errs.ErrShuttingDown):
+		case errors.Is(err, env.ErrShuttingDown):
 			return nil // Shutdown has a time limit of its own
 		case err != nil && !answered:
 			return fmt.Errorf("raft's main loop does not answer: %w", err)

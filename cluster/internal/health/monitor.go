@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/cluster/internal/diskwatch"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
@@ -102,7 +101,7 @@ func (m *Monitor) NotReady() string {
 	case !leader.IsKnown():
 		return "it has no leader"
 	case last == nil || last.Term != leader.Term ||
-		time.Since(last.At) > overdue+max(disk.Waiting, diskwatch.MostSyncs*disk.Sync):
+		time.Since(last.At) > overdue+max(disk.Waiting, env.MostSyncs*disk.Sync):
 		return "it does not get the leader's log yet"
 	case last.Lacks > 0:
 		return fmt.Sprintf("it lacks %d log entries", last.Lacks)

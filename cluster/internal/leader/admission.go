@@ -8,7 +8,6 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/compare"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/replica"
 	"lockd/gate"
@@ -70,7 +69,7 @@ func (a *admission) withinMemory(batch []*batcher.Proposal) []*batcher.Proposal 
 	view, _ := a.replica.FSM.View()
 	return batcher.Refuse(batch, func(p *batcher.Proposal) error {
 		if view.Grows(p.Command) && (full || view.HasLargeShare(p.Command)) {
-			return fmt.Errorf("%w: a member's memory is short", errs.ErrOverloaded)
+			return fmt.Errorf("%w: a member's memory is short", env.ErrOverloaded)
 		}
 		return nil
 	})
@@ -81,14 +80,14 @@ func (a *admission) checkFence(p *batcher.Proposal) error {
 	if p.Term == 0 || p.Term == a.term && p.Tag.Number > a.fences[p.Tag.Origin] {
 		return nil
 	}
-	return fmt.Errorf("%w: it comes too late", errs.ErrNotApplied)
+	return fmt.Errorf("%w: it comes too late", env.ErrNotApplied)
 }
 
 // fence has checkFence refuse the commands up to last. The caller holds Replica.LockLog.
 func (a *admission) fence(last outcomes.Tag) error {
 	before, known := a.fences[last.Origin]
 	if !known && len(a.fences) >= maxFences {
-		return errs.ErrOverloaded
+		return env.ErrOverloaded
 	}
 	a.fences[last.Origin] = max(before, last.Number)
 	return nil

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/expiry"
 	"lockd/cluster/internal/members"
 	"lockd/cluster/internal/progress"
@@ -217,12 +217,12 @@ func (l *Leadership) remaining(ctx context.Context, p expiry.Page) (expiry.Remai
 			return former.From(p.First), nil
 		}
 		if current == nil || current.Number != p.Term {
-			return expiry.Remaining{}, errs.ErrNotApplied
+			return expiry.Remaining{}, env.ErrNotApplied
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return expiry.Remaining{}, errs.ErrNotApplied
+			return expiry.Remaining{}, env.ErrNotApplied
 		}
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/compare"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/expiry"
 	"lockd/cluster/internal/members"
 	"lockd/cluster/internal/outcomes"
@@ -107,7 +106,7 @@ func (t *Term) Append(batch []*batcher.Proposal, track func([]*batcher.Proposal)
 	future := log.Append(fsm.AppendBatch(make([]byte, 0, size+len(entry.Spans)*usualSpanBytes), &entry))
 	if !t.config.Env.Spawn(func() { t.awaitEntry(batch, tracked, future, began, done) }) {
 		done()
-		batcher.FailAll(batch, errs.ErrOutcomeUnknown)
+		batcher.FailAll(batch, env.ErrOutcomeUnknown)
 	}
 }
 
@@ -118,7 +117,7 @@ func (t *Term) awaitEntry(batch []*batcher.Proposal, tracked Tracked, future raf
 ) {
 	applied, err := replica.Await(future)
 	if err == nil && applied.Term != t.Number {
-		err = fmt.Errorf("%w: applied in term %d, proposed in %d", errs.ErrOutcomeUnknown, applied.Term, t.Number)
+		err = fmt.Errorf("%w: applied in term %d, proposed in %d", env.ErrOutcomeUnknown, applied.Term, t.Number)
 	}
 	done()
 	if err != nil {
@@ -183,7 +182,7 @@ func (t *Term) Refusal(ctx context.Context, cmd *gate.Command) (batcher.Result, 
 			return batcher.Result{Result: &result, Index: index}, nil
 		}
 	}
-	return batcher.Result{}, errs.ErrNotApplied
+	return batcher.Result{}, env.ErrNotApplied
 }
 
 // Keepalive renews sessions. The deadlines move at once, because the keepalive has arrived; the response
@@ -207,9 +206,9 @@ func (t *Term) confirm(ctx context.Context, mostWaiting int) error {
 	committed := min(r.Raft.CommitIndex(), r.Log.Durable())
 	switch err := t.readIndex.Confirm(ctx, mostWaiting); {
 	case errors.Is(err, readindex.ErrLeadershipLost):
-		return fmt.Errorf("%w: %w", errs.ErrNotApplied, err)
+		return fmt.Errorf("%w: %w", env.ErrNotApplied, err)
 	case errors.Is(err, readindex.ErrOverloaded):
-		return fmt.Errorf("%w: %w", errs.ErrOverloaded, err)
+		return fmt.Errorf("%w: %w", env.ErrOverloaded, err)
 	case err != nil:
 		return err
 	}
@@ -231,9 +230,9 @@ func (t *Term) TransferOnRequest(ctx context.Context, to raft.ServerID) error {
 	case <-t.mayTransfer:
 		return t.Transfer.To(ctx, to)
 	case <-t.leading.Done():
-		return errs.ErrLeadershipLost
+		return env.ErrLeadershipLost
 	case <-ctx.Done():
-		return fmt.Errorf("%w: this leader has just begun: %w", errs.ErrTransferFailed, ctx.Err())
+		return fmt.Errorf("%w: this leader has just begun: %w", env.ErrTransferFailed, ctx.Err())
 	}
 }
 
@@ -241,7 +240,7 @@ func (t *Term) TransferOnRequest(ctx context.Context, to raft.ServerID) error {
 func (t *Term) Fence(term uint64, last outcomes.Tag) error {
 	r := t.config.Replica
 	if term != t.Number || r.Level() < env.TagsLevel {
-		return errs.ErrNotApplied
+		return env.ErrNotApplied
 	}
 	r.LockLog()
 	err := t.admission.fence(last)

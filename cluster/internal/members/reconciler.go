@@ -8,7 +8,6 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/progress"
 	"lockd/cluster/internal/replica"
 	"lockd/fsm"
@@ -52,11 +51,11 @@ func (r *Reconciler) Change(op membership.Op) (membership.Result, error) {
 	select {
 	case <-r.surveyed:
 	case <-r.leading.Done():
-		return membership.Result{}, errs.ErrLeadershipLost
+		return membership.Result{}, env.ErrLeadershipLost
 	}
 	switch x := op.(type) {
 	case *membership.Bootstrap:
-		return membership.Result{}, fmt.Errorf("%w: the cluster has been founded", errs.ErrInvalid)
+		return membership.Result{}, fmt.Errorf("%w: the cluster has been founded", env.ErrInvalid)
 	case *membership.Join: // a newcomer asks again and again, and a refusal needs no entry
 		if _, refusal := r.replica.FSM.Members().Apply(op); refusal.Code != membership.Accepted {
 			return refusal, nil
@@ -70,7 +69,7 @@ func (r *Reconciler) Change(op membership.Op) (membership.Result, error) {
 func (r *Reconciler) commit(op membership.Op) (membership.Result, error) {
 	encoded := fsm.AppendMemberOp(nil, op)
 	if len(encoded) > batcher.MaxBytes {
-		return membership.Result{}, fmt.Errorf("%w: the operation has %d bytes", errs.ErrInvalid, len(encoded))
+		return membership.Result{}, fmt.Errorf("%w: the operation has %d bytes", env.ErrInvalid, len(encoded))
 	}
 	applied, err := r.replica.Commit(&fsm.Batch{Members: encoded})
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"lockd/cluster/internal/diskwatch"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/rafttransport"
 	"lockd/cluster/internal/replica"
@@ -65,7 +64,7 @@ func (t *Tracker) Of(member raft.ServerID) Member {
 func (t *Tracker) Follows(member raft.ServerID) bool {
 	known, now, timing := t.Of(member), t.env.Clock(), &t.env.Timing
 	return t.hasCaughtUp(known) && now.Sub(known.Heard) <= timing.Heartbeat &&
-		now.Sub(known.appended) <= timing.Overdue()+diskwatch.MostSyncs*t.replica.Transport.AppendTime(member)
+		now.Sub(known.appended) <= timing.Overdue()+env.MostSyncs*t.replica.Transport.AppendTime(member)
 }
 
 // Servers returns raft's latest configuration, as this leader sees the servers.

@@ -8,7 +8,6 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
@@ -67,12 +66,12 @@ func (s *forwarder) send(to router.Leader, batch []*batcher.Proposal, tracked *t
 		payload = rpc.AppendBytes(payload, p.Encoded)
 	}
 	f.timer.Start(s.router.AnswerDeadline, func() {
-		f.fail(fmt.Errorf("%w: no answer from %s", errs.ErrOutcomeUnknown, f.peer))
+		f.fail(fmt.Errorf("%w: no answer from %s", env.ErrOutcomeUnknown, f.peer))
 	})
 	s.add(f)
 	cancel, err := s.link.Send(string(f.peer), kind, payload, f.receive)
 	if err != nil {
-		f.fail(fmt.Errorf("%w: %w", errs.ErrNotApplied, err))
+		f.fail(fmt.Errorf("%w: %w", env.ErrNotApplied, err))
 		return
 	}
 	f.mu.Lock()
@@ -88,7 +87,7 @@ func (s *forwarder) send(to router.Leader, batch []*batcher.Proposal, tracked *t
 // receive takes one frame from the link.
 func (f *forwardedBatch) receive(payload []byte, last bool, err error) {
 	if err != nil {
-		f.fail(fmt.Errorf("%w: connection to %s: %w", errs.ErrOutcomeUnknown, f.peer, err))
+		f.fail(fmt.Errorf("%w: connection to %s: %w", env.ErrOutcomeUnknown, f.peer, err))
 		return
 	}
 	d := rpc.NewDecoder(payload)
@@ -103,7 +102,7 @@ func (f *forwardedBatch) receive(payload []byte, last bool, err error) {
 		d.Fail()
 	}
 	if d.Err != nil {
-		f.fail(fmt.Errorf("%w: answer from %s: %w", errs.ErrOutcomeUnknown, f.peer, d.Err))
+		f.fail(fmt.Errorf("%w: answer from %s: %w", env.ErrOutcomeUnknown, f.peer, d.Err))
 	} else if last {
 		f.close()
 	}
@@ -121,7 +120,7 @@ func (f *forwardedBatch) receiveFirst(d *rpc.Decoder) {
 	var unknown []*batcher.Proposal
 	for i, p := range f.batch {
 		a := results[i]
-		if errors.Is(a.Err, errs.ErrOutcomeUnknown) {
+		if errors.Is(a.Err, env.ErrOutcomeUnknown) {
 			unknown = append(unknown, p)
 			continue
 		}
@@ -131,7 +130,7 @@ func (f *forwardedBatch) receiveFirst(d *rpc.Decoder) {
 		}
 		p.Finish(a)
 	}
-	f.tracked.Fail(unknown, fmt.Errorf("%w: %s has lost its leadership", errs.ErrOutcomeUnknown, f.peer))
+	f.tracked.Fail(unknown, fmt.Errorf("%w: %s has lost its leadership", env.ErrOutcomeUnknown, f.peer))
 }
 
 // acceptFirst notes that the first frame has come, and lets the next batch follow. It returns false if
@@ -226,7 +225,7 @@ func (s *forwarder) watchTerms(r *replica.Replica) {
 		changed := r.LeaderChanged.Changed()
 		if t := r.LatestTerm(); t != nil {
 			s.failIf(func(f *forwardedBatch) bool { return f.isSuperseded(t.Number, t.Leader) },
-				errors.Join(errs.ErrOutcomeUnknown, errs.ErrSuperseded))
+				errors.Join(env.ErrOutcomeUnknown, env.ErrSuperseded))
 		}
 		select {
 		case <-changed:

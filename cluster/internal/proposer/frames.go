@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"lockd/cluster/internal/batcher"
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/rpc"
 	"lockd/cluster/internal/waits"
 	"lockd/fsm"
@@ -40,7 +40,7 @@ func appendLate(b []byte, request uint64, late waits.Late) []byte {
 
 func appendResult(b []byte, a batcher.Result) []byte {
 	b = append(b, rpc.StatusOf(a.Err))
-	if dispute, ok := errors.AsType[errs.Dispute](a.Err); ok {
+	if dispute, ok := errors.AsType[env.Dispute](a.Err); ok {
 		return rpc.AppendBytes(b, []byte(dispute))
 	}
 	if a.Err != nil {
@@ -54,7 +54,7 @@ func DecodeResult(d *rpc.Decoder) batcher.Result {
 	switch status := d.Byte(); status {
 	case rpc.StatusOK:
 	case rpc.StatusDispute:
-		return batcher.Result{Err: errs.Dispute(d.Bytes())}
+		return batcher.Result{Err: env.Dispute(d.Bytes())}
 	default:
 		return batcher.Result{Err: rpc.ErrorOf(status)}
 	}

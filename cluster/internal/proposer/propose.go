@@ -10,7 +10,6 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/replica"
@@ -174,7 +173,7 @@ func (p *Proposer) begin(a *attempt, proposals []*batcher.Proposal) {
 		timing := &p.env.Timing
 		left := min(p.router.AnswerDeadline(since).Sub(since), a.began.Add(timing.LongestWait()).Sub(since))
 		return since.Add(max(left, timing.Answer))
-	}, func() { abandon(proposals, errs.ErrNoAnswer) })
+	}, func() { abandon(proposals, env.ErrNoAnswer) })
 	if p.router.Leader().IsKnown() {
 		p.batcher.Put(proposals...)
 	} else {
@@ -182,7 +181,7 @@ func (p *Proposer) begin(a *attempt, proposals []*batcher.Proposal) {
 	}
 }
 
-var errNoLeaderKnown = fmt.Errorf("%w: no leader", errs.ErrNotApplied)
+var errNoLeaderKnown = fmt.Errorf("%w: no leader", env.ErrNotApplied)
 
 // abandon finishes the proposals that have no result yet.
 func abandon(proposals []*batcher.Proposal, reason error) {
@@ -220,7 +219,7 @@ func (p *Proposer) complete(ctx context.Context, c command, first outcome) batch
 	for ; ; first = p.try(ctx, c, time.Now()) {
 		switch a := p.retry(ctx, c, first); {
 		case a.Err != nil && count > 0:
-			return batcher.Result{Err: fmt.Errorf("%w: %d holds were ended: %v", errs.ErrOutcomeUnknown, count, a.Err)}
+			return batcher.Result{Err: fmt.Errorf("%w: %d holds were ended: %v", env.ErrOutcomeUnknown, count, a.Err)}
 		case a.Err != nil, !a.Result.More && count == 0:
 			return a
 		case !a.Result.More:
@@ -242,9 +241,9 @@ func (p *Proposer) retry(ctx context.Context, c command, a outcome) batcher.Resu
 		switch {
 		case a.Err == nil, !mayRepeat(c.Command, a.Err) && unknown == nil:
 			return a.Result
-		case errors.Is(a.Err, errs.ErrOutcomeUnknown):
+		case errors.Is(a.Err, env.ErrOutcomeUnknown):
 			unknown, since = a.Err, time.Now()
-		case errors.Is(a.Err, errs.ErrNotInLog):
+		case errors.Is(a.Err, env.ErrNotInLog):
 			since = time.Now()
 		}
 		limit := p.env.Timing.LongestWait()
@@ -257,21 +256,21 @@ func (p *Proposer) retry(ctx context.Context, c command, a outcome) batcher.Resu
 			continue
 		case unknown != nil:
 			return batcher.Result{Err: unknown}
-		case errors.Is(err, errs.ErrShuttingDown):
+		case errors.Is(err, env.ErrShuttingDown):
 			return batcher.Result{Err: err}
-		case errors.Is(a.Err, errs.ErrNoAnswer) && p.router.Leader().IsKnown():
-			err = errs.ErrStalled
+		case errors.Is(a.Err, env.ErrNoAnswer) && p.router.Leader().IsKnown():
+			err = env.ErrStalled
 		}
-		return batcher.Result{Err: errors.Join(fmt.Errorf("%w: %w", errs.ErrNoLeader, a.Err), err)}
+		return batcher.Result{Err: errors.Join(fmt.Errorf("%w: %w", env.ErrNoLeader, a.Err), err)}
 	}
 }
 
 // mayRepeat reports whether an attempt has failed in a way that makes another one useful and safe.
 func mayRepeat(cmd *gate.Command, err error) bool {
-	if errors.Is(err, errs.ErrOutcomeUnknown) {
+	if errors.Is(err, env.ErrOutcomeUnknown) {
 		return isIdempotent(cmd)
 	}
-	return errors.Is(err, errs.ErrNotApplied)
+	return errors.Is(err, env.ErrNotApplied)
 }
 
 // currentRoute returns the route to the present leader. Each leader gets a new one, so that the batches
@@ -298,20 +297,20 @@ func (p *Proposer) RouteTo(to router.Leader) *batcher.Route {
 		// If two nodes took each other for the leader, a forwarded command could go round in circles.
 		own := batcher.Refuse(batch, func(p *batcher.Proposal) error {
 			if p.Forwarded {
-				return fmt.Errorf("%w: %s leads", errs.ErrNotApplied, to.Peer)
+				return fmt.Errorf("%w: %s leads", env.ErrNotApplied, to.Peer)
 			}
 			return nil
 		})
 		if len(own) == 0 || !p.env.Spawn(func() { p.forwarder.send(to, own, p.tracker.track(to.Term, own), done) }) {
 			done()
-			batcher.FailAll(own, errs.ErrNotApplied)
+			batcher.FailAll(own, env.ErrNotApplied)
 		}
 	})
 }
 
 // FailForwarded fails the batches that wait for another node, because this one shuts down.
 func (p *Proposer) FailForwarded() {
-	err := fmt.Errorf("%w: the node is shutting down", errs.ErrOutcomeUnknown)
+	err := fmt.Errorf("%w: the node is shutting down", env.ErrOutcomeUnknown)
 	p.forwarder.failIf(func(*forwardedBatch) bool { return true }, err)
 }
 

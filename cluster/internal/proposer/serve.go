@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"lockd/cluster/internal/batcher"
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
 	"lockd/cluster/internal/waits"
@@ -61,7 +61,7 @@ func (p *Proposer) Serve(ctx context.Context, kind byte, payload []byte, reply f
 			next.Term, next.Tag = first.Term, first.Tag
 			next.Tag.Number += uint64(i)
 		}
-		err := errs.ErrNotApplied
+		err := env.ErrNotApplied
 		if t != nil {
 			next.Command, err = p.decode(encoded)
 		}
@@ -80,7 +80,7 @@ func (p *Proposer) Serve(ctx context.Context, kind byte, payload []byte, reply f
 func (p *Proposer) decode(encoded []byte) (*gate.Command, error) {
 	cmd, err := fsm.DecodeCommand(encoded)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errs.ErrInvalid, err)
+		return nil, fmt.Errorf("%w: %w", env.ErrInvalid, err)
 	}
 	return cmd, p.replica.Validate(cmd)
 }

@@ -7,7 +7,6 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
@@ -61,9 +60,9 @@ func (t *trackedBatch) settle(nth int, o outcomes.Outcome) {
 	a := batcher.Result{Result: o.Result, Index: o.Index}
 	switch {
 	case o.Unknown:
-		a.Err = fmt.Errorf("%w: a snapshot has replaced that part of the log", errs.ErrOutcomeUnknown)
+		a.Err = fmt.Errorf("%w: a snapshot has replaced that part of the log", env.ErrOutcomeUnknown)
 	case o.Result == nil:
-		a.Err = errs.ErrNotInLog
+		a.Err = env.ErrNotInLog
 	case a.IsQueued():
 		a.Waits = waits.NewRegistry() // it knows no request, so the waiter resumes it at the leader
 	}
@@ -82,7 +81,7 @@ func (t *trackedBatch) Forget() {
 func (t *trackedBatch) Fail(proposals []*batcher.Proposal, err error) {
 	var inDoubt []*batcher.Proposal
 	for _, p := range proposals {
-		if t != nil && !p.Forwarded && !isIdempotent(p.Command) && errors.Is(err, errs.ErrOutcomeUnknown) {
+		if t != nil && !p.Forwarded && !isIdempotent(p.Command) && errors.Is(err, env.ErrOutcomeUnknown) {
 			inDoubt = append(inDoubt, p)
 		} else {
 			p.Finish(batcher.Result{Err: err})

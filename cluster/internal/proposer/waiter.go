@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/batcher"
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/expiry"
 	"lockd/cluster/internal/waits"
 	"lockd/fsm"
@@ -66,11 +66,11 @@ func (s *Waiters) Add(client string, cmd *gate.Command, queued batcher.Result, d
 	switch {
 	case s.all == nil:
 		queued.Waits.Cancel(w.request)
-		return nil, fmt.Errorf("%w: the request is queued, but the node is shutting down", errs.ErrOutcomeUnknown)
+		return nil, fmt.Errorf("%w: the request is queued, but the node is shutting down", env.ErrOutcomeUnknown)
 	case len(s.all) >= MaxWaiting:
 		queued.Waits.Cancel(w.request)
 		return nil, fmt.Errorf("%w: the request is queued, but the node waits for %d others already",
-			errs.ErrOutcomeUnknown, MaxWaiting)
+			env.ErrOutcomeUnknown, MaxWaiting)
 	}
 	s.all[w] = struct{}{}
 	return w, nil
@@ -90,7 +90,7 @@ func (s *Waiters) Close() {
 	s.all = nil
 	s.mu.Unlock()
 	for w := range all {
-		w.finish(batcher.Result{Err: errs.ErrShuttingDown})
+		w.finish(batcher.Result{Err: env.ErrShuttingDown})
 	}
 }
 
@@ -173,7 +173,7 @@ func (w *Waiter) Resume() {
 		case a.Err == nil:
 			w.finish(a)
 			return
-		case errors.Is(a.Err, errs.ErrShuttingDown), p.env.Pause(ctx, first.leaderChanged) != nil:
+		case errors.Is(a.Err, env.ErrShuttingDown), p.env.Pause(ctx, first.leaderChanged) != nil:
 			return
 		}
 	}

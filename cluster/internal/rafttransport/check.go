@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
 
@@ -19,11 +18,11 @@ import (
 func (t *Transport) check(message any) error {
 	sender, ok := message.(raft.WithRPCHeader)
 	if !ok {
-		return fmt.Errorf("%w: %T", errs.ErrMalformed, message)
+		return fmt.Errorf("%w: %T", env.ErrMalformed, message)
 	}
 	// The sender need not be a member that this node knows: its log may be behind.
 	if id := sender.GetRPCHeader().ID; len(id) == 0 || len(id) > env.MaxIDBytes {
-		return fmt.Errorf("%w: a member id of %d bytes", errs.ErrMalformed, len(id))
+		return fmt.Errorf("%w: a member id of %d bytes", env.ErrMalformed, len(id))
 	}
 	switch r := message.(type) {
 	case *raft.AppendEntriesRequest:
@@ -41,7 +40,7 @@ func (t *Transport) check(message any) error {
 // checkTerm refuses terms from which the cluster could not count on.
 func (t *Transport) checkTerm(term uint64) error {
 	if now := t.term(); term > now && term-now > maxTermLead {
-		return fmt.Errorf("%w: term %d after %d", errs.ErrMalformed, term, now)
+		return fmt.Errorf("%w: term %d after %d", env.ErrMalformed, term, now)
 	}
 	return nil
 }
@@ -49,7 +48,7 @@ func (t *Transport) checkTerm(term uint64) error {
 func (t *Transport) checkEntries(r *raft.AppendEntriesRequest) error {
 	for i, entry := range r.Entries {
 		if entry == nil || entry.Index != r.PrevLogEntry+uint64(i)+1 || entry.Term > r.Term {
-			return fmt.Errorf("%w: entry %d after entry %d is out of place", errs.ErrMalformed, i+1, r.PrevLogEntry)
+			return fmt.Errorf("%w: entry %d after entry %d is out of place", env.ErrMalformed, i+1, r.PrevLogEntry)
 		}
 		var err error
 		switch entry.Type {
@@ -59,7 +58,7 @@ func (t *Transport) checkEntries(r *raft.AppendEntriesRequest) error {
 			err = t.checkConfiguration(entry.Data)
 		case raft.LogNoop, raft.LogBarrier:
 		default:
-			err = fmt.Errorf("%w: type %d", errs.ErrMalformed, entry.Type)
+			err = fmt.Errorf("%w: type %d", env.ErrMalformed, entry.Type)
 		}
 		if err != nil {
 			return fmt.Errorf("entry %d of term %d: %w", entry.Index, entry.Term, err)
@@ -72,11 +71,11 @@ func (t *Transport) checkEntries(r *raft.AppendEntriesRequest) error {
 func (t *Transport) checkConfiguration(encoded []byte) (err error) {
 	defer func() {
 		if reason := recover(); reason != nil { // raft has no decoder that returns an error
-			err = fmt.Errorf("%w: %v", errs.ErrMalformed, reason)
+			err = fmt.Errorf("%w: %v", env.ErrMalformed, reason)
 		}
 	}()
 	if err := raftstore.CheckConfiguration(raft.DecodeConfiguration(encoded)); err != nil {
-		return fmt.Errorf("%w: %w", errs.ErrMalformed, err)
+		return fmt.Errorf("%w: %w", env.ErrMalformed, err)
 	}
 	return nil
 }
@@ -84,7 +83,7 @@ func (t *Transport) checkConfiguration(encoded []byte) (err error) {
 // checkSnapshot also refuses a snapshot that would leave the log no space to go on.
 func (t *Transport) checkSnapshot(r *raft.InstallSnapshotRequest) error {
 	if r.SnapshotVersion != raft.SnapshotVersionMax || r.Size < 0 {
-		return fmt.Errorf("%w: a snapshot of version %d with %d bytes", errs.ErrMalformed, r.SnapshotVersion, r.Size)
+		return fmt.Errorf("%w: a snapshot of version %d with %d bytes", env.ErrMalformed, r.SnapshotVersion, r.Size)
 	}
 	if err := t.config.CheckSpace(uint64(r.Size)); err != nil {
 		return err

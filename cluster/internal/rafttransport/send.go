@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 
 	"github.com/hashicorp/raft"
 )
@@ -80,7 +79,7 @@ func (t *Transport) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp
 	}
 	// Shutdown waits for the entries in progress. If they cannot be committed, the lease must run out.
 	if t.env.Running.Err() != nil && len(args.Entries) == 0 {
-		return errs.ErrShuttingDown
+		return env.ErrShuttingDown
 	}
 	request := *args
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.config.Log.Durable())
@@ -178,7 +177,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, a
 		}
 		return err
 	case <-t.env.Running.Done():
-		return errs.ErrShuttingDown
+		return env.ErrShuttingDown
 	}
 }
 

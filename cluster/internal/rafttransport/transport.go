@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/cluster/internal/diskwatch"
 	"lockd/cluster/internal/election"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/votestore"
@@ -37,7 +36,7 @@ type Config struct {
 	Votes    *votestore.Store
 	Pacer    *quiesce.Pacer
 	Detector *election.Detector
-	Disk     *diskwatch.Monitor
+	Disk     *env.DiskMonitor
 	// Level returns the level that the log has reached, and Applied the last entry in the table.
 	Level   func() uint32
 	Applied func() uint64

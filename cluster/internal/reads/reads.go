@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/replica"
 	"lockd/gate"
 	"lockd/internal/limiter"
@@ -95,7 +94,7 @@ func (r *Reader) Read(ctx context.Context, request Request, left TTLLeft) (Respo
 // have taken maxBatchTime.
 func (r *Reader) ReadAll(ctx context.Context, requests []Request, left TTLLeft) ([]Response, error) {
 	if err := r.running.AcquireWithin(ctx, "", 1, r.env.Timing.LeaderWait/2); err != nil {
-		return nil, fmt.Errorf("%w: too many reads: %w", errs.ErrOverloaded, err)
+		return nil, fmt.Errorf("%w: too many reads: %w", env.ErrOverloaded, err)
 	}
 	defer r.running.Release("", 1)
 	view, index := r.replica.FSM.View()

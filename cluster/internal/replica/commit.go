@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"lockd/cluster/internal/batcher"
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/fsm"
 	"lockd/fsm/access"
 	"lockd/gate"
@@ -52,9 +52,9 @@ func Await(future raft.ApplyFuture) (*fsm.Applied, error) {
 func classify(err error) error {
 	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipTransferInProgress) ||
 		errors.Is(err, raft.ErrEnqueueTimeout) {
-		return fmt.Errorf("%w: %w", errs.ErrNotApplied, err)
+		return fmt.Errorf("%w: %w", env.ErrNotApplied, err)
 	}
-	return fmt.Errorf("%w: %w", errs.ErrOutcomeUnknown, err)
+	return fmt.Errorf("%w: %w", env.ErrOutcomeUnknown, err)
 }
 
 // Commit appends an entry of the leader's own and waits until it is applied.
@@ -75,7 +75,7 @@ func (r *Replica) CommitCommand(cmd *gate.Command) (*fsm.Applied, error) {
 func (r *Replica) CommitAccess(cmd *access.Command) (access.Result, error) {
 	encoded := fsm.AppendAccessCommand(nil, cmd)
 	if len(encoded) > batcher.MaxBytes || cmd.Caller.Validate() != nil {
-		return access.Result{}, fmt.Errorf("%w: it is too long, or its caller is malformed", errs.ErrInvalid)
+		return access.Result{}, fmt.Errorf("%w: it is too long, or its caller is malformed", env.ErrInvalid)
 	}
 	applied, err := r.Commit(&fsm.Batch{Access: encoded})
 	if err != nil {

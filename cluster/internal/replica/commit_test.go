@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/rpc"
 
 	"github.com/hashicorp/raft"
@@ -12,13 +12,13 @@ import (
 
 func TestRaftErrorsAreNotAppliedOrUnknown(t *testing.T) {
 	for err, want := range map[error]error{
-		raft.ErrNotLeader:                    errs.ErrNotApplied,
-		raft.ErrLeadershipTransferInProgress: errs.ErrNotApplied,
-		raft.ErrEnqueueTimeout:               errs.ErrNotApplied,
-		raft.ErrLeadershipLost:               errs.ErrOutcomeUnknown,
-		raft.ErrRaftShutdown:                 errs.ErrOutcomeUnknown,
-		raft.ErrAbortedByRestore:             errs.ErrOutcomeUnknown,
-		errors.New("disk on fire"):           errs.ErrOutcomeUnknown,
+		raft.ErrNotLeader:                    env.ErrNotApplied,
+		raft.ErrLeadershipTransferInProgress: env.ErrNotApplied,
+		raft.ErrEnqueueTimeout:               env.ErrNotApplied,
+		raft.ErrLeadershipLost:               env.ErrOutcomeUnknown,
+		raft.ErrRaftShutdown:                 env.ErrOutcomeUnknown,
+		raft.ErrAbortedByRestore:             env.ErrOutcomeUnknown,
+		errors.New("disk on fire"):           env.ErrOutcomeUnknown,
 	} {
 		if got := classify(err); !errors.Is(got, want) || !errors.Is(got, err) {
 			t.Errorf("%v: %v", err, got)
@@ -27,7 +27,7 @@ func TestRaftErrorsAreNotAppliedOrUnknown(t *testing.T) {
 			t.Errorf("%v over the wire: %v", err, got)
 		}
 	}
-	for _, err := range []error{errs.ErrOverloaded} {
+	for _, err := range []error{env.ErrOverloaded} {
 		if got := rpc.ErrorOf(rpc.StatusOf(err)); !errors.Is(got, err) {
 			t.Errorf("%v over the wire: %v", err, got)
 		}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/fsm"
 	"lockd/gate"
 )
@@ -48,7 +47,7 @@ func (r *Replica) noteLevel(level uint32) {
 func (r *Replica) Validate(cmd *gate.Command) error {
 	if cmd.Level() > r.Level() {
 		return fmt.Errorf("%w: it needs level %d, and the cluster is at level %d; "+
-			"upgrade all nodes, then run `lockctl upgrade finish`", errs.ErrInvalid, cmd.Level(), r.Level())
+			"upgrade all nodes, then run `lockctl upgrade finish`", env.ErrInvalid, cmd.Level(), r.Level())
 	}
 	return cmd.Validate()
 }

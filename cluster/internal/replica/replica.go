@@ -6,10 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockd/cluster/internal/diskwatch"
 	"lockd/cluster/internal/election"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/notify"
 	"lockd/cluster/internal/rafttransport"
 	"lockd/cluster/internal/votestore"
 	"lockd/cluster/parallelwrite"
@@ -27,10 +25,10 @@ type Replica struct {
 	// Detector knows which leader this node hears.
 	Detector *election.Detector
 	// LeaderChanged is notified when there may be another leader.
-	LeaderChanged notify.Notifier
+	LeaderChanged env.Notifier
 	// UsersChanged is notified when Users may return something else.
-	UsersChanged notify.Notifier
-	Disk         diskwatch.Monitor
+	UsersChanged env.Notifier
+	Disk         env.DiskMonitor
 
 	// Start sets these.
 	Raft      *raft.Raft

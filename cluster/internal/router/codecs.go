@@ -8,7 +8,6 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/expiry"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/outcomes"
@@ -71,7 +70,7 @@ var readResponses = rpc.Codec[[]reads.Response]{
 	},
 }
 
-var refusalRequest = wholeMessage(fsm.AppendCommand, fsm.DecodeCommand, errs.ErrNotApplied)
+var refusalRequest = wholeMessage(fsm.AppendCommand, fsm.DecodeCommand, env.ErrNotApplied)
 
 var refusalResponse = rpc.Codec[batcher.Result]{
 	Append: func(b []byte, r batcher.Result) []byte {
@@ -141,10 +140,10 @@ var memberID = rpc.Codec[raft.ServerID]{
 
 // A leader that cannot read an operation runs an older release.
 var (
-	memberOp      = wholeMessage(fsm.AppendMemberOp, fsm.DecodeMemberOp, errs.ErrInvalid)
-	memberResult  = byValue(wholeMessage(fsm.AppendMemberResult, fsm.DecodeMemberResult, errs.ErrMalformed))
-	accessCommand = wholeMessage(fsm.AppendAccessCommand, fsm.DecodeAccessCommand, errs.ErrInvalid)
-	accessResult  = byValue(wholeMessage(fsm.AppendAccessResult, fsm.DecodeAccessResult, errs.ErrMalformed))
+	memberOp      = wholeMessage(fsm.AppendMemberOp, fsm.DecodeMemberOp, env.ErrInvalid)
+	memberResult  = byValue(wholeMessage(fsm.AppendMemberResult, fsm.DecodeMemberResult, env.ErrMalformed))
+	accessCommand = wholeMessage(fsm.AppendAccessCommand, fsm.DecodeAccessCommand, env.ErrInvalid)
+	accessResult  = byValue(wholeMessage(fsm.AppendAccessResult, fsm.DecodeAccessResult, env.ErrMalformed))
 )
 
 // Attempt is the tag of a command, and the term for which it is meant.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/expiry"
 	"lockd/cluster/internal/rpc"
 
@@ -28,7 +27,7 @@ const (
 func (r *Router) Keepalive(ctx context.Context, ids []expiry.Renewal) (leases []expiry.Lease, err error) {
 	if len(ids) > MaxKeepaliveIDs {
 		return nil, fmt.Errorf("%w: %d sessions in one keepalive, at most %d",
-			errs.ErrOverloaded, len(ids), MaxKeepaliveIDs)
+			env.ErrOverloaded, len(ids), MaxKeepaliveIDs)
 	}
 	alone := false // another caller's session may be the one whose expiry is undecided
 	err = r.Retry(ctx, r.LeaderDeadline, func(ctx context.Context, to Leader) (err error) {
@@ -37,7 +36,7 @@ func (r *Router) Keepalive(ctx context.Context, ids []expiry.Renewal) (leases []
 			return cmp.Or(err, checkLeases(ids, leases))
 		}
 		leases, err = r.keepalives.send(ctx, to.Peer, ids)
-		alone = errors.Is(err, errs.ErrExpiring)
+		alone = errors.Is(err, env.ErrExpiring)
 		return err
 	})
 	if err != nil {
@@ -48,7 +47,7 @@ func (r *Router) Keepalive(ctx context.Context, ids []expiry.Renewal) (leases []
 
 func checkLeases(ids []expiry.Renewal, leases []expiry.Lease) error {
 	if len(leases) != len(ids) {
-		return fmt.Errorf("%w: %d leases for %d sessions", errs.ErrOutcomeUnknown, len(leases), len(ids))
+		return fmt.Errorf("%w: %d leases for %d sessions", env.ErrOutcomeUnknown, len(leases), len(ids))
 	}
 	return nil
 }
@@ -100,13 +99,13 @@ func (s *keepaliveCollector) add(peer raft.ServerID, ids []expiry.Renewal) (m *k
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ids+len(ids) > MaxQueuedKeepaliveIDs {
-		return nil, 0, errs.ErrOverloaded
+		return nil, 0, env.ErrOverloaded
 	}
 	m = s.next
 	if m == nil || m.peer != peer || len(m.ids)+len(ids) > MaxKeepaliveIDs {
 		m = &keepaliveMessage{peer: peer, answered: make(chan struct{})}
 		if !s.env.Spawn(func() { s.deliver(m) }) {
-			return nil, 0, errs.ErrShuttingDown
+			return nil, 0, env.ErrShuttingDown
 		}
 		s.next = m
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"lockd/cluster/internal/batcher"
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/expiry"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/reads"
@@ -39,7 +39,7 @@ var Refusal = Op[*gate.Command, batcher.Result]{
 	run:    (*leader.Term).Refusal,
 	serve: func(r *Router, t *leader.Term, ctx context.Context, cmd *gate.Command) (batcher.Result, error) {
 		if r.replica.Validate(cmd) != nil || !cmd.RefusableByRead() {
-			return batcher.Result{}, errs.ErrNotApplied
+			return batcher.Result{}, env.ErrNotApplied
 		}
 		return t.Refusal(ctx, cmd)
 	},
@@ -78,7 +78,7 @@ var Transfer = Op[raft.ServerID, rpc.None]{
 type transferFailure string
 
 func (e transferFailure) Error() string { return string(e) }
-func (e transferFailure) Unwrap() error { return errs.ErrTransferFailed }
+func (e transferFailure) Unwrap() error { return env.ErrTransferFailed }
 
 // ChangeMembers applies an operation on the registry of members.
 var ChangeMembers = Op[membership.Op, membership.Result]{

@@ -9,7 +9,6 @@ import (
 
 	"lockd/cluster/internal/collector"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/reads"
 )
@@ -47,7 +46,7 @@ func (r *Router) sendQueries(queries []Query) {
 	queries = slices.DeleteFunc(queries, func(q Query) bool {
 		err := q.Context.Err()
 		if err != nil {
-			q.Done(q.Nth, reads.Response{}, fmt.Errorf("%w: %w", errs.ErrNoLeader, err))
+			q.Done(q.Nth, reads.Response{}, fmt.Errorf("%w: %w", env.ErrNoLeader, err))
 		}
 		return err != nil
 	})
@@ -63,7 +62,7 @@ func (r *Router) sendQueries(queries []Query) {
 			requests[i] = queries[i].Request
 		}
 		if responses, err = readAll.Ask(r.env.Running, r, requests); err != nil && r.env.Running.Err() != nil {
-			err = fmt.Errorf("%w: %v", errs.ErrShuttingDown, err)
+			err = fmt.Errorf("%w: %v", env.ErrShuttingDown, err)
 		}
 	}
 	var alone sync.WaitGroup

@@ -7,7 +7,6 @@ import (
 
 	"lockd/cluster/internal/collector"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
@@ -82,7 +81,7 @@ func (o *Op[Req, Resp]) Ask(ctx context.Context, r *Router, request Req) (respon
 // have been applied although it failed, nil if there was none.
 func (o *Op[Req, Resp]) Change(ctx context.Context, r *Router, request Req) (response Resp, unknown, err error) {
 	err = r.Retry(ctx, r.AnswerDeadline, func(ctx context.Context, to Leader) (err error) {
-		if response, err = o.AskOnce(ctx, r, to, request); errors.Is(err, errs.ErrOutcomeUnknown) {
+		if response, err = o.AskOnce(ctx, r, to, request); errors.Is(err, env.ErrOutcomeUnknown) {
 			unknown = err
 		}
 		return err
@@ -98,7 +97,7 @@ func (o *Op[Req, Resp]) AskOnce(ctx context.Context, r *Router, to Leader, reque
 	case to.IsKnown():
 		return o.Call(ctx, r.peers, to.Peer, request)
 	}
-	return none, errs.ErrNotApplied
+	return none, env.ErrNotApplied
 }
 
 // handle has server run the requests of other nodes. They are not forwarded again.
@@ -106,7 +105,7 @@ func (o *Op[Req, Resp]) handle(r *Router, server *rpc.Server) {
 	o.Handle(server, func(ctx context.Context, request Req) (none Resp, _ error) {
 		switch t := r.Leader().Self; {
 		case t == nil:
-			return none, errs.ErrNotApplied
+			return none, env.ErrNotApplied
 		case o.serve != nil:
 			return o.serve(r, t, ctx, request)
 		default:
@@ -123,22 +122,22 @@ func (r *Router) Retry(ctx context.Context, deadline Deadline, attempt func(cont
 	defer cancel()
 	for {
 		changed := r.replica.LeaderChanged.Changed()
-		err := errs.ErrNotApplied
+		err := env.ErrNotApplied
 		if to := r.Leader(); to.IsKnown() {
 			err = attempt(limited, to)
 		}
-		if err == nil || errors.Is(err, errs.ErrOverloaded) || errors.Is(err, errs.ErrInvalid) ||
-			errors.Is(err, errs.ErrTransferFailed) {
+		if err == nil || errors.Is(err, env.ErrOverloaded) || errors.Is(err, env.ErrInvalid) ||
+			errors.Is(err, env.ErrTransferFailed) {
 			return err
 		}
 		if stopped := r.env.Pause(limited, changed); stopped != nil {
 			if ctx.Err() != nil {
-				return fmt.Errorf("%w: %w", errs.ErrNoLeader, ctx.Err())
+				return fmt.Errorf("%w: %w", env.ErrNoLeader, ctx.Err())
 			}
-			if errors.Is(stopped, errs.ErrShuttingDown) {
+			if errors.Is(stopped, env.ErrShuttingDown) {
 				return stopped
 			}
-			return fmt.Errorf("%w: %w", errs.ErrNoLeader, err)
+			return fmt.Errorf("%w: %w", env.ErrNoLeader, err)
 		}
 	}
 }

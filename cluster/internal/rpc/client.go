@@ -9,8 +9,6 @@ import (
 
 	"lockd/cluster/internal/election"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
-	"lockd/cluster/internal/notify"
 
 	"github.com/hashicorp/raft"
 )
@@ -32,7 +30,7 @@ type Client struct {
 	Link
 	env           *env.Env
 	detector      *election.Detector
-	leaderChanged *notify.Notifier
+	leaderChanged *env.Notifier
 
 	mu sync.Mutex
 	// roundTrips contains the last ones to each member, the newest first.
@@ -40,7 +38,7 @@ type Client struct {
 }
 
 // NewClient returns a Client. leaderChanged must be notified when detector may name another member.
-func NewClient(e *env.Env, link Link, detector *election.Detector, leaderChanged *notify.Notifier) *Client {
+func NewClient(e *env.Env, link Link, detector *election.Detector, leaderChanged *env.Notifier) *Client {
 	return &Client{
 		Link: link, env: e, detector: detector, leaderChanged: leaderChanged,
 		roundTrips: make(map[raft.ServerID][3]time.Duration),
@@ -65,23 +63,23 @@ func (c *Client) Call(ctx context.Context, member raft.ServerID, kind byte, payl
 		}
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errs.ErrNotApplied, err)
+		return nil, fmt.Errorf("%w: %w", env.ErrNotApplied, err)
 	}
 	defer cancel()
 	for {
 		changed := c.leaderChanged.Changed()
 		if s := c.detector.State(); kind != KindStatus && s.Term > term && !s.IsCandidate && s.Member != member {
-			return nil, fmt.Errorf("%w: %w", errs.ErrOutcomeUnknown, errs.ErrSuperseded)
+			return nil, fmt.Errorf("%w: %w", env.ErrOutcomeUnknown, env.ErrSuperseded)
 		}
 		select {
 		case r := <-responses:
 			if r.err != nil {
-				return nil, fmt.Errorf("%w: connection to %s: %w", errs.ErrOutcomeUnknown, member, r.err)
+				return nil, fmt.Errorf("%w: connection to %s: %w", env.ErrOutcomeUnknown, member, r.err)
 			}
 			return r.payload, nil
 		case <-changed:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("%w: %w", errs.ErrOutcomeUnknown, ctx.Err())
+			return nil, fmt.Errorf("%w: %w", env.ErrOutcomeUnknown, ctx.Err())
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 
 	"github.com/hashicorp/raft"
 )
@@ -44,14 +44,14 @@ func (m *Method[Req, Resp]) Call(ctx context.Context, c *Client, member raft.Ser
 	}
 	d := NewDecoder(payload)
 	if status := d.Byte(); status == StatusFailed && d.More() {
-		reason := strings.TrimPrefix(string(d.Rest()), errs.ErrTransferFailed.Error()+": ")
-		return none, fmt.Errorf("%w: %s", errs.ErrTransferFailed, reason)
+		reason := strings.TrimPrefix(string(d.Rest()), env.ErrTransferFailed.Error()+": ")
+		return none, fmt.Errorf("%w: %s", env.ErrTransferFailed, reason)
 	} else if status != StatusOK {
 		return none, ErrorOf(status)
 	}
 	response := m.Response.Decode(d)
 	if d.Err != nil {
-		return none, fmt.Errorf("%w: response from %s: %v", errs.ErrOutcomeUnknown, member, d.Err)
+		return none, fmt.Errorf("%w: response from %s: %v", env.ErrOutcomeUnknown, member, d.Err)
 	}
 	return response, nil
 }
@@ -68,7 +68,7 @@ func (m *Method[Req, Resp]) Handle(s *Server, handler func(context.Context, Req)
 		switch response, err := handler(ctx, request); {
 		case err == nil:
 			return m.Response.Append([]byte{StatusOK}, response)
-		case errors.Is(err, errs.ErrTransferFailed):
+		case errors.Is(err, env.ErrTransferFailed):
 			return append([]byte{StatusFailed}, err.Error()...)
 		default:
 			return []byte{StatusOf(err)}

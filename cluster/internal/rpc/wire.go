@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"lockd/cluster/internal/errs"
+	"lockd/cluster/internal/env"
 )
 
 // The kinds of requests between nodes, as on the wire.
@@ -60,24 +60,24 @@ const (
 )
 
 // ErrUnsupported is the ErrOutcomeUnknown of a request that the member does not know or cannot read.
-var ErrUnsupported = fmt.Errorf("%w", errs.ErrOutcomeUnknown)
+var ErrUnsupported = fmt.Errorf("%w", env.ErrOutcomeUnknown)
 
 // StatusOf returns the status that stands for the error.
 func StatusOf(err error) byte {
 	switch {
 	case err == nil:
 		return StatusOK
-	case errors.Is(err, errs.ErrOverloaded):
+	case errors.Is(err, env.ErrOverloaded):
 		return StatusOverloaded
-	case errors.Is(err, errs.ErrTablesDiffer):
+	case errors.Is(err, env.ErrTablesDiffer):
 		return StatusDispute
-	case errors.Is(err, errs.ErrExpiring):
+	case errors.Is(err, env.ErrExpiring):
 		return StatusExpiring
-	case errors.Is(err, errs.ErrInvalid):
+	case errors.Is(err, env.ErrInvalid):
 		return StatusInvalid
-	case errors.Is(err, errs.ErrTransferFailed), errors.Is(err, errs.ErrMalformed):
+	case errors.Is(err, env.ErrTransferFailed), errors.Is(err, env.ErrMalformed):
 		return StatusFailed
-	case errors.Is(err, errs.ErrNotApplied), errors.Is(err, errs.ErrShuttingDown), errors.Is(err, errs.ErrNoLeader):
+	case errors.Is(err, env.ErrNotApplied), errors.Is(err, env.ErrShuttingDown), errors.Is(err, env.ErrNoLeader):
 		return StatusNotApplied
 	default:
 		return StatusUnknown
@@ -91,17 +91,17 @@ func ErrorOf(status byte) error {
 	case StatusOK:
 		return nil
 	case StatusOverloaded:
-		return fmt.Errorf("%w: at the leader", errs.ErrOverloaded)
+		return fmt.Errorf("%w: at the leader", env.ErrOverloaded)
 	case StatusNotApplied:
-		return fmt.Errorf("%w: the node asked does not lead", errs.ErrNotApplied)
+		return fmt.Errorf("%w: the node asked does not lead", env.ErrNotApplied)
 	case StatusExpiring:
-		return errs.ErrExpiring
+		return env.ErrExpiring
 	case StatusInvalid:
-		return fmt.Errorf("%w: refused by the leader; run the same release on all nodes", errs.ErrInvalid)
+		return fmt.Errorf("%w: refused by the leader; run the same release on all nodes", env.ErrInvalid)
 	case StatusFailed:
 		return ErrUnsupported
 	default:
-		return errs.ErrOutcomeUnknown
+		return env.ErrOutcomeUnknown
 	}
 }
 
@@ -128,7 +128,7 @@ type Decoder struct {
 func NewDecoder(message []byte) *Decoder { return &Decoder{rest: message} }
 
 // Fail marks the message as malformed.
-func (d *Decoder) Fail() { d.rest, d.Err = nil, errs.ErrMalformed }
+func (d *Decoder) Fail() { d.rest, d.Err = nil, env.ErrMalformed }
 
 // More reports whether the message goes on.
 func (d *Decoder) More() bool { return len(d.rest) > 0 }

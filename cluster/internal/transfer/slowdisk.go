@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/cluster/raftstore"
@@ -51,12 +50,12 @@ var probeDisk = rpc.Method[time.Duration, rpc.None]{
 func ServeProbes(server *rpc.Server, e *env.Env, r *replica.Replica) {
 	probeDisk.Handle(server, func(_ context.Context, limit time.Duration) (rpc.None, error) {
 		if disk := r.Disk.Figures(); max(disk.Sync, disk.Waiting) > limit {
-			return rpc.None{}, errs.ErrOverloaded
+			return rpc.None{}, env.ErrOverloaded
 		}
 		began := time.Now()
 		_ = r.Stores.Stable.Set([]byte(probeKey), nil) // a failed write is fatal
 		if time.Since(began) > min(raftstore.VoteSyncs*limit, e.Timing.Answer) {
-			return rpc.None{}, errs.ErrOverloaded
+			return rpc.None{}, env.ErrOverloaded
 		}
 		return rpc.None{}, nil
 	})

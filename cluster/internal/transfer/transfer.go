@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/errs"
 	"lockd/cluster/internal/progress"
 	"lockd/cluster/internal/replica"
 	"lockd/internal/memberid"
@@ -46,7 +45,7 @@ func (t *Transferer) To(ctx context.Context, to raft.ServerID) error {
 	soon, cancel := context.WithTimeout(ctx, 2*t.env.Timing.Stall+3*t.replica.Transport.AppendTime(to))
 	defer cancel()
 	if err := t.replica.LockLogUntil(soon); err != nil {
-		return fmt.Errorf("%w: the leader is busy: %w", errs.ErrTransferFailed, err)
+		return fmt.Errorf("%w: the leader is busy: %w", env.ErrTransferFailed, err)
 	}
 	// After the ping, raft's last index includes the last entry that it was handed.
 	err = t.replica.Transport.Ping(soon)
@@ -59,7 +58,7 @@ func (t *Transferer) To(ctx context.Context, to raft.ServerID) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %s does not have the last entry yet: %w", errs.ErrTransferFailed,
+		return fmt.Errorf("%w: %s does not have the last entry yet: %w", env.ErrTransferFailed,
 			memberid.Display(string(to)), err)
 	}
 	return t.resignTo(ctx, to)
@@ -79,12 +78,12 @@ func (t *Transferer) resignTo(ctx context.Context, to raft.ServerID) error {
 		case <-t.leading.Done():
 			return nil
 		case <-time.After(t.env.Timing.Election):
-			err = errs.ErrNoAnswer
+			err = env.ErrNoAnswer
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
 	}
-	return fmt.Errorf("%w: %s has not stood for election: %w", errs.ErrTransferFailed,
+	return fmt.Errorf("%w: %s has not stood for election: %w", env.ErrTransferFailed,
 		memberid.Display(string(to)), err)
 }
 
@@ -94,16 +93,16 @@ func (t *Transferer) transferee(wanted raft.ServerID) (raft.ServerID, error) {
 	voters := slices.DeleteFunc(t.replica.Voters(), func(id raft.ServerID) bool { return id == t.env.ID })
 	name := memberid.Display(string(wanted))
 	if wanted != "" && !slices.Contains(voters, wanted) {
-		return "", fmt.Errorf("%w: %s has no vote", errs.ErrTransferFailed, name)
+		return "", fmt.Errorf("%w: %s has no vote", env.ErrTransferFailed, name)
 	}
 	voters = slices.DeleteFunc(voters, func(id raft.ServerID) bool {
 		return !t.progress.Follows(id) || wanted != "" && id != wanted
 	})
 	switch {
 	case len(voters) == 0 && wanted != "":
-		return "", fmt.Errorf("%w: %s does not answer, or has not caught up", errs.ErrTransferFailed, name)
+		return "", fmt.Errorf("%w: %s does not answer, or has not caught up", env.ErrTransferFailed, name)
 	case len(voters) == 0:
-		return "", fmt.Errorf("%w: no other voter has caught up", errs.ErrTransferFailed)
+		return "", fmt.Errorf("%w: no other voter has caught up", env.ErrTransferFailed)
 	}
 	return slices.MaxFunc(voters, func(a, b raft.ServerID) int {
 		x, y := t.progress.Of(a), t.progress.Of(b)

@@ -1,4 +1,4 @@
-package diskwatch
+package env
 
 import (
 	"slices"
@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// slowSync is the time from which an fsync counts towards Figures.SlowFor.
+	// slowSync is the time from which an fsync counts towards DiskFigures.SlowFor.
 	slowSync = 80 * time.Millisecond
 	// MostSyncs is how many fsyncs one write may take, those of a new file of the log included.
 	MostSyncs = 12
 )
 
-// Figures describe the disk at one moment.
-type Figures struct {
+// DiskFigures describe the disk at one moment.
+type DiskFigures struct {
 	// Sync is how long an fsync takes: the median of the last three writes. It is zero before the second.
 	Sync time.Duration
 	// Waiting is the age of the oldest write in progress, zero if there is none.
@@ -24,12 +24,13 @@ type Figures struct {
 }
 
 // IsStalled reports whether a write is overdue by more than tolerance, even for a disk of this speed.
-func (f Figures) IsStalled(tolerance time.Duration) bool {
+func (f DiskFigures) IsStalled(tolerance time.Duration) bool {
 	return f.Waiting > tolerance+MostSyncs*f.Sync
 }
 
-// Monitor is told of each write. The zero value is ready to use, by any goroutine.
-type Monitor struct {
+// DiskMonitor measures how long the disk takes, by the writes that the node makes anyway. The zero
+// value is ready to use, by any goroutine.
+type DiskMonitor struct {
 	mu sync.Mutex
 	// began has the start of each write in progress, the oldest first.
 	began []time.Time
@@ -40,7 +41,7 @@ type Monitor struct {
 
 // Watch runs a write that makes that many fsyncs, and returns its error. With zero fsyncs, the write
 // counts only while it is in progress.
-func (m *Monitor) Watch(fsyncs int, write func() error) error {
+func (m *DiskMonitor) Watch(fsyncs int, write func() error) error {
 	m.mu.Lock()
 	began := time.Now()
 	m.began = append(m.began, began)
@@ -49,7 +50,7 @@ func (m *Monitor) Watch(fsyncs int, write func() error) error {
 	return write()
 }
 
-func (m *Monitor) finish(began time.Time, fsyncs int) {
+func (m *DiskMonitor) finish(began time.Time, fsyncs int) {
 	took := time.Since(began)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -66,12 +67,12 @@ func (m *Monitor) finish(began time.Time, fsyncs int) {
 }
 
 // Figures returns the present figures.
-func (m *Monitor) Figures() Figures {
+func (m *DiskMonitor) Figures() DiskFigures {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	sorted := m.recent
 	slices.Sort(sorted[:])
-	f := Figures{Sync: sorted[1]}
+	f := DiskFigures{Sync: sorted[1]}
 	if len(m.began) > 0 {
 		f.Waiting = time.Since(m.began[0])
 	}

@@ -1,8 +1,9 @@
-package notify
+package env
 
 import "sync"
 
-// A Notifier wakes all goroutines that wait for a change. The zero value is ready to use.
+// A Notifier wakes all goroutines that wait for a change. Unlike sync.Cond, it works in a select.
+// The zero value is ready to use.
 type Notifier struct {
 	mu sync.Mutex
 	ch chan struct{}

@@ -1,2 +1,0 @@
-// Package notify wakes goroutines that wait for a change. Unlike sync.Cond, it works in a select.
-package notify
