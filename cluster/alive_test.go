@@ -60,7 +60,8 @@ func TestANodeWhoseMainLoopHangsIsFoundOut(t *testing.T) {
 				t.Errorf("the %s hangs: alive: %v; hung: %v; ready: %v", role, err, n.Hung(), n.Ready())
 			}
 			next := c.leader()
-			if heard := time.Since(next.leadership.Current().Progress.Of(n.env.ID).Heard); next == n || heard < 5*time.Second {
+			known, _ := next.leadership.Current().Progress(n.env.ID)
+			if heard := time.Since(known.Heard); next == n || heard < 5*time.Second {
 				t.Errorf("the %s hangs; %s leads, and heard it %v ago", role, next.env.ID, heard)
 			}
 			n.replica.Transport.Installing.Store(&raft.InstallSnapshotRequest{LastLogIndex: n.replica.FSM.Applied() + 1})

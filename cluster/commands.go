@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/batcher"
-	"lockd/cluster/internal/expiry"
+	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/proposer"
 	"lockd/gate"
 )
@@ -123,7 +123,7 @@ func newQueuedReply(waiters *proposer.Waiters, client string, cmd *gate.Command,
 func RenewalPause(ttl time.Duration) time.Duration { return proposer.RenewalPause(ttl) }
 
 // Lease is what a keepalive found: whether the session lives, and how much of its TTL is left.
-type Lease = expiry.Lease
+type Lease = leader.Lease
 
 // Keepalive renews the caller's sessions and returns one lease for each id, in order. Any node
 // can be asked. A lease is alive only if the leader confirmed, after the keepalive
@@ -135,9 +135,9 @@ func (n *Node) Keepalive(ctx context.Context, caller gate.Caller, ids []gate.Ses
 		return nil, ErrShuttingDown
 	}
 	defer n.calls.Done()
-	renewals := make([]expiry.Renewal, len(ids))
+	renewals := make([]leader.Renewal, len(ids))
 	for i, id := range ids {
-		renewals[i] = expiry.Renewal{ID: id, Caller: caller}
+		renewals[i] = leader.Renewal{ID: id, Caller: caller}
 	}
 	return n.router.Keepalive(ctx, renewals)
 }

@@ -316,7 +316,8 @@ func TestAFormerLeaderIsSilentUntilItsLogIsOnDisk(t *testing.T) {
 		c.network.heal()
 		time.Sleep(2 * time.Second)
 		stored, err := raftstore.LoadVote(c.stores[old.config.ID].Stable)
-		if matched := next.leadership.Current().Progress.Of(old.env.ID).Matched; err != nil || stored.Term != term ||
+		known, _ := next.leadership.Current().Progress(old.env.ID)
+		if matched := known.Matched; err != nil || stored.Term != term ||
 			matched > 0 {
 			t.Errorf("it stored term %d and acknowledged entry %d with entries of term %d in memory only: %v",
 				stored.Term, matched, term, err)

@@ -110,7 +110,7 @@ func TestSessionThatBeginsWhileALeaderStartsItsTimersEnds(t *testing.T) {
 		}
 	})
 	config.Clock = func() time.Time {
-		if bytes.Contains(debug.Stack(), []byte("expiry.(*Timers).Start(")) {
+		if bytes.Contains(debug.Stack(), []byte("leader.(*timers).start(")) {
 			begin()
 		}
 		return time.Now()

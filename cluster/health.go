@@ -95,9 +95,9 @@ func (n *Node) Health() Health {
 		if server.ID == n.env.ID {
 			continue
 		}
-		known := l.Progress.Of(server.ID)
+		known, follows := l.Progress(server.ID)
 		h.Lag[memberid.Display(string(server.ID))] = committed - min(committed, known.Matched)
-		if server.Suffrage == raft.Voter && l.Progress.Follows(server.ID) {
+		if server.Suffrage == raft.Voter && follows {
 			countReachable(server.ID)
 		}
 	}
@@ -135,4 +135,4 @@ func (n *Node) Level() uint32 { return n.replica.Level() }
 
 // Continuations returns how often this node, as the leader, had to propose that the table goes
 // on with work that was too much for one log entry.
-func (n *Node) Continuations() uint64 { return n.leadership.Continuations.Load() }
+func (n *Node) Continuations() uint64 { return n.leadership.Continuations() }

@@ -4,7 +4,6 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/events"
-	"lockd/cluster/internal/expiry"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/proposer"
 	"lockd/cluster/internal/router"
@@ -45,8 +44,8 @@ const (
 
 	// MaxExpired bounds the timers that one log entry expires, and MaxTimersAsked those of one response
 	// to the next leader.
-	MaxExpired     = expiry.MaxExpired
-	MaxTimersAsked = expiry.MaxAsked
+	MaxExpired     = leader.MaxExpired
+	MaxTimersAsked = leader.MaxTimersAsked
 
 	// EventsKept is the number of events that a node keeps, and EventBytesKept limits the size of their
 	// texts. MaxEventsRead bounds the events that one Subscription.Next returns.

@@ -94,10 +94,10 @@ func newNode(config Config) *Node {
 	n.peers = rpc.NewClient(e, config.Link, r.Detector, &r.LeaderChanged)
 	n.tables = compare.New(e, r, n.peers, n.server, config.DataDir)
 	n.reader = reads.New(e, r, config.Reader)
-	n.leadership = leader.New(leader.Config{
-		Env: e, Replica: r, Peers: n.peers, Tables: n.tables, Reader: n.reader,
+	n.leadership = leader.New(e, r, n.server, leader.Config{
+		Peers: n.peers, Tables: n.tables, Reader: n.reader,
 		ClientURL: config.ClientURL, RequireTokens: config.Closed, Committed: config.Observer.Committed,
-	}, n.server)
+	})
 	n.router = router.New(e, r, n.leadership, n.peers, n.server)
 	n.proposer = proposer.New(e, r, n.router, config.Link, n.outcomes)
 	n.waiters = proposer.NewWaiters(n.proposer)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/expiry"
+	leadership "lockd/cluster/internal/leader"
 	"lockd/gate"
 )
 
@@ -190,8 +190,9 @@ func TestAFormerLeaderRenewsNoSession(t *testing.T) {
 		if err := leader.TransferLeadership(within(t, 5*time.Second), ""); err != nil {
 			t.Fatal(err)
 		}
-		wantError(t, former.Timers.Renew([]expiry.Renewal{{ID: id}}), env.ErrNotApplied)
-		if left, _ := former.Timers.TTLLeft(id); left > 59*time.Second {
+		_, err := former.Keepalive(t.Context(), []leadership.Renewal{{ID: id}}, 0)
+		wantError(t, err, env.ErrLeadershipLost) // a failed confirmation is another error
+		if left, _ := former.TTLLeft(id); left > 59*time.Second {
 			t.Errorf("%s are left", left)
 		}
 	})

@@ -13,6 +13,23 @@ const (
 	minTermTime = time.Second
 	// MaxTransferTime bounds how long a node that must not go on leading tries to transfer its leadership.
 	MaxTransferTime = 3 * time.Second
+	// A leader hands over when its disk has been slow for handOverAfter, if the disks of a majority
+	// without it are handOverFactor times as fast.
+	handOverAfter  = 1500 * time.Millisecond
+	handOverFactor = 3
+	// restingCheck is the time between two looks at members that all vote and follow.
+	restingCheck = time.Second
+
+	// MaxExpired bounds the timers that one log entry expires, so that it takes 1 ms, and 20 ms if every
+	// session has gate.MaxAnswers answers.
+	MaxExpired = 128
+	// After an entry for left-over work, the leader pauses continuationPauses times as long as the entry
+	// took, and maxContinuationPause at most: expiries wait meanwhile.
+	continuationPauses   = 3
+	maxContinuationPause = 200 * time.Millisecond
+	// MaxTimersAsked bounds the timers of one response to the next leader, which resumes them in about 10 ms.
+	MaxTimersAsked = 16_384
+
 	// usualSpanBytes is more than most encoded spans of tags take.
 	usualSpanBytes = 24
 )

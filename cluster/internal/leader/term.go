@@ -13,14 +13,10 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/compare"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/expiry"
-	"lockd/cluster/internal/members"
 	"lockd/cluster/internal/outcomes"
-	"lockd/cluster/internal/progress"
 	"lockd/cluster/internal/reads"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
-	"lockd/cluster/internal/transfer"
 	"lockd/cluster/internal/waits"
 	"lockd/cluster/readindex"
 	"lockd/fsm"
@@ -32,11 +28,9 @@ import (
 
 // Config names the parts of a node that a leader works with.
 type Config struct {
-	Env     *env.Env
-	Replica *replica.Replica
-	Peers   *rpc.Client
-	Tables  *compare.Checker
-	Reader  *reads.Reader
+	Peers  *rpc.Client
+	Tables *compare.Checker
+	Reader *reads.Reader
 	// ClientURL is where this node serves clients.
 	ClientURL string
 	// RequireTokens says that a cluster which this node founds requires authentication.
@@ -47,13 +41,10 @@ type Config struct {
 
 // Term is what this node keeps in memory while it leads. Any goroutine may call its methods.
 type Term struct {
-	Number   uint64
-	Progress *progress.Tracker
-	Timers   *expiry.Timers
-	Members  *members.Reconciler
-	Transfer *transfer.Transferer
-
-	config Config
+	env     *env.Env
+	replica *replica.Replica
+	config  Config
+	number  uint64
 	// leading is done once resign was called.
 	leading context.Context
 	resign  context.CancelFunc
@@ -61,14 +52,29 @@ type Term struct {
 	ready atomic.Bool
 	// mayTransfer is closed once the timers have run for minTermTime from where the last leader's stopped.
 	mayTransfer chan struct{}
-	readIndex   *readindex.Confirmer
+	// surveyed is closed once it is known which members are alive.
+	surveyed chan struct{}
+	// membersChanged holds a value when the registry of members has changed.
+	membersChanged chan struct{}
+
+	readIndex *readindex.Confirmer
+	progress  progress
+	timers    *timers
 	// waits gets the final results of the requests that are queued in this term.
 	waits      *waits.Registry
 	admission  admission
 	goroutines sync.WaitGroup
 }
 
-// IsReady reports whether the term serves requests. Until then, only its fields may be used.
+// Number returns raft's number of the term.
+func (t *Term) Number() uint64 { return t.number }
+
+// Progress returns what is known of another member, and whether it can acknowledge the next entry.
+func (t *Term) Progress(member raft.ServerID) (known Progress, follows bool) {
+	return t.progress.of(member), t.progress.follows(member)
+}
+
+// IsReady reports whether the term serves requests. Until then, it must be given none.
 func (t *Term) IsReady() bool { return t.ready.Load() }
 
 // Tracked is told what became of the entry with a batch. See package outcomes.
@@ -83,7 +89,7 @@ type Tracked interface {
 // entries keep their order; the results follow later. track may give tags to the commands that were
 // admitted. done is as in batcher.Route.
 func (t *Term) Append(batch []*batcher.Proposal, track func([]*batcher.Proposal) Tracked, done func()) {
-	log, clock := t.config.Replica, t.config.Env.Clock
+	log, clock := t.replica, t.env.Clock
 	log.LockLog()
 	defer log.UnlockLog()
 	if batch = t.admission.admit(batch); len(batch) == 0 {
@@ -99,12 +105,12 @@ func (t *Term) Append(batch []*batcher.Proposal, track func([]*batcher.Proposal)
 		entry.Commands[i] = p.Encoded
 		size += len(p.Encoded) + binary.MaxVarintLen32 + 1
 		if isTagged {
-			entry.Term, entry.Spans = t.Number, outcomes.AppendTag(entry.Spans, p.Tag)
+			entry.Term, entry.Spans = t.number, outcomes.AppendTag(entry.Spans, p.Tag)
 		}
 	}
 	began := clock()
 	future := log.Append(fsm.AppendBatch(make([]byte, 0, size+len(entry.Spans)*usualSpanBytes), &entry))
-	if !t.config.Env.Spawn(func() { t.awaitEntry(batch, tracked, future, began, done) }) {
+	if !t.env.Spawn(func() { t.awaitEntry(batch, tracked, future, began, done) }) {
 		done()
 		batcher.FailAll(batch, env.ErrOutcomeUnknown)
 	}
@@ -116,8 +122,8 @@ func (t *Term) awaitEntry(batch []*batcher.Proposal, tracked Tracked, future raf
 	done func(),
 ) {
 	applied, err := replica.Await(future)
-	if err == nil && applied.Term != t.Number {
-		err = fmt.Errorf("%w: applied in term %d, proposed in %d", env.ErrOutcomeUnknown, applied.Term, t.Number)
+	if err == nil && applied.Term != t.number {
+		err = fmt.Errorf("%w: applied in term %d, proposed in %d", env.ErrOutcomeUnknown, applied.Term, t.number)
 	}
 	done()
 	if err != nil {
@@ -125,7 +131,7 @@ func (t *Term) awaitEntry(batch []*batcher.Proposal, tracked Tracked, future raf
 		return
 	}
 	tracked.Forget()
-	t.config.Committed(len(batch), t.config.Env.Clock().Sub(began))
+	t.config.Committed(len(batch), t.env.Clock().Sub(began))
 	if len(applied.Outcomes) != len(batch) {
 		panic(fmt.Sprintf("cluster: entry %d has %d outcomes of %d commands",
 			applied.Index, len(applied.Outcomes), len(batch)))
@@ -137,10 +143,10 @@ func (t *Term) awaitEntry(batch []*batcher.Proposal, tracked Tracked, future raf
 
 // applied is called with what an entry of this term did, on the goroutine that applies the log.
 func (t *Term) applied(a *fsm.Applied) {
-	timers := false
+	setsTimers := false
 	for i := range a.Outcomes {
 		outcome := &a.Outcomes[i]
-		timers = timers || len(outcome.Timers) > 0
+		setsTimers = setsTimers || len(outcome.Timers) > 0
 		if outcome.Result.Code == gate.Queued {
 			t.waits.Reserve(outcome.Result.Request)
 		}
@@ -149,8 +155,8 @@ func (t *Term) applied(a *fsm.Applied) {
 			t.waits.Trigger(outcome.EndedRequests[j].Request, waits.Late{Result: &result, Index: a.Index})
 		}
 	}
-	if timers {
-		t.Timers.Set(a)
+	if setsTimers {
+		t.timers.set(a)
 	}
 }
 
@@ -162,7 +168,7 @@ func (t *Term) Read(ctx context.Context, request reads.Request) (reads.Response,
 	if err := t.confirm(ctx, env.Unreserved(MaxConfirmations)); err != nil {
 		return reads.Response{}, err
 	}
-	return t.config.Reader.Read(ctx, request, t.Timers.TTLLeft)
+	return t.config.Reader.Read(ctx, request, t.TTLLeft)
 }
 
 // ReadAll is Read for several queries. Like reads.Reader.ReadAll, it may leave out the last ones.
@@ -170,14 +176,14 @@ func (t *Term) ReadAll(ctx context.Context, requests []reads.Request) ([]reads.R
 	if err := t.confirm(ctx, env.Unreserved(MaxConfirmations)); err != nil {
 		return nil, err
 	}
-	return t.config.Reader.ReadAll(ctx, requests, t.Timers.TTLLeft)
+	return t.config.Reader.ReadAll(ctx, requests, t.TTLLeft)
 }
 
 // Refusal returns the table's refusal of an acquire, which must be RefusableByRead. It changes nothing,
 // so it needs no log entry. If the command must go through the log, the error is ErrNotApplied.
 func (t *Term) Refusal(ctx context.Context, cmd *gate.Command) (batcher.Result, error) {
 	if t.confirm(ctx, env.Unreserved(MaxConfirmations)) == nil {
-		view, index := t.config.Replica.FSM.View()
+		view, index := t.replica.FSM.View()
 		if result, refused := view.Refusal(cmd); refused {
 			return batcher.Result{Result: &result, Index: index}, nil
 		}
@@ -185,24 +191,12 @@ func (t *Term) Refusal(ctx context.Context, cmd *gate.Command) (batcher.Result, 
 	return batcher.Result{}, env.ErrNotApplied
 }
 
-// Keepalive renews sessions. The deadlines move at once, because the keepalive has arrived; the response
-// waits until leadership is confirmed. patience is as in expiry.Timers.Leases.
-func (t *Term) Keepalive(ctx context.Context, ids []expiry.Renewal, patience time.Duration) ([]expiry.Lease, error) {
-	if err := t.Timers.Renew(ids); err != nil {
-		return nil, err
-	}
-	if err := t.confirm(ctx, MaxConfirmations); err != nil {
-		return nil, err
-	}
-	return t.Timers.Leases(ctx, ids, patience)
-}
-
 // confirm returns nil once it is certain that this node led when confirm was called, and that the table
 // contains every entry that was committed then. It fails if mostWaiting calls wait for that already.
 func (t *Term) confirm(ctx context.Context, mostWaiting int) error {
 	// No node has applied an entry that this leader's disk lacks (package parallelwrite), so reads and
 	// keepalives need not wait for the disk.
-	r := t.config.Replica
+	r := t.replica
 	committed := min(r.Raft.CommitIndex(), r.Log.Durable())
 	switch err := t.readIndex.Confirm(ctx, mostWaiting); {
 	case errors.Is(err, readindex.ErrLeadershipLost):
@@ -223,23 +217,10 @@ func (t *Term) confirm(ctx context.Context, mostWaiting int) error {
 // ConfirmedUntil returns the latest time at which a quorum is known to have followed this node.
 func (t *Term) ConfirmedUntil() time.Time { return t.readIndex.ConfirmedUntil() }
 
-// TransferOnRequest transfers leadership because a client asked for it, maybe again and again. Each
-// leader first serves for a while, so that commands get through and timers expire.
-func (t *Term) TransferOnRequest(ctx context.Context, to raft.ServerID) error {
-	select {
-	case <-t.mayTransfer:
-		return t.Transfer.To(ctx, to)
-	case <-t.leading.Done():
-		return env.ErrLeadershipLost
-	case <-ctx.Done():
-		return fmt.Errorf("%w: this leader has just begun: %w", env.ErrTransferFailed, ctx.Err())
-	}
-}
-
 // Fence refuses the commands of another node up to the tag last from now on, and records that in the log.
 func (t *Term) Fence(term uint64, last outcomes.Tag) error {
-	r := t.config.Replica
-	if term != t.Number || r.Level() < env.TagsLevel {
+	r := t.replica
+	if term != t.number || r.Level() < env.TagsLevel {
 		return env.ErrNotApplied
 	}
 	r.LockLog()
@@ -253,7 +234,15 @@ func (t *Term) Fence(term uint64, last outcomes.Tag) error {
 
 // ChangeUsers commits a command for the registry of users.
 func (t *Term) ChangeUsers(cmd *access.Command) (access.Result, error) {
-	return t.config.Replica.CommitAccess(cmd)
+	encoded := fsm.AppendAccessCommand(nil, cmd)
+	if len(encoded) > batcher.MaxBytes || cmd.Caller.Validate() != nil {
+		return access.Result{}, fmt.Errorf("%w: it is too long, or its caller is malformed", env.ErrInvalid)
+	}
+	applied, err := t.replica.Commit(&fsm.Batch{Access: encoded})
+	if err != nil {
+		return access.Result{}, err
+	}
+	return *applied.Access, nil
 }
 
 // ReportShortage has the leader refuse what would add to the table, for ShortageLasts.

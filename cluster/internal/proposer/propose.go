@@ -285,7 +285,7 @@ func (p *Proposer) currentRoute() *batcher.Route {
 // RouteTo returns a new route to a leader.
 func (p *Proposer) RouteTo(to router.Leader) *batcher.Route {
 	if t := to.Self; t != nil {
-		track := func(batch []*batcher.Proposal) leader.Tracked { return p.tracker.track(t.Number, batch) }
+		track := func(batch []*batcher.Proposal) leader.Tracked { return p.tracker.track(t.Number(), batch) }
 		return batcher.LocalRoute(func(batch []*batcher.Proposal, done func()) { t.Append(batch, track, done) })
 	}
 	return batcher.RemoteRoute(func(batch []*batcher.Proposal, done func()) {

@@ -50,7 +50,7 @@ func (p *Proposer) Serve(ctx context.Context, kind byte, payload []byte, reply f
 	s := &servedBatch{ctx: ctx, reply: reply, results: make([]batcher.Result, len(commands)), unfinished: len(commands)}
 	t := p.router.Leader().Self
 	if t != nil {
-		s.term = t.Number
+		s.term = t.Number()
 	}
 	proposals, valid := make([]batcher.Proposal, len(commands)), make([]*batcher.Proposal, 0, len(commands))
 	done := s.record

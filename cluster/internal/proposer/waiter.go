@@ -9,7 +9,7 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/expiry"
+	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/waits"
 	"lockd/fsm"
 	"lockd/gate"
@@ -123,8 +123,8 @@ func (w *Waiter) renewSession(pause time.Duration) {
 	if closed {
 		return
 	}
-	p, renewal := w.owner.proposer, expiry.Renewal{ID: session, Caller: w.cmd.Caller}
-	if _, err := p.router.Keepalive(context.Background(), []expiry.Renewal{renewal}); err != nil {
+	p, renewal := w.owner.proposer, leader.Renewal{ID: session, Caller: w.cmd.Caller}
+	if _, err := p.router.Keepalive(context.Background(), []leader.Renewal{renewal}); err != nil {
 		p.env.Logger.Debug("private session not renewed", "session", session.Number, "error", err)
 	}
 }

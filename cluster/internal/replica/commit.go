@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
 	"lockd/fsm"
-	"lockd/fsm/access"
 	"lockd/gate"
 
 	"github.com/hashicorp/raft"
@@ -69,17 +67,4 @@ func (r *Replica) Commit(entry *fsm.Batch) (*fsm.Applied, error) {
 // CommitCommand is Commit for one command to the lock table.
 func (r *Replica) CommitCommand(cmd *gate.Command) (*fsm.Applied, error) {
 	return r.Commit(&fsm.Batch{Commands: [][]byte{fsm.AppendCommand(nil, cmd)}})
-}
-
-// CommitAccess is Commit for one command to the registry of users.
-func (r *Replica) CommitAccess(cmd *access.Command) (access.Result, error) {
-	encoded := fsm.AppendAccessCommand(nil, cmd)
-	if len(encoded) > batcher.MaxBytes || cmd.Caller.Validate() != nil {
-		return access.Result{}, fmt.Errorf("%w: it is too long, or its caller is malformed", env.ErrInvalid)
-	}
-	applied, err := r.Commit(&fsm.Batch{Access: encoded})
-	if err != nil {
-		return access.Result{}, err
-	}
-	return *applied.Access, nil
 }

@@ -8,7 +8,6 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/expiry"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/reads"
@@ -84,18 +83,18 @@ var refusalResponse = rpc.Codec[batcher.Result]{
 	},
 }
 
-var renewals = rpc.Codec[[]expiry.Renewal]{
-	Append: func(b []byte, all []expiry.Renewal) []byte {
+var renewals = rpc.Codec[[]leader.Renewal]{
+	Append: func(b []byte, all []leader.Renewal) []byte {
 		for _, r := range all {
 			b = rpc.AppendBytes(rpc.AppendNumbers(b, r.ID.Number, r.ID.Nonce), []byte(r.Caller.User))
 			b = rpc.AppendNumbers(b, r.Caller.Serial)
 		}
 		return b
 	},
-	Decode: func(d *rpc.Decoder) (all []expiry.Renewal) {
+	Decode: func(d *rpc.Decoder) (all []leader.Renewal) {
 		for d.More() && len(all) < MaxKeepaliveIDs {
 			id, caller := sessionID(d), gate.Caller{User: gate.User(d.Bytes()), Serial: d.Number()}
-			all = append(all, expiry.Renewal{ID: id, Caller: caller})
+			all = append(all, leader.Renewal{ID: id, Caller: caller})
 		}
 		if d.More() {
 			d.Fail()
@@ -104,8 +103,8 @@ var renewals = rpc.Codec[[]expiry.Renewal]{
 	},
 }
 
-var leases = rpc.Codec[[]expiry.Lease]{
-	Append: func(b []byte, all []expiry.Lease) []byte {
+var leases = rpc.Codec[[]leader.Lease]{
+	Append: func(b []byte, all []leader.Lease) []byte {
 		for _, l := range all {
 			if b = rpc.AppendNumbers(b, l.ID.Number, l.ID.Nonce); l.Alive {
 				b = rpc.AppendNumbers(append(b, 1), uint64(l.TTL), uint64(l.Left), l.Lost)
@@ -115,9 +114,9 @@ var leases = rpc.Codec[[]expiry.Lease]{
 		}
 		return b
 	},
-	Decode: func(d *rpc.Decoder) (all []expiry.Lease) {
+	Decode: func(d *rpc.Decoder) (all []leader.Lease) {
 		for d.More() {
-			l := expiry.Lease{ID: sessionID(d), Alive: d.Byte() != 0}
+			l := leader.Lease{ID: sessionID(d), Alive: d.Byte() != 0}
 			if l.Alive {
 				l.TTL, l.Left, l.Lost = time.Duration(d.Number()), time.Duration(d.Number()), d.Number()
 			} else {

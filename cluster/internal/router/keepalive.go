@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/expiry"
+	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/rpc"
 
 	"github.com/hashicorp/raft"
@@ -24,7 +24,7 @@ const (
 
 // Keepalive has the leader renew the sessions, and returns one lease for each. The errors are those of
 // Retry.
-func (r *Router) Keepalive(ctx context.Context, ids []expiry.Renewal) (leases []expiry.Lease, err error) {
+func (r *Router) Keepalive(ctx context.Context, ids []leader.Renewal) (leases []leader.Lease, err error) {
 	if len(ids) > MaxKeepaliveIDs {
 		return nil, fmt.Errorf("%w: %d sessions in one keepalive, at most %d",
 			env.ErrOverloaded, len(ids), MaxKeepaliveIDs)
@@ -45,7 +45,7 @@ func (r *Router) Keepalive(ctx context.Context, ids []expiry.Renewal) (leases []
 	return leases, nil
 }
 
-func checkLeases(ids []expiry.Renewal, leases []expiry.Lease) error {
+func checkLeases(ids []leader.Renewal, leases []leader.Lease) error {
 	if len(leases) != len(ids) {
 		return fmt.Errorf("%w: %d leases for %d sessions", env.ErrOutcomeUnknown, len(leases), len(ids))
 	}
@@ -67,16 +67,16 @@ type keepaliveCollector struct {
 
 type keepaliveMessage struct {
 	peer raft.ServerID
-	ids  []expiry.Renewal
+	ids  []leader.Renewal
 	// answered is closed once leases or err is set.
 	answered chan struct{}
-	leases   []expiry.Lease
+	leases   []leader.Lease
 	err      error
 }
 
 // send has the leader renew the sessions, once.
-func (s *keepaliveCollector) send(ctx context.Context, peer raft.ServerID, ids []expiry.Renewal,
-) ([]expiry.Lease, error) {
+func (s *keepaliveCollector) send(ctx context.Context, peer raft.ServerID, ids []leader.Renewal,
+) ([]leader.Lease, error) {
 	m, first, err := s.add(peer, ids)
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (s *keepaliveCollector) send(ctx context.Context, peer raft.ServerID, ids [
 }
 
 // add adds the ids to the next message, in which they begin at first.
-func (s *keepaliveCollector) add(peer raft.ServerID, ids []expiry.Renewal) (m *keepaliveMessage, first int,
+func (s *keepaliveCollector) add(peer raft.ServerID, ids []leader.Renewal) (m *keepaliveMessage, first int,
 	err error,
 ) {
 	s.mu.Lock()

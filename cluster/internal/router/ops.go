@@ -5,7 +5,6 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/expiry"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/reads"
 	"lockd/cluster/internal/rpc"
@@ -46,13 +45,13 @@ var Refusal = Op[*gate.Command, batcher.Result]{
 }
 
 // keepalive renews sessions. Router.Keepalive asks it.
-var keepalive = Op[[]expiry.Renewal, []expiry.Lease]{
+var keepalive = Op[[]leader.Renewal, []leader.Lease]{
 	Method: method(rpc.KindKeepalive, renewals, leases),
-	run: func(t *leader.Term, ctx context.Context, ids []expiry.Renewal) ([]expiry.Lease, error) {
+	run: func(t *leader.Term, ctx context.Context, ids []leader.Renewal) ([]leader.Lease, error) {
 		return t.Keepalive(ctx, ids, 0)
 	},
 	// An expiry waits for the disks. The other sessions of the message must not wait with it.
-	serve: func(r *Router, t *leader.Term, ctx context.Context, ids []expiry.Renewal) ([]expiry.Lease, error) {
+	serve: func(r *Router, t *leader.Term, ctx context.Context, ids []leader.Renewal) ([]leader.Lease, error) {
 		return t.Keepalive(ctx, ids, r.env.Timing.Stall)
 	},
 }
@@ -84,7 +83,7 @@ func (e transferFailure) Unwrap() error { return env.ErrTransferFailed }
 var ChangeMembers = Op[membership.Op, membership.Result]{
 	Method: method(rpc.KindMembers, memberOp, memberResult),
 	run: func(t *leader.Term, _ context.Context, op membership.Op) (membership.Result, error) {
-		return t.Members.Change(op)
+		return t.ChangeMembers(op)
 	},
 }
 

@@ -50,7 +50,7 @@ func (l Leader) IsKnown() bool { return l != Leader{} }
 // Leader asks the detector and not raft, whose main loop may wait for the disk.
 func (r *Router) Leader() Leader {
 	state := r.replica.Detector.State()
-	if t := r.leadership.Current(); t != nil && t.IsReady() && t.Number >= state.Term {
+	if t := r.leadership.Current(); t != nil && t.IsReady() && t.Number() >= state.Term {
 		return Leader{Self: t}
 	}
 	if !state.IsCandidate && state.Member != r.env.ID && state.Term >= r.replica.Votes.Term() && state.IsWaiting() {

@@ -1,4 +1,4 @@
-package transfer
+package leader
 
 import (
 	"cmp"
@@ -8,32 +8,32 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/progress"
-	"lockd/cluster/internal/replica"
 	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
 )
 
-// Transferer gives up the leadership of one term. Any goroutine may call its methods.
-type Transferer struct {
-	env      *env.Env
-	replica  *replica.Replica
-	progress *progress.Tracker
-	// leading is done when the term is over.
-	leading context.Context
+// This file replaces raft's transfer of leadership, which takes any member, and can leave the leader
+// refusing commands for good (hashicorp/raft#696).
+
+// TransferOnRequest transfers leadership because a client asked for it, maybe again and again. Each
+// leader first serves for a while, so that commands get through and timers expire.
+func (t *Term) TransferOnRequest(ctx context.Context, to raft.ServerID) error {
+	select {
+	case <-t.mayTransfer:
+		return t.transferTo(ctx, to)
+	case <-t.leading.Done():
+		return env.ErrLeadershipLost
+	case <-ctx.Done():
+		return fmt.Errorf("%w: this leader has just begun: %w", env.ErrTransferFailed, ctx.Err())
+	}
 }
 
-// New returns the Transferer of a term, which lasts until leading is done.
-func New(leading context.Context, e *env.Env, r *replica.Replica, p *progress.Tracker) *Transferer {
-	return &Transferer{env: e, replica: r, progress: p, leading: leading}
-}
+func (t *Term) isLost() bool { return t.leading.Err() != nil }
 
-func (t *Transferer) isLost() bool { return t.leading.Err() != nil }
-
-// To transfers leadership to the voter to, or to the most up-to-date one if to is empty. It returns nil
+// transferTo transfers leadership to the voter to, or to the most up-to-date one if to is empty. It returns nil
 // when this node has stepped down, and otherwise an ErrTransferFailed. Commands wait meanwhile.
-func (t *Transferer) To(ctx context.Context, to raft.ServerID) error {
+func (t *Term) transferTo(ctx context.Context, to raft.ServerID) error {
 	if to == t.env.ID {
 		return nil
 	}
@@ -50,7 +50,7 @@ func (t *Transferer) To(ctx context.Context, to raft.ServerID) error {
 	// After the ping, raft's last index includes the last entry that it was handed.
 	err = t.replica.Transport.Ping(soon)
 	log := t.replica.Raft
-	for err == nil && !t.isLost() && min(t.progress.Of(to).Matched, log.CommitIndex()) < log.LastIndex() {
+	for err == nil && !t.isLost() && min(t.progress.of(to).Matched, log.CommitIndex()) < log.LastIndex() {
 		select {
 		case <-time.After(t.env.Timing.RetryPause / 10):
 		case <-soon.Done():
@@ -65,7 +65,7 @@ func (t *Transferer) To(ctx context.Context, to raft.ServerID) error {
 }
 
 // resignTo has a voter stand for election at once, and waits until this node has stepped down.
-func (t *Transferer) resignTo(ctx context.Context, to raft.ServerID) error {
+func (t *Term) resignTo(ctx context.Context, to raft.ServerID) error {
 	if t.isLost() {
 		return nil
 	}
@@ -89,14 +89,14 @@ func (t *Transferer) resignTo(ctx context.Context, to raft.ServerID) error {
 
 // transferee returns wanted if it may become the leader. If wanted is empty, it returns the voter that
 // has most of the log.
-func (t *Transferer) transferee(wanted raft.ServerID) (raft.ServerID, error) {
+func (t *Term) transferee(wanted raft.ServerID) (raft.ServerID, error) {
 	voters := slices.DeleteFunc(t.replica.Voters(), func(id raft.ServerID) bool { return id == t.env.ID })
 	name := memberid.Display(string(wanted))
 	if wanted != "" && !slices.Contains(voters, wanted) {
 		return "", fmt.Errorf("%w: %s has no vote", env.ErrTransferFailed, name)
 	}
 	voters = slices.DeleteFunc(voters, func(id raft.ServerID) bool {
-		return !t.progress.Follows(id) || wanted != "" && id != wanted
+		return !t.progress.follows(id) || wanted != "" && id != wanted
 	})
 	switch {
 	case len(voters) == 0 && wanted != "":
@@ -105,7 +105,7 @@ func (t *Transferer) transferee(wanted raft.ServerID) (raft.ServerID, error) {
 		return "", fmt.Errorf("%w: no other voter has caught up", env.ErrTransferFailed)
 	}
 	return slices.MaxFunc(voters, func(a, b raft.ServerID) int {
-		x, y := t.progress.Of(a), t.progress.Of(b)
+		x, y := t.progress.of(a), t.progress.of(b)
 		return cmp.Or(cmp.Compare(x.Matched, y.Matched), x.Heard.Compare(y.Heard))
 	}), nil
 }

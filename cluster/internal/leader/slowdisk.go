@@ -1,4 +1,4 @@
-package transfer
+package leader
 
 import (
 	"context"
@@ -28,13 +28,6 @@ import (
 // probeKey is the key in the stable store that a member writes to measure its disk.
 const probeKey = "disk probe"
 
-const (
-	// A leader hands over when its disk has been slow for handOverAfter, if the disks of a majority
-	// without it are handOverFactor times as fast.
-	handOverAfter  = 1500 * time.Millisecond
-	handOverFactor = 3
-)
-
 // probeDisk asks a member whether an fsync takes less than some time. If not, the error is ErrOverloaded.
 var probeDisk = rpc.Method[time.Duration, rpc.None]{
 	Kind: rpc.KindDiskProbe,
@@ -45,9 +38,9 @@ var probeDisk = rpc.Method[time.Duration, rpc.None]{
 	Response: rpc.NoContent,
 }
 
-// ServeProbes has server respond to leaders that ask about this node's disk. It does not add to the work
+// serveProbes has server respond to leaders that ask about this node's disk. It does not add to the work
 // of a disk that is known to be too slow.
-func ServeProbes(server *rpc.Server, e *env.Env, r *replica.Replica) {
+func serveProbes(server *rpc.Server, e *env.Env, r *replica.Replica) {
 	probeDisk.Handle(server, func(_ context.Context, limit time.Duration) (rpc.None, error) {
 		if disk := r.Disk.Figures(); max(disk.Sync, disk.Waiting) > limit {
 			return rpc.None{}, env.ErrOverloaded
@@ -61,8 +54,8 @@ func ServeProbes(server *rpc.Server, e *env.Env, r *replica.Replica) {
 	})
 }
 
-// WatchDisk hands over when that helps, until term is over.
-func (t *Transferer) WatchDisk(term uint64, peers *rpc.Client) {
+// watchDisk hands over when that helps, until the term is over.
+func (t *Term) watchDisk() {
 	for {
 		select {
 		case <-coalesce.Next(t.env.Timing.Lease / 5):
@@ -70,17 +63,17 @@ func (t *Transferer) WatchDisk(term uint64, peers *rpc.Client) {
 			return
 		}
 		own := t.slowSync()
-		if own == 0 || t.replica.Detector.State().Term > term {
+		if own == 0 || t.replica.Detector.State().Term > t.number {
 			continue
 		}
-		if to := t.fasterVoter(peers, own/handOverFactor); to != "" && t.slowSync() > 0 {
-			t.handOver(term, to)
+		if to := t.fasterVoter(own / handOverFactor); to != "" && t.slowSync() > 0 {
+			t.handOver(to)
 		}
 	}
 }
 
 // slowSync returns the time of an fsync if the disk has been slow for handOverAfter, else zero.
-func (t *Transferer) slowSync() time.Duration {
+func (t *Term) slowSync() time.Duration {
 	disk := t.replica.Disk.Figures()
 	if disk.SlowFor < handOverAfter {
 		return 0
@@ -99,7 +92,7 @@ func (t *Transferer) slowSync() time.Duration {
 
 // fasterVoter returns the first voter to complete an fsync within limit, if enough of them do so to
 // commit without this node. Otherwise it returns "".
-func (t *Transferer) fasterVoter(peers *rpc.Client, limit time.Duration) raft.ServerID {
+func (t *Term) fasterVoter(limit time.Duration) raft.ServerID {
 	voters := t.replica.Voters()
 	ctx, cancel := context.WithTimeout(t.env.Running, t.env.Timing.Answer)
 	var asking sync.WaitGroup
@@ -109,7 +102,7 @@ func (t *Transferer) fasterVoter(peers *rpc.Client, limit time.Duration) raft.Se
 	answers := make(chan raft.ServerID, len(others))
 	for _, id := range others {
 		asking.Go(func() {
-			if !t.isFaster(ctx, peers, id, limit) {
+			if !t.isFaster(ctx, id, limit) {
 				id = ""
 			}
 			answers <- id
@@ -132,11 +125,11 @@ func (t *Transferer) fasterVoter(peers *rpc.Client, limit time.Duration) raft.Se
 	return ""
 }
 
-func (t *Transferer) isFaster(ctx context.Context, peers *rpc.Client, id raft.ServerID, limit time.Duration) bool {
-	if !t.progress.Follows(id) {
+func (t *Term) isFaster(ctx context.Context, id raft.ServerID, limit time.Duration) bool {
+	if !t.progress.follows(id) {
 		return false
 	}
-	_, err := probeDisk.Call(ctx, peers, id, limit)
+	_, err := probeDisk.Call(ctx, t.config.Peers, id, limit)
 	if errors.Is(err, rpc.ErrUnsupported) {
 		// A build of level 1 cannot tell. It exits if its disk hangs, so it is better than a disk that does.
 		_, stalled := t.replica.DiskTimes()
@@ -145,7 +138,7 @@ func (t *Transferer) isFaster(ctx context.Context, peers *rpc.Client, id raft.Se
 	return err == nil
 }
 
-func (t *Transferer) handOver(term uint64, to raft.ServerID) {
+func (t *Term) handOver(to raft.ServerID) {
 	disk := t.replica.Disk.Figures()
 	t.env.Logger.Warn("this node's disk is slow and the others' are not: handing over leadership",
 		"fsync", disk.Sync.Round(time.Millisecond), "waiting", disk.Waiting.Round(time.Millisecond),
@@ -157,9 +150,9 @@ func (t *Transferer) handOver(term uint64, to raft.ServerID) {
 		// Raft's main loop itself waits for the disk, so the log does not grow.
 		err = t.resignTo(t.env.Running, to)
 	} else {
-		err = t.To(t.env.Running, to)
+		err = t.transferTo(t.env.Running, to)
 	}
-	if err != nil && t.replica.Detector.State().Term == term {
+	if err != nil && t.replica.Detector.State().Term == t.number {
 		t.env.Logger.Warn("leadership not transferred", "error", err)
 	}
 }

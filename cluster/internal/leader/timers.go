@@ -1,4 +1,4 @@
-package expiry
+package leader
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/cluster/internal/compare"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/timekeeper"
@@ -13,20 +14,10 @@ import (
 	"lockd/gate"
 )
 
-const (
-	// MaxExpired bounds the timers that one log entry expires, so that it takes 1 ms, and 20 ms if every
-	// session has gate.MaxAnswers answers.
-	MaxExpired = 128
-	// After an entry for left-over work, the leader pauses continuationPauses times as long as the entry
-	// took, and maxContinuationPause at most: expiries wait meanwhile.
-	continuationPauses   = 3
-	maxContinuationPause = 200 * time.Millisecond
-	// MaxAsked bounds the timers of one response to the next leader, which resumes them in about 10 ms.
-	MaxAsked = 16_384
-)
-
-// Timers are those of one term. Any goroutine may call its methods.
-type Timers struct {
+// timers are those of one term. A session does not expire before its TTL has passed since its last
+// renewal, and is never reported alive once its expiry was proposed. Package timekeeper orders the
+// deadlines; timers adds the goroutines and the log. Any goroutine may call its methods.
+type timers struct {
 	env     *env.Env
 	replica *replica.Replica
 	term    uint64
@@ -37,19 +28,14 @@ type Timers struct {
 	// expired is notified after each expiry that was applied.
 	expired env.Notifier
 
-	// mu guards keeper, which is nil until Start.
+	// mu guards keeper, which is nil until start.
 	mu     sync.Mutex
 	keeper *timekeeper.Keeper
 }
 
-// New returns the timers of a term, which lasts until leading is done.
-func New(leading context.Context, e *env.Env, r *replica.Replica, term uint64) *Timers {
-	return &Timers{env: e, replica: r, term: term, leading: leading, changed: make(chan struct{}, 1)}
-}
-
-// Start starts every timer of the table. Entries that are applied meanwhile wait in Set. Only Set and
-// Stop may be called before it.
-func (t *Timers) Start() {
+// start starts every timer of the table. Entries that are applied meanwhile wait in set. Only set and
+// stop may be called before it.
+func (t *timers) start() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	view, _ := t.replica.FSM.View()
@@ -57,8 +43,8 @@ func (t *Timers) Start() {
 	t.keeper = timekeeper.New(now, t.env.Timing.Stall, view.Timers(gate.Wall(now.UnixMilli())))
 }
 
-// Set starts and stops the timers that an entry asks for.
-func (t *Timers) Set(a *fsm.Applied) {
+// set starts and stops the timers that an entry asks for.
+func (t *timers) set(a *fsm.Applied) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.keeper == nil {
@@ -76,10 +62,10 @@ func (t *Timers) Set(a *fsm.Applied) {
 	}
 }
 
-// Run proposes expiries until the term is over, but none while mayExpire returns false. One expiry is in
-// flight at a time, and timers that come due meanwhile go into the next. An expiry that failed is
-// proposed again unchanged. continuations counts those for work that the table had left over.
-func (t *Timers) Run(mayExpire func() bool, continuations *atomic.Uint64) {
+// run proposes expiries until the term is over, but none that could grant a request from a disputed table.
+// One expiry is in flight at a time, and timers that come due meanwhile go into the next. An expiry that
+// failed is proposed again unchanged. continuations counts those for work that the table had left over.
+func (t *timers) run(tables *compare.Checker, continuations *atomic.Uint64) {
 	var (
 		tick      = t.env.Timing.Tick
 		timer     = time.NewTimer(0)
@@ -103,7 +89,7 @@ func (t *Timers) Run(mayExpire func() bool, continuations *atomic.Uint64) {
 				expiry = timekeeper.Expiry{}
 			}
 		}
-		if !mayExpire() {
+		if !tables.MayFreeLocks() {
 			timer.Reset(tick)
 			continue
 		}
@@ -132,7 +118,7 @@ func (t *Timers) Run(mayExpire func() bool, continuations *atomic.Uint64) {
 
 // expire commits the expiry, and pauses if that failed. It also pauses after work that the table had
 // left over, longer on busy nodes, so that clients get most of their time.
-func (t *Timers) expire(expiry timekeeper.Expiry) error {
+func (t *timers) expire(expiry timekeeper.Expiry) error {
 	began, pause := t.env.Clock(), time.Duration(0)
 	_, err := t.replica.CommitCommand(&gate.Command{Op: &gate.Expire{
 		Term: t.term, Seen: expiry.Seen,
@@ -153,16 +139,9 @@ func (t *Timers) expire(expiry timekeeper.Expiry) error {
 	return err
 }
 
-func (t *Timers) settle(expiry timekeeper.Expiry) {
+func (t *timers) settle(expiry timekeeper.Expiry) {
 	t.mu.Lock()
 	t.keeper.Settle(expiry)
 	t.mu.Unlock()
 	t.expired.Notify()
-}
-
-// TTLLeft returns how much of the session's TTL is left.
-func (t *Timers) TTLLeft(id gate.SessionID) (time.Duration, bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.keeper.Left(id.Number, t.env.Clock())
 }

@@ -1,4 +1,4 @@
-package progress
+package leader
 
 import (
 	"sync"
@@ -12,17 +12,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Tracker lasts for one term. Any goroutine may call its methods.
-type Tracker struct {
+// progress tracks what the responses of the other members show during one term: whether they are alive,
+// and how much of the log they have. Any goroutine may call its methods.
+type progress struct {
 	env     *env.Env
 	replica *replica.Replica
 
 	mu      sync.Mutex
-	members map[raft.ServerID]Member
+	members map[raft.ServerID]Progress
 }
 
-// Member is the progress of one other member. It is zero until the member accepts a message.
-type Member struct {
+// Progress is the progress of one other member. It is zero until the member accepts a message.
+type Progress struct {
 	// Heard is when the latest message was sent that the member accepted.
 	Heard time.Time
 	// Matched is the last entry that the member has in common with the leader.
@@ -33,13 +34,8 @@ type Member struct {
 	wasFull bool
 }
 
-// New returns a Tracker that knows nothing yet.
-func New(e *env.Env, r *replica.Replica) *Tracker {
-	return &Tracker{env: e, replica: r, members: make(map[raft.ServerID]Member)}
-}
-
-// Accepted records that member has accepted a request that was sent at that time.
-func (t *Tracker) Accepted(request *raft.AppendEntriesRequest, member raft.ServerID, sent time.Time) {
+// accepted records that member has accepted a request that was sent at that time.
+func (t *progress) accepted(request *raft.AppendEntriesRequest, member raft.ServerID, sent time.Time) {
 	isFull, now := t.replica.Transport.IsFull(request), t.env.Clock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -53,28 +49,28 @@ func (t *Tracker) Accepted(request *raft.AppendEntriesRequest, member raft.Serve
 	t.members[member] = m
 }
 
-// Of returns the progress of member.
-func (t *Tracker) Of(member raft.ServerID) Member {
+// of returns the progress of member.
+func (t *progress) of(member raft.ServerID) Progress {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.members[member]
 }
 
-// Follows reports whether another member can acknowledge the next entry.
-func (t *Tracker) Follows(member raft.ServerID) bool {
-	known, now, timing := t.Of(member), t.env.Clock(), &t.env.Timing
+// follows reports whether another member can acknowledge the next entry.
+func (t *progress) follows(member raft.ServerID) bool {
+	known, now, timing := t.of(member), t.env.Clock(), &t.env.Timing
 	return t.hasCaughtUp(known) && now.Sub(known.Heard) <= timing.Heartbeat &&
 		now.Sub(known.appended) <= timing.Overdue()+env.MostSyncs*t.replica.Transport.AppendTime(member)
 }
 
-// Servers returns raft's latest configuration, as this leader sees the servers.
-func (t *Tracker) Servers() []membership.Server {
+// servers returns raft's latest configuration, as this leader sees the servers.
+func (t *progress) servers() []membership.Server {
 	now := t.env.Clock()
 	var servers []membership.Server
 	for _, server := range t.replica.Servers() {
 		s := membership.Server{ID: string(server.ID), Voter: server.Suffrage == raft.Voter, Alive: true, CaughtUp: true}
 		if server.ID != t.env.ID {
-			known := t.Of(server.ID)
+			known := t.of(server.ID)
 			s.Alive = now.Sub(known.Heard) <= t.env.Timing.Lease
 			s.CaughtUp = s.Alive && t.hasCaughtUp(known)
 		}
@@ -84,7 +80,7 @@ func (t *Tracker) Servers() []membership.Server {
 }
 
 // hasCaughtUp reports whether the rest of the log fits into one message to the member.
-func (t *Tracker) hasCaughtUp(m Member) bool {
+func (t *progress) hasCaughtUp(m Progress) bool {
 	room := t.replica.Transport.MostEntries()
 	if m.wasFull {
 		room = rafttransport.MaxAppendEntries

@@ -1,4 +1,4 @@
-package expiry
+package leader
 
 import (
 	"context"
@@ -45,9 +45,21 @@ func (r *Renewal) session(view *gate.View) (session *gate.Session, refusal gate.
 	}
 }
 
-// Renew gives the sessions their full TTL again. It fails once the next leader may have been told what
+// Keepalive renews sessions. The deadlines move at once, because the keepalive has arrived; the response
+// waits until leadership is confirmed. patience is as in timers.leases.
+func (t *Term) Keepalive(ctx context.Context, ids []Renewal, patience time.Duration) ([]Lease, error) {
+	if err := t.timers.renew(ids); err != nil {
+		return nil, err
+	}
+	if err := t.confirm(ctx, MaxConfirmations); err != nil {
+		return nil, err
+	}
+	return t.timers.leases(ctx, ids, patience)
+}
+
+// renew gives the sessions their full TTL again. It fails once the next leader may have been told what
 // is left of them.
-func (t *Timers) Renew(renewals []Renewal) error {
+func (t *timers) renew(renewals []Renewal) error {
 	view, _ := t.replica.FSM.View()
 	now := t.env.Clock()
 	t.mu.Lock()
@@ -63,10 +75,10 @@ func (t *Timers) Renew(renewals []Renewal) error {
 	return nil
 }
 
-// Leases returns the lease of each session. It waits while the expiry of one of them is proposed but not
+// leases returns the lease of each session. It waits while the expiry of one of them is proposed but not
 // applied, because neither "alive" nor "gone" would be true. After patience, unless that is zero, it
 // returns ErrExpiring.
-func (t *Timers) Leases(ctx context.Context, renewals []Renewal, patience time.Duration) ([]Lease, error) {
+func (t *timers) leases(ctx context.Context, renewals []Renewal, patience time.Duration) ([]Lease, error) {
 	leases := make([]Lease, len(renewals))
 	for {
 		expired := t.expired.Changed()
@@ -90,7 +102,7 @@ func (t *Timers) Leases(ctx context.Context, renewals []Renewal, patience time.D
 }
 
 // fill sets the lease of each session. It returns false if the expiry of one is undecided.
-func (t *Timers) fill(leases []Lease, renewals []Renewal) bool {
+func (t *timers) fill(leases []Lease, renewals []Renewal) bool {
 	now := t.env.Clock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -112,4 +124,11 @@ func (t *Timers) fill(leases []Lease, renewals []Renewal) bool {
 		leases[i] = Lease{ID: r.ID, Alive: true, TTL: session.TTL, Left: left, Lost: session.Lost}
 	}
 	return true
+}
+
+// TTLLeft returns how much of the session's TTL is left.
+func (t *Term) TTLLeft(id gate.SessionID) (time.Duration, bool) {
+	t.timers.mu.Lock()
+	defer t.timers.mu.Unlock()
+	return t.timers.keeper.Left(id.Number, t.env.Clock())
 }
