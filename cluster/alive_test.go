@@ -51,9 +51,9 @@ func TestANodeWhoseMainLoopHangsIsFoundOut(t *testing.T) {
 		}, func(t *testing.T, c *testCluster) {
 			leader := c.leader()
 			n := map[string]*Node{"leader": leader, "follower": c.followers(leader)[0]}[role]
-			header := n.replica.Transport.Header()
+			header := n.parts().Transport.Header()
 			header.Addr = []byte("hang")
-			go n.replica.Transport.Deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: header}})
+			go n.parts().Transport.Deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: header}})
 			time.Sleep(time.Millisecond)
 			if err := n.Alive(within(t, 15*time.Second)); !errors.Is(err, context.DeadlineExceeded) ||
 				n.Hung() == nil || n.Ready() == nil {
@@ -64,9 +64,9 @@ func TestANodeWhoseMainLoopHangsIsFoundOut(t *testing.T) {
 			if heard := time.Since(known.Heard); next == n || heard < 5*time.Second {
 				t.Errorf("the %s hangs; %s leads, and heard it %v ago", role, next.env.ID, heard)
 			}
-			n.replica.Transport.Installing.Store(&raft.InstallSnapshotRequest{LastLogIndex: n.replica.FSM.Applied() + 1})
+			n.parts().Transport.Installing.Store(&raft.InstallSnapshotRequest{LastLogIndex: n.replica.Applied() + 1})
 			must(t, n.Alive(within(t, 10*time.Second)))
-			n.replica.Transport.Installing.Store(nil)
+			n.parts().Transport.Installing.Store(nil)
 			close(release)
 			time.Sleep(5 * time.Second)
 			must(t, errors.Join(n.Alive(within(t, 10*time.Second)), n.Hung(), n.Ready()))

@@ -147,10 +147,10 @@ func fill(b *testing.B, n *Node, command func(i int) *gate.Command, from, to int
 
 // sizes returns the size of the live data in memory, and that of a new snapshot.
 func sizes(b *testing.B, n *Node) (heap, snapshot int64) {
-	if err := n.replica.Raft.Snapshot().Error(); err != nil {
+	if err := n.parts().Raft.Snapshot().Error(); err != nil {
 		b.Fatal(err)
 	}
-	snapshots, err := n.replica.Stores.Snapshots.List()
+	snapshots, err := n.parts().Stores.Snapshots.List()
 	if err != nil {
 		b.Fatal(err)
 	}

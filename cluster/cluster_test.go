@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"lockd/cluster/internal/replica"
 	"lockd/cluster/raftstore"
 	"lockd/gate"
 
@@ -185,6 +186,8 @@ func (c *testCluster) followers(leader *Node) []*Node {
 	}
 	return others
 }
+
+func (n *Node) parts() replica.Parts { return n.replica.PartsForTest() }
 
 func within(t *testing.T, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), d)

@@ -49,7 +49,7 @@ func inCheckedCluster(t *testing.T, test func(t *testing.T, c *testCluster, wron
 func damaged(t *testing.T, n *Node, run string) io.ReadCloser {
 	t.Helper()
 	table := fsm.New(fsm.Config{})
-	must(t, table.Restore(snapshotOf(t, n.replica.FSM)))
+	must(t, table.Restore(snapshotOf(t, n.parts().FSM)))
 	_, index := table.Hash()
 	command := fsm.AppendCommand(nil, acquire(run, "damage"))
 	table.Apply(&raft.Log{Index: index, Data: fsm.AppendBatch(nil, &fsm.Batch{Commands: [][]byte{command}})})
@@ -70,13 +70,13 @@ func snapshotOf(t *testing.T, table *fsm.FSM) io.ReadCloser {
 }
 
 // damage changes the node's table while it runs.
-func damage(t *testing.T, n *Node) { must(t, n.replica.FSM.Restore(damaged(t, n, "damaged"))) }
+func damage(t *testing.T, n *Node) { must(t, n.parts().FSM.Restore(damaged(t, n, "damaged"))) }
 
 // restartDamaged restarts the node with a damaged snapshot on its disk: there, run holds a lock.
 func (c *testCluster) restartDamaged(id, run string) {
 	c.t.Helper()
 	n := c.nodes[id]
-	must(c.t, n.replica.Raft.Snapshot().Error())
+	must(c.t, n.parts().Raft.Snapshot().Error())
 	file := damaged(c.t, n, run)
 	c.stop(id)
 	latest, err := c.stores[id].Snapshots.List()

@@ -54,7 +54,7 @@ func TestHoldersSurviveARestart(t *testing.T) {
 	stop()
 	n, stop = startAlone(t, alone(t, dir))
 	do(t, n, acquire("run-2", "k"), gate.Occupied)
-	must(t, n.replica.Raft.Snapshot().Error())
+	must(t, n.parts().Raft.Snapshot().Error())
 	do(t, n, acquire("run-2", "after the snapshot"), gate.Acquired)
 	stop()
 	n, _ = startAlone(t, alone(t, dir))
@@ -86,11 +86,11 @@ func TestAMemberThatJoinedFindsItsLogOnDisk(t *testing.T) {
 		t.Fatal(result, err)
 	}
 	do(t, n, acquire("run-1", "k"), gate.Acquired)
-	<-n.replica.FSM.WaitApplied(founder.replica.FSM.Applied())
+	<-n.replica.WaitApplied(founder.replica.Applied())
 	stop()
 	n, _ = start(n2, nil)
-	if n.replica.Raft.LastIndex() == 0 || len(n.replica.Servers()) != 2 {
-		t.Errorf("its log ends at %d, with the members %v", n.replica.Raft.LastIndex(), n.replica.Servers())
+	if n.parts().Raft.LastIndex() == 0 || len(n.replica.Servers()) != 2 {
+		t.Errorf("its log ends at %d, with the members %v", n.parts().Raft.LastIndex(), n.replica.Servers())
 	}
 	if got := holder(t, n, "k"); got != "run-1" {
 		t.Errorf("held by %q", got)
@@ -247,7 +247,7 @@ func TestAnEntryTakesEffectWhenItIsOnTheLeadersDisk(t *testing.T) {
 		leader := c.leader()
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
 		time.Sleep(time.Second)
-		before := leader.replica.FSM.Applied()
+		before := leader.replica.Applied()
 		release := logs[leader.config.ID].hold()
 		defer release()
 		answered := make(chan error, 1)
@@ -257,10 +257,10 @@ func TestAnEntryTakesEffectWhenItIsOnTheLeadersDisk(t *testing.T) {
 		}()
 		time.Sleep(time.Second)
 		for _, n := range c.nodes {
-			if last := n.replica.Raft.LastIndex(); last <= before {
+			if last := n.parts().Raft.LastIndex(); last <= before {
 				t.Errorf("%s was not sent the command: its log ends at %d", n.env.ID, last)
 			}
-			if applied := n.replica.FSM.Applied(); applied > before {
+			if applied := n.replica.Applied(); applied > before {
 				t.Errorf("%s applied entry %d, which is not on the leader's disk", n.env.ID, applied)
 			}
 		}
@@ -271,7 +271,7 @@ func TestAnEntryTakesEffectWhenItIsOnTheLeadersDisk(t *testing.T) {
 		must(t, <-answered)
 		time.Sleep(time.Second)
 		for _, n := range c.nodes {
-			if n.replica.FSM.Applied() <= before {
+			if n.replica.Applied() <= before {
 				t.Errorf("%s applied nothing afterwards", n.env.ID)
 			}
 		}
@@ -303,7 +303,7 @@ func TestAFormerLeaderIsSilentUntilItsLogIsOnDisk(t *testing.T) {
 	inFaultyCluster(t, nil, func(t *testing.T, c *testCluster, logs map[string]*faultyLog) {
 		old := c.leader()
 		do(t, old, acquire("run-1", "k"), gate.Acquired)
-		term := old.replica.Raft.CurrentTerm()
+		term := old.replica.RaftTerm()
 		release := logs[old.config.ID].hold()
 		defer release()
 		go func() { _, _ = old.Do(within(t, time.Second), acquire("run-2", "other")) }()
@@ -338,9 +338,9 @@ func TestASnapshotIsTakenAfterEnoughEntries(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second)
 		for _, n := range c.nodes {
-			taken, err := n.replica.Stores.Snapshots.List()
-			if err != nil || len(taken) == 0 || n.replica.FSM.Applied()-taken[0].Index >= 150 {
-				t.Errorf("%s applied entry %d; snapshots: %+v, %v", n.config.ID, n.replica.FSM.Applied(), taken, err)
+			taken, err := n.parts().Stores.Snapshots.List()
+			if err != nil || len(taken) == 0 || n.replica.Applied()-taken[0].Index >= 150 {
+				t.Errorf("%s applied entry %d; snapshots: %+v, %v", n.config.ID, n.replica.Applied(), taken, err)
 			}
 		}
 	})
@@ -355,7 +355,7 @@ func TestASnapshotIsTakenAfterEnoughBytes(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		first := make(map[string]string)
 		for name, n := range c.nodes {
-			taken, err := n.replica.Stores.Snapshots.List()
+			taken, err := n.parts().Stores.Snapshots.List()
 			if err != nil || len(taken) == 0 {
 				t.Fatalf("%s: snapshots: %+v, %v", name, taken, err)
 			}
@@ -364,7 +364,7 @@ func TestASnapshotIsTakenAfterEnoughBytes(t *testing.T) {
 		do(t, leader, acquire("run-1", "a few bytes"), gate.Acquired)
 		time.Sleep(20 * time.Second)
 		for name, n := range c.nodes {
-			if taken, err := n.replica.Stores.Snapshots.List(); err != nil || taken[0].ID != first[name] {
+			if taken, err := n.parts().Stores.Snapshots.List(); err != nil || taken[0].ID != first[name] {
 				t.Errorf("%s took another snapshot after a few bytes: %+v, %v", name, taken, err)
 			}
 		}
@@ -380,12 +380,12 @@ func TestTheLogBehindASnapshotIsBoundedByBytes(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second)
 		for name, n := range c.nodes {
-			first, err := n.replica.Log.FirstIndex()
+			first, err := n.parts().Log.FirstIndex()
 			must(t, err)
 			size := 0
-			for i := first; i <= n.replica.Raft.LastIndex(); i++ {
+			for i := first; i <= n.parts().Raft.LastIndex(); i++ {
 				var entry raft.Log
-				must(t, n.replica.Log.GetLog(i, &entry))
+				must(t, n.parts().Log.GetLog(i, &entry))
 				size += len(entry.Data)
 			}
 			if size > limit || size < limit/2 {
@@ -402,7 +402,7 @@ func TestASnapshotIsTakenEachDayIfAnythingChanged(t *testing.T) {
 		n := c.leader()
 		newest := func() (id string) {
 			time.Sleep(20 * time.Second)
-			found, err := n.replica.Stores.Snapshots.List()
+			found, err := n.parts().Stores.Snapshots.List()
 			must(t, err)
 			for _, s := range found {
 				id = s.ID
@@ -435,7 +435,7 @@ func TestANodeThatWasSentASnapshotDoesNotTakeTheSame(t *testing.T) {
 		for i := range 50 {
 			do(t, leader, acquire("run-1", fmt.Sprint(i)), gate.Acquired)
 		}
-		must(t, leader.replica.Raft.Snapshot().Error())
+		must(t, leader.parts().Raft.Snapshot().Error())
 		c.start(away)
 		newest := func() string {
 			found, err := c.stores[away].Snapshots.List()

@@ -10,7 +10,7 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/reads"
+	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/fsm"
 	"lockd/gate"
@@ -24,7 +24,7 @@ import (
 func TestALeaderThatVotedForAnotherConfirmsNothing(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		old := c.leader()
-		term := old.replica.Raft.CurrentTerm()
+		term := old.replica.RaftTerm()
 		next, away := c.followers(old)[0], c.followers(old)[1]
 		do(t, old, acquire("run-1", "k"), gate.Acquired)
 		time.Sleep(time.Second)
@@ -46,14 +46,14 @@ func TestALeaderThatVotedForAnotherConfirmsNothing(t *testing.T) {
 		go func() {
 			name := []byte(old.config.ID)
 			var answer raft.AppendEntriesResponse
-			err := old.replica.Transport.AppendEntries(away.env.ID, raft.ServerAddress(away.env.ID), &raft.AppendEntriesRequest{
+			err := old.parts().Transport.AppendEntries(away.env.ID, raft.ServerAddress(away.env.ID), &raft.AppendEntriesRequest{
 				RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: name, Addr: name}, Term: term,
 			}, &answer)
 			if err != nil || !answer.Success {
 				t.Errorf("the heartbeat was refused: %+v, %v", answer, err)
 			}
 		}()
-		holder, err := late.Read(within(t, 100*time.Millisecond), reads.Request{Encoded: []byte("k")})
+		holder, err := late.Read(within(t, 100*time.Millisecond), replica.ReadRequest{Encoded: []byte("k")})
 		if err == nil && string(holder.Answer) != "run-2" {
 			t.Errorf("the former leader says that %s holds the lock", holder.Answer)
 		}
@@ -89,7 +89,7 @@ func TestCommandThatEntersTheLogInALaterTermIsNotApplied(t *testing.T) {
 		batch, came := one(acquire("run-1", "k"))
 		leader.proposer.RouteTo(router.Leader{Self: former}).Send(batch, func() {})
 		wantError(t, (<-came).Err, env.ErrNotApplied)
-		if view, _ := leader.replica.FSM.View(); view.Size().Holds > 0 {
+		if view, _ := leader.replica.View(); view.Size().Holds > 0 {
 			t.Error("the command was applied")
 		}
 	})
@@ -105,7 +105,7 @@ func TestSessionThatBeginsWhileALeaderStartsItsTimersEnds(t *testing.T) {
 		private.Op.(*gate.Acquire).TTL = 100 * time.Millisecond
 		go n.replica.CommitCommand(private) // which reads the clock, too
 		for held := false; !held; runtime.Gosched() {
-			view, _ := n.replica.FSM.View()
+			view, _ := n.replica.View()
 			held = len(view.Lock(key("k")).Holders) > 0
 		}
 	})

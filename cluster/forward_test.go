@@ -32,7 +32,7 @@ func TestABatchCanFailWhileItIsBeingSent(t *testing.T) {
 				}
 			}
 		})
-		route := n.proposer.RouteTo(router.Leader{Peer: n2, Term: n.replica.Raft.CurrentTerm()})
+		route := n.proposer.RouteTo(router.Leader{Peer: n2, Term: n.replica.RaftTerm()})
 		for range 10_000 {
 			batch, answers := one(release("run-1", "k"))
 			batch[0].Command.Session.Number, batch[0].Command.Seq = 1, 1 // so that it does not wait for the log

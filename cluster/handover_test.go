@@ -33,12 +33,12 @@ func TestALeaderThatHandsOverDoesNotStandAgainstItsSuccessor(t *testing.T) {
 	inTunedCluster(t, tune, func(t *testing.T, c *testCluster) {
 		old := c.leader()
 		time.Sleep(2 * time.Second)
-		successor, term := c.followers(old)[0], old.replica.Raft.CurrentTerm()
+		successor, term := c.followers(old)[0], old.replica.RaftTerm()
 		late[string(successor.env.ID)].Store(true)
 		must(t, old.TransferLeadership(t.Context(), string(successor.env.ID)))
 		time.Sleep(5 * time.Second)
-		if leader := c.leader(); leader != successor || leader.replica.Raft.CurrentTerm() != term+1 {
-			t.Errorf("%s leads in term %d, want %s in %d", leader.env.ID, leader.replica.Raft.CurrentTerm(),
+		if leader := c.leader(); leader != successor || leader.replica.RaftTerm() != term+1 {
+			t.Errorf("%s leads in term %d, want %s in %d", leader.env.ID, leader.replica.RaftTerm(),
 				successor.env.ID, term+1)
 		}
 	})

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"lockd/fsm/membership"
@@ -48,19 +47,14 @@ type Health struct {
 
 // Health reads from the disk, and not from the network.
 func (n *Node) Health() Health {
-	committed, applied := n.replica.Raft.CommitIndex(), n.replica.FSM.Applied()
+	committed, applied := n.replica.CommitIndex(), n.replica.Applied()
+	snapshot, taken := n.replica.LastSnapshot()
 	h := Health{
-		Term: n.replica.Raft.CurrentTerm(), Voters: len(n.replica.Voters()),
-		Unapplied:     committed - min(committed, applied),
-		Disk:          (*Disk)(n.replica.Space()),
-		SinceSnapshot: applied, Disputed: n.tables.Dispute() != nil,
-	}
-	if snapshots, _ := n.replica.Stores.Snapshots.List(); len(snapshots) > 0 { // the store logs an error
-		h.SinceSnapshot -= min(applied, snapshots[0].Index)
-		var term, index, ms int64 // only the name contains the time
-		if _, err := fmt.Sscanf(snapshots[0].ID, "%d-%d-%d", &term, &index, &ms); err == nil {
-			h.SnapshotAt = time.UnixMilli(ms)
-		}
+		Term: n.replica.RaftTerm(), Voters: len(n.replica.Voters()),
+		Unapplied:  committed - min(committed, applied),
+		Disk:       (*Disk)(n.replica.Space()),
+		SnapshotAt: taken, SinceSnapshot: applied - min(applied, snapshot),
+		Disputed: n.tables.Dispute() != nil,
 	}
 	h.Sync, h.Stalled = n.replica.DiskTimes()
 	h.RoundTrips = make(map[string]time.Duration)
@@ -107,7 +101,7 @@ func (n *Node) Health() Health {
 // Alive returns nil if the node works, with or without a leader: raft's main loop responds, and what is
 // committed gets applied. A node that waits for its disk counts as working, because a restart would not
 // help it. Otherwise Alive returns an error when ctx is done. Then only a restart helps.
-func (n *Node) Alive(ctx context.Context) error { return n.monitor.Alive(ctx) }
+func (n *Node) Alive(ctx context.Context) error { return n.replica.Alive(ctx) }
 
 // Hung returns an error if the node has failed Alive for about ten seconds. It does not block.
 func (n *Node) Hung() error { return n.monitor.Hung() }
@@ -124,7 +118,7 @@ func (n *Node) Ready() error {
 // WatchWrite runs a write that another part of the process makes to the data directory, and returns its
 // error. fsyncs is how many the write makes. Such writes keep the disk's figures current in an idle cluster.
 func (n *Node) WatchWrite(fsyncs int, write func() error) error {
-	return n.replica.Disk.Watch(fsyncs, write)
+	return n.replica.WatchWrite(fsyncs, write)
 }
 
 // Memory returns how much memory this node has left.

@@ -66,7 +66,7 @@ func (j *joiner) join() {
 
 // askToJoin asks one member after the other until the leader has answered.
 func (j *joiner) askToJoin() membership.Result {
-	wait := j.env.Timing.Answer + env.MostSyncs*j.replica.Disk.Figures().Sync
+	wait := j.env.Timing.Answer + env.MostSyncs*j.replica.Disk().Sync
 	ctx, cancel := context.WithTimeout(j.env.Running, wait)
 	defer cancel()
 	join := &membership.Join{ID: string(j.env.ID), Nonce: j.nonce}

@@ -33,7 +33,7 @@ func (n *Node) ChangeMembers(ctx context.Context, op membership.Op) (membership.
 }
 
 // Members returns the registry of members, as far as this node has applied the log.
-func (n *Node) Members() *membership.Registry { return n.replica.FSM.Members() }
+func (n *Node) Members() *membership.Registry { return n.replica.Members() }
 
 // ListMembers returns all ids that the registry remembers, and what each does at present, as far
 // as this node knows.
@@ -42,7 +42,7 @@ func (n *Node) ListMembers() []membership.Listed {
 	for _, s := range n.replica.Servers() {
 		servers = append(servers, membership.Server{ID: string(s.ID), Voter: s.Suffrage == raft.Voter})
 	}
-	return n.replica.FSM.Members().List(servers)
+	return n.replica.Members().List(servers)
 }
 
 // Leader returns the id of the leader that this node knows, the URL where it
@@ -116,7 +116,7 @@ func (n *Node) Joining() string {
 // JoinRefusal says that another node has joined with this id, as far as this node knows. It is empty
 // in all other cases, because the leader may know that the newcomer can join by now.
 func (n *Node) JoinRefusal(id string, nonce uint64) string {
-	_, result := n.replica.FSM.Members().Apply(&membership.Join{ID: id, Nonce: nonce})
+	_, result := n.replica.Members().Apply(&membership.Join{ID: id, Nonce: nonce})
 	if result.Code != membership.Used {
 		return ""
 	}
@@ -129,7 +129,7 @@ func (n *Node) JoinRefusal(id string, nonce uint64) string {
 // Raft sends a removed member nothing. So the caller must refuse its connections with this text, and
 // the process that gets the text must exit.
 func (n *Node) RemovalAdvice(id string) string {
-	registry := n.replica.FSM.Members()
+	registry := n.replica.Members()
 	if m, known := registry.Lookup(id); !known || !m.Removed || n.replica.IsMember(raft.ServerID(id)) {
 		return ""
 	}

@@ -99,7 +99,7 @@ func TestAMemberThatJoinsWaitsForALeaderAndKeepsItsLog(t *testing.T) {
 		do(t, c.leader(), acquire("run-1", "k"), gate.Acquired)
 		n := c.start(n2)
 		time.Sleep(time.Minute)
-		if term, servers := n.replica.Raft.CurrentTerm(), n.replica.Servers(); term > 0 || len(servers) > 0 {
+		if term, servers := n.replica.RaftTerm(), n.replica.Servers(); term > 0 || len(servers) > 0 {
 			t.Errorf("it began term %d with the members %v", term, servers)
 		}
 		c.change(&membership.Join{ID: n2, Nonce: 7})
@@ -108,8 +108,8 @@ func TestAMemberThatJoinsWaitsForALeaderAndKeepsItsLog(t *testing.T) {
 		must(t, n.CatchUp(t.Context()))
 		c.stop(n2)
 		n = c.start(n2)
-		if n.replica.Raft.LastIndex() == 0 || len(n.replica.Servers()) != 2 {
-			t.Errorf("after a restart its log ends at %d; members %v", n.replica.Raft.LastIndex(), n.replica.Servers())
+		if n.parts().Raft.LastIndex() == 0 || len(n.replica.Servers()) != 2 {
+			t.Errorf("after a restart its log ends at %d; members %v", n.parts().Raft.LastIndex(), n.replica.Servers())
 		}
 		if got := holder(t, n, "k"); got != "run-1" {
 			t.Errorf("held by %q", got)
@@ -174,12 +174,12 @@ func TestAPromotionIsTakenBackIfItStalls(t *testing.T) {
 		c.change(&membership.Join{ID: n3, Nonce: 7}) // and it does not start
 		leader := c.await("("+n2+")", "("+n3+")", n1)
 		time.Sleep(time.Second)
-		term := leader.replica.Raft.CurrentTerm()
+		term := leader.replica.RaftTerm()
 		c.network.isolate(n2)
-		must(t, leader.replica.Raft.AddVoter(n2, n2, 0, time.Second).Error())
+		must(t, leader.parts().Raft.AddVoter(n2, n2, 0, time.Second).Error())
 		time.Sleep(time.Second)
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
-		if now := leader.replica.Raft.CurrentTerm(); now != term || leader.describeMembers() != "("+n2+") ("+n3+") "+n1 {
+		if now := leader.replica.RaftTerm(); now != term || leader.describeMembers() != "("+n2+") ("+n3+") "+n1 {
 			t.Errorf("term %d after %d, members %s", now, term, leader.describeMembers())
 		}
 		c.network.heal()

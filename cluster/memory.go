@@ -40,7 +40,7 @@ func (w *memoryWatcher) run() {
 	ticker := time.NewTicker(memoryCheck)
 	defer ticker.Stop()
 	for {
-		applied := w.replica.FSM.Applied()
+		applied := w.replica.Applied()
 		if !w.env.Await(ticker.C) {
 			return
 		}
@@ -48,7 +48,7 @@ func (w *memoryWatcher) run() {
 		w.last.Store(int32(memory))
 		if memory == MemoryEnough {
 			select { // an idle node's table does not grow
-			case <-w.replica.FSM.WaitApplied(applied + 1):
+			case <-w.replica.WaitApplied(applied + 1):
 			case <-w.env.Running.Done():
 			}
 			continue

@@ -10,7 +10,6 @@ import (
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/proposer"
-	"lockd/cluster/internal/reads"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
@@ -33,7 +32,6 @@ type Node struct {
 	peers      *rpc.Client
 	server     *rpc.Server
 	tables     *compare.Checker
-	reader     *reads.Reader
 	leadership *leader.Leadership
 	router     *router.Router
 	outcomes   *outcomes.Tracker
@@ -66,10 +64,10 @@ func Start(config Config) (*Node, error) {
 			ClusterID: config.ClusterID, Voters: config.Voters, SnapshotBytes: config.SnapshotBytes,
 			OnAppend: config.Observer.Appended,
 		},
-		Network: config.Transport, Logger: config.Logger,
+		Network: config.Transport, Logger: config.Logger, Reader: config.Reader,
 		SnapshotEntries: config.SnapshotEntries, SnapshotBytes: config.SnapshotBytes, TrailingLogs: config.TrailingLogs,
 		Opened: n.tables.Load, Applied: n.applied, Restored: n.restored,
-		Accepted: n.leadership.Accepted, Heard: n.reader.Freshness.Heard,
+		Accepted: n.leadership.Accepted,
 	})
 	if err != nil {
 		return nil, err
@@ -81,7 +79,7 @@ func Start(config Config) (*Node, error) {
 	n.env.Loop(n.memory.run)
 	n.env.Loop(func() { n.tables.Run(n.leadership.ResignTo) })
 	if reporter, ok := config.Link.(StopReporter); ok {
-		n.env.Loop(func() { n.replica.Detector.WatchStops(n.env.Running, reporter.Stopped()) })
+		n.env.Loop(func() { n.replica.WatchStops(reporter.Stopped()) })
 	}
 	return n, nil
 }
@@ -91,11 +89,10 @@ func newNode(config Config) *Node {
 	e := env.New(config.ID, env.Timing(config.Timing), config.Clock, config.Logger.Named("cluster"), config.OnFatal)
 	r := replica.New(e)
 	n := &Node{config: config, env: e, replica: r, server: rpc.NewServer(e), outcomes: outcomes.NewTracker()}
-	n.peers = rpc.NewClient(e, config.Link, r.Detector, &r.LeaderChanged)
+	n.peers = rpc.NewClient(e, config.Link, r)
 	n.tables = compare.New(e, r, n.peers, n.server, config.DataDir)
-	n.reader = reads.New(e, r, config.Reader)
 	n.leadership = leader.New(e, r, n.server, leader.Config{
-		Peers: n.peers, Tables: n.tables, Reader: n.reader,
+		Peers: n.peers, Tables: n.tables,
 		ClientURL: config.ClientURL, RequireTokens: config.Closed, Committed: config.Observer.Committed,
 	})
 	n.router = router.New(e, r, n.leadership, n.peers, n.server)

@@ -50,7 +50,7 @@ func TestTheLeaderRefusesBadCommandsOfPeersAndTakesTheOthers(t *testing.T) {
 		unsorted := &gate.Acquire{Run: "run-2", Wants: []gate.Want{
 			{Name: gate.Name{Kind: gate.Reference, Text: "b"}}, {Name: gate.Name{Kind: gate.Reference, Text: "a"}},
 		}}
-		term := leader.replica.Raft.CurrentTerm()
+		term := leader.replica.RaftTerm()
 		answer := ask(t, leader, rpc.KindPropose, batchOf(
 			[]byte("noise"), nil, good, fsm.AppendCommand(nil, &gate.Command{Op: unsorted}),
 			fsm.AppendCommand(nil, &gate.Command{Op: &gate.Expire{Term: term, Sessions: []uint64{session.Number}}}),
@@ -127,7 +127,7 @@ func TestRaftSeesNoMessageThatWouldEndIt(t *testing.T) {
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
 		time.Sleep(time.Second)
 		node, intruder := c.followers(leader)[0], c.network.intruder()
-		term, last := leader.replica.Raft.CurrentTerm(), node.replica.Raft.LastIndex()
+		term, last := leader.replica.RaftTerm(), node.parts().Raft.LastIndex()
 		member := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.env.ID), Addr: []byte(leader.env.ID)}
 		entry := func(e raft.Log) *raft.AppendEntriesRequest {
 			e.Index, e.Term = max(e.Index, last+1), max(e.Term, term)
@@ -158,7 +158,7 @@ func TestRaftSeesNoMessageThatWouldEndIt(t *testing.T) {
 			t.Error("a vote in the last term: accepted")
 		}
 		do(t, node, acquire("run-1", "other"), gate.Acquired)
-		if now := node.replica.Raft.CurrentTerm(); now != term {
+		if now := node.replica.RaftTerm(); now != term {
 			t.Errorf("the term changed from %d to %d", term, now)
 		}
 	})
@@ -171,14 +171,14 @@ func TestSnapshotsThatCannotBeReadDoNotDisplaceGoodOnes(t *testing.T) {
 	config.Transport, config.Link = w.join(n1)
 	n, stop := startAlone(t, config)
 	do(t, n, acquire("run-1", "k"), gate.Acquired)
-	must(t, n.replica.Raft.Snapshot().Error())
+	must(t, n.parts().Raft.Snapshot().Error())
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n1), Addr: []byte(n1)}
 	intruder := w.intruder()
 	for i := range uint64(3) {
 		noise := []byte("noise")
 		err := intruder.InstallSnapshot(n1, n1, &raft.InstallSnapshotRequest{
-			RPCHeader: header, SnapshotVersion: raft.SnapshotVersionMax, Term: n.replica.Raft.CurrentTerm(), Size: int64(len(noise)),
-			LastLogIndex: 1000 + i, LastLogTerm: n.replica.Raft.CurrentTerm(), Configuration: configurationOf(config.Voters), ConfigurationIndex: 1,
+			RPCHeader: header, SnapshotVersion: raft.SnapshotVersionMax, Term: n.replica.RaftTerm(), Size: int64(len(noise)),
+			LastLogIndex: 1000 + i, LastLogTerm: n.replica.RaftTerm(), Configuration: configurationOf(config.Voters), ConfigurationIndex: 1,
 		}, new(raft.InstallSnapshotResponse), bytes.NewReader(noise))
 		if err == nil {
 			t.Error("noise was installed")

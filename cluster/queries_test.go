@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"lockd/cluster/internal/reads"
+	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/gate"
 )
@@ -21,10 +21,10 @@ type keyQuery string
 
 func (q keyQuery) Encode() []byte { return []byte(q) }
 
-func (q keyQuery) Answer(view *gate.View, index uint64, left reads.TTLLeft) []byte {
+func (q keyQuery) Answer(view *gate.View, index uint64, left replica.TTLLeft) []byte {
 	switch q {
 	case "long":
-		return []byte(strings.Repeat("x", reads.MaxBatchBytes/4))
+		return []byte(strings.Repeat("x", replica.MaxReadBytes/4))
 	case "slow":
 		time.Sleep(20 * time.Millisecond)
 	case "panic":
@@ -37,7 +37,7 @@ func inClusterWithQueries(t *testing.T, test func(t *testing.T, c *testCluster, 
 	tap := &wireTap{calls: make(map[byte][]string)}
 	inTunedCluster(t, func(c *Config) {
 		c.Link = tappedLink{c.Link, tap}
-		c.Reader = func(view *gate.View, index uint64, left reads.TTLLeft, query []byte) []byte {
+		c.Reader = func(view *gate.View, index uint64, left replica.TTLLeft, query []byte) []byte {
 			return keyQuery(query).Answer(view, index, left)
 		}
 	}, func(t *testing.T, c *testCluster) {
@@ -70,7 +70,7 @@ func askAll(ctx context.Context, n *Node, queries ...Query) (answers []string, e
 func TestQueriesShareAMessageAndGetTheirOwnAnswers(t *testing.T) {
 	inClusterWithQueries(t, func(t *testing.T, c *testCluster, leader *Node, tap *wireTap) {
 		var queries []Query
-		for i := range reads.MaxBatch + 10 {
+		for i := range replica.MaxReads + 10 {
 			do(t, leader, acquire(fmt.Sprint("run-", i), fmt.Sprint(i)), gate.Acquired)
 			queries = append(queries, keyQuery(fmt.Sprint(i)))
 		}
@@ -98,7 +98,7 @@ func TestQueriesBehindLongAnswersGoOneByOne(t *testing.T) {
 			for _, err := range errs {
 				must(t, err)
 			}
-			if answers[0] != "" || len(answers[5]) != reads.MaxBatchBytes/4 || answers[6] != "run-1" {
+			if answers[0] != "" || len(answers[5]) != replica.MaxReadBytes/4 || answers[6] != "run-1" {
 				t.Errorf("%s: %.20q", n.env.ID, answers)
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/reads"
+	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/fsm"
 	"lockd/gate"
@@ -31,7 +31,7 @@ func (n *Node) Read(ctx context.Context, query []byte) (answer []byte, index uin
 		return nil, 0, ErrShuttingDown
 	}
 	defer n.calls.Done()
-	response, err := router.Read.Ask(ctx, n.router, reads.Request{Encoded: query})
+	response, err := router.Read.Ask(ctx, n.router, replica.ReadRequest{Encoded: query})
 	return response.Answer, response.Index, err
 }
 
@@ -68,10 +68,10 @@ func (n *Node) SubmitQueries(ctx context.Context, queries []Query,
 		return
 	}
 	defer n.calls.Done()
-	finish := func(nth int, r reads.Response, err error) { done(nth, r.Answer, r.Index, err) }
+	finish := func(nth int, r replica.ReadResponse, err error) { done(nth, r.Answer, r.Index, err) }
 	all := make([]router.Query, len(queries))
 	for i, q := range queries {
-		all[i] = router.Query{Request: reads.Request{Query: q}, Done: finish, Nth: i, Context: ctx}
+		all[i] = router.Query{Request: replica.ReadRequest{Query: q}, Done: finish, Nth: i, Context: ctx}
 	}
 	n.router.Submit(all...)
 }
@@ -81,20 +81,20 @@ func (n *Node) SubmitQueries(ctx context.Context, queries []Query,
 // ErrNoLeader if the version may be arbitrarily old.
 func (n *Node) ReadStale(ctx context.Context, query []byte,
 ) (answer []byte, index uint64, age time.Duration, err error) {
-	return n.readStale(ctx, reads.Request{Encoded: query})
+	return n.readStale(ctx, replica.ReadRequest{Encoded: query})
 }
 
 // QueryStale is ReadStale for a Query.
 func (n *Node) QueryStale(ctx context.Context, q Query) (answer []byte, index uint64, age time.Duration, err error) {
-	return n.readStale(ctx, reads.Request{Query: q})
+	return n.readStale(ctx, replica.ReadRequest{Query: q})
 }
 
-func (n *Node) readStale(ctx context.Context, request reads.Request) ([]byte, uint64, time.Duration, error) {
+func (n *Node) readStale(ctx context.Context, request replica.ReadRequest) ([]byte, uint64, time.Duration, error) {
 	at := n.currentAt()
 	if at.IsZero() {
 		return nil, 0, 0, ErrNoLeader
 	}
-	response, err := n.reader.Read(ctx, request, nil)
+	response, err := n.replica.Read(ctx, request, nil)
 	if err != nil {
 		return nil, 0, 0, err
 	}
@@ -106,7 +106,7 @@ func (n *Node) readStale(ctx context.Context, request reads.Request) ([]byte, ui
 // until this node has caught up once since it started: the version may then be arbitrarily old.
 func (n *Node) Stale() (view *gate.View, index uint64, age time.Duration, known bool) {
 	at := n.currentAt()
-	if view, index = n.replica.FSM.View(); at.IsZero() {
+	if view, index = n.replica.View(); at.IsZero() {
 		return view, index, 0, false
 	}
 	return view, index, max(0, n.env.Clock().Sub(at)), true
@@ -114,7 +114,7 @@ func (n *Node) Stale() (view *gate.View, index uint64, age time.Duration, known 
 
 // currentAt returns the latest time at which this node's table was the cluster's latest, zero if none is known.
 func (n *Node) currentAt() time.Time {
-	at := n.reader.Freshness.At()
+	at := n.replica.CurrentAt()
 	if t := n.router.Leader().Self; t != nil {
 		if until := t.ConfirmedUntil(); until.After(at) {
 			return until
@@ -132,13 +132,13 @@ func (n *Node) CatchUp(ctx context.Context) error {
 		return err
 	}
 	// This node's disk may have to write the entry first, and then the one that tells it of the commit.
-	disk, timing := n.replica.Disk.Figures(), &n.env.Timing
+	disk, timing := n.replica.Disk(), &n.env.Timing
 	wait := min(timing.LeaderWait+env.MostSyncs*disk.Sync, timing.LongestWait())
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	select {
-	case <-n.replica.FSM.WaitApplied(index):
-		n.reader.Freshness.Confirmed(began)
+	case <-n.replica.WaitApplied(index):
+		n.replica.WasCurrentAt(began)
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("%w: this node is behind the leader: %w", ErrNoLeader, ctx.Err())
@@ -154,5 +154,5 @@ func (n *Node) Backup(ctx context.Context) (Backup, error) {
 	if err := n.CatchUp(ctx); err != nil {
 		return Backup{}, err
 	}
-	return n.replica.FSM.State(), nil
+	return n.replica.State(), nil
 }

@@ -15,14 +15,14 @@ func TestARefusedTryWritesNoLogEntry(t *testing.T) {
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
 		for _, n := range append(c.followers(leader), leader) {
 			do(t, n, acquire("run-2", "k"), gate.Occupied)
-			before := leader.replica.Raft.LastIndex()
+			before := leader.parts().Raft.LastIndex()
 			for range 5 {
 				reply := do(t, n, acquire("run-2", "k"), gate.Occupied)
 				if h := reply.Result.Conflicts[0].Holders; len(h) != 1 || h[0].Run != "run-1" || reply.Index == 0 {
 					t.Errorf("%+v at %d", h, reply.Index)
 				}
 			}
-			if after := leader.replica.Raft.LastIndex(); after != before {
+			if after := leader.parts().Raft.LastIndex(); after != before {
 				t.Errorf("%d entries for tries through %s", after-before, n.env.ID)
 			}
 		}
@@ -64,7 +64,7 @@ func TestReadsGoOnAfterAChangeOfTheMembers(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
-		if err := leader.replica.Raft.AddNonvoter(n4, n4, 0, time.Second).Error(); err != nil {
+		if err := leader.parts().Raft.AddNonvoter(n4, n4, 0, time.Second).Error(); err != nil {
 			t.Fatal(err)
 		}
 		if got := holder(t, leader, "k"); got != "run-1" {

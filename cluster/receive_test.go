@@ -91,7 +91,7 @@ func TestANodeThatHasBegunALaterTermAcceptsNoHeartbeatOfTheLast(t *testing.T) {
 		s.accepts(n2, heartbeat)
 		s.disk.stall(30 * time.Second)
 		// As after a response from a later term: the transport has seen no message of it.
-		s.node.replica.Transport.Deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: headerOf(n1),
+		s.node.parts().Transport.Deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{RPCHeader: headerOf(n1),
 			Term: 3, LeadershipTransfer: true}})
 		if s.accepts(n2, heartbeat) {
 			t.Error("the heartbeat was accepted")
@@ -138,7 +138,7 @@ func TestAFollowerCommitsNoEntryThatItsLeaderHasNotMatched(t *testing.T) {
 		if !s.accepts(n3, raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: 3}) {
 			t.Fatal("the next leader is refused")
 		}
-		if commit := s.node.replica.Raft.CommitIndex(); commit != 1 {
+		if commit := s.node.replica.CommitIndex(); commit != 1 {
 			t.Errorf("entry %d is committed, and entry 2 is one of the former leader", commit)
 		}
 	})
@@ -154,7 +154,7 @@ func TestANodeThatPollsLearnsOfALaterTerm(t *testing.T) {
 			}
 			rpc.Respond(&raft.RequestPreVoteResponse{Term: 7}, nil)
 		}
-		t.Errorf("it stays in term %d", s.node.replica.Raft.CurrentTerm())
+		t.Errorf("it stays in term %d", s.node.replica.RaftTerm())
 	})
 }
 
@@ -176,8 +176,8 @@ func TestASnapshotReplacesNoLogThatHasItsLastEntry(t *testing.T) {
 			Size:               int64(state.Len()),
 		}, &response, state))
 		synctest.Wait()
-		if last, _ := s.disk.LastIndex(); !response.Success || last != 3 || s.node.replica.FSM.Applied() != 2 {
-			t.Errorf("%+v; the log ends at %d, and entry %d is applied", response, last, s.node.replica.FSM.Applied())
+		if last, _ := s.disk.LastIndex(); !response.Success || last != 3 || s.node.replica.Applied() != 2 {
+			t.Errorf("%+v; the log ends at %d, and entry %d is applied", response, last, s.node.replica.Applied())
 		}
 	})
 }

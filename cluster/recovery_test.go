@@ -17,7 +17,7 @@ func TestRestartedClusterKeepsHoldersAndTokens(t *testing.T) {
 					if !snapshot {
 						break
 					}
-					if err := n.replica.Raft.Snapshot().Error(); err != nil {
+					if err := n.parts().Raft.Snapshot().Error(); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -55,14 +55,14 @@ func TestFollowerBehindASnapshotCatchesUp(t *testing.T) {
 		for i := range 200 {
 			do(t, leader, acquire("run-1", fmt.Sprint(i)), gate.Acquired)
 		}
-		if err := leader.replica.Raft.Snapshot().Error(); err != nil {
+		if err := leader.parts().Raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 		c.network.heal()
 		time.Sleep(5 * time.Second)
 		leader = c.leader()
-		ours, at := leader.replica.FSM.View()
-		theirs, also := behind.replica.FSM.View()
+		ours, at := leader.replica.View()
+		theirs, also := behind.replica.View()
 		if at != also || ours.Hash() != theirs.Hash() {
 			t.Errorf("%d/%x at the leader, %d/%x at the follower", at, ours.Hash(), also, theirs.Hash())
 		}

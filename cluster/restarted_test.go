@@ -13,7 +13,7 @@ func TestARestartedNodeKnowsTheUsersOfItsLogAndNoLocks(t *testing.T) {
 		leader := c.leader()
 		changeUsers(t, leader, &access.AddUser{Name: "removed", Token: access.Hash{1}})
 		time.Sleep(time.Second)
-		must(t, c.nodes[n1].replica.Raft.Snapshot().Error())
+		must(t, c.nodes[n1].parts().Raft.Snapshot().Error())
 		changeUsers(t, leader, &access.RemoveUser{Name: "removed"})
 		changeUsers(t, leader, &access.AddUser{Name: "added", Token: access.Hash{2}})
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)

@@ -12,7 +12,7 @@ import (
 
 // lives reports whether the session is in the leader's table.
 func lives(n *Node, id gate.SessionID) bool {
-	view, _ := n.replica.FSM.View()
+	view, _ := n.replica.View()
 	_, ok := view.Session(id)
 	return ok
 }
@@ -261,13 +261,13 @@ func TestManySessionsExpireInBatches(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		before := leader.replica.Raft.AppliedIndex()
+		before := leader.parts().Raft.AppliedIndex()
 		time.Sleep(3 * time.Second)
-		view, _ := leader.replica.FSM.View()
+		view, _ := leader.replica.View()
 		if left := view.Size().Sessions; left != 0 {
 			t.Errorf("%d sessions are left", left)
 		}
-		if entries := leader.replica.Raft.AppliedIndex() - before; entries > many/MaxExpired+5 {
+		if entries := leader.parts().Raft.AppliedIndex() - before; entries > many/MaxExpired+5 {
 			t.Errorf("%d entries for %d expiries", entries, many)
 		}
 	})

@@ -146,7 +146,7 @@ func (c *slowCluster) wantTerm(term uint64) {
 func (c *slowCluster) wantTermOf(nodes []*Node, term uint64) {
 	c.t.Helper()
 	for _, n := range nodes {
-		if now := n.replica.Raft.CurrentTerm(); now != term {
+		if now := n.replica.RaftTerm(); now != term {
 			c.t.Errorf("%s is in term %d, want %d", n.env.ID, now, term)
 		}
 	}
@@ -186,7 +186,7 @@ func TestSlowDisksFailNoCallAndStartNoElection(t *testing.T) {
 		t.Run(fmt.Sprint(syncs), func(t *testing.T) {
 			inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 				nodes := c.all()
-				defer c.wantTerm(nodes[0].replica.Raft.CurrentTerm())
+				defer c.wantTerm(nodes[0].replica.RaftTerm())
 				defer c.keepAlive(nodes...)()
 				for i, n := range nodes {
 					c.disks[n.env.ID].setSync(syncs[i])
@@ -209,7 +209,7 @@ func TestHoldersKeepTheirLocksWhileAllDisksStandStill(t *testing.T) {
 	for _, leaderFirstBy := range []time.Duration{0, 50 * time.Millisecond, time.Second} {
 		inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 			nodes := c.all()
-			defer c.wantTerm(nodes[0].replica.Raft.CurrentTerm())
+			defer c.wantTerm(nodes[0].replica.RaftTerm())
 			defer c.keepAlive(nodes...)()
 			do(t, nodes[0], acquire("run-1", "k"), gate.Acquired)
 			c.disks[nodes[0].env.ID].stall(90 * time.Second)
@@ -262,7 +262,7 @@ func TestALeaderWhoseDiskAloneIsSlowHandsOver(t *testing.T) {
 	for _, took := range []time.Duration{100 * time.Millisecond, 700 * time.Millisecond, 2 * time.Second} {
 		inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 			nodes := c.all()
-			defer c.wantTerm(nodes[0].replica.Raft.CurrentTerm() + 1)
+			defer c.wantTerm(nodes[0].replica.RaftTerm() + 1)
 			defer c.keepAlive(nodes...)()
 			c.disks[nodes[0].env.ID].setSync(took)
 			defer c.work(10*time.Second, nodes...)()
@@ -276,7 +276,7 @@ func TestALeaderWhoseDiskAloneIsSlowHandsOver(t *testing.T) {
 func TestALeaderWhoseDiskAloneHangsHandsOverAndServesThroughTheNext(t *testing.T) {
 	for name, write := range map[string]func(*Node){
 		"a command":           func(n *Node) { _, _ = n.Do(context.Background(), acquire("run-1", "k")) },
-		"a change of members": func(n *Node) { n.replica.Raft.AddNonvoter(n4, n4, 0, 0) }, // raft's main loop waits for it
+		"a change of members": func(n *Node) { n.parts().Raft.AddNonvoter(n4, n4, 0, 0) }, // raft's main loop waits for it
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSlowCluster(t, func(t *testing.T, c *slowCluster) {
@@ -315,7 +315,7 @@ func TestALostLeaderIsReplacedAndEachCallGetsItsTrueAnswer(t *testing.T) {
 			for offset := range 8 { // each at another moment of a commit
 				inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 					nodes := c.all()
-					term := nodes[0].replica.Raft.CurrentTerm()
+					term := nodes[0].replica.RaftTerm()
 					for _, d := range c.disks {
 						d.setSync(x.sync)
 					}
@@ -328,8 +328,8 @@ func TestALostLeaderIsReplacedAndEachCallGetsItsTrueAnswer(t *testing.T) {
 						c.kill(nodes[0])
 					}
 					if next, after := c.awaitLeader(nodes[1:]...); after > x.within ||
-						next.replica.Raft.CurrentTerm() != term+1 {
-						t.Errorf("term %d follows %d after %v", next.replica.Raft.CurrentTerm(), term, after)
+						next.replica.RaftTerm() != term+1 {
+						t.Errorf("term %d follows %d after %v", next.replica.RaftTerm(), term, after)
 					}
 					wait()
 				})
@@ -343,7 +343,7 @@ func TestOneElectionIsEnoughWithAnFsyncOfTwoSeconds(t *testing.T) {
 	for _, slow := range [][]int{{1}, {2}, {1, 2}} {
 		inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 			nodes := c.all()
-			defer c.wantTermOf(nodes[1:], nodes[0].replica.Raft.CurrentTerm()+1)
+			defer c.wantTermOf(nodes[1:], nodes[0].replica.RaftTerm()+1)
 			for _, i := range slow {
 				c.disks[nodes[i].env.ID].setSync(2 * time.Second)
 			}
@@ -360,10 +360,10 @@ func TestFollowersThatLoseTheirLeaderInTheSameMomentDoNotSplitTheVote(t *testing
 		c.network.extra.Store(int64(-latency))
 		for range 200 {
 			nodes := c.all()
-			term := nodes[0].replica.Raft.CurrentTerm()
+			term := nodes[0].replica.RaftTerm()
 			c.kill(nodes[0])
-			if next, _ := c.awaitLeader(nodes[1:]...); next.replica.Raft.CurrentTerm() != term+1 {
-				t.Fatalf("term %d follows %d", next.replica.Raft.CurrentTerm(), term)
+			if next, _ := c.awaitLeader(nodes[1:]...); next.replica.RaftTerm() != term+1 {
+				t.Fatalf("term %d follows %d", next.replica.RaftTerm(), term)
 			}
 			c.stop(nodes[0].config.ID)
 			c.network.heal()
@@ -377,13 +377,13 @@ func TestFollowersThatLoseTheirLeaderInTheSameMomentDoNotSplitTheVote(t *testing
 func TestTheElectionTimeoutGrowsAfterAFailedElection(t *testing.T) {
 	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 		nodes := c.all()
-		term := nodes[0].replica.Raft.CurrentTerm()
+		term := nodes[0].replica.RaftTerm()
 		for _, n := range nodes[1:] {
 			c.disks[n.env.ID].setSync(7 * time.Second)
 		}
 		c.kill(nodes[0])
-		if next, _ := c.awaitLeader(nodes[1:]...); next.replica.Raft.CurrentTerm() < term+2 {
-			t.Errorf("the first election, of term %d, was long enough", next.replica.Raft.CurrentTerm())
+		if next, _ := c.awaitLeader(nodes[1:]...); next.replica.RaftTerm() < term+2 {
+			t.Errorf("the first election, of term %d, was long enough", next.replica.RaftTerm())
 		}
 	})
 }
@@ -421,7 +421,7 @@ func TestLeadershipIsTransferredUnderLoadOnSlowDisks(t *testing.T) {
 func TestAStopThatOneFollowerAloneReportsDeposesNoLeader(t *testing.T) {
 	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 		nodes := c.all()
-		defer c.wantTerm(nodes[0].replica.Raft.CurrentTerm())
+		defer c.wantTerm(nodes[0].replica.RaftTerm())
 		c.network.cut(nodes[0].config.ID, nodes[1].config.ID)
 		c.network.reportStop(nodes[0].config.ID, nodes[1].config.ID)
 		time.Sleep(time.Minute)
@@ -467,7 +467,7 @@ func TestAFollowerThatReturnsGetsItsEntriesAtOnce(t *testing.T) {
 				do(t, leader, acquire("run-1", fmt.Sprint(i)), gate.Acquired)
 			}
 			if needsSnapshot {
-				must(t, leader.replica.Raft.Snapshot().Error())
+				must(t, leader.parts().Raft.Snapshot().Error())
 			}
 			time.Sleep(21 * time.Second)
 			if got := leader.Health().Reachable; got != 2 {
@@ -507,7 +507,7 @@ func TestLeadershipGoesOnlyToVotersThatHaveCaughtUp(t *testing.T) {
 	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 		nodes := c.all()
 		leader, behind := nodes[0], nodes[1]
-		defer c.wantTerm(leader.replica.Raft.CurrentTerm())
+		defer c.wantTerm(leader.replica.RaftTerm())
 		c.disks[n4] = new(slowDisk)
 		c.start(n4)
 		c.change(&membership.Join{ID: n4, Nonce: 7})
@@ -534,17 +534,19 @@ func TestASlowFollowerGoesOnAfterASnapshot(t *testing.T) {
 		leader, away := c.all()[0], c.all()[1].config.ID
 		c.stop(away)
 		c.work(time.Second, leader)()
-		must(t, leader.replica.Reload(func(r *raft.ReloadableConfig) { r.TrailingLogs = 0 }))
-		must(t, leader.replica.Raft.Snapshot().Error())
+		withoutTrail := leader.parts().Raft.ReloadableConfig()
+		withoutTrail.TrailingLogs = 0
+		must(t, leader.parts().Raft.ReloadConfig(withoutTrail))
+		must(t, leader.parts().Raft.Snapshot().Error())
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
 		c.disks[raft.ServerID(away)].setSync(700 * time.Millisecond)
 		back := c.start(away)
 		time.Sleep(3 * time.Second)
-		sent := back.replica.Transport.Installing.Load()
+		sent := back.parts().Transport.Installing.Load()
 		time.Sleep(3 * time.Second)
-		if sent == nil || back.replica.Transport.Installing.Load() != sent || back.Ready() != nil ||
-			back.replica.FSM.Applied() != leader.replica.FSM.Applied() {
-			t.Errorf("snapshots %p and %p; applied %d; ready: %v", sent, back.replica.Transport.Installing.Load(), back.replica.FSM.Applied(),
+		if sent == nil || back.parts().Transport.Installing.Load() != sent || back.Ready() != nil ||
+			back.replica.Applied() != leader.replica.Applied() {
+			t.Errorf("snapshots %p and %p; applied %d; ready: %v", sent, back.parts().Transport.Installing.Load(), back.replica.Applied(),
 				back.Ready())
 		}
 	})

@@ -123,9 +123,9 @@ func (n *Node) Status(ctx context.Context) Status {
 		s.LeaderID, s.LeaderClientURL = string(leader.Peer), reports[leader.Peer].ClientURL
 	}
 	s.CatchingUp = n.currentAt().IsZero()
-	s.Hash, s.HashIndex = n.replica.FSM.Hash()
-	s.Counters = n.replica.FSM.Counters()
-	s.AppliedIndex, s.CommitIndex = n.replica.FSM.Applied(), n.replica.Raft.CommitIndex()
+	s.Hash, s.HashIndex = n.replica.Hash()
+	s.Counters = n.replica.Counters()
+	s.AppliedIndex, s.CommitIndex = n.replica.Applied(), n.replica.CommitIndex()
 	commit := s.CommitIndex
 	for _, r := range reports {
 		commit = max(commit, r.Commit)

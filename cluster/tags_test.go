@@ -63,10 +63,10 @@ func TestACommandThatASnapshotMayContainHasAnUnknownOutcome(t *testing.T) {
 		for range 10 {
 			do(t, other, release("run-2", "other"), gate.NotHeld)
 		}
-		must(t, other.replica.Raft.Snapshot().Error())
+		must(t, other.parts().Raft.Snapshot().Error())
 		c.network.heal()
 		wantError(t, <-answered, ErrOutcomeUnknown)
-		if follower.replica.Transport.Installing.Load() == nil || holder(t, other, "k") != "" {
+		if follower.parts().Transport.Installing.Load() == nil || holder(t, other, "k") != "" {
 			t.Error("the follower got no snapshot with the release")
 		}
 	})

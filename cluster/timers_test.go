@@ -81,7 +81,7 @@ func TestWaitsAndLockDelaysEndAlthoughLeadershipIsTransferredInALoop(t *testing.
 			t.Errorf("a wait of 4 s was over after %s", took)
 		}
 		time.Sleep(7500*time.Millisecond - time.Since(began))
-		view, _ := leader.replica.FSM.View()
+		view, _ := leader.replica.View()
 		if held := view.Lock(key("k")).Holders; len(held) > 0 {
 			t.Errorf("a lock delay of 5 s after a TTL of 1 s goes on after 7.5 s: %+v", held)
 		}
@@ -112,7 +112,7 @@ func TestAHoldWithAnEndEndsOnTimeUnderAnyLeader(t *testing.T) {
 			inCluster(t, func(t *testing.T, c *testCluster) {
 				name := gate.Name{Kind: gate.Reference, Text: "prod"}
 				isHeld := func() bool {
-					view, _ := c.leader().replica.FSM.View()
+					view, _ := c.leader().replica.View()
 					return len(view.Lock(name).Holders) > 0
 				}
 				op := &gate.Acquire{Run: "r", Wants: []gate.Want{{Name: name}}}

@@ -26,12 +26,12 @@ func TestAnIdleLeaderSendsLittleAndAnswersAtOnce(t *testing.T) {
 		config.Transport = countingTransport{config.Transport, config.Transport.(raft.WithPreVote), &sent}
 	}, func(t *testing.T, c *testCluster) {
 		leader := c.leader()
-		term := leader.replica.Raft.CurrentTerm()
+		term := leader.replica.RaftTerm()
 		time.Sleep(time.Second)
 		sent.Store(0)
 		time.Sleep(time.Minute)
-		if each := sent.Load() / 60 / 2; each > 4 || leader.replica.Raft.CurrentTerm() != term {
-			t.Errorf("%d messages a second to each follower; term %d became %d", each, term, leader.replica.Raft.CurrentTerm())
+		if each := sent.Load() / 60 / 2; each > 4 || leader.replica.RaftTerm() != term {
+			t.Errorf("%d messages a second to each follower; term %d became %d", each, term, leader.replica.RaftTerm())
 		}
 		for i := range 20 {
 			time.Sleep(time.Second + 13*time.Millisecond) // another moment of the interval each time

@@ -14,7 +14,7 @@ func (n *Node) Users() *access.Registry { return n.replica.Users() }
 
 // UsersChanged returns a channel that is closed when Users may return something else. Call it
 // before Users, so that no change is missed.
-func (n *Node) UsersChanged() <-chan struct{} { return n.replica.UsersChanged.Changed() }
+func (n *Node) UsersChanged() <-chan struct{} { return n.replica.UsersChanged() }
 
 // ChangeUsers has the cluster apply a command for the registry of users and returns its result,
 // which may be a refusal. Any node can be asked. The errors are those of ChangeMembers.

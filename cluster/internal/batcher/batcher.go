@@ -22,8 +22,8 @@ type Batcher struct {
 	clock func() time.Time
 	// route returns where batches go at present; never nil.
 	route func() *Route
-	// rerouted is notified whenever route may return something else.
-	rerouted *env.Notifier
+	// rerouted returns a channel that is closed when route may return something else.
+	rerouted func() <-chan struct{}
 	// grows reports whether a command may let the lock table grow.
 	grows func(*gate.Command) bool
 	stop  <-chan struct{}
@@ -67,7 +67,7 @@ func RemoteRoute(send func(batch []*Proposal, done func())) *Route {
 }
 
 // New returns a Batcher, which sends nothing before Run. The parameters are described at its fields.
-func New(clock func() time.Time, route func() *Route, rerouted *env.Notifier, grows func(*gate.Command) bool,
+func New(clock func() time.Time, route func() *Route, rerouted func() <-chan struct{}, grows func(*gate.Command) bool,
 	stop <-chan struct{},
 ) *Batcher {
 	return &Batcher{
@@ -134,7 +134,7 @@ func (b *Batcher) Run() {
 
 // sendOne sends one batch. It returns false if the queue was empty or the node stops.
 func (b *Batcher) sendOne() bool {
-	rerouted := b.rerouted.Changed()
+	rerouted := b.rerouted()
 	to := b.route()
 	select {
 	case to.slots <- struct{}{}:

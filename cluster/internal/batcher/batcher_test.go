@@ -29,7 +29,7 @@ func commandOf(text string) *gate.Command {
 
 func testBatcher() (*Batcher, chan struct{}) {
 	stop := make(chan struct{})
-	return New(time.Now, nil, new(env.Notifier), isAcquire, stop), stop
+	return New(time.Now, nil, new(env.Notifier).Changed, isAcquire, stop), stop
 }
 
 func TestBatchesAreBounded(t *testing.T) {
@@ -140,7 +140,7 @@ func slowBatcher(round time.Duration) (b *Batcher, stop chan struct{}, sizes fun
 	var sent []int
 	to := &Route{slots: make(chan struct{}, 1), minCallers: minLeaderCallers}
 	stop = make(chan struct{})
-	b = New(time.Now, func() *Route { return to }, new(env.Notifier), isAcquire, stop)
+	b = New(time.Now, func() *Route { return to }, new(env.Notifier).Changed, isAcquire, stop)
 	to.Send = func(batch []*Proposal, over func()) {
 		mu.Lock()
 		sent = append(sent, len(batch))
@@ -285,14 +285,15 @@ func TestAChangeOfLeaderEndsTheWaitForCallers(t *testing.T) {
 		for range 2 {
 			b.callers = 64
 			b.Put(new(Proposal))
-			rerouted := b.rerouted.Changed()
-			go b.rerouted.Notify()
+			var leader env.Notifier
+			rerouted := leader.Changed()
+			go leader.Notify()
 			if b.awaitCallers(minLeaderCallers, rerouted) {
 				t.Error("the batch goes to a leader that is lost")
 			}
 		}
 		close(stop)
-		if b.awaitCallers(minLeaderCallers, b.rerouted.Changed()) {
+		if b.awaitCallers(minLeaderCallers, b.rerouted()) {
 			t.Error("the batch goes while the node stops")
 		}
 		if waited := time.Since(began); waited > 0 {

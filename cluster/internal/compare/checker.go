@@ -101,7 +101,7 @@ func (c *Checker) MayFreeLocks() bool {
 	if c.dispute.Load() == nil {
 		return true
 	}
-	view, _ := c.replica.FSM.View()
+	view, _ := c.replica.View()
 	return view.Size().Requests == 0
 }
 
@@ -109,7 +109,7 @@ func (c *Checker) MayFreeLocks() bool {
 // node as the wrong one, it calls resign with the members that differ from it.
 func (c *Checker) Run(resign func(to []raft.ServerID)) {
 	for c.env.Await(coalesce.Next(Interval)) {
-		_, index := c.replica.FSM.Hash()
+		_, index := c.replica.Hash()
 		if !c.env.Await(time.After(Delay)) {
 			return
 		}
@@ -130,7 +130,7 @@ func (c *Checker) Run(resign func(to []raft.ServerID)) {
 
 // collect returns the hashes of the tables after one log entry.
 func (c *Checker) collect(index uint64) comparison {
-	registry := c.replica.FSM.Members()
+	registry := c.replica.Members()
 	tables := comparison{self: c.env.ID, hashes: make(map[raft.ServerID]tableHash), servers: c.replica.Servers()}
 	tables.isNamed = func(id raft.ServerID) bool {
 		m, _ := registry.Lookup(string(id))
@@ -144,14 +144,14 @@ func (c *Checker) collect(index uint64) comparison {
 			tables.hashes[id] = table
 		}
 	}
-	if own, known := c.replica.FSM.HashAt(index); known {
+	if own, known := c.replica.HashAt(index); known {
 		tables.hashes[c.env.ID] = tableHash{c.run, own}
 	}
 	return tables
 }
 
 func (c *Checker) serveHash(_ context.Context, payload []byte) []byte {
-	hash, known := c.replica.FSM.HashAt(rpc.NewDecoder(payload).Number())
+	hash, known := c.replica.HashAt(rpc.NewDecoder(payload).Number())
 	if !known {
 		return []byte{rpc.StatusFailed}
 	}
@@ -164,7 +164,7 @@ func (c *Checker) exitDiverged(index uint64, majority []raft.ServerID) {
 		"The others go on without this node. Run `lockctl member replace %s` on one of them. "+
 		"On this machine, run `lockd set-aside` for %s, and then the line that the first command prints",
 		index, namesOf(majority), memberid.Display(string(c.env.ID)), c.dataDir)
-	if err := c.replica.Stores.Stable.Set([]byte(wrongKey), []byte(reason)); err != nil {
+	if err := c.replica.Store(wrongKey, []byte(reason)); err != nil {
 		c.env.Logger.Error("this node can start again with its wrong table", "error", err)
 	}
 	c.env.Fatal(fmt.Errorf("%w: %s", env.ErrTableWrong, reason))
@@ -188,7 +188,7 @@ func (c *Checker) setDispute(others []raft.ServerID) {
 func (c *Checker) storeDispute(others []raft.ServerID) {
 	text, err := json.Marshal(others)
 	if err == nil {
-		err = c.replica.Stores.Stable.Set([]byte(DisputeKey), text)
+		err = c.replica.Store(DisputeKey, text)
 	}
 	if err != nil {
 		c.env.Logger.Error("the state of the dispute will be lost at a restart", "error", err)

@@ -65,15 +65,15 @@ func (m *Monitor) Run() {
 func (m *Monitor) checkAlive() {
 	ctx, cancel := context.WithTimeout(context.Background(), m.env.Timing.Heartbeat)
 	defer cancel()
-	err := m.Alive(ctx)
+	err := m.replica.Alive(ctx)
 	if err == nil {
 		m.failed.Store(0)
-		m.replica.Transport.SetSilent(false)
+		m.replica.SetSilent(false)
 		return
 	}
 	m.failure.Store(&err)
 	if m.failed.Add(1) == silentAfterChecks {
-		m.replica.Transport.SetSilent(true)
+		m.replica.SetSilent(true)
 		m.env.Logger.Error("this node hangs, and not because of its disk: restart it if that lasts", "error", err)
 	}
 }
@@ -89,8 +89,8 @@ func (m *Monitor) Hung() error {
 
 // NotReady says why this node cannot acknowledge the next log entry. It returns "" if it can.
 func (m *Monitor) NotReady() string {
-	disk, overdue := m.replica.Disk.Figures(), m.env.Timing.Overdue()
-	leader, last := m.router.Leader(), m.replica.Transport.Following()
+	disk, overdue := m.replica.Disk(), m.env.Timing.Overdue()
+	leader, last := m.router.Leader(), m.replica.LastAccepted()
 	switch {
 	case disk.IsStalled(overdue):
 		return fmt.Sprintf("its disk has not finished a write for %v", disk.Waiting.Round(100*time.Millisecond))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 	"time"
 
 	"lockd/cluster/internal/replica"
@@ -94,11 +93,11 @@ func (r *Reporter) own() Report {
 	local := r.monitor.replica
 	report := Report{
 		ClientURL: r.clientURL, Version: r.version, Level: local.Level(), MaxLevel: gate.MaxLevel,
-		Applied: local.FSM.Applied(), Commit: local.Raft.CommitIndex(),
-		Role: strings.ToLower(local.Raft.State().String()), Term: local.Raft.CurrentTerm(),
+		Applied: local.Applied(), Commit: local.CommitIndex(),
+		Role: local.Role(), Term: local.RaftTerm(),
 		Disk: local.Space(), NotReady: r.monitor.NotReady(), Setup: r.setup(), Time: r.monitor.env.Clock(),
 	}
-	if heard := local.Detector.State().Heard; report.Role != "leader" && !heard.IsZero() {
+	if heard := local.Contact().Heard; report.Role != "leader" && !heard.IsZero() {
 		// The detector reads the real clock, not Env.Clock.
 		report.ContactMS = new(max(0, time.Since(heard).Milliseconds()))
 	}

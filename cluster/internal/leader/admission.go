@@ -66,7 +66,7 @@ func (a *admission) withinMemory(batch []*batcher.Proposal) []*batcher.Proposal 
 	if !full && !lasts(a.shortUntil.Load()) {
 		return batch
 	}
-	view, _ := a.replica.FSM.View()
+	view, _ := a.replica.View()
 	return batcher.Refuse(batch, func(p *batcher.Proposal) error {
 		if view.Grows(p.Command) && (full || view.HasLargeShare(p.Command)) {
 			return fmt.Errorf("%w: a member's memory is short", env.ErrOverloaded)

@@ -60,7 +60,7 @@ func (t *Term) Keepalive(ctx context.Context, ids []Renewal, patience time.Durat
 // renew gives the sessions their full TTL again. It fails once the next leader may have been told what
 // is left of them.
 func (t *timers) renew(renewals []Renewal) error {
-	view, _ := t.replica.FSM.View()
+	view, _ := t.replica.View()
 	now := t.env.Clock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -107,7 +107,7 @@ func (t *timers) fill(leases []Lease, renewals []Renewal) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	// Take the view under the lock: an expiry is applied before it stops being proposed.
-	view, _ := t.replica.FSM.View()
+	view, _ := t.replica.View()
 	for i, r := range renewals {
 		session, refusal := r.session(view)
 		if session == nil {

@@ -32,7 +32,9 @@ type Leadership struct {
 func New(e *env.Env, r *replica.Replica, server *rpc.Server, config Config) *Leadership {
 	l := &Leadership{env: e, replica: r, config: config}
 	askTimers.Handle(server, l.remaining)
-	serveProbes(server, e, r)
+	probeDisk.Handle(server, func(_ context.Context, limit time.Duration) (rpc.None, error) {
+		return rpc.None{}, r.ProbeDisk(limit)
+	})
 	return l
 }
 
@@ -42,10 +44,8 @@ func (l *Leadership) Current() *Term { return l.current.Load() }
 // Continuations counts the entries that were proposed for work which the table had left over.
 func (l *Leadership) Continuations() uint64 { return l.continuations.Load() }
 
-// Run follows raft's changes of leadership until the node stops. Raft's channel holds the latest change
-// only: if leadership is gained twice in a row, it was lost in between.
+// Run follows raft's changes of leadership until the node stops.
 func (l *Leadership) Run() {
-	r := l.replica.Raft
 	var current *Term
 	stepDown := func() {
 		if current != nil {
@@ -56,10 +56,10 @@ func (l *Leadership) Run() {
 	defer stepDown()
 	for {
 		select {
-		case leads := <-r.LeaderCh():
+		case leads := <-l.replica.Elections():
 			stepDown()
 			// Raft may have gone on to a term in which it does not lead.
-			if term := r.CurrentTerm(); leads && r.State() == raft.Leader && r.CurrentTerm() == term {
+			if term, stillLeads := l.replica.LeadingTerm(); leads && stillLeads {
 				current = l.Begin(term)
 			}
 		case <-l.env.Running.Done():
@@ -85,7 +85,7 @@ func (l *Leadership) Begin(number uint64) *Term {
 		Self: e.ID, Voters: r.Voters, Clock: e.Clock, Heartbeat: r.SendHeartbeats, Lost: t.leading.Done(),
 	})
 	l.current.Store(t)
-	r.Detector.Heard(e.ID, number)
+	r.BeganLeading(number)
 	t.Go(t.watchDisk)
 	t.Go(t.readIndex.Run)
 	t.Go(func() { l.lead(t) })
@@ -94,18 +94,16 @@ func (l *Leadership) Begin(number uint64) *Term {
 
 // StepDown stops a term. Every request that waits for it fails or is sent to the next leader.
 func (l *Leadership) StepDown(t *Term) {
-	id, r := l.env.ID, l.replica
 	t.resign()
 	if remaining := t.timers.stop(); remaining != nil {
 		l.former.Store(remaining)
 	}
 	if t.IsReady() {
-		l.config.Reader.Freshness.Confirmed(t.ConfirmedUntil())
+		l.replica.WasCurrentAt(t.ConfirmedUntil())
 	}
-	r.Detector.Heard(id, t.number) // requests wait for the next leader from now on
-	r.Detector.Lost(id)
+	l.replica.StoppedLeading(t.number)
 	l.current.CompareAndSwap(t, nil)
-	r.LeaderChanged.Notify()
+	l.replica.AnnounceLeader()
 	t.waits.Close()
 	t.goroutines.Wait()
 }
@@ -152,7 +150,7 @@ func (l *Leadership) prepare(t *Term) bool {
 	}
 	t.ready.Store(true)
 	e.Logger.Info("ready to lead", "term", t.number)
-	r.LeaderChanged.Notify()
+	r.AnnounceLeader()
 	return true
 }
 

@@ -30,7 +30,7 @@ func (t *Term) ChangeMembers(op membership.Op) (membership.Result, error) {
 	case *membership.Bootstrap:
 		return membership.Result{}, fmt.Errorf("%w: the cluster has been founded", env.ErrInvalid)
 	case *membership.Join: // a newcomer asks again and again, and a refusal needs no entry
-		if _, refusal := t.replica.FSM.Members().Apply(op); refusal.Code != membership.Accepted {
+		if _, refusal := t.replica.Members().Apply(op); refusal.Code != membership.Accepted {
 			return refusal, nil
 		}
 	case *membership.Remove:
@@ -60,7 +60,7 @@ func (t *Term) commitMembers(op membership.Op) (membership.Result, error) {
 // earlier terms.
 func (t *Term) recordFounders() error {
 	var founders []string
-	registry, isNew := t.replica.FSM.Members(), false
+	registry, isNew := t.replica.Members(), false
 	for _, server := range t.replica.Servers() {
 		if _, known := registry.Lookup(string(server.ID)); !known {
 			isNew = true
@@ -76,7 +76,7 @@ func (t *Term) recordFounders() error {
 			return err
 		}
 	}
-	if c := t.replica.FSM.Counters(); c.Level() < gate.MaxLevel && !c.IsFrozen() { // a restored cluster keeps its level
+	if c := t.replica.Counters(); c.Level() < gate.MaxLevel && !c.IsFrozen() { // a restored cluster keeps its level
 		raise := &gate.Command{Caller: root, Op: &gate.RaiseLevel{Level: gate.MaxLevel}}
 		if _, err := t.replica.CommitCommand(raise); err != nil {
 			return err
@@ -105,7 +105,7 @@ func (t *Term) reconcile() {
 	var logged membership.Step
 	for {
 		// The index comes first: a step is refused if the configuration is a later one.
-		index := t.replica.FSM.ConfigurationIndex()
+		index := t.replica.ConfigurationIndex()
 		servers, now := t.progress.servers(), t.env.Clock()
 		pause := timing.Tick
 		isEven := hasEvenVoters(servers)
@@ -115,7 +115,7 @@ func (t *Term) reconcile() {
 			lastOdd = now
 		}
 		staysEven := isEven && now.Sub(lastOdd) >= timing.Lease/2
-		step, ok := t.replica.FSM.Members().Next(string(t.env.ID), servers, staysEven)
+		step, ok := t.replica.Members().Next(string(t.env.ID), servers, staysEven)
 		var failed error
 		if ok {
 			if failed = t.carryOut(step, index); failed == nil {
@@ -151,18 +151,8 @@ func hasEvenVoters(servers []membership.Server) bool {
 
 // carryOut carries out a step if raft's latest configuration is the one at index.
 func (t *Term) carryOut(step membership.Step, index uint64) error {
-	log, id, addr, limit := t.replica.Raft, raft.ServerID(step.ID), raft.ServerAddress(step.ID), t.env.Timing.Answer
-	switch step.Kind {
-	case membership.AddNonvoter:
-		return log.AddNonvoter(id, addr, index, limit).Error()
-	case membership.AddVoter:
-		return log.AddVoter(id, addr, index, limit).Error()
-	case membership.DemoteVoter:
-		return log.DemoteVoter(id, index, limit).Error()
-	case membership.RemoveServer:
-		return log.RemoveServer(id, index, limit).Error()
-	case membership.TransferLeadership:
-		return t.TransferOnRequest(t.env.Running, id)
+	if step.Kind == membership.TransferLeadership {
+		return t.TransferOnRequest(t.env.Running, raft.ServerID(step.ID))
 	}
-	panic(fmt.Sprintf("cluster: step of kind %d", step.Kind))
+	return t.replica.ChangeConfiguration(step, index)
 }

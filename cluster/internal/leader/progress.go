@@ -36,7 +36,7 @@ type Progress struct {
 
 // accepted records that member has accepted a request that was sent at that time.
 func (t *progress) accepted(request *raft.AppendEntriesRequest, member raft.ServerID, sent time.Time) {
-	isFull, now := t.replica.Transport.IsFull(request), t.env.Clock()
+	isFull, now := t.replica.IsFull(request), t.env.Clock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	m := t.members[member]
@@ -60,7 +60,7 @@ func (t *progress) of(member raft.ServerID) Progress {
 func (t *progress) follows(member raft.ServerID) bool {
 	known, now, timing := t.of(member), t.env.Clock(), &t.env.Timing
 	return t.hasCaughtUp(known) && now.Sub(known.Heard) <= timing.Heartbeat &&
-		now.Sub(known.appended) <= timing.Overdue()+env.MostSyncs*t.replica.Transport.AppendTime(member)
+		now.Sub(known.appended) <= timing.Overdue()+env.MostSyncs*t.replica.AppendTime(member)
 }
 
 // servers returns raft's latest configuration, as this leader sees the servers.
@@ -81,9 +81,5 @@ func (t *progress) servers() []membership.Server {
 
 // hasCaughtUp reports whether the rest of the log fits into one message to the member.
 func (t *progress) hasCaughtUp(m Progress) bool {
-	room := t.replica.Transport.MostEntries()
-	if m.wasFull {
-		room = rafttransport.MaxAppendEntries
-	}
-	return m.Matched > 0 && m.Matched+room >= t.replica.Raft.CommitIndex()
+	return m.Matched > 0 && t.replica.FitsOneMessage(m.Matched, m.wasFull)
 }

@@ -109,7 +109,7 @@ func (l *Leadership) askRemaining(ctx context.Context, leader raft.ServerID, p t
 // for. It waits until this node has learned that it lost that term.
 func (l *Leadership) remaining(ctx context.Context, p timersPage) (remainingTimers, error) {
 	for {
-		changed := l.replica.LeaderChanged.Changed()
+		changed := l.replica.LeaderChanged()
 		current, former := l.Current(), l.former.Load()
 		if former != nil && former.term == p.term {
 			return former.from(p.first), nil

@@ -8,10 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
-	"lockd/cluster/raftstore"
 	"lockd/internal/coalesce"
 	"lockd/internal/memberid"
 
@@ -25,9 +22,6 @@ import (
 // stand still for one machine a moment before the others. A leader that stepped down then would have
 // no successor, and no keepalive would be answered until the stall is over.
 
-// probeKey is the key in the stable store that a member writes to measure its disk.
-const probeKey = "disk probe"
-
 // probeDisk asks a member whether an fsync takes less than some time. If not, the error is ErrOverloaded.
 var probeDisk = rpc.Method[time.Duration, rpc.None]{
 	Kind: rpc.KindDiskProbe,
@@ -36,22 +30,6 @@ var probeDisk = rpc.Method[time.Duration, rpc.None]{
 		Decode: func(d *rpc.Decoder) time.Duration { return time.Duration(d.Number()) },
 	},
 	Response: rpc.NoContent,
-}
-
-// serveProbes has server respond to leaders that ask about this node's disk. It does not add to the work
-// of a disk that is known to be too slow.
-func serveProbes(server *rpc.Server, e *env.Env, r *replica.Replica) {
-	probeDisk.Handle(server, func(_ context.Context, limit time.Duration) (rpc.None, error) {
-		if disk := r.Disk.Figures(); max(disk.Sync, disk.Waiting) > limit {
-			return rpc.None{}, env.ErrOverloaded
-		}
-		began := time.Now()
-		_ = r.Stores.Stable.Set([]byte(probeKey), nil) // a failed write is fatal
-		if time.Since(began) > min(raftstore.VoteSyncs*limit, e.Timing.Answer) {
-			return rpc.None{}, env.ErrOverloaded
-		}
-		return rpc.None{}, nil
-	})
 }
 
 // watchDisk hands over when that helps, until the term is over.
@@ -63,7 +41,7 @@ func (t *Term) watchDisk() {
 			return
 		}
 		own := t.slowSync()
-		if own == 0 || t.replica.Detector.State().Term > t.number {
+		if own == 0 || t.replica.Contact().Term > t.number {
 			continue
 		}
 		if to := t.fasterVoter(own / handOverFactor); to != "" && t.slowSync() > 0 {
@@ -74,7 +52,7 @@ func (t *Term) watchDisk() {
 
 // slowSync returns the time of an fsync if the disk has been slow for handOverAfter, else zero.
 func (t *Term) slowSync() time.Duration {
-	disk := t.replica.Disk.Figures()
+	disk := t.replica.Disk()
 	if disk.SlowFor < handOverAfter {
 		return 0
 	}
@@ -139,20 +117,20 @@ func (t *Term) isFaster(ctx context.Context, id raft.ServerID, limit time.Durati
 }
 
 func (t *Term) handOver(to raft.ServerID) {
-	disk := t.replica.Disk.Figures()
+	disk := t.replica.Disk()
 	t.env.Logger.Warn("this node's disk is slow and the others' are not: handing over leadership",
 		"fsync", disk.Sync.Round(time.Millisecond), "waiting", disk.Waiting.Round(time.Millisecond),
 		"to", memberid.Display(string(to)))
 	ctx, cancel := context.WithTimeout(t.env.Running, t.env.Timing.Stall)
 	defer cancel()
 	var err error
-	if t.replica.Transport.Ping(ctx) != nil {
+	if t.replica.Ping(ctx) != nil {
 		// Raft's main loop itself waits for the disk, so the log does not grow.
 		err = t.resignTo(t.env.Running, to)
 	} else {
 		err = t.transferTo(t.env.Running, to)
 	}
-	if err != nil && t.replica.Detector.State().Term == t.number {
+	if err != nil && t.replica.Contact().Term == t.number {
 		t.env.Logger.Warn("leadership not transferred", "error", err)
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"lockd/cluster/internal/compare"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/outcomes"
-	"lockd/cluster/internal/reads"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/cluster/internal/waits"
@@ -30,7 +29,6 @@ import (
 type Config struct {
 	Peers  *rpc.Client
 	Tables *compare.Checker
-	Reader *reads.Reader
 	// ClientURL is where this node serves clients.
 	ClientURL string
 	// RequireTokens says that a cluster which this node founds requires authentication.
@@ -164,26 +162,26 @@ func (t *Term) applied(a *fsm.Applied) {
 func (t *Term) Waiting() int { return t.waits.Len() }
 
 // Read runs a query linearizably.
-func (t *Term) Read(ctx context.Context, request reads.Request) (reads.Response, error) {
+func (t *Term) Read(ctx context.Context, request replica.ReadRequest) (replica.ReadResponse, error) {
 	if err := t.confirm(ctx, env.Unreserved(MaxConfirmations)); err != nil {
-		return reads.Response{}, err
+		return replica.ReadResponse{}, err
 	}
-	return t.config.Reader.Read(ctx, request, t.TTLLeft)
+	return t.replica.Read(ctx, request, t.TTLLeft)
 }
 
-// ReadAll is Read for several queries. Like reads.Reader.ReadAll, it may leave out the last ones.
-func (t *Term) ReadAll(ctx context.Context, requests []reads.Request) ([]reads.Response, error) {
+// ReadAll is Read for several queries. Like replica.Replica.ReadAll, it may leave out the last ones.
+func (t *Term) ReadAll(ctx context.Context, requests []replica.ReadRequest) ([]replica.ReadResponse, error) {
 	if err := t.confirm(ctx, env.Unreserved(MaxConfirmations)); err != nil {
 		return nil, err
 	}
-	return t.config.Reader.ReadAll(ctx, requests, t.TTLLeft)
+	return t.replica.ReadAll(ctx, requests, t.TTLLeft)
 }
 
 // Refusal returns the table's refusal of an acquire, which must be RefusableByRead. It changes nothing,
 // so it needs no log entry. If the command must go through the log, the error is ErrNotApplied.
 func (t *Term) Refusal(ctx context.Context, cmd *gate.Command) (batcher.Result, error) {
 	if t.confirm(ctx, env.Unreserved(MaxConfirmations)) == nil {
-		view, index := t.replica.FSM.View()
+		view, index := t.replica.View()
 		if result, refused := view.Refusal(cmd); refused {
 			return batcher.Result{Result: &result, Index: index}, nil
 		}
@@ -194,10 +192,7 @@ func (t *Term) Refusal(ctx context.Context, cmd *gate.Command) (batcher.Result, 
 // confirm returns nil once it is certain that this node led when confirm was called, and that the table
 // contains every entry that was committed then. It fails if mostWaiting calls wait for that already.
 func (t *Term) confirm(ctx context.Context, mostWaiting int) error {
-	// No node has applied an entry that this leader's disk lacks (package parallelwrite), so reads and
-	// keepalives need not wait for the disk.
-	r := t.replica
-	committed := min(r.Raft.CommitIndex(), r.Log.Durable())
+	committed := t.replica.ReadIndex()
 	switch err := t.readIndex.Confirm(ctx, mostWaiting); {
 	case errors.Is(err, readindex.ErrLeadershipLost):
 		return fmt.Errorf("%w: %w", env.ErrNotApplied, err)
@@ -207,7 +202,7 @@ func (t *Term) confirm(ctx context.Context, mostWaiting int) error {
 		return err
 	}
 	select {
-	case <-r.FSM.WaitApplied(committed):
+	case <-t.replica.WaitApplied(committed):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

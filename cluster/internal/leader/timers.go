@@ -38,7 +38,7 @@ type timers struct {
 func (t *timers) start() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	view, _ := t.replica.FSM.View()
+	view, _ := t.replica.View()
 	now := t.env.Clock()
 	t.keeper = timekeeper.New(now, t.env.Timing.Stall, view.Timers(gate.Wall(now.UnixMilli())))
 }

@@ -42,15 +42,14 @@ func (t *Term) transferTo(ctx context.Context, to raft.ServerID) error {
 		return err
 	}
 	// A transfer that fails must not hold up commands and expiries for long.
-	soon, cancel := context.WithTimeout(ctx, 2*t.env.Timing.Stall+3*t.replica.Transport.AppendTime(to))
+	soon, cancel := context.WithTimeout(ctx, 2*t.env.Timing.Stall+3*t.replica.AppendTime(to))
 	defer cancel()
 	if err := t.replica.LockLogUntil(soon); err != nil {
 		return fmt.Errorf("%w: the leader is busy: %w", env.ErrTransferFailed, err)
 	}
 	// After the ping, raft's last index includes the last entry that it was handed.
-	err = t.replica.Transport.Ping(soon)
-	log := t.replica.Raft
-	for err == nil && !t.isLost() && min(t.progress.of(to).Matched, log.CommitIndex()) < log.LastIndex() {
+	err = t.replica.Ping(soon)
+	for err == nil && !t.isLost() && !t.replica.EndsBy(t.progress.of(to).Matched) {
 		select {
 		case <-time.After(t.env.Timing.RetryPause / 10):
 		case <-soon.Done():
@@ -69,10 +68,7 @@ func (t *Term) resignTo(ctx context.Context, to raft.ServerID) error {
 	if t.isLost() {
 		return nil
 	}
-	transport := t.replica.Transport
-	transport.HandingOver()
-	err := transport.TimeoutNow(to, raft.ServerAddress(to), &raft.TimeoutNowRequest{RPCHeader: transport.Header()},
-		new(raft.TimeoutNowResponse))
+	err := t.replica.AskToStand(to)
 	if err == nil {
 		select {
 		case <-t.leading.Done():

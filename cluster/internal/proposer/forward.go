@@ -222,7 +222,7 @@ func (s *forwarder) failIf(condition func(*forwardedBatch) bool, err error) {
 // notice: a paused process keeps its connections.
 func (s *forwarder) watchTerms(r *replica.Replica) {
 	for {
-		changed := r.LeaderChanged.Changed()
+		changed := r.LeaderChanged()
 		if t := r.LatestTerm(); t != nil {
 			s.failIf(func(f *forwardedBatch) bool { return f.isSuperseded(t.Number, t.Leader) },
 				errors.Join(env.ErrOutcomeUnknown, env.ErrSuperseded))

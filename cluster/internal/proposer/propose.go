@@ -42,10 +42,10 @@ func New(e *env.Env, r *replica.Replica, to *router.Router, link rpc.Link, log *
 	p := &Proposer{env: e, replica: r, router: to, tracker: tracker{e, r, to, log}}
 	p.forwarder = &forwarder{env: e, router: to, link: link, open: make(map[*forwardedBatch]struct{})}
 	grows := func(cmd *gate.Command) bool {
-		view, _ := r.FSM.View()
+		view, _ := r.View()
 		return view.Grows(cmd)
 	}
-	p.batcher = batcher.New(e.Clock, p.currentRoute, &r.LeaderChanged, grows, e.Running.Done())
+	p.batcher = batcher.New(e.Clock, p.currentRoute, r.LeaderChanged, grows, e.Running.Done())
 	return p
 }
 
@@ -75,7 +75,7 @@ func (p *Proposer) refuseByRead(ctx context.Context, cmd *gate.Command) (batcher
 	if !cmd.RefusableByRead() {
 		return batcher.Result{}, false
 	}
-	view, _ := p.replica.FSM.View()
+	view, _ := p.replica.View()
 	if _, refused := view.Refusal(cmd); !refused {
 		return batcher.Result{}, false
 	}
@@ -161,7 +161,7 @@ type outcome struct {
 }
 
 func (p *Proposer) newAttempt(began time.Time) attempt {
-	return attempt{began: began, leaderChanged: p.replica.LeaderChanged.Changed()}
+	return attempt{began: began, leaderChanged: p.replica.LeaderChanged()}
 }
 
 func (a *attempt) outcome(r batcher.Result) outcome { return outcome{r, a} }

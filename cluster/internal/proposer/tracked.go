@@ -108,7 +108,7 @@ func (t *trackedBatch) awaitLog() {
 	t.tags.Doubt()
 	last := router.Attempt{Term: t.term, Tag: t.tags.Tag(len(t.proposals) - 1)}
 	for fenced := false; ; {
-		changed := t.replica.LeaderChanged.Changed()
+		changed := t.replica.LeaderChanged()
 		select {
 		case <-t.tags.Settled():
 			return

@@ -32,7 +32,7 @@ func (r *Replica) UnlockLog() { <-r.logLock }
 
 // Append hands an entry to raft. The caller holds LockLog.
 func (r *Replica) Append(entry []byte) raft.ApplyFuture {
-	return r.Raft.Apply(entry, r.env.Timing.LongestWait())
+	return r.raft.Apply(entry, r.env.Timing.LongestWait())
 }
 
 // Await waits until an entry is applied and returns what it did. The error wraps ErrNotApplied if the

@@ -5,7 +5,12 @@ import (
 	"time"
 
 	"lockd/cluster/datadir"
+	"lockd/cluster/internal/env"
+	"lockd/cluster/raftstore"
 )
+
+// probeKey is the key in the stable store that a member writes to measure its disk.
+const probeKey = "disk probe"
 
 // Space is the size and the free space of a file system, in bytes.
 type Space struct {
@@ -36,9 +41,36 @@ func (r *Replica) checkSpace(bytes uint64) error {
 
 // DiskTimes returns the time of an fsync, and how long an overdue write has been waiting.
 func (r *Replica) DiskTimes() (sync, stalled time.Duration) {
-	disk := r.Disk.Figures()
+	disk := r.disk.Figures()
 	if disk.IsStalled(r.env.Timing.Overdue()) {
 		stalled = disk.Waiting
 	}
 	return disk.Sync, stalled
+}
+
+// Disk returns the present figures of the disk.
+func (r *Replica) Disk() env.DiskFigures { return r.disk.Figures() }
+
+// WatchWrite runs a write to the data directory that makes that many fsyncs, and counts it in Disk.
+func (r *Replica) WatchWrite(fsyncs int, write func() error) error {
+	return r.disk.Watch(fsyncs, write)
+}
+
+// ProbeDisk makes a write, and returns ErrOverloaded unless an fsync takes less than limit. It does not
+// add to the work of a disk that is known to be too slow.
+func (r *Replica) ProbeDisk(limit time.Duration) error {
+	if disk := r.Disk(); max(disk.Sync, disk.Waiting) > limit {
+		return env.ErrOverloaded
+	}
+	began := time.Now()
+	_ = r.Store(probeKey, nil) // a failed write is fatal
+	if time.Since(began) > min(raftstore.VoteSyncs*limit, r.env.Timing.Answer) {
+		return env.ErrOverloaded
+	}
+	return nil
+}
+
+// Store writes a value to this node's stable store. Config.Opened can read it at the next start.
+func (r *Replica) Store(key string, value []byte) error {
+	return r.stores.Stable.Set([]byte(key), value)
 }

@@ -20,7 +20,7 @@ func (r *Replica) Level() uint32 { return r.level.Load() }
 func (r *Replica) SetLevel(level uint32) { r.level.Store(level) }
 
 func (r *Replica) loadLevel() error {
-	level, _ := r.Stores.Stable.GetUint64([]byte(levelKey)) // level 1 is not stored
+	level, _ := r.stores.Stable.GetUint64([]byte(levelKey)) // level 1 is not stored
 	r.SetLevel(max(1, uint32(level)))
 	if err := fsm.CheckLevel(r.Level()); err != nil {
 		return fmt.Errorf("%w; install the version that the others run, and do not empty the data directory", err)
@@ -35,7 +35,7 @@ func (r *Replica) noteLevel(level uint32) {
 		r.pacer.SetInterval(r.idleInterval())
 		// Reads and keepalives wait for this goroutine, so it must not wait for the disk. A failed write
 		// is fatal.
-		store := func() { _ = r.Stores.Stable.SetUint64([]byte(levelKey), uint64(r.Level())) }
+		store := func() { _ = r.stores.Stable.SetUint64([]byte(levelKey), uint64(r.Level())) }
 		if !r.env.Spawn(store) {
 			store()
 		}

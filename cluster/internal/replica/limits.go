@@ -14,4 +14,12 @@ const (
 	MinTrailingLogs = 2
 	// rareSnapshots practically disables raft's own snapshot timer; see takeSnapshots.
 	rareSnapshots = 365 * 24 * time.Hour
+
+	// MaxReads bounds the queries of one message to the leader. The message, and its response, end with the
+	// query or the answer that reaches MaxReadBytes.
+	MaxReads     = 128
+	MaxReadBytes = 128 << 10
+	// maxReadTime is after how long the leader begins no more query of a message, so that costly queries do
+	// not hold back the answers to cheap ones.
+	maxReadTime = 10 * time.Millisecond
 )

@@ -2,9 +2,9 @@ package replica
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"lockd/cluster/internal/election"
 	"lockd/cluster/internal/env"
@@ -15,31 +15,32 @@ import (
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/limiter"
 
 	"github.com/hashicorp/raft"
 )
 
 // Replica is this node's copy of the log and of the table. Any goroutine may call its methods.
 type Replica struct {
-	FSM *fsm.FSM
-	// Detector knows which leader this node hears.
-	Detector *election.Detector
-	// LeaderChanged is notified when there may be another leader.
-	LeaderChanged env.Notifier
-	// UsersChanged is notified when Users may return something else.
-	UsersChanged env.Notifier
-	Disk         env.DiskMonitor
+	env *env.Env
+	// detector knows which leader this node hears.
+	detector                    *election.Detector
+	leaderChanged, usersChanged env.Notifier
+	disk                        env.DiskMonitor
+	// reading leaves half of the processors for commands.
+	reading *limiter.Limiter
 
 	// Start sets these.
-	Raft      *raft.Raft
-	Stores    *raftstore.Stores
-	Log       *parallelwrite.Log
-	Votes     *votestore.Store
-	Transport *rafttransport.Transport
-
-	env       *env.Env
 	config    Config
+	fsm       *fsm.FSM
+	raft      *raft.Raft
+	stores    *raftstore.Stores
+	log       *parallelwrite.Log
+	votes     *votestore.Store
+	transport *rafttransport.Transport
 	pacer     *quiesce.Pacer
+
+	freshness freshness
 	snapshots snapshotTriggers
 	level     atomic.Uint32
 	// replayed is the last entry that was in the log when the node started.
@@ -53,19 +54,9 @@ type Replica struct {
 	reloading sync.Mutex
 }
 
-// Term is what the table knows of a term of leadership.
-type Term struct {
-	Number            uint64
-	Leader, ClientURL string
-	// Applied is when this node applied the term's first command.
-	Applied time.Time
-	// Previous is the term before, without its own Previous; nil if it is not known.
-	Previous *Term
-}
-
 // Servers returns the members, as the latest configuration in this node's log lists them. It may not be
 // committed yet.
-func (r *Replica) Servers() []raft.Server { return r.Raft.GetConfiguration().Configuration().Servers }
+func (r *Replica) Servers() []raft.Server { return r.raft.GetConfiguration().Configuration().Servers }
 
 // IsMember reports whether Servers contains id.
 func (r *Replica) IsMember(id raft.ServerID) bool {
@@ -73,41 +64,39 @@ func (r *Replica) IsMember(id raft.ServerID) bool {
 }
 
 // Voters returns those of Servers that vote.
-func (r *Replica) Voters() []raft.ServerID { return rafttransport.Voters(r.Raft) }
+func (r *Replica) Voters() []raft.ServerID { return rafttransport.Voters(r.raft) }
 
-// LatestTerm returns the latest term that has begun in the table, nil if none has.
-func (r *Replica) LatestTerm() *Term { return r.latestTerm.Load() }
+// Role returns "leader", "follower", "candidate" or "shutdown".
+func (r *Replica) Role() string { return strings.ToLower(r.raft.State().String()) }
 
-// CurrentTerm returns LatestTerm while its leader is in contact, and otherwise nil.
-func (r *Replica) CurrentTerm() *Term {
-	t := r.LatestTerm()
-	if t == nil {
-		return nil
-	}
-	s := r.Detector.State()
-	inContact := s.IsWaiting() && !s.IsCandidate
-	if s.Member == r.env.ID {
-		inContact = r.Raft.State() == raft.Leader
-	}
-	if !inContact || s.Term != t.Number || r.Votes.Term() != t.Number {
-		return nil
-	}
-	return t
+// RaftTerm returns the term of raft's main loop, which may wait for the disk.
+func (r *Replica) RaftTerm() uint64 { return r.raft.CurrentTerm() }
+
+// CommitIndex returns the last entry that this node knows to be committed.
+func (r *Replica) CommitIndex() uint64 { return r.raft.CommitIndex() }
+
+// SetSilent says whether the node hangs. It then neither sends heartbeats nor responds to them.
+func (r *Replica) SetSilent(silent bool) { r.transport.SetSilent(silent) }
+
+// Parts are the insides of a Replica.
+type Parts struct {
+	FSM       *fsm.FSM
+	Raft      *raft.Raft
+	Stores    *raftstore.Stores
+	Log       *parallelwrite.Log
+	Transport *rafttransport.Transport
 }
 
-// SendHeartbeats has a leader send its heartbeats now.
-func (r *Replica) SendHeartbeats() {
-	r.pacer.Wake()
-	r.Raft.VerifyLeader() // its result would count responses to earlier messages
-}
+// PartsForTest lets a test damage the table, force a snapshot or forge a message. Only tests may call it.
+func (r *Replica) PartsForTest() Parts { return Parts{r.fsm, r.raft, r.stores, r.log, r.transport} }
 
-// Reload changes the configuration of the running raft.
-func (r *Replica) Reload(change func(*raft.ReloadableConfig)) error {
+// reload changes the configuration of the running raft.
+func (r *Replica) reload(change func(*raft.ReloadableConfig)) error {
 	r.reloading.Lock()
 	defer r.reloading.Unlock()
-	config := r.Raft.ReloadableConfig()
+	config := r.raft.ReloadableConfig()
 	change(&config)
-	return r.Raft.ReloadConfig(config)
+	return r.raft.ReloadConfig(config)
 }
 
 // applied is called with what each entry did, on the goroutine that applies the log.
@@ -131,26 +120,11 @@ func (r *Replica) applied(a *fsm.Applied) {
 // restored is called when a snapshot has replaced the table.
 func (r *Replica) restored(index uint64) {
 	r.snapshots.bytes.Store(0)
-	c := r.FSM.Counters()
+	c := r.fsm.Counters()
 	r.noteLevel(c.Level())
 	r.noteUsers(index, c.Term, true)
 	r.config.Restored(index, c.Term)
 	if c.Term > 0 {
 		r.beginTerm(Term{Number: c.Term, Leader: c.Leader, ClientURL: c.ClientURL})
 	}
-}
-
-func (r *Replica) beginTerm(t Term) {
-	t.Applied = time.Now()
-	if latest := r.LatestTerm(); latest != nil {
-		previous := *latest
-		if previous.Number == t.Number { // the leader proposed it twice
-			t.Previous = previous.Previous
-		} else {
-			previous.Previous = nil
-			t.Previous = &previous
-		}
-	}
-	r.latestTerm.Store(&t)
-	r.LeaderChanged.Notify()
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"strconv"
@@ -38,8 +39,8 @@ func (r *Replica) takeSnapshots() {
 		if !r.env.Await(time.After(pause + rand.N(pause))) {
 			return
 		}
-		last, err := strconv.ParseUint(r.Raft.Stats()["last_snapshot_index"], 10, 64)
-		applied, now := r.FSM.Applied(), r.env.Clock()
+		last, err := strconv.ParseUint(r.raft.Stats()["last_snapshot_index"], 10, 64)
+		applied, now := r.fsm.Applied(), r.env.Clock()
 		due := applied >= last+r.config.SnapshotEntries || r.snapshots.bytes.Load() >= r.config.SnapshotBytes ||
 			applied > last && now.Sub(taken) >= SnapshotAge || r.hasLostSnapshot(last) ||
 			// An older build that starts without a quorum knows only the users of its snapshot.
@@ -57,12 +58,12 @@ func (r *Replica) takeSnapshots() {
 
 func (r *Replica) takeSnapshot() error {
 	trailing := r.trailingLogs()
-	if err := r.Reload(func(c *raft.ReloadableConfig) { c.TrailingLogs = trailing }); err != nil {
+	if err := r.reload(func(c *raft.ReloadableConfig) { c.TrailingLogs = trailing }); err != nil {
 		return err
 	}
 	// Entries that are applied while the snapshot is written count for the next one.
 	size := r.snapshots.bytes.Swap(0)
-	if err := r.Raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+	if err := r.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		r.snapshots.bytes.Add(size)
 		return err
 	}
@@ -74,10 +75,10 @@ func (r *Replica) takeSnapshot() error {
 // look at their size.
 func (r *Replica) trailingLogs() uint64 {
 	most := max(r.config.TrailingLogs, MinTrailingLogs)
-	last, size := r.Raft.LastIndex(), uint64(0)
+	last, size := r.raft.LastIndex(), uint64(0)
 	var entry raft.Log
 	for kept := uint64(0); kept < min(most, last); kept++ {
-		if r.Log.GetLog(last-kept, &entry) != nil { // the log begins after it
+		if r.log.GetLog(last-kept, &entry) != nil { // the log begins after it
 			break
 		}
 		if size += uint64(len(entry.Data)); size > r.config.SnapshotBytes {
@@ -98,14 +99,14 @@ type lockTable struct {
 // the node needs at its next start.
 func (t *lockTable) Restore(from io.ReadCloser) error {
 	err := t.FSM.Restore(from)
-	sent := t.replica.Transport.Installing.Load()
-	if err == nil || sent == nil || t.replica.Stores.Discard == nil {
+	sent := t.replica.transport.Installing.Load()
+	if err == nil || sent == nil || t.replica.stores.Discard == nil {
 		return err
 	}
-	snapshots, listing := t.replica.Stores.Snapshots.List()
+	snapshots, listing := t.replica.stores.Snapshots.List()
 	for _, s := range snapshots { // the newest first
 		if s.Index == sent.LastLogIndex && s.Term == sent.LastLogTerm {
-			return errors.Join(err, t.replica.Stores.Discard(s.ID))
+			return errors.Join(err, t.replica.stores.Discard(s.ID))
 		}
 	}
 	return errors.Join(err, listing)
@@ -116,6 +117,20 @@ func (r *Replica) hasLostSnapshot(index uint64) bool {
 	if index == 0 {
 		return false
 	}
-	newestFirst, err := r.Stores.Snapshots.List()
+	newestFirst, err := r.stores.Snapshots.List()
 	return err == nil && (len(newestFirst) == 0 || newestFirst[0].Index < index)
+}
+
+// LastSnapshot returns the index and the time of the newest snapshot, zeros if there is none. It reads
+// from the disk.
+func (r *Replica) LastSnapshot() (index uint64, taken time.Time) {
+	newestFirst, _ := r.stores.Snapshots.List() // the store logs an error
+	if len(newestFirst) == 0 {
+		return 0, taken
+	}
+	var ms int64 // only the name contains the time
+	if _, err := fmt.Sscanf(newestFirst[0].ID, "%d-%d-%d", new(int64), new(int64), &ms); err == nil {
+		taken = time.UnixMilli(ms)
+	}
+	return newestFirst[0].Index, taken
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"time"
 
 	"lockd/cluster/internal/election"
@@ -15,12 +16,14 @@ import (
 	"lockd/cluster/quiesce"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
+	"lockd/gate"
+	"lockd/internal/limiter"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
-// Config configures a Replica. Its functions must not block.
+// Config configures a Replica. Its functions, except Reader, must not block.
 type Config struct {
 	// Storage says where the stores are. Start sets its WriteTimeout, Logger, Watch and OnFatal.
 	Storage raftstore.Config
@@ -28,6 +31,7 @@ type Config struct {
 	Network raft.Transport
 	// These are as in cluster.Config.
 	SnapshotEntries, SnapshotBytes, TrailingLogs uint64
+	Reader                                       func(view *gate.View, index uint64, left TTLLeft, query []byte) []byte
 	// Logger is the parent of the loggers of raft and the FSM.
 	Logger hclog.Logger
 
@@ -38,104 +42,111 @@ type Config struct {
 	Applied func(entry *fsm.Applied, replayed bool)
 	// Restored is told when a snapshot has replaced the table. term is the latest one in it.
 	Restored func(index, term uint64)
-	// Accepted and Heard are as in rafttransport.Config.
+	// Accepted is as in rafttransport.Config.
 	Accepted func(request *raft.AppendEntriesRequest, member raft.ServerID, sent time.Time)
-	Heard    func(term, commit uint64, now time.Time)
 }
 
 // New returns a Replica that has not started. The other parts of a node can be built on it.
 func New(e *env.Env) *Replica {
-	r := &Replica{env: e, logLock: make(chan struct{}, 1)}
-	r.Detector = election.NewDetector(e.Timing.Heartbeat, r.LeaderChanged.Notify)
+	readers := max(1, runtime.GOMAXPROCS(0)/2)
+	r := &Replica{env: e, reading: limiter.New(readers, readers), logLock: make(chan struct{}, 1)}
+	r.freshness.term = func() uint64 { return r.votes.Term() }
+	r.freshness.applied = func() (index, term uint64) {
+		if t := r.LatestTerm(); t != nil {
+			term = t.Number
+		}
+		return r.Applied(), term
+	}
+	r.detector = election.NewDetector(e.Timing.Heartbeat, r.leaderChanged.Notify)
 	return r
 }
 
 // Start opens the stores and starts raft. It returns while the table still catches up.
 func (r *Replica) Start(config Config) error {
 	r.config = config
-	r.FSM = fsm.New(fsm.Config{Logger: config.Logger.Named("fsm"), OnApply: r.applied, OnRestore: r.restored})
+	r.fsm = fsm.New(fsm.Config{Logger: config.Logger.Named("fsm"), OnApply: r.applied, OnRestore: r.restored})
 	storage, failed := config.Storage, make(chan error, 1)
-	storage.WriteTimeout, storage.Logger, storage.Watch = r.env.Timing.StuckWrite, r.env.Logger, r.Disk.Watch
+	storage.WriteTimeout, storage.Logger, storage.Watch = r.env.Timing.StuckWrite, r.env.Logger, r.disk.Watch
 	storage.OnFatal = func(err error) {
 		failed <- err
 		r.env.Fatal(err)
 	}
 	var err error
-	if r.Stores, err = raftstore.Open(storage); err != nil {
+	if r.stores, err = raftstore.Open(storage); err != nil {
 		return err
 	}
 	if err := r.startRaft(failed); err != nil {
 		// After a failed write another one may hang, and Close with it.
-		if r.Stores.Close != nil && !errors.Is(err, raftstore.ErrWriteFailed) {
-			err = errors.Join(err, r.Stores.Close())
+		if r.stores.Close != nil && !errors.Is(err, raftstore.ErrWriteFailed) {
+			err = errors.Join(err, r.stores.Close())
 		}
 		return err
 	}
 	r.env.Loop(r.takeSnapshots)
-	r.env.Loop(r.Transport.Campaign)
+	r.env.Loop(r.transport.Campaign)
 	return nil
 }
 
 // startRaft starts raft and begins to pass it the messages of the other nodes. It stores the term
 // first, so that a node whose disk takes no writes does not start. failed says that a write hangs.
 func (r *Replica) startRaft(failed <-chan error) (err error) {
-	if err := cmp.Or(r.config.Opened(r.Stores.Stable), r.loadLevel()); err != nil {
+	if err := cmp.Or(r.config.Opened(r.stores.Stable), r.loadLevel()); err != nil {
 		return err
 	}
-	if r.Log, err = parallelwrite.New(r.Stores.Log); err != nil {
+	if r.log, err = parallelwrite.New(r.stores.Log); err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
-	if r.replayed, err = r.Log.LastIndex(); err != nil {
+	if r.replayed, err = r.log.LastIndex(); err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
-	cached, err := raft.NewLogCache(logCacheEntries, r.Log)
+	cached, err := raft.NewLogCache(logCacheEntries, r.log)
 	if err != nil {
 		return fmt.Errorf("log cache: %w", err)
 	}
-	if r.Votes, err = votestore.New(r.Stores.Stable, r.saveVote); err != nil {
+	if r.votes, err = votestore.New(r.stores.Stable, r.saveVote); err != nil {
 		return fmt.Errorf("read the vote: %w", err)
 	}
 	select {
-	case <-r.Votes.Saved().Done():
-		err = r.Votes.Saved().Wait()
+	case <-r.votes.Saved().Done():
+		err = r.votes.Saved().Wait()
 	case err = <-failed:
 	}
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	r.pacer = quiesce.New(r.idleInterval())
-	r.Transport = rafttransport.New(r.env, rafttransport.Config{
-		Network: r.config.Network, Log: r.Log, Entries: cached, Votes: r.Votes, Pacer: r.pacer,
-		Detector: r.Detector, Disk: &r.Disk, Level: r.Level, Applied: r.FSM.Applied, CheckSpace: r.checkSpace,
-		Accepted: r.config.Accepted, Heard: r.config.Heard,
+	r.transport = rafttransport.New(r.env, rafttransport.Config{
+		Network: r.config.Network, Log: r.log, Entries: cached, Votes: r.votes, Pacer: r.pacer,
+		Detector: r.detector, Disk: &r.disk, Level: r.Level, Applied: r.fsm.Applied, CheckSpace: r.checkSpace,
+		Accepted: r.config.Accepted, Heard: r.freshness.heard,
 	})
-	r.Raft, err = raft.NewRaft(r.raftConfig(), r.Log.FSM(&lockTable{r.FSM, r}), r.Votes.Log(r.pacer.Log(cached)),
-		r.Votes, r.Votes.Snapshots(r.Stores.Snapshots), r.Transport)
+	r.raft, err = raft.NewRaft(r.raftConfig(), r.log.FSM(&lockTable{r.fsm, r}), r.votes.Log(r.pacer.Log(cached)),
+		r.votes, r.votes.Snapshots(r.stores.Snapshots), r.transport)
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	r.readLoggedUsers()
 	// The transport changes only timeouts, and keeps them valid.
-	r.Transport.Open(r.Raft, func(change func(*raft.ReloadableConfig)) { _ = r.Reload(change) })
+	r.transport.Open(r.raft, func(change func(*raft.ReloadableConfig)) { _ = r.reload(change) })
 	return nil
 }
 
 func (r *Replica) saveVote(v raftstore.Vote) error {
-	if err := r.Log.BeginTerm(v.Term); err != nil {
+	if err := r.log.BeginTerm(v.Term); err != nil {
 		return err
 	}
-	return raftstore.SaveVote(r.Stores.Stable, v)
+	return raftstore.SaveVote(r.stores.Stable, v)
 }
 
 // Stop stops raft and closes the stores. All work in progress must be over, because raft forgets some
 // futures when it stops.
 func (r *Replica) Stop(ctx context.Context) error {
 	stopped := make(chan error, 1)
-	future := r.Raft.Shutdown()
+	future := r.raft.Shutdown()
 	go func() {
 		err := future.Error()
 		// A write that failed was reported as fatal already.
-		_, _ = r.Log.Flush(), r.Votes.Saved().Wait()
+		_, _ = r.log.Flush(), r.votes.Saved().Wait()
 		stopped <- err
 	}()
 	select {
@@ -146,9 +157,9 @@ func (r *Replica) Stop(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("shutdown: raft: %w", ctx.Err())
 	}
-	r.Transport.Stop()
-	if r.Stores.Close != nil {
-		if err := r.Stores.Close(); err != nil {
+	r.transport.Stop()
+	if r.stores.Close != nil {
+		if err := r.stores.Close(); err != nil {
 			return fmt.Errorf("close the stores: %w", err)
 		}
 	}

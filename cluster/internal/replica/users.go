@@ -21,17 +21,20 @@ func (r *Replica) Users() *access.Registry {
 	if logged := r.loggedUsers.Load(); logged != nil {
 		return logged.registry
 	}
-	return r.FSM.Users()
+	return r.fsm.Users()
 }
+
+// UsersChanged returns a channel that is closed when Users may return something else.
+func (r *Replica) UsersChanged() <-chan struct{} { return r.usersChanged.Changed() }
 
 // readLoggedUsers looks through the entries after the snapshot, before the first message of another node.
 func (r *Replica) readLoggedUsers() {
-	view, restored := r.FSM.View()
+	view, restored := r.fsm.View()
 	logged := loggedUsers{registry: access.Of(view)}
 	var entry raft.Log
 	for index := restored + 1; index <= r.replayed; index++ {
 		// An entry that cannot be read is reported when it is to be applied.
-		if r.Log.GetLog(index, &entry) != nil || entry.Type != raft.LogCommand {
+		if r.log.GetLog(index, &entry) != nil || entry.Type != raft.LogCommand {
 			continue
 		}
 		if batch, err := fsm.DecodeBatch(entry.Data); err == nil && len(batch.Access) > 0 {
@@ -46,7 +49,7 @@ func (r *Replica) readLoggedUsers() {
 	}
 	if logged.index > 0 {
 		r.loggedUsers.Store(&logged)
-		r.noteUsers(r.FSM.Applied(), 0, false) // a cluster of one may have elected itself already
+		r.noteUsers(r.fsm.Applied(), 0, false) // a cluster of one may have elected itself already
 	}
 }
 
@@ -58,6 +61,6 @@ func (r *Replica) noteUsers(index, term uint64, changed bool) {
 		changed = true
 	}
 	if changed {
-		r.UsersChanged.Notify()
+		r.usersChanged.Notify()
 	}
 }

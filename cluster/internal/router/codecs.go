@@ -10,7 +10,7 @@ import (
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/outcomes"
-	"lockd/cluster/internal/reads"
+	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/fsm"
 	"lockd/gate"
@@ -23,34 +23,38 @@ import (
 // MaxKeepaliveIDs bounds the sessions of one keepalive message between nodes.
 const MaxKeepaliveIDs = 4096
 
-var readRequest = rpc.Codec[reads.Request]{
-	Append: func(b []byte, r reads.Request) []byte { return append(b, r.Encode()...) },
-	Decode: func(d *rpc.Decoder) reads.Request { return reads.Request{Encoded: d.Rest()} },
+var readRequest = rpc.Codec[replica.ReadRequest]{
+	Append: func(b []byte, r replica.ReadRequest) []byte { return append(b, r.Encode()...) },
+	Decode: func(d *rpc.Decoder) replica.ReadRequest { return replica.ReadRequest{Encoded: d.Rest()} },
 }
 
-var readResponse = rpc.Codec[reads.Response]{
-	Append: func(b []byte, r reads.Response) []byte { return append(rpc.AppendNumbers(b, r.Index), r.Answer...) },
-	Decode: func(d *rpc.Decoder) reads.Response { return reads.Response{Index: d.Number(), Answer: d.Rest()} },
+var readResponse = rpc.Codec[replica.ReadResponse]{
+	Append: func(b []byte, r replica.ReadResponse) []byte {
+		return append(rpc.AppendNumbers(b, r.Index), r.Answer...)
+	},
+	Decode: func(d *rpc.Decoder) replica.ReadResponse {
+		return replica.ReadResponse{Index: d.Number(), Answer: d.Rest()}
+	},
 }
 
 // readRequests leaves out the queries that do not fit. The leader's response then lacks them, too.
-var readRequests = rpc.Codec[[]reads.Request]{
-	Append: func(b []byte, all []reads.Request) []byte {
-		for i := 0; i < len(all) && len(b) < reads.MaxBatchBytes; i++ {
+var readRequests = rpc.Codec[[]replica.ReadRequest]{
+	Append: func(b []byte, all []replica.ReadRequest) []byte {
+		for i := 0; i < len(all) && len(b) < replica.MaxReadBytes; i++ {
 			b = rpc.AppendBytes(b, all[i].Encode())
 		}
 		return b
 	},
-	Decode: func(d *rpc.Decoder) (all []reads.Request) {
-		for d.More() && len(all) < reads.MaxBatch {
-			all = append(all, reads.Request{Encoded: d.Bytes()})
+	Decode: func(d *rpc.Decoder) (all []replica.ReadRequest) {
+		for d.More() && len(all) < replica.MaxReads {
+			all = append(all, replica.ReadRequest{Encoded: d.Bytes()})
 		}
 		return all
 	},
 }
 
-var readResponses = rpc.Codec[[]reads.Response]{
-	Append: func(b []byte, all []reads.Response) []byte {
+var readResponses = rpc.Codec[[]replica.ReadResponse]{
+	Append: func(b []byte, all []replica.ReadResponse) []byte {
 		size := 0
 		for _, r := range all {
 			size += len(r.Answer) + 2*binary.MaxVarintLen64
@@ -61,9 +65,9 @@ var readResponses = rpc.Codec[[]reads.Response]{
 		}
 		return b
 	},
-	Decode: func(d *rpc.Decoder) (all []reads.Response) {
-		for d.More() && len(all) < reads.MaxBatch {
-			all = append(all, reads.Response{Index: d.Number(), Answer: d.Bytes()})
+	Decode: func(d *rpc.Decoder) (all []replica.ReadResponse) {
+		for d.More() && len(all) < replica.MaxReads {
+			all = append(all, replica.ReadResponse{Index: d.Number(), Answer: d.Bytes()})
 		}
 		return all
 	},

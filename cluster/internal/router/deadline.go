@@ -34,7 +34,7 @@ func (r *Router) AnswerDeadline(began time.Time) time.Time {
 
 // lastContact returns until when this node has led, or has counted on a leader or a candidate.
 func (r *Router) lastContact() time.Time {
-	if state := r.replica.Detector.State(); !state.IsWaiting() && r.leadership.Current() == nil {
+	if state := r.replica.Contact(); !state.IsWaiting() && r.leadership.Current() == nil {
 		return state.Until
 	}
 	return time.Now()
@@ -45,7 +45,7 @@ func (r *Router) IsElecting() bool {
 	if l := r.leadership.Current(); l != nil && !l.IsReady() {
 		return true
 	}
-	state, latest := r.replica.Detector.State(), r.replica.LatestTerm()
+	state, latest := r.replica.Contact(), r.replica.LatestTerm()
 	return state.IsWaiting() && (latest == nil || latest.Number < state.Term)
 }
 

@@ -6,7 +6,7 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/leader"
-	"lockd/cluster/internal/reads"
+	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
@@ -21,13 +21,13 @@ var ops = []interface{ handle(*Router, *rpc.Server) }{
 }
 
 // Read runs a query linearizably.
-var Read = Op[reads.Request, reads.Response]{
+var Read = Op[replica.ReadRequest, replica.ReadResponse]{
 	Method: method(rpc.KindRead, readRequest, readResponse),
 	run:    (*leader.Term).Read,
 }
 
 // readAll runs several queries linearizably, but may leave out the last ones. Router.Submit asks it.
-var readAll = Op[[]reads.Request, []reads.Response]{
+var readAll = Op[[]replica.ReadRequest, []replica.ReadResponse]{
 	Method: method(rpc.KindReads, readRequests, readResponses),
 	run:    (*leader.Term).ReadAll,
 }

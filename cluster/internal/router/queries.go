@@ -10,7 +10,7 @@ import (
 	"lockd/cluster/internal/collector"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/leader"
-	"lockd/cluster/internal/reads"
+	"lockd/cluster/internal/replica"
 )
 
 // queryPatience is how long queries wait at most for those before them to be answered.
@@ -18,9 +18,9 @@ const queryPatience = 3 * time.Millisecond
 
 // A Query is a read that may share a message with others.
 type Query struct {
-	reads.Request
+	Request replica.ReadRequest
 	// Done receives Nth and the response, once. It must not block. The errors are those of Retry.
-	Done func(nth int, response reads.Response, err error)
+	Done func(nth int, response replica.ReadResponse, err error)
 	Nth  int
 	// Context is done when the caller no longer waits. Done is called nevertheless.
 	Context context.Context
@@ -29,7 +29,7 @@ type Query struct {
 func (r *Router) newQueryCollector() *collector.Collector[Query] {
 	return collector.New(collector.Config[Query]{
 		Send: r.sendQueries, Spawn: r.env.Spawn, Patience: queryPatience,
-		MaxBatch: reads.MaxBatch, MaxPending: env.Unreserved(leader.MaxConfirmations),
+		MaxBatch: replica.MaxReads, MaxPending: env.Unreserved(leader.MaxConfirmations),
 	})
 }
 
@@ -37,7 +37,7 @@ func (r *Router) newQueryCollector() *collector.Collector[Query] {
 func (r *Router) Submit(queries ...Query) {
 	refused, err := r.queries.Add(queries...)
 	for _, q := range refused {
-		q.Done(q.Nth, reads.Response{}, err)
+		q.Done(q.Nth, replica.ReadResponse{}, err)
 	}
 }
 
@@ -46,7 +46,7 @@ func (r *Router) sendQueries(queries []Query) {
 	queries = slices.DeleteFunc(queries, func(q Query) bool {
 		err := q.Context.Err()
 		if err != nil {
-			q.Done(q.Nth, reads.Response{}, fmt.Errorf("%w: %w", env.ErrNoLeader, err))
+			q.Done(q.Nth, replica.ReadResponse{}, fmt.Errorf("%w: %w", env.ErrNoLeader, err))
 		}
 		return err != nil
 	})
@@ -54,10 +54,10 @@ func (r *Router) sendQueries(queries []Query) {
 		r.sendQuery(queries[0])
 		return
 	}
-	var responses []reads.Response
+	var responses []replica.ReadResponse
 	var err error
 	if len(queries) > 0 && r.replica.Level() >= env.TagsLevel {
-		requests := make([]reads.Request, len(queries))
+		requests := make([]replica.ReadRequest, len(queries))
 		for i := range queries {
 			requests[i] = queries[i].Request
 		}
@@ -70,7 +70,7 @@ func (r *Router) sendQueries(queries []Query) {
 	for i, q := range queries {
 		switch {
 		case err != nil:
-			q.Done(q.Nth, reads.Response{}, err)
+			q.Done(q.Nth, replica.ReadResponse{}, err)
 		case i < len(responses):
 			q.Done(q.Nth, responses[i], nil)
 		default:

@@ -49,11 +49,11 @@ func (l Leader) IsKnown() bool { return l != Leader{} }
 
 // Leader asks the detector and not raft, whose main loop may wait for the disk.
 func (r *Router) Leader() Leader {
-	state := r.replica.Detector.State()
+	state := r.replica.Contact()
 	if t := r.leadership.Current(); t != nil && t.IsReady() && t.Number() >= state.Term {
 		return Leader{Self: t}
 	}
-	if !state.IsCandidate && state.Member != r.env.ID && state.Term >= r.replica.Votes.Term() && state.IsWaiting() {
+	if r.replica.IsFollowing(state) {
 		return Leader{Peer: state.Member, Term: state.Term}
 	}
 	return Leader{}
@@ -121,7 +121,7 @@ func (r *Router) Retry(ctx context.Context, deadline Deadline, attempt func(cont
 	limited, cancel := deadline.Limit(ctx)
 	defer cancel()
 	for {
-		changed := r.replica.LeaderChanged.Changed()
+		changed := r.replica.LeaderChanged()
 		err := env.ErrNotApplied
 		if to := r.Leader(); to.IsKnown() {
 			err = attempt(limited, to)

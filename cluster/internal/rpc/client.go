@@ -25,24 +25,26 @@ type Link interface {
 	Send(member string, kind byte, payload []byte, answer func([]byte, bool, error)) (cancel func(), err error)
 }
 
+// Leaders says who leads. *replica.Replica implements it, and states the contract.
+type Leaders interface {
+	Contact() election.State
+	LeaderChanged() <-chan struct{}
+}
+
 // Client sends requests to other members. Any goroutine may call its methods.
 type Client struct {
 	Link
-	env           *env.Env
-	detector      *election.Detector
-	leaderChanged *env.Notifier
+	env     *env.Env
+	leaders Leaders
 
 	mu sync.Mutex
 	// roundTrips contains the last ones to each member, the newest first.
 	roundTrips map[raft.ServerID][3]time.Duration
 }
 
-// NewClient returns a Client. leaderChanged must be notified when detector may name another member.
-func NewClient(e *env.Env, link Link, detector *election.Detector, leaderChanged *env.Notifier) *Client {
-	return &Client{
-		Link: link, env: e, detector: detector, leaderChanged: leaderChanged,
-		roundTrips: make(map[raft.ServerID][3]time.Duration),
-	}
+// NewClient returns a Client.
+func NewClient(e *env.Env, link Link, leaders Leaders) *Client {
+	return &Client{Link: link, env: e, leaders: leaders, roundTrips: make(map[raft.ServerID][3]time.Duration)}
 }
 
 type response struct {
@@ -55,7 +57,7 @@ type response struct {
 // ErrOutcomeUnknown. Call gives up as soon as another member leads, unless it asks for the status.
 func (c *Client) Call(ctx context.Context, member raft.ServerID, kind byte, payload []byte) ([]byte, error) {
 	responses := make(chan response, 1)
-	term := c.detector.State().Term
+	term := c.leaders.Contact().Term
 	cancel, err := c.Send(string(member), kind, payload, func(payload []byte, _ bool, err error) {
 		select {
 		case responses <- response{member, payload, err}:
@@ -67,8 +69,8 @@ func (c *Client) Call(ctx context.Context, member raft.ServerID, kind byte, payl
 	}
 	defer cancel()
 	for {
-		changed := c.leaderChanged.Changed()
-		if s := c.detector.State(); kind != KindStatus && s.Term > term && !s.IsCandidate && s.Member != member {
+		changed := c.leaders.LeaderChanged()
+		if s := c.leaders.Contact(); kind != KindStatus && s.Term > term && !s.IsCandidate && s.Member != member {
 			return nil, fmt.Errorf("%w: %w", env.ErrOutcomeUnknown, env.ErrSuperseded)
 		}
 		select {

@@ -1,4 +1,4 @@
-package health
+package replica
 
 import (
 	"context"
@@ -15,15 +15,15 @@ import (
 // what is committed gets applied. A node that waits for its disk counts as working, because a
 // restart would not help it. Otherwise Alive returns an error when ctx is done. Then only a
 // restart helps.
-func (m *Monitor) Alive(ctx context.Context) error {
-	committed, applied := m.replica.Raft.CommitIndex(), m.replica.FSM.Applied()
+func (r *Replica) Alive(ctx context.Context) error {
+	committed, applied := r.raft.CommitIndex(), r.fsm.Applied()
 	ctx, cancel := context.WithCancel(ctx)
 	pinged := make(chan struct{})
 	var pinging sync.WaitGroup
 	defer pinging.Wait()
 	defer cancel()
 	pinging.Go(func() {
-		if m.replica.Transport.Ping(ctx) == nil {
+		if r.transport.Ping(ctx) == nil {
 			close(pinged)
 		}
 	})
@@ -33,11 +33,11 @@ func (m *Monitor) Alive(ctx context.Context) error {
 			waitsForPing = nil
 		default:
 		}
-		answered, advanced := waitsForPing == nil, m.replica.FSM.Applied() > applied
-		if advanced || answered && !m.hasUnapplied(applied, committed) || m.waitsForDisk() {
+		answered, advanced := waitsForPing == nil, r.fsm.Applied() > applied
+		if advanced || answered && !r.hasUnapplied(applied, committed) || r.waitsForDisk() {
 			return nil
 		}
-		switch err := m.env.Pause(ctx, waitsForPing); {
+		switch err := r.env.Pause(ctx, waitsForPing); {
 		case errors.Is(err, env.ErrShuttingDown):
 			return nil // Shutdown has a time limit of its own
 		case err != nil && !answered:
@@ -50,10 +50,10 @@ func (m *Monitor) Alive(ctx context.Context) error {
 
 // hasUnapplied reports whether an entry after applied, up to committed, is for the table. Raft keeps the
 // first entry of each term to itself.
-func (m *Monitor) hasUnapplied(applied, committed uint64) bool {
+func (r *Replica) hasUnapplied(applied, committed uint64) bool {
 	var entry raft.Log
 	for index := applied + 1; index <= committed; index++ {
-		if m.replica.Log.GetLog(index, &entry) != nil || entry.Type != raft.LogNoop {
+		if r.log.GetLog(index, &entry) != nil || entry.Type != raft.LogNoop {
 			return true
 		}
 	}
@@ -61,8 +61,8 @@ func (m *Monitor) hasUnapplied(applied, committed uint64) bool {
 }
 
 // waitsForDisk reports whether a slow write, or a snapshot of the leader, may hold up raft.
-func (m *Monitor) waitsForDisk() bool {
-	sent := m.replica.Transport.Installing.Load()
-	return m.replica.Disk.Figures().Waiting >= m.env.Timing.Stall ||
-		sent != nil && m.replica.FSM.Applied() < sent.LastLogIndex
+func (r *Replica) waitsForDisk() bool {
+	sent := r.transport.Installing.Load()
+	return r.disk.Figures().Waiting >= r.env.Timing.Stall ||
+		sent != nil && r.fsm.Applied() < sent.LastLogIndex
 }

@@ -1,15 +1,22 @@
-package reads
+package replica
 
 import (
 	"sync"
 	"time"
 )
 
-// Freshness tracks the latest time at which this node's table was the cluster's
+// CurrentAt returns the latest time at which this node's table was the cluster's latest, zero if none
+// is known. While the node leads, its term knows a later one.
+func (r *Replica) CurrentAt() time.Time { return r.freshness.at() }
+
+// WasCurrentAt records that the table contains all that was committed at that time.
+func (r *Replica) WasCurrentAt(at time.Time) { r.freshness.confirmed(at) }
+
+// freshness tracks the latest time at which this node's table was the cluster's
 // latest. A follower whose leader said at some time "committed up to i" has, once i
 // is applied, everything that was committed then. Contact with the leader is not
 // enough: heartbeats may arrive while entries do not.
-type Freshness struct {
+type freshness struct {
 	// term returns this node's own. applied returns the last entry in its table, and the latest term
 	// that has begun there.
 	term    func() uint64
@@ -23,9 +30,9 @@ type Freshness struct {
 	commit, commitTerm uint64
 }
 
-// Heard records a message of a leader that arrived now. Messages without a commit
+// heard records a message of a leader that arrived now. Messages without a commit
 // index, and those of former leaders, do not count.
-func (f *Freshness) Heard(term, commit uint64, now time.Time) {
+func (f *freshness) heard(term, commit uint64, now time.Time) {
 	if commit == 0 || term < f.term() {
 		return
 	}
@@ -37,8 +44,8 @@ func (f *Freshness) Heard(term, commit uint64, now time.Time) {
 	}
 }
 
-// Confirmed records that the table contains all that was committed at that time.
-func (f *Freshness) Confirmed(until time.Time) {
+// confirmed records that the table contains all that was committed at that time.
+func (f *freshness) confirmed(until time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if until.After(f.latest) {
@@ -47,7 +54,7 @@ func (f *Freshness) Confirmed(until time.Time) {
 }
 
 // update accepts the pending time if its entries are applied; f.mu is held.
-func (f *Freshness) update() {
+func (f *freshness) update() {
 	if f.pending.IsZero() {
 		return
 	}
@@ -60,8 +67,8 @@ func (f *Freshness) update() {
 	f.pending = time.Time{}
 }
 
-// At returns the latest time, zero if none is known.
-func (f *Freshness) At() time.Time {
+// at returns the latest time, zero if none is known.
+func (f *freshness) at() time.Time {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.update()
