@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 
+	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/compare"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/health"
 	"lockd/cluster/internal/leader"
-	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/proposer"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
@@ -34,7 +34,7 @@ type Node struct {
 	tables     *compare.Checker
 	leadership *leader.Leadership
 	router     *router.Router
-	outcomes   *outcomes.Tracker
+	outcomes   *batcher.Tracker
 	proposer   *proposer.Proposer
 	waiters    *proposer.Waiters
 	monitor    *health.Monitor
@@ -88,7 +88,7 @@ func Start(config Config) (*Node, error) {
 func newNode(config Config) *Node {
 	e := env.New(config.ID, env.Timing(config.Timing), config.Clock, config.Logger.Named("cluster"), config.OnFatal)
 	r := replica.New(e)
-	n := &Node{config: config, env: e, replica: r, server: rpc.NewServer(e), outcomes: outcomes.NewTracker()}
+	n := &Node{config: config, env: e, replica: r, server: rpc.NewServer(e), outcomes: batcher.NewTracker()}
 	n.peers = rpc.NewClient(e, config.Link, r)
 	n.tables = compare.New(e, r, n.peers, n.server, config.DataDir)
 	n.leadership = leader.New(e, r, n.server, leader.Config{

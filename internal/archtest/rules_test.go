@@ -63,16 +63,13 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "log", "log/slog"},
 	},
 	// These parts of a node work without raft, and without the other parts.
-	"cluster/internal/batcher": {
-		inside: []string{"cluster/internal/env", "cluster/internal/outcomes", "cluster/internal/waits", "gate"},
-	},
+	"cluster/internal/batcher": {inside: []string{"cluster/internal/env", "fsm", "gate"},
+		never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/internal/events": {inside: []string{"cluster/internal/env", "fsm", "gate"}},
-	"cluster/internal/waits":  {inside: []string{"gate"}},
 
 	"cluster/internal/env": {inside: []string{"gate", waitgroup}, outside: []string{raft, hclog},
 		never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/internal/election": {outside: []string{raft, hclog}, never: []string{"net", "os", "log", "log/slog"}},
-	"cluster/internal/outcomes": {inside: []string{"fsm", "gate"}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/internal/votestore": {inside: []string{"cluster/raftstore"}, outside: []string{raft},
 		never: []string{"net", "os", "log", "log/slog"}},
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/waits"
 	"lockd/gate"
 )
 
@@ -315,10 +314,10 @@ func TestAbandonedProposalCancelsItsReservation(t *testing.T) {
 	if a, abandoned := p.Abandon(nil); !abandoned || !errors.Is(a.Err, env.ErrOutcomeUnknown) {
 		t.Errorf("abandoned %t, error %v", abandoned, a.Err)
 	}
-	r := waits.NewRegistry()
+	r := NewRegistry()
 	r.Reserve(3)
 	p.Finish(Result{Result: &gate.Result{Code: gate.Queued, Request: 3}, Waits: r})
-	r.Trigger(3, waits.Late{Result: &gate.Result{}})
+	r.Trigger(3, Late{Result: &gate.Result{}})
 	if r.Len() != 0 {
 		t.Error("the reservation is still there")
 	}

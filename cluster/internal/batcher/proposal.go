@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/outcomes"
-	"lockd/cluster/internal/waits"
 	"lockd/gate"
 )
 
@@ -20,7 +18,7 @@ type Proposal struct {
 	Forwarded bool
 	// Tag identifies this attempt in the log, and Term is the only one in which it may be applied.
 	// They are zero below env.TagsLevel, and for a command of this node until it is sent.
-	Tag  outcomes.Tag
+	Tag  Tag
 	Term uint64
 	// Client names the user or address whose turn the command takes. It is empty if Forwarded is set.
 	Client string
@@ -46,7 +44,7 @@ type Result struct {
 	Result *gate.Result
 	Index  uint64
 	// Waits will get the final result if the request is queued.
-	Waits *waits.Registry
+	Waits *Registry
 	Err   error
 }
 

@@ -111,6 +111,6 @@ func (e *Env) Wait(ctx context.Context, calls *waitgroup.Group) error {
 // with acquires does not make others lose their locks, or keep them from releasing.
 func Unreserved(limit int) int { return limit - limit/4 }
 
-// TagsLevel is the level (rule 18) from which commands carry tags (package outcomes), queries share a
+// TagsLevel is the level (rule 18) from which commands carry tags (batcher.Tracker), queries share a
 // message, followers take long messages, and an idle leader may send fewer.
 const TagsLevel = 2

@@ -8,7 +8,6 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/compare"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/replica"
 	"lockd/gate"
 	"lockd/internal/memberid"
@@ -84,7 +83,7 @@ func (a *admission) checkFence(p *batcher.Proposal) error {
 }
 
 // fence has checkFence refuse the commands up to last. The caller holds Replica.LockLog.
-func (a *admission) fence(last outcomes.Tag) error {
+func (a *admission) fence(last batcher.Tag) error {
 	before, known := a.fences[last.Origin]
 	if !known && len(a.fences) >= maxFences {
 		return env.ErrOverloaded

@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
-	"lockd/cluster/internal/waits"
 	"lockd/cluster/readindex"
 	"lockd/fsm"
 	"lockd/gate"
@@ -72,7 +72,7 @@ func (l *Leadership) Run() {
 func (l *Leadership) Begin(number uint64) *Term {
 	e, r := l.env, l.replica
 	t := &Term{
-		env: e, replica: r, config: l.config, number: number, waits: waits.NewRegistry(),
+		env: e, replica: r, config: l.config, number: number, waits: batcher.NewRegistry(),
 		mayTransfer: make(chan struct{}), surveyed: make(chan struct{}), membersChanged: make(chan struct{}, 1),
 		progress: progress{env: e, replica: r, members: make(map[raft.ServerID]Progress)},
 		admission: admission{

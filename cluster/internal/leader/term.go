@@ -13,10 +13,8 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/compare"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
-	"lockd/cluster/internal/waits"
 	"lockd/cluster/readindex"
 	"lockd/fsm"
 	"lockd/fsm/access"
@@ -59,7 +57,7 @@ type Term struct {
 	progress  progress
 	timers    *timers
 	// waits gets the final results of the requests that are queued in this term.
-	waits      *waits.Registry
+	waits      *batcher.Registry
 	admission  admission
 	goroutines sync.WaitGroup
 }
@@ -103,7 +101,7 @@ func (t *Term) Append(batch []*batcher.Proposal, track func([]*batcher.Proposal)
 		entry.Commands[i] = p.Encoded
 		size += len(p.Encoded) + binary.MaxVarintLen32 + 1
 		if isTagged {
-			entry.Term, entry.Spans = t.number, outcomes.AppendTag(entry.Spans, p.Tag)
+			entry.Term, entry.Spans = t.number, batcher.AppendTag(entry.Spans, p.Tag)
 		}
 	}
 	began := clock()
@@ -150,7 +148,7 @@ func (t *Term) applied(a *fsm.Applied) {
 		}
 		for j := range outcome.EndedRequests {
 			result := outcome.EndedRequests[j].Result
-			t.waits.Trigger(outcome.EndedRequests[j].Request, waits.Late{Result: &result, Index: a.Index})
+			t.waits.Trigger(outcome.EndedRequests[j].Request, batcher.Late{Result: &result, Index: a.Index})
 		}
 	}
 	if setsTimers {
@@ -213,7 +211,7 @@ func (t *Term) confirm(ctx context.Context, mostWaiting int) error {
 func (t *Term) ConfirmedUntil() time.Time { return t.readIndex.ConfirmedUntil() }
 
 // Fence refuses the commands of another node up to the tag last from now on, and records that in the log.
-func (t *Term) Fence(term uint64, last outcomes.Tag) error {
+func (t *Term) Fence(term uint64, last batcher.Tag) error {
 	r := t.replica
 	if term != t.number || r.Level() < env.TagsLevel {
 		return env.ErrNotApplied
@@ -222,7 +220,7 @@ func (t *Term) Fence(term uint64, last outcomes.Tag) error {
 	err := t.admission.fence(last)
 	r.UnlockLog()
 	if err == nil {
-		_, err = r.Commit(&fsm.Batch{Term: term, Spans: outcomes.Fence(last)})
+		_, err = r.Commit(&fsm.Batch{Term: term, Spans: batcher.Fence(last)})
 	}
 	return err
 }

@@ -11,7 +11,6 @@ import (
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
-	"lockd/cluster/internal/waits"
 
 	"github.com/hashicorp/raft"
 )
@@ -37,7 +36,7 @@ type forwardedBatch struct {
 	tracked *trackedBatch
 	// done is called when the next batch may follow.
 	done  func()
-	waits *waits.Registry
+	waits *batcher.Registry
 	timer router.Timer
 
 	mu sync.Mutex
@@ -51,7 +50,7 @@ type forwardedBatch struct {
 // send sends a batch to the leader. Its frames arrive on the link's goroutine.
 func (s *forwarder) send(to router.Leader, batch []*batcher.Proposal, tracked *trackedBatch, done func()) {
 	f := &forwardedBatch{
-		owner: s, peer: to.Peer, term: to.Term, batch: batch, tracked: tracked, done: done, waits: waits.NewRegistry(),
+		owner: s, peer: to.Peer, term: to.Term, batch: batch, tracked: tracked, done: done, waits: batcher.NewRegistry(),
 	}
 	size := 3 * binary.MaxVarintLen64
 	for _, p := range batch {
@@ -96,7 +95,7 @@ func (f *forwardedBatch) receive(payload []byte, last bool, err error) {
 		f.receiveFirst(d)
 	case frameLate: // without a result if the leader lost its term
 		if request, a := d.Number(), DecodeResult(d); d.Err == nil {
-			f.waits.Trigger(request, waits.Late{Result: a.Result, Index: a.Index})
+			f.waits.Trigger(request, batcher.Late{Result: a.Result, Index: a.Index})
 		}
 	default:
 		d.Fail()

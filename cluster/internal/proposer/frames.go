@@ -7,7 +7,6 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/rpc"
-	"lockd/cluster/internal/waits"
 	"lockd/fsm"
 )
 
@@ -30,7 +29,7 @@ func appendFirst(b []byte, term uint64, results []batcher.Result) []byte {
 	return b
 }
 
-func appendLate(b []byte, request uint64, late waits.Late) []byte {
+func appendLate(b []byte, request uint64, late batcher.Late) []byte {
 	b = rpc.AppendNumbers(append(b, frameLate), request)
 	if late.Result == nil {
 		return append(b, rpc.StatusNotApplied)

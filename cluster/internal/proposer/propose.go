@@ -11,7 +11,6 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/leader"
-	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
@@ -38,7 +37,7 @@ type Proposer struct {
 }
 
 // New returns a Proposer. log must be told of each entry that this node applies.
-func New(e *env.Env, r *replica.Replica, to *router.Router, link rpc.Link, log *outcomes.Tracker) *Proposer {
+func New(e *env.Env, r *replica.Replica, to *router.Router, link rpc.Link, log *batcher.Tracker) *Proposer {
 	p := &Proposer{env: e, replica: r, router: to, tracker: tracker{e, r, to, log}}
 	p.forwarder = &forwarder{env: e, router: to, link: link, open: make(map[*forwardedBatch]struct{})}
 	grows := func(cmd *gate.Command) bool {

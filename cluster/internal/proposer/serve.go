@@ -9,7 +9,6 @@ import (
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
-	"lockd/cluster/internal/waits"
 	"lockd/fsm"
 	"lockd/gate"
 )
@@ -105,11 +104,11 @@ func (s *servedBatch) record(i int, a batcher.Result) {
 
 // register has the late frames sent as the results come, while the other node is there.
 func (s *servedBatch) register() {
-	var registered []*waits.Registration
+	var registered []*batcher.Registration
 	for _, a := range s.results {
 		if a.IsQueued() {
 			request := a.Result.Request
-			r := a.Waits.NewRegistration(request, func(late waits.Late) { s.late(request, late) })
+			r := a.Waits.NewRegistration(request, func(late batcher.Late) { s.late(request, late) })
 			r.Register()
 			registered = append(registered, r)
 		}
@@ -126,7 +125,7 @@ func (s *servedBatch) register() {
 	}
 }
 
-func (s *servedBatch) late(request uint64, late waits.Late) {
+func (s *servedBatch) late(request uint64, late batcher.Late) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting--

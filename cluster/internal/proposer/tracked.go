@@ -7,10 +7,8 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
-	"lockd/cluster/internal/waits"
 	"lockd/gate"
 )
 
@@ -20,14 +18,14 @@ type tracker struct {
 	env     *env.Env
 	replica *replica.Replica
 	router  *router.Router
-	log     *outcomes.Tracker
+	log     *batcher.Tracker
 }
 
 // trackedBatch is the tagged commands of a batch that is on its way into the log. A nil trackedBatch
 // tracks nothing.
 type trackedBatch struct {
 	*tracker
-	tags      *outcomes.Batch
+	tags      *batcher.Batch
 	term      uint64
 	proposals []*batcher.Proposal
 }
@@ -56,7 +54,7 @@ func (k *tracker) track(term uint64, batch []*batcher.Proposal) *trackedBatch {
 }
 
 // settle finishes the nth command, unless it has a result already.
-func (t *trackedBatch) settle(nth int, o outcomes.Outcome) {
+func (t *trackedBatch) settle(nth int, o batcher.Outcome) {
 	a := batcher.Result{Result: o.Result, Index: o.Index}
 	switch {
 	case o.Unknown:
@@ -64,7 +62,7 @@ func (t *trackedBatch) settle(nth int, o outcomes.Outcome) {
 	case o.Result == nil:
 		a.Err = env.ErrNotInLog
 	case a.IsQueued():
-		a.Waits = waits.NewRegistry() // it knows no request, so the waiter resumes it at the leader
+		a.Waits = batcher.NewRegistry() // it knows no request, so the waiter resumes it at the leader
 	}
 	t.proposals[nth].Finish(a)
 }

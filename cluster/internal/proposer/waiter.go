@@ -10,7 +10,6 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/leader"
-	"lockd/cluster/internal/waits"
 	"lockd/fsm"
 	"lockd/gate"
 )
@@ -40,7 +39,7 @@ type Waiter struct {
 	mu           sync.Mutex
 	closed       bool
 	request      uint64
-	registration *waits.Registration
+	registration *batcher.Registration
 	// session is renewed by this node while the request waits, because it is private to the request: no
 	// client knows of it. renewal is nil if there is none.
 	session gate.SessionID
@@ -96,7 +95,7 @@ func (s *Waiters) Close() {
 
 // Start begins the wait in the registry of the result that was passed to Add. The waiter is closed when
 // ctx is done.
-func (w *Waiter) Start(ctx context.Context, registry *waits.Registry) {
+func (w *Waiter) Start(ctx context.Context, registry *batcher.Registry) {
 	w.mu.Lock()
 	if !w.closed {
 		w.stopWatching = context.AfterFunc(ctx, w.Close)
@@ -130,7 +129,7 @@ func (w *Waiter) renewSession(pause time.Duration) {
 }
 
 // register waits in the registry of the leader that queued the request.
-func (w *Waiter) register(registry *waits.Registry) {
+func (w *Waiter) register(registry *batcher.Registry) {
 	w.mu.Lock()
 	r := registry.NewRegistration(w.request, w.told)
 	w.registration = r
@@ -142,7 +141,7 @@ func (w *Waiter) register(registry *waits.Registry) {
 }
 
 // told passes on the final result. If there is none because the leader was lost, it has the request resumed.
-func (w *Waiter) told(late waits.Late) {
+func (w *Waiter) told(late batcher.Late) {
 	if late.Result == nil {
 		w.owner.resumes.push(w.client, w.Resume)
 		return

@@ -9,7 +9,6 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/leader"
-	"lockd/cluster/internal/outcomes"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/fsm"
@@ -152,14 +151,14 @@ var (
 // Attempt is the tag of a command, and the term for which it is meant.
 type Attempt struct {
 	Term uint64
-	Tag  outcomes.Tag
+	Tag  batcher.Tag
 }
 
 // AttemptCodec encodes an Attempt, also at the start of a batch of forwarded commands.
 var AttemptCodec = rpc.Codec[Attempt]{
 	Append: func(b []byte, a Attempt) []byte { return rpc.AppendNumbers(b, a.Term, a.Tag.Origin, a.Tag.Number) },
 	Decode: func(d *rpc.Decoder) Attempt {
-		return Attempt{d.Number(), outcomes.Tag{Origin: d.Number(), Number: d.Number()}}
+		return Attempt{d.Number(), batcher.Tag{Origin: d.Number(), Number: d.Number()}}
 	},
 }
 

@@ -1,4 +1,4 @@
-package outcomes
+package batcher
 
 import (
 	"fmt"
@@ -9,8 +9,8 @@ import (
 	"lockd/gate"
 )
 
-// entry is one with these tags. The result of each command counts its place in the entry.
-func entry(index, term uint64, tags ...Tag) *fsm.Applied {
+// entryOf returns an entry with these tags. The result of each command counts its place in the entry.
+func entryOf(index, term uint64, tags ...Tag) *fsm.Applied {
 	a := &fsm.Applied{Index: index, Term: term}
 	for i, tag := range tags {
 		a.Spans = AppendTag(a.Spans, tag)
@@ -27,33 +27,33 @@ func TestTheLogSettlesABatch(t *testing.T) {
 	}{
 		"nothing of it, in the same term": {func(r *Tracker, b *Batch) {
 			b.Doubt()
-			r.Applied(entry(7, 5,
+			r.Applied(entryOf(7, 5,
 				Tag{}))
 		}, ""},
 		"all of it, and an answer may come": {func(r *Tracker, b *Batch) {
-			r.Applied(entry(7, 5, b.Tag(0),
+			r.Applied(entryOf(7, 5, b.Tag(0),
 				b.Tag(1)))
 		}, ""},
 		"all of it, among others": {func(r *Tracker, b *Batch) {
-			r.Applied(entry(7, 5, Tag{}, Tag{3, b.first}, b.Tag(-1), b.Tag(0)))
-			r.Applied(entry(8, 5, b.Tag(1), b.Tag(2)))
+			r.Applied(entryOf(7, 5, Tag{}, Tag{3, b.first}, b.Tag(-1), b.Tag(0)))
+			r.Applied(entryOf(8, 5, b.Tag(1), b.Tag(2)))
 			b.Doubt()
 		}, "7.3 8.0"},
 		"a part, then a later term": {func(r *Tracker, b *Batch) {
-			r.Applied(entry(7, 5,
+			r.Applied(entryOf(7, 5,
 				b.Tag(1)))
-			r.Applied(entry(8, 6))
+			r.Applied(entryOf(8, 6))
 		}, "no 7.0"},
 		"a fence":                   {func(r *Tracker, b *Batch) { r.Applied(fence(b.Tag(1))) }, "no no"},
 		"a fence of an earlier one": {func(r *Tracker, b *Batch) { r.Applied(fence(b.Tag(-1))) }, ""},
 		"a fence of another node":   {func(r *Tracker, b *Batch) { r.Applied(fence(Tag{3, 99})) }, ""},
 		"a snapshot": {func(r *Tracker, b *Batch) {
 			r.Restored(5)
-			r.Applied(entry(8, 5,
+			r.Applied(entryOf(8, 5,
 				b.Tag(1)))
-			r.Applied(entry(9, 6))
+			r.Applied(entryOf(9, 6))
 		}, "? 8.0"},
-		"forgotten": {func(r *Tracker, b *Batch) { b.Forget(); r.Applied(entry(8, 6)) }, ""},
+		"forgotten": {func(r *Tracker, b *Batch) { b.Forget(); r.Applied(entryOf(8, 6)) }, ""},
 	} {
 		var got []string
 		tracker := NewTracker()

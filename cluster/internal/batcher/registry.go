@@ -1,4 +1,4 @@
-package waits
+package batcher
 
 import (
 	"sync"
@@ -16,6 +16,9 @@ type Late struct {
 // Registry passes late responses to the callers that wait for them. A response can come
 // before its waiter has registered, so a place is reserved for each command that is
 // answered Queued. Each reservation needs one call of Register or Cancel.
+//
+// There is a Registry for each term on the leader, and one for each forwarded batch on a follower. When
+// the leader is lost, the registry closes, and its waiters resume their requests at the next leader.
 type Registry struct {
 	mu       sync.Mutex
 	requests map[uint64]*entry

@@ -1,4 +1,4 @@
-package outcomes
+package batcher
 
 import (
 	"math/rand/v2"
@@ -39,7 +39,14 @@ type Outcome struct {
 	Unknown bool
 }
 
-// Tracker follows the batches of one process. Any goroutine may call its methods.
+// Tracker finds out from this node's own log what became of commands whose answer was lost. Any goroutine
+// may call its methods.
+//
+// Each command that a node sends has a Tag, and is meant for one term. The leader writes the tags into
+// the log entry, and the entry counts in that term only (fsm.Batch.Term). Every node applies the log.
+// So a node that sees the tag has the result. A node that reaches a later term without having seen the
+// tag knows that the command will never be applied. The same holds when it reaches a fence: an entry by
+// which the leader promises, at the node's request, to take no more of its commands up to some number.
 type Tracker struct {
 	origin uint64
 
