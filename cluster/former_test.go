@@ -60,13 +60,15 @@ func TestALeaderThatVotedForAnotherConfirmsNothing(t *testing.T) {
 	})
 }
 
-// one is a batch of one command, as the batcher sends it.
-func one(cmd *gate.Command) (batch []*batcher.Proposal, came chan batcher.Result) {
+// one is a batch of one command, as it leaves the queue.
+func one(cmd *gate.Command) (batch *batcher.Batch, came chan batcher.Result) {
 	came = make(chan batcher.Result, 1)
 	p := &batcher.Proposal{Command: cmd, Encoded: fsm.AppendCommand(nil, cmd)}
 	p.Done = func(_ int, v batcher.Result) { came <- v }
-	p.MarkSent()
-	return []*batcher.Proposal{p}, came
+	queue := batcher.New(time.Now, nil, nil)
+	queue.Put(p)
+	batch, _ = queue.Next(batcher.NewWindow(true), nil)
+	return batch, came
 }
 
 // If leadership is lost and won again within a moment, the node sees one change. A
@@ -87,7 +89,7 @@ func TestCommandThatEntersTheLogInALaterTermIsNotApplied(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		batch, came := one(acquire("run-1", "k"))
-		leader.proposer.RouteTo(router.Leader{Self: former}).Send(batch, func() {})
+		leader.proposer.Send(router.Leader{Self: former}, batch)
 		wantError(t, (<-came).Err, env.ErrNotApplied)
 		if view, _ := leader.replica.View(); view.Size().Holds > 0 {
 			t.Error("the command was applied")

@@ -32,11 +32,12 @@ func TestABatchCanFailWhileItIsBeingSent(t *testing.T) {
 				}
 			}
 		})
-		route := n.proposer.RouteTo(router.Leader{Peer: n2, Term: n.replica.RaftTerm()})
+		to := router.Leader{Peer: n2, Term: n.replica.RaftTerm()}
 		for range 10_000 {
 			batch, answers := one(release("run-1", "k"))
-			batch[0].Command.Session.Number, batch[0].Command.Seq = 1, 1 // so that it does not wait for the log
-			route.Send(batch, func() {})
+			cmd := batch.Proposals[0].Command
+			cmd.Session.Number, cmd.Seq = 1, 1 // so that it does not wait for the log
+			n.proposer.Send(to, batch)
 			if v := <-answers; v.Err == nil {
 				t.Fatal("an answer from nowhere")
 			}

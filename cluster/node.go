@@ -32,9 +32,9 @@ type Node struct {
 	peers      *rpc.Client
 	server     *rpc.Server
 	tables     *compare.Checker
+	tracker    *batcher.Tracker
 	leadership *leader.Leadership
 	router     *router.Router
-	outcomes   *batcher.Tracker
 	proposer   *proposer.Proposer
 	waiters    *proposer.Waiters
 	monitor    *health.Monitor
@@ -88,15 +88,15 @@ func Start(config Config) (*Node, error) {
 func newNode(config Config) *Node {
 	e := env.New(config.ID, env.Timing(config.Timing), config.Clock, config.Logger.Named("cluster"), config.OnFatal)
 	r := replica.New(e)
-	n := &Node{config: config, env: e, replica: r, server: rpc.NewServer(e), outcomes: batcher.NewTracker()}
+	n := &Node{config: config, env: e, replica: r, server: rpc.NewServer(e), tracker: batcher.NewTracker()}
 	n.peers = rpc.NewClient(e, config.Link, r)
 	n.tables = compare.New(e, r, n.peers, n.server, config.DataDir)
 	n.leadership = leader.New(e, r, n.server, leader.Config{
-		Peers: n.peers, Tables: n.tables,
+		Peers: n.peers, Tables: n.tables, Tracker: n.tracker,
 		ClientURL: config.ClientURL, RequireTokens: config.Closed, Committed: config.Observer.Committed,
 	})
 	n.router = router.New(e, r, n.leadership, n.peers, n.server)
-	n.proposer = proposer.New(e, r, n.router, config.Link, n.outcomes)
+	n.proposer = proposer.New(e, r, n.router, config.Link, n.tracker)
 	n.waiters = proposer.NewWaiters(n.proposer)
 	n.monitor = health.NewMonitor(e, r, n.router, n.peers, func() bool { return !n.currentAt().IsZero() })
 	n.reporter = health.NewReporter(n.monitor, n.server, config.ClientURL, config.Version, n.setup)
@@ -122,7 +122,7 @@ func (n *Node) Events() *EventLog { return &n.events }
 
 // applied is called with what each entry did, on the goroutine that applies the log. It must not block.
 func (n *Node) applied(a *fsm.Applied, replayed bool) {
-	n.outcomes.Applied(a)
+	n.tracker.Applied(a)
 	n.leadership.Applied(a)
 	if n.config.OnApply != nil {
 		n.config.OnApply(a)
@@ -150,7 +150,7 @@ func logBreaks(logger hclog.Logger, a *fsm.Applied) {
 // restored is called when a snapshot has replaced the table.
 func (n *Node) restored(index, term uint64) {
 	n.events.log.Restart(index)
-	n.outcomes.Restored(term)
+	n.tracker.Restored(term)
 }
 
 // Shutdown refuses new calls, transfers leadership to another member within three seconds, waits for the

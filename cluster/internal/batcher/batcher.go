@@ -9,8 +9,7 @@ import (
 	"lockd/gate"
 )
 
-// Batcher queues commands and sends them in batches: as one log entry if this node
-// leads, as one message to the leader if not. While as many batches are in flight as
+// Batcher queues commands and hands them out in batches. While as many batches are in flight as
 // the leader takes, the next one fills up.
 //
 // Group commit makes the batches larger. Callers that repeat their request as soon as
@@ -20,10 +19,6 @@ import (
 // and maxCommitDelay at most.
 type Batcher struct {
 	clock func() time.Time
-	// route returns where batches go at present; never nil.
-	route func() *Route
-	// rerouted returns a channel that is closed when route may return something else.
-	rerouted func() <-chan struct{}
 	// grows reports whether a command may let the lock table grow.
 	grows func(*gate.Command) bool
 	stop  <-chan struct{}
@@ -45,34 +40,9 @@ type Batcher struct {
 	contended  time.Time
 }
 
-// Route leads to one leader as seen from this node, for as long as it leads.
-type Route struct {
-	// Send sends the batch. It calls done when the next batch may follow, before it finishes any
-	// proposal.
-	Send func(batch []*Proposal, done func())
-	// slots holds a value for each batch in flight.
-	slots chan struct{}
-	// minCallers is how many callers must be missing for a batch to wait for them.
-	minCallers int
-}
-
-// LocalRoute returns a route into this node's own log.
-func LocalRoute(send func(batch []*Proposal, done func())) *Route {
-	return &Route{Send: send, slots: make(chan struct{}, MaxEntriesInFlight), minCallers: minLeaderCallers}
-}
-
-// RemoteRoute returns a route to another node.
-func RemoteRoute(send func(batch []*Proposal, done func())) *Route {
-	return &Route{Send: send, slots: make(chan struct{}, MaxFramesInFlight), minCallers: minFollowerCallers}
-}
-
-// New returns a Batcher, which sends nothing before Run. The parameters are described at its fields.
-func New(clock func() time.Time, route func() *Route, rerouted func() <-chan struct{}, grows func(*gate.Command) bool,
-	stop <-chan struct{},
-) *Batcher {
-	return &Batcher{
-		clock: clock, route: route, rerouted: rerouted, grows: grows, stop: stop, filled: make(chan struct{}, 1),
-	}
+// New returns an empty Batcher. The parameters are described at its fields.
+func New(clock func() time.Time, grows func(*gate.Command) bool, stop <-chan struct{}) *Batcher {
+	return &Batcher{clock: clock, grows: grows, stop: stop, filled: make(chan struct{}, 1)}
 }
 
 // Put queues the proposals in order. Those that have no room fail with ErrOverloaded, or with
@@ -118,51 +88,42 @@ func (b *Batcher) enqueue(proposals []*Proposal, commands, bytes int) (rest []*P
 	return rest, err
 }
 
-// Run sends batches until the node stops, then refuses the commands in the queue.
-func (b *Batcher) Run() {
-	defer b.close()
-	for {
-		select {
-		case <-b.filled:
-		case <-b.stop:
-			return
-		}
-		for b.sendOne() {
-		}
-	}
-}
-
-// sendOne sends one batch. It returns false if the queue was empty or the node stops.
-func (b *Batcher) sendOne() bool {
-	rerouted := b.rerouted()
-	to := b.route()
+// Await waits until commands were queued. It returns false when the node stops. Only one goroutine may
+// call Await and Next.
+func (b *Batcher) Await() bool {
 	select {
-	case to.slots <- struct{}{}:
-	case <-rerouted:
+	case <-b.filled:
 		return true
 	case <-b.stop:
 		return false
 	}
-	if !b.awaitCallers(to.minCallers, rerouted) {
-		<-to.slots
-		return true
+}
+
+// Next returns the next batch once the window has room for it, or nil if leaderChanged is closed first.
+// more is false if the queue was empty or the node stops: the caller must then go back to Await.
+func (b *Batcher) Next(w *Window, leaderChanged <-chan struct{}) (batch *Batch, more bool) {
+	select {
+	case w.slots <- struct{}{}:
+	case <-leaderChanged:
+		return nil, true
+	case <-b.stop:
+		return nil, false
 	}
-	batch := b.take()
-	if len(batch) == 0 {
-		<-to.slots
-		return false
+	if !b.awaitCallers(w.minCallers, leaderChanged) {
+		<-w.slots
+		return nil, true
 	}
-	sent := b.clock()
-	to.Send(batch, sync.OnceFunc(func() {
-		b.batchEnded(len(batch), b.clock().Sub(sent))
-		<-to.slots
-	}))
-	return true
+	proposals := b.take()
+	if len(proposals) == 0 {
+		<-w.slots
+		return nil, false
+	}
+	return &Batch{Proposals: proposals, from: b, window: w, size: len(proposals), taken: b.clock()}, true
 }
 
 // awaitCallers delays the next batch as described at Batcher. It returns false if the
 // leader has changed or the node stops.
-func (b *Batcher) awaitCallers(minCallers int, rerouted <-chan struct{}) bool {
+func (b *Batcher) awaitCallers(minCallers int, leaderChanged <-chan struct{}) bool {
 	delay := b.startDelay(minCallers)
 	if delay == 0 {
 		return true
@@ -177,7 +138,7 @@ func (b *Batcher) awaitCallers(minCallers int, rerouted <-chan struct{}) bool {
 	case <-timer.C:
 		timedOut = true
 		return true
-	case <-rerouted:
+	case <-leaderChanged:
 		return false
 	case <-b.stop:
 		return false
@@ -247,7 +208,7 @@ func (b *Batcher) take() []*Proposal {
 			used[p.Client] += max(len(p.Encoded), max(1, p.names())*(MaxBytes/MaxCommands))
 		}
 		b.queue.pop()
-		if p.MarkSent() {
+		if p.markSent() {
 			batch = append(batch, p)
 			size += len(p.Encoded)
 		}
@@ -270,7 +231,8 @@ func (b *Batcher) isContended(client string, now time.Time) bool {
 	return now.Sub(b.contended) < contentionLasts
 }
 
-func (b *Batcher) close() {
+// Close fails the commands in the queue, and all later ones, with ErrShuttingDown.
+func (b *Batcher) Close() {
 	b.mu.Lock()
 	var rest []*Proposal
 	for ; b.queue.commands > 0; b.queue.pop() {

@@ -28,7 +28,7 @@ func commandOf(text string) *gate.Command {
 
 func testBatcher() (*Batcher, chan struct{}) {
 	stop := make(chan struct{})
-	return New(time.Now, nil, new(env.Notifier).Changed, isAcquire, stop), stop
+	return New(time.Now, isAcquire, stop), stop
 }
 
 func TestBatchesAreBounded(t *testing.T) {
@@ -85,7 +85,7 @@ func TestAFullQueueTakesReleasesLonger(t *testing.T) {
 		}
 	}
 	close(stop)
-	b.close()
+	b.Close()
 	wantError(t, put("release"), env.ErrShuttingDown)
 	wantError(t, put("acquire"), env.ErrShuttingDown)
 }
@@ -132,27 +132,26 @@ func TestAbandonedProposalIsNotSent(t *testing.T) {
 	p.Finish(Result{Err: env.ErrNotApplied})
 }
 
-// slowBatcher returns a batcher whose leader takes round for each batch, and the sizes
+// slowBatcher returns a batcher, the loop of a leader that takes round for each batch, and the sizes
 // of the batches that were sent.
-func slowBatcher(round time.Duration) (b *Batcher, stop chan struct{}, sizes func() []int) {
+func slowBatcher(round time.Duration) (b *Batcher, stop chan struct{}, run func(), sizes func() []int) {
 	var mu sync.Mutex
 	var sent []int
-	to := &Route{slots: make(chan struct{}, 1), minCallers: minLeaderCallers}
-	stop = make(chan struct{})
-	b = New(time.Now, func() *Route { return to }, new(env.Notifier).Changed, isAcquire, stop)
-	to.Send = func(batch []*Proposal, over func()) {
-		mu.Lock()
-		sent = append(sent, len(batch))
-		mu.Unlock()
-		go func() {
-			time.Sleep(round)
-			over()
-			for _, p := range batch {
-				p.Finish(Result{})
+	b, stop = testBatcher()
+	run = func() {
+		for window := NewWindow(true); b.Await(); {
+			for batch, _ := b.Next(window, nil); batch != nil; batch, _ = b.Next(window, nil) {
+				mu.Lock()
+				sent = append(sent, len(batch.Proposals))
+				mu.Unlock()
+				go func(batch *Batch) {
+					time.Sleep(round)
+					batch.Fail(env.ErrNotApplied)
+				}(batch)
 			}
-		}()
+		}
 	}
-	return b, stop, func() []int {
+	return b, stop, run, func() []int {
 		mu.Lock()
 		defer mu.Unlock()
 		return slices.Clone(sent)
@@ -180,9 +179,9 @@ func callers(t *testing.T, b *Batcher, count, times int, pause time.Duration) {
 
 func TestCallersThatRepeatAtOnceShareABatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, stop, sizes := slowBatcher(2 * time.Millisecond)
+		b, stop, run, sizes := slowBatcher(2 * time.Millisecond)
 		var running sync.WaitGroup
-		running.Go(b.Run)
+		running.Go(run)
 		callers(t, b, 40, 30, 500*time.Microsecond)
 		close(stop)
 		running.Wait()
@@ -195,9 +194,9 @@ func TestCallersThatRepeatAtOnceShareABatch(t *testing.T) {
 
 func TestABatchWaitsOnceForMissingCallers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, stop, _ := slowBatcher(2 * time.Millisecond)
+		b, stop, run, _ := slowBatcher(2 * time.Millisecond)
 		var running sync.WaitGroup
-		running.Go(b.Run)
+		running.Go(run)
 		b.mu.Lock()
 		b.callers, b.lastTook = 10, time.Hour
 		b.mu.Unlock()
@@ -292,7 +291,7 @@ func TestAChangeOfLeaderEndsTheWaitForCallers(t *testing.T) {
 			}
 		}
 		close(stop)
-		if b.awaitCallers(minLeaderCallers, b.rerouted()) {
+		if b.awaitCallers(minLeaderCallers, nil) {
 			t.Error("the batch goes while the node stops")
 		}
 		if waited := time.Since(began); waited > 0 {
@@ -310,14 +309,14 @@ func wantError(t *testing.T, err, want error) {
 
 func TestAbandonedProposalCancelsItsReservation(t *testing.T) {
 	p := &Proposal{Done: func(int, Result) { t.Error("an abandoned proposal was answered") }}
-	p.MarkSent()
+	p.markSent()
 	if a, abandoned := p.Abandon(nil); !abandoned || !errors.Is(a.Err, env.ErrOutcomeUnknown) {
 		t.Errorf("abandoned %t, error %v", abandoned, a.Err)
 	}
 	r := NewRegistry()
 	r.Reserve(3)
 	p.Finish(Result{Result: &gate.Result{Code: gate.Queued, Request: 3}, Waits: r})
-	r.Trigger(3, Late{Result: &gate.Result{}})
+	r.Trigger(3, Result{Result: &gate.Result{}})
 	if r.Len() != 0 {
 		t.Error("the reservation is still there")
 	}

@@ -76,7 +76,7 @@ func TestOneClientFillsHalfOfTheQueue(t *testing.T) {
 
 func TestAFloodHasShortBatchesWhileOthersWork(t *testing.T) {
 	now := time.Now()
-	b := New(func() time.Time { return now }, nil, nil, nil, nil)
+	b := New(func() time.Time { return now }, nil, nil)
 	for range 4 * MaxCommands {
 		b.Put(&Proposal{Client: "flood", Command: new(gate.Command)})
 	}

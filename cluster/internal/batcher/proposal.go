@@ -2,7 +2,6 @@ package batcher
 
 import (
 	"fmt"
-	"slices"
 	"sync/atomic"
 
 	"lockd/cluster/internal/env"
@@ -38,8 +37,8 @@ const (
 	proposalAbandoned
 )
 
-// Result is what a proposal came to: the table's result, or an error that wraps ErrNotApplied,
-// ErrOutcomeUnknown, ErrOverloaded or ErrShuttingDown.
+// Result is what a proposal or a queued request came to: the table's result in the entry at Index, or an
+// error that wraps ErrNotApplied, ErrOutcomeUnknown, ErrOverloaded or ErrShuttingDown.
 type Result struct {
 	Result *gate.Result
 	Index  uint64
@@ -51,8 +50,8 @@ type Result struct {
 // IsQueued reports whether the command's request waits in the lock table.
 func (a *Result) IsQueued() bool { return a.Err == nil && a.Result.Code == gate.Queued }
 
-// MarkSent reports whether the caller still wants the command to be sent.
-func (p *Proposal) MarkSent() bool { return p.state.CompareAndSwap(proposalQueued, proposalSent) }
+// markSent reports whether the caller still wants the command to be sent.
+func (p *Proposal) markSent() bool { return p.state.CompareAndSwap(proposalQueued, proposalSent) }
 
 // Finish delivers the result, unless the caller has given up.
 func (p *Proposal) Finish(a Result) {
@@ -92,15 +91,4 @@ func FailAll(batch []*Proposal, err error) {
 	for _, p := range batch {
 		p.Finish(Result{Err: err})
 	}
-}
-
-// Refuse fails the proposals for which refusal returns an error, and returns the batch without them.
-func Refuse(batch []*Proposal, refusal func(*Proposal) error) []*Proposal {
-	return slices.DeleteFunc(batch, func(p *Proposal) bool {
-		err := refusal(p)
-		if err != nil {
-			p.Finish(Result{Err: err})
-		}
-		return err != nil
-	})
 }

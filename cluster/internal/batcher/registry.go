@@ -3,15 +3,8 @@ package batcher
 import (
 	"sync"
 
-	"lockd/gate"
+	"lockd/cluster/internal/env"
 )
-
-// Late is the final result of a queued request. Its Result is nil if the registry closed
-// before.
-type Late struct {
-	Result *gate.Result
-	Index  uint64
-}
 
 // Registry passes late responses to the callers that wait for them. A response can come
 // before its waiter has registered, so a place is reserved for each command that is
@@ -29,19 +22,19 @@ type entry struct {
 	reserved   int
 	registered map[*Registration]struct{}
 	// response is kept while reserved is above zero.
-	response *Late
+	response *Result
 }
 
 // Registration is one wait for the late response of a request.
 type Registration struct {
 	registry *Registry
 	request  uint64
-	tell     func(Late)
+	tell     func(Result)
 }
 
-// NewRegistration returns a wait for request. After Register, tell is called once, from any goroutine. It
-// must not block.
-func (r *Registry) NewRegistration(request uint64, tell func(Late)) *Registration {
+// NewRegistration returns a wait for request. After Register, tell is called once, from any goroutine,
+// with the final result, or with an error if the leader was lost before. It must not block.
+func (r *Registry) NewRegistration(request uint64, tell func(Result)) *Registration {
 	return &Registration{registry: r, request: request, tell: tell}
 }
 
@@ -78,7 +71,7 @@ func (w *Registration) Register() {
 	e := r.requests[w.request]
 	if e == nil || r.closed && e.response == nil {
 		r.mu.Unlock()
-		w.tell(Late{})
+		w.tell(Result{Err: env.ErrLeadershipLost})
 		return
 	}
 	e.reserved--
@@ -104,7 +97,7 @@ func (w *Registration) Unregister() {
 }
 
 // Trigger passes on the response to a request.
-func (r *Registry) Trigger(request uint64, response Late) {
+func (r *Registry) Trigger(request uint64, response Result) {
 	r.mu.Lock()
 	e := r.requests[request]
 	if e == nil {
@@ -112,7 +105,7 @@ func (r *Registry) Trigger(request uint64, response Late) {
 		return
 	}
 	registered := e.registered
-	e.registered, e.response = nil, &response
+	e.registered, e.response = nil, new(response)
 	r.removeUnused(request, e)
 	r.mu.Unlock()
 	for w := range registered {
@@ -143,7 +136,7 @@ func (r *Registry) Close() {
 	}
 	r.mu.Unlock()
 	for _, w := range registered {
-		w.tell(Late{})
+		w.tell(Result{Err: env.ErrLeadershipLost})
 	}
 }
 

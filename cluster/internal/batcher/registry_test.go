@@ -5,39 +5,41 @@ import (
 	"strings"
 	"testing"
 
+	"lockd/cluster/internal/env"
 	"lockd/gate"
 )
 
 func TestARegistryGivesEachRegistrationTheAnswerOnce(t *testing.T) {
-	answer := Late{Result: &gate.Result{Code: gate.Acquired}, Index: 9}
+	answer := Result{Result: &gate.Result{Code: gate.Acquired}, Index: 9}
+	lost := Result{Err: env.ErrLeadershipLost}
 	for _, x := range []struct {
 		name  string
 		steps string
-		told  []Late
+		told  []Result
 		left  int
 	}{
-		{"register before the answer", "reserve register trigger", []Late{answer}, 0},
-		{"register after the answer", "reserve trigger register", []Late{answer}, 0},
-		{"two commands for one request", "reserve reserve register trigger register", []Late{answer, answer}, 0},
-		{"one of two cancels", "reserve reserve register trigger cancel", []Late{answer}, 0},
+		{"register before the answer", "reserve register trigger", []Result{answer}, 0},
+		{"register after the answer", "reserve trigger register", []Result{answer}, 0},
+		{"two commands for one request", "reserve reserve register trigger register", []Result{answer, answer}, 0},
+		{"one of two cancels", "reserve reserve register trigger cancel", []Result{answer}, 0},
 		{"an answer is kept for a reservation", "reserve trigger", nil, 1},
 		{"unregister before the answer", "reserve register unregister trigger", nil, 0},
-		{"closed before the answer", "reserve register close", []Late{{}}, 0},
-		{"register after the close", "reserve close register", []Late{{}}, 0},
-		{"register after the answer and the close", "reserve trigger close register", []Late{answer}, 0},
-		{"register without a reservation", "register", []Late{{}}, 0},
+		{"closed before the answer", "reserve register close", []Result{lost}, 0},
+		{"register after the close", "reserve close register", []Result{lost}, 0},
+		{"register after the answer and the close", "reserve trigger close register", []Result{answer}, 0},
+		{"register without a reservation", "register", []Result{lost}, 0},
 		{"an answer without a reservation", "trigger", nil, 0},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			r := NewRegistry()
-			var told []Late
+			var told []Result
 			var last *Registration
 			for _, step := range strings.Fields(x.steps) {
 				switch step {
 				case "reserve":
 					r.Reserve(1)
 				case "register":
-					last = r.NewRegistration(1, func(a Late) { told = append(told, a) })
+					last = r.NewRegistration(1, func(a Result) { told = append(told, a) })
 					last.Register()
 				case "unregister":
 					last.Unregister()

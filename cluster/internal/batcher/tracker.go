@@ -1,10 +1,13 @@
 package batcher
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	"lockd/cluster/internal/env"
 	"lockd/fsm"
 	"lockd/gate"
 )
@@ -29,16 +32,6 @@ func AppendTag(spans []fsm.Span, tag Tag) []fsm.Span {
 // Fence returns the spans of an entry after which no command of last.Origin up to last.Number follows.
 func Fence(last Tag) []fsm.Span { return []fsm.Span{{Origin: last.Origin, First: last.Number}} }
 
-// An Outcome is what became of one command.
-type Outcome struct {
-	// Result is nil unless the command was applied, in the entry at Index.
-	Result *gate.Result
-	Index  uint64
-	// Unknown says that the command may be in a part of the log that a snapshot has replaced. Without
-	// Result and Unknown, the command will never be applied.
-	Unknown bool
-}
-
 // Tracker finds out from this node's own log what became of commands whose answer was lost. Any goroutine
 // may call its methods.
 //
@@ -59,13 +52,14 @@ type Tracker struct {
 // NewTracker returns a Tracker with a random origin.
 func NewTracker() *Tracker { return &Tracker{origin: max(1, rand.Uint64()), next: 1} }
 
-// A Batch is some commands with consecutive tags.
-type Batch struct {
-	tracker     *Tracker
-	term        uint64
-	first, size uint64
-	settle      func(nth int, o Outcome)
-	settled     chan struct{}
+// tracking is the part of a Batch that Tracker.Track sets. It is zero if the batch is not tracked.
+type tracking struct {
+	tracker *Tracker
+	term    uint64
+	// tagged are the proposals of this node's own clients. Their tags count from first.
+	tagged  []*Proposal
+	first   uint64
+	settled atomic.Bool
 
 	// Guarded by Tracker.mu.
 	seen    []part
@@ -80,34 +74,53 @@ type part struct {
 	outcomes   []gate.Outcome
 }
 
-// Track gives tags to size commands that are about to be sent to the leader of term. Unless Forget comes
-// first, settle is called once for each command: when a later term or a fence shows that no more of them
-// will be applied, or when all were applied and Doubt was called. settle must not block.
-func (t *Tracker) Track(term uint64, size int, settle func(nth int, o Outcome)) *Batch {
+// Track gives tags to this node's own commands in a batch that is about to be sent to the leader of term.
+// Unless Forget comes first, the Tracker settles the batch: it finishes those proposals when a later term or
+// a fence shows that no more of them will be applied, or when all were applied and Doubt was called.
+func (t *Tracker) Track(b *Batch, term uint64) {
+	own, isForwarded := b.Proposals, func(p *Proposal) bool { return p.Forwarded }
+	if slices.ContainsFunc(own, isForwarded) {
+		own = slices.DeleteFunc(slices.Clone(own), isForwarded)
+	}
+	if len(own) == 0 {
+		return
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	b := &Batch{tracker: t, term: term, first: t.next, size: uint64(size), settle: settle, settled: make(chan struct{})}
-	t.next += b.size
+	b.tracker, b.term, b.tagged, b.first = t, term, own, t.next
+	for _, p := range own {
+		p.Term, p.Tag = term, Tag{t.origin, t.next}
+		t.next++
+	}
 	t.open = append(t.open, b)
-	return b
 }
 
-// Tag returns the tag of the nth command.
-func (b *Batch) Tag(nth int) Tag { return Tag{b.tracker.origin, b.first + uint64(nth)} }
+// IsTracked reports whether Track has given tags to commands of the batch.
+func (b *Batch) IsTracked() bool { return b.tracker != nil }
 
-// Settled returns a channel that is closed when settle has been called for all commands.
-func (b *Batch) Settled() <-chan struct{} { return b.settled }
+// IsSettled reports whether the Tracker has finished those commands.
+func (b *Batch) IsSettled() bool { return b.settled.Load() }
 
-// Doubt says that the leader's answer will not come.
-func (b *Batch) Doubt() {
+// Doubt says that the leader's answer to a tracked batch will not come. It returns the term and the tag
+// for a fence that would settle the batch.
+func (b *Batch) Doubt() (term uint64, last Tag) {
 	b.tracker.settleIf(func(other *Batch) bool {
 		b.inDoubt = true
-		return other == b && b.count == b.size
+		return other == b && b.isAllSeen()
 	})
+	return b.term, Tag{b.tracker.origin, b.end() - 1}
 }
 
-// Forget ends the tracking.
+// end returns the number that follows the last tag.
+func (b *Batch) end() uint64 { return b.first + uint64(len(b.tagged)) }
+
+func (b *Batch) isAllSeen() bool { return b.first+b.count == b.end() }
+
+// Forget stops the tracking, if there is any.
 func (b *Batch) Forget() {
+	if !b.IsTracked() {
+		return
+	}
 	t := b.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -117,7 +130,7 @@ func (b *Batch) Forget() {
 // Applied must be called with each entry, in the order of the log.
 func (t *Tracker) Applied(entry *fsm.Applied) {
 	t.settleIf(func(b *Batch) bool {
-		return entry.Term > b.term || b.note(entry) || b.inDoubt && b.count == b.size
+		return entry.Term > b.term || b.note(entry) || b.inDoubt && b.isAllSeen()
 	})
 }
 
@@ -129,10 +142,10 @@ func (b *Batch) note(entry *fsm.Applied) (isFenced bool) {
 		if rest = rest[span.Count:]; span.Origin != b.tracker.origin {
 			continue
 		}
-		if span.Count == 0 && span.First >= b.first+b.size-1 {
+		if span.Count == 0 && span.First >= b.end()-1 {
 			return true
 		}
-		if from, to := max(span.First, b.first), min(span.First+span.Count, b.first+b.size); from < to {
+		if from, to := max(span.First, b.first), min(span.First+span.Count, b.end()); from < to {
 			b.seen = append(b.seen, part{from - b.first, entry.Index, outcomes[from-span.First : to-span.First]})
 			b.count += to - from
 		}
@@ -161,15 +174,27 @@ func (t *Tracker) settleIf(condition func(*Batch) bool) {
 	})
 	t.mu.Unlock()
 	for _, b := range due {
-		all := slices.Repeat([]Outcome{{Unknown: b.skipped}}, int(b.size))
-		for _, p := range b.seen {
-			for i := range p.outcomes {
-				all[p.nth+uint64(i)] = Outcome{Result: &p.outcomes[i].Result, Index: p.index}
-			}
-		}
-		for nth, o := range all {
-			b.settle(nth, o)
-		}
-		close(b.settled)
+		b.settle()
 	}
+}
+
+var errInSnapshot = fmt.Errorf("%w: a snapshot has replaced that part of the log", env.ErrOutcomeUnknown)
+
+// settle gives the tagged proposals what the log says of them, unless they have a result already.
+func (b *Batch) settle() {
+	for _, seen := range b.seen {
+		for i := range seen.outcomes {
+			a := Result{Result: &seen.outcomes[i].Result, Index: seen.index}
+			if a.IsQueued() {
+				a.Waits = NewRegistry() // it knows no request, so the waiter resumes it at the leader
+			}
+			b.tagged[seen.nth+uint64(i)].Finish(a)
+		}
+	}
+	if b.skipped {
+		FailAll(b.tagged, errInSnapshot)
+	} else {
+		FailAll(b.tagged, env.ErrNotInLog)
+	}
+	b.settled.Store(true)
 }

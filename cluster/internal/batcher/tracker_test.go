@@ -1,10 +1,12 @@
 package batcher
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
+	"lockd/cluster/internal/env"
 	"lockd/fsm"
 	"lockd/gate"
 )
@@ -19,6 +21,19 @@ func entryOf(index, term uint64, tags ...Tag) *fsm.Applied {
 	return a
 }
 
+// tagOf returns the tag of the nth command, which may be outside the batch.
+func tagOf(b *Batch, nth int) Tag { return Tag{b.tracker.origin, b.first + uint64(nth)} }
+
+// tracked returns a batch of size commands for term 5.
+func tracked(tracker *Tracker, size int, done func(int, Result)) *Batch {
+	b := new(Batch)
+	for i := range size {
+		b.Proposals = append(b.Proposals, &Proposal{Nth: i, Done: done})
+	}
+	tracker.Track(b, 5)
+	return b
+}
+
 func TestTheLogSettlesABatch(t *testing.T) {
 	fence := func(last Tag) *fsm.Applied { return &fsm.Applied{Index: 9, Term: 5, Spans: Fence(last)} }
 	for name, x := range map[string]struct {
@@ -31,44 +46,46 @@ func TestTheLogSettlesABatch(t *testing.T) {
 				Tag{}))
 		}, ""},
 		"all of it, and an answer may come": {func(r *Tracker, b *Batch) {
-			r.Applied(entryOf(7, 5, b.Tag(0),
-				b.Tag(1)))
+			r.Applied(entryOf(7, 5, tagOf(b, 0),
+				tagOf(b, 1)))
 		}, ""},
 		"all of it, among others": {func(r *Tracker, b *Batch) {
-			r.Applied(entryOf(7, 5, Tag{}, Tag{3, b.first}, b.Tag(-1), b.Tag(0)))
-			r.Applied(entryOf(8, 5, b.Tag(1), b.Tag(2)))
+			r.Applied(entryOf(7, 5, Tag{}, Tag{3, b.first}, tagOf(b, -1), tagOf(b, 0)))
+			r.Applied(entryOf(8, 5, tagOf(b, 1), tagOf(b, 2)))
 			b.Doubt()
 		}, "7.3 8.0"},
 		"a part, then a later term": {func(r *Tracker, b *Batch) {
 			r.Applied(entryOf(7, 5,
-				b.Tag(1)))
+				tagOf(b, 1)))
 			r.Applied(entryOf(8, 6))
 		}, "no 7.0"},
-		"a fence":                   {func(r *Tracker, b *Batch) { r.Applied(fence(b.Tag(1))) }, "no no"},
-		"a fence of an earlier one": {func(r *Tracker, b *Batch) { r.Applied(fence(b.Tag(-1))) }, ""},
+		"a fence":                   {func(r *Tracker, b *Batch) { r.Applied(fence(tagOf(b, 1))) }, "no no"},
+		"a fence of an earlier one": {func(r *Tracker, b *Batch) { r.Applied(fence(tagOf(b, -1))) }, ""},
 		"a fence of another node":   {func(r *Tracker, b *Batch) { r.Applied(fence(Tag{3, 99})) }, ""},
 		"a snapshot": {func(r *Tracker, b *Batch) {
 			r.Restored(5)
 			r.Applied(entryOf(8, 5,
-				b.Tag(1)))
+				tagOf(b, 1)))
 			r.Applied(entryOf(9, 6))
 		}, "? 8.0"},
 		"forgotten": {func(r *Tracker, b *Batch) { b.Forget(); r.Applied(entryOf(8, 6)) }, ""},
 	} {
-		var got []string
+		got := make([]string, 2)
 		tracker := NewTracker()
-		tracker.Track(5, 3, func(int, Outcome) {})
-		x.happens(tracker, tracker.Track(5, 2, func(_ int, o Outcome) {
+		tracked(tracker, 3, func(int, Result) {})
+		x.happens(tracker, tracked(tracker, 2, func(nth int, a Result) {
 			switch {
-			case o.Result != nil:
-				got = append(got, fmt.Sprint(o.Index, ".", o.Result.Count))
-			case o.Unknown:
-				got = append(got, "?")
+			case a.Err == nil:
+				got[nth] += fmt.Sprint(a.Index, ".", a.Result.Count)
+			case errors.Is(a.Err, env.ErrOutcomeUnknown):
+				got[nth] += "?"
+			case errors.Is(a.Err, env.ErrNotInLog):
+				got[nth] += "no"
 			default:
-				got = append(got, "no")
+				t.Errorf("%s: %v", name, a.Err)
 			}
 		}))
-		if strings.Join(got, " ") != x.want {
+		if strings.TrimSpace(strings.Join(got, " ")) != x.want {
 			t.Errorf("%s: %q, want %q", name, got, x.want)
 		}
 	}

@@ -35,21 +35,22 @@ type admission struct {
 	shortUntil, fullUntil atomic.Pointer[time.Time]
 }
 
-// admit returns the commands of the batch that may go into the log, and refuses the others. The caller
-// holds Replica.LockLog.
-func (a *admission) admit(batch []*batcher.Proposal) []*batcher.Proposal {
-	return batcher.Refuse(a.withinMemory(a.undisputed(batch)), a.checkFence)
+// admit refuses the commands of the batch that may not go into the log. The caller holds Replica.LockLog.
+func (a *admission) admit(b *batcher.Batch) {
+	a.refuseDisputed(b)
+	a.refuseGrowth(b)
+	b.Refuse(a.checkFence)
 }
 
-// undisputed refuses acquires while it is unclear which table is wrong. An acquire that resumes a request
-// takes nothing. While requests wait, it refuses all commands: see compare.Checker.MayFreeLocks.
-func (a *admission) undisputed(batch []*batcher.Proposal) []*batcher.Proposal {
+// refuseDisputed refuses acquires while it is unclear which table is wrong. An acquire that resumes a
+// request takes nothing. While requests wait, it refuses all commands: see compare.Checker.MayFreeLocks.
+func (a *admission) refuseDisputed(b *batcher.Batch) {
 	dispute := a.tables.Dispute()
 	if dispute == nil {
-		return batch
+		return
 	}
 	mayFree := a.tables.MayFreeLocks()
-	return batcher.Refuse(batch, func(p *batcher.Proposal) error {
+	b.Refuse(func(p *batcher.Proposal) error {
 		if acquire, ok := p.Command.Op.(*gate.Acquire); !mayFree || ok && acquire.Resume == 0 {
 			return dispute
 		}
@@ -57,16 +58,16 @@ func (a *admission) undisputed(batch []*batcher.Proposal) []*batcher.Proposal {
 	})
 }
 
-// withinMemory refuses the commands that the members have no memory for.
-func (a *admission) withinMemory(batch []*batcher.Proposal) []*batcher.Proposal {
+// refuseGrowth refuses the commands that the members have no memory for.
+func (a *admission) refuseGrowth(b *batcher.Batch) {
 	now := a.env.Clock()
 	lasts := func(until *time.Time) bool { return until != nil && !now.After(*until) }
 	full := lasts(a.fullUntil.Load())
 	if !full && !lasts(a.shortUntil.Load()) {
-		return batch
+		return
 	}
 	view, _ := a.replica.View()
-	return batcher.Refuse(batch, func(p *batcher.Proposal) error {
+	b.Refuse(func(p *batcher.Proposal) error {
 		if view.Grows(p.Command) && (full || view.HasLargeShare(p.Command)) {
 			return fmt.Errorf("%w: a member's memory is short", env.ErrOverloaded)
 		}

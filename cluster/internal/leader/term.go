@@ -25,8 +25,9 @@ import (
 
 // Config names the parts of a node that a leader works with.
 type Config struct {
-	Peers  *rpc.Client
-	Tables *compare.Checker
+	Peers   *rpc.Client
+	Tables  *compare.Checker
+	Tracker *batcher.Tracker
 	// ClientURL is where this node serves clients.
 	ClientURL string
 	// RequireTokens says that a cluster which this node founds requires authentication.
@@ -73,26 +74,29 @@ func (t *Term) Progress(member raft.ServerID) (known Progress, follows bool) {
 // IsReady reports whether the term serves requests. Until then, it must be given none.
 func (t *Term) IsReady() bool { return t.ready.Load() }
 
-// Tracked is told what became of the entry with a batch. See package outcomes.
-type Tracked interface {
-	// Fail finishes the proposals, whose entry has failed with err.
-	Fail(batch []*batcher.Proposal, err error)
-	// Forget is called when the entry was applied.
-	Forget()
+// An Entry is a batch that raft has taken.
+type Entry struct {
+	term   *Term
+	batch  *batcher.Batch
+	future raft.ApplyFuture
+	began  time.Time
 }
 
-// Append appends a batch to the log as one entry. It returns when raft has taken the entry, so that
-// entries keep their order; the results follow later. track may give tags to the commands that were
-// admitted. done is as in batcher.Route.
-func (t *Term) Append(batch []*batcher.Proposal, track func([]*batcher.Proposal) Tracked, done func()) {
+// Append appends the commands of a batch to the log as one entry, except those that it refuses. It
+// returns when raft has taken the entry, so that entries keep their order. The caller must then Await
+// the entry. If all commands were refused, Append releases the batch and returns false.
+func (t *Term) Append(b *batcher.Batch) (_ Entry, appended bool) {
 	log, clock := t.replica, t.env.Clock
 	log.LockLog()
 	defer log.UnlockLog()
-	if batch = t.admission.admit(batch); len(batch) == 0 {
-		done()
-		return
+	if t.admission.admit(b); len(b.Proposals) == 0 {
+		b.Release()
+		return Entry{}, false
 	}
-	tracked := track(batch)
+	if log.Level() >= env.TagsLevel {
+		t.config.Tracker.Track(b, t.number)
+	}
+	batch := b.Proposals
 	entry := fsm.Batch{Time: gate.Wall(clock().UnixMilli()), Commands: make([][]byte, len(batch))}
 	size := 2 * (binary.MaxVarintLen64 + 2)
 	// A follower may have applied the entry that raises the level a moment before this node.
@@ -106,28 +110,24 @@ func (t *Term) Append(batch []*batcher.Proposal, track func([]*batcher.Proposal)
 	}
 	began := clock()
 	future := log.Append(fsm.AppendBatch(make([]byte, 0, size+len(entry.Spans)*usualSpanBytes), &entry))
-	if !t.env.Spawn(func() { t.awaitEntry(batch, tracked, future, began, done) }) {
-		done()
-		batcher.FailAll(batch, env.ErrOutcomeUnknown)
-	}
+	return Entry{term: t, batch: b, future: future, began: began}, true
 }
 
-// awaitEntry waits until the entry is applied and finishes its proposals. An entry that was applied in
-// another term fails: its queued requests are not in this term's registry.
-func (t *Term) awaitEntry(batch []*batcher.Proposal, tracked Tracked, future raft.ApplyFuture, began time.Time,
-	done func(),
-) {
-	applied, err := replica.Await(future)
+// Await waits until the entry is applied, releases its batch and finishes the proposals. After an error,
+// as from replica.Await, the caller must finish them. An entry that was applied in another term fails: its
+// queued requests are not in this term's registry.
+func (e Entry) Await() error {
+	t, batch := e.term, e.batch.Proposals
+	applied, err := replica.Await(e.future)
 	if err == nil && applied.Term != t.number {
 		err = fmt.Errorf("%w: applied in term %d, proposed in %d", env.ErrOutcomeUnknown, applied.Term, t.number)
 	}
-	done()
+	e.batch.Release()
 	if err != nil {
-		tracked.Fail(batch, err)
-		return
+		return err
 	}
-	tracked.Forget()
-	t.config.Committed(len(batch), t.env.Clock().Sub(began))
+	e.batch.Forget()
+	t.config.Committed(len(batch), t.env.Clock().Sub(e.began))
 	if len(applied.Outcomes) != len(batch) {
 		panic(fmt.Sprintf("cluster: entry %d has %d outcomes of %d commands",
 			applied.Index, len(applied.Outcomes), len(batch)))
@@ -135,6 +135,7 @@ func (t *Term) awaitEntry(batch []*batcher.Proposal, tracked Tracked, future raf
 	for i, p := range batch {
 		p.Finish(batcher.Result{Result: &applied.Outcomes[i].Result, Index: applied.Index, Waits: t.waits})
 	}
+	return nil
 }
 
 // applied is called with what an entry of this term did, on the goroutine that applies the log.
@@ -148,7 +149,7 @@ func (t *Term) applied(a *fsm.Applied) {
 		}
 		for j := range outcome.EndedRequests {
 			result := outcome.EndedRequests[j].Result
-			t.waits.Trigger(outcome.EndedRequests[j].Request, batcher.Late{Result: &result, Index: a.Index})
+			t.waits.Trigger(outcome.EndedRequests[j].Request, batcher.Result{Result: &result, Index: a.Index})
 		}
 	}
 	if setsTimers {

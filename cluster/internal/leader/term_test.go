@@ -16,7 +16,7 @@ func TestARequestThatEndsInTheOutcomeOfItsCommandIsAnswered(t *testing.T) {
 		EndedRequests: []gate.EndedRequest{{Request: 3, Result: gate.Result{Code: gate.Acquired}}},
 	}}})
 	var got *gate.Result
-	l.waits.NewRegistration(3, func(a batcher.Late) { got = a.Result }).Register()
+	l.waits.NewRegistration(3, func(a batcher.Result) { got = a.Result }).Register()
 	if got == nil || got.Code != gate.Acquired {
 		t.Errorf("the waiter was told %+v", got)
 	}

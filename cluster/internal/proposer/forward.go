@@ -8,34 +8,24 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
 
 	"github.com/hashicorp/raft"
 )
 
-// forwarder sends a follower's batches to the leader.
-type forwarder struct {
-	env    *env.Env
-	router *router.Router
-	link   rpc.Link
-
-	mu sync.Mutex
-	// open contains the batches that are not closed.
-	open map[*forwardedBatch]struct{}
+// openBatches contains the forwarded batches that are not closed.
+type openBatches struct {
+	mu  sync.Mutex
+	all map[*forwardedBatch]struct{}
 }
 
 // forwardedBatch is a batch that this node sent to the leader. It is closed when every command has a
 // result, and every queued request its final one.
 type forwardedBatch struct {
-	owner *forwarder
+	owner *Proposer
 	peer  raft.ServerID
-	batch []*batcher.Proposal
-	// tracked is nil below env.TagsLevel.
-	tracked *trackedBatch
-	// done is called when the next batch may follow.
-	done  func()
+	batch *batcher.Batch
 	waits *batcher.Registry
 	timer router.Timer
 
@@ -47,28 +37,29 @@ type forwardedBatch struct {
 	cancel   func()
 }
 
-// send sends a batch to the leader. Its frames arrive on the link's goroutine.
-func (s *forwarder) send(to router.Leader, batch []*batcher.Proposal, tracked *trackedBatch, done func()) {
-	f := &forwardedBatch{
-		owner: s, peer: to.Peer, term: to.Term, batch: batch, tracked: tracked, done: done, waits: batcher.NewRegistry(),
+// forward sends a batch to the leader. Its frames arrive on the link's goroutine.
+func (p *Proposer) forward(to router.Leader, b *batcher.Batch) {
+	if p.replica.Level() >= env.TagsLevel {
+		p.tracker.Track(b, to.Term)
 	}
+	f := &forwardedBatch{owner: p, peer: to.Peer, term: to.Term, batch: b, waits: batcher.NewRegistry()}
 	size := 3 * binary.MaxVarintLen64
-	for _, p := range batch {
-		size += len(p.Encoded) + binary.MaxVarintLen32
+	for _, proposal := range b.Proposals {
+		size += len(proposal.Encoded) + binary.MaxVarintLen32
 	}
 	kind, payload := rpc.KindPropose, make([]byte, 0, size)
-	if tracked != nil {
+	if b.IsTracked() {
 		kind = rpc.KindProposeTagged
-		payload = router.AttemptCodec.Append(payload, router.Attempt{Term: to.Term, Tag: batch[0].Tag})
+		payload = router.AttemptCodec.Append(payload, router.Attempt{Term: to.Term, Tag: b.Proposals[0].Tag})
 	}
-	for _, p := range batch {
-		payload = rpc.AppendBytes(payload, p.Encoded)
+	for _, proposal := range b.Proposals {
+		payload = rpc.AppendBytes(payload, proposal.Encoded)
 	}
-	f.timer.Start(s.router.AnswerDeadline, func() {
+	f.timer.Start(p.router.AnswerDeadline, func() {
 		f.fail(fmt.Errorf("%w: no answer from %s", env.ErrOutcomeUnknown, f.peer))
 	})
-	s.add(f)
-	cancel, err := s.link.Send(string(f.peer), kind, payload, f.receive)
+	p.forwarded.add(f)
+	cancel, err := p.link.Send(string(f.peer), kind, payload, f.receive)
 	if err != nil {
 		f.fail(fmt.Errorf("%w: %w", env.ErrNotApplied, err))
 		return
@@ -79,7 +70,7 @@ func (s *forwarder) send(to router.Leader, batch []*batcher.Proposal, tracked *t
 	f.mu.Unlock()
 	if closed {
 		cancel()
-		s.remove(f) // the timer may have closed it before it was added
+		p.forwarded.remove(f) // the timer may have closed it before it was added
 	}
 }
 
@@ -93,9 +84,9 @@ func (f *forwardedBatch) receive(payload []byte, last bool, err error) {
 	switch d.Byte() {
 	case frameFirst:
 		f.receiveFirst(d)
-	case frameLate: // without a result if the leader lost its term
+	case frameLate: // with an error if the leader lost its term
 		if request, a := d.Number(), DecodeResult(d); d.Err == nil {
-			f.waits.Trigger(request, batcher.Late{Result: a.Result, Index: a.Index})
+			f.waits.Trigger(request, a)
 		}
 	default:
 		d.Fail()
@@ -109,7 +100,7 @@ func (f *forwardedBatch) receive(payload []byte, last bool, err error) {
 
 func (f *forwardedBatch) receiveFirst(d *rpc.Decoder) {
 	term := d.Number()
-	results := make([]batcher.Result, len(f.batch))
+	results := make([]batcher.Result, len(f.batch.Proposals))
 	for i := range results {
 		results[i] = DecodeResult(d)
 	}
@@ -117,7 +108,7 @@ func (f *forwardedBatch) receiveFirst(d *rpc.Decoder) {
 		return
 	}
 	var unknown []*batcher.Proposal
-	for i, p := range f.batch {
+	for i, p := range f.batch.Proposals {
 		a := results[i]
 		if errors.Is(a.Err, env.ErrOutcomeUnknown) {
 			unknown = append(unknown, p)
@@ -129,7 +120,7 @@ func (f *forwardedBatch) receiveFirst(d *rpc.Decoder) {
 		}
 		p.Finish(a)
 	}
-	f.tracked.Fail(unknown, fmt.Errorf("%w: %s has lost its leadership", env.ErrOutcomeUnknown, f.peer))
+	f.owner.failRest(f.batch, unknown, fmt.Errorf("%w: %s has lost its leadership", env.ErrOutcomeUnknown, f.peer))
 }
 
 // acceptFirst notes that the first frame has come, and lets the next batch follow. It returns false if
@@ -142,7 +133,7 @@ func (f *forwardedBatch) acceptFirst(term uint64) bool {
 	}
 	f.answered, f.term = true, term
 	f.timer.Stop()
-	f.done()
+	f.batch.Release()
 	return true
 }
 
@@ -155,8 +146,8 @@ func (f *forwardedBatch) fail(err error) {
 	f.mu.Unlock()
 	if unanswered {
 		f.timer.Stop()
-		f.tracked.Fail(f.batch, err)
-		f.done()
+		f.owner.failRest(f.batch, f.batch.Proposals, err)
+		f.batch.Release()
 	}
 	f.close()
 }
@@ -169,7 +160,7 @@ func (f *forwardedBatch) close() {
 	if closed {
 		return
 	}
-	f.owner.remove(f)
+	f.owner.forwarded.remove(f)
 	f.waits.Close()
 	if cancel != nil {
 		cancel()
@@ -184,29 +175,23 @@ func (f *forwardedBatch) isSuperseded(term uint64, leader string) bool {
 	return f.term < term && (f.answered || string(f.peer) != leader)
 }
 
-func (s *forwarder) add(f *forwardedBatch) {
+func (s *openBatches) add(f *forwardedBatch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.open[f] = struct{}{}
+	s.all[f] = struct{}{}
 }
 
-func (s *forwarder) remove(f *forwardedBatch) {
+func (s *openBatches) remove(f *forwardedBatch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.open, f)
-}
-
-func (s *forwarder) count() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.open)
+	delete(s.all, f)
 }
 
 // failIf fails the batches for which condition is true.
-func (s *forwarder) failIf(condition func(*forwardedBatch) bool, err error) {
+func (s *openBatches) failIf(condition func(*forwardedBatch) bool, err error) {
 	s.mu.Lock()
 	var selected []*forwardedBatch
-	for f := range s.open {
+	for f := range s.all {
 		if condition(f) {
 			selected = append(selected, f)
 		}
@@ -219,17 +204,30 @@ func (s *forwarder) failIf(condition func(*forwardedBatch) bool, err error) {
 
 // watchTerms fails the batches of earlier leaders whenever a new term begins. The link alone would not
 // notice: a paused process keeps its connections.
-func (s *forwarder) watchTerms(r *replica.Replica) {
+func (p *Proposer) watchTerms() {
 	for {
-		changed := r.LeaderChanged()
-		if t := r.LatestTerm(); t != nil {
-			s.failIf(func(f *forwardedBatch) bool { return f.isSuperseded(t.Number, t.Leader) },
+		changed := p.replica.LeaderChanged()
+		if t := p.replica.LatestTerm(); t != nil {
+			p.forwarded.failIf(func(f *forwardedBatch) bool { return f.isSuperseded(t.Number, t.Leader) },
 				errors.Join(env.ErrOutcomeUnknown, env.ErrSuperseded))
 		}
 		select {
 		case <-changed:
-		case <-s.env.Running.Done():
+		case <-p.env.Running.Done():
 			return
 		}
 	}
+}
+
+// FailForwarded fails the batches that wait for another node, because this one shuts down.
+func (p *Proposer) FailForwarded() {
+	err := fmt.Errorf("%w: the node is shutting down", env.ErrOutcomeUnknown)
+	p.forwarded.failIf(func(*forwardedBatch) bool { return true }, err)
+}
+
+// Forwarded returns the number of batches that wait for another node.
+func (p *Proposer) Forwarded() int {
+	p.forwarded.mu.Lock()
+	defer p.forwarded.mu.Unlock()
+	return len(p.forwarded.all)
 }

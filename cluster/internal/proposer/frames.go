@@ -29,12 +29,8 @@ func appendFirst(b []byte, term uint64, results []batcher.Result) []byte {
 	return b
 }
 
-func appendLate(b []byte, request uint64, late batcher.Late) []byte {
-	b = rpc.AppendNumbers(append(b, frameLate), request)
-	if late.Result == nil {
-		return append(b, rpc.StatusNotApplied)
-	}
-	return appendResult(b, batcher.Result{Result: late.Result, Index: late.Index})
+func appendLate(b []byte, request uint64, late batcher.Result) []byte {
+	return appendResult(rpc.AppendNumbers(append(b, frameLate), request), late)
 }
 
 func appendResult(b []byte, a batcher.Result) []byte {

@@ -10,7 +10,6 @@ import (
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
@@ -27,31 +26,29 @@ type Proposer struct {
 	env       *env.Env
 	replica   *replica.Replica
 	router    *router.Router
-	forwarder *forwarder
-	batcher   *batcher.Batcher
-	tracker   tracker
-
-	// Only the batcher's goroutine uses route and routeTo.
-	route   *batcher.Route
-	routeTo router.Leader
+	link      rpc.Link
+	queue     *batcher.Batcher
+	tracker   *batcher.Tracker
+	forwarded openBatches
 }
 
-// New returns a Proposer. log must be told of each entry that this node applies.
-func New(e *env.Env, r *replica.Replica, to *router.Router, link rpc.Link, log *batcher.Tracker) *Proposer {
-	p := &Proposer{env: e, replica: r, router: to, tracker: tracker{e, r, to, log}}
-	p.forwarder = &forwarder{env: e, router: to, link: link, open: make(map[*forwardedBatch]struct{})}
+// New returns a Proposer. tracker must be told of each entry that this node applies.
+func New(e *env.Env, r *replica.Replica, to *router.Router, link rpc.Link, tracker *batcher.Tracker) *Proposer {
 	grows := func(cmd *gate.Command) bool {
 		view, _ := r.View()
 		return view.Grows(cmd)
 	}
-	p.batcher = batcher.New(e.Clock, p.currentRoute, r.LeaderChanged, grows, e.Running.Done())
-	return p
+	return &Proposer{
+		env: e, replica: r, router: to, link: link, tracker: tracker,
+		queue:     batcher.New(e.Clock, grows, e.Running.Done()),
+		forwarded: openBatches{all: make(map[*forwardedBatch]struct{})},
+	}
 }
 
 // Start starts the goroutines that send commands. The replica must have started.
 func (p *Proposer) Start() {
-	p.env.Loop(p.batcher.Run)
-	p.env.Loop(func() { p.forwarder.watchTerms(p.replica) })
+	p.env.Loop(p.sendBatches)
+	p.env.Loop(p.watchTerms)
 }
 
 // Propose has the cluster apply cmd for a client. The result's errors are those of cluster.Node.Do. If the
@@ -64,7 +61,8 @@ func (p *Proposer) Propose(ctx context.Context, client string, cmd *gate.Command
 		return refusal
 	}
 	c := command{cmd, fsm.AppendCommand(make([]byte, 0, usualCommandBytes), cmd), client}
-	return p.complete(ctx, c, p.try(ctx, c, time.Now()))
+	first, result := p.try(ctx, c, time.Now())
+	return p.complete(ctx, c, first, result)
 }
 
 // refuseByRead returns the leader's refusal of an acquire that changes nothing if it is refused. It
@@ -111,9 +109,9 @@ func (p *Proposer) ProposeAll(ctx context.Context, client string, cmds []*gate.C
 		countDown()
 	}
 	firstDone := func(nth int, a batcher.Result) {
-		c, last := command{cmds[nth], proposals[nth].Encoded, client}, first.outcome(a)
+		c := command{cmds[nth], proposals[nth].Encoded, client}
 		continues := mayRepeat(c.Command, a.Err) || a.Err == nil && a.Result.More
-		if !continues || !p.env.Spawn(func() { finish(nth, p.complete(ctx, c, last)) }) {
+		if !continues || !p.env.Spawn(func() { finish(nth, p.complete(ctx, c, &first, a)) }) {
 			finish(nth, a)
 		}
 	}
@@ -153,17 +151,9 @@ type attempt struct {
 	timer router.Timer
 }
 
-// outcome is what an attempt came to for one command.
-type outcome struct {
-	batcher.Result
-	*attempt
-}
-
 func (p *Proposer) newAttempt(began time.Time) attempt {
 	return attempt{began: began, leaderChanged: p.replica.LeaderChanged()}
 }
-
-func (a *attempt) outcome(r batcher.Result) outcome { return outcome{r, a} }
 
 // begin queues the proposals of an attempt. Each gets its result, or an error that tells whether its
 // command may have been applied. The caller must then stop the attempt's timer.
@@ -174,7 +164,7 @@ func (p *Proposer) begin(a *attempt, proposals []*batcher.Proposal) {
 		return since.Add(max(left, timing.Answer))
 	}, func() { abandon(proposals, env.ErrNoAnswer) })
 	if p.router.Leader().IsKnown() {
-		p.batcher.Put(proposals...)
+		p.queue.Put(proposals...)
 	} else {
 		batcher.FailAll(proposals, errNoLeaderKnown)
 	}
@@ -191,8 +181,8 @@ func abandon(proposals []*batcher.Proposal, reason error) {
 	}
 }
 
-// try makes one attempt at a command and waits for its outcome.
-func (p *Proposer) try(ctx context.Context, c command, began time.Time) outcome {
+// try makes one attempt at a command and waits for its result.
+func (p *Proposer) try(ctx context.Context, c command, began time.Time) (*attempt, batcher.Result) {
 	a := &struct { // one allocation
 		attempt
 		proposal batcher.Proposal
@@ -204,19 +194,19 @@ func (p *Proposer) try(ctx context.Context, c command, began time.Time) outcome 
 	defer a.timer.Stop()
 	select {
 	case r := <-results:
-		return a.outcome(r)
+		return &a.attempt, r
 	case <-ctx.Done():
 		abandon(proposals, ctx.Err())
-		return a.outcome(<-results)
+		return &a.attempt, <-results
 	}
 }
 
-// complete goes on from the first attempt until the command is applied. The table may apply a command in
-// parts, if it releases very many holds.
-func (p *Proposer) complete(ctx context.Context, c command, first outcome) batcher.Result {
+// complete goes on from the first attempt and its result until the command is applied. The table may apply
+// a command in parts, if it releases very many holds.
+func (p *Proposer) complete(ctx context.Context, c command, first *attempt, result batcher.Result) batcher.Result {
 	var count uint32 // of the holds that earlier parts have released
-	for ; ; first = p.try(ctx, c, time.Now()) {
-		switch a := p.retry(ctx, c, first); {
+	for ; ; first, result = p.try(ctx, c, time.Now()) {
+		switch a := p.retry(ctx, c, first, result); {
 		case a.Err != nil && count > 0:
 			return batcher.Result{Err: fmt.Errorf("%w: %d holds were ended: %v", env.ErrOutcomeUnknown, count, a.Err)}
 		case a.Err != nil, !a.Result.More && count == 0:
@@ -232,14 +222,15 @@ func (p *Proposer) complete(ctx context.Context, c command, first outcome) batch
 	}
 }
 
-// retry makes further attempts after a, while that is safe and there is hope for a leader.
-func (p *Proposer) retry(ctx context.Context, c command, a outcome) batcher.Result {
-	var unknown error // of an attempt that may have been applied
-	since := a.began  // the wait for a leader counts from here
-	for ; ; a = p.try(ctx, c, a.began) {
+// retry makes further attempts after last, whose result is a, while that is safe and there is hope for
+// a leader.
+func (p *Proposer) retry(ctx context.Context, c command, last *attempt, a batcher.Result) batcher.Result {
+	var unknown error   // of an attempt that may have been applied
+	since := last.began // the wait for a leader counts from here
+	for ; ; last, a = p.try(ctx, c, last.began) {
 		switch {
 		case a.Err == nil, !mayRepeat(c.Command, a.Err) && unknown == nil:
-			return a.Result
+			return a
 		case errors.Is(a.Err, env.ErrOutcomeUnknown):
 			unknown, since = a.Err, time.Now()
 		case errors.Is(a.Err, env.ErrNotInLog):
@@ -249,9 +240,9 @@ func (p *Proposer) retry(ctx context.Context, c command, a outcome) batcher.Resu
 		if unknown != nil && !p.router.IsElecting() {
 			limit = min(limit, p.env.Timing.Resend)
 		}
-		err := p.env.Pause(ctx, a.leaderChanged)
+		err := p.env.Pause(ctx, last.leaderChanged)
 		switch now := time.Now(); {
-		case err == nil && now.Before(p.router.LeaderDeadline(since)) && now.Sub(a.began) < limit:
+		case err == nil && now.Before(p.router.LeaderDeadline(since)) && now.Sub(last.began) < limit:
 			continue
 		case unknown != nil:
 			return batcher.Result{Err: unknown}
@@ -272,46 +263,8 @@ func mayRepeat(cmd *gate.Command, err error) bool {
 	return errors.Is(err, env.ErrNotApplied)
 }
 
-// currentRoute returns the route to the present leader. Each leader gets a new one, so that the batches
-// of a lost leader do not hold up the next.
-func (p *Proposer) currentRoute() *batcher.Route {
-	if to := p.router.Leader(); p.route == nil || p.routeTo != to {
-		p.route, p.routeTo = p.RouteTo(to), to
-	}
-	return p.route
+// isIdempotent reports whether it does no harm to apply a command twice.
+func isIdempotent(cmd *gate.Command) bool {
+	acquire, ok := cmd.Op.(*gate.Acquire)
+	return !cmd.Session.IsZero() && cmd.Seq > 0 || ok && acquire.Resume != 0
 }
-
-// RouteTo returns a new route to a leader.
-func (p *Proposer) RouteTo(to router.Leader) *batcher.Route {
-	if t := to.Self; t != nil {
-		track := func(batch []*batcher.Proposal) leader.Tracked { return p.tracker.track(t.Number(), batch) }
-		return batcher.LocalRoute(func(batch []*batcher.Proposal, done func()) { t.Append(batch, track, done) })
-	}
-	return batcher.RemoteRoute(func(batch []*batcher.Proposal, done func()) {
-		if !to.IsKnown() {
-			done()
-			batcher.FailAll(batch, errNoLeaderKnown)
-			return
-		}
-		// If two nodes took each other for the leader, a forwarded command could go round in circles.
-		own := batcher.Refuse(batch, func(p *batcher.Proposal) error {
-			if p.Forwarded {
-				return fmt.Errorf("%w: %s leads", env.ErrNotApplied, to.Peer)
-			}
-			return nil
-		})
-		if len(own) == 0 || !p.env.Spawn(func() { p.forwarder.send(to, own, p.tracker.track(to.Term, own), done) }) {
-			done()
-			batcher.FailAll(own, env.ErrNotApplied)
-		}
-	})
-}
-
-// FailForwarded fails the batches that wait for another node, because this one shuts down.
-func (p *Proposer) FailForwarded() {
-	err := fmt.Errorf("%w: the node is shutting down", env.ErrOutcomeUnknown)
-	p.forwarder.failIf(func(*forwardedBatch) bool { return true }, err)
-}
-
-// Forwarded returns the number of batches that wait for another node.
-func (p *Proposer) Forwarded() int { return p.forwarder.count() }

@@ -71,7 +71,7 @@ func (p *Proposer) Serve(ctx context.Context, kind byte, payload []byte, reply f
 		}
 	}
 	if len(valid) > 0 {
-		p.batcher.Put(valid...)
+		p.queue.Put(valid...)
 	}
 }
 
@@ -108,7 +108,7 @@ func (s *servedBatch) register() {
 	for _, a := range s.results {
 		if a.IsQueued() {
 			request := a.Result.Request
-			r := a.Waits.NewRegistration(request, func(late batcher.Late) { s.late(request, late) })
+			r := a.Waits.NewRegistration(request, func(late batcher.Result) { s.late(request, late) })
 			r.Register()
 			registered = append(registered, r)
 		}
@@ -125,7 +125,7 @@ func (s *servedBatch) register() {
 	}
 }
 
-func (s *servedBatch) late(request uint64, late batcher.Late) {
+func (s *servedBatch) late(request uint64, late batcher.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting--

@@ -141,12 +141,12 @@ func (w *Waiter) register(registry *batcher.Registry) {
 }
 
 // told passes on the final result. If there is none because the leader was lost, it has the request resumed.
-func (w *Waiter) told(late batcher.Late) {
-	if late.Result == nil {
+func (w *Waiter) told(late batcher.Result) {
+	if late.Err != nil {
 		w.owner.resumes.push(w.client, w.Resume)
 		return
 	}
-	w.finish(batcher.Result{Result: late.Result, Index: late.Index})
+	w.finish(late)
 }
 
 // Resume sends the request to the present leader until there is a result. The command joins the request, or
@@ -161,8 +161,8 @@ func (w *Waiter) Resume() {
 	resumed.Op = &acquire
 	c := command{&resumed, fsm.AppendCommand(nil, &resumed), w.client}
 	for !w.isClosed() {
-		first := p.try(ctx, c, time.Now())
-		switch a := p.retry(ctx, c, first); {
+		first, result := p.try(ctx, c, time.Now())
+		switch a := p.retry(ctx, c, first, result); {
 		case a.IsQueued():
 			w.mu.Lock()
 			w.request, w.session = a.Result.Request, a.Result.Session
