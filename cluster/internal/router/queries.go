@@ -7,9 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"lockd/cluster/internal/collector"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/replica"
 )
 
@@ -26,16 +24,9 @@ type Query struct {
 	Context context.Context
 }
 
-func (r *Router) newQueryCollector() *collector.Collector[Query] {
-	return collector.New(collector.Config[Query]{
-		Send: r.sendQueries, Spawn: r.env.Spawn, Patience: queryPatience,
-		MaxBatch: replica.MaxReads, MaxPending: env.Unreserved(leader.MaxConfirmations),
-	})
-}
-
 // Submit has the leader run the queries linearizably. It does not wait.
 func (r *Router) Submit(queries ...Query) {
-	refused, err := r.queries.Add(queries...)
+	refused, err := r.queries.add(queries...)
 	for _, q := range refused {
 		q.Done(q.Nth, replica.ReadResponse{}, err)
 	}

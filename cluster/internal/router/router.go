@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"lockd/cluster/internal/collector"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/replica"
@@ -21,14 +20,17 @@ type Router struct {
 	leadership *leader.Leadership
 	peers      *rpc.Client
 	keepalives keepaliveCollector
-	queries    *collector.Collector[Query]
+	queries    collector
 }
 
 // New returns a Router, and has server run the Ops of other nodes while this node leads.
 func New(e *env.Env, rep *replica.Replica, l *leader.Leadership, peers *rpc.Client, server *rpc.Server) *Router {
 	r := &Router{env: e, replica: rep, leadership: l, peers: peers}
 	r.keepalives.env, r.keepalives.peers = e, peers
-	r.queries = r.newQueryCollector()
+	r.queries = collector{
+		send: r.sendQueries, spawn: e.Spawn, patience: queryPatience,
+		maxBatch: replica.MaxReads, maxPending: env.Unreserved(leader.MaxConfirmations),
+	}
 	for _, op := range ops {
 		op.handle(r, server)
 	}

@@ -1,4 +1,4 @@
-package collector
+package router
 
 import (
 	"errors"
@@ -10,6 +10,13 @@ import (
 
 	"lockd/cluster/internal/env"
 )
+
+func numbered(numbers []int) (queries []Query) {
+	for _, n := range numbers {
+		queries = append(queries, Query{Nth: n})
+	}
+	return queries
+}
 
 func TestCallsWaitForTheLastBatchButNotLong(t *testing.T) {
 	for _, c := range []struct {
@@ -23,19 +30,23 @@ func TestCallsWaitForTheLastBatchButNotLong(t *testing.T) {
 			var mu sync.Mutex
 			var sending sync.WaitGroup
 			began, got := time.Now(), ""
-			collector := New(Config[int]{
-				MaxBatch: 3, MaxPending: 10, Patience: 10 * time.Second,
-				Spawn: func(f func()) bool { sending.Go(f); return true },
-				Send: func(batch []int) {
+			batches := collector{
+				maxBatch: 3, maxPending: 10, patience: 10 * time.Second,
+				spawn: func(f func()) bool { sending.Go(f); return true },
+				send: func(queries []Query) {
+					var batch []int
+					for _, q := range queries {
+						batch = append(batch, q.Nth)
+					}
 					mu.Lock()
 					got += fmt.Sprint(batch, " at ", time.Since(began), "; ")
 					mu.Unlock()
 					time.Sleep(c.takes)
 				},
-			})
+			}
 			for i, calls := range [][]int{{1}, {2, 3}, {4, 5}, {6}} {
 				time.Sleep([]time.Duration{0, time.Second, time.Second, 59 * time.Second}[i])
-				if _, err := collector.Add(calls...); err != nil {
+				if _, err := batches.add(numbered(calls)...); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -49,13 +60,13 @@ func TestCallsWaitForTheLastBatchButNotLong(t *testing.T) {
 func TestCallsBeyondTheLimitAreRefusedUntilABatchIsFinished(t *testing.T) {
 	var spawned []func()
 	runs := true
-	collector := New(Config[int]{
-		MaxBatch: 10, MaxPending: 3, Send: func([]int) {},
-		Spawn: func(f func()) bool { spawned = append(spawned, f); return runs },
-	})
+	batches := collector{
+		maxBatch: 10, maxPending: 3, send: func([]Query) {},
+		spawn: func(f func()) bool { spawned = append(spawned, f); return runs },
+	}
 	add := func(wantRefused int, wantErr error, calls ...int) {
 		t.Helper()
-		if refused, err := collector.Add(calls...); len(refused) != wantRefused || !errors.Is(err, wantErr) {
+		if refused, err := batches.add(numbered(calls)...); len(refused) != wantRefused || !errors.Is(err, wantErr) {
 			t.Errorf("%v: %v were refused: %v", calls, refused, err)
 		}
 	}
