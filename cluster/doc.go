@@ -15,6 +15,6 @@
 // Package gate defines what a command does, and package fsm how it is encoded. The
 // implementations of Link and raft.Transport carry messages to other nodes.
 //
-// A Node only connects the packages below internal, which do the work: node.go lists them. Start
+// A Node connects the packages below internal, which do most of the work: node.go lists them. Start
 // reading at Do in commands.go, or at Read in read.go. DESIGN.md says why the parts are built this way.
 package cluster

@@ -63,7 +63,7 @@ func (n *Node) Health() Health {
 			h.RoundTrips[memberid.Display(string(server.ID))] = took
 		}
 	}
-	setup := n.setup()
+	setup := n.reporter.setup()
 	h.TimingMultiplier, h.KeyIDs = setup.TimingMultiplier, setup.KeyIDs
 	stays := make(map[raft.ServerID]bool)
 	for m := range n.Members().All() {
@@ -104,12 +104,12 @@ func (n *Node) Health() Health {
 func (n *Node) Alive(ctx context.Context) error { return n.replica.Alive(ctx) }
 
 // Hung returns an error if the node has failed Alive for about ten seconds. It does not block.
-func (n *Node) Hung() error { return n.monitor.Hung() }
+func (n *Node) Hung() error { return n.monitor.hung() }
 
 // Ready returns nil if this node can acknowledge the next log entry, and otherwise says why not. It does
 // not block, and does not ask whether the leader has a quorum: Read does.
 func (n *Node) Ready() error {
-	if reason := n.monitor.NotReady(); reason != "" {
+	if reason := n.monitor.notReady(); reason != "" {
 		return errors.New(reason)
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/health"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
@@ -26,7 +25,7 @@ type joiner struct {
 	env      *env.Env
 	replica  *replica.Replica
 	peers    *rpc.Client
-	reporter *health.Reporter
+	reporter *reporter
 	// nonce and knownMembers are as in Config.
 	nonce        uint64
 	knownMembers func() []string
@@ -85,7 +84,7 @@ func (j *joiner) askToJoin() membership.Result {
 // explainNoLeader says which members have the log, and what to do.
 func (j *joiner) explainNoLeader(ctx context.Context, members []raft.Server) string {
 	var withLog []string
-	reports := j.reporter.Collect(ctx, members)
+	reports := j.reporter.collect(ctx, members)
 	for _, member := range members {
 		if reports[member.ID].Role == "leader" {
 			return memberid.Display(string(member.ID)) + " leads, and has not answered yet"

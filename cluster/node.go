@@ -7,7 +7,6 @@ import (
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/compare"
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/health"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/proposer"
 	"lockd/cluster/internal/replica"
@@ -37,8 +36,8 @@ type Node struct {
 	router     *router.Router
 	proposer   *proposer.Proposer
 	waiters    *proposer.Waiters
-	monitor    *health.Monitor
-	reporter   *health.Reporter
+	monitor    *monitor
+	reporter   *reporter
 	joiner     *joiner
 	memory     *memoryWatcher
 
@@ -75,7 +74,7 @@ func Start(config Config) (*Node, error) {
 	n.joiner.start()
 	n.proposer.Start()
 	n.env.Loop(n.leadership.Run)
-	n.env.Loop(n.monitor.Run)
+	n.env.Loop(n.monitor.run)
 	n.env.Loop(n.memory.run)
 	n.env.Loop(func() { n.tables.Run(n.leadership.ResignTo) })
 	if reporter, ok := config.Link.(StopReporter); ok {
@@ -98,8 +97,9 @@ func newNode(config Config) *Node {
 	n.router = router.New(e, r, n.leadership, n.peers, n.server)
 	n.proposer = proposer.New(e, r, n.router, config.Link, n.tracker)
 	n.waiters = proposer.NewWaiters(n.proposer)
-	n.monitor = health.NewMonitor(e, r, n.router, n.peers, func() bool { return !n.currentAt().IsZero() })
-	n.reporter = health.NewReporter(n.monitor, n.server, config.ClientURL, config.Version, n.setup)
+	n.monitor = &monitor{env: e, replica: r, router: n.router, peers: n.peers}
+	n.reporter = &reporter{env: e, replica: r, peers: n.peers, monitor: n.monitor, config: &n.config}
+	n.server.Handle(rpc.KindStatus, n.reporter.serve)
 	n.joiner = &joiner{
 		env: e, replica: r, peers: n.peers, reporter: n.reporter,
 		nonce: config.JoinNonce, knownMembers: config.KnownMembers,

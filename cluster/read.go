@@ -90,7 +90,7 @@ func (n *Node) QueryStale(ctx context.Context, q Query) (answer []byte, index ui
 }
 
 func (n *Node) readStale(ctx context.Context, request replica.ReadRequest) ([]byte, uint64, time.Duration, error) {
-	at := n.currentAt()
+	at := n.router.CurrentAt()
 	if at.IsZero() {
 		return nil, 0, 0, ErrNoLeader
 	}
@@ -105,22 +105,11 @@ func (n *Node) readStale(ctx context.Context, request replica.ReadRequest) ([]by
 // the leader. age bounds how long ago that version was the cluster's latest. known is false
 // until this node has caught up once since it started: the version may then be arbitrarily old.
 func (n *Node) Stale() (view *gate.View, index uint64, age time.Duration, known bool) {
-	at := n.currentAt()
+	at := n.router.CurrentAt()
 	if view, index = n.replica.View(); at.IsZero() {
 		return view, index, 0, false
 	}
 	return view, index, max(0, n.env.Clock().Sub(at)), true
-}
-
-// currentAt returns the latest time at which this node's table was the cluster's latest, zero if none is known.
-func (n *Node) currentAt() time.Time {
-	at := n.replica.CurrentAt()
-	if t := n.router.Leader().Self; t != nil {
-		if until := t.ConfirmedUntil(); until.After(at) {
-			return until
-		}
-	}
-	return at
 }
 
 // CatchUp returns when this node has applied everything that was answered anywhere in the cluster

@@ -3,13 +3,10 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"lockd/cluster/internal/compare"
-	"lockd/cluster/internal/health"
 	"lockd/fsm/membership"
 	"lockd/gate"
 
@@ -115,14 +112,14 @@ func (n *Node) Status(ctx context.Context) Status {
 	var s Status
 	s.LeaderID, s.LeaderClientURL, _, _ = n.Leader()
 	servers := n.replica.Servers()
-	reports := n.reporter.Collect(ctx, servers)
+	reports := n.reporter.collect(ctx, servers)
 	own := reports[n.env.ID]
 	s.Node, s.Version, s.Role, s.Term = string(n.env.ID), own.Version, own.Role, own.Term
 	if leader := n.router.Leader(); s.LeaderID == "" && own.Stalled > 0 && leader.Peer != "" {
 		// This node cannot apply the leader's first command, but serves through that leader.
 		s.LeaderID, s.LeaderClientURL = string(leader.Peer), reports[leader.Peer].ClientURL
 	}
-	s.CatchingUp = n.currentAt().IsZero()
+	s.CatchingUp = n.router.CurrentAt().IsZero()
 	s.Hash, s.HashIndex = n.replica.Hash()
 	s.Counters = n.replica.Counters()
 	s.AppliedIndex, s.CommitIndex = n.replica.Applied(), n.replica.CommitIndex()
@@ -153,19 +150,6 @@ func (n *Node) Status(ctx context.Context) Status {
 		s.Members = append(s.Members, m)
 	}
 	s.addStates(n.ListMembers())
-	return s
-}
-
-// setup describes this node's configuration for its reports.
-func (n *Node) setup() health.Setup {
-	factor := float64(n.config.Timing.Heartbeat) / float64(DefaultTiming().Heartbeat)
-	s := health.Setup{TimingMultiplier: math.Round(factor*1e6) / 1e6}
-	if n.config.KeyIDs != nil {
-		s.KeyIDs = strings.Join(n.config.KeyIDs(), ",")
-	}
-	if n.config.CertificateValidity != nil {
-		s.ValidFrom, s.ValidUntil = n.config.CertificateValidity()
-	}
 	return s
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/leader"
@@ -59,6 +60,18 @@ func (r *Router) Leader() Leader {
 		return Leader{Peer: state.Member, Term: state.Term}
 	}
 	return Leader{}
+}
+
+// CurrentAt returns the latest time at which this node's table was the cluster's latest, zero if none
+// is known.
+func (r *Router) CurrentAt() time.Time {
+	at := r.replica.CurrentAt()
+	if t := r.Leader().Self; t != nil {
+		if until := t.ConfirmedUntil(); until.After(at) {
+			return until
+		}
+	}
+	return at
 }
 
 // An Op is one kind of request to the leader.

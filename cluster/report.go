@@ -1,11 +1,14 @@
-package health
+package cluster
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math"
+	"strings"
 	"time"
 
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/gate"
@@ -13,8 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Report is a member's response to rpc.KindStatus, in JSON.
-type Report struct {
+// memberReport is a member's response to rpc.KindStatus, in JSON.
+type memberReport struct {
 	ClientURL string `json:"client_url"`
 	Version   string `json:"version"`
 	Level     uint32 `json:"level"`
@@ -31,16 +34,16 @@ type Report struct {
 	Stalled  time.Duration `json:"stalled_ns,omitempty"`
 	NotReady string        `json:"not_ready,omitempty"`
 
-	Setup
+	memberSetup
 	// Time is the member's wall clock.
 	Time time.Time `json:"time,omitzero"`
 	// ClockOffset is how far that clock is ahead of this node's at least, or behind if it is negative.
-	// Collect sets it.
+	// collect sets it.
 	ClockOffset time.Duration `json:"-"`
 }
 
-// Setup is the part of a Report that comes from the member's configuration and files.
-type Setup struct {
+// memberSetup is the part of a memberReport that comes from the member's configuration and files.
+type memberSetup struct {
 	TimingMultiplier float64 `json:"timing_multiplier,omitempty"`
 	// KeyIDs has the public ids of the cluster keys, separated by commas.
 	KeyIDs string `json:"key_ids,omitempty"`
@@ -49,34 +52,32 @@ type Setup struct {
 	ValidUntil time.Time `json:"valid_until,omitzero"`
 }
 
-// Reporter describes this node, and asks the others for their descriptions.
-type Reporter struct {
-	monitor            *Monitor
-	clientURL, version string
-	setup              func() Setup
+// reporter describes this node, and asks the others for their descriptions.
+type reporter struct {
+	env     *env.Env
+	replica *replica.Replica
+	peers   *rpc.Client
+	monitor *monitor
+	config  *Config
 }
 
-// NewReporter returns a Reporter, and has server send its reports to the nodes that ask.
-func NewReporter(m *Monitor, server *rpc.Server, clientURL, version string, setup func() Setup) *Reporter {
-	r := &Reporter{m, clientURL, version, setup}
-	server.Handle(rpc.KindStatus, func(context.Context, []byte) []byte {
-		text, err := json.Marshal(r.own())
-		if err != nil {
-			panic(errors.Join(errors.New("cluster: status has no JSON form"), err))
-		}
-		return text
-	})
-	return r
+// serve responds to rpc.KindStatus.
+func (r *reporter) serve(context.Context, []byte) []byte {
+	text, err := json.Marshal(r.own())
+	if err != nil {
+		panic(errors.Join(errors.New("cluster: status has no JSON form"), err))
+	}
+	return text
 }
 
-// Collect returns this node's report, and those of the servers that arrive in time.
-func (r *Reporter) Collect(ctx context.Context, servers []raft.Server) map[raft.ServerID]Report {
+// collect returns this node's report, and those of the servers that arrive in time.
+func (r *reporter) collect(ctx context.Context, servers []raft.Server) map[raft.ServerID]memberReport {
 	own := r.own()
-	reports := map[raft.ServerID]Report{r.monitor.env.ID: own}
-	responses := r.monitor.peers.AskAll(ctx, servers, rpc.KindStatus, nil)
-	ended := r.monitor.env.Clock()
+	reports := map[raft.ServerID]memberReport{r.env.ID: own}
+	responses := r.peers.AskAll(ctx, servers, rpc.KindStatus, nil)
+	ended := r.env.Clock()
 	for id, text := range responses {
-		var report Report
+		var report memberReport
 		if json.Unmarshal(text, &report) != nil {
 			continue
 		}
@@ -89,13 +90,14 @@ func (r *Reporter) Collect(ctx context.Context, servers []raft.Server) map[raft.
 	return reports
 }
 
-func (r *Reporter) own() Report {
-	local := r.monitor.replica
-	report := Report{
-		ClientURL: r.clientURL, Version: r.version, Level: local.Level(), MaxLevel: gate.MaxLevel,
+func (r *reporter) own() memberReport {
+	local := r.replica
+	report := memberReport{
+		ClientURL: r.config.ClientURL, Version: r.config.Version, Level: local.Level(), MaxLevel: gate.MaxLevel,
 		Applied: local.Applied(), Commit: local.CommitIndex(),
 		Role: local.Role(), Term: local.RaftTerm(),
-		Disk: local.Space(), NotReady: r.monitor.NotReady(), Setup: r.setup(), Time: r.monitor.env.Clock(),
+		Disk: local.Space(), NotReady: r.monitor.notReady(),
+		memberSetup: r.setup(), Time: r.env.Clock(),
 	}
 	if heard := local.Contact().Heard; report.Role != "leader" && !heard.IsZero() {
 		// The detector reads the real clock, not Env.Clock.
@@ -103,4 +105,17 @@ func (r *Reporter) own() Report {
 	}
 	report.Sync, report.Stalled = local.DiskTimes()
 	return report
+}
+
+// setup describes this node's configuration for its reports.
+func (r *reporter) setup() memberSetup {
+	factor := float64(r.config.Timing.Heartbeat) / float64(DefaultTiming().Heartbeat)
+	s := memberSetup{TimingMultiplier: math.Round(factor*1e6) / 1e6}
+	if r.config.KeyIDs != nil {
+		s.KeyIDs = strings.Join(r.config.KeyIDs(), ",")
+	}
+	if r.config.CertificateValidity != nil {
+		s.ValidFrom, s.ValidUntil = r.config.CertificateValidity()
+	}
+	return s
 }

@@ -1,4 +1,4 @@
-package health
+package cluster
 
 import (
 	"context"
@@ -15,37 +15,34 @@ import (
 )
 
 const (
-	// interval is the time between two checks. A node that has failed silentAfterChecks in a row sends no
-	// heartbeats and responds to none, and after hungAfterChecks it needs a restart.
-	interval                           = time.Second
+	// aliveCheck is the time between two checks. A node that has failed silentAfterChecks in a row sends
+	// no heartbeats and responds to none, and after hungAfterChecks it needs a restart.
+	aliveCheck                         = time.Second
 	silentAfterChecks, hungAfterChecks = 2, 5
 	// slowSync and longRoundTrip are the figures from which the log names a disk or a link.
 	slowSync, longRoundTrip = 100 * time.Millisecond, 100 * time.Millisecond
 )
 
-// Monitor checks one node. Any goroutine may call its methods.
-type Monitor struct {
+// monitor finds out whether this node hangs, and whether it can acknowledge the next log entry. Any
+// goroutine may call its methods.
+//
+// A node that waits for its disk does not count as hung, because a restart would not help it. A node that
+// hangs for another reason stops its heartbeats, so that the others replace it.
+type monitor struct {
 	env     *env.Env
 	replica *replica.Replica
 	router  *router.Router
 	peers   *rpc.Client
-	// hasCaughtUp reports whether the table has been current once since the start.
-	hasCaughtUp func() bool
 	// failed counts the checks of Alive that have failed in a row, and failure is the last error.
 	failed  atomic.Int32
 	failure atomic.Pointer[error]
 }
 
-// NewMonitor returns a Monitor, which checks nothing before Run.
-func NewMonitor(e *env.Env, r *replica.Replica, to *router.Router, peers *rpc.Client, hasCaughtUp func() bool) *Monitor {
-	return &Monitor{env: e, replica: r, router: to, peers: peers, hasCaughtUp: hasCaughtUp}
-}
-
-// Run finds out whether this node hangs, and logs a slow disk or a long round trip, until the node stops.
+// run finds out whether this node hangs, and logs a slow disk or a long round trip, until the node stops.
 // It leaves it to the logger to merge repeated lines.
-func (m *Monitor) Run() {
+func (m *monitor) run() {
 	log := m.env.Logger
-	for name := memberid.Display(string(m.env.ID)); m.env.Await(coalesce.Next(interval)); {
+	for name := memberid.Display(string(m.env.ID)); m.env.Await(coalesce.Next(aliveCheck)); {
 		m.checkAlive()
 		if sync, stalled := m.replica.DiskTimes(); stalled > 0 {
 			log.Warn("the disk of "+name+" stands still: commands that need it wait",
@@ -62,7 +59,7 @@ func (m *Monitor) Run() {
 	}
 }
 
-func (m *Monitor) checkAlive() {
+func (m *monitor) checkAlive() {
 	ctx, cancel := context.WithTimeout(context.Background(), m.env.Timing.Heartbeat)
 	defer cancel()
 	err := m.replica.Alive(ctx)
@@ -78,17 +75,17 @@ func (m *Monitor) checkAlive() {
 	}
 }
 
-// Hung returns an error if the node has failed Alive for about ten seconds, so that only a restart can
+// hung returns an error if the node has failed Alive for about ten seconds, so that only a restart can
 // mend it. It does not block.
-func (m *Monitor) Hung() error {
+func (m *monitor) hung() error {
 	if m.failed.Load() < hungAfterChecks {
 		return nil
 	}
 	return *m.failure.Load()
 }
 
-// NotReady says why this node cannot acknowledge the next log entry. It returns "" if it can.
-func (m *Monitor) NotReady() string {
+// notReady says why this node cannot acknowledge the next log entry. It returns "" if it can.
+func (m *monitor) notReady() string {
 	disk, overdue := m.replica.Disk(), m.env.Timing.Overdue()
 	leader, last := m.router.Leader(), m.replica.LastAccepted()
 	switch {
@@ -105,7 +102,7 @@ func (m *Monitor) NotReady() string {
 		return "it does not get the leader's log yet"
 	case last.Lacks > 0:
 		return fmt.Sprintf("it lacks %d log entries", last.Lacks)
-	case !m.hasCaughtUp():
+	case m.router.CurrentAt().IsZero():
 		return "it has not caught up since it started"
 	}
 	return ""
