@@ -12,7 +12,6 @@ import (
 
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/enroll"
-	"lockd/cmd/lockd/internal/restart"
 	"lockd/internal/buildinfo"
 	"lockd/internal/clusterkey"
 )
@@ -167,11 +166,7 @@ func (p *program) restartCommand() *cli.Command {
 			if c.IsSet("data-dir") && !n.config.Source.Installed {
 				slices.Reverse(sockets) // the installed socket may be that of another node
 			}
-			var restartService func() error
-			if p.service.Manages(n.config) {
-				restartService = p.service.Restart
-			}
-			return restart.Run(c.Context, sockets, restartService, p.stdout)
+			return p.service.Restart(c.Context, n.config, sockets)
 		},
 	}
 }

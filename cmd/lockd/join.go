@@ -12,7 +12,7 @@ import (
 
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/enroll"
-	"lockd/cmd/lockd/internal/readiness"
+	"lockd/cmd/lockd/internal/service"
 	"lockd/internal/textfile"
 )
 
@@ -88,8 +88,8 @@ func (p *program) join(ctx context.Context, n *node, address, token string) erro
 
 // awaitMember returns nil when the newcomer's node serves as a member, and has said so.
 func (p *program) awaitMember(ctx context.Context, n *node, newcomer *enroll.Newcomer) error {
-	node := readiness.Node{Port: &n.config.Client, HasLog: newcomer.HasLog, Patience: newcomer.Patience}
-	err := readiness.Await(ctx, node, p.stdout)
+	node := service.Newcomer{Port: &n.config.Client, HasLog: newcomer.HasLog, Patience: newcomer.Patience}
+	err := node.Await(ctx, p.stdout)
 	if err == nil {
 		newcomer.PrintJoined()
 	}
@@ -109,7 +109,7 @@ func (p *program) joinAsService(ctx context.Context, n *node, newcomer *enroll.N
 	}
 	err := p.awaitMember(ctx, n, newcomer)
 	switch {
-	case errors.Is(err, readiness.ErrNotAdded):
+	case errors.Is(err, service.ErrNotAdded):
 		if stopErr := p.service.Stop(); stopErr != nil {
 			return errors.Join(err, stopErr)
 		}
@@ -128,7 +128,7 @@ func (p *program) joinInForeground(ctx context.Context, n *node, newcomer *enrol
 	var awaiting sync.WaitGroup
 	awaiting.Go(func() {
 		switch awaited = p.awaitMember(serving, n, newcomer); {
-		case errors.Is(awaited, readiness.ErrNotAdded):
+		case errors.Is(awaited, service.ErrNotAdded):
 			stop()
 		case awaited != nil && serving.Err() == nil:
 			fmt.Fprintln(p.stdout, "Warning:", awaited)
@@ -138,7 +138,7 @@ func (p *program) joinInForeground(ctx context.Context, n *node, newcomer *enrol
 	stop()
 	awaiting.Wait()
 	switch {
-	case errors.Is(awaited, readiness.ErrNotAdded):
+	case errors.Is(awaited, service.ErrNotAdded):
 		return explainNotAdded(ctx, newcomer, awaited)
 	case (err == nil || errors.Is(err, context.Canceled)) && !newcomer.HasLog():
 		return errors.New("interrupted before the node was a member: run the same line again")

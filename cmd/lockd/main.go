@@ -13,7 +13,6 @@ import (
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/enroll"
 	"lockd/cmd/lockd/internal/logwriter"
-	"lockd/cmd/lockd/internal/restart"
 	"lockd/cmd/lockd/internal/service"
 	"lockd/internal/sdnotify"
 )
@@ -55,7 +54,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	switch err := p.app().RunContext(ctx, args); {
 	case err == nil, errors.Is(err, enroll.ErrOnlyPlan), errors.Is(err, enroll.ErrRunning):
 		return exitOK
-	case errors.Is(err, restart.ErrNotRestarted):
+	case errors.Is(err, service.ErrNotRestarted):
 		fmt.Fprintf(log, "lockd: %v\n", err)
 		return exitLater
 	case errors.Is(err, config.ErrUsage):

@@ -202,12 +202,10 @@ var layers = map[string]layer{
 	"cmd/lockd/internal/host": {
 		inside: []string{"cmd/lockd/internal/config"}, outside: []string{xsys}, never: []string{"net/http", "log/slog"},
 	},
-	"cmd/lockd/internal/readiness": {inside: []string{"api", "cmd/lockd/internal/config"}, never: []string{"log/slog"}},
 	"cmd/lockd/internal/service": {
-		inside: []string{"cmd/lockd/internal/config", "cluster/datadir"},
-		never:  []string{"net", "log/slog"},
+		inside: []string{"api", "client", "cmd/lockd/internal/config", "cluster/datadir", socket},
+		never:  []string{"log/slog"},
 	},
-	"cmd/lockd/internal/restart":   {inside: []string{"api", "client", socket}, never: []string{"log/slog"}},
 	"cmd/lockd/internal/memory":    {inside: []string{"cluster"}, never: []string{"net", "log/slog"}},
 	"cmd/lockd/internal/logwriter": {never: []string{"net", "log/slog"}},
 }

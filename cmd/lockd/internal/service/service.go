@@ -27,7 +27,7 @@ type Service struct {
 	UnitFiles []string
 	// SystemdDir exists while systemd runs.
 	SystemdDir string
-	// Stdout gets the output of systemctl.
+	// Stdout gets the output of systemctl, and the progress of Restart.
 	Stdout io.Writer
 }
 
@@ -70,9 +70,6 @@ func (s *Service) Start(c *config.Config, dirLock io.Closer) error {
 	}
 	return nil
 }
-
-// Restart has systemd restart the service.
-func (s *Service) Restart() error { return s.systemctl("restart") }
 
 // Stop stops the service, and keeps it from starting with the machine.
 func (s *Service) Stop() error { return s.systemctl("disable", "--now") }

@@ -1,4 +1,4 @@
-package readiness
+package service
 
 import (
 	"bytes"
@@ -14,7 +14,7 @@ import (
 )
 
 // waitingNode returns a node that gives a reason to wait to its first requests. Its patience is over.
-func waitingNode(t *testing.T, requests int64, hasLog bool) Node {
+func waitingNode(t *testing.T, requests int64, hasLog bool) *Newcomer {
 	var count atomic.Int64
 	reason := func() string {
 		if count.Add(1) <= requests {
@@ -26,11 +26,11 @@ func waitingNode(t *testing.T, requests int64, hasLog bool) Node {
 	server := httptest.NewServer(httpapi.Waiting("n2", reason, ready))
 	t.Cleanup(server.Close)
 	port := &config.ClientPort{Listen: server.Listener.Addr().String()}
-	return Node{Port: port, HasLog: func() bool { return hasLog }}
+	return &Newcomer{Port: port, HasLog: func() bool { return hasLog }}
 }
 
 func TestAwaitGivesUpOnANodeThatTheLeaderDoesNotContact(t *testing.T) {
-	err := Await(t.Context(), waitingNode(t, 5, false), new(bytes.Buffer))
+	err := waitingNode(t, 5, false).Await(t.Context(), new(bytes.Buffer))
 	if !errors.Is(err, ErrNotAdded) || !strings.Contains(err.Error(), "there is no leader") {
 		t.Error(err)
 	}
@@ -38,7 +38,7 @@ func TestAwaitGivesUpOnANodeThatTheLeaderDoesNotContact(t *testing.T) {
 
 func TestAwaitReportsProgressWhileAMemberCatchesUp(t *testing.T) {
 	var stdout bytes.Buffer
-	err := Await(t.Context(), waitingNode(t, 13, true), &stdout)
+	err := waitingNode(t, 13, true).Await(t.Context(), &stdout)
 	if err != nil || strings.Count(stdout.String(), "there is no leader\n") != 1 {
 		t.Errorf("%v: %s", err, &stdout)
 	}

@@ -1,4 +1,4 @@
-package restart
+package service
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockd/internal/config"
 	"lockd/internal/unixsocket"
 )
 
@@ -41,10 +42,10 @@ const (
 // ErrNotRestarted says that the node's turn did not come in time.
 var ErrNotRestarted = errors.New("not restarted, and the old process runs on")
 
-// Run restarts the node that listens on the first live one of sockets, once the others can go on without
-// it. It returns nil when the node serves again, and reports on stdout for what it waits.
-// restartService restarts the node through its service manager. If it is nil, the node restarts itself.
-func Run(ctx context.Context, sockets []string, restartService func() error, stdout io.Writer) error {
+// Restart restarts the node that listens on the first live one of sockets, once the others can go on
+// without it. It returns nil when the node serves again, and reports on Stdout for what it waits. systemd
+// restarts the node if it manages the configuration c. Otherwise the node restarts itself.
+func (s *Service) Restart(ctx context.Context, c *config.Config, sockets []string) error {
 	socket, err := firstLive(sockets)
 	if err != nil {
 		return err
@@ -67,7 +68,7 @@ func Run(ctx context.Context, sockets []string, restartService func() error, std
 		_ = node.Close(ctx)
 	}()
 	var before *api.Activity
-	if err := retry(ctx, stdout, patience, func(ctx context.Context) (err error) {
+	if err := retry(ctx, s.Stdout, patience, func(ctx context.Context) (err error) {
 		if err = takeTurn(ctx, node, run, 2*patience+restartMargin); err == nil {
 			before, err = node.Activity(ctx)
 		}
@@ -75,8 +76,8 @@ func Run(ctx context.Context, sockets []string, restartService func() error, std
 	}); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotRestarted, err)
 	}
-	if restartService != nil {
-		err = restartService()
+	if s.Manages(c) {
+		err = s.systemctl("restart")
 	} else {
 		_, err = node.Restart(ctx)
 	}
@@ -84,10 +85,10 @@ func Run(ctx context.Context, sockets []string, restartService func() error, std
 		return err
 	}
 	isBack := func(ctx context.Context) error { return checkBack(ctx, node, before.Since) }
-	if err := retry(ctx, stdout, patience, isBack); err != nil {
+	if err := retry(ctx, s.Stdout, patience, isBack); err != nil {
 		return fmt.Errorf("the node is not back: read its log: %w", err)
 	}
-	_, err = fmt.Fprintln(stdout, "The node has restarted and serves.")
+	_, err = fmt.Fprintln(s.Stdout, "The node has restarted and serves.")
 	return err
 }
 

@@ -1,4 +1,4 @@
-package readiness
+package service
 
 import (
 	"context"
@@ -18,8 +18,8 @@ import (
 
 const (
 	pollEvery = 100 * time.Millisecond
-	// requestTimeout is longer than a node takes to find out that it is not ready.
-	requestTimeout = 10 * time.Second
+	// readyTimeout is longer than a node takes to find out that it is not ready.
+	readyTimeout = 10 * time.Second
 	// A new reason to wait is printed after progressAtMost, and the same one after progressAtLeast.
 	progressAtMost  = time.Second
 	progressAtLeast = 15 * time.Second
@@ -32,8 +32,8 @@ const (
 // ErrNotAdded says that the leader has not contacted the node in time.
 var ErrNotAdded = errors.New("the cluster has not added this node")
 
-// A Node is a newcomer's node that has been started.
-type Node struct {
+// A Newcomer is a joining node that has been started.
+type Newcomer struct {
 	// Port has resolved addresses.
 	Port *config.ClientPort
 	// HasLog reports whether the leader has contacted the node as a member.
@@ -44,8 +44,8 @@ type Node struct {
 
 // Await returns nil when the node serves, and prints on stdout for what it waits. Its error wraps
 // ErrNotAdded or that of ctx, or says that the node is a member and does not catch up.
-func Await(ctx context.Context, n Node, stdout io.Writer) error {
-	client := &http.Client{Timeout: requestTimeout, Transport: &http.Transport{
+func (n *Newcomer) Await(ctx context.Context, stdout io.Writer) error {
+	client := &http.Client{Timeout: readyTimeout, Transport: &http.Transport{
 		DisableKeepAlives: true,
 		// The request goes to a port of this machine, and carries no secret. The certificate need not
 		// name that address.
@@ -76,7 +76,7 @@ func Await(ctx context.Context, n Node, stdout io.Writer) error {
 }
 
 // ask returns why the node does not serve, or "" if it does.
-func (n *Node) ask(ctx context.Context, client *http.Client) string {
+func (n *Newcomer) ask(ctx context.Context, client *http.Client) string {
 	if _, port, _ := net.SplitHostPort(n.Port.Listen); port == "0" { // only the node knows the port
 		if n.HasLog() {
 			return ""
