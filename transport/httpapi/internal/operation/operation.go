@@ -56,18 +56,15 @@ type Node interface {
 
 // An Executor carries out operations. It is safe for concurrent use.
 type Executor struct {
-	node Node
-	// direct is node if that is a *cluster.Node, which takes queries as they are. Otherwise it is nil.
-	direct *cluster.Node
-	limits *admission.Limits
-	clock  func() time.Time
+	node    Node
+	queries querier
+	limits  *admission.Limits
+	clock   func() time.Time
 }
 
 // NewExecutor returns an Executor for node, whose cluster.Config.Reader must come from NewReader.
 func NewExecutor(node Node, limits *admission.Limits, clock func() time.Time) *Executor {
-	// A type that embeds the node has its method Query, too, but may override Read.
-	direct, _ := node.(*cluster.Node)
-	return &Executor{node: node, direct: direct, limits: limits, clock: clock}
+	return &Executor{node: node, queries: querierOf(node), limits: limits, clock: clock}
 }
 
 // Do applies op.Command, whose reply Result describes. If the request is queued, the node keeps its

@@ -1,6 +1,8 @@
 package operation
 
 import (
+	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -49,5 +51,22 @@ func TestTheBytesOfAQueryAndOfItsAnswerStay(t *testing.T) {
 	const answer = "\x00\xc8{\"valid\":false,\"current\":[],\"highest\":0}"
 	if got := NewReader(time.Now)(gate.New().Snapshot(), 1, nil, []byte(encoded)); string(got) != answer {
 		t.Errorf("the answer is %q", got)
+	}
+}
+
+// panickingNode is a Node whose Read panics with the query.
+type panickingNode struct{ Node }
+
+func (panickingNode) Read(_ context.Context, query []byte) ([]byte, uint64, error) {
+	panic(string(query))
+}
+
+func TestAPanicInTheReadOfAWrappedNodeFailsThatQuery(t *testing.T) {
+	failed := make(chan error)
+	q := query{&readmodel.Query{Op: readmodel.OpCheck}, time.Now}
+	querierOf(panickingNode{}).SubmitQueries(t.Context(), []cluster.Query{q},
+		func(_ int, _ []byte, _ uint64, err error) { failed <- err })
+	if p := NodeProblem(<-failed, nil); p.Code != api.CodeInternal || !strings.Contains(p.Detail, `"op":"check"`) {
+		t.Errorf("%+v", p)
 	}
 }

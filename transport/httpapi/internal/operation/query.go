@@ -30,26 +30,25 @@ func (e *Executor) read(ctx context.Context, op *Operation) Response {
 		return Refusal(p)
 	}
 	q := query{op.Query, e.clock}
-	if !op.Stale && e.direct != nil {
-		// The permit counts until the node is done with the query, even if the client has gone.
-		responses := make(chan Response, 1)
-		alone := Queries{[]cluster.Query{q}, []admission.Permit{permit}}
-		e.Submit(ctx, alone, func(_ int, a Response) { responses <- a })
-		select {
-		case a := <-responses:
-			return a
-		case <-ctx.Done():
-			return responseOf(nil, 0, errors.Join(cluster.ErrNoLeader, ctx.Err()))
-		}
+	if op.Stale {
+		return e.readStale(ctx, q, permit)
 	}
+	// The permit counts until the node is done with the query, even if the client has gone.
+	responses := make(chan Response, 1)
+	alone := Queries{[]cluster.Query{q}, []admission.Permit{permit}}
+	e.Submit(ctx, alone, func(_ int, a Response) { responses <- a })
+	select {
+	case a := <-responses:
+		return a
+	case <-ctx.Done():
+		return responseOf(nil, 0, errors.Join(cluster.ErrNoLeader, ctx.Err()))
+	}
+}
+
+func (e *Executor) readStale(ctx context.Context, q query, permit admission.Permit) Response {
 	var answer []byte
 	defer func() { permit.ReleasePage(len(answer)) }()
-	if !op.Stale {
-		fresh, index, err := e.node.Read(ctx, q.Encode())
-		answer = fresh
-		return responseOf(answer, index, err)
-	}
-	answer, index, age, err := e.readStale(ctx, q)
+	answer, index, age, err := e.queries.QueryStale(ctx, q)
 	if errors.Is(err, cluster.ErrNoLeader) {
 		return Refusal(problem.NotCaughtUp())
 	}
@@ -58,13 +57,6 @@ func (e *Executor) read(ctx context.Context, op *Operation) Response {
 		a.StalenessMS = new(max(0, age.Milliseconds()))
 	}
 	return a
-}
-
-func (e *Executor) readStale(ctx context.Context, q query) (answer []byte, index uint64, age time.Duration, err error) {
-	if e.direct != nil {
-		return e.direct.QueryStale(ctx, q)
-	}
-	return e.node.ReadStale(ctx, q.Encode())
 }
 
 // responseOf returns the response for what query.Answer has returned.
@@ -89,7 +81,7 @@ type Queries struct {
 // TryAdd adds op to batch if it is a linearizable query that need not wait for its client's limits. Otherwise
 // it returns false, and op is for Answer. The caller must Submit the batch.
 func (e *Executor) TryAdd(batch *Queries, op *Operation) bool {
-	if op.Query == nil || op.Stale || e.direct == nil {
+	if op.Query == nil || op.Stale {
 		return false
 	}
 	permit, isFree := e.limitOf(op.Query).TryAcquire(op.Client)
@@ -104,7 +96,7 @@ func (e *Executor) Submit(ctx context.Context, batch Queries, done func(nth int,
 	if len(batch.queries) == 0 {
 		return
 	}
-	e.direct.SubmitQueries(ctx, batch.queries, func(nth int, answer []byte, index uint64, err error) {
+	e.queries.SubmitQueries(ctx, batch.queries, func(nth int, answer []byte, index uint64, err error) {
 		batch.permits[nth].ReleasePage(len(answer))
 		done(nth, responseOf(answer, index, err))
 	})
