@@ -65,8 +65,7 @@ func Start(config Config) (*Node, error) {
 		},
 		Network: config.Transport, Logger: config.Logger, Reader: config.Reader,
 		SnapshotEntries: config.SnapshotEntries, SnapshotBytes: config.SnapshotBytes, TrailingLogs: config.TrailingLogs,
-		Opened: n.tables.Load, Applied: n.applied, Restored: n.restored,
-		Accepted: n.leadership.Accepted,
+		Opened: n.tables.Load, Applied: n.applied, Restored: n.restored, Accepted: n.leadership.Accepted,
 	})
 	if err != nil {
 		return nil, err

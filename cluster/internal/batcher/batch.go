@@ -15,7 +15,8 @@ type Window struct {
 	minCallers int
 }
 
-// NewWindow returns a window for entries of this node's own log if it leads, else for messages to the leader.
+// NewWindow returns a window for entries of this node's own log if it leads, else for messages to
+// the leader.
 func NewWindow(leads bool) *Window {
 	if leads {
 		return &Window{slots: make(chan struct{}, MaxEntriesInFlight), minCallers: minLeaderCallers}

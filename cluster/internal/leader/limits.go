@@ -27,7 +27,8 @@ const (
 	// took, and maxContinuationPause at most: expiries wait meanwhile.
 	continuationPauses   = 3
 	maxContinuationPause = 200 * time.Millisecond
-	// MaxTimersAsked bounds the timers of one response to the next leader, which resumes them in about 10 ms.
+	// MaxTimersAsked bounds the timers of one response to the next leader, which resumes them in
+	// about 10 ms.
 	MaxTimersAsked = 16_384
 
 	// usualSpanBytes is more than most encoded spans of tags take.

@@ -31,8 +31,8 @@ func (t *Term) TransferOnRequest(ctx context.Context, to raft.ServerID) error {
 
 func (t *Term) isLost() bool { return t.leading.Err() != nil }
 
-// transferTo transfers leadership to the voter to, or to the most up-to-date one if to is empty. It returns nil
-// when this node has stepped down, and otherwise an ErrTransferFailed. Commands wait meanwhile.
+// transferTo transfers leadership to the voter to, or to the most up-to-date one if to is empty. It
+// returns nil when this node has stepped down, and otherwise an ErrTransferFailed. Commands wait meanwhile.
 func (t *Term) transferTo(ctx context.Context, to raft.ServerID) error {
 	if to == t.env.ID {
 		return nil

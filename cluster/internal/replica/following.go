@@ -42,7 +42,8 @@ func (r *Replica) CurrentTerm() *Term {
 // Contact returns which leader or candidate this node waits for. Unlike raft, it does not wait for the disk.
 func (r *Replica) Contact() election.State { return r.detector.State() }
 
-// IsFollowing reports whether contact names another member that leads, and this node has begun no later term.
+// IsFollowing reports whether contact names another member that leads, and this node has begun no
+// later term.
 func (r *Replica) IsFollowing(contact election.State) bool {
 	return !contact.IsCandidate && contact.Member != r.env.ID && contact.Term >= r.votes.Term() && contact.IsWaiting()
 }
