@@ -118,10 +118,10 @@ func checkRoundTrip[T any](t *testing.T, what string, fields func(*coder, *T)) {
 	})
 }
 
-var update = flag.Bool("update", false, "write the golden files")
+var update = flag.Bool("update", false, "write missing golden files, and those of a level that is not released")
 
-// Logs and snapshots on disk must stay readable. A golden file may change because its sample
-// has a new field. If it changes in any other way, the change needs a level.
+// Logs and snapshots on disk must stay readable, so no golden file ever changes. A new field gets
+// a sample of its own.
 func TestEncodingsEqualTheGoldenFiles(t *testing.T) {
 	for name, x := range sampleCommands() {
 		checkGolden(t, "command_"+name, AppendCommand(nil, x))
@@ -136,10 +136,28 @@ func TestEncodingsEqualTheGoldenFiles(t *testing.T) {
 	checkGolden(t, "snapshot", busyLog(t).snapshot(t))
 }
 
+func TestEncodingsOfLevel2EqualTheGoldenFiles(t *testing.T) {
+	attributes := gate.Attributes{Any: 1, HoldFor: 2 * time.Hour}
+	pool := []gate.Want{{Name: ref("lab/a"), Mode: gate.Shared}, {Name: ref("lab/b"), Mode: gate.Shared}}
+	for name, op := range map[string]gate.Op{
+		"acquire":       &gate.Acquire{Run: "run-1", Wants: pool, Limit: 2, Attributes: attributes},
+		"release":       &gate.Release{Run: "run-1", Gives: []gate.Give{{Name: ref("lab/a")}}, Withdraw: true},
+		"break":         &gate.Break{Name: ref("lab/a"), Request: 41, Reason: "obsolete"},
+		"note_transfer": &gate.NoteTransfer{To: "n2"},
+	} {
+		checkGolden(t, "level2_command_"+name, AppendCommand(nil, &gate.Command{Op: op}))
+	}
+	grant := gate.Grant{Name: ref("lab/a"), Token: 78, Limit: 2, Attributes: attributes, EndsAt: 1_767_232_800_000}
+	result := &gate.Result{Code: gate.Acquired, Grants: []gate.Grant{grant}, Removed: true, Reason: "obsolete"}
+	checkGolden(t, "level2_result", AppendResult(nil, result))
+	checkGolden(t, "level2_batch", AppendBatch(nil, &Batch{Term: 9, Spans: []Span{{Origin: 7, First: 300, Count: 2}}}))
+}
+
+// checkGolden lets -update write a file only if it is missing.
 func checkGolden(t *testing.T, name string, encoded []byte) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
-	if *update {
+	if _, err := os.Stat(path); *update && err != nil {
 		if err := os.WriteFile(path, encoded, 0o644); err != nil {
 			t.Fatal(err)
 		}

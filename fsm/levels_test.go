@@ -20,7 +20,7 @@ import (
 const recipe = `follow "A change of behaviour" in CONTRIBUTING.md`
 
 // releasedLevel is the highest level of the last release.
-const releasedLevel = 1
+const releasedLevel = 2
 
 // Each level must do for ever what it did when it was released, whichever build applies it.
 func TestEachLevelBehavesAsItsGoldenFileSays(t *testing.T) {
@@ -89,6 +89,9 @@ func behaviourAt(t *testing.T, level uint32) string {
 		for _, e := range out.Events {
 			fmt.Fprintln(sum, e.Kind, e.Name.Text, e.Run, e.Token)
 		}
+		for _, n := range out.Notes {
+			fmt.Fprintln(sum, n.Kind, n.Level, n.Member, n.Reason)
+		}
 		if fmt.Fprintln(sum, l.hash()); i%100 == 0 {
 			sum.Write(l.snapshot(t))
 		}
@@ -112,6 +115,8 @@ func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
 	}
 	cmd := &gate.Command{Session: session.ID, Seq: pick(random, 0, i+2, i+3), Acked: i}
 	switch {
+	case view.Counters().Level() >= 2 && random.IntN(3) == 0:
+		cmd.Op = randomOpOfLevel2(random, view, run)
 	case what < 11 || hold == nil:
 		op := randomAcquire(random, run)
 		if cmd.Op = op; what == 2 {
@@ -144,5 +149,32 @@ func randomAcquire(random *rand.Rand, run string) *gate.Acquire {
 		op.Wants = append(op.Wants, gate.Want{Name: ref(pick(random, "a", "a/b", "a/c", "d")), Mode: gate.Mode(random.IntN(2)), Scope: gate.Scope(random.IntN(2))})
 	}
 	op.Wants = gate.MergeWants(op.Wants)
+	return op
+}
+
+// randomOpOfLevel2 returns an operation that uses what level 2 adds.
+func randomOpOfLevel2(random *rand.Rand, view *gate.View, run string) gate.Op {
+	request, what := pick(random, slices.Collect(view.AllRequests())...), random.IntN(12)
+	switch {
+	case what == 0:
+		return &gate.NoteTransfer{To: "n2"}
+	case what == 1 && request != nil:
+		return &gate.Break{Name: request.Wants[0].Name, Request: request.Number, Reason: "obsolete"}
+	case what == 2 && request != nil:
+		return &gate.Release{Run: request.Run, Gives: []gate.Give{{Name: request.Wants[0].Name}}, Withdraw: true}
+	}
+	op := &gate.Acquire{Run: run, Wait: pick(random, 0, time.Minute), Limit: pick[uint32](random, 0, 2, 3)}
+	mode := gate.Exclusive
+	if op.Limit > 0 {
+		mode = gate.Shared
+	}
+	for range 1 + random.IntN(3) {
+		op.Wants = append(op.Wants, gate.Want{Name: ref(pick(random, "a/b", "a/c", "d", "e", "f")), Mode: mode})
+	}
+	op.Wants = gate.MergeWants(op.Wants)
+	op.Any = uint32(random.IntN(len(op.Wants) + 1))
+	if what == 3 {
+		op.Persistent, op.HoldFor = true, time.Hour
+	}
 	return op
 }
