@@ -8,7 +8,7 @@ ATTACK      ?= all
 LOAD        ?= 200000
 ROW         ?=
 BASELINE    ?= main
-VERSION     = $(shell awk '/^.. [0-9]/ { print $$2; exit }' CHANGELOG.md)
+VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 MODULES     = $(dir $(wildcard go.mod */go.mod */*/go.mod */*/*/go.mod))

@@ -3,6 +3,7 @@ package main
 import (
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -14,10 +15,11 @@ func released(t *testing.T, name string) string {
 }
 
 func TestTheWheelInstalls(t *testing.T) {
-	wheel, site := released(t, "lockd-"+version+"-py3-none-any.whl"), t.TempDir()
+	pep440 := strings.Replace(version, "-dev", ".dev0", 1)
+	wheel, site := released(t, "lockd-"+pep440+"-py3-none-any.whl"), t.TempDir()
 	want(t, sh(t, `/usr/bin/python3 -m pip install --quiet --no-index --target "$2" "$1"
 		cd "$2"; /usr/bin/python3 -c 'import lockd; print(lockd.Client.__name__, lockd.__version__)'`, wheel, site),
-		`Client `+regexp.QuoteMeta(version)+`$`)
+		`Client `+regexp.QuoteMeta(pep440)+`$`)
 	sh(t, `cmp ../LICENSE "$(find "$1" -name LICENSE)"; test -f "$1/lockd/py.typed"`, site)
 }
 

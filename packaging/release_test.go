@@ -21,7 +21,7 @@ import (
 
 const platform = "linux/" + runtime.GOARCH
 
-// dist has the release, for this machine, of the newest version in the changelog. Its files begin with stem.
+// dist has the release, for this machine, of what "make version" prints. Its files begin with stem.
 var dist, version, stem string
 
 func TestMain(m *testing.M) {
@@ -104,9 +104,15 @@ func TestProgramsAreStaticAndSayWhatTheyAre(t *testing.T) {
 	}
 }
 
-func TestAllFilesNameTheSameVersion(t *testing.T) {
-	for _, file := range []string{"clients/python/pyproject.toml", "clients/typescript/package.json", "cmd/lockd/main.go", "cmd/lockctl/main.go"} {
-		want(t, sh(t, `cat "../$1"`, file), `version"? ?[:=] "`+regexp.QuoteMeta(version))
+// A tilde sorts before everything for dpkg and for rpm, so a release replaces the builds that lead to it.
+func TestPackagesSortBetweenTheReleases(t *testing.T) {
+	number, isDev := strings.CutSuffix(version, "-dev")
+	packaged := strings.Replace(version, "-", "~", 1)
+	want(t, sh(t, `cd "$1"; ls *.rpm`, dist), `^lockd-`+regexp.QuoteMeta(packaged)+`-1\.`)
+	want(t, sh(t, `dpkg-deb -f "$1"/*.deb Version`, dist), `^`+regexp.QuoteMeta(packaged)+`$`)
+	if isDev {
+		last := sh(t, `awk '/^## [0-9]/ { print $2; exit }' ../CHANGELOG.md`)
+		sh(t, `dpkg --compare-versions "$1" lt "$2"; dpkg --compare-versions "$2" lt "$3"`, last, packaged, number)
 	}
 }
 

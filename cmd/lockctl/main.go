@@ -24,7 +24,7 @@ import (
 )
 
 // version is set by the linker in a release.
-var version = "0.1.0-dev"
+var version = buildinfo.Version
 
 func main() {
 	a := newApp(os.Stdin, os.Stdout, os.Stderr, os.Environ())

@@ -14,11 +14,12 @@ import (
 	"lockd/cmd/lockd/internal/enroll"
 	"lockd/cmd/lockd/internal/logwriter"
 	"lockd/cmd/lockd/internal/service"
+	"lockd/internal/buildinfo"
 	"lockd/internal/sdnotify"
 )
 
 // version is set by the linker in a release.
-var version = "0.1.0-dev"
+var version = buildinfo.Version
 
 // Exit codes. Those above 1 come from sysexits.h.
 const (

@@ -36,7 +36,7 @@ var nextLevel = []struct{ file, after, insert string }{
 	{"fsm/messages.go", `func holdFields[^}]*`, "integer(c, 99, &x.Age)"},
 	{"api/keys.go", "type KeyAcquire struct {", "Urgent bool `json:\"urgent,omitzero\"`"},
 	{"transport/httpapi/keys.go", "Limit: b.Limit", ", Urgent: b.Urgent"},
-	{"cmd/lockd/main.go", `var version = "`, "next-"},
+	{"cmd/lockd/main.go", "var version = ", `"next-" + `},
 }
 
 // buildNextLevel returns the path of a lockd that has nextLevel.

@@ -12,7 +12,7 @@ from ._client import Client, Lock
 from ._errors import Error, Invalid, LockLost, Refused, Unavailable
 from ._query import Holder
 
-__version__ = "0.1.0"
+__version__ = "0.3.0.dev0"
 
 __all__ = [
     "AsyncClient", "AsyncLock", "Client", "Error", "Holder", "Invalid", "Lock", "LockLost", "Refused", "Unavailable",
