@@ -14,11 +14,17 @@ import (
 	"lockd/test/real"
 )
 
-// releaseCommit is version 0.1.0, whose highest level is releaseLevel.
-const (
-	releaseCommit = "a169c87ab5abdee6eb420a4f62ba6b8dc72fa604"
-	releaseLevel  = 1
-)
+// A release is a version that people run. level is its highest level.
+type release struct {
+	version, commit string
+	level           uint32
+}
+
+// releases has the oldest one first.
+var releases = []release{
+	{"0.1.0", "a169c87ab5abdee6eb420a4f62ba6b8dc72fa604", 1},
+	{"0.2.0", "2e71aff86958011ff9ad4c8e1e0b0ec82fc4ec89", 2},
+}
 
 const (
 	// idleSpell is long enough for an idle leader to slow down its messages, and for several
@@ -28,16 +34,18 @@ const (
 	busyEntries = 100
 )
 
-// buildRelease builds lockd from releaseCommit and returns its path.
-func buildRelease(t *testing.T) string {
+// build builds the release's lockd and returns its path.
+func (r release) build(t *testing.T) string {
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "source.tar")
-	if out, err := exec.Command("git", "-C", real.Root(), "archive", "-o", archive,
-		releaseCommit).CombinedOutput(); err != nil {
-		t.Skipf("this clone lacks the commit of 0.1.0 (try 'git fetch --unshallow'): %v: %s", err, out)
+	git := exec.Command("git", "-C", real.Root(), "archive", "-o", archive, r.commit)
+	if out, err := git.CombinedOutput(); err != nil {
+		t.Skipf("this clone lacks the commit of %s (try 'git fetch --unshallow'): %v: %s", r.version, err, out)
 	}
-	for _, args := range [][]string{{"tar", "-xf", archive}, {"go", "build", "-buildvcs=false", "-o", "bin/",
-		"./cmd/lockd"}} {
+	for _, args := range [][]string{
+		{"tar", "-xf", archive},
+		{"go", "build", "-buildvcs=false", "-ldflags=-X main.version=" + r.version, "-o", "bin/", "./cmd/lockd"},
+	} {
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -146,11 +154,20 @@ func (u *upgraded) expectLevel(level uint32) {
 	}
 }
 
-// The nodes have the default timing. They take snapshots often, so that each build reads those of
-// the other.
-func TestOperationsUpgradeFromTheReleaseGoBackAndFinishUnderLoad(t *testing.T) {
+func TestOperationsUpgradeFromEachReleaseGoBackAndFinishUnderLoad(t *testing.T) {
 	needOperations(t)
-	old, current := buildRelease(t), binaries.Lockd()
+	for _, r := range releases {
+		t.Run(r.version, func(t *testing.T) {
+			t.Parallel()
+			upgradeFrom(t, r)
+		})
+	}
+}
+
+// upgradeFrom gives the nodes the default timing. They take snapshots often, so that each build
+// reads those of the other.
+func upgradeFrom(t *testing.T, r release) {
+	old, current := r.build(t), binaries.Lockd()
 	u := newUpgraded(t, old)
 	u.Cluster = real.Start(t, u.bin, 3, "--snapshot-entries=50", "--trailing-logs=100", "--snapshot-interval=200ms")
 	n1, n3 := u.Nodes[0], u.Nodes[2]
@@ -175,13 +192,13 @@ func TestOperationsUpgradeFromTheReleaseGoBackAndFinishUnderLoad(t *testing.T) {
 				}
 			}
 		}
-		if build == current && gate.MaxLevel > releaseLevel {
+		if build == current && gate.MaxLevel > r.level {
 			u.lockctl(1, "n3 runs", "upgrade", "finish")
 		}
 		u.roll(build, n3)
 		u.awaitProgress()
 		stop()
-		u.expectLevel(releaseLevel)
+		u.expectLevel(r.level)
 		stop = u.load()
 	}
 	u.lockctl(0, fmt.Sprint("level ", gate.MaxLevel), "upgrade", "finish")
