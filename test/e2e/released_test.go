@@ -2,20 +2,46 @@ package e2e
 
 import (
 	"archive/zip"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"lockd/api"
 	"lockd/test/real"
 )
 
-// unpackRelease returns a folder with the files that version 0.1.0 wrote: "data", the directory of a
-// stopped cluster of one, and "backup". Its cluster key protects nothing else. Never renew the archive.
-func unpackRelease(t *testing.T) string {
+// A sample is an archive in testdata with files that a release wrote: "data", the directory of a stopped
+// cluster with one voter, and "backup". From level 2 on, it also has "lockd.yaml", "ci.lockd" and
+// "audit.jsonl". Its secrets protect nothing else. testdata/make-sample.sh writes the next sample. Never
+// renew one.
+type sample struct {
+	version string
+	level   uint32
+	// nextToken is the token of the next grant.
+	nextToken uint64
+}
+
+var samples = []sample{{"0.1.0", 1, 4}, {"0.2.0", 2, 18}}
+
+// forEachSample runs test with a cluster of one that is not started, and the folder of an unpacked sample.
+func forEachSample(t *testing.T, test func(t *testing.T, s sample, c *real.Cluster, dir string)) {
+	for _, s := range samples {
+		t.Run(s.version, func(t *testing.T) {
+			t.Parallel()
+			dir := s.unpack(t)
+			test(t, s, real.New(t, binaries, 1), dir)
+		})
+	}
+}
+
+func (s sample) unpack(t *testing.T) string {
 	t.Helper()
-	archive, err := zip.OpenReader("testdata/0.1.0.zip")
+	archive, err := zip.OpenReader("testdata/" + s.version + ".zip")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,8 +56,9 @@ func unpackRelease(t *testing.T) string {
 	return dir
 }
 
-// checkReleasedState checks what both files have. "late" is in the log, the rest in a snapshot.
-func checkReleasedState(t *testing.T, k *caller) {
+// checkState checks what the directory and the backup both have. "late" and the references below "log"
+// are in the log, the rest in a snapshot.
+func (s sample) checkState(t *testing.T, k *caller) {
 	t.Helper()
 	for run, holders := range map[string][]api.Hold{"first": k.key("slots").Holders, "second": k.lock("prod").Holders, "fourth": k.lock("late").Holders} {
 		if len(holders) != 1 || holders[0].RunID != run {
@@ -39,29 +66,120 @@ func checkReleasedState(t *testing.T, k *caller) {
 		}
 	}
 	k.get("/v1/users/ci")
-}
-
-func TestANodeStartsWithTheDirectoryOfTheFirstRelease(t *testing.T) {
-	t.Parallel()
-	c := real.New(t, binaries, 1)
-	n := c.Nodes[0]
-	n.Dir = filepath.Join(unpackRelease(t), "data")
-	n.Args = []string{"--cluster-key=" + filepath.Join(n.Dir, "cluster.key")}
-	c.StartAll()
-	k := newCaller(t, c)
-	checkReleasedState(t, k)
-	k.post(http.StatusOK, "/v1/locks/release", api.LockRelease{Ref: "prod", RunID: "second"})
-	if got := k.lock("prod/db").Holders; len(got) != 1 || got[0].RunID != "third" || got[0].Token != 4 {
-		t.Errorf("the waiter did not get the lock with the next token: %+v", got)
+	if got := read[api.Status](k.get("/v1/status")).Level; got != s.level {
+		t.Errorf("the level is %d, want %d", got, s.level)
+	}
+	if s.level >= 2 {
+		checkLevel2(t, k, "snapshot")
+		checkLevel2(t, k, "log")
 	}
 }
 
-func TestABackupOfTheFirstReleaseIsRestored(t *testing.T) {
+// checkLevel2 checks what the function fill of make-sample.sh has stored below base.
+func checkLevel2(t *testing.T, k *caller, base string) {
+	t.Helper()
+	if got := k.lock(base + "/limited"); got.Limit != 2 || !slices.Equal(runs(got.Holders), []string{"one", "two"}) {
+		t.Errorf("%s/limited is now %+v", base, got)
+	}
+	checkTimedHold(t, k, base+"/timed")
+	var losses []string
+	for _, l := range read[api.LossList](k.get("/v1/losses?prefix=" + base + "/")).Losses {
+		if l.RunID != "timed" {
+			losses = append(losses, fmt.Sprint(l.Ref, " ", l.RunID, " ", l.End))
+		}
+	}
+	if want := []string{base + "/expired silent expired", base + "/broken stuck broken"}; !slices.Equal(losses, want) {
+		t.Errorf("the losses are %q, want %q", losses, want)
+	}
+}
+
+// checkTimedHold checks a hold that ends by the clock, a year after the sample was made.
+func checkTimedHold(t *testing.T, k *caller, ref string) {
+	t.Helper()
+	const year = 365 * 24 * time.Hour
+	if held := k.lock(ref).Holders; len(held) > 0 {
+		if h := held[0]; h.HoldFor != api.Duration(year) || h.EndsAt.Sub(h.AcquiredAt) != year {
+			t.Errorf("%s is now held as %+v", ref, h)
+		}
+		return
+	}
+	ended := read[api.History](k.get("/v1/history?ref=" + ref)).Endings
+	if len(ended) != 1 || time.Since(ended[0].AcquiredAt) < year {
+		t.Errorf("%s has ended early: %+v", ref, ended)
+	}
+}
+
+// checkPoolRequests is for the directory only, because a restore drops all waiting requests.
+func checkPoolRequests(t *testing.T, k *caller) {
+	t.Helper()
+	for _, ref := range []string{"snapshot/b", "log/b"} {
+		if got := k.lock(ref).Waiters; len(got) != 1 || got[0].Any != 1 || got[0].PoolSize != 2 {
+			t.Errorf("the request for the pool with %s is now %+v", ref, got)
+		}
+	}
+}
+
+// checkOtherFiles checks the members, and uses the credentials and the audit log in dir.
+func checkOtherFiles(t *testing.T, c *real.Cluster, dir string) {
+	t.Helper()
+	lockctl, audit := newTool(t, c), filepath.Join(dir, "audit.jsonl")
+	out, _ := lockctl.run(0, "member", "list", "-o", "json", "--socket", c.Nodes[0].Socket())
+	if got := parsed[api.MemberList](t, out).Members; len(got) != 2 || got[1].Name != "n2" {
+		t.Errorf("the members are now %+v", got)
+	}
+	credentials, err := os.ReadFile(filepath.Join(dir, "ci.lockd"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, _ = lockctl.run(0, "access", "show", "-o", "json", "--credentials", string(credentials), "--addr", c.URLs())
+	if got := parsed[api.Access](t, out); got.User != "ci" || !slices.Equal(got.Allow, []string{"lock prod"}) {
+		t.Errorf("the credentials give %+v", got)
+	}
+	// Only the configuration file names the audit log.
+	var text []byte
+	c.Await(callTimeout, "the audit log goes on", func() bool {
+		text, err = os.ReadFile(audit)
+		return err == nil && strings.Contains(string(text), `"kind":"released"`)
+	})
+	if got := strings.Count(string(text), `"kind":"broken"`); got != 2 {
+		t.Errorf("the audit log has %d breaks, want 2:\n%s", got, text)
+	}
+	c.Nodes[0].Stop()
+	lockctl.run(0, "audit", "verify", audit)
+}
+
+func TestANodeStartsWithTheFilesOfEachRelease(t *testing.T) {
 	t.Parallel()
-	c := real.New(t, binaries, 1)
-	// The backup grows older, and so does a commit that is tested later.
-	c.Nodes[0].Command = "init"
-	c.Nodes[0].Args = []string{"--from", filepath.Join(unpackRelease(t), "backup"), "--trust-clock"}
-	c.StartAll()
-	checkReleasedState(t, newCaller(t, c))
+	forEachSample(t, func(t *testing.T, s sample, c *real.Cluster, dir string) {
+		n := c.Nodes[0]
+		n.Dir = filepath.Join(dir, "data")
+		n.Args = []string{"--cluster-key=" + filepath.Join(n.Dir, "cluster.key")}
+		if s.level >= 2 {
+			// The paths in the file are relative. The stored port of n2 may belong to another program.
+			n.Prefix = []string{"sh", "-c", `cd "$0" && exec "$@"`, dir}
+			n.Args = append(n.Args, "--config=lockd.yaml", fmt.Sprint("--peer=n2=127.0.0.1:", real.Ports(t, 1)))
+		}
+		c.StartAll()
+		k := newCaller(t, c)
+		s.checkState(t, k)
+		k.post(http.StatusOK, "/v1/locks/release", api.LockRelease{Ref: "prod", RunID: "second"})
+		if got := k.lock("prod/db").Holders; len(got) != 1 || got[0].RunID != "third" || got[0].Token != s.nextToken {
+			t.Errorf("the waiter did not get the lock with the next token: %+v", got)
+		}
+		if s.level >= 2 {
+			checkPoolRequests(t, k)
+			checkOtherFiles(t, c, dir)
+		}
+	})
+}
+
+func TestABackupOfEachReleaseIsRestored(t *testing.T) {
+	t.Parallel()
+	forEachSample(t, func(t *testing.T, s sample, c *real.Cluster, dir string) {
+		// The backup grows older, and so does a commit that is tested later.
+		c.Nodes[0].Command = "init"
+		c.Nodes[0].Args = []string{"--from", filepath.Join(dir, "backup"), "--trust-clock"}
+		c.StartAll()
+		s.checkState(t, newCaller(t, c))
+	})
 }

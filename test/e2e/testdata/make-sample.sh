@@ -1,0 +1,80 @@
+#!/usr/bin/env bash
+# Writes the sample of a release for released_test.go. It needs curl, Python and four free ports.
+#
+#   test/e2e/testdata/make-sample.sh FOLDER_WITH_THE_RELEASED_PROGRAMS VERSION [FIRST_PORT]
+#
+# Only add to what it stores, so that the checks of older samples hold for newer ones. Requests go
+# through curl, because lockctl would store the name of this machine.
+set -euo pipefail
+PATH=$(realpath "$1"):$PATH
+archive=$(realpath "$(dirname "$0")")/$2.zip
+port=${3:-17410}
+[[ ! -e $archive ]] || { echo "$archive exists, and a sample is never renewed" >&2; exit 1; }
+work=$(mktemp -d)
+trap 'jobs -p | xargs -r kill -KILL; rm -rf "$work"' EXIT
+cd "$work"
+
+eventually() {
+	for _ in {1..150}; do "$@" >/dev/null 2>&1 && return; sleep 0.2; done
+	echo "not in time: $*" >&2
+	tail ./*.log >&2
+	return 1
+}
+admin() { lockctl --addr unix:n1.sock "$@"; }
+post() { curl -sS --fail-with-body --noproxy '*' --json "$2" "http://127.0.0.1:$port/v1/$1"; echo; }
+start() {
+	lockd --config lockd.yaml --socket n1.sock "$@" 2>>n1.log &
+	n1=$!
+	eventually admin list
+}
+stop() { kill "$1"; wait "$1"; }
+
+# fill stores what level 2 adds, below the reference $1.
+fill() {
+	post locks/acquire '{"ref":"'"$1"'/limited","run_id":"one","limit":2}'
+	post locks/acquire '{"ref":"'"$1"'/limited","run_id":"two","limit":2}'
+	post locks/acquire '{"ref":"'"$1"'/timed","run_id":"timed","hold_for":"8760h"}'
+	local pool='"refs":[{"ref":"'"$1"'/a"},{"ref":"'"$1"'/b"}]'
+	post locks/acquire '{'"$pool"',"run_id":"both"}'
+	post locks/acquire '{'"$pool"',"run_id":"'"$1"'-pool","any":1,"ttl":"24h","wait":"24h","poll":"0s"}'
+	post locks/acquire '{"ref":"'"$1"'/broken","run_id":"stuck"}'
+	local token
+	token=$(admin lock get "$1/broken" -o json | grep -oE '"token": *[0-9]+' | grep -oE '[0-9]+')
+	post locks/break '{"ref":"'"$1"'/broken","token":'"$token"',"reason":"its host is gone"}'
+	post locks/acquire '{"ref":"'"$1"'/expired","run_id":"silent","ttl":"1s"}'
+	eventually grep -q "\"kind\":\"expired\".*$1/expired" audit.jsonl
+}
+
+cat >lockd.yaml <<EOF
+name: n1
+data-dir: data
+listen: 127.0.0.1:$port
+peer-listen: 127.0.0.1:$((port + 1))
+audit-log: audit.jsonl
+allow-host: locks.example.com
+snapshot-bytes: 64MB
+EOF
+
+start --snapshot-entries 1 --snapshot-interval 100ms
+post keys/acquire '{"key":"slots","run_id":"first","limit":3}'
+post locks/acquire '{"ref":"prod","scope":"tree","run_id":"second"}'
+post locks/acquire '{"ref":"prod/db","run_id":"third","ttl":"24h","wait":"24h","poll":"0s"}'
+admin user add ci --allow 'lock prod' --file ci.lockd
+# A second member has no vote, so the first one serves without it.
+read -r address secret < <(lockctl member invite n2 --socket n1.sock | sed -n 's/.*lockd join //p')
+lockd join --data-dir n2 --listen "127.0.0.1:$((port + 2))" --peer-listen "127.0.0.1:$((port + 3))" \
+	--socket n2.sock "$address" "$secret" >n2.log 2>&1 &
+n2=$!
+eventually grep -q 'This machine is n2' n2.log
+stop "$n2"
+fill snapshot
+sleep 2 # for the snapshot
+stop "$n1"
+
+start
+fill log
+post locks/acquire '{"ref":"late","run_id":"fourth"}'
+admin snapshot save backup
+eventually grep -q backup_saved audit.jsonl
+stop "$n1"
+python3 -m zipfile -c "$archive" data backup lockd.yaml ci.lockd audit.jsonl
