@@ -122,7 +122,7 @@ func TestARenamedModuleCanBeFetched(t *testing.T) {
 	sh(t, `cd "$1"; git add -A; scripts/rename-module example.test/first; scripts/rename-module "$2"
 		for file in $(git ls-files '*go.mod'); do go list -C $(dirname $file) -deps -test ./... >/dev/null; done
 		go test ./internal/archtest
-		grep -q 'restartKey = "lockd/restart"' cmd/lockd/internal/restart/restart.go`, clone, renamed.Path)
+		grep -q 'restartKey = "lockd/restart"' cmd/lockd/internal/service/restart.go`, clone, renamed.Path)
 
 	var zipped bytes.Buffer
 	must(t, zip.CreateFromDir(&zipped, renamed, clone))
