@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -105,7 +106,23 @@ func TestOnlyAKillAtTheDeadlineIsOverdue(t *testing.T) {
 	}
 }
 
+// awaitNoReaper waits until the reap of each earlier Process has returned. It would take the news that
+// the next supervisor has stopped. lockctl has only one Process.
+func awaitNoReaper(t *testing.T) {
+	t.Helper()
+	stacks := make([]byte, 1<<20)
+	for deadline := time.Now().Add(30 * time.Second); ; <-time.After(time.Millisecond) {
+		if !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("(*Process).startSupervisor")) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatal("an earlier test has left a child process")
+		}
+	}
+}
+
 func TestTheEndOfTheCommandIsNoticedIfTheSupervisorIsStopped(t *testing.T) {
+	awaitNoReaper(t)
 	p, _ := start(t, shellConfig(t, "echo ready; exec sleep 600"))
 	if err := errors.Join(p.supervisor.Signal(syscall.SIGSTOP), syscall.Kill(p.pid, syscall.SIGTERM)); err != nil {
 		t.Fatal(err)
