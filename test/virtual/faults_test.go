@@ -224,7 +224,7 @@ func (w *world) stallAll(a, b, c string) {
 		node := w.members[w.rng.IntN(3)]
 		k := w.send(node, http.MethodPost, "/v1/sessions/"+l.id+"/keepalive", nil, time.Second)
 		if w.checker.kept(l, k.sent, k.ok()); !k.ok() {
-			w.violated("a keepalive through %s fails while the disks stand still: %s", node, k.body)
+			w.violated("a keepalive through %s fails while the disks stand still: %s", node, k.Body)
 		}
 		if !w.sleep(time.Second) {
 			return
