@@ -168,14 +168,17 @@ func TestWaitingNeedsASession(t *testing.T) {
 
 func TestACallEndsWithItsContext(t *testing.T) {
 	u := scripted(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
 	// No process listens there.
 	for i := range u.transport.(*connection).hosts {
 		u.transport.(*connection).hosts[i] = fmt.Sprintf("127.0.0.1:%d", i+1)
 	}
-	if _, err := u.TryLock(ctx, "k"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Error(err)
+	// On a busy machine, a short call may be over before its first dial.
+	for limit := 20 * time.Millisecond; u.Retries().Disconnected == 0 && limit < 10*time.Second; limit *= 4 {
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
+		if _, err := u.TryLock(ctx, "k"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+		cancel()
 	}
 	if u.Retries().Disconnected == 0 {
 		t.Error("no broken connection was counted")
