@@ -18,6 +18,9 @@ func (silentLink) Send(string, byte, []byte, func([]byte, bool, error)) (func(),
 // Found by 100 hours of virtual time: a node that was killed gave up a batch that
 // it was just about to send, whose timer was not set yet.
 func TestABatchCanFailWhileItIsBeingSent(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	inClusterOf(t, 1, func(config *Config) { config.Link = silentLink{} }, func(t *testing.T, c *testCluster) {
 		n := c.leader()
 		stop := make(chan struct{})

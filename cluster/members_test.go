@@ -214,6 +214,9 @@ func underLoad(t *testing.T, nodes []*Node, test func()) {
 }
 
 func TestAMemberIsReplacedUnderLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	for _, state := range []string{"dead", "living"} {
 		t.Run(state, func(t *testing.T) {
 			inGrowingCluster(t, func(t *testing.T, c *testCluster) {
@@ -304,6 +307,9 @@ func growAndReplace(c *testCluster) {
 }
 
 func TestACrashAtAnyStepIsMadeUpFor(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	for _, victim := range []string{n1, n2, n3, later3} {
 		for _, after := range []bool{false, true} {
 			for step, crashed := 1, true; crashed; step++ {

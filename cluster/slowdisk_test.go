@@ -178,6 +178,9 @@ func (c *slowCluster) awaitLeader(nodes ...*Node) (*Node, time.Duration) {
 }
 
 func TestSlowDisksFailNoCallAndStartNoElection(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	const ms = time.Millisecond
 	for _, syncs := range [][3]time.Duration{ // the leader's first
 		{350 * ms, 350 * ms, 350 * ms}, {2000 * ms, 2000 * ms, 2000 * ms}, {0, 700 * ms, 0}, {0, 2000 * ms, 2000 * ms},
@@ -259,6 +262,9 @@ func TestAnExpiryThatWaitsForTheDiskHoldsUpNoOtherKeepalive(t *testing.T) {
 }
 
 func TestALeaderWhoseDiskAloneIsSlowHandsOver(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	for _, took := range []time.Duration{100 * time.Millisecond, 700 * time.Millisecond, 2 * time.Second} {
 		inSlowCluster(t, func(t *testing.T, c *slowCluster) {
 			nodes := c.all()
@@ -274,6 +280,9 @@ func TestALeaderWhoseDiskAloneIsSlowHandsOver(t *testing.T) {
 }
 
 func TestALeaderWhoseDiskAloneHangsHandsOverAndServesThroughTheNext(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	for name, write := range map[string]func(*Node){
 		"a command":           func(n *Node) { _, _ = n.Do(context.Background(), acquire("run-1", "k")) },
 		"a change of members": func(n *Node) { n.parts().Raft.AddNonvoter(n4, n4, 0, 0) }, // raft's main loop waits for it
@@ -303,6 +312,9 @@ func TestALeaderWhoseDiskAloneHangsHandsOverAndServesThroughTheNext(t *testing.T
 }
 
 func TestALostLeaderIsReplacedAndEachCallGetsItsTrueAnswer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	const ms = time.Millisecond
 	for _, x := range []struct {
 		silent                  bool

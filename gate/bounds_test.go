@@ -33,6 +33,9 @@ func acquireOne(run, ref string, wait time.Duration) *gate.Acquire {
 // A session that keeps the greatest number of answers refuses more until its
 // client says which it has seen.
 func TestAnswersKeptAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	p := boundedPair()
 	session := openSession(t, p)
 	send := func(seq, acked uint64, done ...uint64) gate.Code {
@@ -73,6 +76,9 @@ func TestAnswersKeptAreBounded(t *testing.T) {
 
 // Answers that are still to come do not count: a waiting command is no answer.
 func TestWaitingCommandsAreNotKeptAnswers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	p := boundedPair()
 	session := openSession(t, p)
 	apply := func(cmd *gate.Command, want gate.Code) {

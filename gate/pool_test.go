@@ -195,6 +195,9 @@ func TestALargePoolDoesNotDelayTheReturnOfAnother(t *testing.T) {
 
 // The model has no tasks. Check finds a request that they have left behind although it is grantable.
 func TestTasksForgetNoRequestForAPoolOrASlot(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	for seed := range rounds(t, 200) {
 		g := newGenerator(seeded{rand.New(rand.NewPCG(uint64(seed), 5))}, newModel())
 		x := newLevelTwo()

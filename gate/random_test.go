@@ -102,6 +102,9 @@ func (s seeded) n(k int) int { return s.IntN(k) }
 
 // The same histories every time: what passed here once does not fail by chance.
 func TestTableAgreesWithModelOnSeededHistories(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	const steps = 300
 	applied := 0
 	codes := map[gate.Code]int{}

@@ -266,6 +266,9 @@ func TestTheCommandsOfAnEntryShareItsSteps(t *testing.T) {
 // Whatever is left to do, and whatever comes in between, the table stays sound, and nothing is
 // forgotten in the end.
 func TestRandomCommandsBetweenTheParts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	for seed := range uint64(400) {
 		l, r := atLevel(t, 1+uint32(seed%MaxLevel)), rand.New(rand.NewPCG(seed, 3))
 		l.maxSteps = 1 + r.IntN(6)

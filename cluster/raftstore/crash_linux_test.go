@@ -241,6 +241,9 @@ func scratch(t *testing.T) string {
 }
 
 func TestTheStoresSurviveACrashAndAFullDiskAtEachWrite(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	if name := os.Getenv(scenarioVariable); name != "" {
 		runChild(t, scenarios(t)[name], os.Getenv(directoryVariable))
 	}

@@ -37,6 +37,9 @@ func place(segment uint64, list []uint64) (winner uint64) {
 }
 
 func TestSegmentsSpreadEvenlyAndMoveOnlyToANewCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds: run 'make test LENGTH=long'")
+	}
 	var list []uint64
 	for i := range clusters {
 		list = append(list, hash(fmt.Sprint("cluster-", i)))
