@@ -1,11 +1,12 @@
-# You need Go, a C compiler and make.
+# You need Go and make. The race detector also needs a C compiler.
 
 GO          ?= go
 TESTFLAGS   ?= -timeout 20m
+LENGTH      ?= long
 FUZZTIME    ?= 30s
 SOAK        ?= 1h
 ATTACK      ?= all
-LOAD        ?= 200000
+LOAD        ?=
 ROW         ?=
 BASELINE    ?= main
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
@@ -16,26 +17,38 @@ MODULES     = $(dir $(wildcard go.mod */go.mod */*/go.mod */*/*/go.mod))
 BENCHFLAGS  ?=
 PEERSFLAGS  ?=
 
-# These packages start real processes. They run one after the other, and without the
-# test cache, which does not know the programs that they build. The tests of test/e2e mostly
-# wait, so four of them run at a time, and eight of test/slow.
-PROCESSES = ./test/e2e ./test/slow ./test/lockctl ./test/badnode ./test/load ./test/fault ./test/disk ./test/attack
+# All targets compile as a release does, so they share Go's build cache, also between clones.
+export CGO_ENABLED = 0
+export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath)
+
+# "make lint" runs vet. Go's test cache does not know the programs that the tests build.
+TEST  = $(GO) test -vet=off -count=1 $(TESTFLAGS)
+SUITE = LOCKD_TEST_LENGTH=$(LENGTH) $(TEST)
+WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m'
+# "make test" runs all packages but these, which have targets of their own.
+SUITES = attack badnode clients compat disk e2e fault load lockctl sdk sim slow virtual
+# by_length returns its first argument if LENGTH is long, and else its second.
+by_length = $(if $(filter long,$(LENGTH)),$1,$2)
+$(if $(filter short long,$(LENGTH)),,$(error LENGTH is "$(LENGTH)": choose short or long))
 
 .DEFAULT_GOAL := help
 # Every target with a plain name is a command. Files, such as build/.debian, have a slash.
-.PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' $(MAKEFILE_LIST))
+.PHONY: $(shell sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' $(MAKEFILE_LIST))
 
-# "##@" begins a group of the help, and "##" describes a target in it.
+# "##@" begins a group of the help, and "##" describes a target in it. "##+" begins a group whose
+# targets share one line.
 help:
-	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", gap, substr($$0, 5); gap = "\n" } \
-		/^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
-	@printf '\nAs root on Debian, each target installs the tools that it needs.\n'
+	@awk -F ':.*## ' '/^##[@+] / { printf "%s%s\n", end, substr($$0, 5); isList = /^##\+/; end = "" } \
+		/^[a-z0-9-]+:.*## / && isList { printf "%s%s", end ? " " : "  ", $$1; end = "\n" } \
+		/^[a-z0-9-]+:.*## / && !isList { printf "  make %-8s %s\n", $$1, $$2 } \
+		END { printf "%s", end }' $(MAKEFILE_LIST)
+	@printf '\nThe Makefile describes each target. docs/TESTING.md says which suite a change needs.\n'
 
 ##@ Build and try
 
 build: ## build bin/lockd and bin/lockctl, which run on any Linux
 	@mkdir -p bin
-	CGO_ENABLED=0 $(GO) build -o bin/ ./cmd/lockd ./cmd/lockctl
+	$(GO) build -o bin/ ./cmd/lockd ./cmd/lockctl
 
 install: ## after "make build", as root: install both programs and the service, and start nothing
 	sh packaging/install.sh
@@ -61,40 +74,37 @@ clean: ## stop the local cluster and remove everything that was built
 
 ##@ Before you send a change
 
-lint: ## run gofmt, vet, staticcheck, internal/archtest, ruff, ESLint, ShellCheck and govulncheck
+test: LENGTH = short
+test: ## run the tests that need only Go, in five minutes (LENGTH=long adds the slow ones)
+	$(TEST) $(call by_length,,-short) $$($(GO) list ./... | grep -v -x -F $(patsubst %,-e $(shell $(GO) list -m)/test/%,$(SUITES)))
+	$(call by_length,,$(TEST) -run TestScripts/^cluster_ ./test/lockctl)
+
+lint: ## run the linters of all languages, and govulncheck
 	@unformatted=$$(gofmt -l $(filter-out build/,$(wildcard */))) || exit 1; \
 		if [ -n "$$unformatted" ]; then echo "gofmt -w these:"; echo "$$unformatted"; exit 1; fi
 	@set -ex; for module in $(MODULES); do $(GO) vet -C $$module ./...; $(GO) run -C $$module $(STATICCHECK) ./...; done
-	$(GO) test -count=1 ./internal/archtest
+	$(TEST) ./internal/archtest
 	scripts/lint/run.sh
 	scripts/vulncheck.sh
 
 compat: compat-deps ## check that no Go name, command, flag, route, metric or client export has gone
-	LOCKD_COMPAT=1 $(GO) test -count=1 $(TESTFLAGS) ./test/compat $(COMPATFLAGS)
+	$(TEST) ./test/compat $(COMPATFLAGS)
 
-compat-record: ## add what is new to the lists of "make compat"; it refuses if something has gone
-	@$(MAKE) -s compat COMPATFLAGS='-run TestNothingHasGone -record $(BASELINE) $(if $(TREE),-tree $(abspath $(TREE)))'
+##+ Suites that CI runs, too. As root on Debian, each installs its tools.
 
-test: test-deps ## run the tests of the product, the long ones in a short form
-	$(GO) test $(TESTFLAGS) $$($(GO) list ./... | grep -v -x -F $(patsubst ./%,-e $(shell $(GO) list -m)/%,$(PROCESSES)))
-	$(GO) test -parallel 4 -count=1 $(TESTFLAGS) ./test/e2e
-	$(GO) test -parallel 8 -count=1 $(TESTFLAGS) ./test/slow
-	$(GO) test -p 1 -count=1 $(TESTFLAGS) $(filter-out ./test/e2e ./test/slow ./test/load,$(PROCESSES))
+e2e: LENGTH = short
+e2e: e2e-deps ## test real nodes, lockctl and the Go client, and run the examples of the manual
+	$(SUITE) -p 1 -parallel 4 -skip 'TestTheRecipesWork|TestOpenTofu|FromAGitURL' $(addprefix ./test/,e2e lockctl badnode sdk)
 
 bench-check: ## compare the allocations of the hot paths with bench/check/baseline.txt
 	cd bench && $(GO) run ./check
 
-bench-baseline: ## renew bench/check/baseline.txt
-	cd bench && $(GO) run ./check -update
-
-##@ More tests that CI runs
-
 browser: browser-deps ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR keeps pictures)
-	cd test/tools/browser && $(GO) test -count=1 $(TESTFLAGS) .
+	cd test/tools/browser && $(TEST) .
 
 operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 5 minutes)
 	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
-	LOCKD_OPERATIONS=all $(GO) test -count=1 -parallel 3 $(TESTFLAGS) -run TestOperations ./test/fault
+	$(TEST) -parallel 5 -run TestOperations ./test/fault
 
 recipes: ## run docs/recipes (Ansible and HAProxy from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
 	@$(MAKE) -s http-deps lockctl-deps || echo 'The recipes that need these tools will be skipped.'
@@ -102,19 +112,19 @@ recipes: ## run docs/recipes (Ansible and HAProxy from Debian, OpenTofu from con
 	@scripts/install-tools.sh haproxy=haproxy || echo 'The recipe for HAProxy will be skipped.'
 	@command -v tofu || test -d build/tofu/bin || micromamba create -q -y -p "$(CURDIR)/build/tofu" -c conda-forge opentofu || \
 		echo 'The recipe for Terraform will be skipped: install OpenTofu or micromamba.'
-	PATH="$$PATH:/usr/sbin:$(CURDIR)/build/tofu/bin" $(GO) test -count=1 -v -run 'TestTheRecipesWork|TestOpenTofu' ./test/lockctl
+	PATH="$$PATH:/usr/sbin:$(CURDIR)/build/tofu/bin" $(TEST) -v -run 'TestTheRecipesWork|TestOpenTofu' ./test/lockctl
 	@scripts/install-tools.sh npm=npm
-	cd test/tools/generated && $(GO) test -count=1 $(TESTFLAGS) .
+	cd test/tools/generated && $(TEST) .
 
 clients: http-deps ## run the same scenarios against the clients for Go, Python and TypeScript
 	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip
 	test/clients/install.sh "$(CURDIR)/build/clients"
-	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(GO) test -count=1 -parallel 4 $(TESTFLAGS)
-	LOCKD_GIT_URL=1 $(GO) test -count=1 $(TESTFLAGS) -run FromAGitURL ./test/sdk
+	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -parallel 4
+	$(TEST) -run FromAGitURL ./test/sdk
 
 packages: fault-deps dist-deps build/.debian ## test the release, the packages under systemd, the image and the manifests (root)
 	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
-	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(GO) test -count=1 $(TESTFLAGS)
+	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(TEST)
 
 # debootstrap would choose cron for logrotate, and then fail to order the packages.
 build/.debian:
@@ -123,41 +133,43 @@ build/.debian:
 	debootstrap --variant=minbase --include=systemd,systemd-sysv,rpm,passwd,logrotate --exclude=cron,cron-daemon-common trixie $@.new >/dev/null
 	mv $@.new $@
 
-load: ## run 200 000 acquires and releases against nodes with the race detector
-	LOCKD_LOAD_OPERATIONS=$(LOAD) $(GO) test -count=1 -v -timeout 30m ./test/load
-
 bench-test: ## test the benchmark program itself
-	cd bench && $(GO) test $(TESTFLAGS) $$($(GO) list -e -find ./... | grep -v /bench/peers)
+	cd bench && $(TEST) $$($(GO) list -e -find ./... | grep -v /bench/peers)
 
-##@ Long tests
+##+ Long suites. CI runs them with LENGTH=short.
 
-race: ## run the tests with the race detector (30 minutes)
-	@$(MAKE) test TESTFLAGS='-race -timeout 40m'
-	$(GO) test -race -count=1 $(TESTFLAGS) ./test/load
+soak: ## run the simulation for an hour (SOAK=4h for more), then 100 hours of virtual time
+	$(call by_length,LOCKD_SIM_SEEDS=1000000 LOCKD_SIM_TIME=$(SOAK)) $(TEST) $(call by_length,-v -timeout 0) ./test/sim
+	$(TEST) ./test/virtual $(call by_length,-v -timeout 0 -hours 100)
 
-fault: fault-deps ## run every fault scenario in full length (root, 25 minutes)
-	LOCKD_FAULT=all $(GO) test -count=1 -v -timeout 40m ./test/fault
+fault: fault-deps ## cut, delay, pause and kill real nodes (root, 25 minutes)
+	$(SUITE) $(call by_length,-v -timeout 40m) -skip TestOperations ./test/fault
 
 disk: disk-deps ## run every disk fault, and 40 power cuts of all nodes (root)
-	cd test/tools/forgetful && $(GO) test -count=1 ./...
-	LOCKD_DISK=all $(GO) test -count=1 -v -timeout 30m ./test/disk
-
-members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
-	LOCKD_MEMBERS=all $(GO) test -count=1 -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
+	cd test/tools/forgetful && $(TEST) ./...
+	$(SUITE) $(call by_length,-v -timeout 30m) ./test/disk
 
 slow: ## print what slow disks, stalls, pauses and long links cost, beside etcd (root, 20 minutes; ROW=fsync-2s: one row)
 	@$(MAKE) -s fault-deps || echo 'The rows that freeze a disk will be skipped.'
-	@$(MAKE) -s etcd-deps || echo 'The rows of etcd will be skipped.'
-	LOCKD_SLOW=all $(GO) test -count=1 -v -timeout 1h -run 'TestRows/$(ROW)' ./test/slow
+	@$(call by_length,$(MAKE) -s etcd-deps || echo 'The rows of etcd will be skipped.')
+	$(SUITE) $(call by_length,-v -timeout 1h,-parallel 8) $(if $(ROW),-run 'TestRows/$(ROW)') ./test/slow
 
 attack: ## measure what other clients notice of all attacks (Linux, 26 minutes; ATTACK=typical: 8)
-	LOCKD_ATTACK=$(ATTACK) $(GO) test -count=1 -v -timeout 3h -run TestEvery ./test/attack
+	$(SUITE) $(call by_length,-v -timeout 3h -run TestEvery) ./test/attack -attacks $(ATTACK)
 
-soak: ## run the simulation for an hour (SOAK=4h for more), then 100 hours of virtual time
-	LOCKD_SIM_SEEDS=1000000 LOCKD_SIM_TIME=$(SOAK) $(GO) test -count=1 -timeout 0 -v -run TestPromises ./test/sim
-	$(GO) test -count=1 -timeout 0 -v -run TestPromises ./test/virtual -hours 100
+load: ## run 200 000 acquires and releases against nodes with the race detector (LOAD=N for another number)
+	$(SUITE) -v -timeout 30m ./test/load $(if $(LOAD),-operations $(LOAD))
 
-mutants: test-deps compat-deps ## break the product on purpose and check that a test notices
+##+ Long suites that CI leaves out
+
+race: ## run all tests of the packages, and the short suites, with the race detector (30 minutes)
+	@$(MAKE) test LENGTH=long $(WITH_RACE)
+	@$(MAKE) e2e soak slow fault disk attack load LENGTH=short $(WITH_RACE)
+
+members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
+	$(SUITE) -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
+
+mutants: test-deps compat-deps ## break the product on purpose and check that a test notices (JOBS=2: two at a time)
 	@scripts/install-tools.sh patch=patch
 	test/mutants/run.sh
 
@@ -169,7 +181,7 @@ fuzz: ## run every fuzz test for FUZZTIME (30s)
 		done; \
 	done
 
-##@ Measure
+##+ Measure
 
 bench: build ## measure three nodes: cycles, hand-offs, memory, failover
 	cd bench && $(GO) run . -lockd ../bin/lockd $(BENCHFLAGS)
@@ -178,12 +190,18 @@ bench-peers: build bench-peers-deps ## compare lockd with etcd, ZooKeeper and Re
 	cd bench/peers && $(GO) run . -markdown ../../docs/bench/peers.md -svg ../../docs/bench/peers.svg $(PEERSFLAGS)
 
 bench-peers-test: build bench-peers-deps ## test the clients of the other services against real servers
-	cd bench/peers && $(GO) test -count=1 -p 1 $(TESTFLAGS) ./...
+	cd bench/peers && $(TEST) -p 1 ./...
 
 margin: ## measure how early lockctl run stops its command when a lock is lost (80 s)
-	LOCKD_MARGIN=100 $(GO) test -count=1 -v -timeout 10m -run TestWhatALostLock ./test/lockctl
+	$(SUITE) -v -run TestWhatALostLock ./test/lockctl
 
-##@ Release and document
+bench-baseline: ## renew bench/check/baseline.txt
+	cd bench && $(GO) run ./check -update
+
+##+ Release and document
+
+compat-record: ## add what is new to the lists of "make compat"; it refuses if something has gone
+	@$(MAKE) -s compat COMPATFLAGS='-run TestNothingHasGone -record $(BASELINE) $(if $(TREE),-tree $(abspath $(TREE)))'
 
 version:
 	@echo $(VERSION)
@@ -211,11 +229,13 @@ man: ## write the manual pages of lockctl to build/man/man1
 
 # These targets install tools for the ones above. The help does not list them.
 
-test-deps:
+test-deps: e2e-deps
+	@$(MAKE) -s fault-deps || echo 'The tests that need network namespaces will be skipped.'
+
+e2e-deps:
 	@$(MAKE) -s http-deps || echo 'Programs in docs/HTTP.md will be skipped.'
 	@$(MAKE) -s lockctl-deps || echo 'The tests of lockctl that need these tools will be skipped.'
 	@$(MAKE) -s metrics-deps || echo 'The tests of the alerts will be skipped.'
-	@$(MAKE) -s fault-deps || echo 'The tests that need network namespaces will be skipped.'
 	@$(MAKE) -s disk-deps || echo 'The tests that need a failing disk will be skipped.'
 
 bench-peers-deps: etcd-deps

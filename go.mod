@@ -2,6 +2,9 @@ module lockd
 
 go 1.26.0
 
+// Tools and tests write there while others list the packages.
+ignore ./build
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/coder/websocket v1.8.15

@@ -7,8 +7,8 @@
 // Ordinary clients must hardly notice an attack. No session that is kept alive may end and no
 // node may end, and afterwards all nodes must start again within the same memory.
 //
-// The attacks are in the table [attacks]. "make test" runs a few of them in a short form on one
-// cluster, and LOCKD_ATTACK=all runs each of them in full size on a cluster of its own.
+// The attacks are in the table [attacks]. The short form runs a few of them on one
+// cluster, and "make attack" runs each of them in full size on a cluster of its own.
 // LOCKD_BINARY names another build of lockd to attack.
 //
 // Start reading at [attack] and [trial].

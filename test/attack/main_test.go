@@ -1,6 +1,7 @@
 package attack
 
 import (
+	"flag"
 	"os"
 	"runtime"
 	"slices"
@@ -12,6 +13,8 @@ import (
 
 // binaries is built once for all tests.
 var binaries real.Binaries
+
+var which = flag.String("attacks", "all", "the attacks of the long form: all, typical, or names with commas")
 
 func TestMain(m *testing.M) { os.Exit(real.BuildAndRun(m, &binaries, false)) }
 
@@ -25,7 +28,7 @@ func needLinux(t *testing.T) {
 // TestOrdinaryClientsSurviveAttacks runs the short attacks one after the other on one cluster.
 func TestOrdinaryClientsSurviveAttacks(t *testing.T) {
 	needLinux(t)
-	if os.Getenv("LOCKD_ATTACK") != "" {
+	if real.Long() {
 		t.Skip("all attacks run in full size instead")
 	}
 	var short []attack
@@ -41,16 +44,14 @@ func TestOrdinaryClientsSurviveAttacks(t *testing.T) {
 }
 
 // TestEveryAttack runs each attack in full size on a cluster of its own, and prints a table.
-// LOCKD_ATTACK says which ones: see [chosen].
 func TestEveryAttack(t *testing.T) {
 	needLinux(t)
-	which := os.Getenv("LOCKD_ATTACK")
-	if which == "" {
+	if !real.Long() {
 		t.Skip("run 'make attack' for this test")
 	}
-	list := chosen(which)
+	list := chosen(*which)
 	if len(list) == 0 {
-		t.Fatalf("LOCKD_ATTACK=%s names no attack", which)
+		t.Fatalf("-attacks=%s names no attack", *which)
 	}
 	table := tableHead
 	defer func() { _, _ = os.Stdout.WriteString("\n" + table + "\n") }()

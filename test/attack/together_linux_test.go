@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,7 +19,7 @@ import (
 // Several attacks run at the same time, while operators and machines do their worst. Ordinary clients
 // may be slow then, but they keep their sessions and their locks.
 func TestEverythingAtOnce(t *testing.T) {
-	if os.Getenv("LOCKD_ATTACK") != "all" {
+	if !real.Long() || *which != "all" {
 		t.Skip("run 'make attack' for this test")
 	}
 	x := &trial{flags: []string{"--snapshot-entries=500", "--snapshot-interval=1s"}}

@@ -41,7 +41,6 @@ func (a apidiff) compare(t *testing.T, before, after string) (incompatible, comp
 
 // Each case is a module with a package p. "--" separates p from the package internal/in.
 func TestGoChangesAreJudgedAsAProgramWouldFeelThem(t *testing.T) {
-	needTools(t)
 	const (
 		typ     = "type T struct{ A int }; func (T) M() {}; func New() *T { return nil }"
 		aliased = "type T = in.U; func New() *T { return nil } -- "

@@ -23,7 +23,7 @@ var (
 const newest = "main"
 
 func TestNothingHasGone(t *testing.T) {
-	needTools(t)
+	real.NeedTools(t, "compat", "python3", "npm")
 	testdata := filepath.Join(real.Root(), "test", "compat", "testdata")
 	lists := baselines{folder: filepath.Join(testdata, "lists"), last: newest}
 	if *record != "" {
@@ -40,7 +40,7 @@ func TestNothingHasGone(t *testing.T) {
 		}
 	})
 	t.Run("names", func(t *testing.T) {
-		binaries, err := real.Build(t.TempDir(), false)
+		binaries, err := real.Build(false)
 		must(t, err)
 		promised := lists.names(t)
 		offered := slices.Concat(commandLines(t, binaries), serverSettings(t, binaries),
@@ -118,12 +118,6 @@ func without(all, some []string) []string {
 
 func lines(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
-}
-
-func needTools(t *testing.T) {
-	if os.Getenv("LOCKD_COMPAT") == "" {
-		t.Skip("this test needs apidiff, Python and npm: run 'make compat'")
-	}
 }
 
 // output runs a command in dir and returns its standard output. The command must succeed.

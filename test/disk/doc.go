@@ -7,5 +7,5 @@
 // After the remedy of the message, all three nodes must have the same table.
 //
 // The tests need Linux, root and the tools that "make disk" installs; otherwise they
-// skip. LOCKD_DISK=all runs each fault on a leader and on a follower, and more power cuts.
+// skip. The long form runs each fault on a leader and on a follower, and more power cuts.
 package disk

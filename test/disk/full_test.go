@@ -18,7 +18,7 @@ import (
 func TestNodesStartAgainAfterTheirLogsMetAFullDisk(t *testing.T) {
 	needs(t, "mount")
 	sizes := []int{1}
-	if fullRun() {
+	if real.Long() {
 		sizes = append(sizes, 3)
 	}
 	for _, size := range sizes {

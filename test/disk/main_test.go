@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	fullRunVariable = "LOCKD_DISK"
-
 	// callTime bounds one call, serveTime the time in which no call succeeds, and endTime
 	// the time for which a node goes on with a failing disk.
 	callTime  = 5 * time.Second
@@ -25,9 +23,6 @@ const (
 var binaries real.Binaries
 
 func TestMain(m *testing.M) { os.Exit(real.BuildAndRun(m, &binaries, false)) }
-
-// fullRun reports whether all tests run, and not a selection.
-func fullRun() bool { return os.Getenv(fullRunVariable) == "all" }
 
 // needs skips the test unless it runs as root with these tools.
 func needs(t *testing.T, tools ...string) {

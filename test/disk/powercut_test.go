@@ -47,7 +47,7 @@ func newForgetful(t *testing.T, disks int) *forgetful {
 	build := exec.Command("go", "build", "-o", binary, ".")
 	build.Dir = filepath.Join(real.Root(), "test", "tools", "forgetful")
 	if out, err := build.CombinedOutput(); err != nil {
-		if fullRun() {
+		if real.Long() {
 			t.Fatalf("go build: %v\n%s", err, out)
 		}
 		t.Skipf("its modules are missing: run 'make disk' with access to a module proxy: %v\n%s", err, out)
@@ -199,7 +199,7 @@ func (x *trial) missing() (missing int) {
 func TestNothingAcknowledgedIsLostWhenThePowerGoesOnAllNodes(t *testing.T) {
 	x, f := onForgetful(t)
 	rounds := 3
-	if fullRun() {
+	if real.Long() {
 		rounds = 40
 	}
 	for round := range rounds {

@@ -120,7 +120,7 @@ func launchAndEnd(t *testing.T, n *real.Node, words ...string) {
 func TestANodeWhoseDiskFailsEndsAndTheOthersServe(t *testing.T) {
 	for i, f := range faults() {
 		for j, role := range []string{"leader", "follower"} {
-			if !fullRun() && (!f.selected || i%2 != j) {
+			if !real.Long() && (!f.selected || i%2 != j) {
 				continue
 			}
 			t.Run(f.name+" of the "+role, func(t *testing.T) {

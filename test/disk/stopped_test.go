@@ -52,7 +52,7 @@ func TestADamagedNodeRefusesToStartAndIsWholeAfterItsRemedy(t *testing.T) {
 	x.StartAll()
 	x.holdMany(20, x.Nodes...)
 	for i, d := range damages() {
-		if !fullRun() && !d.selected {
+		if !real.Long() && !d.selected {
 			continue
 		}
 		victim := x.Nodes[i%len(x.Nodes)]

@@ -120,7 +120,7 @@ func TestEmptiedDirectoriesNeverGrantAgain(t *testing.T) {
 			t.Parallel()
 			x := newEmptying(t)
 			for i, order := range orders {
-				if tryAll() || i%3 == set%3 { // one and two emptied directories each see all orders
+				if real.Long() || i%3 == set%3 { // one and two emptied directories each see all orders
 					x.check(emptied, order)
 				}
 			}

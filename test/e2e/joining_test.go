@@ -24,9 +24,6 @@ import (
 	"lockd/transport/peer"
 )
 
-// tryAll says that the tests try every case, as "make members" does, and not a sample.
-func tryAll() bool { return os.Getenv("LOCKD_MEMBERS") == "all" }
-
 // operator sets a cluster up with init and join, and runs the same command again if a node ends.
 type operator struct {
 	*testing.T
@@ -107,7 +104,7 @@ func TestANodeMayBeKilledAtEachWriteOfInitAndJoin(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			write := 1
-			if !tryAll() {
+			if !real.Long() {
 				write += rand.IntN(20)
 			}
 			for more := true; more; write++ {
@@ -116,7 +113,7 @@ func TestANodeMayBeKilledAtEachWriteOfInitAndJoin(t *testing.T) {
 					o := newOperator(t)
 					o.victim, o.killAt = o.c.Nodes[i], write
 					o.setUp()
-					if more = tryAll() && o.victim == nil; o.victim != nil && write <= 20 {
+					if more = real.Long() && o.victim == nil; o.victim != nil && write <= 20 {
 						t.Error("the node was not killed")
 					}
 				})

@@ -123,7 +123,7 @@ func TestEachAlertFiresInItsFaultOnlyAndHasASection(t *testing.T) {
 		}
 	}
 	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("promtool is missing; `make test` installs it")
+		t.Skip("promtool is missing; `make e2e` installs it")
 	}
 	queries := "groups:\n- name: dashboard\n  rules:\n"
 	for i, m := range regexp.MustCompile(`"expr": (".*")`).FindAllStringSubmatch(projectFile(t, "deploy/grafana/lockd.json"), -1) {

@@ -156,7 +156,7 @@ func TestRecoverMayBeKilledAtEachWrite(t *testing.T) {
 	n, k := c.Nodes[0], newCaller(t, c)
 	token := k.acquireKey("kept", "first").Token
 	writes := rand.Perm(14)
-	if !tryAll() {
+	if !real.Long() {
 		writes = writes[:2]
 	}
 	for _, write := range writes {

@@ -8,6 +8,6 @@
 // healed. Then a grant must come soon, abandoned holds must expire, all nodes must have the
 // same table, and the recorded history must pass all checks of lockd/test/history.
 //
-// The tests need root, iproute2 and iptables; otherwise they skip. LOCKD_FAULT=all runs all
+// The tests need root, iproute2 and iptables; otherwise they skip. "make fault" runs all
 // scenarios in full length instead of a short selection.
 package fault

@@ -143,7 +143,7 @@ func pausedWriters(t *testing.T, fenced bool) (lost []string, added, refused int
 			fmt.Sprintf("%s=%d", writerVariable, i)))
 	}
 	pauses := 2
-	if fullRun() {
+	if real.Long() {
 		pauses = 12
 	}
 	place := 0

@@ -127,7 +127,7 @@ func TestMachinesThatShareAnAddressJoinWithCorrectedLines(t *testing.T) {
 }
 
 func TestJoinSaysWhoCannotReachWhichAddress(t *testing.T) {
-	if !fullRun() {
+	if !real.Long() {
 		t.Skip("this test takes a minute: run 'make fault'")
 	}
 	t.Run("a chosen address", func(t *testing.T) {
@@ -156,7 +156,7 @@ func TestJoinSaysWhoCannotReachWhichAddress(t *testing.T) {
 }
 
 func TestJoinChecksBothDirectionsWithTheFirstRelease(t *testing.T) {
-	if !fullRun() {
+	if !real.Long() {
 		t.Skip("this test builds 0.1.0: run 'make fault'")
 	}
 	m := newMachines(t)

@@ -9,12 +9,8 @@ import (
 	"lockd/test/real"
 )
 
-// Environment variables: fullRunVariable is set by the user, roleVariable for processes that
-// the tests start from their own binary.
-const (
-	fullRunVariable = "LOCKD_FAULT"
-	roleVariable    = "LOCKD_FAULT_ROLE"
-)
+// roleVariable is set for processes that the tests start from their own binary.
+const roleVariable = "LOCKD_FAULT_ROLE"
 
 // binaries is built once for all tests.
 var binaries real.Binaries
@@ -28,9 +24,6 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(real.BuildAndRun(m, &binaries, false))
 }
-
-// fullRun reports whether all scenarios run in full length.
-func fullRun() bool { return os.Getenv(fullRunVariable) == "all" }
 
 // needNamespaces skips the test if it cannot create network namespaces.
 func needNamespaces(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 // All nodes move at once, to names. The second gets the address of the first, and the first name
 // server never answers, so that each look-up takes 5 s.
 func TestLocksStayWhenAllNodesMoveBehindASlowNameServer(t *testing.T) {
-	if !fullRun() {
+	if !real.Long() {
 		t.Skip("part of 'make fault'")
 	}
 	needNamespaces(t)

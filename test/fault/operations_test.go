@@ -148,7 +148,7 @@ func (s *site) runSection(title, section string) {
 }
 
 func TestOperationsPageWorksFromTopToBottom(t *testing.T) {
-	needOperations(t)
+	inMemoryAndParallel(t)
 	needNamespaces(t)
 	var page []byte
 	for _, name := range []string{"OPERATIONS.md", "TROUBLESHOOTING.md", "SIZING.md"} {

@@ -155,7 +155,7 @@ func (u *upgraded) expectLevel(level uint32) {
 }
 
 func TestOperationsUpgradeFromEachReleaseGoBackAndFinishUnderLoad(t *testing.T) {
-	needOperations(t)
+	inMemoryAndParallel(t)
 	for _, r := range releases {
 		t.Run(r.version, func(t *testing.T) {
 			t.Parallel()

@@ -39,7 +39,7 @@ func TestFaults(t *testing.T) {
 	for _, s := range scenarios() {
 		t.Run(s.name, func(t *testing.T) {
 			count := cmp.Or(s.full, fullCount)
-			if !fullRun() {
+			if !real.Long() {
 				if s.short == 0 {
 					t.Skip("part of 'make fault'")
 				}

@@ -67,10 +67,7 @@ func writeFile(t *testing.T, path, content string) {
 	}
 }
 
-func needOperations(t *testing.T) {
-	if os.Getenv("LOCKD_OPERATIONS") == "" {
-		t.Skip("it takes a minute: `make operations` runs it")
-	}
+func inMemoryAndParallel(t *testing.T) {
 	real.KeepDataInMemory()
 	t.Parallel()
 }
@@ -180,7 +177,7 @@ func (u *upgraded) load() (stop func()) {
 }
 
 func TestOperationsUpgradeGoBackAndFinishUnderLoad(t *testing.T) {
-	needOperations(t)
+	inMemoryAndParallel(t)
 	old, next := binaries.Lockd(), buildNextLevel(t)
 	u := newUpgraded(t, old)
 	// Each start reads a snapshot of the other build, and a node that was away is sent one.
@@ -231,7 +228,7 @@ func TestOperationsUpgradeGoBackAndFinishUnderLoad(t *testing.T) {
 }
 
 func TestOperationsRestartGivesUpIfTheOthersNeedTheNode(t *testing.T) {
-	needOperations(t)
+	inMemoryAndParallel(t)
 	c := real.Start(t, binaries, 3, "--timing-multiplier=10")
 	c.Nodes[2].Kill()
 	expectExit(t, 75, "the old process runs on: without n1 there would be no majority; down or behind: n3", binaries.Lockd(), "restart", "--socket", c.Nodes[0].Socket())

@@ -3,11 +3,11 @@ package load
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -21,9 +21,6 @@ import (
 const (
 	clients = 64
 	keys    = 500
-	// defaultOperations is how many acquires and releases the test makes.
-	// LOCKD_LOAD_OPERATIONS sets another number.
-	defaultOperations = 10_000
 	// stableCounts is how often in a row the number of goroutines must be the same.
 	stableCounts = 5
 	// maxAttempts bounds how often one command is sent. A node waits for a leader for some
@@ -33,8 +30,10 @@ const (
 	settleTimeout = 60 * time.Second
 )
 
+var load = flag.Int("operations", real.ByLength(200_000, 10_000), "the `number` of acquires and releases")
+
 func TestNoRaceAndNoLeakUnderLoad(t *testing.T) {
-	binaries, err := real.Build(t.TempDir(), true)
+	binaries, err := real.Build(true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,15 +71,10 @@ func TestNoRaceAndNoLeakUnderLoad(t *testing.T) {
 }
 
 func operations(t *testing.T) int {
-	text := os.Getenv("LOCKD_LOAD_OPERATIONS")
-	if text == "" {
-		return defaultOperations
+	if *load < clients {
+		t.Fatalf("-operations=%d: want at least %d", *load, clients)
 	}
-	n, err := strconv.Atoi(text)
-	if err != nil || n < clients {
-		t.Fatalf("LOCKD_LOAD_OPERATIONS=%q: want a number of at least %d", text, clients)
-	}
-	return n
+	return *load
 }
 
 // runClients lets all clients acquire and release random keys until they have made the given

@@ -22,9 +22,6 @@ import (
 )
 
 const (
-	// marginVariable says how many losses to force. 100 take two minutes.
-	marginVariable = "LOCKD_MARGIN"
-	defaultLosses  = 12
 	// parallelLosses is how many lockctl lose their locks at the same time.
 	parallelLosses = 4
 	marginTTL      = 3 * time.Second
@@ -60,13 +57,7 @@ type loss struct {
 }
 
 func TestWhatALostLockProtectedHasEndedBeforeTheNextGrant(t *testing.T) {
-	losses := defaultLosses
-	if text := os.Getenv(marginVariable); text != "" {
-		var err error
-		if losses, err = strconv.Atoi(text); err != nil {
-			t.Fatal(err)
-		}
-	}
+	losses := real.ByLength(100, 12)
 	c := real.Start(t, binaries, 3)
 	results := make([]loss, losses)
 	slots := make(chan struct{}, parallelLosses)

@@ -12,14 +12,29 @@ import (
 // Binaries is a folder that contains lockd and lockctl.
 type Binaries string
 
-// Build builds lockd and lockctl into dir. race turns on the race detector.
-func Build(dir string, race bool) (Binaries, error) {
-	args := []string{"build", "-o", dir + string(filepath.Separator)}
+// Build brings lockd and lockctl up to date in a folder below build/. All suites share that folder,
+// also at the same time, so the programs are linked once. race turns on the race detector.
+func Build(race bool) (Binaries, error) {
+	dir := filepath.Join(Root(), "build", "programs")
 	if race {
-		args = append(args, "-race")
+		dir += "-race"
 	}
-	cmd := exec.Command("go", append(args, "./cmd/lockd", "./cmd/lockctl")...)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+	folder, err := os.Open(dir)
+	if err != nil {
+		return "", err
+	}
+	defer folder.Close() // releases the lock
+	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX); err != nil {
+		return "", fmt.Errorf("lock %s: %w", dir, err)
+	}
+	cmd := exec.Command("go", "build", fmt.Sprint("-race=", race), "-o", dir+"/", "./cmd/lockd", "./cmd/lockctl")
 	cmd.Dir = Root()
+	if race {
+		cmd.Env = append(cmd.Environ(), "CGO_ENABLED=1")
+	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}

@@ -18,17 +18,30 @@ func BuildAndRun(m *testing.M, binaries *Binaries, race bool) int {
 			signal.Notify(make(chan os.Signal, 1), s)
 		}
 	}
-	dir, err := os.MkdirTemp("", "lockd-test-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	if *binaries, err = Build(dir, race); err != nil {
+	var err error
+	if *binaries, err = Build(race); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	return m.Run()
+}
+
+// Long reports whether the suites run in full length. LOCKD_TEST_LENGTH says so: it is "long", or else
+// "short" or empty. The Makefile sets it to LENGTH.
+func Long() bool {
+	length := os.Getenv("LOCKD_TEST_LENGTH")
+	if length != "" && length != "short" && length != "long" {
+		panic(fmt.Sprintf("real: LOCKD_TEST_LENGTH is %q, want short or long", length))
+	}
+	return length == "long"
+}
+
+// ByLength returns long if the suites run in full length, and else short.
+func ByLength[T any](long, short T) T {
+	if Long() {
+		return long
+	}
+	return short
 }
 
 // NeedRoot skips the test unless it runs as root and the tools are installed. The message names
@@ -38,6 +51,12 @@ func NeedRoot(tb testing.TB, target string, tools ...string) {
 	if os.Geteuid() != 0 {
 		tb.Skipf("this test needs root: run 'make %s' as root", target)
 	}
+	NeedTools(tb, target, tools...)
+}
+
+// NeedTools is NeedRoot for a test that any user can run.
+func NeedTools(tb testing.TB, target string, tools ...string) {
+	tb.Helper()
 	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
 			tb.Skipf("%s is missing: run 'make %s' as root on Debian, or install the package that has it", tool, target)

@@ -103,9 +103,6 @@ func publish(t *testing.T, host string) (commit string, env []string) {
 }
 
 func TestTheClientAndBothProgramsInstallFromAGitURL(t *testing.T) {
-	if os.Getenv("LOCKD_GIT_URL") == "" {
-		t.Skip("this test compiles both programs again: run 'make clients'")
-	}
 	// The test uses the usual module cache, so that it need not compile all dependencies again.
 	host := strings.ToLower(rand.Text()) + ".invalid"
 	t.Cleanup(func() {

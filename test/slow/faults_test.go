@@ -56,7 +56,7 @@ func slowLeader(r *trial) {
 	after := r.load.rate(began)
 	r.note("%.0f calls/s before, %.0f after", before, after)
 	// A third of the clients still call the slow node.
-	r.expect(after >= before/2 || !fullRun(), "the rate fell from %.0f/s to %.0f/s", before, after)
+	r.expect(after >= before/2 || !real.Long(), "the rate fell from %.0f/s to %.0f/s", before, after)
 }
 
 // killLeader kills the leader once no client calls it, and returns the time to the next answer.
@@ -77,7 +77,7 @@ func killSlowLeader(r *trial) {
 
 func killLeaders(r *trial) {
 	var gaps []time.Duration
-	for range byForm(7, 3) {
+	for range real.ByLength(7, 3) {
 		killed, gap := r.killLeader(patience)
 		gaps = append(gaps, gap)
 		killed.Launch()
@@ -91,7 +91,7 @@ func killLeaders(r *trial) {
 
 func silenceLeader(r *trial) {
 	var longest time.Duration
-	for range byForm(3, 1) {
+	for range real.ByLength(3, 1) {
 		leader := r.leader()
 		r.load.avoid(leader)
 		leader.Signal(syscall.SIGSTOP)
@@ -241,7 +241,7 @@ func farJoining(r *trial) {
 		n.Args = append([]string{"--initial-cluster=", "--cluster-key=", "--peer-advertise=" + n.PeerAddr}, args...)
 		n.Launch()
 	}
-	r.setFar(fullRun()) // the short form has no time for a slow init
+	r.setFar(real.Long()) // the short form has no time for a slow init
 	launch(first, "init")
 	r.note("founded after %s", seconds(r.await(farPatience, "the first node is ready", first.Ready)))
 

@@ -138,7 +138,7 @@ func (l *load) cycle(ctx context.Context, client int) {
 
 // command sends an acquire or a release, and records the outcome.
 func (l *load) command(ctx context.Context, client int, request func(caller) error) error {
-	sent, pause := time.Now(), byForm(0, shortThink)
+	sent, pause := time.Now(), real.ByLength(0, shortThink)
 	err := l.send(client, callTimeout, request)
 	l.mu.Lock()
 	if err == nil {

@@ -15,25 +15,14 @@ import (
 var binaries real.Binaries
 
 func TestMain(m *testing.M) {
-	if !fullRun() {
+	if !real.Long() {
 		real.KeepDataInMemory() // only the delays of the row count then
 	}
 	os.Exit(real.BuildAndRun(m, &binaries, false))
 }
 
-// fullRun reports whether the rows run in full length.
-func fullRun() bool { return os.Getenv("LOCKD_SLOW") == "all" }
-
-// byForm returns full in the full form, and else short.
-func byForm[T any](full, short T) T {
-	if fullRun() {
-		return full
-	}
-	return short
-}
-
 func TestRows(t *testing.T) {
-	all, services := rows(), byForm([]service{lockd{}, etcd{}}, []service{lockd{}})
+	all, services := rows(), real.ByLength([]service{lockd{}, etcd{}}, []service{lockd{}})
 	lines := make([]string, len(all)*len(services))
 	t.Cleanup(func() {
 		fmt.Print("\n| row | what happens | service | answered | failed | elections | keepalives failed |",
@@ -42,7 +31,7 @@ func TestRows(t *testing.T) {
 	})
 	for i, row := range all {
 		t.Run(row.name, func(t *testing.T) {
-			if !fullRun() {
+			if !real.Long() {
 				t.Parallel()
 			}
 			for j, s := range services {

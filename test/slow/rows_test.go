@@ -1,6 +1,10 @@
 package slow
 
-import "time"
+import (
+	"time"
+
+	"lockd/test/real"
+)
 
 // A row is one fault, and what it may cost. Unless the row allows it, no call and no keepalive may
 // fail, and no election may start.
@@ -51,7 +55,7 @@ func rows() []row {
 			needs: fsyncs | proxies, fault: farJoining, startsNodes: true, authenticates: true,
 			args:       []string{"--snapshot-entries=200", "--trailing-logs=32", "--snapshot-interval=200ms"},
 			notForEtcd: "it has no such commands"},
-		{name: "stall-long", what: "all disks stand still for " + byForm("60 s", "20 s"),
+		{name: "stall-long", what: "all disks stand still for " + real.ByLength("60 s", "20 s"),
 			needs: volumes, fault: stallAll(longStall(), 0), elections: unlimited, refusesCalls: true,
 			steadyKeepalives: true},
 		{name: "stall-staggered", what: "the same, and the leader's disk stops 50 ms before the others",
@@ -75,7 +79,7 @@ func rows() []row {
 		{name: "fsync-leader", what: "700 ms on the leader alone", needs: fsyncs, fault: slowLeader, elections: 1},
 		{name: "kill-slow", what: "each fsync takes 40 ms, and the leader is killed",
 			needs: fsyncs, fault: killSlowLeader, elections: unlimited},
-		{name: "kill-often", what: "the leader is killed " + byForm("7",
+		{name: "kill-often", what: "the leader is killed " + real.ByLength("7",
 			"3") + " times; four clients call a living node",
 			clients: 4, fault: killLeaders, elections: unlimited},
 		{name: "silent-leader", what: "the leader falls silent (SIGSTOP)", fault: silenceLeader, elections: unlimited},
@@ -87,7 +91,7 @@ func rows() []row {
 }
 
 // length is how long a fault lasts unless its row says otherwise.
-func length() time.Duration { return byForm(fullLength, shortLength) }
+func length() time.Duration { return real.ByLength(fullLength, shortLength) }
 
 // longStall is longer than sessionTTL.
-func longStall() time.Duration { return byForm(60*time.Second, 20*time.Second) }
+func longStall() time.Duration { return real.ByLength(60*time.Second, 20*time.Second) }

@@ -37,7 +37,7 @@ func (r *trial) run() {
 	if r.row.notForEtcd != "" && !r.isLockd() {
 		r.skip("not run: " + r.row.notForEtcd)
 	}
-	if r.row.fullOnly && !fullRun() {
+	if r.row.fullOnly && !real.Long() {
 		r.skip("part of `make slow`")
 	}
 	r.setUp()
@@ -128,7 +128,7 @@ func (r *trial) giveUp(format string, args ...any) {
 func (r *trial) measured(what string, took, bound time.Duration) {
 	r.Helper()
 	r.note("%s %s", what, seconds(took))
-	r.expect(took <= bound || !fullRun(), "%s %v, want at most %v", what, took, bound)
+	r.expect(took <= bound || !real.Long(), "%s %v, want at most %v", what, took, bound)
 }
 
 func (r *trial) wait(d time.Duration) { real.Pause(r.Context(), d) }
@@ -215,7 +215,7 @@ func (r *trial) check() {
 	r.expect(len(untrue) == 0, "%d answers are not true: %v", len(untrue), untrue)
 	r.expect(len(failed) == 0, "%d calls failed: %v", len(failed), failed)
 	r.expect(len(keepalivesFailed) == 0, "%d keepalives failed: %v", len(keepalivesFailed), keepalivesFailed)
-	r.expect(!r.row.steadyKeepalives || l.longestGap <= byForm(keepaliveGap, sessionTTL/3),
+	r.expect(!r.row.steadyKeepalives || l.longestGap <= real.ByLength(keepaliveGap, sessionTTL/3),
 		"no keepalive succeeded for %v", l.longestGap)
 	if l.sessionLost() {
 		r.note("the session is lost")
