@@ -42,7 +42,7 @@ help:
 		/^[a-z0-9-]+:.*## / && isList { printf "%s%s", end ? " " : "  ", $$1; end = "\n" } \
 		/^[a-z0-9-]+:.*## / && !isList { printf "  make %-8s %s\n", $$1, $$2 } \
 		END { printf "%s", end }' $(MAKEFILE_LIST)
-	@printf '\nThe Makefile describes each target. docs/TESTING.md says which suite a change needs.\n'
+	@printf '\nThe Makefile describes each target, and docs/TESTING.md when to run it.\n'
 
 ##@ Build and try
 
@@ -50,10 +50,10 @@ build: ## build bin/lockd and bin/lockctl, which run on any Linux
 	@mkdir -p bin
 	$(GO) build -o bin/ ./cmd/lockd ./cmd/lockctl
 
-install: ## after "make build", as root: install both programs and the service, and start nothing
+install: ## as root, after "make build": install the programs and service
 	sh packaging/install.sh
 
-cluster: ## start three nodes on this machine (PORT_BASE=7500 for other ports)
+cluster: ## start three nodes on this machine (PORT_BASE=7500: other ports)
 	@scripts/local-cluster.sh up $(if $(PORT_BASE),--port-base $(PORT_BASE))
 	@LOCKD_ADDR=$$(scripts/local-cluster.sh addr) bin/lockctl status
 	@printf '\nTry these:\n'
@@ -75,7 +75,7 @@ clean: ## stop the local cluster and remove everything that was built
 ##@ Before you send a change
 
 test: LENGTH = short
-test: ## run the tests that need only Go, in five minutes (LENGTH=long adds the slow ones)
+test: ## run the tests that need only Go (LENGTH=long: slow ones, too)
 	$(TEST) $(call by_length,,-short) $$($(GO) list ./... | grep -v -x -F $(patsubst %,-e $(shell $(GO) list -m)/test/%,$(SUITES)))
 	$(call by_length,,$(TEST) -run TestScripts/^cluster_ ./test/lockctl)
 
@@ -87,7 +87,7 @@ lint: ## run the linters of all languages, and govulncheck
 	scripts/lint/run.sh
 	scripts/vulncheck.sh
 
-compat: compat-deps ## check that no Go name, command, flag, route, metric or client export has gone
+compat: compat-deps ## check that no promised name, flag, route or metric has gone
 	$(TEST) ./test/compat $(COMPATFLAGS)
 
 ##+ Suites that CI runs, too. As root on Debian, each installs its tools.
