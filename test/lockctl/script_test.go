@@ -69,7 +69,8 @@ func scripts(t *testing.T) testscript.Params {
 			env.Values[stateKey{}] = s
 			env.Defer(s.end)
 			env.Setenv("NAME", name)
-			env.Setenv("HOME", env.WorkDir) // lockctl remembers holds there, and only root could create the default
+			// lockctl remembers holds there, and only root could create the default.
+			env.Setenv("HOME", env.WorkDir)
 			env.Setenv("GORACE", "atexit_sleep_ms=0") // or each lockctl with the race detector takes a second to exit
 			env.Setenv("LOCKD_ADDR", s.cluster.URLs())
 			env.Setenv("NODES", filepath.Dir(s.cluster.Nodes[0].Socket()))
