@@ -162,9 +162,9 @@ load: ## run 200 000 acquires and releases against nodes with the race detector 
 
 ##+ Long suites that CI leaves out
 
-race: ## run all tests of the packages, and the short suites, with the race detector (30 minutes)
+race: test-deps ## run all tests of the packages, and the short suites, with the race detector (30 minutes)
 	@$(MAKE) test LENGTH=long $(WITH_RACE)
-	@$(MAKE) e2e soak slow fault disk attack load LENGTH=short $(WITH_RACE)
+	@$(MAKE) -o fault-deps -o disk-deps e2e soak slow fault disk attack load LENGTH=short $(WITH_RACE)
 
 members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
 	$(SUITE) -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
