@@ -89,7 +89,8 @@ func (w *network) refuse(name string) {
 	}
 }
 
-// reportStop tells the nodes that the process of name has stopped, and ends their calls to it.
+// reportStop tells the nodes that the process of name has stopped, and ends their calls to it. Like
+// peer.Peer, it reports again while the node is away: a message that was on its way undoes the first report.
 func (w *network) reportStop(name string, to ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -99,7 +100,13 @@ func (w *network) reportStop(name string, to ...string) {
 		}
 	}
 	for _, other := range to {
-		w.stopped[other] <- name
+		stopped := w.stopped[other]
+		stopped <- name
+		time.AfterFunc(10*time.Millisecond, func() {
+			if w.isCut(name, other) {
+				stopped <- name
+			}
+		})
 	}
 }
 
