@@ -48,7 +48,7 @@ func anyOperation() *rapid.Generator[gate.Op] {
 		generated[gate.Acquire](), generated[gate.Release](), generated[gate.Downgrade](), generated[gate.Break](),
 		generated[gate.OpenSession](), generated[gate.CloseSession](), generated[gate.ReleaseRun](),
 		generated[gate.StartTerm](), generated[gate.Expire](), generated[gate.Thaw](), generated[gate.NoteBackup](), generated[gate.RaiseLevel](),
-		generated[gate.NoteTransfer](),
+		generated[gate.NoteTransfer](), generated[gate.Promote](),
 	)
 }
 
@@ -103,6 +103,7 @@ func TestEveryFieldOfEveryMessageSurvivesEncoding(t *testing.T) {
 	checkRoundTrip(t, "hold", holdFields)
 	checkRoundTrip(t, "request", requestFields)
 	checkRoundTrip(t, "ending", endingFields)
+	checkRoundTrip(t, "task", taskFields)
 }
 
 func checkRoundTrip[T any](t *testing.T, what string, fields func(*coder, *T)) {
@@ -151,6 +152,26 @@ func TestEncodingsOfLevel2EqualTheGoldenFiles(t *testing.T) {
 	result := &gate.Result{Code: gate.Acquired, Grants: []gate.Grant{grant}, Removed: true, Reason: "obsolete"}
 	checkGolden(t, "level2_result", AppendResult(nil, result))
 	checkGolden(t, "level2_batch", AppendBatch(nil, &Batch{Term: 9, Spans: []Span{{Origin: 7, First: 300, Count: 2}}}))
+}
+
+func TestEncodingsOfLevel3EqualTheGoldenFiles(t *testing.T) {
+	attributes := gate.Attributes{First: true, KeepOnFailure: 4 * time.Hour, Through: "prod"}
+	wants, by := []gate.Want{{Name: ref("prod/shop")}}, &gate.Breaker{Reason: "INC-7"}
+	for name, op := range map[string]gate.Op{
+		"acquire": &gate.Acquire{Run: "run-1", Wants: wants, Attributes: attributes, Extend: true},
+		"release": &gate.Release{Run: "run-1", Gives: []gate.Give{{Name: ref("lab/a")}}, Failure: "exit 3", NoKeep: true},
+		"promote": &gate.Promote{Name: ref("lab/a"), Request: 41, Reason: "urgent", Client: gate.Client{Name: "page"}},
+	} {
+		checkGolden(t, "level3_command_"+name, AppendCommand(nil, &gate.Command{Op: op}))
+	}
+	kept := &gate.Hold{Name: ref("lab/a"), Keep: &gate.Keep{For: time.Hour, Reason: "repair", Failure: "exit 3"}}
+	grant := gate.Grant{Name: ref("lab/a"), Failed: &gate.Ending{Hold: kept, Failure: "exit 3"}}
+	result := &gate.Result{Code: gate.Promoted, Grants: []gate.Grant{grant}, Kept: true, NeedsBreak: true}
+	checkGolden(t, "level3_result", AppendResult(nil, result))
+	request := &gate.Request{Wants: wants, Extend: true, NextToken: 78, PromotedBy: by, RemovedBy: by}
+	checkGolden(t, "level3_request", encode(nil, request, requestFields))
+	task := &gate.Task{Queue: gate.Stretch{Name: ref("lab/a"), Pools: true}, Again: true}
+	checkGolden(t, "level3_task", encode(nil, task, taskFields))
 }
 
 // checkGolden lets -update write a file only if it is missing.

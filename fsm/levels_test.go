@@ -115,6 +115,8 @@ func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
 	}
 	cmd := &gate.Command{Session: session.ID, Seq: pick(random, 0, i+2, i+3), Acked: i}
 	switch {
+	case view.Counters().Level() >= 3 && hold != nil && hold.Run != "" && random.IntN(4) == 0:
+		cmd.Op = randomOpOfLevel3(random, view, run, hold)
 	case view.Counters().Level() >= 2 && random.IntN(3) == 0:
 		cmd.Op = randomOpOfLevel2(random, view, run)
 	case what < 11 || hold == nil:
@@ -175,6 +177,26 @@ func randomOpOfLevel2(random *rand.Rand, view *gate.View, run string) gate.Op {
 	op.Any = uint32(random.IntN(len(op.Wants) + 1))
 	if what == 3 {
 		op.Persistent, op.HoldFor = true, time.Hour
+	}
+	return op
+}
+
+// randomOpOfLevel3 returns an operation that uses what level 3 adds. hold is that of any run.
+func randomOpOfLevel3(random *rand.Rand, view *gate.View, run string, hold *gate.Hold) gate.Op {
+	request, what := pick(random, slices.Collect(view.AllRequests())...), random.IntN(8)
+	op := randomAcquire(random, run)
+	switch op.Reason = "INC-7"; {
+	case what == 0 && request != nil:
+		return &gate.Promote{Name: request.Wants[0].Name, Request: request.Number, Reason: "urgent"}
+	case what < 3:
+		return &gate.Release{Run: hold.Run, Gives: []gate.Give{{Name: hold.Name}}, Failure: "exit 1", NoKeep: what == 1}
+	case what == 3 && hold.Name.Kind == gate.Reference:
+		op = &gate.Acquire{Run: hold.Run, Wants: []gate.Want{{Name: hold.Name}}, Persistent: true, Extend: true}
+		op.HoldFor = pick(random, 0, time.Hour)
+	case what == 4:
+		op.Wants, op.Limit, op.Through = []gate.Want{{Name: ref("a/b")}}, 0, "a"
+	default:
+		op.First, op.KeepOnFailure = what == 5, time.Hour
 	}
 	return op
 }

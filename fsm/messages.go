@@ -155,6 +155,7 @@ func operationField(c *coder, x *gate.Op) {
 	operation(c, 26, x, func(*coder, *gate.NoteBackup) {})
 	operation(c, 27, x, func(c *coder, x *gate.RaiseLevel) { integer(c, 1, &x.Level) })
 	operation(c, 28, x, func(c *coder, x *gate.NoteTransfer) { text(c, 1, &x.To) })
+	operation(c, 29, x, promoteFields)
 	c.requireOperation(before, *x != nil)
 }
 
@@ -200,18 +201,24 @@ func acquireFields(c *coder, x *gate.Acquire) {
 	boolean(c, 11, &x.Latest)
 	integer(c, 12, &x.MinHold)
 	message(c, 13, &x.Attributes, attributesFields)
+	boolean(c, 14, &x.Extend)
 	c.require(len(x.Wants) > 0, "names")
 }
 
 func attributesFields(c *coder, x *gate.Attributes) {
 	integer(c, 1, &x.Any)
 	integer(c, 2, &x.HoldFor)
+	boolean(c, 3, &x.First)
+	integer(c, 4, &x.KeepOnFailure)
+	text(c, 5, &x.Through)
 }
 
 func releaseFields(c *coder, x *gate.Release) {
 	text(c, 1, &x.Run)
 	messages(c, 2, &x.Gives, giveFields)
 	boolean(c, 3, &x.Withdraw)
+	text(c, 4, &x.Failure)
+	boolean(c, 5, &x.NoKeep)
 	c.require(len(x.Gives) > 0, "names")
 }
 
@@ -236,6 +243,13 @@ func breakFields(c *coder, x *gate.Break) {
 	text(c, 3, &x.Reason)
 	message(c, 5, &x.Client, clientFields)
 	integer(c, 6, &x.Request)
+}
+
+func promoteFields(c *coder, x *gate.Promote) {
+	requiredName(c, 1, &x.Name)
+	integer(c, 2, &x.Request)
+	text(c, 3, &x.Reason)
+	message(c, 4, &x.Client, clientFields)
 }
 
 func openSessionFields(c *coder, x *gate.OpenSession) {
@@ -286,6 +300,8 @@ func resultFields(c *coder, x *gate.Result) {
 	text(c, 23, &x.SupersededBy)
 	boolean(c, 24, &x.Removed)
 	text(c, 25, &x.Reason)
+	boolean(c, 26, &x.Kept)
+	boolean(c, 27, &x.NeedsBreak)
 }
 
 func grantFields(c *coder, x *gate.Grant) {
@@ -298,6 +314,7 @@ func grantFields(c *coder, x *gate.Grant) {
 	integer(c, 7, &x.Limit)
 	message(c, 8, &x.Attributes, attributesFields)
 	integer(c, 9, &x.EndsAt)
+	pointer(c, 10, &x.Failed, endingFields)
 }
 
 func conflictFields(c *coder, x *gate.Conflict) {
@@ -359,6 +376,13 @@ func holdFields(c *coder, x *gate.Hold) {
 	integer(c, 15, &x.Slot)
 	pointer(c, 16, &x.Window, windowFields)
 	message(c, 17, &x.Attributes, attributesFields)
+	pointer(c, 18, &x.Keep, keepFields)
+}
+
+func keepFields(c *coder, x *gate.Keep) {
+	integer(c, 1, &x.For)
+	text(c, 2, &x.Reason)
+	text(c, 3, &x.Failure)
 }
 
 func windowFields(c *coder, x *gate.Window) {
@@ -375,6 +399,7 @@ func endingFields(c *coder, x *gate.Ending) {
 	integer(c, 3, &x.Order)
 	integer(c, 4, &x.EndedAt)
 	pointer(c, 5, &x.By, breakerFields)
+	text(c, 6, &x.Failure)
 }
 
 func breakerFields(c *coder, x *gate.Breaker) {
@@ -458,6 +483,10 @@ func requestFields(c *coder, x *gate.Request) {
 	integer(c, 15, &x.MinHold)
 	message(c, 16, &x.Attributes, attributesFields)
 	boolean(c, 17, &x.Parked)
+	boolean(c, 18, &x.Extend)
+	integer(c, 19, &x.NextToken)
+	pointer(c, 20, &x.PromotedBy, breakerFields)
+	pointer(c, 21, &x.RemovedBy, breakerFields)
 	c.require(len(x.Wants) > 0, "names")
 }
 
@@ -475,7 +504,9 @@ func taskFields(c *coder, x *gate.Task) {
 		boolean(c, 2, &x.Tree)
 		text(c, 3, &x.From)
 		message(c, 4, &x.After, placeFields)
+		boolean(c, 5, &x.Pools)
 	})
 	integer(c, 5, &x.Recheck)
 	sharedText(c, 6, &x.User)
+	boolean(c, 7, &x.Again)
 }

@@ -38,6 +38,7 @@ const (
 	memberRecord  byte = 9
 	userRecord    byte = 10
 	breakRecord   byte = 11
+	removalRecord byte = 12
 )
 
 const (
@@ -97,6 +98,7 @@ func (s *snapshot) write(to io.Writer) error {
 	writeRecords(&w, replyRecord, view.AllReplies(), replyFields)
 	writeRecords(&w, holdRecord, view.BorrowedHolds(), holdFields)
 	writeRecords(&w, requestRecord, view.AllRequests(), requestFields)
+	writeRecords(&w, removalRecord, view.AllRemovals(), requestFields)
 	writeRecords(&w, endingRecord, view.AllEndings(), endingFields)
 	writeRecords(&w, breakRecord, view.AllBreaks(), endingFields)
 	writeRecords(&w, breakRecord, view.AllExpiries(), endingFields)

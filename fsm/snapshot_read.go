@@ -152,7 +152,7 @@ func (r *snapshotReader) decode(kind byte, record []byte) (any, error) {
 		return decodeRecord(r, record, replyFields)
 	case holdRecord:
 		return decodeRecord(r, record, holdFields)
-	case requestRecord:
+	case requestRecord, removalRecord:
 		return decodeRecord(r, record, requestFields)
 	case endingRecord, breakRecord:
 		return decodeRecord(r, record, endingFields)

@@ -29,24 +29,32 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	if r == nil {
 		return Result{Code: LimitMismatch, Run: op.Run, Limit: heldLimit}
 	}
-	c := t.claimOf(r)
+	if result, found := t.tellRemoval(cmd, op, r); found {
+		return result
+	}
+	c, waiting := t.claimOf(r), t.requestOf(r.Owner())
+	repeats := waiting != nil && r.mayJoin(waiting)
 	switch {
 	case op.Resume != 0:
 		return t.resume(cmd, op, c)
+	case op.Extend && !repeats && c.notHeld() != nil:
+		return Result{Code: NotHeld, Run: op.Run, Missing: c.notHeld()}
 	case !t.effort.spend(t.ownBelow(c)):
-		return Result{Code: Overloaded, Run: op.Run}
+		return t.tooCostly(r)
 	case c.held():
 		return t.take(op, c)
 	}
 	isTry := op.Wait == 0 || cmd.Session.IsZero() && op.TTL == 0
-	wants := t.grantableAtOnce(c, &t.effort)
-	if wants == nil {
-		if isTry {
-			return t.occupied(c)
-		}
+	left := t.effortFor(r)
+	wants := t.grantableAtOnce(c, left)
+	switch {
+	case wants == nil && left.left < 0 && t.tooCostly(r).More:
+		return t.tooCostly(r)
+	case wants == nil && isTry:
+		return t.occupied(c)
+	case wants == nil:
 		return t.enqueue(cmd, op, c)
-	}
-	if waiting := t.requestOf(r.Owner()); waiting != nil && !isTry && r.mayJoin(waiting) && t.counters.Level() >= 2 {
+	case repeats && !isTry && t.counters.Level() >= 2:
 		return t.joinAndGrant(cmd, op, waiting, wants)
 	}
 	if c.hasChoice() {
@@ -73,7 +81,7 @@ func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, heldLimit uin
 	}
 	return &Request{
 		Place: atTheEnd, Caller: cmd.Caller, Run: op.Run, Session: session, Wants: wants, Limit: limit, Wait: op.Wait, Reason: op.Reason,
-		Persistent: op.Persistent, Latest: op.Latest, MinHold: op.MinHold, Attributes: op.Attributes,
+		Persistent: op.Persistent, Latest: op.Latest, MinHold: op.MinHold, Attributes: op.Attributes, Extend: op.Extend,
 	}, 0
 }
 
@@ -85,11 +93,18 @@ func (t *Table) take(op *Acquire, c claim) Result {
 			missing++
 		}
 	}
+	waiting := t.requestOf(c.Owner())
+	if waiting != nil && t.counters.Level() >= 3 && !t.effort.pay(2*namePrice*len(waiting.Wants)) &&
+		t.tooCostly(c.Request).More {
+		return t.tooCostly(c.Request) // lineUpAgain would be too much for this entry
+	}
 	if missing > 0 && t.tooManyHolds(missing, accountOf(c.Caller.User, &op.Client)) || !t.enterSession(op, c.Request) {
 		return Result{Code: Overloaded, Run: op.Run}
 	}
+	lastToken := t.counters.Token
 	result := t.grant(c)
-	if waiting := t.requestOf(c.Owner()); waiting != nil && !result.Reentrant {
+	// A hotfix must wait for a freeze that has moved to a session.
+	if waiting != nil && (!result.Reentrant || t.counters.Token > lastToken && t.counters.Level() >= 3) {
 		t.lineUpAgain(waiting)
 	}
 	return result
@@ -103,6 +118,9 @@ func (t *Table) grant(c claim) Result {
 		moves := own != nil && !session.IsZero() && session != own.Session
 		if !c.has(i) || moves {
 			c.own[i] = t.grantOne(c.Request, w, own)
+		}
+		if c.Extend && own != nil {
+			c.own[i] = t.extend(c.own[i], c.Request)
 		}
 	}
 	if c.Persistent {
@@ -129,39 +147,57 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 	if session := r.holdSession(); !session.IsZero() {
 		h.Session = session
 	}
-	t.noteService(h)
-	if own == nil {
-		if h.Limit > 1 {
-			h.Slot = t.freeSlot(h.Name)
-		}
-		if length := max(r.MinHold, r.HoldFor); length > 0 {
-			h.Window = &Window{Token: h.Token, Run: h.Run, Start: t.now, Length: length}
-			t.timer(MinHold, h.Token, length)
-		}
-		t.putHold(h)
-		t.holdEvent(EventAcquired, h, h.Reason)
+	if own != nil {
+		t.replace(own, h, r)
 		return h
 	}
-	stronger := own.strength() != w
+	h.First = r.goesFirst()
+	if h.Limit > 1 {
+		h.Slot = t.freeSlot(h.Name)
+	}
+	if length := max(r.MinHold, r.HoldFor); length > 0 {
+		h.Window = &Window{Token: h.Token, Run: h.Run, Start: t.now, Length: length}
+		t.timer(MinHold, h.Token, length)
+	}
+	if !h.isBooking() || t.counters.Level() < 3 { // a booking parks no request that is older
+		t.noteService(h)
+	}
+	t.putHold(h)
+	t.grantEvent(h)
+	return h
+}
+
+// replace puts h, which a request has moved or strengthened, in the place of own.
+func (t *Table) replace(own, h *Hold, r *Request) {
+	stronger, moves := own.strength() != h.strength(), h.Session != own.Session
 	if stronger {
-		h.At = t.now
+		h.At, h.Through = t.now, r.Through
 	}
-	if h.HoldFor > 0 && !h.Session.IsZero() { // a client with a lease must not lose its lock unawares
-		t.timer(MinHold, h.Window.Token, 0)
-		h.HoldFor, h.Window = 0, nil
+	if moves {
+		h.KeepOnFailure = r.KeepOnFailure
 	}
+	switch hasMinHold := h.Window != nil && h.HoldFor == 0; {
+	case moves && own.Session.IsZero(): // a client with a lease must not lose its lock unawares
+		h.Keep = nil
+		t.setEnd(h, 0, 0)
+	case h.Session.IsZero() && !hasMinHold && !r.Extend && t.counters.Level() >= 3:
+		t.setEnd(h, r.HoldFor, h.Token)
+	}
+	if h.isFreeze() && !own.isFreeze() && t.counters.Level() >= 3 {
+		t.free(own.strength()) // a hotfix passes it from now on
+	}
+	t.noteService(h)
 	t.noteService(own)
 	t.dropHold(own)
-	t.remember(own, EndReplaced, nil)
+	t.remember(&Ending{Hold: own, End: EndReplaced})
 	t.putHold(h)
-	if h.Session != own.Session {
-		t.lossEvent(EventMoved, h, h.Reason, own.Session)
+	if moves {
+		t.lossEvent(eventOf(EventMoved, h, h.Reason), own.Session)
 		t.endIfIdle(own.Session)
 	}
 	if stronger {
-		t.holdEvent(EventAcquired, h, h.Reason)
+		t.grantEvent(h)
 	}
-	return h
 }
 
 // acquired describes the holds of a claim that was granted.
@@ -169,16 +205,31 @@ func (t *Table) acquired(c claim) Result {
 	r := Result{Code: Acquired, Run: c.Run, Limit: c.Limit, Session: c.own[0].Session, Grants: make([]Grant, len(c.own))}
 	for i, h := range c.own {
 		r.At = max(r.At, h.At)
-		r.Grants[i] = grantOf(h)
-		r.Grants[i].Previous = t.previous(h.Name)
+		r.Grants[i] = t.grantWithPast(h)
 	}
 	return r
 }
 
 func grantOf(h *Hold) Grant {
-	g := Grant{Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot}
+	g := Grant{
+		Name: h.Name, Mode: h.Mode, Scope: h.Scope, Token: h.Token, Slot: h.Slot,
+		Attributes: h.Attributes, EndsAt: h.EndsAt(),
+	}
 	if h.Name.Kind == Reference {
-		g.Limit, g.Attributes, g.EndsAt = h.Limit, h.Attributes, h.EndsAt()
+		g.Limit = h.Limit
+	}
+	return g
+}
+
+// grantWithPast is grantOf with what the run must know of the last holder.
+func (s *state) grantWithPast(h *Hold) Grant {
+	g, last := grantOf(h), s.previous(h.Name)
+	switch {
+	case last == nil:
+	case last.End.bad():
+		g.Previous = last
+	default:
+		g.Failed = last
 	}
 	return g
 }
@@ -238,7 +289,7 @@ func (s *state) occupied(c claim) Result {
 			x.Holders = append(x.Holders, *h)
 			return len(x.Holders) < left
 		}
-		if s.blockingHolds(c.Owner(), w.exclusiveIfKey(), add) && s.isFull(c, i) {
+		if s.blockingHolds(c.Request, w.exclusiveIfKey(), add) && s.isFull(c, i) {
 			s.sharers(w.Name, add)
 		}
 		left -= len(x.Holders)
@@ -254,7 +305,7 @@ func (s *state) occupied(c claim) Result {
 // for its seq.
 func (c *Command) RefusableByRead() bool {
 	op, ok := c.Op.(*Acquire)
-	return ok && op.Wait == 0 && op.Resume == 0 && c.Seq == 0 && c.Acked == 0 && len(c.Done) == 0
+	return ok && op.Wait == 0 && op.Resume == 0 && !op.Extend && c.Seq == 0 && c.Acked == 0 && len(c.Done) == 0
 }
 
 // Refusal returns Apply's answer to cmd if that is Occupied, Frozen or Forbidden for a name; refused is false otherwise.
@@ -275,7 +326,7 @@ func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 		return Result{}, false
 	}
 	c := s.claimOf(r)
-	left := effort(MaxSearch)
+	left := s.newEffort()
 	if !left.spend(s.ownBelow(c)) || c.held() || s.grantableAtOnce(c, &left) != nil {
 		return Result{}, false
 	}

@@ -1,38 +1,57 @@
 package gate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
 // Attributes travel as one value from an acquire to its request, to each new hold, and back in the
-// grant. A new field of an acquire belongs here. All of them need level 2, are for references only,
-// and must be equal in an acquire that joins a request. Asking again leaves those of a hold as they are.
+// grant. A new field of an acquire belongs here. Each needs a level (Command.Needs), and all must be
+// equal in an acquire that joins a request. Asking again leaves those of a hold as they are. A key can
+// have only First and KeepOnFailure.
 type Attributes struct {
 	// Any makes the names of the acquire a pool, of which it wants that many (rule 21). Zero means all.
 	Any uint32
 	// HoldFor ends a persistent hold that long after its grant (rule 22). Zero means never.
 	HoldFor time.Duration
+	// First puts the request ahead of all ordinary ones (rule 23).
+	First bool
+	// KeepOnFailure is how long the hold stays if its work fails or its session expires (rule 24).
+	KeepOnFailure time.Duration
+	// Through is the reference whose freeze the request passes (rule 25).
+	Through string
 }
 
-// attributes leaves the hash of a record without attributes as it is at level 1.
+// attributes leaves the hash of a record as it is at the lowest level that has its attributes.
 func (h hasher) attributes(a Attributes) hasher {
 	if a == (Attributes{}) {
 		return h
 	}
-	return h.word(uint64(a.Any)).word(uint64(a.HoldFor))
+	h = h.word(uint64(a.Any)).word(uint64(a.HoldFor))
+	if a.First || a.KeepOnFailure != 0 || a.Through != "" {
+		h = h.flag(a.First).word(uint64(a.KeepOnFailure)).text(a.Through)
+	}
+	return h
 }
 
-// validateAttributes is the part of Command.Validate for op.Attributes.
+// validateAttributes is the part of Command.Validate for op.Attributes and op.Extend.
 func (op *Acquire) validateAttributes(session SessionID) error {
+	inSession := !op.Persistent && (op.TTL != 0 || !session.IsZero())
 	switch {
-	case op.Attributes != Attributes{} && op.Wants[0].Name.Kind == Key:
-		return errors.New("attributes for a key")
+	case op.Wants[0].Name.Kind == Key && (op.Any != 0 || op.HoldFor != 0 || op.Through != "" || op.Extend):
+		return errors.New("attributes of references for a key")
 	case int(op.Any) > len(op.Wants):
 		return fmt.Errorf("any %d of %d names", op.Any, len(op.Wants))
-	case op.HoldFor != 0 && (op.MinHold != 0 || !op.Persistent && (op.TTL != 0 || !session.IsZero())):
+	case (op.HoldFor != 0 || op.Extend) && (op.MinHold != 0 || inSession):
 		return errors.New("an end for a hold with a window or a session")
+	case (op.First || op.Through != "") && op.Reason == "":
+		return errors.New("first or through without a reason")
+	case op.Through != "" && slices.ContainsFunc(op.Wants, func(w Want) bool { return !op.MayPassTo(w.Name) }):
+		return fmt.Errorf("a name that is not below %q", op.Through)
 	}
-	return validateDuration("time to hold", op.HoldFor, 0, MaxHoldFor)
+	return cmp.Or(validateDuration("time to hold", op.HoldFor, 0, MaxHoldFor),
+		validateDuration("time to keep", op.KeepOnFailure, 0, MaxHoldFor))
 }

@@ -159,9 +159,10 @@ func (c *checker) overlaps(h *Hold, among *state) {
 	}
 	// A closed name may overlap other holds of its former run.
 	former := Owner{}
-	among.blockingHolds(h.Owner(), h.strength(), func(other *Hold) bool {
+	among.blockingHolds(&Request{Caller: Caller{User: h.User}, Run: h.Run}, h.strength(), func(other *Hold) bool {
 		switch {
 		case other.Owner() == h.Owner(): // it is left over
+		case h.hasPassed(other), other.hasPassed(h):
 		case h.isClosed() && (former == Owner{} || former == other.Owner()):
 			former = other.Owner()
 		case !other.isClosed():
@@ -211,6 +212,7 @@ func (c *checker) indexes() {
 		{"slots", sameItems(now.slots.All, anew.slots.All)},
 		{"latest requests", sameItems(now.latestRequests.All, anew.latestRequests.All)},
 		{"windows", sameItems(now.windows.All, anew.windows.All)},
+		{"removals by run", sameItems(now.removalsByRun.All, anew.removalsByRun.All)},
 		{"usage", sameItems(now.usage.All, anew.usage.All)},
 		{"histories that ended well", sameItems(now.evictionQueues[endedWell].All, anew.evictionQueues[endedWell].All)},
 		{"histories that ended badly", sameItems(now.evictionQueues[endedBadly].All, anew.evictionQueues[endedBadly].All)},

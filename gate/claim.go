@@ -60,7 +60,7 @@ func (c claim) held() bool {
 
 // blockedByHold reports whether holds of other runs are in the way of the claim's i-th want.
 func (s *state) blockedByHold(c claim, i int) bool {
-	return s.isFull(c, i) || s.hasBlockingHold(c.Owner(), c.joinedWants[i])
+	return s.isFull(c, i) || s.hasBlockingHold(c.Request, c.joinedWants[i])
 }
 
 // blockedByRequest reports whether a request of another run that is ahead in the queue
@@ -118,7 +118,7 @@ func (s *state) grantableAtOnce(c claim, left *effort) []Want {
 		return wants
 	}
 	turn, known := s.turnOf(c.Owner(), left)
-	if !known || turn == atTheEnd.Turn {
+	if turn = earlierTurn(turn, s.ownTurn(c.Request)); !known || turn == atTheEnd.Turn {
 		return nil
 	}
 	c.Place = frontOf(turn)
@@ -127,56 +127,60 @@ func (s *state) grantableAtOnce(c claim, left *effort) []Want {
 	return wants
 }
 
-// couldBeGranted reports whether the claim would get enough names if the queue were empty, and only those
-// holds were left for which stays is true. At each name it looks at most holds.
-func (s *state) couldBeGranted(c claim, stays func(*Hold) bool, most int) bool {
-	open := 0
-	for i, w := range c.joinedWants {
-		looks, blocked, sharers, allowed := 0, false, uint32(0), cmp.Or(c.Limit, noLimit)
-		goesOn := func() bool {
-			looks++
-			return !blocked && looks < most
-		}
-		if !c.has(i) {
-			s.blockingHolds(c.Owner(), w, func(h *Hold) bool {
-				blocked = stays(h)
-				return goesOn()
-			})
-		}
-		if !blocked && s.needsRoom(c, i) {
-			s.sharers(w.Name, func(h *Hold) bool {
-				if stays(h) {
-					sharers, allowed = sharers+1, min(allowed, cmp.Or(h.Limit, noLimit))
-					blocked = sharers >= allowed
-				}
-				return goesOn()
-			})
-		}
-		if !blocked {
-			open++
-		}
-	}
-	return open >= c.needs()
+// opening says whether a claim could get one of its names. blocker is a hold that conflicts with it, and
+// nil if the name is open or only lacks room.
+type opening struct {
+	isOpen  bool
+	blocker *Hold
 }
 
-// blockingHolds calls yield for the holds that conflict with a want: those of other runs, and disowned ones.
-// yield returns whether to go on. blockingHolds returns false if yield stopped it, or if
-// it came across more than MaxSearch holds of the run itself.
-func (s *state) blockingHolds(run Owner, w Want, yield func(*Hold) bool) bool {
-	own := 0
+// openingOf says whether the claim would get its i-th name if the queue were empty, and only those holds
+// were left for which stays is true. It looks at most holds.
+func (s *state) openingOf(c claim, i int, stays func(*Hold) bool, most int) (o opening) {
+	w, looks, sharers, allowed := c.joinedWants[i], 0, uint32(0), cmp.Or(c.Limit, noLimit)
+	o.isOpen = true
+	goesOn := func() bool {
+		looks++
+		return o.isOpen && looks < most
+	}
+	if !c.has(i) {
+		s.blockingHolds(c.Request, w, func(h *Hold) bool {
+			if stays(h) {
+				o = opening{blocker: h}
+			}
+			return goesOn()
+		})
+	}
+	if o.isOpen && s.needsRoom(c, i) {
+		s.sharers(w.Name, func(h *Hold) bool {
+			if stays(h) {
+				sharers, allowed = sharers+1, min(allowed, cmp.Or(h.Limit, noLimit))
+				o.isOpen = sharers < allowed
+			}
+			return goesOn()
+		})
+	}
+	return o
+}
+
+// blockingHolds calls yield for the holds that keep a request from a want: those of other runs, except
+// for a freeze that it passes, and disowned ones. yield returns whether to go on. blockingHolds returns
+// false if yield stopped it, or if it had to pass over more than MaxSearch holds.
+func (s *state) blockingHolds(r *Request, w Want, yield func(*Hold) bool) bool {
+	passed, run := 0, r.Owner()
 	return s.holds[w.Name.Kind].conflicting(w, func(h *Hold) bool {
-		if h.Owner() != run || s.isDisowned(h.Session) {
+		if h.Owner() != run && !s.passes(r, h) || s.isDisowned(h.Session) {
 			return yield(h)
 		}
-		own++
-		return own <= MaxSearch
+		passed++
+		return passed <= MaxSearch
 	})
 }
 
-// hasBlockingHold reports whether another run's hold conflicts with a want. It also says so
+// hasBlockingHold reports whether a hold keeps a request from a want. It also says so
 // if there are too many holds of the run itself to find out.
-func (s *state) hasBlockingHold(run Owner, w Want) bool {
-	return !s.blockingHolds(run, w, func(*Hold) bool { return false })
+func (s *state) hasBlockingHold(r *Request, w Want) bool {
+	return !s.blockingHolds(r, w, func(*Hold) bool { return false })
 }
 
 // ownBelow counts the run's own holds below each tree that it claims. A search for what is

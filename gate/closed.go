@@ -9,7 +9,7 @@ import "time"
 // Window is the time after a first grant in which no other run gets what was granted. If the hold has a
 // HoldFor, it is that time instead: the hold ends with it, and leaves nothing closed (rule 22).
 type Window struct {
-	// Token, Run and Start are those of the first grant.
+	// Token, Run and Start are those of the first grant, or of the command that has set the end (setEnd).
 	Token  uint64
 	Run    string
 	Start  Wall
@@ -29,7 +29,7 @@ func (h *Hold) EndsAt() Wall {
 
 // timer returns the timer of a leader that begins at now. A clock that is behind adds at most Length.
 func (w *Window) timer(now Wall) Timer {
-	passed := time.Duration(min(max(now, w.Start), w.End())-w.Start) * time.Millisecond
+	passed := time.Duration(min(max(now, w.Start), w.End()+1)-w.Start) * time.Millisecond
 	return Timer{Kind: MinHold, ID: w.Token, After: max(1, w.Length-passed)}
 }
 
@@ -64,7 +64,11 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 		return false
 	}
 	if h.HoldFor > 0 {
-		t.endHold(h, EndReleased, 0, nil, SessionID{})
+		how := holdEnd{end: EndReleased}
+		if h.Keep != nil { // no person has dealt with the failure, so the next holder is told
+			how.failure = h.Keep.Failure
+		}
+		t.endHold(h, how)
 		return true
 	}
 	t.dropHold(h)

@@ -108,6 +108,9 @@ type Acquire struct {
 	// of it, and takes nothing.
 	Resume uint64
 	Attributes
+	// Extend gives holds that the run has already the end that HoldFor asks for, counted from now. A hold
+	// in a session gets that end when it leaves the session, and is kept until then (rules 22 and 24).
+	Extend bool
 }
 
 // Give is one name of a release. A zero Token matches whatever the run holds.
@@ -123,6 +126,10 @@ type Release struct {
 	Gives []Give
 	// Withdraw keeps all holds and ignores the tokens, so that a run can give up an upgrade (rule 9).
 	Withdraw bool
+	// Failure, unless it is empty, says why the work under the holds has failed (rule 24). NoKeep ends them
+	// in spite of KeepOnFailure.
+	Failure string
+	NoKeep  bool
 }
 
 // Downgrade weakens a hold to Mode and Scope. The hold keeps its token. KeepMode and
@@ -146,6 +153,16 @@ type Break struct {
 	Client Client
 	// Request, in place of Token, is the number of a request for Name that is to leave the queue (rule 9).
 	Request uint64
+}
+
+// Promote puts the waiting request with that number ahead of all ordinary ones (rule 23). Name is one
+// of its names.
+type Promote struct {
+	Name    Name
+	Request uint64
+	Reason  string
+	// Client is what the operator says about itself, or zero.
+	Client Client
 }
 
 // OpenSession opens a session.
@@ -192,6 +209,7 @@ func (*Acquire) isOp()      {}
 func (*Release) isOp()      {}
 func (*Downgrade) isOp()    {}
 func (*Break) isOp()        {}
+func (*Promote) isOp()      {}
 func (*OpenSession) isOp()  {}
 func (*CloseSession) isOp() {}
 func (*ReleaseRun) isOp()   {}

@@ -2,6 +2,7 @@ package gate_test
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"lockd/gate"
@@ -98,8 +99,10 @@ func (g *generator) make() *gate.Command {
 		op := &gate.Downgrade{Run: g.run(), Name: g.ref(), Mode: g.mode(), Scope: g.scope()}
 		op.KeepMode, op.KeepScope = g.n(4) == 0, g.n(4) == 0
 		return g.in(op, 40)
-	case c < 88:
+	case c < 86:
 		return g.downgrade()
+	case c < 88:
+		return g.promote()
 	case c < 93:
 		return g.breakHold()
 	case c < 95:
@@ -181,16 +184,18 @@ func (g *generator) acquire() *gate.Command {
 	if g.chance(15) {
 		a.MinHold = time.Duration(1+g.n(200)) * time.Millisecond
 	}
+	g.stopping(a)
 	if g.chance(20) {
 		// As a waiting request, to join or supersede it.
 		if r, waits := g.model.waiting([]string{a.Run, g.run()}[g.n(2)]); waits {
 			a.Wants, a.Limit, a.MinHold, a.Attributes = r.Wants, r.Limit, r.MinHold, r.Attributes
+			a.Extend = r.Extend
 		}
 	}
 	if a.Persistent && a.MinHold == 0 && a.Wants[0].Name.Kind == gate.Reference && g.chance(40) {
 		a.HoldFor = time.Hour
 	}
-	a.Persistent = a.Persistent || a.HoldFor > 0
+	a.Persistent = a.Persistent || a.HoldFor > 0 || a.Extend
 	if g.chance(20) {
 		a.TTL, a.Nonce = 10*time.Second, g.fresh()
 		if g.chance(70) {
@@ -204,6 +209,41 @@ func (g *generator) acquire() *gate.Command {
 		a.Latest = cmd.Seq != 0 && g.chance(50)
 	}
 	return cmd
+}
+
+// stopping sometimes lets an acquire go first, keep after a failure, freeze a tree, pass one, or extend a hold.
+func (g *generator) stopping(a *gate.Acquire) {
+	a.First = g.chance(10)
+	if g.chance(25) {
+		a.KeepOnFailure = time.Duration(1+g.n(2)*10) * time.Second
+	}
+	if a.Wants[0].Name.Kind == gate.Key {
+		return
+	}
+	h, _ := g.hold()
+	switch c := g.n(100); {
+	case c < 8:
+		a.Wants = []gate.Want{{Name: gate.Name{Kind: gate.Reference, Text: "a"}, Mode: a.Wants[0].Mode, Scope: gate.Tree}}
+		a.Any, a.Persistent = 0, true
+	case c < 18 && h.Run != "" && h.Name.Kind == gate.Reference:
+		a.Run, a.Wants[0].Name, a.Extend, a.MinHold = h.Run, h.Name, true, 0
+		a.Wants = gate.MergeWants(a.Wants[:1+g.n(len(a.Wants))])
+		a.Any, a.HoldFor = min(a.Any, 1), time.Duration(g.n(2))*time.Minute
+	case c < 55:
+		a.Through = []string{"a", "a", "a/b"}[g.n(3)]
+		if slices.ContainsFunc(a.Wants, func(w gate.Want) bool { return !a.MayPassTo(w.Name) }) {
+			a.Through = ""
+		}
+	}
+}
+
+func (g *generator) promote() *gate.Command {
+	r, waits := g.model.waiting(g.run())
+	op := &gate.Promote{Name: g.ref(), Request: r.Number, Reason: "urgent", Client: gate.Client{Name: g.word("c")}}
+	if waits && g.chance(90) {
+		op.Name = r.Wants[0].Name
+	}
+	return g.in(op, 70)
 }
 
 // references makes an acquire one of references, sometimes with a limit, or as a pool.
@@ -229,6 +269,9 @@ func (g *generator) references(a *gate.Acquire) {
 
 func (g *generator) release() *gate.Command {
 	op := &gate.Release{Run: g.run(), Withdraw: g.chance(10)}
+	if g.chance(35) {
+		op.Failure, op.NoKeep = g.word("exit"), g.chance(20)
+	}
 	if held, _ := g.model.run(op.Run); len(held) > 0 && g.chance(70) {
 		for range 1 + g.n(2) {
 			op.Gives = append(op.Gives, g.give(held[g.n(len(held))]))
@@ -314,8 +357,8 @@ func (g *generator) expire() *gate.Command {
 		case 0:
 			op.Sessions = append(op.Sessions, g.session().Number)
 		case 1, 2:
-			if n := len(g.model.requests); n > 0 {
-				op.Requests = append(op.Requests, g.model.requests[g.n(n)].Number)
+			if all := slices.Concat(g.model.requests, g.model.removed); len(all) > 0 {
+				op.Requests = append(op.Requests, all[g.n(len(all))].Number)
 			}
 		case 3:
 			if h, ok := g.hold(); ok {

@@ -50,6 +50,9 @@ func (p *pair) apply(cmd *gate.Command, now gate.Wall) (gate.Outcome, error) {
 	before, grows := p.weight(), p.table.Snapshot().Grows(cmd)
 	got := p.table.Apply(cmd, now)
 	want := p.model.Apply(cmd, now)
+	if got.Result.Kept && cmd.Seq != 0 {
+		before++ // a release must go on when memory is short, although no hold makes room for this reply
+	}
 	if after := p.weight(); after > before && !grows {
 		return want, fmt.Errorf("%w: the table grew from %d to %d with a command that never lets it grow", errDiffer, before, after)
 	}
@@ -356,6 +359,9 @@ func (p *pair) reload() error {
 		l.Hold(h)
 	}
 	for r := range v.AllRequests() {
+		l.Request(r)
+	}
+	for r := range v.AllRemovals() {
 		l.Request(r)
 	}
 	for e := range v.AllEndings() {

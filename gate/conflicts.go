@@ -22,7 +22,7 @@ type (
 	requestIndex = conflictIndex[queueEntry, queueEntry]
 )
 
-// parked takes the place of the mode in a conflictIndex, for requests that conflict with nothing (pool.go).
+// parked takes the place of the mode in a conflictIndex, for requests that conflict with nothing (parking.go).
 const parked Mode = 2
 
 // indexed is an item of a conflictIndex.
@@ -206,7 +206,16 @@ func conflictingModes(m Mode) []Mode {
 
 // next returns the first text at or after from that has an item.
 func (x *conflictIndex[E, T]) next(from string) (text string, found bool) {
-	for m := range x.trees {
+	return x.nextIn(len(x.trees), from)
+}
+
+// nextUnparked is next for the items that are not parked.
+func (x *conflictIndex[E, T]) nextUnparked(from string) (text string, found bool) {
+	return x.nextIn(int(parked), from)
+}
+
+func (x *conflictIndex[E, T]) nextIn(modes int, from string) (text string, found bool) {
+	for m := range modes {
 		for s := range x.trees[m] {
 			for item := range x.trees[m][s].From(indexKey{text: from}) {
 				if at := item.indexKey().text; !found || at < text {

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -18,12 +19,24 @@ func crowd(m Mode) (wants []Want) {
 	return MergeWants(wants)
 }
 
+// devices returns a pool of 64 names.
+func devices(prefix string, m Mode) (wants []Want) {
+	for i := range MaxWants {
+		wants = append(wants, Want{Name: ref(fmt.Sprintf("%s/%02d", prefix, i)), Mode: m})
+	}
+	return wants
+}
+
 // costly is a command and the table that makes it costly.
 type costly struct {
 	fill func(acquire func(run string, wait time.Duration, wants ...Want))
 	op   Op
 	// times is how often the entry has the command, if more than once.
 	times int
+	// pools says that fill's waiting requests for 64 names want any 2.
+	pools bool
+	// each, if it is set, takes the place of op.
+	each func(i int) Op
 }
 
 var costliest = map[string]costly{
@@ -141,6 +154,47 @@ var costliest = map[string]costly{
 		},
 		op: give("f", "f"),
 	},
+	"the last of 64 holders asks for more of their pool": {
+		fill: func(acquire func(string, time.Duration, ...Want)) {
+			for i, w := range devices("lab", Exclusive) {
+				acquire(fmt.Sprint("r", i), 0, w)
+			}
+			for i := range MaxWants - 2 {
+				acquire(fmt.Sprint("r", i), time.Hour, devices("lab", Exclusive)...)
+			}
+		},
+		pools: true, times: 4,
+		op: &Acquire{Run: "r62", Wait: time.Hour, Wants: devices("lab", Exclusive), Attributes: Attributes{Any: 2}},
+	},
+	"250 names for a run that waits for a pool of crowded names": {
+		fill: func(acquire func(string, time.Duration, ...Want)) {
+			for i := range MaxListed {
+				acquire(fmt.Sprint("r", i), 0, devices("lab", Shared)...)
+			}
+			acquire("me", time.Hour, devices("lab", Exclusive)...)
+		},
+		pools: true, times: 250,
+		each: func(i int) Op { return take("me", 0, fmt.Sprint("own/", i)) },
+	},
+	"release of a tree above 1000 parked requests": {
+		fill: func(acquire func(string, time.Duration, ...Want)) {
+			acquire("job", 0, Want{Name: ref("lab"), Mode: Shared, Scope: Tree})
+			acquire("persistent", 0, Want{Name: ref("lab"), Mode: Shared, Scope: Tree})
+			for i := range 1000 {
+				acquire(fmt.Sprint("r", i), time.Hour, devices(fmt.Sprint("lab/", i), Exclusive)...)
+			}
+		},
+		pools: true, op: give("job", "lab"),
+	},
+	"end of a freeze above 1000 parked requests": {
+		fill: func(acquire func(string, time.Duration, ...Want)) {
+			acquire("persistent", 0, Want{Name: ref("lab"), Scope: Tree})
+			for i := range 1000 {
+				acquire(fmt.Sprint("r", i), time.Hour, devices("lab", Exclusive)...)
+			}
+		},
+		pools: true, op: give("persistent", "lab"),
+	},
 }
 
 // BenchmarkCostliestEntries applies single commands that clients have made as costly as the
@@ -152,9 +206,13 @@ func BenchmarkCostliestEntries(b *testing.B) {
 			for range b.N {
 				b.StopTimer()
 				t := New()
+				t.Apply(&Command{Op: &RaiseLevel{Level: MaxLevel}}, 1)
 				session := t.Apply(&Command{Op: &OpenSession{TTL: time.Hour, Nonce: 1}}, 1).Result.Session
 				x.fill(func(run string, wait time.Duration, wants ...Want) {
-					acquire := &Acquire{Run: run, Wait: wait, Wants: MergeWants(wants)}
+					acquire := &Acquire{Run: run, Wait: wait, Wants: MergeWants(wants), Persistent: run == "persistent"}
+					if x.pools && wait > 0 && len(wants) == MaxWants {
+						acquire.Any = 2
+					}
 					if wants[0].Name.Kind == Key {
 						acquire.Limit = MaxLimit
 					}
@@ -163,10 +221,14 @@ func BenchmarkCostliestEntries(b *testing.B) {
 						b.Fatalf("%s: code %d", run, code)
 					}
 				})
+				runtime.GC()
 				b.StartTimer()
 				commands := make([]*Command, max(1, x.times))
 				for i := range commands {
 					commands[i] = &Command{Session: session, Op: x.op}
+					if x.each != nil {
+						commands[i].Op = x.each(i)
+					}
 				}
 				t.ApplyEntry(commands, 1)
 			}

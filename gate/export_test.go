@@ -21,5 +21,6 @@ func (t *Table) WithLooseHolds(holds int) *Table {
 
 // IsWronglyParked reports whether no task is left, and yet a request is parked that should not be, or the reverse.
 func (t *Table) IsWronglyParked(r *Request) bool {
-	return t.tasks.Len() == 0 && r.Parked != t.mustPark(t.claimOf(r))
+	must, _ := t.mustPark(t.claimOf(r))
+	return t.tasks.Len() == 0 && r.Parked != must
 }

@@ -23,7 +23,7 @@ func (v *View) Grows(cmd *Command) bool {
 		valid, _ := v.Valid(op.Name, op.Token)
 		waiting := s.request(op.Request)
 		return cmd.Seq > 0 && !valid && (waiting == nil || !waiting.names(op.Name))
-	case *Downgrade:
+	case *Downgrade, *Promote:
 		return cmd.Seq > 0
 	}
 	return false

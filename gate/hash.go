@@ -63,6 +63,20 @@ func (h hasher) window(w *Window) hasher {
 	return h.word(w.Token).text(w.Run).word(uint64(w.Start)).word(uint64(w.Length))
 }
 
+func (h hasher) keep(k *Keep) hasher {
+	if k == nil {
+		return h
+	}
+	return h.word(uint64(k.For)).text(k.Reason).text(k.Failure)
+}
+
+func (h hasher) breaker(by *Breaker) hasher {
+	if by == nil {
+		return h
+	}
+	return h.text(by.Reason).caller(by.Caller).client(&by.Client)
+}
+
 // sum finishes a hash with the mixing steps of SplitMix64 (Steele, Lea and Flood,
 // 2014), so that sums of hashes do not cancel out.
 func (h hasher) sum() uint64 {
@@ -79,7 +93,7 @@ func hashName(n Name) uint64 { return hashStart.name(n).sum() }
 func hashHold(x *Hold) uint64 {
 	return hashStart.word(1).want(x.strength()).word(uint64(x.Ended)<<32 | uint64(x.Limit)).text(string(x.User)).text(x.Run).id(x.Session).
 		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).
-		word(uint64(x.Slot)).window(x.Window).attributes(x.Attributes).sum()
+		word(uint64(x.Slot)).window(x.Window).attributes(x.Attributes).keep(x.Keep).sum()
 }
 
 func hashRequest(r *Request) uint64 {
@@ -94,6 +108,9 @@ func hashRequest(r *Request) uint64 {
 	}
 	if r.Parked {
 		h = h.flag(true)
+	}
+	if r.Extend || r.NextToken != 0 || r.PromotedBy != nil || r.RemovedBy != nil {
+		h = h.flag(r.Extend).word(r.NextToken).breaker(r.PromotedBy).flag(r.RemovedBy != nil).breaker(r.RemovedBy)
 	}
 	return h.attributes(r.Attributes).sum()
 }
@@ -128,9 +145,9 @@ func hashReply(x *Reply) uint64 {
 }
 
 func hashEnding(e *Ending) uint64 {
-	h := hashStart.word(6).word(e.Hold.sum).word(uint64(e.End)).word(e.Order).word(uint64(e.EndedAt))
-	if by := e.By; by != nil {
-		h = h.text(by.Reason).caller(by.Caller).client(&by.Client)
+	h := hashStart.word(6).word(e.Hold.sum).word(uint64(e.End)).word(e.Order).word(uint64(e.EndedAt)).breaker(e.By)
+	if e.Failure != "" {
+		h = h.text(e.Failure)
 	}
 	return h.sum()
 }
@@ -138,8 +155,12 @@ func hashEnding(e *Ending) uint64 {
 func hashBreak(e *Ending) uint64 { return hashStart.word(9).word(hashEnding(e)).sum() }
 
 func hashTask(x *Task) uint64 {
-	return hashStart.word(8).word(x.Number).text(string(x.User)).id(x.Session).word(uint64(x.LockDelay)).name(x.Queue.Name).flag(x.Queue.Tree).
-		text(x.Queue.From).word(x.Queue.After.Turn).word(x.Queue.After.Ahead).word(x.Recheck).sum()
+	h := hashStart.word(8).word(x.Number).text(string(x.User)).id(x.Session).word(uint64(x.LockDelay)).name(x.Queue.Name).flag(x.Queue.Tree).
+		text(x.Queue.From).word(x.Queue.After.Turn).word(x.Queue.After.Ahead).word(x.Recheck)
+	if x.Queue.Pools || x.Again {
+		h = h.flag(x.Queue.Pools).flag(x.Again)
+	}
+	return h.sum()
 }
 
 func (s *state) stateHash() uint64 { return s.hash + hashCounters(&s.counters) }
@@ -165,7 +186,9 @@ func digest(op Op) uint64 {
 		for _, w := range op.Wants {
 			h = h.want(w)
 		}
-		h = h.attributes(op.Attributes)
+		if h = h.attributes(op.Attributes); op.Extend {
+			h = h.flag(true)
+		}
 	case *Release:
 		h = h.word(2).text(op.Run)
 		for _, g := range op.Gives {
@@ -173,6 +196,9 @@ func digest(op Op) uint64 {
 		}
 		if op.Withdraw {
 			h = h.flag(true)
+		}
+		if op.Failure != "" || op.NoKeep {
+			h = h.text(op.Failure).flag(op.NoKeep)
 		}
 	case *Downgrade:
 		h = h.word(3).text(op.Run).want(Want{op.Name, op.Mode, op.Scope}).word(op.Token).
@@ -182,6 +208,8 @@ func digest(op Op) uint64 {
 		if op.Request != 0 {
 			h = h.word(op.Request)
 		}
+	case *Promote:
+		h = h.word(7).name(op.Name).word(op.Request).text(op.Reason).client(anywhere(op.Client))
 	case *ReleaseRun:
 		h = h.word(5).text(op.Run)
 	case *CloseSession:

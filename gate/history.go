@@ -25,9 +25,9 @@ func lastHolder(endings []*Ending) int {
 	return -1
 }
 
-// previous returns how the last holder ended if it ended badly, else nil.
+// previous returns how the last holder ended if it ended badly or its work failed, else nil.
 func (h *history) previous() *Ending {
-	if i := lastHolder(h.endings); i >= 0 && h.endings[i].End.bad() {
+	if i := lastHolder(h.endings); i >= 0 && (h.endings[i].End.bad() || h.endings[i].Failure != "") {
 		return h.endings[i]
 	}
 	return nil
@@ -51,11 +51,11 @@ func (h *history) evictionQueue() int {
 // that went longest without an ending if there are more than MaxHistories. Those
 // of names whose last holder ended badly are counted apart, so that the next
 // holder is told however many others end well in between.
-func (t *Table) remember(h *Hold, end End, by *Breaker) {
+func (t *Table) remember(e *Ending) {
 	t.counters.Ending++
-	e := &Ending{Hold: h, End: end, Order: t.counters.Ending, EndedAt: t.now, By: by}
+	e.Order, e.EndedAt = t.counters.Ending, t.now
 	t.putEnding(e)
-	if end == EndBroken || end == EndExpired && t.counters.Level() >= 2 {
+	if e.End == EndBroken || e.End == EndExpired && t.counters.Level() >= 2 {
 		t.putBreak(e)
 	}
 	for i := range t.evictionQueues {
@@ -104,7 +104,7 @@ func (s *state) dropOldestHistory(queue int) {
 	}
 }
 
-// previous returns how the last holder of n ended if it ended badly, else nil.
+// previous is history.previous for a name.
 func (s *state) previous(n Name) *Ending {
 	if s.evictionQueues[endedBadly].Len() == 0 {
 		return nil

@@ -42,6 +42,8 @@ func TestTheStoreKeepsEachFieldOfAHold(t *testing.T) {
 				field.SetString("text")
 			case field.Kind() == reflect.Pointer:
 				field.Set(reflect.New(field.Type().Elem()))
+			case field.Kind() == reflect.Bool:
+				field.SetBool(true)
 			case field.CanInt():
 				field.SetInt(-1)
 			default:

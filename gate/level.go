@@ -4,7 +4,7 @@ package gate
 // log has reached, whichever build applies it. CONTRIBUTING.md has the recipe for a new level.
 
 // MaxLevel is the highest level that this build knows.
-const MaxLevel = 2
+const MaxLevel = 3
 
 // RaiseLevel lets the behaviour of a higher level begin with the next command. Every member must know
 // that level. Only admins may send it.
@@ -18,21 +18,52 @@ func (c Counters) Level() uint32 { return c.Upgrades + 1 }
 // Level returns the lowest level that has the command's operation and all fields that it uses.
 // A node must keep the command out of a log that has not reached it.
 func (c *Command) Level() uint32 {
-	isNew := false
+	level, _ := c.Needs()
+	return level
+}
+
+// Needs returns Level, and the API's name for the field or operation that requires it.
+func (c *Command) Needs() (level uint32, feature string) {
 	switch op := c.Op.(type) {
 	case *NoteTransfer:
-		return notesLevel
+		return notesLevel, "the record of a transfer"
+	case *Promote:
+		return 3, "promote"
 	case *Acquire:
-		isNew = op.Attributes != Attributes{} || op.Limit > 0 && len(op.Wants) > 0 && op.Wants[0].Name.Kind == Reference
+		return op.needs()
 	case *Release:
-		isNew = op.Withdraw
+		if op.Failure != "" || op.NoKeep {
+			return 3, "failure"
+		}
+		if op.Withdraw {
+			return 2, "withdraw"
+		}
 	case *Break:
-		isNew = op.Request != 0
+		if op.Request != 0 {
+			return 2, "request"
+		}
 	}
-	if isNew {
-		return 2
+	return 1, ""
+}
+
+func (op *Acquire) needs() (level uint32, feature string) {
+	switch {
+	case op.First:
+		return 3, "first"
+	case op.Through != "":
+		return 3, "through"
+	case op.KeepOnFailure != 0:
+		return 3, "keep_on_failure"
+	case op.Extend:
+		return 3, "extend"
+	case op.Any != 0:
+		return 2, "any"
+	case op.HoldFor != 0:
+		return 2, "hold_for"
+	case op.Limit > 0 && len(op.Wants) > 0 && op.Wants[0].Name.Kind == Reference:
+		return 2, "limit"
 	}
-	return 1
+	return 1, ""
 }
 
 // Counters returns those of the present version, without making a View.

@@ -13,6 +13,8 @@ const (
 	MaxRunBytes = 128
 	// MaxReasonBytes bounds the reason of a hold or a break.
 	MaxReasonBytes = 512
+	// MaxFailureBytes bounds the failure of a release. It fits into the reason of a kept hold.
+	MaxFailureBytes = 256
 	// MaxClientBytes bounds each of a client's name and host.
 	MaxClientBytes = 256
 	// MaxWants bounds the references that one acquire or release may name.
@@ -30,7 +32,7 @@ const (
 	MaxWait = 24 * time.Hour
 	// MaxWindow bounds the MinHold of an acquire.
 	MaxWindow = 24 * time.Hour
-	// MaxHoldFor bounds the HoldFor of an acquire.
+	// MaxHoldFor bounds the HoldFor and the KeepOnFailure of an acquire.
 	MaxHoldFor = 365 * 24 * time.Hour
 	// MaxLockDelay bounds a session's lock delay.
 	MaxLockDelay = 60 * time.Second
@@ -72,21 +74,30 @@ const (
 	MaxBreaks = 4096
 	// MaxExpiries bounds the expired holds that it remembers in the same way.
 	MaxExpiries = 4096
+	// MaxRemovals bounds the removed requests that it remembers for their callers.
+	MaxRemovals = 4096
 	// MaxSteps bounds the work that the commands of one log entry do for others: a step
 	// ends one hold, or looks at one name of a request that may be grantable. Later entries
 	// go on with the rest. A command that finds them spent gets a hundredth of them.
 	// A step takes 5 to 20 µs.
 	MaxSteps = 100
+	// looksPerStep is how many names and holds the review of a pool looks at in a step.
+	looksPerStep = 16
 	// taskPause is how long the leader waits for a client's command before it adds an entry for the
 	// next steps. Without a pause, that work would keep a processor of every node busy.
 	taskPause = 5 * time.Millisecond
-	// MaxSearch bounds the holds that the commands of one log entry look at to find places in
-	// the queue or to pass a run's own holds in a tree, and MaxMoved the names whose queues change for one request. An acquire beyond
-	// that is refused as overloaded.
+	// MaxSearch bounds the holds that the commands of one log entry look at to find places in the queue
+	// or to pass a run's own holds in a tree. An acquire beyond that is refused as overloaded.
 	MaxSearch = 10_000
-	MaxMoved  = 500
+	// MaxMoved bounds the names whose queues change for one request below level 3. From then on they
+	// count towards MaxSearch: see effort.go.
+	MaxMoved = 500
 	// requestEffort is how many holds a search could look at in the time for one name of a request.
 	requestEffort = 8
+	// holdPrice, repeatPrice and namePrice are the prices of effort.go from level 3 on.
+	holdPrice, repeatPrice, namePrice = 100, 20, 80
+	// firstFactor is how many times the usual effort an operator may spend to put a request first.
+	firstFactor = 32
 	// MaxListed bounds the runs of a cycle and the lists of View.Lock. It also bounds the holds that
 	// are looked at to find out whether a name of a pool is in service.
 	MaxListed = 100

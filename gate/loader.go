@@ -75,9 +75,11 @@ func (l *Loader) Hold(x *Hold) {
 	}
 }
 
-// Request adds a waiting request.
+// Request adds a request that waits or was removed.
 func (l *Loader) Request(x *Request) {
-	if l.table.tasks.Len() > 0 || l.alive(x.Session.Number, "a request") {
+	if x.RemovedBy != nil {
+		l.table.putRemoval(x)
+	} else if l.table.tasks.Len() > 0 || l.alive(x.Session.Number, "a request") {
 		l.requests = append(l.requests, x)
 	}
 }
@@ -146,6 +148,9 @@ func rebuild(v *View) *Table {
 		l.Hold(x)
 	}
 	for x := range v.AllRequests() {
+		l.Request(x)
+	}
+	for x := range v.AllRemovals() {
 		l.Request(x)
 	}
 	for x := range v.AllEndings() {

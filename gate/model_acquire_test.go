@@ -13,15 +13,20 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 		return gate.Result{Code: gate.LimitMismatch, Run: a.Run, Limit: limit}
 	}
 	request := m.requestOf(session, a, limit)
+	if result, isRemoved := m.tellRemoval(seq, a, request); isRemoved {
+		return result
+	}
 	if a.Resume != 0 {
-		return m.resume(session, a, m.asked(request))
+		return m.resume(session, seq, a, m.asked(request))
 	}
 	own, waits := m.waiting(a.Run)
-	repeats := waits && a.Wait > 0 && reflect.DeepEqual(own.Wants, a.Wants) &&
-		own.Limit == limit && own.Latest == a.Latest && own.MinHold == a.MinHold && own.Attributes == a.Attributes
+	repeats := waits && a.Wait > 0 && isCopy(request, own)
+	if missing := m.unheld(m.asked(request)); a.Extend && missing != nil && !(waits && isCopy(request, own)) {
+		return gate.Result{Code: gate.NotHeld, Run: a.Run, Missing: missing}
+	}
 	granted, ok := m.obtainable(request, m.requests)
 	if !ok {
-		granted, ok = m.obtainable(request, m.requests[:m.frontOf(m.turnOf(a.Run))])
+		granted, ok = m.obtainable(request, m.requests[:m.frontOf(min(m.turnOf(a.Run), m.nextTurn(request)))])
 	}
 	if ok && repeats && len(m.lacking(a.Run, granted.Wants, limit)) > 0 {
 		if joined := m.join(own, session, seq, a); joined.Code != gate.Queued {
@@ -34,7 +39,7 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 		return m.grantAtOnce(granted, a)
 	}
 	if a.Wait == 0 {
-		return m.occupied(a.Run, a.Wants, limit, m.requests)
+		return m.occupied(request, m.requests)
 	}
 	if waits {
 		if !repeats {
@@ -45,18 +50,30 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 	if cycle := m.cycle(request); cycle != nil {
 		return gate.Result{Code: gate.Deadlock, Run: a.Run, Cycle: cycle}
 	}
-	request.Session = m.sessionFor(session, a)
+	if request.Session = m.sessionFor(session, a); seq != 0 {
+		request.Joins = []gate.Join{{Session: session.Number, Seq: seq}}
+	}
+	return m.enqueue(request)
+}
+
+// isCopy says whether two requests of a run ask for the same (rule 6).
+func isCopy(a, b gate.Request) bool {
+	return reflect.DeepEqual(a.Wants, b.Wants) && a.Limit == b.Limit && a.Latest == b.Latest &&
+		a.MinHold == b.MinHold && a.Attributes == b.Attributes && a.Extend == b.Extend
+}
+
+func (m *model) enqueue(request gate.Request) gate.Result {
 	m.sayClient(&request)
 	m.counters.Number++
 	request.Number = m.counters.Number
-	request.Place.Turn = min(request.Number, m.turnOf(a.Run))
+	request.Place.Turn = m.takeTurn(request)
 	request.Parked = m.mustPark(request)
 	m.lineUp(request)
 	m.timer(gate.RequestWait, request.Number, request.Wait)
-	for _, w := range a.Wants {
+	for _, w := range request.Wants {
 		m.event(gate.Event{
-			Kind: gate.EventQueued, Name: w.Name, Run: a.Run, Session: request.Session,
-			Mode: shownMode(w, limit), Scope: w.Scope, Request: request.Number, Reason: a.Reason,
+			Kind: gate.EventQueued, Name: w.Name, Run: request.Run, Session: request.Session,
+			Mode: shownMode(w, request.Limit), Scope: w.Scope, Request: request.Number, Reason: request.Reason,
 		})
 	}
 	m.supersede(request)
@@ -72,9 +89,9 @@ func (m *model) requestOf(session gate.SessionID, a *gate.Acquire, limit uint32)
 		}
 	}
 	return gate.Request{
-		Persistent: a.Persistent, Latest: a.Latest, MinHold: a.MinHold,
+		NextToken: m.counters.Token + 1, Persistent: a.Persistent, Latest: a.Latest, MinHold: a.MinHold,
 		Run: a.Run, Session: session, Wants: a.Wants, Limit: limit, Wait: a.Wait, At: m.now,
-		Reason: a.Reason, Client: &a.Client, Attributes: a.Attributes,
+		Reason: a.Reason, Client: &a.Client, Attributes: a.Attributes, Extend: a.Extend,
 	}
 }
 
@@ -84,14 +101,10 @@ func (m *model) grantAtOnce(r gate.Request, a *gate.Acquire) gate.Result {
 	chosen.Wants = r.Wants
 	r.Session = m.sessionFor(r.Session, &chosen)
 	m.sayClient(&r)
+	before := m.counters.Token
 	result := m.grant(r)
-	if own, waits := m.waiting(r.Run); waits && !result.Reentrant {
-		place := len(m.ahead(own))
-		m.requests = slices.Delete(m.requests, place, place+1)
-		moved := own
-		if moved.Place.Turn = min(own.Place.Turn, m.turnOf(own.Run)); !m.lineUp(moved) {
-			m.requests = slices.Insert(m.requests, place, own)
-		}
+	if own, waits := m.waiting(r.Run); waits && m.counters.Token > before {
+		m.lineUpAgain(own, own)
 	}
 	return result
 }
@@ -153,6 +166,9 @@ func (m *model) grant(r gate.Request) gate.Result {
 		if stronger || moved {
 			h = m.take(r, full, h, moved)
 		}
+		if r.Extend && has {
+			h = m.extend(h, r)
+		}
 		result.Grants, result.At = append(result.Grants, m.granted(h)), max(result.At, h.At)
 		if len(result.Grants) == 1 {
 			result.Session = h.Session
@@ -200,6 +216,8 @@ func (m *model) granted(h gate.Hold) gate.Grant {
 	g := grantOf(h)
 	if e, known := m.lastEnding(h.Name); known && bad(e.End) {
 		g.Previous = &e
+	} else if e.Failure != "" {
+		g.Failed = &e
 	}
 	return g
 }
@@ -218,15 +236,13 @@ func (m *model) take(r gate.Request, full gate.Want, old gate.Hold, moved bool) 
 	if old.Token == 0 {
 		m.begin(&h, r)
 	} else {
-		h.Window, h.Attributes = old.Window, old.Attributes
+		h.Window, h.Attributes, h.Keep = old.Window, old.Attributes, old.Keep
 		if h.Limit, h.Slot = old.Limit, old.Slot; h.Name.Kind == gate.Reference && h.Mode == gate.Exclusive {
 			h.Limit, h.Slot = 0, 0
 		}
-		if moved && h.HoldFor > 0 {
-			h.Window, h.HoldFor = nil, 0
-		}
+		m.carryOver(&h, old, r, moved)
 		m.removeHold(old)
-		m.remember(old, gate.EndReplaced, nil)
+		m.remember(old, gate.EndReplaced, nil, "")
 		if strength(old) == full {
 			h.At = old.At
 		}
@@ -264,6 +280,7 @@ func (m *model) begin(h *gate.Hold, r gate.Request) {
 	if h.Attributes = r.Attributes; r.Limit > 0 {
 		h.Slot = m.freeSlot(h.Name)
 	}
+	h.First = r.First || r.PromotedBy != nil
 	if length := r.MinHold + r.HoldFor; length > 0 {
 		h.Window = &gate.Window{Token: h.Token, Run: h.Run, Start: m.now, Length: length}
 		m.timer(gate.MinHold, h.Token, length)
@@ -278,6 +295,9 @@ func (m *model) join(own gate.Request, session gate.SessionID, seq uint64, a *ga
 	}
 	if a.TTL == 0 || !m.session(own.Session).Private {
 		own.Session = m.sessionFor(session, a)
+	}
+	if seq != 0 {
+		own.Joins = append(slices.Clone(own.Joins), gate.Join{Session: session.Number, Seq: seq})
 	}
 	i := slices.IndexFunc(m.requests, func(r gate.Request) bool { return r.Number == own.Number })
 	m.requests[i] = own
@@ -301,10 +321,10 @@ func (m *model) waitingFor(request uint64) int {
 // resume only tells what became of the request that an earlier copy queued.
 // Names that the run held already when the request was granted, and whose tokens
 // are lower therefore, need only be held still.
-func (m *model) resume(session gate.SessionID, a *gate.Acquire, r gate.Request) gate.Result {
+func (m *model) resume(session gate.SessionID, seq uint64, a *gate.Acquire, r gate.Request) gate.Result {
 	limit := r.Limit
 	if own, waits := m.waiting(a.Run); waits && own.Number == a.Resume {
-		return m.join(own, session, 0, a)
+		return m.join(own, session, seq, a)
 	}
 	result := gate.Result{Code: gate.Acquired, Run: a.Run, Limit: limit}
 	var granted, highest uint64
@@ -323,17 +343,15 @@ func (m *model) resume(session gate.SessionID, a *gate.Acquire, r gate.Request) 
 		result.At = max(result.At, h.At)
 	}
 	if granted == 0 || highest > granted {
-		result = m.occupied(a.Run, r.Wants, limit, m.requests)
+		result = m.occupied(r, m.requests)
 		result.Withdrawn = true
 	}
 	return result
 }
 
 // occupied refuses an acquire, saying who is in the way.
-func (m *model) occupied(run string, wants []gate.Want, limit uint32, ahead []gate.Request) gate.Result {
-	return gate.Result{
-		Code: gate.Occupied, Run: run, Conflicts: m.conflicts(run, wants, limit, ahead), Limit: limit,
-	}
+func (m *model) occupied(r gate.Request, ahead []gate.Request) gate.Result {
+	return gate.Result{Code: gate.Occupied, Run: r.Run, Conflicts: m.conflicts(r, ahead), Limit: r.Limit}
 }
 
 // queued tells where a request waits: its place at that of its names where most

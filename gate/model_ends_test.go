@@ -41,6 +41,9 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 			continue // named twice
 		}
 		m.takeAway(h, session)
+		m.failure = op.Failure
+		m.keep = keepOf(h, op.Failure, !op.NoKeep, !session.IsZero() && session == h.Session)
+		result.Kept = result.Kept || m.keep != nil
 		m.endHold(h, gate.EndReleased, nil)
 	}
 	if withdraw {
@@ -80,6 +83,7 @@ func (m *model) downgrade(op *gate.Downgrade) gate.Result {
 	if h.Mode == gate.Shared && mode == gate.Exclusive || h.Scope == gate.Node && scope == gate.Tree {
 		return gate.Result{Code: gate.NotWeaker, Run: op.Run}
 	}
+	wasFreeze := isFreeze(h)
 	if h.Mode != mode || h.Scope != scope {
 		h.Mode, h.Scope = mode, scope
 		m.putHold(h)
@@ -87,6 +91,9 @@ func (m *model) downgrade(op *gate.Downgrade) gate.Result {
 			Kind: gate.EventAcquired, Name: h.Name, Run: h.Run, Session: h.Session,
 			Mode: h.Mode, Scope: h.Scope, Token: h.Token, Request: h.Request, Reason: h.Reason,
 		})
+	}
+	if own, waits := m.waiting(h.Run); waits && wasFreeze && !isFreeze(h) {
+		m.lineUpAgain(own, own)
 	}
 	return gate.Result{
 		Code: gate.Downgraded, Run: op.Run, Session: h.Session, At: h.At,
@@ -97,9 +104,7 @@ func (m *model) downgrade(op *gate.Downgrade) gate.Result {
 func (m *model) breakHold(op *gate.Break) gate.Result {
 	for _, r := range m.queue(op.Name) {
 		if r.Number == op.Request {
-			removed := m.over(r, m.leave(r))
-			removed.Conflicts, removed.Withdrawn, removed.Removed, removed.Reason = nil, true, true, op.Reason
-			m.answer(r, removed, nil)
+			m.remove(r, op)
 			return gate.Result{Code: gate.Broken, Run: r.Run, Session: r.Session, Grants: []gate.Grant{{Name: op.Name}}}
 		}
 	}
@@ -158,15 +163,20 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 		ended.Reason = h.Reason
 	}
 	ended.LostBy, ended.Lost = m.loser.ID, m.loser.Lost
-	m.loser = gate.Session{}
+	failure, keep := m.failure, m.keep
+	m.loser, m.failure, m.keep = gate.Session{}, "", nil
 	m.event(ended)
 	if h.Run == "" {
 		m.timer(gate.LockDelay, h.Token, 0)
 		return
 	}
-	m.remember(h, end, by)
+	m.remember(h, end, by, failure)
 	if bad(end) {
 		h.Delay = s.LockDelay
+	}
+	if keep != nil {
+		m.keepOn(h, keep)
+		return
 	}
 	if end == gate.EndBroken || h.HoldFor > 0 {
 		h.Window = nil
@@ -187,7 +197,7 @@ func (m *model) withdraw(r gate.Request) {
 
 // over is the late answer of a request that was not granted.
 func (m *model) over(r gate.Request, ahead []gate.Request) gate.Result {
-	result := m.occupied(r.Run, m.asked(r).Wants, r.Limit, ahead)
+	result := m.occupied(m.asked(r), ahead)
 	result.Session, result.Waited = r.Session, m.since(r.At)
 	return result
 }
@@ -218,6 +228,7 @@ func (m *model) endSession(s gate.Session, end gate.End) uint32 {
 	n := uint32(0)
 	for _, h := range slices.Clone(m.holds) {
 		if h.Session == s.ID {
+			m.keep = keepOf(h, map[gate.End]string{gate.EndExpired: "its session expired"}[end], true, true)
 			m.endHold(h, end, nil)
 			n++
 		}
@@ -250,6 +261,7 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 	for _, token := range op.Windows {
 		for _, h := range slices.Clone(m.holds) {
 			if h.HoldFor > 0 && h.Window.Token == token {
+				m.failure = cmp.Or(h.Keep, &gate.Keep{}).Failure
 				m.endHold(h, gate.EndReleased, nil)
 				result.Count++
 			}
@@ -270,6 +282,7 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 	}
 	m.settle()
 	for _, number := range op.Requests {
+		m.removed = slices.DeleteFunc(m.removed, func(r gate.Request) bool { return r.Number == number })
 		for _, r := range slices.Clone(m.requests) {
 			if r.Number != number {
 				continue

@@ -23,10 +23,10 @@ func (m *model) lastEnding(name gate.Name) (last gate.Ending, known bool) {
 // remember notes how a hold ended: of each name the last endings, and the last
 // holder's whatever came after it. It forgets no name: TestRememberedNamesAreBounded
 // looks at that.
-func (m *model) remember(h gate.Hold, end gate.End, by *gate.Breaker) {
+func (m *model) remember(h gate.Hold, end gate.End, by *gate.Breaker, failure string) {
 	m.counters.Ending++
 	all := append(m.endings[h.Name], gate.Ending{
-		Hold: &h, End: end, Order: m.counters.Ending, EndedAt: m.now, By: by,
+		Hold: &h, End: end, Order: m.counters.Ending, EndedAt: m.now, By: by, Failure: failure,
 	})
 	m.endings[h.Name] = all
 	last, _ := m.lastEnding(h.Name)

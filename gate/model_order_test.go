@@ -40,9 +40,9 @@ func (m *model) frontOf(turn uint64) int {
 // awaited lists the runs for whose holds a request may wait.
 func (m *model) awaited(r gate.Request) (runs []string) {
 	r = m.asked(r)
-	holds := m.holdsInTheWay(r.Run, m.lacking(r.Run, r.Wants, r.Limit), r.Limit)
+	holds := m.holdsInTheWay(r, m.lacking(r.Run, r.Wants, r.Limit))
 	for _, w := range r.Wants {
-		if _, has := m.held(r.Run, w.Name); !has && m.competes(r, w.Name) {
+		if _, has := m.held(r.Run, w.Name); !has && w.Mode == gate.Shared && m.competes(r, w.Name) {
 			holds = append(holds, m.holdsOn(w.Name)...)
 		}
 	}
@@ -105,7 +105,7 @@ func (m *model) placed(r gate.Request) (front []gate.Request, cycle []string) {
 
 // cycle is rule 6 for an acquire that would have to wait.
 func (m *model) cycle(r gate.Request) []string {
-	r.Place.Turn = m.turnOf(r.Run)
+	r.Place.Turn = min(m.turnOf(r.Run), m.nextTurn(r))
 	_, cycle := m.placed(r)
 	return cycle
 }
@@ -121,6 +121,17 @@ func (m *model) lineUp(r gate.Request) bool {
 		front[i].Place.Turn = r.Place.Turn
 	}
 	m.requests = slices.Insert(m.requests, m.frontOf(r.Place.Turn), front...)
+	return true
+}
+
+// lineUpAgain gives a run's waiting request its place anew, unless that would close a cycle.
+func (m *model) lineUpAgain(old, r gate.Request) bool {
+	place := len(m.ahead(old))
+	m.requests = slices.Delete(m.requests, place, place+1)
+	if r.Place.Turn = min(r.Place.Turn, m.turnOf(r.Run)); !m.lineUp(r) {
+		m.requests = slices.Insert(m.requests, place, old)
+		return false
+	}
 	return true
 }
 

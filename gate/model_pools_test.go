@@ -80,7 +80,9 @@ func (m *model) isOpen(r gate.Request, w gate.Want, holds []gate.Hold) bool {
 		return true
 	}
 	return !m.isFull(r, w, holds) &&
-		!slices.ContainsFunc(holds, func(h gate.Hold) bool { return h.Run != r.Run && conflict(full, strength(h)) })
+		!slices.ContainsFunc(holds, func(h gate.Hold) bool {
+			return h.Run != r.Run && !passes(r, h) && conflict(full, strength(h))
+		})
 }
 
 // isFull says whether one more shared holder would be more than the request or one of the holds allows.
@@ -105,5 +107,8 @@ func (m *model) couldGo(r gate.Request, stays func(gate.Hold) bool) bool {
 }
 
 func (m *model) mustPark(r gate.Request) bool {
-	return r.Any > 1 && !m.couldGo(r, func(h gate.Hold) bool { return h.Run != "" && h.Session.IsZero() })
+	return r.Any > 1 && !m.couldGo(r, func(h gate.Hold) bool {
+		isLaterBooking := h.HoldFor > 0 && h.Keep == nil && !h.First && h.Token >= r.NextToken
+		return h.Run != "" && h.Session.IsZero() && !isLaterBooking
+	})
 }

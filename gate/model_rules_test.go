@@ -64,14 +64,11 @@ func isSemaphore(wants []gate.Want, limit uint32) bool {
 }
 
 // holdsInTheWay are the (a) of rule 5, those of no run included.
-func (m *model) holdsInTheWay(run string, wants []gate.Want, limit uint32) []gate.Hold {
-	if len(wants) == 0 {
-		return nil
-	}
+func (m *model) holdsInTheWay(r gate.Request, wants []gate.Want) []gate.Hold {
 	var found []gate.Hold
 	for _, h := range m.holds {
-		if h.Run != run && slices.ContainsFunc(wants, func(w gate.Want) bool {
-			return conflict(m.full(run, w, limit), strength(h))
+		if h.Run != r.Run && !passes(r, h) && slices.ContainsFunc(wants, func(w gate.Want) bool {
+			return conflict(m.full(r.Run, w, r.Limit), strength(h))
 		}) {
 			found = append(found, h)
 		}
@@ -157,12 +154,13 @@ func (m *model) queue(name gate.Name) []gate.Request {
 }
 
 // conflicts says, name by name, who is in the way of an acquire.
-func (m *model) conflicts(run string, wants []gate.Want, limit uint32, ahead []gate.Request) []gate.Conflict {
+func (m *model) conflicts(r gate.Request, ahead []gate.Request) []gate.Conflict {
+	run, wants, limit := r.Run, r.Wants, r.Limit
 	var found []gate.Conflict
 	for _, w := range m.lacking(run, wants, limit) {
 		one := []gate.Want{w}
 		c := gate.Conflict{Name: w.Name, Waiting: uint32(len(m.queue(w.Name)))}
-		c.Holders = m.holdsInTheWay(run, one, limit)
+		c.Holders = m.holdsInTheWay(r, one)
 		if isSemaphore(wants, limit) {
 			c.Holders = m.holdsOn(w.Name)
 		} else if m.isFull(gate.Request{Run: run, Limit: limit}, w, m.holds) {

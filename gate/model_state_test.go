@@ -63,7 +63,7 @@ func (m *model) blockedBy(r gate.Request) []string {
 	for _, earlier := range m.requestsInTheWay(r.Run, m.lacking(r.Run, r.Wants, r.Limit), r.Limit, m.ahead(r)) {
 		runs = append(runs, earlier.Run)
 	}
-	for _, c := range m.conflicts(r.Run, r.Wants, r.Limit, nil) {
+	for _, c := range m.conflicts(r, nil) {
 		for _, h := range c.Holders {
 			if h.Run != "" {
 				runs = append(runs, h.Run)
@@ -150,7 +150,7 @@ func (m *model) timers() []gate.Timer {
 	for _, s := range m.sessions {
 		timers = append(timers, gate.Timer{Kind: gate.SessionTTL, ID: s.ID.Number, After: s.TTL, Restart: s.Restart})
 	}
-	for _, r := range m.requests {
+	for _, r := range slices.Concat(m.requests, m.removed) {
 		timers = append(timers, gate.Timer{Kind: gate.RequestWait, ID: r.Number, After: r.Wait})
 	}
 	for _, h := range m.holds {
@@ -176,6 +176,9 @@ func (m *model) state() string {
 	}
 	for _, r := range m.requests {
 		w.request(r)
+	}
+	for _, r := range m.removed {
+		w.add("removed %d", r.Number)
 	}
 	for session, b := range m.replies {
 		for seq, k := range b.kept {
@@ -204,6 +207,9 @@ func stateOf(v *gate.View) string {
 	}
 	for r := range v.AllRequests() {
 		w.request(*r)
+	}
+	for r := range v.AllRemovals() {
+		w.add("removed %d", r.Number)
 	}
 	for r := range v.AllReplies() {
 		w.reply(r.Session, r.Seq, r.Request, r.Result)
@@ -240,16 +246,17 @@ func (w *lines) session(s gate.Session) {
 func (w *lines) hold(h gate.Hold) { w.add("%s", holdLine(h)) }
 
 func holdLine(h gate.Hold) string {
-	return fmt.Sprintf("hold %v %q %v %v run=%s session=%v token=%d at=%d reason=%q client=%v limit=%d request=%d ended=%v delay=%v slot=%d window=%v %+v",
+	return fmt.Sprintf("hold %v %q %v %v run=%s session=%v token=%d at=%d reason=%q client=%v limit=%d request=%d ended=%v delay=%v slot=%d window=%v %+v keep=%v",
 		h.Name.Kind, h.Name.Text, h.Mode, h.Scope, h.Run, h.Session, h.Token, h.At, h.Reason, clientOf(h.Client),
-		h.Limit, h.Request, h.Ended, h.Delay, h.Slot, h.Window, h.Attributes)
+		h.Limit, h.Request, h.Ended, h.Delay, h.Slot, h.Window, h.Attributes, h.Keep)
 }
 
 func (w *lines) request(r gate.Request) { w.add("%s", requestLine(r)) }
 
 func requestLine(r gate.Request) string {
-	return fmt.Sprintf("request %d run=%s session=%v wants=%v limit=%d wait=%v at=%d reason=%q client=%v %+v parked=%t",
-		r.Number, r.Run, r.Session, wantsText(r.Wants), r.Limit, r.Wait, r.At, r.Reason, clientOf(r.Client), r.Attributes, r.Parked)
+	return fmt.Sprintf("request %d run=%s session=%v wants=%v limit=%d wait=%v at=%d reason=%q client=%v %+v parked=%t promoted=%v",
+		r.Number, r.Run, r.Session, wantsText(r.Wants), r.Limit, r.Wait, r.At, r.Reason, clientOf(r.Client), r.Attributes, r.Parked,
+		r.PromotedBy)
 }
 
 func (w *lines) reply(session, seq, request uint64, result *gate.Result) {
@@ -280,6 +287,7 @@ func endingLine(e gate.Ending) string {
 	if e.By != nil {
 		text += fmt.Sprintf(" by=%+v", *e.By)
 	}
+	text += " failure=" + e.Failure
 	return text
 }
 
@@ -309,12 +317,15 @@ func resultLine(r gate.Result) string {
 		r.Code, r.Run, r.Session, r.Reentrant, r.Withdrawn, r.At, r.Limit, r.Request, r.Position, r.Waiting)
 	parts.add("wait=%v waited=%v ttl=%v delay=%v count=%d cycle=%v missing=%v repeated=%t by=%s",
 		r.Wait, r.Waited, r.TTL, r.LockDelay, r.Count, r.Cycle, r.Missing, r.Repeated, r.SupersededBy)
-	parts.add("removed=%t reason=%q", r.Removed, r.Reason)
+	parts.add("removed=%t reason=%q kept=%t", r.Removed, r.Reason, r.Kept)
 	for _, g := range r.Grants {
 		parts.add("granted %v %q %v %v token=%d slot=%d", g.Name.Kind, g.Name.Text, g.Mode, g.Scope, g.Token, g.Slot)
 		parts.add("limit=%d %+v until=%d", g.Limit, g.Attributes, g.EndsAt)
 		if g.Previous != nil {
 			parts.add("previous run=%s %v", g.Previous.Run, g.Previous.End)
+		}
+		if g.Failed != nil {
+			parts.add("failed run=%s %s", g.Failed.Run, g.Failed.Failure)
 		}
 	}
 	for _, c := range r.Conflicts {

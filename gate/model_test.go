@@ -19,14 +19,17 @@ type model struct {
 	holds    []gate.Hold                 // in token order
 	requests []gate.Request              // in queue order
 	sessions []gate.Session              // in number order
+	removed  []gate.Request              // whose callers are still to be told
 	replies  map[uint64]*replies         // by session
 	endings  map[gate.Name][]gate.Ending // in log order
 
 	// Of the command being applied:
 	now gate.Wall
 	out gate.Outcome
-	// loser is the session that has lost the hold that is about to end.
-	loser gate.Session
+	// Of the hold that is about to end: the session that has lost it, its failure, and what is kept of it.
+	loser   gate.Session
+	failure string
+	keep    *gate.Keep
 }
 
 // replies is what one session remembers for rule 12.
@@ -110,7 +113,7 @@ func (m *model) repeat(k *kept, cmd *gate.Command) gate.Result {
 		limit, fits := m.limitFor(a)
 		switch r := m.asked(m.requestOf(cmd.Session, a, limit)); {
 		case fits && result.Code == gate.Occupied:
-			result.Conflicts = m.conflicts(a.Run, r.Wants, limit, m.requests)
+			result.Conflicts = m.conflicts(r, m.requests)
 		case fits && result.Code == gate.Deadlock:
 			result.Cycle = m.cycle(r)
 		}
@@ -121,7 +124,7 @@ func (m *model) repeat(k *kept, cmd *gate.Command) gate.Result {
 // numbered says whether the operation belongs to its session's seq space.
 func numbered(op gate.Op) bool {
 	switch op.(type) {
-	case *gate.Acquire, *gate.Release, *gate.Downgrade, *gate.Break:
+	case *gate.Acquire, *gate.Release, *gate.Downgrade, *gate.Break, *gate.Promote:
 		return true
 	}
 	return false
@@ -191,6 +194,8 @@ func (m *model) perform(cmd *gate.Command) gate.Result {
 		return m.downgrade(op)
 	case *gate.Break:
 		return m.breakHold(op)
+	case *gate.Promote:
+		return m.promote(op)
 	case *gate.OpenSession:
 		s := m.open(gate.Session{TTL: op.TTL, LockDelay: op.LockDelay, Client: &op.Client}, op.Nonce)
 		return gate.Result{Code: gate.SessionOpened, Session: s.ID, At: s.At, TTL: s.TTL, LockDelay: s.LockDelay}

@@ -20,17 +20,27 @@ import (
 // stand between the two ends of a new edge are looked at (Pearce and Kelly, "A Dynamic
 // Topological Sort Algorithm for Directed Acyclic Graphs", 2006).
 //
+// The turns of hotfixes (rule 25) come before all others, and then those of requests that go first (rule 23).
+// Such a request, too, lets the runs whose holds it waits for go ahead of it.
+//
 // A request for a pool, or for room at a reference, may wait for a hold and yet get by without it. The search
 // follows these edges, too. If it then finds a cycle, reduce.go decides.
 
 // Place is where a request stands in the queue.
 type Place struct {
-	// Turn is the Number of the request in whose turn this one goes, mostly its own.
+	// Turn is the Number of the request in whose turn this one goes, mostly its own. Its highest bits are
+	// the class of the turn.
 	Turn uint64
 	// Ahead is zero for the request whose turn it is. Of the others that go in this turn,
 	// the one with the highest Ahead goes first.
 	Ahead uint64
 }
+
+// The classes of turns. An ordinary turn has none.
+const (
+	hotfixClass = 1 << 61
+	firstClass  = 1 << 60
+)
 
 // atTheEnd is the place of a request that is not in the queue yet.
 var atTheEnd = Place{Turn: math.MaxUint64}
@@ -38,22 +48,42 @@ var atTheEnd = Place{Turn: math.MaxUint64}
 // frontOf returns the place before all requests that go in the turn.
 func frontOf(turn uint64) Place { return Place{turn, math.MaxUint64} }
 
+// nextTurnOf stands for a new turn at the end of a class, until lineUp gives it a number.
+func nextTurnOf(class uint64) uint64 { return class | MaxToken }
+
+// rankOf returns a number that rises from each turn to the next.
+func rankOf(turn uint64) uint64 {
+	if turn == 0 { // the zero place is before all others
+		return 0
+	}
+	return turn ^ (hotfixClass | firstClass)
+}
+
+func earlierTurn(a, b uint64) uint64 {
+	if rankOf(a) < rankOf(b) {
+		return a
+	}
+	return b
+}
+
 func (p Place) compare(q Place) int {
-	if c := cmp.Compare(p.Turn, q.Turn); c != 0 {
-		return c
+	if p.Turn != q.Turn {
+		return cmp.Compare(rankOf(p.Turn), rankOf(q.Turn))
 	}
 	return cmp.Compare(q.Ahead, p.Ahead)
 }
 
 func (p Place) before(q Place) bool { return p.compare(q) < 0 }
 
-// effort is how many holds a search may still look at.
-type effort int
-
-// spend returns false if that is too many.
-func (e *effort) spend(holds int) bool {
-	*e -= effort(holds)
-	return *e >= 0
+// ownTurn returns the turn in which a new request goes if no other waits for its run.
+func (s *state) ownTurn(r *Request) uint64 {
+	switch {
+	case r.Through != "" && s.isHotfix(r):
+		return nextTurnOf(hotfixClass)
+	case r.goesFirst():
+		return nextTurnOf(firstClass)
+	}
+	return atTheEnd.Turn
 }
 
 // turnOf returns the earliest turn of the requests that wait for what the run holds, or
@@ -71,7 +101,7 @@ func (s *state) turnOf(run Owner, left *effort) (turn uint64, known bool) {
 			return turn, false
 		}
 		if first := s.firstWaitingFor(h); first != nil && !s.isDisowned(h.Session) {
-			turn = min(turn, first.Place.Turn)
+			turn = earlierTurn(turn, first.Place.Turn)
 		}
 	}
 	return turn, true
@@ -126,7 +156,10 @@ type edge struct {
 // takes too long.
 func (s *state) placingOf(c claim, left *effort) (p placing, undecided bool) {
 	turn, known := s.turnOf(c.Owner(), left)
-	p = placing{state: s, left: left, run: c.Owner(), turn: min(turn, c.Place.Turn)}
+	if c.Place == atTheEnd {
+		turn = earlierTurn(turn, s.ownTurn(c.Request))
+	}
+	p = placing{state: s, left: left, run: c.Owner(), turn: earlierTurn(turn, c.Place.Turn)}
 	if !known || p.turn == math.MaxUint64 {
 		return p, !known
 	}
@@ -139,7 +172,7 @@ func (s *state) placingOf(c claim, left *effort) (p placing, undecided bool) {
 	return p, p.cycle == nil && p.isTooLarge()
 }
 
-func (p *placing) isTooLarge() bool { return *p.left < 0 || p.moves > MaxMoved }
+func (p *placing) isTooLarge() bool { return p.left.left < 0 || p.moves > p.left.mostMoved }
 
 // findHolders searches breadth first.
 func (p *placing) findHolders(c claim) {
@@ -148,7 +181,7 @@ func (p *placing) findHolders(c claim) {
 		for i, w := range c.joinedWants {
 			needsRoom := w.Name.Kind == Reference && p.state.needsRoom(c, i)
 			p.hasChoices = p.hasChoices || needsRoom || c.hasChoice()
-			if !c.has(i) && !p.state.blockingHolds(c.Owner(), w, follow) ||
+			if !c.has(i) && !p.state.blockingHolds(c.Request, w, follow) ||
 				needsRoom && !p.state.sharers(w.Name, follow) {
 				return
 			}
@@ -166,7 +199,12 @@ func (p *placing) findHolders(c claim) {
 // search is over.
 func (p *placing) follow(waiting Owner, h *Hold) bool {
 	holder := h.Owner()
-	p.left.spend(1)
+	_, seen := p.cameFrom[holder]
+	if seen {
+		p.left.pay(p.left.repeat)
+	} else {
+		p.left.spend(1)
+	}
 	if p.state.isDisowned(h.Session) { // it ends whatever its run waits for
 		return !p.isTooLarge()
 	}
@@ -185,13 +223,13 @@ func (p *placing) follow(waiting Owner, h *Hold) bool {
 		slices.Reverse(p.cycle)
 		return false
 	}
-	if _, seen := p.cameFrom[holder]; !seen && !h.isClosed() {
+	if !seen && !h.isClosed() {
 		p.cameFrom[holder] = edge{waiting, h}
 		// Requests of earlier turns are ahead already, and so is all that they wait for.
-		if r := p.state.requestOf(holder); r != nil && r.Place.Turn >= p.turn {
+		if r := p.state.requestOf(holder); r != nil && !r.Place.before(frontOf(p.turn)) {
 			p.holders = append(p.holders, r)
 			p.moves += len(r.Wants)
-			p.left.spend(requestEffort * len(r.Wants))
+			p.left.pay(p.left.name * len(r.Wants))
 		}
 	}
 	return !p.isTooLarge()
@@ -218,6 +256,9 @@ func (t *Table) lineUp(r *Request, p placing) {
 	if p.turn == math.MaxUint64 {
 		r.Place = Place{Turn: r.Number}
 		return
+	}
+	if p.turn&MaxToken != 0 { // see nextTurnOf
+		p.turn = p.turn&^MaxToken | t.nextNumber()
 	}
 	t.moveAhead(p.behind, p.turn)
 	r.Place = t.nextAhead(p.turn)
@@ -246,7 +287,7 @@ func (t *Table) nextAhead(turn uint64) Place {
 func (t *Table) lineUpAgain(old *Request) {
 	r := *old
 	t.dropRequest(old)
-	if p, undecided := t.placingOf(t.claimOf(&r), &t.effort); p.cycle == nil && !undecided {
+	if p, undecided := t.placingOf(t.claimOf(&r), t.effortFor(&r)); p.cycle == nil && !undecided {
 		t.lineUp(&r, p)
 	}
 	t.putRequest(&r)

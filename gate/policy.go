@@ -71,7 +71,7 @@ func (v *View) Policy() Policy { return stateIn(v).policy }
 // SetPolicy replaces the policy, as a log entry of its own. Waiting requests that the new policy
 // does not allow are never granted, and end in this entry or in the next ones. Holds stay.
 func (t *Table) SetPolicy(p Policy, now Wall) Outcome {
-	t.policy, t.now, t.steps, t.reserveSteps, t.out = p, now, t.maxSteps, 0, Outcome{}
+	t.policy, t.now, t.steps, t.looks, t.reserveSteps, t.out = p, now, t.maxSteps, 0, 0, Outcome{}
 	if t.requestsByNumber.Len() > 0 {
 		t.addTask(Task{Recheck: 1})
 	}
@@ -94,7 +94,8 @@ func (t *Table) recheck(from uint64) {
 		}
 		t.dequeue(r)
 		// A repeat gets past Accepts only with a valid token, so it is told Forbidden.
-		reply := Result{Code: Forbidden, Run: r.Run, Missing: t.forbidden(r.Caller.User, r.Wants), Withdrawn: true}
+		reply := Result{Code: Forbidden, Run: r.Run, Withdrawn: true}
+		reply.Missing, reply.NeedsBreak = t.forbidden(r.Caller.User, r.Wants, r.First)
 		answer := reply
 		if !t.policy.Accepts(r.Caller) {
 			answer = Result{Code: Unauthenticated}
@@ -126,13 +127,28 @@ func (t *Table) renewCaller(old *Request, cmd *Command) *Request {
 }
 
 func (s *state) mayWait(r *Request) bool {
-	return s.policy.Accepts(r.Caller) && s.forbidden(r.Caller.User, r.Wants) == nil
+	missing, _ := s.forbidden(r.Caller.User, r.Wants, r.First)
+	return s.policy.Accepts(r.Caller) && missing == nil
 }
 
-// forbidden returns the first name of wants that the user may not lock, or nil.
-func (s *state) forbidden(user User, wants []Want) []Name {
+// forbidden returns the first name of wants that the user may not lock, or nil. To go first, the user
+// must also be allowed to break them; needsBreak says that only this rule is missing.
+func (s *state) forbidden(user User, wants []Want, goesFirst bool) (missing []Name, needsBreak bool) {
 	for _, w := range wants {
 		if !s.policy.MayLock(user, w.Name) {
+			return []Name{w.Name}, false
+		}
+	}
+	if goesFirst {
+		missing = s.unbreakable(user, wants)
+	}
+	return missing, missing != nil
+}
+
+// unbreakable returns the first name of wants that the user may not break, or nil.
+func (s *state) unbreakable(user User, wants []Want) []Name {
+	for _, w := range wants {
+		if !s.policy.MayBreak(user, w.Name) {
 			return []Name{w.Name}
 		}
 	}
@@ -167,11 +183,14 @@ func (s *state) checkAcquire(cmd *Command, op *Acquire) (refusal Result, ok bool
 	if s.counters.IsFrozen() {
 		return Result{Code: Frozen, Run: op.Run}, false
 	}
-	missing := s.forbidden(cmd.Caller.User, op.Wants)
-	if missing == nil || s.isRepeat(cmd, op) {
+	missing, needsBreak := s.forbidden(cmd.Caller.User, op.Wants, op.First)
+	if missing == nil && op.Through != "" && !s.mayGoThrough(cmd.Caller.User, op.Through) {
+		missing, needsBreak = []Name{{Reference, op.Through}}, true
+	}
+	if missing == nil || !op.Extend && s.isRepeat(cmd, op) {
 		return Result{}, true
 	}
-	return Result{Code: Forbidden, Run: op.Run, Missing: missing}, false
+	return Result{Code: Forbidden, Run: op.Run, Missing: missing, NeedsBreak: needsBreak}, false
 }
 
 // isRepeat reports whether the run holds all that it asks for, in the session that it asks for.

@@ -7,9 +7,6 @@ import (
 
 // A request for a pool wants Any of its names (rule 21). It stands in the queue at all of them, like any
 // request. When enough are free, it is narrowed to those, and granted like a request for them alone.
-//
-// A request for several names of a pool keeps the first free ones until it has enough. While too few are
-// in service it would keep them in vain, so it is parked: it is in the way of no other request.
 
 // needs returns how many of its names the request must get.
 func (r *Request) needs() int { return cmp.Or(int(r.Any), len(r.Wants)) }
@@ -99,54 +96,4 @@ func (s *state) choose(c claim) []Want {
 		indexes = append(indexes, x.index)
 	}
 	return c.firstWants(indexes)
-}
-
-// isPersistent reports whether a run has the hold without a session.
-func (h *Hold) isPersistent() bool { return h.Session.IsZero() && !h.isClosed() }
-
-// mustPark reports whether persistent holds alone keep the claim from enough names of its pool.
-func (s *state) mustPark(c claim) bool {
-	return c.Any > 1 && !s.couldBeGranted(c, (*Hold).isPersistent, MaxListed)
-}
-
-// noteService notes that a hold begins, changes or ends. If it is persistent, pools may gain or lose a name.
-func (t *Table) noteService(h *Hold) {
-	if h.isPersistent() && h.Name.Kind == Reference && !t.pools.isEmpty() {
-		t.woken.service = append(t.woken.service, Want{Name: h.Name, Scope: h.Scope})
-	}
-}
-
-// reviewPools parks the requests that the command has left with too few names, and brings back those
-// that have enough again. If there are too many to look at, it leaves a task.
-func (t *Table) reviewPools() {
-	first := len(t.woken.requests)
-	for _, w := range t.woken.service {
-		finished := t.pools.conflicting(w, func(x queueEntry) bool {
-			if w.Scope == Tree && slices.Contains(t.woken.requests[first:], x.Number) {
-				return true // it has several names in the tree
-			}
-			if !t.spendSteps(x.Request) {
-				return false
-			}
-			t.woken.requests = append(t.woken.requests, x.Number)
-			return true
-		})
-		if !finished && t.fullRechecks == 0 {
-			t.addTask(Task{Recheck: 1})
-		}
-	}
-	if t.pools.isEmpty() {
-		return
-	}
-	for _, number := range t.woken.requests {
-		if r := t.request(number); r != nil && r.Any > 1 && r.Parked != t.mustPark(t.claimOf(r)) {
-			changed := *r
-			changed.Parked = !r.Parked
-			t.dropRequest(r)
-			t.putRequest(&changed)
-			if changed.Parked {
-				t.freeWants(r)
-			}
-		}
-	}
 }

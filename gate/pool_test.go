@@ -18,7 +18,13 @@ func (g *generator) crowded() *gate.Command {
 		return g.release()
 	}
 	a := &gate.Acquire{Run: g.run(), Wait: time.Minute, Persistent: g.chance(15)}
+	if g.chance(5) {
+		return g.promote()
+	}
 	g.references(a)
+	if g.stopping(a); a.Extend {
+		return g.release()
+	}
 	return &gate.Command{Session: g.model.sessions[0].ID, Op: a}
 }
 
@@ -67,7 +73,16 @@ func TestPoolsAndLimitsLeaveNoDeadlock(t *testing.T) {
 	}
 }
 
-func TestParkingManyRequestsIsSpreadOverEntries(t *testing.T) {
+// atLevels runs a test at each level that has pools.
+func atLevels(t *testing.T, test func(t *testing.T, level uint32)) {
+	for level := uint32(2); level <= gate.MaxLevel; level++ {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { test(t, level) })
+	}
+}
+
+func TestParkingManyRequestsIsSpreadOverEntries(t *testing.T) { atLevels(t, parkManyRequests) }
+
+func parkManyRequests(t *testing.T, level uint32) {
 	const waiters = 500
 	table := gate.New()
 	apply := func(session gate.SessionID, op gate.Op) gate.Outcome {
@@ -100,7 +115,7 @@ func TestParkingManyRequestsIsSpreadOverEntries(t *testing.T) {
 			t.Fatalf("%d requests are parked, want %d: %v", before, want, err)
 		}
 	}
-	apply(gate.SessionID{}, &gate.RaiseLevel{Level: 2})
+	apply(gate.SessionID{}, &gate.RaiseLevel{Level: level})
 	session := apply(gate.SessionID{}, &gate.OpenSession{TTL: time.Minute}).Result.Session
 	apply(gate.SessionID{}, &gate.Acquire{Run: "broken", Wants: pool[:1]})
 	apply(session, &gate.Acquire{Run: "job", Wants: pool[1:2]})
@@ -139,20 +154,20 @@ func TestTheNewFieldsNeedLevelTwo(t *testing.T) {
 	}
 }
 
-// levelTwo is a table with the real bound on an entry's work, and a session.
-type levelTwo struct {
+// poolTable is a table with the real bound on an entry's work, and a session.
+type poolTable struct {
 	*gate.Table
 	session gate.SessionID
 }
 
-func newLevelTwo() levelTwo {
+func newPoolTable(level uint32) poolTable {
 	table := gate.New()
-	table.Apply(&gate.Command{Op: &gate.RaiseLevel{Level: 2}}, 1)
-	return levelTwo{table, table.Apply(&gate.Command{Op: &gate.OpenSession{TTL: time.Minute}}, 1).Result.Session}
+	table.Apply(&gate.Command{Op: &gate.RaiseLevel{Level: level}}, 1)
+	return poolTable{table, table.Apply(&gate.Command{Op: &gate.OpenSession{TTL: time.Minute}}, 1).Result.Session}
 }
 
 // ask waits for count of the words, which are written as in a scenario, or with 0 for all.
-func (x levelTwo) ask(run string, count uint32, words ...string) {
+func (x poolTable) ask(run string, count uint32, words ...string) {
 	op := &gate.Acquire{Run: run, Wait: time.Minute, Persistent: run == "ops", Attributes: gate.Attributes{Any: count}}
 	for _, word := range words {
 		want, _ := parseWant(word)
@@ -161,8 +176,10 @@ func (x levelTwo) ask(run string, count uint32, words ...string) {
 	x.Apply(&gate.Command{Session: x.session, Op: op}, 1)
 }
 
-func TestAPoolAmongManyReadersHidesNoneOfThem(t *testing.T) {
-	x := newLevelTwo()
+func TestAPoolAmongManyReadersHidesNoneOfThem(t *testing.T) { atLevels(t, poolAmongReaders) }
+
+func poolAmongReaders(t *testing.T, level uint32) {
+	x := newPoolTable(level)
 	x.ask("writer", 0, "a", "b")
 	x.ask("other", 0, "c")
 	x.ask("pool", 2, "a:shared", "b:shared", "c:shared")
@@ -179,8 +196,10 @@ func TestAPoolAmongManyReadersHidesNoneOfThem(t *testing.T) {
 	}
 }
 
-func TestALargePoolDoesNotDelayTheReturnOfAnother(t *testing.T) {
-	x := newLevelTwo()
+func TestALargePoolDoesNotDelayTheReturnOfAnother(t *testing.T) { atLevels(t, largePoolAndAnother) }
+
+func largePoolAndAnother(t *testing.T, level uint32) {
+	x := newPoolTable(level)
 	var large []string
 	for i := range 20 {
 		large = append(large, fmt.Sprintf("lab/a%02d", i))
@@ -198,16 +217,25 @@ func TestTasksForgetNoRequestForAPoolOrASlot(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds: run 'make test LENGTH=long'")
 	}
+	atLevels(t, tasksOfPools)
+}
+
+func tasksOfPools(t *testing.T, level uint32) {
 	for seed := range rounds(t, 200) {
 		g := newGenerator(seeded{rand.New(rand.NewPCG(uint64(seed), 5))}, newModel())
-		x := newLevelTwo()
+		x := newPoolTable(level)
 		x.WithSteps(1 + seed%8).WithLooseHolds(seed % 5)
 		for step := range 80 {
 			run := fmt.Sprint("r", g.n(12))
 			cmd := &gate.Command{Op: &gate.ReleaseRun{Run: run}}
 			if g.chance(65) {
 				a := &gate.Acquire{Run: run, Wait: time.Minute, Persistent: g.chance(25)}
-				g.references(a)
+				if g.references(a); level >= 3 {
+					g.stopping(a)
+				}
+				if a.Persistent && g.chance(50) {
+					a.HoldFor = time.Hour
+				}
 				cmd = &gate.Command{Session: x.session, Op: a}
 			}
 			x.Apply(cmd, 1)

@@ -24,15 +24,21 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 	if t.tooManyRequests(r.Wants, cmd.account()) || t.tooManyHolds(r.needs(), cmd.account()) {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
-	p, undecided := t.placingOf(c, &t.effort)
+	p, undecided := t.placingOf(c, t.effortFor(r))
 	switch {
 	case p.cycle != nil:
 		cycle, hidden := p.cycleRuns()
 		return Result{Code: Deadlock, Run: r.Run, Cycle: cycle, Hidden: hidden}
-	case undecided, !t.enterSession(op, r):
+	case undecided:
+		return t.tooCostly(r)
+	case !t.enterSession(op, r):
 		return Result{Code: Overloaded, Run: r.Run}
 	}
-	r.Number, r.At, r.Parked = t.nextNumber(), t.now, t.mustPark(c)
+	r.Number, r.At = t.nextNumber(), t.now
+	if r.Any > 1 && t.counters.Level() >= 3 {
+		r.NextToken = t.counters.Token + 1
+	}
+	r.Parked, _ = t.mustPark(c)
 	if cmd.Seq != 0 {
 		r.Joins = []Join{{cmd.Session.Number, cmd.Seq}}
 	}
@@ -47,7 +53,7 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
 // mayJoin reports whether the request asks for the same as the one that its run waits with.
 func (r *Request) mayJoin(waiting *Request) bool {
 	return slices.Equal(r.Wants, waiting.Wants) && r.Limit == waiting.Limit && r.Latest == waiting.Latest &&
-		r.MinHold == waiting.MinHold && r.Attributes == waiting.Attributes
+		r.MinHold == waiting.MinHold && r.Attributes == waiting.Attributes && r.Extend == waiting.Extend
 }
 
 // shortened cuts the middle out of a cycle of more than MaxListed runs.
@@ -134,6 +140,9 @@ func (t *Table) grantRequest(r *Request, wants []Want) Result {
 		case t.firstRival(r.Owner(), r.Limit, w.Name) != nil:
 			t.free(Want{Name: w.Name}) // there may be room for the next
 		}
+		if w := t.joined(r.Owner(), w); w.Scope == Tree && r.Persistent && t.counters.Level() >= 3 {
+			t.free(w) // a hotfix passes the hold, but did not pass the request
+		}
 	}
 	result := t.grant(t.claimOf(r.narrowed(wants)))
 	t.caller, t.byClient = Caller{}, false
@@ -173,24 +182,6 @@ func (t *Table) dequeue(r *Request) {
 	t.requestEvent(EventLeft, r)
 }
 
-// remove takes a request out of the queue because an operator says so.
-func (t *Table) remove(op *Break) Result {
-	r := t.request(op.Request)
-	if r == nil || !r.names(op.Name) {
-		return Result{Code: NotHeld, Missing: []Name{op.Name}}
-	}
-	t.steps -= t.stepsOf(r)
-	t.note(Note{Kind: "request_removed", Request: r, Reason: op.Reason})
-	t.dequeue(r)
-	result := Result{
-		Code: Occupied, Run: r.Run, Session: r.Session, Limit: r.Limit, Waited: t.since(r.At),
-		Withdrawn: true, Removed: true, Reason: op.Reason,
-	}
-	t.settle(r, result, result)
-	t.endIfIdle(r.Session)
-	return Result{Code: Broken, Run: r.Run, Session: r.Session, Grants: []Grant{{Name: op.Name}}}
-}
-
 // settle answers the callers who wait for a request that ended, and stores the
 // reply of the commands that joined it.
 func (t *Table) settle(r *Request, answer, reply Result) {
@@ -208,8 +199,8 @@ func (t *Table) requestEvent(kind EventKind, r *Request) {
 }
 
 func (t *Table) wantEvent(kind EventKind, r *Request, w Want) {
-	t.event(Event{
+	t.event(t.with(Event{
 		Kind: kind, Name: w.Name, User: r.Caller.User, Run: r.Run, Session: r.Session, Mode: w.Mode, Scope: w.Scope,
 		Request: r.Number, Reason: r.Reason,
-	})
+	}, Details{First: r.First, Through: r.Through}))
 }

@@ -35,6 +35,8 @@ type Hold struct {
 	Window *Window
 	// Attributes are those of the acquire that got the first grant.
 	Attributes
+	// Keep is nil unless the hold was kept or, while it has a session, is going to be: see keep.go.
+	Keep *Keep
 	// sum is the hash of all other fields, once the hold is in a table.
 	sum uint64
 }
@@ -76,6 +78,15 @@ type Request struct {
 	Attributes
 	// Parked says that too few names of the request's pool are in service (rule 21).
 	Parked bool
+	// Extend is that of the acquire.
+	Extend bool
+	// NextToken is the lowest token that was not granted yet when the request came. It is zero unless the
+	// request can be parked, and below level 3.
+	NextToken uint64
+	// PromotedBy is nil unless an operator has promoted the request.
+	PromotedBy *Breaker
+	// RemovedBy is nil while the request is in the queue: see removal.go.
+	RemovedBy *Breaker
 }
 
 // Join is one command that waits for a request.
@@ -164,9 +175,11 @@ type Ending struct {
 	EndedAt Wall
 	// By is nil unless the hold was broken.
 	By *Breaker
+	// Failure is empty unless the work under the hold has failed (rule 24).
+	Failure string
 }
 
-// Breaker is who broke a hold, and why, as the Break said.
+// Breaker is the operator who broke a hold, or removed or promoted a request, and the reason.
 type Breaker struct {
 	Reason string
 	Caller Caller
@@ -245,6 +258,8 @@ type Task struct {
 	Queue Stretch
 	// Recheck is the number of the next request to be checked against a new policy, and for being parked.
 	Recheck uint64
+	// Again has a review of pools begin once more when it is done, because the name has changed meanwhile.
+	Again bool
 }
 
 // Stretch is the part of the queue at one name or, with Tree, also at the names below it.
@@ -255,4 +270,6 @@ type Stretch struct {
 	// after a place.
 	From  string
 	After Place
+	// Pools selects the requests that can be parked, for a review (parking.go).
+	Pools bool
 }

@@ -11,23 +11,27 @@ import (
 // their holds, until none can be taken out. What remains can never be granted. The order of taking out is one in
 // which the queue cannot deadlock, because each request needs only the holds of runs that stand ahead of it.
 
+// demand is a claim that reduce has not taken out yet.
+type demand struct {
+	claim
+	// names has what the last look at each want has found.
+	names []opening
+}
+
 // reduce orders the request of the claim among p.holders, or sets p.cycle.
 func (p *placing) reduce(c claim) {
-	remaining := make([]claim, 0, len(p.holders)+1)
+	remaining := make([]demand, 0, len(p.holders)+1)
 	stuck := map[Owner]bool{p.run: true}
 	for _, r := range p.holders {
-		remaining, stuck[r.Owner()] = append(remaining, p.state.claimOf(r)), true
+		x := p.state.claimOf(r)
+		remaining, stuck[r.Owner()] = append(remaining, demand{x, make([]opening, len(x.Wants))}), true
 	}
-	remaining = append(remaining, c)
-	stays := func(h *Hold) bool {
-		p.left.spend(1)
-		return stuck[h.Owner()] && !p.state.isDisowned(h.Session)
-	}
+	remaining = append(remaining, demand{c, make([]opening, len(c.Wants))})
 	var order []Owner
 	for before := -1; len(order) > before; {
 		before = len(order)
-		remaining = slices.DeleteFunc(remaining, func(x claim) bool {
-			if !p.left.spend(len(x.Wants)+p.state.ownBelow(x)) || !p.state.couldBeGranted(x, stays, math.MaxInt) {
+		remaining = slices.DeleteFunc(remaining, func(x demand) bool {
+			if !p.couldGo(x, stuck) {
 				return false
 			}
 			order, stuck[x.Owner()] = append(order, x.Owner()), false
@@ -35,10 +39,7 @@ func (p *placing) reduce(c claim) {
 		})
 	}
 	if stuck[p.run] && !p.isTooLarge() {
-		among := placing{state: p.state, run: p.run, turn: p.turn, left: p.left, stuck: stuck}
-		among.cameFrom = make(map[Owner]edge)
-		among.findHolders(c)
-		p.cycle = among.cycle
+		p.cycle = p.cycleAmong(stuck, c)
 	}
 	for _, x := range remaining { // they wait for a cycle that was there before
 		order = append(order, x.Owner())
@@ -52,4 +53,36 @@ func (p *placing) reduce(c claim) {
 			*list = append(*list, p.state.requestOf(run))
 		}
 	}
+}
+
+// couldGo reports whether a claim would get enough names if only the stuck runs kept their holds.
+func (p *placing) couldGo(x demand, stuck map[Owner]bool) bool {
+	if !p.left.pay(len(x.Wants) + p.left.hold*p.state.ownBelow(x.claim)) {
+		return false
+	}
+	stays := func(h *Hold) bool {
+		p.left.pay(p.left.repeat)
+		return stuck[h.Owner()] && !p.state.isDisowned(h.Session)
+	}
+	open := 0
+	for i, last := range x.names {
+		if isKnown := last.isOpen || last.blocker != nil && stuck[last.blocker.Owner()]; !isKnown || !p.left.remembers {
+			x.names[i] = p.state.openingOf(x.claim, i, stays, math.MaxInt)
+		}
+		if x.names[i].isOpen {
+			open++
+		}
+	}
+	return open >= x.needs()
+}
+
+// cycleAmong returns a cycle that leads from the claim through stuck runs alone, or nil.
+func (p *placing) cycleAmong(stuck map[Owner]bool, c claim) []*Hold {
+	among := placing{state: p.state, run: p.run, turn: p.turn, left: p.left, stuck: stuck}
+	if p.left.remembers { // the first search has paid for all that this one can meet
+		among.left = &effort{math.MaxInt, p.left.prices}
+	}
+	among.cameFrom = make(map[Owner]edge)
+	among.findHolders(c)
+	return among.cycle
 }

@@ -12,9 +12,15 @@ func (t *Table) release(session SessionID, op *Release) Result {
 	if result.Code != Released {
 		return result
 	}
-	for _, g := range op.Gives {
-		if h := t.liveHoldOf(Owner{t.caller.User, op.Run}, g.Name); h != nil && !op.Withdraw {
-			t.endHold(h, EndReleased, 0, nil, t.loser(h, session))
+	for _, g := range result.Grants {
+		if h := t.liveHoldOf(Owner{t.caller.User, op.Run}, g.Name); h != nil && h.Token == g.Token {
+			counted := op.Failure
+			if op.NoKeep {
+				counted = ""
+			}
+			keep := h.keepAfter(counted, session == h.Session)
+			t.endHold(h, holdEnd{end: EndReleased, failure: op.Failure, keep: keep, loser: t.loser(h, session)})
+			result.Kept = result.Kept || keep != nil
 		}
 	}
 	if withdrawn != nil {
@@ -59,7 +65,7 @@ func (t *Table) releaseRun(op *ReleaseRun) Result {
 			t.expireHold(h) // passing over it would be work without a bound
 			continue
 		}
-		t.endHold(h, EndReleased, 0, nil, t.loser(h, SessionID{}))
+		t.endHold(h, holdEnd{end: EndReleased, loser: t.loser(h, SessionID{})})
 		result.Count++
 	}
 	result.More = t.holdsAny(run)
@@ -100,9 +106,10 @@ func (t *Table) downgrade(op *Downgrade) Result {
 		e.FormerScope = h.Scope
 		t.event(e)
 	}
-	grant := grantOf(&weaker)
-	grant.Previous = t.previous(op.Name)
-	return Result{Code: Downgraded, Run: op.Run, Session: h.Session, At: h.At, Grants: []Grant{grant}}
+	if r := t.requestOf(h.Owner()); r != nil && h.isFreeze() && !weaker.isFreeze() && t.counters.Level() >= 3 {
+		t.lineUpAgain(r) // a hotfix for the reference itself must wait for the hold now
+	}
+	return Result{Code: Downgraded, Run: op.Run, Session: h.Session, At: h.At, Grants: []Grant{t.grantWithPast(&weaker)}}
 }
 
 // breakHold ends a hold if it still has the token that the operator saw.
@@ -122,7 +129,7 @@ func (t *Table) breakHold(op *Break) Result {
 	if found.isClosed() {
 		return t.breakWindow(found, by)
 	}
-	t.endHold(found, EndBroken, t.lockDelayOf(found), by, found.Session)
+	t.endHold(found, holdEnd{end: EndBroken, delay: t.lockDelayOf(found), by: by, loser: found.Session})
 	return Result{Code: Broken, Run: found.Run, Session: found.Session, Grants: []Grant{grantOf(found)}}
 }
 
@@ -140,17 +147,33 @@ func (t *Table) loser(h *Hold, released SessionID) SessionID {
 	return h.Session
 }
 
-// endHold ends a hold; by is nil unless it is broken. loser is the session from which it was
-// taken, if any. delay is zero unless the hold ends badly (rule 10).
-func (t *Table) endHold(h *Hold, end End, delay time.Duration, by *Breaker, loser SessionID) {
+// holdEnd says how a hold ends.
+type holdEnd struct {
+	end End
+	// delay is zero unless the hold ends badly (rule 10).
+	delay time.Duration
+	// by is nil unless the hold is broken.
+	by *Breaker
+	// loser is the session from which the hold was taken, if any.
+	loser   SessionID
+	failure string
+	// keep is nil unless the run gets a persistent hold in its place.
+	keep *Keep
+}
+
+func (t *Table) endHold(h *Hold, how holdEnd) {
 	t.freeHold(h)
 	t.dropHold(h)
-	reason := ""
-	if by != nil {
-		reason = by.Reason
+	e := eventOf(endEvents[how.end], h, "")
+	if e.Since = h.At; how.by != nil {
+		e.Reason = how.by.Reason
 	}
-	t.lossEvent(endEvents[end], h, reason, loser)
-	t.remember(h, end, by)
-	t.leaveClosed(h, end, delay)
+	t.lossEvent(t.with(e, Details{Failure: how.failure}), how.loser)
+	t.remember(&Ending{Hold: h, End: how.end, By: how.by, Failure: how.failure})
+	if how.keep != nil {
+		t.keep(h, how.keep, how.delay)
+	} else {
+		t.leaveClosed(h, how.end, how.delay)
+	}
 	t.endIfIdle(h.Session)
 }

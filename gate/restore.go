@@ -69,6 +69,9 @@ func (t *Table) JumpAndFreeze(jump uint64) error {
 	for _, r := range slices.Collect(t.requestsByNumber.All) {
 		t.dropRequest(r)
 	}
+	for _, r := range slices.Collect(t.removals.All) {
+		t.dropRemoval(r)
+	}
 	for _, x := range slices.Collect(t.sessions.All) {
 		c.Freeze.Wait = max(c.Freeze.Wait, x.TTL+x.LockDelay)
 		t.dropReplies(x.ID.Number)

@@ -49,8 +49,8 @@ const (
 	Expired Code = 20
 	// Unauthenticated: the caller's token has ended, or the cluster needs one; nothing changed.
 	Unauthenticated Code = 21
-	// Forbidden: the user has no rule for the name in Missing, does not own Session, or may
-	// open no session; nothing changed. With Withdrawn, a waiting request has ended.
+	// Forbidden: the user has no rule for the name in Missing, may not break all names of Request, does
+	// not own Session, or may open no session; nothing changed. With Withdrawn, a waiting request has ended.
 	Forbidden Code = 22
 	// Frozen: the table was restored and not thawed yet; nothing changed.
 	Frozen Code = 23
@@ -58,6 +58,8 @@ const (
 	Done Code = 24
 	// Superseded: a newer request of the run SupersededBy has ended this one (rule 19).
 	Superseded Code = 25
+	// Promoted: the request of Run now waits at Position.
+	Promoted Code = 26
 )
 
 // Result is the answer to one command. Which fields are set depends on Code.
@@ -96,12 +98,17 @@ type Result struct {
 	TTL       time.Duration
 	LockDelay time.Duration
 	Count     uint32
-	// More says that the command is not finished: there was too much to end. Whoever sent it
-	// must send it again, until More is false.
+	// More says that the command is not finished: there was too much to end, or earlier commands have
+	// spent the entry's effort. Whoever sent it must send it again, until More is false.
 	More bool
-	// Removed says that a Break has taken an Occupied request out of the queue, and Reason why.
+	// Removed says that a Break has taken an Occupied request out of the queue, and Reason why. Request
+	// is then set if the table remembers the removal: see removal.go.
 	Removed bool
 	Reason  string
+	// Kept says that a release has left a hold behind (rule 24).
+	Kept bool
+	// NeedsBreak says that the rule which a Forbidden acquire lacks is break.
+	NeedsBreak bool
 }
 
 // Grant is one name that a command granted, released or broke.
@@ -118,6 +125,8 @@ type Grant struct {
 	Attributes
 	// EndsAt is when HoldFor is over, or zero; for display.
 	EndsAt Wall
+	// Failed is how the last holder ended, if its work failed; else nil.
+	Failed *Ending
 }
 
 // Conflict is one name that a refused acquire did not get, and the holds in its way.
@@ -233,4 +242,19 @@ type Event struct {
 	Term      uint64
 	Leader    string
 	ClientURL string
+	// Details is nil if it would be zero, and below level 3.
+	Details *Details
+}
+
+// Details are the fields of an event that few events have.
+type Details struct {
+	// First and Through are the attributes of a request that was queued, or of a hold that was granted.
+	First   bool
+	Through string
+	// HoldFor is the time until the end of a hold that was granted, kept or extended.
+	HoldFor  time.Duration
+	Kept     bool
+	Extended bool
+	// Failure is that of a hold that has ended or was kept.
+	Failure string
 }

@@ -78,7 +78,8 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 	case "acquire":
 		return s.parseAcquire(p)
 	case "release", "withdraw":
-		op := &gate.Release{Run: p.plain[0], Withdraw: verb == "withdraw"}
+		op := &gate.Release{Run: p.plain[0], Withdraw: verb == "withdraw", Failure: p.options["failure"]}
+		_, op.NoKeep = p.options["no_keep"]
 		p.cmd.Op = op
 		for _, word := range p.plain[1:] {
 			name, token, err := parseName(word)
@@ -93,6 +94,10 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 	case "break":
 		name, token, err := parseName(p.plain[0])
 		p.cmd.Op = &gate.Break{Name: name, Token: token, Request: s.request(p.options["request"]), Reason: "stuck"}
+		return err
+	case "promote":
+		name, _, err := parseName(p.plain[0])
+		p.cmd.Op = &gate.Promote{Name: name, Request: s.request(p.options["request"]), Reason: "urgent"}
 		return err
 	case "release-run":
 		p.cmd.Op = &gate.ReleaseRun{Run: p.plain[0]}
@@ -144,11 +149,15 @@ func (s *scenario) parseAcquire(p *parsed) error {
 	}
 	_, op.Persistent = p.options["persistent"]
 	_, op.Latest = p.options["latest"]
+	_, op.First = p.options["first"]
+	_, op.Extend = p.options["extend"]
+	op.Through = p.options["through"]
 	if op.Resume, err = p.number("resume"); err != nil {
 		return err
 	}
 	return p.durations(map[string]*time.Duration{
 		"ttl": &op.TTL, "wait": &op.Wait, "min_hold": &op.MinHold, "hold_for": &op.HoldFor,
+		"keep_on_failure": &op.KeepOnFailure,
 	})
 }
 

@@ -23,7 +23,9 @@ import (
 //	open SESSION [ttl=10s] [delay=5s]      close SESSION
 //	acquire RUN NAME... [limit=N] [any=N] [latest=yes] [min_hold=10s | hold_for=1h] [wait=20s]
 //		[session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
-//	release RUN NAME[@TOKEN]... [session=S ...]
+//		[persistent=yes] [first=yes] [through=NAME] [keep_on_failure=4h] [extend=yes]
+//	release RUN NAME[@TOKEN]... [failure=WORD] [no_keep=yes] [session=S ...]
+//	promote NAME request=RUN
 //	downgrade RUN NAME [token=N]           break NAME@TOKEN | break NAME request=RUN
 //	release-run RUN                        term N
 //	expire [term=N] SESSION... #REQUEST... @DELAY... ~WINDOW...
@@ -200,6 +202,9 @@ func historySeen(endings []*gate.Ending) string {
 		if e.By != nil {
 			part += ": " + e.By.Reason
 		}
+		if e.Failure != "" {
+			part += " (failed: " + e.Failure + ")"
+		}
 		parts = append(parts, part)
 	}
 	if len(parts) == 0 {
@@ -245,6 +250,9 @@ func (s *scenario) holdSeen(h gate.Hold) string {
 	}
 	if !h.Session.IsZero() {
 		text += " in " + s.sessionWord(h.Session)
+	}
+	if h.IsKept() {
+		text += fmt.Sprintf(" (kept for %v)", h.HoldFor)
 	}
 	return text
 }

@@ -130,7 +130,7 @@ func (t *Table) endSome(session uint64, end End, delay time.Duration) uint32 {
 	holds := first(left, t.sessionHolds(session))
 	for _, h := range holds {
 		t.steps--
-		t.endHold(h, end, delay, nil, SessionID{})
+		t.endHold(h, holdEnd{end: end, delay: delay, keep: h.keepAfterSession(end)})
 	}
 	return uint32(len(holds))
 }
@@ -193,6 +193,9 @@ func (t *Table) expire(op *Expire) Result {
 	t.wake()
 	left := t.part()
 	for _, number := range op.Requests {
+		if r, found := t.removals.Get(number); found {
+			t.forgetRemoval(r)
+		}
 		if r := t.request(number); r != nil {
 			if left <= 0 {
 				t.timer(RequestWait, number, 1) // the next Expire ends it

@@ -36,6 +36,9 @@ type state struct {
 	requestsByRun     cowtree.Tree[Owner, *Request]
 	requestsBySession cowtree.Tree[sessionKey, *Request]
 	latestRequests    cowtree.Tree[*Request, *Request]
+	// removals are requests that have left the queue (removal.go), by number.
+	removals      cowtree.Tree[uint64, *Request]
+	removalsByRun cowtree.Tree[Owner, *Request]
 
 	tasks          cowtree.Tree[uint64, *Task]
 	tasksByStretch cowtree.Tree[Stretch, *Task]
@@ -129,8 +132,12 @@ var (
 		},
 	}
 	taskOfStretch = &cowtree.Order[Stretch, *Task]{
-		Rank: func(k Stretch) uint64 { return hashStart.name(k.Name).flag(k.Tree).sum() }, // differs if only Tree does
+		// The rank differs if only Tree or Pools does.
+		Rank: func(k Stretch) uint64 { return hashStart.name(k.Name).flag(k.Tree).flag(k.Pools).sum() },
 		Compare: func(x *Task, k Stretch) int {
+			if k.Pools { // a name has one review, wherever that stands
+				return compareNames(x.Queue.Name, k.Name)
+			}
 			return cmp.Or(compareNames(x.Queue.Name, k.Name), strings.Compare(x.Queue.From, k.From), x.Queue.After.compare(k.After))
 		},
 	}
@@ -156,6 +163,8 @@ func newState() state {
 		requestsByRun:     cowtree.New(epoch, requestOfRun),
 		requestsBySession: cowtree.New(epoch, requestsOfSession),
 		latestRequests:    cowtree.New(epoch, byUserAndNames),
+		removals:          cowtree.New(epoch, byNumber),
+		removalsByRun:     cowtree.New(epoch, requestOfRun),
 		tasks:             cowtree.New(epoch, inOrder),
 		tasksByStretch:    cowtree.New(epoch, taskOfStretch),
 		tasksBySession:    cowtree.New(epoch, inOrder),

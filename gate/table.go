@@ -13,12 +13,16 @@ type Table struct {
 	// maxSteps is MaxSteps except in tests. steps are left to the commands of the log entry
 	// that is being applied.
 	maxSteps, steps int
-	// effort is left for the searches of its commands. Each may use a hundredth of it anyway.
+	// looks is the part of a step that reviews have spent.
+	looks int
+	// effort is left for the searches of its commands.
 	effort effort
 	// Of the command that is being applied:
-	now   Wall
-	out   Outcome
-	woken wakeList
+	// sharesEffort says that earlier commands have spent a part of the effort.
+	sharesEffort bool
+	now          Wall
+	out          Outcome
+	woken        wakeList
 	// reserveSteps is the command's reserve after earlier commands have spent the entry's steps. It keeps a
 	// flood from delaying a simple hand-off.
 	reserveSteps int
@@ -35,17 +39,17 @@ func New() *Table { return &Table{state: newState(), maxSteps: MaxSteps} }
 func (t *Table) Hash() uint64 { return t.stateHash() }
 
 // Apply carries out one command, as a log entry of its own, and says everything that it
-// did. now is the proposer's wall time and only stored for display. Apply panics on an
+// did. now is the proposer's wall time. It is stored, and no decision depends on it. Apply panics on an
 // operation that it does not know: replicas that skip what they do not understand would
 // differ.
 func (t *Table) Apply(cmd *Command, now Wall) Outcome { return t.ApplyEntry([]*Command{cmd}, now)[0] }
 
 // ApplyEntry is Apply for all commands of one log entry, in order. They share MaxSteps.
 func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
-	t.now, t.steps, t.effort = now, t.maxSteps, MaxSearch
+	t.now, t.steps, t.looks, t.effort = now, t.maxSteps, 0, t.newEffort()
 	outcomes := make([]Outcome, len(commands))
 	for i, cmd := range commands {
-		t.out, t.effort = Outcome{}, max(t.effort, MaxSearch/100)
+		t.out, t.sharesEffort, t.effort.left = Outcome{}, !t.effort.isMostlyLeft(), max(t.effort.left, t.effort.reserve)
 		if t.reserveSteps = 0; t.steps <= 0 {
 			t.reserveSteps = t.maxSteps / 100
 		}
@@ -72,6 +76,8 @@ func (t *Table) do(cmd *Command) Result {
 		return t.downgrade(op)
 	case *Break:
 		return t.breakHold(op)
+	case *Promote:
+		return t.promote(op)
 	case *OpenSession:
 		return t.openSession(op)
 	case *CloseSession:
@@ -97,12 +103,25 @@ func (t *Table) holdEvent(kind EventKind, h *Hold, reason string) {
 	t.event(eventOf(kind, h, reason))
 }
 
-// lossEvent is holdEvent for a hold that was taken from a session, if that is not zero.
-func (t *Table) lossEvent(kind EventKind, h *Hold, reason string, from SessionID) {
-	e := eventOf(kind, h, reason)
-	if kind != EventMoved {
-		e.Since = h.At
+// grantEvent reports a hold that is new, stronger or kept.
+func (t *Table) grantEvent(h *Hold) {
+	e, d := eventOf(EventAcquired, h, h.Reason), Details{First: h.First, Through: h.Through, HoldFor: h.HoldFor}
+	if h.IsKept() {
+		d.Kept, d.Failure = true, h.Keep.Failure
 	}
+	t.event(t.with(e, d))
+}
+
+// with returns the event with details, if the level has them.
+func (t *Table) with(e Event, d Details) Event {
+	if d != (Details{}) && t.counters.Level() >= 3 {
+		e.Details = new(d)
+	}
+	return e
+}
+
+// lossEvent reports a hold that has ended or moved. from is the session from which it was taken, or zero.
+func (t *Table) lossEvent(e Event, from SessionID) {
 	if x := t.session(from); x != nil {
 		next := *x
 		next.Lost++

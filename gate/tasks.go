@@ -31,6 +31,8 @@ func (t *Table) doTasks() {
 			t.recheck(x.Recheck)
 		case !x.Session.IsZero():
 			t.endExpired(x)
+		case x.Queue.Pools:
+			t.goOnReviewing(x)
 		default:
 			t.grantAll(t.lookAt(x.Queue, nil))
 		}

@@ -78,6 +78,8 @@ func (c *Command) validateOp() error {
 			return errors.New("a token and a request")
 		}
 		return cmp.Or(op.Name.validate(), validateToken(op.Token), validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
+	case *Promote:
+		return cmp.Or(op.Name.validate(), validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
 	case *OpenSession:
 		return cmp.Or(validateDuration("TTL", op.TTL, MinTTL, MaxTTL),
 			validateDuration("lock delay", op.LockDelay, 0, MaxLockDelay), op.Client.validate())
@@ -124,7 +126,9 @@ func (op *Acquire) validate() error {
 }
 
 func (op *Release) validate() error {
-	if err := cmp.Or(CheckRun(op.Run), validateNames(op.Gives, func(g *Give) Name { return g.Name })); err != nil {
+	err := cmp.Or(CheckRun(op.Run), validateNames(op.Gives, func(g *Give) Name { return g.Name }),
+		validateText("failure", op.Failure, MaxFailureBytes))
+	if err != nil {
 		return err
 	}
 	for i, g := range op.Gives {

@@ -187,7 +187,12 @@ func (v *View) BlockedBy(r *Request) Blockers {
 		switch {
 		case b.has(i):
 		case v.mayRead(w.Name):
-			searchBlockers(&b, &s.holds[w.Name.Kind], w, atTheEnd, (*Hold).Owner)
+			searchBlockers(&b, &s.holds[w.Name.Kind], w, atTheEnd, func(h *Hold) Owner {
+				if s.passes(r, h) {
+					return Owner{}
+				}
+				return h.Owner()
+			})
 			if s.isFull(b.claim, i) {
 				s.sharers(w.Name, func(h *Hold) bool { return b.look(h.Owner()) })
 			}
@@ -379,6 +384,11 @@ func (v *View) Timers(now Wall) iter.Seq[Timer] {
 				return
 			}
 		}
+		for r := range v.AllRemovals() {
+			if !yield(Timer{Kind: RequestWait, ID: r.Number, After: r.Wait}) {
+				return
+			}
+		}
 		for h := range stateIn(v).lockDelays.All {
 			if !yield(Timer{Kind: LockDelay, ID: h.Token, After: h.Delay}) {
 				return
@@ -461,6 +471,12 @@ func (v *View) BorrowedHolds() iter.Seq[*Hold] { return stateIn(v).borrowedHolds
 //
 //go:noinline
 func (v *View) AllRequests() iter.Seq[*Request] { return stateIn(v).requestsByNumber.All }
+
+// AllRemovals yields the removed requests whose callers are still to be told, by number. A Loader takes
+// them as requests.
+//
+//go:noinline
+func (v *View) AllRemovals() iter.Seq[*Request] { return stateIn(v).removals.All }
 
 // AllEndings yields the remembered endings, those of a name in log order.
 //

@@ -118,19 +118,28 @@ func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 			x.After = r.Place
 			candidates = append(candidates, r)
 		}
-		if !x.Tree {
+		if !x.moveToNext(t.requests[x.Name.Kind].nextUnparked) {
 			return candidates
 		}
-		from := x.From + "\x00"
-		if x.From == x.Name.Text {
-			from = x.From + "/"
-		}
-		next, found := t.requests[x.Name.Kind].next(from)
-		if !found || !strings.HasPrefix(next, x.Name.Text+"/") {
-			return candidates
-		}
-		x.From, x.After = next, Place{}
 	}
+}
+
+// moveToNext goes on with the next name of a tree at which requests wait, and reports whether there is one.
+// next is that of an index of requests.
+func (x *Stretch) moveToNext(next func(from string) (string, bool)) bool {
+	if !x.Tree {
+		return false
+	}
+	from := x.From + "\x00"
+	if x.From == x.Name.Text {
+		from = x.From + "/"
+	}
+	text, found := next(from)
+	if !found || !strings.HasPrefix(text, x.Name.Text+"/") {
+		return false
+	}
+	x.From, x.After = text, Place{}
+	return true
 }
 
 // isLastInLine reports whether the request is for a pool, and ends the list of firstInLine at a text. Only such

@@ -17,6 +17,10 @@ func commandText(cmd *gate.Command) string {
 		w.some("limit", op.Limit)
 		w.some("any", op.Any)
 		w.some("hold_for", op.HoldFor)
+		w.some("first", op.First)
+		w.some("through", op.Through)
+		w.some("keep_on_failure", op.KeepOnFailure)
+		w.some("extend", op.Extend)
 		w.some("persistent", op.Persistent)
 		w.some("wait", op.Wait)
 		w.some("ttl", op.TTL)
@@ -28,6 +32,10 @@ func commandText(cmd *gate.Command) string {
 		for _, give := range op.Gives {
 			w.add("%s", nameWord(give.Name)+tokenWord(give.Token))
 		}
+		w.some("failure", op.Failure)
+		w.some("no_keep", op.NoKeep)
+	case *gate.Promote:
+		w.add("promote %s request=%d", nameWord(op.Name), op.Request)
 	case *gate.Downgrade:
 		w.add("downgrade %s %s", op.Run, wantsWords([]gate.Want{{Name: op.Name, Mode: op.Mode, Scope: op.Scope}}))
 		w.some("token", op.Token)
@@ -64,7 +72,7 @@ func commandText(cmd *gate.Command) string {
 
 // some writes word=value unless the value is its type's zero.
 func (w *lines) some(word string, value any) {
-	if text := fmt.Sprint(value); text != "0" && text != "0s" && text != "false" {
+	if text := fmt.Sprint(value); text != "" && text != "0" && text != "0s" && text != "false" {
 		w.add("%s=%s", word, text)
 	}
 }
@@ -111,7 +119,7 @@ var codeWords = [...]string{
 	gate.Overloaded: "overloaded", gate.SessionNotFound: "session_not_found", gate.NotWeaker: "not_weaker",
 	gate.Downgraded: "downgraded", gate.Broken: "broken", gate.SessionOpened: "opened",
 	gate.SessionClosed: "closed", gate.RunReleased: "released", gate.TermStarted: "started", gate.Expired: "expired",
-	gate.Superseded: "superseded",
+	gate.Superseded: "superseded", gate.Promoted: "promoted",
 }
 
 // resultText writes what a scenario says of a result.
@@ -132,7 +140,10 @@ func resultText(r gate.Result) string {
 		if r.Reentrant {
 			w.add("reentrant")
 		}
-	case gate.Queued:
+		if r.Kept {
+			w.add("kept")
+		}
+	case gate.Queued, gate.Promoted:
 		w.add("position=%d of %d", r.Position, r.Waiting)
 	case gate.Occupied:
 		if r.Removed {
@@ -182,6 +193,9 @@ func grantText(g gate.Grant) string {
 	}
 	if g.Previous != nil {
 		text += fmt.Sprintf(" (previous %s %v)", g.Previous.Run, g.Previous.End)
+	}
+	if g.Failed != nil {
+		text += fmt.Sprintf(" (previous %s failed: %s)", g.Failed.Run, g.Failed.Failure)
 	}
 	return text
 }

@@ -45,9 +45,9 @@ func (r *Replica) noteLevel(level uint32) {
 
 // Validate returns an error that wraps ErrInvalid unless a command may go into the log.
 func (r *Replica) Validate(cmd *gate.Command) error {
-	if cmd.Level() > r.Level() {
-		return fmt.Errorf("%w: it needs level %d, and the cluster is at level %d; "+
-			"upgrade all nodes, then run `lockctl upgrade finish`", env.ErrInvalid, cmd.Level(), r.Level())
+	if level, feature := cmd.Needs(); level > r.Level() {
+		return fmt.Errorf("%w: %s needs level %d, and the cluster is at level %d; "+
+			"upgrade all nodes, then run `lockctl upgrade finish`", env.ErrInvalid, feature, level, r.Level())
 	}
 	return cmd.Validate()
 }

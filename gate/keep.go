@@ -1,0 +1,103 @@
+package gate
+
+import (
+	"cmp"
+	"time"
+)
+
+// A hold can outlast its job (rule 24): because the work has failed, or because the job has asked for that.
+// In the entry in which the hold ends, its run gets a persistent one with a new token, so no other run
+// comes in between.
+
+// Keep says why a hold outlasts its job. While the hold has a session, it says what the hold is to become.
+type Keep struct {
+	// For and Reason are the HoldFor and the Reason of the kept hold.
+	For    time.Duration
+	Reason string
+	// Failure is empty if the job has only asked for the hold to stay.
+	Failure string
+}
+
+// expiryFailure is the failure of a hold that was kept because its session expired.
+const expiryFailure = "its session expired"
+
+// IsKept reports whether the hold has outlasted its job.
+func (h *Hold) IsKept() bool { return h.Keep != nil && h.isPersistent() }
+
+// keepAfter returns what is to stay of a hold that ends, or nil. failure is empty unless it counts for
+// KeepOnFailure. bySession says that the hold's session ends it, or ends.
+func (h *Hold) keepAfter(failure string, bySession bool) *Keep {
+	switch {
+	case h.Keep != nil && !h.Session.IsZero() && bySession:
+		return &Keep{For: h.Keep.For, Reason: h.Keep.Reason, Failure: failure}
+	case h.KeepOnFailure > 0 && failure != "":
+		return &Keep{For: h.KeepOnFailure, Reason: "kept after a failure: " + failure, Failure: failure}
+	}
+	return nil
+}
+
+// keepAfterSession is keepAfter for a hold whose session is closed or has expired.
+func (h *Hold) keepAfterSession(end End) *Keep {
+	if end == EndExpired {
+		return h.keepAfter(expiryFailure, true)
+	}
+	return h.keepAfter("", true)
+}
+
+// keep gives the run of a hold that has just ended a persistent one. That takes the place of the lock
+// delay and of the window, so its end is no earlier than theirs could be.
+func (t *Table) keep(ended *Hold, keep *Keep, delay time.Duration) {
+	h := *ended
+	h.Session, h.Request, h.Token, h.At = SessionID{}, 0, t.nextToken(), t.now
+	h.Keep, h.Reason = keep, keep.Reason
+	length := keep.For
+	if length > 0 && h.Window != nil && h.HoldFor == 0 {
+		length = max(length, h.Window.Length)
+	}
+	if length > 0 {
+		length = max(length, delay)
+	}
+	t.setEnd(&h, length, h.Token)
+	t.noteService(&h)
+	t.putHold(&h)
+	t.grantEvent(&h)
+}
+
+// setEnd has a hold, which is not in the table, end after length, or with zero never. timer identifies the
+// new timer. It must be a new token, so that an expiry of the former end does nothing if it is on its way.
+func (t *Table) setEnd(h *Hold, length time.Duration, timer uint64) {
+	if h.Window != nil && (h.HoldFor > 0 || length > 0) {
+		t.timer(MinHold, h.Window.Token, 0)
+		h.Window = nil
+	}
+	if h.HoldFor = length; length > 0 {
+		h.Window = &Window{Token: timer, Run: h.Run, Start: t.now, Length: length}
+		t.timer(MinHold, timer, length)
+	}
+}
+
+// extend gives a hold the end that a request asks for, and returns it. The hold keeps its token.
+func (t *Table) extend(old *Hold, r *Request) *Hold {
+	h := *old
+	if reason := cmp.Or(r.Reason, h.Reason); h.Session.IsZero() {
+		h.Reason = reason
+		t.setEnd(&h, r.HoldFor, t.nextToken())
+	} else {
+		h.Keep = &Keep{For: r.HoldFor, Reason: reason}
+	}
+	t.noteService(old)
+	t.dropHold(old)
+	t.putHold(&h)
+	t.event(t.with(eventOf(EventAcquired, &h, cmp.Or(r.Reason, h.Reason)), Details{HoldFor: r.HoldFor, Extended: true}))
+	return &h
+}
+
+// notHeld returns the names of the claim on which its run has no hold to extend, or nil.
+func (c claim) notHeld() (missing []Name) {
+	for i, own := range c.own {
+		if own == nil || c.leftOver {
+			missing = append(missing, c.Wants[i].Name)
+		}
+	}
+	return missing
+}
