@@ -14,6 +14,7 @@ import (
 // Its own time stands still while the process does: if two calls are further apart
 // than the stall that New was given, the time between them does not count. A process
 // that was paused could not receive keepalives, so their absence proves nothing.
+// That time does count for a min_hold and a hold_for, whose ends people read from a clock.
 type Keeper struct {
 	stall time.Duration
 	// last is the time of the last call, elapsed the keeper's own time then.
@@ -119,7 +120,14 @@ func (k *Keeper) advance(now time.Time) {
 	k.last = now
 	if passed <= k.stall {
 		k.elapsed += passed
+		return
 	}
+	for _, t := range k.running {
+		if t.key.kind == gate.MinHold {
+			t.deadline -= passed
+		}
+	}
+	heap.Init(&k.running)
 }
 
 // Set starts the timer with its full duration, whether it runs or not. It removes the

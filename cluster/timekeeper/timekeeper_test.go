@@ -222,6 +222,20 @@ func TestAPauseExpiresNoSession(t *testing.T) {
 	}
 }
 
+func TestAPauseCountsForTheEndOfAHold(t *testing.T) {
+	k := newKeeper()
+	k.start(gate.SessionTTL, 1, 3*time.Second)
+	k.start(gate.MinHold, 2, 2*time.Hour)
+	k.pause(2*time.Hour - time.Second)
+	if e := k.over(); !e.Empty() {
+		t.Fatalf("due a second early: %+v", e)
+	}
+	k.pass(time.Second)
+	if e := k.over(); len(e.Windows) != 1 || len(e.Sessions) != 0 {
+		t.Errorf("due at the end of the hold: %+v", e)
+	}
+}
+
 func TestKeepaliveAfterAPauseCounts(t *testing.T) {
 	k := newKeeper()
 	k.start(gate.SessionTTL, 1, time.Second)
