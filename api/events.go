@@ -7,9 +7,9 @@ type EventKind string
 
 // The kinds of events. docs/reference/events.md is made from these comments.
 const (
-	// EventAcquired: A run was granted a name, or its hold has a new mode or scope.
+	// EventAcquired: A run was granted a name, its hold has a new mode, scope or end, or was kept.
 	EventAcquired EventKind = "acquired"
-	// EventReleased: A run released a hold, its session was closed, or its hold_for was over.
+	// EventReleased: A run released a hold, its session was closed, or its hold_for was over. The event has the failure, if the work has failed.
 	EventReleased EventKind = "released"
 	// EventExpired: A hold ended because its session expired.
 	EventExpired EventKind = "expired"
@@ -63,4 +63,8 @@ type Event struct {
 	Actor string `json:"actor,omitzero"`
 	// Leader is the new leader of a leader event.
 	Leader *Leader `json:"leader,omitzero"`
+	// Kept says that an acquired hold takes the place of one that has just ended. Failure is that of a hold
+	// that was released or kept.
+	Kept    bool   `json:"kept,omitzero"`
+	Failure string `json:"failure,omitzero"`
 }

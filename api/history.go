@@ -34,9 +34,11 @@ type Ending struct {
 	Client *Client `json:"client,omitzero"`
 	// By says who broke the hold. It is nil unless End is WasBroken.
 	By *BrokenBy `json:"by,omitzero"`
+	// Failure is absent unless the work under the hold has failed.
+	Failure string `json:"failure,omitzero"`
 }
 
-// BrokenBy is who broke a hold, and why.
+// BrokenBy is who broke a hold or promoted a request, and why.
 type BrokenBy struct {
 	// User and Address are as the node has seen them.
 	User    string `json:"user,omitzero"`

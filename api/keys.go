@@ -27,6 +27,9 @@ type KeyAcquire struct {
 	Poll   *Duration `json:"poll,omitzero"`
 	Reason string    `json:"reason,omitzero"`
 	Once
+	// First and KeepOnFailure are as in Attributes.
+	First         bool     `json:"first,omitzero"`
+	KeepOnFailure Duration `json:"keep_on_failure,omitzero"`
 }
 
 // KeyAcquired is the 200 answer to KeyAcquire.
@@ -51,6 +54,7 @@ type KeyRelease struct {
 	Token   uint64 `json:"token,omitzero"`
 	Session string `json:"session,omitzero"`
 	Once
+	Failed
 }
 
 // KeyReleased is the 200 answer to KeyRelease.
@@ -60,6 +64,8 @@ type KeyReleased struct {
 	RunID  string `json:"run_id"`
 	// Token is absent if the run held nothing and only a waiting request was withdrawn.
 	Token uint64 `json:"token,omitzero"`
+	// Kept says that the run has a persistent hold in its place.
+	Kept bool `json:"kept,omitzero"`
 }
 
 // KeyBreak is the body of POST /v1/keys/break. Session matters only for Once.

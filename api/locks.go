@@ -39,6 +39,10 @@ type LockAcquire struct {
 	// level 2, and the holds are shared, so leave Mode out.
 	Limit uint32 `json:"limit,omitzero"`
 	Attributes
+	// Extend gives the holds that the run has on the references the end that HoldFor asks for, counted from
+	// now, or without HoldFor none. They keep their tokens. A hold in a session stays there, and is kept
+	// with that end when it leaves the session. Extend needs level 3.
+	Extend bool `json:"extend,omitzero"`
 }
 
 // Grant has the fields that the grant of a key and that of a reference have in common.
@@ -46,6 +50,8 @@ type Grant struct {
 	Token uint64 `json:"token"`
 	// Previous is nil unless the last holder ended badly.
 	Previous *Previous `json:"previous,omitzero"`
+	// PreviousFailure is nil unless the work of the last holder has failed.
+	PreviousFailure *PreviousFailure `json:"previous_failure,omitzero"`
 }
 
 // LockGrant is one reference that a run holds.
@@ -98,12 +104,15 @@ type LockRelease struct {
 	// Withdraw only takes the run's waiting request out of the queue, and keeps its holds. It needs level 2.
 	Withdraw bool `json:"withdraw,omitzero"`
 	Once
+	Failed
 }
 
 // LockReleased is the 200 answer to LockRelease.
 type LockReleased struct {
 	Result Result   `json:"result"`
 	Refs   []string `json:"refs"`
+	// Kept says that the run has a persistent hold in the place of one of them.
+	Kept bool `json:"kept,omitzero"`
 }
 
 // LockDowngrade is the body of POST /v1/locks/downgrade. The hold gets Mode and Scope, which must

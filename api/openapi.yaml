@@ -360,6 +360,33 @@ paths:
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/promote:
+    post:
+      tags: [locks]
+      operationId: promoteRequest
+      summary: Put a waiting request ahead of all ordinary ones
+      description: It stays behind the requests that went first before it, and ends no hold. Needs the rule break for all its names, and level 3
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Promote'}
+      responses:
+        "200":
+          description: Promoted.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Promoted'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/Refused'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/terraform/lock:
     post:
       tags: [locks]
@@ -560,6 +587,7 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/LeaderTooOld'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -1781,6 +1809,16 @@ components:
       content:
         application/json:
           schema: {$ref: '#/components/schemas/FleetLockError'}
+    LeaderTooOld:
+      description: 'not_found: the leader runs a version that does not know this read'
+      headers: *headers
+      content:
+        application/problem+json:
+          schema:
+            x-go-type: Problem
+            allOf:
+              - {$ref: '#/components/schemas/Problem'}
+              - {properties: {code: {enum: [not_found]}}}
     UserNotFound:
       description: 'user_not_found: no user has this name'
       headers: *headers
@@ -1967,10 +2005,52 @@ components:
         end: {type: string, enum: [expired, broken]}
     Attributes:
       type: object
-      description: Fields of an acquire of references that come back in its request, grants and holds. They need level 2
+      description: Fields of an acquire of references that come back in its request, grants and holds. any and hold_for need level 2, the others level 3
       properties:
         any: {type: integer, minimum: 1, maximum: 64, description: 'Makes the references a pool, of which the run gets this many'}
         hold_for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. A persistent hold ends by itself this long after its grant. Not with min_hold'}
+        first: {$ref: '#/components/schemas/First'}
+        keep_on_failure: {$ref: '#/components/schemas/KeepOnFailure'}
+        through: {$ref: '#/components/schemas/Reference', description: 'The request passes a persistent tree hold on this reference, and those who wait for that hold. Needs a reason, and the rule break unless the hold is your own'}
+    First: {type: boolean, description: 'The request goes ahead of all ordinary ones. Needs the rule break, a reason and level 3'}
+    KeepOnFailure: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. If the hold is released with a failure or its session expires, the run keeps it for this long, with a new token. Needs level 3'}
+    Failure: {type: string, minLength: 1, maxLength: 256, description: Why the work under the hold has failed}
+    Kept: {type: boolean, description: 'The hold has outlasted its job: a persistent one has taken its place'}
+    FailedFields:
+      type: object
+      description: A release can say that the work has failed. This needs level 3
+      properties:
+        failure: {$ref: '#/components/schemas/Failure'}
+        no_keep: {type: boolean, description: The hold ends in spite of its keep_on_failure}
+    PreviousFailure:
+      type: object
+      description: The last holder, if its work has failed
+      required: [run_id, failure]
+      additionalProperties: false
+      properties:
+        run_id: {$ref: '#/components/schemas/RunId'}
+        failure: {$ref: '#/components/schemas/Failure'}
+    Promote:
+      type: object
+      description: Send key or ref, any name for which the request waits
+      required: [request, reason]
+      oneOf: [{required: [key]}, {required: [ref]}]
+      additionalProperties: false
+      properties:
+        key: {$ref: '#/components/schemas/KeyName'}
+        ref: {$ref: '#/components/schemas/Reference'}
+        request: {$ref: '#/components/schemas/RequestNumber'}
+        reason: {$ref: '#/components/schemas/Reason'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
+    Promoted:
+      type: object
+      required: [result, run_id, position, waiting]
+      additionalProperties: false
+      properties:
+        result: {type: string, const: promoted}
+        run_id: {$ref: '#/components/schemas/RunId'}
+        position: {type: integer, minimum: 1}
+        waiting: {type: integer, minimum: 1}
     RequestNumber: {type: integer, format: int64, minimum: 1, description: The number of a waiting request}
     Parked: {type: boolean, description: 'Too few references of the pool are in service, so the request keeps none from others'}
     HoldFields:
@@ -1996,6 +2076,9 @@ components:
         limit: {type: integer, minimum: 1}
         slot: {$ref: '#/components/schemas/Slot'}
         min_hold_until: {$ref: '#/components/schemas/Time'}
+        kept: {$ref: '#/components/schemas/Kept'}
+        failure: {$ref: '#/components/schemas/Failure'}
+        to_be_kept: {type: boolean, description: The hold is going to stay when it leaves its session}
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
       unevaluatedProperties: false
@@ -2025,6 +2108,7 @@ components:
         blocked_by: {$ref: '#/components/schemas/BlockedBy'}
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
         client: {$ref: '#/components/schemas/ClientInfo'}
+        promoted_by: {$ref: '#/components/schemas/BrokenBy'}
     BlockedBy: {type: array, maxItems: 10, description: 'The first runs for which the request waits: those that hold, then those that came before', items: {$ref: '#/components/schemas/RunId'}}
     MoreBlockers: {type: boolean, description: There are more runs than `blocked_by` lists}
     HolderCount: {type: integer, minimum: 0, description: 'How many holders there are on all pages, including ended holds that keep the name closed'}
@@ -2063,6 +2147,8 @@ components:
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         limit: {type: integer, minimum: 1, maximum: 10000, description: 'How many runs may hold the key while this one does. If absent: 1, or the limit with which the run holds it already'}
+        first: {$ref: '#/components/schemas/First'}
+        keep_on_failure: {$ref: '#/components/schemas/KeepOnFailure'}
     KeyAcquired:
       type: object
       required: [result, key, run_id, token, reentrant, acquired_at, limit, slot]
@@ -2078,10 +2164,11 @@ components:
         limit: {type: integer, minimum: 1}
         slot: {$ref: '#/components/schemas/Slot'}
         previous: {$ref: '#/components/schemas/Previous'}
+        previous_failure: {$ref: '#/components/schemas/PreviousFailure'}
     KeyRelease:
       type: object
       required: [key, run_id]
-      allOf: [{$ref: '#/components/schemas/OnceFields'}]
+      allOf: [{$ref: '#/components/schemas/OnceFields'}, {$ref: '#/components/schemas/FailedFields'}]
       unevaluatedProperties: false
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
@@ -2097,6 +2184,7 @@ components:
         key: {$ref: '#/components/schemas/KeyName'}
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {$ref: '#/components/schemas/Token'}
+        kept: {$ref: '#/components/schemas/Kept'}
     KeyBreak:
       type: object
       description: Send the token of a hold, or the number of a waiting request
@@ -2176,6 +2264,7 @@ components:
         mode: {$ref: '#/components/schemas/Mode'}
         scope: {$ref: '#/components/schemas/Scope'}
         refs: {type: array, minItems: 1, maxItems: 64, items: {$ref: '#/components/schemas/LockWant'}}
+        extend: {type: boolean, description: 'The holds of the run on these references get the end that hold_for asks for, counted from now, or none, and keep their tokens. A hold in a session is kept with that end when it leaves the session. `not_held` if the run lacks one. Needs level 3'}
     LockGrant:
       type: object
       required: [ref, mode, scope, token]
@@ -2190,6 +2279,7 @@ components:
         scope: {$ref: '#/components/schemas/Scope'}
         token: {$ref: '#/components/schemas/Token'}
         previous: {$ref: '#/components/schemas/Previous'}
+        previous_failure: {$ref: '#/components/schemas/PreviousFailure'}
     LockAcquired:
       type: object
       required: [result, run_id, reentrant, locks, acquired_at]
@@ -2239,7 +2329,7 @@ components:
       type: object
       description: Send either ref or refs
       required: [run_id]
-      allOf: [{$ref: '#/components/schemas/OnceFields'}]
+      allOf: [{$ref: '#/components/schemas/OnceFields'}, {$ref: '#/components/schemas/FailedFields'}]
       unevaluatedProperties: false
       oneOf: [{required: [ref]}, {required: [refs]}]
       properties:
@@ -2255,6 +2345,7 @@ components:
       properties:
         result: {type: string, const: released}
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
+        kept: {$ref: '#/components/schemas/Kept'}
     LockDowngrade:
       type: object
       required: [ref, run_id]
@@ -2347,9 +2438,10 @@ components:
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/ClientInfo'}
         by: {$ref: '#/components/schemas/BrokenBy'}
+        failure: {$ref: '#/components/schemas/Failure'}
     BrokenBy:
       type: object
-      description: Who broke the hold, and why. client is what the break said about its client, or the host that it came from
+      description: Who broke the hold or promoted the request, and why. client is what the break said about its client, or the host that it came from
       required: [reason]
       additionalProperties: false
       properties:
@@ -2406,6 +2498,7 @@ components:
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/ClientInfo'}
+        promoted_by: {$ref: '#/components/schemas/BrokenBy'}
     Run:
       type: object
       description: 'A page of the holds, keys before references, sorted by name. Send `next` as `after` to get the next page'
@@ -2890,6 +2983,8 @@ components:
         reason: {$ref: '#/components/schemas/Reason'}
         actor: {type: string}
         leader: {$ref: '#/components/schemas/Leader'}
+        kept: {$ref: '#/components/schemas/Kept'}
+        failure: {$ref: '#/components/schemas/Failure'}
     StreamRequest:
       type: object
       description: One entry of a message from a client. With cancel, only id is needed

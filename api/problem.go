@@ -17,7 +17,7 @@ const (
 	// CodeSessionNotFound: The session has expired or was closed, and its locks are gone. Stop the work,
 	// then open a new session.
 	CodeSessionNotFound Code = "session_not_found"
-	// CodeNotFound: The API has no such path, or a stream does not carry it.
+	// CodeNotFound: The API has no such path, a stream does not carry it, or the leader is too old for it.
 	CodeNotFound Code = "not_found"
 	// CodeMethodNotAllowed: The path takes another method. The header Allow lists them.
 	CodeMethodNotAllowed Code = "method_not_allowed"

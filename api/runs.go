@@ -20,10 +20,11 @@ type RunRequest struct {
 	Blockers
 	Reason string `json:"reason,omitzero"`
 	Client Client `json:"client"`
-	// Request and Parked are as in Wait.
+	// Request, Parked and PromotedBy are as in Wait.
 	Request uint64 `json:"request,omitzero"`
 	Attributes
-	Parked bool `json:"parked,omitzero"`
+	Parked     bool      `json:"parked,omitzero"`
+	PromotedBy *BrokenBy `json:"promoted_by,omitzero"`
 }
 
 // RunState is one run: the answer to GET /v1/runs/{run_id}.

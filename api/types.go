@@ -14,6 +14,7 @@ const (
 	NotHeld  Result = "not_held"
 	Deadlock Result = "deadlock"
 	Broken   Result = "broken"
+	Promoted Result = "promoted"
 )
 
 // Mode says whether a hold excludes other holds.
@@ -97,6 +98,11 @@ type Hold struct {
 	Attributes
 	// EndsAt is when HoldFor is over.
 	EndsAt time.Time `json:"ends_at,omitzero"`
+	// Kept says that the hold has outlasted its job, and Failure why, if the work has failed. ToBeKept says
+	// that it is going to stay when it leaves its session.
+	Kept     bool   `json:"kept,omitzero"`
+	Failure  string `json:"failure,omitzero"`
+	ToBeKept bool   `json:"to_be_kept,omitzero"`
 }
 
 // HoldersAndWaiters is one page of the holders and of the waiting requests of a name.
@@ -136,6 +142,8 @@ type Wait struct {
 	PoolSize int `json:"pool_size,omitzero"`
 	// Parked says that fewer than Any of them are in service. The request then keeps none from others.
 	Parked bool `json:"parked,omitzero"`
+	// PromotedBy is nil unless an operator has put the request ahead of the ordinary ones.
+	PromotedBy *BrokenBy `json:"promoted_by,omitzero"`
 }
 
 // NamedWait is a waiting request with the reference that it wants.
@@ -160,6 +168,12 @@ type Blockers struct {
 type Previous struct {
 	RunID string `json:"run_id"`
 	End   End    `json:"end"`
+}
+
+// PreviousFailure says that the last holder of a name released it after its work had failed.
+type PreviousFailure struct {
+	RunID   string `json:"run_id"`
+	Failure string `json:"failure"`
 }
 
 // QueuedAnswer is the 202 answer to an acquire that still waits when its poll is over. Send the

@@ -48,6 +48,13 @@ type Record struct {
 	RunID   string `json:"run_id,omitzero"`
 	Session string `json:"session,omitzero"`
 	Token   uint64 `json:"token,omitzero"`
+	// The other fields of a hold or request need level 3.
+	First    bool   `json:"first,omitzero"`
+	Through  string `json:"through,omitzero"`
+	HoldFor  string `json:"hold_for,omitzero"`
+	Extended bool   `json:"extended,omitzero"`
+	Kept     bool   `json:"kept,omitzero"`
+	Failure  string `json:"failure,omitzero"`
 
 	// Name is the user who was changed. Now says that a rotation has ended the former token.
 	Name   string   `json:"name,omitzero"`

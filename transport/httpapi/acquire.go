@@ -29,6 +29,10 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	checkRange(r, "wait", op.Wait, 0, gate.MaxWait)
 	op.Latest, op.MinHold = f.latest, time.Duration(f.minHold)
 	checkRange(r, "min_hold", op.MinHold, 0, gate.MaxWindow)
+	checkRange(r, "keep_on_failure", op.KeepOnFailure, time.Second, gate.MaxHoldFor)
+	if op.Reason == "" && (op.First || op.Through != "") {
+		r.refuseField("reason", "is missing; with first or through, say why, for those who wait")
+	}
 	poll := api.DefaultPoll
 	if f.poll != nil {
 		poll = time.Duration(*f.poll)
@@ -59,19 +63,50 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	return done
 }
 
-// attributes checks and converts the attributes of an acquire that names count different references.
-func (r *request) attributes(b *api.LockAcquire, count int) gate.Attributes {
-	a := gate.Attributes{Any: b.Any, HoldFor: time.Duration(b.HoldFor)}
-	checkRange(r, "any", a.Any, 1, api.MaxRefs)
-	checkRange(r, "hold_for", a.HoldFor, time.Second, gate.MaxHoldFor)
-	switch {
-	case int(a.Any) > count:
-		r.refuseField("any", fmt.Sprintf("is %d, but there are only %d different references; name more, or ask for fewer",
-			a.Any, count))
-	case a.HoldFor != 0 && b.MinHold != 0:
-		r.refuseField("hold_for", "cannot be combined with min_hold; send one of the two")
-	case a.HoldFor != 0 && !b.Persistent && (b.Session != "" || b.TTL != 0):
-		r.refuseField("hold_for", "is for persistent holds; send persistent, or neither session nor ttl")
+// setAttributes checks and converts the attributes of an acquire of references. op has its names and limit.
+func (r *request) setAttributes(op *gate.Acquire, b *api.LockAcquire) {
+	op.Attributes, op.Extend = gate.Attributes{
+		Any: b.Any, HoldFor: time.Duration(b.HoldFor), First: b.First, KeepOnFailure: time.Duration(b.KeepOnFailure),
+	}, b.Extend
+	checkRange(r, "any", op.Any, 1, api.MaxRefs)
+	checkRange(r, "hold_for", op.HoldFor, time.Second, gate.MaxHoldFor)
+	setsEnd, field := op.HoldFor != 0 || op.Extend, "hold_for"
+	if op.Extend {
+		field = "extend"
 	}
-	return a
+	switch {
+	case int(op.Any) > len(op.Wants):
+		r.refuseField("any", fmt.Sprintf("is %d, but there are only %d different references; name more, or ask for fewer",
+			op.Any, len(op.Wants)))
+	case setsEnd && b.MinHold != 0:
+		r.refuseField(field, "cannot be combined with min_hold; send one of the two")
+	case setsEnd && !b.Persistent && (b.Session != "" || b.TTL != 0):
+		r.refuseField(field, "is for persistent holds; send persistent, or neither session nor ttl")
+	}
+	if b.Through == "" && !r.has("through") {
+		return
+	}
+	op.Through = r.ref("through", b.Through).Text
+	for _, w := range op.Wants {
+		if !op.MayPassTo(w.Name) {
+			r.refuseField("through", fmt.Sprintf("is %q, and %q is not below it; name the reference that is frozen",
+				op.Through, w.Name.Text))
+		}
+	}
+}
+
+// release completes a release that has its names already.
+func (r *request) release(kind gate.Kind, op *gate.Release, f api.Failed, session string, once *api.Once,
+) operation.Operation {
+	r.checkText("failure", f.Failure, gate.MaxFailureBytes)
+	switch {
+	case f.Failure == "" && r.has("failure"):
+		r.refuseField("failure", "is empty; say what has failed, or leave it out")
+	case f.Failure == "" && f.NoKeep:
+		r.refuseField("no_keep", "needs failure; a release without one keeps nothing")
+	case f.Failure != "" && op.Withdraw:
+		r.refuseField("failure", "cannot be combined with withdraw, which ends no hold; send one of the two")
+	}
+	op.Failure, op.NoKeep = f.Failure, f.NoKeep
+	return r.command(kind, op, session, once)
 }

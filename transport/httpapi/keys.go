@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"lockd/api"
 	"lockd/gate"
@@ -15,6 +16,7 @@ func acquireKey(r *request) operation.Operation {
 	var b api.KeyAcquire
 	r.read(&b)
 	op := &gate.Acquire{Wants: []gate.Want{{Name: r.key("key", b.Key)}}, Limit: b.Limit}
+	op.First, op.KeepOnFailure = b.First, time.Duration(b.KeepOnFailure)
 	checkRange(r, "limit", b.Limit, 1, gate.MaxLimit)
 	return r.acquire(gate.Key, op, acquireFields{
 		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once,
@@ -28,7 +30,7 @@ func releaseKey(r *request) operation.Operation {
 	r.checkRun(b.RunID)
 	checkRange(r, "token", b.Token, 1, gate.MaxToken-1)
 	op := &gate.Release{Run: b.RunID, Gives: []gate.Give{{Name: name, Token: b.Token}}}
-	return r.command(gate.Key, op, b.Session, &b.Once)
+	return r.release(gate.Key, op, b.Failed, b.Session, &b.Once)
 }
 
 func breakKey(r *request) operation.Operation {
@@ -57,6 +59,24 @@ func (r *request) breakHold(op *gate.Break, client *api.Client, session string, 
 		op.Client = r.client(client)
 	}
 	return r.command(op.Name.Kind, op, session, once)
+}
+
+func promoteRequest(r *request) operation.Operation {
+	var b api.Promote
+	r.read(&b)
+	op := &gate.Promote{Name: r.keyOrRef(b.Key, b.Ref), Request: b.Request, Reason: b.Reason}
+	if op.Request == 0 {
+		r.refuseField("request", "is missing; send the number of the waiting request")
+	}
+	checkRange(r, "request", op.Request, 1, gate.MaxToken-1)
+	if op.Reason == "" {
+		r.refuseField("reason", "is missing; say why, for those who wait")
+	}
+	r.checkText("reason", op.Reason, gate.MaxReasonBytes)
+	if b.Client != nil {
+		op.Client = r.client(b.Client)
+	}
+	return r.command(op.Name.Kind, op, "", new(api.Once))
 }
 
 func getKey(r *request) operation.Operation {

@@ -18,7 +18,7 @@ func acquireLocks(r *request) operation.Operation {
 	if b.Limit > 1 { // limit 1 is the exclusive mode
 		op.Limit = b.Limit
 	}
-	op.Attributes = r.attributes(&b, len(op.Wants))
+	r.setAttributes(op, &b)
 	return r.acquire(gate.Reference, op, acquireFields{
 		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once,
 	})
@@ -107,7 +107,7 @@ func releaseLocks(r *request) operation.Operation {
 	r.read(&b)
 	r.checkRun(b.RunID)
 	op := &gate.Release{Run: b.RunID, Gives: r.gives(&b), Withdraw: b.Withdraw}
-	return r.command(gate.Reference, op, b.Session, &b.Once)
+	return r.release(gate.Reference, op, b.Failed, b.Session, &b.Once)
 }
 
 // gives returns the references that a release names, each once.

@@ -23,6 +23,7 @@ func (s *Server) lockRoutes() []route {
 		{"POST /v1/locks/break", mayBreak, breakLock, nil, nil},
 		{"GET /v1/locks", mayRead, listLocks, nil, locks},
 		{"GET /v1/locks/{ref...}", mayRead, getLock, nil, page},
+		{"POST /v1/promote", mayBreak, promoteRequest, nil, nil},
 		{"POST /v1/terraform/lock", mayLock, nil, terraform.lock, []string{"ref"}},
 		{"POST /v1/terraform/unlock", owner, terraformRelease, terraform.unlock, []string{"ref"}},
 		{"POST /v1/fleetlock/{base...}/v1/pre-reboot", mayLock, nil, fleetLock.preReboot, nil},

@@ -214,6 +214,10 @@ func (s *Server) command(x *exchange, op *operation.Operation) {
 	}
 	defer reply.Close()
 	if last := s.await(x, reply, op.Poll-time.Since(x.begun)); last != nil {
+		if receipt := op.Receipt(last.Result); receipt != nil {
+			// If this fails, the run's next acquire is told of the removal once more.
+			_, _ = s.executor.Do(x.r.Context(), &operation.Operation{Client: op.Client, Command: receipt})
+		}
 		x.send(s.executor.Result(op, s.executor.WithPresentPlace(x.who.User, last)))
 	}
 }

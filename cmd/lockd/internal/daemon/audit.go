@@ -83,6 +83,12 @@ func eventRecord(e *gate.Event, position, level uint32) auditlog.Record {
 	r := recordBy(e.By, e.ByClient && level >= 2) // builds of level 1 write the same lines
 	r.Position, r.Kind, r.Reason, r.Member = position, e.Kind.String(), e.Reason, e.Leader
 	r.Owner, r.RunID, r.Session, r.Token = e.User.Name(), e.Run, e.Session.String(), e.Token
+	if d := e.Details; d != nil {
+		r.First, r.Through, r.Extended, r.Kept, r.Failure = d.First, d.Through, d.Extended, d.Kept, d.Failure
+		if d.HoldFor > 0 {
+			r.HoldFor = d.HoldFor.String()
+		}
+	}
 	switch e.Name.Kind {
 	case gate.Key:
 		r.Key = e.Name.Text

@@ -13,6 +13,7 @@ import (
 
 	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/auditlog"
 )
 
 // auditedLog applies commands, and checks that the records have consecutive numbers.
@@ -20,6 +21,8 @@ type auditedLog struct {
 	t     *testing.T
 	table *fsm.FSM
 	seq   uint64
+	// records are those of the last command.
+	records []auditlog.Record
 }
 
 // apply returns the kind and the user of each record.
@@ -27,7 +30,8 @@ func (l *auditedLog) apply(cmd *gate.Command) (*gate.Result, string) {
 	entry := fsm.AppendBatch(nil, &fsm.Batch{Commands: [][]byte{fsm.AppendCommand(nil, cmd)}})
 	applied := l.table.Apply(&raft.Log{Index: l.table.Applied() + 1, Data: entry}).(*fsm.Applied)
 	var lines []string
-	for _, r := range auditRecords(applied) {
+	l.records = auditRecords(applied)
+	for _, r := range l.records {
 		if l.seq++; r.Seq != l.seq {
 			l.t.Errorf("%s has the number %d, want %d", r.Kind, r.Seq, l.seq)
 		}
@@ -69,6 +73,35 @@ func TestEveryChangeHasALineThatNamesItsClient(t *testing.T) {
 	l.want(&gate.Command{Session: second, Op: wait}, "")
 	l.want(&gate.Command{Session: third, Op: wait}, "request_moved nobody")
 	l.want(&gate.Command{Op: &gate.Expire{Sessions: []uint64{first.Number}}}, "expired, session_expired, acquired nobody")
+}
+
+func TestLinesSayWhoWentAheadWhatFailedAndWhatWasKept(t *testing.T) {
+	l := &auditedLog{t: t, table: fsm.New(fsm.Config{})}
+	l.apply(byRoot(&gate.RaiseLevel{Level: 3}))
+	prod, shop := gate.Name{Kind: gate.Reference, Text: "prod"}, gate.Name{Kind: gate.Reference, Text: "prod/shop"}
+	want := func(op gate.Op, kinds string, is func(last auditlog.Record) bool) *gate.Result {
+		t.Helper()
+		result := l.want(byRoot(op), kinds)
+		if last := l.records[len(l.records)-1]; !is(last) {
+			t.Errorf("%T: %+v", op, last)
+		}
+		return result
+	}
+	freeze := gate.Acquire{Run: "f", Reason: "audit", Wants: []gate.Want{{Name: prod, Scope: gate.Tree}}}
+	freeze.First = true
+	want(&freeze, "acquired root", func(r auditlog.Record) bool { return r.First })
+	freeze.First, freeze.Extend, freeze.HoldFor = false, true, time.Hour
+	want(&freeze, "acquired root", func(r auditlog.Record) bool { return r.Extended && r.HoldFor == "1h0m0s" })
+
+	hotfix := gate.Acquire{Run: "h", Reason: "INC-7", Wants: []gate.Want{{Name: shop}}}
+	hotfix.Through, hotfix.KeepOnFailure = "prod", time.Hour
+	want(&hotfix, "acquired root", func(r auditlog.Record) bool { return r.Through == "prod" })
+	want(&gate.Release{Run: "h", Gives: []gate.Give{{Name: shop}}, Failure: "exit code 1"}, "released root, acquired root",
+		func(r auditlog.Record) bool { return r.Kept && l.records[0].Failure == "exit code 1" })
+
+	queued, _ := l.apply(byRoot(&gate.Acquire{Run: "w", Wants: hotfix.Wants, Wait: time.Hour, TTL: time.Hour, Nonce: 1}))
+	want(&gate.Promote{Name: shop, Request: queued.Request, Reason: "urgent"}, "request_promoted root",
+		func(r auditlog.Record) bool { return r.Reason == "urgent" })
 }
 
 func TestAThawHasLines(t *testing.T) {

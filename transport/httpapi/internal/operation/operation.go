@@ -45,6 +45,17 @@ func (op *Operation) Renewals() int {
 	return 0
 }
 
+// Receipt returns the command to apply before the caller is told that its request was removed, or nil. The
+// table remembers a removal until the caller has it, because the caller may be between two polls.
+func (op *Operation) Receipt(r *gate.Result) *gate.Command {
+	if !r.Removed || r.Request == 0 {
+		return nil
+	}
+	receipt, acquire := *op.Command, *op.Command.Op.(*gate.Acquire)
+	acquire.Resume, receipt.Op = r.Request, &acquire
+	return &receipt
+}
+
 // Node has the methods of *cluster.Node that an Executor needs.
 type Node interface {
 	Do(ctx context.Context, cmd *gate.Command) (*cluster.Reply, error)

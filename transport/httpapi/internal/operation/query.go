@@ -67,8 +67,8 @@ func responseOf(answer []byte, index uint64, err error) Response {
 	case len(answer) > 2:
 		return Response{Status: int(binary.BigEndian.Uint16(answer)), Body: jsontext.Value(answer[2:]), Index: index}
 	}
-	return Refusal(api.NewProblem(api.CodeInternal,
-		"the leader does not understand this read; look at its log, and let all nodes run the same version"))
+	return Refusal(api.NewProblem(api.CodeNotFound,
+		"the leader runs an older version, which does not know this read; upgrade it, or ask with consistency=stale"))
 }
 
 // Queries collects linearizable queries that go to the node together, and need no goroutine. One

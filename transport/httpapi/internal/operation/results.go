@@ -32,6 +32,8 @@ func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
 		a.Body = released(op.Kind, r)
 	case gate.Broken:
 		a.Body = api.BrokenAnswer{Result: api.Broken, RunID: r.Run, Token: r.Grants[0].Token}
+	case gate.Promoted:
+		a.Body = api.PromotedAnswer{Result: api.Promoted, RunID: r.Run, Position: r.Position, Waiting: r.Waiting}
 	case gate.SessionOpened:
 		a.Status = http.StatusCreated
 		a.Body = api.SessionOpened{
@@ -97,20 +99,23 @@ func granted(g *gate.Grant) api.Grant {
 	if last := g.Previous; last != nil {
 		grant.Previous = &api.Previous{RunID: last.Run, End: api.End(last.End.String())}
 	}
+	if last := g.Failed; last != nil {
+		grant.PreviousFailure = &api.PreviousFailure{RunID: last.Run, Failure: last.Failure}
+	}
 	return grant
 }
 
 func released(kind gate.Kind, r *gate.Result) any {
 	if kind == gate.Key {
 		return &api.KeyReleased{
-			Result: api.Released, Key: r.Grants[0].Name.Text, RunID: r.Run, Token: r.Grants[0].Token,
+			Result: api.Released, Key: r.Grants[0].Name.Text, RunID: r.Run, Token: r.Grants[0].Token, Kept: r.Kept,
 		}
 	}
 	refs := make([]string, 0, len(r.Grants))
 	for i := range r.Grants {
 		refs = append(refs, r.Grants[i].Name.Text)
 	}
-	return &api.LockReleased{Result: api.Released, Refs: refs}
+	return &api.LockReleased{Result: api.Released, Refs: refs, Kept: r.Kept}
 }
 
 // refused returns the problem of a command that the lock table refused.
@@ -120,7 +125,10 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 		return e.occupied(op, r)
 	case gate.NotHeld:
 		p := notHeld(op.Kind, r)
-		if b, isBreak := op.Command.Op.(*gate.Break); isBreak && b.Request != 0 {
+		if _, isExtend := op.Command.Op.(*gate.Acquire); isExtend {
+			p.Detail = "the run does not hold this any more, so there is no end to move; nothing was changed, " +
+				"and others may have had the lock meanwhile"
+		} else if isAboutRequest(op.Command.Op) {
 			p.Detail = "no request with this number waits for the name; it was granted or has left, " +
 				"and nothing was changed, so look who holds the name now"
 		}
@@ -131,6 +139,9 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 			why = "a run that holds what you want waits for your run, through locks that you may not read"
 		} else if why == "" {
 			why = "a run that holds what you want waited for your run when this command was first sent"
+		}
+		if isAboutRequest(op.Command.Op) {
+			why = "the run of this request is in a cycle of runs that wait for each other"
 		}
 		p := api.NewProblem(api.CodeDeadlock, "waiting would never end: "+why+"; release something first")
 		p.Result, p.Cycle, p.Hidden, p.Repeated = api.Deadlock, r.Cycle, r.Hidden, r.Repeated
@@ -154,8 +165,8 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 			"this seq was used with another body; send the same body again, or use a new seq")
 	case gate.Overloaded:
 		return api.NewProblem(api.CodeOverloaded, "the lock table has no room for this: "+
-			"there are too many queued requests, holds, sessions or answers not yet acked, "+
-			"perhaps from your user or address alone; nothing was changed, so release what you do not need, "+
+			"there are too many queued requests, holds, sessions or answers not yet acked, perhaps from your user "+
+			"or address alone, or too many runs wait for each other; nothing was changed, so release what you do not need, "+
 			"and try again after the time in Retry-After")
 	case gate.Frozen:
 		return problem.Frozen()
@@ -170,6 +181,13 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 			"or scope asks for more than the run holds; a downgrade only weakens, so use acquire to strengthen")
 	}
 	panic(fmt.Sprintf("httpapi: a command ended with code %d", r.Code))
+}
+
+// isAboutRequest reports whether an operation removes or promotes a waiting request.
+func isAboutRequest(op gate.Op) bool {
+	b, isBreak := op.(*gate.Break)
+	_, isPromote := op.(*gate.Promote)
+	return isPromote || isBreak && b.Request != 0
 }
 
 // limitMismatch refuses a lower limit than held, that of the run's hold, which is zero if it has none.
@@ -254,7 +272,10 @@ func forbiddenCommand(op *Operation, r *gate.Result) *api.Problem {
 	user := op.Command.Caller.User
 	_, isBreak := op.Command.Op.(*gate.Break)
 	switch {
-	case len(r.Missing) > 0 && isBreak:
+	case r.Request != 0:
+		return problem.ForbiddenTo(user, fmt.Sprintf("the request also waits for names that the user %s may not break; "+
+			"an admin changes the rules with `lockctl user set %[1]s`", problem.UserName(user)))
+	case len(r.Missing) > 0 && (isBreak || r.NeedsBreak || isAboutRequest(op.Command.Op)):
 		return problem.Forbidden(user, access.Break, r.Missing[0])
 	case len(r.Missing) > 0:
 		return problem.Forbidden(user, access.Lock, r.Missing[0])

@@ -32,9 +32,12 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 		Client: Client(h.Client), ExpiresInMS: t.leaseLeft(h.Session), Ended: api.End(h.Ended.String()),
 		Attributes: Attributes(h.Attributes),
 	}
-	t.countBytes(hold.RunID, hold.Reason, hold.Client.Name, hold.Client.Host)
+	t.countBytes(hold.RunID, hold.Reason, hold.Through, hold.Client.Name, hold.Client.Host)
 	if h.Name.Kind == gate.Reference {
 		hold.Scope = api.Scope(h.Scope.String())
+	}
+	if h.Keep != nil && h.Run != "" {
+		hold.Kept, hold.ToBeKept, hold.Failure = h.IsKept(), !h.IsKept(), h.Keep.Failure
 	}
 	if h.Limit > 0 {
 		hold.Limit, hold.Slot = h.Limit, &h.Slot
@@ -55,7 +58,10 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 
 // Attributes describes the attributes of a request, a grant or a hold.
 func Attributes(a gate.Attributes) api.Attributes {
-	return api.Attributes{Any: a.Any, HoldFor: api.Duration(a.HoldFor)}
+	return api.Attributes{
+		Any: a.Any, HoldFor: api.Duration(a.HoldFor),
+		First: a.First, KeepOnFailure: api.Duration(a.KeepOnFailure), Through: a.Through,
+	}
 }
 
 func (t *tableReader) namedHold(h *gate.Hold) api.NamedHold {
@@ -75,6 +81,10 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 			Reason: shortened(w.Request.Reason, maxWaitReasonBytes),
 			Client: Client(w.Request.Client), Limit: w.Request.Limit, Latest: w.Request.Latest,
 			Request: w.Request.Number, Attributes: Attributes(w.Request.Attributes), Parked: w.Request.Parked,
+			PromotedBy: operator(w.Request.PromotedBy),
+		}
+		if by := wait.PromotedBy; by != nil {
+			t.countBytes(by.Reason)
 		}
 		if w.Request.Any > 0 {
 			wait.PoolSize = len(w.Request.Wants)
@@ -114,21 +124,24 @@ func ending(e *gate.Ending) api.Ending {
 		User: e.User.Name(), RunID: e.Run, Token: e.Token,
 		Mode: api.Mode(e.Mode.String()), End: api.End(e.End.String()),
 		AcquiredAt: WallTime(e.At), EndedAt: WallTime(e.EndedAt), HeldMS: max(0, int64(e.EndedAt-e.At)),
-		Reason: e.Reason, Client: clientOrNil(Client(e.Client)),
+		Reason: e.Reason, Client: clientOrNil(Client(e.Client)), By: operator(e.By), Failure: e.Failure,
 	}
 	if e.Name.Kind == gate.Reference {
 		described.Scope = api.Scope(e.Scope.String())
 	}
-	if by := e.By; by != nil {
-		c := Client(&by.Client)
-		if c == (api.Client{}) {
-			c.Host = by.Caller.Address
-		}
-		described.By = &api.BrokenBy{
-			User: by.Caller.User.Name(), Address: by.Caller.Address, Reason: by.Reason, Client: clientOrNil(c),
-		}
-	}
 	return described
+}
+
+// operator describes by, which may be nil.
+func operator(by *gate.Breaker) *api.BrokenBy {
+	if by == nil {
+		return nil
+	}
+	c := Client(&by.Client)
+	if c == (api.Client{}) {
+		c.Host = by.Caller.Address
+	}
+	return &api.BrokenBy{User: by.Caller.User.Name(), Address: by.Caller.Address, Reason: by.Reason, Client: clientOrNil(c)}
 }
 
 // Event describes a change of the lock table.
@@ -139,6 +152,9 @@ func Event(e *gate.Event) *api.Event {
 	}
 	if e.Kind == gate.EventBroken {
 		described.By, described.Actor = e.By.User.Name(), e.By.Address
+	}
+	if d := e.Details; d != nil {
+		described.Kept, described.Failure = d.Kept, d.Failure
 	}
 	described.Key, described.Ref = keyAndRef(e.Name)
 	if e.Name.Kind != 0 {

@@ -322,6 +322,12 @@ func (s *stream) handleReply(q *request, reply *cluster.Reply, err error) {
 	case reply.Result.Code == gate.SessionOpened:
 		s.watcher.watch(s, reply.Result.Session, 0)
 	}
+	if receipt := q.op.Receipt(reply.Result); receipt != nil {
+		s.config.Node.Submit(s.ctx, []*gate.Command{receipt}, func(int, *cluster.Reply, error) {
+			s.finish(q, outgoing{reply: reply})
+		})
+		return
+	}
 	s.finish(q, outgoing{reply: reply})
 }
 
