@@ -12,7 +12,7 @@ import (
 
 // checker sees everything that happens. From the events of the log it keeps simple lists of the
 // holds, requests and sessions, and checks against them what nodes do and what clients rely on.
-// rules.go, closed.go, pools.go, tasks.go and users.go have the checks of commands.
+// rules.go, closed.go, pools.go, stops.go, tasks.go and users.go have the checks of commands.
 type checker struct {
 	w *world
 	// log has the entries that at least one node has applied, and effects what each must do.
@@ -28,6 +28,10 @@ type checker struct {
 	requests []request
 	// granting is the request that was granted last.
 	granting request
+	// arrivals counts the requests that were queued or promoted.
+	arrivals uint64
+	// keeping is the hold that has just ended and must be kept for its keepFor, or zero.
+	keeping hold
 	// poolGrants has the last answer to each acquire of a pool.
 	poolGrants map[string][]gate.Grant
 	sessions   map[uint64]*sessionRecord
@@ -283,7 +287,9 @@ func (k *checker) clientHolds(h *clientHold) {
 			holders, limit = holders+1, lowerLimit(limit, x.limit)
 		}
 		isKey := h.want.Name.Kind == gate.Key
-		if limit > 0 && holders > limit || !isKey && conflict(x.want, h.want) {
+		// The client of a freeze may not know that it was moved or weakened since.
+		isHotfix := h.through == x.want.Name.Text && x.through == "" || x.through == h.want.Name.Text && h.through == ""
+		if limit > 0 && holders > limit || !isKey && conflict(x.want, h.want) && !isHotfix {
 			k.w.fail("client exclusion", "%s relies on token %d on %s while %s relies on token %d on %s",
 				h.worker.name(), h.token, wantText(h.want), x.worker.name(), x.token, wantText(x.want))
 		}
@@ -296,7 +302,7 @@ func (k *checker) clientHolds(h *clientHold) {
 
 // timer is a timer of the table.
 type timer struct {
-	// Each node has started it at since, by that node's clock without stalls, to end after that long.
+	// Each node has started it at since, by that node's clockOf, to end after that long.
 	since, after [maxNodes]time.Duration
 }
 
@@ -318,7 +324,16 @@ func (k *checker) timerStarted(n *node, t gate.Timer) {
 		k.timers[key] = &timer{}
 	}
 	k.timers[key].after[n.id] = t.After
-	k.timers[key].since[n.id] = n.clockWithoutStalls()
+	k.timers[key].since[n.id] = n.clockOf(t.Kind)
+}
+
+// clockOf returns the clock by which a timer runs. The end of a hold or of a window does not wait for a
+// node that stands still.
+func (n *node) clockOf(kind gate.TimerKind) time.Duration {
+	if kind == gate.MinHold {
+		return n.clock()
+	}
+	return n.clockWithoutStalls()
 }
 
 // timerResumed is timerStarted for a new leader, which runs only the rest of a window.
@@ -340,7 +355,7 @@ func (k *checker) expiryFound(p *proposal) {
 	check := func(kind gate.TimerKind, ids []uint64) {
 		for _, id := range ids {
 			key := gate.Timer{Kind: kind, ID: id}
-			if t := k.timers[key]; t == nil || p.node.clockWithoutStalls()-t.since[p.node.id] < t.after[p.node.id] {
+			if t := k.timers[key]; t == nil || p.node.clockOf(kind)-t.since[p.node.id] < t.after[p.node.id] {
 				p.tooSoon = append(p.tooSoon, key)
 			}
 		}

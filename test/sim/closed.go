@@ -22,17 +22,17 @@ func (x window) left(now gate.Wall) time.Duration {
 	return min(max(x.length-passed, 1), x.length)
 }
 
-// openWindow notes the window of a first grant.
-func (k *checker) openWindow(h *hold, o *gate.Outcome, start gate.Wall, length time.Duration) {
-	h.window, k.windows[h.token] = h.token, window{start, length}
-	if !slices.Contains(o.Timers, gate.Timer{Kind: gate.MinHold, ID: h.token, After: length}) {
+// openWindow notes the window of a first grant, or the end of a hold. token is that of its timer.
+func (k *checker) openWindow(h *hold, o *gate.Outcome, token uint64, start gate.Wall, length time.Duration) {
+	h.window, k.windows[token] = token, window{start, length}
+	if !slices.Contains(o.Timers, gate.Timer{Kind: gate.MinHold, ID: token, After: length}) {
 		k.w.fail("window", "token %d of %s gets no window of %v", h.token, h.run, length)
 	}
 }
 
 // leaveClosed keeps the name of a hold that has ended closed, if the rules say so.
 func (k *checker) leaveClosed(h hold, o *gate.Outcome, kind gate.EventKind) {
-	if kind == gate.EventBroken {
+	if kind == gate.EventBroken || h.HoldFor > 0 {
 		h.window = 0
 	}
 	s := k.sessions[h.session]
@@ -41,7 +41,7 @@ func (k *checker) leaveClosed(h hold, o *gate.Outcome, kind gate.EventKind) {
 		if h.delayed && !slices.Contains(o.Timers, gate.Timer{Kind: gate.LockDelay, ID: h.token, After: s.lockDelay}) {
 			k.w.fail("lock delay", "token %d of %s is %v without its lock delay of %v", h.token, h.run, kind, s.lockDelay)
 		}
-		h.run, h.session = "", 0
+		h.run, h.session, h.HoldFor = "", 0, 0
 		k.holds = append(k.holds, h)
 		if h.window != 0 {
 			k.w.stats.Windows++
@@ -82,6 +82,8 @@ func (k *checker) checkNamesOpen() {
 	for i := range k.holds {
 		if h := &k.holds[i]; h.run == "" && !h.delayed && h.window == 0 {
 			k.w.fail("window", "%v stays closed after the time of token %d", h.want.Name, h.token)
+		} else if h.HoldFor > 0 && h.window == 0 {
+			k.w.fail("window", "token %d of %s outlasts its end", h.token, h.run)
 		}
 	}
 }

@@ -94,6 +94,8 @@ type parameters struct {
 	latest, minHold, ballast, meetExpiry int
 	// And these: of a limit in an acquire of references, and of a pool.
 	refLimit, pool int
+	// stops is that of each way in which clients stop others: see stops.go.
+	stops int
 	// rotates says that the API token of the user is rotated.
 	rotates bool
 	// checkQuorum makes a leader step down if it does not hear from a majority.
@@ -137,6 +139,7 @@ func newParameters(r rng) parameters {
 		p.refs = append(p.refs, gate.Name{Kind: gate.Reference, Text: text})
 	}
 	p.refLimit, p.pool = [...]int{0, 400}[r.n(2)], [...]int{0, 400}[r.n(2)]
+	p.stops = [...]int{0, 100, 300}[r.n(3)]
 	return p
 }
 

@@ -43,8 +43,11 @@ func commandText(cmd *gate.Command) string {
 		}
 		fmt.Fprintf(&b, " wait %v ttl %v limit %d any %d resume %d", op.Wait, op.TTL, op.Limit, op.Any, op.Resume)
 		fmt.Fprintf(&b, " latest %v min_hold %v API token %d", op.Latest, op.MinHold, cmd.Caller.Serial)
+		fmt.Fprintf(&b, " %+v extend %v", op.Attributes, op.Extend)
+	case *gate.Promote:
+		fmt.Fprintf(&b, "promote %v request %d", op.Name, op.Request)
 	case *gate.Release:
-		fmt.Fprintf(&b, "release %s %v", op.Run, op.Gives)
+		fmt.Fprintf(&b, "release %s %v failure %q no_keep %v", op.Run, op.Gives, op.Failure, op.NoKeep)
 	case *gate.Downgrade:
 		fmt.Fprintf(&b, "downgrade %s %v #%d to %v %v", op.Run, op.Name, op.Token, op.Mode, op.Scope)
 	case *gate.Break:
@@ -76,7 +79,7 @@ var codeWords = [...]string{
 	gate.Downgraded: "downgraded", gate.Broken: "broken", gate.SessionOpened: "session opened",
 	gate.SessionClosed: "session closed", gate.RunReleased: "run released", gate.TermStarted: "term started",
 	gate.Expired: "expired", gate.Unauthenticated: "unauthenticated", gate.Forbidden: "forbidden", gate.Done: "done",
-	gate.Superseded: "superseded",
+	gate.Superseded: "superseded", gate.Promoted: "promoted",
 }
 
 func resultText(x *gate.Result) string {

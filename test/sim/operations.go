@@ -16,6 +16,8 @@ type clientHold struct {
 	limit   uint32
 	session *session
 	over    bool
+	// through is the reference whose freeze the hold has passed.
+	through string
 	// asked is the acquire that has returned the hold, or nil after a downgrade.
 	asked *gate.Acquire
 }
@@ -57,7 +59,11 @@ func (x *worker) operate() {
 	case 5:
 		x.downgrade(h)
 	case 6:
-		x.askAgain(h)
+		if h.want.Name.Kind == gate.Reference && r.chance(2*x.client.w.params.stops) {
+			x.extend(h)
+		} else {
+			x.askAgain(h)
+		}
 	case 7:
 		x.read(false)
 	case 8:
@@ -73,7 +79,7 @@ func (x *worker) releaseRun() {
 // askAgain acquires a hold again. For a pool or a slot of a reference, it repeats the whole acquire.
 func (x *worker) askAgain(h *clientHold) {
 	if op := h.asked; op != nil && h.want.Name.Kind == gate.Reference && op.Any+op.Limit > 0 {
-		x.sendAcquire(&gate.Acquire{Run: x.run, Wants: op.Wants, Limit: op.Limit, Attributes: op.Attributes})
+		x.sendAcquire(&gate.Acquire{Run: x.run, Wants: op.Wants, Limit: op.Limit, Reason: op.Reason, Attributes: op.Attributes})
 	} else {
 		x.acquire([]gate.Want{h.want}, 0)
 	}
@@ -141,6 +147,7 @@ func (x *worker) acquire(wants []gate.Want, wait time.Duration) {
 	if x.rng.chance(c.w.params.minHold) {
 		op.MinHold = x.rng.between(time.Millisecond, time.Second).Truncate(time.Millisecond)
 	}
+	x.addStops(op)
 	x.sendAcquire(op)
 }
 
@@ -179,7 +186,7 @@ func (x *worker) acquired(op *gate.Acquire, result *gate.Result, s *session) {
 		x.drop(g.Name)
 		h := &clientHold{
 			worker: x, run: x.run, want: gate.Want{Name: g.Name, Mode: g.Mode, Scope: g.Scope},
-			token: g.Token, limit: g.Limit, session: s, asked: op,
+			token: g.Token, limit: g.Limit, session: s, asked: op, through: g.Through,
 		}
 		if g.Name.Kind == gate.Key {
 			h.limit = result.Limit
@@ -240,6 +247,9 @@ func (x *worker) release(holds []*clientHold) {
 	cmd := &gate.Command{Op: op}
 	if s := x.session(); s != nil {
 		cmd.Session = s.id
+	}
+	if x.rng.chance(c.w.params.stops) {
+		op.Failure, op.NoKeep = "test", x.rng.chance(200)
 	}
 	withToken := !c.mayOmitToken() || x.rng.chance(500)
 	for _, h := range slices.Clone(holds) {
@@ -329,10 +339,10 @@ func (x *worker) read(breaks bool) {
 					return
 				}
 				c.w.checker.readReceived(x, holds, lock, index, seen)
-				if breaks {
-					x.breakHold(lock)
-				} else {
+				if !breaks {
 					x.proceed()
+				} else if !x.promote(lock) {
+					x.breakHold(lock)
 				}
 			})
 		})

@@ -81,7 +81,7 @@ func (k *checker) isTaken(x *request, w gate.Want, counts func(*hold) bool) bool
 		case k.isOwn(h, x.run):
 			isHolder = isHolder || h.want.Name == w.Name
 		case !counts(h):
-		case conflict(h.want, w):
+		case conflict(h.want, w) && !h.isFreeze(x.attributes.Through):
 			return true
 		case h.want.Name == w.Name:
 			holders, limit = holders+1, lowerLimit(limit, h.limit)
@@ -96,9 +96,9 @@ func (k *checker) isParked(x *request) bool {
 	if x.any < 2 {
 		return false
 	}
-	inService := 0
+	inService, counts := 0, func(h *hold) bool { return h.run != "" && h.session == 0 && !h.isLaterBooking(x) }
 	for _, w := range k.strengthened(x) {
-		if k.has(x.run, w) || !k.isTaken(x, w, func(h *hold) bool { return h.run != "" && h.session == 0 }) {
+		if k.has(x.run, w) || !k.isTaken(x, w, counts) {
 			inService++
 		}
 	}
@@ -116,13 +116,13 @@ type poolAnswer struct {
 func (k *checker) poolAnswers(p *proposal, o *gate.Outcome, isFirst bool) (all []poolAnswer) {
 	op, _ := p.cmd.Op.(*gate.Acquire)
 	if op != nil && op.Any > 0 && isFirst && o.Result.Code == gate.Acquired {
-		all = append(all, poolAnswer{requestOf(p.cmd), &o.Result})
+		all = append(all, poolAnswer{k.requestOf(p.cmd), &o.Result})
 	}
 	for i := range o.EndedRequests {
 		e := &o.EndedRequests[i]
 		x := k.request(e.Request)
 		if x == nil && op != nil { // the command has queued it
-			queued := requestOf(p.cmd)
+			queued := k.requestOf(p.cmd)
 			x = &queued
 		}
 		if x != nil && x.any > 0 && e.Result.Code == gate.Acquired {

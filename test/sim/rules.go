@@ -25,6 +25,10 @@ type hold struct {
 	// window is the token of its window until that is over. delayed is set during its lock delay.
 	window  uint64
 	delayed bool
+	gate.Attributes
+	// kept says that the hold has outlasted its job. keepFor is for how long it is going to.
+	kept    bool
+	keepFor time.Duration
 }
 
 // request is a queued request as the events report it.
@@ -42,15 +46,20 @@ type request struct {
 	// serial is that of the newest API token with which it was sent.
 	serial uint64
 	// holder says that the run held something while it waited.
-	holder bool
+	holder     bool
+	attributes gate.Attributes
+	rank       rank
+	// lastToken is the highest that was granted before it came.
+	lastToken uint64
 }
 
 // requestOf returns the request that an acquire makes. It comes after all that are queued.
-func requestOf(cmd *gate.Command) request {
+func (k *checker) requestOf(cmd *gate.Command) request {
 	op := cmd.Op.(*gate.Acquire)
 	x := request{
 		number: 1 << 63, user: cmd.Caller.User, run: op.Run, session: cmd.Session.Number, wants: op.Wants,
 		limit: op.Limit, any: int(op.Any), latest: op.Latest, minHold: op.MinHold, serial: cmd.Caller.Serial,
+		attributes: op.Attributes, rank: k.rankOf(op), lastToken: k.token,
 	}
 	if op.Wants[0].Name.Kind == gate.Key {
 		x.limit = max(x.limit, 1)
@@ -95,27 +104,44 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 	// All names of one acquire may get the same token.
 	newToken := k.token
 	pools := k.poolAnswers(p, o, !repeated)
+	if o.Result.Code == gate.Promoted && !repeated {
+		k.promoted(o.Result.Request)
+	}
 	for i := range o.Events {
 		pools = k.checkCompletePools(pools)
-		ev := &o.Events[i]
-		switch ev.Kind {
-		case gate.EventAcquired, gate.EventMoved:
-			k.granted(p, o, ev, &newToken)
-		case gate.EventReleased, gate.EventExpired, gate.EventBroken:
-			k.ended(p, o, ev)
-		case gate.EventQueued:
-			k.queued(p, ev)
-		case gate.EventLeft:
-			k.left(p, o, ev)
-		case gate.EventSessionOpened, gate.EventSessionClosed, gate.EventSessionEnded:
-			k.sessionEvent(p, ev)
-		}
+		k.eventHappened(p, o, &o.Events[i], &newToken)
+	}
+	if k.keeping.run != "" {
+		k.keep(o, &gate.Event{})
 	}
 	for i := range o.EndedRequests {
 		k.removeRequest(o.EndedRequests[i].Request)
 	}
 	for _, a := range pools {
 		k.checkPoolAnswer(a)
+	}
+}
+
+func (k *checker) eventHappened(p *proposal, o *gate.Outcome, ev *gate.Event, newToken *uint64) {
+	if k.keeping.run != "" {
+		k.keep(o, ev)
+		return
+	}
+	switch ev.Kind {
+	case gate.EventAcquired, gate.EventMoved:
+		if ev.Details != nil && ev.Details.Extended {
+			k.extended(p, o, ev)
+		} else {
+			k.granted(p, o, ev, newToken)
+		}
+	case gate.EventReleased, gate.EventExpired, gate.EventBroken:
+		k.ended(p, o, ev)
+	case gate.EventQueued:
+		k.queued(p, ev)
+	case gate.EventLeft:
+		k.left(p, o, ev)
+	case gate.EventSessionOpened, gate.EventSessionClosed, gate.EventSessionEnded:
+		k.sessionEvent(p, ev)
 	}
 }
 
@@ -156,11 +182,11 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 	i := slices.IndexFunc(k.holds, func(x hold) bool { return x.run == h.run && x.want.Name == h.want.Name })
 	if i >= 0 {
 		own = &k.holds[i]
-		if h.window = own.window; k.hasExpired(k.holds[i].session) {
+		if k.carryOver(&h, own, asked, o, ev.At); k.hasExpired(k.holds[i].session) {
 			k.w.fail("expiry", "%s changes its hold on %v after its session has expired", h.run, ev.Name)
 		}
-	} else if asked.minHold > 0 {
-		k.openWindow(&h, o, ev.At, asked.minHold)
+	} else if h.Attributes = asked.attributes; asked.minHold+h.HoldFor > 0 {
+		k.openWindow(&h, o, h.token, ev.At, asked.minHold+h.HoldFor)
 	}
 	sameToken := i >= 0 && k.holds[i].token == h.token
 	if op, ok := p.cmd.Op.(*gate.Downgrade); ok && op.Run == h.run && op.Name == ev.Name && sameToken {
@@ -198,7 +224,7 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 // askedBy returns the request that is being granted, or with number zero that of the command.
 func (k *checker) askedBy(p *proposal, number uint64) request {
 	if _, ok := p.cmd.Op.(*gate.Acquire); ok && number == 0 {
-		return requestOf(p.cmd)
+		return k.requestOf(p.cmd)
 	}
 	return *cmp.Or(k.request(number), &k.granting)
 }
@@ -207,8 +233,8 @@ func (k *checker) askedBy(p *proposal, number uint64) request {
 // session has expired.
 func (k *checker) isOwn(h *hold, run string) bool { return h.run == run && !k.hasExpired(h.session) }
 
-// checkExclusion checks a new hold against all others (rules 1, 2, 7, 10 and 20). A hold that only moved
-// to another session may overlap a name that its run has left closed below it.
+// checkExclusion checks a new hold against all others (rules 1, 2, 7, 10, 20 and 25). A hold that only moved
+// to another session may overlap what it did before: a name that its run has left closed, a freeze or a hotfix.
 func (k *checker) checkExclusion(h *hold, moved bool) {
 	holders, limit := uint32(1), h.limit
 	for i := range k.holds {
@@ -216,7 +242,13 @@ func (k *checker) checkExclusion(h *hold, moved bool) {
 		if other.want.Name == h.want.Name {
 			holders, limit = holders+1, lowerLimit(limit, other.limit)
 		}
-		if conflict(other.want, h.want) && !k.isOwn(other, h.run) && !(moved && (other.run == "" || other.run == h.run)) {
+		overlapped := other.run == "" || other.run == h.run ||
+			other.Through == h.want.Name.Text || h.Through == other.want.Name.Text
+		switch {
+		case !conflict(other.want, h.want), k.isOwn(other, h.run), moved && overlapped:
+		case other.isFreeze(h.Through):
+			k.w.stats.Hotfixes++
+		default:
 			k.w.fail("exclusion", "token %d of %s on %s conflicts with token %d of %q on %s",
 				h.token, h.run, wantText(h.want), other.token, other.run, wantText(other.want))
 		}
@@ -267,6 +299,17 @@ func (k *checker) ended(p *proposal, o *gate.Outcome, ev *gate.Event) {
 		}
 	case *gate.Break, *gate.ReleaseRun:
 		k.revoked[h.token] = k.revoked[h.token] || ev.Kind != gate.EventExpired
+	case *gate.Expire:
+		if ev.Kind == gate.EventReleased {
+			if k.w.stats.Ends++; h.HoldFor == 0 || h.window != 0 {
+				k.w.fail("window", "token %d of %s is released before its end", h.token, h.run)
+			}
+			k.revoked[h.token] = true
+		}
+	}
+	if h.keepFor = k.keepsFor(p, &h, ev.Kind); h.keepFor > 0 {
+		k.keeping = h
+		return
 	}
 	k.leaveClosed(h, o, ev.Kind)
 }
@@ -278,9 +321,10 @@ func (k *checker) queued(p *proposal, ev *gate.Event) {
 		k.requests[last].wants = append(k.requests[last].wants, w)
 		return
 	}
-	x := requestOf(p.cmd)
+	x := k.requestOf(p.cmd)
 	x.number, x.session, x.wants, x.holder = ev.Request, ev.Session.Number, []gate.Want{w}, k.holdsAny(ev.Run)
 	k.requests = append(k.requests, x)
+	k.arrivals++
 }
 
 // request returns the waiting request with that number, or nil.
@@ -312,7 +356,7 @@ func (k *checker) removeRequest(number uint64) {
 }
 
 // checkOrder checks that a grant does not overtake an earlier request unless its run holds something, for which
-// others may wait (rules 5, 7 and 21). Package gate compares the exact order with a model. The lists still
+// others may wait (rules 5, 7, 21 and 23). Package gate compares the exact order with a model. The lists still
 // describe the table before the grant.
 func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	var x request
@@ -328,7 +372,7 @@ func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 			k.removeRequest(o.EndedRequests[i].Request)
 		}
 	} else if _, ok := p.cmd.Op.(*gate.Acquire); ok {
-		x = requestOf(p.cmd)
+		x = k.requestOf(p.cmd)
 		x.holder = k.holdsAny(x.run)
 	}
 	if x.run != ev.Run {
@@ -348,7 +392,7 @@ func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	for i := range k.requests {
 		q := &k.requests[i]
 		competes := func(w gate.Want) bool { return k.competes(q, &x, w) }
-		if q.number > x.number || !slices.ContainsFunc(x.wants, competes) {
+		if !q.rank.before(x.rank) || !slices.ContainsFunc(x.wants, competes) {
 			continue
 		}
 		if k.isParked(q) {
@@ -413,7 +457,7 @@ func (k *checker) isGrantable(x *request) bool {
 			return false
 		}
 		mayBeAhead := func(q request) bool {
-			return (q.number < x.number || q.holder) && k.competes(&q, x, w) && !k.isParked(&q)
+			return (q.rank.before(x.rank) || q.holder) && k.competes(&q, x, w) && !k.isParked(&q)
 		}
 		if k.has(x.run, w) ||
 			!k.isTaken(x, w, func(*hold) bool { return true }) && !slices.ContainsFunc(k.requests, mayBeAhead) {

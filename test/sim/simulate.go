@@ -36,6 +36,8 @@ type Stats struct {
 	// Slots are the grants of a reference's slots after the first. PoolGrants are the grants of pools, and
 	// PoolRepeats those to a run that asked again. ParkedPassed are the grants that passed a parked request.
 	Slots, PoolGrants, PoolRepeats, ParkedPassed int
+	// Ends are the holds whose hold_for was over, and Hotfixes the grants that overlap a freeze.
+	Ends, Extensions, Promotions, Kept, Hotfixes int
 }
 
 // Outcome is the result of a simulation.
@@ -290,4 +292,9 @@ func (s *Stats) Add(o *Stats) {
 	s.PoolGrants += o.PoolGrants
 	s.PoolRepeats += o.PoolRepeats
 	s.ParkedPassed += o.ParkedPassed
+	s.Ends += o.Ends
+	s.Extensions += o.Extensions
+	s.Promotions += o.Promotions
+	s.Kept += o.Kept
+	s.Hotfixes += o.Hotfixes
 }

@@ -69,7 +69,8 @@ func (k *checker) isOfTask(o *gate.Outcome, ev *gate.Event) bool {
 		x := k.request(ev.Request)
 		return x != nil && (k.hasExpired(x.session) || k.isRevoked(x) || isGranted(o, x.number))
 	case gate.EventAcquired, gate.EventMoved:
-		return slices.ContainsFunc(o.EndedRequests, func(e gate.EndedRequest) bool { return e.Request == ev.Request })
+		return ev.Details != nil && ev.Details.Kept || // the end before it counts
+			slices.ContainsFunc(o.EndedRequests, func(e gate.EndedRequest) bool { return e.Request == ev.Request })
 	case gate.EventSessionClosed:
 		return len(o.EndedRequests) > 0 && k.sessions[ev.Session.Number].private
 	}
