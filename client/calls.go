@@ -276,6 +276,12 @@ func (c *Client) breakHold(
 	return broken, err
 }
 
+// Promote puts a waiting request ahead of all ordinary ones, for an operator. A cluster below level 3 answers
+// ErrInvalidRequest, and a node of version 0.2.0 or older ErrNotFound.
+func (c *Client) Promote(ctx context.Context, r api.Promote) (*api.PromotedAnswer, error) {
+	return post[api.PromotedAnswer](ctx, c, "/v1/promote", r, true, 0)
+}
+
 // LockGet is KeyGet for a reference.
 func (c *Client) LockGet(ctx context.Context, ref string, opts ...ReadOption) (*api.LockState, error) {
 	return getAll(ctx, c, "/v1/locks", partOf(opts), opts, func(all, page *api.LockState) (int, string) {

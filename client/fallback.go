@@ -32,7 +32,7 @@ func (c *Client) dropContradictedLimit(r *lockRequest) {
 // only the answer to the next attempt shows it. The client does not remember the refusal, because the
 // upgrade may finish at any time.
 func (r *lockRequest) dropRefusedLimit(err error) bool {
-	if r.isKey || r.limit == 0 || r.isPool || !errors.Is(err, ErrInvalidRequest) {
+	if r.isKey || r.limit == 0 || r.attributes != (api.Attributes{}) || !errors.Is(err, ErrInvalidRequest) {
 		return false
 	}
 	r.limit, r.limitRefused = 0, r.limit > 1 // a limit of 1 loses nothing

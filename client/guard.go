@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,10 +35,11 @@ type guardState struct {
 	// slots has the slot of each name that was granted one. It never changes.
 	slots map[string]int
 	// needs has the mode and scope that the guard relies on, for each of holds. session.mu guards it.
-	needs    []strength
-	previous *api.Previous
-	ctx      context.Context
-	cancel   context.CancelCauseFunc
+	needs           []strength
+	previous        *api.Previous
+	previousFailure *api.PreviousFailure
+	ctx             context.Context
+	cancel          context.CancelCauseFunc
 
 	releaseOnce sync.Once
 	// released is closed when the release is over. Its error is then in err.
@@ -102,9 +104,8 @@ func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired
 			}
 			g.slots[grant.Ref] = int(*grant.Slot)
 		}
-		if g.previous == nil {
-			g.previous = grant.Previous
-		}
+		g.previous = cmp.Or(g.previous, grant.Previous)
+		g.previousFailure = cmp.Or(g.previousFailure, grant.PreviousFailure)
 	}
 	s.guards[g] = struct{}{}
 	guard := &Guard{state: g}
@@ -221,10 +222,12 @@ func (g *Guard) Lease() time.Duration { return g.state.s.leaseLeft() + g.state.s
 //
 // If ctx is done first, Release returns its error, and the client continues to release the
 // lock in the background. Later calls wait for the same outcome.
-func (g *Guard) Release(ctx context.Context) error {
+func (g *Guard) Release(ctx context.Context) error { return g.release(ctx, api.Failed{}) }
+
+func (g *Guard) release(ctx context.Context, failed api.Failed) error {
 	g.cleanup.Stop()
 	defer runtime.KeepAlive(g)
-	g.state.releaseOnce.Do(func() { g.state.startRelease(context.WithoutCancel(ctx)) })
+	g.state.releaseOnce.Do(func() { g.state.startRelease(context.WithoutCancel(ctx), failed) })
 	select {
 	case <-g.state.released:
 		return g.state.err
@@ -239,7 +242,7 @@ func (g *Guard) Release(ctx context.Context) error {
 }
 
 // startRelease releases the lock in the background. ctx must never be done.
-func (g *guardState) startRelease(ctx context.Context) {
+func (g *guardState) startRelease(ctx context.Context, failed api.Failed) {
 	s := g.s
 	s.isAlive()
 	s.mu.Lock()
@@ -250,6 +253,9 @@ func (g *guardState) startRelease(ctx context.Context) {
 	for _, h := range g.holds {
 		h.guards--
 		unused = append(unused, s.takeUnused(h)...)
+	}
+	for _, h := range unused {
+		h.failed = failed
 	}
 	s.mu.Unlock()
 	started := s.c.goBackground(func() {

@@ -54,6 +54,8 @@ type hold struct {
 	presumedLost bool
 	// releasing says that the hold has no users left and is being released.
 	releasing bool
+	// failed is what the release says of the work.
+	failed api.Failed
 	// queued says that an abandoned request for the reference may still wait in the queue.
 	queued bool
 	// ownRun says that the run was made for the first acquire. No other session then holds the

@@ -214,7 +214,7 @@ func (s *session) confirm(ctx context.Context, r *lockRequest, guard *Guard, may
 		return guard, nil
 	}
 	guard.cleanup.Stop()
-	guard.state.startRelease(context.WithoutCancel(ctx))
+	guard.state.startRelease(context.WithoutCancel(ctx), api.Failed{})
 	switch {
 	case !errors.Is(cause, ErrTaken):
 		return nil, errSessionOver
@@ -278,6 +278,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 				Key: r.key, RunID: r.run, Session: s.id, Limit: r.limit,
 				Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 				Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
+				First: r.attributes.First, KeepOnFailure: r.attributes.KeepOnFailure,
 			}
 		})
 		if err != nil {

@@ -60,6 +60,22 @@ func Limit(n uint32) Option { return func(r *lockRequest) { r.limit, r.hasLimit 
 // A cluster that has not finished its upgrade from 0.1.0 refuses it with ErrInvalidRequest.
 func Any(n uint32) Option { return func(r *lockRequest) { r.attributes.Any, r.isPool = n, true } }
 
+// First puts the call ahead of all ordinary ones in the queue, behind earlier calls with First. It ends no
+// hold. It needs Reason, and the rule break.
+//
+// First, Through and KeepOnFailure need level 3. An older cluster refuses them with ErrInvalidRequest.
+func First() Option { return func(r *lockRequest) { r.attributes.First = true } }
+
+// Through lets the call pass a freeze: a persistent tree hold on ref, which must be above the references.
+// Calls that wait for the freeze stay out. It needs Reason, and the rule break unless the freeze is the user's own.
+func Through(ref string) Option { return func(r *lockRequest) { r.attributes.Through = ref } }
+
+// KeepOnFailure keeps the lock for d after Guard.Fail, or after its session has expired. A later call with the
+// same WithRun takes it over, and the user can release it sooner. d is from 1 s to 365 days.
+func KeepOnFailure(d time.Duration) Option {
+	return func(r *lockRequest) { r.attributes.KeepOnFailure = api.Duration(d) }
+}
+
 // Latest lets only the newest call wait. An older one of the same user, with Latest and the same names,
 // fails with ErrSuperseded. A call that loses its place in the queue fails, too, because it
 // would come back as the newest.
@@ -92,7 +108,7 @@ type lockRequest struct {
 	ttl     time.Duration
 	latest  bool
 	minHold time.Duration
-	// attributes are sent as they are, with references only.
+	// attributes are sent as they are. A key has only First and KeepOnFailure.
 	attributes api.Attributes
 	isPool     bool
 	// limitRefused says that the cluster has refused the request with its limit, which is now zero.
@@ -131,6 +147,8 @@ func (r *lockRequest) validate(lockDelay time.Duration) error {
 		return invalid("the limit is %d; it must be from 1 to %d", r.limit, maxLimit)
 	case r.isKey && r.isPool:
 		return invalid("Any chooses among references; pass them to LockAll")
+	case r.isKey && r.attributes.Through != "":
+		return invalid("Through passes a tree lock, and no tree lock covers a key")
 	case r.isPool && (r.attributes.Any < 1 || int(r.attributes.Any) > len(r.holdNames())):
 		return invalid("any is %d; it must be from 1 to %d, the number of different references",
 			r.attributes.Any, len(r.holdNames()))

@@ -101,9 +101,9 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
 		}
 		return h.token
 	}
-	first := holds[0]
+	first, failed := holds[0], holds[0].failed
 	path, body := "/v1/locks/release", func(once api.Once) any {
-		r := api.LockRelease{RunID: first.name.run, Session: s.id, Once: once}
+		r := api.LockRelease{RunID: first.name.run, Session: s.id, Once: once, Failed: failed}
 		for _, h := range holds {
 			r.Refs = append(r.Refs, api.LockGive{Ref: h.name.name, Token: token(h)})
 		}
@@ -111,10 +111,17 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
 	}
 	if first.name.isKey {
 		path, body = "/v1/keys/release", func(once api.Once) any {
-			return api.KeyRelease{Key: first.name.name, RunID: first.name.run, Token: token(first), Session: s.id, Once: once}
+			return api.KeyRelease{
+				Key: first.name.name, RunID: first.name.run, Token: token(first), Session: s.id, Once: once,
+				Failed: failed,
+			}
 		}
 	}
 	_, err := command[struct{}](ctx, s, path, queueing{}, body)
+	if failed.Failure != "" && errors.Is(err, ErrInvalidRequest) { // the cluster is below level 3
+		failed = api.Failed{}
+		_, err = command[struct{}](ctx, s, path, queueing{}, body)
+	}
 	return err
 }
 
