@@ -12,6 +12,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/locks"
@@ -69,6 +70,14 @@ func acquireFlags() []acquireFlag {
 			Usage: "lock only `N` of the references, whichever are free first"}},
 		{inHold, &cli.DurationFlag{Name: "for", DefaultText: "until it is released",
 			Usage: "let the cluster release it `DURATION` after the grant, such as 2h or 3d"}},
+		{inHold, &cli.BoolFlag{Name: "extend",
+			Usage: "give your hold the end that --for names, counted from now, or without --for none"}},
+		{inAll, &cli.BoolFlag{Name: "first",
+			Usage: "go ahead of the waiting requests; needs --reason and the rule break"}},
+		{inRun | inHold | inLock, &cli.StringFlag{Name: "through",
+			Usage: "pass the freeze of the tree `REF`; needs --reason, and the rule break unless it is yours"}},
+		{inRun, &cli.DurationFlag{Name: "keep-on-failure",
+			Usage: "if CMD fails or the lock expires, let the cluster keep the lock for `DURATION`"}},
 		{inRun | inHold | inLock, &cli.BoolFlag{Name: "shared", Usage: "let other shared locks in"}},
 		{inRun, &cli.BoolFlag{Name: "tree", Usage: "lock everything below the reference, too"}},
 		{inHold | inLock, &cli.BoolFlag{Name: "tree", Usage: "lock everything below the references, too"}},
@@ -106,6 +115,7 @@ func keyRequest(c *cli.Context, name string) api.KeyAcquire {
 		MinHold: api.Duration(c.Duration("min-hold")),
 		Reason:  c.String("reason"),
 		Limit:   limitOf(c),
+		First:   c.Bool("first"),
 	}
 }
 
@@ -122,26 +132,59 @@ func lockRequest(c *cli.Context, refs []string) api.LockAcquire {
 		Limit:   limitOf(c),
 
 		Attributes: attributesOf(c),
+		Extend:     c.Bool("extend"),
 	}
 }
 
 // attributesOf returns the attributes that the flags ask for.
 func attributesOf(c *cli.Context) api.Attributes {
-	return api.Attributes{Any: uint32(min(c.Uint("any"), math.MaxUint32)), HoldFor: api.Duration(c.Duration("for"))}
+	return api.Attributes{
+		Any: uint32(min(c.Uint("any"), math.MaxUint32)), HoldFor: api.Duration(c.Duration("for")),
+		First: c.Bool("first"), Through: c.String("through"),
+	}
 }
 
-// maxHoldFor is the cluster's limit for --for.
+// maxHoldFor is the cluster's limit for --for and --keep-on-failure.
 const maxHoldFor = 365 * 24 * time.Hour
 
 // checkAcquireFlags refuses the flags of an acquire of refs if they contradict each other.
 func checkAcquireFlags(c *cli.Context, refs []string) error {
-	switch d := c.Duration("for"); {
+	for _, flag := range []string{"for", "keep-on-failure"} {
+		if d := c.Duration(flag); c.IsSet(flag) && (d < time.Second || d > maxHoldFor) {
+			return exit.Usagef("--%s %v: choose from 1s to 365d", flag, d)
+		}
+	}
+	switch {
 	case c.IsSet("limit") && c.Bool("shared"):
 		return exit.Usagef("choose --limit or --shared, not both: --shared lets any number of runs in")
-	case c.IsSet("for") && (d < time.Second || d > maxHoldFor):
-		return exit.Usagef("--for %v: choose from 1s to 365d", d)
+	case c.Bool("first") && c.String("reason") == "":
+		return exit.Usagef("--first needs --reason TEXT, for those who wait")
 	}
-	return checkPool(c, refs)
+	return cmp.Or(checkThrough(c, refs), checkPool(c, refs))
+}
+
+// checkThrough refuses a --through that cannot let the references pass.
+func checkThrough(c *cli.Context, refs []string) error {
+	frozen := locks.Clean(c.String("through"))
+	switch {
+	case !c.IsSet("through"):
+		return nil
+	case c.Bool("key"):
+		return exit.Usagef("--through is for references: no freeze covers a --key")
+	case frozen == "":
+		return exit.Usagef("--through needs the reference that is frozen, such as --through prod")
+	case c.String("reason") == "":
+		return exit.Usagef("--through needs --reason TEXT, for the owner of the freeze")
+	}
+	for _, ref := range locks.Distinct(refs) {
+		if ref == frozen && limitOf(c) > 1 {
+			return exit.Usagef("--limit cannot pass a freeze of %s itself: leave it out", render.Name(ref))
+		}
+		if !strings.HasPrefix(ref+"/", frozen+"/") {
+			return exit.Usagef("--through %s: %s is not below it", render.Name(frozen), render.Name(ref))
+		}
+	}
+	return nil
 }
 
 // clientOptions returns the options of "run" for the flags that are given. "run" itself adds those for
@@ -159,6 +202,9 @@ func clientOptions(c *cli.Context) (options []client.Option) {
 	addIf(c.IsSet("any"), client.Any(attributesOf(c).Any))
 	addIf(c.Bool("shared"), client.Shared())
 	addIf(c.Bool("tree"), client.Tree())
+	addIf(c.Bool("first"), client.First())
+	addIf(c.IsSet("through"), client.Through(c.String("through")))
+	addIf(c.IsSet("keep-on-failure"), client.KeepOnFailure(c.Duration("keep-on-failure")))
 	return options
 }
 
@@ -190,12 +236,21 @@ func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k loc
 	if rest := lockenv.RestOfPool(r.args, attributesOf(r.Context).Any, found); rest != nil {
 		return locks.Wants(rest, wantedStrength(r.Context)), nil
 	}
-	return nil, found[0].Refusal("To take it once more as the same run, add --run-id " + render.Pasteable(found[0].Run))
+	purpose := "To take it once more as the same run"
+	if r.Command.Name == "hold" {
+		purpose = "To have it stay held when that run ends"
+	}
+	return nil, found[0].Refusal(purpose + ", add --run-id " + render.Pasteable(found[0].Run))
 }
 
 // checkPool refuses an --any that the references can never satisfy. With --any N they are a pool, and
 // the cluster grants N of them.
 func checkPool(c *cli.Context, refs []string) error {
+	for _, ref := range refs {
+		if c.IsSet("any") && advice.IsList(ref, len(refs)) {
+			return exit.Usagef("%s", advice.ListAsPool(ref))
+		}
+	}
 	if n := len(locks.Distinct(refs)); c.Uint("any") > uint(n) {
 		return exit.Usagef("--any %d: choose at most %d, the number of different references", c.Uint("any"), n)
 	}

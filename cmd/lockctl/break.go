@@ -147,14 +147,19 @@ func (a *app) removeWaiter(ctx context.Context, c *cli.Context, cluster *client.
 func sendBreak(
 	ctx context.Context, cluster *client.Client, n *locks.Entry, ask api.LockBreak,
 ) (*api.BrokenAnswer, error) {
-	host, _ := os.Hostname() // a machine without a name has none in the history
-	self := &api.Client{
-		Name: render.Printable(filepath.Base(os.Args[0])), Host: render.Printable(host), PID: uint32(os.Getpid()),
-	}
+	self := thisClient()
 	if n.Kind == locks.Key {
 		return cluster.KeyBreak(ctx,
 			api.KeyBreak{Key: n.Name, Token: ask.Token, Request: ask.Request, Reason: ask.Reason, Client: self})
 	}
 	ask.Ref, ask.Client = n.Name, self
 	return cluster.LockBreak(ctx, ask)
+}
+
+// thisClient describes lockctl for the record of what an operator has done.
+func thisClient() *api.Client {
+	host, _ := os.Hostname() // a machine without a name has none in the history
+	return &api.Client{
+		Name: render.Printable(filepath.Base(os.Args[0])), Host: render.Printable(host), PID: uint32(os.Getpid()),
+	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -32,6 +33,9 @@ func (a *app) keyAcquire() *cli.Command {
 			if err := a.checkLease(r.Context); err != nil {
 				return err
 			}
+			if err := checkAcquireFlags(r.Context, r.args); err != nil {
+				return fmt.Errorf("%s: %w", r.Command.HelpName, err)
+			}
 			defer a.hintKinds(ctx, r, locks.Key)()
 			if _, err := a.avoidOuterLocks(ctx, r, run, locks.Key); err != nil {
 				return err
@@ -40,7 +44,7 @@ func (a *app) keyAcquire() *cli.Command {
 			if err != nil {
 				return advice.MayBeHeld(err, "key", "release", r.args[0], "--run-id", run)
 			}
-			advice.SayPrevious(a.out, got.Key, got.Previous)
+			advice.SayPrevious(a.out, got.Key, got.Grant)
 			return a.out.Print(got, keyAcquiredTable(got))
 		}),
 	}

@@ -81,7 +81,10 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 
 func (a *app) printAcquired(got *api.LockAcquired) error {
 	for _, l := range got.Locks {
-		advice.SayPrevious(a.out, l.Ref, l.Previous)
+		advice.SayPrevious(a.out, l.Ref, l.Grant)
+		if l.Mode == api.Shared && l.Scope == api.Tree && l.Limit == 0 && got.Session == "" {
+			a.out.Say("%s", advice.SharedFreeze(l.Ref))
+		}
 	}
 	return a.out.Print(got, locksAcquiredTable(got))
 }
@@ -96,7 +99,7 @@ func (a *app) printExports(got *api.LockAcquired, hasSlots bool) error {
 		if l.Slot != nil {
 			slots[l.Ref] = int(*l.Slot)
 		}
-		advice.SayPrevious(a.out, l.Ref, l.Previous)
+		advice.SayPrevious(a.out, l.Ref, l.Grant)
 	}
 	variables := lockenv.Variables(got.RunID, got.Session, names, tokens)
 	if hasSlots {

@@ -34,6 +34,10 @@ holder has. LOCKD_OUTER_RUNS and LOCKD_OUTER_FENCES tell a nested lockctl what i
 With --any N the references are a pool. lockctl locks N of them, and LOCKD_REF has only
 those. "lockctl hold" takes a reference out of service.
 
+If CMD fails, "lockctl history" and the next holder are told: its CMD finds the text in
+LOCKD_PREVIOUS_FAILURE. With --keep-on-failure the lock stays held instead, until a retry
+with the same --run-id takes it over, you release it, or the time is over.
+
 If the lock is lost, CMD and all that it has started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
 run can get the lock, even if lockctl itself is stopped or killed. If somebody breaks the
@@ -55,10 +59,15 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
   lockctl run prod/db -- ./migrate.sh
   lockctl run -n --reason nightly jobs/backup -- backup --full || exit
   lockctl run -n --min-hold 5m jobs/report -- ./report.sh  # from cron, on every machine
+  lockctl run --keep-on-failure 4h prod/db -- ./migrate.sh
+  lockctl run --through prod --reason INC-7 prod/shop -- ./hotfix.sh
   lockctl run --limit 3 build-slots -- make all
   lockctl run --any 1 lab/pixel lab/galaxy lab/iphone -- sh -c 'test-on "$LOCKD_REF"'`,
 		Flags: flagsOf(inRun,
-			"shared exclusive tree limit any key flock inside nonblock wait latest conflict-exit-code reason run-id ttl",
+			"shared exclusive tree limit any key flock inside nonblock wait latest first through conflict-exit-code "+
+				"reason run-id ttl keep-on-failure keep-on",
+			&cli.StringFlag{Name: "keep-on", DefaultText: "all but 0",
+				Usage: "keep the lock only after these exit `CODES`, such as 3,4"},
 			&cli.BoolFlag{Name: "exclusive", Aliases: []string{"x", "e"}, Hidden: true}, // the default, which users of flock(1) write out
 			&cli.BoolFlag{Name: "key", Usage: "lock a concurrency key instead of references"},
 			&cli.StringFlag{Name: "flock", Usage: "lock `FILE` with flock(2) first, against programs that do not know lockd; CMD does not inherit this lock"},
@@ -116,6 +125,7 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 		MaxHold: c.Duration("max-hold"), WithParent: c.Bool("with-parent"),
 		ContinueWhenLost: c.String("on-lost") == "continue", StopSignal: parseSignal(c.String("signal")),
 		KillAfter: c.Duration("kill-after"), StatusFile: c.String("status-file"), Verbose: c.Bool("verbose"),
+		KeepOnFailure: c.Duration("keep-on-failure"), KeepOn: parseExitCodes(c.String("keep-on")),
 	}
 	if !c.IsSet("kill-after") {
 		o.KillAfter = min(defaultKillAfter, o.TTL/4)
@@ -153,6 +163,12 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 		return exit.Usagef("--any is for references, not for a --key")
 	case o.Inside && (o.Flock != "" || o.StatusFile != "" || minHold > 0 || o.MaxHold > 0 || o.WithParent):
 		return exit.Usagef("--inside cannot be combined with --flock, --status-file, --min-hold, --max-hold or --with-parent: add them to the outer lockctl run")
+	case o.Inside && o.KeepOnFailure > 0:
+		return exit.Usagef("--inside takes no lock that it could keep: add --keep-on-failure to the outer lockctl run")
+	case c.IsSet("keep-on") && !c.IsSet("keep-on-failure"):
+		return exit.Usagef("--keep-on needs --keep-on-failure DURATION")
+	case c.IsSet("keep-on") && o.KeepOn == nil:
+		return exit.Usagef("--keep-on %q: write exit codes from 1 to 255, such as 3,4", c.String("keep-on"))
 	case shared && c.Bool("exclusive"):
 		return exit.Usagef("choose --exclusive or --shared, not both")
 	case c.Bool("nonblock") && c.IsSet("wait"):
@@ -174,6 +190,18 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 		return exit.Usagef("--on-lost %q: choose stop or continue", c.String("on-lost"))
 	}
 	return checkAcquireFlags(c, o.Names)
+}
+
+// parseExitCodes returns the codes in a list with commas, or nil if one is not the code of a failure.
+func parseExitCodes(text string) (codes []int) {
+	for word := range strings.SplitSeq(text, ",") {
+		code, err := strconv.Atoi(strings.TrimSpace(word))
+		if err != nil || code < 1 || code > 255 {
+			return nil
+		}
+		codes = append(codes, code)
+	}
+	return codes
 }
 
 // parseSignal returns the signal with that name or number, or 0.

@@ -138,7 +138,9 @@ func membersTable(got *api.MemberList) *render.Table {
 }
 
 func historyTable(got *api.History) *render.Table {
-	t := &render.Table{Columns: []string{"ENDED", "END", "RUN", "TOKEN", "HELD", "CLIENT", "BY", "REASON", "USER"}}
+	t := &render.Table{Columns: []string{
+		"ENDED", "END", "RUN", "TOKEN", "HELD", "CLIENT", "BY", "REASON", "USER", "FAILURE",
+	}}
 	for _, e := range got.Endings {
 		holder, breaker, reason := "", "", e.Reason
 		if e.Client != nil {
@@ -151,7 +153,8 @@ func historyTable(got *api.History) *render.Table {
 			}
 			breaker = render.By(e.By.User, breaker)
 		}
-		t.Add(e.EndedAt.Local().Format(time.DateTime), e.End, render.Run(e.RunID), e.Token, render.Span(e.HeldMS), holder, breaker, reason, e.User)
+		t.Add(e.EndedAt.Local().Format(time.DateTime), e.End, render.Run(e.RunID), e.Token, render.Span(e.HeldMS),
+			holder, breaker, reason, e.User, e.Failure)
 	}
 	return t
 }

@@ -170,7 +170,9 @@ var layers = map[string]layer{
 		outside: []string{"github.com/mattn/go-runewidth", "golang.org/x/term"},
 		never:   []string{"log"},
 	},
-	ctl + "locks":     {inside: []string{"api", "client"}, never: []string{"log"}},
+	ctl + "locks": {
+		inside: []string{"api", "client"}, outside: []string{"golang.org/x/text/unicode/norm"}, never: []string{"log"},
+	},
 	ctl + "exit":      {inside: []string{"api", "client"}, outside: []string{xsys}, never: []string{"log"}},
 	ctl + "supervise": {outside: []string{"golang.org/x/term", xsys}, never: []string{"log"}},
 	"cmd/lockd": {

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,6 +96,24 @@ func NotReleased(ctx context.Context, cluster *client.Client, run string, give a
 	return fmt.Sprintf("%s was not released: %v", name, err)
 }
 
+// NotExtended says why run has no hold on ref whose end could be moved.
+func NotExtended(ctx context.Context, cluster *client.Client, run, ref string) string {
+	why := whyKept(ctx, cluster, run, api.LockGive{Ref: ref}, &api.Problem{Refs: []string{locks.Clean(ref)}})
+	return string(api.CodeNotHeld) + ": " + render.Name(ref) + " was not extended: " + why
+}
+
+// UnchangedEnd says that an acquire has left the end of a hold as it was. askedForEnd is true with --for.
+func UnchangedEnd(l api.LockGrant, askedForEnd bool) string {
+	text := render.Name(l.Ref) + " still has no end"
+	if !l.EndsAt.IsZero() {
+		text = render.Name(l.Ref) + " still ends at " + render.Time(l.EndsAt)
+	}
+	if askedForEnd {
+		return text + ": --for does not change the end of a hold. To move it, add --extend"
+	}
+	return text + ". To remove that end, add --extend"
+}
+
 // PartlyReleased replaces the message of err with a line for each reference, unless bad is empty.
 func PartlyReleased(err error, bad, good []string) error {
 	if len(bad) == 0 {
@@ -124,6 +143,9 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 		return fmt.Sprintf("run %s holds it with another token than %d", run, give.Token)
 	case len(state.Holders) > 0 && state.Holders[0].RunID == "":
 		return render.Conflict("it", state.Holders)
+	case len(state.Holders) > 0 && state.Holders[0].RunID == run:
+		return fmt.Sprintf("run %s is that of the user %s, and only that user can release it; see \"lockctl break --help\"",
+			run, cmp.Or(state.Holders[0].User, api.UserNobody))
 	case len(state.Holders) > 0:
 		return fmt.Sprintf("it is held by run %s, not by %s: add --run-id, or see \"lockctl break --help\"",
 			state.Holders[0].RunID, run)

@@ -80,6 +80,10 @@ func RefusalText(err error) string {
 	}
 	refused, _ := errors.AsType[*client.Error](err)
 	p := &refused.Problem
+	if flag := refusedFlag(p); flag != "" {
+		return string(p.Code) + ": the cluster is too old for " + flag +
+			"; upgrade all nodes, then run `lockctl upgrade finish`"
+	}
 	// lockctl misspells no field. Version 0.1.0 has no code for an unknown one.
 	field, _, found := strings.Cut(p.Detail, " is unknown; leave it out")
 	if found && p.Code == api.CodeInvalidRequest {
@@ -99,6 +103,18 @@ func RefusalText(err error) string {
 		reasons = []string{p.Detail}
 	}
 	return string(p.Code) + ": " + strings.Join(reasons, "; ")
+}
+
+// refusedFlag returns the flag of level 3 that an older node does not know, or that a newer one refuses until
+// the upgrade is finished. It returns "" for other problems.
+func refusedFlag(p *api.Problem) string {
+	for _, field := range []string{"first", "through", "extend", "keep_on_failure"} {
+		if p.Code == api.CodeInvalidRequest &&
+			(strings.Contains(p.Detail, field+" needs level") || strings.Contains(p.Detail, field+`" is unknown`)) {
+			return "--" + strings.ReplaceAll(field, "_", "-")
+		}
+	}
+	return ""
 }
 
 // ProfileFailed adds what to do to an error of client.Profile.

@@ -38,11 +38,35 @@ func MayHoldReferences(err error, ask api.LockAcquire, isNewRun bool, release ..
 	return err
 }
 
-// SayPrevious warns if the last holder's session expired or its hold was broken.
-func SayPrevious(out *render.Printer, name string, p *api.Previous) {
-	if p != nil {
+// SayPrevious warns if the last holder's work failed, its session expired or its hold was broken.
+func SayPrevious(out *render.Printer, name string, g api.Grant) {
+	if p := g.Previous; p != nil {
 		out.Say("the last holder of %s, run %s, ended badly (%s): check what it left behind", render.Name(name), p.RunID, p.End)
 	}
+	if p := g.PreviousFailure; p != nil {
+		out.Say("the last holder of %s, run %s, failed: %s", render.Name(name), p.RunID, render.Printable(p.Failure))
+	}
+}
+
+// SharedFreeze says whom a shared tree hold without a session lets in.
+func SharedFreeze(ref string) string {
+	return "warning: a shared freeze of " + render.Name(ref) + " lets in readers, and also jobs with --limit and " +
+		"FleetLock's reboots with a limit above 1. Only an exclusive one stops those"
+}
+
+// PromoteCommand returns the command that puts one request ahead of the ordinary ones.
+func PromoteCommand(n *locks.Entry, w api.Wait, reason string) string {
+	return fmt.Sprintf("lockctl promote %s%s --request %d --reason %s",
+		n.Kind.Flag(), render.Pasteable(n.Name), w.Request, render.Pasteable(reason))
+}
+
+// ReleaseCommand returns the command with which its user ends a persistent hold.
+func ReleaseCommand(k locks.Kind, run string, names ...string) string {
+	words := []string{"release"}
+	if k == locks.Key {
+		words = []string{"key", "release"}
+	}
+	return "lockctl " + render.QuotedWords(append(append(words, names...), "--run-id", run))
 }
 
 // BreakCommand returns the command that breaks one hold.

@@ -1,7 +1,9 @@
 package advice
 
 import (
+	"slices"
 	"strings"
+	"unicode"
 
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -59,6 +61,8 @@ func treeNote(name string, tree bool) string {
 	advice := "To lock " + render.Pasteable(root) + " and everything below it, write " +
 		render.Pasteable(root) + " --tree"
 	switch {
+	case isListOfPaths(name):
+		return "warning: " + render.Pasteable(name) + " is one name. To lock several, pass each as an argument of its own"
 	case isPattern && root == "":
 		return wildcardNote(name, "No lock covers all references: name each top one, and add --tree")
 	case isPattern:
@@ -68,4 +72,28 @@ func treeNote(name string, tree bool) string {
 			", and locks nothing below it. " + advice
 	}
 	return ""
+}
+
+// listWords splits an argument where a shell or a person would.
+func listWords(arg string) []string {
+	return strings.FieldsFunc(arg, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+}
+
+// isListOfPaths reports whether an argument looks like "lab/a lab/b". A final slash says that it is one name.
+func isListOfPaths(arg string) bool {
+	words := listWords(arg)
+	return len(words) > 1 && !strings.HasSuffix(arg, "/") &&
+		!slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(word, "/") })
+}
+
+// IsList reports whether one of a pool's references looks like a list of them. Names such as "lab/Pixel 7"
+// do not. Words without a slash count only if they are the whole pool.
+func IsList(ref string, poolSize int) bool {
+	return isListOfPaths(ref) || poolSize == 1 && len(listWords(ref)) > 1 && !strings.Contains(ref, "/")
+}
+
+// ListAsPool refuses a reference for which IsList is true.
+func ListAsPool(ref string) string {
+	return "--any: " + render.Pasteable(ref) + " is one reference, not a pool. Pass each as an argument of its own: " +
+		render.QuotedWords(listWords(ref)) + `, or in bash "${pool[@]}". If it is one name, end it with a slash`
 }

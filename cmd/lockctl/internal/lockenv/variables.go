@@ -22,6 +22,8 @@ const (
 	// OuterTokens has the fencing tokens of their locks, one in each line.
 	OuterTokens = "LOCKD_OUTER_FENCES"
 	Session     = "LOCKD_SESSION"
+	// PreviousFailure says how the last holder has failed, or that it expired or was broken. It is empty if not.
+	PreviousFailure = "LOCKD_PREVIOUS_FAILURE"
 )
 
 // Env is the environment of a process, as NAME=VALUE.

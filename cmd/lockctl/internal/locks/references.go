@@ -4,11 +4,13 @@ import (
 	"path"
 	"slices"
 
+	"golang.org/x/text/unicode/norm"
+
 	"lockd/api"
 )
 
-// Clean spells a reference as the cluster does, except for Unicode normalisation.
-func Clean(ref string) string { return path.Clean("/" + ref)[1:] }
+// Clean spells a reference as the cluster does.
+func Clean(ref string) string { return norm.NFC.String(path.Clean("/" + ref)[1:]) }
 
 // CleanPrefix spells the beginning of a reference as the cluster does. The last segment may be
 // unfinished, so it stays as it is.

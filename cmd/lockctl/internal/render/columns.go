@@ -58,6 +58,7 @@ var columns = []column{
 	{header: "END", coloured: true},
 	{header: "RESULT", coloured: true},
 	{header: "STALLED", optional: true},
+	{header: "FAILURE", optional: true},
 	{header: "TIMING", optional: true},
 	{header: "KEYS", optional: true},
 	{header: "CLOCK", optional: true},

@@ -50,6 +50,9 @@ func eventTable(e client.Event) *Table {
 	case name == "":
 		name = e.Session
 	}
+	if e.Failure != "" && !e.Kept { // the reason of a kept hold has it
+		reason = "failed: " + e.Failure
+	}
 	if by := By(e.By, e.Actor); by != "" {
 		reason += " (by " + by + ")"
 	}

@@ -46,6 +46,9 @@ type execution struct {
 	grantedAt time.Time
 	// parentEnded is nil without --with-parent.
 	parentEnded <-chan struct{}
+	// mustExpire says that a failure may not have reached the cluster. Closing the session would then
+	// release a lock that is to be kept, and its expiry keeps it.
+	mustExpire bool
 }
 
 // Execute takes the lock, runs CMD and releases the lock. The error has lockctl's exit code, which is
@@ -134,13 +137,18 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	if x.hasSlots() {
 		x.status.Slot, x.status.Slots = new(x.guard.Slot()), x.guard.Slots()
 	}
-	advice.SayPrevious(x.Out, strings.Join(names, ", "), x.guard.Previous())
+	x.status.PreviousFailure = x.previousFailure()
+	advice.SayPrevious(x.Out, strings.Join(names, ", "),
+		api.Grant{Previous: x.guard.Previous(), PreviousFailure: x.guard.PreviousFailure()})
 	x.detail("run %s holds %s with token %s", x.RunID, strings.Join(names, ", "), render.Joined(tokens, ", "))
 	return x.runLocked(ctx, file)
 }
 
 // closeSession also withdraws a request that still waits.
 func (x *execution) closeSession(ctx context.Context) {
+	if x.mustExpire {
+		return
+	}
 	ctx, cancel := forCleanup(ctx, maxCleanupTime)
 	defer cancel()
 	if err := x.cluster.Close(ctx); err != nil {
@@ -175,7 +183,7 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 		return exit.Silent(exit.Lost)
 	}
 	if err != nil {
-		x.release(ctx)
+		x.release(ctx, nil)
 		if ctx.Err() != nil || errors.Is(err, supervise.ErrSupervisor) {
 			return err
 		}
@@ -191,6 +199,9 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 		killed, survivors = process.Stop(x.guard.Context())
 	}
 	process.Close()
+	if survivors != "" || why == lockLost {
+		x.giveUp(ctx)
+	}
 	if survivors != "" {
 		x.status.lost(x.guard.Err())
 		x.Out.Say("the lock was lost: %v. lockctl cannot end these, and they go on without the lock: %s", x.guard.Err(), survivors)
@@ -203,23 +214,23 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	case lockLost:
 		return x.lost(killed)
 	case commandOverdue:
-		x.release(ctx)
+		x.release(ctx, x.failure(exit.Lost, "was killed, because lockctl stood still"))
 		x.status.lost(errOverdue)
 		x.Out.Say("%s was ended by SIGKILL: %v", x.Command[0], errOverdue)
 		return exit.Silent(exit.Lost)
 	case parentEnded:
-		x.release(ctx)
+		x.release(ctx, x.failure(exit.Code(ctx, errParentEnded), "was ended with lockctl's parent"))
 		return errParentEnded
 	case maxHoldOver:
 		x.status.State = stateMaxHold
 		x.Out.Say("%s was ended because --max-hold %v was over", x.Command[0], x.MaxHold)
-		if !x.release(ctx) {
+		if !x.release(ctx, x.failure(exit.MaxHold, "was ended by --max-hold")) {
 			return exit.Silent(exit.Lost)
 		}
 		return exit.Silent(exit.MaxHold)
 	}
 	x.detail("%s ended with %d, %s before the end of the lease", x.Command[0], code, render.Span(margin.Milliseconds()))
-	if !x.release(ctx) {
+	if !x.release(ctx, x.failure(code, fmt.Sprint("exited with ", code))) {
 		return exit.Silent(exit.Lost)
 	}
 	if code != 0 {
@@ -232,7 +243,8 @@ func (x *execution) processConfig(file *os.File) supervise.Config {
 	names, tokens := x.grants()
 	variables := append(lockenv.Variables(x.guard.Run(), "", names, tokens),
 		lockenv.OuterRuns+"="+strings.Join(append(x.Env.OuterRuns(), x.guard.Run()), "\n"),
-		lockenv.OuterTokens+"="+strings.Join(append(x.Env.OuterTokens(), render.Joined(tokens, "\n")), "\n"))
+		lockenv.OuterTokens+"="+strings.Join(append(x.Env.OuterTokens(), render.Joined(tokens, "\n")), "\n"),
+		lockenv.PreviousFailure+"="+x.previousFailure())
 	if x.hasSlots() {
 		variables = append(variables, lockenv.SlotVariable(names, x.guard.Slots()))
 	}
@@ -315,22 +327,4 @@ func (x *execution) lost(killed bool) error {
 	}
 	x.Out.Say("%s", text)
 	return exit.Silent(exit.Lost)
-}
-
-// release returns false if the lock had been lost before.
-func (x *execution) release(ctx context.Context) bool {
-	ctx, cancel := forCleanup(ctx, maxReleaseTime)
-	defer cancel()
-	err := x.guard.Release(ctx)
-	switch {
-	case errors.Is(err, client.ErrLost):
-		x.status.lost(err)
-		x.Out.Say("%s has ended, but the lock had been lost before: %v", x.Command[0], err)
-		return false
-	case err != nil:
-		x.Out.Say("%v", fmt.Errorf("the lock could not be released and stays until its lease ends: %w", err))
-	default:
-		x.status.released()
-	}
-	return true
 }

@@ -33,6 +33,9 @@ type Options struct {
 	WaitForever, Inside, ContinueWhenLost, Verbose, WithParent bool
 	StopSignal                                                 syscall.Signal
 	ExitCodeIfOccupied                                         int
+	// KeepOnFailure is also among ClientOptions. KeepOn is empty if every failure counts for it.
+	KeepOnFailure time.Duration
+	KeepOn        []int
 }
 
 // Host is what Execute needs from the program around it. All fields are required, except for Stdin.

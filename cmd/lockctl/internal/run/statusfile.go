@@ -54,6 +54,9 @@ type statusFile struct {
 	// CommandExitCode is CMD's, ExitCode lockctl's own.
 	CommandExitCode *int `json:"command_exit_code,omitzero"`
 	ExitCode        *int `json:"exit_code,omitzero"`
+	// PreviousFailure is as in CMD's environment. Kept says that --keep-on-failure has kept the lock.
+	PreviousFailure string `json:"previous_failure,omitzero"`
+	Kept            bool   `json:"kept,omitzero"`
 	// Lost says how the lock was lost.
 	Lost string `json:"lost,omitzero"`
 	// MarginMS is how long before the end of the lease CMD had ended.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"lockd/api"
@@ -15,13 +14,6 @@ import (
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/why"
-)
-
-const (
-	// firstNotice is how long "run" waits before it says for whom.
-	firstNotice = 100 * time.Millisecond
-	// noticeInterval is how often it then looks whether that has changed.
-	noticeInterval = 3 * time.Second
 )
 
 // acquire waits for the lock. Without --wait it fails early if the cluster does not answer:
@@ -39,7 +31,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 		ctx, cancel = x.WithTimeout(ctx, wait)
 		defer cancel()
 	}
-	stopNotices := x.showNotices(ctx)
+	stopNotices := why.Notify(ctx, x.sayWaiting, x.notice)
 	guard, err := x.lockNames(ctx, options)
 	stopNotices()
 	refused, ok := errors.AsType[*client.Error](err)
@@ -68,32 +60,6 @@ func (x *execution) lockNames(ctx context.Context, options []client.Option) (*cl
 	return x.cluster.LockAll(ctx, refs, options...)
 }
 
-// showNotices says for whom lockctl waits, and again whenever that has changed, until
-// stop is called.
-func (x *execution) showNotices(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var done sync.WaitGroup
-	done.Go(func() {
-		last := ""
-		for pause := firstNotice; ; pause = noticeInterval {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(pause):
-			}
-			notice, situation := x.notice(ctx)
-			if ctx.Err() == nil && notice != "" && situation != last {
-				last = situation
-				x.sayWaiting("%s", notice)
-			}
-		}
-	})
-	return func() {
-		cancel()
-		done.Wait()
-	}
-}
-
 // sayWaiting says nothing with -E 0, because cron would send a mail from each machine that came
 // second.
 func (x *execution) sayWaiting(format string, args ...any) {
@@ -105,8 +71,6 @@ func (x *execution) sayWaiting(format string, args ...any) {
 // notice says why the lock is not granted yet. The situation is the same as long as
 // only time has passed.
 func (x *execution) notice(ctx context.Context) (text, situation string) {
-	ctx, cancel := context.WithTimeout(ctx, noticeInterval)
-	defer cancel()
 	names := render.Name(render.Wanted(x.Names, x.AnyOf, ", "))
 	own, err := x.cluster.RunGet(ctx, x.RunID, client.Most(1))
 	if err != nil {

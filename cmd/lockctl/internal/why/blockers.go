@@ -61,6 +61,9 @@ func blockerText(run *api.RunState, wanted []string) string {
 			}
 		}
 	}
+	if r := run.Request; r != nil && wentAhead(r.Attributes, r.PromotedBy, r.Reason) != "" {
+		return "run " + run.RunID + " waits, too, and " + wentAhead(r.Attributes, r.PromotedBy, r.Reason)
+	}
 	text := "run " + run.RunID + " waits, too, and came first"
 	if run.Request != nil && render.Client(run.Request.Client) != "" {
 		text += ", " + render.Client(run.Request.Client)

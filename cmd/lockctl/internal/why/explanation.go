@@ -200,6 +200,9 @@ func (e *Explanation) Steps() []Step {
 		{"lockctl history " + name, "see how its last holds ended"},
 	}
 	for _, h := range render.Shown(e.Holders) {
+		if h.Kept {
+			all = append(all, Step{advice.ReleaseCommand(e.Kind, h.RunID, e.Name), "release it, as its user"})
+		}
 		if h.RunID != "" {
 			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), "take it away from " + h.RunID + ", if that is dead"})
 		} else if !h.MinHoldUntil.IsZero() {
@@ -209,6 +212,10 @@ func (e *Explanation) Steps() []Step {
 	if len(e.Waiters) > 0 && e.Waiters[0].Request != 0 {
 		w := e.Waiters[0]
 		all = append(all, Step{advice.RemoveCommand(e.Entry, w, "WHY"), "take " + w.RunID + " out of the queue"})
+	}
+	if last := len(e.Waiters) - 1; last > 0 && e.Waiters[last].Request != 0 {
+		w := e.Waiters[last]
+		all = append(all, Step{advice.PromoteCommand(e.Entry, w, "WHY"), "let " + w.RunID + " go first"})
 	}
 	for _, h := range e.CoveredBy {
 		if h.RunID != "" {

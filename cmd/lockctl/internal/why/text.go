@@ -38,6 +38,7 @@ func (e *Explanation) Text(on render.Screen) string {
 		b.WriteString("\n" + strings.Join(on.Lines(queueTable(render.Shown(e.Waiters))), ""))
 		b.WriteString(moreText(e.WaiterCount))
 	}
+	section("Ahead of the others", e.aheadLines())
 	section("Waiting for a pool", e.poolWaiterLines())
 	section("In the pool", e.poolMemberLines())
 	section("In the way elsewhere", e.elsewhereLines())
@@ -115,8 +116,48 @@ func (e *Explanation) facts(h api.Hold) [][2]string {
 		{"user", h.User}, {"token", fmt.Sprint(h.Token)}, {"slot", render.Slot(h)}, {"limit", render.Limit(h.Limit)},
 		{"host", h.Client.Host}, {"pid", pid}, {"program", h.Client.Name},
 		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + render.Span(h.HeldMS) + " ago)"},
-		{"reason", h.Reason}, {"heard", heard}, {"left", left}, {"waits", waits},
+		{"reason", h.Reason}, {"through", h.Through}, {"kept", keptText(h)}, {"heard", heard}, {"left", left},
+		{"waits", waits},
 	}
+}
+
+// keptText says whether a hold outlasts its job.
+func keptText(h api.Hold) string {
+	switch {
+	case h.Kept:
+		return "its job has ended; its user can release it, and a retry with the same run id takes it over"
+	case h.ToBeKept:
+		return "when its job ends"
+	case h.KeepOnFailure > 0:
+		return "for " + time.Duration(h.KeepOnFailure).String() + " if its job fails"
+	}
+	return ""
+}
+
+// aheadLines says which requests stand before some that came earlier, and why.
+func (e *Explanation) aheadLines() (lines []string) {
+	if e.Lock != nil {
+		for _, w := range e.Lock.WaitingAbove {
+			if why := wentAhead(w.Attributes, w.PromotedBy, w.Reason); why != "" {
+				lines = append(lines, fmt.Sprintf("run %s, for all of %s, %s", w.RunID, w.Ref, why))
+			}
+		}
+	}
+	for i, w := range e.Waiters {
+		why := wentAhead(w.Attributes, w.PromotedBy, w.Reason)
+		if why == "" && slices.ContainsFunc(e.Waiters[i:], func(x api.Wait) bool { return x.Request < w.Request }) {
+			why = "came later, but others wait for what it holds"
+		}
+		if why != "" {
+			lines = append(lines, "run "+w.RunID+" "+why)
+		}
+	}
+	for _, h := range e.Holders {
+		if h.First && !h.Kept && h.RunID != "" && len(e.Waiters) > 0 {
+			lines = append(lines, "run "+h.RunID+", which holds it, went first")
+		}
+	}
+	return lines
 }
 
 // aboveLines describes tree locks above the reference, and requests for them.

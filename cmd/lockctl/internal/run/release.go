@@ -1,0 +1,87 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// A failure is what the cluster is told of a CMD that has not succeeded. It names the program without its
+// arguments, which may be secret.
+type failure struct {
+	text string
+	// counts says that --keep-on does not rule out keeping the lock.
+	counts bool
+}
+
+// failure returns the failure for lockctl's exit code, or nil for 0. A lost lock counts, as an expiry does.
+func (x *execution) failure(code int, what string) *failure {
+	if code == exit.OK {
+		return nil
+	}
+	counts := len(x.KeepOn) == 0 || slices.Contains(x.KeepOn, code) || x.guard.Err() != nil
+	return &failure{filepath.Base(x.Command[0]) + " " + what, counts}
+}
+
+// cause returns the argument of Guard.Fail. f may be nil.
+func (f *failure) cause() error {
+	switch {
+	case f == nil:
+		return nil
+	case f.counts:
+		return errors.New(f.text)
+	}
+	return client.WithoutKeeping(errors.New(f.text))
+}
+
+// previousFailure returns the value of LOCKD_PREVIOUS_FAILURE.
+func (x *execution) previousFailure() string {
+	if p := x.guard.PreviousFailure(); p != nil {
+		return p.Failure
+	}
+	if p := x.guard.Previous(); p != nil {
+		return string(p.End)
+	}
+	return ""
+}
+
+// release returns false if the lock had been lost before. f is nil unless CMD has failed.
+func (x *execution) release(ctx context.Context, f *failure) bool {
+	ctx, cancel := forCleanup(ctx, maxReleaseTime)
+	defer cancel()
+	names, _ := x.grants()
+	err := x.guard.Fail(ctx, f.cause())
+	switch {
+	case errors.Is(err, client.ErrLost):
+		x.status.lost(err)
+		x.Out.Say("%s has ended, but the lock had been lost before: %v", x.Command[0], err)
+		return false
+	case err != nil:
+		x.mustExpire = x.KeepOnFailure > 0 && f != nil && f.counts
+		x.Out.Say("%v", fmt.Errorf("the lock could not be released and stays until its lease ends: %w", err))
+	case x.KeepOnFailure > 0 && f != nil && f.counts:
+		x.status.Kept = true
+		x.Out.Say("%s, so %s is kept for %v. A retry with --run-id %s takes it over, and this releases it: %s",
+			f.text, render.Name(strings.Join(names, ", ")), x.KeepOnFailure, render.Pasteable(x.RunID),
+			advice.ReleaseCommand(x.Kind, x.RunID, names...))
+	default:
+		x.status.released()
+	}
+	return true
+}
+
+// giveUp tells the cluster of the failure after a loss, because the run may still hold some of its names.
+func (x *execution) giveUp(ctx context.Context) {
+	ctx, cancel := forCleanup(ctx, maxCleanupTime)
+	defer cancel()
+	err := x.guard.Fail(ctx, x.failure(exit.Lost, "was ended, because its lock was lost").cause())
+	x.mustExpire = x.KeepOnFailure > 0 && !errors.Is(err, client.ErrLost)
+}

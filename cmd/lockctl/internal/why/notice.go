@@ -1,0 +1,130 @@
+package why
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+const (
+	// firstNotice is how long a command waits before it says for whom.
+	firstNotice = 100 * time.Millisecond
+	// noticeInterval is how often it then looks whether that has changed.
+	noticeInterval = 3 * time.Second
+)
+
+// Notify passes the text of notice to say, and again whenever the situation has changed, until stop is
+// called. The situation is the same as long as only time has passed. An empty text is not passed on.
+func Notify(ctx context.Context, say func(string, ...any), notice func(context.Context) (text, situation string),
+) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var done sync.WaitGroup
+	done.Go(func() {
+		last := ""
+		for pause := firstNotice; ; pause = noticeInterval {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(pause):
+			}
+			reading, cancel := context.WithTimeout(ctx, noticeInterval)
+			text, situation := notice(reading)
+			if cancel(); ctx.Err() == nil && text != "" && situation != last {
+				last = situation
+				say("%s", text)
+			}
+		}
+	})
+	return func() {
+		cancel()
+		done.Wait()
+	}
+}
+
+// HoldNotice is the notice of a "hold" that waits as run. A person who wants to stop work must learn how much
+// of it is going to run before the hold.
+func HoldNotice(ctx context.Context, cluster *client.Client, run string) (text, situation string) {
+	own, err := cluster.RunGet(ctx, run, client.Most(1))
+	if err != nil || own.Request == nil {
+		return "", ""
+	}
+	r := own.Request
+	text = "waiting for " + render.Name(render.Wanted(locks.Requested(r), r.Any, ", "))
+	count, isPart := countAhead(ctx, cluster, r)
+	if count > 0 && wentAhead(r.Attributes, r.PromotedBy, r.Reason) == "" {
+		behind := fmt.Sprintf("%d waiting requests, which run", count)
+		if count == 1 {
+			behind = "1 waiting request, which runs"
+		}
+		if isPart {
+			behind = "at least " + behind
+		}
+		text += ", behind " + behind + " before this hold. To go ahead, start it again with --first"
+	}
+	return text + Blockers(ctx, cluster, r), fmt.Sprint(count, r.BlockedBy, r.Parked)
+}
+
+// countAhead counts the ordinary requests that came before r and are in its way. isPart says that it
+// has not seen all.
+func countAhead(ctx context.Context, cluster *client.Client, r *api.RunRequest) (count int, isPart bool) {
+	ahead := make(map[uint64]bool)
+	for _, want := range r.Refs {
+		add := func(waiters ...api.Wait) {
+			for _, w := range waiters {
+				competes := want.Mode != api.Shared || w.Mode != api.Shared || max(w.Limit, r.Limit) > 1
+				if competes && w.Request < r.Request && !w.Parked {
+					ahead[w.Request] = true
+				}
+			}
+		}
+		state, err := cluster.LockGet(ctx, want.Ref, client.Most(api.MaxListed))
+		if err != nil {
+			return max(len(ahead), int(r.Position)-1), true
+		}
+		add(state.Waiters...)
+		for _, w := range state.WaitingAbove {
+			add(w.Wait)
+		}
+		if isPart = isPart || state.Next != ""; want.Scope == api.Tree {
+			isPart = !addWaitersBelow(ctx, cluster, want.Ref, add) || isPart
+		}
+	}
+	return max(len(ahead), int(r.Position)-1), isPart // nodes of version 0.1.0 do not number requests
+}
+
+// addWaitersBelow calls add for the requests below a reference, and reports whether those are all.
+func addWaitersBelow(ctx context.Context, cluster *client.Client, ref string, add func(...api.Wait)) bool {
+	list, err := cluster.LockList(ctx, client.Page{Prefix: ref + "/", Limit: api.MaxListed})
+	if err != nil {
+		return false
+	}
+	isAll := list.Next == ""
+	for _, l := range list.Locks {
+		add(l.Waiters...)
+		isAll = isAll && len(l.Waiters) == l.WaiterCount
+	}
+	return isAll
+}
+
+// wentAhead says why a request stands before the ordinary ones, or returns "".
+func wentAhead(a api.Attributes, promotedBy *api.BrokenBy, reason string) string {
+	switch {
+	case a.Through != "":
+		return "passes the freeze of " + render.Name(a.Through) + ": " + reason
+	case a.First:
+		return "went first: " + reason
+	case promotedBy == nil:
+		return ""
+	}
+	from := promotedBy.Address
+	if promotedBy.Client != nil {
+		from = render.Client(*promotedBy.Client)
+	}
+	return "was promoted by " + render.By(promotedBy.User, from) + ": " + promotedBy.Reason
+}

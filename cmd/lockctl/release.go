@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+)
+
+func (a *app) releaseCommand() *cli.Command {
+	return &cli.Command{
+		Name: "release", Usage: "release what \"lockctl hold\" holds", ArgsUsage: "REF...",
+		Description: `It releases what you have taken with "lockctl hold" on this machine, what a job of your
+user has kept, or what the run --run-id holds. If a reference cannot be released, the exit
+code is 1, and lockctl says what has happened to each. To release what a script has acquired,
+use "lockctl lock release".
+
+  lockctl release prod`,
+		Flags:        []cli.Flag{&cli.StringFlag{Name: "run-id", DefaultText: "yours on this machine", Usage: "`ID` of the run that holds it"}},
+		BashComplete: a.complete(completeNames(locks.Reference)),
+		Action:       a.request(1, api.MaxRefs, a.release),
+	}
+}
+
+func (a *app) release(ctx context.Context, r *request) error {
+	runs := make(map[string][]api.LockGive)
+	own := a.rememberedRuns()
+	for _, ref := range r.args {
+		run := r.String("run-id")
+		if run == "" {
+			var err error
+			if run, err = holderAmong(ctx, r.cluster, own, ref); err != nil {
+				return err
+			}
+		}
+		runs[run] = append(runs[run], api.LockGive{Ref: ref})
+	}
+	var sorted []runRefs
+	for _, run := range slices.Sorted(maps.Keys(runs)) {
+		sorted = append(sorted, runRefs{run, runs[run]})
+	}
+	return a.releaseLocks(ctx, r, sorted, func(run string) {
+		if !slices.Contains(own, run) {
+			return
+		}
+		if state, err := r.cluster.RunGet(ctx, run); err == nil && len(state.Holds) == 0 {
+			a.forgetRun(run)
+		}
+	})
+}
+
+// holderAmong returns the run in own that holds ref, or else a run whose hold on it was kept. If there is
+// none, it returns a run whose release is refused with the name of the holder.
+func holderAmong(ctx context.Context, cluster *client.Client, own []string, ref string) (string, error) {
+	state, err := cluster.LockGet(ctx, ref)
+	if errors.Is(err, client.ErrForbidden) { // a user who has lost the rule can still read the own runs
+		isRef := func(h api.NamedHold) bool { return h.Ref == locks.Clean(ref) }
+		for _, run := range own {
+			if state, err := cluster.RunGet(ctx, run); err == nil && slices.ContainsFunc(state.Holds, isRef) {
+				return run, nil
+			}
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	for _, h := range state.Holders {
+		if slices.Contains(own, h.RunID) {
+			return h.RunID, nil
+		}
+	}
+	if i := slices.IndexFunc(state.Holders, func(h api.Hold) bool { return h.Kept }); i >= 0 {
+		return state.Holders[i].RunID, nil
+	}
+	return userAtHost(), nil
+}
