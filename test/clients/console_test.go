@@ -23,6 +23,8 @@ type options map[string]any
 //	refs     asks Lock for its slot, references and their slots: "slot 1 of a=1 b=0"
 //	enter    runs a block under Lock, which prints "inside" first: "released"
 //	release  releases Lock: "released"
+//	fail     runs a block under a new lock, which fails with a long text of several lines: "thrown"
+//	previous asks Lock for the failure of the last holder: "previous RUN FAILURE"
 //	close    closes Client: "closed"
 //	holders  queries the first of Names: "holders RUN,TOKEN,REASON,PROGRAM,HOST,PID;..."
 //	churn    locks and releases with each of Count new clients, and closes none: "released"

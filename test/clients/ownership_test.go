@@ -194,7 +194,7 @@ func cancelsUpgrade(x *trial) {
 
 // worksAtLevel1 has a proxy refuse the fields that need level 2.
 func worksAtLevel1(x *trial) {
-	newField := regexp.MustCompile(`"(withdraw|limit|any)"`)
+	newField := regexp.MustCompile(`"(withdraw|limit|any|failure|keep_on_failure)"`)
 	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // the node refuses a part
 		body = newField.ReplaceAll(body, []byte(`"unknown"`))
@@ -217,6 +217,10 @@ func worksAtLevel1(x *trial) {
 
 	d.do(step{Do: "lock", Names: []any{"one"}, Options: options{"limit": 1}}).want("held .*")
 	d.do(step{Do: "lock", Names: pool, Options: options{"any": 1}}).want("refused invalid_request .*")
+	keeping := options{"keep_on_failure": 60, "limit": 2}
+	d.do(step{Do: "lock", Names: []any{"kept"}, Options: keeping}).want("refused invalid_request .*")
+	d.do(step{Do: "fail", Names: []any{"failed"}}).want("thrown")
+	x.must(x.occupy("failed", client.NoWait()).Release(x.Context()))
 	limited := step{Do: "lock", Names: []any{"two"}, Options: options{"limit": 2, "wait": 0}}
 	if x.language == "Python" { // the other two ignored a limit in version 0.1.0
 		d.do(limited).want("refused invalid_request .*")

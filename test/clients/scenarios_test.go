@@ -35,6 +35,8 @@ var scenarios = []struct {
 	{name: "locks any free references of a pool", run: locksFromPool},
 	{name: "leaves nothing of a cancelled wait for a pool", run: cancelsPoolRequest},
 	{name: "does not queue again after its removal", run: staysRemoved},
+	{name: "goes first, and passes a freeze", run: goesFirstAndThrough},
+	{name: "tells of a failure, and keeps the lock after it", run: tellsAndKeepsFailures},
 	{name: "releases after an error or a cancelled wait", run: alwaysReleases},
 	{name: "keeps a lock beyond its TTL, until it dies", run: keepsAlive},
 	{name: "reports a break, a move and a closed session at once", run: reportsLosses},

@@ -50,6 +50,11 @@ class AsyncLock(_BaseLock):
         await self._end(False)
         self._raise_if_lost()
 
+    async def fail(self, why: str | BaseException) -> None:
+        """Is `release` for work that has failed. An `async with` statement does this for an exception."""
+        self._note_failure(why)
+        await self.release()
+
     async def __aenter__(self) -> AsyncLock:
         self._enter_once(object())
         self._task = asyncio.current_task()
@@ -69,6 +74,7 @@ class AsyncLock(_BaseLock):
         is_own_cancel = self._has_cancelled and isinstance(error, asyncio.CancelledError)
         if sys.version_info >= (3, 11) and self._has_cancelled and task:
             is_own_cancel &= task.uncancel() <= self._earlier_cancels  # else another cancellation goes on
+        self._note_failure(error)
         await self._end(kind is not None, waits=kind is not GeneratorExit)
         if is_own_cancel:
             raise self._claim.loss()

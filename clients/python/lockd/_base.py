@@ -9,7 +9,7 @@ from typing import Any, Callable, Generic, Sequence, TypeVar
 from ._cluster import Cluster
 from ._core import CLOSED, Core
 from ._errors import Error, LockLost
-from ._options import Request, check_settings, for_key, for_refs
+from ._options import Request, check_settings, failure_of, for_key, for_refs
 from ._session import Claim
 from ._worker import out_of_signals_reach
 
@@ -39,30 +39,38 @@ class _BaseClient(Generic[L]):
 
     def lock(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
              reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
-             limit: int | None = None, any: int | None = None) -> L:
+             limit: int | None = None, any: int | None = None,
+             first: bool = False, through: str = "", keep_on_failure: float = 0) -> L:
         """Locks all references, such as "prod/db", or none. docs/CLIENTS.md describes the options.
 
         limit: how many runs may hold each reference. The lock's `slot` tells them apart.
         any: locks only that many of the references, whichever are free. The lock's `refs` says which.
+        first: goes ahead of the waiting requests. It needs a reason and the rule break.
+        through: passes the freeze of that reference. It needs a reason, and the rule break unless the freeze is yours.
+        keep_on_failure: keeps the lock for that long if an exception leaves its block, or its session expires.
 
         It waits without end, or for `wait`. It raises Refused or Unavailable, and then nothing stays
         locked or queued. That also holds for a cancelled task and the exception of a signal handler.
         """
-        return self._acquire(for_refs(refs, shared, tree, limit, any, wait, reason, run_id, latest, min_hold))
+        return self._acquire(for_refs(refs, shared, tree, limit, any, through, wait, reason, run_id, latest, min_hold,
+                                      first, keep_on_failure))
 
     def lock_key(self, key: str, *, limit: int = 1, wait: float | None = None,
-                 reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0) -> L:
+                 reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
+                 first: bool = False, keep_on_failure: float = 0) -> L:
         """Locks a key, which up to `limit` runs may hold. It waits and fails like `lock`."""
-        return self._acquire(for_key(key, limit, wait, reason, run_id, latest, min_hold))
+        return self._acquire(for_key(key, limit, wait, reason, run_id, latest, min_hold, first, keep_on_failure))
 
     def locked(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
                reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
-               limit: int | None = None) -> Callable[[F], F]:
+               limit: int | None = None,
+               first: bool = False, through: str = "", keep_on_failure: float = 0) -> Callable[[F], F]:
         """Returns a decorator that holds the lock during each call of a function.
 
         The options are those of `lock`, except `any`: the function could not tell which references it has.
         """
-        request = for_refs(refs, shared, tree, limit, None, wait, reason, run_id, latest, min_hold)
+        request = for_refs(refs, shared, tree, limit, None, through, wait, reason, run_id, latest, min_hold,
+                           first, keep_on_failure)
         return lambda function: self._decorate(function, request)
 
     @abstractmethod
@@ -96,12 +104,14 @@ class _BaseLock:
     """The slot of each name."""
     previous: dict[str, str] | None
     """The last holder, if its hold expired or was broken. It may have left its work half done."""
+    previous_failure: dict[str, str] | None
+    """The last holder's "run_id" and "failure", if its work has failed."""
 
     def __init__(self, core: Core, claim: Claim) -> None:
         self.run_id, self.tokens, self.slots = claim.run_id, dict(claim.tokens), dict(claim.slots)
         self.refs = sorted(claim.tokens) if claim.request.kind == "ref" else []
         self.slot = self.slots[min(self.slots)]
-        self.previous = claim.previous
+        self.previous, self.previous_failure = claim.previous, claim.previous_failure
         self._core, self._claim = core, claim
         self._block: dict[None, object] = {}  # the one block that this lock serves
 
@@ -130,6 +140,12 @@ class _BaseLock:
         if not self._belongs_to(block):
             self.check()
             raise Error("this lock is in use by another block; call client.lock() for each block")
+
+    def _note_failure(self, error: object) -> None:
+        """Has the release tell of an exception or a text, unless the release has begun."""
+        if error is not None and not self._claim.is_released:
+            self._claim.failure = "failed"  # a signal handler may raise in the next line
+            self._claim.failure = failure_of(error)
 
     def _begin_release(self) -> bool:
         """Marks the lock as released, and reports whether the worker has anything to do."""

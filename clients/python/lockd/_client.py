@@ -38,6 +38,11 @@ class Lock(_BaseLock):
         """Releases the lock. It raises LockLost if the lock was not held until now."""
         self.__exit__(None, None, None)
 
+    def fail(self, why: str | BaseException) -> None:
+        """Is `release` for work that has failed. A `with` statement does this for an exception."""
+        self._note_failure(why)
+        self.release()
+
     def __enter__(self) -> Lock:
         block: list[None] = []  # a call of object() would give a signal handler its turn before the try
         try:
@@ -51,6 +56,7 @@ class Lock(_BaseLock):
 
     def __exit__(self, kind: object, error: object, traceback: object) -> None:
         try:
+            self._note_failure(error)
             self._end(kind is not None)
         except BaseException:  # a signal handler may have raised before the release was handed over
             self._end(True, waits=False)

@@ -173,6 +173,7 @@ class Core:
         grants = answer.get("locks", [answer])
         note_grant(claim, grants)
         claim.previous = next((grant["previous"] for grant in grants if "previous" in grant), None)
+        claim.previous_failure = next((each["previous_failure"] for each in grants if "previous_failure" in each), None)
         if claim.is_in_doubt:
             await session.audit([claim], Limit(RELEASE_WAIT, RELEASE_WAIT))
         await self._displace_rivals(claim)

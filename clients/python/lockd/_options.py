@@ -8,6 +8,7 @@ import os
 import posixpath
 import re
 import unicodedata
+from contextlib import suppress
 from decimal import Decimal
 from typing import Any, Collection, NamedTuple, NoReturn, Sequence
 
@@ -15,6 +16,8 @@ from ._errors import Invalid, InvalidType
 
 DAY = 24 * 3600.0  # the longest TTL, min_hold and wait that the cluster accepts
 MAX_LOCK_DELAY = 60.0
+MAX_KEEP = 365 * DAY
+MAX_FAILURE_BYTES = 256
 MAX_LIMIT = 10_000
 MAX_REFS = 64
 TIMEOUT = 30.0  # the default of a client's timeout
@@ -111,7 +114,7 @@ def check_settings(addresses: object, credentials: object, ttl: float, lock_dela
     return Settings(seconds("ttl", ttl, 1, DAY), seconds("lock_delay", lock_delay, 0, MAX_LOCK_DELAY), *limits)
 
 
-def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, any_of: int | None,
+def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, any_of: int | None, through: str,
              *common: Any) -> Request:
     if not 1 <= len(refs) <= MAX_REFS:
         refuse("refs", f"1 to {MAX_REFS} names", len(refs))
@@ -125,6 +128,7 @@ def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, a
     names = tuple(dict.fromkeys(map(canonical, refs)))
     if any_of is not None:
         fields["any"] = count("any", any_of, len(names), " (the number of different references)")
+    fields["through"] = "" if through is None else text("through", through)
     return new_request("ref", names, fields, *common)
 
 
@@ -134,9 +138,22 @@ def for_key(key: str, limit: int | None, *common: Any) -> Request:
 
 
 def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait: float | None, reason: str | None,
-                run_id: str | None, latest: bool, min_hold: float) -> Request:
+                run_id: str | None, latest: bool, min_hold: float, first: bool, keep_on_failure: float) -> Request:
     """Adds the options that keys and references have in common."""
     fields["reason"] = "" if reason is None else text("reason", reason)
     fields["min_hold"] = duration(seconds("min_hold", min_hold, 0, DAY))
+    fields["first"] = flag("first", first)
+    if keep_on_failure:
+        fields["keep_on_failure"] = duration(seconds("keep_on_failure", keep_on_failure, 1, MAX_KEEP))
     return Request(kind, names, fields, math.inf if wait is None else seconds("wait", wait),
                    "" if run_id is None else text("run_id", run_id), flag("latest", latest))
+
+
+def failure_of(error: object) -> str:
+    """Returns what the cluster is told of an exception or a text. It is empty if the work is done."""
+    if error is None or isinstance(error, GeneratorExit) or isinstance(error, SystemExit) and not error.code:
+        return ""
+    words = [type(error).__name__] if isinstance(error, BaseException) else []
+    with suppress(Exception):  # str runs the program's own code
+        words.append(" ".join("".join(c if c.isprintable() else " " for c in str(error)[:MAX_FAILURE_BYTES]).split()))
+    return ": ".join(filter(None, words)).encode()[:MAX_FAILURE_BYTES].decode(errors="ignore") or "failed"

@@ -41,6 +41,8 @@ class Claim:
         self.tokens: dict[str, int] = {}
         self.slots: dict[str, int] = {}
         self.previous: dict[str, str] | None = None
+        self.previous_failure: dict[str, str] | None = None
+        self.failure = ""  # of the work, for the release
         self.is_in_doubt = False  # the grant may be out of date when it arrives
         self.why_lost = ""
         self.is_released = False
@@ -330,6 +332,7 @@ class Session:
         gives = [{claim.request.kind: name, "token": token} if token else {claim.request.kind: name}
                  for name, token in holds]
         body: dict[str, Any] = {**(gives[0] if len(gives) == 1 else {"refs": gives}), "run_id": claim.run_id}
+        body["failure"] = claim.failure
         gives_up = claim.abandoned_seq()
         limit, failure = self._cleanup_limit(), None
         while not self._has_expired():
@@ -338,6 +341,8 @@ class Session:
                                         is_cleanup=True))
                 return True
             except Error as error:
+                if isinstance(error, Refused) and error.code == "invalid_request" and body.pop("failure", ""):
+                    continue  # the cluster is below level 3
                 if isinstance(error, Refused) and error.problem.get("status") in (400, 404, 409):
                     return False
                 failure = error

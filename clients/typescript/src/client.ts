@@ -55,6 +55,23 @@ export class Client {
     return this.#call("lock", options, (signal) => this.#acquireRefs(refs, options, signal));
   }
 
+  /**
+   * Is lock for the time of work, whose result it returns. If work throws, the lock is released with that
+   * failure, as by Lock.fail, and the error goes on.
+   */
+  async withLock<T>(refs: string | string[], options: LockOptions, work: (lock: Lock) => T): Promise<Awaited<T>> {
+    const lock = await this.lock(refs, options);
+    let result: Awaited<T>;
+    try {
+      result = await work(lock);
+    } catch (error) {
+      await lock.fail(error).catch(() => {}); // the error of the work says more than a loss
+      throw error;
+    }
+    await lock.release();
+    return result;
+  }
+
   /** Locks a key, which up to options.limit runs may hold. It waits and fails like lock. */
   lockKey(key: string, options: KeyOptions = {}): Promise<Lock> {
     return this.#call("lockKey", options, (signal) => {
@@ -135,7 +152,8 @@ export class Client {
     try {
       return await this.#acquire(fields, options, signal);
     } catch (error) {
-      if (!fields.limit || fields.any || !isRefused(error, "invalid_request")) throw error;
+      const needsMore = fields.any || fields.through || options.first || options.keepOnFailureMs;
+      if (!fields.limit || needsMore || !isRefused(error, "invalid_request")) throw error;
     }
     // That refusal has no code of its own. Only the next answer shows whether the limit was its cause.
     const warn = () => warnOnce("level", LIMIT_IGNORED);
@@ -150,7 +168,7 @@ export class Client {
   }
 
   async #acquire(names: Json, options: AcquireOptions, signal: AbortSignal): Promise<Lock> {
-    const { waitMs = Infinity, reason, runId, latest, minHoldMs } = options;
+    const { waitMs = Infinity, reason, runId, latest, minHoldMs, first, keepOnFailureMs } = options;
     const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
     for (;;) {
       const session = await Session.open(this.#cluster, this.#newSession, deadline, signal);
@@ -164,6 +182,8 @@ export class Client {
           wait: duration(Math.min(left, DAY_MS)),
           latest: (latest && left > 0) || undefined,
           min_hold: duration(minHoldMs),
+          first: Boolean(first) || undefined,
+          keep_on_failure: duration(keepOnFailureMs),
         };
         await lock.acquire(fields, waitEnd, deadline, signal);
         return lock;

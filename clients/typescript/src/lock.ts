@@ -1,6 +1,7 @@
 // Each lock has a session of its own. Closing it ends the hold, the waiting request and any late copy of it.
 import { clearTimeout, setTimeout } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { inspect } from "node:util";
 import { inForeground, now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { Deadline } from "./deadline.js";
@@ -29,6 +30,16 @@ const isCompiledUsing = (stack = "") => /\b(__addDisposableResource|__using)\b/.
 
 const USING_ADVICE = 'a release must be awaited: write "await using lock = await client.lock(...)"';
 
+const MAX_FAILURE_BYTES = 256;
+
+/** Returns a text that the cluster accepts as a failure. */
+function failureText(error: unknown): string {
+  const text = typeof error === "string" ? error : error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
+  const bytes = new Uint8Array(MAX_FAILURE_BYTES);
+  const { written } = new TextEncoder().encodeInto(text.replace(/[\p{Cc}\s]+/gu, " ").trim(), bytes);
+  return new TextDecoder().decode(bytes.subarray(0, written)) || "failed";
+}
+
 /** A lock that Client has acquired. Declare it with `await using`, or call release. */
 export class Lock {
   readonly runId: string;
@@ -42,6 +53,8 @@ export class Lock {
   readonly slots = new Map<string, number>();
   /** The last holder, if its hold expired or was broken. It may have left its work half done. */
   previous?: { run_id: string; end: string };
+  /** The last holder, if its work has failed. */
+  previousFailure?: { run_id: string; failure: string };
 
   readonly #cluster: Cluster;
   /** It is renewed beyond #work if one of several names is broken, and during the release. */
@@ -54,6 +67,8 @@ export class Lock {
   readonly #onEnd: (lock: Lock) => void;
   #unwatch?: () => void;
   #loss?: LockLost;
+  #failure?: string;
+  #keepsOnFailure = false;
   #hasThrown = false;
   #isEntered = false;
   #ended?: Promise<void>;
@@ -109,6 +124,15 @@ export class Lock {
   }
 
   /**
+   * Is release for work that has failed. The history of the lock and its next holder get the text of the error,
+   * so it must contain no secret. A lock with keepOnFailureMs is kept.
+   */
+  fail(error: unknown): Promise<void> {
+    if (!this.#ended) this.#failure = failureText(error);
+    return this.release();
+  }
+
+  /**
    * @internal Without this, a plain `using` would throw and keep the lock. Node.js's own `using` cannot be
    * told from a library that inspects the lock, so its block runs, and the release follows in the background.
    */
@@ -119,6 +143,7 @@ export class Lock {
     }
     return () => {
       this.#session.hasLease();
+      this.#leaveBlock();
       void this.end();
       process.emitWarning(`lockd: ${USING_ADVICE}`);
       if (this.#loss && !this.#hasThrown) throw this.#loss;
@@ -139,7 +164,12 @@ export class Lock {
     this.#isEntered = true;
   }
 
+  #leaveBlock(): void {
+    if (this.#keepsOnFailure && !this.#ended) this.#failure = "its block ended without lock.release()";
+  }
+
   #dispose(): Promise<void> {
+    this.#leaveBlock();
     return this.#hasThrown ? this.end() : this.release();
   }
 
@@ -166,6 +196,7 @@ export class Lock {
       else await settleGrant(this.#claim);
       this.check();
       if (this.#claim.isContested) cancel.throwIfAborted();
+      this.#keepsOnFailure = Boolean(fields.keep_on_failure);
       this.#hold(answer);
     } catch (error) {
       const isFinal = !isOverdue && error instanceof Refused && FINAL_CODES.includes(error.code) &&
@@ -183,6 +214,7 @@ export class Lock {
       this.slots.set(grant.ref ?? grant.key, grant.slot ?? 0);
       if (grant.ref) this.refs.push(grant.ref);
       this.previous ??= grant.previous;
+      this.previousFailure ??= grant.previous_failure;
     }
     [this.slot] = this.slots.values();
     this.#unwatch = watchLock(this.#cluster, this.#session.id, this);
@@ -242,7 +274,13 @@ export class Lock {
       const names = gives.length === 1 ? gives[0] : { refs: gives };
       const body = { ...names, run_id: this.runId, session: this.#session.id, seq: 3 };
       const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
-      await inForeground(this.#cluster.call("POST", this.#path + "/release", body, options))
+      const send = (body: Json) => this.#cluster.call("POST", this.#path + "/release", body, options);
+      const failure = this.#failure ?? (this.#keepsOnFailure && this.#loss ? failureText(this.#loss) : undefined);
+      const sending = send({ ...body, failure }).catch((error) => {
+        if (failure && isRefused(error, "invalid_request")) return send(body); // the cluster is below level 3
+        throw error;
+      });
+      await inForeground(sending)
         .catch((error) => (isRefused(error, "not_held", "session_not_found") ? this.#noteLoss() : unlessRefused(error)))
         .finally(() => this.#session.stopRenewing());
       onProgress();

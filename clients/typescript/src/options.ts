@@ -37,6 +37,13 @@ export interface AcquireOptions {
   latest?: boolean;
   /** Keeps the lock closed for so long after the grant, even if it is released (rule 20). */
   minHoldMs?: number;
+  /** Goes ahead of the waiting requests (rule 23). It needs a reason and the rule break. */
+  first?: boolean;
+  /**
+   * Keeps the lock for so long after Lock.fail, or after its session has expired (rule 24). `await using` cannot
+   * see an exception, so such a lock counts as failed unless its block calls release. withLock sees exceptions.
+   */
+  keepOnFailureMs?: number;
 }
 
 export interface LockOptions extends AcquireOptions {
@@ -51,6 +58,8 @@ export interface LockOptions extends AcquireOptions {
   limit?: number;
   /** Locks only that many of the references, whichever are free. Lock.refs says which. */
   any?: number;
+  /** Passes the freeze of this reference (rule 25). It needs a reason, and the rule break unless the freeze is yours. */
+  through?: string;
 }
 
 export interface KeyOptions extends AcquireOptions {
@@ -106,10 +115,12 @@ const acquire: Rules<AcquireOptions> = {
   runId: text(128),
   latest: flag,
   minHoldMs: milliseconds(0, DAY_MS),
+  first: flag,
+  keepOnFailureMs: milliseconds(1000, 365 * DAY_MS),
 };
 
 const lock: Rules<LockOptions> = {
-  ...acquire, shared: flag, tree: flag, any: count(MAX_REFS),
+  ...acquire, shared: flag, tree: flag, any: count(MAX_REFS), through: text(512),
   limit: count(MAX_LIMIT, 0), // version 0.1.0 accepted 0, which means no limit
 };
 
@@ -229,5 +240,5 @@ export function refFields(refs: string | readonly string[], options: LockOptions
   // Limit 1 is a plain lock, which a cluster at level 1 grants, too.
   const limit = options.limit && options.limit > 1 ? options.limit : undefined;
   const [mode, scope] = [options.shared || limit ? "shared" : "exclusive", options.tree ? "tree" : "node"];
-  return { refs: all.map((ref) => ({ ref, mode, scope })), limit, any };
+  return { refs: all.map((ref) => ({ ref, mode, scope })), limit, any, through: options.through || undefined };
 }

@@ -132,6 +132,9 @@ type step struct {
 		Reason       string
 		Run          string  `json:"run_id"`
 		MinHold      float64 `json:"min_hold"`
+		First        bool
+		Through      string
+		Keep         float64 `json:"keep_on_failure"`
 	}
 }
 
@@ -157,6 +160,10 @@ func (s step) take(ctx context.Context, c *client.Client, number int) (*client.G
 	if o.Tree {
 		options = append(options, client.Tree())
 	}
+	if o.First {
+		options = append(options, client.First())
+	}
+	options = append(options, client.Through(o.Through), client.KeepOnFailure(seconds(o.Keep)))
 	if o.Wait != nil {
 		options = append(options, client.Wait(seconds(*o.Wait)))
 	}
@@ -222,7 +229,7 @@ func (c *console) run(ctx context.Context) {
 
 func (c *console) do(ctx context.Context, s step) (string, error) {
 	switch s.Do {
-	case "check", "refs", "enter", "release":
+	case "check", "refs", "enter", "release", "previous":
 		guard, _ := c.guards.Load(s.Lock)
 		return useGuard(ctx, guard.(*client.Guard), s.Do)
 	case "join":
@@ -255,6 +262,12 @@ func (c *console) do(ctx context.Context, s step) (string, error) {
 			go func() { ended <- outcome(c.lock(ctx, own, s, number)) }()
 		}
 		return "started", nil
+	case "fail":
+		guard, err := s.take(ctx, own, 0)
+		if err != nil {
+			return "", err
+		}
+		return "thrown", guard.Fail(ctx, errors.New("no space\n\tleft "+strings.Repeat("é", 300)))
 	case "close":
 		return "closed", own.Close(ctx)
 	case "holders":
@@ -287,6 +300,8 @@ func (c *console) join() string {
 
 func useGuard(ctx context.Context, guard *client.Guard, do string) (string, error) {
 	switch do {
+	case "previous":
+		return "previous " + guard.PreviousFailure().RunID + " " + guard.PreviousFailure().Failure, nil
 	case "check":
 		if err := guard.Err(); err != nil {
 			return "", fmt.Errorf("%w: %w", client.ErrLost, err)

@@ -51,6 +51,7 @@ const locks = new Map<string, Lock>();
 const started: Promise<string>[] = [];
 const spellings: Record<string, string> = {
   wait: "waitMs", min_hold: "minHoldMs", ttl: "ttlMs", lock_delay: "lockDelayMs", timeout: "timeoutMs", run_id: "runId",
+  keep_on_failure: "keepOnFailureMs",
 };
 
 /** Translates Python's names and seconds. A name that begins with "=" is passed on as it is. */
@@ -118,6 +119,17 @@ const steps = {
   async release(step: Step): Promise<string> {
     await locks.get(step.Lock)!.release();
     return "released";
+  },
+  async fail(step: Step): Promise<string> {
+    const failure = new Error("no space\n\tleft " + "é".repeat(300));
+    return clientOf(step).withLock(step.Names, values(step.Options), () => Promise.reject(failure)).catch((error) => {
+      if (error !== failure) throw error;
+      return "thrown";
+    });
+  },
+  async previous(step: Step): Promise<string> {
+    const { run_id, failure } = locks.get(step.Lock)!.previousFailure!;
+    return `previous ${run_id} ${failure}`;
   },
   async close(step: Step): Promise<string> {
     await (clientOf(step) as any).close();

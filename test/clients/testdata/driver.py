@@ -135,6 +135,16 @@ class Console:
         self.locks[step["Lock"]].release()
         return "released"
 
+    def fail(self, step: Step) -> str:
+        try:
+            with self.take(self.client(step), step, 0):
+                raise OSError("no space\n\tleft " + "é" * 300)
+        except OSError:
+            return "thrown"
+
+    def previous(self, step: Step) -> str:
+        return "previous {run_id} {failure}".format_map(self.locks[step["Lock"]].previous_failure or {})
+
     def close(self, step: Step) -> str:
         self.client(step).close()
         return "closed"
