@@ -1,5 +1,6 @@
-// The dialogs that take something from another run: a hold, or a place in the queue. Each keeps the token
-// or the request number that it has shown, whatever happens meanwhile, so that it cannot hit the next one.
+// The dialogs for the locks of other runs: take a hold or a place in the queue away, or promote a request. Each
+// keeps the token or the request number that it has shown, whatever happens meanwhile, so that it cannot hit
+// the next one.
 
 import { get, pathOf, send } from "./api.js";
 import { ask, reasonField } from "./dialog.js";
@@ -31,10 +32,7 @@ export async function askToBreak(name, hold, state, below) {
 export function askToRemove(name, wait) {
   ask({
     title: ["Take this request out of the queue of ", path(nameText(name)), "?"],
-    facts: h("dl", {},
-      fact("Waiter", holder(wait)),
-      wait.reason && fact("Reason", text(wait.reason)),
-      fact("Waiting for", duration(wait.waited_ms)),
+    facts: h("dl", {}, waitInBrief(wait),
       fact("Its owner", "is refused with your reason. The request leaves all its queues. The run keeps its holds.")),
     fields: reasonField("Your reason, for the waiter"),
     confirm: "Take it out", isDangerous: true, gone: "This request was granted or has left the queue meanwhile.",
@@ -44,6 +42,26 @@ export function askToRemove(name, wait) {
     },
   });
 }
+
+export function askToPromote(name, wait) {
+  ask({
+    title: ["Let this request go first at ", path(nameText(name)), "?"],
+    facts: h("dl", {}, waitInBrief(wait),
+      fact("It passes", "all ordinary requests, and none that went first before it. No hold ends.")),
+    fields: reasonField("Your reason, for the other waiters"),
+    confirm: "Let it go first", gone: "This request was granted or has left the queue meanwhile.",
+    async act({ reason }) {
+      await send("POST", "promote", { ...name, request: wait.request, reason });
+      return `The request of ${wait.run_id} goes first.`;
+    },
+  });
+}
+
+const waitInBrief = (wait) => [
+  fact("Waiter", holder(wait)),
+  wait.reason && fact("Reason", text(wait.reason)),
+  fact("Waiting for", duration(wait.waited_ms)),
+];
 
 export const holdInBrief = (hold) => [
   fact("Holder", holder(hold)),

@@ -47,3 +47,8 @@ export function choiceField(name, label, choices, chosen) {
   return [h("label", { for: id }, label), h("select", { id, name },
     choices.map(([value, shown]) => h("option", { value, selected: value === chosen && "" }, shown)))];
 }
+
+export function checkField(name, label, isChecked) {
+  const id = `action-${name}`;
+  return h("label", { for: id, class: "check" }, h("input", { id, name, type: "checkbox", checked: isChecked && "" }), label);
+}

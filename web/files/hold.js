@@ -1,11 +1,11 @@
-// The dialogs for the user's own locks: hold a tree, stop waiting for it, and release it.
+// The dialogs for the user's own locks: hold a tree, stop waiting for it, move its end, and release it.
 
 import { linkToLock } from "./address.js";
-import { send } from "./api.js";
+import { pathOf, send } from "./api.js";
 import { holdInBrief } from "./break.js";
-import { ask, choiceField, reasonField, textField } from "./dialog.js";
+import { ask, checkField, choiceField, reasonField, textField } from "./dialog.js";
 import { h } from "./dom.js";
-import { path } from "./format.js";
+import { endOf, fact, nameText, path } from "./format.js";
 
 const runPrefix = "page-";
 // The request has a private session that no client renews, so that it keeps its place when the tab closes.
@@ -17,6 +17,8 @@ const ends = [
 
 // hasLevel2 reports whether the cluster takes hold_for, withdraw and the break of a request.
 export const hasLevel2 = (status) => status.level >= 2;
+// hasLevel3 reports whether it takes first, promote and extend.
+export const hasLevel3 = (status) => status.level >= 3;
 
 export const mayHoldSomeTree = (access) =>
   Boolean(access?.allow.some((rule) => /^(admin$|(lock|break) (?!key:))/.test(rule)));
@@ -24,12 +26,13 @@ export const mayHoldSomeTree = (access) =>
 const isOwn = (record, access) => (record.user ?? "nobody") === access?.user;
 
 // mayRelease accepts only persistent holds. A hold with a session has a program that releases it.
-export const mayRelease = (hold, access) => Boolean(hold.scope) && !hold.session && isOwn(hold, access);
+export const mayRelease = (hold, access) => Boolean(hold.scope || hold.kept) && !hold.session && isOwn(hold, access);
 
 // mayWithdraw accepts only requests that the page has made. A program would queue again.
 export const mayWithdraw = (request, access) => request.run_id.startsWith(runPrefix) && isOwn(request, access);
 
-export function askToHold(name, status) {
+export function askToHold(name, status, access) {
+  const mayGoFirst = hasLevel3(status) && Boolean(access?.allow.some((rule) => /^(admin$|break (?!key:))/.test(rule)));
   // The run id stays while the dialog is open, so that a second try after a lost response gets the same hold.
   const run_id = runPrefix + crypto.getRandomValues(new BigUint64Array(1))[0].toString(36);
   ask({
@@ -42,11 +45,15 @@ export function askToHold(name, status) {
       reasonField("Your reason, for those who want the lock", Boolean(name)),
       hasLevel2(status) ? choiceField("end", "It ends by itself after", ends, "2h")
         : h("p", {}, "It stays until it is released. An end needs ", h("code", {}, "lockctl upgrade finish"), "."),
+      mayGoFirst ? checkField("first", "Go first, so that the requests that already wait do not run before it", true)
+        : h("p", { class: "warn" }, "Requests that already wait still run before it. Going first needs ",
+          hasLevel3(status) ? ["the rule ", h("code", {}, "break")] : h("code", {}, "lockctl upgrade finish"), "."),
     ],
     confirm: "Hold it",
-    async act({ ref, reason, end }) {
+    async act({ ref, reason, end, first }) {
       const { result } = await send("POST", "locks/acquire", {
         ref, scope: "tree", run_id, reason, persistent: true, hold_for: end || undefined, wait, ttl, poll: "0s",
+        first: Boolean(first) || undefined,
       });
       location.hash = linkToLock({ ref });
       return result === "queued" ? `Your request for ${ref} waits.` : `You hold ${ref} and all below.`;
@@ -54,14 +61,28 @@ export function askToHold(name, status) {
   });
 }
 
-export function askToRelease({ ref }, hold) {
+export function askToRelease(name, hold) {
   ask({
-    title: ["Release ", path(ref), "?"],
+    title: ["Release ", path(nameText(name)), "?"],
     facts: h("dl", {}, holdInBrief(hold)),
     confirm: "Release it", gone: "This hold has ended meanwhile.",
     async act() {
-      await send("POST", "locks/release", { ref, run_id: hold.run_id, token: hold.token });
-      return `${ref} was released.`;
+      await send("POST", `${pathOf(name)}/release`, { ...name, run_id: hold.run_id, token: hold.token });
+      return `${nameText(name)} was released.`;
+    },
+  });
+}
+
+export function askToExtend({ ref }, hold) {
+  ask({
+    title: ["Move the end of ", path(ref)],
+    facts: h("dl", {}, holdInBrief(hold), fact("Ends", hold.ends_at ? endOf(hold) : "when it is released")),
+    fields: choiceField("end", "From now, it ends by itself after", ends, "2h"),
+    confirm: "Move it", gone: "This hold has ended meanwhile.",
+    async act({ end }) {
+      const { run_id, mode, scope } = hold;
+      await send("POST", "locks/acquire", { ref, mode, scope, run_id, extend: true, hold_for: end || undefined });
+      return `${ref} has a new end.`;
     },
   });
 }

@@ -2,14 +2,16 @@
 
 import { address, link, linkToLock } from "./address.js";
 import { get, pathOf } from "./api.js";
-import { askToBreak, askToRemove } from "./break.js";
+import { askToBreak, askToPromote, askToRemove } from "./break.js";
 import { h } from "./dom.js";
 import {
   brokenBy, closedBecause, commands, details, duration, endOf, fact, holder, joined, nameText, number, path, program,
   sub, text, time,
 } from "./format.js";
 import { graph } from "./graph.js";
-import { askToHold, askToRelease, askToWithdraw, hasLevel2, mayRelease, mayWithdraw } from "./hold.js";
+import {
+  askToExtend, askToHold, askToRelease, askToWithdraw, hasLevel2, hasLevel3, mayRelease, mayWithdraw,
+} from "./hold.js";
 import { queue } from "./queue.js";
 
 const pageSize = 20;
@@ -31,11 +33,16 @@ export async function lock(name, status, access) {
   const isTree = state.holders.some((hold) => hold.scope === "tree");
   const holdActions = (hold) => [
     !consistency && mayRelease(hold, access) && button("primary", "Release …", () => askToRelease(name, hold)),
+    mayLock && hasLevel3(status) && mayRelease(hold, access) &&
+      button("plain", "Move its end …", () => askToExtend(name, hold)),
     mayBreak && button("danger", "Take it away …", () => askToBreak(name, hold, state, references)),
   ];
-  const waitAction = (wait) => (!consistency && name.ref && mayWithdraw(wait, access)
+  const leaveAction = (wait) => (!consistency && name.ref && mayWithdraw(wait, access)
     ? button("plain", "Stop waiting …", () => askToWithdraw(name, wait, status))
     : mayBreak && hasLevel2(status) && button("plain", "Take it out of the queue …", () => askToRemove(name, wait)));
+  const waitAction = (wait) => [leaveAction(wait), " ",
+    mayBreak && hasLevel3(status) && !wait.first && !wait.promoted_by && !wait.through &&
+      button("plain", "Let it go first …", () => askToPromote(name, wait))];
   return h("div", { "data-key": JSON.stringify(name) },
     title(state), sub(summary(state)),
     isTreeOnly && h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks."),
@@ -47,7 +54,7 @@ export async function lock(name, status, access) {
     lines(`Waiting: ${number(state.waiter_count)}`, await queue(state, consistency, waitAction)),
     (after || state.next) && h("p", { class: "sub" }, joined(
       after && h("a", { href: link({ after: "" }) }, "Back to the first"), state.next && h("a", { href: link({ after: state.next }) }, "Show the next"))),
-    mayLock && !isTree && h("p", {}, button(false, "Hold it and all below …", () => askToHold(state.ref, status))),
+    mayLock && !isTree && h("p", {}, button(false, "Hold it and all below …", () => askToHold(state.ref, status, access))),
     h("p", { class: "sub rights" }, missingRights(state, status, mayLock, mayBreak)),
     !after && await graph(state, consistency),
     lines(isTree ? "It covers" : "In use below", references.map((other) => elsewhere(other, joined(
@@ -125,6 +132,10 @@ function holdFacts(hold, actions) {
     h("dl", {},
       fact("Holder", holder(hold)),
       hold.reason && fact("Reason", text(hold.reason)),
+      hold.through && fact("Hotfix", "passes the freeze of ", path(hold.through)),
+      hold.kept && fact("Kept", h("b", { class: "warn" }, hold.failure ? "its job has failed" : "its job has ended")),
+      hold.to_be_kept && fact("Kept", "when its job ends"),
+      isSharedFreeze(hold) && fact("Lets in", "readers, and also jobs and reboots with a limit above 1"),
       fact("Since", `${duration(hold.held_ms)} ago, `, time(hold.acquired_at)),
       hold.session && fact("Last heard", lastHeard(hold)),
       hold.ends_at ? fact("Ends", endOf(hold)) : fact("Lease", lease(hold)),
@@ -133,6 +144,8 @@ function holdFacts(hold, actions) {
       h("dt", { class: "run" }, "Run"), h("dd", { class: "run" }, text(hold.run_id))),
     h("div", { class: "actions" }, actions(hold)));
 }
+
+const isSharedFreeze = ({ mode, scope, session, limit }) => mode === "shared" && scope === "tree" && !session && !limit;
 
 // lastHeard marks a holder that has been silent for half its TTL. The clients renew well before that.
 function lastHeard({ last_heard_ms, expires_in_ms }) {
@@ -147,12 +160,12 @@ function lease({ session, expires_in_ms }) {
 }
 
 function ending(ended) {
-  const { end, by, reason, held_ms, ended_at } = ended;
+  const { end, by, failure, reason, held_ms, ended_at } = ended;
   const how = { closed: "released with its session", replaced: "got a new token" }[end] ?? end;
   return h("li", {},
     h("div", {}, program(ended),
-      h("div", { class: end === "expired" || by ? "sub warn" : "sub" },
-        `${how} after ${duration(held_ms)}`, by && brokenBy(by)),
+      h("div", { class: end === "expired" || by || failure ? "sub warn" : "sub" },
+        `${how} after ${duration(held_ms)}`, by && brokenBy(by), failure && [", failed: ", text(failure)]),
       sub(details(ended, text(reason)))),
     h("span", { class: "sub" }, time(ended_at)));
 }

@@ -181,7 +181,8 @@ byID("login").onsubmit = (event) => {
   signIn({ token: pasted.match(/"token":\s*"([^"]+)"/)?.[1] ?? pasted });
 };
 
-byID("hold-tree").onclick = () => askToHold(chosenName()?.ref ?? byID("search").value.trim(), state.status);
+byID("hold-tree").onclick = () =>
+  askToHold(chosenName()?.ref ?? byID("search").value.trim(), state.status, state.access);
 // A dialog may have changed something, and the event about it may be late.
 byID("action").onclose = () => state.mustSignIn || refresh();
 

@@ -3,13 +3,13 @@
 import { linkToLock } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
-import { details, duration, joined, number, path, program, separated, sub, text, time } from "./format.js";
+import { brokenBy, details, duration, joined, number, path, program, separated, sub, text, time } from "./format.js";
 
 const maxBlockers = 3;
 // The names of a pool cost a request for each waiter, so only the first maxPools waiters get them.
 const maxPools = 5, maxPoolNames = 8;
 
-// queue returns a list item for each waiter in state. action returns the button for one of them, or false.
+// queue returns a list item for each waiter in state. action returns the buttons for one of them.
 export async function queue(state, consistency, action) {
   const pools = new Map(await Promise.all(state.waiters.filter((wait) => wait.any).slice(0, maxPools)
     .map(async (wait) => [wait, await poolOf(wait, consistency)])));
@@ -18,6 +18,7 @@ export async function queue(state, consistency, action) {
     h("span", { class: "sub" }, number(wait.position)),
     h("div", {}, program(wait),
       sub(details(wait, text(wait.reason), ...wishes(wait))),
+      wait.promoted_by && h("div", { class: "sub warn" }, "promoted", brokenBy(wait.promoted_by)),
       wait.any && sub(pool(wait, pools.get(wait))),
       wait.parked && h("div", { class: "sub warn" },
         `parked: fewer than ${wait.any} of its names are in service, so others may pass it`),
@@ -26,9 +27,10 @@ export async function queue(state, consistency, action) {
     h("span", { class: "sub" }, time(Date.now() - wait.waited_ms, duration(wait.waited_ms)))));
 }
 
-function wishes({ mode, scope, limit, hold_for }) {
+function wishes({ mode, scope, limit, hold_for, first, through }) {
   return [limit > 1 ? `limit ${limit}` : scope && mode === "shared" && "shared", scope === "tree" && "all below",
-    hold_for && `to hold for ${hold_for}`];
+    hold_for && `to hold for ${hold_for}`, first && "goes first",
+    through && ["passes the freeze of ", path(through)]];
 }
 
 // poolOf returns the references of a waiter's pool that the user may read. The waiter's user may be gone.

@@ -77,7 +77,7 @@ func TestHoldATreeTakeAWaiterOutAndRelease(t *testing.T) {
 	b.look("hold")
 	b.press(kb.Escape)
 	hold("prod")
-	b.sees("#lock", "Waiting: 1 1 lockd-page on .* incident 7 · all below · to hold for 2h")
+	b.sees("#lock", "Waiting: 1 1 lockd-page on .* incident 7 · all below · to hold for 2h · goes first")
 	b.clickOn("Stop waiting …")
 	b.sees("dialog", "Stop waiting for prod")
 	b.click("#action-confirm")
@@ -105,6 +105,44 @@ func TestHoldATreeTakeAWaiterOutAndRelease(t *testing.T) {
 	b.click("#action-confirm")
 	b.sees("#lock", "Holder deploy.sh on runner-6.*Before lockd-page on .* released")
 	b.sees("#lock .actions", "^Take it away …$")
+}
+
+func TestFreezeFirstPromoteExtendAndReleaseAKeptHold(t *testing.T) {
+	c, b := newCluster(t), newBrowser(t)
+	c.acquire("prod/api", "ci-1", "deploy.sh on runner-3", "deploy v42", "")
+	c.acquire("prod/api", "ci-2", "deploy.sh on runner-5", "deploy v43", "")
+	c.acquire("prod/api", "ci-3", "deploy.sh on runner-6", "deploy v44", "")
+	b.open(c.link(c.Nodes[0], real.Credentials()) + "&ref=prod")
+	b.clickOn("Hold it and all below")
+	b.sees("dialog", "Go first, so that")
+	b.look("first")
+	b.press("incident 8" + kb.Enter)
+	b.sees("#lock", "Waiting: 1 .*goes first")
+	c.release("prod/api", "ci-1")
+	b.sees("#lock", "Holder lockd-page .* Ends in 119 min")
+	b.clickOn("Move its end")
+	b.sees("dialog", "Move the end of prod")
+	b.press("4 h")
+	b.click("#action-confirm")
+	b.sees("#lock", "Ends in 3 h 59 min")
+
+	b.show("ref=prod/api")
+	b.sees("#lock", "Waiting: 2 1 deploy.sh on runner-5")
+	b.click(`[data-key$="ci-3"] [data-key^="Let it go first"]`)
+	b.sees("dialog", "Waiter deploy.sh on runner-6")
+	b.press("it has the fix" + kb.Enter)
+	b.sees("#lock", "Waiting: 2 1 deploy.sh on runner-6 .* promoted by test: “it has the fix”")
+	b.look("promoted")
+
+	c.post("/v1/keys/acquire", `{"key":"db","run_id":"m","keep_on_failure":"4h"}`)
+	c.post("/v1/keys/release", `{"key":"db","run_id":"m","failure":"migrate exited with 1"}`)
+	b.show("key=db")
+	b.sees("#lock", "Kept its job has failed.* Before .* failed: migrate exited with 1")
+	b.look("kept")
+	b.clickOn("Release …")
+	b.sees("dialog", "Release db")
+	b.click("#action-confirm")
+	b.sees("#lock", "^db Close key · free")
 }
 
 func TestThePageShowsSlotsPoolsAndBothKindsOfAName(t *testing.T) {
