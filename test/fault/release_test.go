@@ -2,10 +2,12 @@ package fault
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -144,6 +146,35 @@ func (u *upgraded) expectQuietIdleSpell() {
 	}
 }
 
+// reads are the requests that a node may pass on to the leader.
+var reads = []string{
+	"keys", "keys/k", "locks", "locks/a", "history?ref=a", "breaks", "losses", "runs", "runs/r", "sessions", "sessions/s",
+	"access", "can?action=lock&ref=a", "users", "users/root", "status", "voters", "leader", "members", "overview", "activity",
+}
+
+// expectOldLevelServes calls one node, with the lockctl of this build, before the upgrade is finished.
+func (u *upgraded) expectOldLevelServes(n *real.Node) {
+	u.t.Helper()
+	for _, path := range reads {
+		if status, body := n.Get("/v1/" + path); status == http.StatusInternalServerError {
+			u.t.Errorf("GET /v1/%s at %s: %s", path, n.Name, body)
+		}
+	}
+	lockctl := func(code int, words, line string) {
+		u.t.Helper()
+		expectExit(u.t, code, words, append([]string{binaries.Lockctl(), "--addr", n.URL}, strings.Fields(line)...)...)
+	}
+	lockctl(1, "", "run old/a -- false")
+	lockctl(0, "", "run --wait 0 old/a -- true")
+	lockctl(64, "too old for --first", "run --first --reason x old/a -- true")
+	lockctl(64, "too old for --through", "run --through old --reason x old/a -- true")
+	lockctl(64, "too old for --keep-on-failure", "run --keep-on-failure 1h old/a -- true")
+	lockctl(0, "", "lock acquire --run-id holder old/a")
+	lockctl(64, "too old for --extend", "hold --extend --run-id holder old/a")
+	lockctl(64, "promote", "promote old/a --request 1 --reason x")
+	lockctl(0, "", "lock release --run-id holder old/a")
+}
+
 func (u *upgraded) expectLevel(level uint32) {
 	u.t.Helper()
 	u.AwaitEqualTables(lagTime, u.Nodes...)
@@ -183,6 +214,8 @@ func upgradeFrom(t *testing.T, r release) {
 				u.awaitProgress()
 				switch round {
 				case 0:
+					u.expectOldLevelServes(n1)
+					u.expectOldLevelServes(n3)
 					stop()
 					u.expectQuietIdleSpell()
 					stop = u.load()

@@ -137,6 +137,7 @@ func (r *trial) begin(s scenario) {
 		r.all.Go(func() { watch(ctx, fmt.Sprintf("watcher-%d", i+1), url, r.recorder) })
 	}
 	r.all.Go(func() { r.holdForever(ctx) })
+	r.all.Go(func() { r.book(ctx) })
 	if s.outside {
 		r.outside = startProcess(r.T, "clients", r.urls(), filepath.Join(r.TempDir(), "outside.jsonl"))
 	}

@@ -28,7 +28,7 @@ import (
 // that level on, holds count their age in a new field, and tokens grow by ten. after is a regular expression.
 var nextLevel = []struct{ file, after, insert string }{
 	{"gate/level.go", "const MaxLevel = ", "1 + "},
-	{"gate/level.go", `Command\) Level.*`, "if a, ok := c.Op.(*Acquire); ok && a.Urgent { return MaxLevel }"},
+	{"gate/level.go", `Acquire\) needs.*`, `if op.Urgent { return MaxLevel, "urgent" }`},
 	{"gate/command.go", "type Acquire struct {", "Urgent bool"},
 	{"gate/records.go", "type Hold struct {", "Age uint32"},
 	{"gate/acquire.go", `t.nextToken\(\)`, "; if t.counters.Level() >= MaxLevel { h.Age++; t.counters.Token += 9 }"},
