@@ -36,6 +36,7 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"segments of a reference", count(gate.MaxSegments)},
 			{"length of a run id", count(gate.MaxRunBytes) + " bytes"},
 			{"length of a reason", count(gate.MaxReasonBytes) + " bytes"},
+			{"length of a failure", count(gate.MaxFailureBytes) + " bytes"},
 			{"length of a client's name, and of its host", count(gate.MaxClientBytes) + " bytes"},
 			{"references in one acquire or release", count(gate.MaxWants)},
 			{"`limit`", "1 to " + count(gate.MaxLimit)},
@@ -43,7 +44,7 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"`ttl`", span(gate.MinTTL) + " to " + span(gate.MaxTTL)},
 			{"`wait`", span(gate.MaxWait)},
 			{"`min_hold`", span(gate.MaxWindow)},
-			{"`hold_for`", fmt.Sprintf("1 s to %d days", gate.MaxHoldFor/(24*time.Hour))},
+			{"`hold_for`, `keep_on_failure`", fmt.Sprintf("1 s to %d days", gate.MaxHoldFor/(24*time.Hour))},
 			{"`lock_delay`", span(gate.MaxLockDelay)},
 			{"`poll`", span(api.MaxPoll) + "; the default is " + span(api.DefaultPoll)},
 			{"numbers in `done`", count(gate.MaxDone)},
@@ -59,6 +60,14 @@ func TestReferenceOfLimits(t *testing.T) {
 			shared("sessions", gate.MaxSessions),
 			shared("waiting requests", gate.MaxRequests),
 			shared("waiting requests for one name", gate.MaxQueue),
+		}),
+		"\n## The search for a place in the queue\n\nA run that holds names and waits for more may have to go ahead " +
+			"of others ([rule 5](../RULES.md#rule-5-order)). Beyond these limits, the answer is `429 overloaded`, too. " +
+			"A lab of 64 devices and 1 000 waiting requests stays within them.\n",
+		Table([][]string{
+			{"what", "limit"},
+			{"holds, and names of requests that must move, for one acquire", "about " + count(gate.MaxSearch)},
+			{"names of requests that must move, below level 3", count(gate.MaxMoved)},
 		}),
 		"\n## One session or stream\n\nBeyond these limits, the answer is `429 overloaded`, too.\n",
 		Table([][]string{
@@ -76,6 +85,7 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"names whose last hold expired or was broken", count(gate.MaxHistories)},
 			{"breaks", count(gate.MaxBreaks)},
 			{"expired holds", count(gate.MaxExpiries)},
+			{"removed requests whose callers have not been told", count(gate.MaxRemovals)},
 		}),
 	}
 	Check(t, "limits.md", strings.Join(sections, ""))
