@@ -195,6 +195,19 @@ var costliest = map[string]costly{
 		},
 		pools: true, op: give("persistent", "lab"),
 	},
+	"a freeze that goes first above 1000 waiting holders": {
+		fill: func(acquire func(string, time.Duration, ...Want)) {
+			acquire("busy", 0, devices("lab", Exclusive)...)
+			for i := range 1000 {
+				acquire(fmt.Sprint("r", i), 0, Want{Name: ref(fmt.Sprint("lab/jobs/", i))})
+				acquire(fmt.Sprint("r", i), time.Hour, devices("lab", Exclusive)...)
+			}
+		},
+		pools: true,
+		op: &Acquire{
+			Run: "ops", Wait: time.Hour, Wants: []Want{{Name: ref("lab"), Scope: Tree}}, Attributes: Attributes{First: true},
+		},
+	},
 }
 
 // BenchmarkCostliestEntries applies single commands that clients have made as costly as the
