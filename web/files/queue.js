@@ -29,8 +29,8 @@ export async function queue(state, consistency, action) {
 
 function wishes({ mode, scope, limit, hold_for, first, through }) {
   return [limit > 1 ? `limit ${limit}` : scope && mode === "shared" && "shared", scope === "tree" && "all below",
-    hold_for && `to hold for ${hold_for}`, first && "goes first",
-    through && ["passes the freeze of ", path(through)]];
+    hold_for && `to hold for ${hold_for.replace(/(?<=[hm])(0m)?0s$/, "")}`,
+    first && "goes first", through && ["passes the freeze of ", path(through)]];
 }
 
 // poolOf returns the references of a waiter's pool that the user may read. The waiter's user may be gone.
