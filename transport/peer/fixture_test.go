@@ -38,6 +38,12 @@ var echo = handlerFunc(func(_ context.Context, _ byte, payload []byte, reply fun
 // nodes has the peer ports of the running tests by address.
 var nodes sync.Map
 
+// register says who is at address until the test ends. A later test may get the same port.
+func register(t testing.TB, address, id string) {
+	nodes.Store(address, id)
+	t.Cleanup(func() { nodes.CompareAndDelete(address, id) })
+}
+
 // at tells p which member is at address and returns that member's id.
 func at(p *Peer, address string) string {
 	id := fakeID
@@ -90,10 +96,7 @@ func listen(t testing.TB, change func(*Config)) *Peer {
 	if err := config.Book.Announce(p.Addr()); err != nil {
 		t.Fatal(err)
 	}
-	nodes.Store(p.Addr(), config.ID)
-	if err := config.Book.Announce(p.Addr()); err != nil {
-		t.Fatal(err)
-	}
+	register(t, p.Addr(), config.ID)
 	t.Cleanup(func() { _ = p.Close() })
 	return p
 }
@@ -185,7 +188,7 @@ func newProxy(t testing.TB, target string) *proxy {
 	}
 	x := &proxy{listener: listener, frozen: make(chan struct{})}
 	if id, ok := nodes.Load(target); ok {
-		nodes.Store(x.addr(), id)
+		register(t, x.addr(), id.(string))
 	}
 	x.copying.Go(func() {
 		for {
@@ -259,7 +262,6 @@ func acceptLinks(t testing.TB) (addr string, accepted <-chan fakePeer) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodes.Delete(listener.Addr().String()) // an earlier test may have used the port
 	conns := make(chan fakePeer, 16)
 	var accepting sync.WaitGroup
 	accepting.Go(func() {
