@@ -437,8 +437,14 @@ func TestANodeDoesNoMoreWorkForAStreamWhoseAnswersAreNotRead(t *testing.T) {
 		if n := commands.Load(); n != 1 {
 			t.Errorf("%d commands were carried out while no answer was read, want 1", n)
 		}
-		for id := range messages {
-			k.problem(uint64(id+1), api.CodeNotHeld)
+		refused := make(map[uint64]bool) // answers come in any order
+		for range messages {
+			if m := k.answer(); m.Status == api.CodeNotHeld.Status() {
+				refused[m.ID] = true
+			}
+		}
+		if len(refused) != messages {
+			t.Errorf("%d of %d requests were answered in the end", len(refused), messages)
 		}
 		sending.Wait()
 	})
