@@ -60,9 +60,8 @@ func TestANodeWhoseMainLoopHangsIsFoundOut(t *testing.T) {
 				t.Errorf("the %s hangs: alive: %v; hung: %v; ready: %v", role, err, n.Hung(), n.Ready())
 			}
 			next := c.leader()
-			known, _ := next.leadership.Current().Progress(n.env.ID)
-			if heard := time.Since(known.Heard); next == n || heard < 5*time.Second {
-				t.Errorf("the %s hangs; %s leads, and heard it %v ago", role, next.env.ID, heard)
+			if _, works := next.leadership.Current().Progress(n.env.ID); next == n || works {
+				t.Errorf("the %s hangs; %s leads, and takes it for working: %v", role, next.env.ID, works)
 			}
 			n.parts().Transport.Installing.Store(&raft.InstallSnapshotRequest{LastLogIndex: n.replica.Applied() + 1})
 			must(t, n.Alive(within(t, 10*time.Second)))

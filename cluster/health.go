@@ -89,9 +89,9 @@ func (n *Node) Health() Health {
 		if server.ID == n.env.ID {
 			continue
 		}
-		known, follows := l.Progress(server.ID)
+		known, works := l.Progress(server.ID)
 		h.Lag[memberid.Display(string(server.ID))] = committed - min(committed, known.Matched)
-		if server.Suffrage == raft.Voter && follows {
+		if server.Suffrage == raft.Voter && works {
 			countReachable(server.ID)
 		}
 	}
@@ -107,7 +107,7 @@ func (n *Node) Alive(ctx context.Context) error { return n.replica.Alive(ctx) }
 func (n *Node) Hung() error { return n.monitor.hung() }
 
 // Ready returns nil if this node can acknowledge the next log entry, and otherwise says why not. It does
-// not block, and does not ask whether the leader has a quorum: Read does.
+// not block. Only the leader itself knows whether it has a quorum: Read asks it.
 func (n *Node) Ready() error {
 	if reason := n.monitor.notReady(); reason != "" {
 		return errors.New(reason)

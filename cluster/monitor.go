@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
+	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
@@ -15,24 +16,27 @@ import (
 )
 
 const (
-	// aliveCheck is the time between two checks. A node that has failed silentAfterChecks in a row sends
-	// no heartbeats and responds to none, and after hungAfterChecks it needs a restart.
-	aliveCheck                         = time.Second
-	silentAfterChecks, hungAfterChecks = 2, 5
+	// aliveCheck is the time between two checks. A node that has failed unreadyAfterChecks in a row is
+	// not ready, and after hungAfterChecks it needs a restart.
+	aliveCheck                          = time.Second
+	unreadyAfterChecks, hungAfterChecks = 2, 5
 	// slowSync and longRoundTrip are the figures from which the log names a disk or a link.
 	slowSync, longRoundTrip = 100 * time.Millisecond, 100 * time.Millisecond
+	// noLeader is also what a new leader says until its first entry is applied.
+	noLeader = "it has no leader"
 )
 
 // monitor finds out whether this node hangs, and whether it can acknowledge the next log entry. Any
 // goroutine may call its methods.
 //
 // A node that waits for its disk does not count as hung, because a restart would not help it. A node that
-// hangs for another reason stops its heartbeats, so that the others replace it.
+// hangs for another reason is not ready, so the others replace it if it leads (doubt.go).
 type monitor struct {
-	env     *env.Env
-	replica *replica.Replica
-	router  *router.Router
-	peers   *rpc.Client
+	env        *env.Env
+	replica    *replica.Replica
+	router     *router.Router
+	leadership *leader.Leadership
+	peers      *rpc.Client
 	// failed counts the checks of Alive that have failed in a row, and failure is the last error.
 	failed  atomic.Int32
 	failure atomic.Pointer[error]
@@ -65,12 +69,10 @@ func (m *monitor) checkAlive() {
 	err := m.replica.Alive(ctx)
 	if err == nil {
 		m.failed.Store(0)
-		m.replica.SetSilent(false)
 		return
 	}
 	m.failure.Store(&err)
-	if m.failed.Add(1) == silentAfterChecks {
-		m.replica.SetSilent(true)
+	if m.failed.Add(1) == unreadyAfterChecks {
 		m.env.Logger.Error("this node hangs, and not because of its disk: restart it if that lasts", "error", err)
 	}
 }
@@ -87,17 +89,19 @@ func (m *monitor) hung() error {
 // notReady says why this node cannot acknowledge the next log entry. It returns "" if it can.
 func (m *monitor) notReady() string {
 	disk, overdue := m.replica.Disk(), m.env.Timing.Overdue()
-	leader, last := m.router.Leader(), m.replica.LastAccepted()
+	own, known, last := m.leadership.Current(), m.router.Leader(), m.replica.LastAccepted()
 	switch {
 	case disk.IsStalled(overdue):
 		return fmt.Sprintf("its disk has not finished a write for %v", disk.Waiting.Round(100*time.Millisecond))
-	case m.failed.Load() >= silentAfterChecks:
+	case m.failed.Load() >= unreadyAfterChecks:
 		return (*m.failure.Load()).Error()
-	case leader.Self != nil:
+	case own != nil && !own.HasQuorum():
+		return "it leads, and too few voters take its log"
+	case known.Self != nil:
 		return ""
-	case !leader.IsKnown():
-		return "it has no leader"
-	case last == nil || last.Term != leader.Term ||
+	case !known.IsKnown():
+		return noLeader
+	case last == nil || last.Term != known.Term ||
 		time.Since(last.At) > overdue+max(disk.Waiting, env.MostSyncs*disk.Sync):
 		return "it does not get the leader's log yet"
 	case last.Lacks > 0:

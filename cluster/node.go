@@ -66,6 +66,7 @@ func Start(config Config) (*Node, error) {
 		Network: config.Transport, Logger: config.Logger, Reader: config.Reader,
 		SnapshotEntries: config.SnapshotEntries, SnapshotBytes: config.SnapshotBytes, TrailingLogs: config.TrailingLogs,
 		Opened: n.tables.Load, Applied: n.applied, Restored: n.restored, Accepted: n.leadership.Accepted,
+		AwaitsLog: n.leadership.AwaitsLog,
 	})
 	if err != nil {
 		return nil, err
@@ -74,6 +75,7 @@ func Start(config Config) (*Node, error) {
 	n.proposer.Start()
 	n.env.Loop(n.leadership.Run)
 	n.env.Loop(n.monitor.run)
+	n.env.Loop(n.reporter.watchLeader)
 	n.env.Loop(n.memory.run)
 	n.env.Loop(func() { n.tables.Run(n.leadership.ResignTo) })
 	if reporter, ok := config.Link.(StopReporter); ok {
@@ -96,7 +98,7 @@ func newNode(config Config) *Node {
 	n.router = router.New(e, r, n.leadership, n.peers, n.server)
 	n.proposer = proposer.New(e, r, n.router, config.Link, n.tracker)
 	n.waiters = proposer.NewWaiters(n.proposer)
-	n.monitor = &monitor{env: e, replica: r, router: n.router, peers: n.peers}
+	n.monitor = &monitor{env: e, replica: r, router: n.router, leadership: n.leadership, peers: n.peers}
 	n.reporter = &reporter{env: e, replica: r, peers: n.peers, monitor: n.monitor, config: &n.config}
 	n.server.Handle(rpc.KindStatus, n.reporter.serve)
 	n.joiner = &joiner{

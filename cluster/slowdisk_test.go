@@ -45,6 +45,9 @@ func (d *slowDisk) StoreLogs(entries []*raft.Log) error {
 }
 
 func (d *slowDisk) Set(key, value []byte) error {
+	if string(key) == "disk probe" { // one write, which costs as much as a whole vote
+		d.write(8)
+	}
 	d.write(4)
 	return d.StableStore.Set(key, value)
 }

@@ -17,27 +17,42 @@
 //  4. Only commands are written late. A change of the members, which raft obeys as
 //     soon as it is in the log, is on disk first, after everything before it.
 //
+// Package votestore also lets raft run ahead of the disk, with a term and a vote. It adds two rules.
+//
+//  5. No response of raft's leaves, and raft gets no other member's vote, before the term and
+//     the vote are on disk.
+//  6. Raft writes nothing to the log or to a snapshot before its term is on disk.
+//
 // # Why this is safe
 //
-// Compare each run with a run R of plain Raft in which the leader's vote for an entry
-// arrives when its write is complete. Raft permits R: a vote may arrive at any time.
-// It is enough to show that no member, and no client, can tell the two runs apart.
+// Call an entry decided when the leader of the entry's own term applies it, or tells a follower
+// that it is committed. Whatever a node applies is a decided entry or comes before one. By rules
+// 1 and 2, a decided entry is on the disks of a majority, and its leader is one of them. By rule
+// 4, those who count a majority have its members on disk.
 //
-// Within the leader's term: raft's commit index shows itself in what is applied and in
-// what followers are told. By rules 1 and 2, both happen only for an entry that the
-// leader has on disk. The other votes came from followers, which always write before
-// they answer. So a majority has the entry on disk, and in R it is committed, too.
-// Snapshots contain only what was applied. No other node appends entries in this term,
-// so no node asks the leader to confirm an entry that it has only in memory.
+// A term has one leader at most: by rule 5, each vote that counts is on disk, the candidate's own
+// included. It remains to show that the leader C of term T has each entry E that is decided in an
+// earlier term U. Assume that the leaders of the terms between have it.
 //
-// After the leader's term: a member takes part in a later term by voting, by asking for
-// votes, and by confirming entries. It stores the new term before each of these. By
-// rule 3 its log is on disk then, as in R. (A pre-vote stores nothing, and promises
-// nothing.)
+// One of C's voters, V, had E on disk before it voted in T, and no leader since U has removed it.
+// If V is C, we are done. Otherwise V has compared its log with a log L that C has named in a
+// request for term T, and Raft's usual argument puts E into L.
 //
-// After a crash: the leader loses entries that it had only in memory. By rules 1 and 2
-// no node applied them on the strength of its vote. In R it crashes before the same
-// writes, and comes back with the same log.
+// L need not be the log with which C wins. A request for votes leaves before the term is on disk,
+// so C can crash, lose a part of L, and stand in T again. Raft then repeats V's vote without
+// comparing logs. So E must survive the crash and what follows it:
 //
-// Rule 4 covers the one thing that raft does with an entry before it is applied.
+//   - By rule 3, C loses only entries that it appended as the leader of the term D that is on its
+//     disk. None of those is decided, because C would have written it first.
+//   - By rule 6, L has no entry of a term after D, so U is D or earlier. After the crash C obeys
+//     only leaders of D and later terms. They all have E, and do not remove it.
+//
+// Heartbeats and pre-votes store nothing. cluster/DESIGN.md says why the former may confirm reads.
+//
+// # Why raft stays at v1.7.3
+//
+// The rules are kept from outside, by wrapping raft's stores and transport. That relies on the
+// order of this version's calls, for example that it stores a term before it acts in it. Before
+// taking another version, check each rule against its source, and run "make soak mutants".
+// Version 1.8.0 also does not build with raft-boltdb v2.3.1, which stores the votes.
 package parallelwrite

@@ -51,9 +51,10 @@ type Config struct {
 
 // Campaigner starts this node's campaigns, and keeps them going while votes are being written.
 type Campaigner struct {
-	config Config
-	header raft.RPCHeader
-	asking sync.WaitGroup
+	config  Config
+	header  raft.RPCHeader
+	asking  sync.WaitGroup
+	started time.Time
 
 	mu sync.Mutex
 	// abortPoll ends the poll in progress; nil if there is none.
@@ -89,7 +90,7 @@ type campaign struct {
 func NewCampaigner(config Config) *Campaigner {
 	self := []byte(config.Self)
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}
-	return &Campaigner{config: config, header: header}
+	return &Campaigner{config: config, header: header, started: time.Now()}
 }
 
 // Run stands for election whenever this node and a majority have no leader, until ctx ends.
@@ -122,7 +123,7 @@ func (c *Campaigner) step(ctx context.Context) time.Duration {
 		return c.config.Timeout
 	case role == raft.Candidate && c.prolong():
 		return check
-	case state.IsWaiting():
+	case state.Trusts():
 		return time.Until(state.Until)
 	case !c.mayStand() || !c.config.Deliver(&raft.AppendEntriesRequest{RPCHeader: c.header}): // raft ignores term 0
 		return check
@@ -137,7 +138,7 @@ func (c *Campaigner) step(ctx context.Context) time.Duration {
 
 // mayStand reports whether this node wants to begin a campaign, and raft is able to.
 func (c *Campaigner) mayStand() bool {
-	if _, isBusy := c.config.Disk(); isBusy || c.config.Detector.State().IsWaiting() {
+	if _, isBusy := c.config.Disk(); isBusy || c.config.Detector.State().Trusts() {
 		return false
 	}
 	c.mu.Lock()
@@ -146,7 +147,16 @@ func (c *Campaigner) mayStand() bool {
 	c.mu.Unlock()
 	role := c.config.Raft.State()
 	return !hasSuccessor && (role == raft.Follower || role == raft.Candidate && isPreVoting) &&
-		slices.Contains(c.config.Voters(), c.config.Self)
+		(slices.Contains(c.config.Voters(), c.config.Self) || c.mayBeNeeded())
+}
+
+// mayBeNeeded reports whether this node stands although it has no vote. It may be the only one with the entry
+// that took its vote: then it votes for no other, and they need it for their majority (Raft dissertation,
+// §4.2.2). Raft would never let it stand. The voters get their chance first.
+func (c *Campaigner) mayBeNeeded() bool {
+	r, patience := c.config.Raft, pollTimeouts*c.config.Timeout
+	return min(time.Since(c.started), time.Since(c.config.Detector.State().Until)) > patience &&
+		r.LastIndex() > r.CommitIndex() && len(c.config.Voters()) > 0
 }
 
 // HandingOver keeps this node from standing for one Timeout. A leader may learn of its successor's term

@@ -9,7 +9,7 @@ import (
 )
 
 // Detector knows which member this node waits for: a leader that it hears, or a candidate whose
-// election is under way. While there is one, the node neither stands for election nor encourages
+// election is under way. While it trusts one, the node neither stands for election nor encourages
 // another member to. Any goroutine may call its methods.
 type Detector struct {
 	timeout time.Duration
@@ -32,10 +32,31 @@ type State struct {
 	Until time.Time
 	// Heard is when the last message of any leader arrived, zero if none has.
 	Heard time.Time
+
+	doubt doubt
+}
+
+// doubt says that the leader of a term does not work, and for how long that is believed.
+type doubt struct {
+	leader raft.ServerID
+	term   uint64
+	until  time.Time
 }
 
 // IsWaiting reports whether the node still counts on Member.
 func (s State) IsWaiting() bool { return time.Now().Before(s.Until) }
+
+// Trusts reports whether the node waits for Member and wants no other. A leader that it doubts still
+// gets its requests and acknowledgements, until a majority has elected another.
+func (s State) Trusts() bool {
+	return s.IsWaiting() && (s.doubt.term != s.Term || !time.Now().Before(s.doubt.until))
+}
+
+// Opposes reports whether the node wants no campaign of candidate in term. A doubted leader often has the
+// longest log, and would win the second election after each first one that has failed.
+func (s State) Opposes(candidate raft.ServerID, term uint64) bool {
+	return s.Trusts() || candidate == s.doubt.leader && term > s.doubt.term+1 && time.Now().Before(s.doubt.until)
+}
 
 // NewDetector returns a Detector that gives up a member after timeout without a sign of it.
 func NewDetector(timeout time.Duration, changed func()) *Detector {
@@ -64,7 +85,7 @@ func (d *Detector) await(member raft.ServerID, term uint64, isCandidate bool) bo
 		d.mu.Unlock()
 		return false
 	}
-	d.state = State{Member: member, Term: term, IsCandidate: isCandidate, Until: now.Add(d.timeout), Heard: was.Heard}
+	d.state.Member, d.state.Term, d.state.IsCandidate, d.state.Until = member, term, isCandidate, now.Add(d.timeout)
 	if !isCandidate {
 		d.state.Heard = now
 	}
@@ -86,6 +107,16 @@ func (d *Detector) Lost(member raft.ServerID) {
 	if waited {
 		d.wake()
 		d.changed()
+	}
+}
+
+// Doubt records that the leader of term does not work, which is believed for that long. Zero ends the doubt.
+func (d *Detector) Doubt(leader raft.ServerID, term uint64, long time.Duration) {
+	d.mu.Lock()
+	d.state.doubt = doubt{leader, term, time.Now().Add(long)}
+	d.mu.Unlock()
+	if long > 0 {
+		d.wake()
 	}
 }
 

@@ -41,3 +41,23 @@ func TestADetectorWaitsForTheLatestLeaderOrCandidate(t *testing.T) {
 		}
 	})
 }
+
+func TestADoubtedLeaderIsFollowedAndMayBeReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := NewDetector(time.Hour, func() {})
+		d.Heard("a", 2)
+		d.Doubt("a", 2, time.Second)
+		d.Heard("a", 2)
+		if s := d.State(); !s.IsWaiting() || s.Trusts() || s.Opposes("b", 3) || !s.Opposes("a", 4) {
+			t.Errorf("in doubt: %+v", s)
+		}
+		time.Sleep(time.Second)
+		if s := d.State(); !s.Trusts() || !s.Opposes("b", 3) {
+			t.Errorf("after the doubt: %+v", s)
+		}
+		d.Doubt("a", 2, time.Second)
+		if d.Heard("b", 3); !d.State().Trusts() {
+			t.Error("the next leader is doubted, too")
+		}
+	})
+}

@@ -20,20 +20,16 @@ func (c *Campaigner) poll(ctx context.Context, term uint64) bool {
 		return false
 	}
 
-	request := &raft.RequestPreVoteRequest{RPCHeader: c.header, Term: term}
-	request.LastLogIndex, request.LastLogTerm = c.config.LastEntry()
 	voters := c.config.Voters()
 	granted := make(chan struct{}, len(voters))
 	for _, id := range voters {
-		if id != c.config.Self {
-			c.asking.Go(func() {
-				if c.ask(ctx, id, request, abort) {
-					granted <- struct{}{}
-				}
-			})
-		}
+		c.asking.Go(func() {
+			if id == c.config.Self || c.ask(ctx, id, term, abort) {
+				granted <- struct{}{}
+			}
+		})
 	}
-	for range len(voters) / 2 {
+	for range len(voters)/2 + 1 {
 		select {
 		case <-granted:
 		case <-ctx.Done():
@@ -53,13 +49,15 @@ func (c *Campaigner) poll(ctx context.Context, term uint64) bool {
 }
 
 // ask returns true when the voter has granted its pre-vote. It calls abort if the poll has lost its purpose.
-func (c *Campaigner) ask(ctx context.Context, voter raft.ServerID, request *raft.RequestPreVoteRequest, abort func()) bool {
+func (c *Campaigner) ask(ctx context.Context, voter raft.ServerID, term uint64, abort func()) bool {
 	for pause := c.config.Timeout / firstPause; ; pause = min(2*pause, c.config.Timeout/lastPause) {
+		request := &raft.RequestPreVoteRequest{RPCHeader: c.header, Term: term}
+		request.LastLogIndex, request.LastLogTerm = c.config.LastEntry() // under a doubted leader it may grow
 		var response raft.RequestPreVoteResponse
 		switch err := c.config.PreVote(voter, request, &response); {
 		case err != nil:
 			c.config.Logger.Debug("no pre-vote", "voter", voter, "error", err)
-		case response.Term > request.Term:
+		case response.Term > term:
 			c.adoptTerm(response.Term)
 		case response.Granted:
 			return true
@@ -69,7 +67,7 @@ func (c *Campaigner) ask(ctx context.Context, voter raft.ServerID, request *raft
 		case <-ctx.Done():
 			return false
 		}
-		if !c.mayStand() || c.config.Raft.CurrentTerm() >= request.Term {
+		if !c.mayStand() || c.config.Raft.CurrentTerm() >= term {
 			abort()
 			return false
 		}
@@ -88,7 +86,7 @@ func (c *Campaigner) adoptTerm(term uint64) {
 func (c *Campaigner) MayGrant(candidate raft.ServerID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.config.Detector.State().IsWaiting() || time.Since(c.stood) < c.config.Timeout/yieldPart {
+	if c.config.Detector.State().Trusts() || time.Since(c.stood) < c.config.Timeout/yieldPart {
 		return false
 	}
 	if candidate < c.config.Self {

@@ -74,7 +74,7 @@ func (l *Leadership) Begin(number uint64) *Term {
 	t := &Term{
 		env: e, replica: r, config: l.config, number: number, waits: batcher.NewRegistry(),
 		mayTransfer: make(chan struct{}), surveyed: make(chan struct{}), membersChanged: make(chan struct{}, 1),
-		progress: progress{env: e, replica: r, members: make(map[raft.ServerID]Progress)},
+		progress: progress{env: e, replica: r, began: e.Clock(), members: make(map[raft.ServerID]Progress)},
 		admission: admission{
 			env: e, replica: r, tables: l.config.Tables, term: number, fences: make(map[uint64]uint64),
 		},
@@ -167,6 +167,14 @@ func (l *Leadership) Accepted(request *raft.AppendEntriesRequest, member raft.Se
 		t.readIndex.Accepted(member, sent)
 		t.progress.accepted(request, member, sent)
 	}
+}
+
+// AwaitsLog is as in replica.Config.
+func (l *Leadership) AwaitsLog() bool {
+	t := l.Current()
+	return t != nil && slices.ContainsFunc(l.replica.Servers(), func(s raft.Server) bool {
+		return t.progress.answers(s.ID) && !t.progress.works(s.ID)
+	})
 }
 
 // Resign tries until ctx is done to transfer leadership to any other member, if this node leads.

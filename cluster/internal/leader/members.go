@@ -34,9 +34,26 @@ func (t *Term) ChangeMembers(op membership.Op) (membership.Result, error) {
 			return refusal, nil
 		}
 	case *membership.Remove:
+		if err := t.survey(); err != nil {
+			return membership.Result{}, err
+		}
 		op = &membership.Remove{Names: x.Names, Servers: t.progress.servers()}
 	}
 	return t.commitMembers(op)
+}
+
+// survey commits an empty entry, and waits until it is known which members can write it.
+func (t *Term) survey() error {
+	applied, err := t.replica.Commit(new(fsm.Batch))
+	if err != nil {
+		return fmt.Errorf("%w: %v", env.ErrNotApplied, err)
+	}
+	for !t.progress.isSettled(applied.Index) {
+		if t.env.Pause(t.leading, nil) != nil {
+			return env.ErrLeadershipLost
+		}
+	}
+	return nil
 }
 
 func (t *Term) commitMembers(op membership.Op) (membership.Result, error) {
@@ -103,6 +120,7 @@ func (t *Term) reconcile() {
 	}
 	lastOdd := t.env.Clock() // when the number of voters was odd
 	var logged membership.Step
+	isSurveyed := false // an even number of voters must end soon, so its step does not wait for a survey
 	for {
 		// The index comes first: a step is refused if the configuration is a later one.
 		index := t.replica.ConfigurationIndex()
@@ -117,13 +135,22 @@ func (t *Term) reconcile() {
 		staysEven := isEven && now.Sub(lastOdd) >= timing.Lease/2
 		step, ok := t.replica.Members().Next(string(t.env.ID), servers, staysEven)
 		var failed error
-		if ok {
+		switch {
+		case !slices.Contains(t.replica.Voters(), t.env.ID): // it was elected to commit its own demotion
+			_ = t.transferTo(t.leading, "")
+		case ok && !isEven && !isSurveyed && step.Kind != membership.AddNonvoter && step.Kind != membership.RemoveServer:
+			if isSurveyed = t.survey() == nil; isSurveyed {
+				continue
+			}
+		case ok:
+			isSurveyed = false
 			if failed = t.carryOut(step, index); failed == nil {
 				continue
 			}
-		} else if !isEven && !slices.ContainsFunc(servers, isUnsettled) {
+		case !isEven && !slices.ContainsFunc(servers, isUnsettled):
 			pause = restingCheck
 		}
+		isSurveyed = false
 		select {
 		case <-t.membersChanged:
 		case <-coalesce.Next(pause):

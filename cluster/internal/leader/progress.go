@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -12,11 +13,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// progress tracks what the responses of the other members show during one term: whether they are alive,
+// progress tracks what the responses of the other members show during one term: whether they work,
 // and how much of the log they have. Any goroutine may call its methods.
 type progress struct {
 	env     *env.Env
 	replica *replica.Replica
+	began   time.Time
 
 	mu      sync.Mutex
 	members map[raft.ServerID]Progress
@@ -28,15 +30,13 @@ type Progress struct {
 	Heard time.Time
 	// Matched is the last entry that the member has in common with the leader.
 	Matched uint64
-	// appended is when it last accepted a part of the log, which heartbeats do not contain.
-	appended time.Time
-	// wasFull says that this message had no room for more.
-	wasFull bool
+	// current is when it last accepted a message that left out no committed entry. Heartbeats do not count.
+	current time.Time
 }
 
 // accepted records that member has accepted a request that was sent at that time.
 func (t *progress) accepted(request *raft.AppendEntriesRequest, member raft.ServerID, sent time.Time) {
-	isFull, now := t.replica.IsFull(request), t.env.Clock()
+	now := t.env.Clock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	m := t.members[member]
@@ -44,7 +44,9 @@ func (t *progress) accepted(request *raft.AppendEntriesRequest, member raft.Serv
 		m.Heard = sent
 	}
 	if !rafttransport.IsHeartbeat(request) {
-		m.appended, m.Matched, m.wasFull = now, request.PrevLogEntry+uint64(len(request.Entries)), isFull
+		if m.Matched = request.PrevLogEntry + uint64(len(request.Entries)); m.Matched >= request.LeaderCommitIndex {
+			m.current = now
+		}
 	}
 	t.members[member] = m
 }
@@ -56,30 +58,38 @@ func (t *progress) of(member raft.ServerID) Progress {
 	return t.members[member]
 }
 
-// follows reports whether another member can acknowledge the next entry.
-func (t *progress) follows(member raft.ServerID) bool {
-	known, now, timing := t.of(member), t.env.Clock(), &t.env.Timing
-	return t.hasCaughtUp(known) && now.Sub(known.Heard) <= timing.Heartbeat &&
-		now.Sub(known.appended) <= timing.Overdue()+env.MostSyncs*t.replica.AppendTime(member)
+// works reports whether another member can acknowledge the next entry: it answers, and a moment ago it had
+// all that was committed. Heartbeats need no disk, so an answer alone proves nothing. Changes of members,
+// transfers, the leader's readiness and the metrics all go by this.
+func (t *progress) works(member raft.ServerID) bool {
+	return t.isInTime(member, t.of(member).current)
+}
+
+// isInTime reports whether a member answers, and an acknowledgement that is due since then is not overdue.
+func (t *progress) isInTime(member raft.ServerID, since time.Time) bool {
+	patience := t.env.Timing.Overdue() + env.MostSyncs*t.replica.AppendTime(member)
+	return t.answers(member) && t.env.Clock().Sub(since) <= patience
+}
+
+func (t *progress) answers(member raft.ServerID) bool {
+	return t.env.Clock().Sub(t.of(member).Heard) <= t.env.Timing.Heartbeat
+}
+
+// isSettled reports whether each member has written the entry at index, or is known not to work. A disk may
+// have stopped long ago in an idle cluster, and only an entry shows that.
+func (t *progress) isSettled(index uint64) bool {
+	return !slices.ContainsFunc(t.replica.Servers(), func(s raft.Server) bool {
+		return s.ID != t.env.ID && t.of(s.ID).Matched < index && (t.works(s.ID) || t.isInTime(s.ID, t.began))
+	})
 }
 
 // servers returns raft's latest configuration, as this leader sees the servers.
 func (t *progress) servers() []membership.Server {
-	now := t.env.Clock()
 	var servers []membership.Server
-	for _, server := range t.replica.Servers() {
-		s := membership.Server{ID: string(server.ID), Voter: server.Suffrage == raft.Voter, Alive: true, CaughtUp: true}
-		if server.ID != t.env.ID {
-			known := t.of(server.ID)
-			s.Alive = now.Sub(known.Heard) <= t.env.Timing.Lease
-			s.CaughtUp = s.Alive && t.hasCaughtUp(known)
-		}
-		servers = append(servers, s)
+	for _, s := range t.replica.Servers() {
+		works := s.ID == t.env.ID || t.works(s.ID)
+		servers = append(servers,
+			membership.Server{ID: string(s.ID), Voter: s.Suffrage == raft.Voter, Alive: works, CaughtUp: works})
 	}
 	return servers
-}
-
-// hasCaughtUp reports whether the rest of the log fits into one message to the member.
-func (t *progress) hasCaughtUp(m Progress) bool {
-	return m.Matched > 0 && t.replica.FitsOneMessage(m.Matched, m.wasFull)
 }

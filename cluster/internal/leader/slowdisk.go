@@ -53,7 +53,8 @@ func (t *Term) watchDisk() {
 // slowSync returns the time of an fsync if the disk has been slow for handOverAfter, else zero.
 func (t *Term) slowSync() time.Duration {
 	disk := t.replica.Disk()
-	if disk.SlowFor < handOverAfter {
+	if age := t.env.Clock().Sub(t.progress.began); disk.SlowFor < handOverAfter ||
+		age < min(disk.SlowFor, minTermSyncs*disk.Sync) {
 		return 0
 	}
 	// On a node that is short of processors, a goroutine that comes back from a fast disk waits as long
@@ -104,7 +105,7 @@ func (t *Term) fasterVoter(limit time.Duration) raft.ServerID {
 }
 
 func (t *Term) isFaster(ctx context.Context, id raft.ServerID, limit time.Duration) bool {
-	if !t.progress.follows(id) {
+	if !t.progress.works(id) {
 		return false
 	}
 	_, err := probeDisk.Call(ctx, t.config.Peers, id, limit)

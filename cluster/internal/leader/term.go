@@ -49,7 +49,7 @@ type Term struct {
 	ready atomic.Bool
 	// mayTransfer is closed once the timers have run for minTermTime from where the last leader's stopped.
 	mayTransfer chan struct{}
-	// surveyed is closed once it is known which members are alive.
+	// surveyed is closed once each member that is alive has answered.
 	surveyed chan struct{}
 	// membersChanged holds a value when the registry of members has changed.
 	membersChanged chan struct{}
@@ -67,8 +67,17 @@ type Term struct {
 func (t *Term) Number() uint64 { return t.number }
 
 // Progress returns what is known of another member, and whether it can acknowledge the next entry.
-func (t *Term) Progress(member raft.ServerID) (known Progress, follows bool) {
-	return t.progress.of(member), t.progress.follows(member)
+func (t *Term) Progress(member raft.ServerID) (known Progress, works bool) {
+	return t.progress.of(member), t.progress.works(member)
+}
+
+// HasQuorum reports whether a majority of the voters works, if this node does.
+func (t *Term) HasQuorum() bool {
+	voters := t.replica.Voters()
+	lame := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool {
+		return id == t.env.ID || t.progress.works(id)
+	})
+	return 2*len(lame) < len(voters)
 }
 
 // IsReady reports whether the term serves requests. Until then, it must be given none.

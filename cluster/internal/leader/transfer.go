@@ -31,25 +31,34 @@ func (t *Term) TransferOnRequest(ctx context.Context, to raft.ServerID) error {
 
 func (t *Term) isLost() bool { return t.leading.Err() != nil }
 
-// transferTo transfers leadership to the voter to, or to the most up-to-date one if to is empty. It
+// transferTo transfers leadership to the voter to, or to the first to catch up if to is empty. It
 // returns nil when this node has stepped down, and otherwise an ErrTransferFailed. Commands wait meanwhile.
 func (t *Term) transferTo(ctx context.Context, to raft.ServerID) error {
 	if to == t.env.ID {
 		return nil
 	}
-	to, err := t.transferee(to)
+	voters, err := t.transferees(to)
 	if err != nil {
 		return err
 	}
+	to = slices.MinFunc(voters, func(a, b raft.ServerID) int {
+		return cmp.Compare(t.replica.AppendTime(a), t.replica.AppendTime(b))
+	})
 	// A transfer that fails must not hold up commands and expiries for long.
 	soon, cancel := context.WithTimeout(ctx, 2*t.env.Timing.Stall+3*t.replica.AppendTime(to))
 	defer cancel()
 	if err := t.replica.LockLogUntil(soon); err != nil {
 		return fmt.Errorf("%w: the leader is busy: %w", env.ErrTransferFailed, err)
 	}
-	// After the ping, raft's last index includes the last entry that it was handed.
-	err = t.replica.Ping(soon)
-	for err == nil && !t.isLost() && !t.replica.EndsBy(t.progress.of(to).Matched) {
+	if err = t.replica.Ping(soon); err == nil {
+		t.replica.AppendEmpty()
+		err = t.replica.Ping(soon) // after it, raft's last index includes that entry
+	}
+	for err == nil && !t.isLost() {
+		if i := slices.IndexFunc(voters, t.hasWholeLog); i >= 0 {
+			to = voters[i]
+			break
+		}
 		select {
 		case <-time.After(t.env.Timing.RetryPause / 10):
 		case <-soon.Done():
@@ -62,6 +71,8 @@ func (t *Term) transferTo(ctx context.Context, to raft.ServerID) error {
 	}
 	return t.resignTo(ctx, to)
 }
+
+func (t *Term) hasWholeLog(id raft.ServerID) bool { return t.replica.EndsBy(t.progress.of(id).Matched) }
 
 // resignTo has a voter stand for election at once, and waits until this node has stepped down.
 func (t *Term) resignTo(ctx context.Context, to raft.ServerID) error {
@@ -83,25 +94,21 @@ func (t *Term) resignTo(ctx context.Context, to raft.ServerID) error {
 		memberid.Display(string(to)), err)
 }
 
-// transferee returns wanted if it may become the leader. If wanted is empty, it returns the voter that
-// has most of the log.
-func (t *Term) transferee(wanted raft.ServerID) (raft.ServerID, error) {
+// transferees returns wanted if it may become the leader. If wanted is empty, it returns all that may.
+func (t *Term) transferees(wanted raft.ServerID) ([]raft.ServerID, error) {
 	voters := slices.DeleteFunc(t.replica.Voters(), func(id raft.ServerID) bool { return id == t.env.ID })
 	name := memberid.Display(string(wanted))
 	if wanted != "" && !slices.Contains(voters, wanted) {
-		return "", fmt.Errorf("%w: %s has no vote", env.ErrTransferFailed, name)
+		return nil, fmt.Errorf("%w: %s has no vote", env.ErrTransferFailed, name)
 	}
 	voters = slices.DeleteFunc(voters, func(id raft.ServerID) bool {
-		return !t.progress.follows(id) || wanted != "" && id != wanted
+		return !t.progress.works(id) || wanted != "" && id != wanted
 	})
 	switch {
 	case len(voters) == 0 && wanted != "":
-		return "", fmt.Errorf("%w: %s does not answer, or has not caught up", env.ErrTransferFailed, name)
+		return nil, fmt.Errorf("%w: %s does not answer, or has not caught up", env.ErrTransferFailed, name)
 	case len(voters) == 0:
-		return "", fmt.Errorf("%w: no other voter has caught up", env.ErrTransferFailed)
+		return nil, fmt.Errorf("%w: no other voter has caught up", env.ErrTransferFailed)
 	}
-	return slices.MaxFunc(voters, func(a, b raft.ServerID) int {
-		x, y := t.progress.of(a), t.progress.of(b)
-		return cmp.Or(cmp.Compare(x.Matched, y.Matched), x.Heard.Compare(y.Heard))
-	}), nil
+	return voters, nil
 }

@@ -41,7 +41,7 @@ func (t *Transport) answerAtOnce(message any) (response any) {
 		t.config.Heard(r.Term, r.LeaderCommitIndex, t.env.Clock())
 		fromLeader := r.Term >= t.term() && t.config.Detector.Heard(raft.ServerID(r.ID), r.Term)
 		// The response confirms reads and keepalives. DESIGN.md says why these conditions make that safe.
-		if fromLeader && IsHeartbeat(r) && r.Term == t.term() && r.Term >= t.seen.Load() && !t.silent.Load() {
+		if fromLeader && IsHeartbeat(r) && r.Term == t.term() && r.Term >= t.seen.Load() {
 			select { // if raft is busy, it has contact with the leader anyway
 			case t.consumer <- raft.RPC{Command: r, RespChan: make(chan raft.RPCResponse, 1)}:
 			default:
@@ -58,7 +58,7 @@ func (t *Transport) answerAtOnce(message any) (response any) {
 		if r.Term > t.config.Detector.State().Term { // the sender has given up the term that this node knows of
 			t.config.Detector.Lost(raft.ServerID(r.ID))
 		}
-		if t.config.Detector.State().IsWaiting() || t.raft.State() == raft.Leader {
+		if t.config.Detector.State().Opposes(raft.ServerID(r.ID), r.Term) || t.raft.State() == raft.Leader {
 			return &raft.RequestPreVoteResponse{RPCHeader: t.Header(), Term: t.term()}
 		}
 	}
@@ -105,7 +105,7 @@ func (t *Transport) handle(ctx context.Context, rpc raft.RPC) {
 }
 
 // skipSnapshot answers a snapshot whose last entry this node has already, and reports whether it has done
-// so. The leader may send one after fill, or after a lost response. Raft would install it and delete the
+// so. The leader may send one after a lost response. Raft would install it and delete the
 // whole log, with entries that this node has acknowledged.
 func (t *Transport) skipSnapshot(ctx context.Context, rpc raft.RPC) (r raft.RPCResponse, skipped bool) {
 	sent, ok := rpc.Command.(*raft.InstallSnapshotRequest)
@@ -136,7 +136,7 @@ func (t *Transport) noteResponse(message, response any, seen uint64) {
 		t.seen.CompareAndSwap(seen, r.Term) // raft has ignored the later term, if there was one
 		if end := r.PrevLogEntry + uint64(len(r.Entries)); end > 0 {
 			lacks := r.LeaderCommitIndex - min(r.LeaderCommitIndex, end)
-			if lacks <= t.MostEntries() && !t.IsFull(r) {
+			if most := t.mostEntries(); lacks <= most && uint64(len(r.Entries)) < most && bytesOf(r.Entries) < maxSentBytes {
 				lacks = 0
 			}
 			t.following.Store(&Following{Term: r.Term, At: time.Now(), Lacks: lacks})
@@ -209,7 +209,7 @@ func (t *Transport) afterSnapshot(message any) any {
 }
 
 // withoutLostLeader makes raft consider a candidate although raft still counts on a leader that the
-// detector has given up. Other messages are returned as they are.
+// detector has given up or doubts. Other messages are returned as they are.
 func (t *Transport) withoutLostLeader(message any) any {
 	leader, id := t.raft.LeaderWithID()
 	if leader == "" || id == t.env.ID {
@@ -217,7 +217,7 @@ func (t *Transport) withoutLostLeader(message any) any {
 	}
 	switch r := message.(type) {
 	case *raft.RequestVoteRequest:
-		if !t.config.Detector.State().IsWaiting() {
+		if !t.config.Detector.State().Trusts() {
 			changed := *r
 			changed.LeadershipTransfer = true
 			return &changed

@@ -17,9 +17,7 @@ var errBusy = errors.New("busy: the message is not handled yet")
 
 func isBusy(err error) bool { return err != nil && err.Error() == errBusy.Error() }
 
-// position is an index in the log of the leader of term.
-type position struct{ term, index uint64 }
-
+// IsHeartbeat reports whether a message says nothing about the log.
 func IsHeartbeat(r *raft.AppendEntriesRequest) bool {
 	return r.PrevLogEntry == 0 && r.LeaderCommitIndex == 0 && len(r.Entries) == 0
 }
@@ -32,35 +30,42 @@ func (t *Transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *
 	t.config.Log.Lead(args.Term)
 	t.config.Pacer.Wait(id, args)
 	if IsHeartbeat(args) {
-		return t.send(id, args, resp)
+		return t.send(id, args, args, resp)
 	}
-	end := position{args.Term, args.PrevLogEntry + uint64(len(args.Entries))}
-	if known, _ := t.ahead.Load(id); known != nil && len(args.Entries) > 0 {
-		if has := known.(position); has.term == end.term && has.index >= end.index {
-			*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: has.index, Success: true}
-			return nil
-		}
-	}
-	request, began := t.fill(args), time.Now()
-	err := t.send(id, request, resp)
+	<-t.ready
+	t.fill(args)
+	began := time.Now()
+	err := t.send(id, args, args, resp)
 	for isBusy(err) && t.pauseWhileLeading(id, args.Term, 0) {
-		// The follower takes a message for proof that its table was current when the message arrived.
-		// Only a follower that has withinMatch answers errBusy.
-		if commit := t.raft.CommitIndex(); t.term() == args.Term {
-			request.LeaderCommitIndex = commit
-		}
-		err = t.send(id, request, resp)
+		err = t.sendAgain(id, args, resp)
 	}
 	t.config.Pacer.Done(id, args, err == nil && resp.Success)
-	if err == nil && len(args.Entries) > 0 {
-		t.took.Store(id, min(time.Since(began), t.env.Timing.Answer))
-	}
 	if err != nil {
 		t.awaitFollower(id, args.RPCHeader, args.Term)
-	} else if resp.Success && len(request.Entries) > len(args.Entries) {
-		t.ahead.Store(id, position{args.Term, args.PrevLogEntry + uint64(len(request.Entries))})
+	} else if len(args.Entries) > 0 {
+		t.took.Store(id, min(time.Since(began), t.env.Timing.Answer))
 	}
 	return err
+}
+
+// sendAgain finds out what has become of a message that the follower was too busy to answer. It asks for the
+// last entry, and repeats the entries only if that is missing: raft would read each from its log again.
+func (t *Transport) sendAgain(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	// The follower takes a message for proof that its table was current when the message arrived.
+	// Only a follower that has withinMatch answers errBusy.
+	again := *args
+	if commit := t.raft.CommitIndex(); t.term() == args.Term {
+		again.LeaderCommitIndex = commit
+	}
+	if n := len(args.Entries); n > 0 {
+		question := again
+		question.PrevLogEntry, question.PrevLogTerm, question.Entries = args.Entries[n-1].Index, args.Entries[n-1].Term, nil
+		if err := t.send(id, args, &question, resp); err != nil || resp.Success {
+			return err
+		}
+	}
+	return t.send(id, args, &again, resp)
 }
 
 // AppendTime returns how long a follower took for the last entries, Timing.Answer at most.
@@ -70,18 +75,16 @@ func (t *Transport) AppendTime(id raft.ServerID) time.Duration {
 	return took
 }
 
-// send sends one AppendEntries. It takes the time before it sends. An answer counts only if this
+// send sends one message on behalf of args. It takes the time before it sends. An answer counts only if this
 // node has not begun a later term meanwhile. Entries that are not on this node's disk are not
 // reported as committed.
-func (t *Transport) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if t.silent.Load() {
-		return errors.New("this node hangs")
-	}
+func (t *Transport) send(id raft.ServerID, args, message *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	// Shutdown waits for the entries in progress. If they cannot be committed, the lease must run out.
 	if t.env.Running.Err() != nil && len(args.Entries) == 0 {
 		return env.ErrShuttingDown
 	}
-	request := *args
+	request := *message
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, t.config.Log.Durable())
 	sent := t.env.Clock()
 	if err := t.Transport.AppendEntries(id, raft.ServerAddress(id), &request, resp); err != nil {
@@ -93,30 +96,24 @@ func (t *Transport) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp
 	return nil
 }
 
-// fill returns a copy of args, with further entries if raft has stopped at its limit. A follower writes
-// one message with one fsync, so a slow one could otherwise never keep up with a fast leader.
-func (t *Transport) fill(args *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
-	request := *args
-	if len(args.Entries) < MaxAppendEntries {
-		return &request
+// fill adds the entries to raft's own request that have not fitted. Raft reads from the request how far the
+// follower has come. A follower writes one message with one fsync, so with raft's 1024 entries at most a slow
+// one could never keep up with a fast leader.
+func (t *Transport) fill(args *raft.AppendEntriesRequest) {
+	if len(args.Entries) == 0 {
+		return
 	}
-	entries, size := slices.Clone(args.Entries), bytesOf(args.Entries)
-	for size < maxSentBytes && uint64(len(entries)) < t.MostEntries() {
+	entries, size, last := args.Entries, bytesOf(args.Entries), t.raft.LastIndex()
+	for size < maxSentBytes && uint64(len(entries)) < t.mostEntries() && entries[len(entries)-1].Index < last {
 		next := new(raft.Log)
-		if t.config.Entries.GetLog(args.PrevLogEntry+uint64(len(entries))+1, next) != nil {
+		if t.config.Entries.GetLog(entries[len(entries)-1].Index+1, next) != nil {
 			break
 		}
 		entries, size = append(entries, next), size+len(next.Data)
 	}
 	if t.term() == args.Term { // otherwise they may be entries of another leader
-		request.Entries = entries
+		args.Entries = entries
 	}
-	return &request
-}
-
-// IsFull reports whether a message has as many entries as fit, so that more are probably waiting.
-func (t *Transport) IsFull(r *raft.AppendEntriesRequest) bool {
-	return uint64(len(r.Entries)) >= t.MostEntries() || bytesOf(r.Entries) >= maxSentBytes
 }
 
 func bytesOf(entries []*raft.Log) (size int) {
@@ -126,8 +123,8 @@ func bytesOf(entries []*raft.Log) (size int) {
 	return size
 }
 
-// MostEntries returns how many entries one message may have.
-func (t *Transport) MostEntries() uint64 {
+// mostEntries returns how many entries one message may have.
+func (t *Transport) mostEntries() uint64 {
 	if t.config.Level() < env.TagsLevel {
 		return MaxAppendEntries
 	}
@@ -139,7 +136,7 @@ func (t *Transport) MostEntries() uint64 {
 func (t *Transport) awaitFollower(id raft.ServerID, header raft.RPCHeader, term uint64) {
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: header, Term: term}
 	for pause := time.Duration(0); t.pauseWhileLeading(id, term, pause); pause = t.env.Timing.Heartbeat / 10 {
-		if t.send(id, heartbeat, new(raft.AppendEntriesResponse)) == nil {
+		if t.send(id, heartbeat, heartbeat, new(raft.AppendEntriesResponse)) == nil {
 			return
 		}
 	}
@@ -198,6 +195,9 @@ func (t *Transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, args 
 		err := t.Transport.RequestVote(id, addr, args, resp)
 		if err == nil {
 			defer answered(!resp.Granted)
+			if resp.Granted {
+				t.keepVoter(id, args)
+			}
 			return t.config.Votes.Saved().Wait()
 		}
 		if !isBusy(err) { // the campaign does not wait for this voter, but may last for another one
@@ -207,6 +207,20 @@ func (t *Transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, args 
 		if t.env.Running.Err() != nil || !t.campaigner.IsStanding(args.Term) {
 			answered(false)
 			return err
+		}
+	}
+}
+
+// keepVoter repeats a granted request while a slow disk writes this node's own vote, so that the voter does
+// not give up the election. A disk that takes longer than it used to may hang, and keeps nobody waiting.
+func (t *Transport) keepVoter(id raft.ServerID, args *raft.RequestVoteRequest) {
+	until := time.Now().Add(min(env.MostSyncs*t.config.Disk.Figures().Sync, t.env.Timing.Answer))
+	for saved := t.config.Votes.Saved(); time.Until(until) > t.env.Timing.Heartbeat/2; {
+		select {
+		case <-saved.Done():
+			return
+		case <-time.After(t.env.Timing.Heartbeat / 2):
+			_ = t.Transport.RequestVote(id, raft.ServerAddress(id), args, new(raft.RequestVoteResponse))
 		}
 	}
 }

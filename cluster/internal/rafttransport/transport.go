@@ -61,14 +61,11 @@ type Transport struct {
 	campaigner *election.Campaigner
 	ready      chan struct{}
 
-	// ahead contains, by follower, the position up to which fill has sent it the log.
-	ahead sync.Map
 	// took contains, by follower, the time.Duration that the last entries took.
 	took sync.Map
 	// seen is the latest term of a message that raft may not have handled yet.
 	seen      atomic.Uint64
 	following atomic.Pointer[Following]
-	silent    atomic.Bool
 
 	consumer  chan raft.RPC
 	closed    chan struct{}
@@ -127,10 +124,6 @@ func (t *Transport) Stop() {
 	close(t.closed)
 	t.receiving.Wait()
 }
-
-// SetSilent says whether the node hangs. It then neither sends heartbeats nor responds to them, so
-// that it does not seem healthy to the others.
-func (t *Transport) SetSilent(silent bool) { t.silent.Store(silent) }
 
 // Following returns the last part of the log that this node has accepted, nil before the first.
 func (t *Transport) Following() *Following { return t.following.Load() }

@@ -35,6 +35,12 @@ func (r *Replica) Append(entry []byte) raft.ApplyFuture {
 	return r.raft.Apply(entry, r.env.Timing.LongestWait())
 }
 
+// AppendEmpty appends an entry that does nothing. A member that accepts it has a working disk. The caller holds
+// LockLog.
+func (r *Replica) AppendEmpty() {
+	r.Append(fsm.AppendBatch(nil, &fsm.Batch{Time: gate.Wall(r.env.Clock().UnixMilli())}))
+}
+
 // Await waits until an entry is applied and returns what it did. The error wraps ErrNotApplied if the
 // entry certainly is not in the log and never will be, else ErrOutcomeUnknown.
 func Await(future raft.ApplyFuture) (*fsm.Applied, error) {

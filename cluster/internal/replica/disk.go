@@ -62,12 +62,17 @@ func (r *Replica) ProbeDisk(limit time.Duration) error {
 	if disk := r.Disk(); max(disk.Sync, disk.Waiting) > limit {
 		return env.ErrOverloaded
 	}
-	began := time.Now()
-	_ = r.Store(probeKey, nil) // a failed write is fatal
-	if time.Since(began) > min(raftstore.VoteSyncs*limit, r.env.Timing.Answer) {
+	if r.TryDisk() > min(raftstore.VoteSyncs*limit, r.env.Timing.Answer) {
 		return env.ErrOverloaded
 	}
 	return nil
+}
+
+// TryDisk makes a write, and returns how long that took. A failed write is fatal.
+func (r *Replica) TryDisk() time.Duration {
+	began := time.Now()
+	_ = r.Store(probeKey, nil)
+	return time.Since(began)
 }
 
 // Store writes a value to this node's stable store. Config.Opened can read it at the next start.

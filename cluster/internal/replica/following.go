@@ -48,6 +48,11 @@ func (r *Replica) IsFollowing(contact election.State) bool {
 	return !contact.IsCandidate && contact.Member != r.env.ID && contact.Term >= r.votes.Term() && contact.IsWaiting()
 }
 
+// Doubt is election.Detector.Doubt for the leader that contact names.
+func (r *Replica) Doubt(contact election.State, long time.Duration) {
+	r.detector.Doubt(contact.Member, contact.Term, long)
+}
+
 // LastAccepted returns the last part of the log that this node has accepted, nil before the first.
 func (r *Replica) LastAccepted() *rafttransport.Following { return r.transport.Following() }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"lockd/cluster/internal/rafttransport"
 	"lockd/fsm/membership"
 
 	"github.com/hashicorp/raft"
@@ -46,19 +45,6 @@ func (r *Replica) SendHeartbeats() {
 // AppendTime returns how long a follower took for the last entries, Timing.Answer at most.
 func (r *Replica) AppendTime(member raft.ServerID) time.Duration {
 	return r.transport.AppendTime(member)
-}
-
-// IsFull reports whether a message has as many entries as fit, so that more are probably waiting.
-func (r *Replica) IsFull(request *raft.AppendEntriesRequest) bool { return r.transport.IsFull(request) }
-
-// FitsOneMessage reports whether one message can take a follower from the entry matched to the last
-// committed one. wasFull is what IsFull reported of the last message to that follower.
-func (r *Replica) FitsOneMessage(matched uint64, wasFull bool) bool {
-	room := r.transport.MostEntries()
-	if wasFull {
-		room = rafttransport.MaxAppendEntries
-	}
-	return matched+room >= r.raft.CommitIndex()
 }
 
 // Ping returns nil once raft's main loop has finished what it was doing.

@@ -10,6 +10,9 @@ const (
 	minFreeBytes = 64 << 20
 	// SnapshotAge is the longest time between two snapshots, unless nothing has changed.
 	SnapshotAge = 24 * time.Hour
+	// While a member catches up, the leader lets its log grow to these multiples of Config.SnapshotEntries and
+	// Config.SnapshotBytes. The member would otherwise need the next snapshot when it has installed one.
+	patientEntries, patientBytes = 32, 4
 	// MinTrailingLogs is the least value of Config.TrailingLogs that takes effect.
 	MinTrailingLogs = 2
 	// rareSnapshots practically disables raft's own snapshot timer; see takeSnapshots.

@@ -75,9 +75,6 @@ func (r *Replica) RaftTerm() uint64 { return r.raft.CurrentTerm() }
 // CommitIndex returns the last entry that this node knows to be committed.
 func (r *Replica) CommitIndex() uint64 { return r.raft.CommitIndex() }
 
-// SetSilent says whether the node hangs. It then neither sends heartbeats nor responds to them.
-func (r *Replica) SetSilent(silent bool) { r.transport.SetSilent(silent) }
-
 // Parts are the insides of a Replica.
 type Parts struct {
 	FSM       *fsm.FSM

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/rafttransport"
+	"lockd/cluster/parallelwrite"
 	"lockd/fsm"
 
 	"github.com/hashicorp/raft"
@@ -41,7 +42,11 @@ func (r *Replica) takeSnapshots() {
 		}
 		last, err := strconv.ParseUint(r.raft.Stats()["last_snapshot_index"], 10, 64)
 		applied, now := r.fsm.Applied(), r.env.Clock()
-		due := applied >= last+r.config.SnapshotEntries || r.snapshots.bytes.Load() >= r.config.SnapshotBytes ||
+		entries, bytes := r.config.SnapshotEntries, r.config.SnapshotBytes
+		if r.config.AwaitsLog() {
+			entries, bytes = patientEntries*entries, patientBytes*bytes
+		}
+		due := applied >= last+entries || r.snapshots.bytes.Load() >= bytes ||
 			applied > last && now.Sub(taken) >= SnapshotAge || r.hasLostSnapshot(last) ||
 			// An older build that starts without a quorum knows only the users of its snapshot.
 			r.snapshots.usersIndex.Load() > last
@@ -86,6 +91,25 @@ func (r *Replica) trailingLogs() uint64 {
 		}
 	}
 	return most
+}
+
+// clearedLog is raft's log. Raft clears that when it installs a snapshot, and still believes in the entries
+// beyond the snapshot (hashicorp/raft#697). It refuses the leader's unless it finds others to replace.
+type clearedLog struct {
+	*parallelwrite.Log
+	applied func() uint64
+}
+
+// GetLog gives an empty log entries of term 0 after the snapshot. No leader has the same.
+func (l clearedLog) GetLog(index uint64, entry *raft.Log) error {
+	err := l.Log.GetLog(index, entry)
+	if errors.Is(err, raft.ErrLogNotFound) && index > l.applied() {
+		if last, failed := l.LastIndex(); failed == nil && last == 0 {
+			*entry = raft.Log{Index: index, Type: raft.LogNoop}
+			return nil
+		}
+	}
+	return err
 }
 
 // lockTable is raft's state machine.

@@ -42,6 +42,8 @@ type Config struct {
 	Applied func(entry *fsm.Applied, replayed bool)
 	// Restored is told when a snapshot has replaced the table. term is the latest one in it.
 	Restored func(index, term uint64)
+	// AwaitsLog reports whether this node leads, and a member that answers has not caught up.
+	AwaitsLog func() bool
 	// Accepted is as in rafttransport.Config.
 	Accepted func(request *raft.AppendEntriesRequest, member raft.ServerID, sent time.Time)
 }
@@ -99,7 +101,7 @@ func (r *Replica) startRaft(failed <-chan error) (err error) {
 	if r.replayed, err = r.log.LastIndex(); err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
-	cached, err := raft.NewLogCache(logCacheEntries, r.log)
+	cached, err := raft.NewLogCache(logCacheEntries, clearedLog{r.log, r.fsm.Applied})
 	if err != nil {
 		return fmt.Errorf("log cache: %w", err)
 	}

@@ -13,6 +13,7 @@
 //  2. before it passes the response to a request for votes to raft, which has counted its own vote;
 //  3. before raft writes to the log or begins a snapshot: Log and Snapshots do that.
 //
-// A request for votes may leave earlier, because it promises nothing. A node that crashes before the
-// write has, for all others, never been in that term.
+// A request for votes may leave earlier. If the node then crashes before the write, it can stand in
+// the same term again, with a shorter log, and get the same votes. The doc comment of package
+// parallelwrite proves that this is safe.
 package votestore
