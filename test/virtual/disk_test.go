@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockd/cluster/raftstore"
@@ -39,6 +40,8 @@ type disk struct {
 	// hang. Writes of snapshots always succeed.
 	fail, hang bool
 	broken     int
+	// configured is called before each change of the voters or members is written, unless it is nil.
+	configured atomic.Pointer[func()]
 }
 
 type content struct {
@@ -175,7 +178,11 @@ func (m *mount) read(look func(c *content)) {
 	look(m.content)
 }
 
+// logStore refuses what the log of a data directory refuses: a gap, and a cut in the middle.
 type logStore struct{ *mount }
+
+// IsMonotonic has raft delete the whole log when it installs a snapshot.
+func (s *logStore) IsMonotonic() bool { return true }
 
 func (s *logStore) FirstIndex() (index uint64, err error) {
 	s.read(func(c *content) { index = c.first })
@@ -200,10 +207,16 @@ func (s *logStore) GetLog(index uint64, entry *raft.Log) error {
 func (s *logStore) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log{entry}) }
 
 func (s *logStore) StoreLogs(entries []*raft.Log) error {
+	if last, _ := s.LastIndex(); last > 0 && entries[0].Index != last+1 {
+		return fmt.Errorf("disk: entry %d does not follow entry %d", entries[0].Index, last)
+	}
 	copies := make([]raft.Log, len(entries))
 	for i, e := range entries {
 		copies[i] = *e
 		copies[i].Data = bytes.Clone(e.Data)
+		if configured := s.disk.configured.Load(); configured != nil && e.Type == raft.LogConfiguration {
+			(*configured)()
+		}
 	}
 	return s.write(true, func(c *content) {
 		for i := range copies {
@@ -218,6 +231,13 @@ func (s *logStore) StoreLogs(entries []*raft.Log) error {
 }
 
 func (s *logStore) DeleteRange(from, to uint64) error {
+	first, _ := s.FirstIndex()
+	switch last, _ := s.LastIndex(); {
+	case last == 0 || from > last || to < first:
+		return nil
+	case from > first && to < last:
+		return fmt.Errorf("disk: entries %d to %d are in the middle of the log", from, to)
+	}
 	return s.write(false, func(c *content) {
 		for i := from; i <= to; i++ {
 			delete(c.entries, i)

@@ -360,7 +360,10 @@ func (w *world) injectFaults(length time.Duration) {
 }
 
 // recover repairs everything and checks how soon a new lock is granted.
-func (w *world) recover(after string) {
+func (w *world) recover(after string) { w.recoverAt(w.members, after) }
+
+// recoverAt is recover for a cluster in which only those nodes are still members.
+func (w *world) recoverAt(nodes []string, after string) {
 	w.network.heal()
 	for _, m := range w.members {
 		w.disks[m].mend()
@@ -373,7 +376,7 @@ func (w *world) recover(after string) {
 	healed := time.Now()
 	limit := 2*w.election() + time.Second
 	for key := w.run("probe"); !w.isOver(); {
-		node := w.members[w.rng.IntN(3)]
+		node := nodes[w.rng.IntN(len(nodes))]
 		a := w.send(node, http.MethodPost, "/v1/keys/acquire", api.KeyAcquire{Key: key, RunID: key}, 500*time.Millisecond)
 		if a.ok() {
 			took := time.Since(healed)

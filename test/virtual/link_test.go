@@ -77,7 +77,7 @@ func (w *network) connect(from *port, member string) (*conn, error) {
 	if other == nil || other.served() == nil || from.isDead() {
 		return nil, errRefused
 	}
-	if w.isCut(from.name, to) || w.isCut(to, from.name) {
+	if w.isCut(from.name, to) || w.isCut(to, from.name) || w.isWalled(to) {
 		time.Sleep(w.scale * dialLimit)
 		return nil, errSilence
 	}
@@ -247,7 +247,7 @@ func (p *pipe) passes(f frame) bool {
 			f.healed, wait = nil, min(wait, usualMost)
 			continue
 		}
-		if !p.conn.from.network.isCut(p.from, p.to) {
+		if w := p.conn.from.network; !w.isCut(p.from, p.to) && !w.isWalled(p.conn.to.name) {
 			return true
 		}
 		wait = p.conn.from.network.scale * retransmit

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockd/fsm/membership"
+	"lockd/internal/memberid"
 )
 
 // replace puts an empty machine in the place of a lost one, and may crash another one before
@@ -83,7 +84,7 @@ func (w *world) changeMembers(op membership.Op, nodes ...string) {
 
 func (w *world) memberLimit() time.Duration { return time.Duration(w.scale) * 30 * time.Second }
 
-// awaitVoters waits until the cluster has the present members, and all of them vote.
+// awaitVoters waits until the cluster has the present members, and as many vote as at first.
 func (w *world) awaitVoters() {
 	for began := time.Now(); !w.isOver() && !w.allVote(); w.sleep(100 * time.Millisecond) {
 		if time.Since(began) > w.memberLimit() {
@@ -97,10 +98,14 @@ func (w *world) allVote() bool {
 	if p == nil {
 		return false
 	}
-	voters := make(map[string]bool)
-	all := p.node.Status(context.Background()).Members
+	voters, all := 0, p.node.Status(context.Background()).Members
 	for i := range all {
-		voters[all[i].ID] = all[i].State == membership.Voter
+		if all[i].ID != w.id(memberid.Name(all[i].ID)) {
+			return false
+		}
+		if all[i].State == membership.Voter {
+			voters++
+		}
 	}
-	return len(all) == 3 && voters[w.id("n1")] && voters[w.id("n2")] && voters[w.id("n3")]
+	return len(all) == len(w.members) && voters == len(w.founders)
 }

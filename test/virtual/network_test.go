@@ -21,6 +21,10 @@ type network struct {
 	rng   *rand.Rand
 	ports map[string]*port
 	cuts  map[[2]string]bool
+	// walled has the nodes whose firewall drops what comes to their port. Their own connections work.
+	walled map[string]bool
+	// doubling is the probability that a message of raft arrives a second time.
+	doubling float64
 	// loss is the probability that a message is lost; least and most bound its delay.
 	loss        float64
 	least, most time.Duration
@@ -53,6 +57,7 @@ func newNetwork(seed uint64, scale int) *network {
 		rng:    rand.New(rand.NewPCG(seed, 1)),
 		ports:  make(map[string]*port),
 		cuts:   make(map[[2]string]bool),
+		walled: make(map[string]bool),
 		conns:  make(map[[2]string]*conn),
 		paused: make(map[string]time.Time),
 		scale:  time.Duration(scale),
@@ -183,6 +188,40 @@ func (w *network) cut(from, to string) {
 	}
 }
 
+// wall drops all that comes to the node's peer port, also on open connections.
+func (w *network) wall(name string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.walled[name] = true
+	for _, c := range w.conns {
+		if c.to.name == name {
+			time.AfterFunc(w.scale*silenceNoticed, c.die)
+		}
+	}
+}
+
+func (w *network) isWalled(name string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.walled[name]
+}
+
+func (w *network) double(probability float64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.doubling = probability
+}
+
+// nextCopy draws whether a message arrives again, and how much later.
+func (w *network) nextCopy() (delay time.Duration, isDoubled bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.doubling == 0 || w.rng.Float64() >= w.doubling {
+		return 0, false
+	}
+	return time.Duration(w.rng.Int64N(int64(rpcLimit >> w.rng.IntN(12)))), true
+}
+
 func (w *network) whenHealed() <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -202,7 +241,8 @@ func (w *network) heal() {
 	close(w.healed)
 	w.healed = make(chan struct{})
 	clear(w.cuts)
-	w.late = nil
+	clear(w.walled)
+	w.late, w.doubling = nil, 0
 	w.loss, w.least, w.most = 0, usualLeast, usualMost
 }
 

@@ -71,6 +71,11 @@ func call[R any](t *raftTransport, to raft.ServerAddress, command any, reader io
 	answers := make(chan raft.RPCResponse, 1)
 	delay, lost := w.nextDelay()
 	delay += w.pauseLeft(t.port.name, memberid.Name(string(to)))
+	if later, isDoubled := w.nextCopy(); isDoubled && reader == nil {
+		time.AfterFunc(delay+later, func() {
+			t.hand(string(to), raft.RPC{Command: command, RespChan: make(chan raft.RPCResponse, 1)}, t.port.dead)
+		})
+	}
 	if delay < limit {
 		time.Sleep(delay)
 		if !lost && !t.hand(string(to), raft.RPC{Command: command, Reader: reader, RespChan: answers}, over) {
@@ -129,7 +134,7 @@ func closeAfter(d time.Duration) (over chan struct{}, stop func() bool) {
 func (t *raftTransport) awaitInstall(other *port, answers <-chan raft.RPCResponse) raft.RPCResponse {
 	w := t.port.network
 	for began := time.Now(); time.Since(began) < snapshotLimit; {
-		wasCut := w.isCut(t.port.name, other.name) || w.isCut(other.name, t.port.name)
+		wasCut := w.isCut(t.port.name, other.name) || w.isCut(other.name, t.port.name) || w.isWalled(other.name)
 		select {
 		case answer := <-answers:
 			return answer
@@ -169,7 +174,7 @@ func (t *raftTransport) block(long time.Duration) {
 
 // hand delivers the message to the other node. It returns false if that node is down.
 func (t *raftTransport) hand(to string, rpc raft.RPC, over <-chan struct{}) bool {
-	if t.port.isDead() || t.port.network.isCut(t.port.name, memberid.Name(to)) {
+	if w, name := t.port.network, memberid.Name(to); t.port.isDead() || w.isCut(t.port.name, name) || w.isWalled(name) {
 		return true
 	}
 	other := t.port.network.member(to)

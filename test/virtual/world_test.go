@@ -20,15 +20,15 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// world is one bubble with three nodes, their clients and the network.
+// world is one bubble with nodes, their clients and the network.
 type world struct {
 	t      *testing.T
 	seed   uint64
 	began  time.Time
 	scale  int
 	timing cluster.Timing
-	// members are the names of the machines.
-	members []string
+	// members are the names of the machines, and founders those that have begun the cluster.
+	members, founders []string
 	// tune changes the configuration of each node.
 	tune    func(config *cluster.Config)
 	network *network
@@ -96,18 +96,27 @@ func newWorld(t *testing.T, seed uint64, scale int, log io.Writer) *world {
 	w.http = &http.Client{Transport: &http.Transport{
 		DialContext: w.network.dial, MaxIdleConnsPerHost: 64, DisableCompression: true, IdleConnTimeout: time.Minute,
 	}}
-	for i := range 3 {
-		name := fmt.Sprintf("n%d", i+1)
-		w.members = append(w.members, name)
-		w.disks[name] = newDisk(rand.New(rand.NewPCG(seed, uint64(10+i))))
+	for range 3 {
+		w.founders = append(w.founders, w.addMachine())
 	}
 	return w
 }
 
+// addMachine must be called before any node starts.
+func (w *world) addMachine() (name string) {
+	name = fmt.Sprintf("n%d", len(w.members)+1)
+	w.disks[name] = newDisk(rand.New(rand.NewPCG(w.seed, uint64(10+len(w.members)))))
+	w.members = append(w.members, name)
+	return name
+}
+
 // startAll starts all nodes and waits until they serve.
 func (w *world) startAll() {
-	for _, m := range w.members {
+	for _, m := range w.founders {
 		w.start(m)
+	}
+	for _, m := range w.members[len(w.founders):] {
+		w.joinEmpty(m, w.founders[0])
 	}
 	w.recover("the start")
 }
@@ -147,7 +156,7 @@ func (w *world) config(p *process, stores *raftstore.Stores) cluster.Config {
 	config := cluster.DefaultConfig()
 	config.ID, config.ClientURL = w.id(p.name), "http://"+p.name+":80"
 	if strings.HasSuffix(config.ID, founder) {
-		for _, m := range w.members {
+		for _, m := range w.founders {
 			config.Voters = append(config.Voters, m+founder)
 		}
 	}
@@ -182,7 +191,6 @@ func (w *world) fatal(p *process, err error) {
 	})
 }
 
-// process returns the node's process; nil if the node is down.
 // founder ends the id of a member on its first machine.
 const founder = "-00000000"
 
@@ -193,6 +201,7 @@ func (w *world) id(name string) string {
 	return fmt.Sprintf("%s-%08x", name, w.replaced[name])
 }
 
+// process returns the node's process; nil if the node is down.
 func (w *world) process(name string) *process {
 	w.mu.Lock()
 	defer w.mu.Unlock()
