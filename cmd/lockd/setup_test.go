@@ -201,3 +201,8 @@ func TestSetAsideKeepsTheKeyThatTheInstalledFileNames(t *testing.T) {
 		}
 	}
 }
+
+func TestANameThatEndsLikeAnIDIsRefusedForThat(t *testing.T) {
+	lockd(t, exitUsage, "must not end in a dash and 8 digits", "check-config", "--name", "vm-20240117")
+	lockd(t, exitUsage, "Write: vm20240117", "check-config", "--initial-cluster", "vm-20240117=10.0.0.1:7411")
+}

@@ -20,8 +20,7 @@ const (
 // not valid or random fails.
 func New(name string, random io.Reader) (string, error) {
 	if !ValidName(name) {
-		return "", fmt.Errorf("%q cannot name a member: use a letter and then letters, digits and dashes, "+
-			"all in lower case, at most %d, that do not end like an id (n1-4f2a90c1)", name, MaxNameBytes)
+		return "", fmt.Errorf("%q cannot name a member: %s", name, BrokenRule(name))
 	}
 	var number [numberDigits / 2]byte
 	if _, err := io.ReadFull(random, number[:]); err != nil {
@@ -60,6 +59,16 @@ func ValidName(name string) bool {
 	}
 	_, numbered := cutNumber(name)
 	return !numbered && consistsOf(name, "abcdefghijklmnopqrstuvwxyz0123456789-")
+}
+
+// BrokenRule says why a name is not valid.
+func BrokenRule(name string) string {
+	if _, numbered := cutNumber(name); numbered {
+		return fmt.Sprintf("a name must not end in a dash and %d digits or letters from a to f, "+
+			"because the id of a member does (n1-4f2a90c1)", numberDigits)
+	}
+	return fmt.Sprintf("a name begins with a letter, and has only lower-case letters, digits and dashes, at most %d",
+		MaxNameBytes)
 }
 
 // cutNumber splits s before the dash and the random number at its end, if it has them.

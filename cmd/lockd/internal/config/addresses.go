@@ -35,13 +35,13 @@ func (c *Config) ResolveAddresses(known string) error {
 // IsExposed reports whether other machines reach this node or its cluster. Its clients then need API
 // tokens. The addresses must be resolved.
 func (c *Config) IsExposed() bool {
-	return !isLoopback(c.Client.Listen) || !isLoopback(c.Peer.Advertise) ||
-		slices.ContainsFunc(c.Peer.Founders, func(m bootstrap.Member) bool { return !isLoopback(m.Address) })
+	return !IsLoopback(c.Client.Listen) || !IsLoopback(c.Peer.Advertise) ||
+		slices.ContainsFunc(c.Peer.Founders, func(m bootstrap.Member) bool { return !IsLoopback(m.Address) })
 }
 
 // SpeaksTLS reports whether the client port uses TLS. The addresses must be resolved.
 func (p *ClientPort) SpeaksTLS() bool {
-	return p.TLSCert != "" || !p.Insecure && !isLoopback(p.Listen)
+	return p.TLSCert != "" || !p.Insecure && !IsLoopback(p.Listen)
 }
 
 // HasAddress reports whether the port has an address to advertise or to listen on.
@@ -68,7 +68,7 @@ func (p *PeerPort) resolve(known string) error {
 	}
 	if p.Listen == "" {
 		p.Listen = p.Advertise
-		if _, port, _ := net.SplitHostPort(p.Advertise); !isLoopback(p.Advertise) {
+		if _, port, _ := net.SplitHostPort(p.Advertise); !IsLoopback(p.Advertise) {
 			p.Listen = ":" + port
 		}
 	}
@@ -78,7 +78,7 @@ func (p *PeerPort) resolve(known string) error {
 // resolve assumes that clients reach the node on the same host as the other nodes do.
 func (p *ClientPort) resolve(peerAddress string) error {
 	peerHost, _, _ := net.SplitHostPort(peerAddress)
-	if isLoopback(peerAddress) {
+	if IsLoopback(peerAddress) {
 		p.Listen, peerHost = cmp.Or(p.Listen, "127.0.0.1:7410"), ""
 	}
 	p.Listen = cmp.Or(p.Listen, ":7410")
@@ -122,9 +122,9 @@ func isUnspecified(host string) bool {
 	return err == nil && ip.IsUnspecified()
 }
 
-// isLoopback trusts no host name except localhost, because others may come to
+// IsLoopback looks at a HOST:PORT. It trusts no name except localhost, because others may come to
 // resolve to another address.
-func isLoopback(address string) bool {
+func IsLoopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return false

@@ -34,8 +34,7 @@ func (l *Loader) check() error {
 func (l *Loader) checkValues() error {
 	switch c := &l.config; {
 	case !memberid.ValidName(c.Name):
-		return refuse("name", "--name %q: a letter is needed and then letters, digits and dashes, "+
-			"all in lower case, at most %d%s", c.Name, memberid.MaxNameBytes, nameAdvice(c.Name))
+		return refuse("name", "--name %q: %s%s", c.Name, memberid.BrokenRule(c.Name), nameAdvice(c.Name))
 	case c.DataDir == "":
 		return refuse("data-dir", "--data-dir is empty: name the folder for this node's files")
 	case math.IsNaN(c.TimingMultiplier) || c.TimingMultiplier < minMultiplier || c.TimingMultiplier > maxMultiplier:
@@ -59,6 +58,9 @@ func nameAdvice(name string) string {
 	right := strings.Trim(notInName.ReplaceAllString(strings.ToLower(name), "-"), "-")
 	if right != "" && right[0] <= '9' {
 		right = "n" + right
+	}
+	if dash := strings.LastIndexByte(right, '-'); memberid.Valid(right) {
+		right = right[:dash] + right[dash+1:]
 	}
 	if memberid.ValidName(name) || !memberid.ValidName(right) {
 		return ""
@@ -166,8 +168,8 @@ func parseMemberList(flag string, list []string) ([]bootstrap.Member, error) {
 		case !found || err != nil || port == "" || port == "0":
 			return nil, refuse(flag, "--%s: %q: NAME=HOST:PORT is needed, such as n1=10.0.0.1:7411", flag, item)
 		case !memberid.ValidName(name):
-			return nil, refuse(flag, "--%s: %q: NAME=HOST:PORT is needed, and NAME has lower-case letters, digits "+
-				"and dashes%s", flag, item, nameAdvice(name))
+			return nil, refuse(flag, "--%s: %q: NAME=HOST:PORT is needed, and %s%s",
+				flag, item, memberid.BrokenRule(name), nameAdvice(name))
 		case names[name]:
 			return nil, refuse(flag, "--%s: the name %s is there twice", flag, name)
 		case addresses[address]:
