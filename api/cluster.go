@@ -92,6 +92,26 @@ type Member struct {
 	Certificate *Validity `json:"certificate,omitzero"`
 }
 
+// An Obstacle makes a new connection fail, while open ones may still work.
+type Obstacle struct {
+	// Member is the name of the member that has found it.
+	Member string `json:"member"`
+	// Kind is one of the constants below.
+	Kind   string `json:"kind"`
+	Text   string `json:"text"`
+	Remedy string `json:"remedy"`
+}
+
+// The kinds of Obstacle.
+const (
+	// ObstacleNetwork means that a member cannot connect to a port of another one that runs.
+	ObstacleNetwork = "network"
+	// ObstacleCertificate means that the member's --tls-cert fails, now or after a restart.
+	ObstacleCertificate = "certificate"
+	// ObstacleKey means that the member's file with the cluster key would fail after a restart.
+	ObstacleKey = "key"
+)
+
 // Validity is the time in which clients accept a certificate.
 type Validity struct {
 	NotBefore time.Time `json:"not_before"`
@@ -145,6 +165,10 @@ type Status struct {
 	BackupAt time.Time `json:"backup_at,omitzero"`
 	// Time is the clock of the node asked. Version 0.1.0 does not report it.
 	Time time.Time `json:"time,omitzero"`
+	// Obstacles is what the members found when they last tried new connections. A request for the status has them
+	// try again, and Trying says that one of them is not done.
+	Obstacles []Obstacle `json:"obstacles,omitzero"`
+	Trying    bool       `json:"trying,omitzero"`
 }
 
 // Thaw is the body of POST /v1/thaw. Now lets grants begin without a wait.

@@ -2861,6 +2861,20 @@ components:
           type: integer
           format: int64
         certificate: {$ref: '#/components/schemas/Validity'}
+    Obstacle:
+      type: object
+      description: Something that makes a new connection fail, while open ones may still work
+      required: [member, kind, text, remedy]
+      additionalProperties: false
+      properties:
+        member:
+          description: The name of the member that has found it
+          type: string
+        kind:
+          description: "`network` for a port of another member, `certificate` or `key` for the member's own files"
+          type: string
+        text: {type: string}
+        remedy: {type: string}
     Validity:
       type: object
       description: When clients accept the certificate of the member's client port. Absent without TLS
@@ -2958,6 +2972,13 @@ components:
         level: {type: integer, minimum: 1, description: The level of behaviour that the log has reached}
         frozen: {type: boolean, description: The cluster was restored and grants nothing yet}
         thawing: {type: boolean, description: Grants will begin by themselves}
+        obstacles:
+          description: What the members found when they last tried new connections. This request has them try again
+          type: array
+          items: {$ref: '#/components/schemas/Obstacle'}
+        trying:
+          description: A member is still trying. Ask again for its result
+          type: boolean
         catching_up: {type: boolean, description: 'The node has not caught up since it started. It serves no lock data, and level, frozen, backup_at and the states of the members may be out of date'}
         backup_at: {$ref: '#/components/schemas/Time'}
         time: {$ref: '#/components/schemas/Time'}

@@ -48,6 +48,9 @@ type Config struct {
 	// certificate of the client port. Status shows them. Both may be nil, and must not block.
 	KeyIDs              func() []string
 	CertificateValidity func() (from, until time.Time)
+	// Obstacles returns what would fail a new connection, and whether the node is trying anew. Status
+	// shows that. It may be nil, and must not block.
+	Obstacles func() (found []Obstacle, isTrying bool)
 
 	// Transport carries raft's own messages. It must support pre-vote. The node does
 	// not close it.

@@ -34,6 +34,9 @@ type memberReport struct {
 	Stalled  time.Duration `json:"stalled_ns,omitempty"`
 	NotReady string        `json:"not_ready,omitempty"`
 
+	Obstacles []Obstacle `json:"obstacles,omitempty"`
+	Trying    bool       `json:"trying,omitempty"`
+
 	memberSetup
 	// Time is the member's wall clock.
 	Time time.Time `json:"time,omitzero"`
@@ -62,8 +65,8 @@ type reporter struct {
 }
 
 // serve responds to rpc.KindStatus.
-func (r *reporter) serve(context.Context, []byte) []byte {
-	text, err := json.Marshal(r.own())
+func (r *reporter) serve(_ context.Context, request []byte) []byte {
+	text, err := json.Marshal(r.own(len(request) > 0))
 	if err != nil {
 		panic(errors.Join(errors.New("cluster: status has no JSON form"), err))
 	}
@@ -72,9 +75,9 @@ func (r *reporter) serve(context.Context, []byte) []byte {
 
 // collect returns this node's report, and those of the servers that arrive in time.
 func (r *reporter) collect(ctx context.Context, servers []raft.Server) map[raft.ServerID]memberReport {
-	own := r.own()
+	own := r.own(true)
 	reports := map[raft.ServerID]memberReport{r.env.ID: own}
-	responses := r.peers.AskAll(ctx, servers, rpc.KindStatus, nil)
+	responses := r.peers.AskAll(ctx, servers, rpc.KindStatus, []byte{1})
 	ended := r.env.Clock()
 	for id, text := range responses {
 		var report memberReport
@@ -90,7 +93,7 @@ func (r *reporter) collect(ctx context.Context, servers []raft.Server) map[raft.
 	return reports
 }
 
-func (r *reporter) own() memberReport {
+func (r *reporter) own(withObstacles bool) memberReport {
 	local := r.replica
 	report := memberReport{
 		ClientURL: r.config.ClientURL, Version: r.config.Version, Level: local.Level(), MaxLevel: gate.MaxLevel,
@@ -104,6 +107,9 @@ func (r *reporter) own() memberReport {
 		report.ContactMS = new(max(0, time.Since(heard).Milliseconds()))
 	}
 	report.Sync, report.Stalled = local.DiskTimes()
+	if withObstacles && r.config.Obstacles != nil {
+		report.Obstacles, report.Trying = r.config.Obstacles()
+	}
 	return report
 }
 

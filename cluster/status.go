@@ -35,6 +35,17 @@ type Status struct {
 	Counters gate.Counters
 	// Members are all members, sorted by ID.
 	Members []MemberStatus
+	// Obstacles and Trying are what Config.Obstacles has returned on the members that answered.
+	Obstacles []Obstacle
+	Trying    bool
+}
+
+// An Obstacle makes a new connection fail. The fields are those of api.Obstacle.
+type Obstacle struct {
+	Member string `json:"member"`
+	Kind   string `json:"kind"`
+	Text   string `json:"text"`
+	Remedy string `json:"remedy"`
 }
 
 // MemberStatus is one member as the node that was asked for the status sees it.
@@ -141,6 +152,7 @@ func (n *Node) Status(ctx context.Context) Status {
 			m.TimingMultiplier, m.KeyIDs = r.TimingMultiplier, r.KeyIDs
 			m.ClockOffset, m.HasClock = r.ClockOffset, !r.Time.IsZero()
 			m.ValidFrom, m.ValidUntil = r.ValidFrom, r.ValidUntil
+			s.Obstacles, s.Trying = append(s.Obstacles, r.Obstacles...), s.Trying || r.Trying
 			if r.ContactMS != nil {
 				m.LastContact, m.HasContact = time.Duration(*r.ContactMS)*time.Millisecond, true
 			}

@@ -16,13 +16,16 @@ import (
 // scanPauses is how many times as long as it took a scan of the lock table stays in use.
 const scanPauses = 100
 
-// Gauges is a prometheus.Collector for the present state of a node. All fields are required.
+// Gauges is a prometheus.Collector for the present state of a node. All fields but
+// Obstacles are required.
 type Gauges struct {
 	Node    *cluster.Node
 	Version string
 	Clock   func() time.Time
 	// CertificateExpiry returns zero if the client port has no certificate that can expire.
 	CertificateExpiry func() time.Time
+	// Obstacles counts what would fail a new connection.
+	Obstacles func() int
 
 	mu       sync.Mutex
 	extremes gate.Extremes
@@ -146,6 +149,10 @@ func (g *Gauges) collectNode(to collection, h *cluster.Health) {
 	to.gauge("lockd_snapshot_timestamp_seconds", timestamp(h.SnapshotAt, 0), "When this node took its newest snapshot, or 0. An idle node takes none.")
 	to.gauge("lockd_snapshot_lag_entries", float64(h.SinceSnapshot), "Log entries after the newest snapshot. Worry if it is far above --snapshot-entries: snapshots fail.")
 	to.gauge("lockd_certificate_expiry_timestamp_seconds", timestamp(g.CertificateExpiry(), math.Inf(1)), "When the certificate of --tls-cert expires, or +Inf without one. Worry two weeks before.")
+	if g.Obstacles != nil {
+		to.gauge("lockd_connection_obstacles", float64(g.Obstacles()), "Causes that this node knows for which a new "+
+			"connection would fail. Worry above 0: the next restart may cause an outage. lockctl status names them.")
+	}
 	to.gauge("lockd_disk_fsync_seconds", h.Sync.Seconds(),
 		"How long an fsync takes on this node now, also in an idle cluster. Worry from 0.1 s on: commands wait for it.")
 	to.gauge("lockd_disk_stalled_seconds", h.Stalled.Seconds(),

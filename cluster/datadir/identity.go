@@ -24,7 +24,8 @@ type Identity struct {
 	Closed bool `json:"closed,omitempty"`
 	// Nonce tells the member from another machine that asks to join with the same id.
 	Nonce uint64 `json:"nonce,omitempty"`
-	// GuessedAddress is the peer address that the founder has chosen by itself, if it has.
+	// GuessedAddress is the first peer address that the member has chosen by itself. It is empty while the
+	// operator chooses.
 	GuessedAddress string `json:"guessed_address,omitempty"`
 	// HasLog is set once the member has stored a term or an entry. A log that is empty later was lost,
 	// together with the member's votes.

@@ -40,6 +40,10 @@ UNKNOWN: lockctl has no access, or wrong flags.
 				Name: "clock-warning", Value: health.DefaultThresholds.Clock,
 				Usage: "a node's clock is off by `DURATION`",
 			},
+			&cli.DurationFlag{
+				Name: "expiry-warning", Value: health.DefaultThresholds.Certificate,
+				Usage: "a node's certificate expires within `DURATION`",
+			},
 		}, thresholdFlags()...),
 		OnUsageError: func(_ *cli.Context, err error, _ bool) error { return exit.With(health.ExitUnknown, err) },
 		Action: func(c *cli.Context) error {
@@ -88,6 +92,6 @@ func readThresholds(c *cli.Context) health.Thresholds {
 	return health.Thresholds{
 		Lag: numbers("lag"), Disk: numbers("disk"), Contact: durations("contact"), Read: durations("read"),
 		Fsync: durations("fsync"), RoundTrip: durations("round-trip"), Backup: c.Duration("backup-age"),
-		Clock: c.Duration("clock-warning"), Voters: c.Int("voters"),
+		Clock: c.Duration("clock-warning"), Voters: c.Int("voters"), Certificate: c.Duration("expiry-warning"),
 	}
 }

@@ -128,7 +128,10 @@ func (h *statusHandler) serveStatus(x *exchange, _ *request) {
 		StateHash: api.StateHash{Index: known.HashIndex, Hash: fmt.Sprintf("%016x", known.Hash)},
 		Version:   known.Version, Level: known.Counters.Level(),
 		Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing, CatchingUp: known.CatchingUp,
-		Time: h.clock().UTC().Truncate(time.Millisecond),
+		Time: h.clock().UTC().Truncate(time.Millisecond), Trying: known.Trying,
+	}
+	for _, o := range known.Obstacles {
+		status.Obstacles = append(status.Obstacles, api.Obstacle(o))
 	}
 	if at := known.Counters.BackupAt; at != 0 {
 		status.BackupAt = readmodel.WallTime(at)

@@ -34,6 +34,8 @@ var (
 	ErrJoinRefused = errors.New("join refused")
 	// ErrUnreachable: the node that AskToDial has asked could not connect to the target.
 	ErrUnreachable = errors.New("unreachable")
+	// ErrOnlyOldConnections: that node still has a connection with the target, which is older than the fault.
+	ErrOnlyOldConnections = errors.New("only old connections work")
 	// ErrNotMet: a node has not made sure yet that the other one is no copy of a member.
 	ErrNotMet = errors.New("members have not met")
 	// ErrNoAddress: this node does not know the address of the member.

@@ -388,6 +388,7 @@ func (p *Peer) refuseNewcomer(id string, nonce uint64) (refusal, reason string) 
 
 // answer adds to the welcome what the dialling node wants to know.
 func (p *Peer) answer(conn *memberConn, h *hello, w *welcome) {
+	p.noteSource(conn)
 	switch h.Purpose {
 	case purposeGreet:
 		p.learn(h.Cluster, h.Book)

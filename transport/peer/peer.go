@@ -55,6 +55,8 @@ type Peer struct {
 
 	// greetedAt has the address at which each member has last greeted a node without a cluster, by id.
 	greetedAt sync.Map
+	// calledFrom has the netip.Addr from which each member has last connected, by id.
+	calledFrom sync.Map
 
 	mu       sync.Mutex
 	handler  Handler
@@ -104,7 +106,7 @@ func (p *Peer) Addr() string { return p.listener.Addr().String() }
 func (p *Peer) Trouble(id string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.troubles[id]
+	return p.withSource(id, p.troubles[id])
 }
 
 func (p *Peer) noteTrouble(id string, err error) {

@@ -14,6 +14,8 @@ import (
 type dialResult struct {
 	// Error is empty if the node has reached the target.
 	Error string `json:"error,omitempty"`
+	// Connected says that the node still has an older connection with the target.
+	Connected bool `json:"connected,omitempty"`
 }
 
 // AskToDial has the member at address connect to target, which may be this node. It returns nil if
@@ -33,6 +35,8 @@ func (p *Peer) AskToDial(ctx context.Context, address string, target addressbook
 		return p.announceAndWait(ctx, address, w, target)
 	case w.Dialled == nil:
 		return fmt.Errorf("%s dials no other node on request: %w", conn.caller.ID, errors.ErrUnsupported)
+	case w.Dialled.Connected:
+		return fmt.Errorf("%w: %w: %s", ErrUnreachable, ErrOnlyOldConnections, w.Dialled.Error)
 	case w.Dialled.Error != "":
 		return fmt.Errorf("%w: %s", ErrUnreachable, w.Dialled.Error)
 	}
@@ -44,7 +48,7 @@ func (p *Peer) AskToDial(ctx context.Context, address string, target addressbook
 func (p *Peer) dialForCaller(target *addressbook.Entry) *dialResult {
 	conn, _, err := p.dialAddress(p.ctx, target.Address, target.ID, hello{Purpose: purposeGreet})
 	if err != nil {
-		return &dialResult{Error: err.Error()}
+		return &dialResult{Error: err.Error(), Connected: p.IsConnected(target.ID)}
 	}
 	_ = conn.Close()
 	return new(dialResult)

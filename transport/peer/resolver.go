@@ -69,6 +69,17 @@ func (r *resolver) addresses(ctx context.Context, host string) ([]netip.Addr, er
 	return nil, fmt.Errorf("the name server has not answered yet for %s", host)
 }
 
+// renew looks host up now, and returns the error of that.
+func (r *resolver) renew(ctx context.Context, host string) error {
+	found, err := r.lookup(ctx, "ip", host)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if h := r.hosts[host]; h != nil && err == nil && len(found) > 0 {
+		h.addresses = found
+	}
+	return err
+}
+
 func (r *resolver) refresh(host string, h *resolved, running chan struct{}) {
 	ctx, cancel := context.WithTimeout(r.ctx, lookupTimeout)
 	defer cancel()

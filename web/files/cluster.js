@@ -65,6 +65,8 @@ export async function cluster(status) {
       status.members.map(node))),
     status.members.map(({ id, not_ready }) =>
       not_ready && h("p", { class: "warn" }, `${id} cannot acknowledge commands: ${not_ready}.`)),
+    (status.obstacles ?? []).map(({ member, text, remedy }) =>
+      h("p", { class: "warn" }, `${member} reports: ${text}; ${remedy}.`)),
     status.members.map((member) => member.trouble && h("p", { class: "sub" }, `${member.id}: ${member.trouble}`)),
   ];
   return status.catching_up ? nodes : [

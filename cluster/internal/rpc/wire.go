@@ -17,7 +17,7 @@ const (
 	KindRead byte = 2
 	// KindKeepalive carries session ids, each with its caller.
 	KindKeepalive byte = 3
-	// KindStatus is empty. The response is about the member that is asked, in JSON.
+	// KindStatus is empty, or has a byte to ask for obstacles, too. The response is about the member that is asked, in JSON.
 	KindStatus byte = 4
 	// KindTransfer asks the leader to give leadership to a member.
 	KindTransfer byte = 5

@@ -32,8 +32,9 @@ func outdated(witness, member string, ours, theirs record) refusal {
 		what: fmt.Sprintf("the data directory of %s is an old copy, such as a restored backup or a cloned machine: "+
 			"its last contact with %s was at %s, but %s has seen %s at %s",
 			member, witness, clock(theirs.Written), witness, member, clock(ours.Written)),
-		advice: fmt.Sprintf("Stop this process. If the newest directory still exists, start %s there. If not, run: lockctl member replace %s",
-			member, name(member)),
+		advice: fmt.Sprintf("Stop this process. If the newest directory still exists, start %s there. If not, and the "+
+			"others have a leader, run: lockctl member replace %s. If several nodes went back to images, stop all "+
+			"and run 'lockd recover' on the newest (docs/OPERATIONS.md)", member, name(member)),
 	}
 	if theirs.Number == (number{}) {
 		r.what = fmt.Sprintf("the data directory of %s is incomplete or very old: it knows nothing of %s, which has seen %s at %s",

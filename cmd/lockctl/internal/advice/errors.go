@@ -2,6 +2,8 @@ package advice
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
@@ -45,7 +47,16 @@ func (a Access) SayRemedies(out *render.Printer, commandLine string, err error, 
 	if a.SocketDenied && Explain(err) != "" && (code == exit.Denied || code == exit.NoQuorum) {
 		out.Say("a node runs on this machine. Set LOCKD_CREDENTIALS, or run: sudo %s", commandLine)
 	}
-	if a.FromCredentials && errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrNoLeader) {
+	switch {
+	case errors.As(err, new(x509.HostnameError)):
+		out.Say("the node's certificate does not name this address. Use one that it names, in LOCKD_ADDR; " +
+			"\"sudo lockctl check\" on a node says how to mend that for all clients")
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		out.Say("the node's certificate is from an authority that this client does not know. With tls-cert, give " +
+			"its authority in LOCKD_CACERT; after a new cluster key or a restore, get new credentials")
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		out.Say("look at the node's certificate, and at the clocks")
+	case a.FromCredentials && errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrNoLeader):
 		out.Say("if members were replaced, the addresses in the credentials are out of date: get new ones")
 	}
 }

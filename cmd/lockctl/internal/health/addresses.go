@@ -113,6 +113,20 @@ func findAddressProblems(
 	return found
 }
 
+// findObstacles returns what the members know to fail a new connection, now or within the time ahead.
+func findObstacles(s *api.Status, ahead time.Duration, now time.Time) (found []Problem) {
+	for _, o := range s.Obstacles {
+		found = append(found, Problem{levelWarning, o.Member + " reports: " + o.Text, o.Remedy})
+	}
+	for _, m := range s.Members {
+		if c := m.Certificate; c != nil && c.NotAfter.After(now) && c.NotAfter.Sub(now) < ahead {
+			what := fmt.Sprintf("the certificate of %s expires at %s", m.ID, c.NotAfter.Format(time.RFC3339))
+			found = append(found, Problem{levelWarning, what, "replace the files of its tls-cert"})
+		}
+	}
+	return found
+}
+
 // tryAddresses returns for each address nil if a node answers there, and otherwise why not.
 func tryAddresses(ctx context.Context, config client.Config, addrs []string) []error {
 	ctx, cancel := context.WithTimeout(ctx, addressTimeout)

@@ -28,6 +28,11 @@ func unansweredText(m api.Member) string {
 	return fmt.Sprintf("%s does not answer (%s)", m.ID, m.Trouble)
 }
 
+func unansweredRemedy(m api.Member) string {
+	return "look at its process, its address and its firewall before another one fails. " +
+		"Only if its machine or its data are lost: lockctl member replace " + m.ID
+}
+
 func stalledText(m api.Member) string {
 	return fmt.Sprintf("the disk of %s has stood still for %s", m.ID, render.Span(m.StalledMS))
 }
@@ -95,6 +100,8 @@ type Thresholds struct {
 	// Clock is how far a member's clock may be from the others, and Voters how many must vote at least.
 	Clock  time.Duration
 	Voters int
+	// Certificate is how long a certificate must still be valid.
+	Certificate time.Duration
 }
 
 // DefaultThresholds are those of "status", and of "check" without flags.
@@ -102,7 +109,7 @@ var DefaultThresholds = Thresholds{
 	Lag: Threshold{1000, 100_000}, Disk: Threshold{20, 10}, Read: Threshold{500, 3000},
 	Contact: Threshold{1250, 5000}, // a follower waits 1.25 s for its leader
 	Fsync:   Threshold{100, 3000}, RoundTrip: Threshold{100, 1000},
-	Clock: 5 * time.Second,
+	Clock: 5 * time.Second, Certificate: 14 * 24 * time.Hour,
 }
 
 // wholeMS rounds up, so that a measurement reaches a threshold as soon as it is above it.
@@ -128,7 +135,7 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 			continue
 		}
 		if !m.Healthy {
-			add(levelWarning, "repair that before another one fails, or put a new machine in its place: lockctl member replace "+m.ID, "%s", unansweredText(m))
+			add(levelWarning, unansweredRemedy(m), "%s", unansweredText(m))
 			continue
 		}
 		found = append(found, findDelays(s, m, limits)...)
@@ -151,7 +158,8 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 			"the lock table of %s is not that of %s", s.Node, strings.Join(differ, ", "))
 	}
 	found = slices.Concat(found, findMissingVotes(s, limits.Voters), findDifferences(s),
-		findWrongClocks(s, limits.Clock, time.Now()), findInvalidCertificates(s, time.Now()))
+		findWrongClocks(s, limits.Clock, time.Now()), findInvalidCertificates(s, time.Now()),
+		findObstacles(s, limits.Certificate, time.Now()))
 	if s.CatchingUp { // findDelays has reported that, and the rest would describe the node's last snapshot
 		return found
 	}

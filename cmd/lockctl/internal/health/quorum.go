@@ -17,17 +17,19 @@ const (
 	// candidate and then its voters store a vote, and the winner commits two entries.
 	electionTime  = 3 * time.Second
 	electionSyncs = 12
-	electionPoll  = 100 * time.Millisecond
+
+	firstPoll, electionPoll = 10 * time.Millisecond, 100 * time.Millisecond
 )
 
 // StatusAfterElection gives an election time to end before it reports that there is
-// no leader, and as much time to a node that catches up after its start.
+// no leader. It gives as much time to a node that catches up after its start, and to the members' trials
+// of new connections.
 func StatusAfterElection(ctx context.Context, cluster *client.Client) (*api.Status, error) {
 	begin := time.Now()
 	s, err := cluster.Status(ctx)
-	for err == nil && (!hasQuorum(s) || s.CatchingUp) && time.Since(begin) <= longestElection(s) {
+	for err == nil && (!hasQuorum(s) || s.CatchingUp || s.Trying) && time.Since(begin) <= longestElection(s) {
 		select {
-		case <-time.After(electionPoll):
+		case <-time.After(min(electionPoll, firstPoll+time.Since(begin))):
 		case <-ctx.Done():
 			return s, nil
 		}
