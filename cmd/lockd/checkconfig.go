@@ -1,18 +1,24 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"syscall"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/host"
+	"lockd/cmd/lockd/internal/service"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
 )
+
+// expiryWarning is how long before a certificate expires check-config warns, as lockctl check does.
+const expiryWarning = 14 * 24 * time.Hour
 
 func (p *program) checkConfigCommand() *cli.Command {
 	loader := &config.Loader{Installation: p.installation}
@@ -27,14 +33,14 @@ func (p *program) checkConfigCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return p.checkConfig(p.newNode(settings))
+			return p.checkConfig(c.Context, p.newNode(settings))
 		},
 	}
 }
 
 // checkConfig reports all mistakes that it can find at once, also those of which a node only warns. If
 // there is none, it prints the addresses that lockd has derived.
-func (p *program) checkConfig(n *node) error {
+func (p *program) checkConfig(ctx context.Context, n *node) error {
 	c := n.config
 	fmt.Fprintf(p.stdout, "data directory: %s\ncluster key:    %s\n", c.DataDir, c.KeyPath())
 	var problems []error
@@ -68,6 +74,10 @@ func (p *program) checkConfig(n *node) error {
 	if err := errors.Join(problems...); err != nil {
 		return err
 	}
+	warnings = append(warnings, n.checkCertificateNames(), n.certificate.CheckExpiry(expiryWarning))
+	if n.dir.IsInUse() {
+		warnings = append(warnings, service.Obstacles(ctx, ownSockets(c))...)
+	}
 	if err := p.checkAsServiceUser(n, identity != nil); err != nil {
 		return err
 	}
@@ -82,7 +92,9 @@ func (p *program) checkConfig(n *node) error {
 			"that works only if a router forwards it", c.Peer.Advertise))
 	}
 	for _, warning := range warnings {
-		fmt.Fprintln(p.stdout, "Warning:", warning)
+		if warning != nil {
+			fmt.Fprintln(p.stdout, "Warning:", warning)
+		}
 	}
 	fmt.Fprintln(p.stdout, "The settings are valid.")
 	return nil

@@ -61,7 +61,7 @@ func (p *program) app() *cli.App {
 		ExitErrHandler:  func(*cli.Context, error) {},
 		OnUsageError:    onUsageError,
 		Action: func(c *cli.Context) error {
-			n, err := p.load(c, loader)
+			n, err := p.loadToServe(c, loader)
 			if err != nil {
 				return err
 			}
@@ -90,7 +90,7 @@ func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *e
 	command.Flags = config.WithBooleanWords(command.Flags)
 	command.Flags, command.OnUsageError = append(loader.Flags(), command.Flags...), onUsageError
 	command.Action = func(c *cli.Context) error {
-		n, err := p.load(c, loader)
+		n, err := p.loadToServe(c, loader)
 		if err != nil {
 			return err
 		}
@@ -163,12 +163,25 @@ func (p *program) restartCommand() *cli.Command {
 				return err
 			}
 			sockets := n.config.SocketPaths()
-			if c.IsSet("data-dir") && !n.config.Source.Installed {
-				slices.Reverse(sockets) // the installed socket may be that of another node
+			if c.IsSet("data-dir") {
+				sockets = ownSockets(n.config)
 			}
-			return p.service.Restart(c.Context, n.config, sockets)
+			var checkCertificate func() error
+			if n.config.Source.Installed || c.IsSet("config") { // the node will read that file, too
+				checkCertificate = n.checkCertificate
+			}
+			return p.service.Restart(c.Context, n.config, sockets, checkCertificate)
 		},
 	}
+}
+
+// ownSockets returns the possible sockets of the node that runs in the data directory of c, the likeliest first.
+func ownSockets(c *config.Config) []string {
+	sockets := c.SocketPaths()
+	if !c.Source.Installed {
+		slices.Reverse(sockets) // the installed socket may be that of another node
+	}
+	return sockets
 }
 
 // printKey is the command key.

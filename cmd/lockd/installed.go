@@ -3,9 +3,12 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 )
 
@@ -21,6 +24,35 @@ func (p *program) installedConfig() (installed *config.Config) {
 		return nil
 	}
 	return installed
+}
+
+// loadToServe is load for a command that runs a node. A flag keeps lockd from reading the installed file. On
+// a member, the node would then found a second cluster that takes the member's place, and grants its locks.
+func (p *program) loadToServe(c *cli.Context, loader *config.Loader) (*node, error) {
+	n, err := p.load(c, loader)
+	if err != nil || n.config.Source.Installed {
+		return n, err
+	}
+	member, file := p.installation.DataDir, p.installation.ConfigFile
+	if installed := p.installedConfig(); installed != nil {
+		member = installed.DataDir
+	}
+	switch {
+	case !datadir.Exists(file) || !datadir.Exists(filepath.Join(member, datadir.IdentityFile)):
+	case !c.IsSet("data-dir"):
+		return nil, fmt.Errorf("%w: this machine is a member, with its data in %s, and this command would run another "+
+			"node in %s. To run the member with flags, add --config %s. For another node, give --data-dir",
+			config.ErrUsage, member, n.config.DataDir, file)
+	case !isSameFile(member, n.config.DataDir): // lockctl takes the node at the installed socket for the member
+		n.config.Source.Installation.Socket = filepath.Join(n.config.DataDir, datadir.SocketFile)
+	}
+	return n, nil
+}
+
+func isSameFile(a, b string) bool {
+	first, firstErr := os.Stat(a)
+	second, secondErr := os.Stat(b)
+	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
 }
 
 // followInstalledFile deals with the flags --name and --peer-advertise of a set-up command, if the

@@ -32,7 +32,7 @@ func (p *program) joinCommand() *cli.Command {
 			"Without TOKEN, lockd reads it from the variable " + tokenVariable + ", else from standard input.",
 		Flags: loader.Flags(), OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
-			n, err := p.load(c, loader)
+			n, err := p.loadToServe(c, loader)
 			if err != nil {
 				return err
 			}

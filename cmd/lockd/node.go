@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,9 +62,28 @@ func (n *node) loadCertificate() (err error) {
 	return nil
 }
 
+// checkCertificate returns an error if clients would refuse the files of --tls-cert as they are now.
+func (n *node) checkCertificate() error {
+	_, _ = n.dir.Inspect() // for the client URL. Without one, the names are not checked
+	if err := n.loadCertificate(); err != nil {
+		return err
+	}
+	return cmp.Or(n.checkCertificateNames(), n.certificate.CheckValidity())
+}
+
+func (n *node) checkCertificateNames() error {
+	if err := n.certificate.Check(n.config.Client.URL); err != nil {
+		return fmt.Errorf("%w; %s", err, daemon.CertificateRemedy)
+	}
+	return nil
+}
+
 // start starts the node as the installed service if there is one. Otherwise it serves in this process.
 func (p *program) start(ctx context.Context, n *node) error {
 	if p.service.Manages(n.config) {
+		if err := n.checkCertificateNames(); err != nil { // a node in this process logs it
+			fmt.Fprintln(p.stdout, "Warning:", err)
+		}
 		return p.service.Start(n.config, n.dir.HeldLock())
 	}
 	return p.serve(ctx, n)

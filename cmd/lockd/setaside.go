@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockd/internal/config"
@@ -34,14 +32,8 @@ func (p *program) setAsideCommand() *cli.Command {
 // otherwise nil. A flag such as --data-dir keeps lockd from reading the installed file, which may name
 // a key in that directory.
 func (p *program) installedConfigOf(dataDir string) *config.Config {
-	installed := p.installedConfig()
-	if installed == nil {
-		return nil
+	if installed := p.installedConfig(); installed != nil && isSameFile(dataDir, installed.DataDir) {
+		return installed
 	}
-	given, givenErr := os.Stat(dataDir)
-	own, ownErr := os.Stat(installed.DataDir)
-	if givenErr != nil || ownErr != nil || !os.SameFile(given, own) {
-		return nil
-	}
-	return installed
+	return nil
 }

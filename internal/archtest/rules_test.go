@@ -176,7 +176,7 @@ var layers = map[string]layer{
 	ctl + "exit":      {inside: []string{"api", "client"}, outside: []string{xsys}, never: []string{"log"}},
 	ctl + "supervise": {outside: []string{"golang.org/x/term", xsys}, never: []string{"log"}},
 	"cmd/lockd": {
-		inside:  []string{"internal/buildinfo", "internal/sdnotify", clusterkey, memberid, textfile},
+		inside:  []string{"internal/buildinfo", "internal/sdnotify", "cluster/datadir", clusterkey, memberid, textfile},
 		outside: []string{cli},
 		never:   []string{"net", "net/http", "log/slog"},
 	},
@@ -205,7 +205,7 @@ var layers = map[string]layer{
 		inside: []string{"cmd/lockd/internal/config"}, outside: []string{xsys}, never: []string{"net/http", "log/slog"},
 	},
 	"cmd/lockd/internal/service": {
-		inside: []string{"api", "client", "cmd/lockd/internal/config", "cluster/datadir", socket},
+		inside: []string{"api", "client", "cmd/lockd/internal/config", "cmd/lockd/internal/host", "cluster/datadir", socket},
 		never:  []string{"log/slog"},
 	},
 	"cmd/lockd/internal/memory":    {inside: []string{"cluster"}, never: []string{"net", "log/slog"}},

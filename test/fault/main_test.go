@@ -1,7 +1,7 @@
 package fault
 
 import (
-	"fmt"
+	"crypto/rand"
 	"os"
 	"os/exec"
 	"testing"
@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 func needNamespaces(t *testing.T) {
 	t.Helper()
 	real.NeedRoot(t, "fault", "ip", "iptables")
-	probe := fmt.Sprintf("lkp%d", os.Getpid())
+	probe := "lkp" + rand.Text()[:8]
 	if out, err := exec.Command("ip", "netns", "add", probe).CombinedOutput(); err != nil {
 		t.Skipf("this machine makes no network namespaces (a container needs CAP_SYS_ADMIN and CAP_NET_ADMIN): %s", out)
 	}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -30,13 +31,19 @@ type network struct {
 	subnet string
 }
 
+// networks counts those of this process. Four in a row can exist at the same time.
+var networks atomic.Int32
+
 // newNetwork creates the namespaces and removes them when the test ends. It also removes
 // those of killed test processes, whose pids are in the names.
 func newNetwork(tb testing.TB, nodes int) *network {
 	tb.Helper()
 	removeOrphans(tb)
-	pid := os.Getpid()
-	n := &network{tb: tb, nodes: nodes, prefix: fmt.Sprintf("lk%d", pid), subnet: fmt.Sprintf("10.%d.%d", 64+pid%128, pid/128%256)}
+	pid, number := os.Getpid(), int(networks.Add(1)%4)
+	n := &network{
+		tb: tb, nodes: nodes, prefix: fmt.Sprintf("lk%dx%d", pid, number),
+		subnet: fmt.Sprintf("10.%d.%d", 64+pid%128, pid/128%64*4+number),
+	}
 	tb.Cleanup(n.remove)
 	n.ip("link", "add", n.prefix, "type", "bridge")
 	n.ip("addr", "add", n.address(254)+"/24", "dev", n.prefix)
@@ -163,13 +170,13 @@ func removeOrphans(tb testing.TB) {
 		return // there has never been a namespace
 	}
 	for _, entry := range spaces {
-		var pid, node int
-		if _, err := fmt.Sscanf(entry.Name(), "lk%dn%d", &pid, &node); err != nil {
+		var pid, number, node int
+		if _, err := fmt.Sscanf(entry.Name(), "lk%dx%dn%d", &pid, &number, &node); err != nil {
 			continue
 		}
 		if _, err := os.Stat(fmt.Sprintf("/proc/%d", pid)); err == nil {
 			continue
 		}
-		(&network{nodes: 5, prefix: fmt.Sprintf("lk%d", pid)}).remove()
+		(&network{nodes: 5, prefix: fmt.Sprintf("lk%dx%d", pid, number)}).remove()
 	}
 }

@@ -53,7 +53,15 @@ var around = map[string]struct{ before, after string }{
 		after: `n4? curl -f --noproxy '*' --cacert node.crt https://10.0.0.2:7410/readyz`,
 	},
 	"Lose the quorum": {before: `n2,n3$ systemctl stop lockd`, after: tokenRises},
-	"Restore":         {before: `n3$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete`, after: tokenRises},
+	"After going back to images": {
+		before: `n1,n2,n3$ systemctl stop lockd; d=$(lockd check-config | sed -n 's/^data directory: //p'); rm -rf /run/image; cp -a $d /run/image
+			n1,n2,n3$ systemctl start lockd
+			n1? lockctl thaw --now
+			n4? lockctl --credentials ci.lockd run prod/x -- printenv LOCKD_FENCE >>tokens
+			n1,n2,n3$ systemctl stop lockd; find $d -mindepth 1 -delete; cp -a /run/image/. $d`,
+		after: tokenRises,
+	},
+	"Restore": {before: `n3$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete`, after: tokenRises},
 }
 
 // machine is a shell in namespaces of its own. All that it has started ends with it.

@@ -1,11 +1,15 @@
 package daemon
 
 import (
+	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +29,9 @@ const (
 	// derivedCertificateMargin is how near the clock may come to either end of the validity of a
 	// certificate of the cluster's own CA. Both were twice as far when it was made.
 	derivedCertificateMargin = 180 * 24 * time.Hour
+
+	// CertificateRemedy says what to do about an error of Certificate.Check.
+	CertificateRemedy = "replace the files of tls-cert, or set advertise to a URL with a name in the certificate"
 )
 
 // A Certificate is that of the client port, and follows its files. New connections use a changed
@@ -106,7 +113,55 @@ func (c *Certificate) expiry() time.Time {
 	if c == nil {
 		return time.Time{}
 	}
-	return c.current.Load().Leaf.NotAfter
+	_, until := validityOf(c.current.Load())
+	return until
+}
+
+// validityOf returns when the certificate and all that are needed to verify it are valid.
+func validityOf(chain *tls.Certificate) (from, until time.Time) {
+	from, until = chain.Leaf.NotBefore, chain.Leaf.NotAfter
+	for _, der := range chain.Certificate[1:] {
+		// A client has its own copy of a root.
+		if issuer, err := x509.ParseCertificate(der); err == nil && issuer.CheckSignatureFrom(issuer) != nil {
+			from = slices.MaxFunc([]time.Time{from, issuer.NotBefore}, time.Time.Compare)
+			until = slices.MinFunc([]time.Time{until, issuer.NotAfter}, time.Time.Compare)
+		}
+	}
+	return from, until
+}
+
+// Check reads the files. It returns an error if a node could not start with them, or if a client at address would
+// refuse the certificate whatever the date is. c may be nil.
+func (c *Certificate) Check(address string) error {
+	if c == nil {
+		return nil
+	}
+	pair, err := readKeyPair(c.cert, c.key)
+	if err != nil {
+		return fmt.Errorf("the next start would fail at --tls-cert %s, --tls-key %s: %w", c.cert, c.key, err)
+	}
+	leaf := pair.Leaf
+	if u, err := url.Parse(address); err == nil && u.Scheme == "https" && leaf.VerifyHostname(u.Hostname()) != nil {
+		names := slices.Clone(leaf.DNSNames)
+		for _, ip := range leaf.IPAddresses {
+			names = append(names, ip.String())
+		}
+		return fmt.Errorf("clients refuse %s, the address that credentials list: --tls-cert %s has %s",
+			address, c.cert, cmp.Or(strings.Join(names, ", "), "no subjectAltName"))
+	}
+	if uses := leaf.ExtKeyUsage; len(uses) > 0 && !slices.Contains(uses, x509.ExtKeyUsageServerAuth) &&
+		!slices.Contains(uses, x509.ExtKeyUsageAny) {
+		return fmt.Errorf("clients refuse --tls-cert %s: its extendedKeyUsage lacks serverAuth", c.cert)
+	}
+	return nil
+}
+
+// CheckExpiry returns an error if the certificate expires within that time. c may be nil.
+func (c *Certificate) CheckExpiry(within time.Duration) error {
+	if until := c.expiry(); c != nil && time.Until(until) < within {
+		return fmt.Errorf("--tls-cert %s expires at %s", c.cert, until.UTC().Format(time.RFC3339))
+	}
+	return nil
 }
 
 // CheckValidity returns an error if clients refuse the certificate because of its dates. c may be nil.
@@ -114,13 +169,12 @@ func (c *Certificate) CheckValidity() error {
 	if c == nil {
 		return nil
 	}
-	switch leaf, now := c.current.Load().Leaf, time.Now(); {
-	case now.After(leaf.NotAfter):
-		return fmt.Errorf("--tls-cert %s: expired on %s, so clients refuse it",
-			c.cert, leaf.NotAfter.Format(time.DateOnly))
-	case now.Before(leaf.NotBefore):
+	switch from, until := validityOf(c.current.Load()); {
+	case time.Now().After(until):
+		return fmt.Errorf("--tls-cert %s: expired on %s, so clients refuse it", c.cert, until.Format(time.DateOnly))
+	case time.Now().Before(from):
 		return fmt.Errorf("--tls-cert %s: not valid before %s: check the clocks of this machine and of the one "+
-			"that made it", c.cert, leaf.NotBefore.Format(time.RFC3339))
+			"that made it", c.cert, from.Format(time.RFC3339))
 	}
 	return nil
 }
@@ -184,7 +238,7 @@ func clientTLS(files *Certificate, clusterKeys *enroll.KeyFile, hosts []string) 
 func (d *daemon) validity() (from, until time.Time) {
 	if d.tls != nil {
 		if c, err := d.tls.GetCertificate(nil); err == nil {
-			return c.Leaf.NotBefore, c.Leaf.NotAfter
+			return validityOf(c)
 		}
 	}
 	return time.Time{}, time.Time{}

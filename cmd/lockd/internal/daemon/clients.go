@@ -64,6 +64,7 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		&metrics.Gauges{
 			Node: d.node, Version: process.Version, Clock: time.Now, CertificateExpiry: process.Certificate.expiry,
+			Obstacles: d.trials.count,
 		},
 	)
 	return httpapi.New(server)

@@ -71,6 +71,7 @@ type daemon struct {
 	fatal chan error
 	// isReexecuting is set when the node has called Process.Reexec.
 	isReexecuting atomic.Bool
+	trials        trials
 
 	// start sets these.
 	registry *prometheus.Registry
@@ -94,7 +95,7 @@ func Run(ctx context.Context, c *config.Config, dir *enroll.Dir, process Process
 	options := &hclog.LoggerOptions{Name: "lockd", Level: c.LogLevel, JSONFormat: c.LogJSON, Output: process.Log}
 	d := &daemon{
 		config: c, process: process, logger: logdedupe.New(options), fatal: make(chan error, 1),
-		memory: memory.Limit(memory.Available(os.DirFS("/")), os.Getenv),
+		memory: memory.Limit(memory.Available(os.DirFS("/")), os.Getenv), trials: trials{wanted: make(chan struct{}, 1)},
 	}
 	defer d.memory.Close()
 	if process.Certificate != nil {
@@ -115,6 +116,11 @@ func Run(ctx context.Context, c *config.Config, dir *enroll.Dir, process Process
 	if d.audit != nil {
 		defer d.audit.Close()
 	}
+	following, stopFollowing := context.WithCancel(ctx)
+	var follower sync.WaitGroup
+	defer follower.Wait()
+	defer stopFollowing()
+	follower.Go(func() { d.followAddress(following) }) // the start may wait for members that cannot reach this one
 	if err = d.start(ctx, dir.HeldLock()); err == nil {
 		err = d.serve(ctx)
 	}
@@ -161,7 +167,7 @@ func (d *daemon) serve(ctx context.Context) (err error) {
 		"peers", c.Peer.Advertise, "dir", c.DataDir, "memory_mib", d.memory.LimitBytes()>>20,
 		"version", d.process.Version)
 	m := newMaintenance(&d.process, d.logger, d.node.Alive, d.reloadKeys)
-	m.sample = d.sampleTable
+	m.loops = append(m.loops, d.sampleTable, d.runTrials)
 	m.processGoesOn = d.isReexecuting.Load
 	if d.audit != nil {
 		m.reload = append(m.reload, func() error { d.audit.Reopen(); return nil })

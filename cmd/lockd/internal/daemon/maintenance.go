@@ -25,8 +25,8 @@ type maintenance struct {
 	certificate *Certificate
 	// alive returns an error unless the node works.
 	alive func(context.Context) error
-	// sample keeps the history for the web page until its context is cancelled. It may be nil.
-	sample func(context.Context)
+	// loops run until their context is cancelled.
+	loops []func(context.Context)
 	// processGoesOn reports whether the process starts another node when this one has stopped. It may be nil.
 	processGoesOn func() bool
 }
@@ -60,8 +60,8 @@ func (m *maintenance) startLoops() (stop func()) {
 	if interval := m.manager.WatchdogInterval(); interval > 0 {
 		loops.Go(func() { m.feedWatchdog(ctx, interval/2) })
 	}
-	if m.sample != nil {
-		loops.Go(func() { m.sample(ctx) })
+	for _, loop := range m.loops {
+		loops.Go(func() { loop(ctx) })
 	}
 	if m.certificate != nil {
 		m.reload = append(m.reload, m.certificate.reload)

@@ -74,22 +74,6 @@ func (d *daemon) peerConfig(members peer.Membership) peer.Config {
 	return port
 }
 
-// adoptAddress is the peer.Config.AdoptAddress of the node.
-func (d *daemon) adoptAddress(address string) bool {
-	adopted, err := d.member.AdoptAddress(address)
-	if err != nil {
-		d.giveUp(err)
-		return false
-	}
-	if adopted {
-		d.logger.Info("a newcomer cannot reach the guessed address; restarting with the one that works",
-			"guessed", d.config.Peer.Advertise, "works", address)
-		d.isReexecuting.Store(true)
-		d.process.Reexec()
-	}
-	return adopted
-}
-
 func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {
 	c, identity := d.config, d.member.Identity
 	node := cluster.DefaultConfig()
@@ -102,6 +86,7 @@ func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {
 	node.JoinNonce, node.KnownMembers = identity.Nonce, d.member.Others
 	node.ClientURL, node.Version = c.Client.URL, d.process.Version
 	node.KeyIDs, node.CertificateValidity = func() []string { return d.member.Keys.Current().IDs() }, d.validity
+	node.Obstacles = d.trials.obstacles
 	node.Transport, node.Link = d.peers.RaftTransport(), d.peers
 	node.Reader = cluster.Reader(httpapi.NewReader(node.Clock))
 	node.Timing = node.Timing.Scale(c.TimingMultiplier)

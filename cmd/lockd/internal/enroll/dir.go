@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"path/filepath"
 
 	"lockd/cluster/datadir"
@@ -24,8 +25,8 @@ type Dir struct {
 	config           *config.Config
 	stdout           io.Writer
 	isServiceRunning func() bool
-	// isAddressGiven says that the operator has configured a peer address.
-	isAddressGiven bool
+	// isAddressGiven says that the operator has configured a peer address, and isHostGiven more than its port.
+	isAddressGiven, isHostGiven bool
 	// lock is nil until lockIfExists has found the directory.
 	lock io.Closer
 }
@@ -34,10 +35,12 @@ type Dir struct {
 // of c, and tell the operator on stdout what to do next. isServiceRunning reports whether the node runs
 // as the installed service.
 func NewDir(c *config.Config, stdout io.Writer, isServiceRunning func() bool) *Dir {
+	listenHost, _, _ := net.SplitHostPort(c.Peer.Listen)
 	return &Dir{
 		CheckHost: func() error { return nil },
 		config:    c, stdout: stdout, isServiceRunning: isServiceRunning,
 		isAddressGiven: c.Peer.HasAddress(),
+		isHostGiven:    c.Peer.Advertise != "" || !host.IsWildcard(listenHost),
 	}
 }
 

@@ -19,6 +19,9 @@ import (
 // nor writes, so a node may be running.
 func (d *Dir) Inspect() (*datadir.Identity, error) {
 	c, known := d.config, ""
+	if err := d.checkAccess(); err != nil {
+		return nil, err
+	}
 	identity, err := datadir.ReadIdentity(c.DataDir)
 	if err != nil {
 		return nil, err
@@ -75,6 +78,30 @@ func (d *Dir) checkNoLinks() error {
 		}
 		return nil
 	})
+}
+
+// checkAccess returns an error if this process cannot use a file of the node's, because another user has it.
+func (d *Dir) checkAccess() error {
+	dir := d.config.DataDir
+	for _, name := range append([]string{"."}, nodeFiles...) {
+		if name == datadir.KeyFile && isReadable(filepath.Join(dir, name)) { // it is only read
+			continue
+		}
+		if err := filepath.WalkDir(filepath.Join(dir, name), func(path string, _ fs.DirEntry, _ error) error {
+			if err := host.CheckOwner(path, dir); err != nil || name != "." {
+				return err
+			}
+			return fs.SkipAll
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isReadable(path string) bool {
+	_, err := os.ReadFile(path)
+	return err == nil
 }
 
 // IsInUse reports whether another process has locked the directory.

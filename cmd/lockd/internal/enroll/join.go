@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -86,7 +87,9 @@ func (d *Dir) joinAnew(ctx context.Context, address string, token *clusterkey.To
 	if err != nil {
 		return nil, err
 	}
-	d.advertiseWorkingIP(info.LocalIP)
+	if err := d.advertiseWorkingIP(info.LocalIP); err != nil {
+		return nil, err
+	}
 	if err := d.checkSettings(""); err != nil {
 		return nil, err
 	}
@@ -138,7 +141,14 @@ func (d *Dir) earlierInfo(id string, expired error) (*peer.ClusterInfo, error) {
 
 // advertiseWorkingIP advertises the address from which this machine has just reached a member, unless
 // the operator has chosen one.
-func (d *Dir) advertiseWorkingIP(ip string) {
+func (d *Dir) advertiseWorkingIP(ip string) error {
+	if source, err := netip.ParseAddr(ip); err == nil && !d.isHostGiven {
+		if source = host.Lasting(source); !source.IsValid() {
+			return fmt.Errorf("%w: %s is a temporary address, and its network has no other of this machine: "+
+				"give one with --peer-advertise", config.ErrUsage, ip)
+		}
+		ip = source.String()
+	}
 	port := &d.config.Peer
 	listenHost, number, _ := net.SplitHostPort(port.Listen)
 	switch {
@@ -147,6 +157,7 @@ func (d *Dir) advertiseWorkingIP(ip string) {
 	case port.Advertise == "" && host.IsWildcard(listenHost) && number != "0":
 		port.Advertise = net.JoinHostPort(ip, number)
 	}
+	return nil
 }
 
 // HasLog reports whether the leader has contacted the node as a member.

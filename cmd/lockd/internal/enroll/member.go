@@ -1,8 +1,13 @@
 package enroll
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +15,7 @@ import (
 
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/host"
 	"lockd/gate"
 	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
@@ -23,7 +29,7 @@ type Member struct {
 	Identity *datadir.Identity
 	Keys     *KeyFile
 	Book     *addressbook.Book
-	// guessed is the peer address that the founder has guessed. It is empty if the operator has chosen one.
+	// guessed is the first peer address that the node has chosen. It is empty if the operator has chosen one.
 	guessed string
 }
 
@@ -37,6 +43,37 @@ func (m *Member) AdoptAddress(address string) (bool, error) {
 		return false, nil
 	}
 	return true, m.Book.Announce(address)
+}
+
+// NextAddress returns the address that m should advertise now that its machine has lost the present one. The
+// error says why there is none.
+func (m *Member) NextAddress(ctx context.Context) (string, error) {
+	if m.guessed == "" {
+		return "", errors.New("lockd has not chosen it, so it stays: unless a router forwards it, set peer-advertise")
+	}
+	_, port, _ := net.SplitHostPort(m.Book.Address(m.Identity.ID))
+	ip, failed := host.DefaultSource(), errors.New("the machine has no other lasting address")
+	// A route alone could lead to another network, for example while a tunnel is down.
+	for _, id := range m.Others() {
+		failed = errors.New("no other member answers: if all have moved, set peer-advertise and peer")
+		if ip, _ = host.Reach(ctx, m.Book.Address(id)); ip.IsGlobalUnicast() {
+			break
+		}
+	}
+	if ip = host.Lasting(ip); !ip.IsGlobalUnicast() {
+		return "", failed
+	}
+	return net.JoinHostPort(ip.String(), port), nil
+}
+
+// isOwnChoice reports whether m advertises the address that join would choose.
+func (m *Member) isOwnChoice() bool {
+	own, _ := netip.ParseAddrPort(m.Book.Address(m.Identity.ID))
+	return own.Addr().IsGlobalUnicast() && slices.ContainsFunc(m.Others(), func(id string) bool {
+		other, err := netip.ParseAddrPort(m.Book.Address(id))
+		source := host.RouteSource(other.String())
+		return err == nil && (source == own.Addr() || host.Lasting(source) == own.Addr())
+	})
 }
 
 // Others returns the ids of the other members that have an address.
@@ -80,6 +117,18 @@ func (k *KeyFile) Reload() error {
 		k.current.Store(keys.WithJoinScope(k.joinScope))
 	}
 	return err
+}
+
+// CheckFile returns an error if the other members would refuse a node that starts with the file as it is now.
+func (k *KeyFile) CheckFile() error {
+	stored, err := clusterkey.ReadFile(k.path)
+	if err != nil {
+		return fmt.Errorf("the next start would fail at the cluster key: %w", err)
+	}
+	if used, next := k.Current().IDs(), stored.IDs(); !slices.Contains(used, next[0]) || !slices.Contains(next, used[0]) {
+		return fmt.Errorf("the next start would leave the cluster: %s has the keys %v, and %v are in use", k.path, next, used)
+	}
+	return nil
 }
 
 // Path returns the path of the file, absolute if possible.

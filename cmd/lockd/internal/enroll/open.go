@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -20,7 +21,7 @@ type DecideFunc func(ctx context.Context, id string, keys *KeyFile) (*bootstrap.
 // becomes that of a new member. With several nodes in --initial-cluster, Open calls decide for that.
 func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
 	c := d.config
-	if err := d.lockIfExists(); err != nil {
+	if err := cmp.Or(d.checkAccess(), d.lockIfExists()); err != nil {
 		return nil, err
 	}
 	identity, err := datadir.ReadIdentity(c.DataDir)
@@ -37,9 +38,6 @@ func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
 		return nil, err
 	}
 	m := &Member{Identity: identity}
-	if !d.isAddressGiven {
-		m.guessed = identity.GuessedAddress
-	}
 	if m.Keys, err = readKeyFile(c.KeyPath(), identity.Cluster); err != nil {
 		return nil, fmt.Errorf("cluster key: %w", err)
 	}
@@ -49,7 +47,28 @@ func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
 	if err := c.ResolveAddresses(m.Book.Address(identity.ID)); err != nil {
 		return nil, err
 	}
-	return m, m.Book.Announce(c.Peer.Advertise)
+	if err := m.Book.Announce(c.Peer.Advertise); err != nil {
+		return nil, err
+	}
+	return m, d.noteChoice(m)
+}
+
+// noteChoice records whether the node has chosen its address. Once that is gone, the machine cannot tell.
+func (d *Dir) noteChoice(m *Member) error {
+	if !d.isHostGiven {
+		if m.guessed = m.Identity.GuessedAddress; m.guessed == "" && m.isOwnChoice() {
+			m.guessed = d.config.Peer.Advertise
+		}
+	}
+	if m.guessed == m.Identity.GuessedAddress {
+		return nil
+	}
+	stored, err := datadir.ReadIdentity(d.config.DataDir)
+	if err != nil {
+		return err
+	}
+	stored.GuessedAddress = m.guessed
+	return stored.Write(d.config.DataDir)
 }
 
 func (d *Dir) checkMayStart(identity *datadir.Identity) error {

@@ -104,7 +104,9 @@ func (n *Newcomer) Diagnose(ctx context.Context) string {
 	_, findings := check.round(ctx)
 	var problems []string
 	for _, f := range findings {
-		problems = append(problems, f.problems...)
+		if problems = append(problems, f.problems...); f.note != "" {
+			problems = append(problems, strings.TrimSpace(f.note))
+		}
 	}
 	if len(problems) == 0 {
 		return "The network works. 'lockctl status' on a member shows whether the cluster has a leader."
@@ -161,15 +163,20 @@ func (r *reachCheck) checkContact(ctx context.Context, member addressbook.Entry)
 // either is down, and is no obstacle: the newcomer may be the one that replaces it.
 func (r *reachCheck) checkOther(ctx context.Context, member addressbook.Entry) finding {
 	name := memberid.Name(member.ID)
-	switch err := r.greet(ctx, member); {
-	case err == nil:
+	err := r.greet(ctx, member)
+	if err == nil {
 		return finding{problems: r.checkWayBack(ctx, member, member.Address)}
-	case r.port.AskToDial(ctx, r.contact, member) == nil:
+	}
+	switch asked := r.port.AskToDial(ctx, r.contact, member); {
+	case asked == nil:
 		return finding{problems: []string{fmt.Sprintf("%s cannot reach %s at %s, although the member at %s can: %s. "+
 			"Let TCP through to that port, or give %[2]s another peer-advertise and restart it.",
 			memberid.Name(r.self.ID), name, member.Address, r.contact, explainDial(member.Address, err))}}
 	case name == memberid.Name(r.self.ID):
 		return finding{}
+	case errors.Is(asked, peer.ErrOnlyOldConnections):
+		return finding{problems: []string{fmt.Sprintf("%s runs, but takes no new connections at %s: %v. "+
+			"Open that port in its firewall, and restart no member until then.", name, member.Address, err)}}
 	default:
 		return finding{note: fmt.Sprintf("Warning: %s does not answer at %s, so it was not checked: %v\n",
 			name, member.Address, err)}

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -22,7 +23,7 @@ type Candidate struct {
 func (c Candidate) String() string { return fmt.Sprintf("%s (%s)", c.IP, c.Interface) }
 
 // Candidates returns the addresses of the interfaces that are up, the likeliest first. It leaves out
-// loopback and link-local addresses. The result is empty on a machine without a network.
+// loopback, link-local and temporary addresses. The result is empty on a machine without a network.
 func Candidates() []Candidate {
 	var all []Candidate
 	interfaces, _ := net.Interfaces() // a machine that does not tell has no candidates
@@ -34,8 +35,15 @@ func Candidates() []Candidate {
 			}
 		}
 	}
-	return rank(all, routeSource("192.0.2.1:9"), routeSource("[2001:db8::1]:9"))
+	all = slices.DeleteFunc(all, func(c Candidate) bool { return Lasting(c.IP) != c.IP })
+	return rank(all, RouteSource(beyond4), Lasting(RouteSource(beyond6)))
 }
+
+// No network has these addresses, so the default routes lead to them.
+const beyond4, beyond6 = "192.0.2.1:9", "[2001:db8::1]:9"
+
+// DefaultSource returns the address of the default route, IPv4 first. It works where Candidates may not look.
+func DefaultSource() netip.Addr { return cmp.Or(RouteSource(beyond4), RouteSource(beyond6)) }
 
 // rank drops unusable addresses. It puts those of the default routes first, then IPv4 before IPv6.
 func rank(all []Candidate, defaults ...netip.Addr) []Candidate {
@@ -54,9 +62,9 @@ func rank(all []Candidate, defaults ...netip.Addr) []Candidate {
 	return all
 }
 
-// routeSource returns the address from which this machine would reach destination, if any. No packet is
+// RouteSource returns the address from which this machine would reach destination, if any. No packet is
 // sent: the kernel only looks up the route.
-func routeSource(destination string) netip.Addr {
+func RouteSource(destination string) netip.Addr {
 	conn, err := net.Dial("udp", destination)
 	if err != nil {
 		return netip.Addr{}

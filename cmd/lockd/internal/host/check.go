@@ -1,12 +1,15 @@
 package host
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
 	"os"
+	"os/user"
 	"path/filepath"
+	"strconv"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -128,7 +131,7 @@ func checkFile(path string) error {
 	case status.IsDir():
 		return errors.New("that is a directory: name a file")
 	}
-	return checkAccess(path, unix.R_OK|unix.W_OK)
+	return cmp.Or(CheckOwner(path, path), checkAccess(path, unix.R_OK|unix.W_OK))
 }
 
 func checkAccess(path string, mode uint32) error {
@@ -136,4 +139,24 @@ func checkAccess(path string, mode uint32) error {
 		return fmt.Errorf("cannot write to %s: %w", path, err)
 	}
 	return nil
+}
+
+// CheckOwner returns an error if this process may not read and write the file at path, because another user has it.
+// The message advises to take over all of top.
+func CheckOwner(path, top string) error {
+	var status unix.Stat_t
+	if unix.Lstat(path, &status) != nil || int(status.Uid) == os.Geteuid() ||
+		!errors.Is(unix.Access(path, unix.R_OK|unix.W_OK), unix.EACCES) {
+		return nil
+	}
+	self := userName(os.Geteuid())
+	return fmt.Errorf("cannot write to %s: %w: it belongs to %s, and lockd runs as %s. If that is the node's user, "+
+		"run: sudo chown -R %[4]s: %[5]s", path, fs.ErrPermission, userName(int(status.Uid)), self, top)
+}
+
+func userName(uid int) string {
+	if found, err := user.LookupId(strconv.Itoa(uid)); err == nil {
+		return found.Username
+	}
+	return strconv.Itoa(uid)
 }

@@ -45,12 +45,13 @@ var ErrNotRestarted = errors.New("not restarted, and the old process runs on")
 // Restart restarts the node that listens on the first live one of sockets, once the others can go on
 // without it. It returns nil when the node serves again, and reports on Stdout for what it waits. systemd
 // restarts the node if it manages the configuration c. Otherwise the node restarts itself.
-func (s *Service) Restart(ctx context.Context, c *config.Config, sockets []string) error {
-	socket, err := firstLive(sockets)
-	if err != nil {
-		return err
-	}
-	node, err := client.New(client.Config{Addrs: []string{"unix:" + socket}, PlainHTTP: true})
+//
+// It also waits while new connections would fail. checkCertificate judges the certificate with which the node
+// will start. If it is nil, the running node does.
+func (s *Service) Restart(
+	ctx context.Context, c *config.Config, sockets []string, checkCertificate func() error,
+) error {
+	node, err := connect(sockets)
 	if err != nil {
 		return err
 	}
@@ -69,9 +70,10 @@ func (s *Service) Restart(ctx context.Context, c *config.Config, sockets []strin
 	}()
 	var before *api.Activity
 	if err := retry(ctx, s.Stdout, patience, func(ctx context.Context) (err error) {
-		if err = takeTurn(ctx, node, run, 2*patience+restartMargin); err == nil {
-			before, err = node.Activity(ctx)
+		if err := takeTurn(ctx, node, run, 2*patience+restartMargin, checkCertificate); err != nil {
+			return err
 		}
+		before, err = node.Activity(ctx)
 		return err
 	}); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotRestarted, err)
@@ -92,17 +94,18 @@ func (s *Service) Restart(ctx context.Context, c *config.Config, sockets []strin
 	return err
 }
 
-// firstLive returns the first of the Unix sockets that accepts a connection.
-func firstLive(sockets []string) (string, error) {
+// connect returns a client of the first of the Unix sockets that accepts a connection.
+func connect(sockets []string) (*client.Client, error) {
 	var failed error
 	for _, path := range sockets {
 		conn, err := unixsocket.Dial(context.Background(), path)
 		if err == nil {
-			return path, conn.Close()
+			_ = conn.Close() // nothing was sent
+			return client.New(client.Config{Addrs: []string{"unix:" + path}, PlainHTTP: true})
 		}
 		failed = errors.Join(failed, err)
 	}
-	return "", fmt.Errorf("found no running node: start it, use sudo, or name its --socket: %w", failed)
+	return nil, fmt.Errorf("found no running node: start it, use sudo, or name its --socket: %w", failed)
 }
 
 // slowestSync returns the longest time of an fsync among the members, up to maxRestartSync.
@@ -136,7 +139,9 @@ func retry(ctx context.Context, stdout io.Writer, patience time.Duration, attemp
 }
 
 // takeTurn returns nil if the run holds restartKey, and the others can go on without the node.
-func takeTurn(ctx context.Context, node *client.Client, run string, ttl time.Duration) error {
+func takeTurn(
+	ctx context.Context, node *client.Client, run string, ttl time.Duration, checkCertificate func() error,
+) error {
 	_, err := node.KeyAcquire(ctx, api.KeyAcquire{
 		Key: restartKey, RunID: run, Limit: 1, TTL: api.Duration(ttl), Reason: "lockd restart",
 	})
@@ -145,11 +150,18 @@ func takeTurn(ctx context.Context, node *client.Client, run string, ttl time.Dur
 	} else if err != nil {
 		return err
 	}
-	status, err := node.Status(ctx)
+	status, err := statusAfterTrials(ctx, node)
+	if err == nil {
+		err = checkDispensable(status)
+	}
 	if err != nil {
 		return err
 	}
-	return checkDispensable(status)
+	found := findObstacles(ctx, status, checkCertificate == nil)
+	if checkCertificate != nil {
+		found = append(found, checkCertificate())
+	}
+	return errors.Join(found...)
 }
 
 // checkDispensable returns an error unless a majority is well without the node. The only voter has no

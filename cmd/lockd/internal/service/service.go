@@ -60,15 +60,15 @@ func (s *Service) Start(c *config.Config, dirLock io.Closer) error {
 	if err := dirLock.Close(); err != nil {
 		return err
 	}
-	if err := s.systemctl("enable", "--now"); err != nil {
-		return err
+	err := s.systemctl("enable", "--now")
+	if err == nil && !s.isActive() { // systemd skips a unit whose conditions fail, without an error
+		err = errors.New("systemd has not started the service")
 	}
-	if !s.isActive() { // systemd skips a unit whose conditions fail, without an error
-		return fmt.Errorf("systemd has not started the service: "+
-			"the comment on data-dir in %s says what the unit needs for %s",
-			c.Source.Installation.ConfigFile, c.DataDir)
+	if installation := c.Source.Installation; err != nil && c.DataDir != installation.DataDir {
+		return fmt.Errorf("%w; the comment on data-dir in %s says what the unit needs for %s",
+			err, installation.ConfigFile, c.DataDir)
 	}
-	return nil
+	return err
 }
 
 // Stop stops the service, and keeps it from starting with the machine.

@@ -1,0 +1,162 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"lockd/api"
+	"lockd/cluster"
+	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/host"
+	"lockd/internal/memberid"
+)
+
+// A node tries new connections every trialEvery, and when it is asked for its status. A result stays
+// fresh for trialFresh, or for as long as the trial took.
+const trialEvery, trialFresh = time.Minute, time.Second
+
+// trials finds out what would fail a new connection. Open connections outlive such a fault, so it would
+// otherwise show at the next restart. Any goroutine may call obstacles.
+type trials struct {
+	wanted chan struct{}
+	// clientURLs has the URL of each member's client port that this node has once reached, by id. A firewall
+	// may admit only clients, so a port that never worked is no obstacle.
+	clientURLs sync.Map
+
+	mu         sync.Mutex
+	found      []cluster.Obstacle
+	freshUntil time.Time
+}
+
+// obstacles returns the last result. If that is old, it starts a trial and says so.
+func (t *trials) obstacles() (found []cluster.Obstacle, isTrying bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if isTrying = time.Now().After(t.freshUntil); isTrying {
+		select {
+		case t.wanted <- struct{}{}:
+		default:
+		}
+	}
+	return t.found, isTrying
+}
+
+func (t *trials) count() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.found)
+}
+
+// runTrials makes trials until ctx is done.
+func (d *daemon) runTrials(ctx context.Context) {
+	t := &d.trials
+	var learning sync.WaitGroup
+	defer learning.Wait()
+	for {
+		began := time.Now()
+		found := d.findObstacles(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		for i, o := range found {
+			found[i].Member = memberid.Name(d.member.Identity.ID)
+			d.logger.Warn("new connections would fail", "because", o.Text, "remedy", o.Remedy)
+		}
+		t.mu.Lock()
+		t.found, t.freshUntil = found, time.Now().Add(max(trialFresh, time.Since(began)))
+		select {
+		case <-t.wanted:
+		default:
+		}
+		t.mu.Unlock()
+		learning.Go(func() { d.learnClientPorts(ctx) })
+		select {
+		case <-t.wanted:
+		case <-time.After(trialEvery):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (d *daemon) findObstacles(ctx context.Context) []cluster.Obstacle {
+	others := slices.DeleteFunc(d.member.Others(), func(id string) bool { return !d.peers.IsConnected(id) })
+	found := make([][]cluster.Obstacle, 2*len(others))
+	var trying sync.WaitGroup
+	for i, id := range others {
+		trying.Go(func() { found[2*i] = d.tryPeerPort(ctx, id) })
+		trying.Go(func() { found[2*i+1] = d.tryClientPort(ctx, id) })
+	}
+	trying.Wait()
+	var own []cluster.Obstacle
+	if err := d.process.Certificate.Check(d.config.Client.URL); err != nil {
+		own = append(own, cluster.Obstacle{
+			Kind: api.ObstacleCertificate, Text: err.Error(), Remedy: CertificateRemedy,
+		})
+	}
+	if err := d.member.Keys.CheckFile(); err != nil {
+		own = append(own, cluster.Obstacle{
+			Kind: api.ObstacleKey, Text: err.Error(), Remedy: "copy the file from another member",
+		})
+	}
+	return slices.Concat(append(found, own)...)
+}
+
+func (d *daemon) tryPeerPort(ctx context.Context, id string) []cluster.Obstacle {
+	err := d.peers.Try(ctx, id)
+	if err == nil || !d.peers.IsConnected(id) {
+		return nil
+	}
+	return networkObstacle("restart no node; look at its firewall, its address and its name",
+		"no new connection gets to %s at %s: %v", memberid.Name(id), d.member.Book.Address(id), err)
+}
+
+func (d *daemon) tryClientPort(ctx context.Context, id string) []cluster.Obstacle {
+	known, worked := d.trials.clientURLs.Load(id)
+	if !worked {
+		return nil
+	}
+	err := dialClientPort(ctx, known.(string))
+	isUnmoved := func(m cluster.MemberStatus) bool { return m.ID == id && m.Healthy && m.ClientURL == known }
+	if err == nil || !slices.ContainsFunc(d.node.Status(ctx).Members, isUnmoved) {
+		return nil
+	}
+	return networkObstacle("look at its firewall, its address and its name",
+		"the client port of %s at %s takes no new connections any more: %v", memberid.Name(id), known, err)
+}
+
+func (d *daemon) learnClientPorts(ctx context.Context) {
+	for _, m := range d.node.Status(ctx).Members {
+		known, _ := d.trials.clientURLs.Load(m.ID)
+		// Loopback would lead to this machine, and not to the member's.
+		isNew := m.ID != d.member.Identity.ID && m.Healthy && m.ClientURL != known && !isLoopbackURL(m.ClientURL)
+		if isNew && dialClientPort(ctx, m.ClientURL) == nil {
+			d.trials.clientURLs.Store(m.ID, m.ClientURL)
+		}
+	}
+}
+
+func isLoopbackURL(address string) bool {
+	u, err := url.Parse(address)
+	return err != nil || config.IsLoopback(net.JoinHostPort(u.Hostname(), "0"))
+}
+
+func dialClientPort(ctx context.Context, address string) error {
+	u, err := url.Parse(address)
+	if err == nil {
+		_, err = host.Reach(ctx, net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme)))
+	}
+	return err
+}
+
+func networkObstacle(remedy, format string, args ...any) []cluster.Obstacle {
+	text := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ")
+	return []cluster.Obstacle{{Kind: api.ObstacleNetwork, Text: text, Remedy: remedy}}
+}

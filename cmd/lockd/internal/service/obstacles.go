@@ -1,0 +1,63 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockd/internal/host"
+)
+
+// trialPoll is the time between two looks whether the members have tried new connections.
+const trialPoll = 30 * time.Millisecond
+
+// Obstacles returns what would fail a new connection of the node that listens on the first live one of sockets,
+// except for its certificate. It returns nothing if no node answers.
+func Obstacles(ctx context.Context, sockets []string) []error {
+	node, err := connect(sockets)
+	if err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	defer func() { _ = node.Close(ctx) }() // it has no session
+	status, err := statusAfterTrials(ctx, node)
+	if err != nil {
+		return nil
+	}
+	return findObstacles(ctx, status, false)
+}
+
+func statusAfterTrials(ctx context.Context, node *client.Client) (*api.Status, error) {
+	for {
+		status, err := node.Status(ctx)
+		if err != nil || !status.Trying {
+			return status, err
+		}
+		time.Sleep(trialPoll)
+	}
+}
+
+// findObstacles returns those that a restart of the node asked could turn into an outage. The files of other
+// members do not count, because mending them may need restarts.
+func findObstacles(ctx context.Context, s *api.Status, withCertificate bool) (found []error) {
+	for _, o := range s.Obstacles {
+		isOwn := o.Member == s.Node && (o.Kind != api.ObstacleCertificate || withCertificate)
+		if isOwn || o.Kind == api.ObstacleNetwork {
+			found = append(found, fmt.Errorf("%s reports: %s; %s", o.Member, o.Text, o.Remedy))
+		}
+	}
+	// In an upgrade, the running node may be too old to try.
+	for _, m := range s.Members {
+		if len(found) > 0 || m.ID == s.Node || !m.Healthy || m.PeerAddr == "" {
+			continue
+		}
+		if _, err := host.Reach(ctx, m.PeerAddr); err != nil {
+			found = append(found, fmt.Errorf("no new connection gets to %s at %s: %w; look at its firewall",
+				m.ID, m.PeerAddr, err))
+		}
+	}
+	return found
+}
