@@ -50,8 +50,11 @@ build: ## build bin/lockd and bin/lockctl, which run on any Linux
 	@mkdir -p bin
 	$(GO) build -o bin/ ./cmd/lockd ./cmd/lockctl
 
-install: ## as root, after "make build": install the programs and service
+install: ## as root, after "make build": install the service (undo: make uninstall)
 	sh packaging/install.sh
+
+uninstall: # as root: remove what "make install" has installed, except for settings and data
+	sh packaging/uninstall.sh
 
 cluster: ## start three nodes on this machine (PORT_BASE=7500: other ports)
 	@scripts/local-cluster.sh up $(if $(PORT_BASE),--port-base $(PORT_BASE))
@@ -104,7 +107,7 @@ browser: browser-deps ## test the web page in Chromium (LOCKD_SCREENSHOTS=DIR ke
 
 operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades under load (root, 5 minutes)
 	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
-	$(TEST) -parallel 5 -run TestOperations ./test/fault
+	$(TEST) -parallel 6 -run TestOperations ./test/fault
 
 recipes: ## run docs/recipes (Ansible and HAProxy from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
 	@$(MAKE) -s http-deps lockctl-deps || echo 'The recipes that need these tools will be skipped.'

@@ -58,6 +58,7 @@ spec:
           args:
             - --name=$(POD)
             - --advertise=https://$(POD).lockd.$(NAMESPACE).svc:7410
+            - --allow-host=lockd,lockd.$(NAMESPACE),lockd.$(NAMESPACE).svc,lockd.$(NAMESPACE).svc.cluster.local
             - --initial-cluster=lockd-0=lockd-0.lockd:7411,lockd-1=lockd-1.lockd:7411,lockd-2=lockd-2.lockd:7411
             - --cluster-key=/etc/lockd/cluster.key
           env:

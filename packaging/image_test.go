@@ -132,7 +132,7 @@ func TestTheStatefulSetStartsACluster(t *testing.T) {
 	spec := pod.Containers[0]
 	var hostsFile, key string
 	for i := range *set.Spec.Replicas {
-		hostsFile += fmt.Sprintf("10.0.0.%d %s %[2]s.ops.svc\n", i+1, fmt.Sprintf("%s-%d.%s", set.Name, i, set.Spec.ServiceName))
+		hostsFile += fmt.Sprintf("10.0.0.%d %s %[2]s.ops.svc lockd lockd.ops.svc\n", i+1, fmt.Sprintf("%s-%d.%s", set.Name, i, set.Spec.ServiceName))
 	}
 	var all []*container
 	for i, host := range hosts(t) {
@@ -153,6 +153,10 @@ func TestTheStatefulSetStartsACluster(t *testing.T) {
 		awaitProbe(t, all[0].host, spec.LivenessProbe)
 	}
 	awaitProbe(t, all[0].host, spec.ReadinessProbe)
+	credentials := sh(t, eventually(`"$@" 2>/dev/null`), all[0].command("lockctl", "user", "add", "app", "--allow", "lock app", "--file", "-")...)
+	for _, service := range []string{"https://lockd:7410", "https://lockd.ops.svc:7410"} {
+		sh(t, eventually(`"$@"`), all[1].command("lockctl", "--credentials", credentials, "--addr", service, "list")...)
+	}
 	checkContainers(t, all)
 }
 

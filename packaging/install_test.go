@@ -141,6 +141,22 @@ func TestTheLifeOfAPackage(t *testing.T) {
 	n2.run("cd /dist/old; " + n2.install + "; sed -i 's/^#data-dir/data-dir/' /etc/lockd/lockd.yaml")
 	want(t, n2.run("! lockd init"), "the comment on data-dir")
 	n2.run(`sed -n 's/^#   //p' /etc/lockd/lockd.yaml | systemctl edit --stdin lockd; systemctl start lockd; ` + eventually("lockctl check --serving"))
+	// At boot, the directory is still empty.
+	n2.run(`systemctl stop lockd; mv /srv/lockd /srv/disk; mkdir /srv/lockd; systemctl start lockd || true
+		mount --bind /srv/disk /srv/lockd; ` + eventually("lockctl check --serving"))
+	installFromAClone(t, n2)
+}
+
+// installFromAClone has "make install" hide the package on a member, and "make uninstall" undo that.
+func installFromAClone(t *testing.T, m *machine) {
+	sh(t, `mkdir -p $1/packaging; cp *.sh lockd.* $1/packaging`, "/proc/"+m.init+"/root/clone")
+	const program = "readlink /proc/$(systemctl show -P MainPID lockd)/exe"
+	want(t, m.run(`cd /clone; mkdir bin; cp /usr/bin/lock{d,ctl} bin; sh packaging/install.sh; systemctl reenable lockd
+		lockd restart; `+program), "/usr/local/bin/lockd")
+	want(t, m.run("cd /dist/new; "+m.install), "make uninstall")
+	want(t, m.run("sh /clone/packaging/uninstall.sh; lockd restart; systemctl is-enabled lockd; "+program), "\nenabled\n/usr/bin/lockd$")
+	m.run("dpkg -r lockd; sh /clone/packaging/install.sh; systemctl enable --now lockd; sh /clone/packaging/uninstall.sh")
+	want(t, m.run("find /etc/systemd /usr/local /run/lockd* -name 'lock*' ! -name '*.d' 2>/dev/null; test -e /srv/lockd/cluster.json"), "^$")
 }
 
 // upgradeAtOnce upgrades all machines at the same moment, while a command holds a lock.

@@ -24,8 +24,6 @@
 #cluster-key: /etc/lockd/cluster.key
 
 # For another disk, mount it at /var/lib/lockd. Another directory also needs "systemctl edit lockd":
-#   [Unit]
-#   ConditionPathExists=|/srv/lockd/cluster.json
 #   [Service]
 #   ReadWritePaths=/srv/lockd
 #data-dir: /srv/lockd

@@ -10,6 +10,23 @@ groups:
         annotations:
           summary: Prometheus cannot read the metrics of a node.
           runbook_url: docs/ALERTS.md#lockdnodedown
+      - alert: LockdAllNodesDown
+        # With service discovery, nodes that are down may vanish from the targets.
+        expr: >-
+          group by (job) (max_over_time(up{job=~"lockd.*"}[1h]))
+          unless group by (job) (up{job=~"lockd.*"} == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus reaches no node, and no other alert can fire.
+          runbook_url: docs/ALERTS.md#lockdallnodesdown
+      - alert: LockdNewConnectionsFail
+        expr: lockd_connection_obstacles > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: New connections would fail, so the next restart may cause an outage.
+          runbook_url: docs/ALERTS.md#lockdnewconnectionsfail
       - alert: LockdNoLeader
         # A node whose disk stands still cannot follow a new leader. LockdDiskStalled names that node.
         expr: >-

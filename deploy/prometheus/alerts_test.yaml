@@ -58,10 +58,39 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="lockd",instance="n1"}', values: '1x5 0x90'}
+      - {series: 'up{job="lockd",instance="n2"}', values: '1x95'}
     promql_expr_test:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdNodeDown"}', value: 1}]
+  - name: Prometheus reaches no node
+    interval: 1m
+    input_series:
+      - {series: 'up{job="lockd",instance="n1"}', values: '1x5 0x90'}
+      - {series: 'up{job="lockd",instance="n2"}', values: '1x5 0x90'}
+      - {series: 'up{job="lockd-test",instance="n3"}', values: '1x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdAllNodesDown"}', value: 1}
+          - {labels: '{alertname="LockdNodeDown"}', value: 1}
+  - name: All targets have vanished
+    interval: 1m
+    input_series:
+      - {series: 'up{job="lockd",instance="n1"}', values: '1x5 stale'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdAllNodesDown"}', value: 1}]
+  - name: New connections would fail
+    interval: 1m
+    input_series:
+      - {series: 'lockd_connection_obstacles{job="lockd",instance="n1"}', values: '0x5 2x90'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdNewConnectionsFail"}', value: 1}]
   - name: A node knows no leader and serves no locks
     interval: 1m
     input_series:
