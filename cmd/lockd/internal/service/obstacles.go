@@ -2,7 +2,10 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
+	"syscall"
 	"time"
 
 	"lockd/api"
@@ -54,7 +57,9 @@ func findObstacles(ctx context.Context, s *api.Status, withCertificate bool) (fo
 		if len(found) > 0 || m.ID == s.Node || !m.Healthy || m.PeerAddr == "" {
 			continue
 		}
-		if _, err := host.Reach(ctx, m.PeerAddr); err != nil {
+		// rpm runs a package's scripts without a network, which says nothing about the node's.
+		_, err := host.Reach(ctx, m.PeerAddr)
+		if err != nil && !errors.Is(err, syscall.ENETUNREACH) && !errors.As(err, new(*net.DNSError)) {
 			found = append(found, fmt.Errorf("no new connection gets to %s at %s: %w; look at its firewall",
 				m.ID, m.PeerAddr, err))
 		}
