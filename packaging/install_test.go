@@ -156,7 +156,8 @@ func installFromAClone(t *testing.T, m *machine) {
 	want(t, m.run("cd /dist/new; "+m.install), "make uninstall")
 	want(t, m.run("sh /clone/packaging/uninstall.sh; lockd restart; systemctl is-enabled lockd; "+program), "\nenabled\n/usr/bin/lockd$")
 	m.run("dpkg -r lockd; sh /clone/packaging/install.sh; systemctl enable --now lockd; sh /clone/packaging/uninstall.sh")
-	want(t, m.run("find /etc/systemd /usr/local /run/lockd* -name 'lock*' ! -name '*.d' 2>/dev/null; test -e /srv/lockd/cluster.json"), "^$")
+	want(t, m.run(`find /etc/systemd /usr/local -name 'lock*' ! -name '*.d'
+		test ! -e /run/lockd -a -e /srv/lockd/cluster.json`), "^$")
 }
 
 // upgradeAtOnce upgrades all machines at the same moment, while a command holds a lock.
