@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/urfave/cli/v2"
 
@@ -113,7 +114,7 @@ func keyRequest(c *cli.Context, name string) api.KeyAcquire {
 		TTL:     api.Duration(c.Duration("ttl")),
 		Wait:    api.Duration(c.Duration("wait")),
 		MinHold: api.Duration(c.Duration("min-hold")),
-		Reason:  c.String("reason"),
+		Reason:  reasonOf(c),
 		Limit:   limitOf(c),
 		First:   c.Bool("first"),
 	}
@@ -128,7 +129,7 @@ func lockRequest(c *cli.Context, refs []string) api.LockAcquire {
 		TTL:     api.Duration(c.Duration("ttl")),
 		Wait:    api.Duration(c.Duration("wait")),
 		MinHold: api.Duration(c.Duration("min-hold")),
-		Reason:  c.String("reason"),
+		Reason:  reasonOf(c),
 		Limit:   limitOf(c),
 
 		Attributes: attributesOf(c),
@@ -157,7 +158,7 @@ func checkAcquireFlags(c *cli.Context, refs []string) error {
 	switch {
 	case c.IsSet("limit") && c.Bool("shared"):
 		return exit.Usagef("choose --limit or --shared, not both: --shared lets any number of runs in")
-	case c.Bool("first") && c.String("reason") == "":
+	case c.Bool("first") && reasonOf(c) == "":
 		return exit.Usagef("--first needs --reason TEXT, for those who wait")
 	}
 	return cmp.Or(checkThrough(c, refs), checkPool(c, refs))
@@ -173,7 +174,7 @@ func checkThrough(c *cli.Context, refs []string) error {
 		return exit.Usagef("--through is for references: no freeze covers a --key")
 	case frozen == "":
 		return exit.Usagef("--through needs the reference that is frozen, such as --through prod")
-	case c.String("reason") == "":
+	case reasonOf(c) == "":
 		return exit.Usagef("--through needs --reason TEXT, for the owner of the freeze")
 	}
 	for _, ref := range locks.Distinct(refs) {
@@ -197,7 +198,7 @@ func clientOptions(c *cli.Context) (options []client.Option) {
 	}
 	addIf(c.Bool("latest"), client.Latest())
 	addIf(c.IsSet("min-hold"), client.MinHold(c.Duration("min-hold")))
-	addIf(c.IsSet("reason"), client.Reason(c.String("reason")))
+	addIf(c.IsSet("reason"), client.Reason(reasonOf(c)))
 	addIf(c.IsSet("limit"), client.Limit(limitOf(c)))
 	addIf(c.IsSet("any"), client.Any(attributesOf(c).Any))
 	addIf(c.Bool("shared"), client.Shared())
@@ -255,4 +256,20 @@ func checkPool(c *cli.Context, refs []string) error {
 		return exit.Usagef("--any %d: choose at most %d, the number of different references", c.Uint("any"), n)
 	}
 	return nil
+}
+
+// maxReasonBytes is what the cluster takes.
+const maxReasonBytes = 512
+
+// reasonOf returns --reason as one line that fits. A commit message must not stop a job.
+func reasonOf(c *cli.Context) string {
+	text := strings.ToValidUTF8(c.String("reason"), "?")
+	if strings.ContainsFunc(text, unicode.IsControl) {
+		text = strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+	}
+	if len(text) > maxReasonBytes {
+		const more = "..."
+		text = strings.ToValidUTF8(text[:maxReasonBytes-len(more)], "") + more
+	}
+	return text
 }

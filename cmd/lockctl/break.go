@@ -46,7 +46,7 @@ numbers. The waiter is told the reason and does not queue again: its lockctl exi
 			if err != nil {
 				return err
 			}
-			if c.String("reason") == "" {
+			if reasonOf(c) == "" {
 				return exit.Usagef("%s: add --reason TEXT, for the holder and for the history", c.Command.HelpName)
 			}
 			if c.IsSet("token") && c.IsSet("request") {
@@ -90,14 +90,14 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 	}
 	token := c.Uint64("token")
 	if !c.IsSet("token") {
-		if err := a.confirmBreak(ctx, n, c.String("reason")); err != nil {
+		if err := a.confirmBreak(ctx, n, reasonOf(c)); err != nil {
 			return err
 		}
 		token = n.Holders[0].Token
 	}
 	ctx, cancel = withTimeout(ctx, c, 0)
 	defer cancel()
-	broken, err := sendBreak(ctx, cluster, n, api.LockBreak{Token: token, Reason: c.String("reason")})
+	broken, err := sendBreak(ctx, cluster, n, api.LockBreak{Token: token, Reason: reasonOf(c)})
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (a *app) confirmBreak(ctx context.Context, n *locks.Entry, reason string) e
 
 // removeWaiter takes the request that --request names out of the queue of n.
 func (a *app) removeWaiter(ctx context.Context, c *cli.Context, cluster *client.Client, n *locks.Entry) error {
-	number, reason := c.Uint64("request"), c.String("reason")
+	number, reason := c.Uint64("request"), reasonOf(c)
 	isNamed := func(w api.Wait) bool { return w.Request == number }
 	if len(n.Waiters) > 0 && n.Waiters[0].Request == 0 {
 		return exit.With(exit.Failed,

@@ -46,7 +46,7 @@ with --run-id "$LOCKD_RUN_ID" makes the job's own lock stay when the job ends.
 const waitingTTL = 30 * time.Second
 
 func (a *app) hold(ctx context.Context, r *request) error {
-	if r.String("reason") == "" && !r.Bool("extend") {
+	if reasonOf(r.Context) == "" && !r.Bool("extend") {
 		return exit.Usagef("%s: add --reason TEXT, for others who want the lock", r.Command.HelpName)
 	}
 	if err := checkAcquireFlags(r.Context, r.args); err != nil {

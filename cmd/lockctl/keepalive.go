@@ -18,6 +18,7 @@ import (
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/run"
+	"lockd/cmd/lockctl/internal/supervise"
 )
 
 func (a *app) keepaliveCommand() *cli.Command {
@@ -72,8 +73,9 @@ func (a *app) keepalive(c *cli.Context) error {
 	defer cancel()
 	sent := time.Now()
 	kept, err := cluster.SessionKeepalive(first, session)
+	keeper := &run.Keeper{Cluster: cluster, Out: a.out, Env: a.env, Session: session, Owner: owner}
 	if c.Bool("continued") && errors.Is(err, client.ErrSessionNotFound) {
-		return nil // a short script has released its last lock
+		return keeper.ExplainEnd(ctx) // a short script may have released its last lock
 	}
 	if err != nil {
 		return advice.Refusal(a.out, err)
@@ -81,7 +83,8 @@ func (a *app) keepalive(c *cli.Context) error {
 	if c.Bool("background") {
 		return a.startBackground(c, session, owner.Pid)
 	}
-	return run.KeepSession(ctx, cluster, session, owner, sent, time.Duration(kept.TTLMS)*time.Millisecond)
+	supervise.Survive(syscall.SIGPIPE) // a warning without a reader must not end the renewals
+	return keeper.Keep(ctx, kept, sent)
 }
 
 // findOwner finds the process that --pid names, or the calling shell.

@@ -3,10 +3,12 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -28,7 +30,11 @@ var version = buildinfo.Version
 
 func main() {
 	a := newApp(os.Stdin, os.Stdout, os.Stderr, os.Environ())
-	os.Exit(a.run(context.Background(), os.Args))
+	code := a.run(context.Background(), os.Args)
+	if a.gotInterrupt && code == exit.Signal+int(syscall.SIGINT) {
+		exit.ByInterrupt()
+	}
+	os.Exit(code)
 }
 
 // app is one execution of lockctl.
@@ -40,6 +46,8 @@ type app struct {
 
 	// socketDenied says that lockctl would have used the Unix socket of a node, if it were root.
 	socketDenied bool
+	// gotInterrupt says that lockctl has got SIGINT.
+	gotInterrupt bool
 	// config is that of the last client that connect has made.
 	config client.Config
 }
@@ -61,6 +69,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 		a.out.Say("%s", text)
 	}
 	code := exit.Code(ctx, err)
+	a.gotInterrupt = errors.Is(context.Cause(ctx), exit.Interrupted{Signal: syscall.SIGINT})
 	if code == exit.Usage {
 		a.line.SayMistake()
 	}

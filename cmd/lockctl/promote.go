@@ -34,7 +34,7 @@ for all names that the request waits for.
 }
 
 func (a *app) promote(ctx context.Context, r *request) error {
-	ask := api.Promote{Request: r.Uint64("request"), Reason: r.String("reason"), Client: thisClient()}
+	ask := api.Promote{Request: r.Uint64("request"), Reason: reasonOf(r.Context), Client: thisClient()}
 	if ask.Reason == "" {
 		return exit.Usagef("%s: add --reason TEXT, for the other waiters", r.Command.HelpName)
 	}

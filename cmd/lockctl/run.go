@@ -44,7 +44,8 @@ run can get the lock, even if lockctl itself is stopped or killed. If somebody b
 lock, the next run gets it at once, while CMD is still ending: only the token protects you
 then.
 
-Signals to lockctl reach CMD and what it has started. If lockctl gets TERM, or if a signal
+Signals to lockctl reach CMD and what it has started. With --kill-mode mixed they reach CMD
+alone, which suits a server that ends its own workers. If lockctl gets TERM, or if a signal
 ends CMD, lockctl also ends what CMD has left before it releases the lock. It cannot end
 processes of another user: for a job that needs root, run "sudo lockctl run", not "lockctl
 run REF -- sudo". Nor can it end what a service does for CMD, as with docker exec,
@@ -73,12 +74,14 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
 			&cli.StringFlag{Name: "flock", Usage: "lock `FILE` with flock(2) first, against programs that do not know lockd; CMD does not inherit this lock"},
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
-			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied, Usage: "exit with `N` if the lock is occupied, or --latest gives up"},
+			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied, Usage: "exit with `N` if the lock is occupied, or --latest gives up; a job that an operator takes out of the queue never exits with 0"},
 			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs", Usage: "end CMD after `DURATION`, and exit with 124"},
 			&cli.BoolFlag{Name: "with-parent", Usage: "end CMD when the process that started lockctl ends, such as the shell of a CI job, or sshd"},
 			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` happens to CMD when the lock is lost: stop or continue"},
 			&cli.StringFlag{Name: "signal", Aliases: []string{"s"}, Value: "TERM", Usage: "end CMD with `SIGNAL` before KILL"},
 			&cli.DurationFlag{Name: "kill-after", Aliases: []string{"k"}, DefaultText: "5s, or a quarter of a shorter ttl", Usage: "when lockctl ends CMD, send KILL `DURATION` after the first signal"},
+			&cli.StringFlag{Name: "kill-mode", Value: "all",
+				Usage: "`WHO` gets signals while the lock is held: all processes, or with mixed CMD alone"},
 			&cli.StringFlag{Name: "status-file", Usage: "write what happens to `FILE`, as JSON"},
 			&cli.BoolFlag{Name: "verbose", Usage: "say on stderr when the lock is granted and when CMD ends"},
 		),
@@ -119,13 +122,14 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 	o := &run.Options{
 		Kind: kindOf(c), Names: c.Args().Slice(), Command: a.line.AfterDashes,
 		Want: wantedStrength(c), Limit: limitOf(c), AnyOf: attributesOf(c).Any,
-		RunID: c.String("run-id"), Reason: c.String("reason"), TTL: c.Duration("ttl"), Timeout: c.Duration("timeout"),
+		RunID: c.String("run-id"), Reason: reasonOf(c), TTL: c.Duration("ttl"), Timeout: c.Duration("timeout"),
 		Wait: c.Duration("wait"), WaitForever: !c.IsSet("wait") && !c.Bool("nonblock"),
 		Inside: c.Bool("inside"), Flock: c.String("flock"), ExitCodeIfOccupied: c.Int("conflict-exit-code"),
 		MaxHold: c.Duration("max-hold"), WithParent: c.Bool("with-parent"),
 		ContinueWhenLost: c.String("on-lost") == "continue", StopSignal: parseSignal(c.String("signal")),
 		KillAfter: c.Duration("kill-after"), StatusFile: c.String("status-file"), Verbose: c.Bool("verbose"),
 		KeepOnFailure: c.Duration("keep-on-failure"), KeepOn: parseExitCodes(c.String("keep-on")),
+		KillMixed: c.String("kill-mode") == "mixed",
 	}
 	if !c.IsSet("kill-after") {
 		o.KillAfter = min(defaultKillAfter, o.TTL/4)
@@ -186,6 +190,8 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 			o.KillAfter, 2*(o.KillAfter+run.MinKillMargin))
 	case o.ExitCodeIfOccupied < 0 || o.ExitCodeIfOccupied > 255:
 		return exit.Usagef("-E %d: an exit code is 0 to 255", o.ExitCodeIfOccupied)
+	case !o.KillMixed && c.String("kill-mode") != "all" && c.String("kill-mode") != "control-group":
+		return exit.Usagef("--kill-mode %q: choose all or mixed", c.String("kill-mode"))
 	case !o.ContinueWhenLost && c.String("on-lost") != "stop":
 		return exit.Usagef("--on-lost %q: choose stop or continue", c.String("on-lost"))
 	}

@@ -36,7 +36,13 @@ var recipes = map[string]struct{ needs, check string }{
 		lockctl lock release deploys/shop --run-id first >/dev/null; wait
 		echo deploys/shop | diff - ran`},
 	"github.md": {"", `
-		SECRET=$(cat credentials) RUNNER_TEMP=$PWD env -u LOCKD_ADDR -u LOCKD_TOKEN bash -ec "$(sed '1,/run: |/d' deploy.yml)" 2>log || cat log
+		sed '1,/run: |/d' deploy.yml >step.sh; export SECRET=$(cat credentials) RUNNER_TEMP=$PWD
+		step='env --default-signal=INT -u LOCKD_ADDR -u LOCKD_TOKEN bash -e step.sh'
+		lockctl lock acquire deploys/shop --run-id first >/dev/null
+		$step 2>log & await 'grep waiting log'; kill -INT $! # as the runner cancels a step
+		await 'lockctl list deploys/shop -o plain | cut -f4 | grep -x 0'
+		lockctl lock release deploys/shop --run-id first >/dev/null; wait
+		$step 2>log || cat log
 		echo deploys/shop | diff - ran`},
 	"reboot.md": {"curl", `
 		echo reboot | diff - ran
@@ -114,6 +120,9 @@ func TestTheRecipesWork(t *testing.T) {
 			needProgram(t, recipe.needs)
 			page := readSteps(t, filepath.Join(real.Root(), "docs/recipes", name))
 			setUp := shellSteps(recipeSetUp + "export TF_HTTP_ADDRESS=" + emptyState.URL)
+			if name == "terraform.md" {
+				setUp[0].Text += " LOCKD_CREDENTIALS=$PWD/credentials; unset LOCKD_ADDR LOCKD_TOKEN"
+			}
 			runSteps(t, real.Start(t, binaries, 1), slices.Concat(setUp, page, shellSteps(recipe.check)))
 		})
 	}

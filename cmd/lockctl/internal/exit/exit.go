@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -163,5 +164,15 @@ func Interruptible(ctx context.Context) (context.Context, func()) {
 	return ctx, func() {
 		signal.Stop(signals)
 		cancel(nil)
+	}
+}
+
+// ByInterrupt ends this process with SIGINT. A shell goes on with its script after Ctrl-C if the command only exits
+// with 130. It returns in process 1, which the kernel does not let die like that.
+func ByInterrupt() {
+	if os.Getpid() != 1 {
+		signal.Reset(syscall.SIGINT)
+		_ = syscall.Kill(os.Getpid(), syscall.SIGINT)
+		time.Sleep(time.Second) // another thread may take the signal
 	}
 }

@@ -54,6 +54,7 @@ type execution struct {
 // Execute takes the lock, runs CMD and releases the lock. The error has lockctl's exit code, which is
 // CMD's if the lock lasted. With Inside, CMD may replace this process, and Execute does not return.
 func Execute(ctx context.Context, host Host, o *Options) error {
+	supervise.Survive(syscall.SIGPIPE) // the reader of stderr may go away, and the lock must still be released
 	x := &execution{Host: host, Options: o, status: newStatusFile(o)}
 	if !o.WaitForever {
 		x.waitUntil = time.Now().Add(o.Wait)
@@ -196,7 +197,7 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	why := x.awaitEnd(process)
 	killed, survivors := false, ""
 	if why != commandEnded || process.Interrupted() {
-		killed, survivors = process.Stop(x.guard.Context())
+		killed, survivors = process.Stop(x.guard.Context(), why != lockLost)
 	}
 	process.Close()
 	if survivors != "" || why == lockLost {
@@ -250,11 +251,7 @@ func (x *execution) processConfig(file *os.File) supervise.Config {
 	}
 	config := supervise.Config{
 		Path: x.Path, Args: x.Command, Env: x.Env.With(variables),
-		StopSignal: x.StopSignal, KillAfter: x.KillAfter, Keep: file,
-		BeforeSuspend: func() {
-			x.Out.Say("stopped. lockctl does not renew the lock while it is stopped: the lock is lost in %s unless you continue it",
-				render.Span(x.guard.Left().Milliseconds()))
-		},
+		StopSignal: x.StopSignal, KillAfter: x.KillAfter, Mixed: x.KillMixed, Keep: file,
 		Warn: func(err error) { x.Out.Say("%v", err) },
 	}
 	if !x.ContinueWhenLost {

@@ -5,19 +5,35 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/lockenv"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/patience"
 )
 
-// KeepSession renews the session until its owner has ended, and closes it then.
-// sent is when the last successful keepalive was sent.
-func KeepSession(ctx context.Context, cluster *client.Client, session string, owner *os.Process, sent time.Time, ttl time.Duration) error {
+// A Keeper renews a session for another process.
+type Keeper struct {
+	Cluster *client.Client
+	Out     *render.Printer
+	// Env may name the session's references and their tokens.
+	Env     lockenv.Env
+	Session string
+	Owner   *os.Process
+}
+
+// Keep renews the session until its owner has ended, and closes it then. first is the answer to a keepalive
+// that was sent at sent.
+func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Time) error {
+	ttl, lost, isOverdue := time.Duration(first.TTLMS)*time.Millisecond, first.Lost, false
 	pause := min(ttl/3, maxKeepalivePause)
 	look := time.NewTicker(min(ttl/10, time.Second))
 	defer look.Stop()
@@ -30,28 +46,58 @@ func KeepSession(ctx context.Context, cluster *client.Client, session string, ow
 			return err
 		case <-look.C:
 		}
-		if closed == nil && HasEnded(owner) {
+		if closed == nil && HasEnded(k.Owner) {
 			// The keepalives go on, or the session would expire while the disks stand still.
 			closed = make(chan error, 1)
-			go func() { closed <- closeKeptSession(ctx, cluster, session, ttl) }()
+			go func() { closed <- closeKeptSession(ctx, k.Cluster, k.Session, ttl) }()
 		}
 		now := time.Now()
 		if elapsed(sent, now) < pause {
 			continue
 		}
 		attempt, cancel := context.WithTimeout(ctx, max(pause, time.Second))
-		_, err := cluster.SessionKeepalive(attempt, session)
+		kept, err := k.Cluster.SessionKeepalive(attempt, k.Session)
 		cancel()
-		switch {
+		switch isLate := elapsed(sent, time.Now()) >= ttl; {
 		case err == nil:
-			sent = now
+			if kept.Lost > lost {
+				k.Out.Say("session %s has lost a lock: it was broken, or taken over", k.Session)
+			}
+			sent, lost, isOverdue = now, kept.Lost, false
 		case closed != nil: // its outcome counts
-		case errors.Is(err, client.ErrSessionNotFound) && elapsed(sent, now) < ttl:
-			return nil // it cannot have expired yet, so it ended with the release of its last lock
+		case errors.Is(err, client.ErrSessionNotFound) && !isLate:
+			return k.ExplainEnd(ctx)
 		case errors.Is(err, client.ErrSessionNotFound):
-			return exit.With(exit.Lost, fmt.Errorf("session %s has expired: its locks are lost", session))
+			return exit.With(exit.Lost, fmt.Errorf("session %s has expired: its locks are lost", k.Session))
+		case isLate && !isOverdue && ctx.Err() == nil:
+			k.Out.Say("session %s was not renewed for %v, so its locks may be lost: %v", k.Session, ttl, err)
+			isOverdue = true
 		}
 	}
+}
+
+// ExplainEnd returns nil if a session that cannot have expired yet has ended with the release of its last lock.
+func (k *Keeper) ExplainEnd(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
+	defer cancel()
+	if k.Env.Get(lockenv.Session) != k.Session { // nothing says which locks it had
+		k.Out.Say("session %s has ended, and holds no locks any more", k.Session)
+		return nil
+	}
+	tokens := strings.Split(k.Env.Get(lockenv.Token), "\n")
+	for ref := range strings.SplitSeq(k.Env.Get(lockenv.Ref), "\n") {
+		history, err := k.Cluster.History(ctx, api.Name{Ref: ref})
+		if err != nil {
+			continue
+		}
+		for _, e := range history.Endings {
+			if e.End != api.WasReleased && e.End != api.WasReplaced && slices.Contains(tokens, fmt.Sprint(e.Token)) {
+				return exit.With(exit.Lost, fmt.Errorf("session %s has ended, and %s is lost: %s", k.Session,
+					render.Name(ref), e.End))
+			}
+		}
+	}
+	return nil
 }
 
 // closeKeptSession closes the session. It repeats a command whose outcome is unknown, because a

@@ -38,6 +38,9 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	switch {
 	case ok && exit.OfRefusal(refused.Problem.Code) == exit.Occupied:
 		text := advice.RefusalText(advice.LocateConflicts(ctx, x.cluster, err, x.Want.Scope == api.Tree))
+		if refused.Problem.Removed && x.ExitCodeIfOccupied == exit.OK { // an operator has stopped this work
+			return nil, exit.With(exit.Occupied, errors.New(text))
+		}
 		return nil, exit.With(x.ExitCodeIfOccupied, errors.New(text))
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, exit.Usagef("%s", advice.RefusalText(err))

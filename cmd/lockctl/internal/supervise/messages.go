@@ -7,24 +7,23 @@ import (
 
 // launch is the first message to the supervisor: what to run.
 type launch struct {
-	Path      string
-	Args, Env []string
-	// Foreground gives the terminal to the command.
-	Foreground bool
+	Path       string
+	Args, Env  []string
 	StopSignal syscall.Signal
 	KillAfter  time.Duration
+	Mixed      bool
 	// Deadline is when SIGKILL is due, in terms of uptime; 0 is never.
 	Deadline time.Duration
 }
 
-// order is every later message to the supervisor. One field is set.
+// order is every later message to the supervisor. It asks for one thing.
 type order struct {
 	// Deadline is a new one.
 	Deadline time.Duration
 	// Forward is a signal that this program got.
 	Forward syscall.Signal
-	// Stop asks to end all processes.
-	Stop bool
+	// Stop asks to end all processes. With Gently, Config.Mixed applies.
+	Stop, Gently bool
 }
 
 // report is a message from the supervisor. The answer to a launch has PID, Errno or Late.
@@ -34,8 +33,6 @@ type report struct {
 	// Late says that the command was not started, because the deadline was over. Another launch
 	// may follow.
 	Late bool
-	// Stopped is the signal that stopped the command.
-	Stopped syscall.Signal
 	// Ended is when the command has ended with Status, in terms of uptime.
 	Ended  time.Duration
 	Status syscall.WaitStatus

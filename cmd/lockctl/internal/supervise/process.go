@@ -11,6 +11,9 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 )
 
 // Config says what to run and when it must end.
@@ -27,12 +30,12 @@ type Config struct {
 	// StopSignal asks the command to end. SIGKILL follows KillAfter later.
 	StopSignal syscall.Signal
 	KillAfter  time.Duration
+	// Mixed has signals go to the command alone, which must pass them on. Its children get StopSignal when it
+	// has ended.
+	Mixed bool
 	// TimeLeft returns how long the command may still run before it must get
 	// SIGKILL. If it is nil, the command has no deadline.
 	TimeLeft func() time.Duration
-	// BeforeSuspend is called before this process stops together with the command
-	// (Ctrl-Z). The lease is not renewed while it is stopped.
-	BeforeSuspend func()
 	// Warn tells the user that processes do not get a signal or do not end.
 	Warn func(error)
 }
@@ -40,10 +43,11 @@ type Config struct {
 // Process is a running command. It reaps all children of this process, because process 1
 // of a container must do so.
 type Process struct {
-	config     Config
-	pid        int
-	terminal   *terminal
-	supervisor *os.Process
+	config Config
+	pid    int
+	// restoreTerminal undoes the settings of a full-screen program.
+	restoreTerminal func()
+	supervisor      *os.Process
 	// supervisorEnded is closed when the supervisor has ended, childless when this
 	// process has no child.
 	supervisorEnded, childless chan struct{}
@@ -56,7 +60,7 @@ type Process struct {
 	sentDeadline time.Duration
 
 	signals chan os.Signal
-	// changes receives reports of a command that has stopped or ended.
+	// changes receives the report of the command's end.
 	changes chan report
 	// done is closed after ended was set, which is the report of the command's end.
 	done  chan struct{}
@@ -90,13 +94,12 @@ func Start(ctx context.Context, config Config) (*Process, error) {
 		signal.Stop(p.signals)
 		return nil, context.Cause(ctx)
 	}
-	p.terminal = openTerminal(config.Files[1])
+	p.restoreTerminal = saveTerminal(config.Files[0], config.Files[1])
 	socket, err := p.startSupervisor()
 	if err == nil {
 		err = p.launch(gob.NewDecoder(socket), socket)
 	}
 	if err != nil {
-		p.terminal.close()
 		signal.Stop(p.signals)
 		return nil, err
 	}
@@ -129,7 +132,6 @@ func (p *Process) startSupervisor() (*os.File, error) {
 	}
 	p.supervisor, err = os.StartProcess(program, args, &os.ProcAttr{
 		Env: p.config.Env, Files: p.config.Files[:], // the environment is for LostVariable
-		Sys: &syscall.SysProcAttr{Setpgid: true}, // signals to this process's group must not reach it
 	})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %w", ErrSupervisor, err), syscall.Close(pair[0]))
@@ -154,13 +156,9 @@ func (p *Process) startSupervisor() (*os.File, error) {
 // launch lets the supervisor start the command.
 func (p *Process) launch(reports *gob.Decoder, socket *os.File) error {
 	p.orders = gob.NewEncoder(socket)
-	foreground := p.terminal.inForeground() && p.terminal.forCommand
-	// A process in the background needs this to write to the terminal and to take
-	// it back. The supervisor was started before, so it does not inherit the setting.
-	p.terminal.ignoreBackgroundWrites()
-	first, err := p.sendLaunch(reports, foreground)
+	first, err := p.sendLaunch(reports)
 	for err == nil && first.Late && p.config.TimeLeft() > 0 { // the lease was renewed meanwhile
-		first, err = p.sendLaunch(reports, foreground)
+		first, err = p.sendLaunch(reports)
 	}
 	switch {
 	case err != nil:
@@ -175,18 +173,15 @@ func (p *Process) launch(reports *gob.Decoder, socket *os.File) error {
 		go p.run()
 		return nil
 	}
-	if foreground {
-		p.terminal.give(syscall.Getpgrp()) // the child may have taken it before exec failed
-	}
 	_ = p.supervisor.Kill() // it may have ended
 	<-p.supervisorEnded
 	return errors.Join(err, socket.Close())
 }
 
 // sendLaunch sends a launch with the present deadline, and returns the answer.
-func (p *Process) sendLaunch(reports *gob.Decoder, foreground bool) (answer report, err error) {
+func (p *Process) sendLaunch(reports *gob.Decoder) (answer report, err error) {
 	err = p.orders.Encode(launch{
-		Path: p.config.Path, Args: p.config.Args, Env: p.config.Env, Foreground: foreground,
+		Path: p.config.Path, Args: p.config.Args, Env: p.config.Env, Mixed: p.config.Mixed,
 		StopSignal: p.config.StopSignal, KillAfter: p.config.KillAfter, Deadline: p.deadline(),
 	})
 	if err == nil {
@@ -195,7 +190,7 @@ func (p *Process) sendLaunch(reports *gob.Decoder, foreground bool) (answer repo
 	return answer, err
 }
 
-// PID returns the command's process id, which is that of its process group, too.
+// PID returns the command's process id.
 func (p *Process) PID() int { return p.pid }
 
 // Done is closed when the command has ended. Processes that it started may still run.
@@ -242,15 +237,23 @@ func (p *Process) Overdue() bool {
 // first, and SIGKILL when KillAfter or the time left is over. Stop returns when none is
 // left, and reports whether SIGKILL was needed.
 //
+// Config.Mixed applies only with gently, and until ctx is done.
+//
 // This process may be unable to end some, for example those of another user. Stop then
 // waits until they have ended or ctx is done, and returns the names of those that are
 // left.
-func (p *Process) Stop(ctx context.Context) (killed bool, survivors string) {
+func (p *Process) Stop(ctx context.Context, gently bool) (killed bool, survivors string) {
 	_ = p.supervisor.Signal(syscall.SIGCONT) // somebody may have stopped it
-	p.send(order{Stop: true})
-	var given <-chan struct{}
+	p.send(order{Stop: true, Gently: gently})
+	var given, lost <-chan struct{}
+	if gently {
+		lost = ctx.Done()
+	}
 	for {
 		select {
+		case <-lost:
+			lost = nil
+			p.send(order{Stop: true})
 		case <-p.finished:
 			return p.killed, ""
 		case survivors = <-p.survivors:
@@ -277,7 +280,6 @@ func (p *Process) Close() {
 func (p *Process) run() {
 	defer close(p.done)
 	defer signal.Stop(p.signals)
-	defer p.terminal.close()
 	ticker := time.NewTicker(leaseInterval)
 	defer ticker.Stop()
 	p.updateDeadline() // the launch may have taken most of the first one
@@ -287,16 +289,10 @@ func (p *Process) run() {
 			p.forward(s.(syscall.Signal))
 		case <-ticker.C:
 			p.updateDeadline()
-		case change := <-p.changes:
-			if change.Stopped != 0 {
-				p.commandStopped(change.Stopped)
-				continue
+		case p.ended = <-p.changes:
+			if p.ended.Status.Signal() == syscall.SIGKILL {
+				p.restoreTerminal()
 			}
-			p.ended = change
-			if change.Status.Signal() == syscall.SIGKILL {
-				p.terminal.restore()
-			}
-			p.terminal.takeFrom(p.pid)
 			return
 		}
 	}
@@ -319,8 +315,8 @@ func (p *Process) receive(reports *gob.Decoder, socket *os.File) {
 			p.survivors <- r.Survivors
 		case r.Refused != "":
 			p.config.Warn(fmt.Errorf("these do not get the signal, because they belong to another user: %s. End them as that user", r.Refused))
-		case !hasEnded && (r.Stopped != 0 || r.Ended != 0): // run reads no change after the end
-			hasEnded = r.Ended != 0
+		case !hasEnded && r.Ended != 0:
+			hasEnded = true
 			p.changes <- r
 		}
 	}
@@ -390,31 +386,20 @@ func (p *Process) updateDeadline() {
 func (p *Process) forward(s syscall.Signal) {
 	if s == syscall.SIGCONT {
 		_ = p.supervisor.Signal(s) // it may have been stopped together with this process
-		p.resume()
-		return
-	}
-	if asksToEnd(s) {
-		p.giveTerminal()
 	}
 	p.terminated = p.terminated || s == syscall.SIGTERM
 	p.send(order{Forward: s})
 }
 
-// forwarded lists the signals that the command gets: all that can be caught, except
-// those about this process itself, and those that this process was started to ignore
-// (nohup), which the command ignores, too.
-func forwarded() []os.Signal {
-	own := map[syscall.Signal]bool{
-		syscall.SIGCHLD: true, syscall.SIGURG: true, syscall.SIGPROF: true, syscall.SIGPIPE: true, syscall.SIGTTIN: true, syscall.SIGTTOU: true,
-	}
-	var all []os.Signal
-	for s := syscall.Signal(1); s <= MaxSignal; s++ {
-		if s == syscall.SIGCONT || !own[s] && !signal.Ignored(s) {
-			all = append(all, s)
+// saveTerminal returns a function that restores the terminal's present settings. It does nothing in a pipeline,
+// where they may be those of another program, and in the background.
+func saveTerminal(stdin, stdout *os.File) (restore func()) {
+	fd := int(stdin.Fd())
+	state, err := term.GetState(fd)
+	return func() {
+		group, _ := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
+		if err == nil && term.IsTerminal(int(stdout.Fd())) && group == syscall.Getpgrp() {
+			_ = term.Restore(fd, state) // fails only if the terminal is gone
 		}
 	}
-	return all
 }
-
-// MaxSignal is the highest real-time signal of Linux. Other systems have fewer.
-const MaxSignal = syscall.Signal(64)

@@ -35,7 +35,7 @@ func shellConfig(t *testing.T, script string) Config {
 	}
 	return Config{
 		Path: path, Args: []string{"sh", "-c", script}, Env: os.Environ(), StopSignal: syscall.SIGTERM, KillAfter: time.Minute,
-		BeforeSuspend: func() {}, Warn: func(err error) { t.Error(err) },
+		Warn: func(err error) { t.Error(err) },
 	}
 }
 
@@ -56,8 +56,11 @@ func start(t *testing.T, config Config) (p *Process, rest *bufio.Reader) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = syscall.Kill(-p.pid, syscall.SIGKILL) // the test may have ended it
 		p.Close()
+		all, _ := descendants()
+		for _, d := range all {
+			_ = syscall.Kill(d.pid, syscall.SIGKILL) // the test may have ended it
+		}
 	})
 	if err := write.Close(); err != nil {
 		t.Fatal(err)
@@ -116,7 +119,7 @@ func TestStopEndsTheCommandAndAllItStarted(t *testing.T) {
 			config := shellConfig(t, c.script)
 			config.KillAfter = c.killAfter
 			p, rest := start(t, config)
-			killed, survivors := p.Stop(t.Context())
+			killed, survivors := p.Stop(t.Context(), false)
 			if survivors != "" {
 				t.Errorf("%s survive", survivors)
 			}
@@ -137,31 +140,25 @@ func TestStopKillsAtOnceWhenNoTimeIsLeft(t *testing.T) {
 	config.TimeLeft = func() time.Duration { return time.Duration(left.Load()) }
 	p, _ := start(t, config)
 	left.Store(0)
-	if killed, _ := p.Stop(t.Context()); !killed {
+	if killed, _ := p.Stop(t.Context(), false); !killed {
 		t.Error("it was not killed")
 	}
 }
 
 func TestAStoppedCommandDoesNotContinueAfterItsDeadline(t *testing.T) {
-	var left atomic.Int64
-	left.Store(int64(time.Minute))
-	config := shellConfig(t, `trap 'exit 4' TERM; echo ready; kill -STOP $$; exit 5`)
-	config.TimeLeft = func() time.Duration { return time.Duration(left.Load()) }
-	p, _ := start(t, config)
-	awaitStopped(t, p.pid)
-	left.Store(0)
-	p.resume()
-	if err := syscall.Kill(p.pid, syscall.SIGTERM); err != nil {
+	stopped := exec.Command("sh", "-c", "kill -STOP $$")
+	if err := stopped.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if s := stateOf(p.pid); s != "T" {
-		t.Errorf("state %s", s)
+	awaitStopped(t, stopped.Process.Pid)
+	s := &supervisor{pid: stopped.Process.Pid, asked: make(map[int]bool), launch: launch{Deadline: uptime(), Mixed: true}}
+	resume := forward{arrival: arrival{syscall.SIGCONT, atParent}}
+	if s.forward(resume); stateOf(s.pid) != "T" {
+		t.Error("it continues")
 	}
-	left.Store(int64(time.Minute))
-	p.resume()
-	if code := p.ExitCode(); code != 4 {
-		t.Errorf("exit code %d", code)
-	}
+	s.Deadline += time.Minute
+	s.forward(resume)
+	_ = stopped.Wait() // an earlier test may have left a goroutine that reaps it
 }
 
 // stateOf returns the state of a process as in proc_pid_stat(5).
@@ -270,7 +267,7 @@ func TestNothingSurvivesASupervisorThatIsKilled(t *testing.T) {
 	if code := p.ExitCode(); code != 128+int(syscall.SIGKILL) || !p.Interrupted() {
 		t.Errorf("exit code %d", code)
 	}
-	if killed, survivors := p.Stop(t.Context()); !killed || survivors != "" {
+	if killed, survivors := p.Stop(t.Context(), false); !killed || survivors != "" {
 		t.Errorf("killed %v, survivors %q", killed, survivors)
 	}
 	if len(warnings) != 1 {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -18,7 +19,8 @@ const SupervisorCommand = "supervisor"
 
 // A supervisor is the second process, and the command's parent. It adopts every process
 // whose parent ends, so all that the command starts stays below it, and it has no child
-// exactly when nothing is left.
+// exactly when nothing is left. It leaves the process group when the command has started, so that
+// neither Ctrl-Z nor a SIGKILL to the group reaches it.
 type supervisor struct {
 	launch
 	pid      int
@@ -26,8 +28,13 @@ type supervisor struct {
 	signals  chan os.Signal
 	reports  *gob.Encoder
 
-	// stopping says that the processes were asked to end.
-	stopping bool
+	// hasOwnGroup says that the command has a process group, which stands for all its processes.
+	hasOwnGroup bool
+	// witness is nil where the system has none, and once the command has ended.
+	witness  *witness
+	hasEnded bool
+	// stopping says that the processes were asked to end, and gently that only the command was.
+	stopping, gently bool
 	// killAt is when SIGKILL follows; 0 is at the deadline.
 	killAt time.Duration
 	// lateSince is when the deadline was first seen to be over, or 0.
@@ -46,22 +53,14 @@ type supervisor struct {
 	pause time.Duration
 	// asked has the processes that got a signal that asks them to end.
 	asked map[int]bool
-	// forwards are the signals that wait for broadcastDelay.
+	// forwards are the signals that wait for broadcastDelay, and seen has when each process last got each signal.
 	forwards []forward
+	seen     map[arrival]time.Duration
 }
 
 type childStatus struct {
 	pid    int
 	status syscall.WaitStatus
-}
-
-// forward is a signal to this program. If both of its processes get a signal, then it was
-// sent to all processes, as systemd does when it stops a service. The command has it then.
-type forward struct {
-	signal syscall.Signal
-	// byParent says that the parent got it first.
-	byParent, byBoth bool
-	due              time.Duration
 }
 
 // RunSupervisor is the supervisor process. The arguments are the numbers of its open
@@ -84,9 +83,10 @@ func RunSupervisor(args []string) error {
 	socket := os.NewFile(uintptr(files[0]), "socket")
 	s := &supervisor{
 		statuses: make(chan childStatus), signals: make(chan os.Signal, 64), reports: gob.NewEncoder(socket),
-		pause: minPause, asked: make(map[int]bool),
+		pause: minPause, asked: make(map[int]bool), seen: make(map[arrival]time.Duration),
 	}
-	signal.Notify(s.signals, forwarded()...)
+	// The command may have missed a signal that comes before its start, so that one is left to the parent.
+	Survive(append(forwarded(), syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGPIPE)...)
 	decoder := gob.NewDecoder(socket)
 	adoptOrphans()
 	setName("lockd-supervise")
@@ -98,6 +98,9 @@ func RunSupervisor(args []string) error {
 		_ = errors.As(err, &errno) // else it is 0
 		return s.reports.Encode(report{Errno: errno})
 	}
+	signal.Notify(s.signals, syscall.SIGCONT)
+	signal.Stop(s.signals) // this waits until all signals that have arrived are handled
+	signal.Notify(s.signals, forwarded()...)
 	s.report(report{PID: s.pid})
 	orders := make(chan order)
 	go func() {
@@ -127,18 +130,25 @@ func (s *supervisor) awaitLaunch(decoder *gob.Decoder) bool {
 
 func (s *supervisor) start() error {
 	attributes := commandAttributes()
-	if s.Foreground {
-		if tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil {
-			defer tty.Close()
-			attributes.Foreground, attributes.Ctty = true, int(tty.Fd())
-		}
+	if tty, err := os.Open("/dev/tty"); err == nil {
+		_ = tty.Close() // nothing was written
+	} else {
+		s.hasOwnGroup = parentOf(os.Getpid()) == 0 // nothing else would find all its processes
 	}
+	attributes.Setpgid = s.hasOwnGroup
 	files := []*os.File{os.Stdin, os.Stdout, os.Stderr}
 	process, err := os.StartProcess(s.Path, s.Args, &os.ProcAttr{Env: s.Env, Files: files, Sys: attributes})
 	if err != nil {
 		return err
 	}
 	s.pid = process.Pid
+	if !s.hasOwnGroup {
+		s.witness = startWitness()
+	}
+	if s.hasOwnGroup || s.witness != nil { // otherwise this process is the witness
+		// In another group of the same session, it would keep the kernel from ignoring Ctrl-Z where no shell is.
+		_, _ = syscall.Setsid() // it leads no group
+	}
 	go func() {
 		defer close(s.statuses)
 		reap(func(pid int, status syscall.WaitStatus) { s.statuses <- childStatus{pid, status} })
@@ -160,7 +170,7 @@ func (s *supervisor) run(orders <-chan order) error {
 		case o, open := <-orders:
 			if !open {
 				orders = nil
-				s.stop()
+				s.stop(false)
 			}
 			s.obey(o)
 		case c, open := <-s.statuses:
@@ -169,7 +179,9 @@ func (s *supervisor) run(orders <-chan order) error {
 			}
 			s.childChanged(c)
 		case received := <-s.signals:
-			s.forwardLater(received.(syscall.Signal), false)
+			s.note(arrival{received.(syscall.Signal), atSupervisor})
+		case witnessed := <-s.witness.signals():
+			s.note(arrival{witnessed, atWitness})
 		case <-timer.C:
 		}
 		timer.Stop()
@@ -182,9 +194,9 @@ func (s *supervisor) obey(o order) {
 	case o.Deadline != 0:
 		s.Deadline, s.lateSince = o.Deadline, 0
 	case o.Forward != 0:
-		s.forwardLater(o.Forward, true)
+		s.note(arrival{o.Forward, atParent})
 	case o.Stop:
-		s.stop()
+		s.stop(o.Gently && s.Mixed)
 	}
 }
 
@@ -192,19 +204,31 @@ func (s *supervisor) childChanged(c childStatus) {
 	switch {
 	case c.pid != s.pid:
 	case c.status.Stopped():
-		s.report(report{Stopped: c.status.StopSignal()})
+		if c.status.StopSignal() != syscall.SIGSTOP && s.Deadline != 0 {
+			notice := fmt.Sprintf("\nlockctl: a stopped job does not renew its lock: continue within %v, or %s is ended\n",
+				max(0, s.timeLeft()).Truncate(time.Second), s.Args[0])
+			go os.Stderr.WriteString(notice) // the reader may have stopped, too
+		}
 	default:
+		s.witness.end()
+		s.witness, s.hasEnded = nil, true
 		s.report(report{Ended: uptime(), Status: c.status, Overdue: s.overdue && c.status.Signal() == syscall.SIGKILL})
 	}
 }
 
 // stop begins to end all processes.
-func (s *supervisor) stop() {
-	if s.stopping {
+func (s *supervisor) stop(gently bool) {
+	if !s.stopping {
+		s.stopping, s.killAt = true, uptime()+s.KillAfter
+	} else if gently || !s.gently {
 		return
 	}
-	s.stopping, s.killAt = true, uptime()+s.KillAfter
-	if s.timeLeft() > 0 {
+	switch s.gently = gently; {
+	case s.timeLeft() <= 0:
+	case gently && !s.hasEnded:
+		s.ask([]process{{pid: s.pid}})
+	default:
+		s.gently = false
 		s.ask(s.processes())
 	}
 }
@@ -212,8 +236,11 @@ func (s *supervisor) stop() {
 // act does what is due, and returns how long to wait until the next look.
 func (s *supervisor) act() time.Duration {
 	pause := s.forwardDue()
-	// Without adoption, processes of the group may be left when there is no child.
-	if !s.finished && s.statuses == nil && syscall.Kill(-s.pid, 0) != nil {
+	if s.gently && s.hasEnded {
+		s.stop(false)
+	}
+	// Without adoption, processes may be left when there is no child.
+	if !s.finished && s.statuses == nil && (adopts || !slices.ContainsFunc(s.processes(), process.exists)) {
 		s.finished = true
 		s.report(report{Finished: true, Ended: uptime(), Killed: s.killedAt != 0})
 	}
@@ -229,7 +256,9 @@ func (s *supervisor) act() time.Duration {
 	case left <= 0:
 		s.kill()
 	case s.stopping:
-		s.askOrphans()
+		if !s.gently {
+			s.askOrphans()
+		}
 		pause = min(pause, left)
 	default:
 		return min(pause, left)
@@ -253,13 +282,16 @@ func (s *supervisor) timeLeft() time.Duration {
 	return at - uptime()
 }
 
-// processes lists the command and all that it has started. Where the system lists no
-// processes, the command's group stands for them.
+// processes lists the command and all that it has started, as far as the system tells.
 func (s *supervisor) processes() []process {
-	if all, listed := descendants(); listed {
-		return all
+	if s.hasOwnGroup {
+		return []process{{pid: -s.pid, parent: os.Getpid()}}
 	}
-	return []process{{pid: -s.pid, parent: os.Getpid()}}
+	all, listed := descendants()
+	if !listed && !s.hasEnded {
+		return []process{{pid: s.pid, parent: os.Getpid()}}
+	}
+	return slices.DeleteFunc(all, func(p process) bool { return s.witness != nil && p.pid == s.witness.pid })
 }
 
 // ask asks processes to end, unless they were asked before: many programs take a second
@@ -267,15 +299,15 @@ func (s *supervisor) processes() []process {
 func (s *supervisor) ask(all []process) {
 	for _, p := range all {
 		if !s.asked[p.pid] {
-			_ = s.signal(p, s.StopSignal) // SIGKILL follows
+			s.asked[p.pid] = true
+			_ = wake(p, s.StopSignal) // SIGKILL follows
 		}
 	}
 }
 
-// signal sends a process a signal that asks it to end. A stopped process must continue to
+// wake sends a process a signal that asks it to end. A stopped process must continue to
 // handle it.
-func (s *supervisor) signal(p process, by syscall.Signal) error {
-	s.asked[p.pid] = true
+func wake(p process, by syscall.Signal) error {
 	err := syscall.Kill(p.pid, by)
 	_ = syscall.Kill(p.pid, syscall.SIGCONT) // it may have ended
 	return err
@@ -292,10 +324,11 @@ func (s *supervisor) askOrphans() {
 }
 
 // kill kills all processes. Those that they start meanwhile follow at the next call. The
-// command's group comes first: its processes cannot start others to escape, and to list
-// all processes takes time.
+// command comes first, because to list all processes takes time.
 func (s *supervisor) kill() {
-	_ = syscall.Kill(-s.pid, syscall.SIGKILL) // it may have ended
+	if !s.hasEnded {
+		_ = syscall.Kill(s.pid, syscall.SIGKILL) // it may have just ended
+	}
 	all := s.processes()
 	var refused []process // they belong to another user
 	for _, p := range all {
@@ -315,56 +348,4 @@ func (s *supervisor) kill() {
 		s.survivors = describe(all)
 		s.report(report{Survivors: s.survivors})
 	}
-}
-
-func (s *supervisor) forwardLater(by syscall.Signal, byParent bool) {
-	for i := range s.forwards {
-		if f := &s.forwards[i]; f.signal == by && f.byParent != byParent && !f.byBoth {
-			f.byBoth = true
-			return
-		}
-	}
-	if by != syscall.SIGCONT { // the parent continues the command itself
-		s.forwards = append(s.forwards, forward{signal: by, byParent: byParent, due: uptime() + broadcastDelay})
-	}
-}
-
-// forwardDue forwards signals whose time has come, and returns the time until the next.
-func (s *supervisor) forwardDue() time.Duration {
-	for len(s.forwards) > 0 {
-		f := s.forwards[0]
-		if wait := f.due - uptime(); wait > 0 {
-			return wait
-		}
-		s.forwards = s.forwards[1:]
-		s.forward(f)
-	}
-	return wakeInterval
-}
-
-// forward passes a signal on, unless all have it. TERM is for all processes, and the others
-// are for the command's process group, as if they came from a terminal.
-func (s *supervisor) forward(f forward) {
-	targets := []process{{pid: -s.pid}}
-	if f.signal == syscall.SIGTERM {
-		targets = s.processes()
-	}
-	var refused []process
-	for _, p := range targets {
-		switch {
-		case f.byBoth:
-			s.asked[p.pid] = true
-		case !asksToEnd(f.signal):
-			_ = syscall.Kill(p.pid, f.signal) // the group may have ended
-		case errors.Is(s.signal(p, f.signal), syscall.EPERM):
-			refused = append(refused, p)
-		}
-	}
-	if len(refused) > 0 {
-		s.report(report{Refused: describe(refused)})
-	}
-}
-
-func asksToEnd(s syscall.Signal) bool {
-	return s == syscall.SIGTERM || s == syscall.SIGINT || s == syscall.SIGHUP || s == syscall.SIGQUIT
 }

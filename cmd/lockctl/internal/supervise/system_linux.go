@@ -12,10 +12,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// commandAttributes puts the command into a process group of its own, and lets the
-// kernel kill it when the thread that starts it ends.
+// adopts says that adoptOrphans works.
+const adopts = true
+
+// commandAttributes lets the kernel kill the command when the thread that starts it ends.
 func commandAttributes() *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
 
 // ownProgram is this program, even if an upgrade has replaced its file. Without /proc

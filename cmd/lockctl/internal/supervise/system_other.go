@@ -4,12 +4,22 @@ package supervise
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"os/exec"
+	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
 
-func commandAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+const adopts = false
+
+func commandAttributes() *syscall.SysProcAttr { return new(syscall.SysProcAttr) }
+
+func startWitness() *witness { return nil }
+
+func (*witness) end() {}
 
 func ownProgram() (string, error) { return os.Executable() }
 
@@ -21,8 +31,37 @@ func adoptOrphans() {}
 
 func setName(string) {}
 
-// processes lists none, so that the process group stands for the process tree.
-func processes() map[int]int { return nil }
+// processes returns the parent of each process that ps shows. An orphan that an earlier call has seen below this
+// process counts as its child.
+func processes() map[int]int {
+	ps := exec.Command("/bin/ps", "-A", "-o", "pid=", "-o", "ppid=")
+	out, _ := ps.Output() // reap may take its exit code
+	listing.Lock()
+	defer listing.Unlock()
+	parents := make(map[int]int)
+	for line := range strings.Lines(string(out)) {
+		var pid, parent int
+		if _, err := fmt.Sscan(line, &pid, &parent); err == nil && pid != ps.Process.Pid {
+			parents[pid] = parent
+		}
+	}
+	below := make(map[int]bool)
+	for pid, parent := range parents {
+		if parent == 1 && listing.below[pid] {
+			parents[pid] = os.Getpid()
+		}
+	}
+	for _, p := range descendantsIn(parents) {
+		below[p.pid] = true
+	}
+	listing.below = below
+	return parents
+}
+
+var listing struct {
+	sync.Mutex
+	below map[int]bool
+}
 
 func parentOf(int) int { return 0 }
 

@@ -19,12 +19,19 @@ type process struct {
 	depth int
 }
 
+func (p process) exists() bool { return !errors.Is(syscall.Kill(p.pid, 0), syscall.ESRCH) }
+
 // descendants lists the processes that descend from this one. Orphans are among them,
 // because this process adopts them. Parents come before their children: a script whose
 // present step is ended first would begin the next one. listed is false where the system
 // lists no processes.
 func descendants() (found []process, listed bool) {
 	parents := processes()
+	_, listed = parents[os.Getpid()]
+	return descendantsIn(parents), listed
+}
+
+func descendantsIn(parents map[int]int) (found []process) {
 	for pid, parent := range parents {
 		ancestor := parent
 		for depth := range len(parents) { // the list is no snapshot, so it may contain a cycle
@@ -38,8 +45,7 @@ func descendants() (found []process, listed bool) {
 		}
 	}
 	slices.SortFunc(found, func(a, b process) int { return cmp.Compare(a.depth, b.depth) })
-	_, listed = parents[os.Getpid()]
-	return found, listed
+	return found
 }
 
 // LostVariable returns a variable that a process above this one has, such as the supervisor,
