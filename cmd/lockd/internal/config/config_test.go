@@ -98,7 +98,7 @@ func TestAWrongStartSaysWhatToDo(t *testing.T) {
 		{"not a member", "", nil, []string{"--initial-cluster", "n2=127.0.0.1:1"}, "does not have this node, n1"},
 		{"two members", "", nil, []string{"--initial-cluster", "n1=127.0.0.1:1,n2=127.0.0.1:2"}, "1, 3 or 5"},
 		{"no key for three members", "", nil, []string{"--initial-cluster", "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3"}, "lockd key"},
-		{"a name in capitals", "", nil, []string{"--name", "N1"}, "lower case"},
+		{"a name in capitals", "", nil, []string{"--name", "N1"}, "lower-case letters"},
 		{"a peer without a name", "", nil, []string{"--peer", "10.0.0.1:7411"}, "NAME=HOST:PORT"},
 		{"a port alone", "", nil, []string{"--peer-listen", "7411"}, "HOST:PORT"},
 		{"member twice", "", nil, []string{"--initial-cluster", "n1=127.0.0.1:1,n1=127.0.0.1:2"}, "n1 is there twice"},

@@ -78,7 +78,7 @@ var mistakes = []struct {
 	{"\u00a0name: n1\n", 1, "non-breaking space", "name"},
 	{"data–dir: d\n", 1, "typographic dash", "data-dir"},
 	{"name: n1\n# Gr\xf6\xdfe\n", 2, "save the file as UTF-8", ""},
-	{"\nname: Node_1\n", 2, "lower case", "node-1"},
+	{"\nname: Node_1\n", 2, "lower-case letters", "node-1"},
 	{"name: 1\n", 1, "a letter", "n1"},
 	{"peer: N2=a:1\n", 1, "lower-case", "n2"},
 	{"allow-host: https://locks.example.com:443/\n", 1, "without scheme and port", "locks.example.com"},
