@@ -86,6 +86,11 @@ func (x *trial) isRefusedAndResyncs(victim *real.Node, d damage) {
 	victim.Start()
 	x.Replace(victim)
 	x.AwaitReady(x.Nodes...)
+	// The node serves before it votes. Until then, the next damage would leave one voter of three.
+	x.Await(agreeTime, "the node votes in place of its predecessor", func() bool {
+		status, err := victim.Status()
+		return err == nil && len(status.Members) == len(x.Nodes) && victim.Voters() == len(x.Nodes)
+	})
 	x.serves(x.Nodes...)
 	x.nothingLost(victim)
 	x.AwaitEqualTables(agreeTime, x.Nodes...)
