@@ -291,6 +291,12 @@ func (s *supervisor) processes() []process {
 	if !listed && !s.hasEnded {
 		return []process{{pid: s.pid, parent: os.Getpid()}}
 	}
+	for pid, isAsked := range s.asked {
+		orphan := process{pid: pid}
+		if !adopts && isAsked && orphan.exists() && !slices.ContainsFunc(all, func(p process) bool { return p.pid == pid }) {
+			all = append(all, orphan)
+		}
+	}
 	return slices.DeleteFunc(all, func(p process) bool { return s.witness != nil && p.pid == s.witness.pid })
 }
 

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 )
@@ -31,13 +30,10 @@ func adoptOrphans() {}
 
 func setName(string) {}
 
-// processes returns the parent of each process that ps shows. An orphan that an earlier call has seen below this
-// process counts as its child.
+// processes returns the parent of each process that ps shows.
 func processes() map[int]int {
 	ps := exec.Command("/bin/ps", "-A", "-o", "pid=", "-o", "ppid=")
 	out, _ := ps.Output() // reap may take its exit code
-	listing.Lock()
-	defer listing.Unlock()
 	parents := make(map[int]int)
 	for line := range strings.Lines(string(out)) {
 		var pid, parent int
@@ -45,22 +41,7 @@ func processes() map[int]int {
 			parents[pid] = parent
 		}
 	}
-	below := make(map[int]bool)
-	for pid, parent := range parents {
-		if parent == 1 && listing.below[pid] {
-			parents[pid] = os.Getpid()
-		}
-	}
-	for _, p := range descendantsIn(parents) {
-		below[p.pid] = true
-	}
-	listing.below = below
 	return parents
-}
-
-var listing struct {
-	sync.Mutex
-	below map[int]bool
 }
 
 func parentOf(int) int { return 0 }

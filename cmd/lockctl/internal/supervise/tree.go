@@ -27,11 +27,6 @@ func (p process) exists() bool { return !errors.Is(syscall.Kill(p.pid, 0), sysca
 // lists no processes.
 func descendants() (found []process, listed bool) {
 	parents := processes()
-	_, listed = parents[os.Getpid()]
-	return descendantsIn(parents), listed
-}
-
-func descendantsIn(parents map[int]int) (found []process) {
 	for pid, parent := range parents {
 		ancestor := parent
 		for depth := range len(parents) { // the list is no snapshot, so it may contain a cycle
@@ -45,7 +40,8 @@ func descendantsIn(parents map[int]int) (found []process) {
 		}
 	}
 	slices.SortFunc(found, func(a, b process) int { return cmp.Compare(a.depth, b.depth) })
-	return found
+	_, listed = parents[os.Getpid()]
+	return found, listed
 }
 
 // LostVariable returns a variable that a process above this one has, such as the supervisor,
