@@ -50,7 +50,7 @@ func (c *Client) open(ctx context.Context, r *call) (io.ReadCloser, error) {
 		if at == nil {
 			continue
 		}
-		response, body, err := c.wire.Open(ctx, at.url, &r.Request)
+		response, body, err := c.wire.Open(ctx, at.route, &r.Request)
 		if err == nil {
 			if isSuccess(response) {
 				return body, nil

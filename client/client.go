@@ -101,7 +101,7 @@ func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Cli
 	c.wire = wire.New(wire.Config{
 		UserAgent: strings.ReplaceAll(printable(cfg.Name, maxNameBytes), " ", "-"),
 		Token:     cfg.token, TLS: tlsConfig, DialContext: cfg.DialContext,
-		PlainHTTP: cfg.PlainHTTP, OnLoss: c.onLoss,
+		PlainHTTP: cfg.PlainHTTP, OnLoss: c.onLoss, OnLanes: c.nodes.addLanes,
 	})
 	return c
 }

@@ -98,7 +98,7 @@ func (s *subscription) connect(ctx context.Context) error {
 	silence := time.AfterFunc(requestTimeout, cancel)
 	defer silence.Stop()
 	r := &call{Request: wire.Request{Method: http.MethodGet, Path: "/v1/events" + s.filter.query(), LastEventID: s.filter.After}}
-	response, body, err := s.c.wire.Open(connection, at.url, &r.Request)
+	response, body, err := s.c.wire.Open(connection, at.route, &r.Request)
 	if err == nil {
 		defer body.Close()
 		if !isEventStream(response) {

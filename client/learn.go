@@ -89,7 +89,7 @@ func (c *Client) learnSoon(at *node) {
 
 // learnFrom replaces the learned nodes with the voters that at names. If at does not tell, they stay.
 func (c *Client) learnFrom(at *node) {
-	got := c.askForVoters(at.url, learnTimeout)
+	got := c.askForVoters(at.route, learnTimeout)
 	if got == nil {
 		return
 	}

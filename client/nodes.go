@@ -19,7 +19,7 @@ type nodes struct {
 	given []*node
 
 	mu sync.Mutex
-	// all has the given nodes, and then the learned ones.
+	// all has the given nodes, and then the learned ones and the further lanes.
 	all       []*node
 	preferred int // index in all
 	// voters is how many voters the cluster has named, or zero.
@@ -27,7 +27,8 @@ type nodes struct {
 }
 
 type node struct {
-	url string
+	// route is url, or a lane of it if several nodes share the name of its host.
+	url, route string
 	// failures counts the failures since the last request that the node has answered.
 	failures int
 	// pausedUntil is when the node may be asked again, and avoidedUntil when it may be
@@ -41,7 +42,7 @@ type node struct {
 func newNodes(urls []string) *nodes {
 	n := &nodes{preferred: rand.IntN(len(urls))}
 	for _, u := range urls {
-		n.given = append(n.given, &node{url: canonicalURL(u)})
+		n.given = append(n.given, &node{url: canonicalURL(u), route: canonicalURL(u)})
 	}
 	n.all = n.given
 	return n
@@ -72,13 +73,35 @@ func (n *nodes) learn(voters []string) {
 		if findNode(all, url) >= 0 {
 			continue
 		}
-		at := &node{url: url}
+		at := &node{url: url, route: url}
 		if i := findNode(n.all, url); i >= 0 {
 			at = n.all[i]
 		}
 		all = append(all, at)
 	}
+	for _, at := range n.all {
+		if at.route != at.url {
+			all = append(all, at)
+		}
+	}
 	n.all, n.preferred, n.voters = all, max(0, slices.Index(all, n.all[n.preferred])), len(voters)
+}
+
+// addLanes counts each address of a given host as a node, so that one that hangs is avoided like any other.
+func (n *nodes) addLanes(host string, lanes int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, given := range n.given {
+		if u, err := url.Parse(given.url); err != nil || u.Hostname() != host {
+			continue
+		}
+		for lane := range lanes {
+			route := wire.Lane(given.url, lane)
+			if !slices.ContainsFunc(n.all, func(at *node) bool { return at.route == route }) {
+				n.all = append(slices.Clip(n.all), &node{url: given.url, route: route})
+			}
+		}
+	}
 }
 
 func findNode(list []*node, url string) int {

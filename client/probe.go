@@ -82,7 +82,7 @@ func (c *Client) aliveNode(ctx context.Context, first *node, urgent bool, failed
 
 // probe asks a node for a sign of life.
 func (c *Client) probe(ctx context.Context, at *node, urgent bool) probed {
-	response, err := c.wire.Probe(ctx, at.url, urgent)
+	response, err := c.wire.Probe(ctx, at.route, urgent)
 	if err != nil && ctx.Err() != nil && context.Cause(ctx) != errNoAnswer {
 		return probed{at: at, outcome: outcome{err: errNoAnswer}} // the caller did not wait for it
 	}

@@ -156,11 +156,11 @@ func (c *Client) attempt(ctx context.Context, at *node, r *call, first bool) (*w
 	if !r.isCommand() {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		return c.wire.Do(ctx, at.url, &r.Request)
+		return c.wire.Do(ctx, at.route, &r.Request)
 	}
 	// A copy at another node would wait for the same disks.
 	r.Silence = timeout
-	response, err := c.wire.Do(ctx, at.url, &r.Request)
+	response, err := c.wire.Do(ctx, at.route, &r.Request)
 	if err == nil && isSuccess(response) {
 		patience.From(ctx).Progress(time.Now())
 	}

@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptrace"
+	"net/netip"
 	"net/url"
 	"os"
 	"strconv"
@@ -23,20 +25,40 @@ import (
 // New returns a transport. It connects to nothing yet.
 func New(config Config) *Transport {
 	t := &Transport{
-		config:   config,
-		streams:  make(map[string]*streamSlot),
-		routes:   make(map[string]*route),
-		http:     newHTTPClient(config),
-		reserved: newHTTPClient(config),
+		config:  config,
+		hosts:   hosts{dialer: newDialer(), onLanes: config.OnLanes, known: make(map[string][]netip.Addr)},
+		streams: make(map[string]*streamSlot),
+		routes:  make(map[string]*route),
+		pools:   make(map[pool]*http.Client),
 	}
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
 	return t
 }
 
-func newHTTPClient(config Config) *http.Client {
-	dial := config.DialContext
+// A pool is a set of connections. A reserved one lets a keepalive do without a new connection while waiting
+// requests use up all others, or all file descriptors.
+type pool struct {
+	lane     int
+	reserved bool
+}
+
+func (t *Transport) httpClient(node string, reserved bool) *http.Client {
+	_, lane := splitLane(node)
+	p := pool{lane, reserved}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.pools[p] == nil {
+		t.pools[p] = t.newHTTPClient(lane)
+	}
+	return t.pools[p]
+}
+
+func (t *Transport) newHTTPClient(lane int) *http.Client {
+	dial := t.config.DialContext
 	if dial == nil {
-		dial = newDialer().DialContext
+		dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			return t.hosts.dial(ctx, network, address, lane)
+		}
 	}
 	// With HTTP/2, a long poll could delay other requests on the same connection.
 	protocols := new(http.Protocols)
@@ -46,7 +68,7 @@ func newHTTPClient(config Config) *http.Client {
 			Proxy:                  proxyFor,
 			OnProxyConnectResponse: checkTunnel,
 			DialContext:            withSockets(dial),
-			TLSClientConfig:        config.TLS,
+			TLSClientConfig:        t.config.TLS,
 			TLSHandshakeTimeout:    handshakeTimeout,
 			Protocols:              protocols,
 			MaxIdleConnsPerHost:    maxIdleConns,
@@ -89,11 +111,7 @@ func (t *Transport) openHTTP(ctx context.Context, node string, r *Request) (*Res
 	if r.LastEventID != "" {
 		request.Header.Set("Last-Event-ID", r.LastEventID)
 	}
-	client := t.http
-	if r.Urgent || r.Reserved {
-		client = t.reserved
-	}
-	response, err := client.Do(request)
+	response, err := t.httpClient(node, r.Urgent || r.Reserved).Do(request)
 	if refused, ok := errors.AsType[*tunnelError](err); ok {
 		return &Response{Status: refused.status, Proxy: proxyOf(request)}, http.NoBody, nil
 	}

@@ -22,7 +22,8 @@ const socketDomain = ".unix-socket.invalid"
 func httpURL(node string) string {
 	path, found := strings.CutPrefix(node, SocketScheme)
 	if !found {
-		return node
+		address, _ := splitLane(node)
+		return address
 	}
 	return "http://" + hex.EncodeToString([]byte(path)) + socketDomain
 }

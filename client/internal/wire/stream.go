@@ -118,7 +118,8 @@ var errNoStream = errors.New("the node takes no streams")
 // openStream opens a stream and tries it out: some proxies accept a WebSocket and deliver its
 // messages late or never.
 func (t *Transport) openStream(ctx context.Context, node string) (*stream, error) {
-	conn, response, err := websocket.Dial(ctx, httpURL(node)+"/v1/stream", &websocket.DialOptions{HTTPClient: t.http, HTTPHeader: t.header()})
+	options := &websocket.DialOptions{HTTPClient: t.httpClient(node, false), HTTPHeader: t.header()}
+	conn, response, err := websocket.Dial(ctx, httpURL(node)+"/v1/stream", options)
 	if err != nil {
 		if response != nil || ctx.Err() != nil {
 			return nil, errNoStream

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"sync"
@@ -17,10 +18,13 @@ import (
 // The limits of the package.
 const (
 	// dialTimeout and handshakeTimeout bound the making of a connection. A request does
-	// not wait that long. The next one uses the connection if it was made meanwhile. The
-	// addresses of one name share dialTimeout, so a dead one costs a third of it.
+	// not wait that long. The next one uses the connection if it was made meanwhile.
 	dialTimeout      = 6 * time.Second
 	handshakeTimeout = 5 * time.Second
+	// nextAddress is how long an address of a host may be silent before the next one is tried, too.
+	nextAddress = 250 * time.Millisecond
+	// maxLanes is how many addresses of one host count as nodes of their own.
+	maxLanes = 8
 	// nameServerTimeout is how long one name server has to answer.
 	nameServerTimeout = time.Second
 	// maxIdleConns is how many idle HTTP connections are kept for each node.
@@ -87,6 +91,8 @@ type Config struct {
 	// OnLoss is called when a node reports that a session has lost a hold or has
 	// ended. It must not block. Only streams report losses.
 	OnLoss func(*api.StreamLoss)
+	// OnLanes is called when a host turns out to have several nodes: see Lane. It must not block.
+	OnLanes func(host string, lanes int)
 }
 
 // Request is one request to a node.
@@ -144,10 +150,7 @@ var ErrClosed = errors.New("transport closed")
 // any goroutine.
 type Transport struct {
 	config Config
-	http   *http.Client
-	// reserved has connections of its own, so that a keepalive needs no new one while waiting requests
-	// use up all others, or all file descriptors.
-	reserved *http.Client
+	hosts  hosts
 	// token is the last token that could be read.
 	token atomic.Pointer[string]
 
@@ -158,6 +161,7 @@ type Transport struct {
 	mu      sync.Mutex
 	streams map[string]*streamSlot // by the URL of the node
 	routes  map[string]*route      // by HTTP; by the URL of the node
+	pools   map[pool]*http.Client
 	// background counts the goroutines of streams and probes. It grows under mu and before Close only.
 	background sync.WaitGroup
 }
@@ -242,10 +246,12 @@ func (t *Transport) CloseIdle() {
 			streams = append(streams, slot.stream)
 		}
 	}
+	pools := maps.Clone(t.pools)
 	t.mu.Unlock()
 	for _, s := range streams {
 		s.closeIfIdle()
 	}
-	t.http.CloseIdleConnections()
-	t.reserved.CloseIdleConnections()
+	for _, client := range pools {
+		client.CloseIdleConnections()
+	}
 }
