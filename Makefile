@@ -120,7 +120,8 @@ recipes: ## run docs/recipes (Ansible and HAProxy from Debian, OpenTofu from con
 	cd test/tools/generated && $(TEST) .
 
 clients: http-deps ## run the same scenarios against the clients for Go, Python and TypeScript
-	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip
+	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip tinyproxy=tinyproxy-bin /usr/bin/gunicorn=gunicorn \
+		uwsgi_python3=uwsgi-plugin-python3 $(foreach p,gevent eventlet freezegun pytest,/usr/lib/python3/dist-packages/$p=python3-$p)
 	test/clients/install.sh "$(CURDIR)/build/clients"
 	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -parallel 4
 	$(TEST) -run FromAGitURL ./test/sdk

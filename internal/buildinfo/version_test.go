@@ -46,6 +46,7 @@ func TestProgramsAndClientsHaveTheVersion(t *testing.T) {
 	expect(t, "cmd/lockctl/main.go", `var version = (.*)`, "buildinfo.Version")
 	expect(t, "clients/python/pyproject.toml", `\nversion = "(.*)"`, pythonVersion)
 	expect(t, "clients/python/lockd/__init__.py", `__version__ = "(.*)"`, pythonVersion)
+	expect(t, "package.json", npm, Version)
 	expect(t, "clients/typescript/package.json", npm, Version)
 	expect(t, "clients/typescript/package-lock.json", npm, Version)
 }

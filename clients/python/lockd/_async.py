@@ -116,9 +116,10 @@ class PendingLock(Coroutine[Any, Any, AsyncLock]):
     async def _acquire(client: AsyncClient, request: Request) -> AsyncLock:
         core, ticket = client._open_core(), Ticket(request)
         try:
-            return AsyncLock(core, await worker.run_async(lambda: core.acquire(ticket)))
+            claim = await worker.run_async(lambda: core.acquire(ticket), request.wait, core.settings.timeout)
+            return AsyncLock(core, claim)
         except asyncio.CancelledError:
-            await worker.run_async(lambda: core.give_up(ticket))
+            await worker.clean_up_async(lambda: core.give_up(ticket))
             raise
         except BaseException as error:
             if error is not ticket.error:
@@ -173,11 +174,15 @@ class AsyncClient(_BaseClient[PendingLock]):
 
     async def holders(self, ref: str) -> list[Holder]:
         """Returns the runs that hold a reference, and then those that hold a tree above it."""
-        return await worker.run_async(functools.partial(self._open_core().holders, "ref", name("ref", ref)))
+        return await self._holders("ref", ref)
 
     async def key_holders(self, key: str) -> list[Holder]:
         """Returns the runs that hold a key."""
-        return await worker.run_async(functools.partial(self._open_core().holders, "key", name("key", key)))
+        return await self._holders("key", key)
+
+    async def _holders(self, kind: str, value: str) -> list[Holder]:
+        work = functools.partial(self._open_core().holders, kind, name(kind, value))
+        return await worker.run_async(work, math.inf, self._settings.timeout)
 
     async def close(self) -> None:
         """Releases all locks, which then count as lost. Waiting calls and later ones raise Error."""

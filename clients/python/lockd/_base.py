@@ -3,20 +3,25 @@
 from __future__ import annotations
 
 import os
+import weakref
 from abc import abstractmethod
 from typing import Any, Callable, Generic, Sequence, TypeVar
 
 from ._cluster import Cluster
 from ._core import CLOSED, Core
 from ._errors import Error, LockLost
+from ._fork import notice_fork
 from ._options import Request, check_settings, failure_of, for_key, for_refs
 from ._session import Claim
-from ._worker import out_of_signals_reach
+from ._uwsgi import guard_forks
+from ._worker import out_of_signals_reach, worker
 
 L = TypeVar("L")
 F = TypeVar("F", bound=Callable[..., Any])
 
 DECORATOR_ADVICE = "a lock is not a decorator: use @client.locked(...)"
+
+guard_forks()
 
 
 class _BaseClient(Generic[L]):
@@ -34,7 +39,8 @@ class _BaseClient(Generic[L]):
         """
         settings = check_settings(addresses, credentials, ttl, lock_delay, timeout)
         source = os.fspath(credentials) if credentials else None
-        self._cores = {os.getpid(): Core(out_of_signals_reach(lambda: Cluster(addresses, source)), settings)}
+        self._cluster, self._settings = out_of_signals_reach(lambda: Cluster(addresses, source)), settings
+        self._cores: dict[object, Core] = {}
         self._is_closed = False
 
     def lock(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
@@ -80,11 +86,10 @@ class _BaseClient(Generic[L]):
     def _decorate(self, function: F, request: Request) -> F: ...
 
     def _core(self) -> Core:
-        """Returns the core of this process. A forked process gets a new one."""
-        if (pid := os.getpid()) not in self._cores:
-            parent = next(iter(self._cores.values()))
-            self._cores.setdefault(pid, Core(parent.cluster, parent.settings))
-        return self._cores[pid]
+        """Returns the core of this process. There is a new one after a fork, or a crash of the worker."""
+        notice_fork()
+        life = worker.life
+        return self._cores.get(life) or self._cores.setdefault(life, Core(self._cluster, self._settings, life))
 
     def _open_core(self) -> Core:
         if self._is_closed:
@@ -114,6 +119,7 @@ class _BaseLock:
         self.previous, self.previous_failure = claim.previous, claim.previous_failure
         self._core, self._claim = core, claim
         self._block: dict[None, object] = {}  # the one block that this lock serves
+        claim.owner = weakref.ref(self)  # a __del__ would swallow the exception of a signal handler
 
     @property
     def token(self) -> int:

@@ -9,14 +9,16 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Callable, Coroutine, NamedTuple, TypeVar
 
-from ._cluster import NODE_URL, Cluster, now
+from ._cluster import NODE_URL, Cluster, now, without_lane
+from ._dial import count_lanes
 from ._errors import Refused, Unavailable
 from ._http import FAILURES, Pool, Response, close_idle, is_out_of_files
 from ._limits import ATTEMPT, Limit, Overdue, Slots
+from ._loop import crash_if_failed
 from ._options import duration
 from ._seqs import Seqs
 from ._stream import Stream
-from ._worker import TICK, wake, warn, worker
+from ._worker import TICK, sleep, wake, warn, worker
 
 T = TypeVar("T")
 
@@ -145,6 +147,7 @@ class Caller:
         self._waiting[limit] = worker.awake(), attempt
         if not self._watcher or self._watcher.done():
             self._watcher = self.spawn(self._watch())
+            self._watcher.add_done_callback(crash_if_failed)
         try:
             await waker
         finally:
@@ -250,6 +253,7 @@ class Caller:
 
     def _note_failure(self, call: Call, address: str, failures: dict[str, Exception]) -> None:
         """Records a failed attempt, and raises if it was the last."""
+        self.cluster.add_lanes(count_lanes)
         error, nodes = failures[address], len(self.cluster.addresses)
         self._failures[address] = str(error) or type(error).__name__
         denied = sum(isinstance(f, Refused) and f.code == "unauthenticated" for f in failures.values())
@@ -264,7 +268,8 @@ class Caller:
             raise self._unavailable()
 
     def _unavailable(self) -> Unavailable:
-        nodes = (f"{address}: {self._failures.get(address, 'no response')}" for address in self.cluster.addresses)
+        nodes = (f"{without_lane(address)}: {self._failures.get(address, 'no response')}"
+                 for address in self.cluster.addresses)
         return Unavailable("no node serves; " + "; ".join(nodes))
 
     async def _pause_polling(self, limit: Limit, sent: float) -> None:
@@ -285,7 +290,7 @@ class Caller:
     async def _watch(self) -> None:
         """Enforces the limits of all waiting calls. A timer for each would cost too much with thousands."""
         while self._waiting:
-            await asyncio.sleep(min(TICK + len(self._waiting) / 20_000, PROBE))
+            await sleep(min(TICK + len(self._waiting) / 20_000, PROBE))
             time, late = worker.awake(), set()
             for limit, (since, attempt) in self._waiting.items():
                 if not attempt:  # it waits for other calls
@@ -313,6 +318,8 @@ class Caller:
         """Probes the nodes whose responses are late. If one of them is in doubt, it probes the others, too."""
         known = [self._health.setdefault(address, Health()) for address in late]
         is_in_doubt = any(health.is_in_doubt(time) for health in known)
+        if is_in_doubt:
+            self.cluster.add_lanes(count_lanes)
         for address in {*late, *self.cluster.addresses} if is_in_doubt else late:
             health = self._health.setdefault(address, Health())
             if not health.is_probing and time - health.asked >= (PROBE if is_in_doubt else PROBE_EVERY):
@@ -364,5 +371,5 @@ class Caller:
             with suppress(KeyError, TypeError, AttributeError):
                 urls = dict.fromkeys(url.lower() for url in response.body["client_urls"])
                 voters = list(filter(NODE_URL.fullmatch, urls))
-                return response.body["self"].lower() != address.lower(), voters[:MAX_LEARNED]
+                return response.body["self"].lower() != without_lane(address).lower(), voters[:MAX_LEARNED]
         return None

@@ -13,7 +13,7 @@ from ._core import Ticket
 from ._options import Request, name
 from ._query import Holder
 from ._session import CLOCK_TICK
-from ._worker import closed_gate, worker
+from ._worker import Stuck, closed_gate, worker
 
 ASYNC_ADVICE = "lockd.Client blocks: use `with`, or lockd.AsyncClient"
 GENERATOR_ADVICE = "a generator runs after its call has returned; lock inside it"
@@ -98,11 +98,15 @@ class Client(_BaseClient[Lock]):
 
     def holders(self, ref: str) -> list[Holder]:
         """Returns the runs that hold a reference, and then those that hold a tree above it."""
-        return worker.run(functools.partial(self._open_core().holders, "ref", name("ref", ref)))
+        return self._holders("ref", ref)
 
     def key_holders(self, key: str) -> list[Holder]:
         """Returns the runs that hold a key."""
-        return worker.run(functools.partial(self._open_core().holders, "key", name("key", key)))
+        return self._holders("key", key)
+
+    def _holders(self, kind: str, value: str) -> list[Holder]:
+        work = functools.partial(self._open_core().holders, kind, name(kind, value))
+        return worker.run(work, math.inf, self._settings.timeout)
 
     def close(self) -> None:
         """Releases all locks, which then count as lost. Waiting calls and later ones raise Error."""
@@ -119,10 +123,12 @@ class Client(_BaseClient[Lock]):
     def _acquire(self, request: Request) -> Lock:
         core, ticket = self._open_core(), Ticket(request)
         try:
-            return Lock(core, worker.run(lambda: core.acquire(ticket)))
+            return Lock(core, worker.run(lambda: core.acquire(ticket), request.wait, core.settings.timeout))
         except BaseException as error:
-            if error is not ticket.error:
-                worker.run(lambda: core.give_up(ticket))
+            if isinstance(error, Stuck):
+                worker.start(lambda: core.give_up(ticket))
+            elif error is not ticket.error:
+                worker.clean_up(lambda: core.give_up(ticket))
             raise
 
     def _decorate(self, function: F, request: Request) -> F:

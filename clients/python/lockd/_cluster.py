@@ -9,8 +9,9 @@ import re
 import ssl
 import time
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
-from typing import Any, Sequence
+from typing import Any, Callable, Sequence
 from urllib.parse import urlsplit
 
 from ._errors import Error
@@ -18,16 +19,20 @@ from ._text import decode
 
 LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"]
 AVOID = 10.0  # how long a leader that has failed is asked only after the others
+MAX_LANES = 8
 REREAD = 1.0  # how often the credentials are read while the nodes accept them
 NODE_URL = re.compile(r"https://([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?", re.ASCII)  # only proxies have paths
 OWN_AUTHORITY = "lockd client authority "  # begins the name of a CA that comes from a cluster key
 BROKEN_TEXT = "the file is cut off or mixes encodings: save it as UTF-8"
 
 
-def now() -> float:
-    """Reads a monotonic clock that also runs while the machine is suspended (rule 8)."""
+def real_clock() -> Callable[[], float]:
+    """Returns a function that test tools do not find and replace, as they do with the names in a module."""
     clock = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", None))
-    return time.monotonic() if clock is None else time.clock_gettime(clock)
+    return partial(time.monotonic) if clock is None else partial(time.clock_gettime, clock)
+
+
+now = real_clock()  # monotonic, and it also runs while the machine is suspended (rule 8)
 
 
 def read_credentials(source: str) -> dict[str, Any]:
@@ -62,6 +67,10 @@ def is_loopback(host: str) -> bool:
     return host == "localhost"
 
 
+def without_lane(address: str) -> str:
+    return address.partition("#")[0]
+
+
 class Cluster:
     def __init__(self, addresses: str | Sequence[str] | None, credentials: str | None) -> None:
         self._credentials = credentials or os.getenv("LOCKD_CREDENTIALS")
@@ -71,7 +80,7 @@ class Cluster:
         listed = addresses or os.getenv("LOCKD_ADDR", "").strip() or found.get("addresses") or LOCAL_CLUSTER
         if isinstance(listed, str):
             listed = listed.replace(",", " ").split()
-        self._failed_at = {address.rstrip("/"): -AVOID for address in listed}
+        self._failed_at = {without_lane(address).rstrip("/"): -AVOID for address in listed}
         for address in listed:
             url = urlsplit(address)
             if url.scheme not in ("http", "https") or not url.hostname:
@@ -105,6 +114,12 @@ class Cluster:
             return leader  # a learned leader is followed only after the given nodes have failed
         return best
 
+    def add_lanes(self, count: Callable[[str], int]) -> None:
+        """Counts each address of a host as a node, URL#1 and so on, so that one that hangs is avoided like any other."""
+        for address in self.given:
+            for lane in range(1, min(count(address), MAX_LANES)):
+                self._failed_at.setdefault(f"{address}#{lane}", -AVOID)
+
     def note_failure(self, address: str) -> None:
         if address in self._failed_at:  # it may have been forgotten meanwhile
             self._failed_at[address] = now()
@@ -115,7 +130,8 @@ class Cluster:
     def set_voters(self, voters: list[str], new: list[str]) -> None:
         """Replaces the learned nodes with `new`."""
         # `pick` tries the voters first. The other addresses may be those of machines that are gone.
-        in_order = sorted(self.given + new, key=lambda url: url.lower() not in voters)
+        lanes = [url for url in self._failed_at if "#" in url]
+        in_order = sorted(self.given + new + lanes, key=lambda url: url.lower() not in voters)
         self._failed_at = {url: self._failed_at.get(url, -AVOID) for url in in_order}
         self.voters = len(voters)
 

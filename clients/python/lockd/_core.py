@@ -17,6 +17,7 @@ from typing import Any, Container
 from ._calls import Call, Caller
 from ._cluster import Cluster, now
 from ._errors import Error, Refused, Unavailable
+from ._fork import forgetters, inherited, notice_fork
 from ._http import close_idle
 from ._limits import ATTEMPT, Limit, Overdue, Retry, Slots
 from ._options import DAY, Request, Settings, duration
@@ -24,7 +25,7 @@ from ._query import Holder, read, read_holders
 from ._refusal import describe
 from ._session import Claim, Session
 from ._watch import watch
-from ._worker import LINGER, TICK, after_fork, inherited, settle, worker
+from ._worker import CRASHED, LINGER, TICK, settle, sleep, worker
 
 RELEASE_WAIT = 5.0  # if no node works on a release for that long, it goes on in the background
 WITHDRAW_WAIT = 1.0  # how long an interrupted call waits until it has left the queue
@@ -49,8 +50,9 @@ class Ticket:
 
 
 class Core:
-    def __init__(self, cluster: Cluster, settings: Settings) -> None:
+    def __init__(self, cluster: Cluster, settings: Settings, life: object) -> None:
         self.cluster, self.settings, self.pid = cluster, settings, os.getpid()
+        self.life = life
         self.is_closed = False
         self._caller = Caller(cluster)
         self._starting = Slots(MAX_STARTING)
@@ -64,6 +66,8 @@ class Core:
     def _begin_call(self, wait: float) -> Limit:
         if self.is_closed:
             raise Error(CLOSED)
+        if self.life is not worker.life:
+            raise Unavailable(CRASHED)
         limit = Limit(self.settings.timeout, self.settings.stall, wait)
         self._calls.add(limit)
         return limit
@@ -224,11 +228,12 @@ class Core:
 
     async def release(self, claim: Claim, has_failed: bool) -> None:
         """Releases a lock. After a failure the program may be about to exit, so an unused session is closed, too."""
-        await wait_while_working(self._caller, self._end(claim, has_failed), self._release_limit())
+        if self.life is worker.life:
+            await wait_while_working(self._caller, self._end(claim, has_failed), self._release_limit())
 
     async def give_up(self, ticket: Ticket) -> None:
         """Undoes a call of `lock`, however far it has come."""
-        if claim := ticket.claim:
+        if (claim := ticket.claim) and self.life is worker.life:
             claim.limit.abort(Error("the call was interrupted"))
             await settle(self._end(claim, True), timeout=WITHDRAW_WAIT)
 
@@ -245,7 +250,7 @@ class Core:
     async def _clean_up(self, claim: Claim, closes_session: bool) -> None:
         if not (session := claim.session):
             return
-        await asyncio.sleep(0)  # an aborted acquire finishes its seq first
+        await sleep(0)  # an aborted acquire finishes its seq first
         try:
             if claim.call and not claim.tokens and any(rival.tokens for rival in rivals(claim)):
                 await self._spare_rivals(claim, session)
@@ -305,6 +310,8 @@ class Core:
 
     async def close(self) -> None:
         self.is_closed = True
+        if self.life is not worker.life:
+            return
         if not self._closing:
             for limit in self._calls:
                 limit.abort(Error(CLOSED))
@@ -375,16 +382,22 @@ async def end_all() -> None:
 @atexit.register
 def release_forgotten() -> None:
     exiting.append(True)
+    notice_fork()
     if any(session.closing or not session.why_over() for session in list(sessions)):
-        worker.run(end_all)
+        worker.clean_up(end_all)
 
 
-def forget_parent() -> None:
-    """A forked process must use neither the sessions nor the locks of its parent."""
+def end_sessions() -> None:
+    for session in sessions:
+        session.end(CRASHED)
+
+
+def forget_sessions() -> None:
     inherited.append(sessions.copy())
     claims.clear()
     sessions.clear()
     unused.clear()
 
 
-after_fork(forget_parent)
+forgetters.append(forget_sessions)
+worker.on_crash.append(end_sessions)

@@ -7,18 +7,19 @@ import errno
 import json
 import socket
 import ssl
-from contextlib import suppress
+from contextlib import closing
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ._cluster import now
-from ._worker import after_fork, detach, inherited, wake, worker
+from ._dial import NEXT_ADDRESS, dial, sockets
+from ._fork import forgetters, inherited
+from ._proxy import Proxy, proxy_for
+from ._worker import sleep, worker
 
 MAX_ANSWER_BYTES = 8 << 20
 MAX_IDLE = 60.0  # after that, a firewall may have forgotten a connection
 MAX_IDLE_CONNECTIONS = 48  # for all clients together
-RESOLVE_EVERY = 1.0
-NEXT_ADDRESS = 0.25  # how long a host's address may be silent before the next one is tried, too (RFC 8305)
 FAILURES = (OSError, ValueError, EOFError, asyncio.LimitOverrunError)  # what a bad node or route can cause
 
 
@@ -28,105 +29,41 @@ class Response(NamedTuple):
     leader: str | None = None
 
 
-class Host:
-    """Resolves a name in a thread. Only the first connection waits for that; later ones use the last result."""
-
-    def __init__(self, name: str, port: int) -> None:
-        self._name, self._port = name, port
-        self._found: list[Any] = []
-        self._error = ""
-        self.last_reached: Any = None  # the address that is tried first
-        self._is_asking, self._asked_at = False, -RESOLVE_EVERY
-        with suppress(OSError):
-            self._found = socket.getaddrinfo(name, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
-        self._is_numeric = bool(self._found)
-
-    async def resolve(self) -> list[Any]:
-        if not self._is_numeric and not self._is_asking and now() - self._asked_at >= RESOLVE_EVERY:
-            self._is_asking, self._asked_at = True, now()
-            detach(self._ask, "lockd resolver")
-        while self._is_asking and not self._found:
-            await asyncio.sleep(0.005)
-        if not self._found:
-            raise OSError(self._error)
-        return sorted(self._found, key=lambda found: bool(found[4] != self.last_reached))
-
-    def _ask(self) -> None:
-        try:
-            self._found = socket.getaddrinfo(self._name, self._port, type=socket.SOCK_STREAM)
-        except OSError as error:
-            self._error = str(error)
-        finally:
-            self._is_asking = False
+proxied: set[str] = set()  # the addresses that were last reached through a proxy
 
 
-hosts: dict[tuple[str, int], Host] = {}
-sockets: set[socket.socket] = set()
-
-
-async def dial(name: str, port: int) -> socket.socket:
-    """Returns a connection to the first address of the host that accepts one."""
-    if (name, port) not in hosts:
-        hosts[name, port] = Host(name, port)
-    host, failure = hosts[name, port], OSError()
-    untried = await host.resolve()
-    targets: dict[socket.socket, Any] = {}  # of the sockets that are connecting
+async def connect(address: str, tls: ssl.SSLContext | None) -> Connection:
+    """Connects directly, or through the proxy if that fails or takes long. The way that has worked goes first."""
+    if not (proxy := proxy_for(urlsplit(address))):
+        return await Connection.open(address, tls, None)
+    ways = [proxy, None] if address in proxied else [None, proxy]
+    tries: dict[Proxy | None, asyncio.Task[Connection]] = {}
+    winner = None
     try:
-        while untried or targets:
-            try:
-                if untried:
-                    family, kind, protocol, _, target = untried.pop(0)
-                    targets[begin_connecting(socket.socket(family, kind, protocol), target)] = target
-            except OSError as error:
-                failure = error
-                continue
-            for raw in await writable(list(targets), NEXT_ADDRESS if untried else None):
-                if not (code := raw.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)):
-                    host.last_reached = targets.pop(raw)
-                    return raw
-                failure = OSError(code, f"cannot connect: {errno.errorcode.get(code)}")
-                del targets[raw]
-                close_socket(raw)
-        raise failure
+        while not winner and (ways or not all(task.done() for task in tries.values())):
+            if ways:
+                way = ways.pop(0)
+                tries[way] = worker.spawn(Connection.open_proven(address, tls, way))
+            await asyncio.wait([task for task in tries.values() if not task.done()],
+                               timeout=NEXT_ADDRESS if ways else None, return_when=asyncio.FIRST_COMPLETED)
+            winner = next((task for task in tries.values() if task.done() and not task.exception()), None)
     finally:
-        for raw in targets:
-            close_socket(raw)
+        for task in tries.values():
+            if task is not winner:
+                task.add_done_callback(discard)
+                task.cancel()
+    if winner:
+        (proxied.add if winner is tries.get(proxy) else proxied.discard)(address)
+        return winner.result()
+    for error in (task.exception() for task in tries.values()):
+        if error and (is_out_of_files(error) or isinstance(error, ssl.SSLCertVerificationError)):
+            raise error
+    raise ConnectionError(f"{tries[None].exception()}, and through {proxy}: {tries[proxy].exception()}")
 
 
-def begin_connecting(raw: socket.socket, target: Any) -> socket.socket:
-    sockets.add(raw)
-    try:
-        raw.setblocking(False)
-        with suppress(BlockingIOError):
-            raw.connect(target)
-        return raw
-    except BaseException:
-        close_socket(raw)
-        raise
-
-
-def close_socket(raw: socket.socket) -> None:
-    sockets.discard(raw)
-    raw.close()
-
-
-async def writable(raws: list[socket.socket], timeout: float | None) -> set[socket.socket]:
-    """Waits until some of `raws` have connected or failed. Unlike loop.sock_connect, it watches none afterwards."""
-    def note(raw: socket.socket) -> None:
-        ready.add(raw)
-        wake(woken)
-
-    loop = asyncio.get_running_loop()
-    ready: set[socket.socket] = set()
-    woken: asyncio.Future[None] = loop.create_future()
-    try:
-        for raw in raws:
-            loop.add_writer(raw, note, raw)
-        await asyncio.wait([woken], timeout=timeout)
-    finally:
-        for raw in raws:
-            loop.remove_writer(raw)
-    return ready
+def discard(opening: asyncio.Task[Connection]) -> None:
+    if not opening.cancelled() and not opening.exception():
+        opening.result().close()
 
 
 class Connection:
@@ -134,18 +71,29 @@ class Connection:
                  writer: asyncio.StreamWriter) -> None:
         self.address, self.reader, self.writer, self._raw = address, reader, writer, raw
         self._used_at = now()
+        self._relay: Proxy | None = None  # reads the requests, unlike a tunnel
 
     @classmethod
-    async def open(cls, address: str, tls: ssl.SSLContext | None) -> Connection:
+    async def open(cls, address: str, tls: ssl.SSLContext | None, proxy: Proxy | None) -> Connection:
         url = urlsplit(address)
         is_tls = url.scheme == "https"
-        raw = await dial(url.hostname or "", url.port or (443 if is_tls else 80))
+        raw = await (proxy.dial(url) if proxy else dial(url))
         try:
-            return cls(address, raw, *await asyncio.open_connection(
+            connection = cls(address, raw, *await asyncio.open_connection(
                 sock=raw, ssl=(tls or True) if is_tls else None, server_hostname=url.hostname if is_tls else None))
         except BaseException:
             sockets.discard(raw)  # the transport closes it
             raise
+        connection._relay = None if is_tls else proxy
+        return connection
+
+    @classmethod
+    async def open_proven(cls, address: str, tls: ssl.SSLContext | None, proxy: Proxy | None) -> Connection:
+        """Is `open`, but fails if the proxy does not reach the node. Without a tunnel, only a request shows that."""
+        if proxy and address.lower().startswith("http:") and address not in proxied:
+            with closing(await cls.open(address, tls, proxy)) as trial:  # a proxy may serve one request only
+                await trial.request("GET", "/v1/leader", {}, None)
+        return await cls.open(address, tls, proxy)
 
     @property
     def is_usable(self) -> bool:
@@ -159,7 +107,10 @@ class Connection:
     async def ask(self, method: str, path: str, headers: dict[str, str], data: bytes) -> tuple[int, dict[str, str]]:
         """Sends a request, and reads the status and the headers of its response."""
         url = urlsplit(self.address)
-        lines = [f"{method} {url.path}{path} HTTP/1.1", f"Host: {url.netloc.encode('idna').decode()}"]
+        host, path = url.netloc.encode("idna").decode(), url.path + path
+        if self._relay:
+            path, headers = f"http://{host}{path}", {**headers, **self._relay.headers()}
+        lines = [f"{method} {path} HTTP/1.1", f"Host: {host}"]
         lines += [f"{name}: {value}" for name, value in headers.items()]
         if not all(map(str.isprintable, lines)):
             raise ValueError("the address or the token contains a control character")
@@ -181,12 +132,13 @@ class Connection:
         headers = {**headers, "Content-Type": "application/json", "Content-Length": str(len(data))}
         status, found = await self.ask(method, path, headers, data)
         if "lockd-node" not in found:
+            proxied.discard(self.address)
             raise ValueError(f"status {status} from something that is not lockd")
         answer = json.loads(await self._read_body(found))
         if not isinstance(answer, dict):
             raise ValueError("the response is not a JSON object")
         self._used_at = now()
-        if found.get("connection", "").lower() == "close":
+        if found.get("connection", "").lower() == "close" or self._relay:  # some proxies close it without a word
             self.close()
         return Response(status, answer, found.get("lockd-leader", ""))
 
@@ -248,9 +200,9 @@ class Pool:
             if connection.address == address and connection.is_usable:
                 return connection
             connection.close()
-            await asyncio.sleep(0)  # frees its file
+            await sleep(0)  # frees its file
         try:
-            return self._take_idle(address) or await Connection.open(address, self._tls)
+            return self._take_idle(address) or await connect(address, self._tls)
         except OSError as error:
             if may_borrow and self.reserve and is_out_of_files(error):
                 return await self.take(address, True, False)
@@ -278,15 +230,10 @@ class Pool:
         return None
 
 
-def forget_parent() -> None:
-    """Closes a forked process's copies of the sockets. It sends nothing, because the parent still uses them."""
-    for raw in sockets:
-        raw.close()
+def forget_idle() -> None:
     inherited.append(list(idle))
-    sockets.clear()
     idle.clear()
-    hosts.clear()
 
 
 worker.on_exit.append(close_idle)
-after_fork(forget_parent)
+forgetters.append(forget_idle)

@@ -18,7 +18,7 @@ from ._limits import ATTEMPT, Limit, Retry
 from ._options import Request, Settings, duration
 from ._query import read_all
 from ._seqs import Seqs
-from ._worker import settle, warn, worker
+from ._worker import settle, sleep, warn, worker
 
 CLOCK_TICK = 0.25  # how often the clock is read; a timer stops while the machine is suspended
 NO_TOKEN = 2**53 - 1  # a release that names it releases nothing
@@ -46,6 +46,7 @@ class Claim:
         self.is_in_doubt = False  # the grant may be out of date when it arrives
         self.why_lost = ""
         self.is_released = False
+        self.owner: Callable[[], object] | None = None  # a weak reference to the program's lock object
         self.ending: asyncio.Task[None] | None = None
         self.listeners: set[Callable[[], None]] = set()  # the worker calls each once, after a loss or a release
 
@@ -164,13 +165,13 @@ class Session:
     async def _keep_alive(self) -> None:
         while True:
             while (left := self._lease[0] + self.ttl / 3 - now()) > 0:
-                await asyncio.sleep(min(left, CLOCK_TICK))
+                await sleep(min(left, CLOCK_TICK))
             try:
                 stalled = worker.stalled()
                 kept = await self._send_keepalive(Limit())
             except Error as error:
                 self._note_error(error)
-                await asyncio.sleep(min(self.ttl / 20, 1))
+                await sleep(min(self.ttl / 20, 1))
                 continue
             if self.why_over():  # a lease that has ended stays so
                 return
@@ -179,8 +180,19 @@ class Session:
 
     async def _expire(self) -> None:
         while not (why := self.why_over()):
-            await asyncio.sleep(min(self.ttl / 50, CLOCK_TICK))
+            await sleep(min(self.ttl / 50, CLOCK_TICK))
+            self._warn_of_dropped()
         self.end(why)
+
+    def _warn_of_dropped(self) -> None:
+        names: list[str] = []
+        for claim in self.claims:
+            if claim.owner and not claim.owner() and not claim.why_not_held():
+                claim.owner = None
+                names += claim.tokens
+        if names:
+            warn("a lock was garbage collected and not released; it stays held until its client is closed: %.200s",
+                 ", ".join(names))
 
     def _note_error(self, error: Error) -> None:
         if isinstance(error, Refused) and error.code == "session_not_found":
@@ -297,7 +309,7 @@ class Session:
             except Refused:
                 break
             except Error:
-                await asyncio.sleep(CLOCK_TICK)
+                await sleep(CLOCK_TICK)
         for name in names:
             await self._give_back(claim, [(name, 0)])
 
@@ -346,7 +358,7 @@ class Session:
                 if isinstance(error, Refused) and error.problem.get("status") in (400, 404, 409):
                     return False
                 failure = error
-            await asyncio.sleep(CLOCK_TICK)
+            await sleep(CLOCK_TICK)
         if failure and claim.tokens and not self._is_gone:
             warn("run %s has not released its lock, which will expire: %s", claim.run_id, failure)
         return not self._is_gone

@@ -9,11 +9,11 @@ from typing import Any, Callable
 
 from ._calls import Caller
 from ._cluster import now
-from ._http import FAILURES, Connection, Response
+from ._http import FAILURES, Response, connect
 from ._limits import ATTEMPT
 from ._session import Session
 from ._stream import Stream
-from ._worker import TICK, worker
+from ._worker import TICK, sleep, worker
 
 # A proxy may answer pings itself, so the probe is a request. Nodes answer it without their leader.
 PROBE_PATH = "/v1/runs?run_id=probe&consistency=stale"
@@ -24,7 +24,7 @@ async def watch(caller: Caller, sessions: Callable[[], list[Session]]) -> None:
     """Passes the reports of a stream to `sessions`, until none is left."""
     pause, due = TICK, now() + TICK  # short locks need no stream
     while sessions():
-        await asyncio.sleep(TICK)
+        await sleep(TICK)
         if now() >= due and any(session.id for session in sessions()):
             began = now()
             with suppress(asyncio.TimeoutError, *FAILURES):
@@ -49,7 +49,7 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
                 stream.close()
 
     cluster, headers = caller.cluster, caller.cluster.headers()
-    stream = Stream(await asyncio.wait_for(Connection.open(cluster.pick(), cluster.tls), ATTEMPT), on_loss)
+    stream = Stream(await asyncio.wait_for(connect(cluster.pick(), cluster.tls), ATTEMPT), on_loss)
     try:
         await asyncio.wait_for(stream.greet(headers), ATTEMPT)
         caller.stream, listener = stream, caller.spawn(stream.listen())

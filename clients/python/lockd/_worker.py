@@ -13,17 +13,18 @@ from __future__ import annotations
 import _thread
 import asyncio
 import logging
-import os
-import selectors
+import math
 import socket
 import sys
 import threading
 from collections import deque
 from contextlib import closing, suppress
-from typing import Any, Callable, Coroutine, Generic, TypeVar, cast
+from typing import Any, Callable, Coroutine, Generic, TypeVar
 
 from ._cluster import now
 from ._errors import Error, Unavailable
+from ._fork import forgetters, inherited, notice_fork
+from ._loop import Loop
 
 T = TypeVar("T")
 Work = Callable[[], Coroutine[Any, Any, T]]
@@ -31,6 +32,10 @@ Work = Callable[[], Coroutine[Any, Any, T]]
 TICK = 0.1
 LINGER = 1.0  # how long an unused thread or session waits for the next call
 BATCH = 64  # how many jobs start before keepalives get their turn
+LOOK = 1.0  # how often a caller looks whether the thread still runs
+CRASHED = "lockd's own thread has failed"
+
+sleep = asyncio.sleep  # tests replace that name
 
 
 class Job(Generic[T]):
@@ -42,6 +47,7 @@ class Job(Generic[T]):
         self.work, self.notify = work, notify
         self.is_last = is_last  # an idle thread exits before it calls `notify`
         self.error: BaseException | None = None
+        self.is_done = False
         self.posting = threading.Lock()  # the caller holds it while it may use the bell
 
     async def run(self) -> None:
@@ -49,20 +55,43 @@ class Job(Generic[T]):
             self._value = await self.work()
         except Exception as error:
             self.error = error
+        self.is_done = True
 
     def result(self) -> T:
-        if self.error:
-            raise self.error
+        if self.error or not self.is_done:
+            raise self.error or Unavailable(CRASHED)
         return self._value
+
+
+class Stuck(Unavailable):
+    """The thread does not run, for example because a finalizer blocks it."""
+
+
+class Lookout:
+    """Ends a call whose own limits cannot work, because the thread stands still while the caller runs."""
+
+    def __init__(self, wait: float, timeout: float) -> None:
+        self._wait_end, self._timeout = now() + wait, timeout
+        self._looked, self._rounds, self._still = now(), Loop.rounds, 0.0
+
+    def look(self) -> Stuck | None:
+        time = now()
+        self._still = self._still + min(time - self._looked, LOOK) if self._rounds == Loop.rounds else 0
+        self._looked, self._rounds = time, Loop.rounds
+        if self._still > 2.5 * LOOK and (self._still >= self._timeout or time >= self._wait_end + 3 * LOOK):
+            return Stuck(f"lockd's own thread has not run for {self._still:.0f} s")
+        return None
 
 
 class Worker:
     def __init__(self) -> None:
         self.on_exit: list[Callable[[], None]] = []
+        self.on_crash: list[Callable[[], None]] = []
         self.reset()
 
     def reset(self) -> None:
         """Forgets the thread, as a forked process must."""
+        self.life = object()  # another one after a fork or a crash, which end all that the thread has worked on
         self._inbox: deque[Job[Any]] = deque()
         self._running = threading.Lock()  # only the thread takes it
         self._has_begun = [True]  # empty while a new thread has not yet looked at the inbox
@@ -70,12 +99,13 @@ class Worker:
         self._posting: list[Job[Any]] = []  # started jobs whose callers may still use the bell
         self._bell: socket.socket | None = None
         self._tasks: set[asyncio.Task[Any]] = set()
+        self._jobs: set[Job[Any]] = set()  # those that have started and not finished
         self._last_jobs: list[Job[Any]] = []
         self._deliveries: dict[asyncio.AbstractEventLoop, list[Callable[[], None]]] = {}
         self._clock = now(), 0.0  # the last tick, and the sum of the stalls before it
 
-    def run(self, work: Work[T], is_last: bool = False) -> T:
-        """Runs `work` in the thread and waits for it. An interrupt ends only the waiting."""
+    def run(self, work: Work[T], wait: float, timeout: float, is_last: bool = False) -> T:
+        """Runs `work` in the thread and waits for it. An interrupt ends only the waiting, and so does Stuck."""
         if why := self._why_no_waiting():
             raise Error(why)
         done = closed_gate()
@@ -83,18 +113,31 @@ class Worker:
         self._post(job)
         if not done.acquire(timeout=TICK):
             self._start_thread()  # the caller may be a finalizer that holds up the thread that is starting
-            wait_at(done)
+            wait_at(done, Lookout(wait, timeout))
         return job.result()
 
-    async def run_async(self, work: Work[T], is_last: bool = False) -> T:
+    async def run_async(self, work: Work[T], wait: float, timeout: float, is_last: bool = False) -> T:
         """Is `run` for a caller with an event loop of its own."""
+        timer: asyncio.TimerHandle
+
+        def look() -> None:
+            nonlocal timer
+            if not (stuck := lookout.look()):
+                timer = loop.call_later(LOOK, look)
+            elif not done.done():
+                done.set_exception(stuck)
+
         if why := self._why_no_waiting():
             raise Error(why)
-        loop = asyncio.get_running_loop()
+        loop, lookout = asyncio.get_running_loop(), Lookout(wait, timeout)
         done: asyncio.Future[None] = loop.create_future()
         job = Job(work, lambda: self.deliver(loop, lambda: wake(done)), is_last)
         self._post(job)
-        await done
+        timer = loop.call_later(LOOK, look)
+        try:
+            await done
+        finally:
+            timer.cancel()
         return job.result()
 
     def start(self, work: Work[Any]) -> None:
@@ -107,16 +150,19 @@ class Worker:
         if self._why_no_waiting():
             self.start(work)
         else:
-            self.run(work, is_last)
+            with suppress(Unavailable):  # it goes on in the background, or the locks expire
+                self.run(work, 0, math.inf, is_last)
 
     async def clean_up_async(self, work: Work[None], is_last: bool = False) -> None:
         """Is `clean_up` for a caller with an event loop of its own."""
         if self._why_no_waiting():
             self.start(work)
         else:
-            await self.run_async(work, is_last)
+            with suppress(Unavailable):
+                await self.run_async(work, 0, math.inf, is_last)
 
     def _why_no_waiting(self) -> str:
+        notice_fork()
         if sys.is_finalizing():
             return "Python is shutting down, so a finalizer can only release locks and close clients"
         if threading.get_ident() in self._own_threads:
@@ -138,6 +184,10 @@ class Worker:
             has_begun: list[bool] = []
             _thread.start_new_thread(call_in_named_thread, (lambda: self._main(has_begun), "lockd"))
             self._has_begun = has_begun
+
+    @property
+    def is_running(self) -> bool:
+        return self._running.locked()
 
     def stalled(self) -> float:
         """Returns for how long in total the thread could not run: the GIL, SIGSTOP, a suspended machine."""
@@ -187,10 +237,13 @@ class Worker:
         while self._inbox and self._running.acquire(blocking=False):
             try:
                 self._run_loop()
-            except OSError as error:
+            except BaseException as error:
+                why = "this process cannot open a socket" if isinstance(error, OSError) else CRASHED
                 while self._inbox:
-                    self._last_jobs.append(self._inbox.popleft())
-                    self._last_jobs[-1].error = Unavailable(f"this process cannot open a socket: {error}")
+                    self._jobs.add(self._inbox.popleft())
+                while self._jobs:
+                    self._last_jobs.append(self._jobs.pop())
+                    self._last_jobs[-1].error = Unavailable(f"{why}: {type(error).__name__}: {error}")
             finally:
                 while self._last_jobs:
                     self._last_jobs.pop().notify()
@@ -198,17 +251,29 @@ class Worker:
 
     def _run_loop(self) -> None:
         bell, ear = socket.socketpair()
-        with bell, ear, closing(asyncio.SelectorEventLoop(new_selector())) as loop:
+        with bell, ear, closing(Loop()) as loop:
             bell.setblocking(False)
             ear.setblocking(False)
-            loop.set_debug(False)
             self._clock = now(), self._clock[1]
             self._bell = bell
             try:
                 loop.run_until_complete(self._serve(ear))
+            except BaseException as error:
+                self._crash(loop, error)
+                raise
             finally:
                 self._bell = None
                 self._flush()
+
+    def _crash(self, loop: Loop, error: BaseException) -> None:
+        """Gives up all sessions, because the exception may have come between any two steps."""
+        self._bell = None
+        loop.set_exception_handler(lambda *_: None)
+        inherited.append([self._tasks, asyncio.all_tasks(loop)])
+        self._tasks, self.life = set(), object()
+        for callback in self.on_crash + [forget for forget in forgetters if forget is not forget_parent]:
+            callback()
+        warn(CRASHED + ", so all locks are lost: %r", error)
 
     async def _serve(self, ear: socket.socket) -> None:
         def hear() -> None:
@@ -236,7 +301,7 @@ class Worker:
         for callback in self.on_exit:
             callback()
         for _ in range(3):  # transports close in later rounds of the loop
-            await asyncio.sleep(0)
+            await sleep(0)
 
     def _remove_bell(self) -> bool:
         """Takes the bell away so that it can be closed. It fails if a caller may be about to ring it."""
@@ -247,31 +312,16 @@ class Worker:
 
     def _start(self, job: Job[Any]) -> None:
         def finish(_: object) -> None:
+            self._jobs.discard(job)
             if job.is_last:
                 self._last_jobs.append(job)
                 wake(self._woken)
             else:
                 job.notify()
 
+        self._jobs.add(job)
         self._posting.append(job)
         self.spawn(job.run()).add_done_callback(finish)
-
-
-def new_selector() -> selectors.BaseSelector:
-    """Returns a selector without epoll or kqueue, whose state a forked process would share with its parent."""
-    def select(timeout: float | None = None) -> Any:
-        # With gevent, the program's own code runs in this thread meanwhile. If it saw a running loop,
-        # asyncio.run and Django's queries would fail.
-        loop = asyncio.get_running_loop()
-        asyncio._set_running_loop(None)
-        try:
-            return wait_for_events(timeout)
-        finally:
-            asyncio._set_running_loop(loop)
-
-    selector: Any = getattr(selectors, "PollSelector", selectors.SelectSelector)()
-    wait_for_events, selector.select = selector.select, select
-    return cast(selectors.BaseSelector, selector)
 
 
 def wake(future: asyncio.Future[None]) -> None:
@@ -292,11 +342,12 @@ def closed_gate() -> threading.Lock:
     return gate
 
 
-def wait_at(gate: threading.Lock) -> None:
+def wait_at(gate: threading.Lock, lookout: Lookout | None = None) -> None:
     # The main thread must wake up to run the handler of a signal that another thread has received.
-    timeout = TICK if threading.get_ident() == threading.main_thread().ident else -1
+    timeout = TICK if threading.get_ident() == threading.main_thread().ident else LOOK
     while not gate.acquire(timeout=timeout):
-        pass
+        if stuck := lookout and lookout.look():
+            raise stuck
 
 
 def detach(function: Callable[[], None], name: str) -> None:
@@ -340,13 +391,7 @@ def warn(message: str, *values: object) -> None:
     detach(lambda: logging.getLogger("lockd").warning("lockd: " + message, *values), "lockd log")
 
 
-def after_fork(callback: Callable[[], None]) -> None:
-    if hasattr(os, "register_at_fork"):
-        os.register_at_fork(after_in_child=callback)
-
-
 worker = Worker()
-inherited: list[object] = []  # the parent's tasks, whose clean-up must never run in a forked process
 
 
 def forget_parent() -> None:
@@ -354,4 +399,4 @@ def forget_parent() -> None:
     worker.reset()
 
 
-after_fork(forget_parent)
+forgetters.append(forget_parent)

@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { basename } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { inForeground, now, waitAtMost } from "./clock.js";
 import { Cluster, duration } from "./cluster.js";
 import { closeIdleConnections } from "./connections.js";
 import { Deadline } from "./deadline.js";
 import { isRefused, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+import { Hold } from "./hold.js";
 import { type Holder, readHolders, statePath } from "./holders.js";
 import type { Json } from "./json.js";
 import { Lock } from "./lock.js";
@@ -15,6 +15,7 @@ import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, Quer
 import { describeRefusal } from "./refusals.js";
 import { hasSessions, Session } from "./session.js";
 import { TICK_MS } from "./stream.js";
+import { sleep } from "./timers.js";
 
 /** How long a refused call waits for the name of a tree, and for its session to be closed. */
 const AFTER_REFUSAL_MS = 1000;
@@ -33,7 +34,7 @@ export class Client {
   readonly #newSession: Json;
   readonly #timeoutMs?: number;
   /** The locks from their request to the end of their release. */
-  readonly #locks = new Set<Lock>();
+  readonly #locks = new Set<Hold>();
   /** The calls that are under way, with the means to cancel them. */
   readonly #calls = new Map<AbortController, Promise<unknown>>();
   #closed?: Promise<void>;
@@ -173,7 +174,7 @@ export class Client {
     for (;;) {
       const session = await Session.open(this.#cluster, this.#newSession, deadline, signal);
       const run = runId || `node-${randomBytes(10).toString("hex")}`;
-      const lock = new Lock(session, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
+      const lock = new Hold(session, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
       this.#locks.add(lock);
       const left = waitEnd - now();
       try {
@@ -186,7 +187,7 @@ export class Client {
           keep_on_failure: duration(keepOnFailureMs),
         };
         await lock.acquire(fields, waitEnd, deadline, signal);
-        return lock;
+        return new Lock(lock);
       } catch (error) {
         const ended = lock.end(); // in an outage, it goes on in the background
         if (signal.aborted) await ended;

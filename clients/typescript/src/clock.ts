@@ -1,10 +1,7 @@
 // Two clocks. Leases follow `now`. Timeouts follow `awake`, so that a node is not blamed for the
 // time in which this process could not read its answer.
-//
-// The package imports its timers, because the global ones stand still under a test runner's fake timers.
 import { uptime } from "node:os";
-import { performance } from "node:perf_hooks";
-import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from "node:timers";
+import { clearTimeout, monotonic, setImmediate, setInterval, setTimeout } from "./timers.js";
 
 /** How often the event loop is sampled. A gap of twice that is a stall. */
 const SAMPLE_MS = 100;
@@ -13,18 +10,20 @@ const LONG_STALL_MS = 500;
 /** Node.js fires a longer timer at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
-let [offset, offsetReadAt] = [0, 0];
+let [offset, readAt] = [0, { date: 0, time: -Infinity }];
 let [stalledMs, longStalledMs, sampledAt, measurements] = [0, 0, 0, 0];
 let sampler: NodeJS.Timeout | undefined;
 
 /** Reads a monotonic clock, in ms, that also runs while the machine is suspended (rule 8). */
 export function now(): number {
-  // uptime opens a file. That is slow, and without a free descriptor it rounds down to seconds.
-  if (process.platform === "linux" && Date.now() !== offsetReadAt) {
-    offsetReadAt = Date.now();
-    offset = Math.max(offset, uptime() * 1000 - performance.now());
+  const time = monotonic();
+  // uptime opens a file. That is slow, and without a free descriptor it rounds down to seconds. The date shows
+  // a suspension at once, unless a test has frozen it.
+  if (process.platform === "linux" && (Date.now() !== readAt.date || time > readAt.time + SAMPLE_MS)) {
+    readAt = { date: Date.now(), time };
+    offset = Math.max(offset, uptime() * 1000 - monotonic());
   }
-  return performance.now() + offset;
+  return time + offset;
 }
 
 /** Returns how far the event loop's next sample is overdue, beyond toleratedMs. */
@@ -60,7 +59,7 @@ export function measureStalls(): () => void {
   return () => {
     if (measurements === 1) {
       sample();
-      clearInterval(sampler);
+      clearTimeout(sampler);
     }
     measurements--;
   };
@@ -86,7 +85,7 @@ export async function inForeground<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
   } finally {
-    clearInterval(timer);
+    clearTimeout(timer);
   }
 }
 

@@ -1,16 +1,16 @@
 // Gets a request to a node that answers it.
 import { X509Certificate } from "node:crypto";
-import { performance } from "node:perf_hooks";
-import { clearTimeout, setTimeout } from "node:timers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { awake, measureStalls, now, whenDue } from "./clock.js";
 import { isOutOfFiles, type Pool, type StartRequest, startRequest } from "./connections.js";
 import { Deadline, PROBE_EVERY_MS, PROBE_MS } from "./deadline.js";
 import { isRefused, LockdError, Refused, Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
+import { lanesOf, withoutLane } from "./lanes.js";
 import { ATTEMPT_MS } from "./limits.js";
 import { pace } from "./pacing.js";
+import { isLoopback } from "./proxy.js";
 import { readText } from "./text.js";
+import { clearTimeout, monotonic, setTimeout, sleepInBackground } from "./timers.js";
 import { type Request, Transport } from "./transport.js";
 
 const LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"];
@@ -81,7 +81,7 @@ export class Cluster {
   readonly #probes = new Map<string, Promise<Health>>();
   #failedAt = new Map<string, number>();
   #token?: string;
-  /** The other keys of #failedAt were learned. */
+  /** The other keys of #failedAt were learned, or are lanes. */
   readonly #given: string[];
   /** When the client may ask for the voters again, by the clock `now`. */
   #learnAt = Infinity;
@@ -108,7 +108,7 @@ export class Cluster {
       if (!/^https?:\/\//.test(address) || !URL.canParse(address)) {
         throw new LockdError(`the address ${address} is not a URL such as https://10.0.0.1:7410`);
       }
-      if (this.#token && address.startsWith("http:") && !/^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(address).hostname)) {
+      if (this.#token && address.startsWith("http:") && !isLoopback(new URL(address).hostname)) {
         throw new LockdError(`everybody on the way to ${address} could read the token: use https://`);
       }
       this.#failedAt.set(address.replace(/\/+$/, ""), -AVOID_MS);
@@ -126,8 +126,14 @@ export class Cluster {
     const { leader } = this.#transport;
     // A learned leader is followed only after the given nodes have failed.
     const follows = this.#given.includes(leader) || !this.#given.includes(best);
-    const isWell = performance.now() - (this.#failedAt.get(leader) ?? Infinity) >= AVOID_MS;
+    const isWell = monotonic() - (this.#failedAt.get(leader) ?? Infinity) >= AVOID_MS;
     return follows && isWell && !tried.has(leader) ? leader : best;
+  }
+
+  /** Returns all nodes. Each address of a host counts as one, so that one that hangs is avoided like any other. */
+  #nodes(): string[] {
+    for (const lane of this.#given.flatMap(lanesOf)) this.#failedAt.set(lane, this.#failedAt.get(lane) ?? -AVOID_MS);
+    return [...this.#failedAt.keys()];
   }
 
   readonly request: StartRequest = (method, url, headers, pool = "commands") => {
@@ -164,7 +170,8 @@ export class Cluster {
     for (let attempts = 1; ; attempts++) {
       if (isPaced) await pace();
       signal?.throwIfAborted();
-      const [address, nodes] = [this.pick(tried), this.#failedAt.size];
+      const address = this.pick(tried);
+      let nodes = this.#failedAt.size;
       const sent = now();
       // After a failure, a prompt "queued" shows that the outage is over.
       const pollMs = pollUntil && (attempts > 1 ? 0 : Math.max(Math.min(pollUntil - sent, POLL_MS), 0));
@@ -178,6 +185,7 @@ export class Cluster {
       } catch (error) {
         signal?.throwIfAborted();
         failures.set(address, error as Error);
+        nodes = this.#nodes().length;
         if (error instanceof Refused) {
           const isWrongHost = error.code === "forbidden" && !error.problem.user;
           const mostRefuseToken = 2 * count(/^unauthenticated$/) > (this.#voters || nodes);
@@ -185,15 +193,15 @@ export class Cluster {
         }
         // A flood of the client's own requests must not drive its keepalives away from a good node.
         const isNodesFault = !isRefused(error, "overloaded") && !isOutOfFiles(error);
-        if (isNodesFault && this.#failedAt.has(address)) this.#failedAt.set(address, performance.now());
+        if (isNodesFault && this.#failedAt.has(address)) this.#failedAt.set(address, monotonic());
       }
       if (tried.add(address).size >= nodes) tried.clear();
       if (!deadline.allowsRetry() || count(/CERT|SIGNATURE/) === nodes) {
-        throw new Unavailable(["no node serves", ...[...failures].map(([node, failure]) => `${node}: ${failure.message || failure.code}`)].join("; "));
+        throw new Unavailable(["no node serves", ...[...failures].map(([node, failure]) => `${withoutLane(node)}: ${failure.message || failure.code}`)].join("; "));
       }
       const pauseMs = (Math.min(20 * attempts, attemptMs / 2, 1000) * (1 + Math.random())) / 2;
       const leftMs = Math.max(deadline.cutOff() - awake(), 0);
-      if (attempts >= nodes) await sleep(Math.min(pauseMs, leftMs), undefined, { ref: false });
+      if (attempts >= nodes) await sleepInBackground(Math.min(pauseMs, leftMs));
     }
   }
 
@@ -214,7 +222,7 @@ export class Cluster {
         onProgress?.();
       } else {
         // The cluster may be well, and this node alone cut off.
-        [...this.#failedAt.keys()].filter((other) => other !== address).forEach(async (other) => {
+        this.#nodes().filter((other) => other !== address).forEach(async (other) => {
           if ((await this.#probe(other)) !== "serves") return;
           othersServe = true;
           noteLeader();
@@ -252,7 +260,7 @@ export class Cluster {
     const learned = voters.filter((url) => !given.includes(url));
     // pick tries the voters first. The other addresses may be those of machines that are gone.
     const rank = (url: string) => (voters.includes(url.toLowerCase()) ? 0 : 1);
-    const inOrder = [...this.#given, ...learned].sort((a, b) => rank(a) - rank(b));
+    const inOrder = [...this.#given, ...learned, ...this.#given.flatMap(lanesOf)].sort((a, b) => rank(a) - rank(b));
     this.#failedAt = new Map(inOrder.map((url) => [url, this.#failedAt.get(url) ?? -AVOID_MS]));
     this.#voters = voters.length;
     if (others.length > 0 && 2 * (voters.length - learned.length) < voters.length && !this.#hasWarned) {
@@ -267,7 +275,7 @@ export class Cluster {
       const got = await this.#get(address, "/v1/voters", timeoutMs);
       const urls = new Set<string>(got.client_urls.map((url: string) => url.toLowerCase()));
       const voters = [...urls].filter((url) => NODE_URL.test(url) && URL.canParse(url)).slice(0, MAX_LEARNED);
-      return { isProxy: got.self.toLowerCase() !== address.toLowerCase(), voters };
+      return { isProxy: got.self.toLowerCase() !== withoutLane(address).toLowerCase(), voters };
     } catch {
       return undefined;
     }

@@ -1,16 +1,19 @@
 // The connections of the process. All clients share them, so a client that is dropped leaks none.
-import dns from "node:dns";
 import { closeSync, openSync } from "node:fs";
 import http from "node:http";
 import https from "node:https";
-import type { LookupFunction } from "node:net";
 import { devNull } from "node:os";
+import { laneOf, lookup, withoutLane } from "./lanes.js";
+import { type Proxy, proxyFor, useTunnels } from "./proxy.js";
+import { clearTimeout, setTimeout } from "./timers.js";
 
 /** How many commands to one cluster get a connection each. More share a stream. */
 export const MAX_COMMANDS = 32;
 /** How many descriptors are set aside for keepalives. */
 const SPARE_FILES = 3;
 const IDLE_MS = 60_000;
+/** How long a node may take to accept a connection before the proxy is tried, and how long that may take. */
+const [DIRECT_MS, TRIAL_MS] = [250, 5000];
 
 /** Requests of one pool never wait for those of another. "queue" stands in for a missing stream. */
 export type Pool = "keepalives" | "probes" | "commands" | "queue";
@@ -20,36 +23,80 @@ export type StartRequest =
 
 const agents = new Map<string, http.Agent>();
 const spares: number[] = [];
-const resolved = new Map<string, [address: string | dns.LookupAddress[], family?: number]>();
+/** The nodes that only a proxy reaches. */
+const proxied = new Set<string>();
+/** The trials of a proxy that are under way, by node. */
+const trials = new Map<string, Promise<boolean>>();
+/** Why the last one has failed. */
+const refusals = new Map<string, string>();
 
 /**
- * A lookup needs a free descriptor and a free thread of libuv's pool. With usesLast, the caller
- * gets the last result at once, and the lookup serves the next connection.
+ * Starts a request that does not keep the process alive. It goes directly, until a node has taken no connection
+ * and the proxy has reached it. The request fails then, and its repeat takes the proxy.
  */
-function lookup(usesLast: boolean): LookupFunction {
-  return (host, options, callback) => {
-    const key = JSON.stringify([host, options.all, options.family]);
-    const last = usesLast ? resolved.get(key) : undefined;
-    if (last) void Promise.resolve().then(() => callback(null, ...last));
-    dns.lookup(host, options, (error, address, family) => {
-      if (!error) resolved.set(key, [address, family]);
-      if (!last) callback(error, address, family);
-    });
+export function startRequest(pool: Pool, url: string, options: https.RequestOptions): http.ClientRequest {
+  const [proxy, node] = [proxyFor(url), withoutLane(url).split(/\/v1\//)[0]];
+  if (!proxy) return send(pool, url, options);
+  const isProxied = proxied.has(node);
+  const request = send(pool, url, options, isProxied ? proxy : undefined);
+  let isConnected = false;
+  request.on("socket", (socket) => {
+    if (socket.connecting) socket.once("connect", () => (isConnected = true));
+    else isConnected = !socket.destroyed;
+  });
+  if (isProxied) {
+    const isStream = url.endsWith("/stream"); // a proxy may refuse only those
+    request.on("response", ({ headers }) => isStream || headers["lockd-node"] || proxied.delete(node));
+    return request.on("error", () => isConnected || proxied.delete(node));
+  }
+  const turn = async () => {
+    if (!isConnected && (await reaches(proxy, node, options)) && !isConnected) {
+      proxied.add(node);
+      request.destroy(new Error(`it takes no connection, so ${proxy.name} is used`));
+    }
   };
+  const timer = setTimeout(turn, DIRECT_MS).unref();
+  return request.on("error", (error) => {
+    clearTimeout(timer);
+    void turn();
+    if (!isConnected && refusals.has(node)) error.message += `, and through ${proxy.name}: ${refusals.get(node)}`;
+  });
 }
 
-/** Starts a request that does not keep the process alive. */
-export function startRequest(pool: Pool, url: string, options: https.RequestOptions): http.ClientRequest {
-  const [protocol, key] = url.startsWith("https:") ? [https, `${pool} https`] : [http, pool];
-  const agent = agents.get(key) ?? new protocol.Agent({
-    keepAlive: true,
-    timeout: IDLE_MS,
-    maxFreeSockets: MAX_COMMANDS,
-    maxSockets: pool === "queue" ? MAX_COMMANDS : Infinity,
+function reaches(proxy: Proxy, node: string, { ca }: https.RequestOptions): Promise<boolean> {
+  const trial = trials.get(node) ?? new Promise<string>((resolve) => {
+    const request = send("probes", node + "/v1/leader", { ca }, proxy);
+    setTimeout(() => request.destroy(new Error("no answer")), TRIAL_MS).unref();
+    request.on("response", (answer) => resolve(answer.resume().headers["lockd-node"] ? "" : `status ${answer.statusCode}`));
+    request.on("error", (error) => resolve(error.message || "no connection")).end();
+  }).then((refusal) => {
+    trials.delete(node);
+    if (refusal) refusals.set(node, refusal);
+    else refusals.delete(node);
+    return !refusal;
   });
-  agents.set(key, agent);
-  const request = protocol.request(url, { ...options, agent, lookup: lookup(pool === "keepalives") });
-  return request.on("socket", (socket) => socket.unref());
+  trials.set(node, trial);
+  return trial;
+}
+
+function send(pool: Pool, url: string, options: https.RequestOptions, proxy?: Proxy): http.ClientRequest {
+  const [isTLS, lane, target] = [url.startsWith("https:"), laneOf(url), withoutLane(url)];
+  const [protocol, key] = [isTLS ? https : http, JSON.stringify([pool, isTLS, lane, proxy])];
+  if (!agents.has(key)) {
+    agents.set(key, new protocol.Agent({
+      keepAlive: isTLS || !proxy, // some proxies close a connection without a word
+      timeout: IDLE_MS,
+      maxFreeSockets: MAX_COMMANDS,
+      maxSockets: pool === "queue" ? MAX_COMMANDS : Infinity,
+    }));
+    if (proxy && isTLS) useTunnels(agents.get(key)!, proxy);
+  }
+  const relay = proxy && !isTLS && {
+    hostname: proxy.host, port: proxy.port, path: target,
+    headers: { ...options.headers, ...proxy.headers, Host: new URL(target).host },
+  };
+  const way = { agent: agents.get(key), lookup: lookup(lane, pool === "keepalives"), ...relay };
+  return protocol.request(target, { ...options, ...way }).on("socket", (socket) => socket.unref());
 }
 
 export function closeIdleConnections(): void {

@@ -1,9 +1,9 @@
 // Carries many requests over one stream (docs/STREAM.md), so that they need no connection each.
 import type { Socket } from "node:net";
-import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
 import { awake } from "./clock.js";
 import type { Json } from "./json.js";
 import { CLOSE, frame, frames, PING, TEXT, TICK_MS } from "./stream.js";
+import { clearTimeout, setInterval, setTimeout } from "./timers.js";
 
 const PING_EVERY_MS = 1000;
 /** A stream that is silent for that long is closed. */
@@ -40,7 +40,7 @@ export class Multiplexer {
       this.#pending.set(id, (answer) => {
         isQueued = answer?.status === 202;
         if (!answer) fail();
-        else if (isQueued) poll ??= setTimeout(resolve, pollMs, answer).unref();
+        else if (isQueued) poll ??= setTimeout(() => resolve(answer), pollMs).unref();
         else resolve(answer);
       });
       this.#write({ id, ...request });
@@ -75,7 +75,7 @@ export class Multiplexer {
     } catch {
       // The requests fail below, and their callers send them again.
     }
-    clearInterval(ticker);
+    clearTimeout(ticker);
     this.#socket.destroy();
     this.#pending.forEach((receive) => receive());
     return !isUnused;

@@ -1,6 +1,6 @@
 // Spreads a flood of the process's own requests over many turns of the event loop, so that
 // keepalives run in between.
-import { setImmediate } from "node:timers";
+import { setImmediate } from "./timers.js";
 
 const STEPS_PER_TURN = 16;
 

@@ -1,8 +1,8 @@
 // Ends an acquire whose outcome is unknown, without releasing what its run holds.
-import { clearTimeout, setTimeout } from "node:timers";
 import type { Cluster } from "./cluster.js";
 import { isRefused } from "./errors.js";
 import type { Json } from "./json.js";
+import { clearTimeout, setTimeout } from "./timers.js";
 
 /** How long a cancelled call may take to save the other locks of its run. */
 const RECALL_MS = 2000;

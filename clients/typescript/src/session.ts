@@ -1,6 +1,4 @@
 // Opens sessions and renews them. Each lock has a session of its own, and one request renews many.
-import { clearInterval, setInterval } from "node:timers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { measureStalls, now, stalled, unlessAborted, waitAtMost, whenDue } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { freeSpareFile, reserveFiles } from "./connections.js";
@@ -8,6 +6,7 @@ import { Deadline, MAX_STALL_MS } from "./deadline.js";
 import { Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
+import { clearTimeout, setInterval, sleep } from "./timers.js";
 
 /** How long a cancelled call waits for a session that is being opened, in order to close it. */
 const LATE_OPEN_MS = 1000;
@@ -147,7 +146,7 @@ class Keeper {
 
   remove(session: Session): void {
     if (!this.sessions.delete(session) || this.sessions.size > 0) return;
-    clearInterval(this.#ticker);
+    clearTimeout(this.#ticker);
     this.#stopped.abort();
     this.#stopMeasuring();
     keepers.delete(this);

@@ -2,11 +2,10 @@
 // No lease depends on the stream. Without one, the next keepalive reports the loss.
 import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
-import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { now } from "./clock.js";
 import type { StartRequest } from "./connections.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
+import { clearTimeout, setInterval, setTimeout, sleepInBackground } from "./timers.js";
 
 export const [TEXT, CLOSE, PING] = [1, 8, 9]; // opcodes of RFC 6455
 /** How soon a new lock is watched. */
@@ -91,7 +90,7 @@ async function watch(cluster: Cluster, sessions: () => Set<string>, onLoss: (ses
       }
     }
   } finally {
-    clearInterval(ticker);
+    clearTimeout(ticker);
   }
 }
 
@@ -116,7 +115,7 @@ export function watchLock(cluster: Cluster, session: string, lock: Held): () => 
 async function watchAll(cluster: Cluster, locks: Map<string, Held>): Promise<void> {
   if (held.set(cluster, locks).size === 1) process.on("beforeExit", releaseAll);
   for (let pause = TICK_MS; ; ) { // short locks need no stream
-    await sleep(pause, undefined, { ref: false });
+    await sleepInBackground(pause);
     if (locks.size === 0) break;
     const began = now();
     await watch(cluster, () => new Set(locks.keys()), (session) => locks.get(session)?.lose()).catch(() => {});

@@ -1,13 +1,12 @@
 // Sends one request to one node.
 import type http from "node:http";
-import { setTimeout } from "node:timers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { unlessAborted } from "./clock.js";
 import { freeSpareFile, isOutOfFiles, MAX_COMMANDS, type Pool, type StartRequest } from "./connections.js";
 import { Refused } from "./errors.js";
 import type { Json } from "./json.js";
 import { type Answer, Multiplexer } from "./multiplexer.js";
 import { open } from "./stream.js";
+import { setTimeout, sleepInBackground } from "./timers.js";
 
 const MAX_ANSWER_LENGTH = 8 << 20;
 /** A longer body could make the node close a stream, which others share. */
@@ -55,7 +54,7 @@ export class Transport {
     const stream = await this.#streamTo(address);
     if (stream) return stream.send({ method, path, body }, pollMs, signal);
     const answer = await this.#overHTTP(address, { ...request, pool: "queue", pollMs: request.pollMs && 0 }, signal);
-    if (answer.status === 202) await sleep(Math.min(pollMs, ASK_EVERY_MS), undefined, { ref: false });
+    if (answer.status === 202) await sleepInBackground(Math.min(pollMs, ASK_EVERY_MS));
     return answer;
   }
 
@@ -63,7 +62,7 @@ export class Transport {
     const forget = (hasFailed: boolean): undefined => {
       if (!hasFailed) return void this.#streams.delete(address);
       this.#streams.set(address, Promise.resolve(undefined));
-      setTimeout(forget, NO_STREAM_MS, false).unref();
+      setTimeout(() => forget(false), NO_STREAM_MS).unref();
     };
     const stream = this.#streams.get(address) ?? open(this.#start, address).then((socket) => {
       const opened = new Multiplexer(socket);

@@ -194,7 +194,7 @@ def test_false_is_no_seconds() -> None:
 
 def test_a_silent_address_of_a_host_is_passed_over() -> None:
     def resolve(host: str, *args: object, **options: object) -> list[object]:
-        if host != "localhost" or options.get("flags"):
+        if host != "localhost" or socket.AI_NUMERICHOST in args:
             return real(host, *args, **options)
         return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", target) for target in targets]
 

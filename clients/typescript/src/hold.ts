@@ -1,0 +1,224 @@
+// Each lock has a session of its own. Closing it ends the hold, the waiting request and any late copy of it.
+import { inspect } from "node:util";
+import { inForeground, now } from "./clock.js";
+import type { Cluster } from "./cluster.js";
+import { Deadline } from "./deadline.js";
+import { isRefused, LockLost, Refused, Unavailable } from "./errors.js";
+import type { Json } from "./json.js";
+import { recall } from "./recall.js";
+import { addClaim, canonical, type Claim, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
+import { closeSession, type Session } from "./session.js";
+import { watchLock } from "./stream.js";
+import { clearTimeout, setTimeout, sleep } from "./timers.js";
+
+/** If no node works on a release for that long, it goes on in the background. */
+const RELEASE_WAIT_MS = 5000;
+/** How long after its wait the cluster refuses a request, unless a new leader has begun the wait again. */
+const WAIT_SLACK_MS = 1000;
+/** After these refusals, no copy of the request can be granted. */
+const FINAL_CODES = [
+  "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "invalid_request", "forbidden",
+];
+
+const MAX_FAILURE_BYTES = 256;
+
+/** Returns a text that the cluster accepts as a failure. */
+function failureText(error: unknown): string {
+  const text = typeof error === "string" ? error : error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
+  const bytes = new Uint8Array(MAX_FAILURE_BYTES);
+  const { written } = new TextEncoder().encodeInto(text.replace(/[\p{Cc}\s]+/gu, " ").trim(), bytes);
+  return new TextDecoder().decode(bytes.subarray(0, written)) || "failed";
+}
+
+/** A request and what it was granted. The program sees it through a Lock, which describes the members. */
+export class Hold {
+  readonly runId: string;
+  readonly tokens = new Map<string, number>();
+  readonly refs: string[] = [];
+  slot = 0;
+  readonly slots = new Map<string, number>();
+  previous?: { run_id: string; end: string };
+  previousFailure?: { run_id: string; failure: string };
+
+  readonly #cluster: Cluster;
+  /** It is renewed beyond #work if one of several names is broken, and during the release. */
+  readonly #session: Session;
+  readonly #timeoutMs?: number;
+  readonly #work = new AbortController();
+  readonly #claim: Claim;
+  readonly #path: string;
+  readonly #names: Json;
+  readonly #onEnd: (hold: Hold) => void;
+  #unwatch?: () => void;
+  #loss?: LockLost;
+  #failure?: string;
+  #keepsOnFailure = false;
+  #ended?: Promise<void>;
+
+  /** onEnd is called when the promise of `end` resolves. */
+  constructor(
+    session: Session, runId: string, names: Json, timeoutMs: number | undefined, onEnd: (hold: Hold) => void,
+  ) {
+    this.#cluster = session.cluster;
+    this.runId = runId;
+    this.#session = session;
+    this.#timeoutMs = timeoutMs;
+    this.#names = names;
+    this.#path = "key" in names ? "/v1/keys" : "/v1/locks";
+    this.#onEnd = onEnd;
+    session.onLoss = (why) => this.lose(why);
+    this.#claim = {
+      runId,
+      names: "key" in names ? [`key ${names.key}`] : names.refs.map(({ ref }: Json) => `ref ${canonical(ref)}`),
+      session: session.id,
+      cluster: session.cluster,
+      isGranted: false,
+      isContested: false,
+      ask: (id, timeoutMs) => this.#askAbout(id, timeoutMs),
+      lose: (why) => this.lose(why),
+    };
+    addClaim(this.#claim);
+  }
+
+  get signal(): AbortSignal {
+    this.#session.hasLease();
+    return this.#work.signal;
+  }
+
+  async release(): Promise<void> {
+    this.#session.hasLease();
+    await this.end();
+    if (this.#loss) throw this.#loss;
+  }
+
+  fail(error: unknown): Promise<void> {
+    if (!this.#ended) this.#failure = failureText(error);
+    return this.release();
+  }
+
+  /** Notes the end of a block, which cannot tell whether it has failed. */
+  leaveBlock(): void {
+    this.#session.hasLease();
+    if (this.#keepsOnFailure && !this.#ended) this.#failure = "its block ended without lock.release()";
+  }
+
+  get loss(): LockLost | undefined {
+    return this.#loss;
+  }
+
+  /** waitEnd is the end of the request's wait by the clock `now`. After a failure, call `end`. */
+  async acquire(fields: Json, waitEnd: number, deadline: Deadline, cancel: AbortSignal): Promise<void> {
+    const signal = AbortSignal.any([cancel, this.signal]);
+    signal.throwIfAborted();
+    const body: Json = { ...this.#names, ...fields, run_id: this.runId, session: this.#session.id, seq: 1 };
+    const pollUntil = fields.wait ? waitEnd + WAIT_SLACK_MS : undefined;
+    const send = async (body: Json, pollUntil?: number) =>
+      (await this.#cluster.call("POST", this.#path + "/acquire", body, { signal, deadline, pollUntil })).body;
+    let isOverdue = false;
+    try {
+      let answer = await send(body, pollUntil);
+      while (answer.result === "queued") {
+        await sleep(20); // a node that shuts down answers at once
+        isOverdue = now() >= waitEnd + WAIT_SLACK_MS;
+        // A try gets the refusal that the cluster is late with, or a grant that has just been made.
+        if (isOverdue) answer = await send({ ...body, wait: undefined, latest: undefined, seq: 2 });
+        else answer = await send(body, pollUntil);
+      }
+      if (body.any) narrowClaim(this.#claim, answer.locks.map(({ ref }: Json) => `ref ${ref}`));
+      if (answer.session !== this.#session.id) this.lose();
+      else await settleGrant(this.#claim);
+      this.signal.throwIfAborted();
+      if (this.#claim.isContested) cancel.throwIfAborted();
+      this.#keepsOnFailure = Boolean(fields.keep_on_failure);
+      this.#hold(answer);
+    } catch (error) {
+      const isFinal = !isOverdue && error instanceof Refused && FINAL_CODES.includes(error.code) &&
+        (error.removed || !error.problem.withdrawn);
+      // After an outage, a recall would only make the call miss its time limit.
+      const tryRecall = async () => !(error instanceof Unavailable) && recall(this.#cluster, body, this.signal);
+      if (!isFinal) await settleAbandonment(this.#claim, tryRecall);
+      throw error;
+    }
+  }
+
+  #hold(answer: Json): void {
+    for (const grant of answer.locks ?? [answer]) {
+      this.tokens.set(grant.ref ?? grant.key, grant.token);
+      this.slots.set(grant.ref ?? grant.key, grant.slot ?? 0);
+      if (grant.ref) this.refs.push(grant.ref);
+      this.previous ??= grant.previous;
+      this.previousFailure ??= grant.previous_failure;
+    }
+    [this.slot] = this.slots.values();
+    this.#unwatch = watchLock(this.#cluster, this.#session.id, this);
+  }
+
+  /** It does nothing once the release has begun, whose answer tells whether the lock was held. */
+  lose(why?: string): void {
+    this.#session.hasLease(); // a pause of this process is the better explanation
+    if (!this.#ended) this.#noteLoss(why);
+  }
+
+  #noteLoss(why = "it was broken or taken over, or its session has ended"): void {
+    this.#loss ??= new LockLost(`${[...this.tokens.keys()].join(", ") || "the place in the queue"} is lost: ${why}`);
+    this.#work.abort(this.#loss);
+  }
+
+  /** Only the release of a held lock keeps the process alive. */
+  end(): Promise<void> {
+    if (!this.#ended) {
+      const warn = (error: Error) => process.emitWarning(`lockd: run ${this.runId} has not released its lock, which will expire: ${error.message}`);
+      this.#ended = new Promise<void>((resolve) => {
+        const timer = setTimeout(resolve, RELEASE_WAIT_MS).unref();
+        // A caller whose acquire has failed or was aborted does not wait longer.
+        const onProgress = () => void (this.tokens.size > 0 && timer.refresh());
+        this.#claim.ended = this.#giveBack(onProgress).catch(warn).then(() => {
+          clearTimeout(timer);
+          removeClaim(this.#claim);
+          resolve();
+        });
+      }).then(() => this.#onEnd(this));
+      if (this.tokens.size > 0) void inForeground(this.#ended);
+      this.#unwatch?.();
+      this.#work.abort(new LockLost("the lock was released"));
+    }
+    return this.#ended;
+  }
+
+  async #askAbout(session: string, timeoutMs: number): Promise<Json | undefined> {
+    const cancel = new AbortController();
+    const timer = setTimeout(() => cancel.abort(), timeoutMs);
+    try {
+      const options = { signal: cancel.signal, isCommand: false };
+      return (await this.#cluster.call("POST", `/v1/sessions/${session}/keepalive`, undefined, options)).body;
+    } catch (error) {
+      if (!isRefused(error, "session_not_found", "forbidden")) throw error;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  async #giveBack(onProgress: () => void): Promise<void> {
+    const unlessRefused = (error: unknown) => {
+      if (!(error instanceof Refused)) throw error;
+    };
+    const gives = [...this.tokens].map(([name, token]) => ({ [this.#path === "/v1/keys" ? "key" : "ref"]: name, token }));
+    if (gives.length > 0) {
+      const names = gives.length === 1 ? gives[0] : { refs: gives };
+      const body = { ...names, run_id: this.runId, session: this.#session.id, seq: 3 };
+      const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
+      const send = (body: Json) => this.#cluster.call("POST", this.#path + "/release", body, options);
+      const failure = this.#failure ?? (this.#keepsOnFailure && this.#loss ? failureText(this.#loss) : undefined);
+      const sending = send({ ...body, failure }).catch((error) => {
+        if (failure && isRefused(error, "invalid_request")) return send(body); // the cluster is below level 3
+        throw error;
+      });
+      await inForeground(sending)
+        .catch((error) => (isRefused(error, "not_held", "session_not_found") ? this.#noteLoss() : unlessRefused(error)))
+        .finally(() => this.#session.stopRenewing());
+      onProgress();
+    }
+    this.#session.stopRenewing();
+    await closeSession(this.#cluster, this.#session.id, onProgress).catch(unlessRefused);
+  }
+}

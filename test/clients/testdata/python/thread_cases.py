@@ -1,0 +1,80 @@
+"""What can happen to the client's own thread."""
+
+from __future__ import annotations
+
+import asyncio
+import ctypes
+import gc
+import logging
+import queue
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from logging.handlers import QueueHandler
+
+import lockd
+from support import PATIENCE, TTL, counts, eventually, raises, run
+
+warnings: queue.Queue[logging.LogRecord] = queue.Queue()
+logging.getLogger("lockd").addHandler(QueueHandler(warnings))
+
+
+def own_thread() -> int:
+    (thread,) = (thread for thread in threading.enumerate() if thread.name == "lockd")
+    return thread.ident or 0
+
+
+def test_calls_end_when_the_thread_dies() -> None:
+    client = lockd.Client(ttl=TTL)
+    for number, error in enumerate([MemoryError, SystemExit, RuntimeError]):
+        held = client.lock(f"x{number}")
+        with ThreadPoolExecutor() as pool:
+            waiting, sleeping = pool.submit(client.lock, f"x{number}"), pool.submit(held.sleep)
+            eventually(lambda: counts(f"x{number}") == (1, 1))  # noqa: B023
+            while not waiting.done():  # a task that the exception hits may end alone
+                ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(own_thread()), ctypes.py_object(error))
+                time.sleep(1)
+            assert isinstance(waiting.exception(), lockd.Unavailable) and error.__name__ in str(waiting.exception())
+            assert isinstance(sleeping.exception(PATIENCE), lockd.LockLost)
+        with raises(lockd.LockLost, "own thread"):
+            held.release()
+        assert "all locks are lost" in warnings.get(timeout=PATIENCE).getMessage()
+    client.lock("again", wait=0).release()
+
+
+def test_calls_end_when_a_finalizer_blocks_the_thread() -> None:
+    def block(phase: str, info: object) -> None:
+        if threading.current_thread().name == "lockd":
+            is_blocked.set()
+            goes_on.wait()
+
+    client, is_blocked, goes_on = lockd.Client(ttl=TTL), threading.Event(), threading.Event()
+    held = client.lock("held")
+    gc.callbacks.append(block)
+    gc.set_threshold(1)
+    assert is_blocked.wait(PATIENCE)
+    with raises(lockd.Unavailable, "own thread has not run"):
+        client.lock("x", wait=1)
+    with raises(lockd.Unavailable, "own thread has not run"):
+        asyncio.run(lockd.AsyncClient().lock("x", wait=0))
+    with raises(lockd.Unavailable, "own thread has not run"):
+        lockd.Client(timeout=1).holders("x")
+    held.release()
+    gc.set_threshold(700)
+    goes_on.set()
+    client.lock("held").release()
+    client.lock("x").release()
+
+
+async def test_a_dropped_lock_warns_and_stays() -> None:
+    client = lockd.AsyncClient(ttl=TTL)
+    async with client.lock("busy"):
+        with raises(lockd.Refused):
+            await asyncio.gather(client.lock("other"), client.lock("busy", wait=1))
+    await asyncio.sleep(0)
+    gc.collect()
+    assert warnings.get(timeout=PATIENCE).getMessage().endswith("until its client is closed: other")
+    assert counts("other") == (1, 0) and warnings.empty()
+
+
+run(globals())
