@@ -156,6 +156,10 @@ func operationField(c *coder, x *gate.Op) {
 	operation(c, 27, x, func(c *coder, x *gate.RaiseLevel) { integer(c, 1, &x.Level) })
 	operation(c, 28, x, func(c *coder, x *gate.NoteTransfer) { text(c, 1, &x.To) })
 	operation(c, 29, x, promoteFields)
+	operation(c, 30, x, func(c *coder, x *gate.SetResource) {
+		resourceFields(c, &x.Resource)
+		boolean(c, 3, &x.Remove)
+	})
 	c.requireOperation(before, *x != nil)
 }
 
@@ -211,6 +215,12 @@ func attributesFields(c *coder, x *gate.Attributes) {
 	boolean(c, 3, &x.First)
 	integer(c, 4, &x.KeepOnFailure)
 	text(c, 5, &x.Through)
+	text(c, 6, &x.Select)
+}
+
+func resourceFields(c *coder, x *gate.Resource) {
+	requiredName(c, 1, &x.Name)
+	text(c, 2, &x.Labels)
 }
 
 func releaseFields(c *coder, x *gate.Release) {
@@ -302,6 +312,7 @@ func resultFields(c *coder, x *gate.Result) {
 	text(c, 25, &x.Reason)
 	boolean(c, 26, &x.Kept)
 	boolean(c, 27, &x.NeedsBreak)
+	text(c, 28, &x.Values)
 }
 
 func grantFields(c *coder, x *gate.Grant) {
@@ -315,6 +326,7 @@ func grantFields(c *coder, x *gate.Grant) {
 	message(c, 8, &x.Attributes, attributesFields)
 	integer(c, 9, &x.EndsAt)
 	pointer(c, 10, &x.Failed, endingFields)
+	text(c, 11, &x.Labels)
 }
 
 func conflictFields(c *coder, x *gate.Conflict) {

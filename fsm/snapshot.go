@@ -26,24 +26,25 @@ const snapshotMagic = "LOCKDSNP"
 
 // The kinds of records.
 const (
-	endRecord     byte = 0
-	headerRecord  byte = 1
-	sessionRecord byte = 2
-	acksRecord    byte = 3
-	replyRecord   byte = 4
-	holdRecord    byte = 5
-	requestRecord byte = 6
-	endingRecord  byte = 7
-	taskRecord    byte = 8
-	memberRecord  byte = 9
-	userRecord    byte = 10
-	breakRecord   byte = 11
-	removalRecord byte = 12
+	endRecord      byte = 0
+	headerRecord   byte = 1
+	sessionRecord  byte = 2
+	acksRecord     byte = 3
+	replyRecord    byte = 4
+	holdRecord     byte = 5
+	requestRecord  byte = 6
+	endingRecord   byte = 7
+	taskRecord     byte = 8
+	memberRecord   byte = 9
+	userRecord     byte = 10
+	breakRecord    byte = 11
+	removalRecord  byte = 12
+	resourceRecord byte = 13
 )
 
 const (
 	// maxRecordBytes limits a record. The largest ones name gate.MaxWants names of
-	// gate.MaxNameBytes, some 40 KB.
+	// gate.MaxNameBytes, with their labels some 400 KB.
 	maxRecordBytes = 1 << 20
 	// snapshotBufferBytes is how much of a snapshot is read or written at once.
 	snapshotBufferBytes = 64 << 10
@@ -93,6 +94,7 @@ func (s *snapshot) write(to io.Writer) error {
 	writeRecords(&w, memberRecord, s.members.All(), memberFields)
 	writeRecords(&w, userRecord, users.All(), userFields)
 	writeRecords(&w, sessionRecord, view.AllSessions(), sessionFields)
+	writeRecords(&w, resourceRecord, view.Resources(""), resourceFields)
 	writeRecords(&w, taskRecord, view.AllTasks(), taskFields)
 	writeRecords(&w, acksRecord, view.AllAcks(), acksFields)
 	writeRecords(&w, replyRecord, view.AllReplies(), replyFields)

@@ -144,6 +144,8 @@ func (r *snapshotReader) decode(kind byte, record []byte) (any, error) {
 		return decodeRecord(r, record, userFields)
 	case sessionRecord:
 		return decodeRecord(r, record, sessionFields)
+	case resourceRecord:
+		return decodeRecord(r, record, resourceFields)
 	case taskRecord:
 		return decodeRecord(r, record, taskFields)
 	case acksRecord:
@@ -190,6 +192,8 @@ func (l *snapshotLoader) load(record decodedRecord) {
 		l.users = append(l.users, x)
 	case *gate.Session:
 		l.table.Session(x)
+	case *gate.Resource:
+		l.table.Resource(x)
 	case *gate.Task:
 		l.table.Task(x)
 	case *gate.Acks:

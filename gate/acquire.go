@@ -32,11 +32,18 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	if result, found := t.tellRemoval(cmd, op, r); found {
 		return result
 	}
+	if op.Resume != 0 {
+		return t.resume(cmd, op, r)
+	}
+	if r.selects() && !t.effort.spend(t.sizeBelow(r)*3/4) {
+		return t.tooCostly(r)
+	}
 	c, waiting := t.claimOf(r), t.requestOf(r.Owner())
 	repeats := waiting != nil && r.mayJoin(waiting)
+	isTry := op.Wait == 0 || cmd.Session.IsZero() && op.TTL == 0
 	switch {
-	case op.Resume != 0:
-		return t.resume(cmd, op, c)
+	case len(c.Wants) < c.needs() && (isTry || !repeats):
+		return t.noMatch(op, c)
 	case op.Extend && !repeats && c.notHeld() != nil:
 		return Result{Code: NotHeld, Run: op.Run, Missing: c.notHeld()}
 	case !t.effort.spend(t.ownBelow(c)):
@@ -44,7 +51,6 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	case c.held():
 		return t.take(op, c)
 	}
-	isTry := op.Wait == 0 || cmd.Session.IsZero() && op.TTL == 0
 	left := t.effortFor(r)
 	wants := t.grantableAtOnce(c, left)
 	switch {
@@ -53,7 +59,7 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	case wants == nil && isTry:
 		return t.occupied(c)
 	case wants == nil:
-		return t.enqueue(cmd, op, c)
+		return t.enqueue(cmd, op, r, c)
 	case repeats && !isTry && t.counters.Level() >= 2:
 		return t.joinAndGrant(cmd, op, waiting, wants)
 	}
@@ -67,22 +73,26 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 // client until it enters a session. If the acquire asks for a lower limit than the
 // run's hold has, newRequest returns nil and heldLimit.
 func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, heldLimit uint32) {
-	limit, ok := s.limitFor(Owner{cmd.Caller.User, op.Run}, op)
-	if !ok {
+	r = &Request{
+		Place: atTheEnd, Caller: cmd.Caller, Run: op.Run, Session: cmd.Session, Wants: op.Wants, Wait: op.Wait,
+		Reason: op.Reason, Persistent: op.Persistent, Latest: op.Latest, MinHold: op.MinHold, Attributes: op.Attributes,
+		Extend: op.Extend,
+	}
+	names := op.Wants
+	if r.selects() && s.holdsAny(r.Owner()) {
+		names = s.resolved(r, MaxResources).Wants
+	}
+	limit, ok := s.limitFor(r.Owner(), op, names)
+	if r.Limit = limit; !ok {
 		return nil, limit
 	}
-	wants := op.Wants
-	if want := (Want{Name: wants[0].Name, Mode: keyMode(limit)}); want.Name.Kind == Key && want != wants[0] {
-		wants = []Want{want}
+	if want := (Want{Name: op.Wants[0].Name, Mode: keyMode(limit)}); want.Name.Kind == Key && want != op.Wants[0] {
+		r.Wants = []Want{want}
 	}
-	session := cmd.Session
 	if op.Any > 0 && op.TTL > 0 {
-		session = s.formerSession(Owner{cmd.Caller.User, op.Run}, wants) // until enterSession decides
+		r.Session = s.formerSession(r.Owner(), names) // until enterSession decides
 	}
-	return &Request{
-		Place: atTheEnd, Caller: cmd.Caller, Run: op.Run, Session: session, Wants: wants, Limit: limit, Wait: op.Wait, Reason: op.Reason,
-		Persistent: op.Persistent, Latest: op.Latest, MinHold: op.MinHold, Attributes: op.Attributes, Extend: op.Extend,
-	}, 0
+	return r, 0
 }
 
 // take grants an acquire that need not wait.
@@ -224,6 +234,9 @@ func grantOf(h *Hold) Grant {
 // grantWithPast is grantOf with what the run must know of the last holder.
 func (s *state) grantWithPast(h *Hold) Grant {
 	g, last := grantOf(h), s.previous(h.Name)
+	if x := s.resource(h.Name); x != nil {
+		g.Labels = x.Labels
+	}
 	switch {
 	case last == nil:
 	case last.End.bad():
@@ -244,10 +257,11 @@ func (t *Table) nextToken() uint64 {
 
 // resume answers a copy of an acquire that is known to have been queued. It
 // reports what became of the request and takes nothing.
-func (t *Table) resume(cmd *Command, op *Acquire, c claim) Result {
-	if r := t.request(op.Resume); r != nil && r.Owner() == c.Owner() {
+func (t *Table) resume(cmd *Command, op *Acquire, asked *Request) Result {
+	if r := t.request(op.Resume); r != nil && r.Owner() == asked.Owner() {
 		return t.rejoin(cmd, op, r)
 	}
+	c := t.claimOf(asked)
 	if c.held() && grantedBy(c.own, op.Resume) {
 		return t.acquired(c)
 	}
@@ -278,7 +292,7 @@ func (s *state) occupied(c claim) Result {
 		if c.has(i) || !s.policy.Sees(c.Caller.User, Want{Name: w.Name}) {
 			continue
 		}
-		if left == 0 {
+		if left == 0 || len(r.Conflicts) == MaxWants {
 			break
 		}
 		if !looksBelow {
@@ -327,7 +341,7 @@ func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 	}
 	c := s.claimOf(r)
 	left := s.newEffort()
-	if !left.spend(s.ownBelow(c)) || c.held() || s.grantableAtOnce(c, &left) != nil {
+	if !left.spend(s.ownBelow(c)) || len(c.Wants) < c.needs() || c.held() || s.grantableAtOnce(c, &left) != nil {
 		return Result{}, false
 	}
 	return s.occupied(c), true

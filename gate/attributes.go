@@ -23,6 +23,8 @@ type Attributes struct {
 	KeepOnFailure time.Duration
 	// Through is the reference whose freeze the request passes (rule 25).
 	Through string
+	// Select makes the pool the matching resources below the acquire's one name (rule 26). It needs Any.
+	Select Selector
 }
 
 // attributes leaves the hash of a record as it is at the lowest level that has its attributes.
@@ -34,6 +36,9 @@ func (h hasher) attributes(a Attributes) hasher {
 	if a.First || a.KeepOnFailure != 0 || a.Through != "" {
 		h = h.flag(a.First).word(uint64(a.KeepOnFailure)).text(a.Through)
 	}
+	if a.Select != "" {
+		h = h.text(string(a.Select))
+	}
 	return h
 }
 
@@ -43,7 +48,10 @@ func (op *Acquire) validateAttributes(session SessionID) error {
 	switch {
 	case op.Wants[0].Name.Kind == Key && (op.Any != 0 || op.HoldFor != 0 || op.Through != "" || op.Extend):
 		return errors.New("attributes of references for a key")
-	case int(op.Any) > len(op.Wants):
+	case op.Select != "" && (len(op.Wants) > 1 || op.Wants[0].Scope == Tree || op.Any == 0 || op.Any > MaxWants ||
+		op.Extend || op.Select.validate() != nil):
+		return errors.New("a selector that is not canonical, lacks any, or has several names, a tree or extend")
+	case op.Select == "" && int(op.Any) > len(op.Wants):
 		return fmt.Errorf("any %d of %d names", op.Any, len(op.Wants))
 	case (op.HoldFor != 0 || op.Extend) && (op.MinHold != 0 || inSession):
 		return errors.New("an end for a hold with a window or a session")

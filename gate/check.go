@@ -208,6 +208,7 @@ func (c *checker) indexes() {
 		{"requests for references", sameItems(now.requests[Reference].all, anew.requests[Reference].all)},
 		{"requests with a limit", sameItems(now.limited.all, anew.limited.all)},
 		{"requests for pools", sameItems(now.pools.all, anew.pools.all)},
+		{"requests with a selector", sameItems(now.selections.all, anew.selections.all)},
 		{"rechecks counted", now.fullRechecks == anew.fullRechecks},
 		{"slots", sameItems(now.slots.All, anew.slots.All)},
 		{"latest requests", sameItems(now.latestRequests.All, anew.latestRequests.All)},

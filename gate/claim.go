@@ -19,7 +19,11 @@ type claim struct {
 
 // claimOf returns the claim of a request. If the run holds enough names of a pool, it claims only those.
 func (s *state) claimOf(r *Request) claim {
+	r = s.resolved(r, MaxResources)
 	c := claim{Request: r, joinedWants: r.Wants, own: make([]*Hold, len(r.Wants)), leftOver: s.isLeftOver(r.Session)}
+	if len(r.Wants) > MaxWants && !s.holdsAny(r.Owner()) {
+		return c
+	}
 	for i, w := range r.Wants {
 		own := s.holdOf(r.Owner(), w.Name)
 		if c.own[i] = own; own == nil {
@@ -47,7 +51,7 @@ func (c claim) has(i int) bool { return c.own[i] != nil && c.own[i].strength() =
 
 // held reports whether the run holds all of the claim already.
 func (c claim) held() bool {
-	if c.leftOver {
+	if c.leftOver || len(c.Wants) < c.needs() {
 		return false
 	}
 	for i := range c.joinedWants {
@@ -70,14 +74,15 @@ func (s *state) blockedByRequest(c claim, w Want) bool {
 		return false
 	}
 	isAhead := func(r *Request) bool { return r != nil && r.Place.before(c.Place) }
-	return isAhead(s.firstRequest(c.Owner(), w.exclusiveIfKey())) || isAhead(s.firstRival(c.Owner(), c.Limit, w.Name))
+	return isAhead(s.firstRequest(c.Owner(), w.exclusiveIfKey())) || isAhead(s.firstRival(c.Owner(), c.Limit, w.Name)) ||
+		!s.selections.isEmpty() && s.blockedBySelector(c, w)
 }
 
 // available returns the wants that the claim would get now in its place (rules 5, 7 and 21), or nil.
 // inLine says that only requests are in its way, so that it might get them in another place.
 func (s *state) available(c claim) (wants []Want, inLine bool) {
 	switch {
-	case c.leftOver:
+	case c.leftOver, len(c.Wants) < c.needs():
 		return nil, false
 	case c.hasChoice():
 		return s.choose(c), s.requestsByNumber.Len() > 0
@@ -109,7 +114,7 @@ func (s *state) grantable(r *Request) []Want {
 // those that would stand behind it there.
 func (s *state) grantableAtOnce(c claim, left *effort) []Want {
 	own := s.requestOf(c.Owner())
-	isAwaited := func(w Want) bool { return own.names(w.Name) }
+	isAwaited := func(w Want) bool { return s.awaits(own, w.Name) }
 	if own != nil && own.Limit != c.Limit && slices.ContainsFunc(c.Wants, isAwaited) {
 		return nil // the request would be granted as a hold with another limit
 	}
@@ -184,8 +189,9 @@ func (s *state) hasBlockingHold(r *Request, w Want) bool {
 }
 
 // ownBelow counts the run's own holds below each tree that it claims. A search for what is
-// in the way of the claim must pass them all.
+// in the way of the claim must pass them all. It adds the price of resolving a selector.
 func (s *state) ownBelow(c claim) (count int) {
+	count = c.looked / 32
 	for i, w := range c.joinedWants {
 		if w.Scope == Tree && !c.has(i) {
 			const afterSlash = string('/' + 1)
@@ -197,11 +203,11 @@ func (s *state) ownBelow(c claim) (count int) {
 
 // stepsOf returns the steps that it takes to look at a waiting request, or to end it.
 func (s *state) stepsOf(r *Request) int {
-	steps := len(r.Wants)
+	steps := len(r.Wants) + s.sizeBelow(r)/looksPerStep
 	for i, j := range r.Joins {
 		steps += min(i, 1) + s.repliesOf(j.Session)/repliesPerStep
 	}
-	if !s.holdsAny(r.Owner()) {
+	if r.selects() || !s.holdsAny(r.Owner()) {
 		return steps
 	}
 	return steps + s.ownBelow(s.claimOf(r))*MaxSteps/MaxSearch
@@ -254,10 +260,12 @@ func (e *earliest) among(x *requestIndex, w Want) {
 	}
 }
 
-// at looks at the requests in an index that wait at a text, whatever they want there.
+// at looks at the requests in an index that wait at a text, whatever they want there. One with a selector wants
+// nothing there.
 func (e *earliest) at(x *requestIndex, text string) {
+	consider := func(x queueEntry) bool { return x.selects() || e.consider(x) }
 	for m := range x.trees {
-		scanText(&x.trees[m][Node], text, e.consider)
-		scanText(&x.trees[m][Tree], text, e.consider)
+		scanText(&x.trees[m][Node], text, consider)
+		scanText(&x.trees[m][Tree], text, consider)
 	}
 }

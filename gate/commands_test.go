@@ -24,6 +24,8 @@ type generator struct {
 	// seqs are the highest seq used by session number.
 	seqs  map[uint64]uint64
 	nonce uint64
+	// hasLab says that the history has resources, and that many acquires select them.
+	hasLab bool
 }
 
 var (
@@ -44,7 +46,7 @@ func universeNames() []gate.Name {
 }
 
 func newGenerator(s source, m *model) *generator {
-	return &generator{source: s, model: m, queuedAs: map[gate.Op]uint64{}, seqs: map[uint64]uint64{}}
+	return &generator{source: s, model: m, queuedAs: map[gate.Op]uint64{}, seqs: map[uint64]uint64{}, hasLab: s.n(2) == 1}
 }
 
 func (g *generator) chance(percent int) bool { return g.n(100) < percent }
@@ -82,6 +84,12 @@ func (g *generator) next() *gate.Command {
 
 func (g *generator) make() *gate.Command {
 	switch c := g.n(100); {
+	case g.hasLab && (g.chance(8) || len(g.model.resources) == 0):
+		op := &gate.SetResource{Resource: gate.Resource{Name: g.ref()}, Remove: g.chance(20)}
+		if !op.Remove {
+			op.Labels = labelsOf(g.pairs("=")...)
+		}
+		return &gate.Command{Op: op}
 	case c < 42:
 		return g.acquire()
 	case c < 56:
@@ -185,6 +193,9 @@ func (g *generator) acquire() *gate.Command {
 		a.MinHold = time.Duration(1+g.n(200)) * time.Millisecond
 	}
 	g.stopping(a)
+	if g.hasLab && a.Wants[0].Name.Kind == gate.Reference && !a.Extend && g.chance(50) {
+		g.selecting(a)
+	}
 	if g.chance(20) {
 		// As a waiting request, to join or supersede it.
 		if r, waits := g.model.waiting([]string{a.Run, g.run()}[g.n(2)]); waits {
@@ -234,6 +245,24 @@ func (g *generator) stopping(a *gate.Acquire) {
 		if slices.ContainsFunc(a.Wants, func(w gate.Want) bool { return !a.MayPassTo(w.Name) }) {
 			a.Through = ""
 		}
+	}
+}
+
+// pairs returns up to two labels or conditions.
+func (g *generator) pairs(signs ...string) (pairs []string) {
+	for _, key := range []string{"os", "os2"} {
+		if g.chance(45) {
+			pairs = append(pairs, key+signs[g.n(len(signs))]+[]string{"x", "xy"}[g.n(2)])
+		}
+	}
+	return pairs
+}
+
+func (g *generator) selecting(a *gate.Acquire) {
+	base := gate.Name{Kind: gate.Reference, Text: []string{"a", "a", "a", "a/b"}[g.n(4)]}
+	a.Wants, a.Any = []gate.Want{{Name: base, Mode: a.Wants[0].Mode}}, uint32(1+g.n(3)/2)
+	if a.Select = selectorOf(g.pairs("=", "!=")...); !a.MayPassTo(base) {
+		a.Through = ""
 	}
 }
 

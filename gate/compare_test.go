@@ -73,7 +73,7 @@ func (p *pair) weight() int {
 		}
 	}
 	for r := range view.AllRequests() {
-		count += len(r.Wants)
+		count += max(len(r.Wants), int(r.Any))
 	}
 	for x := range view.AllSessions() {
 		if !x.Private {
@@ -348,6 +348,9 @@ func (p *pair) reload() error {
 	l := gate.NewLoader(v.Counters())
 	for s := range v.AllSessions() {
 		l.Session(s)
+	}
+	for x := range v.Resources("") {
+		l.Resource(x)
 	}
 	for a := range v.AllAcks() {
 		l.Acks(a)

@@ -23,6 +23,8 @@ func (v *View) Grows(cmd *Command) bool {
 		valid, _ := v.Valid(op.Name, op.Token)
 		waiting := s.request(op.Request)
 		return cmd.Seq > 0 && !valid && (waiting == nil || !waiting.names(op.Name))
+	case *SetResource:
+		return cmd.Seq > 0 || !op.Remove
 	case *Downgrade, *Promote:
 		return cmd.Seq > 0
 	}

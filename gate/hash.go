@@ -210,6 +210,8 @@ func digest(op Op) uint64 {
 		}
 	case *Promote:
 		h = h.word(7).name(op.Name).word(op.Request).text(op.Reason).client(anywhere(op.Client))
+	case *SetResource:
+		h = h.word(hashResource(&op.Resource)).flag(op.Remove)
 	case *ReleaseRun:
 		h = h.word(5).text(op.Run)
 	case *CloseSession:

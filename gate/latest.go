@@ -12,7 +12,7 @@ var byUserAndNames = &cowtree.Order[*Request, *Request]{
 	Rank: func(r *Request) uint64 { return hashName(r.Wants[0].Name) },
 	Compare: func(a, b *Request) int {
 		names := slices.CompareFunc(a.Wants, b.Wants, func(a, b Want) int { return compareNames(a.Name, b.Name) })
-		return cmp.Or(cmp.Compare(a.Caller.User, b.Caller.User), names)
+		return cmp.Or(cmp.Compare(a.Caller.User, b.Caller.User), names, cmp.Compare(a.Select, b.Select))
 	},
 }
 

@@ -29,6 +29,8 @@ func (c *Command) Needs() (level uint32, feature string) {
 		return notesLevel, "the record of a transfer"
 	case *Promote:
 		return 3, "promote"
+	case *SetResource:
+		return 3, "resources"
 	case *Acquire:
 		return op.needs()
 	case *Release:
@@ -48,6 +50,8 @@ func (c *Command) Needs() (level uint32, feature string) {
 
 func (op *Acquire) needs() (level uint32, feature string) {
 	switch {
+	case op.Select != "":
+		return 3, "where"
 	case op.First:
 		return 3, "first"
 	case op.Through != "":

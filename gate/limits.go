@@ -19,6 +19,13 @@ const (
 	MaxClientBytes = 256
 	// MaxWants bounds the references that one acquire or release may name.
 	MaxWants = 64
+	// MaxResources bounds the resources of the cluster, and so the pool of a selector.
+	MaxResources = 10_000
+	// MaxLabels bounds the labels of a resource and the conditions of a selector, MaxKeyBytes the name of a
+	// label, and MaxValueBytes its value.
+	MaxLabels, MaxKeyBytes, MaxValueBytes = 16, 63, 256
+	// MaxValues bounds the values that the refusal of a selector lists.
+	MaxValues = 32
 	// MaxLimit bounds the holders that a limit allows.
 	MaxLimit = 10_000
 	// All tokens are below MaxToken, so that every JSON reader can represent them

@@ -135,6 +135,9 @@ func rebuild(v *View) *Table {
 	for x := range v.AllSessions() {
 		l.Session(x)
 	}
+	for x := range v.Resources("") {
+		l.Resource(x)
+	}
 	for x := range v.AllTasks() {
 		l.Task(x)
 	}

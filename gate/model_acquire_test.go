@@ -21,6 +21,9 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 	}
 	own, waits := m.waiting(a.Run)
 	repeats := waits && a.Wait > 0 && isCopy(request, own)
+	if len(m.pooled(request).Wants) < needs(request) && !repeats {
+		return m.noMatch(request)
+	}
 	if missing := m.unheld(m.asked(request)); a.Extend && missing != nil && !(waits && isCopy(request, own)) {
 		return gate.Result{Code: gate.NotHeld, Run: a.Run, Missing: missing}
 	}
@@ -82,8 +85,9 @@ func (m *model) enqueue(request gate.Request) gate.Result {
 
 // requestOf is the request that an acquire makes.
 func (m *model) requestOf(session gate.SessionID, a *gate.Acquire, limit uint32) gate.Request {
+	pool := m.pooled(gate.Request{Run: a.Run, Wants: a.Wants, Attributes: a.Attributes}).Wants
 	for _, h := range slices.Backward(m.holds) { // a repeat with a ttl is of the session that the first copy opened
-		inPool := a.Any > 0 && slices.ContainsFunc(a.Wants, func(w gate.Want) bool { return w.Name == h.Name })
+		inPool := a.Any > 0 && slices.ContainsFunc(pool, func(w gate.Want) bool { return w.Name == h.Name })
 		if s := m.session(h.Session); a.TTL > 0 && inPool && h.Run == a.Run && s != nil && s.Private {
 			session = s.ID
 		}
@@ -113,7 +117,7 @@ func (m *model) grantAtOnce(r gate.Request, a *gate.Acquire) gate.Result {
 func (m *model) supersede(newest gate.Request) {
 	for _, r := range slices.Clone(m.requests) {
 		sameNames := slices.EqualFunc(r.Wants, newest.Wants, func(a, b gate.Want) bool { return a.Name == b.Name })
-		if newest.Latest && r.Latest && r.Number < newest.Number && sameNames {
+		if newest.Latest && r.Latest && r.Number < newest.Number && sameNames && r.Select == newest.Select {
 			m.leave(r)
 			m.answer(r, gate.Result{Code: gate.Superseded, Run: r.Run, SupersededBy: newest.Run}, nil)
 		}
@@ -185,7 +189,7 @@ func (m *model) grantWaiting(r gate.Request, wants []gate.Want) gate.Result {
 	others := r
 	others.Wants = slices.DeleteFunc(slices.Clone(r.Wants), func(w gate.Want) bool { return slices.Contains(wants, w) })
 	m.leave(others)
-	result := m.grant(only(r, wants))
+	result := m.grant(only(m.pooled(r), wants))
 	result.Waited = m.since(r.At)
 	m.answer(r, result, nil)
 	return result
@@ -214,6 +218,9 @@ func grantOf(h gate.Hold) gate.Grant {
 // granted tells of a hold what its run is told.
 func (m *model) granted(h gate.Hold) gate.Grant {
 	g := grantOf(h)
+	if h.Name.Kind == gate.Reference {
+		g.Labels = m.resources[h.Name.Text]
+	}
 	if e, known := m.lastEnding(h.Name); known && bad(e.End) {
 		g.Previous = &e
 	} else if e.Failure != "" {
@@ -342,7 +349,7 @@ func (m *model) resume(session gate.SessionID, seq uint64, a *gate.Acquire, r ga
 		}
 		result.At = max(result.At, h.At)
 	}
-	if granted == 0 || highest > granted {
+	if granted == 0 || highest > granted || len(r.Wants) < needs(r) {
 		result = m.occupied(r, m.requests)
 		result.Withdrawn = true
 	}

@@ -191,7 +191,9 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 // withdraw ends a request whose names were released.
 func (m *model) withdraw(r gate.Request) {
 	over := m.over(r, m.leave(r))
-	over.Withdrawn = true
+	if over.Withdrawn = true; selects(r) {
+		over.Conflicts = nil
+	}
 	m.answer(r, over, nil)
 }
 

@@ -17,8 +17,8 @@ func (m *model) turnOf(run string) uint64 {
 	turn := uint64(math.MaxUint64)
 	for _, r := range m.requests {
 		for _, h := range m.holds {
-			if h.Run == run && r.Run != run && slices.ContainsFunc(r.Wants, func(w gate.Want) bool {
-				return conflict(m.full(r.Run, w, r.Limit), strength(h)) || w.Name == h.Name && m.competes(r, w.Name)
+			if h.Run == run && r.Run != run && slices.ContainsFunc(m.matching(r), func(w gate.Want) bool {
+				return conflict(m.standing(r, w), strength(h)) || w.Name == h.Name && m.competes(r, w.Name)
 			}) {
 				turn = min(turn, r.Place.Turn)
 			}

@@ -35,6 +35,7 @@ func (m *model) had(r gate.Request) (wants []gate.Want) {
 
 // asked is what a request comes to: a run that holds enough of a pool asks for those names.
 func (m *model) asked(r gate.Request) gate.Request {
+	r = m.pooled(r)
 	if had := m.had(r); len(had) >= needs(r) {
 		return only(r, had[:needs(r)])
 	}
@@ -43,11 +44,13 @@ func (m *model) asked(r gate.Request) gate.Request {
 
 // obtainable is rules 5, 7 and 21: the request for the names that r gets now, behind those ahead.
 func (m *model) obtainable(r gate.Request, ahead []gate.Request) (granted gate.Request, ok bool) {
-	r = m.asked(r)
+	if r = m.asked(r); len(r.Wants) < needs(r) {
+		return r, false
+	}
 	lacking := m.lacking(r.Run, r.Wants, r.Limit)
 	own, waits := m.waiting(r.Run)
 	if waits && own.Limit != r.Limit && len(lacking) > 0 && slices.ContainsFunc(r.Wants, func(w gate.Want) bool {
-		return slices.ContainsFunc(own.Wants, func(x gate.Want) bool { return x.Name == w.Name })
+		return slices.ContainsFunc(m.matching(own), func(x gate.Want) bool { return x.Name == w.Name })
 	}) {
 		return r, false
 	}
@@ -102,7 +105,7 @@ func (m *model) isFull(r gate.Request, w gate.Want, holds []gate.Hold) bool {
 // couldGo says whether a request would be granted if the queue were empty, and only some holds stayed.
 func (m *model) couldGo(r gate.Request, stays func(gate.Hold) bool) bool {
 	holds := slices.DeleteFunc(slices.Clone(m.holds), func(h gate.Hold) bool { return !stays(h) })
-	open := slices.DeleteFunc(slices.Clone(r.Wants), func(w gate.Want) bool { return !m.isOpen(r, w, holds) })
+	open := slices.DeleteFunc(slices.Clone(m.pooled(r).Wants), func(w gate.Want) bool { return !m.isOpen(r, w, holds) })
 	return len(open) >= needs(r)
 }
 

@@ -95,12 +95,12 @@ func (m *model) ahead(r gate.Request) []gate.Request {
 // excludes says whether a waiting request and the wants of another run
 // conflict. Two requests for one name do if either has a limit: they are served in order.
 func (m *model) excludes(r gate.Request, run string, wants []gate.Want, limit uint32) bool {
-	for _, theirs := range r.Wants {
+	for _, theirs := range m.matching(r) {
 		for _, ours := range wants {
 			if max(limit, r.Limit) > 0 && ours.Name == theirs.Name {
 				return true
 			}
-			if conflict(m.full(r.Run, theirs, r.Limit), m.full(run, ours, limit)) {
+			if conflict(m.standing(r, theirs), m.full(run, ours, limit)) {
 				return true
 			}
 		}
@@ -118,7 +118,7 @@ func (m *model) freeSlot(name gate.Name) (slot uint32) {
 // limitFor is the limit that an acquire asks for, or that of the run's hold. fits is false if it asks for less.
 func (m *model) limitFor(a *gate.Acquire) (limit uint32, fits bool) {
 	if a.Wants[0].Name.Kind != gate.Key {
-		for _, w := range a.Wants {
+		for _, w := range m.pooled(gate.Request{Run: a.Run, Wants: a.Wants, Attributes: a.Attributes}).Wants {
 			h, holds := m.held(a.Run, w.Name)
 			if holds && a.Limit > 0 && h.Mode == gate.Shared && (h.Limit == 0 || a.Limit < h.Limit) {
 				return h.Limit, false
@@ -155,7 +155,7 @@ func (m *model) queue(name gate.Name) []gate.Request {
 
 // conflicts says, name by name, who is in the way of an acquire.
 func (m *model) conflicts(r gate.Request, ahead []gate.Request) []gate.Conflict {
-	run, wants, limit := r.Run, r.Wants, r.Limit
+	run, wants, limit := r.Run, m.pooled(r).Wants, r.Limit
 	var found []gate.Conflict
 	for _, w := range m.lacking(run, wants, limit) {
 		one := []gate.Want{w}

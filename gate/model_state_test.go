@@ -60,7 +60,8 @@ func shownMode(w gate.Want, limit uint32) gate.Mode {
 // blockedBy lists the runs in the way of a request, sorted: holders, and those ahead.
 func (m *model) blockedBy(r gate.Request) []string {
 	var runs []string
-	for _, earlier := range m.requestsInTheWay(r.Run, m.lacking(r.Run, r.Wants, r.Limit), r.Limit, m.ahead(r)) {
+	lacking := m.lacking(r.Run, m.pooled(r).Wants, r.Limit)
+	for _, earlier := range m.requestsInTheWay(r.Run, lacking, r.Limit, m.ahead(r)) {
 		runs = append(runs, earlier.Run)
 	}
 	for _, c := range m.conflicts(r, nil) {
@@ -168,6 +169,9 @@ func (m *model) timers() []gate.Timer {
 func (m *model) state() string {
 	w := &lines{}
 	w.counters(m.counters)
+	for text, labels := range m.resources {
+		w.add("resource %s %q", text, labels)
+	}
 	for _, s := range m.sessions {
 		w.session(s)
 	}
@@ -199,6 +203,9 @@ func (m *model) state() string {
 func stateOf(v *gate.View) string {
 	w := &lines{}
 	w.counters(v.Counters())
+	for x := range v.Resources("") {
+		w.add("resource %s %q", x.Name, x.Labels)
+	}
 	for s := range v.AllSessions() {
 		w.session(*s)
 	}
@@ -317,10 +324,10 @@ func resultLine(r gate.Result) string {
 		r.Code, r.Run, r.Session, r.Reentrant, r.Withdrawn, r.At, r.Limit, r.Request, r.Position, r.Waiting)
 	parts.add("wait=%v waited=%v ttl=%v delay=%v count=%d cycle=%v missing=%v repeated=%t by=%s",
 		r.Wait, r.Waited, r.TTL, r.LockDelay, r.Count, r.Cycle, r.Missing, r.Repeated, r.SupersededBy)
-	parts.add("removed=%t reason=%q kept=%t", r.Removed, r.Reason, r.Kept)
+	parts.add("removed=%t reason=%q kept=%t values=%q", r.Removed, r.Reason, r.Kept, r.Values)
 	for _, g := range r.Grants {
 		parts.add("granted %v %q %v %v token=%d slot=%d", g.Name.Kind, g.Name.Text, g.Mode, g.Scope, g.Token, g.Slot)
-		parts.add("limit=%d %+v until=%d", g.Limit, g.Attributes, g.EndsAt)
+		parts.add("limit=%d %+v until=%d labels=%q", g.Limit, g.Attributes, g.EndsAt, g.Labels)
 		if g.Previous != nil {
 			parts.add("previous run=%s %v", g.Previous.Run, g.Previous.End)
 		}

@@ -22,6 +22,8 @@ type model struct {
 	removed  []gate.Request              // whose callers are still to be told
 	replies  map[uint64]*replies         // by session
 	endings  map[gate.Name][]gate.Ending // in log order
+	// resources are the labels of each reference.
+	resources map[string]gate.Labels
 
 	// Of the command being applied:
 	now gate.Wall
@@ -48,7 +50,9 @@ type kept struct {
 }
 
 func newModel() *model {
-	return &model{replies: map[uint64]*replies{}, endings: map[gate.Name][]gate.Ending{}}
+	return &model{
+		replies: map[uint64]*replies{}, endings: map[gate.Name][]gate.Ending{}, resources: map[string]gate.Labels{},
+	}
 }
 
 // Apply does what gate.Table's Apply promises.
@@ -196,6 +200,8 @@ func (m *model) perform(cmd *gate.Command) gate.Result {
 		return m.breakHold(op)
 	case *gate.Promote:
 		return m.promote(op)
+	case *gate.SetResource:
+		return m.setResource(op)
 	case *gate.OpenSession:
 		s := m.open(gate.Session{TTL: op.TTL, LockDelay: op.LockDelay, Client: &op.Client}, op.Nonce)
 		return gate.Result{Code: gate.SessionOpened, Session: s.ID, At: s.At, TTL: s.TTL, LockDelay: s.LockDelay}

@@ -15,6 +15,8 @@ type Note struct {
 	Request *Request
 	// Reason is why the request was removed.
 	Reason string
+	// Resource is as it was set, or as it was before its removal.
+	Resource *Resource
 }
 
 const notesLevel = 2

@@ -114,8 +114,12 @@ func (s *state) firstWaitingFor(h *Hold) *Request {
 	if h.Name.Kind == Reference {
 		first.among(&s.pools, h.strength()) // they may be parked
 		first.at(&s.limited, h.Name.Text)
-		if s.lowestLimit(h.Name) > 0 {
+		hasLimit := s.lowestLimit(h.Name) > 0
+		if hasLimit {
 			first.at(&s.requests[Reference], h.Name.Text)
+		}
+		for l := range s.linesAgainst(h.strength(), hasLimit, parkedScope) {
+			l.scan(first.consider)
 		}
 	}
 	return first.request

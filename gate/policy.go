@@ -95,7 +95,7 @@ func (t *Table) recheck(from uint64) {
 		t.dequeue(r)
 		// A repeat gets past Accepts only with a valid token, so it is told Forbidden.
 		reply := Result{Code: Forbidden, Run: r.Run, Withdrawn: true}
-		reply.Missing, reply.NeedsBreak = t.forbidden(r.Caller.User, r.Wants, r.First)
+		reply.Missing, reply.NeedsBreak = t.forbidden(r.Caller.User, r.guarded(r.Wants), r.First)
 		answer := reply
 		if !t.policy.Accepts(r.Caller) {
 			answer = Result{Code: Unauthenticated}
@@ -127,7 +127,7 @@ func (t *Table) renewCaller(old *Request, cmd *Command) *Request {
 }
 
 func (s *state) mayWait(r *Request) bool {
-	missing, _ := s.forbidden(r.Caller.User, r.Wants, r.First)
+	missing, _ := s.forbidden(r.Caller.User, r.guarded(r.Wants), r.First)
 	return s.policy.Accepts(r.Caller) && missing == nil
 }
 
@@ -183,7 +183,7 @@ func (s *state) checkAcquire(cmd *Command, op *Acquire) (refusal Result, ok bool
 	if s.counters.IsFrozen() {
 		return Result{Code: Frozen, Run: op.Run}, false
 	}
-	missing, needsBreak := s.forbidden(cmd.Caller.User, op.Wants, op.First)
+	missing, needsBreak := s.forbidden(cmd.Caller.User, op.guarded(op.Wants), op.First)
 	if missing == nil && op.Through != "" && !s.mayGoThrough(cmd.Caller.User, op.Through) {
 		missing, needsBreak = []Name{{Reference, op.Through}}, true
 	}

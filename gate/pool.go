@@ -16,11 +16,11 @@ func (r *Request) hasChoice() bool { return r.needs() < len(r.Wants) }
 
 // narrowed returns the request for some of its wants.
 func (r *Request) narrowed(wants []Want) *Request {
-	if len(wants) == len(r.Wants) {
+	if len(wants) == len(r.Wants) && !r.selects() {
 		return r
 	}
 	part := *r
-	part.Wants = wants
+	part.Wants, part.looked = wants, 1
 	return &part
 }
 
@@ -78,7 +78,7 @@ func (s *state) choose(c claim) []Want {
 	var free []option
 	size := uint64(len(c.Wants))
 	for i, w := range c.joinedWants {
-		if c.has(i) || s.blockedByHold(c, i) || s.blockedByRequest(c, w) {
+		if c.has(i) || s.blockedByHold(c, i) {
 			continue
 		}
 		// A busy table forgets histories. The turn then keeps the first name from getting all the use.
@@ -93,7 +93,9 @@ func (s *state) choose(c claim) []Want {
 	})
 	indexes := c.heldIndexes()
 	for _, x := range free {
-		indexes = append(indexes, x.index)
+		if len(indexes) < c.needs() && !s.blockedByRequest(c, c.joinedWants[x.index]) {
+			indexes = append(indexes, x.index)
+		}
 	}
 	return c.firstWants(indexes)
 }

@@ -7,8 +7,7 @@ import (
 
 // enqueue puts an acquire that cannot be granted into the queue, or joins the
 // request that it is a copy of.
-func (t *Table) enqueue(cmd *Command, op *Acquire, c claim) Result {
-	r := c.Request
+func (t *Table) enqueue(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	if cmd.Seq != 0 && t.repliesOf(cmd.Session.Number) >= MaxReplies {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
@@ -135,9 +134,9 @@ func (t *Table) grantRequest(r *Request, wants []Want) Result {
 	for _, w := range r.Wants {
 		switch {
 		case !slices.Contains(wants, w):
-			t.free(t.joined(r.Owner(), w))
+			t.freeWant(r, w)
 			t.wantEvent(EventLeft, r, w)
-		case t.firstRival(r.Owner(), r.Limit, w.Name) != nil:
+		case t.firstRival(r.Owner(), r.Limit, w.Name) != nil, w.Mode == Shared && !t.selections.isEmpty():
 			t.free(Want{Name: w.Name}) // there may be room for the next
 		}
 		if w := t.joined(r.Owner(), w); w.Scope == Tree && r.Persistent && t.counters.Level() >= 3 {
@@ -164,7 +163,11 @@ func (t *Table) leave(r *Request, code Code, withdrawn bool) {
 		t.settle(r, Result{Code: code, Run: r.Run, Session: r.Session, Waited: t.since(r.At)}, Result{})
 		return
 	}
-	result := t.occupied(t.claimOf(r))
+	asked := r
+	if r.selects() && (withdrawn || code == SessionNotFound) {
+		asked = r.narrowed(nil) // hundreds may give up in one entry, and none cares who was in the way
+	}
+	result := t.occupied(t.claimOf(asked))
 	result.Session, result.Waited = r.Session, t.since(r.At)
 	result.Withdrawn = withdrawn || code == SessionNotFound
 	answer := result

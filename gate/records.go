@@ -87,6 +87,9 @@ type Request struct {
 	PromotedBy *Breaker
 	// RemovedBy is nil while the request is in the queue: see removal.go.
 	RemovedBy *Breaker
+	// looked is zero in a table. In a request that is resolved (selection.go), it is above the number of resources
+	// that this took.
+	looked int
 }
 
 // Join is one command that waits for a request.

@@ -55,11 +55,16 @@ const (
 	// Frozen: the table was restored and not thawed yet; nothing changed.
 	Frozen Code = 23
 	// Done: an admin's command was applied. A Thaw has ended Count sessions, and grants begin within Wait.
+	// A SetResource has changed Count resources.
 	Done Code = 24
 	// Superseded: a newer request of the run SupersededBy has ended this one (rule 19).
 	Superseded Code = 25
 	// Promoted: the request of Run now waits at Position.
 	Promoted Code = 26
+	// NoMatch: only Count resources below the name in Missing match the selector; nothing changed.
+	NoMatch Code = 27
+	// TooManyResources: the table has MaxResources; nothing changed.
+	TooManyResources Code = 28
 )
 
 // Result is the answer to one command. Which fields are set depends on Code.
@@ -109,6 +114,8 @@ type Result struct {
 	Kept bool
 	// NeedsBreak says that the rule which a Forbidden acquire lacks is break.
 	NeedsBreak bool
+	// Values are pairs that the resources of a NoMatch have. A key may be there several times.
+	Values Labels
 }
 
 // Grant is one name that a command granted, released or broke.
@@ -127,6 +134,8 @@ type Grant struct {
 	EndsAt Wall
 	// Failed is how the last holder ended, if its work failed; else nil.
 	Failed *Ending
+	// Labels are those of the name, if it is a resource.
+	Labels Labels
 }
 
 // Conflict is one name that a refused acquire did not get, and the holds in its way.

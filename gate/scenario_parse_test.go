@@ -99,6 +99,11 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 		name, _, err := parseName(p.plain[0])
 		p.cmd.Op = &gate.Promote{Name: name, Request: s.request(p.options["request"]), Reason: "urgent"}
 		return err
+	case "resource":
+		name, _, err := parseName(p.plain[0])
+		resource := gate.Resource{Name: name, Labels: labelsOf(commaList(p.options["labels"])...)}
+		p.cmd.Op = &gate.SetResource{Resource: resource, Remove: p.options["remove"] != ""}
+		return err
 	case "release-run":
 		p.cmd.Op = &gate.ReleaseRun{Run: p.plain[0]}
 		return nil
@@ -152,6 +157,9 @@ func (s *scenario) parseAcquire(p *parsed) error {
 	_, op.First = p.options["first"]
 	_, op.Extend = p.options["extend"]
 	op.Through = p.options["through"]
+	if where, selects := p.options["where"]; selects {
+		op.Select = selectorOf(commaList(where)...)
+	}
 	if op.Resume, err = p.number("resume"); err != nil {
 		return err
 	}

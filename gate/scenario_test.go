@@ -23,7 +23,8 @@ import (
 //	open SESSION [ttl=10s] [delay=5s]      close SESSION
 //	acquire RUN NAME... [limit=N] [any=N] [latest=yes] [min_hold=10s | hold_for=1h] [wait=20s]
 //		[session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
-//		[persistent=yes] [first=yes] [through=NAME] [keep_on_failure=4h] [extend=yes]
+//		[persistent=yes] [first=yes] [through=NAME] [keep_on_failure=4h] [extend=yes] [where=K=V,K!=V]
+//	resource NAME [labels=K=V,K=V | remove=yes]
 //	release RUN NAME[@TOKEN]... [failure=WORD] [no_keep=yes] [session=S ...]
 //	promote NAME request=RUN
 //	downgrade RUN NAME [token=N]           break NAME@TOKEN | break NAME request=RUN

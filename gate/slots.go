@@ -116,14 +116,14 @@ func (s *state) freeSlot(n Name) uint32 {
 }
 
 // limitFor returns the limit of the request that an acquire makes. If the acquire asks for a lower limit
-// than a hold of the run has, ok is false, and limit is that of the hold.
-func (s *state) limitFor(run Owner, op *Acquire) (limit uint32, ok bool) {
+// than a hold of the run on one of the names has, ok is false, and limit is that of the hold.
+func (s *state) limitFor(run Owner, op *Acquire, names []Want) (limit uint32, ok bool) {
 	limit = op.Limit
 	isKey := op.Wants[0].Name.Kind == Key
 	if !isKey && limit == 0 {
 		return 0, true
 	}
-	for _, w := range op.Wants {
+	for _, w := range names {
 		own := s.holdOf(run, w.Name)
 		switch {
 		case own == nil || s.isLeftOver(own.Session):

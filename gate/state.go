@@ -25,6 +25,9 @@ type state struct {
 	limited requestIndex
 	// pools has the requests that can be parked, too, always under their real modes.
 	pools requestIndex
+	// selections has the requests with a selector, too: see selection.go.
+	selections requestIndex
+	resources  cowtree.Tree[string, *Resource]
 
 	holdsByRun     index[runKey, runEntry, *Hold]
 	holdsBySession index[sessionKey, sessionEntry, *Hold]
@@ -156,6 +159,8 @@ func newState() state {
 		expiries:          cowtree.New(epoch, byBreak),
 		limited:           newConflictIndex(epoch, requestsOfName),
 		pools:             newConflictIndex(epoch, requestsOfName),
+		selections:        newConflictIndex(epoch, requestsOfName),
+		resources:         cowtree.New(epoch, resourceOfText),
 		slots:             cowtree.New(epoch, bySlot),
 		windows:           cowtree.New(epoch, byToken),
 		lockDelays:        cowtree.New(epoch, byToken),
@@ -230,6 +235,10 @@ func (s *state) unlist(r *Request, n Name) { s.changeList(r, n, removeRequest) }
 func (s *state) changeList(r *Request, n Name, change func(*requestIndex, Want, queueEntry)) {
 	w, named := r.want(n)
 	if !named {
+		return
+	}
+	if r.selects() {
+		s.changeSelection(r, change)
 		return
 	}
 	w, entry := s.joined(r.Owner(), w), queueEntry{r, n.Text}

@@ -78,6 +78,8 @@ func (t *Table) do(cmd *Command) Result {
 		return t.breakHold(op)
 	case *Promote:
 		return t.promote(op)
+	case *SetResource:
+		return t.setResource(op)
 	case *OpenSession:
 		return t.openSession(op)
 	case *CloseSession:

@@ -80,6 +80,11 @@ func (c *Command) validateOp() error {
 		return cmp.Or(op.Name.validate(), validateToken(op.Token), validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
 	case *Promote:
 		return cmp.Or(op.Name.validate(), validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
+	case *SetResource:
+		if op.Name.Kind != Reference {
+			return errors.New("a key as a resource")
+		}
+		return cmp.Or(op.Name.validate(), op.Labels.validate())
 	case *OpenSession:
 		return cmp.Or(validateDuration("TTL", op.TTL, MinTTL, MaxTTL),
 			validateDuration("lock delay", op.LockDelay, 0, MaxLockDelay), op.Client.validate())

@@ -35,8 +35,15 @@ func (t *Table) free(w Want) { t.woken.freed = append(t.woken.freed, w) }
 // freeWants notes that a request is about to stop blocking others: it leaves the queue, or is parked.
 func (t *Table) freeWants(r *Request) {
 	for _, w := range r.Wants {
-		t.free(t.joined(r.Owner(), w))
+		t.freeWant(r, w)
 	}
+}
+
+func (t *Table) freeWant(r *Request, w Want) {
+	if w = t.joined(r.Owner(), w); r.selects() {
+		w.Scope = Tree
+	}
+	t.free(w)
 }
 
 // freeHold notes that a hold is about to end or weaken. If its run waits for the same
@@ -47,6 +54,8 @@ func (t *Table) freeHold(h *Hold) {
 	if r := t.requestOf(h.Owner()); r != nil {
 		if w, named := r.want(h.Name); named {
 			t.free(h.join(w))
+			t.woken.requests = append(t.woken.requests, r.Number)
+		} else if r.selects() && isInside(h.Name, r.Wants[0].Name) {
 			t.woken.requests = append(t.woken.requests, r.Number)
 		}
 	}
@@ -107,9 +116,22 @@ func (t *Table) collect(candidates []*Request) []*Request {
 // leaves a task for those that it has no steps left to look at.
 func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 	for {
-		for _, r := range t.firstInLine(Name{x.Name.Kind, x.From}, x.After) {
+		n := Name{x.Name.Kind, x.From}
+		inLine := t.firstInLine(n, x.After)
+		if !t.selections.isEmpty() && t.resource(n) != nil {
+			if t.steps <= 0 {
+				t.addTask(Task{Queue: x})
+				return candidates
+			}
+			inLine = append(inLine, t.selectorsInLine(n, x.After)...)
+			slices.SortStableFunc(inLine, func(a, b *Request) int { return a.Place.compare(b.Place) })
+		}
+		for _, r := range inLine {
 			if r.isLastInLine(x.From) && slices.Contains(candidates, r) {
 				continue // a request for a pool is often the first at all its names
+			}
+			if r.selects() && !t.couldTake(r, n) {
+				continue
 			}
 			if !t.spendSteps(r) {
 				t.addTask(Task{Queue: x})
@@ -118,7 +140,7 @@ func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 			x.After = r.Place
 			candidates = append(candidates, r)
 		}
-		if !x.moveToNext(t.requests[x.Name.Kind].nextUnparked) {
+		if !x.moveToNext(t.nextAwaited) {
 			return candidates
 		}
 	}
@@ -148,7 +170,10 @@ func (r *Request) isLastInLine(text string) bool {
 	if r.Any == 0 {
 		return false
 	}
-	w, _ := r.want(Name{Reference, text})
+	w, named := r.want(Name{Reference, text})
+	if !named { // it has a selector
+		w = r.Wants[0]
+	}
 	return w.Mode == Exclusive || r.Limit > 1
 }
 

@@ -16,6 +16,9 @@ func commandText(cmd *gate.Command) string {
 		w.add("acquire %s %s", op.Run, wantsWords(op.Wants))
 		w.some("limit", op.Limit)
 		w.some("any", op.Any)
+		if op.Select != "" {
+			w.add("where=%s", strings.Join(op.Select.Conditions(), ","))
+		}
 		w.some("hold_for", op.HoldFor)
 		w.some("first", op.First)
 		w.some("through", op.Through)
@@ -34,6 +37,9 @@ func commandText(cmd *gate.Command) string {
 		}
 		w.some("failure", op.Failure)
 		w.some("no_keep", op.NoKeep)
+	case *gate.SetResource:
+		w.add("resource %s labels=%s", op.Name, pairsText(op.Labels))
+		w.some("remove", op.Remove)
 	case *gate.Promote:
 		w.add("promote %s request=%d", nameWord(op.Name), op.Request)
 	case *gate.Downgrade:
@@ -119,7 +125,7 @@ var codeWords = [...]string{
 	gate.Overloaded: "overloaded", gate.SessionNotFound: "session_not_found", gate.NotWeaker: "not_weaker",
 	gate.Downgraded: "downgraded", gate.Broken: "broken", gate.SessionOpened: "opened",
 	gate.SessionClosed: "closed", gate.RunReleased: "released", gate.TermStarted: "started", gate.Expired: "expired",
-	gate.Superseded: "superseded", gate.Promoted: "promoted",
+	gate.Superseded: "superseded", gate.Promoted: "promoted", gate.Done: "done", gate.NoMatch: "no_match",
 }
 
 // resultText writes what a scenario says of a result.
@@ -161,13 +167,15 @@ func resultText(r gate.Result) string {
 		for _, name := range r.Missing {
 			w.add("%s", nameWord(name))
 		}
+	case gate.NoMatch:
+		w.add("%d match, values [%s]", r.Count, pairsText(r.Values))
 	case gate.Superseded:
 		w.add("by %s", r.SupersededBy)
 	case gate.Deadlock:
 		w.add("%s", strings.Join(r.Cycle, ">"))
 	case gate.LimitMismatch:
 		w.add("limit=%d", r.Limit)
-	case gate.SessionClosed, gate.RunReleased, gate.Expired:
+	case gate.SessionClosed, gate.RunReleased, gate.Expired, gate.Done:
 		w.add("%d", r.Count)
 	}
 	return strings.Join(w, " ")
@@ -190,6 +198,9 @@ func grantText(g gate.Grant) string {
 	}
 	if g.HoldFor > 0 {
 		text += fmt.Sprintf(" (for %v)", g.HoldFor)
+	}
+	if g.Labels != "" {
+		text += " (" + pairsText(g.Labels) + ")"
 	}
 	if g.Previous != nil {
 		text += fmt.Sprintf(" (previous %s %v)", g.Previous.Run, g.Previous.End)
@@ -222,3 +233,28 @@ func runWord(run string) string {
 	}
 	return run
 }
+
+func pairsText(l gate.Labels) string { return strings.Join(strings.Fields(string(l)), ",") }
+
+func labelsOf(pairs ...string) gate.Labels {
+	labels := make(map[string]string)
+	for _, pair := range pairs {
+		key, value, _ := strings.Cut(pair, "=")
+		labels[key] = value
+	}
+	parsed, err := gate.ParseLabels(labels)
+	if err != nil {
+		panic(err)
+	}
+	return parsed
+}
+
+func selectorOf(conditions ...string) gate.Selector {
+	selector, err := gate.ParseSelector(conditions)
+	if err != nil {
+		panic(err)
+	}
+	return selector
+}
+
+func commaList(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }

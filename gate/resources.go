@@ -1,0 +1,137 @@
+package gate
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"lockd/gate/internal/cowtree"
+)
+
+// A Resource is a reference that selectors can find (rule 26).
+type Resource struct {
+	Name   Name
+	Labels Labels
+}
+
+// SetResource adds a resource, replaces its labels, or removes it.
+type SetResource struct {
+	Resource
+	Remove bool
+}
+
+func (*SetResource) isOp() {}
+
+var resourceOfText = &cowtree.Order[string, *Resource]{
+	Rank:    func(text string) uint64 { return rankOfText(probe[indexKey]{key: indexKey{text: text}}) },
+	Compare: func(x *Resource, text string) int { return strings.Compare(x.Name.Text, text) },
+}
+
+func hashResource(x *Resource) uint64 {
+	return hashStart.word(10).name(x.Name).text(string(x.Labels)).sum()
+}
+
+func (s *state) putResource(x *Resource) {
+	s.resources.Set(x.Name.Text, x)
+	s.hash += hashResource(x)
+}
+
+// resource returns the resource with that name, or nil.
+func (s *state) resource(n Name) *Resource {
+	if n.Kind != Reference || s.resources.Len() == 0 {
+		return nil
+	}
+	x, _ := s.resources.Get(n.Text)
+	return x
+}
+
+// resourcesBelow yields the resources below a reference, by name.
+func (s *state) resourcesBelow(ref string) iter.Seq[*Resource] {
+	return func(yield func(*Resource) bool) {
+		prefix := ref + "/"
+		s.resources.Ascend(prefix, func(x *Resource) bool { return strings.HasPrefix(x.Name.Text, prefix) && yield(x) })
+	}
+}
+
+func (t *Table) setResource(op *SetResource) Result {
+	old := t.resource(op.Name)
+	switch {
+	case !t.policy.MayBreak(t.caller.User, op.Name):
+		return Result{Code: Forbidden, Missing: []Name{op.Name}}
+	case op.Remove && old == nil, !op.Remove && old != nil && *old == op.Resource:
+		return Result{Code: Done}
+	case old == nil && t.resources.Len() >= MaxResources:
+		return Result{Code: TooManyResources}
+	}
+	if old != nil {
+		t.resources.Delete(op.Name.Text)
+		t.hash -= hashResource(old)
+	}
+	if op.Remove {
+		t.note(Note{Kind: "resource_removed", Resource: old})
+	} else {
+		t.putResource(new(op.Resource))
+		t.note(Note{Kind: "resource_set", Resource: &op.Resource})
+	}
+	if !t.selections.isEmpty() {
+		t.changePools(op.Name)
+	}
+	return Result{Code: Done, Count: 1}
+}
+
+// changePools notes that a name may have joined or left the pools of waiting requests. Those may now wait for
+// its holders, which must then stand ahead of them (rule 5).
+func (t *Table) changePools(n Name) {
+	t.free(Want{Name: n})
+	t.woken.service = append(t.woken.service, Want{Name: n})
+	for _, h := range t.holdsCovering(n) {
+		if r := t.requestOf(h.Owner()); r != nil && t.effort.spend(1) {
+			t.lineUpAgain(r)
+		}
+	}
+}
+
+// holdsCovering returns the first MaxListed holds on a reference and on the trees above it, by token.
+func (s *state) holdsCovering(n Name) (holds []*Hold) {
+	s.holds[Reference].conflicting(Want{Name: n}, func(h *Hold) bool {
+		holds = append(holds, h)
+		return len(holds) < MaxListed
+	})
+	slices.SortFunc(holds, func(a, b *Hold) int { return a.indexKey().place.compare(b.indexKey().place) })
+	return holds
+}
+
+// Use says whether a job could get a resource.
+type Use uint8
+
+// A resource is out of service under a persistent hold that is no booking, and in use under any other hold.
+const (
+	Free Use = iota
+	InUse
+	OutOfService
+)
+
+// UseOf returns the use of a reference, and the first holds that cover it.
+//
+//go:noinline
+func (v *View) UseOf(n Name) (use Use, holds []*Hold) {
+	holds = stateIn(v).holdsCovering(n)
+	for _, h := range holds {
+		if use = max(use, InUse); h.isPersistent() && !h.isBooking() || h.isFreeze() {
+			use = OutOfService
+		}
+	}
+	return use, holds
+}
+
+// Resources yields the resources that the reader may read, by name, beginning at a text.
+//
+//go:noinline
+func (v *View) Resources(from string) iter.Seq[*Resource] {
+	return func(yield func(*Resource) bool) {
+		stateIn(v).resources.Ascend(from, func(x *Resource) bool { return !v.mayRead(x.Name) || yield(x) })
+	}
+}
+
+// Resource adds a resource.
+func (l *Loader) Resource(x *Resource) { l.table.putResource(x) }
