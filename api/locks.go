@@ -43,6 +43,9 @@ type LockAcquire struct {
 	// now, or without HoldFor none. They keep their tokens. A hold in a session stays there, and is kept
 	// with that end when it leaves the session. Extend needs level 3.
 	Extend bool `json:"extend,omitzero"`
+	// Where, unless it is nil, asks for Any of the resources below Ref that meet all these conditions, such as
+	// "os=android" and "rack!=3". Any then defaults to 1. Where needs level 3.
+	Where []string `json:"where,omitzero"`
 }
 
 // Grant has the fields that the grant of a key and that of a reference have in common.
@@ -67,6 +70,8 @@ type LockGrant struct {
 	Attributes
 	// EndsAt is when HoldFor is over.
 	EndsAt time.Time `json:"ends_at,omitzero"`
+	// Labels is nil unless the reference is a resource with labels.
+	Labels *Labels `json:"labels,omitzero"`
 }
 
 // LockAcquired is the 200 answer to LockAcquire and LockDowngrade.

@@ -387,6 +387,86 @@ paths:
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/resources/set:
+    post:
+      tags: [locks]
+      operationId: setResource
+      summary: Add a resource, or replace all its labels
+      description: A waiting request that matches gets it at once. Needs the rule break, and level 3
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ResourceSet'}
+      responses:
+        "200":
+          description: The resource is as wanted.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ResourceChanged'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/Refused'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/resources/remove:
+    post:
+      tags: [locks]
+      operationId: removeResource
+      summary: Remove a resource
+      description: Its holds stay. Send no labels. Needs the rule break, and level 3
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ResourceSet'}
+      responses:
+        "200":
+          description: The resource is as wanted.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ResourceChanged'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/Refused'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/resources:
+    get:
+      tags: [locks]
+      operationId: listResources
+      summary: List resources with their labels and states, and those who wait for them
+      parameters:
+        - {name: ref, in: query, description: Only this resource and those below it, schema: {type: string}}
+        - {name: where, in: query, description: 'A condition such as `os=android` or `rack!=3`. It may be repeated', schema: {$ref: '#/components/schemas/Where'}}
+        - {name: state, in: query, description: It does not change the counts, schema: {$ref: '#/components/schemas/Use'}}
+        - {name: search, in: query, description: 'Only resources with this text in the name or a label, in upper or lower case', schema: {type: string, maxLength: 512}}
+        - $ref: '#/components/parameters/After'
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        "200":
+          description: A page of resources, by name.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ResourceList'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/terraform/lock:
     post:
       tags: [locks]
@@ -1517,6 +1597,7 @@ paths:
         - {name: search, in: query, description: 'Only names where this text is in the name or in a run id, user, program, host or reason, in upper or lower case', schema: {type: string, maxLength: 512}}
         - $ref: '#/components/parameters/Prefix'
         - {name: order, in: query, description: '`tree` lists the next segment after the prefix, by name', schema: {type: string, enum: [contended, oldest, waiting, tree], default: contended}}
+        - {name: pools, in: query, description: 'Merges the resources of a group, and the names of a pool, into the reference above them. A search, a prefix and the order `tree` ignore it', schema: {type: boolean}}
         - {name: skip, in: query, description: How many names to leave out, schema: {type: integer, minimum: 0}}
         - {name: limit, in: query, description: 'The size of the page, which ends early when it has about 128 KiB', schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
       responses:
@@ -1888,7 +1969,7 @@ components:
             x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
-              - {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, stale_request, seq_reused]}}}
+              - {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, stale_request, seq_reused]}}}
     TooOld:
       description: 'too_old: the events asked for are gone'
       headers: *headers
@@ -2030,6 +2111,54 @@ components:
       properties:
         run_id: {$ref: '#/components/schemas/RunId'}
         failure: {$ref: '#/components/schemas/Failure'}
+    Labels:
+      type: object
+      description: 'A key begins with a letter, and has at most 63 of a-z, 0-9, `_`, `-` and `.`. A value has 1 to 256 bytes, and no control character'
+      maxProperties: 16
+      additionalProperties: {type: string, minLength: 1, maxLength: 256}
+    Where: {type: array, maxItems: 16, items: {type: string, pattern: '='}, description: 'Conditions LABEL=VALUE and LABEL!=VALUE, or none. They select among the resources below the reference'}
+    Use: {type: string, enum: [free, in_use, out_of_service]}
+    UseCounts:
+      type: object
+      required: [free, in_use, out_of_service]
+      additionalProperties: false
+      properties:
+        free: {type: integer, minimum: 0}
+        in_use: {type: integer, minimum: 0}
+        out_of_service: {type: integer, minimum: 0}
+    ResourceSet:
+      type: object
+      required: [ref]
+      additionalProperties: false
+      properties:
+        ref: {$ref: '#/components/schemas/Reference'}
+        labels: {$ref: '#/components/schemas/Labels'}
+    ResourceChanged:
+      type: object
+      required: [changed]
+      additionalProperties: false
+      properties:
+        changed: {type: boolean, description: False if it was as wanted already}
+    Resource:
+      type: object
+      required: [ref, labels, state, holders]
+      additionalProperties: false
+      properties:
+        ref: {$ref: '#/components/schemas/Reference'}
+        labels: {$ref: '#/components/schemas/Labels'}
+        state: {$ref: '#/components/schemas/Use'}
+        holders: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: The first holds on it and on the trees above it}
+    ResourceList:
+      type: object
+      description: Only the first page has the counts and the queue, and only if they are not zero
+      required: [resources]
+      additionalProperties: false
+      properties:
+        resources: {type: array, items: {$ref: '#/components/schemas/Resource'}}
+        counts: {$ref: '#/components/schemas/UseCounts'}
+        waiters: {type: array, items: {$ref: '#/components/schemas/Wait'}, description: 'The first 50 requests for any of the resources, each once, without their blockers'}
+        waiter_count: {type: integer, minimum: 1, maximum: 1000}
+        next: {type: string, description: The parameter after of the next page. Absent on the last page}
     Promote:
       type: object
       description: Send key or ref, any name for which the request waits
@@ -2093,7 +2222,8 @@ components:
         parked: {$ref: '#/components/schemas/Parked'}
         pool_size: {type: integer, minimum: 1, description: Of how many references the request wants `any`. GET /v1/runs names them}
         reason: {type: string, description: The first 128 bytes. GET /v1/runs has all}
-        ref: {type: string, description: Only in waiting_above}
+        where: {$ref: '#/components/schemas/Where'}
+        ref: {type: string, description: Only in waiting_above and in a list of resources}
         limit: {type: integer, minimum: 1}
         latest: {type: boolean}
         hidden: {$ref: '#/components/schemas/Hidden'}
@@ -2264,6 +2394,7 @@ components:
         mode: {$ref: '#/components/schemas/Mode'}
         scope: {$ref: '#/components/schemas/Scope'}
         refs: {type: array, minItems: 1, maxItems: 64, items: {$ref: '#/components/schemas/LockWant'}}
+        where: {$ref: '#/components/schemas/Where', description: 'Asks for `any` of the resources below ref that match, by default for one. Needs a rule for all below ref, and level 3'}
         extend: {type: boolean, description: 'The holds of the run on these references get the end that hold_for asks for, counted from now, or none, and keep their tokens. A hold in a session is kept with that end when it leaves the session. `not_held` if the run lacks one. Needs level 3'}
     LockGrant:
       type: object
@@ -2274,6 +2405,7 @@ components:
         limit: {type: integer, minimum: 2}
         slot: {$ref: '#/components/schemas/Slot'}
         ends_at: {$ref: '#/components/schemas/Time', description: When hold_for is over}
+        labels: {$ref: '#/components/schemas/Labels'}
         ref: {$ref: '#/components/schemas/Reference'}
         mode: {$ref: '#/components/schemas/Mode'}
         scope: {$ref: '#/components/schemas/Scope'}
@@ -2490,6 +2622,7 @@ components:
         key: {$ref: '#/components/schemas/KeyName'}
         limit: {type: integer, minimum: 1}
         refs: {type: array, items: {$ref: '#/components/schemas/LockWant'}}
+        where: {$ref: '#/components/schemas/Where'}
         session: {$ref: '#/components/schemas/SessionId'}
         position: {type: integer, minimum: 1}
         wait_ms: {$ref: '#/components/schemas/Milliseconds'}
@@ -2665,6 +2798,7 @@ components:
           description: >-
             The references above `prefix`, and above `search` read as a reference, whose tree is held or waited for.
             Only their holds and requests with the scope `tree` count
+        attention: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 50 freezes and kept failures among the names, the newest first'}
         total: {type: integer, minimum: 0, description: 'How many names were found, on all pages'}
         partial: {type: boolean, description: 'There were too many records to look at all'}
         staleness_ms: {type: integer, format: int64, minimum: 0, description: 'How old the table may be. Absent if the node cannot know'}
@@ -2681,7 +2815,9 @@ components:
         longest: {$ref: '#/components/schemas/Waiter'}
         waiter_count: {type: integer, minimum: 0}
         below: {type: integer, minimum: 0, description: 'The references in use below a tree lock, or below any reference in the order `tree`'}
-        waiting_below: {type: integer, minimum: 0, description: 'Their waiting requests'}
+        waiting_below: {type: integer, minimum: 0, description: 'Their waiting requests, each once'}
+        pool: {$ref: '#/components/schemas/UseCounts', description: 'The references that `pools` has merged into this one. waiter_count and longest include their requests'}
+        has_resources: {type: boolean, description: Some of them are resources}
         covered_by: {type: string, description: 'The nearest reference above with a tree lock'}
         awaited_tree: {type: string, description: 'The nearest reference above for whose tree a request waits'}
         ignored_tree: {type: string, description: 'The nearest reference with a tree lock that would cover this key if it were a reference'}
@@ -3055,7 +3191,7 @@ components:
         - {if: {properties: {status: {const: 403}}}, then: {properties: {code: {enum: [forbidden]}}}}
         - {if: {properties: {status: {const: 404}}}, then: {properties: {code: {enum: [session_not_found, user_not_found, not_found]}}}}
         - {if: {properties: {status: {const: 405}}}, then: {properties: {code: {enum: [method_not_allowed]}}}}
-        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, stale_request, seq_reused, members_refused, users_refused, upgrade_refused]}}}}
+        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, stale_request, seq_reused, members_refused, users_refused, upgrade_refused]}}}}
         - {if: {properties: {status: {const: 410}}}, then: {properties: {code: {enum: [too_old]}}}}
         - {if: {properties: {status: {const: 413}}}, then: {properties: {code: {enum: [too_large]}}}}
         - {if: {properties: {status: {const: 415}}}, then: {properties: {code: {enum: [unsupported_media_type]}}}}
@@ -3075,7 +3211,7 @@ components:
         title: {type: string, minLength: 1}
         status: {type: integer, enum: [400, 401, 403, 404, 405, 409, 410, 413, 415, 426, 429, 431, 500, 503]}
         detail: {type: string, minLength: 1, description: What is wrong and what to do about it}
-        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
+        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
         retryable: {type: boolean, description: Whether the same request may succeed if sent again}
         applied: {type: string, enum: ["no", unknown]}
         result: {type: string, enum: [occupied, not_held, deadlock]}
@@ -3092,4 +3228,5 @@ components:
         refs: {type: array, items: {$ref: '#/components/schemas/Reference'}}
         cycle: {type: array, items: {$ref: '#/components/schemas/RunId'}, description: Each run waits for the next. A repeated command is answered without it if the runs no longer wait for each other.}
         limit: {type: integer, minimum: 1, description: 'The limit with which the run holds the name. Absent if it shares a reference without one'}
+        values: {type: object, additionalProperties: {type: array, items: {type: string}}, description: 'For no_match, the first values that exist of the labels in the conditions, or of all labels if none has those'}
         superseded_by: {$ref: '#/components/schemas/RunId', description: The run of the newer request}

@@ -23,6 +23,8 @@ type Overview struct {
 	// Above has the references above the prefix, and above the search read as a reference, whose tree is
 	// held or waited for. Their summaries leave out the holds and requests that have the scope Node.
 	Above []Summary `json:"above,omitzero"`
+	// Attention has the first freezes and kept failures among the names, the newest first.
+	Attention []NamedHold `json:"attention,omitzero"`
 	// Total counts the names that were found, on all pages.
 	Total int `json:"total"`
 	// Partial says that there were too many holds or requests to look at. A prefix narrows the search.
@@ -54,6 +56,11 @@ type Summary struct {
 	IgnoredTree string `json:"ignored_tree,omitzero"`
 	// OtherKindInUse says that the same text is in use both as a key and as a reference.
 	OtherKindInUse bool `json:"other_kind_in_use,omitzero"`
+	// Pool counts the references directly below that the parameter pools has merged into this one. WaiterCount
+	// and Longest then include their requests.
+	Pool *UseCounts `json:"pool,omitzero"`
+	// HasResources says that some of them are resources.
+	HasResources bool `json:"has_resources,omitzero"`
 }
 
 // Waiter is a waiting request in brief.

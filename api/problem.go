@@ -38,6 +38,10 @@ const (
 	CodeLimitMismatch Code = "limit_mismatch"
 	// CodeSuperseded: A newer request with latest has taken the place of this one. Skip the work.
 	CodeSuperseded Code = "superseded"
+	// CodeNoMatch: Too few resources meet the conditions. The answer lists values that exist.
+	CodeNoMatch Code = "no_match"
+	// CodeTooManyResources: The cluster stores as many resources as it can. Remove some.
+	CodeTooManyResources Code = "too_many_resources"
 	// CodeStaleRequest: The client has acknowledged the answer to this seq, so the cluster has forgotten
 	// that answer. Use a new number.
 	CodeStaleRequest Code = "stale_request"
@@ -114,6 +118,8 @@ var codes = map[Code]codeFacts{
 	CodeAlreadyWaiting:       {409, "The run waits for another request", false, AppliedNo},
 	CodeLimitMismatch:        {409, "The run holds the key with a higher limit", false, AppliedNo},
 	CodeSuperseded:           {409, "A newer request waits instead", false, AppliedNo},
+	CodeNoMatch:              {409, "Too few resources match", false, AppliedNo},
+	CodeTooManyResources:     {409, "There are too many resources", false, AppliedNo},
 	CodeStaleRequest:         {409, "The answer to this seq was acknowledged", false, AppliedNo},
 	CodeSeqReused:            {409, "The seq was used with another body", false, AppliedNo},
 	CodeMembersRefused:       {409, "The members cannot change like this", false, AppliedNo},
@@ -201,6 +207,9 @@ type Problem struct {
 	Limit uint32 `json:"limit,omitzero"`
 	// SupersededBy is the run of the newer request.
 	SupersededBy string `json:"superseded_by,omitzero"`
+	// Values are, for no_match, the first values that the resources have for each label in the conditions, or
+	// for all labels if none has those.
+	Values map[string][]string `json:"values,omitzero"`
 }
 
 // NewProblem returns a problem with this code and detail.

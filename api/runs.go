@@ -20,11 +20,12 @@ type RunRequest struct {
 	Blockers
 	Reason string `json:"reason,omitzero"`
 	Client Client `json:"client"`
-	// Request, Parked and PromotedBy are as in Wait.
+	// Request, Parked, PromotedBy and Where are as in Wait.
 	Request uint64 `json:"request,omitzero"`
 	Attributes
 	Parked     bool      `json:"parked,omitzero"`
 	PromotedBy *BrokenBy `json:"promoted_by,omitzero"`
+	Where      []string  `json:"where,omitzero"`
 }
 
 // RunState is one run: the answer to GET /v1/runs/{run_id}.

@@ -144,6 +144,8 @@ type Wait struct {
 	Parked bool `json:"parked,omitzero"`
 	// PromotedBy is nil unless an operator has put the request ahead of the ordinary ones.
 	PromotedBy *BrokenBy `json:"promoted_by,omitzero"`
+	// Where is nil unless the request selects among the resources below the reference. It then has no PoolSize.
+	Where []string `json:"where,omitzero"`
 }
 
 // NamedWait is a waiting request with the reference that it wants.

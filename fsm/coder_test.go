@@ -48,7 +48,7 @@ func anyOperation() *rapid.Generator[gate.Op] {
 		generated[gate.Acquire](), generated[gate.Release](), generated[gate.Downgrade](), generated[gate.Break](),
 		generated[gate.OpenSession](), generated[gate.CloseSession](), generated[gate.ReleaseRun](),
 		generated[gate.StartTerm](), generated[gate.Expire](), generated[gate.Thaw](), generated[gate.NoteBackup](), generated[gate.RaiseLevel](),
-		generated[gate.NoteTransfer](), generated[gate.Promote](),
+		generated[gate.NoteTransfer](), generated[gate.Promote](), generated[gate.SetResource](),
 	)
 }
 
@@ -158,9 +158,11 @@ func TestEncodingsOfLevel3EqualTheGoldenFiles(t *testing.T) {
 	attributes := gate.Attributes{First: true, KeepOnFailure: 4 * time.Hour, Through: "prod"}
 	wants, by := []gate.Want{{Name: ref("prod/shop")}}, &gate.Breaker{Reason: "INC-7"}
 	for name, op := range map[string]gate.Op{
-		"acquire": &gate.Acquire{Run: "run-1", Wants: wants, Attributes: attributes, Extend: true},
-		"release": &gate.Release{Run: "run-1", Gives: []gate.Give{{Name: ref("lab/a")}}, Failure: "exit 3", NoKeep: true},
-		"promote": &gate.Promote{Name: ref("lab/a"), Request: 41, Reason: "urgent", Client: gate.Client{Name: "page"}},
+		"acquire":  &gate.Acquire{Run: "run-1", Wants: wants, Attributes: attributes, Extend: true},
+		"release":  &gate.Release{Run: "run-1", Gives: []gate.Give{{Name: ref("lab/a")}}, Failure: "exit 3", NoKeep: true},
+		"promote":  &gate.Promote{Name: ref("lab/a"), Request: 41, Reason: "urgent", Client: gate.Client{Name: "page"}},
+		"select":   &gate.Acquire{Run: "run-1", Wants: wants, Attributes: gate.Attributes{Any: 1, Select: "\nos=a\n!\n"}},
+		"resource": &gate.SetResource{Resource: gate.Resource{Name: ref("lab/a"), Labels: "\nos=a\n"}, Remove: true},
 	} {
 		checkGolden(t, "level3_command_"+name, AppendCommand(nil, &gate.Command{Op: op}))
 	}
@@ -168,6 +170,8 @@ func TestEncodingsOfLevel3EqualTheGoldenFiles(t *testing.T) {
 	grant := gate.Grant{Name: ref("lab/a"), Failed: &gate.Ending{Hold: kept, Failure: "exit 3"}}
 	result := &gate.Result{Code: gate.Promoted, Grants: []gate.Grant{grant}, Kept: true, NeedsBreak: true}
 	checkGolden(t, "level3_result", AppendResult(nil, result))
+	result = &gate.Result{Code: gate.NoMatch, Grants: []gate.Grant{{Name: ref("lab/a"), Labels: "\nos=a\n"}}, Values: "\nos=b\n"}
+	checkGolden(t, "level3_labels", AppendResult(nil, result))
 	request := &gate.Request{Wants: wants, Extend: true, NextToken: 78, PromotedBy: by, RemovedBy: by}
 	checkGolden(t, "level3_request", encode(nil, request, requestFields))
 	task := &gate.Task{Queue: gate.Stretch{Name: ref("lab/a"), Pools: true}, Again: true}

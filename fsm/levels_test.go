@@ -183,7 +183,7 @@ func randomOpOfLevel2(random *rand.Rand, view *gate.View, run string) gate.Op {
 
 // randomOpOfLevel3 returns an operation that uses what level 3 adds. hold is that of any run.
 func randomOpOfLevel3(random *rand.Rand, view *gate.View, run string, hold *gate.Hold) gate.Op {
-	request, what := pick(random, slices.Collect(view.AllRequests())...), random.IntN(8)
+	request, what := pick(random, slices.Collect(view.AllRequests())...), random.IntN(12)
 	op := randomAcquire(random, run)
 	switch op.Reason = "INC-7"; {
 	case what == 0 && request != nil:
@@ -195,6 +195,15 @@ func randomOpOfLevel3(random *rand.Rand, view *gate.View, run string, hold *gate
 		op.HoldFor = pick(random, 0, time.Hour)
 	case what == 4:
 		op.Wants, op.Limit, op.Through = []gate.Want{{Name: ref("a/b")}}, 0, "a"
+	case what > 9:
+		x := gate.Resource{Name: ref(pick(random, "a/b", "a/c", "a/d")), Labels: pick[gate.Labels](random, "", "\nos=a\n")}
+		if random.IntN(4) == 0 {
+			return &gate.SetResource{Resource: gate.Resource{Name: x.Name}, Remove: true}
+		}
+		return &gate.SetResource{Resource: x}
+	case what > 7:
+		op.Wants, op.Limit, op.Any = []gate.Want{{Name: ref("a")}}, 0, 1
+		op.Select = pick[gate.Selector](random, "\n!\n", "\nos=a\n!\n")
 	default:
 		op.First, op.KeepOnFailure = what == 5, time.Hour
 	}

@@ -80,6 +80,9 @@ func (l Labels) All(yield func(key, value string) bool) {
 	}
 }
 
+// Pairs yields each label as KEY=VALUE.
+func (l Labels) Pairs() iter.Seq[string] { return splitLines(string(l)) }
+
 // ParseSelector takes conditions such as "os=android" and "rack!=3", or none.
 func ParseSelector(conditions []string) (Selector, error) {
 	if len(conditions) > MaxLabels {

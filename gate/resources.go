@@ -133,5 +133,26 @@ func (v *View) Resources(from string) iter.Seq[*Resource] {
 	}
 }
 
+// IsResource reports whether a resource has the name.
+func (v *View) IsResource(n Name) bool { return stateIn(v).resource(n) != nil }
+
+// UseCounts has a number for each Use.
+type UseCounts [OutOfService + 1]int
+
+// GroupOf returns the reference directly above a name, or "".
+func GroupOf(n Name) string { return n.Text[:max(0, strings.LastIndexByte(n.Text, '/'))] }
+
+// Groups counts the resources of each group.
+func (v *View) Groups() map[string]UseCounts {
+	groups := make(map[string]UseCounts)
+	for x := range v.Resources("") {
+		use, _ := v.UseOf(x.Name)
+		counts := groups[GroupOf(x.Name)]
+		counts[use]++
+		groups[GroupOf(x.Name)] = counts
+	}
+	return groups
+}
+
 // Resource adds a resource.
 func (l *Loader) Resource(x *Resource) { l.table.putResource(x) }

@@ -31,7 +31,13 @@ type Search struct {
 	Most int
 	// Matches judges a hold or request. The client may be nil.
 	Matches func(name Name, run Owner, client *Client, reason string) bool
+	// Holds and Waits may be nil. They get each hold, and each request once for each of its names.
+	Holds func(*Hold)
+	Waits func(Name, *Request)
 }
+
+// NeedsAttention reports whether the hold is a freeze, or was kept after a failure.
+func (h *Hold) NeedsAttention() bool { return h.isFreeze() || h.IsKept() && h.Keep.Failure != "" }
 
 // Summaries describes the names that are in use and that the reader may read, in no useful order. It
 // takes a few microseconds for each record. partial says that it has reached search.Most; the
@@ -52,7 +58,9 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 		if x.Longest == nil || r.Number < x.Longest.Number {
 			x.Longest = r.Request
 		}
-		x.Waiters++
+		if x.Waiters++; search.Waits != nil {
+			search.Waits(n, r.Request)
+		}
 		want, _ := r.want(n)
 		x.TreeAwaited = x.TreeAwaited || want.Scope == Tree && !r.Parked
 		x.Matches = x.Matches || search.Matches(n, r.Owner(), r.Client, r.Reason)
@@ -63,7 +71,9 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 		if x.Holder == nil || h.Token < x.Holder.Token {
 			x.Holder = h
 		}
-		x.Holders++
+		if x.Holders++; search.Holds != nil {
+			search.Holds(h)
+		}
 		x.TreeHeld = x.TreeHeld || h.Scope == Tree
 		x.Limit = min(cmp.Or(x.Limit, h.Limit), cmp.Or(h.Limit, x.Limit))
 		x.Matches = x.Matches || search.Matches(n, h.Owner(), h.Client, h.Reason)

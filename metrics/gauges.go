@@ -1,8 +1,10 @@
 package metrics
 
 import (
+	"maps"
 	"math"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -15,6 +17,9 @@ import (
 
 // scanPauses is how many times as long as it took a scan of the lock table stays in use.
 const scanPauses = 100
+
+// maxGroups bounds the groups of resources that have series of their own.
+const maxGroups = 100
 
 // Gauges is a prometheus.Collector for the present state of a node. All fields but
 // Obstacles are required.
@@ -29,6 +34,7 @@ type Gauges struct {
 
 	mu       sync.Mutex
 	extremes gate.Extremes
+	groups   map[string]gate.UseCounts
 	nextScan time.Time
 }
 
@@ -78,7 +84,9 @@ func (g *Gauges) collectTable(to collection) {
 	if !known {
 		return
 	}
-	size, extremes := view.Size(), g.scan(view)
+	size := view.Size()
+	extremes, groups := g.scan(view)
+	collectResources(to, groups)
 	age := func(at gate.Wall) float64 {
 		return oneIf(at != 0) * max(0, g.Clock().Sub(time.UnixMilli(int64(at))).Seconds())
 	}
@@ -95,15 +103,33 @@ func (g *Gauges) collectTable(to collection) {
 	to.gauge("lockd_table_answers", float64(size.Replies), "Answers kept for repeats. Worry if it grows steadily: a client sends seq without acked.")
 }
 
-// scan returns the extremes of the table. Those of a million holds may be some seconds old.
-func (g *Gauges) scan(view *gate.View) gate.Extremes {
+func collectResources(to collection, groups map[string]gate.UseCounts) {
+	for use, state := range [...]string{gate.Free: "free", gate.InUse: "in_use", gate.OutOfService: "out_of_service"} {
+		counts := map[string]int{"": 0}
+		for _, group := range slices.Sorted(maps.Keys(groups)) {
+			if len(counts) > maxGroups {
+				counts[""] += groups[group][use]
+			} else {
+				counts[group] = groups[group][use]
+			}
+		}
+		for group, count := range counts {
+			to.labelled("lockd_resources", prometheus.Labels{"group": group, "state": state}, float64(count),
+				"Resources that are free, in_use or out_of_service, by the reference above them. "+
+					"The empty group has those without one, and those beyond the first 100 groups.")
+		}
+	}
+}
+
+// scan returns the extremes and the resources of the table. Those of a million holds may be some seconds old.
+func (g *Gauges) scan(view *gate.View) (gate.Extremes, map[string]gate.UseCounts) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if began := g.Clock(); !began.Before(g.nextScan) {
-		g.extremes = view.Extremes()
+		g.extremes, g.groups = view.Extremes(), view.Groups()
 		g.nextScan = began.Add(scanPauses * g.Clock().Sub(began))
 	}
-	return g.extremes
+	return g.extremes, g.groups
 }
 
 func (g *Gauges) collectCluster(to collection, h *cluster.Health) {

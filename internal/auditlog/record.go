@@ -55,6 +55,8 @@ type Record struct {
 	Extended bool   `json:"extended,omitzero"`
 	Kept     bool   `json:"kept,omitzero"`
 	Failure  string `json:"failure,omitzero"`
+	// Labels are those of a resource, as KEY=VALUE.
+	Labels []string `json:"labels,omitzero"`
 
 	// Name is the user who was changed. Now says that a rotation has ended the former token.
 	Name   string   `json:"name,omitzero"`

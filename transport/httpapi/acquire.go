@@ -69,13 +69,14 @@ func (r *request) setAttributes(op *gate.Acquire, b *api.LockAcquire) {
 		Any: b.Any, HoldFor: time.Duration(b.HoldFor), First: b.First, KeepOnFailure: time.Duration(b.KeepOnFailure),
 	}, b.Extend
 	checkRange(r, "any", op.Any, 1, api.MaxRefs)
+	r.setSelector(op, b)
 	checkRange(r, "hold_for", op.HoldFor, time.Second, gate.MaxHoldFor)
 	setsEnd, field := op.HoldFor != 0 || op.Extend, "hold_for"
 	if op.Extend {
 		field = "extend"
 	}
 	switch {
-	case int(op.Any) > len(op.Wants):
+	case int(op.Any) > len(op.Wants) && b.Where == nil:
 		r.refuseField("any", fmt.Sprintf("is %d, but there are only %d different references; name more, or ask for fewer",
 			op.Any, len(op.Wants)))
 	case setsEnd && b.MinHold != 0:

@@ -52,8 +52,8 @@ type authenticator struct {
 func newAuthenticator(config *Config, limits *admission.Limits) *authenticator {
 	return &authenticator{
 		node: config.Node, limits: limits, requireToken: config.RequireToken, socket: config.Socket,
-		// Nodes may share a host, and cookies ignore ports.
-		cookieName: "lockd_" + config.NodeName,
+		// Clusters may share a host, and cookies ignore ports. Behind a balancer, any node must know the name.
+		cookieName: "lockd_" + config.ClusterID,
 	}
 }
 

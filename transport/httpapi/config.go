@@ -82,7 +82,7 @@ type Config struct {
 	NodeName string
 	// ClientURL is where clients reach this node.
 	ClientURL string
-	// ClusterID and Version describe backups.
+	// ClusterID and Version describe backups. ClusterID also names the page's cookie.
 	ClusterID, Version string
 	// Restart has the process stop gracefully and start again. It must not block, and may be nil.
 	Restart func()

@@ -63,7 +63,7 @@ func withConfig(t *testing.T, change func(*httpapi.Config), test func(t *testing
 		decoded := new(atomic.Int32)
 		node := startNode(t, countingReader(decoded))
 		config := httpapi.DefaultConfig()
-		config.Node, config.NodeName = node, "n1"
+		config.Node, config.NodeName, config.ClusterID = node, "n1", "c1"
 		config.Hosts = []string{"n1", "example.com"}
 		config.Logger = hclog.New(&hclog.LoggerOptions{Output: t.Output(), Level: hclog.Info})
 		change(&config)

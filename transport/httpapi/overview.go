@@ -16,8 +16,9 @@ import (
 func (r *request) overviewQuery() readmodel.OverviewQuery {
 	q := readmodel.OverviewQuery{
 		Search: r.nameParam("search"), Prefix: r.nameParam("prefix"), Limit: r.pageSize(),
-		Order: cmp.Or(api.Order(r.params.Get("order")), api.ByContention),
+		Order: cmp.Or(api.Order(r.params.Get("order")), api.ByContention), Pools: r.params.Get("pools") == "true",
 	}
+	checkWord(r, "pools", r.params.Get("pools"), "true", "false")
 	checkWord(r, "order", q.Order, api.ByContention, api.ByAge, api.ByWait, api.AsTree)
 	skip, err := strconv.ParseUint(cmp.Or(r.params.Get("skip"), "0"), 10, 31)
 	if q.Skip = int(skip); err != nil {

@@ -190,7 +190,7 @@ func TestACodeSignsInOnceAndForAMinute(t *testing.T) {
 		}
 		login := newLogin()
 		time.Sleep(59 * time.Second)
-		if got, want := h.post("/v1/login", login).is(200).header.Get("Set-Cookie"), "lockd_n1="+ann.token+"; HttpOnly; SameSite=Strict"; got != want {
+		if got, want := h.post("/v1/login", login).is(200).header.Get("Set-Cookie"), "lockd_c1="+ann.token+"; HttpOnly; SameSite=Strict"; got != want {
 			t.Errorf("the cookie is %q, want %q", got, want)
 		}
 		h.post("/v1/login", login).is(401)
@@ -205,7 +205,7 @@ func TestTheCookieCountsForTheNodesOwnPageOnly(t *testing.T) {
 	withClosed(t, func(t *testing.T, h *harness) {
 		token := h.user("ann", "admin").token
 		ask := func(method, path, site string) *answer {
-			return h.call(t.Context(), method, path, "", "Cookie", "lockd_n1="+token, "Sec-Fetch-Site", site)
+			return h.call(t.Context(), method, path, "", "Cookie", "lockd_c1="+token, "Sec-Fetch-Site", site)
 		}
 		ask(http.MethodGet, "/v1/locks", "same-origin").is(200)
 		ask(http.MethodGet, "/v1/locks", "same-site").is(401)

@@ -234,7 +234,7 @@ func newNonce() uint64 {
 }
 
 // readParams reads a query string. Each of the allowed parameters may appear once,
-// kind more often.
+// kind and where more often.
 func (r *request) readParams(text string, allowed []string) {
 	if text == "" {
 		return
@@ -250,7 +250,7 @@ func (r *request) readParams(text string, allowed []string) {
 			r.refuseField(name, "is unknown: this path takes no query parameters; leave it out")
 		case !slices.Contains(allowed, name):
 			r.refuseField(name, "is unknown; this path takes the query parameters "+strings.Join(allowed, ", "))
-		case len(values) > 1 && name != "kind":
+		case len(values) > 1 && name != "kind" && name != "where":
 			r.refuseField(name, "appears twice; send it once")
 		}
 	}

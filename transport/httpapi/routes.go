@@ -24,6 +24,9 @@ func (s *Server) lockRoutes() []route {
 		{"GET /v1/locks", mayRead, listLocks, nil, locks},
 		{"GET /v1/locks/{ref...}", mayRead, getLock, nil, page},
 		{"POST /v1/promote", mayBreak, promoteRequest, nil, nil},
+		{"POST /v1/resources/set", mayBreak, setResource, nil, nil},
+		{"POST /v1/resources/remove", mayBreak, removeResource, nil, nil},
+		{"GET /v1/resources", mayRead, listResources, nil, append([]string{"ref", "where", "state", "search"}, page...)},
 		{"POST /v1/terraform/lock", mayLock, nil, terraform.lock, []string{"ref"}},
 		{"POST /v1/terraform/unlock", owner, terraformRelease, terraform.unlock, []string{"ref"}},
 		{"POST /v1/fleetlock/{base...}/v1/pre-reboot", mayLock, nil, fleetLock.preReboot, nil},
@@ -49,7 +52,7 @@ func (s *Server) lockRoutes() []route {
 func (s *Server) userRoutes() []route {
 	read := []string{"consistency"}
 	page := []string{"after", "limit", "consistency"}
-	search := []string{"search", "prefix", "order", "skip", "limit"}
+	search := []string{"search", "prefix", "order", "skip", "limit", "pools"}
 	users := &userHandler{s.config.Node, s.config.OwnAuthority, s.config.Membership}
 	logins := newLoginHandler(s.auth, s.config.ClientURL)
 	overview := &overviewHandler{s.config.Node, s.limits.Overviews, s.config.Clock}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -75,6 +76,9 @@ func noteRecord(n *gate.Note) auditlog.Record {
 	r.Kind, r.Level, r.Member, r.Reason = n.Kind, n.Level, n.Member, n.Reason
 	if request := n.Request; request != nil {
 		r.Owner, r.RunID, r.Session = request.Caller.User.Name(), request.Run, request.Session.String()
+	}
+	if x := n.Resource; x != nil {
+		r.Ref, r.Labels = x.Name.Text, slices.Collect(x.Labels.Pairs())
 	}
 	return r
 }

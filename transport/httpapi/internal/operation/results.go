@@ -2,6 +2,7 @@ package operation
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -34,6 +35,8 @@ func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
 		a.Body = api.BrokenAnswer{Result: api.Broken, RunID: r.Run, Token: r.Grants[0].Token}
 	case gate.Promoted:
 		a.Body = api.PromotedAnswer{Result: api.Promoted, RunID: r.Run, Position: r.Position, Waiting: r.Waiting}
+	case gate.Done:
+		a.Body = api.ResourceChanged{Changed: r.Count > 0}
 	case gate.SessionOpened:
 		a.Status = http.StatusCreated
 		a.Body = api.SessionOpened{
@@ -85,6 +88,9 @@ func acquired(kind gate.Kind, r *gate.Result) any {
 		}
 		if grant.EndsAt != 0 {
 			lock.EndsAt = readmodel.WallTime(grant.EndsAt)
+		}
+		if grant.Labels != "" {
+			lock.Labels = new(api.Labels(maps.Collect(grant.Labels.All)))
 		}
 		locks = append(locks, lock)
 	}
@@ -157,6 +163,11 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 			"run %q has asked for the same later; leave the work to it", r.SupersededBy))
 		p.SupersededBy = r.SupersededBy
 		return p
+	case gate.NoMatch:
+		return noMatch(op.Command.Op.(*gate.Acquire), r)
+	case gate.TooManyResources:
+		return api.NewProblem(api.CodeTooManyResources, fmt.Sprintf(
+			"the cluster stores at most %d resources; nothing was changed, so remove some first", gate.MaxResources))
 	case gate.StaleRequest:
 		return api.NewProblem(api.CodeStaleRequest,
 			"acked or done said that the answer to this seq was seen; use a new seq")
@@ -181,6 +192,25 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 			"or scope asks for more than the run holds; a downgrade only weakens, so use acquire to strengthen")
 	}
 	panic(fmt.Sprintf("httpapi: a command ended with code %d", r.Code))
+}
+
+func noMatch(op *gate.Acquire, r *gate.Result) *api.Problem {
+	p := api.NewProblem(api.CodeNoMatch, fmt.Sprintf("%d of the resources below %s", r.Count, r.Missing[0].Text))
+	if conditions := op.Select.Conditions(); len(conditions) > 0 {
+		p.Detail += " have " + strings.Join(conditions, " and ")
+	} else {
+		p.Detail += " exist"
+	}
+	p.Detail, p.Values = fmt.Sprintf("%s, and the request needs %d", p.Detail, op.Any), make(map[string][]string)
+	var pairs []string
+	for key, value := range r.Values.All {
+		p.Values[key], pairs = append(p.Values[key], value), append(pairs, key+"="+value)
+	}
+	if len(pairs) > 0 {
+		p.Detail += "; there are " + strings.Join(pairs, ", ")
+	}
+	p.Detail += "; `lockctl resource list` shows all, and `lockctl resource set` adds one"
+	return p
 }
 
 // isAboutRequest reports whether an operation removes or promotes a waiting request.
@@ -271,11 +301,12 @@ func notHeld(kind gate.Kind, r *gate.Result) *api.Problem {
 func forbiddenCommand(op *Operation, r *gate.Result) *api.Problem {
 	user := op.Command.Caller.User
 	_, isBreak := op.Command.Op.(*gate.Break)
+	_, isEdit := op.Command.Op.(*gate.SetResource)
 	switch {
 	case r.Request != 0:
 		return problem.ForbiddenTo(user, fmt.Sprintf("the request also waits for names that the user %s may not break; "+
 			"an admin changes the rules with `lockctl user set %[1]s`", problem.UserName(user)))
-	case len(r.Missing) > 0 && (isBreak || r.NeedsBreak || isAboutRequest(op.Command.Op)):
+	case len(r.Missing) > 0 && (isBreak || isEdit || r.NeedsBreak || isAboutRequest(op.Command.Op)):
 		return problem.Forbidden(user, access.Break, r.Missing[0])
 	case len(r.Missing) > 0:
 		return problem.Forbidden(user, access.Lock, r.Missing[0])

@@ -15,6 +15,8 @@ const (
 	// maxSessionsSeen is how many sessions the server looks at for one page. A page may be empty if all
 	// are other users'.
 	maxSessionsSeen = 10_000
+	// maxQueued is how many requests a list of resources shows.
+	maxQueued = 50
 	// maxSummarized limits the holds, and the waiting requests, that one overview looks at.
 	maxSummarized = 30_000
 )

@@ -2,6 +2,7 @@ package readmodel
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -16,6 +17,8 @@ type OverviewQuery struct {
 	Search, Prefix string
 	Order          api.Order
 	Skip, Limit    int
+	// Pools merges the names of a pool into one row.
+	Pools bool
 }
 
 // Overview searches and sorts the names in view that user may read.
@@ -26,8 +29,25 @@ func Overview(view *gate.View, user gate.User, q *OverviewQuery, now time.Time) 
 // overviewRow is a name with what is above and below it.
 type overviewRow struct {
 	*gate.Summary
-	below, waitingBelow int
+	// queue has the requests at the name, and waitingBelow those below it, each once.
+	queue        []*gate.Request
+	waitingBelow requestSet
+	below        int
+	pool         gate.UseCounts
+	hasResources bool
 	treesAbove
+}
+
+type requestSet map[*gate.Request]bool
+
+// countBelow counts another row as one below this.
+func (r *overviewRow) countBelow(other *overviewRow) {
+	if r.below++; r.waitingBelow == nil {
+		r.waitingBelow = make(requestSet)
+	}
+	for _, request := range other.queue {
+		r.waitingBelow[request] = true
+	}
 }
 
 // treesAbove are the nearest tree locks above a name, as in api.Summary.
@@ -36,7 +56,14 @@ type treesAbove struct {
 }
 
 func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
+	queues, attention := make(map[gate.Name][]*gate.Request), make(map[uint64]*gate.Hold)
 	search := gate.Search{Prefix: q.Prefix, Most: maxSummarized, Matches: matcher(q.Search)}
+	search.Waits = func(n gate.Name, r *gate.Request) { queues[n] = append(queues[n], r) }
+	search.Holds = func(h *gate.Hold) {
+		if h.NeedsAttention() && search.Matches(h.Name, h.Owner(), h.Client, h.Reason) {
+			attention[h.Token] = h
+		}
+	}
 	found, partial := t.view.Summaries(search)
 	if partial && q.Prefix == "" && q.Search != "" { // the beginning of a name finds it in a table of any size
 		search.Prefix = q.Search
@@ -46,13 +73,22 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 		}), named...)
 	}
 	found = append(found, t.treeSummaries(t.unreadableAncestors(q.Prefix), search)...)
+	search.Holds = func(*gate.Hold) {}
 	above := t.treeSummaries(ancestorsOfQuery(q), search)
-	rows := slices.DeleteFunc(withTreeLocks(found, above), func(r overviewRow) bool { return !r.Matches })
+	rows := slices.DeleteFunc(withTreeLocks(found, above, queues), func(r overviewRow) bool { return !r.Matches })
 	if q.Order == api.AsTree {
 		rows = oneLevel(rows, q.Prefix)
+	} else if q.Pools && q.Search+q.Prefix == "" {
+		rows = t.withPoolsMerged(rows)
 	}
 	slices.SortFunc(rows, func(a, b overviewRow) int { return compareRows(&a, &b, q.Order) })
 	page := &api.Overview{Total: len(rows), Partial: partial}
+	for _, token := range slices.Backward(slices.Sorted(maps.Keys(attention))) {
+		if len(page.Attention) < maxQueued {
+			page.Attention = append(page.Attention, t.namedHold(attention[token]))
+		}
+	}
+	t.size = 0
 	for _, row := range rows[min(q.Skip, len(rows)):] {
 		if len(page.Names) == q.Limit || t.isFull() {
 			break
@@ -91,6 +127,7 @@ func (t *tableReader) treeSummaries(refs []string, search gate.Search) (list []*
 		}
 		for _, h := range l.Holders {
 			x.Holder = cmp.Or(x.Holder, &h)
+			search.Holds(&h)
 			x.Matches = x.Matches || search.Matches(l.Name, h.Owner(), h.Client, h.Reason)
 		}
 		for _, w := range l.Waiters {
@@ -118,10 +155,10 @@ func matcher(search string) func(gate.Name, gate.Owner, *gate.Client, string) bo
 
 // withTreeLocks returns a row for each name in found, and relates each tree lock to the names below it.
 // above has the tree locks that a prefix has kept out of found.
-func withTreeLocks(found, above []*gate.Summary) []overviewRow {
+func withTreeLocks(found, above []*gate.Summary, queues map[gate.Name][]*gate.Request) []overviewRow {
 	rows, trees := make([]overviewRow, len(above)+len(found)), make(map[string]*overviewRow)
 	for i, x := range slices.Concat(above, found) {
-		if rows[i].Summary = x; x.TreeHeld || x.TreeAwaited {
+		if rows[i].Summary, rows[i].queue = x, queues[x.Name]; x.TreeHeld || x.TreeAwaited {
 			trees[x.Name.Text] = &rows[i]
 		}
 	}
@@ -148,8 +185,7 @@ func (r *overviewRow) putBelow(tree *overviewRow) {
 		r.awaitedTree = tree.Name.Text
 	}
 	if tree.TreeHeld {
-		tree.below++
-		tree.waitingBelow += r.Waiters
+		tree.countBelow(r)
 		r.coveredBy = tree.Name.Text
 	}
 }
@@ -172,8 +208,7 @@ func oneLevel(rows []overviewRow, prefix string) (level []overviewRow) {
 			})
 		}
 		if merged := &level[places[segment]]; isBelow {
-			merged.below++
-			merged.waitingBelow += row.Waiters
+			merged.countBelow(&row)
 		} else {
 			merged.Summary, merged.treesAbove = row.Summary, row.treesAbove
 		}
@@ -185,7 +220,7 @@ func compareRows(a, b *overviewRow, order api.Order) int {
 	first := 0
 	switch order {
 	case api.ByContention:
-		first = cmp.Or(cmp.Compare(b.Waiters+b.waitingBelow, a.Waiters+a.waitingBelow),
+		first = cmp.Or(cmp.Compare(b.Waiters+len(b.waitingBelow), a.Waiters+len(a.waitingBelow)),
 			cmp.Compare(a.heldSince(), b.heldSince()))
 	case api.ByAge:
 		first = cmp.Compare(a.heldSince(), b.heldSince())
@@ -215,7 +250,7 @@ func (r *overviewRow) firstRequest() uint64 {
 func (t *tableReader) summary(row overviewRow) api.Summary {
 	x := api.Summary{
 		HolderCount: row.Holders, WaiterCount: row.Waiters, Below: row.below,
-		WaitingBelow: row.waitingBelow, CoveredBy: row.coveredBy,
+		WaitingBelow: len(row.waitingBelow), CoveredBy: row.coveredBy, HasResources: row.hasResources,
 		AwaitedTree: row.awaitedTree, IgnoredTree: row.ignoredTree,
 		OtherKindInUse: row.Holders+row.Waiters > 0 && t.isOtherKindInUse(row.Name),
 	}
@@ -224,6 +259,9 @@ func (t *tableReader) summary(row overviewRow) api.Summary {
 	if row.Holder != nil {
 		x.Holder, x.Limit = new(t.hold(row.Holder)), row.Limit
 	}
+	if row.pool != (gate.UseCounts{}) {
+		x.Pool = new(useCounts(row.pool))
+	}
 	if row.Longest != nil {
 		x.Longest = t.briefWaiter(row.Longest, row.Name)
 	}
@@ -231,10 +269,10 @@ func (t *tableReader) summary(row overviewRow) api.Summary {
 }
 
 func (t *tableReader) briefWaiter(r *gate.Request, name gate.Name) *api.Waiter {
-	want := r.Wants[slices.IndexFunc(r.Wants, func(w gate.Want) bool { return w.Name == name })]
+	want := r.Wants[max(0, slices.IndexFunc(r.Wants, func(w gate.Want) bool { return w.Name == name }))]
 	waiter := &api.Waiter{
 		User: r.Caller.User.Name(), RunID: r.Run, WaitedMS: t.since(r.At), Mode: api.Mode(want.Mode.String()),
-		Reason: shortened(r.Reason, maxWaitReasonBytes), Client: Client(r.Client), Parked: r.Parked,
+		Reason: shortened(r.Reason, maxWaitReasonBytes), Client: Client(r.Client), Parked: t.view.IsParked(r),
 	}
 	if name.Kind == gate.Reference {
 		waiter.Scope = api.Scope(want.Scope.String())

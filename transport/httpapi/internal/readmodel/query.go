@@ -28,6 +28,7 @@ const (
 	OpUsers      Op = "users"
 	OpAccess     Op = "access"
 	OpPermission Op = "permission"
+	OpResources  Op = "resources"
 )
 
 // Query is a read of the lock table. Op decides which other fields count. Nodes send it to the
@@ -43,8 +44,10 @@ type Query struct {
 	Kind gate.Kind   `json:"kind,omitzero"`
 	// Text is a name, a run id or a prefix.
 	Text string `json:"text,omitzero"`
-	// Search is a part of any text of a loss.
-	Search string `json:"search,omitzero"`
+	// Search is a part of any text of a loss or a resource. Where and State narrow the resources.
+	Search string        `json:"search,omitzero"`
+	Where  gate.Selector `json:"where,omitzero"`
+	State  api.Use       `json:"state,omitzero"`
 	// Limit is the size of a page. A page of names begins after After, one of a run's holds
 	// after the name After of Kind, one of the holders and waiters of a name after Cursor, and
 	// one of sessions or breaks after Number.
@@ -59,7 +62,7 @@ type Query struct {
 // IsList reports whether the response contains a list that can fill a page.
 func (q *Query) IsList() bool {
 	switch q.Op {
-	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpLosses, OpUsers:
+	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpLosses, OpUsers, OpResources:
 		return true
 	}
 	return false
@@ -157,6 +160,8 @@ func (t *tableReader) answer(q *Query) any {
 		return t.breaks(q)
 	case OpLosses:
 		return t.losses(q)
+	case OpResources:
+		return t.resources(q)
 	case OpUser:
 		if u := t.users.ByName(q.User); u != nil {
 			return describeUser(u)

@@ -80,19 +80,19 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 			Position: w.Position, WaitedMS: t.since(w.Request.At), Blockers: blockers(w.Blockers),
 			Reason: shortened(w.Request.Reason, maxWaitReasonBytes),
 			Client: Client(w.Request.Client), Limit: w.Request.Limit, Latest: w.Request.Latest,
-			Request: w.Request.Number, Attributes: Attributes(w.Request.Attributes), Parked: w.Request.Parked,
-			PromotedBy: operator(w.Request.PromotedBy),
+			Request: w.Request.Number, Attributes: Attributes(w.Request.Attributes), Parked: t.view.IsParked(w.Request),
+			PromotedBy: operator(w.Request.PromotedBy), Where: w.Request.Select.Conditions(),
 		}
 		if by := wait.PromotedBy; by != nil {
 			t.countBytes(by.Reason)
 		}
-		if w.Request.Any > 0 {
+		if w.Request.Any > 0 && wait.Where == nil {
 			wait.PoolSize = len(w.Request.Wants)
 		}
 		if w.Request.Wants[0].Name.Kind == gate.Reference {
 			wait.Scope = api.Scope(w.Scope.String())
 		}
-		t.countBytes(append([]string{wait.RunID, wait.Reason, wait.Client.Name, wait.Client.Host},
+		t.countBytes(append([]string{wait.RunID, wait.Reason, string(w.Request.Select), wait.Client.Name, wait.Client.Host},
 			wait.BlockedBy...)...)
 		list = append(list, wait)
 	}

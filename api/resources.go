@@ -1,0 +1,65 @@
+package api
+
+// Labels describe a resource. All who may read its reference see them.
+type Labels map[string]string
+
+// ResourceSet is the body of POST /v1/resources/set, which adds a resource or replaces all its labels, and
+// without Labels that of POST /v1/resources/remove. Both need the rule break, and level 3.
+type ResourceSet struct {
+	Ref    string `json:"ref"`
+	Labels Labels `json:"labels,omitzero"`
+}
+
+// ResourceChanged is the answer to ResourceSet.
+type ResourceChanged struct {
+	// Changed is false if the resource was as wanted already.
+	Changed bool `json:"changed"`
+}
+
+// Use says whether a job could get a resource.
+type Use string
+
+// A resource is out of service under a freeze, a kept hold, or a persistent hold that has no end or went first.
+const (
+	Free         Use = "free"
+	InUse        Use = "in_use"
+	OutOfService Use = "out_of_service"
+)
+
+// Resource is a reference that selectors can find.
+type Resource struct {
+	Ref    string `json:"ref"`
+	Labels Labels `json:"labels"`
+	State  Use    `json:"state"`
+	// Holders are the first holds on it and on the trees above it.
+	Holders []NamedHold `json:"holders"`
+}
+
+// UseCounts count resources by their state.
+type UseCounts struct {
+	Free         int `json:"free"`
+	InUse        int `json:"in_use"`
+	OutOfService int `json:"out_of_service"`
+}
+
+// ResourceList is a page of GET /v1/resources, sorted by reference.
+type ResourceList struct {
+	Resources []Resource `json:"resources"`
+	// Counts are those of all pages, and of all states. Only the first page has them and the queue.
+	Counts UseCounts `json:"counts,omitzero"`
+	// Waiters are the first requests for any of the resources, each once, without their blockers. WaiterCount
+	// counts up to MaxListed.
+	Waiters     []NamedWait `json:"waiters,omitzero"`
+	WaiterCount int         `json:"waiter_count,omitzero"`
+	// Next is the parameter after of the next page. It is absent on the last page.
+	Next string `json:"next,omitzero"`
+}
+
+// Selecting returns the acquire of one entry of Refs as one that selects below it, unless where is nil.
+func (a LockAcquire) Selecting(where []string) LockAcquire {
+	if where != nil && len(a.Refs) == 1 {
+		a.Ref, a.Mode, a.Scope, a.Refs = a.Refs[0].Ref, a.Refs[0].Mode, a.Refs[0].Scope, nil
+	}
+	a.Where = where
+	return a
+}

@@ -1,0 +1,68 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"lockd/api"
+)
+
+func (h *harness) resources(query string) (list api.ResourceList) {
+	h.t.Helper()
+	h.get("/v1/resources?" + query).is(http.StatusOK).read(&list)
+	return list
+}
+
+func TestASelectorGetsAResourceWithItsLabels(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		h.post("/v1/resources/set", `{"ref":"lab/a","labels":{"os":"ios"}}`).is(200).shows(`"changed":true`)
+		h.post("/v1/resources/set", `{"ref":"lab/a","labels":{"os":"ios"}}`).is(200).shows(`"changed":false`)
+		refusal := h.post("/v1/locks/acquire", `{"ref":"lab","run_id":"r","where":["os=android"]}`).problem(api.CodeNoMatch)
+		if got := fmt.Sprint(refusal.Values); got != "map[os:[ios]]" {
+			t.Errorf("the refusal has the values %s", got)
+		}
+		h.post("/v1/locks/acquire", `{"ref":"lab","run_id":"r","where":[]}`).is(200).shows(`"labels":{"os":"ios"}`)
+		waiting := h.later(t.Context(), "/v1/locks/acquire", `{"ref":"lab","run_id":"w","where":[],"ttl":"1h","wait":"1h"}`)
+		h.get("/v1/runs/w").is(200).shows(`"where":[]`)
+		h.post("/v1/resources/remove", `{"ref":"lab/a"}`).is(200)
+		h.get("/v1/locks/lab").is(200).shows(`"parked":true`)
+		h.post("/v1/resources/set", `{"ref":"lab/b"}`).is(200)
+		(<-waiting).is(200).shows(`"ref":"lab/b"`)
+	})
+}
+
+func TestResourcesAreListedInPagesWithOneQueueAndAPoolIsOneRow(t *testing.T) {
+	withNode(t, func(t *testing.T, h *harness) {
+		for i, hold := range []string{``, `,"ttl":"1h"`, `,"hold_for":"1h"`} {
+			h.post("/v1/resources/set", fmt.Sprintf(`{"ref":"lab/%d","labels":{"n":"%[1]d"}}`, i)).is(200)
+			h.post("/v1/locks/acquire", fmt.Sprintf(`{"ref":"lab/%d","run_id":"h%[1]d"%s}`, i, hold)).is(200)
+		}
+		h.post("/v1/resources/set", `{"ref":"lab-b/x"}`).is(200)
+		h.post("/v1/locks/acquire", `{"ref":"prod","scope":"tree","run_id":"freeze"}`).is(200)
+		const wait = `,"ttl":"1h","wait":"1h","poll":"0s"}`
+		h.post("/v1/locks/acquire", `{"refs":[{"ref":"lab/1"},{"ref":"lab/2"}],"any":1,"run_id":"pool"`+wait).is(202)
+		h.post("/v1/locks/acquire", `{"ref":"lab","where":["n=2"],"run_id":"selector"`+wait).is(202)
+
+		first := h.resources("ref=lab&limit=2")
+		if first.Counts != (api.UseCounts{InUse: 2, OutOfService: 1}) || first.WaiterCount != 2 || first.Next != "lab/1" {
+			t.Errorf("the first page is %+v", first)
+		}
+		for query, want := range map[string]string{
+			"ref=lab&after=lab/1": "lab/2", "state=free": "lab-b/x", "where=n!=0&where=n!=2&ref=lab": "lab/1", "search=N=0": "lab/0",
+		} {
+			if got := h.resources(query); len(got.Resources) != 1 || got.Resources[0].Ref != want || got.Next != "" {
+				t.Errorf("%s finds %+v, want %s", query, got, want)
+			}
+		}
+		var page api.Overview
+		h.get("/v1/overview?pools=true").is(200).read(&page)
+		if lab := page.Names[0]; page.Total != 3 || lab.Ref != "lab" || lab.WaiterCount != 2 || *lab.Pool != first.Counts {
+			t.Errorf("the overview is %+v", page)
+		}
+		if len(page.Attention) != 1 || page.Attention[0].Ref != "prod" {
+			t.Errorf("attention is for %+v", page.Attention)
+		}
+		h.get("/v1/overview?order=tree").is(200).shows(`"waiting_below":1`)
+	})
+}
