@@ -221,7 +221,8 @@ func (c *Client) LockAcquire(ctx context.Context, r api.LockAcquire) (*api.LockA
 	for _, want := range r.Refs {
 		names = append(names, refName(r.RunID, want.Ref))
 	}
-	return changeRun(ctx, c, r.RunID, among(names...), nil, func() (*api.LockAcquired, error) {
+	concerns := func(n holdName) bool { return r.Where != nil || among(names...)(n) }
+	return changeRun(ctx, c, r.RunID, concerns, nil, func() (*api.LockAcquired, error) {
 		return post[api.LockAcquired](ctx, c, "/v1/locks/acquire", r, true, pollTime(r.Wait, r.Poll))
 	})
 }

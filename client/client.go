@@ -49,7 +49,7 @@ type Client struct {
 	closeOnce  sync.Once
 
 	mu       sync.Mutex
-	sessions map[time.Duration]*sessionSlot // by TTL
+	sessions map[sessionKey]*sessionSlot
 }
 
 // New returns a client of the cluster that cfg names. It does not connect yet: the
@@ -94,7 +94,7 @@ func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Cli
 	c := &Client{
 		config: cfg, nodes: newNodes(cfg.Addrs), now: now, process: newProcess(),
 		runPrefix: printable(cfg.Name, maxRunPrefix) + "-" + strings.ToLower(rand.Text()[:12]),
-		sessions:  make(map[time.Duration]*sessionSlot),
+		sessions:  make(map[sessionKey]*sessionSlot),
 	}
 	c.served.Store(int64(now() - outageTime))
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())

@@ -32,8 +32,9 @@ type guardState struct {
 	run   string
 	isKey bool
 	holds []*hold
-	// slots has the slot of each name that was granted one. It never changes.
-	slots map[string]int
+	// slots and labels have those of each name that was granted some. They never change.
+	slots  map[string]int
+	labels map[string]api.Labels
 	// needs has the mode and scope that the guard relies on, for each of holds. session.mu guards it.
 	needs           []strength
 	previous        *api.Previous
@@ -103,6 +104,12 @@ func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired
 				g.slots = make(map[string]int, len(granted.locks))
 			}
 			g.slots[grant.Ref] = int(*grant.Slot)
+		}
+		if grant.Labels != nil {
+			if g.labels == nil {
+				g.labels = make(map[string]api.Labels)
+			}
+			g.labels[grant.Ref] = *grant.Labels
 		}
 		g.previous = cmp.Or(g.previous, grant.Previous)
 		g.previousFailure = cmp.Or(g.previousFailure, grant.PreviousFailure)
@@ -262,6 +269,9 @@ func (g *guardState) startRelease(ctx context.Context, failed api.Failed) {
 		defer close(g.released)
 		if err := s.release(ctx, unused); err != nil && g.err == nil {
 			g.err = fmt.Errorf("client: release %s: %w", g.names(), err)
+		}
+		if s.key.call != nil {
+			s.c.retire(s.key)
 		}
 	})
 	if !started {

@@ -96,7 +96,7 @@ func (c *Client) acquire(ctx context.Context, r *lockRequest) (*Guard, error) {
 func (c *Client) acquireUntilDecided(ctx context.Context, r *lockRequest) (*Guard, error) {
 	began := time.Now()
 	for attempts := 1; ; attempts++ {
-		guard, err := c.acquireOnce(ctx, r, r.remainingWait(ctx, began))
+		guard, err := c.acquireInSession(ctx, r, r.remainingWait(ctx, began))
 		switch {
 		case err == nil:
 			return guard, nil
@@ -143,8 +143,8 @@ func (r *lockRequest) canRepeat(err error) bool {
 }
 
 // acquireOnce acquires in the current session.
-func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Duration) (*Guard, error) {
-	s, err := c.session(ctx, r.ttl)
+func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Duration, key sessionKey) (*Guard, error) {
+	s, err := c.session(ctx, key)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +153,7 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 		return nil, err
 	}
 	if context.Cause(s.ctx) == errIdle { // it was closed just before beginAcquire
-		return c.acquireOnce(ctx, r, wait)
+		return c.acquireOnce(ctx, r, wait, key)
 	}
 	granted, err := s.sendAcquire(ctx, r, wait)
 	uncertain := err != nil && mayBeGranted(err)
@@ -173,7 +173,7 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 			guard.state.cancel(ErrTaken)
 		}
 	}
-	s.endAcquire(r, pending, uncertain && err != nil, wait > 0)
+	s.endAcquire(r, pending, uncertain && err != nil && r.where == nil, wait > 0)
 	isOver := s.ctx.Err() != nil
 	s.mu.Unlock()
 	switch {
@@ -288,11 +288,12 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 		return acquired{locks: []api.LockGrant{grant}, session: granted.Session}, nil
 	}
 	granted, err := command[api.LockAcquired](ctx, s, "/v1/locks/acquire", q, func(once api.Once) any {
-		return api.LockAcquire{
+		ask := api.LockAcquire{
 			Refs: r.refs, RunID: r.run, Session: s.id, Limit: r.limit, Attributes: r.attributes,
 			Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 			Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
 		}
+		return ask.Selecting(r.where)
 	})
 	if err != nil {
 		return acquired{}, err

@@ -111,6 +111,8 @@ type lockRequest struct {
 	// attributes are sent as they are. A key has only First and KeepOnFailure.
 	attributes api.Attributes
 	isPool     bool
+	// where is nil unless the call selects.
+	where []string
 	// limitRefused says that the cluster has refused the request with its limit, which is now zero.
 	limitRefused bool
 	// wait is used if waitLimited is set.
@@ -149,7 +151,9 @@ func (r *lockRequest) validate(lockDelay time.Duration) error {
 		return invalid("Any chooses among references; pass them to LockAll")
 	case r.isKey && r.attributes.Through != "":
 		return invalid("Through passes a tree lock, and no tree lock covers a key")
-	case r.isPool && (r.attributes.Any < 1 || int(r.attributes.Any) > len(r.holdNames())):
+	case r.where != nil && len(r.refs) != 1:
+		return invalid("Where selects below one reference")
+	case r.isPool && (r.attributes.Any < 1 || int(r.attributes.Any) > len(r.holdNames()) && r.where == nil):
 		return invalid("any is %d; it must be from 1 to %d, the number of different references",
 			r.attributes.Any, len(r.holdNames()))
 	case r.wait < 0 || r.wait > maxWait:
@@ -185,6 +189,9 @@ func (r *lockRequest) String() string {
 	var names []string
 	for _, ref := range r.refs {
 		names = append(names, ref.Ref)
+	}
+	if r.where != nil {
+		return strings.Join(slices.Concat([]string{"resources below"}, names, r.where), " ")
 	}
 	if r.isPool {
 		return fmt.Sprintf("any %d of %s", r.attributes.Any, strings.Join(names, ", "))

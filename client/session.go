@@ -13,7 +13,13 @@ import (
 	"lockd/internal/patience"
 )
 
-// sessionSlot holds the current session with one TTL.
+// sessionKey says which calls share a session: all with one TTL, or one alone.
+type sessionKey struct {
+	ttl  time.Duration
+	call *byte
+}
+
+// sessionSlot holds the current session with one key.
 type sessionSlot struct {
 	// opening (capacity 1) is held while session is read or replaced, and while a
 	// session is being opened. Unlike a mutex it lets a caller stop waiting.
@@ -28,6 +34,7 @@ type sessionSlot struct {
 type session struct {
 	c           *Client
 	id          string
+	key         sessionKey
 	ttl, margin time.Duration
 	seqs        seqs
 	// ctx ends with the session. Its cause says why.
@@ -53,13 +60,13 @@ type session struct {
 	blocks          map[holdName]acquireBlock
 }
 
-// session returns the open session with that TTL, or opens one.
-func (c *Client) session(ctx context.Context, ttl time.Duration) (*session, error) {
+// session returns the open session with that key, or opens one.
+func (c *Client) session(ctx context.Context, key sessionKey) (*session, error) {
 	c.mu.Lock()
-	slot := c.sessions[ttl]
+	slot := c.sessions[key]
 	if slot == nil {
 		slot = &sessionSlot{opening: make(chan struct{}, 1)}
-		c.sessions[ttl] = slot
+		c.sessions[key] = slot
 	}
 	c.mu.Unlock()
 
@@ -74,9 +81,9 @@ func (c *Client) session(ctx context.Context, ttl time.Duration) (*session, erro
 	if slot.session != nil && slot.session.isAlive() {
 		return slot.session, nil
 	}
-	s, err := c.openSession(ctx, ttl)
+	s, err := c.openSession(ctx, key.ttl)
 	for errors.Is(err, ErrSessionNotFound) { // it expired before its answer arrived
-		s, err = c.openSession(ctx, ttl)
+		s, err = c.openSession(ctx, key.ttl)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("client: open a session: %w", err)
@@ -84,7 +91,7 @@ func (c *Client) session(ctx context.Context, ttl time.Duration) (*session, erro
 	c.process.addSession(s) // expiryLoop removes it
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	slot.session = s
+	slot.session, s.key = s, key
 	for _, loop := range []func(){s.keepaliveLoop, s.expiryLoop, s.reconcileLoop} {
 		if !c.goBackground(loop) {
 			c.process.removeSession(s)

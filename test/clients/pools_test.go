@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"lockd/api"
 	"lockd/client"
@@ -135,4 +136,46 @@ func staysRemoved(x *trial) {
 		x.awaitLocks(name)
 	}
 	d.do(step{Do: "release", Lock: "reader"}).want("released")
+}
+
+func selectsResources(x *trial) {
+	for ref, system := range map[string]string{"lab/a": "ios", "lab/b": "android", "lab/c": "android"} {
+		_, err := x.admin.ResourceSet(x.Context(), ref, api.Labels{"os": system, "serial": "of-" + ref})
+		x.must(err)
+	}
+	d, lab := x.console(), []any{"lab"}
+	awaitLab := func(inUse, waiting int) {
+		x.Helper()
+		for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+			list, err := x.admin.ResourceList(x.Context(), "lab", nil)
+			if x.must(err); list.Counts.InUse == inUse && list.WaiterCount == waiting {
+				return
+			} else if time.Since(began) > 10*time.Second {
+				x.Fatalf("the lab is %+v, want %d in use and %d waiting", list, inUse, waiting)
+			}
+		}
+	}
+	d.do(step{Do: "lock", Names: lab, Options: options{"where": []string{"os=linux"}}}).
+		want("refused no_match .*os=android, os=ios.*")
+	d.wantRefs("two", lab, options{"where": []string{"os!=ios"}, "any": 2}, "slot 0 of lab/b=0 lab/c=0")
+	d.do(step{Do: "labels", Lock: "two"}).want("of-lab/b of-lab/c")
+	d.wantRefs("named", []any{"lab/a"}, options{"run_id": "r"}, "slot 0 of lab/a=0")
+	d.do(step{Do: "labels", Lock: "named"}).want("of-lab/a of-lab/a")
+
+	d.do(step{Do: "lock", Names: lab, Options: options{"where": []string{}}})
+	awaitLab(3, 1)
+	d.signal(os.Interrupt)
+	d.want("cancelled")
+	awaitLab(3, 0)
+	d.wantRefs("again", lab, options{"where": []string{}, "run_id": "r"}, "slot 0 of lab/a=0")
+	d.do(step{Do: "check", Lock: "named"}).want("lost.*")
+
+	d.do(step{Do: "lock", Lock: "next", Names: lab, Options: options{"where": []string{"os=android"}}})
+	awaitLab(3, 1)
+	_, err := x.admin.ResourceSet(x.Context(), "lab/d", api.Labels{"os": "android", "serial": "new"})
+	x.must(err)
+	d.want("held .*")
+	d.do(step{Do: "labels", Lock: "next"}).want("new new")
+	d.do(step{Do: "release", Lock: "two"}).want("released")
+	awaitLab(2, 0)
 }

@@ -46,11 +46,13 @@ class _BaseClient(Generic[L]):
     def lock(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
              reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
              limit: int | None = None, any: int | None = None,
-             first: bool = False, through: str = "", keep_on_failure: float = 0) -> L:
+             first: bool = False, through: str = "", keep_on_failure: float = 0,
+             where: Sequence[str] | None = None) -> L:
         """Locks all references, such as "prod/db", or none. docs/CLIENTS.md describes the options.
 
         limit: how many runs may hold each reference. The lock's `slot` tells them apart.
         any: locks only that many of the references, whichever are free. The lock's `refs` says which.
+        where: selects among the resources below the reference, by conditions such as ["os=android", "rack!=3"], or [].
         first: goes ahead of the waiting requests. It needs a reason and the rule break.
         through: passes the freeze of that reference. It needs a reason, and the rule break unless the freeze is yours.
         keep_on_failure: keeps the lock for that long if an exception leaves its block, or its session expires.
@@ -58,8 +60,8 @@ class _BaseClient(Generic[L]):
         It waits without end, or for `wait`. It raises Refused or Unavailable, and then nothing stays
         locked or queued. That also holds for a cancelled task and the exception of a signal handler.
         """
-        return self._acquire(for_refs(refs, shared, tree, limit, any, through, wait, reason, run_id, latest, min_hold,
-                                      first, keep_on_failure))
+        return self._acquire(for_refs(refs, shared, tree, limit, any, through, where, wait, reason, run_id, latest,
+                                      min_hold, first, keep_on_failure))
 
     def lock_key(self, key: str, *, limit: int = 1, wait: float | None = None,
                  reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
@@ -73,9 +75,9 @@ class _BaseClient(Generic[L]):
                first: bool = False, through: str = "", keep_on_failure: float = 0) -> Callable[[F], F]:
         """Returns a decorator that holds the lock during each call of a function.
 
-        The options are those of `lock`, except `any`: the function could not tell which references it has.
+        The options are those of `lock`, except `any` and `where`: the function could not tell which references it has.
         """
-        request = for_refs(refs, shared, tree, limit, None, through, wait, reason, run_id, latest, min_hold,
+        request = for_refs(refs, shared, tree, limit, None, through, None, wait, reason, run_id, latest, min_hold,
                            first, keep_on_failure)
         return lambda function: self._decorate(function, request)
 
@@ -107,6 +109,10 @@ class _BaseLock:
     """A number below the limit that no other holder has, or 0. For several references, it is that of the first."""
     slots: dict[str, int]
     """The slot of each name."""
+    labels: dict[str, str]
+    """The labels of the resource at the grant. For several references, they are those of the first."""
+    labels_of: dict[str, dict[str, str]]
+    """The labels of each name."""
     previous: dict[str, str] | None
     """The last holder, if its hold expired or was broken. It may have left its work half done."""
     previous_failure: dict[str, str] | None
@@ -116,6 +122,7 @@ class _BaseLock:
         self.run_id, self.tokens, self.slots = claim.run_id, dict(claim.tokens), dict(claim.slots)
         self.refs = sorted(claim.tokens) if claim.request.kind == "ref" else []
         self.slot = self.slots[min(self.slots)]
+        self.labels, self.labels_of = claim.labels[min(self.slots)], claim.labels
         self.previous, self.previous_failure = claim.previous, claim.previous_failure
         self._core, self._claim = core, claim
         self._block: dict[None, object] = {}  # the one block that this lock serves

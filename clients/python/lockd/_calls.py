@@ -218,7 +218,7 @@ class Caller:
             body.update(call.seqs.report())
             if call.gives_up:
                 body["done"] = sorted({*body["done"], call.gives_up})
-        return {name: value for name, value in body.items() if value}
+        return {name: value for name, value in body.items() if value or name == "where"}  # no condition selects all
 
     async def _exchange(self, address: str, call: Call, headers: dict[str, str],
                         body: dict[str, Any] | None) -> Response | Exception:

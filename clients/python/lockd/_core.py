@@ -12,7 +12,7 @@ import atexit
 import os
 import threading
 from contextlib import suppress
-from typing import Any, Container
+from typing import Any
 
 from ._calls import Call, Caller
 from ._cluster import Cluster, now
@@ -206,10 +206,11 @@ class Core:
 
     def _join_session(self, claim: Claim) -> Session:
         self._shared = [session for session in self._shared if not session.why_over()]
-        has_rivals = bool(rivals(claim))
-        usable = [session for session in self._shared if session.acquires < MAX_ACQUIRES and not has_rivals]
+        # Only the end of its session undoes an abandoned selector, whose names are unknown.
+        is_alone = bool(rivals(claim)) or "where" in claim.request.fields
+        usable = [session for session in self._shared if session.acquires < MAX_ACQUIRES and not is_alone]
         session = claim.session = usable[0] if usable else Session(self._caller, self.settings)
-        if not usable and not has_rivals:
+        if not usable and not is_alone:
             self._shared.append(session)
         if session in unused:
             unused.pop(session).cancel()
@@ -217,8 +218,7 @@ class Core:
         self._sessions.add(session)
         session.claims.add(claim)
         self._claims.add(claim)
-        for key in claim.keys:
-            claims.setdefault(key, set()).add(claim)
+        add_names(claim)
         if not self._watcher or self._watcher.done():
             self._watcher = self._caller.spawn(watch(self._caller, self._busy_sessions))
         return session
@@ -291,7 +291,7 @@ class Core:
     def _forget(self, claim: Claim, session: Session) -> None:
         session.claims.discard(claim)
         self._claims.discard(claim)
-        keep_names(claim, ())
+        drop_names(claim)
         if not self._claims:
             self._caller.pool.keep_reserve(False)
 
@@ -356,18 +356,24 @@ def note_grant(claim: Claim, grants: list[dict[str, Any]]) -> None:
     kind = claim.request.kind
     claim.tokens = {grant[kind]: grant["token"] for grant in grants}
     claim.slots = {grant[kind]: grant.get("slot", 0) for grant in grants}
+    claim.labels = {grant[kind]: grant.get("labels", {}) for grant in grants}
     if "any" in claim.request.fields:
-        keep_names(claim, claim.tokens)
+        drop_names(claim)
+        claim.keys = [(claim.run_id, kind, name) for name in claim.tokens]
+        add_names(claim)
 
 
-def keep_names(claim: Claim, names: Container[str]) -> None:
-    """Takes a claim out of `claims`, except at `names`."""
+def add_names(claim: Claim) -> None:
     for key in claim.keys:
-        if key[2] not in names:
-            claims[key].discard(claim)
-            if not claims[key]:
-                del claims[key]
-    claim.keys = [key for key in claim.keys if key[2] in names]
+        claims.setdefault(key, set()).add(claim)
+
+
+def drop_names(claim: Claim) -> None:
+    for key in claim.keys:
+        claims[key].discard(claim)
+        if not claims[key]:
+            del claims[key]
+    claim.keys = []
 
 
 exiting: list[bool] = []

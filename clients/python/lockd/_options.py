@@ -115,7 +115,7 @@ def check_settings(addresses: object, credentials: object, ttl: float, lock_dela
 
 
 def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, any_of: int | None, through: str,
-             *common: Any) -> Request:
+             where: Sequence[str] | None, *common: Any) -> Request:
     if not 1 <= len(refs) <= MAX_REFS:
         refuse("refs", f"1 to {MAX_REFS} names", len(refs))
     mode, scope = "shared" if flag("shared", shared) else "exclusive", "tree" if flag("tree", tree) else "node"
@@ -126,7 +126,14 @@ def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, a
         refuse("limit", "above 1 for a shared lock", limit)
     fields["refs"] = [{"ref": name("each of refs", ref), "mode": mode, "scope": scope} for ref in refs]
     names = tuple(dict.fromkeys(map(canonical, refs)))
-    if any_of is not None:
+    if where is not None:
+        if len(refs) > 1:
+            refuse("refs", "one name, below which `where` selects", refs)
+        if not isinstance(where, (list, tuple)):
+            refuse("where", 'a list such as ["os=android"]', where, InvalidType)
+        fields.update(fields.pop("refs")[0], where=[text("each of where", condition) for condition in where],
+                      any=1 if any_of is None else count("any", any_of, MAX_REFS))
+    elif any_of is not None:
         fields["any"] = count("any", any_of, len(names), " (the number of different references)")
     fields["through"] = "" if through is None else text("through", through)
     return new_request("ref", names, fields, *common)

@@ -40,6 +40,7 @@ class Claim:
         self.call: Call | None = None  # the acquire, from when it is sent until it is refused
         self.tokens: dict[str, int] = {}
         self.slots: dict[str, int] = {}
+        self.labels: dict[str, dict[str, str]] = {}
         self.previous: dict[str, str] | None = None
         self.previous_failure: dict[str, str] | None = None
         self.failure = ""  # of the work, for the release

@@ -17,7 +17,7 @@ const RELEASE_WAIT_MS = 5000;
 const WAIT_SLACK_MS = 1000;
 /** After these refusals, no copy of the request can be granted. */
 const FINAL_CODES = [
-  "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "invalid_request", "forbidden",
+  "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "no_match", "invalid_request", "forbidden",
 ];
 
 const MAX_FAILURE_BYTES = 256;
@@ -37,6 +37,7 @@ export class Hold {
   readonly refs: string[] = [];
   slot = 0;
   readonly slots = new Map<string, number>();
+  readonly labelsOf = new Map<string, Record<string, string>>();
   previous?: { run_id: string; end: string };
   previousFailure?: { run_id: string; failure: string };
 
@@ -69,7 +70,7 @@ export class Hold {
     session.onLoss = (why) => this.lose(why);
     this.#claim = {
       runId,
-      names: "key" in names ? [`key ${names.key}`] : names.refs.map(({ ref }: Json) => `ref ${canonical(ref)}`),
+      names: "key" in names ? [`key ${names.key}`] : (names.refs ?? [names]).map(({ ref }: Json) => `ref ${canonical(ref)}`),
       session: session.id,
       cluster: session.cluster,
       isGranted: false,
@@ -145,6 +146,7 @@ export class Hold {
     for (const grant of answer.locks ?? [answer]) {
       this.tokens.set(grant.ref ?? grant.key, grant.token);
       this.slots.set(grant.ref ?? grant.key, grant.slot ?? 0);
+      this.labelsOf.set(grant.ref ?? grant.key, grant.labels ?? {});
       if (grant.ref) this.refs.push(grant.ref);
       this.previous ??= grant.previous;
       this.previousFailure ??= grant.previous_failure;

@@ -28,6 +28,10 @@ export class Lock {
   slot: number;
   /** The slot of each name. */
   readonly slots: Map<string, number>;
+  /** The labels of the resource at the grant. For several references, they are those of the first. */
+  readonly labels: Record<string, string>;
+  /** The labels of each name. */
+  readonly labelsOf: Map<string, Record<string, string>>;
   /** The last holder, if its hold expired or was broken. It may have left its work half done. */
   previous?: { run_id: string; end: string };
   /** The last holder, if its work has failed. */
@@ -42,6 +46,8 @@ export class Lock {
     this.#hold = hold;
     [this.runId, this.tokens, this.refs, this.slots] = [hold.runId, hold.tokens, hold.refs, hold.slots];
     [this.slot, this.previous, this.previousFailure] = [hold.slot, hold.previous, hold.previousFailure];
+    this.labelsOf = hold.labelsOf;
+    [this.labels] = hold.labelsOf.values();
     dropped.register(this, hold);
   }
 

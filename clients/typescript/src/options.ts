@@ -58,6 +58,8 @@ export interface LockOptions extends AcquireOptions {
   limit?: number;
   /** Locks only that many of the references, whichever are free. Lock.refs says which. */
   any?: number;
+  /** Selects among the resources below the reference, by conditions such as ["os=android", "rack!=3"], or []. */
+  where?: readonly string[];
   /** Passes the freeze of this reference (rule 25). It needs a reason, and the rule break unless the freeze is yours. */
   through?: string;
 }
@@ -121,6 +123,7 @@ const acquire: Rules<AcquireOptions> = {
 
 const lock: Rules<LockOptions> = {
   ...acquire, shared: flag, tree: flag, any: count(MAX_REFS), through: text(512),
+  where: ['an array such as ["os=android"]', (value) => Array.isArray(value) && [...value].every(isName)],
   limit: count(MAX_LIMIT, 0), // version 0.1.0 accepted 0, which means no limit
 };
 
@@ -232,7 +235,8 @@ function checkRefs(refs: string | readonly string[]): string[] {
 export function refFields(refs: string | readonly string[], options: LockOptions): Json {
   const all = checkRefs(refs);
   const [any, different] = [options.any ?? undefined, new Set(all.map(canonical)).size];
-  if (any && any > different) {
+  if (options.where && all.length > 1) refuse(`refs must be one name, below which where selects, not ${all.length}`);
+  if (any && any > different && !options.where) {
     refuse(`any must be a whole number from 1 to ${different} (the number of different references), not ${any}`);
   }
   // Version 0.1.0 accepted this, so it cannot be an error.
@@ -240,5 +244,7 @@ export function refFields(refs: string | readonly string[], options: LockOptions
   // Limit 1 is a plain lock, which a cluster at level 1 grants, too.
   const limit = options.limit && options.limit > 1 ? options.limit : undefined;
   const [mode, scope] = [options.shared || limit ? "shared" : "exclusive", options.tree ? "tree" : "node"];
-  return { refs: all.map((ref) => ({ ref, mode, scope })), limit, any, through: options.through || undefined };
+  const [wants, through] = [all.map((ref) => ({ ref, mode, scope })), options.through || undefined];
+  if (!options.where) return { refs: wants, limit, any, through };
+  return { ...wants[0], where: [...options.where], limit, any: any ?? 1, through };
 }

@@ -19,9 +19,9 @@ export async function recall(cluster: Cluster, acquire: Json, cancel: AbortSigna
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), RECALL_MS);
   const signal = AbortSignal.any([cancel, timeout.signal]);
-  const { run_id, session, key, refs } = acquire;
+  const { run_id, session, key, refs, ref = refs?.[0].ref } = acquire;
   const release = async (fields: Json): Promise<void> => {
-    const [path, name] = refs ? ["/v1/locks/release", { ref: refs[0].ref }] : ["/v1/keys/release", { key }];
+    const [path, name] = ref ? ["/v1/locks/release", { ref }] : ["/v1/keys/release", { key }];
     try {
       await cluster.call("POST", path, { ...name, run_id, session, acked: LAST_SEQ, ...fields }, { signal });
     } catch (error) {

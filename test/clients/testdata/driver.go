@@ -134,6 +134,7 @@ type step struct {
 		MinHold      float64 `json:"min_hold"`
 		First        bool
 		Through      string
+		Where        []string
 		Keep         float64 `json:"keep_on_failure"`
 	}
 }
@@ -169,6 +170,9 @@ func (s step) take(ctx context.Context, c *client.Client, number int) (*client.G
 	}
 	if o.Limit != nil {
 		options = append(options, client.Limit(*o.Limit))
+	}
+	if o.Where != nil {
+		options = append(options, client.Where(o.Where...))
 	}
 	if o.Any != nil {
 		options = append(options, client.Any(*o.Any))
@@ -229,7 +233,7 @@ func (c *console) run(ctx context.Context) {
 
 func (c *console) do(ctx context.Context, s step) (string, error) {
 	switch s.Do {
-	case "check", "refs", "enter", "release", "previous":
+	case "check", "refs", "labels", "enter", "release", "previous":
 		guard, _ := c.guards.Load(s.Lock)
 		return useGuard(ctx, guard.(*client.Guard), s.Do)
 	case "join":
@@ -307,6 +311,8 @@ func useGuard(ctx context.Context, guard *client.Guard, do string) (string, erro
 			return "", fmt.Errorf("%w: %w", client.ErrLost, err)
 		}
 		return fmt.Sprint("valid ", guard.Token()), nil
+	case "labels":
+		return guard.Labels()["serial"] + " " + guard.LabelsOf(guard.Refs()[len(guard.Refs())-1])["serial"], nil
 	case "refs":
 		line := fmt.Sprint("slot ", guard.Slot(), " of")
 		for _, ref := range guard.Refs() {

@@ -111,6 +111,10 @@ const steps = {
     const lock = locks.get(step.Lock)!;
     return [`slot ${lock.slot} of`, ...lock.refs.map((ref) => `${ref}=${lock.slots.get(ref)}`)].join(" ");
   },
+  async labels(step: Step): Promise<string> {
+    const lock = locks.get(step.Lock)!;
+    return `${lock.labels.serial} ${lock.labelsOf.get(lock.refs.at(-1)!)!.serial}`;
+  },
   async enter(step: Step): Promise<string> {
     await using lock = locks.get(step.Lock)!;
     console.log(lock && "inside");

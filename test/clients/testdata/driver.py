@@ -126,6 +126,10 @@ class Console:
         lock = self.locks[step["Lock"]]
         return " ".join([f"slot {lock.slot} of", *(f"{ref}={lock.slots[ref]}" for ref in lock.refs)])
 
+    def labels(self, step: Step) -> str:
+        lock = self.locks[step["Lock"]]
+        return f"{lock.labels['serial']} {lock.labels_of[lock.refs[-1]]['serial']}"
+
     def enter(self, step: Step) -> str:
         with self.locks[step["Lock"]]:
             say("inside")

@@ -1,0 +1,82 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"lockd/api"
+)
+
+// Where makes the call lock one of the resources below its reference, or with Any several, whichever meet all
+// conditions and are free first. A condition is "LABEL=VALUE" or "LABEL!=VALUE". Without one, every resource will do.
+// Guard.Refs and Guard.Labels say what was granted. If too few match, the call fails with ErrNoMatch.
+//
+// The call has a session of its own, so it takes the lock over from other guards of its run. It needs level 3.
+func Where(conditions ...string) Option {
+	return func(r *lockRequest) { r.where = append(append([]string{}, r.where...), conditions...) }
+}
+
+// Labels returns the labels that the resource had at the grant, or nil. For several references, it returns those of
+// the first of Refs.
+func (g *Guard) Labels() api.Labels {
+	if refs := g.Refs(); refs != nil {
+		return g.LabelsOf(refs[0])
+	}
+	return nil
+}
+
+// LabelsOf is Labels for one of Refs.
+func (g *Guard) LabelsOf(ref string) api.Labels { return g.state.labels[canonicalRef(ref)] }
+
+// ResourceSet adds a resource, or replaces all its labels. Like ResourceRemove, it needs the rule break and level 3.
+func (c *Client) ResourceSet(ctx context.Context, ref string, labels api.Labels) (*api.ResourceChanged, error) {
+	return post[api.ResourceChanged](ctx, c, "/v1/resources/set", api.ResourceSet{Ref: ref, Labels: labels}, true, 0)
+}
+
+// ResourceRemove removes a resource. Its holds stay.
+func (c *Client) ResourceRemove(ctx context.Context, ref string) (*api.ResourceChanged, error) {
+	return post[api.ResourceChanged](ctx, c, "/v1/resources/remove", api.ResourceSet{Ref: ref}, true, 0)
+}
+
+// ResourceList reads all resources that meet the conditions: ref and those below it, or with an empty ref any.
+func (c *Client) ResourceList(ctx context.Context, ref string, where []string, opts ...ReadOption,
+) (*api.ResourceList, error) {
+	opts = append(opts[:len(opts):len(opts)], func(r *read) { r.query["where"] = where })
+	return getAll(ctx, c, "/v1/resources", Page{Limit: 1 << 30}, opts, func(all, page *api.ResourceList) (int, string) {
+		if all != page {
+			all.Resources, all.Next = append(all.Resources, page.Resources...), page.Next
+		}
+		return len(all.Resources), all.Next
+	}, "ref", ref)
+}
+
+// acquireInSession gives a call with Where a session of its own. The client does not know which names an abandoned
+// one may have got, and so could not release them in a shared session.
+func (c *Client) acquireInSession(ctx context.Context, r *lockRequest, wait time.Duration) (*Guard, error) {
+	key := sessionKey{ttl: r.ttl}
+	if r.where != nil {
+		key.call = new(byte)
+	}
+	guard, err := c.acquireOnce(ctx, r, wait, key)
+	if err != nil && key.call != nil {
+		c.retire(key)
+	}
+	return guard, err
+}
+
+// retire closes the session of one call in the background. Until that is done, Close closes it, too.
+func (c *Client) retire(key sessionKey) {
+	c.goBackground(func() {
+		for _, s := range c.openSessions() {
+			if s.key == key {
+				_ = s.close(c.ctx) // otherwise it expires
+				s.end(errIdle)
+			}
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.ctx.Err() == nil {
+			delete(c.sessions, key)
+		}
+	})
+}
