@@ -69,6 +69,8 @@ func acquireFlags() []acquireFlag {
 		{inAll, &cli.UintFlag{Name: "limit", DefaultText: "1", Usage: "let `N` runs hold it while this one does"}},
 		{inRun | inHold | inLock, &cli.UintFlag{Name: "any", DefaultText: "all",
 			Usage: "lock only `N` of the references, whichever are free first"}},
+		{inRun | inHold | inLock, whereFlag("select among the resources below REF that meet")},
+		{inRun | inHold | inLock, &cli.BoolFlag{Name: "select", Usage: "select among all resources below REF"}},
 		{inHold, &cli.DurationFlag{Name: "for", DefaultText: "until it is released",
 			Usage: "let the cluster release it `DURATION` after the grant, such as 2h or 3d"}},
 		{inHold, &cli.BoolFlag{Name: "extend",
@@ -83,6 +85,18 @@ func acquireFlags() []acquireFlag {
 		{inRun, &cli.BoolFlag{Name: "tree", Usage: "lock everything below the reference, too"}},
 		{inHold | inLock, &cli.BoolFlag{Name: "tree", Usage: "lock everything below the references, too"}},
 	}
+}
+
+func whereFlag(purpose string) cli.Flag {
+	return &cli.StringSliceFlag{Name: "where", Usage: purpose + " `CONDITION`: LABEL=VALUE or LABEL!=VALUE"}
+}
+
+// whereOf returns the conditions of an acquire, or nil if it does not select.
+func whereOf(c *cli.Context) []string {
+	if !c.IsSet("where") && !c.Bool("select") {
+		return nil
+	}
+	return append([]string{}, c.StringSlice("where")...)
 }
 
 // flagsOf returns the acquireFlags of a command, followed by its own flags. The flags whose names are
@@ -134,6 +148,7 @@ func lockRequest(c *cli.Context, refs []string) api.LockAcquire {
 
 		Attributes: attributesOf(c),
 		Extend:     c.Bool("extend"),
+		Where:      whereOf(c),
 	}
 }
 
@@ -158,6 +173,8 @@ func checkAcquireFlags(c *cli.Context, refs []string) error {
 	switch {
 	case c.IsSet("limit") && c.Bool("shared"):
 		return exit.Usagef("choose --limit or --shared, not both: --shared lets any number of runs in")
+	case whereOf(c) != nil && (len(refs) > 1 || c.Bool("key") || c.Bool("tree") || c.Bool("extend") || c.Bool("inside")):
+		return exit.Usagef("--where and --select take one reference, and no --key, --tree, --extend or --inside")
 	case c.Bool("first") && reasonOf(c) == "":
 		return exit.Usagef("--first needs --reason TEXT, for those who wait")
 	}
@@ -201,6 +218,7 @@ func clientOptions(c *cli.Context) (options []client.Option) {
 	addIf(c.IsSet("reason"), client.Reason(reasonOf(c)))
 	addIf(c.IsSet("limit"), client.Limit(limitOf(c)))
 	addIf(c.IsSet("any"), client.Any(attributesOf(c).Any))
+	addIf(whereOf(c) != nil, client.Where(whereOf(c)...))
 	addIf(c.Bool("shared"), client.Shared())
 	addIf(c.Bool("tree"), client.Tree())
 	addIf(c.Bool("first"), client.First())
@@ -227,9 +245,10 @@ func limitOf(c *cli.Context) uint32 { return uint32(min(c.Uint("limit"), math.Ma
 // It returns an error if an outer run holds what the run needs.
 func (a *app) avoidOuterLocks(ctx context.Context, r *request, run string, k locks.Kind) ([]api.LockWant, error) {
 	wants := locks.Wants(r.args, wantedStrength(r.Context))
-	if slices.Contains(a.env.OuterRuns(), run) {
+	if slices.Contains(a.env.OuterRuns(), run) || whereOf(r.Context) != nil {
 		return wants, nil // a run never waits for itself
 	}
+	advice.SayIfGroup(ctx, r.cluster, a.out, r.args, attributesOf(r.Context).Any)
 	found, err := a.env.OuterLocks(ctx, r.cluster, k, wants, limitOf(r.Context))
 	if err != nil || len(found) == 0 {
 		return wants, err
@@ -252,8 +271,9 @@ func checkPool(c *cli.Context, refs []string) error {
 			return exit.Usagef("%s", advice.ListAsPool(ref))
 		}
 	}
-	if n := len(locks.Distinct(refs)); c.Uint("any") > uint(n) {
-		return exit.Usagef("--any %d: choose at most %d, the number of different references", c.Uint("any"), n)
+	if n := len(locks.Distinct(refs)); c.Uint("any") > uint(n) && whereOf(c) == nil {
+		return exit.Usagef("--any %d: choose at most %d, the number of different references, or add --select to get "+
+			"resources below one", c.Uint("any"), n)
 	}
 	return nil
 }

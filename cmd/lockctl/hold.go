@@ -66,6 +66,7 @@ func (a *app) hold(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
+	ask = ask.Selecting(ask.Where)
 	got, err := a.acquirePersistent(ctx, r, ask, isNewRun)
 	if err != nil {
 		if !errors.Is(err, client.ErrOutcomeUnknown) && isNewRun {
@@ -148,7 +149,10 @@ func (a *app) settleEarlierHold(ctx context.Context, r *request, ask api.LockAcq
 		}
 		lasts = !slices.ContainsFunc(got.Locks, func(l api.LockGrant) bool { return holds[l.Ref].Session != "" })
 	}
-	if !lasts {
+	if !lasts && ask.Where != nil {
+		return nil, exit.Usagef("run %s holds %s only until its job ends; to make it stay, name it in place of a selector",
+			ask.RunID, got.Locks[0].Ref)
+	} else if !lasts {
 		return a.outlastJob(ctx, r, ask)
 	}
 	if got.Reentrant {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,9 +28,9 @@ them.
 
 With --export lockctl prints commands for a shell to evaluate. They set LOCKD_REF,
 LOCKD_RUN_ID, LOCKD_SESSION and LOCKD_FENCE (the token), which "lockctl keepalive" and
-"lockctl lock release" read, and with --limit also LOCKD_SLOT. Without --run-id the shell
-becomes a run of its own. If the lock is not granted, the evaluated command fails with
-lockctl's exit code.
+"lockctl lock release" read, and LOCKD_SLOT and LOCKD_LABEL_* as for "lockctl run". Without
+--run-id the shell becomes a run of its own. If the lock is not granted, the evaluated
+command fails with lockctl's exit code.
 
 With --any N lockctl locks N of the references, and prints only those.
 
@@ -62,12 +63,13 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if ask.Refs, err = a.avoidOuterLocks(ctx, r, ask.RunID, locks.Reference); err != nil {
 		return err
 	}
+	ask = ask.Selecting(ask.Where)
 	got, err := r.cluster.LockAcquire(ctx, ask)
 	if err != nil {
 		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
 	}
 	if r.Bool("export") {
-		if err := a.printExports(got, ask.Limit > 0); err != nil {
+		if err := a.printExports(got, &ask); err != nil {
 			release := []string{"lock", "release", "--run-id", ask.RunID}
 			for _, l := range got.Locks {
 				release = append(release, l.Ref)
@@ -90,19 +92,22 @@ func (a *app) printAcquired(got *api.LockAcquired) error {
 }
 
 // printExports prints shell commands that set the variables of the locks.
-func (a *app) printExports(got *api.LockAcquired, hasSlots bool) error {
+func (a *app) printExports(got *api.LockAcquired, ask *api.LockAcquire) error {
 	var names []string
 	var tokens []uint64
+	var labels []api.Labels
 	slots := make(map[string]int)
 	for _, l := range got.Locks {
+		labels = append(labels, *cmp.Or(l.Labels, new(api.Labels)))
 		names, tokens = append(names, l.Ref), append(tokens, l.Token)
 		if l.Slot != nil {
 			slots[l.Ref] = int(*l.Slot)
 		}
 		advice.SayPrevious(a.out, l.Ref, l.Grant)
 	}
-	variables := lockenv.Variables(got.RunID, got.Session, names, tokens)
-	if hasSlots {
+	variables := append(lockenv.Variables(got.RunID, got.Session, names, tokens),
+		a.env.LabelVariables(labels, ask.Where != nil)...)
+	if ask.Limit > 0 {
 		variables = append(variables, lockenv.SlotVariable(names, slots))
 	}
 	text := "unset " + lockenv.Session + "\n"

@@ -92,10 +92,11 @@ func (a *app) root() *cli.App {
 		Description: description + "\n\nExit codes:\n\n" + exit.List(),
 		Version:     buildinfo.Describe(version),
 		Writer:      a.out.Stdout, ErrWriter: a.out.Stderr,
-		HideHelpCommand:      true,
-		ExitErrHandler:       func(*cli.Context, error) {},
-		EnableBashCompletion: true,
-		BashComplete:         a.complete(nil),
+		HideHelpCommand:           true,
+		ExitErrHandler:            func(*cli.Context, error) {},
+		EnableBashCompletion:      true,
+		DisableSliceFlagSeparator: true, // a label may have a comma
+		BashComplete:              a.complete(nil),
 	}
 	a.line.Prepare(root, a.sections(), a.commonFlags)
 	return root

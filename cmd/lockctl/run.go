@@ -32,7 +32,9 @@ that the lock protects. With --limit or --key, LOCKD_SLOT has a number from 0 th
 holder has. LOCKD_OUTER_RUNS and LOCKD_OUTER_FENCES tell a nested lockctl what is held around it.
 
 With --any N the references are a pool. lockctl locks N of them, and LOCKD_REF has only
-those. "lockctl hold" takes a reference out of service.
+those. With --where or --select the pool is the resources below REF ("lockctl resource"). CMD
+finds their labels in variables such as LOCKD_LABEL_SERIAL. "lockctl hold" takes a reference
+out of service.
 
 If CMD fails, "lockctl history" and the next holder are told: its CMD finds the text in
 LOCKD_PREVIOUS_FAILURE. With --keep-on-failure the lock stays held instead, until a retry
@@ -63,9 +65,9 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
   lockctl run --keep-on-failure 4h prod/db -- ./migrate.sh
   lockctl run --through prod --reason INC-7 prod/shop -- ./hotfix.sh
   lockctl run --limit 3 build-slots -- make all
-  lockctl run --any 1 lab/pixel lab/galaxy lab/iphone -- sh -c 'test-on "$LOCKD_REF"'`,
+  lockctl run --any 1 --where os=android lab -- sh -c 'adb -s "$LOCKD_LABEL_SERIAL" reboot'`,
 		Flags: flagsOf(inRun,
-			"shared exclusive tree limit any key flock inside nonblock wait latest first through conflict-exit-code "+
+			"shared exclusive tree limit any where select key flock inside nonblock wait latest first through conflict-exit-code "+
 				"reason run-id ttl keep-on-failure keep-on",
 			&cli.StringFlag{Name: "keep-on", DefaultText: "all but 0",
 				Usage: "keep the lock only after these exit `CODES`, such as 3,4"},
@@ -129,7 +131,7 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 		ContinueWhenLost: c.String("on-lost") == "continue", StopSignal: parseSignal(c.String("signal")),
 		KillAfter: c.Duration("kill-after"), StatusFile: c.String("status-file"), Verbose: c.Bool("verbose"),
 		KeepOnFailure: c.Duration("keep-on-failure"), KeepOn: parseExitCodes(c.String("keep-on")),
-		KillMixed: c.String("kill-mode") == "mixed",
+		KillMixed: c.String("kill-mode") == "mixed", Selects: whereOf(c) != nil,
 	}
 	if !c.IsSet("kill-after") {
 		o.KillAfter = min(defaultKillAfter, o.TTL/4)

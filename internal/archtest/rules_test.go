@@ -148,6 +148,7 @@ var layers = map[string]layer{
 		outside: []string{cli, "github.com/cpuguy83/go-md2man/v2", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
+	ctl + "inventory": {inside: []string{"api", "gate"}, outside: []string{"go.yaml.in/yaml/v4"}, never: []string{"log"}},
 	ctl + "run": {
 		inside: []string{"api", "client", ctl + "why", ctl + "advice", ctl + "lockenv", ctl + "supervise",
 			ctl + "render", ctl + "locks", ctl + "exit", patience},

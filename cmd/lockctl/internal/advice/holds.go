@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -24,7 +25,7 @@ func MayBeHeld(err error, release ...string) error {
 func MayHoldReferences(err error, ask api.LockAcquire, isNewRun bool, release ...string) error {
 	release = append(release, "--run-id", ask.RunID)
 	switch {
-	case ask.Any == 0:
+	case ask.Any == 0 && ask.Where == nil:
 		for _, want := range ask.Refs {
 			release = append(release, want.Ref)
 		}
@@ -36,6 +37,17 @@ func MayHoldReferences(err error, ask api.LockAcquire, isNewRun bool, release ..
 			err, render.Pasteable(ask.RunID))
 	}
 	return err
+}
+
+// SayIfGroup warns of "--any 1 lab", which locks lab itself although resources are below it.
+func SayIfGroup(ctx context.Context, cluster *client.Client, out *render.Printer, refs []string, count uint32) {
+	if count != 1 || len(refs) != 1 {
+		return
+	}
+	list, err := cluster.ResourceList(ctx, refs[0], nil)
+	if err == nil && len(list.Resources) > 0 && list.Resources[0].Ref != locks.Clean(refs[0]) {
+		out.Say("warning: this locks %s itself; to get a resource below it, add --select or --where", render.Name(refs[0]))
+	}
 }
 
 // SayPrevious warns if the last holder's work failed, its session expired or its hold was broken.

@@ -1,9 +1,11 @@
 package lockenv
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
+	"lockd/api"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -22,6 +24,8 @@ const (
 	// OuterTokens has the fencing tokens of their locks, one in each line.
 	OuterTokens = "LOCKD_OUTER_FENCES"
 	Session     = "LOCKD_SESSION"
+	// Label is followed by the key of a label. Those variables are of the innermost lock on resources.
+	Label = "LOCKD_LABEL_"
 	// PreviousFailure says how the last holder has failed, or that it expired or was broken. It is empty if not.
 	PreviousFailure = "LOCKD_PREVIOUS_FAILURE"
 )
@@ -60,6 +64,30 @@ func SlotVariable(names []string, slots map[string]int) string {
 		lines[i] = slots[name]
 	}
 	return Slot + "=" + render.Joined(lines, "\n")
+}
+
+// LabelVariables returns a variable for each label, with a line for each name. If there is one, or the lock selects,
+// it empties those of an outer lock: a job must not take the address of one device for that of another.
+func (env Env) LabelVariables(labels []api.Labels, selects bool) (variables []string) {
+	values := make(map[string][]string)
+	for i, ofName := range labels {
+		for key, value := range ofName {
+			name := Label + strings.ToUpper(strings.NewReplacer("-", "_", ".", "_").Replace(key))
+			if values[name] == nil {
+				values[name] = make([]string, len(labels))
+			}
+			values[name][i], selects = value, true
+		}
+	}
+	for _, e := range env {
+		if name, _, _ := strings.Cut(e, "="); selects && strings.HasPrefix(name, Label) && values[name] == nil {
+			values[name] = nil
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		variables = append(variables, name+"="+strings.Join(values[name], "\n"))
+	}
+	return variables
 }
 
 // With returns the environment with some variables set anew.

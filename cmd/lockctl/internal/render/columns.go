@@ -57,6 +57,8 @@ var columns = []column{
 	{header: "EVENT", coloured: true},
 	{header: "END", coloured: true},
 	{header: "RESULT", coloured: true},
+	{header: "BEFORE", optional: true, shrink: 1},
+	{header: "LABELS", shrink: 4},
 	{header: "STALLED", optional: true},
 	{header: "FAILURE", optional: true},
 	{header: "TIMING", optional: true},

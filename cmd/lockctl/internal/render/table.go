@@ -95,7 +95,7 @@ var colours = map[string]string{
 	"leader": Green, "candidate": Yellow, "down": Red, "shutdown": Red,
 	"free": Green, "acquired": Green, "alive": Green,
 	"joining": Yellow, "leaving": Yellow, "waits": Yellow, "queued": Yellow, "covers": Yellow, "delayed": Yellow,
-	"moved": Yellow, "replaced": Yellow,
+	"moved": Yellow, "replaced": Yellow, "in_use": Yellow, "out_of_service": Red,
 	"expired": Red, "broken": Red, "gone": Red, "session_expired": Red,
 }
 

@@ -2,11 +2,13 @@ package render
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/locks"
 )
 
 // Span formats milliseconds for people.
@@ -167,15 +169,35 @@ func Wanted(names []string, count uint32, separator string) string {
 	return fmt.Sprintf("any %d of %s", count, strings.Join(names, separator))
 }
 
+// Requested is Wanted for a waiting request.
+func Requested(r *api.RunRequest, separator string) string {
+	if r.Where != nil {
+		return strings.Join(append([]string{fmt.Sprintf("any %d below %s", r.Any, r.Refs[0].Ref)}, r.Where...), " ")
+	}
+	return Wanted(locks.Requested(r), r.Any, separator)
+}
+
+// Labels returns the pairs in order, as words for a shell.
+func Labels(labels api.Labels) string {
+	var pairs []string
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		pairs = append(pairs, key+"="+Pasteable(labels[key]))
+	}
+	return strings.Join(pairs, " ")
+}
+
 // Pool describes the pool of a waiting request, if it has one.
 func Pool(w api.Wait) string {
-	switch {
-	case w.Any == 0:
+	text := fmt.Sprintf("%d of %d", w.Any, w.PoolSize)
+	if w.Any == 0 {
 		return ""
-	case w.Parked:
-		return fmt.Sprintf("%d of %d, parked", w.Any, w.PoolSize)
+	} else if w.Where != nil {
+		text = strings.Join(append([]string{fmt.Sprint("any ", w.Any)}, w.Where...), " ")
 	}
-	return fmt.Sprintf("%d of %d", w.Any, w.PoolSize)
+	if w.Parked {
+		text += ", parked"
+	}
+	return text
 }
 
 // Parked explains why a request for count references of a pool is parked.

@@ -249,6 +249,11 @@ func (x *execution) processConfig(file *os.File) supervise.Config {
 	if x.hasSlots() {
 		variables = append(variables, lockenv.SlotVariable(names, x.guard.Slots()))
 	}
+	var labels []api.Labels
+	for _, name := range names {
+		labels = append(labels, x.guard.LabelsOf(name))
+	}
+	variables = append(variables, x.Env.LabelVariables(labels, x.Selects)...)
 	config := supervise.Config{
 		Path: x.Path, Args: x.Command, Env: x.Env.With(variables),
 		StopSignal: x.StopSignal, KillAfter: x.KillAfter, Mixed: x.KillMixed, Keep: file,

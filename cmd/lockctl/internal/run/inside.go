@@ -14,8 +14,12 @@ import (
 // enterOuterLock is for "run" inside another one. If an outer run holds what CMD needs, CMD
 // takes the place of lockctl with --inside, and cannot start without. For a pool, the other references may do.
 func (x *execution) enterOuterLock(ctx context.Context) error {
+	if x.Selects {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.Timeout)
 	defer cancel()
+	advice.SayIfGroup(ctx, x.cluster, x.Out, x.Names, x.AnyOf)
 	found, err := x.Env.OuterLocks(ctx, x.cluster, x.Kind, locks.Wants(x.Names, x.Want), x.Limit)
 	if err != nil || len(found) == 0 {
 		return err

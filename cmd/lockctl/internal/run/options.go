@@ -33,6 +33,8 @@ type Options struct {
 	WaitForever, Inside, ContinueWhenLost, Verbose, WithParent bool
 	StopSignal                                                 syscall.Signal
 	ExitCodeIfOccupied                                         int
+	// Selects says that ClientOptions select resources below the one name.
+	Selects bool
 	// KillMixed is --kill-mode mixed.
 	KillMixed bool
 	// KeepOnFailure is also among ClientOptions. KeepOn is empty if every failure counts for it.

@@ -83,6 +83,9 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 	if r == nil {
 		return "", "" // granted just now, or not in the queue yet
 	}
+	if r.Where != nil {
+		names = render.Name(render.Requested(r, ""))
+	}
 	text = fmt.Sprintf("waiting for %s, place %d in the queue", names, r.Position)
 	if x.WaitForever && x.Timeout != DefaultTimeout {
 		text += ". --timeout does not limit this: --wait does"

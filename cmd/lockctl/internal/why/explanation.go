@@ -1,6 +1,7 @@
 package why
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,10 @@ type Explanation struct {
 	Runs []*api.RunState `json:"runs"`
 	// Pool lists the references of the pools for which the waiting requests wait.
 	Pool []*api.LockState `json:"pool,omitempty"`
+	// Resources are those at and below the reference. Without any, InUseBelow counts the first references in use
+	// below a free one.
+	Resources  *api.ResourceList `json:"resources,omitempty"`
+	InUseBelow int               `json:"in_use_below,omitzero"`
 	// Circle lists runs that wait for each other, if any. The last one is the first again.
 	Circle []string `json:"circle,omitempty"`
 	// Next lists what you can do.
@@ -92,15 +97,15 @@ func Explain(
 		e.State = "delayed"
 	case len(n.CoveredBy) > 0:
 		e.State = "covered"
-	case len(e.Above) > 0, slices.ContainsFunc(n.Waiters, func(w api.Wait) bool { return !w.Parked }):
+	case len(e.Above) > 0, slices.ContainsFunc(n.Waiters, func(w api.Wait) bool { return !w.Parked && w.Where == nil }):
 		e.State = "queued"
 	default:
 		e.State = "free"
 	}
-	if err := e.findRuns(ctx, r); err != nil {
-		return nil, err
+	if k == locks.Reference {
+		err = e.findBelow(ctx, r)
 	}
-	if err := e.findPool(ctx, r); err != nil {
+	if err := cmp.Or(err, e.findRuns(ctx, r), e.findPool(ctx, r)); err != nil {
 		return nil, err
 	}
 	e.Circle = findCircle(e.Runs)
@@ -119,7 +124,9 @@ func (e *Explanation) findRuns(ctx context.Context, r reader) error {
 		queue = append(queue, runKey{h.User, h.RunID})
 	}
 	for _, w := range e.Waiters {
-		queue = append(queue, runKey{w.User, w.RunID})
+		if w.Where == nil { // the others want what is below the name
+			queue = append(queue, runKey{w.User, w.RunID})
+		}
 	}
 	for _, t := range e.Above {
 		queue = append(queue, runKey{t.User, t.RunID})
@@ -191,8 +198,13 @@ func findCircle(runs []*api.RunState) (ids []string) {
 // Steps lists what can be done.
 func (e *Explanation) Steps() []Step {
 	name := e.Kind.Flag() + render.Pasteable(e.Name)
-	if e.State == "free" {
-		return []Step{{"lockctl run " + name + " -- CMD", "take it"}}
+	switch take := (Step{"lockctl run " + name + " -- CMD", "take it"}); {
+	case e.isGroup():
+		return []Step{{"lockctl run --select " + name + " -- CMD", "get one of them"}, {"lockctl resource list " + name, "see all"}}
+	case e.InUseBelow > 0:
+		return []Step{take, {"lockctl list " + render.Pasteable(e.Name+"/"), "see what is in use below it"}}
+	case e.State == "free":
+		return []Step{take}
 	}
 	all := []Step{
 		e.runStep(),

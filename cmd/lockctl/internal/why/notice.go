@@ -8,7 +8,6 @@ import (
 
 	"lockd/api"
 	"lockd/client"
-	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -55,7 +54,7 @@ func HoldNotice(ctx context.Context, cluster *client.Client, run string) (text, 
 		return "", ""
 	}
 	r := own.Request
-	text = "waiting for " + render.Name(render.Wanted(locks.Requested(r), r.Any, ", "))
+	text = "waiting for " + render.Name(render.Requested(r, ", "))
 	count, isPart := countAhead(ctx, cluster, r)
 	if count > 0 && wentAhead(r.Attributes, r.PromotedBy, r.Reason) == "" {
 		behind := fmt.Sprintf("%d waiting requests, which run", count)
@@ -82,6 +81,12 @@ func countAhead(ctx context.Context, cluster *client.Client, r *api.RunRequest) 
 					ahead[w.Request] = true
 				}
 			}
+		}
+		if list, err := cluster.ResourceList(ctx, want.Ref, r.Where); err == nil {
+			for _, w := range list.Waiters {
+				add(w.Wait)
+			}
+			isPart = isPart || list.WaiterCount > len(list.Waiters)
 		}
 		state, err := cluster.LockGet(ctx, want.Ref, client.Most(api.MaxListed))
 		if err != nil {

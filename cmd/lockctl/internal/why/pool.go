@@ -17,7 +17,7 @@ import (
 // poolRuns returns the runs that wait for the name as one of a pool.
 func (e *Explanation) poolRuns() (runs []*api.RunState) {
 	for _, w := range render.Shown(e.Waiters) {
-		if run := e.run(runKey{w.User, w.RunID}); w.Any > 0 && run != nil && run.Request != nil {
+		if run := e.run(runKey{w.User, w.RunID}); w.Any > 0 && w.Where == nil && run != nil && run.Request != nil {
 			runs = append(runs, run)
 		}
 	}
@@ -48,7 +48,7 @@ func (e *Explanation) findPool(ctx context.Context, r reader) error {
 func (e *Explanation) poolWaiterLines() (lines []string) {
 	for _, run := range e.poolRuns() {
 		r := run.Request
-		line := "run " + run.RunID + " waits for " + render.Wanted(locks.Requested(r), r.Any, ", ")
+		line := "run " + run.RunID + " waits for " + render.Requested(r, ", ")
 		if r.Hidden {
 			line += " and names that you may not read"
 		}

@@ -34,7 +34,10 @@ func (e *Explanation) Text(on render.Screen) string {
 	}
 	b.WriteString(moreText(e.HolderCount))
 	section("Above it", e.aboveLines())
-	if len(e.Waiters) > 0 {
+	if e.Resources != nil {
+		b.WriteString(Resources(e.Resources, render.MaxShown, on))
+	}
+	if len(e.Waiters) > 0 && (e.Resources == nil || slices.ContainsFunc(e.Waiters, func(w api.Wait) bool { return w.Any == 0 })) {
 		b.WriteString("\n" + strings.Join(on.Lines(queueTable(render.Shown(e.Waiters))), ""))
 		b.WriteString(moreText(e.WaiterCount))
 	}
@@ -68,6 +71,10 @@ func moreText(count int) string {
 func (e *Explanation) headline(on render.Screen) string {
 	name := string(e.Kind) + " " + render.Name(e.Name)
 	switch {
+	case e.isGroup():
+		return "the resources below " + render.Name(e.Name) + ": " + Counts(e.Resources)
+	case e.InUseBelow > 0:
+		return fmt.Sprintf("%s is not held itself; references in use below it: %d", name, e.InUseBelow)
 	case e.State == "free":
 		return name + " is " + on.Paint(render.Green, "free")
 	case e.State == "covered":
@@ -209,7 +216,7 @@ func queueTable(waiters []api.Wait) *render.Table {
 
 // requestText names what a request waits for, in a cell or a short line.
 func requestText(r *api.RunRequest) string {
-	text := render.Wanted(locks.Requested(r), r.Any, " ")
+	text := render.Requested(r, " ")
 	if r.Parked {
 		text += " (parked)"
 	}

@@ -1,0 +1,74 @@
+package why
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// findBelow reads the resources at and below a reference. If there are none and it is free, it counts what is in
+// use below it.
+func (e *Explanation) findBelow(ctx context.Context, r reader) error {
+	list, err := r.cluster.ResourceList(ctx, e.Name, nil, r.options...)
+	if err == nil && len(list.Resources) > 0 {
+		e.Resources = list
+	} else if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return err
+	} else if e.State == "free" {
+		below, err := r.cluster.LockList(ctx, client.Page{Prefix: e.Name + "/", Limit: locks.MaxRead}, r.options...)
+		if err == nil {
+			e.InUseBelow = len(below.Locks)
+		}
+		return err
+	}
+	return nil
+}
+
+// isGroup reports whether the name is of interest for the resources below it, and not held itself.
+func (e *Explanation) isGroup() bool {
+	return e.Resources != nil && e.Resources.Resources[0].Ref != e.Name && len(e.Holders)+len(e.CoveredBy) == 0
+}
+
+// Counts says how many resources are in which state.
+func Counts(list *api.ResourceList) string {
+	n := list.Counts
+	return fmt.Sprintf("%d free, %d in use, %d out of service; %d waiting", n.Free, n.InUse, n.OutOfService, list.WaiterCount)
+}
+
+// ResourceTable has a row for each resource.
+func ResourceTable(resources []api.Resource) *render.Table {
+	t := &render.Table{Columns: []string{"NAME", "STATE", "LABELS", "RUN", "CLIENT", "REASON"}}
+	for _, x := range resources {
+		run, h := "", api.NamedHold{}
+		if len(x.Holders) > 0 {
+			run, h = render.Run(x.Holders[0].RunID), x.Holders[0]
+		}
+		t.Add(x.Ref, x.State, render.Labels(x.Labels), run, render.Client(h.Client), h.Reason)
+	}
+	return t
+}
+
+// Resources shows the first most resources, and their one queue. A blank line stands before each of the two.
+func Resources(list *api.ResourceList, most int, on render.Screen) (text string) {
+	if len(list.Resources) > 0 {
+		text = "\n" + strings.Join(on.Lines(ResourceTable(list.Resources[:min(most, len(list.Resources))])), "")
+	}
+	if more := len(list.Resources) - most; more > 0 {
+		text += fmt.Sprintf("  ... and %d more\n", more)
+	}
+	queue := &render.Table{Columns: []string{"QUEUE", "RUN", "WANTS", "WAITS", "CLIENT", "REQUEST"}}
+	for _, w := range render.Shown(list.Waiters) {
+		queue.Add(w.Position, w.RunID, cmp.Or(render.Pool(w.Wait), w.Ref), render.Span(w.WaitedMS), render.Client(w.Client), w.Request)
+	}
+	if len(list.Waiters) > 0 {
+		text += "\n" + strings.Join(on.Lines(queue), "") + moreText(list.WaiterCount)
+	}
+	return text
+}
