@@ -2,6 +2,7 @@
 //
 //   view=cluster           the cluster in place of the locks
 //   view=losses, older     the expiries and breaks in place of the list, and a page of them
+//   view=resources         the resources in place of the list; group, state and older narrow them
 //   search, order, skip    the list
 //   open                   an open branch of the tree; it may be repeated
 //   key or ref, after      the chosen lock, and a page of its queue
@@ -18,7 +19,9 @@ export function link(changes) {
   return `#${next}`.replaceAll("%2F", "/");
 }
 
-export const linkToView = (view) => link({ view, older: "" });
+export const linkToView = (view) => link({ view, older: "", group: "", state: "" });
+
+export const linkToGroup = (group) => link({ view: "resources", group, state: "", older: "", key: "", ref: "" });
 
 export const linkToLock = ({ key, ref }) => link({ key, ref, after: "" });
 

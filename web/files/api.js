@@ -20,9 +20,11 @@ export async function send(method, path, body) {
   throw Object.assign(new Error(`${detail[0].toUpperCase()}${detail.slice(1)}.`), { code: answer.code });
 }
 
-// get leaves out empty parameters.
-export const get = (path, parameters = {}) =>
-  send("GET", `${path}?${new URLSearchParams(Object.entries(parameters).filter(([, value]) => value))}`);
+// get leaves out empty parameters, and repeats one for each item of an array.
+export function get(path, parameters = {}) {
+  const pairs = Object.entries(parameters).flatMap(([name, values]) => [values].flat().map((value) => [name, value]));
+  return send("GET", `${path}?${new URLSearchParams(pairs.filter(([, value]) => value))}`);
+}
 
 // pathOf returns the path for a name's kind.
 export const pathOf = (name) => (name.key ? "keys" : "locks");

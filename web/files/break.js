@@ -5,10 +5,10 @@
 import { get, pathOf, send } from "./api.js";
 import { ask, reasonField } from "./dialog.js";
 import { h } from "./dom.js";
-import { count, duration, fact, holder, nameText, path, text, time } from "./format.js";
+import { count, duration, fact, holder, linked, nameText, path, time } from "./format.js";
 
 // askToBreak takes the state of the lock, and the summaries of the references below it.
-export async function askToBreak(name, hold, state, below) {
+export async function askToBreak(name, hold, state, below, reason) {
   // Only users who may read all names see the sessions of others.
   const session = hold.session ? await get(`sessions/${hold.session}`).catch(() => null) : { lock_delay_ms: 0 };
   ask({
@@ -20,7 +20,7 @@ export async function askToBreak(name, hold, state, below) {
         : "is not told, because the hold has no session. If it still works, it goes on."),
       fact("Next", next(hold, state, below), (hold.mode === "exclusive" || hold.limit) && delay(session)),
       fact("Token", `${hold.token}. A later holder has another one and is not touched.`)),
-    fields: reasonField("Your reason, for the history of the lock"),
+    fields: reasonField("Your reason, for the history of the lock", true, reason),
     confirm: "Take it away", isDangerous: true, gone: "This hold has ended meanwhile.",
     async act({ reason }) {
       await send("POST", `${pathOf(name)}/break`, { ...name, token: hold.token, reason });
@@ -59,13 +59,13 @@ export function askToPromote(name, wait) {
 
 const waitInBrief = (wait) => [
   fact("Waiter", holder(wait)),
-  wait.reason && fact("Reason", text(wait.reason)),
+  wait.reason && fact("Reason", linked(wait.reason)),
   fact("Waiting for", duration(wait.waited_ms)),
 ];
 
 export const holdInBrief = (hold) => [
   fact("Holder", holder(hold)),
-  hold.reason && fact("Reason", text(hold.reason)),
+  hold.reason && fact("Reason", linked(hold.reason)),
   fact("Held for", `${duration(hold.held_ms)}, since `, time(hold.acquired_at)),
 ];
 

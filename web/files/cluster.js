@@ -33,6 +33,13 @@ function shortcoming({ id, state, suffrage, healthy, replaceable, applied_lag, t
   return applied_lag > maxLag && `${id} is behind`;
 }
 
+// nodesDown names the members that do not answer, or cannot acknowledge the next entry.
+export function nodesDown({ members }) {
+  const down = members.filter((member) => (!member.healthy || member.not_ready) && member.state !== "joining");
+  return down.length > 0 && [down.map(({ id, healthy }) => h("b", { class: "bad" }, `${id} ${healthy ? "does no work" : "is down"}. `)),
+    h("code", {}, "lockctl check"), " says what to do."];
+}
+
 // withoutLeader says what to do when the node knows no leader.
 export function withoutLeader(status) {
   const command = (line) => h("code", {}, line);

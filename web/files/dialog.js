@@ -30,6 +30,7 @@ export function ask({ title, facts, fields, confirm, isDangerous, gone, act }) {
   };
   form.onsubmit = submit;
   dialog.showModal();
+  if (document.activeElement.name === "reason") document.activeElement.select();
 }
 
 export function textField(name, label, attributes) {
@@ -38,8 +39,8 @@ export function textField(name, label, attributes) {
     h("input", { id, name, pattern: ".*\\S.*", autocomplete: "off", required: "", ...attributes })];
 }
 
-export const reasonField = (label, hasFocus = true) =>
-  textField("reason", label, { maxlength: 128, autofocus: hasFocus && "" });
+export const reasonField = (label, hasFocus = true, value) =>
+  textField("reason", label, { maxlength: 128, autofocus: hasFocus && "", value });
 
 // choiceField takes pairs of a value and its label.
 export function choiceField(name, label, choices, chosen) {

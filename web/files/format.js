@@ -34,6 +34,11 @@ export const visible = (s) => s.replace(/\p{C}/gu, (c) => `\\u{${c.codePointAt(0
 // text shows what a client has chosen.
 export const text = (s) => s && h("bdi", {}, visible(s));
 
+// linked shows a reason, and makes links of its web addresses. One that the node has shortened stays text.
+export const linked = (s) => s && h("bdi", {}, s.split(/(https?:\/\/[^\s\p{C}]*[^\s\p{C}.,;:!?)”"'])/u).map((part, i) =>
+  (i % 2 && URL.canParse(part) && !part.endsWith("…")
+    ? h("a", { href: part, target: "_blank", rel: "noopener noreferrer" }, part) : visible(part))));
+
 // path shows a name, or a line with names in it. It isolates each segment, because two segments in a
 // right-to-left script would otherwise change places.
 export const path = (s) =>
@@ -83,7 +88,7 @@ export function timeLeft(until) {
 export const endOf = ({ ends_at }) => [`in ${timeLeft(ends_at)}, at `, time(ends_at)];
 
 // brokenBy says who broke a hold, and why.
-export const brokenBy = (by) => [" by ", text(by.user ?? by.address ?? "root"), ": “", text(by.reason), "”"];
+export const brokenBy = (by) => [" by ", text(by.user ?? by.address ?? "root"), ": “", linked(by.reason), "”"];
 
 export const closedBecause = ({ ended, min_hold_until }) =>
   min_hold_until ? ["its last holder has reserved it until ", time(min_hold_until)]

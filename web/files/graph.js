@@ -5,7 +5,8 @@ import { h, svg } from "./dom.js";
 import { nameText, plainPath, sub } from "./format.js";
 
 // The graph begins with the first holders and waiters, and follows up to maxRuns runs.
-const maxHolders = 4, maxWaiters = 5, maxRuns = 12;
+// A level has at most maxAbreast boxes, or they would shrink.
+const maxAbreast = 3, maxHolders = 4, maxWaiters = 5, maxRuns = 12;
 const box = { width: 126, height: 54, gapX: 12, gapY: 24, letters: 18 };
 
 // graph returns false if the queue says it all: each run waits for the one before it.
@@ -17,9 +18,19 @@ export async function graph(state, consistency) {
   const isCycle = runs.some((run) => reaches(run, run));
   const isLine = !isCycle && levels.every((level) => level.length === 1) && runs.every((run) => run.isHere);
   if (isLine || runs.every((run) => run.blockers.length === 0)) return false;
-  return [h("h3", {}, "Who waits for whom"), draw(runs, levels),
+  return [h("h3", {}, "Who waits for whom"), draw(levels.map((level) => narrowed(level, runs))),
     isCycle && h("p", { class: "bad" }, "These runs wait for each other until the first wait is over."),
     isCut && sub("Only the first runs are drawn.")];
+}
+
+// narrowed merges the last runs of a wide level into one box.
+function narrowed(level, runs) {
+  if (level.length <= maxAbreast) return level;
+  const rest = level.slice(maxAbreast - 1);
+  const merged = { id: "others", role: "", depth: rest[0].depth, blockers: [...new Set(rest.flatMap((run) => run.blockers))] };
+  for (const run of [...runs, merged]) run.blockers = [...new Set(run.blockers.map((to) => (rest.includes(to) ? merged : to)))];
+  runs.push(merged);
+  return [...level.slice(0, maxAbreast - 1), merged];
 }
 
 async function findRuns(state, consistency) {
@@ -49,7 +60,8 @@ async function describe(run, consistency) {
   const { request, holds } = await get("runs", { run_id: run.id, user: run.user, consistency, limit: 1 }).catch(() => ({}));
   run.request = request;
   run.client ??= (request ?? holds?.[0])?.client;
-  if (request?.any) run.role = `wants any ${request.any} of ${request.refs.length}`;
+  if (request?.where) run.role = `wants ${request.any} of ${request.refs[0].ref}`;
+  else if (request?.any) run.role = `wants any ${request.any} of ${request.refs.length}`;
   else if (request) run.role = `wants ${nameText(request.refs?.[0] ?? request)}`;
   else if (!run.holds && holds?.length) run.role = `holds ${nameText(holds[0])}`;
 }
@@ -76,9 +88,10 @@ function depth(run) {
   return run.depth;
 }
 
-function draw(runs, levels) {
+function draw(levels) {
+  const runs = levels.flat();
   const stepX = box.width + box.gapX, stepY = box.height + box.gapY;
-  const width = stepX * Math.max(3, ...levels.map((level) => level.length)), height = stepY * levels.length - box.gapY + 4;
+  const width = stepX * maxAbreast, height = stepY * levels.length - box.gapY + 4;
   levels.forEach((level, row) => level.forEach((run, column) => {
     run.x = width / 2 + (column - (level.length - 1) / 2) * stepX;
     run.y = 2 + row * stepY;

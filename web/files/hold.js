@@ -1,4 +1,4 @@
-// The dialogs for the user's own locks: hold a tree, stop waiting for it, move its end, and release it.
+// The dialogs for the user's own locks: hold a tree or a resource, stop waiting for it, move its end, and release it.
 
 import { linkToLock } from "./address.js";
 import { pathOf, send } from "./api.js";
@@ -31,32 +31,50 @@ export const mayRelease = (hold, access) => Boolean(hold.scope || hold.kept) && 
 // mayWithdraw accepts only requests that the page has made. A program would queue again.
 export const mayWithdraw = (request, access) => request.run_id.startsWith(runPrefix) && isOwn(request, access);
 
-export function askToHold(name, status, access) {
-  const mayGoFirst = hasLevel3(status) && Boolean(access?.allow.some((rule) => /^(admin$|break (?!key:))/.test(rule)));
+export const mayBreakSome = (access) => Boolean(access?.allow.some((rule) => /^(admin$|break (?!key:))/.test(rule)));
+
+export const askToHold = (name, status, access) => askForHold(status, access, {
+  title: "Hold a tree", confirm: "Hold it", names: { scope: "tree" }, end: "2h", isUrgent: true,
+  facts: "No other run gets this reference or one below it. Keys are not covered.",
+  nameField: textField("ref", "Reference",
+    { value: name, autocapitalize: "off", spellcheck: "false", autofocus: !name && "" }),
+  isNamed: Boolean(name),
+});
+
+export const askToRepair = (names, status, access) => askForHold(status, access, {
+  title: ["Take ", path(names.ref), " out of service"], confirm: "Take it out", names, end: "", isUrgent: true,
+  facts: "No job gets it until somebody brings it back.", reason: "out of service",
+});
+
+// askToBorrow needs an end: a hold without one would count as out of service.
+export const askToBorrow = (names, status, access) => askForHold(status, access, {
+  title: ["Borrow ", path(names.ref)], confirm: "Borrow it", names, end: "2h",
+  facts: "No job gets it while you have it.", reason: "borrowed",
+});
+
+function askForHold(status, access, { title, confirm, facts, names, nameField, isNamed = true, reason, end, isUrgent }) {
   // The run id stays while the dialog is open, so that a second try after a lost response gets the same hold.
   const run_id = runPrefix + crypto.getRandomValues(new BigUint64Array(1))[0].toString(36);
   ask({
-    title: "Hold a tree",
-    facts: h("p", {}, "No other run gets this reference or one below it. Present holders finish first: the request ",
-      "waits for them for up to an hour, also if you close this page. Keys are not covered."),
+    title, confirm,
+    facts: h("p", {}, facts, " Present holders finish first: the request waits for them for up to an hour, also if you ",
+      "close this page."),
     fields: [
-      textField("ref", "Reference",
-        { value: name, autocapitalize: "off", spellcheck: "false", autofocus: !name && "" }),
-      reasonField("Your reason, for those who want the lock", Boolean(name)),
-      hasLevel2(status) ? choiceField("end", "It ends by itself after", ends, "2h")
+      nameField, reasonField("Your reason, for those who want the lock", isNamed, reason),
+      hasLevel2(status) ? choiceField("end", "It ends by itself after", ends.filter(([time]) => time || isUrgent), end)
         : h("p", {}, "It stays until it is released. An end needs ", h("code", {}, "lockctl upgrade finish"), "."),
-      mayGoFirst ? checkField("first", "Go first, so that the requests that already wait do not run before it", true)
+      isUrgent && (hasLevel3(status) && mayBreakSome(access)
+        ? checkField("first", "Go first, so that the requests that already wait do not run before it", true)
         : h("p", { class: "warn" }, "Requests that already wait still run before it. Going first needs ",
-          hasLevel3(status) ? ["the rule ", h("code", {}, "break")] : h("code", {}, "lockctl upgrade finish"), "."),
+          hasLevel3(status) ? ["the rule ", h("code", {}, "break")] : h("code", {}, "lockctl upgrade finish"), ".")),
     ],
-    confirm: "Hold it",
-    async act({ ref, reason, end, first }) {
+    async act({ ref = names.ref, reason, end, first }) {
       const { result } = await send("POST", "locks/acquire", {
-        ref, scope: "tree", run_id, reason, persistent: true, hold_for: end || undefined, wait, ttl, poll: "0s",
+        ...names, ref, run_id, reason, persistent: true, hold_for: end || undefined, wait, ttl, poll: "0s",
         first: Boolean(first) || undefined,
       });
-      location.hash = linkToLock({ ref });
-      return result === "queued" ? `Your request for ${ref} waits.` : `You hold ${ref} and all below.`;
+      if (nameField || result === "queued") location.hash = linkToLock({ ref });
+      return result === "queued" ? `Your request for ${ref} waits.` : `You hold ${ref}${names.scope ? " and all below" : ""}.`;
     },
   });
 }

@@ -1,12 +1,13 @@
 // The list of locks. The node searches and sorts, so a page costs the same in a table of any size.
 
-import { address, chosenName, link, linkToLock } from "./address.js";
+import { address, chosenName, link, linkToGroup, linkToLock } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
 import {
-  closedBecause, commands, count, details, duration, endOf, joined, nameText, number, path, program, sub,
-  table, text, time, timeLeft,
+  closedBecause, commands, count, details, duration, endOf, joined, linked, nameText, number, path, program, sub,
+  table, time, timeLeft,
 } from "./format.js";
+import { useCounts } from "./resources.js";
 
 const pageSize = 100;
 const maxOpen = 16;
@@ -17,11 +18,17 @@ export function orders() {
     h("a", { href: link({ order, skip: "" }), "aria-current": order === present && "true" }, label));
 }
 
-export async function list() {
+// readList returns nothing if the node has not caught up. Behind a balancer it may be too old for pools.
+export function readList() {
   const { search, order, skip } = Object.fromEntries(address());
-  const page = await get("overview", { search, order, skip, limit: pageSize }).catch((error) => {
+  const read = (pools) => get("overview", { search, order, skip, pools, limit: pageSize });
+  return read(true).catch((error) => (error.code === "invalid_request" ? read() : Promise.reject(error))).catch((error) => {
     if (error.code !== "no_leader") throw error;
   });
+}
+
+export async function list(page) {
+  const { search, order, skip } = Object.fromEntries(address());
   if (!page) return h("div", { class: "empty" }, h("h2", {}, "This node does not know the locks yet"));
   const above = page.above?.map(treeAbove);
   if (page.total === 0 && !page.partial) return [above, empty(search, Boolean(above))];
@@ -34,7 +41,7 @@ export async function list() {
 function treeAbove({ ref, holder, longest }) {
   const tree = h("a", { href: linkToLock({ ref }) }, path(ref));
   const who = (record) => [program(record), record.user && ` (${record.user})`,
-    record.reason && [": “", text(record.reason), "”"], ". "];
+    record.reason && [": “", linked(record.reason), "”"], ". "];
   const keptOut = ({ mode }) => (mode === "shared" ? "exclusive locks" : "locks");
   return h("div", { class: "notice", "data-key": ref },
     holder && h("p", {}, h("b", {}, "A tree lock covers ", tree, " and all below. "),
@@ -89,25 +96,29 @@ function branch(names, prefix, search) {
 }
 
 function row(name, label, before) {
-  const { key, ref, holder, longest } = name;
+  const { key, ref, holder, longest, pool } = name;
+  const href = !pool || holder ? linkToLock(name) : name.has_resources ? linkToGroup(ref) : link({ search: `${ref}/`, skip: "" });
   const chosen = chosenName();
   const isChosen = chosen?.key === key && chosen?.ref === ref;
   const waiting = name.waiter_count + (name.waiting_below ?? 0);
   const onclick = ({ target }) => {
-    if (!target.closest("a") && getSelection().isCollapsed) location.hash = linkToLock(name);
+    if (!target.closest("a") && getSelection().isCollapsed) location.hash = href;
   };
-  return h("tr", { "data-key": key ? `key ${key}` : `ref ${ref}`, class: isChosen && "chosen", onclick },
+  return h("tr", { "data-key": key ? `key ${key}` : `ref ${ref}`, class: isChosen ? "chosen" : isFrozen(holder) && "frozen", onclick },
     h("th", { scope: "row" }, h("div", { class: "branch" }, before, h("div", {},
-      h("a", { class: "name", href: linkToLock(name), "aria-current": isChosen && "true" }, path(label)),
-      sub(joined(key && "key", name.limit > 1 && `${name.holder_count} of ${name.limit} slots`,
+      h("a", { class: "name", href, "aria-current": isChosen && "true" }, path(label)),
+      sub(joined(key && "key", pool && `a pool of ${number(pool.free + pool.in_use + pool.out_of_service)}`,
+        name.limit > 1 && `${name.holder_count} of ${name.limit} slots`,
         holder?.scope === "tree" ? "and all below" : name.below && `${number(name.below)} below`)),
       otherKind(name)))),
-    h("td", {}, heldBy(name)),
-    h("td", { title: holder?.reason }, text(holder?.reason)),
+    h("td", {}, heldBy(name), pool && h("div", {}, useCounts(pool))),
+    h("td", { title: holder?.reason }, linked(holder?.reason)),
     h("td", { class: "num" }, holder?.run_id && time(holder.acquired_at, duration(holder.held_ms)),
       holder?.ends_at && h("div", { class: "sub whole" }, time(holder.ends_at, `${timeLeft(holder.ends_at)} left`))),
     h("td", { class: waiting ? "num" : "num none" }, waiting ? queue(waiting, longest) : sub(0)));
 }
+
+const isFrozen = (hold) => hold?.scope === "tree" && hold.run_id && !hold.session && !hold.through && !hold.limit;
 
 function queue(waiting, longest) {
   return [h("b", { class: "warn" }, number(waiting), h("span", { class: "phone" }, " waiting")),

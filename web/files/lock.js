@@ -1,18 +1,19 @@
 // One lock: who holds it, who is next, how the last holds ended, and what to do.
 
-import { address, link, linkToLock } from "./address.js";
+import { address, link, linkToGroup, linkToLock } from "./address.js";
 import { get, pathOf } from "./api.js";
 import { askToBreak, askToPromote, askToRemove } from "./break.js";
 import { h } from "./dom.js";
 import {
-  brokenBy, closedBecause, commands, details, duration, endOf, fact, holder, joined, nameText, number, path, program,
-  sub, text, time,
+  brokenBy, closedBecause, commands, details, duration, endOf, fact, holder, joined, linked, nameText, number, path,
+  program, sub, text, time,
 } from "./format.js";
 import { graph } from "./graph.js";
 import {
   askToExtend, askToHold, askToRelease, askToWithdraw, hasLevel2, hasLevel3, mayRelease, mayWithdraw,
 } from "./hold.js";
 import { queue } from "./queue.js";
+import { useCounts } from "./resources.js";
 
 const pageSize = 20;
 
@@ -24,10 +25,11 @@ export const title = (name) =>
 export async function lock(name, status, access) {
   const after = address().get("after"), consistency = !status.leader && "stale";
   const may = async (verb) => !consistency && (await get("can", { ...name, verb })).allowed;
-  const [{ state, endings, isTreeOnly }, mayLock, mayBreak, below, otherKind] = await Promise.all([
+  const [{ state, endings, isTreeOnly }, mayLock, mayBreak, below, otherKind, group] = await Promise.all([
     read(name, after, consistency), name.ref && may("lock"), may("break"),
     name.ref && get("overview", { prefix: `${name.ref}/`, limit: pageSize }).catch(() => null),
     otherKindNotice(name, consistency),
+    name.ref && get("resources", { ref: name.ref, limit: 1, consistency: "stale" }).catch(() => null),
   ]);
   const references = below?.names.filter((other) => other.ref) ?? [];
   const isTree = state.holders.some((hold) => hold.scope === "tree");
@@ -44,13 +46,15 @@ export async function lock(name, status, access) {
     mayBreak && hasLevel3(status) && !wait.first && !wait.promoted_by && !wait.through &&
       button("plain", "Let it go first …", () => askToPromote(name, wait))];
   return h("div", { "data-key": JSON.stringify(name) },
-    title(state), sub(summary(state)),
+    title(state), sub(summary(state, references.length)),
+    group?.counts && h("p", {}, h("a", { href: linkToGroup(name.ref) }, group.resources[0].ref === name.ref ? "A resource" : "Its resources"),
+      ": ", joined(useCounts(group.counts), group.waiter_count && `${number(group.waiter_count)} waiting`)),
     isTreeOnly && h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks."),
     otherKind,
     state.holders.map((hold) => holdFacts(hold, holdActions)),
     lines("Covered by", state.covered_by?.map((hold) => elsewhere(hold, treeHold(hold)))),
     lines("Waiting for a tree above", state.waiting_above?.map((wait) =>
-      elsewhere(wait, joined(holder(wait), text(wait.reason), `for ${duration(wait.waited_ms)}`)))),
+      elsewhere(wait, joined(holder(wait), linked(wait.reason), `for ${duration(wait.waited_ms)}`)))),
     lines(`Waiting: ${number(state.waiter_count)}`, await queue(state, consistency, waitAction)),
     (after || state.next) && h("p", { class: "sub" }, joined(
       after && h("a", { href: link({ after: "" }) }, "Back to the first"), state.next && h("a", { href: link({ after: state.next }) }, "Show the next"))),
@@ -108,8 +112,8 @@ function missingRights({ key, ref, holder_count, waiter_count }, status, mayLock
   ];
 }
 
-function summary({ key, limit, holder_count, waiter_count, covered_by, waiting_above }) {
-  const unheld = waiter_count || covered_by?.length || waiting_above?.length ? "not held itself" : "free";
+function summary({ key, limit, holder_count, waiter_count, covered_by, waiting_above }, inUseBelow) {
+  const unheld = waiter_count || inUseBelow || covered_by?.length || waiting_above?.length ? "not held itself" : "free";
   return joined(key ? "key" : "reference", !holder_count && unheld,
     limit > 1 ? `${holder_count} of ${limit} slots taken` : holder_count > 1 && `${number(holder_count)} holders`);
 }
@@ -123,7 +127,7 @@ const elsewhere = ({ ref }, what) =>
 
 function treeHold(hold) {
   if (!hold.run_id) return "closed";
-  return joined([holder(hold), " holds it and all below"], text(hold.reason), hold.ends_at && ["ends ", endOf(hold)]);
+  return joined([holder(hold), " holds it and all below"], linked(hold.reason), hold.ends_at && ["ends ", endOf(hold)]);
 }
 
 function holdFacts(hold, actions) {
@@ -131,7 +135,7 @@ function holdFacts(hold, actions) {
   return h("div", { class: "hold", "data-key": hold.token },
     h("dl", {},
       fact("Holder", holder(hold)),
-      hold.reason && fact("Reason", text(hold.reason)),
+      hold.reason && fact("Reason", linked(hold.reason)),
       hold.through && fact("Hotfix", "passes the freeze of ", path(hold.through)),
       hold.kept && fact("Kept", h("b", { class: "warn" }, hold.failure ? "its job has failed" : "its job has ended")),
       hold.to_be_kept && fact("Kept", "when its job ends"),
@@ -166,7 +170,7 @@ function ending(ended) {
     h("div", {}, program(ended),
       h("div", { class: end === "expired" || by || failure ? "sub warn" : "sub" },
         `${how} after ${duration(held_ms)}`, by && brokenBy(by), failure && [", failed: ", text(failure)]),
-      sub(details(ended, text(reason)))),
+      sub(details(ended, linked(reason)))),
     h("span", { class: "sub" }, time(ended_at)));
 }
 

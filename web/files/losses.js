@@ -4,7 +4,7 @@
 import { address, link, linkToLock, linkToView } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
-import { brokenBy, details, duration, joined, nameText, path, program, sub, table, text, time } from "./format.js";
+import { brokenBy, details, duration, joined, linked, nameText, path, program, sub, table, time } from "./format.js";
 
 const pageSize = 50;
 // Below the list of locks stand the first losses that match the search, or else those of the last hour.
@@ -30,10 +30,13 @@ export async function losses() {
   ];
 }
 
-export async function recentLosses() {
-  const isSearch = address().has("search");
+export async function readRecent() {
   const page = await read(recentSize);
-  const shown = page?.losses.filter((loss) => isSearch || Date.now() - Date.parse(loss.ended_at) < recentMS);
+  return page?.losses.filter((loss) => address().has("search") || Date.now() - Date.parse(loss.ended_at) < recentMS);
+}
+
+export function recentLosses(shown) {
+  const isSearch = address().has("search");
   return shown?.length > 0 && [
     h("h2", {}, isSearch ? "Expired or broken" : "Expired or broken in the last hour"), lossTable(shown),
     h("p", { class: "pages sub" }, h("a", { href: linkToView("losses") }, "List all")),
@@ -52,7 +55,7 @@ function row(loss) {
     h("th", { scope: "row" }, h("a", { class: "name", href: linkToLock(loss) }, path(nameText(loss))),
       sub(joined(key && "key", scope === "tree" && "and all below"))),
     h("td", {}, program(loss), sub(details(loss))),
-    h("td", {}, text(reason),
+    h("td", {}, linked(reason),
       h("div", { class: "sub warn whole" }, `${end} after ${duration(held_ms)}`, by && brokenBy(by))),
     h("td", { class: "num" }, `${duration(Math.max(0, Date.now() - Date.parse(ended_at)))} ago`, sub(time(ended_at))));
 }

@@ -2,20 +2,22 @@
 
 import { address, chosenName, link, linkToLock, linkToView } from "./address.js";
 import { get, send } from "./api.js";
-import { cluster, linkToNode, quorum, withoutLeader } from "./cluster.js";
+import { attention } from "./attention.js";
+import { cluster, linkToNode, nodesDown, quorum, withoutLeader } from "./cluster.js";
 import { byID, h, update } from "./dom.js";
 import { joined, nameText, path, plainPath, time } from "./format.js";
 import { askToHold, mayHoldSomeTree } from "./hold.js";
-import { list, orders } from "./list.js";
+import { list, orders, readList } from "./list.js";
 import { follow } from "./live.js";
 import { lock, title } from "./lock.js";
-import { losses, recentLosses } from "./losses.js";
+import { losses, readRecent, recentLosses } from "./losses.js";
+import { resources } from "./resources.js";
 
 // The page reads again after busyMS if there were events, and after idleMS without: a failed node
 // and a renewed lease make none.
 const busyMS = 1000, idleMS = 3000, typingMS = 150;
 
-const views = new Map([["", "Locks"], ["losses", "Lost"], ["cluster", "Cluster"]]);
+const views = new Map([["", "Locks"], ["resources", "Resources"], ["losses", "Lost"], ["cluster", "Cluster"]]);
 
 const state = {
   status: null, access: null, mustSignIn: false,
@@ -63,16 +65,24 @@ function readViews(show) {
   const access = get("access", { consistency: "stale" }).then((answer) => (state.access = answer), () => {});
   if (address().get("view") === "cluster") return [access, status.then(async () => show("cluster", await cluster(state.status)))];
   const name = chosenName();
+  const whenKnown = () => Promise.all(state.status && state.access ? [] : [status, access]);
   const showLock = async () => {
-    if (!state.status || !state.access) await Promise.all([status, access]);
+    await whenKnown();
     show("lock", await lock(name, state.status, state.access).catch((error) => {
       if (!["forbidden", "invalid_request"].includes(error.code) && !state.status.catching_up) throw error;
       return [title(name), h("p", {}, path(error.message))];
     }));
   };
-  const isLosses = address().get("view") === "losses";
-  return [status, access, name && showLock(), (isLosses ? losses() : list()).then((view) => show("list", view)),
-    isLosses ? show("recent", false) : recentLosses().then((view) => show("recent", view))];
+  const other = new Map([["losses", losses], ["resources", () => whenKnown().then(() => resources(state.status, state.access))]])
+    .get(address().get("view"));
+  if (other) {
+    for (const id of ["attention", "recent"]) show(id, false);
+    return [status, access, name && showLock(), other().then((view) => show("list", view))];
+  }
+  const page = readList(), recent = readRecent();
+  return [status, access, name && showLock(), page.then(list).then((view) => show("list", view)),
+    recent.then((shown) => show("recent", recentLosses(shown))),
+    Promise.all([page, recent]).then(([names, shown]) => show("attention", !address().has("search") && attention(names?.attention, shown)))];
 }
 
 function showHeader() {
@@ -107,6 +117,7 @@ function notices(isUnreachable) {
     status.leader ? failure && [failure.message, age]
       : [h("b", {}, "There is no leader."), ` ${status.node} can neither grant nor release locks, and shows what it knew last.`],
     !status.leader && withoutLeader(status),
+    status.leader && nodesDown(status),
     status.leader && !quorum(status).canCommit && [h("b", {}, "Commands wait."),
       " Too few nodes can acknowledge them. ", h("code", {}, "lockctl status"), " says why."],
     status.frozen && [h("b", {}, "The cluster is frozen"), " after a restore, and grants no locks. ",
@@ -130,6 +141,8 @@ async function navigate() {
   update("views", [...views].map(([id, label]) =>
     h("a", { href: linkToView(id), "aria-current": id === view && "page" }, label)));
   update("orders", view === "" && orders());
+  const find = view === "resources" ? "Filter by name or label, such as os=android" : "Find a name, program, host or reason";
+  Object.assign(byID("search"), { placeholder: find, ariaLabel: find });
   const search = address().get("search") ?? "";
   if (byID("search").value.trim() !== search) byID("search").value = search;
   const wasInPanel = panel.contains(document.activeElement);
@@ -149,7 +162,7 @@ function showOnly(ids) {
 
 async function askToSignIn(why) {
   Object.assign(state, { mustSignIn: true, access: null });
-  for (const id of ["views", "health", "user", "banner", "list", "recent", "lock", "cluster"]) update(id);
+  for (const id of ["views", "health", "user", "banner", "attention", "list", "recent", "lock", "cluster"]) update(id);
   byID("action").close();
   // The cookie may be that of an earlier cluster at this address, while this one is open.
   if ((await fetch("v1/status", { credentials: "omit" }).catch(() => ({}))).ok) return signOut();

@@ -3,7 +3,7 @@
 import { linkToLock } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
-import { brokenBy, details, duration, joined, number, path, program, separated, sub, text, time } from "./format.js";
+import { brokenBy, details, duration, joined, linked, number, path, program, separated, sub, text, time } from "./format.js";
 
 const maxBlockers = 3;
 // The names of a pool cost a request for each waiter, so only the first maxPools waiters get them.
@@ -11,21 +11,25 @@ const maxPools = 5, maxPoolNames = 8;
 
 // queue returns a list item for each waiter in state. action returns the buttons for one of them.
 export async function queue(state, consistency, action) {
-  const pools = new Map(await Promise.all(state.waiters.filter((wait) => wait.any).slice(0, maxPools)
+  const pools = new Map(await Promise.all(state.waiters.filter((wait) => wait.pool_size).slice(0, maxPools)
     .map(async (wait) => [wait, await poolOf(wait, consistency)])));
   const known = [...state.holders, ...state.waiters, ...(state.covered_by ?? []), ...(state.waiting_above ?? [])];
   return state.waiters.map((wait) => h("li", { "data-key": `${wait.user} ${wait.run_id}` },
     h("span", { class: "sub" }, number(wait.position)),
     h("div", {}, program(wait),
-      sub(details(wait, text(wait.reason), ...wishes(wait))),
+      sub(details(wait, linked(wait.reason), ...wishes(wait))),
       wait.promoted_by && h("div", { class: "sub warn" }, "promoted", brokenBy(wait.promoted_by)),
-      wait.any && sub(pool(wait, pools.get(wait))),
+      wait.any && sub(wait.where ? ["waits for ", selector(wait, "it")] : pool(wait, pools.get(wait))),
       wait.parked && h("div", { class: "sub warn" },
         `parked: fewer than ${wait.any} of its names are in service, so others may pass it`),
       sub(joined(behind(wait, known), wait.hidden && "also wants locks that you may not read")),
       action(wait)),
     h("span", { class: "sub" }, time(Date.now() - wait.waited_ms, duration(wait.waited_ms)))));
 }
+
+// selector says which resources a request wants below a name.
+export const selector = ({ any, where }, name) =>
+  [`any ${any} below `, name, where.length > 0 && [" with ", text(where.join(", "))]];
 
 function wishes({ mode, scope, limit, hold_for, first, through }) {
   return [limit > 1 ? `limit ${limit}` : scope && mode === "shared" && "shared", scope === "tree" && "all below",
