@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"lockd/api"
@@ -143,6 +144,10 @@ func acquireBody(op *history.Op, wait time.Duration, once api.Once) (string, any
 	for _, want := range op.Wants {
 		mode, scope := modeAndScope(want)
 		body.Refs = append(body.Refs, api.LockWant{Ref: want.Name.Text(), Mode: mode, Scope: scope})
+	}
+	if op.Any > 0 && strings.HasPrefix(op.Run, selectorPrefix) {
+		body.Refs = []api.LockWant{{Ref: poolRoot, Mode: body.Refs[0].Mode}}
+		body = body.Selecting([]string{"pool=yes"})
 	}
 	return "/v1/locks/acquire", body
 }

@@ -2,14 +2,40 @@ package fault
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 
 	"lockd/api"
+	"lockd/client"
 	"lockd/test/history"
+	"lockd/test/real"
 )
 
 // poolRoot is above the references for which the pool clients compete. Only they use it.
 const poolRoot = "family-pool"
+
+// selectorPrefix begins the names of the clients that select the pool by its labels. To the checker that is the same.
+const selectorPrefix = "selector-"
+
+// addResources makes resources of the pool, and of one name that no selector may get. It returns the prefix for
+// half of the pool clients: a cluster below level 3 knows no resources.
+func (r *trial) addResources(ctx context.Context) (prefix string) {
+	c, err := client.New(client.Config{Credentials: real.Credentials(), Addrs: r.urls(), PlainHTTP: true})
+	if err != nil {
+		r.Fatal(err)
+	}
+	defer func() { _ = c.Close(ctx) }()
+	for name, member := range map[string]string{"a": "yes", "b": "yes", "c": "yes", "d": "no"} {
+		_, err := c.ResourceSet(ctx, poolRoot+"/"+name, api.Labels{"pool": member})
+		if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrInvalidRequest) {
+			return "pool-"
+		} else if err != nil {
+			r.Fatal(err)
+		}
+	}
+	return selectorPrefix
+}
 
 // usePool acquires and releases references with a limit or from a pool, or competes with such acquires.
 // It then reads a name, which shows holds whose acquire had no answer.
@@ -55,19 +81,22 @@ func grantedWants(locks []api.LockGrant) (wants []history.Want) {
 // checkPoolCoverage fails if no reference with a limit was granted, or no pool.
 func (r *trial) checkPoolCoverage(ops []history.Op) {
 	r.Helper()
-	var limited, pools, unknown int
+	var limited, pools, selected, unknown int
 	for _, op := range ops {
 		if op.Outcome == history.OK && op.Limit > 0 && !op.Wants[0].Name.IsKey() {
 			limited++
 		}
 		switch {
 		case op.Any > 0 && op.Outcome == history.OK:
-			pools++
+			if pools++; strings.HasPrefix(op.Run, selectorPrefix) {
+				selected++
+			}
 		case op.Any > 0 && op.Outcome == history.Unknown:
 			unknown++
 		}
 	}
-	r.Logf("%d grants of references with a limit, %d of pools; %d pools without an answer", limited, pools, unknown)
+	r.Logf("%d grants of references with a limit, %d of pools, %d of them selected; %d pools without an answer",
+		limited, pools, selected, unknown)
 	if limited == 0 || pools == 0 {
 		r.Error("no limit or no pool was granted: the scenario tests too little")
 	}

@@ -129,8 +129,9 @@ func (r *trial) begin(s scenario) {
 		w := newHTTPClient(fmt.Sprintf("deployer-%d", i+1), r.urls(), i, r.recorder)
 		r.all.Go(func() { w.run(ctx, func(ctx context.Context) { w.deploy(ctx, superseded) }) })
 	}
+	prefixes := []string{"pool-", r.addResources(ctx)}
 	for i := range poolClients {
-		w := newHTTPClient(fmt.Sprintf("pool-%d", i+1), r.urls(), i, r.recorder)
+		w := newHTTPClient(fmt.Sprint(prefixes[i%2], i+1), r.urls(), i, r.recorder)
 		r.all.Go(func() { w.run(ctx, w.usePool) })
 	}
 	for i, url := range r.urls() {

@@ -40,7 +40,10 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"length of a client's name, and of its host", count(gate.MaxClientBytes) + " bytes"},
 			{"references in one acquire or release", count(gate.MaxWants)},
 			{"`limit`", "1 to " + count(gate.MaxLimit)},
-			{"`any`", "1 to the number of references in the request"},
+			{"`any`", "1 to the number of references in the request, or with `where` to " + count(gate.MaxWants)},
+			{"labels of a resource, and conditions in `where`", count(gate.MaxLabels)},
+			{"length of a label's key", count(gate.MaxKeyBytes) + " of `a-z0-9_-.`, the first a letter"},
+			{"length of a label's value", count(gate.MaxValueBytes) + " bytes"},
 			{"`ttl`", span(gate.MinTTL) + " to " + span(gate.MaxTTL)},
 			{"`wait`", span(gate.MaxWait)},
 			{"`min_hold`", span(gate.MaxWindow)},
@@ -61,6 +64,7 @@ func TestReferenceOfLimits(t *testing.T) {
 			shared("waiting requests", gate.MaxRequests),
 			shared("waiting requests for one name", gate.MaxQueue),
 		}),
+		"\nA cluster stores " + count(gate.MaxResources) + " resources. Beyond that, the answer is `409 too_many_resources`.\n",
 		"\n## The search for a place in the queue\n\nA run that holds names and waits for more may have to go ahead " +
 			"of others ([rule 5](../RULES.md#rule-5-order)). Beyond these limits, the answer is `429 overloaded`, too. " +
 			"A lab of 64 devices and 1 000 waiting requests stays within them.\n",

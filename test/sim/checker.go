@@ -34,7 +34,9 @@ type checker struct {
 	keeping hold
 	// poolGrants has the last answer to each acquire of a pool.
 	poolGrants map[string][]gate.Grant
-	sessions   map[uint64]*sessionRecord
+	// resources has the label os of each.
+	resources map[string]string
+	sessions  map[uint64]*sessionRecord
 	// expired are the sessions that have expired. Those in ending are still in sessions, because tasks have
 	// yet to end their holds and requests.
 	expired map[uint64]*sessionRecord
@@ -74,7 +76,8 @@ func newChecker(w *world) *checker {
 		w: w, sessions: make(map[uint64]*sessionRecord), expired: make(map[uint64]*sessionRecord),
 		firstAnswers: make(map[seqKey]*firstAnswer), joined: make(map[uint64][]seqKey), timers: make(map[gate.Timer]*timer),
 		windows: make(map[uint64]window), poolGrants: make(map[string][]gate.Grant),
-		runOf: make(map[uint64]string), revoked: make(map[uint64]bool), replacedBy: make(map[uint64]uint64),
+		resources: make(map[string]string),
+		runOf:     make(map[uint64]string), revoked: make(map[uint64]bool), replacedBy: make(map[uint64]uint64),
 	}
 }
 

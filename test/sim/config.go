@@ -96,6 +96,8 @@ type parameters struct {
 	refLimit, pool int
 	// stops is that of each way in which clients stop others: see stops.go.
 	stops int
+	// selectors is that of an acquire that selects resources, and four times that of an edit of one.
+	selectors int
 	// rotates says that the API token of the user is rotated.
 	rotates bool
 	// checkQuorum makes a leader step down if it does not hear from a majority.
@@ -140,6 +142,7 @@ func newParameters(r rng) parameters {
 	}
 	p.refLimit, p.pool = [...]int{0, 400}[r.n(2)], [...]int{0, 400}[r.n(2)]
 	p.stops = [...]int{0, 100, 300}[r.n(3)]
+	p.selectors = [...]int{0, 0, 400}[r.n(3)]
 	return p
 }
 

@@ -44,6 +44,8 @@ func commandText(cmd *gate.Command) string {
 		fmt.Fprintf(&b, " wait %v ttl %v limit %d any %d resume %d", op.Wait, op.TTL, op.Limit, op.Any, op.Resume)
 		fmt.Fprintf(&b, " latest %v min_hold %v API token %d", op.Latest, op.MinHold, cmd.Caller.Serial)
 		fmt.Fprintf(&b, " %+v extend %v", op.Attributes, op.Extend)
+	case *gate.SetResource:
+		fmt.Fprintf(&b, "resource %v %q remove %v", op.Name, op.Labels, op.Remove)
 	case *gate.Promote:
 		fmt.Fprintf(&b, "promote %v request %d", op.Name, op.Request)
 	case *gate.Release:
@@ -79,7 +81,7 @@ var codeWords = [...]string{
 	gate.Downgraded: "downgraded", gate.Broken: "broken", gate.SessionOpened: "session opened",
 	gate.SessionClosed: "session closed", gate.RunReleased: "run released", gate.TermStarted: "term started",
 	gate.Expired: "expired", gate.Unauthenticated: "unauthenticated", gate.Forbidden: "forbidden", gate.Done: "done",
-	gate.Superseded: "superseded", gate.Promoted: "promoted",
+	gate.Superseded: "superseded", gate.Promoted: "promoted", gate.NoMatch: "no match",
 }
 
 func resultText(x *gate.Result) string {

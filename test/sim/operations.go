@@ -24,6 +24,10 @@ type clientHold struct {
 
 // operate begins a random operation.
 func (x *worker) operate() {
+	if p := &x.client.w.params; p.selectors > 0 && x.rng.chance(p.selectors/4) {
+		x.editResource()
+		return
+	}
 	r := &x.rng
 	if x.client.kind == operator {
 		x.read(true)
@@ -148,6 +152,7 @@ func (x *worker) acquire(wants []gate.Want, wait time.Duration) {
 		op.MinHold = x.rng.between(time.Millisecond, time.Second).Truncate(time.Millisecond)
 	}
 	x.addStops(op)
+	x.addSelector(op)
 	x.sendAcquire(op)
 }
 

@@ -116,7 +116,7 @@ type poolAnswer struct {
 func (k *checker) poolAnswers(p *proposal, o *gate.Outcome, isFirst bool) (all []poolAnswer) {
 	op, _ := p.cmd.Op.(*gate.Acquire)
 	if op != nil && op.Any > 0 && isFirst && o.Result.Code == gate.Acquired {
-		all = append(all, poolAnswer{k.requestOf(p.cmd), &o.Result})
+		all = append(all, k.answerOf(k.requestOf(p.cmd), &o.Result))
 	}
 	for i := range o.EndedRequests {
 		e := &o.EndedRequests[i]
@@ -126,7 +126,7 @@ func (k *checker) poolAnswers(p *proposal, o *gate.Outcome, isFirst bool) (all [
 			x = &queued
 		}
 		if x != nil && x.any > 0 && e.Result.Code == gate.Acquired {
-			all = append(all, poolAnswer{*x, &e.Result})
+			all = append(all, k.answerOf(*x, &e.Result))
 		}
 	}
 	return all
@@ -166,7 +166,7 @@ func (k *checker) checkPoolAnswer(a poolAnswer) {
 		k.w.fail("pool", "%s wants %d of %v, and holds %d of: %s", x.run, x.any, x.wants, held, resultText(a.result))
 	}
 	k.w.stats.PoolGrants++
-	key := fmt.Sprint(x.run, x.session, x.wants, x.any, x.limit)
+	key := fmt.Sprint(x.run, x.session, x.wants, x.any, x.limit, x.attributes.Select)
 	before := k.poolGrants[key]
 	k.poolGrants[key] = grants
 	if before == nil || slices.ContainsFunc(before, func(g gate.Grant) bool { return !isHeld(g) }) {

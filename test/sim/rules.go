@@ -90,6 +90,10 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 	switch op := p.cmd.Op.(type) {
 	case *gate.StartTerm:
 		k.term = op.Term
+	case *gate.SetResource:
+		if o.Result.Code == gate.Done && !repeated {
+			k.resourceEdited(op)
+		}
 	case *gate.Expire:
 		if op.Term == k.term {
 			k.sessionsExpired(p, op, o)
@@ -405,7 +409,7 @@ func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 
 // strengthened returns the wants of a request with the strength in which its run would hold them.
 func (k *checker) strengthened(x *request) []gate.Want {
-	wants := slices.Clone(x.wants)
+	wants := k.poolOf(x)
 	for i := range wants {
 		w := &wants[i]
 		if x.limit > 1 {

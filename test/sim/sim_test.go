@@ -69,7 +69,7 @@ func TestPromisesAreKeptUnderFaults(t *testing.T) {
 		total.LostUpdates, total.Fenced, total.Installs, total.Resumes, total.Retries,
 		total.Superseded, total.Windows, total.Rotations, total.EntriesWithTasks, total.LeftOverBroken,
 		total.Slots, total.PoolGrants, total.PoolRepeats, total.ParkedPassed,
-		total.Ends, total.Extensions, total.Promotions, total.Kept, total.Hotfixes,
+		total.Ends, total.Extensions, total.Promotions, total.Kept, total.Hotfixes, total.Selected,
 	}
 	if done >= 100 && slices.Contains(rare, 0) {
 		t.Errorf("the simulation is too tame, one of these never happened: %+v", total)

@@ -38,6 +38,8 @@ type Stats struct {
 	Slots, PoolGrants, PoolRepeats, ParkedPassed int
 	// Ends are the holds whose hold_for was over, and Hotfixes the grants that overlap a freeze.
 	Ends, Extensions, Promotions, Kept, Hotfixes int
+	// Selected are the grants to a selector.
+	Selected int
 }
 
 // Outcome is the result of a simulation.
@@ -297,4 +299,5 @@ func (s *Stats) Add(o *Stats) {
 	s.Promotions += o.Promotions
 	s.Kept += o.Kept
 	s.Hotfixes += o.Hotfixes
+	s.Selected += o.Selected
 }
