@@ -35,11 +35,15 @@ func nameAmong(headings []string) int {
 
 // Parse returns the labels of each reference in a text. Names that are not below the reference below are put there.
 func Parse(text []byte, below string) (map[string]api.Labels, error) {
-	for i, line := range bytes.Split(text, []byte("\n")) {
+	plain := bytes.Split(text, []byte("\n"))
+	for i, line := range plain {
 		if !utf8.Valid(line) {
 			return nil, fmt.Errorf("line %d is not UTF-8; save the file as UTF-8", i+1)
+		} else if bytes.HasPrefix(line, []byte("```")) { // copied from Markdown
+			plain[i] = nil
 		}
 	}
+	text = bytes.Join(plain, []byte("\n"))
 	entries, isTable, err := parseCSV(string(text))
 	if !isTable {
 		entries, err = parseYAML(text)
@@ -85,6 +89,8 @@ func (e entry) resource(below string) (ref string, labels api.Labels, err error)
 	}
 	if ref == "" {
 		return "", nil, errors.New("the resource has no ref or name")
+	} else if slices.Contains([]string{"total", "totals", "sum", "grand_total"}, keyOf(ref)) {
+		return "", nil, fmt.Errorf("%q looks like a sum; delete the row, or write the whole reference", ref)
 	}
 	if below != "" && !strings.HasPrefix(ref, below+"/") {
 		ref = below + "/" + ref
