@@ -448,7 +448,7 @@ paths:
       summary: List resources with their labels and states, and those who wait for them
       parameters:
         - {name: ref, in: query, description: Only this resource and those below it, schema: {type: string}}
-        - {name: where, in: query, description: 'A condition such as `os=android` or `rack!=3`. It may be repeated', schema: {$ref: '#/components/schemas/Where'}}
+        - {name: where, in: query, description: 'A condition such as `os=android` or `rack!=3`. It may be repeated', schema: {type: string, pattern: '='}}
         - {name: state, in: query, description: It does not change the counts, schema: {$ref: '#/components/schemas/Use'}}
         - {name: search, in: query, description: 'Only resources with this text in the name or a label, in upper or lower case', schema: {type: string, maxLength: 512}}
         - $ref: '#/components/parameters/After'
@@ -1597,7 +1597,7 @@ paths:
         - {name: search, in: query, description: 'Only names where this text is in the name or in a run id, user, program, host or reason, in upper or lower case', schema: {type: string, maxLength: 512}}
         - $ref: '#/components/parameters/Prefix'
         - {name: order, in: query, description: '`tree` lists the next segment after the prefix, by name', schema: {type: string, enum: [contended, oldest, waiting, tree], default: contended}}
-        - {name: pools, in: query, description: 'Merges the resources of a group, and the names of a pool, into the reference above them. A search, a prefix and the order `tree` ignore it', schema: {type: boolean}}
+        - {name: pools, in: query, description: 'Merges the resources of a group, and the names of a pool, into the reference above them. A search, a prefix and the order `tree` ignore it', schema: {type: string, enum: ['true', 'false']}}
         - {name: skip, in: query, description: How many names to leave out, schema: {type: integer, minimum: 0}}
         - {name: limit, in: query, description: 'The size of the page, which ends early when it has about 128 KiB', schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
       responses:

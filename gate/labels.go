@@ -41,7 +41,7 @@ func VariableOf(key string) string {
 func parsePair(key, value string) (string, error) {
 	const letters = "abcdefghijklmnopqrstuvwxyz"
 	if strings.IndexAny(key, letters) != 0 || strings.Trim(key, letters+"0123456789_-.") != "" || len(key) > MaxKeyBytes {
-		return "", fmt.Errorf("the label %q must begin with a letter, and have at most %d of a-z, 0-9, _, - and .",
+		return "", fmt.Errorf("the label %q must begin with a letter, and have at most %d of a-z0-9._- only",
 			key, MaxKeyBytes)
 	}
 	value = norm.NFC.String(value)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"lockd/api"
 	"lockd/client"
@@ -146,14 +145,10 @@ func selectsResources(x *trial) {
 	d, lab := x.console(), []any{"lab"}
 	awaitLab := func(inUse, waiting int) {
 		x.Helper()
-		for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+		x.Await(patience, fmt.Sprintf("%d are in use and %d wait", inUse, waiting), func() bool {
 			list, err := x.admin.ResourceList(x.Context(), "lab", nil)
-			if x.must(err); list.Counts.InUse == inUse && list.WaiterCount == waiting {
-				return
-			} else if time.Since(began) > 10*time.Second {
-				x.Fatalf("the lab is %+v, want %d in use and %d waiting", list, inUse, waiting)
-			}
-		}
+			return err == nil && list.Counts.InUse == inUse && list.WaiterCount == waiting
+		})
 	}
 	d.do(step{Do: "lock", Names: lab, Options: options{"where": []string{"os=linux"}}}).
 		want("refused no_match .*os=android, os=ios.*")

@@ -49,6 +49,7 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 	k.post(http.StatusOK, "/v1/keys/acquire", numbered)
 	check := []string{"check", "--backup-age=1h", "--disk-warning=0", "--disk-critical=0", "--read-warning=9s", "--addr", old.Followers()[0].URL}
 	ctl.run(1, check...)
+	ctl.run(0, "resource", "set", "lab/pixel", "os=android")
 	ctl.run(0, "snapshot", "save", file, "--addr", old.Followers()[0].URL)
 	ctl.run(0, check...)
 	awaitMetrics(old, old.Leader(), "backup_timestamp_seconds .*e.09")
@@ -99,6 +100,7 @@ func TestAClusterIsRestoredFromOneFileAndNothingRepeats(t *testing.T) {
 		k.key("kept").Holders[0].Token != kept.Token {
 		t.Errorf("token %d follows %d, and kept is %+v", next.Token, lost.Token, k.key("kept"))
 	}
+	ctl.run(0, "run", "--where", "os=android", "lab", "--", "true")
 	c.AwaitEqualTables(10*time.Second, c.Nodes...)
 }
 

@@ -81,7 +81,7 @@ func TestHoldATreeTakeAWaiterOutAndRelease(t *testing.T) {
 	b.clickOn("Stop waiting …")
 	b.sees("dialog", "Stop waiting for prod")
 	b.click("#action-confirm")
-	b.sees("#lock", "^prod Close reference · free")
+	b.sees("#lock", "^prod Close reference · not held itself Hold it")
 
 	b.clickOn("Hold it and all below")
 	b.sees("dialog", "Hold a tree")

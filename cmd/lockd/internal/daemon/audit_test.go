@@ -102,6 +102,11 @@ func TestLinesSayWhoWentAheadWhatFailedAndWhatWasKept(t *testing.T) {
 	queued, _ := l.apply(byRoot(&gate.Acquire{Run: "w", Wants: hotfix.Wants, Wait: time.Hour, TTL: time.Hour, Nonce: 1}))
 	want(&gate.Promote{Name: shop, Request: queued.Request, Reason: "urgent"}, "request_promoted root",
 		func(r auditlog.Record) bool { return r.Reason == "urgent" })
+
+	device := gate.SetResource{Resource: gate.Resource{Name: shop, Labels: "\nos=a\n"}}
+	isDevice := func(r auditlog.Record) bool { return r.Ref == "prod/shop" && strings.Join(r.Labels, " ") == "os=a" }
+	want(&device, "resource_set root", isDevice)
+	want(&gate.SetResource{Resource: gate.Resource{Name: shop}, Remove: true}, "resource_removed root", isDevice)
 }
 
 func TestAThawHasLines(t *testing.T) {
