@@ -120,7 +120,7 @@ func (a *app) removeResources(ctx context.Context, r *request) error {
 	return a.changeResources(r, stored, wanted)
 }
 
-func (a *app) applyResources(ctx context.Context, r *request) error {
+func (a *app) applyResources(_ context.Context, r *request) error {
 	file, below := r.args[0], ""
 	if file == "-" {
 		file = "/dev/stdin"
@@ -136,6 +136,8 @@ func (a *app) applyResources(ctx context.Context, r *request) error {
 	if err != nil {
 		return exit.Usagef("%s: %v\nNothing was changed.", r.args[0], err)
 	}
+	ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // a pipe may have taken long
+	defer cancel()
 	stored, err := storedLabels(ctx, r, below)
 	if err != nil {
 		return err
