@@ -11,8 +11,8 @@ import (
 // pool as its only name, where it conflicts with nothing. The rules meet it in two ways:
 //
 //   - claimOf resolves it into a request for an ordinary pool, for as long as a decision takes.
-//   - state.selections has equal selectors side by side in the order of the queue. Whoever asks which requests
-//     wait for a name looks at the first of each selector that matches.
+//   - state.selections has equal selectors side by side in the order of the queue. A search for the requests
+//     that wait for a name looks at the first of each selector that matches.
 
 // selects reports whether the request has a selector and is not resolved.
 func (r *Request) selects() bool { return r.Select != "" && r.looked == 0 }
