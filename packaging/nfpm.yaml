@@ -25,6 +25,7 @@ contents:
   - {src: "${NOTICES}", dst: /usr/share/doc/lockd/NOTICES, file_info: *text}
   - {src: ../CHANGELOG.md, dst: /usr/share/doc/lockd/CHANGELOG.md, file_info: *text}
   - {src: ../docs/OPERATIONS.md, dst: /usr/share/doc/lockd/OPERATIONS.md, file_info: *text}
+  - {src: ../docs/UPGRADING.md, dst: /usr/share/doc/lockd/UPGRADING.md, file_info: *text}
   - {src: ../docs/TROUBLESHOOTING.md, dst: /usr/share/doc/lockd/TROUBLESHOOTING.md, file_info: *text}
   - {src: ../docs/ALERTS.md, dst: /usr/share/doc/lockd/ALERTS.md, file_info: *text}
   - {src: ../docs/SIZING.md, dst: /usr/share/doc/lockd/SIZING.md, file_info: *text}

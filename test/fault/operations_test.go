@@ -159,7 +159,7 @@ func TestOperationsPageWorksFromTopToBottom(t *testing.T) {
 	inMemoryAndParallel(t)
 	needNamespaces(t)
 	var page []byte
-	for _, name := range []string{"OPERATIONS.md", "TROUBLESHOOTING.md", "SIZING.md"} {
+	for _, name := range []string{"OPERATIONS.md", "UPGRADING.md", "TROUBLESHOOTING.md", "SIZING.md"} {
 		text, err := os.ReadFile(filepath.Join(real.Root(), "docs", name))
 		if err != nil {
 			t.Fatal(err)
