@@ -39,9 +39,9 @@ func New() *Table { return &Table{state: newState(), maxSteps: MaxSteps} }
 func (t *Table) Hash() uint64 { return t.stateHash() }
 
 // Apply carries out one command, as a log entry of its own, and says everything that it
-// did. now is the proposer's wall time. It is stored, and no decision depends on it. Apply panics on an
-// operation that it does not know: replicas that skip what they do not understand would
-// differ.
+// did. now is the proposer's wall time. It decides no grant, but a new leader computes the rest of a MinHold or
+// HoldFor from the stored value (View.Timers). Apply panics on an operation that it does not know: replicas that
+// skip what they do not understand would differ.
 func (t *Table) Apply(cmd *Command, now Wall) Outcome { return t.ApplyEntry([]*Command{cmd}, now)[0] }
 
 // ApplyEntry is Apply for all commands of one log entry, in order. They share MaxSteps.

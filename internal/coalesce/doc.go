@@ -1,3 +1,3 @@
 // Package coalesce lets periodic work fall on the same instants, so that an idle process wakes up
-// once for all of it. Linux does the same with round_jiffies. docs/PERFORMANCE.md has the measurement.
+// once for all of it. Linux does the same with round_jiffies.
 package coalesce
