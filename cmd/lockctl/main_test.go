@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -111,17 +113,59 @@ func TestEveryCommandHasAnExampleThatIsRight(t *testing.T) {
 	}
 }
 
+// A flag that several commands describe in the same words stands once, in the last section.
 func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
-	var b strings.Builder
-	b.WriteString("# Commands\n\nThis page says what `lockctl COMMAND --help` says. Every command also takes the flags of [lockctl](#lockctl) itself.\n\n")
 	all := cmdline.DocumentedCommands(testApp(io.Discard).root())
+	const heading = "Flags:"
+	uses := make(map[string]int)
 	for _, c := range all {
-		b.WriteString("- [`" + c.HelpName + "`](#" + cmdline.PageName(c) + "): " + c.Usage + "\n")
+		_, flags, _ := strings.Cut(cmdline.Markdown(c, heading), heading+"\n\n")
+		for line := range strings.Lines(flags) {
+			uses[line]++
+		}
 	}
-	for _, c := range all {
-		b.WriteString("\n## " + cmdline.PageName(c) + "\n\n" + cmdline.Markdown(c, "Flags:"))
+	page := "# Commands\n\nThis page says what `lockctl COMMAND --help` says. " +
+		"Every command also takes the flags of [lockctl](#lockctl) itself.\n\n"
+	var links []string
+	for _, c := range all[1:] {
+		links = append(links, "["+strings.TrimPrefix(c.HelpName, "lockctl ")+"](#"+cmdline.PageName(c)+")")
 	}
-	golden(t, filepath.Join("..", "..", "docs", "lockctl", "commands.md"), b.String())
+	page += strings.Join(links, ",\n") + "\n"
+	common := make(map[string]string) // by name, so that a name has one meaning there
+	for i, c := range all {
+		text, flags, _ := strings.Cut(cmdline.Markdown(c, heading), heading+"\n\n")
+		var own string
+		var shared []string
+		for line := range strings.Lines(flags) {
+			name := strings.Split(line, "**")[1]
+			switch {
+			case name == "--help" && i > 0:
+			case name != "--help" && uses[line] > 1 && cmp.Or(common[name], line) == line:
+				common[name] = line
+				shared = append(shared, "`"+name+"`")
+			default:
+				own += line
+			}
+		}
+		if len(shared) > 0 {
+			own += "- " + strings.Join(shared, ", ") + ": see [below](#common-flags)\n"
+		}
+		synopsis, text, _ := strings.Cut(strings.Replace(text, " [flags]", "", 1), "\n\n")
+		if strings.TrimPrefix(strings.TrimSpace(text), "sudo ") == strings.TrimSpace(synopsis) {
+			synopsis = "" // the example says the same
+		}
+		summary := strings.ToUpper(c.Usage[:1]) + c.Usage[1:] + "."
+		for _, part := range []string{"## " + cmdline.PageName(c), summary, synopsis, text, own} {
+			if part = strings.Trim(part, "\n"); part != "" {
+				page += "\n" + part + "\n"
+			}
+		}
+	}
+	page += "\n## Common flags\n\n"
+	for _, name := range slices.Sorted(maps.Keys(common)) {
+		page += common[name]
+	}
+	golden(t, filepath.Join("..", "..", "docs", "lockctl", "commands.md"), page)
 }
 
 func TestCompletion(t *testing.T) {
