@@ -26,30 +26,13 @@ unit() { $(sed -n "s/%H/$(hostname)/; s/^ExecStart=//p" *.service); }
 // recipes has the program that each page needs, and what runs its files in place of a CI system or
 // systemd. That prints nothing if all is well.
 var recipes = map[string]struct{ needs, check string }{
-	"devices.md":   {"", ``},
 	"ansible.md":   {"ansible-playbook", `grep -qx '[0-9][0-9]*' ran || echo no token`},
 	"terraform.md": {"tofu", `lockctl history infra/network -o json | grep -q '"user": "ci"' || echo no user`},
-	"gitlab.md": {"", `
-		lockctl lock acquire deploys/shop --run-id first >/dev/null
-		for push in $(seq 9); do (sh -c "$(sed -n 's/^ *- //p' .gitlab-ci.yml)" 2>>log || echo failed) & done
-		until test "$(grep -sc superseded log)" = 8; do sleep 0.1; done
-		lockctl lock release deploys/shop --run-id first >/dev/null; wait
-		echo deploys/shop | diff - ran`},
-	"github.md": {"", `
-		sed '1,/run: |/d' deploy.yml >step.sh; export SECRET=$(cat credentials) RUNNER_TEMP=$PWD
-		step='env --default-signal=INT -u LOCKD_ADDR -u LOCKD_TOKEN bash -e step.sh'
-		lockctl lock acquire deploys/shop --run-id first >/dev/null
-		$step 2>log & await 'grep waiting log'; kill -INT $! # as the runner cancels a step
-		await 'lockctl list deploys/shop -o plain | cut -f4 | grep -x 0'
-		lockctl lock release deploys/shop --run-id first >/dev/null; wait
-		$step 2>log || cat log
-		echo deploys/shop | diff - ran`},
 	"reboot.md": {"curl", `
 		echo reboot | diff - ran
 		lockctl run -n -E 0 shop/reboot -- echo too early
 		unit >/dev/null; lockctl run -n shop/reboot -- true
 		unit 2>/dev/null; grep -q SuccessExitStatus=$? *.service || echo the unit fails`},
-	"jenkins.md": {"pgrep", jenkinsCheck},
 	"handover.md": {"", `
 		printf '\ndeploys/shop\n' | diff - ran
 		lockctl run -n deploys/shop -- true
@@ -58,6 +41,26 @@ var recipes = map[string]struct{ needs, check string }{
 		unit 2>>log & unit 2>>log &
 		until grep -sq waiting log; do sleep 0.1; done
 		for n in 1 2; do until test "$(grep -sc . ran)" = $n; do sleep 0.1; done; kill $(tail -1 ran); done; wait`},
+}
+
+// ciSystems is like recipes, for the files in docs/lockctl/deploys.md.
+var ciSystems = map[string]struct{ needs, check string }{
+	"GitLab": {"", `
+		lockctl lock acquire deploys/shop --run-id first >/dev/null
+		for push in $(seq 9); do (sh -c "$(sed -n 's/^ *- //p' .gitlab-ci.yml)" 2>>log || echo failed) & done
+		until test "$(grep -sc superseded log)" = 8; do sleep 0.1; done
+		lockctl lock release deploys/shop --run-id first >/dev/null; wait
+		echo deploys/shop | diff - ran`},
+	"GitHub": {"", `
+		sed '1,/run: |/d' deploy.yml >step.sh; export SECRET=$(cat credentials) RUNNER_TEMP=$PWD
+		step='env --default-signal=INT -u LOCKD_ADDR -u LOCKD_TOKEN bash -e step.sh'
+		lockctl lock acquire deploys/shop --run-id first >/dev/null
+		$step 2>log & await 'grep waiting log'; kill -INT $! # as the runner cancels a step
+		await 'lockctl list deploys/shop -o plain | cut -f4 | grep -x 0'
+		lockctl lock release deploys/shop --run-id first >/dev/null; wait
+		$step 2>log || cat log
+		echo deploys/shop | diff - ran`},
+	"Jenkins": {"pgrep", jenkinsCheck},
 }
 
 // recipesWithServers are the pages that need more than one node and a shell.
@@ -124,6 +127,13 @@ func TestTheRecipesWork(t *testing.T) {
 				setUp[0].Text += " LOCKD_CREDENTIALS=$PWD/credentials; unset LOCKD_ADDR LOCKD_TOKEN"
 			}
 			runSteps(t, real.Start(t, binaries, 1), slices.Concat(setUp, page, shellSteps(recipe.check)))
+		})
+	}
+	for name, system := range ciSystems {
+		t.Run(name, func(t *testing.T) {
+			needProgram(t, system.needs)
+			page := readSteps(t, filepath.Join(real.Root(), "docs/lockctl/deploys.md"))
+			runSteps(t, real.Start(t, binaries, 1), slices.Concat(shellSteps(recipeSetUp), page, shellSteps(system.check)))
 		})
 	}
 	for name, recipe := range recipesWithServers {
