@@ -71,7 +71,6 @@ func TestReferenceOfLimits(t *testing.T) {
 		Table([][]string{
 			{"what", "limit"},
 			{"holds, and names of requests that must move, for one acquire", "about " + count(gate.MaxSearch)},
-			{"names of requests that must move, below level 3", count(gate.MaxMoved)},
 		}),
 		"\n## One session or stream\n\nBeyond these limits, the answer is `429 overloaded`, too.\n",
 		Table([][]string{
