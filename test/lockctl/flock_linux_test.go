@@ -150,3 +150,20 @@ func TestWhatWorksUnderFlockWorksUnderLockctl(t *testing.T) {
 		}
 	}
 }
+
+// strace stands in for a busy machine: it holds up the supervisor while CMD runs and no witness does, or the witness
+// when it has got the signal.
+func TestCtrlCArrivesOnceOnABusyMachine(t *testing.T) {
+	needProgram(t, "strace")
+	cluster := real.Start(t, binaries, 1)
+	for call, delay := range map[string]string{"pipe2": "delay_enter=200ms", "rt_sigtimedwait": "delay_exit=200ms"} {
+		t.Run(call, func(t *testing.T) {
+			t.Parallel()
+			locker := fmt.Sprintf("L=strace -I3 -f -o /dev/null -e %s -e inject=%[1]s:%s lockctl run %[1]s --", call, delay)
+			s := scene{script: `trap : INT; $L count`, dialogue: []string{"<counting>", ctrlC}}
+			if log, shown := s.play(t, "bash", []string{locker, "LOCKD_ADDR=" + cluster.URLs()}); log != "INT\nover\n" {
+				t.Errorf("the log has %q\n%s", log, shown)
+			}
+		})
+	}
+}

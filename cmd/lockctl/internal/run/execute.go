@@ -125,6 +125,15 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 		return err
 	}
 	defer file.Close() // nil is allowed, and nothing was written
+	var files [3]*os.File
+	for i, stream := range []any{x.Stdin, x.Out.Stdout, x.Out.Stderr} {
+		files[i], _ = stream.(*os.File) // CMD gets no stream that is not a file
+	}
+	process, err := supervise.Prepare(files, file)
+	if err != nil {
+		return err
+	}
+	defer process.Close()
 	subject := advice.Subject{Kind: x.Kind, Names: x.Names, Tree: x.Want.Scope == api.Tree, Timeout: x.Timeout}
 	waitForHints := advice.StartKindHints(ctx, x.cluster, subject, x.sayWaiting)
 	x.guard, err = x.acquire(ctx)
@@ -142,7 +151,7 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	advice.SayPrevious(x.Out, strings.Join(names, ", "),
 		api.Grant{Previous: x.guard.Previous(), PreviousFailure: x.guard.PreviousFailure()})
 	x.detail("run %s holds %s with token %s", x.RunID, strings.Join(names, ", "), render.Joined(tokens, ", "))
-	return x.runLocked(ctx, file)
+	return x.runLocked(ctx, process)
 }
 
 // closeSession also withdraws a request that still waits.
@@ -176,8 +185,8 @@ func sortedTokens(granted map[string]uint64) (names []string, tokens []uint64) {
 }
 
 // runLocked runs the command and releases the lock.
-func (x *execution) runLocked(ctx context.Context, file *os.File) error {
-	process, err := supervise.Start(ctx, x.processConfig(file))
+func (x *execution) runLocked(ctx context.Context, process *supervise.Process) error {
+	err := process.Start(ctx, x.processConfig())
 	if errors.Is(err, supervise.ErrNoTimeLeft) {
 		x.status.lost(client.ErrLeaseExpired)
 		x.Out.Say("%s was not started, because the lock was lost before: %v", x.Command[0], client.ErrLeaseExpired)
@@ -240,7 +249,7 @@ func (x *execution) runLocked(ctx context.Context, file *os.File) error {
 	return nil
 }
 
-func (x *execution) processConfig(file *os.File) supervise.Config {
+func (x *execution) processConfig() supervise.Config {
 	names, tokens := x.grants()
 	variables := append(lockenv.Variables(x.guard.Run(), "", names, tokens),
 		lockenv.OuterRuns+"="+strings.Join(append(x.Env.OuterRuns(), x.guard.Run()), "\n"),
@@ -256,15 +265,11 @@ func (x *execution) processConfig(file *os.File) supervise.Config {
 	variables = append(variables, x.Env.LabelVariables(labels, x.Selects)...)
 	config := supervise.Config{
 		Path: x.Path, Args: x.Command, Env: x.Env.With(variables),
-		StopSignal: x.StopSignal, KillAfter: x.KillAfter, Mixed: x.KillMixed, Keep: file,
+		StopSignal: x.StopSignal, KillAfter: x.KillAfter, Mixed: x.KillMixed,
 		Warn: func(err error) { x.Out.Say("%v", err) },
 	}
 	if !x.ContinueWhenLost {
 		config.TimeLeft = func() time.Duration { return x.guard.Lease() - x.killMargin() }
-	}
-	for i, stream := range []any{x.Stdin, x.Out.Stdout, x.Out.Stderr} {
-		f, _ := stream.(*os.File) // CMD gets no stream that is not a file
-		config.Files[i] = f
 	}
 	return config
 }

@@ -1,6 +1,6 @@
 // Package supervise runs a command that must end before a lease does.
 //
-// [Start] starts the command in this program's process group, so that the terminal and the shell treat
+// [Process.Start] starts the command in this program's process group, so that the terminal and the shell treat
 // it as they would without this program. [Process.Stop] ends it together with every process that
 // descends from it.
 //

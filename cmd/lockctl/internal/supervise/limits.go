@@ -15,7 +15,7 @@ const (
 	// broadcastDelay is how much later than the first of the two processes the second
 	// may get a signal that was sent to all processes of a service.
 	broadcastDelay = 100 * time.Millisecond
-	// groupDelay is how much later than the witness this program may report a signal to the process group.
+	// groupDelay is how far apart the witness and this program may report a signal to the process group.
 	groupDelay = time.Second
 	// killTimeout is how long processes may take to end after SIGKILL, such as one in
 	// the middle of a write to a dead file server.

@@ -54,7 +54,7 @@ func TestAnEmptyReportIsNotTheEndOfTheCommand(t *testing.T) {
 		}
 	}
 	p := &Process{changes: make(chan report, 1), finished: make(chan struct{})}
-	go p.receive(gob.NewDecoder(&sent), nil)
+	go p.receive(gob.NewDecoder(&sent))
 	awaitClosed(t, p.finished, "the last report is never read")
 	if got := <-p.changes; got.Status != 9 {
 		t.Errorf("the command ended with %+v", got)
@@ -65,7 +65,8 @@ func TestACommandDoesNotStartAfterItsDeadline(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ran")
 	config := shellConfig(t, ": >"+file)
 	config.TimeLeft = func() time.Duration { return -time.Millisecond }
-	p, err := Start(t.Context(), config)
+	p := prepare(t, nil, nil, nil)
+	err := p.Start(t.Context(), config)
 	if err == nil {
 		<-p.Done()
 		p.Close()

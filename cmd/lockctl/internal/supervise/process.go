@@ -21,12 +21,6 @@ type Config struct {
 	// Path is the program, Args its arguments with the program's name in front.
 	Path      string
 	Args, Env []string
-	// Files are the command's stdin, stdout and stderr. A nil one is /dev/null.
-	Files [3]*os.File
-	// Keep is a file that stays open until the command has ended, even if this process
-	// is killed, or nil. The command does not get it.
-	Keep *os.File
-
 	// StopSignal asks the command to end. SIGKILL follows KillAfter later.
 	StopSignal syscall.Signal
 	KillAfter  time.Duration
@@ -45,6 +39,8 @@ type Config struct {
 type Process struct {
 	config Config
 	pid    int
+	files  [3]*os.File
+	socket *os.File
 	// restoreTerminal undoes the settings of a full-screen program.
 	restoreTerminal func()
 	supervisor      *os.Process
@@ -75,66 +71,72 @@ type Process struct {
 	survivors chan string
 }
 
-// ErrSupervisor is in the error of Start if the second process could not start. Other
+// ErrSupervisor is in the error of Prepare or Start if the second process could not start. Other
 // errors are the command's.
 var ErrSupervisor = errors.New("the supervisor process could not start")
 
 // ErrNoTimeLeft is the error of Start if the deadline was over before the command could start.
 var ErrNoTimeLeft = errors.New("no time is left for the command")
 
-// Start starts the command. The caller must call Close. From now on signals go to the
-// command. If ctx is done before that, Start returns its cause.
-func Start(ctx context.Context, config Config) (*Process, error) {
+// Prepare starts the supervisor, which takes milliseconds that the caller can spend waiting for its lock. The caller
+// must call Close. files are the command's stdin, stdout and stderr; a nil one is /dev/null. keep is a file that stays
+// open until the command has ended, even if this process is killed, or nil. The command does not get it.
+func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 	p := &Process{
-		config: config, signals: make(chan os.Signal, 64), changes: make(chan report), survivors: make(chan string, 1),
-		supervisorEnded: make(chan struct{}), childless: make(chan struct{}), done: make(chan struct{}), finished: make(chan struct{}),
+		files: files, signals: make(chan os.Signal, 64), changes: make(chan report), survivors: make(chan string, 1),
+		supervisorEnded: make(chan struct{}), childless: make(chan struct{}),
+		done: make(chan struct{}), finished: make(chan struct{}),
 	}
+	var err error
+	if p.socket, err = p.startSupervisor(keep); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSupervisor, err)
+	}
+	return p, nil
+}
+
+// Start starts the command. From now on signals go to the command. If ctx is done before that, Start returns its
+// cause.
+func (p *Process) Start(ctx context.Context, config Config) error {
+	p.config = config
 	signal.Notify(p.signals, forwarded()...)
-	if ctx.Err() != nil {
-		signal.Stop(p.signals)
-		return nil, context.Cause(ctx)
-	}
-	p.restoreTerminal = saveTerminal(config.Files[0], config.Files[1])
-	socket, err := p.startSupervisor()
+	err := context.Cause(ctx)
 	if err == nil {
-		err = p.launch(gob.NewDecoder(socket), socket)
+		p.restoreTerminal = saveTerminal(p.files[0], p.files[1])
+		err = p.launch(gob.NewDecoder(p.socket))
 	}
 	if err != nil {
 		signal.Stop(p.signals)
-		return nil, err
 	}
-	return p, nil
+	return err
 }
 
 // startSupervisor starts the supervisor and returns the socket to it. The supervisor
 // finds its end of the socket and the file to keep under the numbers that they have here,
 // so that they replace no file that this process was started with.
-func (p *Process) startSupervisor() (*os.File, error) {
+func (p *Process) startSupervisor(keep *os.File) (*os.File, error) {
 	program, err := ownProgram()
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSupervisor, err)
+		return nil, err
 	}
 	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSupervisor, err)
+		return nil, err
 	}
 	syscall.CloseOnExec(pair[0])
 	defer syscall.Close(pair[1])
 	// "pkill -f lockctl" must not end it, so it has a name of its own.
 	args := []string{"lockd-supervisor", SupervisorCommand, strconv.Itoa(pair[1])}
-	if p.config.Keep != nil {
-		kept, err := syscall.Dup(int(p.config.Keep.Fd())) // it is not closed on exec
+	if keep != nil {
+		kept, err := syscall.Dup(int(keep.Fd())) // it is not closed on exec
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrSupervisor, err)
+			return nil, err
 		}
 		defer syscall.Close(kept)
 		args = append(args, strconv.Itoa(kept))
 	}
-	p.supervisor, err = os.StartProcess(program, args, &os.ProcAttr{
-		Env: p.config.Env, Files: p.config.Files[:], // the environment is for LostVariable
-	})
+	p.supervisor, err = os.StartProcess(program, args, &os.ProcAttr{Files: p.files[:]})
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%w: %w", ErrSupervisor, err), syscall.Close(pair[0]))
+		return nil, errors.Join(err, syscall.Close(pair[0]))
 	}
 	adoptOrphans() // those of a supervisor that was killed
 	go func() {
@@ -154,8 +156,8 @@ func (p *Process) startSupervisor() (*os.File, error) {
 }
 
 // launch lets the supervisor start the command.
-func (p *Process) launch(reports *gob.Decoder, socket *os.File) error {
-	p.orders = gob.NewEncoder(socket)
+func (p *Process) launch(reports *gob.Decoder) error {
+	p.orders = gob.NewEncoder(p.socket)
 	first, err := p.sendLaunch(reports)
 	for err == nil && first.Late && p.config.TimeLeft() > 0 { // the lease was renewed meanwhile
 		first, err = p.sendLaunch(reports)
@@ -169,13 +171,10 @@ func (p *Process) launch(reports *gob.Decoder, socket *os.File) error {
 		err = &os.PathError{Op: "start", Path: p.config.Path, Err: first.Errno}
 	default:
 		p.pid = first.PID
-		go p.receive(reports, socket)
+		go p.receive(reports)
 		go p.run()
-		return nil
 	}
-	_ = p.supervisor.Kill() // it may have ended
-	<-p.supervisorEnded
-	return errors.Join(err, socket.Close())
+	return err
 }
 
 // sendLaunch sends a launch with the present deadline, and returns the answer.
@@ -274,6 +273,7 @@ func (p *Process) Close() {
 	p.sending.Unlock()
 	_ = p.supervisor.Kill() // it may have ended
 	<-p.supervisorEnded
+	_ = p.socket.Close() // receive may have closed it
 }
 
 // run handles all that happens to the command until it ends.
@@ -299,8 +299,8 @@ func (p *Process) run() {
 }
 
 // receive handles the supervisor's reports until the supervisor ends.
-func (p *Process) receive(reports *gob.Decoder, socket *os.File) {
-	defer socket.Close()
+func (p *Process) receive(reports *gob.Decoder) {
+	defer p.socket.Close() // the supervisor then exits
 	hasEnded := false
 	for {
 		var r report

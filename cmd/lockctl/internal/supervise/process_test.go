@@ -39,6 +39,16 @@ func shellConfig(t *testing.T, script string) Config {
 	}
 }
 
+func prepare(t *testing.T, stdin, stdout, stderr *os.File) *Process {
+	t.Helper()
+	p, err := Prepare([3]*os.File{stdin, stdout, stderr}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(p.Close)
+	return p
+}
+
 // start starts the command and waits for the first line that it prints, if any. The
 // rest of the output ends when the last process ends that can write to it.
 func start(t *testing.T, config Config) (p *Process, rest *bufio.Reader) {
@@ -51,8 +61,8 @@ func start(t *testing.T, config Config) (p *Process, rest *bufio.Reader) {
 	if err := read.SetReadDeadline(time.Now().Add(30 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	config.Files = [3]*os.File{os.Stdin, write, os.Stderr}
-	if p, err = Start(t.Context(), config); err != nil {
+	p = prepare(t, os.Stdin, write, os.Stderr)
+	if err := p.Start(t.Context(), config); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -197,7 +207,7 @@ func TestStartDoesNothingAfterASignal(t *testing.T) {
 	why := errors.New("interrupted")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(why)
-	if _, err := Start(ctx, shellConfig(t, "exit 0")); !errors.Is(err, why) {
+	if err := prepare(t, nil, nil, nil).Start(ctx, shellConfig(t, "exit 0")); !errors.Is(err, why) {
 		t.Errorf("%v", err)
 	}
 }

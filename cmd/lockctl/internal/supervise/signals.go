@@ -12,6 +12,9 @@ import (
 // MaxSignal is the highest real-time signal of Linux. Other systems have fewer.
 const MaxSignal = syscall.Signal(64)
 
+// ping asks the witness for a sign of life. The C library reserves this signal, so that no user sends it.
+const ping = syscall.Signal(32)
+
 // The command must get each signal once. Who else has got it tells how it was sent:
 //
 //	the parent or the supervisor alone   to that process: the command has not got it
@@ -62,14 +65,31 @@ func (s *supervisor) note(a arrival) {
 	}
 	if s.seen[a] = uptime(); a.by != atWitness {
 		s.forwards = append(s.forwards, forward{a, uptime()})
+		if s.witness != nil {
+			_ = syscall.Kill(s.witness.pid, ping) // it reports lower numbers first
+		}
 	}
+}
+
+// takeSignals returns the signals that this process has got and not yet noted.
+func (s *supervisor) takeSignals() (taken []syscall.Signal) {
+	idle := make(chan os.Signal, 1)
+	signal.Notify(idle, syscall.SIGCONT)
+	signal.Stop(idle) // this waits until all signals that have arrived are in their channels
+	for len(s.signals) > 0 {
+		taken = append(taken, (<-s.signals).(syscall.Signal))
+	}
+	return taken
 }
 
 // forwardDue forwards signals whose time has come, and returns the time until the next.
 func (s *supervisor) forwardDue() time.Duration {
 	for len(s.forwards) > 0 {
-		f := s.forwards[0]
-		if wait := f.at + broadcastDelay - uptime(); wait > 0 {
+		f, delay := s.forwards[0], broadcastDelay
+		if s.witness != nil && s.seen[arrival{ping, atWitness}] < f.at {
+			delay = groupDelay // the witness has had no processor time yet
+		}
+		if wait := f.at + delay - uptime(); wait > 0 {
 			return wait
 		}
 		s.forwards = s.forwards[1:]

@@ -17,6 +17,9 @@ import (
 // again. The program must then call [RunSupervisor] with the other arguments.
 const SupervisorCommand = "supervisor"
 
+// supervisorName is what ps shows.
+const supervisorName = "lockd-supervise"
+
 // A supervisor is the second process, and the command's parent. It adopts every process
 // whose parent ends, so all that the command starts stays below it, and it has no child
 // exactly when nothing is left. It leaves the process group when the command has started, so that
@@ -85,11 +88,11 @@ func RunSupervisor(args []string) error {
 		statuses: make(chan childStatus), signals: make(chan os.Signal, 64), reports: gob.NewEncoder(socket),
 		pause: minPause, asked: make(map[int]bool), seen: make(map[arrival]time.Duration),
 	}
-	// The command may have missed a signal that comes before its start, so that one is left to the parent.
-	Survive(append(forwarded(), syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGPIPE)...)
+	Survive(syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGPIPE)
+	signal.Notify(s.signals, forwarded()...)
 	decoder := gob.NewDecoder(socket)
 	adoptOrphans()
-	setName("lockd-supervise")
+	setName(supervisorName)
 	if !s.awaitLaunch(decoder) {
 		return nil
 	}
@@ -98,9 +101,6 @@ func RunSupervisor(args []string) error {
 		_ = errors.As(err, &errno) // else it is 0
 		return s.reports.Encode(report{Errno: errno})
 	}
-	signal.Notify(s.signals, syscall.SIGCONT)
-	signal.Stop(s.signals) // this waits until all signals that have arrived are handled
-	signal.Notify(s.signals, forwarded()...)
 	s.report(report{PID: s.pid})
 	orders := make(chan order)
 	go func() {
@@ -137,6 +137,8 @@ func (s *supervisor) start() error {
 	}
 	attributes.Setpgid = s.hasOwnGroup
 	files := []*os.File{os.Stdin, os.Stdout, os.Stderr}
+	publishEnvironment(s.Env)
+	s.takeSignals() // the command has missed these, so they are left to the parent
 	process, err := os.StartProcess(s.Path, s.Args, &os.ProcAttr{Env: s.Env, Files: files, Sys: attributes})
 	if err != nil {
 		return err
@@ -148,6 +150,13 @@ func (s *supervisor) start() error {
 	if s.hasOwnGroup || s.witness != nil { // otherwise this process is the witness
 		// In another group of the same session, it would keep the kernel from ignoring Ctrl-Z where no shell is.
 		_, _ = syscall.Setsid() // it leads no group
+	}
+	// These have come to the group before the witness was there, and perhaps before the command. A second copy harms
+	// only a command that handles the signal, and if it does so already, it was there first.
+	for _, early := range s.takeSignals() {
+		if handles(s.pid, early) {
+			s.note(arrival{early, atWitness})
+		}
 	}
 	go func() {
 		defer close(s.statuses)

@@ -30,6 +30,10 @@ func adoptOrphans() {}
 
 func setName(string) {}
 
+func handles(int, syscall.Signal) bool { return false }
+
+func publishEnvironment([]string) {}
+
 // processes returns the parent of each process that ps shows.
 func processes() map[int]int {
 	ps := exec.Command("/bin/ps", "-A", "-o", "pid=", "-o", "ppid=")

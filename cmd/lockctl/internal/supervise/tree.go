@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/user"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -48,7 +49,7 @@ func descendants() (found []process, listed bool) {
 // although sudo or "env -i" have removed it since. It returns "" if there is none, or no /proc.
 func LostVariable(name string) string {
 	for pid := os.Getppid(); pid > 0; pid = parentOf(pid) {
-		environment, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid)) // only root can read that of another user
+		environment, _ := os.ReadFile(environmentOf(pid)) // only root can read that of another user
 		for variable := range strings.SplitSeq(string(environment), "\x00") {
 			if value, found := strings.CutPrefix(variable, name+"="); found {
 				return value
@@ -56,6 +57,22 @@ func LostVariable(name string) string {
 		}
 	}
 	return ""
+}
+
+// environmentFile names the file in which a supervisor keeps its command's environment.
+const environmentFile = "lockd-environment"
+
+// environmentOf returns the path of a process's environment. For a supervisor, that is its command's.
+func environmentOf(pid int) string {
+	if name, _, _ := nameOf(pid); name == supervisorName {
+		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
+		for _, file := range files {
+			if target, _ := os.Readlink(file); strings.HasPrefix(target, "/memfd:"+environmentFile) {
+				return file
+			}
+		}
+	}
+	return fmt.Sprintf("/proc/%d/environ", pid)
 }
 
 // reap waits for all children, also for adopted ones, and reports each change of their
