@@ -206,6 +206,7 @@ func acquireFields(c *coder, x *gate.Acquire) {
 	integer(c, 12, &x.MinHold)
 	message(c, 13, &x.Attributes, attributesFields)
 	boolean(c, 14, &x.Extend)
+	pointer(c, 15, &x.Open, openSessionFields)
 	c.require(len(x.Wants) > 0, "names")
 }
 
@@ -229,6 +230,7 @@ func releaseFields(c *coder, x *gate.Release) {
 	boolean(c, 3, &x.Withdraw)
 	text(c, 4, &x.Failure)
 	boolean(c, 5, &x.NoKeep)
+	boolean(c, 6, &x.Close)
 	c.require(len(x.Gives) > 0, "names")
 }
 
@@ -443,6 +445,7 @@ func countersFields(c *coder, x *gate.Counters) {
 	integer(c, 10, &x.BackupAt)
 	integer(c, 11, &x.Freeze.Wait)
 	boolean(c, 12, &x.Freeze.Thawing)
+	integer(c, 13, &x.Fence)
 }
 
 func sessionFields(c *coder, x *gate.Session) {

@@ -2,7 +2,7 @@ package gate
 
 import "time"
 
-// Wall is a wall-clock time in Unix milliseconds. No decision of the table depends on it.
+// Wall is a wall-clock time in Unix milliseconds. The table only stores it: see Table.Apply.
 type Wall int64
 
 // Mode says whether a hold excludes every other run or only the exclusive ones.
@@ -111,6 +111,9 @@ type Acquire struct {
 	// Extend gives holds that the run has already the end that HoldFor asks for, counted from now. A hold
 	// in a session gets that end when it leaves the session, and is kept until then (rules 22 and 24).
 	Extend bool
+	// Open, unless it is nil, first opens Command.Session if that is only reserved (rule 8). Its Nonce does
+	// not count.
+	Open *OpenSession
 }
 
 // Give is one name of a release. A zero Token matches whatever the run holds.
@@ -130,6 +133,8 @@ type Release struct {
 	// in spite of KeepOnFailure.
 	Failure string
 	NoKeep  bool
+	// Close closes Command.Session if the release succeeds and leaves it without holds and requests.
+	Close bool
 }
 
 // Downgrade weakens a hold to Mode and Scope. The hold keeps its token. KeepMode and

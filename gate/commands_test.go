@@ -146,7 +146,17 @@ func (g *generator) in(op gate.Op, loose int) *gate.Command {
 		return cmd
 	}
 	cmd.Session = g.session()
-	if g.chance(70) {
+	acquire, isAcquire := op.(*gate.Acquire)
+	if release, ok := op.(*gate.Release); ok {
+		release.Close = g.chance(15)
+	}
+	if isAcquire && g.chance(8) {
+		if g.chance(70) { // near the counter, so that some are taken or too late
+			cmd.Session = gate.SessionID{Number: max(g.model.counters.Number, 3) - 2 + uint64(g.n(5)), Nonce: g.fresh()}
+		}
+		acquire.Open = &gate.OpenSession{TTL: 10 * time.Second, Client: g.client()}
+	}
+	if g.chance(70) || isAcquire && acquire.Open != nil {
 		number := cmd.Session.Number
 		g.seqs[number]++
 		cmd.Seq = g.seqs[number]

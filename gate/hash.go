@@ -166,12 +166,16 @@ func hashTask(x *Task) uint64 {
 func (s *state) stateHash() uint64 { return s.hash + hashCounters(&s.counters) }
 
 func hashCounters(c *Counters) uint64 {
-	return hashStart.word(7).word(c.Token).word(c.Number).word(c.Ahead).word(c.Ending).word(c.Restart).word(c.Term).
-		text(c.Leader).text(c.ClientURL).word(uint64(c.Upgrades)).word(uint64(c.BackupAt)).word(uint64(c.Freeze.Wait)).flag(c.Freeze.Thawing).sum()
+	h := hashStart.word(7).word(c.Token).word(c.Number).word(c.Ahead).word(c.Ending).word(c.Restart).word(c.Term).
+		text(c.Leader).text(c.ClientURL).word(uint64(c.Upgrades)).word(uint64(c.BackupAt)).word(uint64(c.Freeze.Wait)).flag(c.Freeze.Thawing)
+	if c.Fence != 0 {
+		h = h.word(c.Fence)
+	}
+	return h.sum()
 }
 
 // digest tells apart two commands with the same seq (rule 12). It leaves out what
-// may differ between copies of one command: an acquire's Resume, and where nodes saw
+// may differ between copies of one command: an acquire's Resume and Open, and where nodes saw
 // the client.
 func digest(op Op) uint64 {
 	h := hashStart
@@ -197,8 +201,8 @@ func digest(op Op) uint64 {
 		if op.Withdraw {
 			h = h.flag(true)
 		}
-		if op.Failure != "" || op.NoKeep {
-			h = h.text(op.Failure).flag(op.NoKeep)
+		if op.Failure != "" || op.NoKeep || op.Close {
+			h = h.text(op.Failure).flag(op.NoKeep).flag(op.Close)
 		}
 	case *Downgrade:
 		h = h.word(3).text(op.Run).want(Want{op.Name, op.Mode, op.Scope}).word(op.Token).

@@ -37,6 +37,9 @@ func (c *Command) Needs() (level uint32, feature string) {
 		if op.Failure != "" || op.NoKeep {
 			return 3, "failure"
 		}
+		if op.Close {
+			return 3, "close"
+		}
 		if op.Withdraw {
 			return 2, "withdraw"
 		}
@@ -60,6 +63,8 @@ func (op *Acquire) needs() (level uint32, feature string) {
 		return 3, "keep_on_failure"
 	case op.Extend:
 		return 3, "extend"
+	case op.Open != nil:
+		return 3, "open"
 	case op.Any != 0:
 		return 2, "any"
 	case op.HoldFor != 0:

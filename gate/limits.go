@@ -115,3 +115,6 @@ const (
 	MaxBlockers = 10
 	maxLooks    = 1000
 )
+
+// reservedNumbers is how many numbers Counters.Reserve chooses from, so that two clients seldom get the same.
+const reservedNumbers = 256

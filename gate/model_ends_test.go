@@ -49,6 +49,9 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 	if withdraw {
 		m.withdraw(own)
 	}
+	if s := m.session(session); op.Close && s != nil && !m.used(session) {
+		m.endSession(*s, gate.EndClosed)
+	}
 	return result
 }
 
@@ -236,6 +239,7 @@ func (m *model) endSession(s gate.Session, end gate.End) uint32 {
 		}
 	}
 	m.sessions = slices.DeleteFunc(m.sessions, func(x gate.Session) bool { return x.ID == s.ID })
+	m.counters.Fence = max(m.counters.Fence, s.ID.Number)
 	delete(m.replies, s.ID.Number)
 	m.timer(gate.SessionTTL, s.ID.Number, 0)
 	kind := gate.EventSessionClosed

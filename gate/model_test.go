@@ -69,7 +69,7 @@ func (m *model) once(cmd *gate.Command) gate.Result {
 	if cmd.Session.IsZero() {
 		return m.perform(cmd)
 	}
-	if m.session(cmd.Session) == nil {
+	if m.session(cmd.Session) == nil && !m.openReserved(cmd) {
 		return gate.Result{Code: gate.SessionNotFound, Session: cmd.Session}
 	}
 	if !numbered(cmd.Op) {
@@ -140,7 +140,7 @@ func body(op gate.Op) gate.Op {
 	switch op := op.(type) {
 	case *gate.Acquire:
 		plain := *op
-		plain.Resume, plain.Client.Address = 0, ""
+		plain.Resume, plain.Open, plain.Client.Address = 0, nil, ""
 		return &plain
 	case *gate.Break:
 		plain := *op
@@ -299,10 +299,29 @@ func (m *model) session(id gate.SessionID) *gate.Session {
 	return nil
 }
 
+// openReserved reports whether the command has opened its session (rule 8).
+func (m *model) openReserved(cmd *gate.Command) bool {
+	n := cmd.Session.Number
+	if n <= m.counters.Fence || n > max(m.counters.Number, m.counters.Fence)+256 ||
+		slices.ContainsFunc(m.sessions, func(s gate.Session) bool { return s.ID.Number == n }) {
+		return false
+	}
+	a, ok := cmd.Op.(*gate.Acquire)
+	if !ok || a.Open == nil {
+		m.counters.Fence = n
+		return false
+	}
+	m.open(gate.Session{ID: cmd.Session, TTL: a.Open.TTL, LockDelay: a.Open.LockDelay, Client: &a.Open.Client}, 0)
+	return true
+}
+
 func (m *model) open(s gate.Session, nonce uint64) gate.Session {
-	m.counters.Number++
-	s.ID, s.At = gate.SessionID{Number: m.counters.Number, Nonce: nonce}, m.now
+	if s.ID.IsZero() {
+		s.ID = gate.SessionID{Number: m.counters.Number + 1, Nonce: nonce}
+	}
+	m.counters.Number, s.At = max(m.counters.Number, s.ID.Number), m.now
 	m.sessions = append(m.sessions, s)
+	slices.SortFunc(m.sessions, func(a, b gate.Session) int { return int(a.ID.Number) - int(b.ID.Number) })
 	m.timer(gate.SessionTTL, s.ID.Number, s.TTL)
 	m.event(gate.Event{Kind: gate.EventSessionOpened, Session: s.ID})
 	return s

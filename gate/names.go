@@ -110,7 +110,7 @@ func parent(text string) (string, bool) {
 	return text[:i], true
 }
 
-// SessionID names a session. Number comes from a replicated counter and is
+// SessionID names a session. Number comes from a replicated counter, or was reserved just above it, and is
 // unique for ever; Nonce was drawn by the node that proposed the session and
 // tells the id from those of other clusters. The zero value means no session.
 type SessionID struct {

@@ -232,6 +232,9 @@ type Counters struct {
 	Token uint64
 	// Number is the highest session or request number given so far.
 	Number uint64
+	// Fence is the highest number of a session that has ended or was cancelled: see reservation.go. It is
+	// zero below level 3.
+	Fence uint64
 	// Ahead is the highest Place.Ahead given so far.
 	Ahead uint64
 	// Ending is the highest order of an ending so far.

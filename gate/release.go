@@ -26,6 +26,11 @@ func (t *Table) release(session SessionID, op *Release) Result {
 	if withdrawn != nil {
 		t.leave(withdrawn, Occupied, true)
 	}
+	if op.Close {
+		if x := t.session(session); x != nil && t.idle(session.Number) {
+			t.closeIdle(x)
+		}
+	}
 	return result
 }
 

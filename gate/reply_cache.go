@@ -19,7 +19,11 @@ type replyCache struct {
 
 // applyOnce carries out a command unless its session has sent it before.
 func (t *Table) applyOnce(cmd *Command) Result {
-	if refusal, ok := t.checkCaller(cmd); !ok {
+	refusal, ok := t.checkCaller(cmd)
+	if refusal.Code == SessionNotFound {
+		refusal, ok = t.openReserved(cmd)
+	}
+	if !ok {
 		return refusal
 	}
 	if cmd.Session.IsZero() || cmd.Seq == 0 && cmd.Acked == 0 && len(cmd.Done) == 0 {

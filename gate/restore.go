@@ -66,6 +66,7 @@ func (t *Table) JumpAndFreeze(jump uint64) error {
 		*counter += jump
 	}
 	c.BackupAt, c.Freeze.Thawing = 0, false
+	t.raiseFence(c.Number)
 	for _, r := range slices.Collect(t.requestsByNumber.All) {
 		t.dropRequest(r)
 	}
@@ -99,6 +100,7 @@ func (t *Table) administer(op Op) Result {
 	case *RaiseLevel:
 		if op.Level > t.counters.Level() {
 			t.counters.Upgrades = op.Level - 1
+			t.raiseFence(t.counters.Number)
 			t.note(Note{Kind: "level_raised", Level: op.Level})
 		}
 	}

@@ -38,6 +38,10 @@ func (s *scenario) parse(words []string) (*parsed, error) {
 		return nil, err
 	}
 	if session, ok := p.options["session"]; ok {
+		if _, isKnown := s.sessions[session]; !isKnown && p.options["reserved"] != "" {
+			number, _ := p.number("reserved")
+			s.sessions[session] = gate.SessionID{Number: number, Nonce: uint64(s.applied)}
+		}
 		p.cmd.Session = s.find(session)
 	}
 	var err error
@@ -80,6 +84,7 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 	case "release", "withdraw":
 		op := &gate.Release{Run: p.plain[0], Withdraw: verb == "withdraw", Failure: p.options["failure"]}
 		_, op.NoKeep = p.options["no_keep"]
+		_, op.Close = p.options["close"]
 		p.cmd.Op = op
 		for _, word := range p.plain[1:] {
 			name, token, err := parseName(word)
@@ -126,6 +131,9 @@ func (s *scenario) parseOpen(p *parsed) error {
 func (s *scenario) parseAcquire(p *parsed) error {
 	op := &gate.Acquire{Run: p.plain[0]}
 	p.cmd.Op, p.as = op, p.options["as"]
+	if p.options["open"] != "" {
+		op.Open = &gate.OpenSession{TTL: 10 * time.Second}
+	}
 	for _, word := range p.plain[1:] {
 		want, err := parseWant(word)
 		if err != nil {

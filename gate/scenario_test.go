@@ -25,7 +25,8 @@ import (
 //		[session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
 //		[persistent=yes] [first=yes] [through=NAME] [keep_on_failure=4h] [extend=yes] [where=K=V,K!=V]
 //	resource NAME [labels=K=V,K=V | remove=yes]
-//	release RUN NAME[@TOKEN]... [failure=WORD] [no_keep=yes] [session=S ...]
+//	release RUN NAME[@TOKEN]... [failure=WORD] [no_keep=yes] [close=yes] [session=S ...]
+//	acquire ... session=S reserved=NUMBER open=yes, where NUMBER is that of a new S
 //	promote NAME request=RUN
 //	downgrade RUN NAME [token=N]           break NAME@TOKEN | break NAME request=RUN
 //	release-run RUN                        term N

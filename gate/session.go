@@ -2,30 +2,32 @@ package gate
 
 import "time"
 
-func (t *Table) openSession(op *OpenSession) Result {
+// openSession opens a session. The number in id is zero unless it was reserved.
+func (t *Table) openSession(op *OpenSession, id SessionID) Result {
 	if !t.policy.MayOpenSession(t.caller.User) {
 		return Result{Code: Forbidden}
 	}
 	if t.counters.IsFrozen() {
 		return Result{Code: Frozen}
 	}
-	x := t.newSession(Session{
-		ID: SessionID{Nonce: op.Nonce}, TTL: op.TTL, LockDelay: op.LockDelay, Client: clientOf(op.Client, nil),
-	})
+	x := t.newSession(Session{ID: id, TTL: op.TTL, LockDelay: op.LockDelay, Client: clientOf(op.Client, nil)})
 	if x == nil {
 		return Result{Code: Overloaded}
 	}
 	return Result{Code: SessionOpened, Session: x.ID, TTL: x.TTL, LockDelay: x.LockDelay, At: x.At}
 }
 
-// newSession opens a session and gives it its number. It returns nil when there
+// newSession opens a session and gives it a number, unless it has one. It returns nil when there
 // are MaxSessions.
 func (t *Table) newSession(x Session) *Session {
 	x.User = t.caller.User
 	if t.tooManySessions(accountOf(x.User, x.Client)) {
 		return nil
 	}
-	x.ID.Number, x.At = t.nextNumber(), t.now
+	if x.ID.Number == 0 {
+		x.ID.Number = t.nextNumber()
+	}
+	t.counters.Number, x.At = max(t.counters.Number, x.ID.Number), t.now
 	t.putSession(&x)
 	t.out.Timers = append(t.out.Timers, x.timer())
 	t.event(Event{Kind: EventSessionOpened, User: x.User, Session: x.ID})
@@ -148,6 +150,7 @@ func (t *Table) expireSession(x *Session) {
 
 func (t *Table) forgetSession(x *Session) {
 	t.dropSession(x)
+	t.raiseFence(x.ID.Number)
 	t.dropReplies(x.ID.Number)
 	t.timer(SessionTTL, x.ID.Number, 0)
 }

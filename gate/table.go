@@ -81,7 +81,7 @@ func (t *Table) do(cmd *Command) Result {
 	case *SetResource:
 		return t.setResource(op)
 	case *OpenSession:
-		return t.openSession(op)
+		return t.openSession(op, SessionID{Nonce: op.Nonce})
 	case *CloseSession:
 		return t.closeSession(cmd.Session)
 	case *ReleaseRun:

@@ -65,7 +65,10 @@ func (c *Command) validateOp() error {
 		if op.Latest && (op.Wait == 0 || c.Seq == 0) {
 			return errors.New("latest without a wait and a seq")
 		}
-		if err := op.validate(); err != nil {
+		if op.Open != nil && c.Seq == 0 {
+			return errors.New("open without a seq")
+		}
+		if err := cmp.Or(op.validate(), op.Open.validate()); err != nil {
 			return err
 		}
 		return op.validateAttributes(c.Session)
@@ -86,8 +89,7 @@ func (c *Command) validateOp() error {
 		}
 		return cmp.Or(op.Name.validate(), op.Labels.validate())
 	case *OpenSession:
-		return cmp.Or(validateDuration("TTL", op.TTL, MinTTL, MaxTTL),
-			validateDuration("lock delay", op.LockDelay, 0, MaxLockDelay), op.Client.validate())
+		return op.validate()
 	case *CloseSession, *Thaw, *NoteBackup:
 		return nil
 	case *NoteTransfer:
@@ -128,6 +130,15 @@ func (op *Acquire) validate() error {
 		return fmt.Errorf("a limit of %d", op.Limit)
 	}
 	return nil
+}
+
+// validate accepts nil.
+func (op *OpenSession) validate() error {
+	if op == nil {
+		return nil
+	}
+	return cmp.Or(validateDuration("TTL", op.TTL, MinTTL, MaxTTL),
+		validateDuration("lock delay", op.LockDelay, 0, MaxLockDelay), op.Client.validate())
 }
 
 func (op *Release) validate() error {

@@ -265,6 +265,9 @@ func mayRepeat(cmd *gate.Command, err error) bool {
 
 // isIdempotent reports whether it does no harm to apply a command twice.
 func isIdempotent(cmd *gate.Command) bool {
+	if release, ok := cmd.Op.(*gate.Release); ok && release.Close {
+		return false // its stored reply goes with the session
+	}
 	acquire, ok := cmd.Op.(*gate.Acquire)
 	return !cmd.Session.IsZero() && cmd.Seq > 0 || ok && acquire.Resume != 0
 }
