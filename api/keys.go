@@ -30,6 +30,8 @@ type KeyAcquire struct {
 	// First and KeepOnFailure are as in Attributes.
 	First         bool     `json:"first,omitzero"`
 	KeepOnFailure Duration `json:"keep_on_failure,omitzero"`
+	// Open opens Session first, if that is only reserved. It needs Seq and level 3.
+	Open *SessionOpen `json:"open,omitzero"`
 }
 
 // KeyAcquired is the 200 answer to KeyAcquire.
@@ -55,6 +57,8 @@ type KeyRelease struct {
 	Session string `json:"session,omitzero"`
 	Once
 	Failed
+	// Close also closes Session, unless that has other holds or requests. It needs level 3.
+	Close bool `json:"close,omitzero"`
 }
 
 // KeyReleased is the 200 answer to KeyRelease.

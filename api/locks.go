@@ -46,6 +46,8 @@ type LockAcquire struct {
 	// Where, unless it is nil, asks for Any of the resources below Ref that meet all these conditions, such as
 	// "os=android" and "rack!=3". Any then defaults to 1. Where needs level 3.
 	Where []string `json:"where,omitzero"`
+	// Open opens Session first, if that is only reserved. It needs Seq and level 3.
+	Open *SessionOpen `json:"open,omitzero"`
 }
 
 // Grant has the fields that the grant of a key and that of a reference have in common.
@@ -110,6 +112,8 @@ type LockRelease struct {
 	Withdraw bool `json:"withdraw,omitzero"`
 	Once
 	Failed
+	// Close also closes Session, unless that has other holds or requests. It needs level 3.
+	Close bool `json:"close,omitzero"`
 }
 
 // LockReleased is the 200 answer to LockRelease.

@@ -2225,6 +2225,7 @@ components:
         where: {$ref: '#/components/schemas/Where'}
         ref: {type: string, description: Only in waiting_above and in a list of resources}
         limit: {type: integer, minimum: 1}
+        open: {$ref: '#/components/schemas/SessionOpen', description: 'Opens the session first, if it is only reserved. Needs session, seq and level 3'}
         latest: {type: boolean}
         hidden: {$ref: '#/components/schemas/Hidden'}
         blocked_by_users: {type: array, items: {type: string}, description: 'The user of each run in blocked_by. Absent if all are nobody'}
@@ -2265,6 +2266,7 @@ components:
         ttl: {$ref: '#/components/schemas/Duration', description: 'The lock ends this long after its last keepalive. Send one every third of this time'}
         wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may stand in the queue. Without it, the answer to a taken lock is `occupied`'}
         persistent: {type: boolean, description: 'The hold belongs to no session and stays until it is released or broken, or its hold_for is over. session or ttl is then for the waiting request alone.'}
+        open: {$ref: '#/components/schemas/SessionOpen', description: 'Opens the session first, if it is only reserved. Needs session, seq and level 3'}
         latest: {type: boolean, description: 'Once queued, the request ends your older waiting one that said latest and has the same names. That is answered `superseded`. Needs wait, session and seq'}
         min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends sooner after its first grant, what it held exclusively, or its slot, stays closed to every run for the rest'}
         poll: {$ref: '#/components/schemas/Duration', description: 'After this time the answer is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
@@ -2301,6 +2303,7 @@ components:
       allOf: [{$ref: '#/components/schemas/OnceFields'}, {$ref: '#/components/schemas/FailedFields'}]
       unevaluatedProperties: false
       properties:
+        close: {type: boolean, description: 'Also closes the session, unless it has other holds or requests. Needs level 3'}
         key: {$ref: '#/components/schemas/KeyName'}
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {$ref: '#/components/schemas/Token'}
@@ -2465,6 +2468,7 @@ components:
       unevaluatedProperties: false
       oneOf: [{required: [ref]}, {required: [refs]}]
       properties:
+        close: {type: boolean, description: 'Also closes the session, unless it has other holds or requests. Needs level 3'}
         ref: {$ref: '#/components/schemas/Reference'}
         token: {$ref: '#/components/schemas/Token'}
         refs: {type: array, minItems: 1, maxItems: 64, items: {$ref: '#/components/schemas/LockGive'}}
@@ -2660,6 +2664,7 @@ components:
         ttl: {$ref: '#/components/schemas/Duration'}
         lock_delay: {$ref: '#/components/schemas/Duration'}
         client: {$ref: '#/components/schemas/ClientInfo'}
+        reserve: {type: boolean, description: 'Allows the node to only reserve an id, which needs no log entry'}
     SessionOpened:
       type: object
       required: [id, ttl_ms, lock_delay_ms, expires_in_ms]
@@ -2669,6 +2674,7 @@ components:
         ttl_ms: {$ref: '#/components/schemas/Milliseconds'}
         lock_delay_ms: {$ref: '#/components/schemas/Milliseconds'}
         expires_in_ms: {$ref: '#/components/schemas/Milliseconds'}
+        reserved: {type: boolean, description: 'The session is not open yet. An acquire with open opens it'}
     SessionKept:
       type: object
       required: [id, ttl_ms, expires_in_ms, lost]

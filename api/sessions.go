@@ -7,6 +7,8 @@ type SessionOpen struct {
 	TTL       Duration `json:"ttl"`
 	LockDelay Duration `json:"lock_delay,omitzero"`
 	Client    *Client  `json:"client,omitzero"`
+	// Reserve allows the node to only reserve an id, which needs no log entry.
+	Reserve bool `json:"reserve,omitzero"`
 }
 
 // SessionOpened is the 201 answer to SessionOpen.
@@ -15,6 +17,8 @@ type SessionOpened struct {
 	TTLMS       int64  `json:"ttl_ms"`
 	LockDelayMS int64  `json:"lock_delay_ms"`
 	ExpiresInMS int64  `json:"expires_in_ms"`
+	// Reserved says that the session is not open yet. An acquire with Open opens it.
+	Reserved bool `json:"reserved,omitzero"`
 }
 
 // SessionKept is the 200 answer to POST /v1/sessions/{id}/keepalive.
@@ -63,7 +67,7 @@ type SessionState struct {
 	Client Client `json:"client"`
 }
 
-// SessionList is a page of GET /v1/sessions, in the order of opening.
+// SessionList is a page of GET /v1/sessions, in the order of their ids, which is nearly that of opening.
 type SessionList struct {
 	Sessions []SessionState `json:"sessions"`
 	Index    uint64         `json:"index"`

@@ -146,7 +146,7 @@ func (c *Client) openSessions() []*session {
 func (c *Client) onLoss(loss *api.StreamLoss) {
 	for _, s := range c.openSessions() {
 		switch {
-		case s.id != loss.Session:
+		case s.id != loss.Session, s.closing.Load(): // the answer to its release tells
 		case loss.Ended != "":
 			s.end(ErrSessionEnded)
 		default:

@@ -96,6 +96,7 @@ func (c *Client) acquire(ctx context.Context, r *lockRequest) (*Guard, error) {
 func (c *Client) acquireUntilDecided(ctx context.Context, r *lockRequest) (*Guard, error) {
 	began := time.Now()
 	for attempts := 1; ; attempts++ {
+		r.reserve = attempts == 1 && !r.latest // a reservation can fail, and then the call must start again
 		guard, err := c.acquireInSession(ctx, r, r.remainingWait(ctx, began))
 		switch {
 		case err == nil:
@@ -144,7 +145,7 @@ func (r *lockRequest) canRepeat(err error) bool {
 
 // acquireOnce acquires in the current session.
 func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Duration, key sessionKey) (*Guard, error) {
-	s, err := c.session(ctx, key)
+	s, err := c.session(ctx, key, r.reserve)
 	if err != nil {
 		return nil, err
 	}
@@ -165,6 +166,7 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	s.mu.Lock()
 	var guard *Guard
 	if err == nil && s.ctx.Err() == nil {
+		s.opening.Store(nil)
 		guard = s.newGuard(ctx, r, granted)
 		if s.losses != pending.losses {
 			s.requestReconcile() // the last comparison did not know of these holds
@@ -278,7 +280,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 				Key: r.key, RunID: r.run, Session: s.id, Limit: r.limit,
 				Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 				Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
-				First: r.attributes.First, KeepOnFailure: r.attributes.KeepOnFailure,
+				First: r.attributes.First, KeepOnFailure: r.attributes.KeepOnFailure, Open: s.opening.Load(),
 			}
 		})
 		if err != nil {
@@ -291,7 +293,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 		ask := api.LockAcquire{
 			Refs: r.refs, RunID: r.run, Session: s.id, Limit: r.limit, Attributes: r.attributes,
 			Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
-			Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
+			Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold), Open: s.opening.Load(),
 		}
 		return ask.Selecting(r.where)
 	})

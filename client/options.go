@@ -24,6 +24,10 @@ type Option func(*lockRequest)
 // lock over, and the earlier guards have ended with ErrTaken when it returns.
 func WithRun(id string) Option { return func(r *lockRequest) { r.run = id } }
 
+// OwnSession gives the call a session of its own, which its release closes. That saves a log entry in a program that
+// takes one lock and exits. The call takes the lock over from other guards of its run.
+func OwnSession() Option { return func(r *lockRequest) { r.ownSession = true } }
+
 // Shared acquires a read lock: it excludes only exclusive locks.
 func Shared() Option { return func(r *lockRequest) { r.mode = api.Shared } }
 
@@ -96,9 +100,11 @@ type Ref = api.LockWant
 
 // lockRequest says what one call of Lock, LockAll or AcquireKey asks for.
 type lockRequest struct {
-	isKey bool
-	key   string
-	refs  []Ref
+	// ownSession is set by OwnSession. reserve says that the present attempt may reserve its session.
+	ownSession, reserve bool
+	isKey               bool
+	key                 string
+	refs                []Ref
 
 	run     string
 	mode    api.Mode  // for refs without one

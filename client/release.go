@@ -102,8 +102,9 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
 		return h.token
 	}
 	first, failed := holds[0], holds[0].failed
+	closes := s.beginClosing(holds)
 	path, body := "/v1/locks/release", func(once api.Once) any {
-		r := api.LockRelease{RunID: first.name.run, Session: s.id, Once: once, Failed: failed}
+		r := api.LockRelease{RunID: first.name.run, Session: s.id, Once: once, Failed: failed, Close: closes}
 		for _, h := range holds {
 			r.Refs = append(r.Refs, api.LockGive{Ref: h.name.name, Token: token(h)})
 		}
@@ -113,7 +114,7 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
 		path, body = "/v1/keys/release", func(once api.Once) any {
 			return api.KeyRelease{
 				Key: first.name.name, RunID: first.name.run, Token: token(first), Session: s.id, Once: once,
-				Failed: failed,
+				Failed: failed, Close: closes,
 			}
 		}
 	}
@@ -122,7 +123,23 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
 		failed = api.Failed{}
 		_, err = command[struct{}](ctx, s, path, queueing{}, body)
 	}
+	if closes && err == nil {
+		s.end(errIdle)
+	}
+	s.closing.Store(false)
 	return err
+}
+
+// beginClosing reports whether the release of holds can close the session, too: it belongs to one call, and
+// these are all that were granted to it.
+func (s *session) beginClosing(holds []*hold) bool {
+	if s.key.call == nil || !s.wasReserved {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closing.Store(len(holds) == len(s.holds) && holds[0].token != 0)
+	return s.closing.Load()
 }
 
 // releaseInBackground releases holds whose acquire was given up.

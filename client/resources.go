@@ -50,11 +50,11 @@ func (c *Client) ResourceList(ctx context.Context, ref string, where []string, o
 	}, "ref", ref)
 }
 
-// acquireInSession gives a call with Where a session of its own. The client does not know which names an abandoned
-// one may have got, and so could not release them in a shared session.
+// acquireInSession gives a call a session of its own if it asks for one, or has Where. The client does not know which
+// names an abandoned selector may have got, and so could not release them in a shared session.
 func (c *Client) acquireInSession(ctx context.Context, r *lockRequest, wait time.Duration) (*Guard, error) {
 	key := sessionKey{ttl: r.ttl}
-	if r.where != nil {
+	if r.where != nil || r.ownSession {
 		key.call = new(byte)
 	}
 	guard, err := c.acquireOnce(ctx, r, wait, key)

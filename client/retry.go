@@ -29,6 +29,8 @@ type call struct {
 	// onRepeat is called before each attempt but the first. It may be nil.
 	onRepeat  func()
 	attempted bool
+	// mayBeApplied says that an attempt has failed, but may have had its effect.
+	mayBeApplied bool
 	// overdue, unless it is zero, is when an acquire that still waits fails with errOverdue.
 	overdue time.Time
 	// sent is set before each attempt, by the clock of the client.
@@ -89,6 +91,7 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 			return response, o.err
 		}
 		failed.nodes.add(at, o)
+		r.mayBeApplied = r.mayBeApplied || o.mayBeApplied
 		failed.mayBeApplied = failed.mayBeApplied || o.mayBeApplied
 		if o.mayBeApplied && !r.repeatable {
 			failed.cause = errNotRepeated

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockd/api"
@@ -37,6 +38,12 @@ type session struct {
 	key         sessionKey
 	ttl, margin time.Duration
 	seqs        seqs
+	// opening is what the acquires send to open a session that is only reserved. It is nil once the session is
+	// known to be open.
+	opening atomic.Pointer[api.SessionOpen]
+	// wasReserved says that the cluster has level 3, and closing that a release is closing the session.
+	wasReserved bool
+	closing     atomic.Bool
 	// ctx ends with the session. Its cause says why.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -60,8 +67,9 @@ type session struct {
 	blocks          map[holdName]acquireBlock
 }
 
-// session returns the open session with that key, or opens one.
-func (c *Client) session(ctx context.Context, key sessionKey) (*session, error) {
+// session returns the open session with that key, or opens one. With reserve, the first acquire may have to do
+// that.
+func (c *Client) session(ctx context.Context, key sessionKey, reserve bool) (*session, error) {
 	c.mu.Lock()
 	slot := c.sessions[key]
 	if slot == nil {
@@ -81,9 +89,12 @@ func (c *Client) session(ctx context.Context, key sessionKey) (*session, error) 
 	if slot.session != nil && slot.session.isAlive() {
 		return slot.session, nil
 	}
-	s, err := c.openSession(ctx, key.ttl)
+	s, err := c.openSession(ctx, key.ttl, reserve)
+	if reserve && errors.Is(err, ErrInvalidRequest) { // the node is older than reservations
+		s, err = c.openSession(ctx, key.ttl, false)
+	}
 	for errors.Is(err, ErrSessionNotFound) { // it expired before its answer arrived
-		s, err = c.openSession(ctx, key.ttl)
+		s, err = c.openSession(ctx, key.ttl, false)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("client: open a session: %w", err)
@@ -104,10 +115,11 @@ func (c *Client) session(ctx context.Context, key sessionKey) (*session, error) 
 // openSession opens a session. If the answer is lost it asks again, and the first
 // session expires unused. If the answer is so late that a keepalive is due, openSession sends it:
 // the session has no guards yet, so its lease may begin with that keepalive.
-func (c *Client) openSession(ctx context.Context, ttl time.Duration) (*session, error) {
-	body, err := encode(api.SessionOpen{
-		TTL: api.Duration(ttl), LockDelay: api.Duration(c.config.LockDelay), Client: c.config.self(),
-	})
+func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve bool) (*session, error) {
+	open := api.SessionOpen{
+		TTL: api.Duration(ttl), LockDelay: api.Duration(c.config.LockDelay), Client: c.config.self(), Reserve: reserve,
+	}
+	body, err := encode(open)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +136,10 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration) (*session, 
 		pending: make(map[*pendingAcquire]struct{}), blocks: make(map[holdName]acquireBlock),
 	}
 	s.margin = c.config.margin(s.ttl)
-	if c.now()-r.sent >= s.ttl/3 {
+	if s.wasReserved, open.Reserve = opened.Reserved, false; opened.Reserved {
+		s.opening.Store(&open)
+		r.sent = c.now() // its TTL begins later
+	} else if c.now()-r.sent >= s.ttl/3 {
 		r = s.newKeepalive()
 		if _, err := fetch[api.SessionKept](ctx, c, r); err != nil {
 			return nil, err
@@ -167,6 +182,9 @@ func command[T any](ctx context.Context, s *session, path string, q queueing, bo
 	response, err := s.c.doUntilDecided(ctx, r)
 	s.seqs.finish(once, err == nil || isTableRefusal(err))
 	if errors.Is(err, ErrSessionNotFound) {
+		if s.closing.Load() && r.mayBeApplied && s.isAlive() {
+			return new(T), nil // an earlier copy has closed it
+		}
 		s.end(ErrSessionEnded)
 	}
 	if err != nil {
@@ -193,14 +211,18 @@ func (s *session) keepaliveLoop() {
 		if sleep(s.ctx, pause) != nil {
 			return
 		}
-		r := s.newKeepalive()
+		r, mayBeReserved := s.newKeepalive(), s.opening.Load() != nil
 		kept, err := fetch[api.SessionKept](s.ctx, s.c, r)
-		switch {
+		switch isMissing := errors.Is(err, ErrSessionNotFound); {
+		case isMissing && (mayBeReserved && s.isAlive() || s.closing.Load()):
+			failures = 0
+			s.renewLease(r.sent) // its TTL has not begun, or the command that is under way finds it gone
 		case err == nil:
 			failures = 0
+			s.opening.Store(nil)
 			s.renewLease(r.sent)
 			s.reportLosses(kept.Lost)
-		case errors.Is(err, ErrSessionNotFound):
+		case isMissing:
 			s.end(ErrSessionEnded)
 			return
 		case s.ctx.Err() == nil:

@@ -17,6 +17,7 @@ type acquireFields struct {
 	poll                 *api.Duration
 	persistent, latest   bool
 	once                 *api.Once
+	open                 *api.SessionOpen
 }
 
 // acquire completes op, which has its names already.
@@ -49,6 +50,11 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 		r.refuseField("ttl", "cannot be combined with seq; open a session with POST /v1/sessions and send its id")
 	case op.Wait > 0 && op.TTL == 0 && f.session == "":
 		r.refuseField("wait", "needs session or ttl, so that the request ends with its client; send one of them")
+	}
+	if f.open != nil {
+		if op.Open = r.sessionOpen("open.", f.open); f.once.Seq == 0 {
+			r.refuseField("open", "needs session and seq; reserve a session with POST /v1/sessions, and send its id")
+		}
 	}
 	if f.session == "" {
 		op.Client = r.caller()
@@ -97,7 +103,8 @@ func (r *request) setAttributes(op *gate.Acquire, b *api.LockAcquire) {
 }
 
 // release completes a release that has its names already.
-func (r *request) release(kind gate.Kind, op *gate.Release, f api.Failed, session string, once *api.Once,
+func (r *request) release(kind gate.Kind, op *gate.Release, f api.Failed, closes bool, session string,
+	once *api.Once,
 ) operation.Operation {
 	r.checkText("failure", f.Failure, gate.MaxFailureBytes)
 	switch {
@@ -107,7 +114,9 @@ func (r *request) release(kind gate.Kind, op *gate.Release, f api.Failed, sessio
 		r.refuseField("no_keep", "needs failure; a release without one keeps nothing")
 	case f.Failure != "" && op.Withdraw:
 		r.refuseField("failure", "cannot be combined with withdraw, which ends no hold; send one of the two")
+	case closes && session == "":
+		r.refuseField("close", "needs session; send the id of the session to be closed")
 	}
-	op.Failure, op.NoKeep = f.Failure, f.NoKeep
+	op.Failure, op.NoKeep, op.Close = f.Failure, f.NoKeep, closes
 	return r.command(kind, op, session, once)
 }

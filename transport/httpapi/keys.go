@@ -19,7 +19,7 @@ func acquireKey(r *request) operation.Operation {
 	op.First, op.KeepOnFailure = b.First, time.Duration(b.KeepOnFailure)
 	checkRange(r, "limit", b.Limit, 1, gate.MaxLimit)
 	return r.acquire(gate.Key, op, acquireFields{
-		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once,
+		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once, b.Open,
 	})
 }
 
@@ -30,7 +30,7 @@ func releaseKey(r *request) operation.Operation {
 	r.checkRun(b.RunID)
 	checkRange(r, "token", b.Token, 1, gate.MaxToken-1)
 	op := &gate.Release{Run: b.RunID, Gives: []gate.Give{{Name: name, Token: b.Token}}}
-	return r.release(gate.Key, op, b.Failed, b.Session, &b.Once)
+	return r.release(gate.Key, op, b.Failed, b.Close, b.Session, &b.Once)
 }
 
 func breakKey(r *request) operation.Operation {

@@ -20,7 +20,7 @@ func acquireLocks(r *request) operation.Operation {
 	}
 	r.setAttributes(op, &b)
 	return r.acquire(gate.Reference, op, acquireFields{
-		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once,
+		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once, b.Open,
 	})
 }
 
@@ -107,7 +107,7 @@ func releaseLocks(r *request) operation.Operation {
 	r.read(&b)
 	r.checkRun(b.RunID)
 	op := &gate.Release{Run: b.RunID, Gives: r.gives(&b), Withdraw: b.Withdraw}
-	return r.release(gate.Reference, op, b.Failed, b.Session, &b.Once)
+	return r.release(gate.Reference, op, b.Failed, b.Close, b.Session, &b.Once)
 }
 
 // gives returns the references that a release names, each once.

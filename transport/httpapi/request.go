@@ -37,6 +37,8 @@ type request struct {
 	who   *admission.Client
 	agent string
 	need  right
+	// executor will carry out the operation.
+	executor *operation.Executor
 	// problem is the first thing that is wrong with the request. The methods below
 	// set it, so that a decode function can read the whole request first. The
 	// operation that it returns then counts only if problem is nil.

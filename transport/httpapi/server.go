@@ -65,7 +65,7 @@ func New(config Config) (*Server, error) {
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.streams = stream.NewServer(stream.Config{
 		Node: config.Node, NodeName: config.NodeName, Executor: s.executor, Limits: limits, Index: &s.index,
-		Decode: s.router.decodeStreamRequest, WatchCaller: s.auth.watchCaller,
+		Decode: s.decodeStreamRequest, WatchCaller: s.auth.watchCaller,
 		Leader:         func() *api.Leader { return leaderOf(config.Node) },
 		MessageTimeout: bodyTimeout, Draining: s.draining,
 		Logger: config.Logger, Open: metrics.streams, Waiting: metrics.waiting, Answered: metrics.countResponse,
@@ -163,7 +163,7 @@ func (s *Server) serve(x *exchange, route *route, arg string) {
 		return
 	}
 	defer permit.Release()
-	r := &request{arg: arg, who: &x.who, agent: programOf(x.r), need: route.need}
+	r := &request{arg: arg, who: &x.who, agent: programOf(x.r), need: route.need, executor: s.executor}
 	r.readParams(x.r.URL.RawQuery, route.params)
 	if method, _ := route.split(); r.problem == nil && method == http.MethodPost {
 		r.body, r.problem = x.readBody()

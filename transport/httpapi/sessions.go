@@ -15,18 +15,27 @@ import (
 func openSession(r *request) operation.Operation {
 	var b api.SessionOpen
 	r.read(&b)
-	if b.TTL == 0 {
-		r.refuseField("ttl", `is missing; send how long the session outlives its last keepalive, such as "30s"`)
+	op := r.sessionOpen("", &b)
+	op.Nonce = newNonce()
+	done := r.command(0, op, "", new(api.Once))
+	if b.Reserve && r.problem == nil {
+		return r.executor.Reserve(done)
 	}
-	op := &gate.OpenSession{TTL: time.Duration(b.TTL), LockDelay: time.Duration(b.LockDelay), Nonce: newNonce()}
-	checkRange(r, "ttl", op.TTL, gate.MinTTL, gate.MaxTTL)
-	checkRange(r, "lock_delay", op.LockDelay, 0, gate.MaxLockDelay)
-	if b.Client == nil {
-		op.Client = r.caller()
-	} else {
+	return done
+}
+
+// sessionOpen checks and converts the settings of a session. The names of their fields begin with prefix.
+func (r *request) sessionOpen(prefix string, b *api.SessionOpen) *gate.OpenSession {
+	if b.TTL == 0 {
+		r.refuseField(prefix+"ttl", `is missing; send how long the session outlives its last keepalive, such as "30s"`)
+	}
+	op := &gate.OpenSession{TTL: time.Duration(b.TTL), LockDelay: time.Duration(b.LockDelay), Client: r.caller()}
+	checkRange(r, prefix+"ttl", op.TTL, gate.MinTTL, gate.MaxTTL)
+	checkRange(r, prefix+"lock_delay", op.LockDelay, 0, gate.MaxLockDelay)
+	if b.Client != nil {
 		op.Client = r.client(b.Client)
 	}
-	return r.command(0, op, "", new(api.Once))
+	return op
 }
 
 // sessionArg returns the session in the path.

@@ -31,12 +31,12 @@ func (h streamHandler) open(x *exchange, _ *request) {
 }
 
 // decodeStreamRequest finds the route of a request that came over a stream, and decodes its operation.
-func (rt *router) decodeStreamRequest(
+func (s *Server) decodeStreamRequest(
 	who *admission.Client, agent string, r *api.StreamRequest,
 ) (pattern string, op operation.Operation, p *api.Problem) {
 	path, params, _ := strings.Cut(r.Path, "?")
 	method := cmp.Or(r.Method, http.MethodPost)
-	route, arg, allowed := rt.find(method, path)
+	route, arg, allowed := s.router.find(method, path)
 	switch {
 	case route == nil && len(allowed) == 0:
 		return "", op, unknownPath(path)
@@ -47,7 +47,7 @@ func (rt *router) decodeStreamRequest(
 	case len(r.Body) > api.MaxBodyBytes:
 		return "", op, bodyTooLarge()
 	}
-	decoding := &request{arg: arg, body: r.Body, agent: agent, who: who, need: route.need}
+	decoding := &request{arg: arg, body: r.Body, agent: agent, who: who, need: route.need, executor: s.executor}
 	decoding.readParams(params, route.params)
 	op = route.decode(decoding)
 	return route.pattern, op, decoding.problem

@@ -72,6 +72,8 @@ func (w *world) parse(words []string) (a arguments) {
 			a.run, a.options = value, append(a.options, client.WithRun(value))
 		case "wait":
 			a.options = append(a.options, client.Wait(w.duration(value)))
+		case "own":
+			a.options = append(a.options, client.OwnSession())
 		case "ttl":
 			a.options = append(a.options, client.TTL(w.duration(value)))
 		default:

@@ -81,12 +81,12 @@ class Core:
 
     async def acquire(self, ticket: Ticket) -> Claim:
         limit, deadline = self._begin_call(ticket.request.wait), now() + ticket.request.wait
-        late_attempts = 0
+        late_attempts, reserve = 0, not ticket.request.latest  # a reservation can fail, and then the call starts again
         try:
             while True:
                 claim = ticket.claim = Claim(ticket.request, limit, ticket.thread)
                 try:
-                    await self._attempt(claim, deadline)
+                    await self._attempt(claim, deadline, reserve)
                     return claim
                 except Error as error:
                     ending = self._end(claim)
@@ -95,7 +95,7 @@ class Core:
                     if late_attempts > 2:
                         raise Unavailable("the cluster was too slow to keep a session alive") from None
                     is_overdue = isinstance(error, Overdue)
-                limit.queued_at = None
+                limit.queued_at, reserve = None, False
                 if isinstance(limit.error, Retry):
                     limit.error = None
                 # A try follows an overdue request, to learn who is in the way.
@@ -137,7 +137,7 @@ class Core:
                     states[conflict["ref"]] = await read(self._caller, limit, "/v1/locks", ref=conflict["ref"])
         refusal._text = describe(refusal.problem, states, is_tree)
 
-    async def _attempt(self, claim: Claim, deadline: float) -> None:
+    async def _attempt(self, claim: Claim, deadline: float, reserve: bool) -> None:
         def leave_start() -> None:
             while slots:
                 self._starting.leave(slots.pop())
@@ -149,7 +149,7 @@ class Core:
                 await self._caller.wait(endings[0], limit)
             slots.append(self._starting.ask())
             await self._caller.wait(slots[0], limit)
-            session = self._join_session(claim)
+            session = self._join_session(claim, reserve)
             session.acquires += 1
             try:
                 await self._caller.wait(session.opening, limit)
@@ -157,7 +157,7 @@ class Core:
                     raise failure
                 left = deadline - now()
                 body = {**request.fields, "run_id": claim.run_id, "wait": duration(min(left, DAY)),
-                        "latest": request.latest and left > 0}
+                        "latest": request.latest and left > 0, "open": session.to_open}
                 claim.call = Call("POST", request.path + "/acquire", limit, body, on_queued=leave_start)
                 answer = await session.command(claim.call)
             except Refused as refusal:
@@ -174,7 +174,7 @@ class Core:
         if answer.get("session") != session.id:  # the run has repeated the request from another session
             claim.call = None
             raise Retry()
-        grants = answer.get("locks", [answer])
+        grants, session.to_open = answer.get("locks", [answer]), None
         note_grant(claim, grants)
         claim.previous = next((grant["previous"] for grant in grants if "previous" in grant), None)
         claim.previous_failure = next((each["previous_failure"] for each in grants if "previous_failure" in each), None)
@@ -204,12 +204,13 @@ class Core:
             else:
                 claim.lose(TAKEN_HERE)
 
-    def _join_session(self, claim: Claim) -> Session:
+    def _join_session(self, claim: Claim, reserve: bool) -> Session:
         self._shared = [session for session in self._shared if not session.why_over()]
         # Only the end of its session undoes an abandoned selector, whose names are unknown.
         is_alone = bool(rivals(claim)) or "where" in claim.request.fields
         usable = [session for session in self._shared if session.acquires < MAX_ACQUIRES and not is_alone]
-        session = claim.session = usable[0] if usable else Session(self._caller, self.settings)
+        reserve = reserve and not any(other.acquires for other in self._sessions)  # many reservations would collide
+        session = claim.session = usable[0] if usable else Session(self._caller, self.settings, reserve)
         if not usable and not is_alone:
             self._shared.append(session)
         if session in unused:

@@ -78,9 +78,10 @@ class Claim:
 class Session:
     """A lease. It is over for good when a keepalive is late, when the cluster ends it, or when it is closed."""
 
-    def __init__(self, caller: Caller, settings: Settings) -> None:
+    def __init__(self, caller: Caller, settings: Settings, reserve: bool = False) -> None:
         self.caller, self._settings, self.ttl = caller, settings, settings.ttl
         self.id = ""
+        self.to_open: dict[str, Any] | None = None  # acquires send this while the session may be only reserved
         self.claims: set[Claim] = set()
         self.acquires = 0  # in progress
         self.closing: asyncio.Task[None] | None = None
@@ -93,7 +94,7 @@ class Session:
         self._tasks: list[asyncio.Task[None]] = []
         self._auditor: asyncio.Task[None] | None = None
         self._open_limit = Limit()  # the calls that need the session have limits of their own
-        self.opening = caller.spawn(self._open())
+        self.opening = caller.spawn(self._open(reserve))
 
     def why_over(self) -> str:
         """Returns why the session is over, or nothing. It reads the clock, and any thread may call it."""
@@ -141,14 +142,16 @@ class Session:
     def _has_expired(self) -> bool:
         return self._is_gone or now() > self._lease[0] + 2 * self.ttl
 
-    async def _open(self) -> Error | None:
+    async def _open(self, reserve: bool) -> Error | None:
         program = os.path.basename(sys.argv[0]) if getattr(sys, "argv", None) else ""
         client = {"name": printable(program), "host": printable(socket.gethostname()), "pid": os.getpid()}
         body = {"ttl": duration(self.ttl), "lock_delay": duration(self._settings.lock_delay), "client": client}
         try:
-            answer = await self.caller.call(Call("POST", "/v1/sessions", self._open_limit, body))
+            answer = await self._ask_for_session(body, reserve)
             self.id, self.ttl = answer.body["id"], answer.body["ttl_ms"] / 1000
-            if now() >= answer.sent + self.ttl / 3:
+            if answer.body.get("reserved"):  # its TTL begins later
+                self.to_open, answer = {name: value for name, value in body.items() if value}, answer._replace(sent=now())
+            elif now() >= answer.sent + self.ttl / 3:
                 # The session was slow to open. Nothing relies on its lease yet, so that may begin anew.
                 answer = await self._send_keepalive(self._open_limit)
         except Error as error:
@@ -159,6 +162,14 @@ class Session:
             self._tasks = [self.caller.spawn(self._keep_alive()), self.caller.spawn(self._expire())]
         return None
 
+    async def _ask_for_session(self, body: dict[str, Any], reserve: bool) -> Answer:
+        try:
+            return await self.caller.call(Call("POST", "/v1/sessions", self._open_limit, {**body, "reserve": reserve}))
+        except Refused as refusal:
+            if reserve and refusal.code == "invalid_request":  # the node is older than reservations
+                return await self._ask_for_session(body, False)
+            raise
+
     async def _send_keepalive(self, limit: Limit) -> Answer:
         return await self.caller.call(Call("POST", f"/v1/sessions/{self.id}/keepalive", limit, is_keepalive=True,
                                            patience=min(self.ttl / 4, ATTEMPT)))
@@ -167,13 +178,15 @@ class Session:
         while True:
             while (left := self._lease[0] + self.ttl / 3 - now()) > 0:
                 await sleep(min(left, CLOCK_TICK))
+            stalled, may_be_reserved, kept = worker.stalled(), self.to_open, Answer({}, now())
             try:
-                stalled = worker.stalled()
-                kept = await self._send_keepalive(Limit())
+                kept, self.to_open = await self._send_keepalive(Limit()), None
             except Error as error:
-                self._note_error(error)
-                await sleep(min(self.ttl / 20, 1))
-                continue
+                # If it is missing, its TTL has not begun, or its acquire will find it gone.
+                if not (may_be_reserved and isinstance(error, Refused) and error.code == "session_not_found"):
+                    self._note_error(error)
+                    await sleep(min(self.ttl / 20, 1))
+                    continue
             if self.why_over():  # a lease that has ended stays so
                 return
             self._lease = kept.sent, stalled
@@ -331,7 +344,7 @@ class Session:
         spare = Session(self.caller, self._settings)
         try:
             await self.caller.wait(spare.opening, self._cleanup_limit())
-            body = claim.call.body if claim.call else None
+            body = {**(claim.call.body or {}), "open": None} if claim.call else None
             move = Call("POST", claim.request.path + "/acquire", self._cleanup_limit(), body)
             move.on_queued = lambda: move.limit.abort(Retry())
             with suppress(Retry, Refused):

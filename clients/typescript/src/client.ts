@@ -19,6 +19,8 @@ import { sleep } from "./timers.js";
 
 /** How long a refused call waits for the name of a tree, and for its session to be closed. */
 const AFTER_REFUSAL_MS = 1000;
+/** A call that has more others beside it opens its session with a log entry of its own. */
+const MAX_RESERVING = 4;
 
 const LIMIT_IGNORED = "the limit is ignored, because the cluster has no limits on references yet; " +
   "upgrade all nodes, then run `lockctl upgrade finish`";
@@ -171,8 +173,9 @@ export class Client {
   async #acquire(names: Json, options: AcquireOptions, signal: AbortSignal): Promise<Lock> {
     const { waitMs = Infinity, reason, runId, latest, minHoldMs, first, keepOnFailureMs } = options;
     const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
-    for (;;) {
-      const session = await Session.open(this.#cluster, this.#newSession, deadline, signal);
+    // A reservation can fail, above all beside many others, and then the call must start again.
+    for (let reserve = (!latest && this.#calls.size <= MAX_RESERVING) || undefined; ; reserve = undefined) {
+      const session = await Session.open(this.#cluster, { ...this.#newSession, reserve }, deadline, signal);
       const run = runId || `node-${randomBytes(10).toString("hex")}`;
       const lock = new Hold(session, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
       this.#locks.add(lock);
@@ -199,7 +202,7 @@ export class Client {
         const waitedMost = left > DAY_MS && problem.code === "occupied" && "waited_ms" in problem && !problem.withdrawn;
         if (hasNoSession) signal.throwIfAborted();
         if (latest || !(hasNoSession || waitedMost)) throw error; // with latest, it would supersede newer requests
-        if (now() >= waitEnd) {
+        if (now() >= waitEnd && !session.toOpen) {
           throw new Unavailable(`the request has lost its session: ${(error as Error).message}`, { cause: error });
         }
       }

@@ -111,7 +111,8 @@ export class Hold {
   async acquire(fields: Json, waitEnd: number, deadline: Deadline, cancel: AbortSignal): Promise<void> {
     const signal = AbortSignal.any([cancel, this.signal]);
     signal.throwIfAborted();
-    const body: Json = { ...this.#names, ...fields, run_id: this.runId, session: this.#session.id, seq: 1 };
+    const { id: session, toOpen: open } = this.#session;
+    const body: Json = { ...this.#names, ...fields, run_id: this.runId, session, open, seq: 1 };
     const pollUntil = fields.wait ? waitEnd + WAIT_SLACK_MS : undefined;
     const send = async (body: Json, pollUntil?: number) =>
       (await this.#cluster.call("POST", this.#path + "/acquire", body, { signal, deadline, pollUntil })).body;
@@ -125,6 +126,7 @@ export class Hold {
         if (isOverdue) answer = await send({ ...body, wait: undefined, latest: undefined, seq: 2 });
         else answer = await send(body, pollUntil);
       }
+      this.#session.toOpen = undefined;
       if (body.any) narrowClaim(this.#claim, answer.locks.map(({ ref }: Json) => `ref ${ref}`));
       if (answer.session !== this.#session.id) this.lose();
       else await settleGrant(this.#claim);

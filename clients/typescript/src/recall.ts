@@ -36,8 +36,8 @@ export async function recall(cluster: Cluster, acquire: Json, cancel: AbortSigna
     // Another call of the run may have moved the request to its own session, and still wants it.
     if (run.request?.session === session) await release({ seq: LAST_SEQ + 2, withdraw: true });
     return true;
-  } catch {
-    return false;
+  } catch (error) {
+    return isRefused(error, "session_not_found");
   } finally {
     clearTimeout(timer);
   }

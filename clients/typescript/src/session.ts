@@ -3,7 +3,7 @@ import { measureStalls, now, stalled, unlessAborted, waitAtMost, whenDue } from 
 import type { Cluster } from "./cluster.js";
 import { freeSpareFile, reserveFiles } from "./connections.js";
 import { Deadline, MAX_STALL_MS } from "./deadline.js";
-import { Unavailable } from "./errors.js";
+import { isRefused, Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
 import { clearTimeout, setInterval, sleep } from "./timers.js";
@@ -22,12 +22,15 @@ export class Session {
   onLoss: (why?: string) => void = () => {};
   /** When the last acknowledged request was sent, by the clock `now`. */
   renewedAt: number;
+  /** What the acquire sends to open the session, while that may be only reserved. */
+  toOpen?: Json;
   #stalledAtRenewal = stalled();
   #isRenewed = true;
   readonly #keeper: Keeper;
 
-  private constructor(cluster: Cluster, opened: Json, sent: number) {
+  private constructor(cluster: Cluster, opened: Json, sent: number, toOpen?: Json) {
     this.cluster = cluster;
+    this.toOpen = toOpen;
     this.id = opened.id;
     this.ttlMs = opened.ttl_ms;
     this.renewedAt = sent;
@@ -42,10 +45,14 @@ export class Session {
       const opening = cluster.call("POST", "/v1/sessions", settings, { deadline });
       try {
         const { body, sent } = await unlessAborted(opening, signal);
+        if (body.reserved) return new Session(cluster, body, now(), { ...settings, reserve: undefined });
         if (now() < sent + body.ttl_ms / 3) return new Session(cluster, body, sent);
         const renewedAt = await unlessAborted(beginLease(cluster, body, deadline), signal);
         if (renewedAt !== undefined) return new Session(cluster, body, renewedAt);
       } catch (error) {
+        if (settings.reserve && isRefused(error, "invalid_request")) { // the node is older than reservations
+          return Session.open(cluster, { ...settings, reserve: undefined }, deadline, signal);
+        }
         deadline.stopRetrying();
         const closing = opening.then(({ body }) => closeSession(cluster, body.id)).catch(() => {});
         if (signal.aborted) await waitAtMost(LATE_OPEN_MS, closing);
@@ -173,8 +180,10 @@ class Keeper {
       while (all.length > 0) {
         const batch = all.splice(0, MAX_BATCH);
         const ids = batch.map((session) => session.id);
+        // If one of these is missing, its TTL has not begun, or its acquire will find it gone.
+        const alive = new Map<string, Json>(batch.filter((session) => session.toOpen).map(({ id }) => [id, {}]));
         const { body, sent } = await this.#cluster.call("POST", "/v1/sessions/keepalive", { ids }, options);
-        const alive = new Map<string, Json>(body.alive?.map((kept: Json) => [kept.id, kept]));
+        for (const kept of body.alive ?? []) alive.set(kept.id, kept);
         for (const session of batch) session.noteKeepalive(sent, alive.get(session.id));
       }
     } catch {

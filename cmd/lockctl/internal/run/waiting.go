@@ -24,10 +24,10 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	if _, err := x.cluster.Leader(leader); err != nil {
 		return nil, err
 	}
-	options := x.ClientOptions
+	options := append(slices.Clone(x.ClientOptions), client.OwnSession())
 	if !x.waitUntil.IsZero() {
 		wait := max(time.Until(x.waitUntil), 0)
-		options = append(slices.Clone(options), client.Wait(wait))
+		options = append(options, client.Wait(wait))
 		ctx, cancel = x.WithTimeout(ctx, wait)
 		defer cancel()
 	}

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"lockd/api"
@@ -11,7 +12,7 @@ import (
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
-// Operation is a decoded request: exactly one of a command, a query and a keepalive.
+// Operation is a decoded request: exactly one of a command, a query, a keepalive and a reservation.
 type Operation struct {
 	Client *admission.Client
 
@@ -26,6 +27,7 @@ type Operation struct {
 	Stale bool
 
 	Keepalive *Keepalive
+	Reserved  *api.SessionOpened
 }
 
 // MayWait reports whether op is an acquire that the lock table may queue.
@@ -88,9 +90,25 @@ func (e *Executor) Do(ctx context.Context, op *Operation) (*cluster.Reply, *api.
 	return reply, nil
 }
 
-// Answer carries out a query or a keepalive. The node bounds the time. For a keepalive, Answer also
+// Reserve returns the reservation that takes the place of op, which opens a session. It returns op itself if the
+// lock table might refuse the session, or this node does not know how recent its table is.
+func (e *Executor) Reserve(op Operation) Operation {
+	open := op.Command.Op.(*gate.OpenSession)
+	view, _, _, known := e.node.Stale()
+	if id, ok := view.Counters().Reserve(open.Nonce); ok && known {
+		opened := sessionOpened(id, open.TTL, open.LockDelay)
+		opened.Reserved = true
+		return Operation{Client: op.Client, Reserved: &opened}
+	}
+	return op
+}
+
+// Answer carries out all but a command. The node bounds the time. For a keepalive, Answer also
 // returns the leases.
 func (e *Executor) Answer(ctx context.Context, op *Operation) (Response, []cluster.Lease) {
+	if op.Reserved != nil {
+		return Response{Status: http.StatusCreated, Body: *op.Reserved}, nil
+	}
 	if op.Keepalive != nil {
 		return e.keepAlive(ctx, op.Client, op.Keepalive)
 	}

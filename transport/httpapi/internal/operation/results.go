@@ -38,11 +38,7 @@ func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
 	case gate.Done:
 		a.Body = api.ResourceChanged{Changed: r.Count > 0}
 	case gate.SessionOpened:
-		a.Status = http.StatusCreated
-		a.Body = api.SessionOpened{
-			ID: r.Session.String(), TTLMS: r.TTL.Milliseconds(), LockDelayMS: r.LockDelay.Milliseconds(),
-			ExpiresInMS: r.TTL.Milliseconds(),
-		}
+		a.Status, a.Body = http.StatusCreated, sessionOpened(r.Session, r.TTL, r.LockDelay)
 	case gate.SessionClosed, gate.RunReleased:
 		a.Body = api.ReleasedCount{Released: r.Count}
 	default:
@@ -50,6 +46,12 @@ func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
 		a.Status, a.Body = p.Status, p
 	}
 	return a
+}
+
+func sessionOpened(id gate.SessionID, ttl, lockDelay time.Duration) api.SessionOpened {
+	return api.SessionOpened{
+		ID: id.String(), TTLMS: ttl.Milliseconds(), LockDelayMS: lockDelay.Milliseconds(), ExpiresInMS: ttl.Milliseconds(),
+	}
 }
 
 // WithPresentPlace returns the reply to a request that still waits with its place as this node sees it

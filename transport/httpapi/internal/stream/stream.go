@@ -312,15 +312,21 @@ func (s *stream) handleReply(q *request, reply *cluster.Reply, err error) {
 	if err == nil {
 		err = reply.Err
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		s.finish(q, outgoing{response: operation.Refusal(operation.NodeProblem(err, q.op.Command))})
 		return
-	case reply.Result.Code == gate.Queued:
+	}
+	switch code := reply.Result.Code; {
+	case code == gate.SessionOpened:
+		s.watcher.watch(s, reply.Result.Session, 0)
+	case code == gate.Acquired, code == gate.Queued:
+		if q.op.Command.Op.(*gate.Acquire).Open != nil {
+			s.watcher.watch(s, q.op.Command.Session, 0)
+		}
+	}
+	if reply.Result.Code == gate.Queued {
 		s.queue(q, reply)
 		return
-	case reply.Result.Code == gate.SessionOpened:
-		s.watcher.watch(s, reply.Result.Session, 0)
 	}
 	if receipt := q.op.Receipt(reply.Result); receipt != nil {
 		s.config.Node.Submit(s.ctx, []*gate.Command{receipt}, func(int, *cluster.Reply, error) {
