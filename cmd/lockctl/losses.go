@@ -18,8 +18,7 @@ func (a *app) lossesCommand() *cli.Command {
 	return &cli.Command{
 		Name: "losses", Usage: "list the holds that have recently expired or were broken", ArgsUsage: "[PREFIX]",
 		Description: `The newest comes first. CLIENT and REASON are those of the holder; BY and WHY say who broke the
-hold, and why. The cluster remembers the last 4096 expiries and the last 4096 breaks. Until
-its upgrade from 0.1.0 is finished, it remembers only breaks.
+hold, and why. The cluster remembers the last 4096 expiries and the last 4096 breaks.
 
   lockctl losses
   lockctl losses prod/
