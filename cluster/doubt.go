@@ -7,6 +7,7 @@ import (
 
 	"lockd/cluster/internal/election"
 	"lockd/cluster/internal/rpc"
+	"lockd/internal/chans"
 	"lockd/internal/coalesce"
 	"lockd/internal/memberid"
 )
@@ -18,13 +19,13 @@ import (
 // not end, and the leader stays: it would have no successor, and no keepalive would be answered.
 func (r *reporter) watchLeader() {
 	overdue := r.env.Timing.Overdue()
-	for r.env.Await(coalesce.Next(aliveCheck)) {
+	for chans.Await(r.env.Running, coalesce.Next(aliveCheck)) {
 		contact, began := r.replica.Contact(), time.Now()
 		if r.troubleOf(contact) == "" {
 			continue
 		}
 		took := r.replica.TryDisk()
-		if !r.env.Await(time.After(max(r.env.Timing.Stall, overdue-time.Since(began)))) {
+		if !chans.Sleep(r.env.Running, max(r.env.Timing.Stall, overdue-time.Since(began))) {
 			return
 		}
 		if trouble := r.troubleOf(contact); trouble != "" {

@@ -12,6 +12,7 @@ import (
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
 	"lockd/fsm/membership"
+	"lockd/internal/chans"
 	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
@@ -55,7 +56,7 @@ func (j *joiner) join() {
 		if before := j.waitsFor.Swap(&result.Message); *before != result.Message {
 			j.env.Logger.Info("joining the cluster", "answer", result.Message)
 		}
-		if !j.env.Await(time.After(joinPause)) {
+		if !chans.Sleep(j.env.Running, joinPause) {
 			return
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
+	"lockd/internal/chans"
 )
 
 // Memory says how much memory a node has left for the lock table.
@@ -37,20 +38,15 @@ type memoryWatcher struct {
 }
 
 func (w *memoryWatcher) run() {
-	ticker := time.NewTicker(memoryCheck)
-	defer ticker.Stop()
-	for {
+	for tick := time.Tick(memoryCheck); ; {
 		applied := w.replica.Applied()
-		if !w.env.Await(ticker.C) {
+		if !chans.Await(w.env.Running, tick) {
 			return
 		}
 		memory := w.measure()
 		w.last.Store(int32(memory))
 		if memory == MemoryEnough {
-			select { // an idle node's table does not grow
-			case <-w.replica.WaitApplied(applied + 1):
-			case <-w.env.Running.Done():
-			}
+			chans.Await(w.env.Running, w.replica.WaitApplied(applied+1)) // an idle node's table does not grow
 			continue
 		}
 		shortage := leader.Shortage{Member: string(w.env.ID), IsFull: memory == MemoryFull}

@@ -11,6 +11,7 @@ import (
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
+	"lockd/internal/chans"
 	"lockd/internal/coalesce"
 	"lockd/internal/memberid"
 )
@@ -46,7 +47,7 @@ type monitor struct {
 // It leaves it to the logger to merge repeated lines.
 func (m *monitor) run() {
 	log := m.env.Logger
-	for name := memberid.Display(string(m.env.ID)); m.env.Await(coalesce.Next(aliveCheck)); {
+	for name := memberid.Display(string(m.env.ID)); chans.Await(m.env.Running, coalesce.Next(aliveCheck)); {
 		m.checkAlive()
 		if sync, stalled := m.replica.DiskTimes(); stalled > 0 {
 			log.Warn("the disk of "+name+" stands still: commands that need it wait",

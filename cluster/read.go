@@ -10,6 +10,7 @@ import (
 	"lockd/cluster/internal/router"
 	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/chans"
 )
 
 // A Query is a read that this node can answer without Config.Reader, and so without encoding it.
@@ -125,13 +126,11 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	wait := min(timing.LeaderWait+env.MostSyncs*disk.Sync, timing.LongestWait())
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	select {
-	case <-n.replica.WaitApplied(index):
-		n.replica.WasCurrentAt(began)
-		return nil
-	case <-ctx.Done():
+	if !chans.Await(ctx, n.replica.WaitApplied(index)) {
 		return fmt.Errorf("%w: this node is behind the leader: %w", ErrNoLeader, ctx.Err())
 	}
+	n.replica.WasCurrentAt(began)
+	return nil
 }
 
 // Backup is one version of all that is replicated.

@@ -11,6 +11,7 @@ import (
 	"lockd/api"
 	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/chans"
 	"lockd/internal/memberid"
 )
 
@@ -136,16 +137,12 @@ func (r *Recorder) Appended(took time.Duration) { r.fsync.Observe(took.Seconds()
 
 // Run keeps samples for Activity until ctx ends. size returns the present size of the lock table.
 func (r *Recorder) Run(ctx context.Context, size func() gate.Size) {
-	ticker := time.NewTicker(sampleEvery)
-	defer ticker.Stop()
-	for {
+	for tick := time.Tick(sampleEvery); ; {
 		present := size()
 		r.mu.Lock()
 		r.samples = appendLimited(r.samples, r.sample(present), samplesKept)
 		r.mu.Unlock()
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !chans.Await(ctx, tick) {
 			return
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"lockd/internal/chans"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -140,10 +142,7 @@ func (c *Confirmer) requestHeartbeat(until time.Time) {
 		return
 	}
 	c.requested = c.config.Clock()
-	select {
-	case c.request <- struct{}{}:
-	default:
-	}
+	chans.TrySend(c.request, struct{}{})
 }
 
 // ConfirmedUntil returns the latest time at which this node certainly led; zero if

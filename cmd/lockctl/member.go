@@ -22,6 +22,7 @@ import (
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/chans"
 	"lockd/internal/unixsocket"
 )
 
@@ -162,9 +163,7 @@ func haveLeft(ctx context.Context, cluster *client.Client, names []string) bool 
 		if !slices.ContainsFunc(got.Members, isNamed) {
 			return true
 		}
-		select {
-		case <-time.After(removalCheck):
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, removalCheck) {
 			return false
 		}
 	}

@@ -64,7 +64,7 @@ func (l layer) refuses(path string) string {
 	switch {
 	case below(path, module):
 		inner := strings.TrimPrefix(path, module+"/")
-		if !slices.Contains(l.inside, inner) {
+		if !slices.Contains(l.inside, inner) && (inner != chans || slices.Contains(l.never, "context")) {
 			return "not a neighbour of this layer"
 		}
 	case strings.Contains(first, "."):

@@ -35,6 +35,9 @@ const (
 	usertoken  = "internal/usertoken"
 )
 
+// chans may be imported by each layer that may know package context.
+const chans = "internal/chans"
+
 // ctl is the folder of the packages of lockctl. Each imports only those whose rows follow its own.
 const ctl = "cmd/lockctl/internal/"
 

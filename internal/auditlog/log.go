@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/internal/atomicfile"
+	"lockd/internal/chans"
 )
 
 // Config says where a Log writes. All fields are required.
@@ -137,18 +138,11 @@ func (l *Log) Append(records []Record) {
 		}
 		l.appended = max(l.appended, r.Seq)
 	}
-	notify(l.wake)
+	chans.TrySend(l.wake, struct{}{})
 }
 
 // Reopen has the Log go on in the file that Path names now, and creates that at once.
-func (l *Log) Reopen() { notify(l.reopen) }
-
-func notify(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (l *Log) Reopen() { chans.TrySend(l.reopen, struct{}{}) }
 
 // Close writes what is queued, for closeTimeout at most. Call it once.
 func (l *Log) Close() {
@@ -161,14 +155,13 @@ func (l *Log) Close() {
 
 func (l *Log) run() {
 	defer close(l.stopped)
-	ticker := time.NewTicker(syncInterval)
-	defer ticker.Stop()
+	tick := time.Tick(syncInterval)
 	for wake, stopping := l.wake, false; !stopping; {
 		var err error
 		select {
 		case <-wake:
 			err = l.write()
-		case <-ticker.C:
+		case <-tick:
 			err = l.sync()
 		case <-l.reopen:
 			err = errors.Join(l.sync(), l.closeFile(), l.write())

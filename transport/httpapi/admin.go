@@ -13,6 +13,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/backup"
+	"lockd/internal/chans"
 	"lockd/internal/memberid"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
@@ -124,7 +125,7 @@ func (h *adminHandler) finishUpgrade(x *exchange, r *request) {
 	defer cancel()
 	isBehind := func(m cluster.MemberStatus) bool { return m.Level < level }
 	for ctx.Err() == nil && slices.ContainsFunc(h.config.Node.Status(ctx).Members, isBehind) {
-		wait(ctx, transferCheck)
+		chans.Sleep(ctx, transferCheck)
 	}
 	x.done("the cluster is at level %d, the highest that its nodes know", level)
 }
@@ -169,8 +170,6 @@ func (h *adminHandler) transferLeadership(x *exchange, r *request) {
 		x.refuse(operation.NodeProblem(err, nil))
 		return
 	}
-	ticker := time.NewTicker(transferCheck)
-	defer ticker.Stop()
 	for {
 		switch id, _, term, known := h.config.Node.Leader(); {
 		case !known:
@@ -184,9 +183,7 @@ func (h *adminHandler) transferLeadership(x *exchange, r *request) {
 			x.refuse(api.NewProblem(api.CodeNoLeader, memberid.Display(id)+" has won the election; try again"))
 			return
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, transferCheck) {
 			x.refuse(api.NewProblem(api.CodeNoLeader,
 				"the old leader has stepped down and the new one does not serve yet; ask GET /v1/leader"))
 			return

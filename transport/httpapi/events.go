@@ -16,6 +16,7 @@ import (
 	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/gate"
+	"lockd/internal/chans"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
@@ -180,7 +181,7 @@ func (s *eventStream) next(ctx context.Context, subscription *cluster.Subscripti
 		}
 		if len(events) < cluster.MaxEventsRead {
 			// The events of the meantime go together. Otherwise each event would wake all streams.
-			wait(ctx, eventPause)
+			chans.Sleep(ctx, eventPause)
 		}
 		return true
 	case ctx.Err() != nil:
@@ -207,15 +208,6 @@ func (s *eventStream) sendEvents(events []cluster.Event) bool {
 		}
 	}
 	return message.Len() == 0 || s.write(message.Bytes())
-}
-
-func wait(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 // eventTexts has recent events as streams send them, so that a hundred streams do not encode

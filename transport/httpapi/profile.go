@@ -80,10 +80,8 @@ func (h *profileHandler) profileCPU(ctx context.Context, to *bytes.Buffer, durat
 		return api.NewProblem(api.CodeOverloaded, err.Error()+"; try again later")
 	}
 	defer pprof.StopCPUProfile()
-	timer := time.NewTimer(duration)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(duration):
 		return nil
 	case <-ctx.Done(): // send drops the problem
 	case <-h.draining.Done():

@@ -232,10 +232,7 @@ func (s *Server) await(x *exchange, reply *cluster.Reply, poll time.Duration) *c
 	defer s.metrics.waiting.Dec()
 	x.limitWrite(poll + writeTimeout) // HTTP/2 ends a request at its deadline, written to or not
 	defer x.limitWrite(writeTimeout)
-	timer := time.NewTimer(poll)
-	defer timer.Stop()
-	check := time.NewTicker(checkInterval)
-	defer check.Stop()
+	pollOver, check := time.After(poll), time.Tick(checkInterval)
 	for {
 		usersChanged := s.config.Node.UsersChanged()
 		if p := problem.CheckCaller(s.config.Node.Users(), x.who.Caller); p != nil && len(reply.Late) == 0 {
@@ -249,13 +246,13 @@ func (s *Server) await(x *exchange, reply *cluster.Reply, poll time.Duration) *c
 				return reply
 			}
 			return &late
-		case <-timer.C:
+		case <-pollOver:
 			return reply
 		case <-s.draining.Done():
 			return reply
 		case <-x.r.Context().Done():
 			return nil
-		case <-check.C:
+		case <-check:
 			if !admission.WouldNoticeClose(x.r) {
 				return reply // a live client asks again
 			}

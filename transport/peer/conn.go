@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"lockd/internal/chans"
 	"lockd/internal/clusterkey"
 	"lockd/internal/coalesce"
 )
@@ -79,10 +80,7 @@ func (c *linkConn) enqueue(f frame, limit int) error {
 		return fmt.Errorf("%w: %d bytes wait to be written", ErrQueueFull, len(c.queue))
 	}
 	c.queue = appendFrame(c.queue, f)
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	chans.TrySend(c.wake, struct{}{})
 	return nil
 }
 

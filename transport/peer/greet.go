@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockd/internal/chans"
 	"lockd/internal/clusterkey"
 	"lockd/internal/coalesce"
 	"lockd/transport/peer/addressbook"
@@ -57,7 +58,7 @@ func (p *Peer) learn(cluster string, book []addressbook.Entry) {
 	}
 	book = slices.DeleteFunc(slices.Clone(book), func(e addressbook.Entry) bool { return p.isRemoved(e.ID) })
 	if p.config.Book.Learn(book) {
-		notify(p.unsaved)
+		chans.TrySend(p.unsaved, struct{}{})
 		p.meetSoon()
 		p.greetSoon()
 	}
@@ -66,26 +67,14 @@ func (p *Peer) learn(cluster string, book []addressbook.Entry) {
 // saveBook writes the address book after each change, so that no handshake waits for the disk.
 func (p *Peer) saveBook() {
 	for isOpen := true; isOpen; {
-		select {
-		case <-p.unsaved:
-		case <-p.ctx.Done():
-			isOpen = false
-		}
+		isOpen = chans.Await(p.ctx, p.unsaved)
 		if err := p.config.Book.Save(); err != nil {
 			p.config.Logger.Error("cannot keep the members' addresses", "error", err)
 		}
 	}
 }
 
-func (p *Peer) greetSoon() { notify(p.news) }
-
-// notify puts a token into c, unless c is full.
-func notify(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (p *Peer) greetSoon() { chans.TrySend(p.news, struct{}{}) }
 
 // greetAll greets the node at each address that this one knows, again and again, because
 // another member may have it by now. It passes on what is new at once.
@@ -162,13 +151,8 @@ func (p *Peer) isRemoved(id string) bool { return p.config.RemovalAdvice(id) != 
 
 // forgetAllRemoved looks for members that have left the cluster until the port is closed.
 func (p *Peer) forgetAllRemoved() {
-	for {
-		select {
-		case <-coalesce.Next(forgetEvery):
-			p.forgetRemoved()
-		case <-p.ctx.Done():
-			return
-		}
+	for chans.Await(p.ctx, coalesce.Next(forgetEvery)) {
+		p.forgetRemoved()
 	}
 }
 
@@ -186,15 +170,5 @@ func (p *Peer) forgetRemoved() {
 		if err != nil {
 			p.config.Logger.Error("cannot forget a former member", "member", entry.ID, "error", err)
 		}
-	}
-}
-
-// sleep returns false if the port was closed meanwhile.
-func (p *Peer) sleep(d time.Duration) bool {
-	select {
-	case <-p.ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/chans"
 	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
@@ -244,10 +245,8 @@ func (p *Peer) meetingWith(id string) (*clonecheck.Meeting, error) {
 func (p *Peer) during(ctx context.Context, meeting *clonecheck.Meeting) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	p.start(func() {
-		select {
-		case <-meeting.Done():
+		if chans.Await(ctx, meeting.Done()) {
 			cancel(fmt.Errorf("%w: the meeting has ended", ErrNotMet))
-		case <-ctx.Done():
 		}
 	})
 	return ctx, func() { cancel(nil) }

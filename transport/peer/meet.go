@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"sync"
 
+	"lockd/internal/chans"
 	"lockd/transport/peer/addressbook"
 )
 
@@ -61,7 +62,7 @@ func (p *Peer) meetAll() {
 }
 
 // meetSoon has meetAll look for members without a meeting.
-func (p *Peer) meetSoon() { notify(p.unmet) }
+func (p *Peer) meetSoon() { chans.TrySend(p.unmet, struct{}{}) }
 
 // meetCaller has meetAll dial a member that has greeted this one, at the address that it has
 // announced. The address book may have another one by now, if the member has a copy.
@@ -70,10 +71,7 @@ func (p *Peer) meetCaller(id string, h *hello) {
 	if !found || h.Cluster != p.config.ClusterID || p.config.Checker == nil {
 		return
 	}
-	select {
-	case p.callers <- entry:
-	default: // it greets again
-	}
+	chans.TrySend(p.callers, entry) // a caller that is dropped greets again
 }
 
 // meet dials a member and stays until the meeting has ended, and then a little longer.
@@ -85,7 +83,7 @@ func (p *Peer) meet(entry addressbook.Entry) {
 	} else {
 		p.serveMeeting(conn, entry.Address)
 	}
-	p.sleep(redialAfter/2 + rand.N(redialAfter))
+	chans.Sleep(p.ctx, redialAfter/2+rand.N(redialAfter))
 }
 
 // serveMeeting returns when the meeting on conn has ended. The other process listens at address.

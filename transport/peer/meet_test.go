@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"lockd/internal/chans"
 	"lockd/internal/memberid"
 	"lockd/transport/peer/addressbook"
 	"lockd/transport/peer/clonecheck"
@@ -117,7 +118,9 @@ func TestRequestsGoToTheProcessThatWasMet(t *testing.T) {
 // A member that crashes right after a greeting has forgotten the address that it should dial.
 func TestAMemberIsGreetedAgainUntilItIsMet(t *testing.T) {
 	greeted := make(chan struct{}, 1)
-	forgetful := listen(t, func(c *Config) { c.HasBegun = func() bool { notify(greeted); return true } })
+	forgetful := listen(t, func(c *Config) {
+		c.HasBegun = func() bool { chans.TrySend(greeted, struct{}{}); return true }
+	})
 	p := listenMeeting(t, "z")
 	p.learn("blue", forgetful.config.Book.Entries())
 	for range 4 { // the start and the news explain the first ones

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/hashicorp/raft"
 
+	"lockd/internal/chans"
 	"lockd/internal/limiter"
 	"lockd/internal/turns"
 	"lockd/internal/waitgroup"
@@ -128,7 +128,7 @@ func (p *Peer) CheckKeys() {
 	p.start(func() {
 		for first := true; ; first = false {
 			old := p.connectionsWithOldKey()
-			if len(old) == 0 || !first && !p.sleep(meetAgain) {
+			if len(old) == 0 || !first && !chans.Sleep(p.ctx, meetAgain) {
 				return
 			}
 			for _, conn := range old {
@@ -208,10 +208,8 @@ func (p *Peer) accept() {
 			return
 		default:
 			p.config.Logger.Error("cannot accept peer connections", "error", err)
-			select {
-			case <-p.ctx.Done():
+			if !chans.Sleep(p.ctx, acceptRetry) {
 				return
-			case <-time.After(acceptRetry):
 			}
 		}
 	}

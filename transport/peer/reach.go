@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"time"
 
+	"lockd/internal/chans"
 	"lockd/transport/peer/addressbook"
 )
 
@@ -76,9 +76,7 @@ func (p *Peer) announceAndWait(ctx context.Context, address string, w *welcome, 
 		if at, _ := p.greetedAt.Load(conn.caller.ID); at == self.Address {
 			return nil
 		}
-		select {
-		case <-time.After(redialAfter):
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, redialAfter) {
 			return fmt.Errorf("%w: no connection has arrived", ErrUnreachable)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"lockd/internal/chans"
 )
 
 // A resolver looks up host names in the background and remembers the last answer. A name
@@ -54,10 +56,7 @@ func (r *resolver) addresses(ctx context.Context, host string) ([]netip.Addr, er
 	}
 	if running := h.running; len(h.addresses) == 0 && running != nil {
 		r.mu.Unlock()
-		select {
-		case <-running:
-		case <-ctx.Done():
-		}
+		chans.Await(ctx, running)
 		r.mu.Lock()
 	}
 	switch {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net"
 	"syscall"
+
+	"lockd/internal/chans"
 )
 
 // Stopped delivers the id of a member whose process has probably exited: the meeting with the
@@ -23,7 +25,7 @@ func (p *Peer) Stopped() <-chan string { return p.stopped }
 func (p *Peer) probe(member, address string) {
 	hasMet := func() bool { return p.config.Checker.Met(member) != nil }
 	for _, pause := range probePauses {
-		if !p.sleep(pause) || hasMet() {
+		if !chans.Sleep(p.ctx, pause) || hasMet() {
 			return
 		}
 		p.start(func() {
@@ -32,10 +34,7 @@ func (p *Peer) probe(member, address string) {
 			if !p.resolver.refuses(ctx, address) || hasMet() {
 				return
 			}
-			select {
-			case p.stopped <- member:
-			default:
-			}
+			chans.TrySend(p.stopped, member)
 		})
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/fsm"
+	"lockd/internal/chans"
 	"lockd/internal/coalesce"
 	"lockd/internal/memberid"
 
@@ -108,9 +109,9 @@ func (c *Checker) MayFreeLocks() bool {
 // Run compares the tables until the node stops or turns out to be wrong. If the operator has named this
 // node as the wrong one, it calls resign with the members that differ from it.
 func (c *Checker) Run(resign func(to []raft.ServerID)) {
-	for c.env.Await(coalesce.Next(Interval)) {
+	for chans.Await(c.env.Running, coalesce.Next(Interval)) {
 		_, index := c.replica.Hash()
-		if !c.env.Await(time.After(Delay)) {
+		if !chans.Sleep(c.env.Running, Delay) {
 			return
 		}
 		tables := c.collect(index)

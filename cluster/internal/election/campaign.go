@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"lockd/internal/chans"
+
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
@@ -202,12 +204,10 @@ func (c *Campaigner) AwaitPoll(ctx context.Context, request *raft.RequestPreVote
 		c.config.Detector.Lost(c.config.Self)
 	}
 	c.config.Detector.wake()
-	select {
-	case <-r.decided:
-		return r.granted
-	case <-ctx.Done():
+	if !chans.Await(ctx, r.decided) {
 		return false
 	}
+	return r.granted
 }
 
 // Asking records that raft asks a voter for its vote in term. The caller calls answered when it no

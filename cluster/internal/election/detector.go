@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"lockd/internal/chans"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -121,10 +123,7 @@ func (d *Detector) Doubt(leader raft.ServerID, term uint64, long time.Duration) 
 }
 
 func (d *Detector) wake() {
-	select {
-	case d.lost <- struct{}{}:
-	default:
-	}
+	chans.TrySend(d.lost, struct{}{})
 }
 
 // WatchStops calls Lost for each id that stopped delivers, until ctx is done.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"lockd/internal/chans"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -30,9 +32,7 @@ func (c *Campaigner) poll(ctx context.Context, term uint64) bool {
 		})
 	}
 	for range len(voters)/2 + 1 {
-		select {
-		case <-granted:
-		case <-ctx.Done():
+		if !chans.Await(ctx, granted) {
 			return false
 		}
 	}
@@ -62,9 +62,7 @@ func (c *Campaigner) ask(ctx context.Context, voter raft.ServerID, term uint64, 
 		case response.Granted:
 			return true
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, pause) {
 			return false
 		}
 		if !c.mayStand() || c.config.Raft.CurrentTerm() >= term {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"lockd/internal/chans"
 	"lockd/internal/waitgroup"
 
 	"github.com/hashicorp/go-hclog"
@@ -56,24 +57,12 @@ func (e *Env) Spawn(task func()) bool {
 	return true
 }
 
-// Await waits for timer. It returns false if the node stops first.
-func (e *Env) Await(timer <-chan time.Time) bool {
-	select {
-	case <-timer:
-		return true
-	case <-e.Running.Done():
-		return false
-	}
-}
-
 // Pause waits until changed is closed, for Timing.RetryPause at most. It returns the context's error
 // or ErrShuttingDown.
 func (e *Env) Pause(ctx context.Context, changed <-chan struct{}) error {
-	timer := time.NewTimer(e.Timing.RetryPause)
-	defer timer.Stop()
 	select {
 	case <-changed:
-	case <-timer.C:
+	case <-time.After(e.Timing.RetryPause):
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-e.Running.Done():
@@ -92,9 +81,7 @@ func (e *Env) Wait(ctx context.Context, calls *waitgroup.Group) error {
 		e.loops.Wait()
 		close(returned)
 	}()
-	select {
-	case <-returned:
-	case <-ctx.Done():
+	if !chans.Await(ctx, returned) {
 		return fmt.Errorf("loops: %w", ctx.Err())
 	}
 	if err := calls.Wait(ctx); err != nil {

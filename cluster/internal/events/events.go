@@ -9,6 +9,7 @@ import (
 	"lockd/cluster/internal/env"
 	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/chans"
 )
 
 const (
@@ -111,9 +112,7 @@ func (s *Subscription) Next(ctx context.Context) ([]Event, error) {
 		case skipped:
 			continue
 		}
-		select {
-		case <-published:
-		case <-ctx.Done():
+		if !chans.Await(ctx, published) {
 			return nil, ctx.Err()
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"lockd/cluster/readindex"
 	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/chans"
 
 	"github.com/hashicorp/raft"
 )
@@ -112,18 +113,14 @@ func (l *Leadership) StepDown(t *Term) {
 // respond takes long, so the new leader serves meanwhile.
 func (l *Leadership) lead(t *Term) {
 	for !l.prepare(t) {
-		select {
-		case <-t.leading.Done():
+		if !chans.Sleep(t.leading, l.env.Timing.RetryPause) {
 			return
-		case <-time.After(l.env.Timing.RetryPause):
 		}
 	}
 	t.Go(func() {
 		l.resumeTimers(t.timers)
-		select {
-		case <-time.After(minTermTime):
+		if chans.Sleep(t.leading, minTermTime) {
 			close(t.mayTransfer)
-		case <-t.leading.Done():
 		}
 	})
 	t.Go(t.reconcile)

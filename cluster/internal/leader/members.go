@@ -3,7 +3,6 @@ package leader
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/env"
@@ -11,6 +10,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
+	"lockd/internal/chans"
 	"lockd/internal/coalesce"
 
 	"github.com/hashicorp/raft"
@@ -21,9 +21,7 @@ import (
 
 // ChangeMembers commits an operation that a caller has asked for.
 func (t *Term) ChangeMembers(op membership.Op) (membership.Result, error) {
-	select {
-	case <-t.surveyed:
-	case <-t.leading.Done():
+	if !chans.Await(t.leading, t.surveyed) {
 		return membership.Result{}, env.ErrLeadershipLost
 	}
 	switch x := op.(type) {
@@ -66,10 +64,7 @@ func (t *Term) commitMembers(op membership.Op) (membership.Result, error) {
 		return membership.Result{}, err
 	}
 	t.env.Logger.Info("members", "operation", fmt.Sprintf("%T", op), "result", applied.Members.Message)
-	select {
-	case t.membersChanged <- struct{}{}:
-	default:
-	}
+	chans.TrySend(t.membersChanged, struct{}{})
 	return *applied.Members, nil
 }
 
@@ -112,12 +107,10 @@ func (t *Term) recordFounders() error {
 // the next leader goes on where this one stops.
 func (t *Term) reconcile() {
 	timing := &t.env.Timing
-	select { // until each member that is alive has answered in this term
-	case <-time.After(timing.Lease / 2):
-		close(t.surveyed)
-	case <-t.leading.Done():
+	if !chans.Sleep(t.leading, timing.Lease/2) { // until each member that is alive has answered in this term
 		return
 	}
+	close(t.surveyed)
 	lastOdd := t.env.Clock() // when the number of voters was odd
 	var logged membership.Step
 	isSurveyed := false // an even number of voters must end soon, so its step does not wait for a survey

@@ -8,6 +8,7 @@ import (
 	"lockd/cluster/internal/rpc"
 	"lockd/cluster/timekeeper"
 	"lockd/gate"
+	"lockd/internal/chans"
 
 	"github.com/hashicorp/raft"
 )
@@ -117,9 +118,7 @@ func (l *Leadership) remaining(ctx context.Context, p timersPage) (remainingTime
 		if current == nil || current.number != p.term {
 			return remainingTimers{}, env.ErrNotApplied
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !chans.Await(ctx, changed) {
 			return remainingTimers{}, env.ErrNotApplied
 		}
 	}

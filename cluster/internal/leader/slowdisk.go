@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/rpc"
+	"lockd/internal/chans"
 	"lockd/internal/coalesce"
 	"lockd/internal/memberid"
 
@@ -34,12 +35,7 @@ var probeDisk = rpc.Method[time.Duration, rpc.None]{
 
 // watchDisk hands over when that helps, until the term is over.
 func (t *Term) watchDisk() {
-	for {
-		select {
-		case <-coalesce.Next(t.env.Timing.Lease / 5):
-		case <-t.leading.Done():
-			return
-		}
+	for chans.Await(t.leading, coalesce.Next(t.env.Timing.Lease/5)) {
 		own := t.slowSync()
 		if own == 0 || t.replica.Contact().Term > t.number {
 			continue

@@ -12,6 +12,7 @@ import (
 	"lockd/cluster/timekeeper"
 	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/chans"
 )
 
 // timers are those of one term. A session does not expire before its TTL has passed since its last
@@ -56,10 +57,7 @@ func (t *timers) set(a *fsm.Applied) {
 			t.keeper.Set(timer, now)
 		}
 	}
-	select {
-	case t.changed <- struct{}{}:
-	default:
-	}
+	chans.TrySend(t.changed, struct{}{})
 }
 
 // run proposes expiries until the term is over, but none that could grant a request from a disputed table.
@@ -131,10 +129,7 @@ func (t *timers) expire(expiry timekeeper.Expiry) error {
 		pause = min(continuationPauses*t.env.Clock().Sub(began), maxContinuationPause)
 	}
 	if pause > 0 {
-		select {
-		case <-t.leading.Done():
-		case <-time.After(pause):
-		}
+		chans.Sleep(t.leading, pause)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
+	"lockd/internal/chans"
 	"lockd/internal/memberid"
 
 	"github.com/hashicorp/raft"
@@ -59,9 +60,7 @@ func (t *Term) transferTo(ctx context.Context, to raft.ServerID) error {
 			to = voters[i]
 			break
 		}
-		select {
-		case <-time.After(t.env.Timing.RetryPause / 10):
-		case <-soon.Done():
+		if !chans.Sleep(soon, t.env.Timing.RetryPause/10) {
 			err = soon.Err()
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/chans"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -42,10 +44,8 @@ func (t *Transport) answerAtOnce(message any) (response any) {
 		fromLeader := r.Term >= t.term() && t.config.Detector.Heard(raft.ServerID(r.ID), r.Term)
 		// The response confirms reads and keepalives. DESIGN.md says why these conditions make that safe.
 		if fromLeader && IsHeartbeat(r) && r.Term == t.term() && r.Term >= t.seen.Load() {
-			select { // if raft is busy, it has contact with the leader anyway
-			case t.consumer <- raft.RPC{Command: r, RespChan: make(chan raft.RPCResponse, 1)}:
-			default:
-			}
+			// If raft is busy, it has contact with the leader anyway.
+			chans.TrySend(t.consumer, raft.RPC{Command: r, RespChan: make(chan raft.RPCResponse, 1)})
 			return &raft.AppendEntriesResponse{
 				RPCHeader: t.Header(), Term: r.Term, LastLog: t.raft.LastIndex(), Success: true,
 			}

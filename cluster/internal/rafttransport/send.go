@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/env"
+	"lockd/internal/chans"
 
 	"github.com/hashicorp/raft"
 )
@@ -142,17 +143,10 @@ func (t *Transport) awaitFollower(id raft.ServerID, header raft.RPCHeader, term 
 	}
 }
 
-func (t *Transport) pause(long time.Duration) {
-	select {
-	case <-time.After(long):
-	case <-t.env.Running.Done():
-	}
-}
-
 // pauseWhileLeading waits, and then reports whether this node still leads in term and id is a member.
 func (t *Transport) pauseWhileLeading(id raft.ServerID, term uint64, pause time.Duration) bool {
 	<-t.ready
-	t.pause(pause)
+	chans.Sleep(t.env.Running, pause)
 	isMember := slices.ContainsFunc(t.raft.GetConfiguration().Configuration().Servers,
 		func(s raft.Server) bool { return s.ID == id })
 	return isMember && t.env.Running.Err() == nil && t.term() == term && t.raft.State() == raft.Leader
@@ -202,7 +196,7 @@ func (t *Transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, args 
 		}
 		if !isBusy(err) { // the campaign does not wait for this voter, but may last for another one
 			answered(false)
-			t.pause(t.env.Timing.Heartbeat / 10)
+			chans.Sleep(t.env.Running, t.env.Timing.Heartbeat/10)
 		}
 		if t.env.Running.Err() != nil || !t.campaigner.IsStanding(args.Term) {
 			answered(false)

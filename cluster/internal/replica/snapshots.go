@@ -12,6 +12,7 @@ import (
 	"lockd/cluster/internal/rafttransport"
 	"lockd/cluster/parallelwrite"
 	"lockd/fsm"
+	"lockd/internal/chans"
 
 	"github.com/hashicorp/raft"
 )
@@ -37,7 +38,7 @@ func (r *Replica) takeSnapshots() {
 	for {
 		// The members have the same log, and should not all write at the same time.
 		pause := r.env.Timing.SnapshotCheck
-		if !r.env.Await(time.After(pause + rand.N(pause))) {
+		if !chans.Sleep(r.env.Running, pause+rand.N(pause)) {
 			return
 		}
 		last, err := strconv.ParseUint(r.raft.Stats()["last_snapshot_index"], 10, 64)

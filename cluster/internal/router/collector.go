@@ -61,12 +61,10 @@ func (c *collector) add(queries ...Query) (refused []Query, err error) {
 
 func (c *collector) deliver(b, before *queryBatch) {
 	if before != nil {
-		timer := time.NewTimer(c.patience)
 		select {
 		case <-before.finished:
-		case <-timer.C:
+		case <-time.After(c.patience):
 		}
-		timer.Stop()
 	}
 	c.mu.Lock()
 	b.isSent = true

@@ -11,6 +11,7 @@ import (
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/rpc"
+	"lockd/internal/chans"
 
 	"github.com/hashicorp/raft"
 )
@@ -81,9 +82,7 @@ func (s *keepaliveCollector) send(ctx context.Context, peer raft.ServerID, ids [
 	if err != nil {
 		return nil, err
 	}
-	select {
-	case <-m.answered:
-	case <-ctx.Done():
+	if !chans.Await(ctx, m.answered) {
 		return nil, ctx.Err()
 	}
 	if m.err != nil {
@@ -116,10 +115,7 @@ func (s *keepaliveCollector) add(peer raft.ServerID, ids []leader.Renewal) (m *k
 }
 
 func (s *keepaliveCollector) deliver(m *keepaliveMessage) {
-	select {
-	case <-time.After(KeepaliveDelay):
-	case <-s.env.Running.Done():
-	}
+	chans.Sleep(s.env.Running, KeepaliveDelay)
 	s.mu.Lock()
 	if s.next == m {
 		s.next = nil

@@ -9,6 +9,7 @@ import (
 
 	"lockd/cluster/internal/election"
 	"lockd/cluster/internal/env"
+	"lockd/internal/chans"
 
 	"github.com/hashicorp/raft"
 )
@@ -59,10 +60,7 @@ func (c *Client) Call(ctx context.Context, member raft.ServerID, kind byte, payl
 	responses := make(chan response, 1)
 	term := c.leaders.Contact().Term
 	cancel, err := c.Send(string(member), kind, payload, func(payload []byte, _ bool, err error) {
-		select {
-		case responses <- response{member, payload, err}:
-		default:
-		}
+		chans.TrySend(responses, response{member, payload, err})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", env.ErrNotApplied, err)

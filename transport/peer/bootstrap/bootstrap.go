@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"lockd/internal/chans"
 	"lockd/internal/clusterid"
 	"lockd/internal/memberid"
 	"lockd/transport/peer"
@@ -47,10 +48,8 @@ func Decide(ctx context.Context, greeter Greeter, list []Member, self string, wa
 			return decision, nil
 		}
 		waits(reason)
-		select {
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, greetPause) {
 			return nil, context.Cause(ctx)
-		case <-time.After(greetPause):
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"lockd/internal/chans"
 )
 
 // place makes m the only meeting with its member. A process that this one has accepted and that
@@ -24,9 +26,7 @@ func (c *Checker) place(m *Meeting) error {
 		c.mu.Unlock()
 		switch alive := old.answers(); {
 		case !alive:
-			select {
-			case <-old.gone:
-			case <-m.ctx.Done():
+			if !chans.Await(m.ctx, old.gone) {
 				return context.Cause(m.ctx)
 			}
 		case old.process == m.process:
@@ -47,9 +47,7 @@ func (c *Checker) agree(m *Meeting) error {
 	m.verified = true
 	c.notify()
 	c.mu.Unlock()
-	select {
-	case <-c.heard: // from here on, this process knows whom to ask
-	case <-m.ctx.Done():
+	if !chans.Await(m.ctx, c.heard) { // from here on, this process knows whom to ask
 		return context.Cause(m.ctx)
 	}
 	c.mu.Lock()
@@ -88,7 +86,7 @@ func (c *Checker) compare(witness, m *Meeting) {
 			return
 		}
 		// The witness asks, too, and will refuse the other process.
-		if m.pause(agreeEvery) != nil {
+		if !chans.Sleep(m.ctx, agreeEvery) {
 			return
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"lockd/internal/chans"
 	"lockd/internal/waitgroup"
 )
 
@@ -180,9 +181,7 @@ func (c *Checker) await(ctx context.Context, members []string, done func(string,
 		if !missing {
 			return
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !chans.Await(ctx, changed) {
 			return
 		}
 	}

@@ -249,12 +249,10 @@ func (c *connection) ask(question message, timeout time.Duration) (answer messag
 		delete(c.questions, question.Question)
 	}()
 	c.send(question)
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
 	select {
 	case answer = <-answered:
 		return answer, true
-	case <-timer.C:
+	case <-time.After(timeout):
 	case <-c.ctx.Done():
 	}
 	return message{}, false

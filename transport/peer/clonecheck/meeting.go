@@ -7,6 +7,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"lockd/internal/chans"
 )
 
 // A Meeting is a connection between this process and the process that is the other member.
@@ -76,9 +78,7 @@ func (m *Meeting) serve() error {
 
 // next waits for a step that the other side takes without its disk.
 func (m *Meeting) next(want kind) (message, error) {
-	timer := time.NewTimer(stepTimeout)
-	defer timer.Stop()
-	return m.nextBefore(want, timer.C)
+	return m.nextBefore(want, time.After(stepTimeout))
 }
 
 // nextAfterWrite waits for a step that needs the other side's disk, for as long as the other process
@@ -233,16 +233,14 @@ func (m *Meeting) follow() error {
 // refuse tells the other process that it is a copy, and gives it a moment to read that.
 func (m *Meeting) refuse(r refusal) error {
 	m.send(message{Kind: kindRefused, Outdated: errors.Is(r.reason, ErrOutdated), Text: r.what + ". " + r.advice})
-	timer := time.NewTimer(refusalTimeout)
-	defer timer.Stop()
-	for {
+	for over := time.After(refusalTimeout); ; {
 		select {
 		case got := <-m.steps:
 			if got.Kind == kindRefused {
 				return fmt.Errorf("%w: %s", ErrTwoClusters, got.Text)
 			}
 			continue
-		case <-timer.C:
+		case <-over:
 		case <-m.ctx.Done():
 		}
 		return fmt.Errorf("%w: %w", ErrRefused, r)
@@ -275,22 +273,7 @@ func (m *Meeting) met() bool { return m.ticket != (number{}) && m.ctx.Err() == n
 
 // lose makes the goroutine that serves m refuse the other process.
 func (m *Meeting) lose(r refusal) {
-	select {
-	case m.lost <- r:
-	default: // it has lost already
-	}
-}
-
-// pause waits. It returns an error if the meeting ends before.
-func (m *Meeting) pause(d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-m.ctx.Done():
-		return m.ctx.Err()
-	}
+	chans.TrySend(m.lost, r) // a meeting loses only once
 }
 
 // addTicket accepts a number as a ticket, besides the last ones.

@@ -14,6 +14,7 @@ import (
 
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/chans"
 )
 
 // inputInterval is how often a question looks for its answer. A blocking read cannot be interrupted,
@@ -61,10 +62,7 @@ func (l *Line) ask(ctx context.Context, question string) (string, error) {
 // awaitInput waits until hasInput is true, or returns the cause of ctx.
 func (l *Line) awaitInput(ctx context.Context) error {
 	for ctx.Err() == nil && !l.hasInput() {
-		select {
-		case <-time.After(inputInterval):
-		case <-ctx.Done():
-		}
+		chans.Sleep(ctx, inputInterval)
 	}
 	return context.Cause(ctx)
 }

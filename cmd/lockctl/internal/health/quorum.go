@@ -10,6 +10,7 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/internal/chans"
 )
 
 const (
@@ -28,9 +29,7 @@ func StatusAfterElection(ctx context.Context, cluster *client.Client) (*api.Stat
 	begin := time.Now()
 	s, err := cluster.Status(ctx)
 	for err == nil && (!hasQuorum(s) || s.CatchingUp || s.Trying) && time.Since(begin) <= longestElection(s) {
-		select {
-		case <-time.After(min(electionPoll, firstPoll+time.Since(begin))):
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, min(electionPoll, firstPoll+time.Since(begin))) {
 			return s, nil
 		}
 		last := s

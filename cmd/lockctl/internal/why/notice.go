@@ -9,6 +9,7 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/chans"
 )
 
 const (
@@ -26,12 +27,7 @@ func Notify(ctx context.Context, say func(string, ...any), notice func(context.C
 	var done sync.WaitGroup
 	done.Go(func() {
 		last := ""
-		for pause := firstNotice; ; pause = noticeInterval {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(pause):
-			}
+		for pause := firstNotice; chans.Sleep(ctx, pause); pause = noticeInterval {
 			reading, cancel := context.WithTimeout(ctx, noticeInterval)
 			text, situation := notice(reading)
 			if cancel(); ctx.Err() == nil && text != "" && situation != last {

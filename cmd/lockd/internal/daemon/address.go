@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"lockd/cmd/lockd/internal/host"
+	"lockd/internal/chans"
 )
 
 // addressCheck is how often a node looks whether its machine still has the address that it advertises.
@@ -52,9 +53,7 @@ func (d *daemon) followAddress(ctx context.Context) {
 				d.logger.Warn("this machine does not have the address that it advertises", "address", old, "and", said)
 			}
 		}
-		select {
-		case <-time.After(addressCheck):
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, addressCheck) {
 			return
 		}
 	}

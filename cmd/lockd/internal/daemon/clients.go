@@ -12,6 +12,7 @@ import (
 	"lockd/api"
 	"lockd/cmd/lockd/internal/enroll"
 	"lockd/gate"
+	"lockd/internal/chans"
 	"lockd/internal/memberid"
 	"lockd/metrics"
 	"lockd/transport/httpapi"
@@ -74,9 +75,7 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 // so that they do not show the table of its last snapshot.
 func (d *daemon) sampleTable(ctx context.Context) {
 	for _, _, _, known := d.node.Stale(); !known; _, _, _, known = d.node.Stale() {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, 100*time.Millisecond) {
 			return
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"lockd/cmd/lockd/internal/host"
 	"lockd/cmd/lockd/internal/memory"
 	"lockd/internal/auditlog"
+	"lockd/internal/chans"
 	"lockd/internal/logdedupe"
 	"lockd/internal/sdnotify"
 	"lockd/metrics"
@@ -213,10 +214,7 @@ func (d *daemon) stop() error {
 
 // giveUp makes Run return err. The first reason is enough.
 func (d *daemon) giveUp(err error) {
-	select {
-	case d.fatal <- err:
-	default:
-	}
+	chans.TrySend(d.fatal, err)
 }
 
 // requiresAuthentication reports whether clients need API tokens even before the cluster has a user.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"lockd/internal/chans"
 	"lockd/internal/sdnotify"
 )
 
@@ -83,12 +84,7 @@ func (m *maintenance) tell(err error) {
 }
 
 func (m *maintenance) reloadOnHangup(ctx context.Context) {
-	for {
-		select {
-		case <-m.hangups:
-		case <-ctx.Done():
-			return
-		}
+	for chans.Await(ctx, m.hangups) {
 		m.tell(m.manager.Reloading())
 		m.logger.Info("SIGHUP: reading certificates and keys anew")
 		for _, reload := range m.reload {
@@ -102,14 +98,7 @@ func (m *maintenance) reloadOnHangup(ctx context.Context) {
 
 // feedWatchdog reports once in each interval that the node works, as long as it does.
 func (m *maintenance) feedWatchdog(ctx context.Context, interval time.Duration) {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
+	for tick := time.Tick(interval); chans.Await(ctx, tick); {
 		answer, cancel := context.WithTimeout(ctx, interval)
 		err := m.alive(answer)
 		cancel()
@@ -125,14 +114,8 @@ func (m *maintenance) feedWatchdog(ctx context.Context, interval time.Duration) 
 }
 
 func (m *maintenance) watchExpiry(ctx context.Context) {
-	ticker := time.NewTicker(expiryCheck)
-	defer ticker.Stop()
-	for {
+	m.certificate.warnIfInvalid()
+	for chans.Sleep(ctx, expiryCheck) {
 		m.certificate.warnIfInvalid()
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"lockd/cluster"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/host"
+	"lockd/internal/chans"
 	"lockd/internal/memberid"
 )
 
@@ -40,10 +41,7 @@ func (t *trials) obstacles() (found []cluster.Obstacle, isTrying bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if isTrying = time.Now().After(t.freshUntil); isTrying {
-		select {
-		case t.wanted <- struct{}{}:
-		default:
-		}
+		chans.TrySend(t.wanted, struct{}{})
 	}
 	return t.found, isTrying
 }

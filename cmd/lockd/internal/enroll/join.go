@@ -18,6 +18,7 @@ import (
 	"lockd/cmd/lockd/internal/config"
 	"lockd/cmd/lockd/internal/host"
 	"lockd/gate"
+	"lockd/internal/chans"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
 	"lockd/transport/peer"
@@ -227,13 +228,11 @@ func (d *Dir) redeem(
 		if err == nil || !isRetryable(err) {
 			return info, err
 		}
-		select {
-		case <-trying.Done():
+		if !chans.Sleep(trying, joinRetry) {
 			if ctx.Err() != nil {
 				return nil, errInterrupted
 			}
 			return nil, explainSilence(memberid.Name(t.ID), address, err)
-		case <-time.After(joinRetry):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/cmd/lockd/internal/host"
+	"lockd/internal/chans"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
 	"lockd/transport/peer"
@@ -84,10 +85,7 @@ func (d *Dir) checkReach(ctx context.Context, id, contact string, keys *clusterk
 			return nil, fmt.Errorf("%s has not joined:\n  %s\nNothing was written. "+
 				"When that is corrected, run the same line again", memberid.Name(id), strings.Join(problems, "\n  "))
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(joinRetry):
-		}
+		chans.Sleep(ctx, joinRetry)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"lockd/api"
 	"lockd/cmd/lockd/internal/config"
+	"lockd/internal/chans"
 )
 
 const (
@@ -68,10 +69,7 @@ func (n *Newcomer) Await(ctx context.Context, stdout io.Writer) error {
 			fmt.Fprintln(stdout, "Waiting:", reason)
 			printed, printedAt = reason, time.Now()
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pollEvery):
-		}
+		chans.Sleep(ctx, pollEvery)
 	}
 }
 

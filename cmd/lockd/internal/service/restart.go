@@ -13,6 +13,7 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockd/internal/config"
+	"lockd/internal/chans"
 	"lockd/internal/unixsocket"
 )
 
@@ -130,10 +131,8 @@ func retry(ctx context.Context, stdout io.Writer, patience time.Duration, attemp
 			fmt.Fprintln(stdout, "Waiting:", err)
 			last = err
 		}
-		select {
-		case <-ctx.Done():
+		if !chans.Sleep(ctx, restartPoll) {
 			return last
-		case <-time.After(restartPoll):
 		}
 	}
 }

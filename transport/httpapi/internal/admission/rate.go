@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"lockd/internal/chans"
+
 	"golang.org/x/time/rate"
 )
 
@@ -43,14 +45,8 @@ func newBucket(burst int, refill time.Duration) *rate.Limiter {
 func (r *rateLimit) wait(ctx context.Context, account string, deadline time.Time) bool {
 	delay, left := r.charge(account, r.deposit), time.Until(deadline)
 	inTime := delay < left
-	if delay > 0 {
-		timer := time.NewTimer(min(delay, left))
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			inTime = false
-		}
+	if delay > 0 && !chans.Sleep(ctx, min(delay, left)) {
+		inTime = false
 	}
 	if !inTime {
 		r.settle(account, 0)

@@ -16,6 +16,7 @@ import (
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/gate"
+	"lockd/internal/chans"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
@@ -192,20 +193,13 @@ func (s *stream) close(code websocket.StatusCode, reason string) {
 	if s.closing == nil {
 		s.closing = &closeFrame{code, reason}
 	}
-	s.wakeWriter()
+	chans.TrySend(s.wake, struct{}{})
 }
 
 func (s *stream) isClosing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.closing != nil
-}
-
-func (s *stream) wakeWriter() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
 }
 
 // handleMessage decodes the requests of one message and carries them out. Its commands go to
@@ -407,7 +401,7 @@ func (s *stream) advance(q *request, to requestState) {
 // enqueue hands an entry to the writer. The caller holds s.mu.
 func (s *stream) enqueue(o outgoing) {
 	s.unsent = append(s.unsent, o)
-	s.wakeWriter()
+	chans.TrySend(s.wake, struct{}{})
 }
 
 // recover keeps a panic from killing the node. The stream closes instead.
