@@ -15,29 +15,18 @@ import (
 	"lockd/internal/backup"
 	"lockd/internal/chans"
 	"lockd/internal/memberid"
-	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 )
 
 // adminHandler serves the routes that maintain a cluster: backups, restores, upgrades and transfers.
-type adminHandler struct {
-	config  *Config
-	backups *admission.Limit
-}
+type adminHandler struct{ config *Config }
 
 // serveBackup writes this node's own table, once that has caught up with the leader's.
-func (h *adminHandler) serveBackup(x *exchange, _ *request) {
-	permit, p := h.backups.Acquire(x.r.Context(), &x.who, 1)
-	if p != nil {
-		x.refuse(p)
-		return
-	}
-	defer permit.Release()
+func (h *adminHandler) serveBackup(x *exchange, _ *request) *api.Problem {
 	state, err := h.config.Node.Backup(x.r.Context())
 	if err != nil {
-		x.refuse(operation.NodeProblem(err, nil))
-		return
+		return operation.NodeProblem(err, nil)
 	}
 	counters, size := state.View.Counters(), state.View.Size()
 	info := backup.Info{
@@ -51,6 +40,7 @@ func (h *adminHandler) serveBackup(x *exchange, _ *request) {
 	if backup.Write(longAnswer{x}, info, state.Write) != nil {
 		panic(http.ErrAbortHandler)
 	}
+	return nil
 }
 
 // longAnswer gives the client writeTimeout for each part of an answer, and not for all.
@@ -61,47 +51,46 @@ func (a longAnswer) Write(part []byte) (int, error) {
 	return a.x.w.Write(part)
 }
 
-// administer returns the result of an admin's command. Otherwise it refuses the request and returns nil.
-func (h *adminHandler) administer(x *exchange, r *request, op gate.Op) *gate.Result {
+// administer returns the result of an admin's command, or the problem of the request.
+func (h *adminHandler) administer(x *exchange, r *request, op gate.Op) (*gate.Result, *api.Problem) {
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return nil
+		return nil, r.problem
 	}
 	cmd := &gate.Command{Caller: x.who.Caller, Op: op}
-	switch reply, err := h.config.Node.Do(x.r.Context(), cmd); {
+	reply, err := h.config.Node.Do(x.r.Context(), cmd)
+	switch {
 	case err != nil:
-		x.refuse(operation.NodeProblem(err, cmd))
+		return nil, operation.NodeProblem(err, cmd)
 	case reply.Result.Code != gate.Done:
-		x.refuse(problem.Forbidden(x.who.User, access.Admin, gate.Name{}))
-	default:
-		_ = h.config.Node.CatchUp(x.r.Context()) // so that the next status here shows the change; it is made anyway
-		return reply.Result
+		return nil, problem.Forbidden(x.who.User, access.Admin, gate.Name{})
 	}
-	return nil
+	_ = h.config.Node.CatchUp(x.r.Context()) // so that the next status here shows the change; it is made anyway
+	return reply.Result, nil
 }
 
-func (h *adminHandler) noteBackup(x *exchange, r *request) {
-	if r.readOptional(new(struct{})); h.administer(x, r, &gate.NoteBackup{}) != nil {
-		x.done("the backup is recorded")
+func (h *adminHandler) noteBackup(x *exchange, r *request) *api.Problem {
+	r.readOptional(new(struct{}))
+	if _, p := h.administer(x, r, &gate.NoteBackup{}); p != nil {
+		return p
 	}
+	return x.done("the backup is recorded")
 }
 
-func (h *adminHandler) thaw(x *exchange, r *request) {
+func (h *adminHandler) thaw(x *exchange, r *request) *api.Problem {
 	var b api.Thaw
 	r.readOptional(&b)
-	result := h.administer(x, r, &gate.Thaw{Now: b.Now})
-	if result == nil {
-		return
+	result, p := h.administer(x, r, &gate.Thaw{Now: b.Now})
+	if p != nil {
+		return p
 	}
 	h.config.Logger.Info("thawed", "by", problem.UserName(x.who.User), "sessions", result.Count, "wait", result.Wait)
 	if result.Wait > 0 {
-		x.done("the sessions from before have ended; grants begin within %v, the longest TTL", result.Wait)
-	} else {
-		x.done("the cluster grants locks")
+		return x.done("the sessions from before have ended; grants begin within %v, the longest TTL", result.Wait)
 	}
+	return x.done("the cluster grants locks")
 }
 
-func (h *adminHandler) finishUpgrade(x *exchange, r *request) {
+func (h *adminHandler) finishUpgrade(x *exchange, r *request) *api.Problem {
 	r.readOptional(new(struct{}))
 	status := h.config.Node.Status(x.r.Context())
 	level := uint32(gate.MaxLevel)
@@ -117,8 +106,8 @@ func (h *adminHandler) finishUpgrade(x *exchange, r *request) {
 				"%s runs %s, which does not know level %d; upgrade it first", name, m.Version, level)))
 		}
 	}
-	if h.administer(x, r, &gate.RaiseLevel{Level: level}) == nil {
-		return
+	if _, p := h.administer(x, r, &gate.RaiseLevel{Level: level}); p != nil {
+		return p
 	}
 	// Each node refuses new commands by its own level, so wait for the followers.
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
@@ -127,33 +116,31 @@ func (h *adminHandler) finishUpgrade(x *exchange, r *request) {
 	for ctx.Err() == nil && slices.ContainsFunc(h.config.Node.Status(ctx).Members, isBehind) {
 		chans.Sleep(ctx, transferCheck)
 	}
-	x.done("the cluster is at level %d, the highest that its nodes know", level)
+	return x.done("the cluster is at level %d, the highest that its nodes know", level)
 }
 
-func (h *adminHandler) restart(x *exchange, r *request) {
+func (h *adminHandler) restart(x *exchange, r *request) *api.Problem {
 	if r.readOptional(new(struct{})); h.config.Restart == nil {
 		r.refuse(api.NewProblem(api.CodeUpgradeRefused,
 			"a service manager has started this node; have that restart it"))
 	}
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
-	x.done("the node restarts")
-	h.config.Restart()
+	defer h.config.Restart()
+	return x.done("the node restarts")
 }
 
 // transferLeadership answers once the next leader serves. A slow transferee can lose the election,
 // even to the former leader. That is a failure: the caller may be about to stop that node.
-func (h *adminHandler) transferLeadership(x *exchange, r *request) {
+func (h *adminHandler) transferLeadership(x *exchange, r *request) *api.Problem {
 	var b api.LeaderTransfer
 	r.readOptional(&b)
 	if b.To == "" && r.has("to") {
 		r.refuseField("to", "is empty; name a member or leave it out")
 	}
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	ctx, cancel := context.WithTimeout(x.r.Context(), transferTimeout)
 	defer cancel()
@@ -161,14 +148,11 @@ func (h *adminHandler) transferLeadership(x *exchange, r *request) {
 	isNamed := func(id string) bool { return id == b.To || memberid.Display(id) == b.To }
 	switch err := h.config.Node.TransferLeadership(ctx, b.To); {
 	case errors.Is(err, cluster.ErrUnknownMember):
-		x.refuse(problem.BadField("to", "names no member; GET /v1/status lists them"))
-		return
+		return problem.BadField("to", "names no member; GET /v1/status lists them")
 	case errors.Is(err, cluster.ErrTransferFailed):
-		x.refuse(api.NewProblem(api.CodeNoLeader, err.Error()+"; try again, or name another member"))
-		return
+		return api.NewProblem(api.CodeNoLeader, err.Error()+"; try again, or name another member")
 	case err != nil:
-		x.refuse(operation.NodeProblem(err, nil))
-		return
+		return operation.NodeProblem(err, nil)
 	}
 	for {
 		switch id, _, term, known := h.config.Node.Leader(); {
@@ -177,16 +161,13 @@ func (h *adminHandler) transferLeadership(x *exchange, r *request) {
 			if id != former {
 				h.noteTransfer(x, id)
 			}
-			sendLeader(x, h.config.Node)
-			return
+			return sendLeader(x, h.config.Node)
 		case term > before:
-			x.refuse(api.NewProblem(api.CodeNoLeader, memberid.Display(id)+" has won the election; try again"))
-			return
+			return api.NewProblem(api.CodeNoLeader, memberid.Display(id)+" has won the election; try again")
 		}
 		if !chans.Sleep(ctx, transferCheck) {
-			x.refuse(api.NewProblem(api.CodeNoLeader,
-				"the old leader has stepped down and the new one does not serve yet; ask GET /v1/leader"))
-			return
+			return api.NewProblem(api.CodeNoLeader,
+				"the old leader has stepped down and the new one does not serve yet; ask GET /v1/leader")
 		}
 	}
 }

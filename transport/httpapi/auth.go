@@ -149,22 +149,20 @@ func (a *authenticator) catchUp(x *exchange) *api.Problem {
 
 // onceCaughtUp is for a handler that serves lock data from this node's own table. After a start, that
 // table may be arbitrarily old, and so may the registry by which the caller was admitted.
-func (a *authenticator) onceCaughtUp(serve func(*exchange, *request)) func(*exchange, *request) {
-	return func(x *exchange, r *request) {
+func (a *authenticator) onceCaughtUp(serve handler) handler {
+	return func(x *exchange, r *request) *api.Problem {
 		if _, _, _, known := a.node.Stale(); !known {
-			if p := a.catchUp(x); p != nil {
-				if p.Code == api.CodeNoLeader {
-					p = problem.NotCaughtUp()
-				}
-				x.refuse(p)
-				return
+			switch p := a.catchUp(x); {
+			case p != nil && p.Code == api.CodeNoLeader:
+				return problem.NotCaughtUp()
+			case p != nil:
+				return p
 			}
 		}
 		if p := problem.CheckCaller(a.node.Users(), x.who.Caller); p != nil {
-			x.refuse(p)
-			return
+			return p
 		}
-		serve(x, r)
+		return serve(x, r)
 	}
 }
 

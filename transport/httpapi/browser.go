@@ -14,22 +14,20 @@ import (
 	"lockd/gate"
 	"lockd/internal/usertoken"
 	"lockd/transport/httpapi/internal/admission"
-	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/web"
 )
 
 // serveFile serves the web page. Its files are public: all that it shows comes from the API.
-func serveFile(x *exchange, r *request) {
+func serveFile(x *exchange, r *request) *api.Problem {
 	content, contentType, found := web.File(cmp.Or(r.arg, web.Index))
 	if !found {
-		x.refuse(unknownPath(x.r.URL.Path))
-		return
+		return unknownPath(x.r.URL.Path)
 	}
 	x.w.Header().Set("Content-Security-Policy", web.Policy)
 	x.w.Header().Set("X-Content-Type-Options", "nosniff")
 	x.w.Header().Set("Referrer-Policy", "same-origin")
-	x.write(http.StatusOK, 0, contentType, content)
+	return x.write(http.StatusOK, 0, contentType, content)
 }
 
 // loginHandler signs browsers in and out.
@@ -56,7 +54,7 @@ func (h *loginHandler) setCookie(x *exchange, token string) {
 	http.SetCookie(x.w, cookie)
 }
 
-func (h *loginHandler) login(x *exchange, r *request) {
+func (h *loginHandler) login(x *exchange, r *request) *api.Problem {
 	var b api.Login
 	if r.read(&b); (b.Token == "") == (b.Code == "") {
 		r.refuseField("token", "or code is needed; send one of the two")
@@ -72,20 +70,19 @@ func (h *loginHandler) login(x *exchange, r *request) {
 		r.problem = h.auth.identify(x, token)
 	}
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	h.setCookie(x, token)
-	x.done("signed in as %s", problem.UserName(x.who.User))
+	return x.done("signed in as %s", problem.UserName(x.who.User))
 }
 
-func (h *loginHandler) logout(x *exchange, _ *request) {
+func (h *loginHandler) logout(x *exchange, _ *request) *api.Problem {
 	h.setCookie(x, "")
-	x.done("signed out")
+	return x.done("signed out")
 }
 
 // serveLoginLink answers with a link to this very node, because no other knows the code.
-func (h *loginHandler) serveLoginLink(x *exchange, r *request) {
+func (h *loginHandler) serveLoginLink(x *exchange, r *request) *api.Problem {
 	if r.readOptional(new(struct{})); x.who.User == access.Root {
 		r.refuse(problem.ForbiddenTo(x.who.User,
 			"root has no token, and the web page needs one; add a user, for example with "+
@@ -93,8 +90,7 @@ func (h *loginHandler) serveLoginLink(x *exchange, r *request) {
 				"and run `lockctl ui --credentials ann.lockd`"))
 	}
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	link := "http://" + x.r.Host + "/"
 	switch {
@@ -107,7 +103,7 @@ func (h *loginHandler) serveLoginLink(x *exchange, r *request) {
 	if token := tokenOf(x.r); strings.HasPrefix(token, usertoken.Prefix) {
 		link += "#code=" + h.codes.issue(x.who.User, token, time.Now())
 	}
-	x.send(operation.Response{Status: http.StatusOK, Body: api.LoginLink{URL: link}})
+	return x.ok(api.LoginLink{URL: link})
 }
 
 // loginCodes stand for tokens in links, which other users of a machine may see in the list of processes

@@ -37,31 +37,27 @@ type eventHandler struct {
 
 // serveEvents streams the changes of the lock table as Server-Sent Events (WHATWG HTML,
 // section 9.2), from now on or after Last-Event-ID.
-func (h *eventHandler) serveEvents(x *exchange, r *request) {
+func (h *eventHandler) serveEvents(x *exchange, r *request) *api.Problem {
 	filter := eventFilter{caller: x.who.Caller, prefix: r.nameParam("prefix"), kinds: r.eventKinds()}
 	after := r.lastEventID(x.r.Header.Get("Last-Event-Id"))
 	if r.problem == nil {
 		r.problem = h.auth.check(x, filter.check)
 	}
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	permit, p := h.limit.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
-		x.refuse(p)
-		return
+		return p
 	}
 	defer permit.Release()
 	subscription, err := h.node.Events().Subscribe(after)
 	switch {
 	case errors.Is(err, cluster.ErrTooOld):
-		x.refuse(api.NewProblem(api.CodeTooOld, "the events after Last-Event-ID are gone from this node; "+
-			"read the state anew and start a stream without it"))
-		return
+		return api.NewProblem(api.CodeTooOld, "the events after Last-Event-ID are gone from this node; "+
+			"read the state anew and start a stream without it")
 	case err != nil:
-		x.refuse(operation.NodeProblem(err, nil))
-		return
+		return operation.NodeProblem(err, nil)
 	}
 	h.metrics.eventStreams.Inc()
 	defer h.metrics.eventStreams.Dec()
@@ -69,10 +65,11 @@ func (h *eventHandler) serveEvents(x *exchange, r *request) {
 	x.w.Header().Set("X-Accel-Buffering", "no") // or nginx holds events back until its buffer is full
 	x.begin(http.StatusOK, 0)
 	if x.r.Method == http.MethodHead {
-		return
+		return nil
 	}
 	events := &eventStream{handler: h, x: x, control: http.NewResponseController(x.w), filter: filter}
 	events.run(subscription)
+	return nil
 }
 
 // eventKinds reads the parameter kind, which may be repeated or list kinds with commas.

@@ -98,14 +98,19 @@ func (x *exchange) limitWrite(timeout time.Duration) {
 
 func (x *exchange) refuse(p *api.Problem) { x.send(operation.Refusal(p)) }
 
-func (x *exchange) done(format string, args ...any) {
-	x.send(operation.Response{Status: http.StatusOK, Body: api.Done{Detail: fmt.Sprintf(format, args...)}})
+func (x *exchange) ok(body any) *api.Problem {
+	return x.send(operation.Response{Status: http.StatusOK, Body: body})
 }
 
-// send sends an answer, with the headers that its status asks for.
-func (x *exchange) send(a operation.Response) {
+func (x *exchange) done(format string, args ...any) *api.Problem {
+	return x.ok(api.Done{Detail: fmt.Sprintf(format, args...)})
+}
+
+// send sends an answer, with the headers that its status asks for. Like write, it returns nil for
+// the handler to return.
+func (x *exchange) send(a operation.Response) *api.Problem {
 	if a.Status >= http.StatusInternalServerError && x.r.Context().Err() != nil {
-		return // the request failed because the client is gone
+		return nil // the request failed because the client is gone
 	}
 	x.metrics.countRefusal(a)
 	header := x.w.Header()
@@ -131,16 +136,17 @@ func (x *exchange) send(a operation.Response) {
 	if a.StalenessMS != nil {
 		header.Set(api.HeaderStaleness, strconv.FormatInt(*a.StalenessMS, 10))
 	}
-	x.write(a.Status, a.Index, contentType, append(operation.Marshal(a.Body), '\n'))
+	return x.write(a.Status, a.Index, contentType, append(operation.Marshal(a.Body), '\n'))
 }
 
 // write sends a whole answer.
-func (x *exchange) write(status int, index uint64, contentType string, body []byte) {
+func (x *exchange) write(status int, index uint64, contentType string, body []byte) *api.Problem {
 	x.w.Header().Set("Content-Type", contentType)
 	x.w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	x.begin(status, index)
 	// An error means that the client is gone.
 	_, _ = x.w.Write(body)
+	return nil
 }
 
 // begin sends the header.

@@ -92,7 +92,7 @@ func (r *request) readFleetLockBase() (ref gate.Name, limit uint32) {
 // fleetLockHandler answers in the form that Zincati expects.
 type fleetLockHandler struct{ executor *operation.Executor }
 
-func (h *fleetLockHandler) preReboot(x *exchange, r *request) {
+func (h *fleetLockHandler) preReboot(x *exchange, r *request) *api.Problem {
 	slot := r.readRebootSlot(x.r.Header)
 	acquire := &gate.Acquire{
 		Run: slot.machine, Wants: []gate.Want{{Name: slot.name}}, Reason: "reboot",
@@ -103,16 +103,14 @@ func (h *fleetLockHandler) preReboot(x *exchange, r *request) {
 	}
 	op := r.command(gate.Reference, acquire, "", new(api.Once))
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	var response operation.Response
 	switch reply, p := h.executor.Do(x.r.Context(), &op); {
 	case p != nil:
 		response = operation.Refusal(p)
 	case reply.Result.Code == gate.Acquired:
-		x.send(slotHeld(reply.Index, slot))
-		return
+		return x.send(slotHeld(reply.Index, slot))
 	case reply.Result.Code == gate.Occupied:
 		response = operation.Refusal(noFreeSlot(slot, reply.Result.Conflicts))
 		response.Index = reply.Index
@@ -122,7 +120,7 @@ func (h *fleetLockHandler) preReboot(x *exchange, r *request) {
 	if response.Status == http.StatusConflict || response.Status == http.StatusBadRequest {
 		response = h.unlessHeld(x.r.Context(), r, slot, response)
 	}
-	x.send(response)
+	return x.send(response)
 }
 
 // unlessHeld returns refusal unless the machine holds a slot already. If the limit in its URL has changed
@@ -146,20 +144,19 @@ func (h *fleetLockHandler) unlessHeld(
 }
 
 // steadyState succeeds without a hold, too: Zincati calls it at each start.
-func (h *fleetLockHandler) steadyState(x *exchange, r *request) {
+func (h *fleetLockHandler) steadyState(x *exchange, r *request) *api.Problem {
 	slot := r.readRebootSlot(x.r.Header)
 	op := r.releaseRef(slot.name, slot.machine)
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	switch reply, p := h.executor.Do(x.r.Context(), &op); {
 	case p != nil:
-		x.refuse(p)
+		return p
 	case reply.Result.Code == gate.NotHeld:
-		x.send(unlocked(reply.Index))
+		return x.send(unlocked(reply.Index))
 	default:
-		x.send(h.executor.Result(&op, reply))
+		return x.send(h.executor.Result(&op, reply))
 	}
 }
 

@@ -20,7 +20,7 @@ type memberHandler struct {
 	peers Membership
 }
 
-func (h *memberHandler) listMembers(x *exchange, _ *request) {
+func (h *memberHandler) listMembers(x *exchange, _ *request) *api.Problem {
 	list := api.MemberList{Members: []api.MemberEntry{}}
 	for _, m := range h.node.ListMembers() {
 		if m.State != membership.Removed {
@@ -31,35 +31,33 @@ func (h *memberHandler) listMembers(x *exchange, _ *request) {
 		}
 	}
 	slices.SortStableFunc(list.Members, func(a, b api.MemberEntry) int { return strings.Compare(a.Name, b.Name) })
-	x.send(operation.Response{Status: http.StatusOK, Body: list})
+	return x.ok(list)
 }
 
 // inviteMember makes a join line. It refuses a name with which the newcomer would be refused, as
 // far as this node knows.
-func (h *memberHandler) inviteMember(x *exchange, r *request) {
+func (h *memberHandler) inviteMember(x *exchange, r *request) *api.Problem {
 	id := r.newMember()
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	const anyNonce = 1
 	join := &membership.Join{ID: id, Nonce: anyNonce}
 	if _, result := h.node.Members().Apply(join); result.Code != membership.Accepted {
-		x.refuse(membersRefused(result))
-		return
+		return membersRefused(result)
 	}
-	h.sendInvitation(x, id)
+	return h.sendInvitation(x, id)
 }
 
-func (h *memberHandler) replaceMember(x *exchange, r *request) {
+func (h *memberHandler) replaceMember(x *exchange, r *request) *api.Problem {
 	id := r.newMember()
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
-	if h.changeMembers(x, &membership.Replace{Name: memberid.Name(id)}) != nil {
-		h.sendInvitation(x, id)
+	if _, p := h.changeMembers(x, &membership.Replace{Name: memberid.Name(id)}); p != nil {
+		return p
 	}
+	return h.sendInvitation(x, id)
 }
 
 // newMember reads the name of a new machine and returns an id for it.
@@ -73,60 +71,54 @@ func (r *request) newMember() string {
 	return id
 }
 
-func (h *memberHandler) sendInvitation(x *exchange, id string) {
+func (h *memberHandler) sendInvitation(x *exchange, id string) *api.Problem {
 	command, until := h.peers.Invite(id)
-	x.send(operation.Response{
-		Status: http.StatusOK,
-		Body:   api.Invitation{Name: memberid.Name(id), ID: id, Command: command, ExpiresAt: until.UTC()},
-	})
+	return x.ok(api.Invitation{Name: memberid.Name(id), ID: id, Command: command, ExpiresAt: until.UTC()})
 }
 
-func (h *memberHandler) removeMembers(x *exchange, r *request) {
+func (h *memberHandler) removeMembers(x *exchange, r *request) *api.Problem {
 	var b api.MemberRemove
 	r.read(&b)
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
-	if result := h.changeMembers(x, &membership.Remove{Names: b.Names}); result != nil {
-		x.send(operation.Response{
-			Status: http.StatusOK, Body: api.MembersRemoved{Detail: result.Message, KeyFile: h.peers.KeyFile()},
-		})
+	result, p := h.changeMembers(x, &membership.Remove{Names: b.Names})
+	if p != nil {
+		return p
 	}
+	return x.ok(api.MembersRemoved{Detail: result.Message, KeyFile: h.peers.KeyFile()})
 }
 
-// changeMembers returns the result of an operation that was accepted. Otherwise it refuses the
-// request and returns nil.
-func (h *memberHandler) changeMembers(x *exchange, op membership.Op) *membership.Result {
-	result, err := h.node.ChangeMembers(x.r.Context(), op)
-	switch {
+// changeMembers returns a problem unless the cluster has accepted op.
+func (h *memberHandler) changeMembers(x *exchange, op membership.Op) (membership.Result, *api.Problem) {
+	switch result, err := h.node.ChangeMembers(x.r.Context(), op); {
 	case errors.Is(err, cluster.ErrOutcomeUnknown):
 		p := api.NewProblem(api.CodeOutcomeUnknown,
 			"the members may have changed or may yet do so; send the same request again, which does no harm")
 		p.Retryable = true
-		x.refuse(p)
+		return result, p
 	case err != nil:
-		x.refuse(operation.NodeProblem(err, nil))
-	case result.Code != membership.Accepted:
-		x.refuse(membersRefused(result))
+		return result, operation.NodeProblem(err, nil)
 	default:
-		return &result
+		return result, membersRefused(result)
 	}
-	return nil
 }
 
+// membersRefused returns nil for a result that is no refusal.
 func membersRefused(result membership.Result) *api.Problem {
-	if result.Code == membership.Invalid {
+	switch result.Code {
+	case membership.Accepted:
+		return nil
+	case membership.Invalid:
 		return api.NewProblem(api.CodeInvalidRequest, result.Message)
 	}
 	return api.NewProblem(api.CodeMembersRefused, result.Message)
 }
 
-func (h *memberHandler) serveClientAuthority(x *exchange, _ *request) {
+func (h *memberHandler) serveClientAuthority(x *exchange, _ *request) *api.Problem {
 	text, err := h.peers.ClientAuthority()
 	if err != nil {
-		x.refuse(operation.NodeProblem(err, nil))
-		return
+		return operation.NodeProblem(err, nil)
 	}
-	x.write(http.StatusOK, 0, api.ContentPEM, text)
+	return x.write(http.StatusOK, 0, api.ContentPEM, text)
 }

@@ -36,18 +36,16 @@ type overviewHandler struct {
 
 // serveOverview searches and sorts this node's own table, so that it costs the leader nothing and works
 // without one.
-func (h *overviewHandler) serveOverview(x *exchange, r *request) {
+func (h *overviewHandler) serveOverview(x *exchange, r *request) *api.Problem {
 	q := r.overviewQuery()
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	permit, p := h.limit.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
-		x.refuse(p)
-		return
+		return p
 	}
-	x.send(h.overview(x.who.User, &q, permit))
+	return x.send(h.overview(x.who.User, &q, permit))
 }
 
 func (h *overviewHandler) overview(
@@ -63,7 +61,7 @@ func (h *overviewHandler) overview(
 	return operation.Response{Status: http.StatusOK, Index: index, Body: page}
 }
 
-// activityHandler serves the charts of the web page.
-func activityHandler(activity func() api.Activity) func(*exchange, *request) {
-	return func(x *exchange, _ *request) { x.send(operation.Response{Status: http.StatusOK, Body: activity()}) }
+// serveActivity serves the charts of the web page.
+func (s *Server) serveActivity(x *exchange, _ *request) *api.Problem {
+	return x.ok(s.config.Activity())
 }

@@ -22,16 +22,14 @@ type profileHandler struct {
 	draining context.Context
 }
 
-func (h *profileHandler) serveProfile(x *exchange, r *request) {
+func (h *profileHandler) serveProfile(x *exchange, r *request) *api.Problem {
 	kind, duration := r.readProfile(h.config.NodeName)
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	permit, p := h.profiles.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
-		x.refuse(p)
-		return
+		return p
 	}
 	defer permit.Release()
 	h.config.Logger.Info("taking a profile", "kind", kind, "by", problem.UserName(x.who.User))
@@ -44,10 +42,9 @@ func (h *profileHandler) serveProfile(x *exchange, r *request) {
 		p = profileHeap(&profile)
 	}
 	if p != nil {
-		x.refuse(p)
-		return
+		return p
 	}
-	x.write(http.StatusOK, 0, api.ContentProfile, profile.Bytes())
+	return x.write(http.StatusOK, 0, api.ContentProfile, profile.Bytes())
 }
 
 // readProfile returns a duration of zero for a heap profile. self is the name of this node.

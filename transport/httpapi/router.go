@@ -5,8 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"lockd/api"
 	"lockd/transport/httpapi/internal/operation"
 )
+
+// A handler answers a request and returns nil, or returns the problem with which the server refuses it.
+type handler = func(*exchange, *request) *api.Problem
 
 // route is one line of the API.
 type route struct {
@@ -18,7 +22,7 @@ type route struct {
 	// Either decode makes a request into an operation, which streams can carry,
 	// too, or serve answers the request over HTTP. If a route has both, decode is for streams alone.
 	decode func(*request) operation.Operation
-	serve  func(*exchange, *request)
+	serve  handler
 	// params are the query parameters that the path takes.
 	params []string
 }

@@ -1,5 +1,10 @@
 package httpapi
 
+import (
+	"lockd/api"
+	"lockd/transport/httpapi/internal/admission"
+)
+
 // This file lists the whole API. Its lines name no fields, so that one without its right does not
 // compile.
 
@@ -70,7 +75,7 @@ func (s *Server) userRoutes() []route {
 		{"DELETE /v1/login", public, nil, logins.logout, nil},
 		{"POST /v1/login/link", anyUser, nil, logins.serveLoginLink, nil},
 		{"GET /v1/overview", mayRead, nil, s.auth.onceCaughtUp(overview.serveOverview), search},
-		{"GET /v1/activity", anyUser, nil, s.auth.onceCaughtUp(s.asReport(activityHandler(s.config.Activity))), nil},
+		{"GET /v1/activity", anyUser, nil, s.auth.onceCaughtUp(s.asReport(s.serveActivity)), nil},
 		{"GET /", public, nil, serveFile, nil},
 		{"GET /web/{file}", public, nil, serveFile, nil},
 	}
@@ -80,7 +85,7 @@ func (s *Server) userRoutes() []route {
 func (s *Server) clusterRoutes() []route {
 	status := &statusHandler{s.config.Node, s.executor, s.config.Membership, s.config.Clock}
 	voters := &voterHandler{node: s.config.Node, self: s.config.ClientURL}
-	maintenance := &adminHandler{&s.config, s.limits.Backups}
+	maintenance := &adminHandler{&s.config}
 	profiles := &profileHandler{&s.config, s.limits.Profiles, s.draining}
 	members := &memberHandler{s.config.Node, s.config.Membership}
 	events := &eventHandler{
@@ -92,7 +97,7 @@ func (s *Server) clusterRoutes() []route {
 		{"GET /v1/voters", anyUser, nil, voters.serveVoters, nil},
 		{"GET /v1/leader", anyUser, nil, status.serveLeader, nil},
 		{"POST /v1/leader/transfer", admin, nil, maintenance.transferLeadership, nil},
-		{"GET /v1/snapshot", admin, nil, maintenance.serveBackup, nil},
+		{"GET /v1/snapshot", admin, nil, limited(s.limits.Backups, maintenance.serveBackup), nil},
 		{"POST /v1/snapshot/saved", admin, nil, maintenance.noteBackup, nil},
 		{"GET /v1/profile/{kind}", admin, nil, profiles.serveProfile, []string{"seconds", "node"}},
 		{"POST /v1/thaw", admin, nil, maintenance.thaw, nil},
@@ -104,7 +109,7 @@ func (s *Server) clusterRoutes() []route {
 		{"POST /v1/members/replace", viaSocket, nil, members.replaceMember, nil},
 		{"GET /v1/ca", viaSocket, nil, members.serveClientAuthority, nil},
 		{"GET /v1/events", mayRead, nil, s.auth.onceCaughtUp(events.serveEvents), []string{"prefix", "kind"}},
-		{"GET /v1/stream", anyUser, nil, streamHandler{s.streams}.open, nil},
+		{"GET /v1/stream", anyUser, nil, s.openStream, nil},
 		{"GET /v1/openapi.yaml", anyUser, nil, serveOpenAPI, nil},
 		{"GET /livez", public, nil, status.serveLive, nil},
 		{"GET /readyz", public, nil, s.asReport(status.serveReady), nil},
@@ -123,14 +128,16 @@ func (s *Server) Routes() []string {
 }
 
 // asReport puts a handler that describes the node or the cluster under the limit for reports.
-func (s *Server) asReport(serve func(*exchange, *request)) func(*exchange, *request) {
-	return func(x *exchange, r *request) {
-		permit, p := s.limits.Reports.Acquire(x.r.Context(), &x.who, 1)
+func (s *Server) asReport(serve handler) handler { return limited(s.limits.Reports, serve) }
+
+// limited returns a handler that holds one unit of limit while serve runs.
+func limited(limit *admission.Limit, serve handler) handler {
+	return func(x *exchange, r *request) *api.Problem {
+		permit, p := limit.Acquire(x.r.Context(), &x.who, 1)
 		if p != nil {
-			x.refuse(p)
-			return
+			return p
 		}
 		defer permit.Release()
-		serve(x, r)
+		return serve(x, r)
 	}
 }

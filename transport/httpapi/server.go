@@ -123,9 +123,16 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := &exchange{w: w, r: r, begun: time.Now(), metrics: s.metrics, index: &s.index}
 	s.setHeaders(x)
 	defer s.finish(x)
-	if p := cmp.Or(checkHeader(r), checkHost(r, s.config.Hosts, s.config.Logger)); p != nil {
+	if p := s.dispatch(x); p != nil {
 		x.refuse(p)
-		return
+	}
+}
+
+// dispatch finds the route of a request and serves it.
+func (s *Server) dispatch(x *exchange) *api.Problem {
+	w, r := x.w, x.r
+	if p := cmp.Or(checkHeader(r), checkHost(r, s.config.Hosts, s.config.Logger)); p != nil {
+		return p
 	}
 	if r.ContentLength != 0 {
 		// This also limits how long net/http reads what a handler has left of the body. It
@@ -137,30 +144,26 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case route != nil:
 		x.route = route.pattern
-		s.serve(x, route, arg)
+		return s.serve(x, route, arg)
 	case len(allowed) > 0:
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
-		x.refuse(wrongMethod(r.URL.Path, allowed))
-	default:
-		x.refuse(unknownPath(r.URL.Path))
+		return wrongMethod(r.URL.Path, allowed)
 	}
+	return unknownPath(r.URL.Path)
 }
 
 // serve answers a request for a known path.
-func (s *Server) serve(x *exchange, route *route, arg string) {
+func (s *Server) serve(x *exchange, route *route, arg string) *api.Problem {
 	if x.r.Method != http.MethodGet && x.r.Method != http.MethodHead && !sameOrigin(x.r) {
-		x.refuse(api.NewProblem(api.CodeForbidden,
-			"a web page of another origin may not change locks; send the request from your own server"))
-		return
+		return api.NewProblem(api.CodeForbidden,
+			"a web page of another origin may not change locks; send the request from your own server")
 	}
 	if p := s.auth.admit(x, route.need); p != nil {
-		x.refuse(p)
-		return
+		return p
 	}
 	permit, p := s.limits.Requests.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
-		x.refuse(p)
-		return
+		return p
 	}
 	defer permit.Release()
 	r := &request{arg: arg, who: &x.who, agent: programOf(x.r), need: route.need, executor: s.executor}
@@ -169,48 +172,37 @@ func (s *Server) serve(x *exchange, route *route, arg string) {
 		r.body, r.problem = x.readBody()
 	}
 	if r.problem == nil && route.serve != nil {
-		route.serve(x, r)
-		return
+		return route.serve(x, r)
 	}
 	var op operation.Operation
 	if r.problem == nil {
 		s.limits.InTurn(&x.who, func() { op = route.decode(r) })
 	}
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
-	s.carryOut(x, &op)
-}
-
-// carryOut carries out an operation and answers it.
-func (s *Server) carryOut(x *exchange, op *operation.Operation) {
 	if op.Command != nil {
-		s.command(x, op)
-		return
+		return s.command(x, &op)
 	}
-	response, _ := s.executor.Answer(x.r.Context(), op)
-	x.send(response)
+	response, _ := s.executor.Answer(x.r.Context(), &op)
+	return x.send(response)
 }
 
 // command carries out a command. It answers at once, unless the request is queued: then
 // when the request ends, or with 202 when poll is over. The request stays queued even if
 // the connection breaks (rule 9).
-func (s *Server) command(x *exchange, op *operation.Operation) {
+func (s *Server) command(x *exchange, op *operation.Operation) *api.Problem {
 	permit, p := s.limits.Renewals.Acquire(x.r.Context(), &x.who, op.Renewals())
 	if p != nil {
-		x.refuse(p)
-		return
+		return p
 	}
 	defer permit.Release()
 	reply, p := s.executor.Do(x.r.Context(), op)
 	if p != nil {
-		x.refuse(p)
-		return
+		return p
 	}
 	if reply.Late == nil {
-		x.send(s.executor.Result(op, reply))
-		return
+		return x.send(s.executor.Result(op, reply))
 	}
 	defer reply.Close()
 	if last := s.await(x, reply, op.Poll-time.Since(x.begun)); last != nil {
@@ -218,8 +210,9 @@ func (s *Server) command(x *exchange, op *operation.Operation) {
 			// If this fails, the run's next acquire is told of the removal once more.
 			_, _ = s.executor.Do(x.r.Context(), &operation.Operation{Client: op.Client, Command: receipt})
 		}
-		x.send(s.executor.Result(op, s.executor.WithPresentPlace(x.who.User, last)))
+		return x.send(s.executor.Result(op, s.executor.WithPresentPlace(x.who.User, last)))
 	}
+	return nil
 }
 
 // await waits for the end of a queued request. It returns reply if the request is still queued

@@ -15,8 +15,8 @@ import (
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
-func serveOpenAPI(x *exchange, _ *request) {
-	x.write(http.StatusOK, 0, "application/yaml", api.OpenAPI())
+func serveOpenAPI(x *exchange, _ *request) *api.Problem {
+	return x.write(http.StatusOK, 0, "application/yaml", api.OpenAPI())
 }
 
 // A HealthReporter is a Node that knows its own health; *cluster.Node is one. Its methods must not block.
@@ -37,14 +37,13 @@ type statusHandler struct {
 }
 
 // serveLive answers 200 unless the node needs a restart.
-func (h *statusHandler) serveLive(x *exchange, _ *request) {
+func (h *statusHandler) serveLive(x *exchange, _ *request) *api.Problem {
 	if node, ok := h.node.(HealthReporter); ok {
 		if err := node.Hung(); err != nil {
-			x.refuse(api.NewProblem(api.CodeInternal, "this node hangs, restart it: "+err.Error()))
-			return
+			return api.NewProblem(api.CodeInternal, "this node hangs, restart it: "+err.Error())
 		}
 	}
-	x.send(operation.Response{Status: http.StatusOK, Body: readmodel.Readiness{Status: "live"}})
+	return x.ok(readmodel.Readiness{Status: "live"})
 }
 
 // Waiting returns a handler for the node name, which may not be a member yet: the process lives,
@@ -73,7 +72,7 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 
 // serveReady answers 200 if a linearizable read succeeds, and the node can acknowledge the next log
 // entry.
-func (h *statusHandler) serveReady(x *exchange, _ *request) {
+func (h *statusHandler) serveReady(x *exchange, _ *request) *api.Problem {
 	ctx, cancel := context.WithTimeout(x.r.Context(), readyTimeout)
 	defer cancel()
 	op := operation.Operation{Client: &x.who, Query: &readmodel.Query{Op: readmodel.OpReady}}
@@ -84,29 +83,29 @@ func (h *statusHandler) serveReady(x *exchange, _ *request) {
 				"this node cannot acknowledge the next log entry: "+err.Error()))
 		}
 	}
-	x.send(read)
+	return x.send(read)
 }
 
 // serveIsLeader answers 200 on the leader only, for load balancers.
-func (h *statusHandler) serveIsLeader(x *exchange, r *request) {
+func (h *statusHandler) serveIsLeader(x *exchange, r *request) *api.Problem {
 	if !h.node.IsLeader() {
-		x.refuse(api.NewProblem(api.CodeNoLeader,
-			"this node is not the leader; the header Lockd-Leader names it, if it is known"))
-		return
+		return api.NewProblem(api.CodeNoLeader,
+			"this node is not the leader; the header Lockd-Leader names it, if it is known")
 	}
-	h.serveLeader(x, r)
+	return h.serveLeader(x, r)
 }
 
-func (h *statusHandler) serveLeader(x *exchange, _ *request) { sendLeader(x, h.node) }
+func (h *statusHandler) serveLeader(x *exchange, _ *request) *api.Problem {
+	return sendLeader(x, h.node)
+}
 
-func sendLeader(x *exchange, node Node) {
+func sendLeader(x *exchange, node Node) *api.Problem {
 	leader := leaderOf(node)
 	if leader == nil {
-		x.refuse(api.NewProblem(api.CodeNoLeader,
-			"no leader is known to this node; ask again shortly, or another node"))
-		return
+		return api.NewProblem(api.CodeNoLeader,
+			"no leader is known to this node; ask again shortly, or another node")
 	}
-	x.send(operation.Response{Status: http.StatusOK, Body: leader})
+	return x.ok(leader)
 }
 
 // leaderOf returns the leader that node knows, or nil.
@@ -118,7 +117,7 @@ func leaderOf(node Node) *api.Leader {
 	return &api.Leader{ID: memberid.Display(id), ClientURL: url, Term: term}
 }
 
-func (h *statusHandler) serveStatus(x *exchange, _ *request) {
+func (h *statusHandler) serveStatus(x *exchange, _ *request) *api.Problem {
 	ctx, cancel := context.WithTimeout(x.r.Context(), statusTimeout)
 	defer cancel()
 	known := h.node.Status(ctx)
@@ -144,7 +143,7 @@ func (h *statusHandler) serveStatus(x *exchange, _ *request) {
 		h.describePeer(&m)
 		status.Members = append(status.Members, m)
 	}
-	x.send(operation.Response{Status: http.StatusOK, Index: known.AppliedIndex, Body: status})
+	return x.send(operation.Response{Status: http.StatusOK, Index: known.AppliedIndex, Body: status})
 }
 
 func member(m *cluster.MemberStatus) api.Member {
@@ -183,8 +182,9 @@ func (h *statusHandler) describePeer(m *api.Member) {
 	}
 }
 
-func serveMetrics(x *exchange, _ *request) {
+func serveMetrics(x *exchange, _ *request) *api.Problem {
 	x.setIndex(0)
 	x.status = http.StatusOK
 	x.metrics.handler.ServeHTTP(x.w, x.r)
+	return nil
 }

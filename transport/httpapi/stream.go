@@ -11,23 +11,17 @@ import (
 	"lockd/transport/httpapi/internal/stream"
 )
 
-// streamHandler opens streams of requests (docs/STREAM.md).
-type streamHandler struct{ server *stream.Server }
-
-// open serves a stream until it closes.
-func (h streamHandler) open(x *exchange, _ *request) {
-	p := stream.CheckUpgrade(x.w, x.r)
-	if p == nil && !sameOrigin(x.r) {
-		p = api.NewProblem(api.CodeForbidden,
+// openStream serves a stream of requests (docs/STREAM.md) until it closes.
+func (s *Server) openStream(x *exchange, _ *request) *api.Problem {
+	if p := stream.CheckUpgrade(x.w, x.r); p != nil {
+		return p
+	}
+	if !sameOrigin(x.r) {
+		return api.NewProblem(api.CodeForbidden,
 			"a web page of another origin may not open a stream; open it from your own server")
 	}
-	if p == nil {
-		x.setIndex(0)
-		p = h.server.Serve(x.w, x.r, &x.who, func() { x.status = http.StatusSwitchingProtocols })
-	}
-	if p != nil {
-		x.refuse(p)
-	}
+	x.setIndex(0)
+	return s.streams.Serve(x.w, x.r, &x.who, func() { x.status = http.StatusSwitchingProtocols })
 }
 
 // decodeStreamRequest finds the route of a request that came over a stream, and decodes its operation.

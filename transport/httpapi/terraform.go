@@ -45,23 +45,23 @@ func (r *request) readLockInfo() (name gate.Name, info lockInfo) {
 // terraformHandler answers in the form that Terraform expects.
 type terraformHandler struct{ executor *operation.Executor }
 
-func (h *terraformHandler) lock(x *exchange, r *request) {
+func (h *terraformHandler) lock(x *exchange, r *request) *api.Problem {
 	name, info := r.readLockInfo()
 	op := r.command(gate.Reference, &gate.Acquire{
 		Run: info.ID, Wants: []gate.Want{{Name: name}}, Reason: info.Operation,
 		Client: gate.Client{Name: terraformClient, Host: info.Who, Address: r.share()},
 	}, "", new(api.Once))
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	switch reply, p := h.executor.Do(x.r.Context(), &op); {
 	case p != nil:
-		x.refuse(p)
+		return p
 	case reply.Result.Code == gate.Occupied:
-		x.write(http.StatusLocked, reply.Index, api.ContentJSON, operation.Marshal(holderInfo(reply.Result.Conflicts)))
+		holder := operation.Marshal(holderInfo(reply.Result.Conflicts))
+		return x.write(http.StatusLocked, reply.Index, api.ContentJSON, holder)
 	default:
-		x.send(h.executor.Result(&op, reply))
+		return x.send(h.executor.Result(&op, reply))
 	}
 }
 
@@ -87,20 +87,19 @@ func (r *request) releaseRef(name gate.Name, run string) operation.Operation {
 	return r.command(gate.Reference, &gate.Release{Run: run, Gives: []gate.Give{{Name: name}}}, "", new(api.Once))
 }
 
-func (h *terraformHandler) unlock(x *exchange, r *request) {
+func (h *terraformHandler) unlock(x *exchange, r *request) *api.Problem {
 	name, info := r.readLockInfo()
 	op := r.releaseRef(name, info.ID)
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return
+		return r.problem
 	}
 	switch reply, p := h.executor.Do(x.r.Context(), &op); {
 	case p != nil:
-		x.refuse(p)
+		return p
 	case reply.Result.Code == gate.NotHeld:
-		x.send(h.unlockNotHeld(x.r.Context(), r, name, &info, h.executor.Result(&op, reply)))
+		return x.send(h.unlockNotHeld(x.r.Context(), r, name, &info, h.executor.Result(&op, reply)))
 	default:
-		x.send(h.executor.Result(&op, reply))
+		return x.send(h.executor.Result(&op, reply))
 	}
 }
 

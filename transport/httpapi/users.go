@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -60,38 +59,35 @@ type userHandler struct {
 	membership Membership
 }
 
-func (h *userHandler) addUser(x *exchange, r *request) {
+func (h *userHandler) addUser(x *exchange, r *request) *api.Problem {
 	var b api.UserAdd
 	r.read(&b)
 	r.checkText("name", b.Name, access.MaxNameBytes)
 	token, hash := r.newToken(b.Token)
-	if h.changeUsers(x, r, &access.AddUser{Name: b.Name, Token: hash, Rules: r.rules(b.Allow)}) != nil {
-		h.sendCredentials(x, b.Name, token)
-	}
+	return h.issueToken(x, r, &access.AddUser{Name: b.Name, Token: hash, Rules: r.rules(b.Allow)}, b.Name, token)
 }
 
-func (h *userHandler) rotateToken(x *exchange, r *request) {
+func (h *userHandler) rotateToken(x *exchange, r *request) *api.Problem {
 	var b api.UserRotate
 	r.readOptional(&b)
 	token, hash := r.newToken(b.Token)
-	if name := r.userArg(); h.changeUsers(x, r, &access.RotateToken{Name: name, Token: hash, Now: b.Now}) != nil {
-		h.sendCredentials(x, name, token)
-	}
+	name := r.userArg()
+	return h.issueToken(x, r, &access.RotateToken{Name: name, Token: hash, Now: b.Now}, name, token)
 }
 
-func (h *userHandler) setRules(x *exchange, r *request) {
+func (h *userHandler) setRules(x *exchange, r *request) *api.Problem {
 	var b api.UserRules
 	r.read(&b)
-	h.serveChange(x, r, &access.SetRules{Name: r.userArg(), Rules: r.rules(b.Allow)})
+	return h.serveChange(x, r, &access.SetRules{Name: r.userArg(), Rules: r.rules(b.Allow)})
 }
 
-func (h *userHandler) removeUser(x *exchange, r *request) {
-	h.serveChange(x, r, &access.RemoveUser{Name: r.userArg()})
+func (h *userHandler) removeUser(x *exchange, r *request) *api.Problem {
+	return h.serveChange(x, r, &access.RemoveUser{Name: r.userArg()})
 }
 
-func (h *userHandler) closeAccess(x *exchange, r *request) {
+func (h *userHandler) closeAccess(x *exchange, r *request) *api.Problem {
 	r.readOptional(new(struct{}))
-	h.serveChange(x, r, &access.CloseAccess{})
+	return h.serveChange(x, r, &access.CloseAccess{})
 }
 
 // rules reads the field allow. It drops rules that appear twice.
@@ -125,43 +121,46 @@ func (r *request) newToken(token string) (string, access.Hash) {
 	return strings.TrimSpace(token), hash
 }
 
-func (h *userHandler) serveChange(x *exchange, r *request, op access.Op) {
-	if result := h.changeUsers(x, r, op); result != nil {
-		x.done("%s", result.Message)
+func (h *userHandler) serveChange(x *exchange, r *request, op access.Op) *api.Problem {
+	message, p := h.changeUsers(x, r, op)
+	if p != nil {
+		return p
 	}
+	return x.done("%s", message)
 }
 
-// changeUsers returns the result of an operation that was accepted. Otherwise it refuses the request
-// and returns nil.
-func (h *userHandler) changeUsers(x *exchange, r *request, op access.Op) *access.Result {
+// changeUsers returns the message of an operation that was accepted, or else a problem.
+func (h *userHandler) changeUsers(x *exchange, r *request, op access.Op) (string, *api.Problem) {
 	if r.problem != nil {
-		x.refuse(r.problem)
-		return nil
+		return "", r.problem
 	}
 	switch result, err := h.node.ChangeUsers(x.r.Context(), &access.Command{Caller: x.who.Caller, Op: op}); {
 	case errors.Is(err, cluster.ErrOutcomeUnknown):
-		x.refuse(api.NewProblem(api.CodeOutcomeUnknown,
-			"the change may have been made or may yet be; look with `lockctl user list` before you repeat it"))
+		return "", api.NewProblem(api.CodeOutcomeUnknown,
+			"the change may have been made or may yet be; look with `lockctl user list` before you repeat it")
 	case err != nil:
-		x.refuse(operation.NodeProblem(err, nil))
+		return "", operation.NodeProblem(err, nil)
 	case result.Code == access.Accepted:
 		_ = h.node.CatchUp(x.r.Context()) // so that the next request here finds the change; it is made anyway
-		return &result
+		return result.Message, nil
 	case result.Code == access.Unauthenticated:
-		x.refuse(problem.Unauthenticated(x.who.User))
+		return "", problem.Unauthenticated(x.who.User)
 	case result.Code == access.Forbidden:
-		x.refuse(problem.Forbidden(x.who.User, access.Admin, gate.Name{}))
+		return "", problem.Forbidden(x.who.User, access.Admin, gate.Name{})
 	case result.Code == access.Invalid:
-		x.refuse(api.NewProblem(api.CodeInvalidRequest, result.Message))
+		return "", api.NewProblem(api.CodeInvalidRequest, result.Message)
 	case result.Code == access.NotUser:
-		x.refuse(api.NewProblem(api.CodeUserNotFound, result.Message))
+		return "", api.NewProblem(api.CodeUserNotFound, result.Message)
 	default:
-		x.refuse(api.NewProblem(api.CodeUsersRefused, result.Message))
+		return "", api.NewProblem(api.CodeUsersRefused, result.Message)
 	}
-	return nil
 }
 
-func (h *userHandler) sendCredentials(x *exchange, user, token string) {
+// issueToken applies op, which gives user the token, and answers with the credentials.
+func (h *userHandler) issueToken(x *exchange, r *request, op access.Op, user, token string) *api.Problem {
+	if _, p := h.changeUsers(x, r, op); p != nil {
+		return p
+	}
 	credentials := api.Credentials{User: user, Token: token}
 	for _, m := range h.node.Status(x.r.Context()).Members {
 		if m.ClientURL != "" {
@@ -171,10 +170,9 @@ func (h *userHandler) sendCredentials(x *exchange, user, token string) {
 	if h.ownCA {
 		authority, err := h.membership.ClientAuthority()
 		if err != nil {
-			x.refuse(operation.NodeProblem(err, nil))
-			return
+			return operation.NodeProblem(err, nil)
 		}
 		credentials.CA = string(authority)
 	}
-	x.send(operation.Response{Status: http.StatusOK, Body: credentials})
+	return x.ok(credentials)
 }

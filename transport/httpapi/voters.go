@@ -2,13 +2,11 @@ package httpapi
 
 import (
 	"context"
-	"net/http"
 	"sync"
 	"time"
 
 	"lockd/api"
 	"lockd/fsm/membership"
-	"lockd/transport/httpapi/internal/operation"
 )
 
 // voterHandler tells clients where the voters are. Every client asks every few seconds, so it
@@ -26,11 +24,10 @@ type voterHandler struct {
 	isAsking bool
 }
 
-func (h *voterHandler) serveVoters(x *exchange, _ *request) {
+func (h *voterHandler) serveVoters(x *exchange, _ *request) *api.Problem {
 	if leaderOf(h.node) == nil {
-		x.refuse(api.NewProblem(api.CodeNoLeader,
-			"this node knows no leader, so its list of voters may be old; ask another node"))
-		return
+		return api.NewProblem(api.CodeNoLeader,
+			"this node knows no leader, so its list of voters may be old; ask another node")
 	}
 	var ids []string
 	for _, m := range h.node.ListMembers() {
@@ -44,7 +41,7 @@ func (h *voterHandler) serveVoters(x *exchange, _ *request) {
 			voters.ClientURLs = append(voters.ClientURLs, urls[id])
 		}
 	}
-	x.send(operation.Response{Status: http.StatusOK, Body: voters})
+	return x.ok(voters)
 }
 
 // clientURLs returns the URLs of the members by id. It asks the members if its knowledge is old or
