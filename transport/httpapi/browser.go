@@ -37,10 +37,6 @@ type loginHandler struct {
 	codes     loginCodes
 }
 
-func newLoginHandler(auth *authenticator, clientURL string) *loginHandler {
-	return &loginHandler{auth: auth, clientURL: clientURL, codes: loginCodes{codes: make(map[string]loginCode)}}
-}
-
 // setCookie keeps a token until the browser ends. An empty token deletes the cookie. It has no Path, so
 // that browsers send it below /v1, also behind a proxy that adds a prefix.
 func (h *loginHandler) setCookie(x *exchange, token string) {

@@ -54,8 +54,7 @@ func (h *eventHandler) serveEvents(x *exchange, r *request) *api.Problem {
 	subscription, err := h.node.Events().Subscribe(after)
 	switch {
 	case errors.Is(err, cluster.ErrTooOld):
-		return api.NewProblem(api.CodeTooOld, "the events after Last-Event-ID are gone from this node; "+
-			"read the state anew and start a stream without it")
+		return eventsGone()
 	case err != nil:
 		return operation.NodeProblem(err, nil)
 	}
@@ -67,7 +66,7 @@ func (h *eventHandler) serveEvents(x *exchange, r *request) *api.Problem {
 	if x.r.Method == http.MethodHead {
 		return nil
 	}
-	events := &eventStream{handler: h, x: x, control: http.NewResponseController(x.w), filter: filter}
+	events := &eventStream{handler: h, x: x, filter: filter}
 	events.run(subscription)
 	return nil
 }
@@ -99,8 +98,7 @@ func (r *request) lastEventID(text string) cluster.EventID {
 		r.refuseField("Last-Event-ID",
 			`is not the id of an event; send one such as "1234-0", or leave it out to start now`)
 	case i == 0: // no event has this index; to Subscribe it would mean from now on
-		r.refuse(api.NewProblem(api.CodeTooOld, "the events after Last-Event-ID are gone from this node; "+
-			"read the state anew and start a stream without it"))
+		r.refuse(eventsGone())
 	}
 	return cluster.EventID{Index: i, Position: uint32(p)}
 }
@@ -145,7 +143,6 @@ func (f *eventFilter) wants(e *gate.Event) bool {
 type eventStream struct {
 	handler *eventHandler
 	x       *exchange
-	control *http.ResponseController
 	filter  eventFilter
 	// seen is the last event that the filter has seen, and sent the last id sent.
 	seen, sent cluster.EventID
@@ -247,12 +244,9 @@ func (s *eventStream) sendDropped(p *api.Problem) {
 
 // write sends b at once. It returns false if the client is gone or too slow.
 func (s *eventStream) write(b []byte) bool {
-	// Only a test's recorder has no deadlines.
-	_ = s.control.SetWriteDeadline(time.Now().Add(eventWriteTimeout))
-	if _, err := s.x.w.Write(b); err != nil {
-		return false
-	}
-	return s.control.Flush() == nil
+	s.x.limitWrite(eventWriteTimeout)
+	_, err := s.x.w.Write(b)
+	return err == nil && http.NewResponseController(s.x.w).Flush() == nil
 }
 
 func eventID(id cluster.EventID) string { return fmt.Sprintf("%d-%d", id.Index, id.Position) }

@@ -41,7 +41,8 @@ func checkHeader(r *http.Request) *api.Problem {
 	if size <= maxHeaderBytes {
 		return nil
 	}
-	return headerTooLarge()
+	return api.NewProblem(api.CodeHeaderTooLarge,
+		"the header is larger than 32 KiB; send a smaller token, and no cookies")
 }
 
 // readBody returns the request's body. It cuts the connection of a client that takes too
@@ -59,18 +60,13 @@ func (x *exchange) readBody() ([]byte, *api.Problem) {
 	switch {
 	case err == nil:
 		return body, nil
-	case isType[*http.MaxBytesError](err):
+	case errors.As(err, new(*http.MaxBytesError)):
 		return nil, bodyTooLarge()
 	case errors.As(err, &timeout) && timeout.Timeout():
 		panic(http.ErrAbortHandler)
 	}
 	return nil, api.NewProblem(api.CodeInvalidRequest,
 		"the body ended early; send as many bytes as Content-Length says")
-}
-
-func isType[E error](err error) bool {
-	_, ok := errors.AsType[E](err)
-	return ok
 }
 
 func bodyTooLarge() *api.Problem {

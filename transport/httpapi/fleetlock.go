@@ -89,10 +89,7 @@ func (r *request) readFleetLockBase() (ref gate.Name, limit uint32) {
 	return r.ref("ref", parts[1]), uint32(n)
 }
 
-// fleetLockHandler answers in the form that Zincati expects.
-type fleetLockHandler struct{ executor *operation.Executor }
-
-func (h *fleetLockHandler) preReboot(x *exchange, r *request) *api.Problem {
+func (h *adapter) preReboot(x *exchange, r *request) *api.Problem {
 	slot := r.readRebootSlot(x.r.Header)
 	acquire := &gate.Acquire{
 		Run: slot.machine, Wants: []gate.Want{{Name: slot.name}}, Reason: "reboot",
@@ -125,17 +122,13 @@ func (h *fleetLockHandler) preReboot(x *exchange, r *request) *api.Problem {
 
 // unlessHeld returns refusal unless the machine holds a slot already. If the limit in its URL has changed
 // since the grant, the repeat can be refused as an upgrade, as a lower limit, or for the cluster's level.
-func (h *fleetLockHandler) unlessHeld(
+func (h *adapter) unlessHeld(
 	ctx context.Context, r *request, slot rebootSlot, refusal operation.Response,
 ) operation.Response {
-	op := r.ask(readmodel.Query{Op: readmodel.OpRun, Text: slot.machine, Limit: api.MaxListed})
-	response, _ := h.executor.Answer(ctx, &op)
+	var run api.RunState
+	response := h.read(ctx, r, readmodel.Query{Op: readmodel.OpRun, Text: slot.machine, Limit: api.MaxListed}, &run)
 	if response.Status != http.StatusOK {
 		return response
-	}
-	var run api.RunState
-	if err := api.Unmarshal(operation.Marshal(response.Body), &run); err != nil {
-		return operation.Refusal(api.NewProblem(api.CodeInternal, "the leader's response is malformed: "+err.Error()))
 	}
 	if slices.ContainsFunc(run.Holds, func(h api.NamedHold) bool { return h.Ref == slot.name.Text }) {
 		return slotHeld(response.Index, slot)
@@ -144,13 +137,10 @@ func (h *fleetLockHandler) unlessHeld(
 }
 
 // steadyState succeeds without a hold, too: Zincati calls it at each start.
-func (h *fleetLockHandler) steadyState(x *exchange, r *request) *api.Problem {
+func (h *adapter) steadyState(x *exchange, r *request) *api.Problem {
 	slot := r.readRebootSlot(x.r.Header)
 	op := r.releaseRef(slot.name, slot.machine)
-	if r.problem != nil {
-		return r.problem
-	}
-	switch reply, p := h.executor.Do(x.r.Context(), &op); {
+	switch reply, p := h.do(x, r, &op); {
 	case p != nil:
 		return p
 	case reply.Result.Code == gate.NotHeld:

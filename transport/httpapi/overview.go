@@ -27,34 +27,25 @@ func (r *request) overviewQuery() readmodel.OverviewQuery {
 	return q
 }
 
-// overviewHandler serves the table of the web page.
-type overviewHandler struct {
-	node  Node
-	limit *admission.Limit
-	clock func() time.Time
-}
-
-// serveOverview searches and sorts this node's own table, so that it costs the leader nothing and works
-// without one.
-func (h *overviewHandler) serveOverview(x *exchange, r *request) *api.Problem {
+// serveOverview serves the table of the web page. It searches and sorts this node's own table, so that it
+// costs the leader nothing and works without one.
+func (s *Server) serveOverview(x *exchange, r *request) *api.Problem {
 	q := r.overviewQuery()
 	if r.problem != nil {
 		return r.problem
 	}
-	permit, p := h.limit.Acquire(x.r.Context(), &x.who, 1)
+	permit, p := s.limits.Overviews.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
 		return p
 	}
-	return x.send(h.overview(x.who.User, &q, permit))
+	return x.send(s.overview(x.who.User, &q, permit))
 }
 
-func (h *overviewHandler) overview(
-	user gate.User, q *readmodel.OverviewQuery, permit admission.Permit,
-) operation.Response {
+func (s *Server) overview(user gate.User, q *readmodel.OverviewQuery, permit admission.Permit) operation.Response {
 	began := time.Now()
 	defer func() { permit.ReleaseOverview(time.Since(began)) }()
-	view, index, age, known := h.node.Stale()
-	page := readmodel.Overview(view, user, q, h.clock())
+	view, index, age, known := s.config.Node.Stale()
+	page := readmodel.Overview(view, user, q, s.config.Clock())
 	if known {
 		page.StalenessMS = new(age.Milliseconds())
 	}

@@ -14,8 +14,7 @@ func (s *Server) lockRoutes() []route {
 	page := []string{"after", "limit", "consistency"}
 	keys := []string{"key", "prefix", "after", "limit", "consistency"}
 	locks := []string{"ref", "prefix", "after", "limit", "consistency"}
-	terraform := &terraformHandler{s.executor}
-	fleetLock := &fleetLockHandler{s.executor}
+	adapt := &adapter{s.executor}
 	return []route{
 		{"POST /v1/keys/acquire", mayLock, acquireKey, nil, nil},
 		{"POST /v1/keys/release", owner, releaseKey, nil, nil},
@@ -32,10 +31,10 @@ func (s *Server) lockRoutes() []route {
 		{"POST /v1/resources/set", mayBreak, setResource, nil, nil},
 		{"POST /v1/resources/remove", mayBreak, removeResource, nil, nil},
 		{"GET /v1/resources", mayRead, listResources, nil, append([]string{"ref", "where", "state", "search"}, page...)},
-		{"POST /v1/terraform/lock", mayLock, nil, terraform.lock, []string{"ref"}},
-		{"POST /v1/terraform/unlock", owner, terraformRelease, terraform.unlock, []string{"ref"}},
-		{"POST /v1/fleetlock/{base...}/v1/pre-reboot", mayLock, nil, fleetLock.preReboot, nil},
-		{"POST /v1/fleetlock/{base...}/v1/steady-state", owner, nil, fleetLock.steadyState, nil},
+		{"POST /v1/terraform/lock", mayLock, nil, adapt.lock, []string{"ref"}},
+		{"POST /v1/terraform/unlock", owner, terraformRelease, adapt.unlock, []string{"ref"}},
+		{"POST /v1/fleetlock/{base...}/v1/pre-reboot", mayLock, nil, adapt.preReboot, nil},
+		{"POST /v1/fleetlock/{base...}/v1/steady-state", owner, nil, adapt.steadyState, nil},
 		{"GET /v1/history", mayRead, getHistory, nil, []string{"key", "ref", "consistency"}},
 		{"GET /v1/breaks", mayRead, listBreaks, nil, []string{"prefix", "after", "limit", "consistency"}},
 		{"GET /v1/losses", mayRead, listLosses, nil, []string{"search", "prefix", "after", "limit", "consistency"}},
@@ -59,8 +58,8 @@ func (s *Server) userRoutes() []route {
 	page := []string{"after", "limit", "consistency"}
 	search := []string{"search", "prefix", "order", "skip", "limit", "pools"}
 	users := &userHandler{s.config.Node, s.config.OwnAuthority, s.config.Membership}
-	logins := newLoginHandler(s.auth, s.config.ClientURL)
-	overview := &overviewHandler{s.config.Node, s.limits.Overviews, s.config.Clock}
+	logins := &loginHandler{auth: s.auth, clientURL: s.config.ClientURL}
+	logins.codes.codes = make(map[string]loginCode)
 	return []route{
 		{"GET /v1/access", anyUser, getAccess, nil, read},
 		{"GET /v1/can", anyUser, getPermission, nil, []string{"user", "verb", "key", "ref"}},
@@ -74,7 +73,7 @@ func (s *Server) userRoutes() []route {
 		{"POST /v1/login", public, nil, logins.login, nil},
 		{"DELETE /v1/login", public, nil, logins.logout, nil},
 		{"POST /v1/login/link", anyUser, nil, logins.serveLoginLink, nil},
-		{"GET /v1/overview", mayRead, nil, s.auth.onceCaughtUp(overview.serveOverview), search},
+		{"GET /v1/overview", mayRead, nil, s.auth.onceCaughtUp(s.serveOverview), search},
 		{"GET /v1/activity", anyUser, nil, s.auth.onceCaughtUp(s.asReport(s.serveActivity)), nil},
 		{"GET /", public, nil, serveFile, nil},
 		{"GET /web/{file}", public, nil, serveFile, nil},

@@ -56,17 +56,14 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 			return
 		}
 		w.Header().Set(api.HeaderNode, name) // by which clients tell lockd from a proxy
-		switch {
-		case r.URL.Path == "/livez":
-			w.Header().Set("Content-Type", api.ContentJSON)
-			_, _ = w.Write(append(operation.Marshal(readmodel.Readiness{Status: "live"}), '\n'))
-		default:
+		var body any = readmodel.Readiness{Status: "live"}
+		if w.Header().Set("Content-Type", api.ContentJSON); r.URL.Path != "/livez" {
 			w.Header().Set("Content-Type", api.ContentProblem)
 			w.Header().Set("Retry-After", strconv.Itoa(int(operation.RetryAfter.Seconds())))
 			w.WriteHeader(http.StatusServiceUnavailable)
-			p := api.NewProblem(api.CodeNoLeader, "this node is no member of a cluster yet: "+waits)
-			_, _ = w.Write(append(operation.Marshal(p), '\n'))
+			body = api.NewProblem(api.CodeNoLeader, "this node is no member of a cluster yet: "+waits)
 		}
+		_, _ = w.Write(append(operation.Marshal(body), '\n'))
 	})
 }
 

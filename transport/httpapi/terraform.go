@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/cluster"
 	"lockd/gate"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/readmodel"
@@ -42,19 +43,24 @@ func (r *request) readLockInfo() (name gate.Name, info lockInfo) {
 	return r.ref("ref", r.params.Get("ref")), info
 }
 
-// terraformHandler answers in the form that Terraform expects.
-type terraformHandler struct{ executor *operation.Executor }
+// adapter serves Terraform and FleetLock, each in the form that its clients expect.
+type adapter struct{ executor *operation.Executor }
 
-func (h *terraformHandler) lock(x *exchange, r *request) *api.Problem {
+// do carries out the command that was read from r, unless r has a problem.
+func (h *adapter) do(x *exchange, r *request, op *operation.Operation) (*cluster.Reply, *api.Problem) {
+	if r.problem != nil {
+		return nil, r.problem
+	}
+	return h.executor.Do(x.r.Context(), op)
+}
+
+func (h *adapter) lock(x *exchange, r *request) *api.Problem {
 	name, info := r.readLockInfo()
 	op := r.command(gate.Reference, &gate.Acquire{
 		Run: info.ID, Wants: []gate.Want{{Name: name}}, Reason: info.Operation,
 		Client: gate.Client{Name: terraformClient, Host: info.Who, Address: r.share()},
 	}, "", new(api.Once))
-	if r.problem != nil {
-		return r.problem
-	}
-	switch reply, p := h.executor.Do(x.r.Context(), &op); {
+	switch reply, p := h.do(x, r, &op); {
 	case p != nil:
 		return p
 	case reply.Result.Code == gate.Occupied:
@@ -87,13 +93,10 @@ func (r *request) releaseRef(name gate.Name, run string) operation.Operation {
 	return r.command(gate.Reference, &gate.Release{Run: run, Gives: []gate.Give{{Name: name}}}, "", new(api.Once))
 }
 
-func (h *terraformHandler) unlock(x *exchange, r *request) *api.Problem {
+func (h *adapter) unlock(x *exchange, r *request) *api.Problem {
 	name, info := r.readLockInfo()
 	op := r.releaseRef(name, info.ID)
-	if r.problem != nil {
-		return r.problem
-	}
-	switch reply, p := h.executor.Do(x.r.Context(), &op); {
+	switch reply, p := h.do(x, r, &op); {
 	case p != nil:
 		return p
 	case reply.Result.Code == gate.NotHeld:
@@ -106,15 +109,17 @@ func (h *terraformHandler) unlock(x *exchange, r *request) *api.Problem {
 // unlockNotHeld returns the response to an unlock whose release was refused with notHeld. Terraform
 // repeats an unlock whose response was lost, and fails unless it gets 200. But 200 also makes
 // force-unlock report success, so a wrong ID must not get it while the state is locked.
-func (h *terraformHandler) unlockNotHeld(
+func (h *adapter) unlockNotHeld(
 	ctx context.Context, r *request, name gate.Name, info *lockInfo, notHeld operation.Response,
 ) operation.Response {
 	// In this order, a hold that ends meanwhile is in at least one of the two.
 	var state api.LockState
 	var history api.History
-	read := h.read(ctx, r, readmodel.OpName, name, &state)
+	q := readmodel.Query{Op: readmodel.OpName, Kind: name.Kind, Text: name.Text, Limit: api.DefaultListed}
+	read := h.read(ctx, r, q, &state)
 	if read.Status == http.StatusOK {
-		read = h.read(ctx, r, readmodel.OpHistory, name, &history)
+		q.Op = readmodel.OpHistory
+		read = h.read(ctx, r, q, &history)
 	}
 	switch {
 	case read.Status == http.StatusForbidden:
@@ -146,7 +151,7 @@ func isUnlocked(info *lockInfo, state *api.LockState, endings []api.Ending) bool
 }
 
 // breakHold is force-unlock for the hold of another user.
-func (h *terraformHandler) breakHold(ctx context.Context, r *request, name gate.Name, token uint64) operation.Response {
+func (h *adapter) breakHold(ctx context.Context, r *request, name gate.Name, token uint64) operation.Response {
 	op := r.breakHold(&gate.Break{Name: name, Token: token, Reason: "force-unlock"}, nil, "", new(api.Once))
 	switch reply, p := h.executor.Do(ctx, &op); {
 	case p != nil:
@@ -160,11 +165,9 @@ func (h *terraformHandler) breakHold(ctx context.Context, r *request, name gate.
 	}
 }
 
-// read makes a linearizable query about name as the caller. If the status is 200, it fills body.
-func (h *terraformHandler) read(
-	ctx context.Context, r *request, what readmodel.Op, name gate.Name, body any,
-) operation.Response {
-	op := r.ask(readmodel.Query{Op: what, Kind: name.Kind, Text: name.Text, Limit: api.DefaultListed})
+// read makes a linearizable query as the caller. If the status is 200, it fills body.
+func (h *adapter) read(ctx context.Context, r *request, q readmodel.Query, body any) operation.Response {
+	op := r.ask(q)
 	response, _ := h.executor.Answer(ctx, &op)
 	if response.Status != http.StatusOK {
 		return response

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -65,9 +66,7 @@ func (h *voterHandler) clientURLs(ctx context.Context, ids []string) map[string]
 	defer cancel()
 	urls := make(map[string]string)
 	for _, m := range h.node.Status(ctx).Members {
-		if urls[m.ID] = m.ClientURL; m.ClientURL == "" {
-			urls[m.ID] = former[m.ID]
-		}
+		urls[m.ID] = cmp.Or(m.ClientURL, former[m.ID])
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
