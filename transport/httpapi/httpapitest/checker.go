@@ -21,13 +21,17 @@ import (
 var ErrMismatch = errors.New("the exchange is not as openapi.yaml says")
 
 // Checker checks requests and answers. It is safe for concurrent use.
-type Checker struct{ operations []*operation }
+type Checker struct {
+	operations []*operation
+	// schemas has the compiled schemas by their place in openapi.yaml.
+	schemas map[string]*jsonschema.Schema
+}
 
 // New returns a Checker for openapi.yaml. It returns an error if openapi.yaml itself is
 // invalid.
 func New() (*Checker, error) {
-	operations, err := readOperations(api.OpenAPI())
-	return &Checker{operations: operations}, err
+	c := &Checker{schemas: make(map[string]*jsonschema.Schema)}
+	return c, c.read(api.OpenAPI())
 }
 
 // Check returns an error that says how an answer differs from openapi.yaml. sent is the
@@ -52,13 +56,13 @@ func (c *Checker) Check(request *http.Request, sent []byte, answer *http.Respons
 	if o == nil {
 		return fmt.Errorf("%w: %s %s is not described", ErrMismatch, request.Method, request.URL)
 	}
-	if err := o.checkAnswer(answer, body); err != nil {
+	if err := c.checkAnswer(o, answer, body); err != nil {
 		return fmt.Errorf("%w: %s %s: %d: %w\n%s", ErrMismatch, request.Method, request.URL, answer.StatusCode, err, body)
 	}
 	if answer.StatusCode >= 400 && answer.StatusCode != http.StatusConflict {
 		return nil
 	}
-	if err := o.checkRequest(request, sent); err != nil {
+	if err := c.checkRequest(o, request, sent); err != nil {
 		return fmt.Errorf("%w: %s %s: the request: %w\n%s", ErrMismatch, request.Method, request.URL, err, sent)
 	}
 	return nil
@@ -72,7 +76,7 @@ func (c *Checker) find(request *http.Request) *operation {
 	bestCommon := 0
 	segments := strings.Split(request.URL.EscapedPath(), "/")
 	for _, o := range c.operations {
-		takes := request.Method == o.method || o.alias != "" && request.Method == o.alias
+		takes := request.Method == o.method || o.Alias != "" && request.Method == o.Alias
 		if common := o.common(segments); takes && common > bestCommon {
 			best, bestCommon = o, common
 		}
@@ -102,40 +106,40 @@ func (o *operation) common(segments []string) int {
 	return common
 }
 
-func (o *operation) checkAnswer(answer *http.Response, body []byte) error {
-	described, ok := o.responses[strconv.Itoa(answer.StatusCode)]
+func (c *Checker) checkAnswer(o *operation, answer *http.Response, body []byte) error {
+	described, ok := o.Responses[strconv.Itoa(answer.StatusCode)]
 	if !ok {
 		return errors.New("the status is not declared")
 	}
-	for _, header := range described.headers {
-		if err := header.check(answer.Header.Values(header.name)); err != nil {
+	for name, header := range described.Headers {
+		if err := c.checkValues(name, header, answer.Header.Values(name)); err != nil {
 			return err
 		}
 	}
-	if len(described.content) == 0 {
+	if len(described.Content) == 0 {
 		return nil
 	}
 	mediaType, _, err := mime.ParseMediaType(answer.Header.Get("Content-Type"))
-	schema, ok := described.content[mediaType]
+	content, ok := described.Content[mediaType]
 	switch {
 	case err != nil || !ok:
 		return fmt.Errorf("the Content-Type %q is not declared", answer.Header.Get("Content-Type"))
 	case !strings.HasSuffix(mediaType, "json"):
 		return nil
 	}
-	return checkJSON(schema, body)
+	return checkJSON(c.schemas[content.Schema], body)
 }
 
-func (o *operation) checkRequest(request *http.Request, sent []byte) error {
+func (c *Checker) checkRequest(o *operation, request *http.Request, sent []byte) error {
 	query := request.URL.Query()
-	for _, parameter := range o.parameters {
+	for _, parameter := range o.Parameters {
 		var err error
-		switch parameter.in {
+		switch parameter.In {
 		case "query":
-			err = parameter.check(query[parameter.name])
-			query.Del(parameter.name)
+			err = c.checkValues(parameter.Name, parameter, query[parameter.Name])
+			query.Del(parameter.Name)
 		case "header":
-			err = parameter.check(request.Header.Values(parameter.name))
+			err = c.checkValues(parameter.Name, parameter, request.Header.Values(parameter.Name))
 		}
 		if err != nil {
 			return err
@@ -147,24 +151,24 @@ func (o *operation) checkRequest(request *http.Request, sent []byte) error {
 	if len(sent) == 0 {
 		return nil
 	}
-	if o.body == nil {
-		return errors.New("no body is declared")
+	for _, content := range o.RequestBody.Content {
+		return checkJSON(c.schemas[content.Schema], sent)
 	}
-	return checkJSON(o.body, sent)
+	return errors.New("no body is declared")
 }
 
-// check says whether the values of a parameter or header may be so.
-func (v value) check(values []string) error {
-	if len(values) == 0 && v.required {
-		return fmt.Errorf("%s is missing", v.name)
+// checkValues says whether the values of a parameter or header may be so.
+func (c *Checker) checkValues(name string, v value, values []string) error {
+	if len(values) == 0 && v.Required {
+		return fmt.Errorf("%s is missing", name)
 	}
 	for _, text := range values {
 		var parsed any = text
-		if slices.Contains(v.schema.Types.ToStrings(), "integer") {
+		if slices.Contains(c.schemas[v.Schema].Types.ToStrings(), "integer") {
 			parsed = json.Number(text)
 		}
-		if err := v.schema.Validate(parsed); err != nil {
-			return fmt.Errorf("%s: %w", v.name, err)
+		if err := c.schemas[v.Schema].Validate(parsed); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	return nil
