@@ -23,11 +23,7 @@ part of a rotated log, also as .gz or .bz2. The cluster is not asked.
 			&cli.BoolFlag{Name: "gaps", Usage: "accept marked gaps, which a full disk or a long outage leaves"},
 			&cli.BoolFlag{Name: "overlap", Usage: "accept files that begin or end at different changes, as those of a busy cluster do"},
 		},
-		Action: func(c *cli.Context) error {
-			names, err := a.line.Arguments(c, 1, -1)
-			if err != nil {
-				return err
-			}
+		Action: a.withArguments(1, -1, func(c *cli.Context, names []string) error {
 			var files []auditlog.File
 			for _, name := range names {
 				file, err := os.Open(name)
@@ -42,7 +38,7 @@ part of a rotated log, also as .gz or .bz2. The cluster is not asked.
 				return err
 			}
 			return a.printReport(report, c.Bool("overlap"), c.Bool("gaps"))
-		},
+		}),
 	}
 }
 

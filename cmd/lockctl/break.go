@@ -41,11 +41,7 @@ numbers. The waiter is told the reason and does not queue again: its lockctl exi
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` for the holder and for the history (required)"},
 		},
 		BashComplete: a.complete(completeKind),
-		Action: func(c *cli.Context) error {
-			args, err := a.line.Arguments(c, 1, 1)
-			if err != nil {
-				return err
-			}
+		Action: a.withArguments(1, 1, func(c *cli.Context, args []string) error {
 			if reasonOf(c) == "" {
 				return exit.Usagef("%s: add --reason TEXT, for the holder and for the history", c.Command.HelpName)
 			}
@@ -60,7 +56,7 @@ numbers. The waiter is told the reason and does not queue again: its lockctl exi
 			err = advice.Refusal(a.out, a.breakHold(c.Context, c, cluster, args[0]))
 			health.NoteOldCredentials(c.Context, a.out, cluster, a.config, err)
 			return err
-		},
+		}),
 	}
 }
 
@@ -95,13 +91,7 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 		}
 		token = n.Holders[0].Token
 	}
-	ctx, cancel = withTimeout(ctx, c, 0)
-	defer cancel()
-	broken, err := sendBreak(ctx, cluster, n, api.LockBreak{Token: token, Reason: reasonOf(c)})
-	if err != nil {
-		return err
-	}
-	return a.out.Print(broken, brokenTable(n.Name, broken))
+	return a.sendBreak(ctx, c, cluster, n, api.LockBreak{Token: token})
 }
 
 // confirmBreak asks the user to type the name.
@@ -134,26 +124,28 @@ func (a *app) removeWaiter(ctx context.Context, c *cli.Context, cluster *client.
 		}
 		return exit.With(exit.Refused, errors.New(text))
 	}
+	return a.sendBreak(ctx, c, cluster, n, api.LockBreak{Request: number})
+}
+
+// sendBreak sends ask, which has a token or a request, for the name n, and prints the answer.
+func (a *app) sendBreak(
+	ctx context.Context, c *cli.Context, cluster *client.Client, n *locks.Entry, ask api.LockBreak,
+) (err error) {
 	ctx, cancel := withTimeout(ctx, c, 0)
 	defer cancel()
-	removed, err := sendBreak(ctx, cluster, n, api.LockBreak{Request: number, Reason: reason})
+	var got *api.BrokenAnswer
+	if ask.Ref, ask.Reason, ask.Client = n.Name, reasonOf(c), thisClient(); n.Kind == locks.Key {
+		got, err = cluster.KeyBreak(ctx,
+			api.KeyBreak{Key: n.Name, Token: ask.Token, Request: ask.Request, Reason: ask.Reason, Client: ask.Client})
+	} else {
+		got, err = cluster.LockBreak(ctx, ask)
+	}
 	if err != nil {
 		return err
 	}
-	return a.out.Print(removed, brokenTable(n.Name, removed))
-}
-
-// sendBreak sends ask, which has a reason and a token or a request, for the name n.
-func sendBreak(
-	ctx context.Context, cluster *client.Client, n *locks.Entry, ask api.LockBreak,
-) (*api.BrokenAnswer, error) {
-	self := thisClient()
-	if n.Kind == locks.Key {
-		return cluster.KeyBreak(ctx,
-			api.KeyBreak{Key: n.Name, Token: ask.Token, Request: ask.Request, Reason: ask.Reason, Client: self})
-	}
-	ask.Ref, ask.Client = n.Name, self
-	return cluster.LockBreak(ctx, ask)
+	t := &render.Table{Columns: []string{"RESULT", "NAME", "RUN", "TOKEN"}}
+	t.Add(got.Result, n.Name, render.Run(got.RunID), render.Token(got.Token))
+	return a.out.Print(got, t)
 }
 
 // thisClient describes lockctl for the record of what an operator has done.

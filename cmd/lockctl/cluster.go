@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -21,11 +22,7 @@ func (a *app) leaderTransfer() *cli.Command {
 		Description:  `  lockctl leader transfer n2`,
 		BashComplete: a.complete(completeNodes),
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
-			to := ""
-			if len(r.args) == 1 {
-				to = r.args[0]
-			}
-			if err := r.cluster.LeaderTransfer(ctx, to); err != nil {
+			if err := r.cluster.LeaderTransfer(ctx, strings.Join(r.args, "")); err != nil {
 				return err
 			}
 			return a.printLeader(ctx, r)
@@ -34,11 +31,7 @@ func (a *app) leaderTransfer() *cli.Command {
 }
 
 func (a *app) printLeader(ctx context.Context, r *request) error {
-	got, err := r.cluster.Leader(ctx)
-	if err != nil {
-		return err
-	}
-	return a.out.Print(got, leaderTable(got))
+	return show(a, leaderTable)(r.cluster.Leader(ctx))
 }
 
 func (a *app) statusCommand() *cli.Command {

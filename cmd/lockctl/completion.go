@@ -42,18 +42,14 @@ nodes. If the cluster does not answer within half a second, it offers no names.
   lockctl completion zsh > "${fpath[1]}/_lockctl"
   lockctl completion fish > ~/.config/fish/completions/lockctl.fish`,
 		BashComplete: a.complete(completeWords("bash", "zsh", "fish")),
-		Action: func(c *cli.Context) error {
-			args, err := a.line.Arguments(c, 1, 1)
-			if err != nil {
-				return err
-			}
+		Action: a.withArguments(1, 1, func(c *cli.Context, args []string) error {
 			script, err := completionScripts.ReadFile("completion/lockctl." + args[0])
 			if err != nil {
 				return exit.Usagef("%s: %q: choose bash, zsh or fish", c.Command.HelpName, args[0])
 			}
 			_, err = a.out.Stdout.Write(script)
 			return err
-		},
+		}),
 	}
 }
 

@@ -54,12 +54,8 @@ func (a *app) manCommand() *cli.Command {
 	return &cli.Command{
 		Name: "man", Usage: "write the manual pages", ArgsUsage: "DIR", Hidden: true,
 		Description: "  lockctl man build/man/man1",
-		Action: func(c *cli.Context) error {
-			args, err := a.line.Arguments(c, 1, 1)
-			if err != nil {
-				return err
-			}
+		Action: a.withArguments(1, 1, func(c *cli.Context, args []string) error {
 			return cmdline.WriteManual(c.App, version, args[0])
-		},
+		}),
 	}
 }

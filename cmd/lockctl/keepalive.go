@@ -43,16 +43,12 @@ the command instead.
 			&cli.BoolFlag{Name: "continued", Hidden: true},
 		},
 		BashComplete: a.complete(completeSessions),
-		Action:       a.keepalive,
+		Action:       a.withArguments(0, 1, a.keepalive),
 	}
 }
 
-func (a *app) keepalive(c *cli.Context) error {
+func (a *app) keepalive(c *cli.Context, args []string) error {
 	ctx := c.Context
-	args, err := a.line.Arguments(c, 0, 1)
-	if err != nil {
-		return err
-	}
 	session := a.env.Get(lockenv.Session)
 	if len(args) == 1 {
 		session = args[0]

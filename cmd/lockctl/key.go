@@ -62,10 +62,7 @@ func (a *app) keyRelease() *cli.Command {
 				return err
 			}
 			got, err := r.cluster.KeyRelease(ctx, api.KeyRelease{Key: r.args[0], RunID: run, Token: r.Uint64("token")})
-			if err != nil {
-				return err
-			}
-			return a.out.Print(got, keyReleasedTable(got))
+			return show(a, keyReleasedTable)(got, err)
 		}),
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -68,17 +70,17 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if err != nil {
 		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
 	}
-	if r.Bool("export") {
-		if err := a.printExports(got, &ask); err != nil {
-			release := []string{"lock", "release", "--run-id", ask.RunID}
-			for _, l := range got.Locks {
-				release = append(release, l.Ref)
-			}
-			return fmt.Errorf("%w\nThe lock is held. This releases it: lockctl %s", err, render.QuotedWords(release))
-		}
-		return nil
+	if !r.Bool("export") {
+		return a.printAcquired(got)
 	}
-	return a.printAcquired(got)
+	if err := a.printExports(got, &ask); err != nil {
+		release := []string{"lock", "release", "--run-id", ask.RunID}
+		for _, l := range got.Locks {
+			release = append(release, l.Ref)
+		}
+		return fmt.Errorf("%w\nThe lock is held. This releases it: lockctl %s", err, render.QuotedWords(release))
+	}
+	return nil
 }
 
 func (a *app) printAcquired(got *api.LockAcquired) error {
@@ -147,7 +149,7 @@ lost before.
 					return err
 				}
 			}
-			return a.releaseLocks(ctx, r, []runRefs{{run, refs}}, func(string) {})
+			return a.releaseLocks(ctx, r, map[string][]api.LockGive{run: refs}, func(string) {})
 		}),
 	}
 }
@@ -208,17 +210,18 @@ func (a *app) lockDowngrade() *cli.Command {
 
 // releaseLocks releases the references of each run, all of them or none. If that fails for one run,
 // the error says what has happened to each reference. released is called for each run that succeeds.
-func (a *app) releaseLocks(ctx context.Context, r *request, runs []runRefs, released func(run string)) error {
+func (a *app) releaseLocks(ctx context.Context, r *request, runs map[string][]api.LockGive, released func(run string),
+) error {
 	var failed []error
 	var bad, good []string
-	for _, give := range runs {
-		got, err := r.cluster.LockRelease(ctx, api.LockRelease{RunID: give.run, Refs: give.refs})
+	for _, run := range slices.Sorted(maps.Keys(runs)) {
+		got, err := r.cluster.LockRelease(ctx, api.LockRelease{RunID: run, Refs: runs[run]})
 		if err == nil {
-			released(give.run)
+			released(run)
 			for _, ref := range got.Refs {
 				good = append(good, render.Name(ref)+" was released")
 			}
-			failed = append(failed, a.out.Print(got, locksReleasedTable(got, give.run)))
+			failed = append(failed, a.out.Print(got, locksReleasedTable(got, run)))
 			continue
 		}
 		if refused, ok := errors.AsType[*client.Error](err); len(runs) == 1 &&
@@ -226,15 +229,9 @@ func (a *app) releaseLocks(ctx context.Context, r *request, runs []runRefs, rele
 			return err
 		}
 		failed = append(failed, err)
-		for _, ref := range give.refs {
-			bad = append(bad, advice.NotReleased(ctx, r.cluster, give.run, ref, err))
+		for _, ref := range runs[run] {
+			bad = append(bad, advice.NotReleased(ctx, r.cluster, run, ref, err))
 		}
 	}
 	return advice.PartlyReleased(errors.Join(failed...), bad, good)
-}
-
-// runRefs is one release: the references that a run gives back.
-type runRefs struct {
-	run  string
-	refs []api.LockGive
 }

@@ -58,15 +58,9 @@ func lossesTable(got *api.LossList) *render.Table {
 	}}
 	for _, l := range got.Losses {
 		k, name := locks.Split(l.Name)
-		holder, breaker, why := "", "", ""
-		if l.Client != nil {
-			holder = render.Client(*l.Client)
-		}
+		holder, breaker, why := render.OptionalClient(l.Client, ""), "", ""
 		if l.By != nil {
-			if breaker, why = l.By.Address, l.By.Reason; l.By.Client != nil {
-				breaker = render.Client(*l.By.Client)
-			}
-			breaker = render.By(l.By.User, breaker)
+			breaker, why = render.By(l.By.User, render.OptionalClient(l.By.Client, l.By.Address)), l.By.Reason
 		}
 		t.Add(l.EndedAt.Local().Format(time.DateTime), l.End, k, name, holder, l.Reason, breaker, why,
 			render.Run(l.RunID), l.Token, render.Span(l.HeldMS), l.User)

@@ -46,19 +46,14 @@ the node on this machine or, if there is none, a node that LOCKD_ADDR or your cr
 
   sudo lockctl member list`,
 	}, 0, 0, func(ctx context.Context, r *request) error {
-		got, err := r.cluster.MemberList(ctx)
-		if err != nil {
-			return err
-		}
-		return a.out.Print(got, membersTable(got))
+		return show(a, membersTable)(r.cluster.MemberList(ctx))
 	})
 	local := command.Action
 	command.Action = func(c *cli.Context) error {
-		err := local(c)
-		if errors.Is(err, errNeedsSocket) {
-			return a.request(0, 0, a.listMembersOfStatus)(c)
+		if err := local(c); !errors.Is(err, errNeedsSocket) {
+			return err
 		}
-		return err
+		return a.request(0, 0, a.listMembersOfStatus)(c)
 	}
 	return command
 }

@@ -14,6 +14,18 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
+// withArguments returns the action of a command that takes from least to most arguments. Unlike request, it
+// makes no client.
+func (a *app) withArguments(least, most int, do func(*cli.Context, []string) error) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		args, err := a.line.Arguments(c, least, most)
+		if err != nil {
+			return err
+		}
+		return do(c, args)
+	}
+}
+
 func keyFlag() cli.Flag {
 	return &cli.BoolFlag{Name: "key", Usage: "NAME is a concurrency key, not a reference"}
 }
@@ -46,12 +58,9 @@ func pageFlags() []cli.Flag {
 }
 
 func pageOf(r *request) (client.Page, error) {
-	page := client.Page{After: r.String("after"), Limit: r.Int("max")}
+	page := client.Page{Prefix: strings.Join(r.args, ""), After: r.String("after"), Limit: r.Int("max")}
 	if page.Limit < 1 {
 		return page, exit.Usagef("%s: --max %d: choose at least 1", r.Command.HelpName, page.Limit)
-	}
-	if len(r.args) == 1 {
-		page.Prefix = r.args[0]
 	}
 	return page, nil
 }
@@ -146,10 +155,7 @@ and why) or replaced (by a new token of the same run). The cluster remembers the
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
 			if r.Bool("breaks") {
 				got, err := r.cluster.Breaks(ctx, client.Page{Prefix: strings.Join(r.args, ""), Limit: maxLines}, readOptions(r.Context)...)
-				if err != nil {
-					return err
-				}
-				return a.out.Print(got, breaksTable(got))
+				return show(a, breaksTable)(got, err)
 			}
 			if _, err := a.line.Arguments(r.Context, 1, 1); err != nil {
 				return err

@@ -18,8 +18,16 @@ import (
 // newRememberedRun returns the id of a new run, which "lockctl release" will find.
 func (a *app) newRememberedRun() string {
 	run := newRun()
-	if err := a.rememberRun(run); err != nil {
-		a.out.Say("%v. To release the lock, you will need --run-id %s", err, render.Pasteable(run))
+	folder, err := a.runsFolder()
+	if err == nil {
+		err = os.MkdirAll(folder, 0o700)
+	}
+	if err == nil {
+		err = os.WriteFile(filepath.Join(folder, run), nil, 0o600)
+	}
+	if err != nil {
+		a.out.Say("this hold is not remembered: %v. To release the lock, you will need --run-id %s",
+			err, render.Pasteable(run))
 	}
 	return run
 }
@@ -36,20 +44,6 @@ func (a *app) runsFolder() (string, error) {
 		state = filepath.Join(home, ".local", "state")
 	}
 	return filepath.Join(state, "lockctl", "runs"), nil
-}
-
-func (a *app) rememberRun(run string) error {
-	folder, err := a.runsFolder()
-	if err == nil {
-		err = os.MkdirAll(folder, 0o700)
-	}
-	if err == nil {
-		err = os.WriteFile(filepath.Join(folder, run), nil, 0o600)
-	}
-	if err != nil {
-		return fmt.Errorf("this hold is not remembered: %w", err)
-	}
-	return nil
 }
 
 func (a *app) rememberedRuns() (runs []string) {

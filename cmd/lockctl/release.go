@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -41,11 +40,7 @@ func (a *app) release(ctx context.Context, r *request) error {
 		}
 		runs[run] = append(runs[run], api.LockGive{Ref: ref})
 	}
-	var sorted []runRefs
-	for _, run := range slices.Sorted(maps.Keys(runs)) {
-		sorted = append(sorted, runRefs{run, runs[run]})
-	}
-	return a.releaseLocks(ctx, r, sorted, func(run string) {
+	return a.releaseLocks(ctx, r, runs, func(run string) {
 		if !slices.Contains(own, run) {
 			return
 		}

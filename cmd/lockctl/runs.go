@@ -37,11 +37,7 @@ func (a *app) runsRelease() *cli.Command {
 		Description:  `  lockctl runs release "$BUILD_ID"`,
 		BashComplete: a.complete(completeRuns),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			got, err := r.cluster.RunRelease(ctx, r.args[0])
-			if err != nil {
-				return err
-			}
-			return a.out.Print(got, releasedTable("RUN", r.args[0], got))
+			return show(a, releasedTable("RUN", r.args[0]))(r.cluster.RunRelease(ctx, r.args[0]))
 		}),
 	}
 }

@@ -28,11 +28,7 @@ func (a *app) sessionOpen() *cli.Command {
 			if name, host := r.String("client-name"), r.String("client-host"); name+host != "" {
 				ask.Client = &api.Client{Name: name, Host: host}
 			}
-			got, err := r.cluster.SessionOpen(ctx, ask)
-			if err != nil {
-				return err
-			}
-			return a.out.Print(got, sessionOpenedTable(got))
+			return show(a, sessionOpenedTable)(r.cluster.SessionOpen(ctx, ask))
 		}),
 	}
 }
@@ -61,11 +57,7 @@ func (a *app) sessionClose() *cli.Command {
 		Description:  `  lockctl session close "$SESSION"`,
 		BashComplete: a.complete(completeSessions),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			got, err := r.cluster.SessionClose(ctx, r.args[0])
-			if err != nil {
-				return err
-			}
-			return a.out.Print(got, releasedTable("SESSION", r.args[0], got))
+			return show(a, releasedTable("SESSION", r.args[0]))(r.cluster.SessionClose(ctx, r.args[0]))
 		}),
 	}
 }

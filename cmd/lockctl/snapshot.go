@@ -66,11 +66,7 @@ func (a *app) snapshotInspect() *cli.Command {
 		Description: `The exit code is 1 if FILE is damaged. The cluster is not asked.
 
   sudo lockctl snapshot inspect /var/backups/lockd.backup`,
-		Action: func(c *cli.Context) error {
-			args, err := a.line.Arguments(c, 1, 1)
-			if err != nil {
-				return err
-			}
+		Action: a.withArguments(1, 1, func(c *cli.Context, args []string) error {
 			file, err := os.Open(args[0])
 			if err != nil {
 				return err
@@ -83,7 +79,7 @@ func (a *app) snapshotInspect() *cli.Command {
 				return err
 			}
 			return a.out.Print(info, backupTable(info))
-		},
+		}),
 	}
 }
 

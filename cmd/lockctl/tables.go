@@ -13,6 +13,17 @@ import (
 // The tables of all answers. Scripts count their columns in "-o plain": new columns
 // go to the end. Package render has the columns of holds, and says how a column looks to people.
 
+// show returns a function that takes the results of a call. It prints the answer with table, or returns
+// the error.
+func show[T any](a *app, table func(T) *render.Table) func(T, error) error {
+	return func(answer T, err error) error {
+		if err != nil {
+			return err
+		}
+		return a.out.Print(answer, table(answer))
+	}
+}
+
 // namesTable has one row for each name.
 func namesTable(names []*locks.Entry) *render.Table {
 	t := &render.Table{Columns: []string{
@@ -60,17 +71,13 @@ func locksReleasedTable(got *api.LockReleased, run string) *render.Table {
 	return t
 }
 
-func brokenTable(name string, got *api.BrokenAnswer) *render.Table {
-	t := &render.Table{Columns: []string{"RESULT", "NAME", "RUN", "TOKEN"}}
-	t.Add(got.Result, name, render.Run(got.RunID), render.Token(got.Token))
-	return t
-}
-
 // releasedTable is for a run or a session that gave all back.
-func releasedTable(what, id string, got *api.ReleasedCount) *render.Table {
-	t := &render.Table{Columns: []string{what, "RELEASED"}}
-	t.Add(id, got.Released)
-	return t
+func releasedTable(what, id string) func(*api.ReleasedCount) *render.Table {
+	return func(got *api.ReleasedCount) *render.Table {
+		t := &render.Table{Columns: []string{what, "RELEASED"}}
+		t.Add(id, got.Released)
+		return t
+	}
 }
 
 func runTable(run *api.RunState) *render.Table {
@@ -142,19 +149,12 @@ func historyTable(got *api.History) *render.Table {
 		"ENDED", "END", "RUN", "TOKEN", "HELD", "CLIENT", "BY", "REASON", "USER", "FAILURE",
 	}}
 	for _, e := range got.Endings {
-		holder, breaker, reason := "", "", e.Reason
-		if e.Client != nil {
-			holder = render.Client(*e.Client)
-		}
+		breaker, reason := "", e.Reason
 		if e.By != nil {
-			reason = e.By.Reason
-			if e.By.Client != nil {
-				breaker = render.Client(*e.By.Client)
-			}
-			breaker = render.By(e.By.User, breaker)
+			breaker, reason = render.By(e.By.User, render.OptionalClient(e.By.Client, "")), e.By.Reason
 		}
 		t.Add(e.EndedAt.Local().Format(time.DateTime), e.End, render.Run(e.RunID), e.Token, render.Span(e.HeldMS),
-			holder, breaker, reason, e.User, e.Failure)
+			render.OptionalClient(e.Client, ""), breaker, reason, e.User, e.Failure)
 	}
 	return t
 }

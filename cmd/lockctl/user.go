@@ -226,11 +226,7 @@ func (a *app) accessShow() *cli.Command {
 	return &cli.Command{
 		Name: "show", Usage: "show whether the cluster needs tokens, who you are and what you may do", Description: "  lockctl access show",
 		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
-			got, err := r.cluster.Access(ctx)
-			if err != nil {
-				return err
-			}
-			return a.out.Print(got, accessTable(got))
+			return show(a, accessTable)(r.cluster.Access(ctx))
 		}),
 	}
 }

@@ -36,20 +36,12 @@ With -o json each event is one line; its id can be given to --after.
 			&cli.UintFlag{Name: "count", Usage: "end after `N` events"},
 		},
 		BashComplete: a.complete(completeBothKinds),
-		Action:       a.watch,
+		Action:       a.withArguments(0, 1, a.watch),
 	}
 }
 
-func (a *app) watch(c *cli.Context) error {
-	ctx := c.Context
-	args, err := a.line.Arguments(c, 0, 1)
-	if err != nil {
-		return err
-	}
-	filter := client.EventFilter{After: c.String("after")}
-	if len(args) == 1 {
-		filter.Prefix = args[0]
-	}
+func (a *app) watch(c *cli.Context, args []string) (err error) {
+	ctx, filter := c.Context, client.EventFilter{Prefix: strings.Join(args, ""), After: c.String("after")}
 	if filter.Kinds, err = eventKinds(c); err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -34,29 +33,20 @@ const (
 	Signal = 128
 )
 
-// exitCodes explains the exit codes in --help and in the documentation.
-var exitCodes = []struct{ code, meaning string }{
-	{"0", "done"},
-	{"1", "refused: not held, a deadlock, a lower limit; for \"check\" a warning"},
-	{"64", "wrong flags or arguments"},
-	{"69", "no node answers, or the cluster has no quorum or is frozen"},
-	{"75", "occupied, also after --wait; superseded; or taken out of the queue"},
-	{"77", "access denied"},
-	{"79", "the lock was lost while CMD ran"},
-	{"124", "--max-hold was over"},
-	{"125", "lockctl failed"},
-	{"126", "CMD cannot be executed"},
-	{"127", "CMD was not found"},
-	{"128+n", "signal n ended CMD, or lockctl while it waited"},
-}
-
-// List returns the exit codes with their meanings, one in each line.
+// List returns the exit codes with their meanings, one in each line, for --help and the documentation.
 func List() string {
-	var b strings.Builder
-	for _, e := range exitCodes {
-		fmt.Fprintf(&b, "  %-6s %s\n", e.code, e.meaning)
-	}
-	return strings.TrimRight(b.String(), "\n")
+	return `  0      done
+  1      refused: not held, a deadlock, a lower limit; for "check" a warning
+  64     wrong flags or arguments
+  69     no node answers, or the cluster has no quorum or is frozen
+  75     occupied, also after --wait; superseded; or taken out of the queue
+  77     access denied
+  79     the lock was lost while CMD ran
+  124    --max-hold was over
+  125    lockctl failed
+  126    CMD cannot be executed
+  127    CMD was not found
+  128+n  signal n ended CMD, or lockctl while it waited`
 }
 
 // Error is an error with an exit code of its own. If Err is nil, lockctl has

@@ -59,6 +59,14 @@ func Client(c api.Client) string {
 	return text
 }
 
+// OptionalClient is Client, or otherwise for nil.
+func OptionalClient(c *api.Client, otherwise string) string {
+	if c == nil {
+		return otherwise
+	}
+	return Client(*c)
+}
+
 // Run names the holder. A closed name belongs to no run.
 func Run(run string) string {
 	if run == "" {

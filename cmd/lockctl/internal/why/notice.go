@@ -123,9 +123,6 @@ func wentAhead(a api.Attributes, promotedBy *api.BrokenBy, reason string) string
 	case promotedBy == nil:
 		return ""
 	}
-	from := promotedBy.Address
-	if promotedBy.Client != nil {
-		from = render.Client(*promotedBy.Client)
-	}
+	from := render.OptionalClient(promotedBy.Client, promotedBy.Address)
 	return "was promoted by " + render.By(promotedBy.User, from) + ": " + promotedBy.Reason
 }
