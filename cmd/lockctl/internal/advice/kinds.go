@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"lockd/api"
@@ -37,9 +38,8 @@ type Subject struct {
 func StartKindHints(ctx context.Context, cluster *client.Client, s Subject, say func(string, ...any)) (wait func()) {
 	options := append(slices.Clip(s.Options), client.Most(1))
 	ctx, cancel := context.WithTimeout(ctx, min(hintTime, s.Timeout))
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var reading sync.WaitGroup
+	reading.Go(func() {
 		defer cancel()
 		for _, name := range s.Names[:min(len(s.Names), maxHinted)] {
 			hint := ""
@@ -52,8 +52,8 @@ func StartKindHints(ctx context.Context, cluster *client.Client, s Subject, say 
 				say("note: %s", hint)
 			}
 		}
-	}()
-	return func() { <-done }
+	})
+	return reading.Wait
 }
 
 // keyHint says if a tree lock covers the name of a key, or if the reference of that name is in use.

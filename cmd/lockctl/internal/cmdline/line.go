@@ -97,11 +97,7 @@ func (l *Line) Arguments(c *cli.Context, least, most int) ([]string, error) {
 
 // String returns the line for a shell.
 func (l *Line) String() string {
-	words := []string{"lockctl"}
-	for _, word := range l.Args[1:] {
-		words = append(words, render.ShellQuote(word))
-	}
-	return strings.Join(words, " ")
+	return render.JoinFunc(append([]string{"lockctl"}, l.Args[1:]...), " ", render.ShellQuote)
 }
 
 // Enables reports whether the line names command, such as "lockctl hold", and switches its boolean

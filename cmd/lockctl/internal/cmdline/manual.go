@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"lockd/cmd/lockctl/internal/render"
+
 	"github.com/cpuguy83/go-md2man/v2/md2man"
 	"github.com/urfave/cli/v2"
 )
@@ -65,17 +67,16 @@ func Markdown(c *cli.Command, heading string) string {
 		if !ok {
 			continue
 		}
-		var names []string
-		for _, n := range f.Names() {
-			names = append(names, "**"+strings.Repeat("-", min(2, len(n)))+n+"**")
-		}
+		names := render.JoinFunc(f.Names(), ", ", func(n string) string {
+			return "**" + strings.Repeat("-", min(2, len(n))) + n + "**"
+		})
 		usage, value := documented.GetUsage(), ""
 		if _, rest, found := strings.Cut(usage, "`"); found {
 			value, _, _ = strings.Cut(rest, "`")
 			value = " *" + value + "*"
 			usage = strings.ReplaceAll(usage, "`", "")
 		}
-		fmt.Fprintf(&b, "- %s%s: %s%s\n", strings.Join(names, ", "), value, usage, defaultText(documented))
+		fmt.Fprintf(&b, "- %s%s: %s%s\n", names, value, usage, defaultText(documented))
 	}
 	return b.String()
 }
@@ -89,12 +90,4 @@ func defaultText(f cli.DocGenerationFlag) string {
 }
 
 // indentExamples makes the lines that --help indents by two spaces a code block.
-func indentExamples(text string) string {
-	lines := strings.Split(text, "\n")
-	for i, l := range lines {
-		if strings.HasPrefix(l, "  ") {
-			lines[i] = "  " + l
-		}
-	}
-	return strings.Join(lines, "\n")
-}
+func indentExamples(text string) string { return strings.ReplaceAll("\n"+text, "\n  ", "\n    ")[1:] }

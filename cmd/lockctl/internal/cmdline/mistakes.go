@@ -218,12 +218,8 @@ func (l *Line) confirmNames(c *cli.Context) error {
 	} else if len(l.AfterDashes) > 0 {
 		runs = ", and runs " + render.QuotedWords(l.AfterDashes) + " on this machine"
 	}
-	quoted := make([]string, len(names))
-	for i, name := range names {
-		quoted[i] = render.Pasteable(name)
-	}
 	l.Out.Say("warning: this locks %d names (%s)%s.\nThat looks wrong: %v\nIf it is right, %s.",
-		len(names), strings.Join(quoted, ", "), runs, m, m.otherwise)
+		len(names), render.JoinFunc(names, ", ", render.Pasteable), runs, m, m.otherwise)
 	if !l.isAttended() {
 		return nil
 	}

@@ -62,12 +62,10 @@ func StatusTable(s *api.Status) *render.Table {
 // RoleText says what a member does, as far as it is known.
 func RoleText(m api.Member) string {
 	switch {
-	case m.State == api.MemberJoining:
+	case m.State == api.MemberJoining, m.State == api.MemberLeaving && m.Healthy:
 		return string(m.State)
 	case !m.Healthy:
 		return "down"
-	case m.State == api.MemberLeaving:
-		return string(m.State)
 	case m.Suffrage != "voter":
 		return m.Suffrage
 	}

@@ -3,6 +3,7 @@ package lockenv
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"lockd/api"
@@ -59,11 +60,7 @@ func Variables(run, session string, names []string, tokens []uint64) []string {
 
 // SlotVariable returns LOCKD_SLOT as NAME=VALUE. A name that slots lacks has slot 0.
 func SlotVariable(names []string, slots map[string]int) string {
-	lines := make([]int, len(names))
-	for i, name := range names {
-		lines[i] = slots[name]
-	}
-	return Slot + "=" + render.Joined(lines, "\n")
+	return Slot + "=" + render.JoinFunc(names, "\n", func(name string) string { return strconv.Itoa(slots[name]) })
 }
 
 // LabelVariables returns a variable for each label, with a line for each name. If there is one, or the lock selects,

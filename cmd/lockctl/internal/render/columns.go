@@ -100,18 +100,7 @@ func shrinkOrder(headers []string) (order []int) {
 
 func (c *column) isOfHolds() bool { return c.hold != nil || c.wait != nil }
 
-// holdHeaders returns the headers of every table of holds and waiting requests.
-func holdHeaders() []string {
-	headers := []string{"NAME", "STATE"}
-	for _, c := range columns {
-		if c.isOfHolds() {
-			headers = append(headers, c.header)
-		}
-	}
-	return headers
-}
-
-// holdCells returns a row under holdHeaders for the hold h or the request w. Both are nil for a free name.
+// holdCells returns a row of HoldsTable for the hold h or the request w. Both are nil for a free name.
 func holdCells(name, state string, h *api.Hold, w *api.Wait) []any {
 	cells := []any{name, state}
 	for _, c := range columns {
@@ -130,7 +119,12 @@ func holdCells(name, state string, h *api.Hold, w *api.Wait) []any {
 // HoldsTable has a row for each hold and each waiting request of the names. For a
 // request, REASON says which runs come before it.
 func HoldsTable(names ...*locks.Entry) *Table {
-	t := &Table{Columns: holdHeaders()}
+	t := &Table{Columns: []string{"NAME", "STATE"}}
+	for _, c := range columns {
+		if c.isOfHolds() {
+			t.Columns = append(t.Columns, c.header)
+		}
+	}
 	for _, n := range names {
 		for _, h := range n.Holders {
 			t.addHold(n.Name, "holds", h)

@@ -28,13 +28,7 @@ func Printable(text string) string {
 }
 
 // QuotedWords returns words as part of a POSIX shell's command line.
-func QuotedWords(words []string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = Pasteable(w)
-	}
-	return strings.Join(quoted, " ")
-}
+func QuotedWords(words []string) string { return JoinFunc(words, " ", Pasteable) }
 
 // Pasteable is ShellQuote for a command line that a person reads before pasting it.
 func Pasteable(text string) string {

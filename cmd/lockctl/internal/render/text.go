@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -68,12 +69,7 @@ func OptionalClient(c *api.Client, otherwise string) string {
 }
 
 // Run names the holder. A closed name belongs to no run.
-func Run(run string) string {
-	if run == "" {
-		return "(closed)"
-	}
-	return run
-}
+func Run(run string) string { return cmp.Or(run, "(closed)") }
 
 // Mode returns the mode of a hold, with its scope if it has one.
 func Mode(h api.Hold) string {
@@ -88,7 +84,7 @@ func Closed(h api.Hold) string {
 	if h.MinHoldUntil.IsZero() {
 		return "for the lock delay of its last holder"
 	}
-	return "until " + h.MinHoldUntil.Local().Format(time.DateTime) + " (--min-hold of its last holder)"
+	return "until " + Time(h.MinHoldUntil) + " (--min-hold of its last holder)"
 }
 
 // Limit is empty unless limit allows other holders.
@@ -187,11 +183,8 @@ func Requested(r *api.RunRequest, separator string) string {
 
 // Labels returns the pairs in order, as words for a shell.
 func Labels(labels api.Labels) string {
-	var pairs []string
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		pairs = append(pairs, key+"="+Pasteable(labels[key]))
-	}
-	return strings.Join(pairs, " ")
+	pair := func(key string) string { return key + "=" + Pasteable(labels[key]) }
+	return JoinFunc(slices.Sorted(maps.Keys(labels)), " ", pair)
 }
 
 // Pool describes the pool of a waiting request, if it has one.
@@ -215,9 +208,14 @@ func Parked(count uint32) string {
 
 // Joined is strings.Join for values of any type.
 func Joined[T any](values []T, separator string) string {
+	return JoinFunc(values, separator, func(v T) string { return fmt.Sprint(v) })
+}
+
+// JoinFunc joins the text of each value.
+func JoinFunc[T any](values []T, separator string, text func(T) string) string {
 	words := make([]string, len(values))
 	for i, v := range values {
-		words[i] = fmt.Sprint(v)
+		words[i] = text(v)
 	}
 	return strings.Join(words, separator)
 }
