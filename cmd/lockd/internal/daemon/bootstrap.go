@@ -12,8 +12,6 @@ import (
 	"lockd/cmd/lockd/internal/enroll"
 	"lockd/cmd/lockd/internal/host"
 	"lockd/transport/httpapi"
-	"lockd/transport/peer"
-	"lockd/transport/peer/addressbook"
 	"lockd/transport/peer/bootstrap"
 )
 
@@ -39,16 +37,13 @@ func (d *daemon) decideCluster(ctx context.Context, id string, keys *enroll.KeyF
 	go func() { served <- server.Serve(listener) }()
 	defer func() { _ = server.Close(); <-served }()
 
-	port := enroll.PeerConfig(c, id, keys, d.logger)
+	port := enroll.PeerConfig(c, id, keys.Current, d.logger)
 	for _, founder := range c.Peer.Founders {
 		port.Founding = append(port.Founding, founder.Name)
 	}
-	if port.Book, err = addressbook.Open("", id, c.Peer.Advertise); err != nil {
-		return nil, err
-	}
-	peers, err := peer.Listen(port)
+	peers, err := enroll.Listen(port, c.Peer.Advertise)
 	if err != nil {
-		return nil, host.ExplainListen("--peer-listen", err)
+		return nil, err
 	}
 	// The service manager may start the next node only when this one is ready.
 	alive := func(context.Context) error { return nil }

@@ -61,7 +61,7 @@ func (d *daemon) reloadKeys() error {
 
 func (d *daemon) peerConfig(members peer.Membership) peer.Config {
 	m := d.member
-	port := enroll.PeerConfig(d.config, m.Identity.ID, m.Keys, d.logger)
+	port := enroll.PeerConfig(d.config, m.Identity.ID, m.Keys.Current, d.logger)
 	port.ClusterID, port.Book = m.Identity.Cluster, m.Book
 	port.Checker, port.Membership, port.OnRefused = d.checker, members, d.giveUp
 	if d.process.Reexec != nil {

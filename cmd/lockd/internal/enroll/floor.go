@@ -3,6 +3,7 @@ package enroll
 import (
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"lockd/cmd/lockd/internal/config"
@@ -100,7 +101,7 @@ func (o TokenOptions) raise(highest uint64, clock clockReading) (floor, jump uin
 // check refuses a clock that is plainly wrong. One that is behind would repeat tokens. One that is ahead
 // would use up tokens for good, and put them above those of the next restore.
 func (c clockReading) check(isTrusted bool) error {
-	built := later(c.built, earliestClock)
+	built := latest(c.built, earliestClock)
 	var doubt string
 	switch {
 	case c.now.Before(earliestClock) || c.now.After(latestClock):
@@ -114,8 +115,8 @@ func (c clockReading) check(isTrusted bool) error {
 		doubt = "before this lockd was built (" + utc(built) + ")"
 	case c.now.After(built.Add(maxBuildAge)):
 		doubt = "more than ten years after this lockd was built (" + utc(built) + ")"
-	case c.now.After(later(built, c.written).Add(maxDataAge)):
-		doubt = "more than a year after both these data and this build (" + utc(later(built, c.written)) + ")"
+	case c.now.After(latest(built, c.written).Add(maxDataAge)):
+		doubt = "more than a year after both these data and this build (" + utc(latest(built, c.written)) + ")"
 	default:
 		return nil
 	}
@@ -123,11 +124,6 @@ func (c clockReading) check(isTrusted bool) error {
 		"changed: set the clock, or add --trust-clock if it is right", utc(c.now), doubt)
 }
 
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
 func utc(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -141,9 +141,9 @@ func (k *KeyFile) Path() string {
 
 // PeerConfig returns the configuration of a peer port for the node id, as far as it is the same with
 // and without a cluster. The caller adds an address book.
-func PeerConfig(c *config.Config, id string, keys *KeyFile, logger hclog.Logger) peer.Config {
+func PeerConfig(c *config.Config, id string, keys func() *clusterkey.Keys, logger hclog.Logger) peer.Config {
 	p := peer.DefaultConfig()
-	p.Addr, p.ID, p.Keys = c.Peer.Listen, id, keys.Current
+	p.Addr, p.ID, p.Keys = c.Peer.Listen, id, keys
 	p.Contacts, p.MaxLevel = c.Peer.Contacts, gate.MaxLevel
 	p.Logger = logger.Named("peer")
 	for _, d := range []*time.Duration{&p.PingEvery, &p.PingTimeout, &p.DialTimeout, &p.ConnectTimeout, &p.RPCTimeout} {

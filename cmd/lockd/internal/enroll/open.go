@@ -34,14 +34,8 @@ func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
 			return nil, err
 		}
 	}
-	if err := d.checkMayStart(identity); err != nil {
-		return nil, err
-	}
-	m := &Member{Identity: identity}
-	if m.Keys, err = readKeyFile(c.KeyPath(), identity.Cluster); err != nil {
-		return nil, fmt.Errorf("cluster key: %w", err)
-	}
-	if m.Book, err = d.openBook(identity.ID, c.Peer.Advertise); err != nil {
+	m, err := d.loadMember(identity, c.Peer.Advertise)
+	if err != nil {
 		return nil, err
 	}
 	if err := c.ResolveAddresses(m.Book.Address(identity.ID)); err != nil {
@@ -51,6 +45,19 @@ func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
 		return nil, err
 	}
 	return m, d.noteChoice(m)
+}
+
+// loadMember reads the files of a member that may start. It announces address, unless that is empty.
+func (d *Dir) loadMember(identity *datadir.Identity, address string) (m *Member, err error) {
+	if err := d.checkMayStart(identity); err != nil {
+		return nil, err
+	}
+	m = &Member{Identity: identity}
+	if m.Keys, err = readKeyFile(d.config.KeyPath(), identity.Cluster); err != nil {
+		return nil, fmt.Errorf("cluster key: %w", err)
+	}
+	m.Book, err = d.openBook(identity.ID, address)
+	return m, err
 }
 
 // noteChoice records whether the node has chosen its address. Once that is gone, the machine cannot tell.

@@ -37,21 +37,21 @@ type finding struct {
 	isMoving bool
 }
 
-// listenWithoutCluster opens a peer port at address for the node id, which only greets other nodes.
-func (d *Dir) listenWithoutCluster(id, address string, keys *clusterkey.Keys) (*peer.Peer, error) {
-	file := new(KeyFile)
-	file.current.Store(keys)
-	config := PeerConfig(d.config, id, file, hclog.NewNullLogger())
-	config.Addr, config.HasBegun = address, func() bool { return false }
-	var err error
-	if config.Book, err = addressbook.Open("", id, ""); err != nil {
+// Listen opens a peer port with config for a node without a cluster, which only greets other nodes. It
+// announces address, unless that is empty.
+func Listen(config peer.Config, address string) (port *peer.Peer, err error) {
+	if config.Book, err = addressbook.Open("", config.ID, address); err != nil {
 		return nil, err
 	}
-	port, err := peer.Listen(config)
-	if err != nil {
-		return nil, host.ExplainListen("--peer-listen", err)
-	}
-	return port, nil
+	port, err = peer.Listen(config)
+	return port, host.ExplainListen("--peer-listen", err)
+}
+
+// listenWithoutCluster is Listen at address for the node id, which has no log.
+func (d *Dir) listenWithoutCluster(id, address string, keys *clusterkey.Keys) (*peer.Peer, error) {
+	config := PeerConfig(d.config, id, func() *clusterkey.Keys { return keys }, hclog.NewNullLogger())
+	config.Addr, config.HasBegun = address, func() bool { return false }
+	return Listen(config, "")
 }
 
 // checkReach returns the members' addresses, if the newcomer id and all members that are up reach each

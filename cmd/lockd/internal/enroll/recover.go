@@ -72,7 +72,7 @@ func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, apply bool) erro
 	next := datadir.Identity{
 		ID: identity.ID, Cluster: successorID(identity.Cluster, first), Closed: identity.Closed, HasLog: true,
 	}
-	err = cluster.InstallSeed(dir, next, first, func() error { return forgetOthers(dir, book, identity.ID) })
+	err = cluster.InstallSeed(dir, next, first, func() error { return forgetOthers(dir, book) })
 	if err != nil {
 		return err
 	}
@@ -90,12 +90,10 @@ func explainReplay(dir string, err error) error {
 	return fmt.Errorf("%w. Nothing was changed: keep %s, and run 'lockd recover' again afterwards", err, dir)
 }
 
-func forgetOthers(dir string, book *addressbook.Book, self string) error {
+func forgetOthers(dir string, book *addressbook.Book) error {
 	err := os.RemoveAll(filepath.Join(dir, datadir.MeetingsFile))
 	for _, entry := range book.Entries() {
-		if entry.ID != self {
-			err = errors.Join(err, book.Forget(entry.ID))
-		}
+		err = errors.Join(err, book.Forget(entry.ID)) // a book keeps its own member
 	}
 	return err
 }
@@ -135,12 +133,9 @@ func checkAlone(ctx context.Context, c *config.Config, identity *datadir.Identit
 	if err != nil {
 		return err
 	}
-	port := PeerConfig(c, identity.ID, keys, hclog.NewNullLogger())
+	port := PeerConfig(c, identity.ID, keys.Current, hclog.NewNullLogger())
 	port.Addr, port.DialTimeout, port.ConnectTimeout = "127.0.0.1:0", askTimeout, askTimeout
-	if port.Book, err = addressbook.Open("", identity.ID, port.Addr); err != nil {
-		return err
-	}
-	peers, err := peer.Listen(port)
+	peers, err := Listen(port, port.Addr)
 	if err != nil {
 		return err
 	}

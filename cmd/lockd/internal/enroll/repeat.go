@@ -78,19 +78,11 @@ func (d *Dir) otherClusterError(identity *datadir.Identity, cause string) error 
 }
 
 // readMember reads the files of a member that may start. It locks the directory unless the node runs.
-func (d *Dir) readMember(identity *datadir.Identity) (m *Member, err error) {
+func (d *Dir) readMember(identity *datadir.Identity) (*Member, error) {
 	if err := d.lockIfExists(); err != nil && !errors.Is(err, datadir.ErrInUse) {
 		return nil, err
 	}
-	if err := d.checkMayStart(identity); err != nil {
-		return nil, err
-	}
-	m = &Member{Identity: identity}
-	if m.Keys, err = readKeyFile(d.config.KeyPath(), identity.Cluster); err != nil {
-		return nil, fmt.Errorf("cluster key: %w", err)
-	}
-	m.Book, err = d.openBook(identity.ID, "")
-	return m, err
+	return d.loadMember(identity, "")
 }
 
 // runningError returns ErrRunning if another process has locked the directory of a member.
