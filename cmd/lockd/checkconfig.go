@@ -108,10 +108,8 @@ func (p *program) checkAsServiceUser(n *node, hasData bool) error {
 		return err
 	}
 	problems := []error{n.loadCertificate()}
-	if file, err := os.Open(c.Source.Installation.ConfigFile); err != nil {
+	if _, err := os.ReadFile(c.Source.Installation.ConfigFile); err != nil {
 		problems = append(problems, fmt.Errorf("%w: %w", config.ErrUsage, err))
-	} else {
-		_ = file.Close() // nothing was written
 	}
 	if hasData { // until then the directory may belong to root: init and join hand it over
 		_, err := n.dir.Inspect()

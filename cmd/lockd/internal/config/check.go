@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"math"
 	"net"
 	"net/netip"
@@ -147,9 +148,7 @@ func (l *Loader) parseMembers() error {
 		return refuse("initial-cluster", "--initial-cluster needs --cluster-key: "+
 			"make a key with 'lockd key > cluster.key' and give the same file to all nodes")
 	}
-	if c.Peer.Advertise == "" {
-		c.Peer.Advertise = founders[self].Address
-	}
+	c.Peer.Advertise = cmp.Or(c.Peer.Advertise, founders[self].Address)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"path/filepath"
@@ -93,10 +94,7 @@ func DefaultInstallation() Installation {
 
 // KeyPath returns the path of the file with the cluster key.
 func (c *Config) KeyPath() string {
-	if c.ClusterKey != "" {
-		return c.ClusterKey
-	}
-	return filepath.Join(c.DataDir, datadir.KeyFile)
+	return cmp.Or(c.ClusterKey, filepath.Join(c.DataDir, datadir.KeyFile))
 }
 
 // SocketPaths returns the possible paths of the Unix socket, the best one first.

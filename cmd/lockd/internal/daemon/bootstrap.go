@@ -47,7 +47,9 @@ func (d *daemon) decideCluster(ctx context.Context, id string, keys *enroll.KeyF
 	}
 	// The service manager may start the next node only when this one is ready.
 	alive := func(context.Context) error { return nil }
-	defer newMaintenance(&d.process, d.logger, alive, keys.Reload).startLoops()()
+	m := newMaintenance(&d.process, d.logger, alive, keys.Reload)
+	m.processGoesOn = func() bool { return true }
+	defer m.start()()
 	decision, err := bootstrap.Decide(ctx, peers, c.Peer.Founders, c.Name, func(reason string) {
 		if waiting.Swap("it waits for "+reason) != "it waits for "+reason {
 			d.logger.Info("waiting for the other nodes", "for", reason)

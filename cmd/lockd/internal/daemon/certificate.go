@@ -88,9 +88,7 @@ func (c *Certificate) haveChanged() bool {
 // stat returns nil for a file that is missing.
 func (c *Certificate) stat() (files [2]fs.FileInfo) {
 	for i, name := range []string{c.cert, c.key} {
-		if file, err := os.Stat(name); err == nil {
-			files[i] = file
-		}
+		files[i], _ = os.Stat(name)
 	}
 	return files
 }

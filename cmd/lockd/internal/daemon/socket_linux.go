@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -13,8 +14,5 @@ func limitUnacknowledged(_, _ string, socket syscall.RawConn) error {
 	err := socket.Control(func(fd uintptr) {
 		failed = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(clientGone.Milliseconds()))
 	})
-	if err != nil {
-		return err
-	}
-	return failed
+	return cmp.Or(err, failed)
 }
