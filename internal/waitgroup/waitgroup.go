@@ -26,6 +26,19 @@ func (g *Group) Add() bool {
 	return true
 }
 
+// Go runs f in a goroutine that counts as a call. It returns false, and runs nothing, once the group
+// is closed.
+func (g *Group) Go(f func()) bool {
+	if !g.Add() {
+		return false
+	}
+	go func() {
+		defer g.Done()
+		f()
+	}()
+	return true
+}
+
 // Done ends a call for which Add returned true.
 func (g *Group) Done() {
 	g.mu.Lock()

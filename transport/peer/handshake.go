@@ -244,7 +244,7 @@ func (p *Peer) meetingWith(id string) (*clonecheck.Meeting, error) {
 // during returns a context that is also cancelled when the meeting ends.
 func (p *Peer) during(ctx context.Context, meeting *clonecheck.Meeting) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	p.start(func() {
+	p.running.Go(func() {
 		if chans.Await(ctx, meeting.Done()) {
 			cancel(fmt.Errorf("%w: the meeting has ended", ErrNotMet))
 		}
@@ -254,7 +254,7 @@ func (p *Peer) during(ctx context.Context, meeting *clonecheck.Meeting) (context
 
 // closeAfter closes a connection when the meeting that it depends on has ended.
 func (p *Peer) closeAfter(conn *memberConn, meeting *clonecheck.Meeting) {
-	p.start(func() {
+	p.running.Go(func() {
 		select {
 		case <-meeting.Done():
 			_ = conn.Close()

@@ -102,7 +102,7 @@ func (p *Peer) dialLink(member string) (*clientConn, error) {
 	}
 	c := newClientConn(p.newLinkConn(conn), member)
 	p.config.Logger.Debug("peer link opened", "to", member)
-	serving := p.start(func() {
+	serving := p.running.Go(func() {
 		c.run(p.config.PingEvery)
 		p.config.Logger.Debug("peer link ended", "to", member, "cause", c.cause())
 	})

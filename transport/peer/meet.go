@@ -39,7 +39,7 @@ func (p *Peer) meetAll() {
 		if entry.ID <= p.config.ID || meeting[at] {
 			return
 		}
-		meeting[at] = p.start(func() {
+		meeting[at] = p.running.Go(func() {
 			p.meet(entry)
 			mu.Lock()
 			defer mu.Unlock()
@@ -92,7 +92,7 @@ func (p *Peer) serveMeeting(conn *memberConn, address string) {
 	member := conn.caller.ID
 	conn.address = address
 	err := p.config.Checker.Serve(p.ctx, member, conn)
-	p.start(func() { p.probe(member, address) })
+	p.running.Go(func() { p.probe(member, address) })
 	p.config.Logger.Debug("a meeting ended", "member", member, "cause", err)
 	p.greetSoon() // which says why the member is gone
 }

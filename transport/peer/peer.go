@@ -84,17 +84,17 @@ func Listen(config Config) (*Peer, error) {
 		stopped: make(chan string, maxStopped), unsaved: make(chan struct{}, 1),
 	}
 	p.ctx, p.end = context.WithCancelCause(context.Background())
-	p.resolver = &resolver{ctx: p.ctx, hosts: make(map[string]*resolved), lookup: net.DefaultResolver.LookupNetIP, start: p.start}
+	p.resolver = &resolver{ctx: p.ctx, hosts: make(map[string]*resolved), lookup: net.DefaultResolver.LookupNetIP, start: p.running.Go}
 	p.raft = newRaftStream(p)
 	p.transport = newRaftTransport(p.raft, config)
-	p.start(p.accept)
-	p.start(p.saveBook)
+	p.running.Go(p.accept)
+	p.running.Go(p.saveBook)
 	if config.ClusterID != "" {
-		p.start(p.greetAll)
-		p.start(p.forgetAllRemoved)
+		p.running.Go(p.greetAll)
+		p.running.Go(p.forgetAllRemoved)
 	}
 	if config.Checker != nil {
-		p.start(p.meetAll)
+		p.running.Go(p.meetAll)
 	}
 	return p, nil
 }
@@ -125,7 +125,7 @@ func (p *Peer) noteTrouble(id string, err error) {
 // has. Call it when Config.Keys has changed. It returns at once and goes from one member to the
 // next, so that a leader never loses a majority.
 func (p *Peer) CheckKeys() {
-	p.start(func() {
+	p.running.Go(func() {
 		for first := true; ; first = false {
 			old := p.connectionsWithOldKey()
 			if len(old) == 0 || !first && !chans.Sleep(p.ctx, meetAgain) {
@@ -182,26 +182,13 @@ func (p *Peer) Close() error {
 	return err
 }
 
-// start runs f in a goroutine that Close waits for. It returns false if the port is
-// closed.
-func (p *Peer) start(f func()) bool {
-	if !p.running.Add() {
-		return false
-	}
-	go func() {
-		defer p.running.Done()
-		f()
-	}()
-	return true
-}
-
 // accept serves connections until the listener is closed.
 func (p *Peer) accept() {
 	for {
 		raw, err := p.listener.Accept()
 		switch {
 		case err == nil:
-			if !p.start(func() { p.serve(raw) }) {
+			if !p.running.Go(func() { p.serve(raw) }) {
 				_ = raw.Close()
 			}
 		case errors.Is(err, net.ErrClosed):

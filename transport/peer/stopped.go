@@ -28,7 +28,7 @@ func (p *Peer) probe(member, address string) {
 		if !chans.Sleep(p.ctx, pause) || hasMet() {
 			return
 		}
-		p.start(func() {
+		p.running.Go(func() {
 			ctx, cancel := context.WithTimeout(p.ctx, p.config.DialTimeout)
 			defer cancel()
 			if !p.resolver.refuses(ctx, address) || hasMet() {

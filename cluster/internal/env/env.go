@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"lockd/internal/chans"
 	"lockd/internal/waitgroup"
 
 	"github.com/hashicorp/go-hclog"
@@ -28,7 +27,7 @@ type Env struct {
 	Running context.Context
 
 	stop  context.CancelFunc
-	loops sync.WaitGroup
+	loops waitgroup.Group
 	tasks waitgroup.Group
 }
 
@@ -46,16 +45,7 @@ func (e *Env) Loop(loop func()) { e.loops.Go(loop) }
 
 // Spawn runs task, which must return by itself, on a goroutine. It returns false if the shutdown has
 // come too far for that.
-func (e *Env) Spawn(task func()) bool {
-	if !e.tasks.Add() {
-		return false
-	}
-	go func() {
-		defer e.tasks.Done()
-		task()
-	}()
-	return true
-}
+func (e *Env) Spawn(task func()) bool { return e.tasks.Go(task) }
 
 // Pause waits until changed is closed, for Timing.RetryPause at most. It returns the context's error
 // or ErrShuttingDown.
@@ -76,13 +66,8 @@ func (e *Env) Stop() { e.stop() }
 
 // Wait waits for the loops, then for calls, which may still spawn tasks, and then for the tasks.
 func (e *Env) Wait(ctx context.Context, calls *waitgroup.Group) error {
-	returned := make(chan struct{})
-	go func() {
-		e.loops.Wait()
-		close(returned)
-	}()
-	if !chans.Await(ctx, returned) {
-		return fmt.Errorf("loops: %w", ctx.Err())
+	if err := e.loops.Wait(ctx); err != nil {
+		return fmt.Errorf("loops: %w", err)
 	}
 	if err := calls.Wait(ctx); err != nil {
 		return fmt.Errorf("calls: %w", err)
