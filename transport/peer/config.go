@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -117,17 +118,11 @@ func (c *Config) Validate() error {
 
 func (c Config) withDefaults() Config {
 	d := DefaultConfig()
-	for _, f := range []struct{ field, value *time.Duration }{
-		{&c.PingEvery, &d.PingEvery},
-		{&c.PingTimeout, &d.PingTimeout},
-		{&c.DialTimeout, &d.DialTimeout},
-		{&c.ConnectTimeout, &d.ConnectTimeout},
-		{&c.RPCTimeout, &d.RPCTimeout},
-	} {
-		if *f.field == 0 {
-			*f.field = *f.value
-		}
-	}
+	c.PingEvery = cmp.Or(c.PingEvery, d.PingEvery)
+	c.PingTimeout = cmp.Or(c.PingTimeout, d.PingTimeout)
+	c.DialTimeout = cmp.Or(c.DialTimeout, d.DialTimeout)
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, d.ConnectTimeout)
+	c.RPCTimeout = cmp.Or(c.RPCTimeout, d.RPCTimeout)
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
 	}

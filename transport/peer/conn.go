@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -116,15 +117,13 @@ func (c *linkConn) write(pingEvery time.Duration) {
 // flush writes batch in chunks, each with a deadline of its own.
 func (c *linkConn) flush(batch []byte) error {
 	timeout := writeTimeouts * c.timeout
-	for len(batch) > 0 {
-		chunk := batch[:min(len(batch), writeChunkBytes)]
+	for chunk := range slices.Chunk(batch, writeChunkBytes) {
 		if err := c.conn.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 			return err
 		}
 		if _, err := c.conn.Write(chunk); err != nil {
 			return explainTimeout("took no bytes", timeout, err)
 		}
-		batch = batch[len(chunk):]
 	}
 	return nil
 }
@@ -182,10 +181,6 @@ type clientConn struct {
 	// Guarded by linkConn.mu.
 	lastID  uint64
 	answers map[uint64]answerFunc // of outstanding requests; nil after the connection has ended
-}
-
-func newClientConn(c *linkConn, member string) *clientConn {
-	return &clientConn{linkConn: c, member: member, answers: make(map[uint64]answerFunc)}
 }
 
 // run serves the connection until it ends.

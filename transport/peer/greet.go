@@ -31,13 +31,22 @@ type Greeting struct {
 // Greet asks the node at address who it is. Members of a cluster also tell each other which
 // addresses they know.
 func (p *Peer) Greet(ctx context.Context, address string) (*Greeting, error) {
-	conn, w, err := p.dialAddress(ctx, address, "", hello{Purpose: purposeGreet, Book: p.announcements()})
+	conn, w, err := p.greet(ctx, address, "", hello{Book: p.announcements()})
 	if err != nil {
 		return nil, err
 	}
-	_ = conn.Close()
 	p.learn(w.Cluster, w.Book)
 	return &Greeting{ID: conn.caller.ID, ClusterID: w.Cluster, Founding: w.Founding, HasBegun: w.HasBegun, Book: w.Book}, nil
+}
+
+// greet is dialAddress for a greeting, which ends with its handshake. The connection is closed.
+func (p *Peer) greet(ctx context.Context, address, id string, h hello) (*memberConn, *welcome, error) {
+	h.Purpose = purposeGreet
+	conn, w, err := p.dialAddress(ctx, address, id, h)
+	if err == nil {
+		_ = conn.Close()
+	}
+	return conn, w, err
 }
 
 // announcements returns the address book of a member. A node without a cluster announces nothing, because

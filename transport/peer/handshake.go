@@ -421,7 +421,7 @@ func (p *Peer) joinMeeting(conn *memberConn, ticket string) bool {
 func (p *Peer) serves(purpose string) bool {
 	switch purpose {
 	case purposeLink:
-		return p.currentHandler() != nil
+		return p.handler.Load() != nil
 	case purposeRaft:
 		return p.raft.ctx.Err() == nil
 	case purposeGreet:

@@ -47,10 +47,9 @@ func (p *Peer) Send(to string, kind byte, payload []byte,
 		return nil, err
 	}
 	conn, err := l.connect()
-	if err != nil {
-		return nil, fmt.Errorf("send to %s: %w", to, err)
+	if err == nil {
+		cancel, err = conn.send(kind, payload, answer)
 	}
-	cancel, err = conn.send(kind, payload, answer)
 	if err != nil {
 		return nil, fmt.Errorf("send to %s: %w", to, err)
 	}
@@ -100,7 +99,7 @@ func (p *Peer) dialLink(member string) (*clientConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := newClientConn(p.newLinkConn(conn), member)
+	c := &clientConn{linkConn: p.newLinkConn(conn), member: member, answers: make(map[uint64]answerFunc)}
 	p.config.Logger.Debug("peer link opened", "to", member)
 	serving := p.running.Go(func() {
 		c.run(p.config.PingEvery)

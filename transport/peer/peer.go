@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/hashicorp/raft"
@@ -58,8 +59,10 @@ type Peer struct {
 	// calledFrom has the netip.Addr from which each member has last connected, by id.
 	calledFrom sync.Map
 
+	// handler is nil until Serve is called.
+	handler atomic.Pointer[Handler]
+
 	mu       sync.Mutex
-	handler  Handler
 	links    map[string]*link         // by member id
 	conns    map[*memberConn]struct{} // the open ones
 	troubles map[string]error         // why a member cannot be reached, by id
@@ -84,7 +87,9 @@ func Listen(config Config) (*Peer, error) {
 		stopped: make(chan string, maxStopped), unsaved: make(chan struct{}, 1),
 	}
 	p.ctx, p.end = context.WithCancelCause(context.Background())
-	p.resolver = &resolver{ctx: p.ctx, hosts: make(map[string]*resolved), lookup: net.DefaultResolver.LookupNetIP, start: p.running.Go}
+	p.resolver = &resolver{
+		ctx: p.ctx, hosts: make(map[string]*resolved), lookup: net.DefaultResolver.LookupNetIP, start: p.running.Go,
+	}
 	p.raft = newRaftStream(p)
 	p.transport = newRaftTransport(p.raft, config)
 	p.running.Go(p.accept)
@@ -159,12 +164,9 @@ func (p *Peer) RaftTransport() raft.Transport { return p.transport }
 // Serve hands the requests of other nodes to handler from now on. It returns at
 // once. Call it once; it panics on a second call and if handler is nil.
 func (p *Peer) Serve(handler Handler) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if handler == nil || p.handler != nil {
+	if handler == nil || !p.handler.CompareAndSwap(nil, &handler) {
 		panic("peer: Serve needs a handler, once")
 	}
-	p.handler = handler
 }
 
 // Close stops listening, ends every connection, and waits until all goroutines of
@@ -227,15 +229,9 @@ func (p *Peer) serve(raw net.Conn) {
 	case purposeLink:
 		logger := p.config.Logger.With("from", conn.caller.ID, "remote", raw.RemoteAddr())
 		logger.Debug("peer link accepted")
-		err = newServerConn(p.newLinkConn(conn), p.currentHandler()).run()
+		err = newServerConn(p.newLinkConn(conn), *p.handler.Load()).run()
 		logger.Debug("peer link ended", "cause", err)
 	}
-}
-
-func (p *Peer) currentHandler() Handler {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.handler
 }
 
 // warnRefused logs a refused connection. Load balancers open and close a connection to check the

@@ -25,11 +25,10 @@ type dialResult struct {
 // A member that runs 0.1.0 dials only addresses in its book. So it is told this node's address, which
 // it keeps. For another target the error wraps errors.ErrUnsupported. Other members keep nothing.
 func (p *Peer) AskToDial(ctx context.Context, address string, target addressbook.Entry) error {
-	conn, w, err := p.dialAddress(ctx, address, "", hello{Purpose: purposeGreet, Dial: &target})
+	conn, w, err := p.greet(ctx, address, "", hello{Dial: &target})
 	if err != nil {
 		return err
 	}
-	_ = conn.Close()
 	switch {
 	case w.Dialled == nil && target.ID == p.config.ID:
 		return p.announceAndWait(ctx, address, w, target)
@@ -46,11 +45,9 @@ func (p *Peer) AskToDial(ctx context.Context, address string, target addressbook
 // dialForCaller answers AskToDial. The caller has the cluster key, with which it could as well put
 // the address into the book.
 func (p *Peer) dialForCaller(target *addressbook.Entry) *dialResult {
-	conn, _, err := p.dialAddress(p.ctx, target.Address, target.ID, hello{Purpose: purposeGreet})
-	if err != nil {
+	if _, _, err := p.greet(p.ctx, target.Address, target.ID, hello{}); err != nil {
 		return &dialResult{Error: err.Error(), Connected: p.IsConnected(target.ID)}
 	}
-	_ = conn.Close()
 	return new(dialResult)
 }
 
@@ -63,12 +60,11 @@ func (p *Peer) announceAndWait(ctx context.Context, address string, w *welcome, 
 			self.Change = known.Change + 1 // only news makes the member greet at once
 		}
 	}
-	announcement := hello{Purpose: purposeGreet, Cluster: w.Cluster, Book: []addressbook.Entry{self}}
-	conn, _, err := p.dialAddress(ctx, address, "", announcement)
+	announcement := hello{Cluster: w.Cluster, Book: []addressbook.Entry{self}}
+	conn, _, err := p.greet(ctx, address, "", announcement)
 	if err != nil {
 		return err
 	}
-	_ = conn.Close()
 	// The member may first have to finish a round of greetings.
 	ctx, cancel := context.WithTimeout(ctx, 2*p.config.DialTimeout)
 	defer cancel()
@@ -93,18 +89,13 @@ func (p *Peer) noteGreeting(member string, h *hello) {
 // that it announces. It reports whether the member announces the working address from now on, see
 // Config.AdoptAddress. The member may then restart.
 func (p *Peer) SuggestAddress(ctx context.Context, address string) (adopted bool, err error) {
-	conn, _, err := p.dialAddress(ctx, address, "", hello{Purpose: purposeGreet})
+	conn, _, err := p.greet(ctx, address, "", hello{})
 	if err != nil {
 		return false, err
 	}
-	_ = conn.Close()
 	resolved := conn.RemoteAddr().String()
-	conn, w, err := p.dialAddress(ctx, resolved, conn.caller.ID, hello{Purpose: purposeGreet, ReachedAt: resolved})
-	if err != nil {
-		return false, err
-	}
-	_ = conn.Close()
-	return w.Adopted, nil
+	_, w, err := p.greet(ctx, resolved, conn.caller.ID, hello{ReachedAt: resolved})
+	return err == nil && w.Adopted, err
 }
 
 // adoptAddress answers SuggestAddress. It ignores an address behind which a tunnel or a router

@@ -92,24 +92,29 @@ func (r *resolver) refresh(host string, h *resolved, running chan struct{}) {
 	close(running)
 }
 
-// connect opens a TCP connection to one of the addresses of a HOST:PORT. Each of them has at most
-// timeout.
-func (r *resolver) connect(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
+// resolve returns an IP:PORT for each address of a HOST:PORT, or else an error.
+func (r *resolver) resolve(ctx context.Context, address string) (resolved []string, err error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
-	addresses, err := r.addresses(ctx, host)
-	if err != nil {
-		return nil, err
+	ips, err := r.addresses(ctx, host)
+	for _, ip := range ips {
+		resolved = append(resolved, net.JoinHostPort(ip.String(), port))
 	}
-	var failed error
-	for i, ip := range addresses {
-		if conn, err := dialShare(ctx, net.JoinHostPort(ip.String(), port), len(addresses)-i, timeout); err == nil {
+	return resolved, err
+}
+
+// connect opens a TCP connection to one of the addresses of a HOST:PORT. Each of them has at most
+// timeout.
+func (r *resolver) connect(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
+	addresses, failed := r.resolve(ctx, address)
+	for i, address := range addresses {
+		conn, err := dialShare(ctx, address, len(addresses)-i, timeout)
+		if err == nil {
 			return conn, nil
-		} else {
-			failed = errors.Join(failed, err)
 		}
+		failed = errors.Join(failed, err)
 	}
 	return nil, failed
 }

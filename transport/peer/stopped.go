@@ -41,16 +41,9 @@ func (p *Peer) probe(member, address string) {
 
 // refuses reports whether every IP address of a HOST:PORT refuses a TCP connection.
 func (r *resolver) refuses(ctx context.Context, address string) bool {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return false
-	}
-	addresses, err := r.addresses(ctx, host)
-	if err != nil {
-		return false
-	}
-	for _, ip := range addresses {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(ip.String(), port))
+	addresses, err := r.resolve(ctx, address)
+	for _, address := range addresses {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 		if err == nil {
 			_ = conn.Close()
 		}
@@ -58,5 +51,5 @@ func (r *resolver) refuses(ctx context.Context, address string) bool {
 			return false
 		}
 	}
-	return true
+	return err == nil
 }

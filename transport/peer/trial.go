@@ -24,10 +24,7 @@ func (p *Peer) Try(ctx context.Context, id string) error {
 			return err
 		}
 	}
-	conn, _, err := p.dialAddress(ctx, address, id, hello{Purpose: purposeGreet})
-	if err == nil {
-		_ = conn.Close()
-	}
+	_, _, err := p.greet(ctx, address, id, hello{})
 	return err
 }
 

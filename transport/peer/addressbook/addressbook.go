@@ -114,10 +114,8 @@ func (b *Book) Learn(others []Entry) (changed bool) {
 			continue
 		case other.ID == b.self:
 			// The file is older than what this member has announced.
-			if other.Address != known.Address {
-				known.Change = other.Change + 1
-			} else {
-				known.Change = other.Change
+			if known.Change = other.Change; other.Address != known.Address {
+				known.Change++
 			}
 			other = known
 		case other.Change == known.Change && other.Address < known.Address:

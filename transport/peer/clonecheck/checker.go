@@ -106,7 +106,8 @@ func (c *Checker) Serve(ctx context.Context, member string, conn net.Conn) error
 	defer c.serving.Done()
 	m := newMeeting(ctx, c, member, conn)
 	defer context.AfterFunc(c.ctx, func() { m.end(context.Cause(c.ctx)) })()
-	m.start()
+	m.tasks.Go(m.read)
+	m.tasks.Go(m.write)
 	err := m.serve()
 	c.remove(m)
 	if refused := (refusal{}); errors.As(err, &refused) {
@@ -210,7 +211,7 @@ func (c *Checker) Forget(member string) error {
 func (c *Checker) Close() {
 	c.end(ErrClosed)
 	_ = c.serving.Wait(context.Background()) // this context does not end
-	c.records.wait()
+	c.records.saving.Wait()
 }
 
 // fatal ends all meetings for good.

@@ -95,11 +95,6 @@ func (c *connection) close() {
 	_ = conn.Close()
 }
 
-func (c *connection) start() {
-	c.tasks.Go(c.read)
-	c.tasks.Go(c.write)
-}
-
 // send queues a message. The connection ends if the other side does not read.
 func (c *connection) send(m message) {
 	text, err := json.Marshal(m)

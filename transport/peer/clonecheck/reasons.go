@@ -2,8 +2,9 @@ package clonecheck
 
 import (
 	"fmt"
-	"strings"
 	"time"
+
+	"lockd/internal/memberid"
 )
 
 // A refusal says why the other process is a copy. It is an error of the side that refuses.
@@ -34,7 +35,7 @@ func outdated(witness, member string, ours, theirs record) refusal {
 			member, witness, clock(theirs.Written), witness, member, clock(ours.Written)),
 		advice: fmt.Sprintf("Stop this process. If the newest directory still exists, start %s there. If not, and the "+
 			"others have a leader, run: lockctl member replace %s. If several nodes went back to images, stop all "+
-			"and run 'lockd recover' on the newest (docs/OPERATIONS.md)", member, name(member)),
+			"and run 'lockd recover' on the newest (docs/OPERATIONS.md)", member, memberid.Display(member)),
 	}
 	if theirs.Number == (number{}) {
 		r.what = fmt.Sprintf("the data directory of %s is incomplete or very old: it knows nothing of %s, which has seen %s at %s",
@@ -44,11 +45,3 @@ func outdated(witness, member string, ours, theirs record) refusal {
 }
 
 func clock(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }
-
-// name returns the name in a member id, without the random part.
-func name(id string) string {
-	if dash := strings.LastIndexByte(id, '-'); dash > 0 {
-		return id[:dash]
-	}
-	return id
-}

@@ -49,7 +49,7 @@ type record struct {
 
 // records keeps the records of all members in a store. A change takes effect in memory at once. One
 // goroutine saves, and each save contains all changes that were made during the last one. No method
-// but wait blocks on the store.
+// blocks on the store.
 type records struct {
 	store Store
 	// onFailure is called once, when a save has failed. Nothing is saved after that, because the
@@ -161,6 +161,3 @@ func (r *records) write(byMember map[string]record) error {
 	}
 	return r.failed
 }
-
-// wait returns when no save runs. The caller makes no change meanwhile.
-func (r *records) wait() { r.saving.Wait() }
