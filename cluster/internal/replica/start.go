@@ -67,6 +67,7 @@ func New(e *env.Env) *Replica {
 func (r *Replica) Start(config Config) error {
 	r.config = config
 	r.fsm = fsm.New(fsm.Config{Logger: config.Logger.Named("fsm"), OnApply: r.applied, OnRestore: r.restored})
+	r.table = r.fsm
 	storage, failed := config.Storage, make(chan error, 1)
 	storage.WriteTimeout, storage.Logger, storage.Watch = r.env.Timing.StuckWrite, r.env.Logger, r.disk.Watch
 	storage.OnFatal = func(err error) {
@@ -98,9 +99,7 @@ func (r *Replica) startRaft(failed <-chan error) (err error) {
 	if r.log, err = parallelwrite.New(r.stores.Log); err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
-	if r.replayed, err = r.log.LastIndex(); err != nil {
-		return fmt.Errorf("read the log: %w", err)
-	}
+	r.replayed = r.log.Durable()
 	cached, err := raft.NewLogCache(logCacheEntries, clearedLog{r.log, r.fsm.Applied})
 	if err != nil {
 		return fmt.Errorf("log cache: %w", err)
