@@ -104,7 +104,12 @@ func (n *Node) Health() Health {
 func (n *Node) Alive(ctx context.Context) error { return n.replica.Alive(ctx) }
 
 // Hung returns an error if the node has failed Alive for about ten seconds. It does not block.
-func (n *Node) Hung() error { return n.monitor.hung() }
+func (n *Node) Hung() error {
+	if n.monitor.failed.Load() < hungAfterChecks {
+		return nil
+	}
+	return *n.monitor.failure.Load()
+}
 
 // Ready returns nil if this node can acknowledge the next log entry, and otherwise says why not. It does
 // not block. Only the leader itself knows whether it has a quorum: Read asks it.
@@ -122,7 +127,7 @@ func (n *Node) WatchWrite(fsyncs int, write func() error) error {
 }
 
 // Memory returns how much memory this node has left.
-func (n *Node) Memory() Memory { return Memory(n.memory.last.Load()) }
+func (n *Node) Memory() Memory { return Memory(n.memory.Load()) }
 
 // Level returns the level that the log has reached, as far as this node has applied it (rule 18).
 func (n *Node) Level() uint32 { return n.replica.Level() }

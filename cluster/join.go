@@ -4,13 +4,10 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
-	"lockd/cluster/internal/rpc"
 	"lockd/fsm/membership"
 	"lockd/internal/chans"
 	"lockd/internal/memberid"
@@ -21,71 +18,50 @@ import (
 // joinPause is the time between two attempts of a newcomer to join.
 const joinPause = 200 * time.Millisecond
 
-// joiner makes a newcomer a member.
-type joiner struct {
-	env      *env.Env
-	replica  *replica.Replica
-	peers    *rpc.Client
-	reporter *reporter
-	// nonce and knownMembers are as in Config.
-	nonce        uint64
-	knownMembers func() []string
-	// waitsFor says for what this node waits until it is a member; nil if it is one.
-	waitsFor atomic.Pointer[string]
-}
-
-// start begins to join, unless this node is a founder or a member. The replica must have started.
-func (j *joiner) start() {
-	if j.nonce != 0 && !j.replica.IsMember(j.env.ID) {
-		j.waitsFor.Store(new("it has just started"))
-		j.env.Loop(j.join)
-	}
-}
-
 // join asks the cluster to make this node a member, until it is one.
-func (j *joiner) join() {
-	for !j.replica.IsMember(j.env.ID) {
-		result := j.askToJoin()
+func (n *Node) join() {
+	for !n.replica.IsMember(n.env.ID) {
+		result := n.askToJoin()
 		if result.Code == membership.Used {
-			j.env.Fatal(fmt.Errorf("%w: %s", ErrJoinRefused, result.Message))
+			n.env.Fatal(fmt.Errorf("%w: %s", ErrJoinRefused, result.Message))
 			return
 		}
 		if result.Code == membership.Accepted {
 			result.Message = "the leader has accepted it, and it waits for the log"
 		}
-		if before := j.waitsFor.Swap(&result.Message); *before != result.Message {
-			j.env.Logger.Info("joining the cluster", "answer", result.Message)
+		if before := n.waitsFor.Swap(&result.Message); *before != result.Message {
+			n.env.Logger.Info("joining the cluster", "answer", result.Message)
 		}
-		if !chans.Sleep(j.env.Running, joinPause) {
+		if !chans.Sleep(n.env.Running, joinPause) {
 			return
 		}
 	}
-	j.waitsFor.Store(nil)
-	j.env.Logger.Info("this node is a member", "id", j.env.ID)
+	n.waitsFor.Store(nil)
+	n.env.Logger.Info("this node is a member", "id", n.env.ID)
 }
 
 // askToJoin asks one member after the other until the leader has answered.
-func (j *joiner) askToJoin() membership.Result {
-	wait := j.env.Timing.Answer + env.MostSyncs*j.replica.Disk().Sync
-	ctx, cancel := context.WithTimeout(j.env.Running, wait)
+func (n *Node) askToJoin() membership.Result {
+	wait := n.env.Timing.Answer + env.MostSyncs*n.replica.Disk().Sync
+	ctx, cancel := context.WithTimeout(n.env.Running, wait)
 	defer cancel()
-	join := &membership.Join{ID: string(j.env.ID), Nonce: j.nonce}
+	join := &membership.Join{ID: string(n.env.ID), Nonce: n.config.JoinNonce}
 	var servers []raft.Server
-	for _, member := range j.knownMembers() {
+	for _, member := range n.config.KnownMembers() {
 		id := raft.ServerID(member)
-		result, err := router.ChangeMembers.Call(ctx, j.peers, id, join)
+		result, err := router.ChangeMembers.Call(ctx, n.peers, id, join)
 		if err == nil {
 			return result
 		}
 		servers = append(servers, raft.Server{ID: id})
 	}
-	return membership.Result{Message: j.explainNoLeader(j.env.Running, servers)}
+	return membership.Result{Message: n.explainNoLeader(n.env.Running, servers)}
 }
 
 // explainNoLeader says which members have the log, and what to do.
-func (j *joiner) explainNoLeader(ctx context.Context, members []raft.Server) string {
+func (n *Node) explainNoLeader(ctx context.Context, members []raft.Server) string {
 	var withLog []string
-	reports := j.reporter.collect(ctx, members)
+	reports := n.reporter.collect(ctx, members)
 	for _, member := range members {
 		if reports[member.ID].Role == "leader" {
 			return memberid.Display(string(member.ID)) + " leads, and has not answered yet"

@@ -107,7 +107,7 @@ func findServer(nameOrID string, servers []raft.Server, registry *membership.Reg
 
 // Joining says for what a newcomer waits. It returns "" once this node is a member.
 func (n *Node) Joining() string {
-	if waits := n.joiner.waitsFor.Load(); waits != nil {
+	if waits := n.waitsFor.Load(); waits != nil {
 		return *waits
 	}
 	return ""

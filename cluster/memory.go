@@ -2,12 +2,9 @@ package cluster
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
-	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/leader"
-	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/router"
 	"lockd/internal/chans"
 )
@@ -27,32 +24,23 @@ const (
 // memoryCheck is the time between two looks at this node's memory.
 const memoryCheck = 250 * time.Millisecond
 
-// memoryWatcher tells the leader again and again while this node's memory is short.
-type memoryWatcher struct {
-	env     *env.Env
-	replica *replica.Replica
-	router  *router.Router
-	measure func() Memory
-	// last is the Memory that was measured last.
-	last atomic.Int32
-}
-
-func (w *memoryWatcher) run() {
+// watchMemory tells the leader again and again while this node's memory is short.
+func (n *Node) watchMemory() {
 	for tick := time.Tick(memoryCheck); ; {
-		applied := w.replica.Applied()
-		if !chans.Await(w.env.Running, tick) {
+		applied := n.replica.Applied()
+		if !chans.Await(n.env.Running, tick) {
 			return
 		}
-		memory := w.measure()
-		w.last.Store(int32(memory))
+		memory := n.config.Memory()
+		n.memory.Store(int32(memory))
 		if memory == MemoryEnough {
-			chans.Await(w.env.Running, w.replica.WaitApplied(applied+1)) // an idle node's table does not grow
+			chans.Await(n.env.Running, n.replica.WaitApplied(applied+1)) // an idle node's table does not grow
 			continue
 		}
-		shortage := leader.Shortage{Member: string(w.env.ID), IsFull: memory == MemoryFull}
+		shortage := leader.Shortage{Member: string(n.env.ID), IsFull: memory == MemoryFull}
 		ctx, cancel := context.WithTimeout(context.Background(), leader.ShortageLasts)
 		// A report that is lost is followed by another.
-		_, _ = router.ReportShortage.AskOnce(ctx, w.router, w.router.Leader(), shortage)
+		_, _ = router.ReportShortage.AskOnce(ctx, n.router, n.router.Leader(), shortage)
 		cancel()
 	}
 }

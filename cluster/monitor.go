@@ -78,15 +78,6 @@ func (m *monitor) checkAlive() {
 	}
 }
 
-// hung returns an error if the node has failed Alive for about ten seconds, so that only a restart can
-// mend it. It does not block.
-func (m *monitor) hung() error {
-	if m.failed.Load() < hungAfterChecks {
-		return nil
-	}
-	return *m.failure.Load()
-}
-
 // notReady says why this node cannot acknowledge the next log entry. It returns "" if it can.
 func (m *monitor) notReady() string {
 	disk, overdue := m.replica.Disk(), m.env.Timing.Overdue()

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/compare"
@@ -38,8 +39,11 @@ type Node struct {
 	waiters    *proposer.Waiters
 	monitor    *monitor
 	reporter   *reporter
-	joiner     *joiner
-	memory     *memoryWatcher
+
+	// waitsFor says for what this node waits until it is a member; nil if it is one.
+	waitsFor atomic.Pointer[string]
+	// memory is the Memory that was measured last.
+	memory atomic.Int32
 
 	events EventLog
 	// calls counts the calls of the API in progress.
@@ -71,12 +75,15 @@ func Start(config Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.joiner.start()
+	if config.JoinNonce != 0 && !n.replica.IsMember(n.env.ID) {
+		n.waitsFor.Store(new("it has just started"))
+		n.env.Loop(n.join)
+	}
 	n.proposer.Start()
 	n.env.Loop(n.leadership.Run)
 	n.env.Loop(n.monitor.run)
 	n.env.Loop(n.reporter.watchLeader)
-	n.env.Loop(n.memory.run)
+	n.env.Loop(n.watchMemory)
 	n.env.Loop(func() { n.tables.Run(n.leadership.ResignTo) })
 	if reporter, ok := config.Link.(StopReporter); ok {
 		n.env.Loop(func() { n.replica.WatchStops(reporter.Stopped()) })
@@ -101,11 +108,6 @@ func newNode(config Config) *Node {
 	n.monitor = &monitor{env: e, replica: r, router: n.router, leadership: n.leadership, peers: n.peers}
 	n.reporter = &reporter{env: e, replica: r, peers: n.peers, monitor: n.monitor, config: &n.config}
 	n.server.Handle(rpc.KindStatus, n.reporter.serve)
-	n.joiner = &joiner{
-		env: e, replica: r, peers: n.peers, reporter: n.reporter,
-		nonce: config.JoinNonce, knownMembers: config.KnownMembers,
-	}
-	n.memory = &memoryWatcher{env: e, replica: r, router: n.router, measure: config.Memory}
 	return n
 }
 
