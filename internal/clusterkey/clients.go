@@ -1,7 +1,6 @@
 package clusterkey
 
 import (
-	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/sha256"
@@ -19,17 +18,15 @@ import (
 // must trust: one for each key, the first key's first. During a rotation clients can so
 // be given the new authority before it signs. Each certificate depends on its key alone.
 func (k *Keys) ClientAuthority() ([]byte, error) {
-	var text bytes.Buffer
+	var text []byte
 	for _, key := range k.all {
 		authority, err := key.clientAuthority()
 		if err != nil {
 			return nil, err
 		}
-		if err := pem.Encode(&text, &pem.Block{Type: "CERTIFICATE", Bytes: authority.Leaf.Raw}); err != nil {
-			return nil, err
-		}
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: authority.Leaf.Raw})...)
 	}
-	return text.Bytes(), nil
+	return text, nil
 }
 
 func (k *key) clientAuthority() (tls.Certificate, error) {

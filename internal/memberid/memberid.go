@@ -1,6 +1,7 @@
 package memberid
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -39,12 +40,7 @@ func Name(id string) string {
 }
 
 // Display returns what people see of a member: its name, or id itself if that is not valid.
-func Display(id string) string {
-	if name := Name(id); name != "" {
-		return name
-	}
-	return id
-}
+func Display(id string) string { return cmp.Or(Name(id), id) }
 
 // Valid reports whether id is a member's id.
 func Valid(id string) bool {

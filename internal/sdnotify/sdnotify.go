@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // The states of a service.
@@ -61,7 +63,11 @@ func (n *Notifier) WatchdogInterval() time.Duration { return n.watchdog }
 
 // Reloading says that the process reads its configuration anew. Send Ready afterwards.
 func (n *Notifier) Reloading() error {
-	return n.Send(fmt.Sprintf("RELOADING=1\nMONOTONIC_USEC=%d", monotonic().Microseconds()))
+	var now unix.Timespec // the service manager tells one reload from the next by this clock
+	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err != nil {
+		return fmt.Errorf("read CLOCK_MONOTONIC: %w", err)
+	}
+	return n.Send(fmt.Sprintf("RELOADING=1\nMONOTONIC_USEC=%d", now.Nano()/1000))
 }
 
 // Send sends one state.
@@ -70,11 +76,9 @@ func (n *Notifier) Send(state string) error {
 		return nil
 	}
 	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: n.socket, Net: "unixgram"})
-	if err != nil {
-		return fmt.Errorf("tell the service manager %s: %w", state, err)
-	}
-	defer conn.Close()
-	if err = conn.SetWriteDeadline(time.Now().Add(sendTimeout)); err == nil {
+	if err == nil {
+		defer conn.Close()
+		_ = conn.SetWriteDeadline(time.Now().Add(sendTimeout)) // it fails only if the write does, too
 		_, err = conn.Write([]byte(state))
 	}
 	if err != nil {

@@ -1,6 +1,7 @@
 package unixsocket
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -36,11 +37,8 @@ func peerUser(conn *net.UnixConn) (int, error) {
 	err = raw.Control(func(fd uintptr) {
 		peer, failed = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
 	})
-	if err != nil {
+	if err := cmp.Or(err, failed); err != nil {
 		return 0, err
-	}
-	if failed != nil {
-		return 0, failed
 	}
 	return int(peer.Uid), nil
 }
