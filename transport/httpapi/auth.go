@@ -42,19 +42,8 @@ type accessCheck func(*access.Registry) *api.Problem
 
 // authenticator finds out who sends a request, from this node's registry of users.
 type authenticator struct {
-	node         Node
-	limits       *admission.Limits
-	requireToken bool
-	socket       string
-	cookieName   string
-}
-
-func newAuthenticator(config *Config, limits *admission.Limits) *authenticator {
-	return &authenticator{
-		node: config.Node, limits: limits, requireToken: config.RequireToken, socket: config.Socket,
-		// Clusters may share a host, and cookies ignore ports. Behind a balancer, any node must know the name.
-		cookieName: "lockd_" + config.ClusterID,
-	}
+	*Config
+	limits *admission.Limits
 }
 
 // admit sets x.who, and returns the problem of a caller who cannot have the right.
@@ -67,10 +56,10 @@ func (a *authenticator) admit(x *exchange, need right) *api.Problem {
 	}
 	switch {
 	case need == viaSocket && x.who.User != access.Root:
-		return notLocal(a.socket)
+		return notLocal(a.Socket)
 	case need == admin && x.who.User != access.Root:
 		// An admin who was removed a moment ago must not act through a node that is behind.
-		return cmp.Or(a.catchUp(x), problem.CheckRule(a.node.Users(), x.who.Caller, access.Admin, gate.Name{}))
+		return cmp.Or(a.catchUp(x), problem.CheckRule(a.Node.Users(), x.who.Caller, access.Admin, gate.Name{}))
 	}
 	return nil
 }
@@ -82,7 +71,7 @@ func (a *authenticator) authenticate(x *exchange, need right) *api.Problem {
 		token = cmp.Or(a.cookieToken(x), token)
 	}
 	if !strings.HasPrefix(token, usertoken.Prefix) { // any other token may be meant for a proxy
-		switch isOpen := !a.requireToken && a.node.Users().Accepts(gate.Caller{}); {
+		switch isOpen := !a.RequireToken && a.Node.Users().Accepts(gate.Caller{}); {
 		// In an open cluster, a run is the same through the socket and through the port.
 		case admission.IsLocal(x.r) && (!isOpen || need == admin || need == viaSocket):
 			x.who.User = access.Root
@@ -124,10 +113,10 @@ func tokenOf(r *http.Request) string {
 // check refuses a request only after this node has caught up with the leader, because a follower
 // learns of a new token or rule some milliseconds after the admin.
 func (a *authenticator) check(x *exchange, allowed accessCheck) *api.Problem {
-	if allowed(a.node.Users()) == nil {
+	if allowed(a.Node.Users()) == nil {
 		return nil
 	}
-	return cmp.Or(a.catchUp(x), allowed(a.node.Users()))
+	return cmp.Or(a.catchUp(x), allowed(a.Node.Users()))
 }
 
 // catchUp makes this node's registry of users as new as the leader's.
@@ -141,7 +130,7 @@ func (a *authenticator) catchUp(x *exchange) *api.Problem {
 		return p
 	}
 	defer permit.Release()
-	if err := a.node.CatchUp(x.r.Context()); err != nil {
+	if err := a.Node.CatchUp(x.r.Context()); err != nil {
 		return operation.NodeProblem(err, nil)
 	}
 	return nil
@@ -151,7 +140,7 @@ func (a *authenticator) catchUp(x *exchange) *api.Problem {
 // table may be arbitrarily old, and so may the registry by which the caller was admitted.
 func (a *authenticator) onceCaughtUp(serve handler) handler {
 	return func(x *exchange, r *request) *api.Problem {
-		if _, _, _, known := a.node.Stale(); !known {
+		if _, _, _, known := a.Node.Stale(); !known {
 			switch p := a.catchUp(x); {
 			case p != nil && p.Code == api.CodeNoLeader:
 				return problem.NotCaughtUp()
@@ -159,7 +148,7 @@ func (a *authenticator) onceCaughtUp(serve handler) handler {
 				return p
 			}
 		}
-		if p := problem.CheckCaller(a.node.Users(), x.who.Caller); p != nil {
+		if p := problem.CheckCaller(a.Node.Users(), x.who.Caller); p != nil {
 			return p
 		}
 		return serve(x, r)
@@ -179,8 +168,8 @@ func (a *authenticator) watchAccess(allowed accessCheck, revoke func(*api.Proble
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for {
-			changed := a.node.UsersChanged()
-			if p := allowed(a.node.Users()); p != nil {
+			changed := a.Node.UsersChanged()
+			if p := allowed(a.Node.Users()); p != nil {
 				revoke(p)
 				return
 			}
@@ -203,10 +192,14 @@ func notLocal(socket string) *api.Problem {
 			"use lockctl with --addr unix:"+cmp.Or(socket, "PATH"))
 }
 
+// cookieName is the same on each node, because any of them may be behind a balancer. Clusters may share
+// a host, and cookies ignore ports.
+func (a *authenticator) cookieName() string { return "lockd_" + a.ClusterID }
+
 // cookieToken returns the token that the node's own page has sent, or "". SameSite does not keep out a
 // page on another port of the same host.
 func (a *authenticator) cookieToken(x *exchange) string {
-	cookie, err := x.r.Cookie(a.cookieName)
+	cookie, err := x.r.Cookie(a.cookieName())
 	if err != nil || !sameOrigin(x.r) {
 		return ""
 	}

@@ -32,16 +32,15 @@ func serveFile(x *exchange, r *request) *api.Problem {
 
 // loginHandler signs browsers in and out.
 type loginHandler struct {
-	auth      *authenticator
-	clientURL string
-	codes     loginCodes
+	auth  *authenticator
+	codes loginCodes
 }
 
 // setCookie keeps a token until the browser ends. An empty token deletes the cookie. It has no Path, so
 // that browsers send it below /v1, also behind a proxy that adds a prefix.
 func (h *loginHandler) setCookie(x *exchange, token string) {
 	cookie := &http.Cookie{
-		Name: h.auth.cookieName, Value: token, HttpOnly: true, SameSite: http.SameSiteStrictMode,
+		Name: h.auth.cookieName(), Value: token, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 		Secure: x.r.TLS != nil || strings.HasPrefix(x.r.Header.Get("Origin"), "https:"),
 	}
 	if token == "" {
@@ -91,7 +90,7 @@ func (h *loginHandler) serveLoginLink(x *exchange, r *request) *api.Problem {
 	link := "http://" + x.r.Host + "/"
 	switch {
 	case admission.IsLocal(x.r), x.r.Header.Get("X-Forwarded-For") != "":
-		link = h.clientURL + "/"
+		link = h.auth.ClientURL + "/"
 	case x.r.TLS != nil:
 		link = "https://" + x.r.Host + "/"
 	}

@@ -10,14 +10,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"lockd/api"
 	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/gate"
 	"lockd/internal/chans"
-	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
@@ -25,14 +23,8 @@ import (
 
 // eventHandler serves the event streams of one node.
 type eventHandler struct {
-	node      Node
-	auth      *authenticator
-	limit     *admission.Limit
-	metrics   *metrics
-	heartbeat time.Duration
-	// When draining is done, all streams close.
-	draining context.Context
-	texts    eventTexts
+	*Server
+	texts eventTexts
 }
 
 // serveEvents streams the changes of the lock table as Server-Sent Events (WHATWG HTML,
@@ -46,12 +38,12 @@ func (h *eventHandler) serveEvents(x *exchange, r *request) *api.Problem {
 	if r.problem != nil {
 		return r.problem
 	}
-	permit, p := h.limit.Acquire(x.r.Context(), &x.who, 1)
+	permit, p := h.limits.EventStreams.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
 		return p
 	}
 	defer permit.Release()
-	subscription, err := h.node.Events().Subscribe(after)
+	subscription, err := h.config.Node.Events().Subscribe(after)
 	switch {
 	case errors.Is(err, cluster.ErrTooOld):
 		return eventsGone()
@@ -165,7 +157,7 @@ func (s *eventStream) run(subscription *cluster.Subscription) {
 
 // next waits for events, or until a heartbeat is due. It reports whether the stream goes on.
 func (s *eventStream) next(ctx context.Context, subscription *cluster.Subscription) bool {
-	waiting, cancel := context.WithTimeout(ctx, s.handler.heartbeat)
+	waiting, cancel := context.WithTimeout(ctx, s.handler.config.Heartbeat)
 	events, err := subscription.Next(waiting)
 	cancel()
 	switch {
@@ -192,7 +184,7 @@ func (s *eventStream) next(ctx context.Context, subscription *cluster.Subscripti
 
 func (s *eventStream) sendEvents(events []cluster.Event) bool {
 	var message bytes.Buffer
-	users := s.handler.node.Users()
+	users := s.handler.config.Node.Users()
 	for i := range events {
 		e := &events[i]
 		s.seen = e.ID

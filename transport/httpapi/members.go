@@ -15,18 +15,15 @@ import (
 )
 
 // memberHandler lists and changes the members of the cluster.
-type memberHandler struct {
-	node  Node
-	peers Membership
-}
+type memberHandler struct{ *Config }
 
 func (h *memberHandler) listMembers(x *exchange, _ *request) *api.Problem {
 	list := api.MemberList{Members: []api.MemberEntry{}}
-	for _, m := range h.node.ListMembers() {
+	for _, m := range h.Node.ListMembers() {
 		if m.State != membership.Removed {
 			list.Members = append(list.Members, api.MemberEntry{
 				Name: m.Name, ID: m.ID, State: api.MemberState(m.State),
-				Address: h.peers.Address(m.ID), Replaceable: m.Replaceable,
+				Address: h.Membership.Address(m.ID), Replaceable: m.Replaceable,
 			})
 		}
 	}
@@ -43,7 +40,7 @@ func (h *memberHandler) inviteMember(x *exchange, r *request) *api.Problem {
 	}
 	const anyNonce = 1
 	join := &membership.Join{ID: id, Nonce: anyNonce}
-	if _, result := h.node.Members().Apply(join); result.Code != membership.Accepted {
+	if _, result := h.Node.Members().Apply(join); result.Code != membership.Accepted {
 		return membersRefused(result)
 	}
 	return h.sendInvitation(x, id)
@@ -72,7 +69,7 @@ func (r *request) newMember() string {
 }
 
 func (h *memberHandler) sendInvitation(x *exchange, id string) *api.Problem {
-	command, until := h.peers.Invite(id)
+	command, until := h.Membership.Invite(id)
 	return x.ok(api.Invitation{Name: memberid.Name(id), ID: id, Command: command, ExpiresAt: until.UTC()})
 }
 
@@ -86,12 +83,12 @@ func (h *memberHandler) removeMembers(x *exchange, r *request) *api.Problem {
 	if p != nil {
 		return p
 	}
-	return x.ok(api.MembersRemoved{Detail: result.Message, KeyFile: h.peers.KeyFile()})
+	return x.ok(api.MembersRemoved{Detail: result.Message, KeyFile: h.Membership.KeyFile()})
 }
 
 // changeMembers returns a problem unless the cluster has accepted op.
 func (h *memberHandler) changeMembers(x *exchange, op membership.Op) (membership.Result, *api.Problem) {
-	switch result, err := h.node.ChangeMembers(x.r.Context(), op); {
+	switch result, err := h.Node.ChangeMembers(x.r.Context(), op); {
 	case errors.Is(err, cluster.ErrOutcomeUnknown):
 		p := api.NewProblem(api.CodeOutcomeUnknown,
 			"the members may have changed or may yet do so; send the same request again, which does no harm")
@@ -116,7 +113,7 @@ func membersRefused(result membership.Result) *api.Problem {
 }
 
 func (h *memberHandler) serveClientAuthority(x *exchange, _ *request) *api.Problem {
-	text, err := h.peers.ClientAuthority()
+	text, err := h.Membership.ClientAuthority()
 	if err != nil {
 		return operation.NodeProblem(err, nil)
 	}

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -38,7 +39,9 @@ func checkHost(r *http.Request, known []string, logger hclog.Logger) *api.Proble
 	logger.Warn(
 		"refused a request for an unknown host; if it is a name of this node, start lockd with --allow-host",
 		"host", host[:min(len(host), maxLoggedHostBytes)])
-	return unknownHost(host)
+	return api.NewProblem(api.CodeForbidden, fmt.Sprintf(
+		"the header Host names %.100q, which this node does not know; "+
+			"use its IP address or the name in its --advertise, or start lockd with --allow-host and this name", host))
 }
 
 // sameOrigin reports whether the request comes from a page of this server, or from no web page at

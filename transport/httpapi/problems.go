@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"fmt"
 	"strings"
 
 	"lockd/api"
@@ -13,12 +12,6 @@ func unknownPath(path string) *api.Problem {
 
 func wrongMethod(path string, allowed []string) *api.Problem {
 	return api.NewProblem(api.CodeMethodNotAllowed, "the path "+path+" takes "+strings.Join(allowed, ", "))
-}
-
-func unknownHost(host string) *api.Problem {
-	return api.NewProblem(api.CodeForbidden, fmt.Sprintf(
-		"the header Host names %.100q, which this node does not know; "+
-			"use its IP address or the name in its --advertise, or start lockd with --allow-host and this name", host))
 }
 
 func eventsGone() *api.Problem {

@@ -11,23 +11,18 @@ import (
 	"time"
 
 	"lockd/api"
-	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/problem"
 )
 
 // profileHandler serves profiles of this process, in the format of pprof.
-type profileHandler struct {
-	config   *Config
-	profiles *admission.Limit
-	draining context.Context
-}
+type profileHandler struct{ *Server }
 
 func (h *profileHandler) serveProfile(x *exchange, r *request) *api.Problem {
 	kind, duration := r.readProfile(h.config.NodeName)
 	if r.problem != nil {
 		return r.problem
 	}
-	permit, p := h.profiles.Acquire(x.r.Context(), &x.who, 1)
+	permit, p := h.limits.Profiles.Acquire(x.r.Context(), &x.who, 1)
 	if p != nil {
 		return p
 	}

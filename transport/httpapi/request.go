@@ -45,11 +45,7 @@ type request struct {
 	problem *api.Problem
 }
 
-func (r *request) refuse(p *api.Problem) {
-	if r.problem == nil {
-		r.problem = p
-	}
-}
+func (r *request) refuse(p *api.Problem) { r.problem = cmp.Or(r.problem, p) }
 
 // refuseField refuses the request because of one field. The detail continues a
 // sentence that begins with the field's name, and says what to send instead.

@@ -57,9 +57,8 @@ func (s *Server) userRoutes() []route {
 	read := []string{"consistency"}
 	page := []string{"after", "limit", "consistency"}
 	search := []string{"search", "prefix", "order", "skip", "limit", "pools"}
-	users := &userHandler{s.config.Node, s.config.OwnAuthority, s.config.Membership}
-	logins := &loginHandler{auth: s.auth, clientURL: s.config.ClientURL}
-	logins.codes.codes = make(map[string]loginCode)
+	users := &userHandler{&s.config}
+	logins := &loginHandler{auth: s.auth, codes: loginCodes{codes: make(map[string]loginCode)}}
 	return []route{
 		{"GET /v1/access", anyUser, getAccess, nil, read},
 		{"GET /v1/can", anyUser, getPermission, nil, []string{"user", "verb", "key", "ref"}},
@@ -82,15 +81,12 @@ func (s *Server) userRoutes() []route {
 
 // clusterRoutes are for operators and their tools, and for both kinds of stream.
 func (s *Server) clusterRoutes() []route {
-	status := &statusHandler{s.config.Node, s.executor, s.config.Membership, s.config.Clock}
+	status := &statusHandler{&s.config, s.executor}
 	voters := &voterHandler{node: s.config.Node, self: s.config.ClientURL}
 	maintenance := &adminHandler{&s.config}
-	profiles := &profileHandler{&s.config, s.limits.Profiles, s.draining}
-	members := &memberHandler{s.config.Node, s.config.Membership}
-	events := &eventHandler{
-		node: s.config.Node, auth: s.auth, limit: s.limits.EventStreams, metrics: s.metrics,
-		heartbeat: s.config.Heartbeat, draining: s.draining,
-	}
+	profiles := &profileHandler{s}
+	members := &memberHandler{&s.config}
+	events := &eventHandler{Server: s}
 	return []route{
 		{"GET /v1/status", anyUser, nil, s.asReport(status.serveStatus), nil},
 		{"GET /v1/voters", anyUser, nil, voters.serveVoters, nil},

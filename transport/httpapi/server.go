@@ -59,7 +59,7 @@ func New(config Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		config: config, router: newRouter(), auth: newAuthenticator(&config, limits), limits: limits,
+		config: config, router: newRouter(), auth: &authenticator{&config, limits}, limits: limits,
 		executor: operation.NewExecutor(config.Node, limits, config.Clock), metrics: metrics, ids: newRequestIDs(),
 	}
 	s.draining, s.drain = context.WithCancel(context.Background())

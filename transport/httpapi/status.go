@@ -29,16 +29,13 @@ type HealthReporter interface {
 
 // statusHandler describes the node and its cluster.
 type statusHandler struct {
-	node     Node
+	*Config
 	executor *operation.Executor
-	// peers may be nil.
-	peers Membership
-	clock func() time.Time
 }
 
 // serveLive answers 200 unless the node needs a restart.
 func (h *statusHandler) serveLive(x *exchange, _ *request) *api.Problem {
-	if node, ok := h.node.(HealthReporter); ok {
+	if node, ok := h.Node.(HealthReporter); ok {
 		if err := node.Hung(); err != nil {
 			return api.NewProblem(api.CodeInternal, "this node hangs, restart it: "+err.Error())
 		}
@@ -74,7 +71,7 @@ func (h *statusHandler) serveReady(x *exchange, _ *request) *api.Problem {
 	defer cancel()
 	op := operation.Operation{Client: &x.who, Query: &readmodel.Query{Op: readmodel.OpReady}}
 	read, _ := h.executor.Answer(ctx, &op)
-	if node, ok := h.node.(HealthReporter); ok && read.Status == http.StatusOK {
+	if node, ok := h.Node.(HealthReporter); ok && read.Status == http.StatusOK {
 		if err := node.Ready(); err != nil {
 			read = operation.Refusal(api.NewProblem(api.CodeNoLeader,
 				"this node cannot acknowledge the next log entry: "+err.Error()))
@@ -85,7 +82,7 @@ func (h *statusHandler) serveReady(x *exchange, _ *request) *api.Problem {
 
 // serveIsLeader answers 200 on the leader only, for load balancers.
 func (h *statusHandler) serveIsLeader(x *exchange, r *request) *api.Problem {
-	if !h.node.IsLeader() {
+	if !h.Node.IsLeader() {
 		return api.NewProblem(api.CodeNoLeader,
 			"this node is not the leader; the header Lockd-Leader names it, if it is known")
 	}
@@ -93,7 +90,7 @@ func (h *statusHandler) serveIsLeader(x *exchange, r *request) *api.Problem {
 }
 
 func (h *statusHandler) serveLeader(x *exchange, _ *request) *api.Problem {
-	return sendLeader(x, h.node)
+	return sendLeader(x, h.Node)
 }
 
 func sendLeader(x *exchange, node Node) *api.Problem {
@@ -117,14 +114,14 @@ func leaderOf(node Node) *api.Leader {
 func (h *statusHandler) serveStatus(x *exchange, _ *request) *api.Problem {
 	ctx, cancel := context.WithTimeout(x.r.Context(), statusTimeout)
 	defer cancel()
-	known := h.node.Status(ctx)
+	known := h.Node.Status(ctx)
 	status := api.Status{
 		Node: memberid.Display(known.Node), Role: known.Role, Term: known.Term,
 		AppliedIndex: known.AppliedIndex, CommitIndex: known.CommitIndex,
 		StateHash: api.StateHash{Index: known.HashIndex, Hash: fmt.Sprintf("%016x", known.Hash)},
 		Version:   known.Version, Level: known.Counters.Level(),
 		Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing, CatchingUp: known.CatchingUp,
-		Time: h.clock().UTC().Truncate(time.Millisecond), Trying: known.Trying,
+		Time: h.Clock().UTC().Truncate(time.Millisecond), Trying: known.Trying,
 	}
 	for _, o := range known.Obstacles {
 		status.Obstacles = append(status.Obstacles, api.Obstacle(o))
@@ -170,11 +167,11 @@ func member(m *cluster.MemberStatus) api.Member {
 
 // describePeer adds what this node knows of the connection to a member.
 func (h *statusHandler) describePeer(m *api.Member) {
-	if h.peers == nil {
+	if h.Membership == nil {
 		return
 	}
-	m.PeerAddr = h.peers.Address(m.MemberID)
-	if err := h.peers.Trouble(m.MemberID); err != nil && !m.Healthy {
+	m.PeerAddr = h.Membership.Address(m.MemberID)
+	if err := h.Membership.Trouble(m.MemberID); err != nil && !m.Healthy {
 		m.Trouble = strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
 }

@@ -52,12 +52,7 @@ func getPermission(r *request) operation.Operation {
 }
 
 // userHandler changes the registry of users.
-type userHandler struct {
-	node Node
-	// If ownCA is set, credentials contain the CA of membership.
-	ownCA      bool
-	membership Membership
-}
+type userHandler struct{ *Config }
 
 func (h *userHandler) addUser(x *exchange, r *request) *api.Problem {
 	var b api.UserAdd
@@ -134,14 +129,14 @@ func (h *userHandler) changeUsers(x *exchange, r *request, op access.Op) (string
 	if r.problem != nil {
 		return "", r.problem
 	}
-	switch result, err := h.node.ChangeUsers(x.r.Context(), &access.Command{Caller: x.who.Caller, Op: op}); {
+	switch result, err := h.Node.ChangeUsers(x.r.Context(), &access.Command{Caller: x.who.Caller, Op: op}); {
 	case errors.Is(err, cluster.ErrOutcomeUnknown):
 		return "", api.NewProblem(api.CodeOutcomeUnknown,
 			"the change may have been made or may yet be; look with `lockctl user list` before you repeat it")
 	case err != nil:
 		return "", operation.NodeProblem(err, nil)
 	case result.Code == access.Accepted:
-		_ = h.node.CatchUp(x.r.Context()) // so that the next request here finds the change; it is made anyway
+		_ = h.Node.CatchUp(x.r.Context()) // so that the next request here finds the change; it is made anyway
 		return result.Message, nil
 	case result.Code == access.Unauthenticated:
 		return "", problem.Unauthenticated(x.who.User)
@@ -162,13 +157,13 @@ func (h *userHandler) issueToken(x *exchange, r *request, op access.Op, user, to
 		return p
 	}
 	credentials := api.Credentials{User: user, Token: token}
-	for _, m := range h.node.Status(x.r.Context()).Members {
+	for _, m := range h.Node.Status(x.r.Context()).Members {
 		if m.ClientURL != "" {
 			credentials.Addresses = append(credentials.Addresses, m.ClientURL)
 		}
 	}
-	if h.ownCA {
-		authority, err := h.membership.ClientAuthority()
+	if h.OwnAuthority {
+		authority, err := h.Membership.ClientAuthority()
 		if err != nil {
 			return operation.NodeProblem(err, nil)
 		}

@@ -273,9 +273,7 @@ func (t *tableReader) briefWaiter(r *gate.Request, name gate.Name) *api.Waiter {
 	waiter := &api.Waiter{
 		User: r.Caller.User.Name(), RunID: r.Run, WaitedMS: t.since(r.At), Mode: api.Mode(want.Mode.String()),
 		Reason: shortened(r.Reason, maxWaitReasonBytes), Client: Client(r.Client), Parked: t.view.IsParked(r),
-	}
-	if name.Kind == gate.Reference {
-		waiter.Scope = api.Scope(want.Scope.String())
+		Scope: scopeOf(name, want.Scope),
 	}
 	t.countBytes(waiter.RunID, waiter.Reason, waiter.Client.Name, waiter.Client.Host)
 	return waiter

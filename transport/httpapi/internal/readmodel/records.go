@@ -30,12 +30,9 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 		User: h.User.Name(), RunID: h.Run, Session: h.Session.String(), Token: h.Token, Mode: api.Mode(h.Mode.String()),
 		AcquiredAt: WallTime(h.At), HeldMS: t.since(h.At), Reason: h.Reason,
 		Client: Client(h.Client), ExpiresInMS: t.leaseLeft(h.Session), Ended: api.End(h.Ended.String()),
-		Attributes: Attributes(h.Attributes),
+		Attributes: Attributes(h.Attributes), Scope: scopeOf(h.Name, h.Scope),
 	}
 	t.countBytes(hold.RunID, hold.Reason, hold.Through, hold.Client.Name, hold.Client.Host)
-	if h.Name.Kind == gate.Reference {
-		hold.Scope = api.Scope(h.Scope.String())
-	}
 	if h.Keep != nil && h.Run != "" {
 		hold.Kept, hold.ToBeKept, hold.Failure = h.IsKept(), !h.IsKept(), h.Keep.Failure
 	}
@@ -82,15 +79,13 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 			Client: Client(w.Request.Client), Limit: w.Request.Limit, Latest: w.Request.Latest,
 			Request: w.Request.Number, Attributes: Attributes(w.Request.Attributes), Parked: t.view.IsParked(w.Request),
 			PromotedBy: operator(w.Request.PromotedBy), Where: w.Request.Select.Conditions(),
+			Scope: scopeOf(w.Request.Wants[0].Name, w.Scope),
 		}
 		if by := wait.PromotedBy; by != nil {
 			t.countBytes(by.Reason)
 		}
 		if w.Request.Any > 0 && wait.Where == nil {
 			wait.PoolSize = len(w.Request.Wants)
-		}
-		if w.Request.Wants[0].Name.Kind == gate.Reference {
-			wait.Scope = api.Scope(w.Scope.String())
 		}
 		t.countBytes(append([]string{wait.RunID, wait.Reason, string(w.Request.Select), wait.Client.Name, wait.Client.Host},
 			wait.BlockedBy...)...)
@@ -120,16 +115,20 @@ func blockers(b gate.Blockers) api.Blockers {
 }
 
 func ending(e *gate.Ending) api.Ending {
-	described := api.Ending{
-		User: e.User.Name(), RunID: e.Run, Token: e.Token,
+	return api.Ending{
+		User: e.User.Name(), RunID: e.Run, Token: e.Token, Scope: scopeOf(e.Name, e.Scope),
 		Mode: api.Mode(e.Mode.String()), End: api.End(e.End.String()),
 		AcquiredAt: WallTime(e.At), EndedAt: WallTime(e.EndedAt), HeldMS: max(0, int64(e.EndedAt-e.At)),
 		Reason: e.Reason, Client: clientOrNil(Client(e.Client)), By: operator(e.By), Failure: e.Failure,
 	}
-	if e.Name.Kind == gate.Reference {
-		described.Scope = api.Scope(e.Scope.String())
+}
+
+// scopeOf returns the scope at a reference. A key has none.
+func scopeOf(name gate.Name, scope gate.Scope) api.Scope {
+	if name.Kind != gate.Reference {
+		return ""
 	}
-	return described
+	return api.Scope(scope.String())
 }
 
 // operator describes by, which may be nil.
@@ -148,7 +147,7 @@ func operator(by *gate.Breaker) *api.BrokenBy {
 func Event(e *gate.Event) *api.Event {
 	described := &api.Event{
 		Kind: api.EventKind(e.Kind.String()), At: WallTime(e.At), RunID: e.Run, Session: e.Session.String(),
-		Token: e.Token, Reason: e.Reason, User: e.User.Name(),
+		Token: e.Token, Reason: e.Reason, User: e.User.Name(), Scope: scopeOf(e.Name, e.Scope),
 	}
 	if e.Kind == gate.EventBroken {
 		described.By, described.Actor = e.By.User.Name(), e.By.Address
@@ -159,9 +158,6 @@ func Event(e *gate.Event) *api.Event {
 	described.Key, described.Ref = keyAndRef(e.Name)
 	if e.Name.Kind != 0 {
 		described.Mode = api.Mode(e.Mode.String())
-	}
-	if e.Name.Kind == gate.Reference {
-		described.Scope = api.Scope(e.Scope.String())
 	}
 	if e.Kind == gate.EventLeader {
 		described.Leader = &api.Leader{ID: memberid.Display(e.Leader), ClientURL: e.ClientURL, Term: e.Term}

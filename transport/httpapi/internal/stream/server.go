@@ -104,8 +104,7 @@ func (s *Server) Serve(w http.ResponseWriter, r *http.Request, client *admission
 	s.config.Open.Inc()
 	defer s.config.Open.Dec()
 	accepted := &stream{
-		config: &s.config, buffers: &s.buffers, watcher: &s.watcher, cutOff: s.cutOff,
-		conn: conn, client: client, agent: r.UserAgent(), backlog: s.config.Limits.NewBacklog(client),
+		Server: s, conn: conn, client: client, agent: r.UserAgent(), backlog: s.config.Limits.NewBacklog(client),
 		waiting: make(map[uint64]waiter), wake: make(chan struct{}, 1), writing: make(chan struct{}, 1),
 	}
 	accepted.ctx, accepted.cancel = context.WithCancel(cluster.WithClient(context.Background(), client.Account()))

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"maps"
 	"runtime"
@@ -26,11 +27,7 @@ import (
 // writes all responses that are ready as one message. Commands need no goroutine: the node calls
 // handleReply with their results.
 type stream struct {
-	config *Config
-	// buffers and watcher are shared by all streams. cutOff is done when the server closes.
-	buffers *sync.Pool
-	watcher *sessionWatcher
-	cutOff  context.Context
+	*Server
 
 	conn   *websocket.Conn
 	client *admission.Client
@@ -190,9 +187,7 @@ func (s *stream) handleInTurn(message []byte) (err error) {
 func (s *stream) close(code websocket.StatusCode, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing == nil {
-		s.closing = &closeFrame{code, reason}
-	}
+	s.closing = cmp.Or(s.closing, &closeFrame{code, reason})
 	chans.TrySend(s.wake, struct{}{})
 }
 
