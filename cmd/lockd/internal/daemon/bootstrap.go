@@ -46,9 +46,10 @@ func (d *daemon) decideCluster(ctx context.Context, id string, keys *enroll.KeyF
 		return nil, err
 	}
 	// The service manager may start the next node only when this one is ready.
-	alive := func(context.Context) error { return nil }
-	m := newMaintenance(&d.process, d.logger, alive, keys.Reload)
-	m.processGoesOn = func() bool { return true }
+	m := &maintenance{
+		Process: &d.process, logger: d.logger, reload: []func() error{keys.Reload},
+		alive: func(context.Context) error { return nil }, processGoesOn: func() bool { return true },
+	}
 	defer m.start()()
 	decision, err := bootstrap.Decide(ctx, peers, c.Peer.Founders, c.Name, func(reason string) {
 		if waiting.Swap("it waits for "+reason) != "it waits for "+reason {

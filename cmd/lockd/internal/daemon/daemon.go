@@ -172,9 +172,10 @@ func (d *daemon) serve(ctx context.Context) (err error) {
 	d.logger.Info("serving", "member", identity.ID, "cluster", identity.Cluster, "clients", c.Client.URL,
 		"peers", c.Peer.Advertise, "dir", c.DataDir, "memory_mib", d.memory.LimitBytes()>>20,
 		"version", d.process.Version)
-	m := newMaintenance(&d.process, d.logger, d.node.Alive, d.reloadKeys)
-	m.loops = append(m.loops, d.sampleTable, d.runTrials)
-	m.processGoesOn = d.isReexecuting.Load
+	m := &maintenance{
+		Process: &d.process, logger: d.logger, reload: []func() error{d.reloadKeys}, alive: d.node.Alive,
+		loops: []func(context.Context){d.sampleTable, d.runTrials}, processGoesOn: d.isReexecuting.Load,
+	}
 	if d.audit != nil {
 		m.reload = append(m.reload, func() error { d.audit.Reopen(); return nil })
 	}

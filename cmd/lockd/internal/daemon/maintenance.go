@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"os"
 	"sync"
 	"time"
 
@@ -15,15 +14,11 @@ import (
 // maintenance is what the process does while the node serves: it reads files anew, and keeps the
 // service manager informed.
 type maintenance struct {
-	logger  hclog.Logger
-	manager *sdnotify.Notifier
-	// hangups has a SIGHUP for each time that the files must be read anew.
-	hangups <-chan os.Signal
+	*Process
+	logger hclog.Logger
 	// reload reads other files than the certificate anew. A function that returns an error
 	// goes on with what it had.
 	reload []func() error
-	// certificate is nil if the client port has none.
-	certificate *Certificate
 	// alive returns an error unless the node works.
 	alive func(context.Context) error
 	// loops run until their context is cancelled.
@@ -32,38 +27,28 @@ type maintenance struct {
 	processGoesOn func() bool
 }
 
-// newMaintenance returns a maintenance that calls reloadKeys on SIGHUP.
-func newMaintenance(
-	p *Process, logger hclog.Logger, alive func(context.Context) error, reloadKeys func() error,
-) *maintenance {
-	return &maintenance{
-		logger: logger, manager: p.Manager, hangups: p.Hangups, certificate: p.Certificate,
-		alive: alive, reload: []func() error{reloadKeys},
-	}
-}
-
 // start reports that the node serves, and starts the loops. The caller must call stop once, when
 // the node begins to stop.
 func (m *maintenance) start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var loops sync.WaitGroup
-	if interval := m.manager.WatchdogInterval(); interval > 0 {
+	if interval := m.Manager.WatchdogInterval(); interval > 0 {
 		loops.Go(func() { m.feedWatchdog(ctx, interval/2) })
 	}
 	for _, loop := range m.loops {
 		loops.Go(func() { loop(ctx) })
 	}
-	if m.certificate != nil {
-		m.reload = append(m.reload, m.certificate.reload)
+	if m.Certificate != nil {
+		m.reload = append(m.reload, m.Certificate.reload)
 		loops.Go(func() { m.watchExpiry(ctx) })
 	}
 	loops.Go(func() { m.reloadOnHangup(ctx) })
-	m.tell(m.manager.Send(sdnotify.Ready))
+	m.tell(m.Manager.Send(sdnotify.Ready))
 	return func() {
 		cancel()
 		loops.Wait()
 		if m.processGoesOn == nil || !m.processGoesOn() { // systemd kills a process that stops for too long
-			m.tell(m.manager.Send(sdnotify.Stopping))
+			m.tell(m.Manager.Send(sdnotify.Stopping))
 		}
 	}
 }
@@ -76,15 +61,15 @@ func (m *maintenance) tell(err error) {
 }
 
 func (m *maintenance) reloadOnHangup(ctx context.Context) {
-	for chans.Await(ctx, m.hangups) {
-		m.tell(m.manager.Reloading())
+	for chans.Await(ctx, m.Hangups) {
+		m.tell(m.Manager.Reloading())
 		m.logger.Info("SIGHUP: reading certificates and keys anew")
 		for _, reload := range m.reload {
 			if err := reload(); err != nil {
 				m.logger.Error("a file is broken; its old content stays in use", "error", err)
 			}
 		}
-		m.tell(m.manager.Send(sdnotify.Ready))
+		m.tell(m.Manager.Send(sdnotify.Ready))
 	}
 }
 
@@ -100,14 +85,14 @@ func (m *maintenance) feedWatchdog(ctx context.Context, interval time.Duration) 
 		case err != nil:
 			m.logger.Error("the node hangs, and the service manager will end it", "error", err)
 		default:
-			m.tell(m.manager.Send(sdnotify.Watchdog))
+			m.tell(m.Manager.Send(sdnotify.Watchdog))
 		}
 	}
 }
 
 func (m *maintenance) watchExpiry(ctx context.Context) {
-	m.certificate.warnIfInvalid()
+	m.Certificate.warnIfInvalid()
 	for chans.Sleep(ctx, expiryCheck) {
-		m.certificate.warnIfInvalid()
+		m.Certificate.warnIfInvalid()
 	}
 }

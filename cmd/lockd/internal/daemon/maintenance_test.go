@@ -37,10 +37,12 @@ func withMaintenance(t *testing.T, test func(m *maintenanceTest)) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &maintenanceTest{t: t, hangups: make(chan os.Signal, 1), manager: manager}
 		m.maintenance = &maintenance{
-			logger:  hclog.New(&hclog.LoggerOptions{Output: &m.log}),
-			manager: sdnotify.New([]string{"NOTIFY_SOCKET=" + path, "WATCHDOG_USEC=60000000"}, 1),
-			hangups: m.hangups,
-			alive:   func(context.Context) error { return nil },
+			logger: hclog.New(&hclog.LoggerOptions{Output: &m.log}),
+			Process: &Process{
+				Manager: sdnotify.New([]string{"NOTIFY_SOCKET=" + path, "WATCHDOG_USEC=60000000"}, 1),
+				Hangups: m.hangups,
+			},
+			alive: func(context.Context) error { return nil },
 		}
 		test(m)
 	})
@@ -125,11 +127,11 @@ func TestAnExpiredCertificateIsReportedOnceADay(t *testing.T) {
 		cert, key := filepath.Join(folder, "crt"), filepath.Join(folder, "key")
 		writeCertificate(m.t, cert, key, "old", 36*time.Hour)
 		var err error
-		if m.certificate, err = LoadCertificate(cert, key); err != nil {
+		if m.Certificate, err = LoadCertificate(cert, key); err != nil {
 			m.t.Fatal(err)
 		}
-		m.certificate.logger = m.logger
-		m.maintenance.manager = new(sdnotify.Notifier)
+		m.Certificate.logger = m.logger
+		m.Manager = new(sdnotify.Notifier)
 		stop := m.start()
 		time.Sleep(3*expiryCheck + time.Hour)
 		stop()
