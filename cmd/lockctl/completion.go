@@ -4,6 +4,7 @@ import (
 	"context"
 	"embed"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -53,19 +54,25 @@ nodes. If the cluster does not answer within half a second, it offers no names.
 	}
 }
 
-// candidate is a word that can stand at the cursor, with an explanation.
-type candidate struct{ word, about string }
-
 // completion is a command line up to the cursor.
 type completion struct {
 	*cli.Context
 	cluster *client.Client
 	// current is the part of the last word that has been typed.
 	current string
+	// offered has the explanation of each word that can stand at the cursor.
+	offered map[string]string
 }
 
-// candidates returns the words that can stand at the cursor, or none if something fails.
-type candidates func(context.Context, *completion) []candidate
+// offer adds a word, if it begins with what has been typed. Its first explanation counts.
+func (c *completion) offer(word, about string) {
+	if _, known := c.offered[word]; !known && word != "" && strings.HasPrefix(word, c.current) {
+		c.offered[word] = about
+	}
+}
+
+// candidates offers the words that can stand at the cursor, or none if something fails.
+type candidates func(context.Context, *completion)
 
 // flagCandidates complete the values of flags.
 var flagCandidates = map[string]candidates{
@@ -85,7 +92,7 @@ func (a *app) complete(arguments candidates) cli.BashCompleteFunc {
 		case cmdline.TakesValue(c.Command.Flags, previous):
 			find = flagCandidates[strings.TrimLeft(previous, "-")]
 		case strings.HasPrefix(current, "-"):
-			find = completeFlags(c.Command.Flags)
+			find = completeFlags
 		case len(c.Command.Subcommands) > 0:
 			find = completeCommands
 		}
@@ -100,120 +107,102 @@ func (a *app) complete(arguments candidates) cli.BashCompleteFunc {
 			return
 		}
 		defer func() { _ = cluster.Close(ctx) }() // it has no session that could fail to end
-		found := slices.DeleteFunc(find(ctx, &completion{c, cluster, current}), func(x candidate) bool { return !strings.HasPrefix(x.word, current) })
-		slices.SortStableFunc(found, func(a, b candidate) int { return strings.Compare(a.word, b.word) })
-		found = slices.CompactFunc(found, func(a, b candidate) bool { return a.word == b.word })
-		for _, x := range found[:min(len(found), maxCandidates)] {
-			fmt.Fprintf(a.out.Stdout, "%s\t%s\n", render.Printable(x.word), render.Printable(x.about))
+		offered := make(map[string]string)
+		find(ctx, &completion{c, cluster, current, offered})
+		for _, word := range slices.Sorted(maps.Keys(offered))[:min(len(offered), maxCandidates)] {
+			fmt.Fprintf(a.out.Stdout, "%s\t%s\n", render.Printable(word), render.Printable(offered[word]))
 		}
 	}
 }
 
-func completeFlags(flags []cli.Flag) candidates {
-	return func(context.Context, *completion) []candidate {
-		var all []candidate
-		for _, f := range flags {
-			if documented, ok := f.(cli.DocGenerationFlag); ok {
-				all = append(all, candidate{"--" + f.Names()[0], strings.ReplaceAll(documented.GetUsage(), "`", "")})
-			}
+func completeFlags(_ context.Context, c *completion) {
+	for _, f := range c.Command.Flags {
+		if documented, ok := f.(cli.DocGenerationFlag); ok {
+			c.offer("--"+f.Names()[0], strings.ReplaceAll(documented.GetUsage(), "`", ""))
 		}
-		return all
 	}
 }
 
-func completeCommands(_ context.Context, c *completion) []candidate {
-	var all []candidate
+func completeCommands(_ context.Context, c *completion) {
 	for _, sub := range c.Command.VisibleCommands() {
-		all = append(all, candidate{sub.Name, sub.Usage})
+		c.offer(sub.Name, sub.Usage)
 	}
-	return all
 }
 
 func completeWords[W ~string](words ...W) candidates {
-	return func(context.Context, *completion) []candidate {
-		all := make([]candidate, len(words))
-		for i, w := range words {
-			all[i].word = string(w)
+	return func(_ context.Context, c *completion) {
+		for _, w := range words {
+			c.offer(string(w), "")
 		}
-		return all
 	}
 }
 
 // completeNames completes keys or references.
 func completeNames(k locks.Kind) candidates {
-	return func(ctx context.Context, c *completion) []candidate {
+	return func(ctx context.Context, c *completion) {
 		names, _, _, _ := k.List(ctx, c.cluster, client.Page{Prefix: c.current, Limit: maxCandidates})
-		var all []candidate
 		for _, n := range names {
 			about := "waited for"
 			if len(n.Holders) > 0 {
 				about = strings.TrimSuffix("held by "+render.Run(n.Holders[0].RunID)+": "+n.Holders[0].Reason, ": ")
 			}
-			all = append(all, candidate{n.Name, about})
+			c.offer(n.Name, about)
 		}
-		return all
 	}
 }
 
 // completeKind completes keys after --key, and references without it.
-func completeKind(ctx context.Context, c *completion) []candidate {
-	return completeNames(kindOf(c.Context))(ctx, c)
+func completeKind(ctx context.Context, c *completion) {
+	completeNames(kindOf(c.Context))(ctx, c)
 }
 
-func completeBothKinds(ctx context.Context, c *completion) []candidate {
-	return append(completeNames(locks.Key)(ctx, c), completeNames(locks.Reference)(ctx, c)...)
+func completeBothKinds(ctx context.Context, c *completion) {
+	completeNames(locks.Key)(ctx, c)
+	completeNames(locks.Reference)(ctx, c)
 }
 
 // completeRuns completes runs that hold or wait for something.
-func completeRuns(ctx context.Context, c *completion) []candidate {
-	var all []candidate
+func completeRuns(ctx context.Context, c *completion) {
 	for _, k := range []locks.Kind{locks.Key, locks.Reference} {
 		names, _, _, _ := k.List(ctx, c.cluster, client.Page{Limit: api.MaxListed})
 		for _, n := range names {
 			for _, h := range n.Holders {
-				all = append(all, candidate{h.RunID, "holds " + n.Name})
+				c.offer(h.RunID, "holds "+n.Name)
 			}
 			for _, w := range n.Waiters {
-				all = append(all, candidate{w.RunID, "waits for " + n.Name})
+				c.offer(w.RunID, "waits for "+n.Name)
 			}
 		}
 	}
-	return slices.DeleteFunc(all, func(x candidate) bool { return x.word == "" })
 }
 
-func completeSessions(ctx context.Context, c *completion) []candidate {
+func completeSessions(ctx context.Context, c *completion) {
 	got, err := c.cluster.SessionList(ctx, client.Page{Limit: maxCandidates})
 	if err != nil {
-		return nil
+		return
 	}
-	var all []candidate
 	for _, s := range got.Sessions {
-		all = append(all, candidate{s.ID, render.Client(s.Client)})
+		c.offer(s.ID, render.Client(s.Client))
 	}
-	return all
 }
 
 // completeTokens completes the tokens of the name that is on the command line.
-func completeTokens(ctx context.Context, c *completion) []candidate {
+func completeTokens(ctx context.Context, c *completion) {
 	n, err := kindOf(c.Context).Get(ctx, c.cluster, c.Args().First(), client.Most(maxCandidates))
 	if err != nil {
-		return nil
+		return
 	}
-	var all []candidate
 	for _, h := range n.Holders {
-		all = append(all, candidate{fmt.Sprint(h.Token), "held by " + render.Run(h.RunID)})
+		c.offer(fmt.Sprint(h.Token), "held by "+render.Run(h.RunID))
 	}
-	return all
 }
 
-func completeNodes(ctx context.Context, c *completion) []candidate {
+func completeNodes(ctx context.Context, c *completion) {
 	got, err := c.cluster.Status(ctx)
 	if err != nil {
-		return nil
+		return
 	}
-	var all []candidate
 	for _, m := range got.Members {
-		all = append(all, candidate{m.ID, health.RoleText(m)})
+		c.offer(m.ID, health.RoleText(m))
 	}
-	return all
 }
