@@ -75,10 +75,8 @@ func (a *app) snapshotInspect() *cli.Command {
 			info, _, err := backup.Read(file)
 			if errors.Is(err, backup.ErrDamaged) {
 				return exit.With(exit.Refused, err)
-			} else if err != nil {
-				return err
 			}
-			return a.out.Print(info, backupTable(info))
+			return show(a, backupTable)(info, err)
 		}),
 	}
 }

@@ -37,11 +37,9 @@ func LocateConflicts(ctx context.Context, cluster *client.Client, err error, tre
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
-	var reasons []string
-	for _, c := range refused.Problem.Conflicts {
-		reasons = append(reasons, locateConflict(ctx, cluster, c, tree))
-	}
-	return &explainedError{err, string(api.CodeOccupied) + ": " + strings.Join(reasons, "; ")}
+	locate := func(c api.Conflict) string { return locateConflict(ctx, cluster, c, tree) }
+	reasons := render.JoinFunc(refused.Problem.Conflicts, "; ", locate)
+	return &explainedError{err, string(api.CodeOccupied) + ": " + reasons}
 }
 
 func locateConflict(ctx context.Context, cluster *client.Client, c api.Conflict, tree bool) string {

@@ -32,10 +32,7 @@ type Printer struct {
 // Say tells the user something, on stderr. The text may contain names that others have chosen.
 func (p *Printer) Say(format string, args ...any) {
 	lines := strings.Split("lockctl: "+fmt.Sprintf(format, args...), "\n")
-	for i, line := range lines {
-		lines[i] = Printable(line)
-	}
-	fmt.Fprintln(p.Stderr, strings.Join(lines, "\n"))
+	fmt.Fprintln(p.Stderr, JoinFunc(lines, "\n", Printable))
 }
 
 // Print writes an answer to stdout: as the API's JSON, or as its table.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,10 +22,7 @@ type Table struct {
 func (t *Table) Add(cells ...any) {
 	row := make([]string, len(cells))
 	for i, c := range cells {
-		row[i] = strings.ReplaceAll(fmt.Sprint(c), "\t", "?") // else there would be a column more
-		if row[i] == "" {
-			row[i] = "-"
-		}
+		row[i] = cmp.Or(strings.ReplaceAll(fmt.Sprint(c), "\t", "?"), "-") // a tab would make a column more
 	}
 	t.Rows = append(t.Rows, row)
 }
