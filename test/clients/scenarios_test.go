@@ -30,6 +30,7 @@ var scenarios = []struct {
 	{name: "waits for slow disks, and keeps the lock meanwhile", run: waitsForSlowDisks},
 	{name: "runs the example in docs/CLIENTS.md", run: runsExample},
 	{name: "waits in line and hands out the token", run: waitsInLine},
+	{name: "waits for one log entry, and takes three", run: takesFewEntries},
 	{name: "modes, trees, slots, latest and min_hold", run: passesOptions},
 	{name: "admits a limit of holders, below a tree lock too", run: limitsReferences},
 	{name: "locks any free references of a pool", run: locksFromPool},
