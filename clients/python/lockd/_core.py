@@ -8,7 +8,6 @@ older claim is lost (rule 3).
 from __future__ import annotations
 
 import asyncio
-import atexit
 import os
 import threading
 from contextlib import suppress
@@ -142,6 +141,10 @@ class Core:
             while slots:
                 self._starting.leave(slots.pop())
 
+        def on_queued() -> None:
+            session.to_open = None
+            leave_start()
+
         request, limit, slots = claim.request, claim.limit, []
         try:
             # The clean-up of an earlier claim would undo this one.
@@ -158,7 +161,7 @@ class Core:
                 left = deadline - now()
                 body = {**request.fields, "run_id": claim.run_id, "wait": duration(min(left, DAY)),
                         "latest": request.latest and left > 0, "open": session.to_open}
-                claim.call = Call("POST", request.path + "/acquire", limit, body, on_queued=leave_start)
+                claim.call = Call("POST", request.path + "/acquire", limit, body, on_queued=on_queued)
                 answer = await session.command(claim.call)
             except Refused as refusal:
                 if refusal.problem.get("status") in (400, 409, 413) or "user" in refusal.problem:
@@ -251,7 +254,8 @@ class Core:
     async def _clean_up(self, claim: Claim, closes_session: bool) -> None:
         if not (session := claim.session):
             return
-        await sleep(0)  # an aborted acquire finishes its seq first
+        if session.acquires:
+            await sleep(0)  # an aborted acquire finishes its seq first
         try:
             if claim.call and not claim.tokens and any(rival.tokens for rival in rivals(claim)):
                 await self._spare_rivals(claim, session)
@@ -386,8 +390,8 @@ async def end_all() -> None:
         for session, core in list(sessions.items()) for task in core.end_at_exit(session)))
 
 
-@atexit.register
 def release_forgotten() -> None:
+    """Runs when the process exits."""
     exiting.append(True)
     notice_fork()
     if any(session.closing or not session.why_over() for session in list(sessions)):

@@ -7,8 +7,8 @@ import errno
 import json
 import socket
 import ssl
-from contextlib import closing
-from typing import Any, NamedTuple
+from contextlib import closing, suppress
+from typing import Any, NamedTuple, cast
 from urllib.parse import urlsplit
 
 from ._cluster import now
@@ -18,6 +18,7 @@ from ._proxy import Proxy, proxy_for
 from ._worker import sleep, worker
 
 MAX_ANSWER_BYTES = 8 << 20
+READ_BYTES = 32 << 10
 MAX_IDLE = 60.0  # after that, a firewall may have forgotten a connection
 MAX_IDLE_CONNECTIONS = 48  # for all clients together
 FAILURES = (OSError, ValueError, EOFError, asyncio.LimitOverrunError)  # what a bad node or route can cause
@@ -70,7 +71,10 @@ class Connection:
     def __init__(self, address: str, raw: socket.socket, reader: asyncio.StreamReader,
                  writer: asyncio.StreamWriter) -> None:
         self.address, self.reader, self.writer, self._raw = address, reader, writer, raw
-        self._used_at = now()
+        url = urlsplit(address)
+        self._host, self._prefix, self._used_at = url.netloc.encode("idna").decode(), url.path, now()
+        with suppress(AttributeError):  # for each read, asyncio would map and unmap 256 KiB
+            cast(Any, writer.transport).max_size = READ_BYTES
         self._relay: Proxy | None = None  # reads the requests, unlike a tunnel
 
     @classmethod
@@ -106,8 +110,7 @@ class Connection:
 
     async def ask(self, method: str, path: str, headers: dict[str, str], data: bytes) -> tuple[int, dict[str, str]]:
         """Sends a request, and reads the status and the headers of its response."""
-        url = urlsplit(self.address)
-        host, path = url.netloc.encode("idna").decode(), url.path + path
+        host, path = self._host, self._prefix + path
         if self._relay:
             path, headers = f"http://{host}{path}", {**headers, **self._relay.headers()}
         lines = [f"{method} {path} HTTP/1.1", f"Host: {host}"]
@@ -115,17 +118,13 @@ class Connection:
         if not all(map(str.isprintable, lines)):
             raise ValueError("the address or the token contains a control character")
         self.writer.write("\r\n".join([*lines, "", ""]).encode() + data)
-        if not (first := await self.reader.readline()):
+        if not (first := await self.reader.read(1)):
             raise ConnectionError("the connection was closed without a response")
-        if not first.startswith(b"HTTP/1."):
+        if first != b"H" or await self.reader.readexactly(6) != b"TTP/1.":
             raise ValueError("the response is not HTTP")
-        found: dict[str, str] = {}
-        for _ in range(100):
-            if not (line := (await self.reader.readuntil()).strip()):
-                return int(first[9:12]), found
-            name, _, value = line.decode("latin-1").partition(":")
-            found[name.lower()] = value.strip()
-        raise ValueError("the response has too many headers")
+        status, *lines = (await self.reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")
+        fields = (line.partition(":") for line in lines)
+        return int(status[2:5]), {name.lower(): value.strip() for name, _, value in fields}
 
     async def request(self, method: str, path: str, headers: dict[str, str], body: dict[str, Any] | None) -> Response:
         data = b"" if body is None else json.dumps(body).encode()

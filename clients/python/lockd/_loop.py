@@ -10,6 +10,8 @@ from typing import Any, cast
 
 from ._cluster import now
 
+POLL_EVERY = 8  # rounds, while callbacks are ready to run
+
 
 class Loop(asyncio.SelectorEventLoop):
     rounds = 0  # of all loops; it shows that the thread runs
@@ -30,6 +32,8 @@ class Loop(asyncio.SelectorEventLoop):
         Loop.rounds += 1
         if self.failure:
             raise self.failure
+        if timeout == 0 and Loop.rounds % POLL_EVERY:  # a system call would also hand the GIL back and forth
+            return []
         # With gevent, the program's own code runs in this thread meanwhile. If it saw a running loop,
         # asyncio.run and Django's queries would fail.
         asyncio._set_running_loop(None)

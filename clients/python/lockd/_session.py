@@ -7,7 +7,6 @@ import os
 import socket
 import sys
 import threading
-import uuid
 from contextlib import suppress
 from typing import Any, Callable, Iterable
 
@@ -34,7 +33,7 @@ class Claim:
 
     def __init__(self, request: Request, limit: Limit, thread: threading.Thread) -> None:
         self.request, self.limit, self.thread = request, limit, thread
-        self.run_id = request.run_id or f"python-{uuid.uuid4().hex[:20]}"
+        self.run_id = request.run_id or f"python-{os.urandom(10).hex()}"
         self.keys = [(self.run_id, request.kind, name) for name in request.names]
         self.session: Session | None = None
         self.call: Call | None = None  # the acquire, from when it is sent until it is refused

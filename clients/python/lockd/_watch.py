@@ -57,7 +57,7 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
         probed = worker.awake()
         # After a new token, the waiting requests must be sent again before the old one is revoked.
         while stream.is_open and sessions() and headers == cluster.headers():
-            wanted = {session for session in sessions() if session.id}
+            wanted = {session for session in sessions() if session.id and not session.to_open}
             for session in wanted - watched:  # the node watches what was kept alive over the stream
                 response = stream.send("POST", f"/v1/sessions/{session.id}/keepalive")
                 response.add_done_callback(partial(on_response, session))

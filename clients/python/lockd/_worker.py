@@ -35,7 +35,7 @@ BATCH = 64  # how many jobs start before keepalives get their turn
 LOOK = 1.0  # how often a caller looks whether the thread still runs
 CRASHED = "lockd's own thread has failed"
 
-sleep = asyncio.sleep  # tests replace that name
+sleep = asyncio.tasks.sleep  # tests replace asyncio.sleep
 
 
 class Job(Generic[T]):
@@ -276,12 +276,22 @@ class Worker:
         warn(CRASHED + ", so all locks are lost: %r", error)
 
     async def _serve(self, ear: socket.socket) -> None:
+        loop, busy_at = asyncio.get_running_loop(), now()
+
         def hear() -> None:
             with suppress(BlockingIOError):
-                ear.recv(65536)
-            wake(self._woken)
+                ear.recv(256)
+            start_jobs()
+            if self._inbox or self._last_jobs:
+                wake(self._woken)
 
-        loop, busy_at = asyncio.get_running_loop(), now()
+        def start_jobs() -> None:
+            nonlocal busy_at
+            for _ in range(min(len(self._inbox), BATCH)):
+                self._start(self._inbox.popleft())
+            if self._tasks:
+                busy_at = now()
+
         loop.add_reader(ear, hear)
         while (self._inbox or self._tasks or not self._last_jobs and now() - busy_at < LINGER
                or not self._remove_bell()):
@@ -289,11 +299,8 @@ class Worker:
             self._clock = now(), self.stalled()
             while self._last_jobs:
                 self._last_jobs.pop().notify()
-            for _ in range(min(len(self._inbox), BATCH)):
-                self._start(self._inbox.popleft())
+            start_jobs()
             self._posting = [job for job in self._posting if job.posting.locked()]
-            if self._tasks:
-                busy_at = now()
             timer = loop.call_later(0 if self._inbox else TICK, wake, self._woken)
             await self._woken
             timer.cancel()
