@@ -20,6 +20,7 @@ func sample() *report.Report {
 			r.Add(report.Line{Workload: "W1s", Title: "own", System: system, Setting: "1 client", Metrics: []report.Metric{
 				report.Of("cycles/s", measure.Median, rate), report.Of("p50 ms", measure.Median, 1.5),
 				report.Of("p99 ms", measure.Median, 20), report.Of(cpu, measure.Median, 0.25),
+				report.Of(leaderCPU, measure.Median, 125),
 			}})
 		}
 	}
@@ -38,6 +39,7 @@ func TestTablesShowFiguresAndHowMuchBetterOursAre(t *testing.T) {
 	for _, want := range []string{
 		"- here", "## W1s: own", "| cycles/s | 1 client |\n|---|---:|", "| lockd | 600 |", "| a<b | 200 |",
 		"| lockd | 1.50 / 20 |", "| lockd | 0.25 |", "| lockd : a<b | 3 × |",
+		"| leader's CPU, µs for each | 1 client |", "| lockd | 125 |",
 		"| 16 clients | kills | gap median ms |", "| a<b | 1 | 1\u202f250 |", "| lockd : a<b | 2.50 × |",
 	} {
 		if !strings.Contains(out.String(), want) {

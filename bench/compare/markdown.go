@@ -10,7 +10,10 @@ import (
 	"lockd/bench/report"
 )
 
-const cpu = "server CPU s/1000"
+const (
+	cpu       = "server CPU s/1000"
+	leaderCPU = "leader CPU µs"
+)
 
 // Markdown writes the tables of a report, and the ratios of the systems in ours to all others.
 func Markdown(w io.Writer, r *report.Report, ours []string) error {
@@ -26,6 +29,9 @@ func Markdown(w io.Writer, r *report.Report, ours []string) error {
 				return join(s.cell(system, setting, "p50 ms"), s.cell(system, setting, "p99 ms"))
 			})
 			s.matrix(&b, "server CPU, seconds for 1\u202f000", func(system, setting string) string { return s.cell(system, setting, cpu) })
+			s.matrix(&b, "leader's CPU, µs for each", func(system, setting string) string {
+				return s.cell(system, setting, leaderCPU)
+			})
 		} else {
 			s.flat(&b)
 		}

@@ -18,20 +18,27 @@ type step func(ctx context.Context, i int, client system.Client) (time.Duration,
 type result struct {
 	latencies measure.Histogram
 	elapsed   time.Duration
-	// servers and generator are the CPU times.
-	servers, generator time.Duration
-	retries            system.Retries
+	// nodes and generator are the CPU times.
+	nodes     []time.Duration
+	generator time.Duration
+	// leader is the index of the leader in nodes, or -1 if the leader changed.
+	leader  int
+	retries system.Retries
 }
 
 // drive makes all clients repeat do, and measures the steps that end within the measured time.
 func (b *bench) drive(ctx context.Context, all clients, do step) (*result, error) {
+	leader, err := b.leaderOrOnlyNode(ctx)
+	if err != nil {
+		return nil, err
+	}
 	start := time.Now().Add(b.WarmUp)
 	end := start.Add(b.Duration)
 	sum := &result{elapsed: b.Duration}
 	// One histogram per client would not fit into the processor's caches.
 	var latencies [sharedHistograms]histogram
 	// The last call reads the CPU times.
-	err := each(ctx, len(all)+1, len(all)+1, func(ctx context.Context, i int) error {
+	err = each(ctx, len(all)+1, len(all)+1, func(ctx context.Context, i int) error {
 		if i == len(all) {
 			return b.measureCPU(ctx, start, end, sum)
 		}
@@ -56,7 +63,18 @@ func (b *bench) drive(ctx context.Context, all clients, do step) (*result, error
 		sum.latencies.Merge(&latencies[i].counts)
 	}
 	sum.retries = all.retries()
-	return sum, nil
+	if sum.leader, err = b.leaderOrOnlyNode(ctx); sum.leader != leader {
+		sum.leader = -1
+	}
+	return sum, err
+}
+
+// leaderOrOnlyNode returns the index of the node that orders all commands.
+func (b *bench) leaderOrOnlyNode(ctx context.Context) (int, error) {
+	if len(b.Service.Nodes()) == 1 {
+		return 0, nil
+	}
+	return b.Service.Leader(ctx)
 }
 
 // histogram is shared by several clients.
@@ -73,33 +91,37 @@ func (h *histogram) record(d time.Duration) {
 
 // measureCPU reads the CPU times at the beginning and the end of the measured time.
 func (b *bench) measureCPU(ctx context.Context, start, end time.Time, into *result) error {
-	var servers, generator [2]time.Duration
+	var nodes [2][]time.Duration
+	var generator [2]time.Duration
 	for i, moment := range []time.Time{start, end} {
 		if err := sleep(ctx, time.Until(moment)); err != nil {
 			return err
 		}
 		var err error
-		if servers[i], err = b.serverCPU(); err != nil {
+		if nodes[i], err = b.nodeCPU(); err != nil {
 			return err
 		}
 		if generator[i], err = process.OwnCPU(); err != nil {
 			return err
 		}
 	}
-	into.servers, into.generator = servers[1]-servers[0], generator[1]-generator[0]
+	for i := range nodes[0] {
+		into.nodes = append(into.nodes, nodes[1][i]-nodes[0][i])
+	}
+	into.generator = generator[1] - generator[0]
 	return nil
 }
 
-// serverCPU returns the CPU time of all nodes together.
-func (b *bench) serverCPU() (sum time.Duration, err error) {
+// nodeCPU returns the CPU time of each node.
+func (b *bench) nodeCPU() (all []time.Duration, err error) {
 	for _, node := range b.Service.Nodes() {
 		cpu, err := node.CPU()
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
-		sum += cpu
+		all = append(all, cpu)
 	}
-	return sum, nil
+	return all, nil
 }
 
 // metrics returns the columns of W1 to W4. rate is the unit of the throughput.
@@ -112,9 +134,17 @@ func (t *result) metrics(rate string) []report.Metric {
 		report.Of("max ms", measure.Max, milliseconds(t.latencies.Max())),
 	}
 	if count > 0 {
+		var servers time.Duration
+		for _, cpu := range t.nodes {
+			servers += cpu
+		}
 		metrics = append(metrics,
-			report.Of("server CPU s/1000", measure.Median, t.servers.Seconds()/count*1000),
+			report.Of("server CPU s/1000", measure.Median, servers.Seconds()/count*1000),
 			report.Of("client CPU s/1000", measure.Median, t.generator.Seconds()/count*1000))
+	}
+	if count > 0 && t.leader >= 0 {
+		micros := float64(t.nodes[t.leader].Microseconds())
+		metrics = append(metrics, report.Of("leader CPU µs", measure.Median, micros/count))
 	}
 	return append(metrics, retryMetrics(t.retries)...)
 }

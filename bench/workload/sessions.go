@@ -88,15 +88,3 @@ func (b *bench) measureSessions(ctx context.Context, all system.Sessions, leader
 		report.Of("lost", measure.Sum, float64(lost)))
 	return nil
 }
-
-// nodeCPU returns the CPU time that each node has used.
-func (b *bench) nodeCPU() (times []time.Duration, err error) {
-	for _, node := range b.Service.Nodes() {
-		cpu, err := node.CPU()
-		if err != nil {
-			return nil, err
-		}
-		times = append(times, cpu)
-	}
-	return times, nil
-}
