@@ -190,7 +190,7 @@ fuzz: ## run every fuzz test for FUZZTIME (30s)
 bench: build ## measure three nodes: cycles, hand-offs, memory, failover
 	cd bench && $(GO) run . -lockd ../bin/lockd $(BENCHFLAGS)
 
-bench-peers: build bench-peers-deps ## compare lockd with etcd, ZooKeeper and Redis; writes docs/bench (20 minutes)
+bench-peers: build bench-peers-deps ## compare lockd with etcd, ZooKeeper and Redis; writes docs/bench (22 minutes)
 	cd bench/peers && $(GO) run . -markdown ../../docs/bench/peers.md -svg ../../docs/bench/peers.svg $(PEERSFLAGS)
 
 bench-peers-test: build bench-peers-deps ## test the clients of the other services against real servers
@@ -245,6 +245,8 @@ e2e-deps:
 bench-peers-deps: etcd-deps
 	@scripts/install-tools.sh /usr/share/java/zookeeper.jar=zookeeper java=default-jre-headless redis-server=redis-server || \
 		echo "Without them, run: make bench-peers PEERSFLAGS='-peers etcd'"
+	@scripts/install-tools.sh etcdctl=etcd-client /usr/bin/python3=python3 \
+		/usr/lib/python3/dist-packages/redis=python3-redis || echo 'The workloads J1 to J4 need them.'
 
 browser-deps:
 	@scripts/install-tools.sh chromium=chromium

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +21,7 @@ import (
 const (
 	maxRounds  = 100
 	maxTimeout = 6 * time.Hour
+	maxFsync   = time.Second
 )
 
 type options struct {
@@ -35,6 +39,9 @@ type flagValues struct {
 	waiters                                int
 	javaWarmUp                             time.Duration
 	quick                                  bool
+
+	lockctl, etcdctl, python, pythonPath string
+	fsync                                time.Duration
 }
 
 func parse(ctx context.Context, args []string, stderr io.Writer) (*options, error) {
@@ -44,10 +51,12 @@ func parse(ctx context.Context, args []string, stderr io.Writer) (*options, erro
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&w.peers, "peers", "etcd,zookeeper,redis", "comma-separated `services` beside lockd, or none")
-	flags.StringVar(&w.workloads, "workloads", "W1s,W2,W3,W4,W5,W6,W7", "comma-separated `IDs`; W1 is W1s without sessions")
+	flags.StringVar(&w.workloads, "workloads", "W1s,W2,W3,W4,W5,W6,W7,J1,J2,J3,J4",
+		"comma-separated `IDs`; W1 is W1s without sessions")
 	flags.StringVar(&w.clients, "clients", "1,16,64,256,1024", "`numbers` of clients of W1s and W1")
 	flags.IntVar(&w.waiters, "waiters", 64, "clients of W2, W3 and W4")
-	flags.Float64Var(&w.seconds, "seconds", 1.5, "measured time of each setting of W1 to W4; the warm-up takes a third of it")
+	flags.Float64Var(&w.seconds, "seconds", 1.5,
+		"measured time of each setting of W1 to W4 and J1 to J4; the warm-up takes a third of it")
 	flags.DurationVar(&w.javaWarmUp, "java-warm-up", 5*time.Second, "warm-up of each ZooKeeper, in which Java compiles its code")
 	flags.IntVar(&o.plan.Rounds, "repeat", 3, "`rounds`; figures are medians over them")
 	flags.BoolVar(&w.quick, "quick", false, "one short round with fewer settings: under 4 minutes, and figures to match")
@@ -58,6 +67,11 @@ func parse(ctx context.Context, args []string, stderr io.Writer) (*options, erro
 	flags.IntVar(&c.KillClients, "kill-clients", 16, "clients of W7")
 	flags.StringVar(&w.lockd, "lockd", "../../bin/lockd", "lockd `binary`")
 	flags.StringVar(&w.etcd, "etcd", "../../bin/peers/etcd", "etcd `binary`")
+	flags.StringVar(&w.lockctl, "lockctl", "", "lockctl `binary` (default: the one beside -lockd)")
+	flags.StringVar(&w.etcdctl, "etcdctl", "etcdctl", "etcdctl `binary`")
+	flags.StringVar(&w.python, "python", "/usr/bin/python3", "`interpreter` of J2 to J4, version 3.11 or later")
+	flags.StringVar(&w.pythonPath, "python-path", "../../clients/python", "`directory` that contains the package lockd")
+	flags.DurationVar(&w.fsync, "fsync", 40*time.Millisecond, "`delay` of the slow disk of J1, J2 and J4; 0 omits it")
 	flags.StringVar(&o.markdown, "markdown", "", "`file` for the tables, beside standard output")
 	flags.StringVar(&o.svg, "svg", "", "`file` for the chart")
 	flags.DurationVar(&o.timeout, "timeout", 40*time.Minute, "stop after this `time`")
@@ -106,6 +120,8 @@ func (o *options) validate(ctx context.Context, w *flagValues) error {
 		return fmt.Errorf("-repeat %d: 1 to %d", o.plan.Rounds, maxRounds)
 	case o.timeout <= 0 || o.timeout > maxTimeout:
 		return fmt.Errorf("-timeout %v: more than 0, at most %v", o.timeout, maxTimeout)
+	case w.fsync < 0 || w.fsync > maxFsync:
+		return fmt.Errorf("-fsync %v: 0 to %v", w.fsync, maxFsync)
 	}
 	clients, err := numbers(w.clients)
 	if err != nil {
@@ -117,27 +133,32 @@ func (o *options) validate(ctx context.Context, w *flagValues) error {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	all, err := setups(ctx, w)
+	w.lockctl = cmp.Or(w.lockctl, filepath.Join(filepath.Dir(w.lockd), "lockctl"))
+	c.Python, c.PythonPath, c.Modules = w.python, w.pythonPath, []string{"lockd"}
+	if slices.Contains(strings.Split(w.peers, ","), "redis") {
+		c.Modules = append(c.Modules, "redis")
+	}
+	chosen, err := workload.Choose(strings.Split(w.workloads, ","))
+	if err != nil {
+		return fmt.Errorf("-workloads %s: %w", w.workloads, err)
+	}
+	all, err := setups(w, chosen)
 	if err != nil {
 		return err
 	}
 	for _, one := range all {
-		if one.ours {
+		if one.ours && !slices.Contains(o.ours, one.driver.Name()) {
 			o.ours = append(o.ours, one.driver.Name())
 		}
 	}
 	if o.versions = versions(ctx, w); w.quick {
 		o.versions = append(o.versions, "NOTE: a quick run to check that everything works; do not use its figures")
 	}
-	return o.steps(w, all)
+	return o.steps(w, chosen, all)
 }
 
 // steps adds a step for each workload, with the services that it compares.
-func (o *options) steps(w *flagValues, all []setup) error {
-	chosen, err := workload.Choose(strings.Split(w.workloads, ","))
-	if err != nil {
-		return fmt.Errorf("-workloads %s: %w", w.workloads, err)
-	}
+func (o *options) steps(w *flagValues, chosen []workload.Workload, all []setup) error {
 	for _, workload := range chosen {
 		step := rounds.Step{Workload: workload}
 		for _, one := range all {
@@ -172,7 +193,7 @@ func numbers(text string) (list []int, err error) {
 
 func usage(flags *flag.FlagSet, stderr io.Writer) {
 	fmt.Fprintln(stderr, "usage: peers [flags]\n\nWorkloads:")
-	for _, w := range workload.All() {
+	for _, w := range append(workload.All(), workload.Jobs()...) {
 		fmt.Fprintf(stderr, "  %-4s %s\n", w.ID, w.Title)
 	}
 	fmt.Fprintln(stderr, "\nFlags:")

@@ -18,6 +18,8 @@ func TestWrongUsageIsSaid(t *testing.T) {
 		{"-seconds 0", "positive"},
 		{"-repeat 0", "1 to 100"},
 		{"-timeout 0", "more than 0"},
+		{"-fsync -1s", "0 to 1s"},
+		{"-peers none -workloads J1 -lockctl /dev/null/lockctl", "-lockctl"},
 		{"W1", "flags only"},
 	} {
 		var stderr strings.Builder

@@ -15,6 +15,7 @@ import (
 	"lockd/bench/peers/redis"
 	"lockd/bench/peers/zookeeper"
 	"lockd/bench/system"
+	"lockd/bench/workload"
 )
 
 const versionTimeout = 10 * time.Second
@@ -29,7 +30,8 @@ type checker interface {
 	Check() error
 }
 
-// setup is a way to run and use a service. workloads lists those that it takes part in; nil means all.
+// setup is a way to run and use a service. workloads lists those that it takes part in; nil means all but
+// workload.Jobs.
 type setup struct {
 	driver    checker
 	ours      bool
@@ -41,14 +43,17 @@ func (c setup) includes(workload string) bool {
 	switch {
 	case workload == "W8" || workload == "W1-stream":
 		return false
+	case strings.HasPrefix(workload, "J"):
+		return slices.Contains(c.workloads, workload)
 	case workload == "W1":
 		workload = "W1s"
 	}
 	return len(c.workloads) == 0 || slices.Contains(c.workloads, workload)
 }
 
-// setups returns the setups of lockd and of the services in -peers, which must be installed.
-func setups(ctx context.Context, w *flagValues) ([]setup, error) {
+// setups returns the setups of lockd and of the services in -peers, which must be installed
+// if a chosen workload needs them.
+func setups(w *flagValues, chosen []workload.Workload) ([]setup, error) {
 	all := []setup{
 		{lockd.Driver{Path: w.lockd, Label: "lockd"}, true, "lockd", nil},
 		{lockd.Driver{Path: w.lockd, Label: "lockd stream", Stream: true}, true, "lockd", []string{"W1s", "W2", "W3", "W4"}},
@@ -59,6 +64,7 @@ func setups(ctx context.Context, w *flagValues) ([]setup, error) {
 		{redis.Driver{}, false, "redis", []string{"W1s", "W2", "W3", "W4", "W5", "W6"}},
 		{redis.Driver{Pipelined: true}, false, "redis", []string{"W1s"}},
 	}
+	all = append(all, jobSetups(w)...)
 	families := []string{"lockd"}
 	if w.peers != "none" {
 		for name := range strings.SplitSeq(w.peers, ",") {
@@ -71,9 +77,26 @@ func setups(ctx context.Context, w *flagValues) ([]setup, error) {
 	all = slices.DeleteFunc(all, func(c setup) bool { return !slices.Contains(families, c.family) })
 	missing := make(map[string]error)
 	for _, c := range all {
-		missing[c.family] = c.driver.Check()
+		needed := slices.ContainsFunc(chosen, func(one workload.Workload) bool { return c.includes(one.ID) })
+		if needed && missing[c.family] == nil {
+			missing[c.family] = c.driver.Check()
+		}
 	}
 	return all, errors.Join(slices.Collect(maps.Values(missing))...)
+}
+
+// jobSetups returns the setups of workload.Jobs: on the real disk, and with the delay of -fsync.
+func jobSetups(w *flagValues) (all []setup) {
+	for _, fsync := range slices.Compact([]time.Duration{0, w.fsync}) {
+		ours := []string{"J1", "J2", "J4"}
+		if fsync == 0 {
+			ours = append(ours, "J3")
+		}
+		all = append(all,
+			setup{lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, Fsync: fsync}, true, "lockd", ours},
+			setup{etcd.InstalledDriver{Path: w.etcd, Etcdctl: w.etcdctl, Fsync: fsync}, false, "etcd", []string{"J1"}})
+	}
+	return all
 }
 
 // output returns the output of a command, or "" if it fails.
@@ -95,7 +118,9 @@ func versions(ctx context.Context, w *flagValues) []string {
 		args         []string
 	}{
 		{"lockd", w.lockd, []string{"--version"}},
+		{"lockd", w.python, []string{"--version"}},
 		{"etcd", w.etcd, []string{"--version"}},
+		{"etcd", w.etcdctl, []string{"version"}},
 		{"zookeeper", "dpkg-query", []string{"--show", "zookeeper"}},
 		{"redis", "redis-server", []string{"--version"}},
 	} {

@@ -18,6 +18,8 @@ type Layout struct {
 	Command func(i int) Command
 	// Ready returns nil if process i is ready.
 	Ready func(ctx context.Context, i int) error
+	// InTurn starts each process only when those before it are ready.
+	InTurn bool
 }
 
 // A Group has the processes of a service. It is safe for concurrent use.
@@ -32,7 +34,11 @@ type Group struct {
 func StartGroup(ctx context.Context, layout Layout) (*Group, error) {
 	g := &Group{layout: layout, all: make([]*Process, layout.Size)}
 	for i := range layout.Size {
-		if err := g.launch(i); err != nil {
+		err := g.launch(i)
+		if err == nil && layout.InTurn {
+			err = g.awaitReady(ctx)
+		}
+		if err != nil {
 			return nil, errors.Join(err, g.Stop())
 		}
 	}
@@ -57,7 +63,7 @@ func (g *Group) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	for i, p := range g.Processes() {
-		for {
+		for p != nil { // nil: not started yet
 			err := g.layout.Ready(ctx, i)
 			if err == nil {
 				break

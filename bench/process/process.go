@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -15,6 +16,8 @@ type Command struct {
 	Args []string
 	// Log is the file for standard output and standard error.
 	Log string
+	// Disk delays the fsyncs of the process, unless it is nil.
+	Disk *SlowDisk
 }
 
 // A Process is safe for concurrent use.
@@ -33,15 +36,32 @@ func Start(command Command) (*Process, error) {
 	defer log.Close()
 	cmd := exec.Command(command.Path, command.Args...)
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, sysProcAttr()
-	if err := cmd.Start(); err != nil {
+	p := &Process{command: command, cmd: cmd, ended: make(chan struct{})}
+	started := make(chan error)
+	go p.run(started)
+	if err := <-started; err != nil {
 		return nil, err
 	}
-	p := &Process{command: command, cmd: cmd, ended: make(chan struct{})}
-	go func() {
-		defer close(p.ended)
-		_ = cmd.Wait() // the log says how it ended
-	}()
 	return p, nil
+}
+
+// run starts the process and waits for its exit, on a thread that exits with it. The kernel kills the
+// process when the thread that started it exits, and a SlowDisk leaves its filter on that thread.
+func (p *Process) run(started chan<- error) {
+	runtime.LockOSThread()
+	defer close(p.ended)
+	if p.command.Disk != nil {
+		detach, err := p.command.Disk.attach()
+		if err != nil {
+			started <- err
+			return
+		}
+		defer detach()
+	}
+	err := p.cmd.Start()
+	if started <- err; err == nil {
+		_ = p.cmd.Wait() // the log says how it ended
+	}
 }
 
 // Ended is closed when the process has ended.

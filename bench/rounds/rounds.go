@@ -49,8 +49,8 @@ func (p *Plan) Run(ctx context.Context, found *report.Report) {
 			if step.Rounds > 0 && round >= step.Rounds {
 				continue
 			}
-			for _, driver := range step.Drivers {
-				id := step.Workload.ID + " " + driver.Name()
+			for i, driver := range step.Drivers {
+				id := fmt.Sprint(step.Workload.ID, " ", i) // two drivers may share a name
 				if failed[id] || ctx.Err() != nil {
 					continue
 				}
@@ -99,7 +99,7 @@ func (p *Plan) once(ctx context.Context, step Step, driver system.Driver, round 
 		config.Clients = step.Clients
 	}
 	return step.Workload.Run(ctx, workload.Round{
-		Config: config, System: driver.Name(), Service: service, Number: round, Report: found.Add,
+		Config: config, System: driver.Name(), Service: service, Dir: dir, Number: round, Report: found.Add,
 		Progress: func(format string, args ...any) {
 			fmt.Fprintf(p.Progress, "%s "+format+"\n", append([]any{time.Now().Format(time.TimeOnly)}, args...)...)
 		},

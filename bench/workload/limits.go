@@ -34,4 +34,11 @@ const (
 	snapshotPoll   = 10 * time.Millisecond
 	truncationTime = time.Second
 	closeTimeout   = 30 * time.Second
+
+	// minRuns is the least number of runs of a program whose median time is reported.
+	minRuns = 5
+	// programTimeout limits a run of a program, and each wait while its log entries are counted.
+	programTimeout = 30 * time.Second
+	// idleTime without a new log entry means that a cluster is idle.
+	idleTime = 200 * time.Millisecond
 )

@@ -22,7 +22,7 @@ type Workload struct {
 	run   func(ctx context.Context, b *bench) error
 }
 
-// All returns all workloads.
+// All returns the workloads that use a system.Client. Jobs returns the others.
 func All() []Workload {
 	return []Workload{
 		{"W1", "own locks: each client acquires and releases a lock of its own, without a session", ownLocks(0)},
@@ -44,7 +44,7 @@ func Choose(ids []string) ([]Workload, error) {
 	var chosen []Workload
 	for _, id := range ids {
 		found := false
-		for _, w := range All() {
+		for _, w := range append(All(), Jobs()...) {
 			if strings.EqualFold(w.ID, id) {
 				chosen, found = append(chosen, w), true
 			}
@@ -79,6 +79,10 @@ type Config struct {
 	SessionTTL, Renew time.Duration
 	// Through are the nodes that the clients use.
 	Through Through
+	// Python is the interpreter of J2 to J4, and PythonPath the directory that contains lockd's package.
+	Python, PythonPath string
+	// Modules are the Python modules that J3 imports.
+	Modules []string
 }
 
 // Through selects nodes.
@@ -129,6 +133,8 @@ type Round struct {
 	Config
 	System  string
 	Service system.Service
+	// Dir is the directory of the service, in which a workload may keep files.
+	Dir string
 	// Number is part of the lock names, so that rounds share no locks.
 	Number int
 	// Report receives each finished line.

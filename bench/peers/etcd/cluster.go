@@ -3,6 +3,7 @@ package etcd
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
@@ -46,30 +47,36 @@ func (d Driver) Check() error {
 
 // Start starts three servers and returns when all of them are healthy.
 func (d Driver) Start(ctx context.Context, site system.Site) (system.Service, error) {
-	port, err := process.Ports(site.Port, nodes*portsPerNode)
-	if err != nil {
+	c := &cluster{driver: d}
+	if err := c.start(ctx, site); err != nil {
 		return nil, err
 	}
-	path, err := filepath.Abs(d.Path)
-	if err != nil {
-		return nil, err
+	return c, nil
+}
+
+func (c *cluster) start(ctx context.Context, site system.Site) (err error) {
+	c.dir = site.Dir
+	if c.port, err = process.Ports(site.Port, nodes*portsPerNode); err != nil {
+		return err
 	}
-	c := &cluster{driver: d, path: path, dir: site.Dir, port: port}
+	if c.path, err = filepath.Abs(c.driver.Path); err != nil {
+		return err
+	}
 	if c.control, err = c.connect(); err != nil {
-		return nil, err
+		return err
 	}
-	for range d.Connections {
+	for range c.driver.Connections {
 		shared, err := c.connect()
 		if err != nil {
-			return nil, errors.Join(err, c.Close())
+			return errors.Join(err, c.Close())
 		}
 		c.shared = append(c.shared, shared)
 	}
 	c.Group, err = process.StartGroup(ctx, process.Layout{Size: nodes, Command: c.command, Ready: c.ready})
 	if err != nil {
-		return nil, errors.Join(err, c.Close())
+		return errors.Join(err, c.Close())
 	}
-	return c, nil
+	return nil
 }
 
 // cluster is three processes, some of which may have been killed.
@@ -78,6 +85,9 @@ type cluster struct {
 	driver    Driver
 	path, dir string
 	port      int
+	// tls is the administrator's configuration, or nil for a cluster without TLS.
+	tls  *tls.Config
+	disk *process.SlowDisk
 	// control asks for health and leadership.
 	control *clientv3.Client
 
@@ -86,12 +96,22 @@ type cluster struct {
 	dialed int
 }
 
-func (c *cluster) clientURL(node int) string {
-	return fmt.Sprintf("http://127.0.0.1:%d", c.port+portsPerNode*node)
+func (c *cluster) url(port int) string {
+	if c.tls != nil {
+		return fmt.Sprintf("https://127.0.0.1:%d", port)
+	}
+	return fmt.Sprintf("http://127.0.0.1:%d", port)
 }
 
-func (c *cluster) peerURL(node int) string {
-	return fmt.Sprintf("http://127.0.0.1:%d", c.port+portsPerNode*node+1)
+func (c *cluster) clientURL(node int) string { return c.url(c.port + portsPerNode*node) }
+
+func (c *cluster) peerURL(node int) string { return c.url(c.port + portsPerNode*node + 1) }
+
+func (c *cluster) endpoints() (all []string) {
+	for i := range nodes {
+		all = append(all, c.clientURL(i))
+	}
+	return all
 }
 
 func (c *cluster) command(node int) process.Command {
@@ -100,7 +120,7 @@ func (c *cluster) command(node int) process.Command {
 		members = append(members, fmt.Sprintf("n%d=%s", i+1, c.peerURL(i)))
 	}
 	name := fmt.Sprintf("n%d", node+1)
-	return process.Command{
+	command := process.Command{
 		Path: c.path,
 		Args: []string{
 			"--name=" + name, "--data-dir=" + filepath.Join(c.dir, name),
@@ -110,17 +130,19 @@ func (c *cluster) command(node int) process.Command {
 			"--heartbeat-interval=100", "--election-timeout=500",
 			fmt.Sprintf("--quota-backend-bytes=%d", int64(quotaBytes)), "--log-level=warn",
 		},
-		Log: filepath.Join(c.dir, name+".log"),
+		Log: filepath.Join(c.dir, name+".log"), Disk: c.disk,
 	}
+	if c.tls != nil {
+		command.Args = append(command.Args, tlsArgs(c.dir)...)
+	}
+	return command
 }
 
 // connect makes a client of all endpoints; it connects at the first call.
 func (c *cluster) connect() (*clientv3.Client, error) {
-	var endpoints []string
-	for i := range nodes {
-		endpoints = append(endpoints, c.clientURL(i))
-	}
-	return clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: dialTime, Logger: zap.NewNop()})
+	return clientv3.New(clientv3.Config{
+		Endpoints: c.endpoints(), TLS: c.tls, DialTimeout: dialTime, Logger: zap.NewNop(),
+	})
 }
 
 // ready asks for a server's status and whether it can read at a quorum.

@@ -1,0 +1,77 @@
+package workload
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"lockd/bench/measure"
+	"lockd/bench/report"
+)
+
+// oneLock is the program of J2. It reads the files in its arguments while it holds the lock.
+const oneLock = `
+import sys, lockd
+with lockd.Client() as client, client.lock("a"):
+    for path in sys.argv[1:]:
+        open(path).read()
+`
+
+//go:embed cycles.py
+var cyclesProgram string
+
+// python returns the command line of a Python program. -P keeps the working directory out of the
+// module path: bench/ has folders named lockd and redis.
+func (b jobBench) python(program string, args ...string) []string {
+	return append([]string{b.Python, "-P", "-c", program}, args...)
+}
+
+// lineOf is line for a system other than that of the round.
+func (b jobBench) lineOf(system, setting string, metrics ...report.Metric) {
+	other := *b.bench
+	other.System = system
+	other.line(setting, metrics...)
+}
+
+// pythonJob is J2.
+func pythonJob(ctx context.Context, b jobBench) error {
+	return b.measureJob(ctx, b.python(oneLock), b.python(oneLock, b.fifo()))
+}
+
+// pythonImport is J3: it times a Python that imports one of Config.Modules, and one that does nothing.
+func pythonImport(ctx context.Context, b jobBench) error {
+	lines := [][]string{b.python("pass")}
+	for _, module := range b.Modules {
+		lines = append(lines, b.python("import "+module))
+	}
+	medians, err := b.timePrograms(ctx, lines...)
+	if err != nil {
+		return err
+	}
+	for i, module := range b.Modules {
+		b.lineOf(module, "import",
+			report.Of("import ms", measure.Median, medians[i+1]-medians[0]),
+			report.Of("start-up ms", measure.Median, medians[0]),
+			report.Of("together ms", measure.Median, medians[i+1]))
+	}
+	return nil
+}
+
+// pythonCycles is J4: it compares lockd's client with the same two requests over http.client.
+func pythonCycles(ctx context.Context, b jobBench) error {
+	for _, client := range []string{"lockd", "http.client"} {
+		output, err := b.run(ctx, b.python(cyclesProgram, client,
+			fmt.Sprint(b.WarmUp.Seconds()), fmt.Sprint(b.Duration.Seconds())))
+		if err != nil {
+			return err
+		}
+		rate, err := strconv.ParseFloat(strings.TrimSpace(output), 64)
+		if err != nil {
+			return err
+		}
+		b.lineOf(client, b.disk(), report.Of("cycles/s", measure.Median, rate))
+	}
+	return nil
+}
