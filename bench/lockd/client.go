@@ -13,9 +13,18 @@ import (
 
 var errNoSession = fmt.Errorf("wait without a session: %w", errors.ErrUnsupported)
 
+// nameKind has the paths for keys or references, and the member of a body that names one.
+type nameKind struct{ member, acquire, release string }
+
+var (
+	keys       = nameKind{"key", "/v1/keys/acquire", "/v1/keys/release"}
+	references = nameKind{"ref", "/v1/locks/acquire", "/v1/locks/release"}
+)
+
 // client implements system.Client. Each of its locks is held by a run of its own.
 type client struct {
 	*retrier
+	kind    nameKind
 	name    string
 	session string
 	seq     uint64
@@ -30,7 +39,10 @@ type client struct {
 
 // Dial implements system.Service.
 func (c *cluster) Dial(ctx context.Context, options system.ClientOptions) (system.Client, error) {
-	u := &client{retrier: c.newRetrier(options.Node, options.Shared), name: options.Name}
+	u := &client{retrier: c.newRetrier(options.Node, options.Shared), kind: keys, name: options.Name}
+	if options.References {
+		u.kind = references
+	}
 	if options.TTL == 0 {
 		return u, nil
 	}
@@ -67,9 +79,9 @@ func (u *client) Lock(ctx context.Context, lock string) (system.Hold, error) {
 func (u *client) acquire(ctx context.Context, lock string, wait time.Duration) (system.Hold, error) {
 	run := u.runFor(lock)
 	u.body = appendAcquire(u.body[:0], u.namesOf(lock, run), wait, u.nextSeq())
-	r, _, err := u.expect(ctx, http.StatusOK, http.MethodPost, "/v1/keys/acquire", u.body)
+	r, _, err := u.expect(ctx, http.StatusOK, http.MethodPost, u.kind.acquire, u.body)
 	for r.status == http.StatusAccepted { // still queued
-		r, _, err = u.expect(ctx, http.StatusOK, http.MethodPost, "/v1/keys/acquire", u.body)
+		r, _, err = u.expect(ctx, http.StatusOK, http.MethodPost, u.kind.acquire, u.body)
 	}
 	switch {
 	case err == nil:
@@ -92,7 +104,7 @@ func (u *client) runFor(lock string) string {
 func (u *client) namesOf(lock, owner string) []byte {
 	if u.hold.lock != lock || u.hold.owner != owner {
 		u.hold.lock, u.hold.owner = lock, owner
-		u.names = appendNames(u.names[:0], lock, owner)
+		u.names = appendNames(u.names[:0], u.kind, lock, owner)
 	}
 	return u.names
 }
@@ -100,7 +112,7 @@ func (u *client) namesOf(lock, owner string) []byte {
 func (u *client) Unlock(ctx context.Context, hold system.Hold) error {
 	seq := u.nextSeq()
 	u.body = appendRelease(u.body[:0], u.namesOf(hold.Lock, hold.Owner), hold.Fence, seq)
-	_, unsure, err := u.expect(ctx, http.StatusOK, http.MethodPost, "/v1/keys/release", u.body)
+	_, unsure, err := u.expect(ctx, http.StatusOK, http.MethodPost, u.kind.release, u.body)
 	switch {
 	case err == nil:
 		return nil

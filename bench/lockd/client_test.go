@@ -67,7 +67,7 @@ func scripted(t *testing.T, script ...answer) *client {
 	for i := range conn.hosts {
 		conn.hosts[i] = server.Listener.Addr().String()
 	}
-	u := &client{retrier: &retrier{transport: conn}, name: "me"}
+	u := &client{retrier: &retrier{transport: conn}, kind: keys, name: "me"}
 	t.Cleanup(u.close)
 	return u
 }

@@ -100,7 +100,7 @@ func countingClient(t *testing.T) (u *client, connections func() int) {
 	for i := range conn.hosts {
 		conn.hosts[i] = server.Listener.Addr().String()
 	}
-	u = &client{retrier: &retrier{transport: conn}, name: "me"}
+	u = &client{retrier: &retrier{transport: conn}, kind: keys, name: "me"}
 	t.Cleanup(u.close)
 	return u, func() int { return len(made) }
 }

@@ -31,3 +31,9 @@ func (c *cluster) Snapshots(node int) (begun int, writing bool, err error) {
 	}
 	return len(c.snapshots[node]), writing, err
 }
+
+// Installed implements system.Pauser. It counts a line of hashicorp/raft in the node's log.
+func (c *cluster) Installed(node int) (int, error) {
+	log, err := os.ReadFile(c.command(node).Log)
+	return strings.Count(string(log), "Installed remote snapshot"), err
+}

@@ -54,8 +54,9 @@ func appendRelease(b, names []byte, token uint64, o sessionSeq) []byte {
 	return o.append(b)
 }
 
-func appendNames(b []byte, lock, run string) []byte {
-	b = appendText(append(b, `{"key":`...), lock)
+func appendNames(b []byte, kind nameKind, lock, run string) []byte {
+	b = appendText(append(b, '{'), kind.member)
+	b = appendText(append(b, ':'), lock)
 	return appendText(append(b, `,"run_id":`...), run)
 }
 

@@ -11,7 +11,7 @@ import (
 
 func TestBodiesAreTheOnesOfTheAPI(t *testing.T) {
 	hold := system.Hold{Lock: "w1.r0.own.3", Owner: "client-3:w1.r0.own.3", Fence: 17}
-	prefix := appendNames(nil, hold.Lock, hold.Owner)
+	prefix := appendNames(nil, keys, hold.Lock, hold.Owner)
 	names := map[string]any{"key": hold.Lock, "run_id": hold.Owner}
 	with := func(more map[string]any) map[string]any {
 		all := maps.Clone(names)

@@ -32,6 +32,28 @@ func TestWrongUsageIsSaid(t *testing.T) {
 	}
 }
 
+func TestJobsRunOnBothDisks(t *testing.T) {
+	var out, progress strings.Builder
+	code := run(t.Context(), []string{
+		"-peers=etcd,redis", "-workloads=J1,J2,J3,J4", "-repeat=1", "-seconds=0.1", "-fsync=5ms", "-dir=" + t.TempDir(),
+	}, &out, &progress)
+	if code == exitUsage {
+		t.Skipf("run 'make bench-peers-test' at the top of the tree: %s", progress.String())
+	}
+	if code != exitOK {
+		t.Fatalf("exit code %d\n%s", code, progress.String())
+	}
+	for _, part := range []string{
+		"| fast disk | median ms |", "| fsync of 5 ms | cycles/s |",
+		"| 3 | 2 |", // etcdctl grants a lease, puts a key and revokes the lease
+		"| lockd : etcd |", "| lockd : redis |", "| lockd : http.client |",
+	} {
+		if !strings.Contains(out.String(), part) {
+			t.Errorf("no %q in\n%s", part, out.String())
+		}
+	}
+}
+
 func TestARunWritesTablesAndAChart(t *testing.T) {
 	const binary = "../../bin/lockd"
 	if _, err := os.Stat(binary); err != nil {

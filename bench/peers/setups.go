@@ -41,7 +41,7 @@ type setup struct {
 
 func (c setup) includes(workload string) bool {
 	switch {
-	case workload == "W8" || workload == "W1-stream":
+	case slices.Contains([]string{"W8", "W10", "W11", "W1-stream"}, workload):
 		return false
 	case strings.HasPrefix(workload, "J"):
 		return slices.Contains(c.workloads, workload)

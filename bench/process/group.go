@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"syscall"
 	"time"
 
 	"lockd/bench/system"
@@ -116,6 +117,12 @@ func (g *Group) AwaitLeader(ctx context.Context, leads func(ctx context.Context,
 
 // Kill kills process i with SIGKILL and waits for its end.
 func (g *Group) Kill(i int) error { return g.Processes()[i].Kill() }
+
+// Pause suspends process i with SIGSTOP.
+func (g *Group) Pause(i int) error { return g.Processes()[i].signal(syscall.SIGSTOP) }
+
+// Resume lets process i continue after Pause.
+func (g *Group) Resume(i int) error { return g.Processes()[i].signal(syscall.SIGCONT) }
 
 // Restart starts process i after Kill, and returns when all processes are ready.
 func (g *Group) Restart(ctx context.Context, i int) error {

@@ -66,6 +66,8 @@ type ClientOptions struct {
 	// Shared makes the client share one connection to its node with all other such clients. Dial
 	// returns errors.ErrUnsupported if the service has no such connections.
 	Shared bool
+	// References makes a client of lockd acquire and release references in place of keys.
+	References bool
 }
 
 // A Client is a user of the service. One goroutine may use it at a time. It repeats failed calls

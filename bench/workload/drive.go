@@ -124,15 +124,19 @@ func (b *bench) nodeCPU() (all []time.Duration, err error) {
 	return all, nil
 }
 
-// metrics returns the columns of W1 to W4. rate is the unit of the throughput.
-func (t *result) metrics(rate string) []report.Metric {
-	count := float64(t.latencies.Count())
-	metrics := []report.Metric{
-		report.Of(rate+"/s", measure.Median, count/t.elapsed.Seconds()),
+// speed returns the columns of throughput and latency. rate is the unit of the throughput.
+func (t *result) speed(rate string) []report.Metric {
+	return []report.Metric{
+		report.Of(rate+"/s", measure.Median, float64(t.latencies.Count())/t.elapsed.Seconds()),
 		report.Of("p50 ms", measure.Median, milliseconds(t.latencies.Quantile(0.50))),
 		report.Of("p99 ms", measure.Median, milliseconds(t.latencies.Quantile(0.99))),
 		report.Of("max ms", measure.Max, milliseconds(t.latencies.Max())),
 	}
+}
+
+// metrics returns the columns of W1 to W4: speed, CPU times and repeated calls.
+func (t *result) metrics(rate string) []report.Metric {
+	count, metrics := float64(t.latencies.Count()), t.speed(rate)
 	if count > 0 {
 		var servers time.Duration
 		for _, cpu := range t.nodes {

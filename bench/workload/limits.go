@@ -35,6 +35,17 @@ const (
 	truncationTime = time.Second
 	closeTimeout   = 30 * time.Second
 
+	// mediumTable is the smaller table of W10, and treeSize the number of its references in one tree.
+	mediumTable = 100_000
+	treeSize    = 1000
+	// readers is the number of clients that query in W10, and pageReaders of them ask for overviews.
+	// Each query first runs idleQueries times alone.
+	readers     = 9
+	pageReaders = 3
+	idleQueries = 5
+	// outrunTimeout limits the time for which W11 pauses a follower.
+	outrunTimeout = 5 * time.Minute
+
 	// minRuns is the least number of runs of a program whose median time is reported.
 	minRuns = 5
 	// programTimeout limits a run of a program, and each wait while its log entries are counted.

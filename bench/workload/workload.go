@@ -36,6 +36,8 @@ func All() []Workload {
 		{"W7", "leader killed with SIGKILL under load: until the first client, and until all clients, acquire again", leaderKill},
 		{"W8", "sessions: many live sessions are renewed through followers", sessions},
 		{"W9", "large table: memory, cost of a cycle, delay by snapshots, and restart with many held locks", largeTable},
+		{"W10", "large table: the queries of people and of the web page, mixed with cycles", mixedQueries},
+		{"W11", "large table: resident memory of a follower that installs the leader's snapshot", snapshotInstall},
 	}
 }
 
@@ -66,7 +68,7 @@ type Config struct {
 	Waiters []int
 	// WarmUp precedes each Duration in which W1 to W4 are measured.
 	WarmUp, Duration time.Duration
-	// Held is the number of locks of W5, and Large the highest of W9.
+	// Held is the number of locks of W5, and Large the highest of W9 to W11.
 	// One address may hold a million locks, so Large must leave room for W9's cycles.
 	Held, Large int
 	// Expiries is the number of holders that vanish in W6, and TTL that of their sessions.
