@@ -68,42 +68,15 @@ func (c *Checker) Check(request *http.Request, sent []byte, answer *http.Respons
 	return nil
 }
 
-// find returns the operation whose path has the most segments in common with the
-// request's. The last parameter of a path stands for the rest, since names may
-// contain slashes.
-func (c *Checker) find(request *http.Request) *operation {
-	var best *operation
-	bestCommon := 0
-	segments := strings.Split(request.URL.EscapedPath(), "/")
+// find returns the operation whose path matches the request's and has the most literal segments.
+func (c *Checker) find(request *http.Request) (best *operation) {
 	for _, o := range c.operations {
 		takes := request.Method == o.method || o.Alias != "" && request.Method == o.Alias
-		if common := o.common(segments); takes && common > bestCommon {
-			best, bestCommon = o, common
+		if takes && o.path.MatchString(request.URL.EscapedPath()) && (best == nil || o.literals > best.literals) {
+			best = o
 		}
 	}
 	return best
-}
-
-// common counts the literal segments that match; 0 if the path does not.
-func (o *operation) common(segments []string) int {
-	wildcard := slices.IndexFunc(o.segments, func(s string) bool { return strings.HasPrefix(s, "{") })
-	surplus := len(segments) - len(o.segments)
-	if surplus < 0 || surplus > 0 && wildcard < 0 {
-		return 0
-	}
-	if surplus > 0 { // the parameter contains slashes
-		segments = slices.Concat(segments[:wildcard], segments[wildcard+surplus:])
-	}
-	common := 0
-	for i, segment := range o.segments {
-		switch {
-		case segment == segments[i]:
-			common++
-		case !strings.HasPrefix(segment, "{"):
-			return 0
-		}
-	}
-	return common
 }
 
 func (c *Checker) checkAnswer(o *operation, answer *http.Response, body []byte) error {

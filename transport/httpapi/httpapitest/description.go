@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -15,8 +16,10 @@ import (
 
 // operation is what the description says of one method of one path.
 type operation struct {
-	// segments are those of the path; one that begins with { stands for any.
-	segments []string
+	// path matches the paths of requests, and literals counts its segments that are no parameter. A
+	// parameter may contain slashes, as names do.
+	path     *regexp.Regexp
+	literals int
 	method   string
 	// Alias is another method that means the same. It may be empty.
 	Alias       string `json:"x-method-alias"`
@@ -41,6 +44,8 @@ type value struct {
 	Schema string
 }
 
+var quotedParameter = regexp.MustCompile(`\\\{[^/]*\\\}`)
+
 // read reads an OpenAPI 3.1 document, whose schemas are JSON Schema.
 func (c *Checker) read(description []byte) error {
 	var document map[string]any
@@ -62,9 +67,11 @@ func (c *Checker) read(description []byte) error {
 	text, err = json.Marshal(r.expand(document["paths"], "#/paths"))
 	err = cmp.Or(r.err, err, json.Unmarshal(text, &paths))
 	for path, item := range paths {
+		pattern := regexp.MustCompile("^" + quotedParameter.ReplaceAllString(regexp.QuoteMeta(path), ".*") + "$")
+		literals := strings.Count(path, "/") - strings.Count(path, "{")
 		for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodDelete, http.MethodPut} {
 			if declared := item[strings.ToLower(method)]; declared != nil {
-				o := &operation{method: method, segments: strings.Split(path, "/")}
+				o := &operation{method: method, path: pattern, literals: literals}
 				c.operations, err = append(c.operations, o), cmp.Or(err, json.Unmarshal(declared, o))
 			}
 		}
