@@ -17,33 +17,33 @@ import (
 //
 // The leader must fail twice, with a write of this node's in between. If all disks stand still, that write does
 // not end, and the leader stays: it would have no successor, and no keepalive would be answered.
-func (r *reporter) watchLeader() {
-	overdue := r.env.Timing.Overdue()
-	for chans.Await(r.env.Running, coalesce.Next(aliveCheck)) {
-		contact, began := r.replica.Contact(), time.Now()
-		if r.troubleOf(contact) == "" {
+func (n *Node) watchLeader() {
+	overdue := n.env.Timing.Overdue()
+	for chans.Await(n.env.Running, coalesce.Next(aliveCheck)) {
+		contact, began := n.replica.Contact(), time.Now()
+		if n.troubleOf(contact) == "" {
 			continue
 		}
-		took := r.replica.TryDisk()
-		if !chans.Sleep(r.env.Running, max(r.env.Timing.Stall, overdue-time.Since(began))) {
+		took := n.replica.TryDisk()
+		if !chans.Sleep(n.env.Running, max(n.env.Timing.Stall, overdue-time.Since(began))) {
 			return
 		}
-		if trouble := r.troubleOf(contact); trouble != "" {
-			r.env.Logger.Warn("the leader does not work: asking for another",
+		if trouble := n.troubleOf(contact); trouble != "" {
+			n.env.Logger.Warn("the leader does not work: asking for another",
 				"leader", memberid.Display(string(contact.Member)), "because", trouble)
-			r.replica.Doubt(contact, 2*overdue+min(took, overdue))
+			n.replica.Doubt(contact, 2*overdue+min(took, overdue))
 		}
 	}
 }
 
 // troubleOf says why the leader that contact names does not work. It returns "" if it works or leads no more.
-func (r *reporter) troubleOf(contact election.State) string {
-	if now := r.replica.Contact(); !r.replica.IsFollowing(now) || contact.IsCandidate || now.Term != contact.Term {
+func (n *Node) troubleOf(contact election.State) string {
+	if now := n.replica.Contact(); !n.replica.IsFollowing(now) || contact.IsCandidate || now.Term != contact.Term {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(r.env.Running, r.env.Timing.Heartbeat)
+	ctx, cancel := context.WithTimeout(n.env.Running, n.env.Timing.Heartbeat)
 	defer cancel()
-	text, err := r.peers.Call(ctx, contact.Member, rpc.KindStatus, nil)
+	text, err := n.peers.Call(ctx, contact.Member, rpc.KindStatus, nil)
 	var report memberReport
 	_ = json.Unmarshal(text, &report) // a leader that is too busy for a report can be reached
 	switch {
@@ -51,9 +51,9 @@ func (r *reporter) troubleOf(contact election.State) string {
 		return "this node cannot reach it: " + err.Error()
 	case report.NotReady != "" && report.NotReady != noLeader:
 		return report.NotReady
-	case report.Sync > r.env.Timing.Overdue()+3*r.replica.Disk().Sync:
+	case report.Sync > n.env.Timing.Overdue()+3*n.replica.Disk().Sync:
 		return "its disk is far too slow"
 	}
-	r.replica.Doubt(contact, 0)
+	n.replica.Doubt(contact, 0)
 	return ""
 }

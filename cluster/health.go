@@ -63,7 +63,7 @@ func (n *Node) Health() Health {
 			h.RoundTrips[memberid.Display(string(server.ID))] = took
 		}
 	}
-	setup := n.reporter.setup()
+	setup := n.setup()
 	h.TimingMultiplier, h.KeyIDs = setup.TimingMultiplier, setup.KeyIDs
 	stays := make(map[raft.ServerID]bool)
 	for m := range n.Members().All() {

@@ -61,7 +61,7 @@ func (n *Node) askToJoin() membership.Result {
 // explainNoLeader says which members have the log, and what to do.
 func (n *Node) explainNoLeader(ctx context.Context, members []raft.Server) string {
 	var withLog []string
-	reports := n.reporter.collect(ctx, members)
+	reports := n.collectReports(ctx, members)
 	for _, member := range members {
 		if reports[member.ID].Role == "leader" {
 			return memberid.Display(string(member.ID)) + " leads, and has not answered yet"

@@ -38,7 +38,6 @@ type Node struct {
 	proposer   *proposer.Proposer
 	waiters    *proposer.Waiters
 	monitor    *monitor
-	reporter   *reporter
 
 	// waitsFor says for what this node waits until it is a member; nil if it is one.
 	waitsFor atomic.Pointer[string]
@@ -82,7 +81,7 @@ func Start(config Config) (*Node, error) {
 	n.proposer.Start()
 	n.env.Loop(n.leadership.Run)
 	n.env.Loop(n.monitor.run)
-	n.env.Loop(n.reporter.watchLeader)
+	n.env.Loop(n.watchLeader)
 	n.env.Loop(n.watchMemory)
 	n.env.Loop(func() { n.tables.Run(n.leadership.ResignTo) })
 	if reporter, ok := config.Link.(StopReporter); ok {
@@ -106,8 +105,7 @@ func newNode(config Config) *Node {
 	n.proposer = proposer.New(e, r, n.router, config.Link, n.tracker)
 	n.waiters = proposer.NewWaiters(n.proposer)
 	n.monitor = &monitor{env: e, replica: r, router: n.router, leadership: n.leadership, peers: n.peers}
-	n.reporter = &reporter{env: e, replica: r, peers: n.peers, monitor: n.monitor, config: &n.config}
-	n.server.Handle(rpc.KindStatus, n.reporter.serve)
+	n.server.Handle(rpc.KindStatus, n.serveStatus)
 	return n
 }
 

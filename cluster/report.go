@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/gate"
@@ -41,7 +40,7 @@ type memberReport struct {
 	// Time is the member's wall clock.
 	Time time.Time `json:"time,omitzero"`
 	// ClockOffset is how far that clock is ahead of this node's at least, or behind if it is negative.
-	// collect sets it.
+	// collectReports sets it.
 	ClockOffset time.Duration `json:"-"`
 }
 
@@ -55,30 +54,21 @@ type memberSetup struct {
 	ValidUntil time.Time `json:"valid_until,omitzero"`
 }
 
-// reporter describes this node, and asks the others for their descriptions.
-type reporter struct {
-	env     *env.Env
-	replica *replica.Replica
-	peers   *rpc.Client
-	monitor *monitor
-	config  *Config
-}
-
-// serve responds to rpc.KindStatus.
-func (r *reporter) serve(_ context.Context, request []byte) []byte {
-	text, err := json.Marshal(r.own(len(request) > 0))
+// serveStatus responds to rpc.KindStatus.
+func (n *Node) serveStatus(_ context.Context, request []byte) []byte {
+	text, err := json.Marshal(n.ownReport(len(request) > 0))
 	if err != nil {
 		panic(errors.Join(errors.New("cluster: status has no JSON form"), err))
 	}
 	return text
 }
 
-// collect returns this node's report, and those of the servers that arrive in time.
-func (r *reporter) collect(ctx context.Context, servers []raft.Server) map[raft.ServerID]memberReport {
-	own := r.own(true)
-	reports := map[raft.ServerID]memberReport{r.env.ID: own}
-	responses := r.peers.AskAll(ctx, servers, rpc.KindStatus, []byte{1})
-	ended := r.env.Clock()
+// collectReports returns this node's report, and those of the servers that arrive in time.
+func (n *Node) collectReports(ctx context.Context, servers []raft.Server) map[raft.ServerID]memberReport {
+	own := n.ownReport(true)
+	reports := map[raft.ServerID]memberReport{n.env.ID: own}
+	responses := n.peers.AskAll(ctx, servers, rpc.KindStatus, []byte{1})
+	ended := n.env.Clock()
 	for id, text := range responses {
 		var report memberReport
 		if json.Unmarshal(text, &report) != nil {
@@ -93,35 +83,35 @@ func (r *reporter) collect(ctx context.Context, servers []raft.Server) map[raft.
 	return reports
 }
 
-func (r *reporter) own(withObstacles bool) memberReport {
-	local := r.replica
+func (n *Node) ownReport(withObstacles bool) memberReport {
+	local := n.replica
 	report := memberReport{
-		ClientURL: r.config.ClientURL, Version: r.config.Version, Level: local.Level(), MaxLevel: gate.MaxLevel,
+		ClientURL: n.config.ClientURL, Version: n.config.Version, Level: local.Level(), MaxLevel: gate.MaxLevel,
 		Applied: local.Applied(), Commit: local.CommitIndex(),
 		Role: local.Role(), Term: local.RaftTerm(),
-		Disk: local.Space(), NotReady: r.monitor.notReady(),
-		memberSetup: r.setup(), Time: r.env.Clock(),
+		Disk: local.Space(), NotReady: n.monitor.notReady(),
+		memberSetup: n.setup(), Time: n.env.Clock(),
 	}
 	if heard := local.Contact().Heard; report.Role != "leader" && !heard.IsZero() {
 		// The detector reads the real clock, not Env.Clock.
 		report.ContactMS = new(max(0, time.Since(heard).Milliseconds()))
 	}
 	report.Sync, report.Stalled = local.DiskTimes()
-	if withObstacles && r.config.Obstacles != nil {
-		report.Obstacles, report.Trying = r.config.Obstacles()
+	if withObstacles && n.config.Obstacles != nil {
+		report.Obstacles, report.Trying = n.config.Obstacles()
 	}
 	return report
 }
 
 // setup describes this node's configuration for its reports.
-func (r *reporter) setup() memberSetup {
-	factor := float64(r.config.Timing.Heartbeat) / float64(DefaultTiming().Heartbeat)
+func (n *Node) setup() memberSetup {
+	factor := float64(n.config.Timing.Heartbeat) / float64(DefaultTiming().Heartbeat)
 	s := memberSetup{TimingMultiplier: math.Round(factor*1e6) / 1e6}
-	if r.config.KeyIDs != nil {
-		s.KeyIDs = strings.Join(r.config.KeyIDs(), ",")
+	if n.config.KeyIDs != nil {
+		s.KeyIDs = strings.Join(n.config.KeyIDs(), ",")
 	}
-	if r.config.CertificateValidity != nil {
-		s.ValidFrom, s.ValidUntil = r.config.CertificateValidity()
+	if n.config.CertificateValidity != nil {
+		s.ValidFrom, s.ValidUntil = n.config.CertificateValidity()
 	}
 	return s
 }

@@ -123,7 +123,7 @@ func (n *Node) Status(ctx context.Context) Status {
 	var s Status
 	s.LeaderID, s.LeaderClientURL, _, _ = n.Leader()
 	servers := n.replica.Servers()
-	reports := n.reporter.collect(ctx, servers)
+	reports := n.collectReports(ctx, servers)
 	own := reports[n.env.ID]
 	s.Node, s.Version, s.Role, s.Term = string(n.env.ID), own.Version, own.Role, own.Term
 	if leader := n.router.Leader(); s.LeaderID == "" && own.Stalled > 0 && leader.Peer != "" {
