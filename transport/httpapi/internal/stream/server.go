@@ -70,7 +70,7 @@ type Server struct {
 func NewServer(config Config) *Server {
 	s := &Server{config: config}
 	s.buffers.New = func() any { return new(bytes.Buffer) }
-	s.watcher.node = config.Node
+	s.watcher.node, s.watcher.sessions = config.Node, make(map[gate.SessionID]*watchedSession)
 	s.cutOff, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -104,7 +104,8 @@ func (s *Server) Serve(w http.ResponseWriter, r *http.Request, client *admission
 	s.config.Open.Inc()
 	defer s.config.Open.Dec()
 	accepted := &stream{
-		Server: s, conn: conn, client: client, agent: r.UserAgent(), backlog: s.config.Limits.NewBacklog(client),
+		Server: s, watched: make(map[gate.SessionID]bool), conn: conn, client: client,
+		agent: r.UserAgent(), backlog: s.config.Limits.NewBacklog(client),
 		waiting: make(map[uint64]waiter), wake: make(chan struct{}, 1), writing: make(chan struct{}, 1),
 	}
 	accepted.ctx, accepted.cancel = context.WithCancel(cluster.WithClient(context.Background(), client.Account()))

@@ -41,6 +41,8 @@ type stream struct {
 	leaderTerm uint64
 	// writing has an element while the writer sends responses.
 	writing chan struct{}
+	// watched are the sessions whose losses the stream reports. sessionWatcher.mu guards it.
+	watched map[gate.SessionID]bool
 	// backlog counts the requests in the state running.
 	backlog *admission.Backlog
 

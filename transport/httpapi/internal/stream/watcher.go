@@ -18,9 +18,8 @@ type sessionWatcher struct {
 	node Node
 
 	mu sync.Mutex
-	// sessions are the watched sessions, and streams the sessions of each stream.
+	// sessions are the watched sessions.
 	sessions map[gate.SessionID]*watchedSession
-	streams  map[*stream]map[gate.SessionID]struct{}
 	// stop stops the goroutine that reads the node's events. It runs while a session is
 	// watched.
 	stop    context.CancelFunc
@@ -38,17 +37,10 @@ type watchedSession struct {
 func (w *sessionWatcher) watch(s *stream, id gate.SessionID, lost uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if _, known := w.streams[s][id]; known || s.ctx.Err() != nil || len(w.streams[s]) >= maxWatched {
+	if s.watched[id] || s.ctx.Err() != nil || len(s.watched) >= maxWatched {
 		return
 	}
-	if w.sessions == nil {
-		w.sessions = make(map[gate.SessionID]*watchedSession)
-		w.streams = make(map[*stream]map[gate.SessionID]struct{})
-	}
-	if w.streams[s] == nil {
-		w.streams[s] = make(map[gate.SessionID]struct{})
-	}
-	w.streams[s][id] = struct{}{}
+	s.watched[id] = true
 	session := w.sessions[id]
 	if session == nil {
 		session = &watchedSession{id: id, lost: lost, streams: make(map[*stream]struct{})}
@@ -71,13 +63,12 @@ func (w *sessionWatcher) watch(s *stream, id gate.SessionID, lost uint64) {
 func (w *sessionWatcher) forget(s *stream) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for id := range w.streams[s] {
+	for id := range s.watched {
 		if session := w.sessions[id]; session != nil {
 			delete(session.streams, s)
 			w.removeUnused(session)
 		}
 	}
-	delete(w.streams, s)
 }
 
 // removeUnused removes a session that no stream watches. The caller holds w.mu.
@@ -135,7 +126,7 @@ func (w *sessionWatcher) sessionEnded(session *watchedSession, how string) {
 	}
 	session.report(&api.StreamLoss{Session: session.id.String(), Ended: how})
 	for s := range session.streams {
-		delete(w.streams[s], session.id)
+		delete(s.watched, session.id)
 	}
 	clear(session.streams)
 	w.removeUnused(session)
