@@ -105,16 +105,16 @@ func (n *Node) Alive(ctx context.Context) error { return n.replica.Alive(ctx) }
 
 // Hung returns an error if the node has failed Alive for about ten seconds. It does not block.
 func (n *Node) Hung() error {
-	if n.monitor.failed.Load() < hungAfterChecks {
+	if n.failed.Load() < hungAfterChecks {
 		return nil
 	}
-	return *n.monitor.failure.Load()
+	return *n.failure.Load()
 }
 
 // Ready returns nil if this node can acknowledge the next log entry, and otherwise says why not. It does
 // not block. Only the leader itself knows whether it has a quorum: Read asks it.
 func (n *Node) Ready() error {
-	if reason := n.monitor.notReady(); reason != "" {
+	if reason := n.notReady(); reason != "" {
 		return errors.New(reason)
 	}
 	return nil

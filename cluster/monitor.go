@@ -3,14 +3,9 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"lockd/cluster/internal/env"
-	"lockd/cluster/internal/leader"
-	"lockd/cluster/internal/replica"
-	"lockd/cluster/internal/router"
-	"lockd/cluster/internal/rpc"
 	"lockd/internal/chans"
 	"lockd/internal/coalesce"
 	"lockd/internal/memberid"
@@ -27,36 +22,25 @@ const (
 	noLeader = "it has no leader"
 )
 
-// monitor finds out whether this node hangs, and whether it can acknowledge the next log entry. Any
-// goroutine may call its methods.
+// A node finds out by itself whether it hangs, and whether it can acknowledge the next log entry.
 //
 // A node that waits for its disk does not count as hung, because a restart would not help it. A node that
 // hangs for another reason is not ready, so the others replace it if it leads (doubt.go).
-type monitor struct {
-	env        *env.Env
-	replica    *replica.Replica
-	router     *router.Router
-	leadership *leader.Leadership
-	peers      *rpc.Client
-	// failed counts the checks of Alive that have failed in a row, and failure is the last error.
-	failed  atomic.Int32
-	failure atomic.Pointer[error]
-}
 
-// run finds out whether this node hangs, and logs a slow disk or a long round trip, until the node stops.
+// monitor finds out whether this node hangs, and logs a slow disk or a long round trip, until the node stops.
 // It leaves it to the logger to merge repeated lines.
-func (m *monitor) run() {
-	log := m.env.Logger
-	for name := memberid.Display(string(m.env.ID)); chans.Await(m.env.Running, coalesce.Next(aliveCheck)); {
-		m.checkAlive()
-		if sync, stalled := m.replica.DiskTimes(); stalled > 0 {
+func (n *Node) monitor() {
+	log := n.env.Logger
+	for name := memberid.Display(string(n.env.ID)); chans.Await(n.env.Running, coalesce.Next(aliveCheck)); {
+		n.checkAlive()
+		if sync, stalled := n.replica.DiskTimes(); stalled > 0 {
 			log.Warn("the disk of "+name+" stands still: commands that need it wait",
 				"for", stalled.Round(time.Millisecond))
 		} else if sync >= slowSync {
 			log.Warn("the disk of "+name+" is slow", "fsync", sync.Round(time.Millisecond))
 		}
-		for _, server := range m.replica.Servers() {
-			if took := m.peers.RoundTrip(server.ID); took >= longRoundTrip {
+		for _, server := range n.replica.Servers() {
+			if took := n.peers.RoundTrip(server.ID); took >= longRoundTrip {
 				log.Warn("the round trip to "+memberid.Display(string(server.ID))+" is long",
 					"round_trip", took.Round(time.Millisecond))
 			}
@@ -64,29 +48,29 @@ func (m *monitor) run() {
 	}
 }
 
-func (m *monitor) checkAlive() {
-	ctx, cancel := context.WithTimeout(context.Background(), m.env.Timing.Heartbeat)
+func (n *Node) checkAlive() {
+	ctx, cancel := context.WithTimeout(context.Background(), n.env.Timing.Heartbeat)
 	defer cancel()
-	err := m.replica.Alive(ctx)
+	err := n.replica.Alive(ctx)
 	if err == nil {
-		m.failed.Store(0)
+		n.failed.Store(0)
 		return
 	}
-	m.failure.Store(&err)
-	if m.failed.Add(1) == unreadyAfterChecks {
-		m.env.Logger.Error("this node hangs, and not because of its disk: restart it if that lasts", "error", err)
+	n.failure.Store(&err)
+	if n.failed.Add(1) == unreadyAfterChecks {
+		n.env.Logger.Error("this node hangs, and not because of its disk: restart it if that lasts", "error", err)
 	}
 }
 
 // notReady says why this node cannot acknowledge the next log entry. It returns "" if it can.
-func (m *monitor) notReady() string {
-	disk, overdue := m.replica.Disk(), m.env.Timing.Overdue()
-	own, known, last := m.leadership.Current(), m.router.Leader(), m.replica.LastAccepted()
+func (n *Node) notReady() string {
+	disk, overdue := n.replica.Disk(), n.env.Timing.Overdue()
+	own, known, last := n.leadership.Current(), n.router.Leader(), n.replica.LastAccepted()
 	switch {
 	case disk.IsStalled(overdue):
 		return fmt.Sprintf("its disk has not finished a write for %v", disk.Waiting.Round(100*time.Millisecond))
-	case m.failed.Load() >= unreadyAfterChecks:
-		return (*m.failure.Load()).Error()
+	case n.failed.Load() >= unreadyAfterChecks:
+		return (*n.failure.Load()).Error()
 	case own != nil && !own.HasQuorum():
 		return "it leads, and too few voters take its log"
 	case known.Self != nil:
@@ -98,7 +82,7 @@ func (m *monitor) notReady() string {
 		return "it does not get the leader's log yet"
 	case last.Lacks > 0:
 		return fmt.Sprintf("it lacks %d log entries", last.Lacks)
-	case m.router.CurrentAt().IsZero():
+	case n.router.CurrentAt().IsZero():
 		return "it has not caught up since it started"
 	}
 	return ""

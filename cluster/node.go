@@ -37,8 +37,10 @@ type Node struct {
 	router     *router.Router
 	proposer   *proposer.Proposer
 	waiters    *proposer.Waiters
-	monitor    *monitor
 
+	// failed counts the checks of Alive that have failed in a row, and failure is the last error.
+	failed  atomic.Int32
+	failure atomic.Pointer[error]
 	// waitsFor says for what this node waits until it is a member; nil if it is one.
 	waitsFor atomic.Pointer[string]
 	// memory is the Memory that was measured last.
@@ -80,7 +82,7 @@ func Start(config Config) (*Node, error) {
 	}
 	n.proposer.Start()
 	n.env.Loop(n.leadership.Run)
-	n.env.Loop(n.monitor.run)
+	n.env.Loop(n.monitor)
 	n.env.Loop(n.watchLeader)
 	n.env.Loop(n.watchMemory)
 	n.env.Loop(func() { n.tables.Run(n.leadership.ResignTo) })
@@ -104,7 +106,6 @@ func newNode(config Config) *Node {
 	n.router = router.New(e, r, n.leadership, n.peers, n.server)
 	n.proposer = proposer.New(e, r, n.router, config.Link, n.tracker)
 	n.waiters = proposer.NewWaiters(n.proposer)
-	n.monitor = &monitor{env: e, replica: r, router: n.router, leadership: n.leadership, peers: n.peers}
 	n.server.Handle(rpc.KindStatus, n.serveStatus)
 	return n
 }

@@ -89,7 +89,7 @@ func (n *Node) ownReport(withObstacles bool) memberReport {
 		ClientURL: n.config.ClientURL, Version: n.config.Version, Level: local.Level(), MaxLevel: gate.MaxLevel,
 		Applied: local.Applied(), Commit: local.CommitIndex(),
 		Role: local.Role(), Term: local.RaftTerm(),
-		Disk: local.Space(), NotReady: n.monitor.notReady(),
+		Disk: local.Space(), NotReady: n.notReady(),
 		memberSetup: n.setup(), Time: n.env.Clock(),
 	}
 	if heard := local.Contact().Heard; report.Role != "leader" && !heard.IsZero() {
