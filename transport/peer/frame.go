@@ -56,9 +56,7 @@ func readFrame(r *bufio.Reader, limit uint32) (frame, error) {
 	if length > limit {
 		return frame{}, fmt.Errorf("%w: %d bytes, %d are allowed", ErrTooLarge, length, limit)
 	}
-	if _, err := r.Discard(frameHeaderBytes); err != nil {
-		return frame{}, err
-	}
+	_, _ = r.Discard(frameHeaderBytes) // cannot fail, because Peek has buffered these bytes
 	f.payload = make([]byte, length)
 	if _, err := io.ReadFull(r, f.payload); err != nil {
 		if err == io.EOF {

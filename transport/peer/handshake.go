@@ -178,10 +178,7 @@ func exchange(ctx context.Context, raw net.Conn, config *tls.Config, h hello) (*
 func (w *welcome) check(cluster string) error {
 	switch {
 	case w.Refusal != "":
-		cause := refusalErrors[w.Refusal]
-		if cause == nil {
-			cause = fmt.Errorf("%q", w.Refusal)
-		}
+		cause := cmp.Or(refusalErrors[w.Refusal], fmt.Errorf("%q", w.Refusal))
 		return fmt.Errorf("%w: %w: %s", ErrRefused, cause, w.Reason)
 	case w.Version != protocolVersion:
 		return fmt.Errorf("%w: this node speaks peer protocol %d, the other one %d", ErrOtherVersion, protocolVersion, w.Version)

@@ -90,8 +90,7 @@ func Listen(config Config) (*Peer, error) {
 	p.resolver = &resolver{
 		ctx: p.ctx, hosts: make(map[string]*resolved), lookup: net.DefaultResolver.LookupNetIP, start: p.running.Go,
 	}
-	p.raft = newRaftStream(p)
-	p.transport = newRaftTransport(p.raft, config)
+	p.startRaft()
 	p.running.Go(p.accept)
 	p.running.Go(p.saveBook)
 	if config.ClusterID != "" {

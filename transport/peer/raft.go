@@ -21,15 +21,17 @@ import (
 // double the pause that raft makes before it replicates again.
 type raftTransport struct{ *raft.NetworkTransport }
 
-func newRaftTransport(stream *raftStream, config Config) *raftTransport {
-	t := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream:          stream,
+// startRaft makes the port's transport, and the stream layer below it.
+func (p *Peer) startRaft() {
+	p.raft = &raftStream{peer: p, accepted: make(chan net.Conn), large: limiter.New(maxLargeRPCs, maxLargeRPCs)}
+	p.raft.ctx, p.raft.end = context.WithCancel(p.ctx)
+	p.transport = &raftTransport{raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream:          p.raft,
 		MaxPool:         maxRaftPool,
 		MaxRPCsInFlight: 1,
-		Timeout:         config.RPCTimeout,
-		Logger:          config.Logger.Named("raft-net"),
-	})
-	return &raftTransport{t}
+		Timeout:         p.config.RPCTimeout,
+		Logger:          p.config.Logger.Named("raft-net"),
+	})}
 }
 
 // AppendEntries implements raft.Transport.
@@ -87,12 +89,6 @@ type raftStream struct {
 	large    *limiter.Limiter // see raftConn
 	ctx      context.Context  // ends when raft's transport is closed
 	end      context.CancelFunc
-}
-
-func newRaftStream(p *Peer) *raftStream {
-	s := &raftStream{peer: p, accepted: make(chan net.Conn), large: limiter.New(maxLargeRPCs, maxLargeRPCs)}
-	s.ctx, s.end = context.WithCancel(p.ctx)
-	return s
 }
 
 // serve passes an accepted connection to raft's transport and waits until the

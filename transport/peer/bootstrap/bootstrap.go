@@ -56,7 +56,10 @@ func Decide(ctx context.Context, greeter Greeter, list []Member, self string, wa
 
 // round greets all members once. Without a decision it says what this node waits for.
 func round(ctx context.Context, greeter Greeter, list []Member, self string) (decision *Decision, waiting string) {
-	var missing []string
+	var missing, names []string
+	for _, member := range list {
+		names = append(names, member.Name)
+	}
 	for _, member := range list {
 		if member.Name == self {
 			continue
@@ -73,9 +76,9 @@ func round(ctx context.Context, greeter Greeter, list []Member, self string) (de
 		case greeting.ClusterID != "":
 			missing = append(missing, fmt.Sprintf("%s (it wants to join cluster %s and has nothing of its log: if no other node has that log, start %[1]s again)",
 				member.Name, greeting.ClusterID))
-		case !slices.Equal(greeting.Founding, names(list)):
+		case !slices.Equal(greeting.Founding, names):
 			missing = append(missing, fmt.Sprintf("%s (it has the list %s and not %s: give the same --initial-cluster on all nodes)",
-				member.Name, strings.Join(greeting.Founding, ","), strings.Join(names(list), ",")))
+				member.Name, strings.Join(greeting.Founding, ","), strings.Join(names, ",")))
 		}
 	}
 	switch {
@@ -85,12 +88,4 @@ func round(ctx context.Context, greeter Greeter, list []Member, self string) (de
 		return &Decision{ClusterID: clusterid.New(), Founds: true}, ""
 	}
 	return nil, list[0].Name + ", which founds the cluster"
-}
-
-func names(list []Member) []string {
-	var names []string
-	for _, member := range list {
-		names = append(names, member.Name)
-	}
-	return names
 }

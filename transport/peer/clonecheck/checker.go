@@ -1,6 +1,7 @@
 package clonecheck
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -63,12 +64,8 @@ type Checker struct {
 
 // New reads the records of the node. Only one process may use a store.
 func New(config Config) (*Checker, error) {
-	if config.Interval == 0 {
-		config.Interval = DefaultInterval
-	}
-	if config.Random == nil {
-		config.Random = rand.Reader
-	}
+	config.Interval = cmp.Or(config.Interval, DefaultInterval)
+	config.Random = cmp.Or(config.Random, rand.Reader)
 	c := &Checker{
 		config:   config,
 		meetings: make(map[string]*Meeting), unreachable: make(map[string]bool), tried: make(map[string]bool),
@@ -104,7 +101,8 @@ func (c *Checker) Serve(ctx context.Context, member string, conn net.Conn) error
 		return errors.Join(ErrClosed, conn.Close())
 	}
 	defer c.serving.Done()
-	m := newMeeting(ctx, c, member, conn)
+	m := &Meeting{checker: c, member: member, gone: make(chan struct{}), lost: make(chan refusal, 1)}
+	m.connection = newConnection(ctx, conn, c.who, m.noteSlow)
 	defer context.AfterFunc(c.ctx, func() { m.end(context.Cause(c.ctx)) })()
 	m.tasks.Go(m.read)
 	m.tasks.Go(m.write)

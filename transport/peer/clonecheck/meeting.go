@@ -247,12 +247,6 @@ func (m *Meeting) refuse(r refusal) error {
 	}
 }
 
-func newMeeting(ctx context.Context, c *Checker, member string, conn net.Conn) *Meeting {
-	m := &Meeting{checker: c, member: member, gone: make(chan struct{}), lost: make(chan refusal, 1)}
-	m.connection = newConnection(ctx, conn, c.who, m.noteSlow)
-	return m
-}
-
 // hasTicket reports whether the text is one of the newest numbers. The caller holds Checker.mu.
 func (m *Meeting) hasTicket(text string) bool {
 	return slices.ContainsFunc(m.tickets, func(n number) bool { return n.String() == text })
