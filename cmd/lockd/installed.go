@@ -3,13 +3,13 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 
 	"github.com/urfave/cli/v2"
 
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/host"
 )
 
 // installedConfig returns the configuration that the service loads, without the flags and variables of
@@ -43,16 +43,10 @@ func (p *program) loadToServe(c *cli.Context, loader *config.Loader) (*node, err
 		return nil, fmt.Errorf("%w: this machine is a member, with its data in %s, and this command would run another "+
 			"node in %s. To run the member with flags, add --config %s. For another node, give --data-dir",
 			config.ErrUsage, member, n.config.DataDir, file)
-	case !isSameFile(member, n.config.DataDir): // lockctl takes the node at the installed socket for the member
+	case !host.IsSameFile(member, n.config.DataDir): // lockctl takes the node at the installed socket for the member
 		n.config.Source.Installation.Socket = filepath.Join(n.config.DataDir, datadir.SocketFile)
 	}
 	return n, nil
-}
-
-func isSameFile(a, b string) bool {
-	first, firstErr := os.Stat(a)
-	second, secondErr := os.Stat(b)
-	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
 }
 
 // followInstalledFile deals with the flags --name and --peer-advertise of a set-up command, if the

@@ -4,6 +4,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/cmd/lockd/internal/config"
+	"lockd/cmd/lockd/internal/host"
 )
 
 func (p *program) setAsideCommand() *cli.Command {
@@ -23,7 +24,7 @@ func (p *program) setAsideCommand() *cli.Command {
 			// A flag such as --data-dir keeps lockd from reading the installed file, which may name a key
 			// in that directory.
 			installed := p.installedConfig()
-			if installed != nil && isSameFile(settings.DataDir, installed.DataDir) && settings.ClusterKey == "" {
+			if installed != nil && host.IsSameFile(settings.DataDir, installed.DataDir) && settings.ClusterKey == "" {
 				settings = installed
 			}
 			return p.newNode(settings).dir.SetAside()

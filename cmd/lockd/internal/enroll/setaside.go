@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockd/cluster/datadir"
+	"lockd/cmd/lockd/internal/host"
 	"lockd/internal/setaside"
 )
 
@@ -63,12 +64,8 @@ func (d *Dir) SetAside() error {
 // isConfigured reports whether the configuration names the file of the directory, under any path.
 func (d *Dir) isConfigured(name string) bool {
 	c := d.config
-	file, err := os.Stat(filepath.Join(c.DataDir, name))
-	return err == nil && slices.ContainsFunc([]string{c.ClusterKey, c.Client.TLSCert, c.Client.TLSKey},
-		func(path string) bool {
-			needed, err := os.Stat(path)
-			return err == nil && os.SameFile(file, needed)
-		})
+	isThatFile := func(path string) bool { return host.IsSameFile(filepath.Join(c.DataDir, name), path) }
+	return slices.ContainsFunc([]string{c.ClusterKey, c.Client.TLSCert, c.Client.TLSKey}, isThatFile)
 }
 
 // otherFiles returns the names in dir, except for folders that were set aside.

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/config"
 )
 
@@ -79,10 +80,10 @@ func CheckPaths(c *config.Config, willExist func(dir string) bool) error {
 	dataDir, _ := filepath.Abs(c.DataDir)
 	isPending := func(dir string) bool {
 		dir, _ = filepath.Abs(dir)
-		return isMissing(dir) && (IsWithin(dataDir, dir) || willExist(dir))
+		return !datadir.Exists(dir) && (IsWithin(dataDir, dir) || willExist(dir))
 	}
-	if existing := dataDir; !isMissing(dataDir) || !willExist(dataDir) {
-		for isMissing(existing) {
+	if existing := dataDir; datadir.Exists(dataDir) || !willExist(dataDir) {
+		for !datadir.Exists(existing) {
 			existing = filepath.Dir(existing)
 		}
 		note("--data-dir", c.DataDir, checkDirectory(existing))
@@ -99,9 +100,11 @@ func CheckPaths(c *config.Config, willExist func(dir string) bool) error {
 	return errors.Join(problems...)
 }
 
-func isMissing(path string) bool {
-	_, err := os.Stat(path)
-	return errors.Is(err, fs.ErrNotExist)
+// IsSameFile reports whether both paths lead to one file.
+func IsSameFile(a, b string) bool {
+	first, firstErr := os.Stat(a)
+	second, secondErr := os.Stat(b)
+	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
 }
 
 // IsWithin reports whether path is dir or lies below it.
