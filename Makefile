@@ -12,6 +12,7 @@ BASELINE    ?= main
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
+MAVEN_PLUGINS = /usr/share/maven-repo/org/apache/maven/plugins
 MODULES     = $(dir $(wildcard go.mod */go.mod */*/go.mod */*/*/go.mod))
 # More flags for the benchmarks: run "go run . -help" in bench/ and in bench/peers/.
 BENCHFLAGS  ?=
@@ -125,6 +126,12 @@ clients: http-deps ## run the same scenarios against the clients for Go, Python 
 	test/clients/install.sh "$(CURDIR)/build/clients"
 	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -parallel 4
 	$(TEST) -run FromAGitURL ./test/sdk
+
+java: java-deps ## build the Java client with Maven from Debian's packages, and run its JUnit tests
+	$(GO) build -o build/java/ ./cmd/lockd
+	rm -rf clients/java/target
+	cd clients/java && PATH="$(CURDIR)/build/java:$$PATH" MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -B -o \
+		-Dmaven.repo.local=/usr/share/maven-repo -Dmaven.compiler.failOnWarning -Dlockd.required package
 
 packages: fault-deps dist-deps build/.debian ## test the release, the packages under systemd, the image and the manifests (root)
 	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
@@ -272,6 +279,11 @@ fault-deps:
 
 http-deps:
 	@scripts/install-tools.sh curl=curl python3=python3 node=nodejs
+
+java-deps:
+	@scripts/install-tools.sh javac=default-jdk-headless mvn=maven /usr/share/java/jackson-core.jar=libjackson2-core-java \
+		/usr/share/java/junit-jupiter-engine.jar=junit5 $(MAVEN_PLUGINS)/maven-surefire-plugin=libsurefire-java \
+		$(foreach p,compiler resources jar,$(MAVEN_PLUGINS)/maven-$p-plugin=libmaven-$p-plugin-java)
 
 lockctl-deps:
 	@scripts/install-tools.sh jq=jq tmux=tmux less=less man=man-db zsh=zsh fish=fish ps=procps script=bsdutils

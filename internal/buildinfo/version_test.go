@@ -49,6 +49,7 @@ func TestProgramsAndClientsHaveTheVersion(t *testing.T) {
 	expect(t, "package.json", npm, Version)
 	expect(t, "clients/typescript/package.json", npm, Version)
 	expect(t, "clients/typescript/package-lock.json", npm, Version)
+	expect(t, "clients/java/pom.xml", `<artifactId>lockd</artifactId>\s*<version>(.*)</version>`, Version)
 }
 
 func TestMakePrintsTheVersion(t *testing.T) {
@@ -62,8 +63,9 @@ func TestDocsAndManifestsNameTheFilesOfTheVersion(t *testing.T) {
 	names := []string{
 		"lockd:" + Version, "lockd_" + Version + "_linux_", "lockctl_" + Version + "_", "lockd-" + Version + ".tgz",
 		"lockd-" + pythonVersion + "-py3-", "lockd_" + packageVersion + "_amd64.deb", "lockd-" + packageVersion + "-1.",
+		"lockd-" + Version + ".jar",
 	}
-	files := []string{"README.md", "clients/python/README.md", "clients/typescript/README.md"}
+	files := []string{"README.md", "clients/python/README.md", "clients/typescript/README.md", "clients/java/README.md"}
 	for _, pattern := range []string{"docs/*.md", "docs/*/*.md", "deploy/*.yaml"} {
 		more, _ := fs.Glob(os.DirFS(root), pattern) // the patterns are valid
 		files = append(files, more...)

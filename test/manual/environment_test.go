@@ -22,7 +22,8 @@ func TestReferenceOfVariablesNamesThoseOfTheCode(t *testing.T) {
 	for _, match := range regexp.MustCompile("(?m)^\\| `(LOCKD_[A-Z_]+)`").FindAllSubmatch(page, -1) {
 		listed = append(listed, string(match[1]))
 	}
-	used := variablesIn(t, "cmd", "client", "internal", "clients/python/lockd", "clients/typescript/src")
+	used := variablesIn(t, "cmd", "client", "internal", "clients/python/lockd", "clients/typescript/src",
+		"clients/java/src/main")
 	slices.Sort(listed)
 	if listed = slices.Compact(listed); !slices.Equal(listed, used) {
 		t.Errorf("docs/reference/environment.md lists\n%v\nbut the code uses\n%v", listed, used)
@@ -34,7 +35,7 @@ func variablesIn(t *testing.T, folders ...string) (names []string) {
 	use := regexp.MustCompile(`"(LOCKD_[A-Z_]+)"|env\.(LOCKD_[A-Z_]+)`)
 	for _, folder := range folders {
 		err := filepath.WalkDir(filepath.Join(real.Root(), folder), func(path string, _ fs.DirEntry, err error) error {
-			if err != nil || !slices.Contains([]string{".go", ".py", ".ts"}, filepath.Ext(path)) ||
+			if err != nil || !slices.Contains([]string{".go", ".py", ".ts", ".java"}, filepath.Ext(path)) ||
 				strings.HasSuffix(path, "_test.go") {
 				return err
 			}

@@ -1,0 +1,126 @@
+package lockd;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+
+/** One call that takes a lock. It starts again with a new Hold if it loses its session while it waits. */
+final class Acquisition {
+    /** How long a refused call waits for the name of a tree, and for its session to be closed. */
+    private static final long AFTER_REFUSAL_MS = 1000;
+    /** How long after its wait the cluster refuses a request, unless a new leader has begun the wait again. */
+    private static final long WAIT_SLACK_MS = 1000;
+    private static final long RESTART_MS = 100;
+    /** A node that shuts down answers "queued" at once. */
+    private static final long REPEAT_MS = 20;
+    /** After these refusals, no copy of the request can be granted. */
+    private static final String[] FINAL_CODES = {
+        "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "no_match", "invalid_request",
+        "forbidden",
+    };
+
+    private final Request request;
+    private final LockOptions options;
+    private final Deadline deadline;
+    private final Cancellation closing;
+    private final long waitEnd;
+    private boolean isOverdue;
+
+    Acquisition(Request request, long timeoutMs, Cancellation closing) {
+        this.request = request;
+        this.closing = closing;
+        options = request.options();
+        deadline = new Deadline(timeoutMs, options.waitMs);
+        waitEnd = Clock.now() + options.waitMs;
+    }
+
+    /** Returns a granted hold from {@code holds}. If it throws, nothing stays locked or queued. */
+    Hold run(Supplier<Hold> holds, Json newSession, boolean mayReserve) throws InterruptedException {
+        // A reservation can fail, and then the call must start again. With latest, it must not.
+        for (boolean reserves = mayReserve && !options.latest;; reserves = false) {
+            closing.check();
+            Hold hold = holds.get();
+            boolean outlastsRequest = waitEnd - Clock.now() > Clock.DAY_MS;
+            try {
+                hold.open(newSession.with("reserve", reserves), deadline);
+                acquire(hold);
+                return hold;
+            } catch (InterruptedException | RuntimeException | Error e) {
+                hold.end(null); // in an outage, it goes on in the background
+                if (e instanceof InterruptedException) {
+                    hold.awaitEnd();
+                    throw e;
+                }
+                closing.check();
+                Json problem = e instanceof RefusedException refusal ? refusal.problem() : Json.EMPTY;
+                boolean hasNoSession = e instanceof LockLostException || RefusedException.is(e, "session_not_found");
+                boolean hasWaitedMost = outlastsRequest && RefusedException.is(e, "occupied")
+                        && problem.has("waited_ms") && !problem.flag("withdrawn");
+                if (options.latest || !hasNoSession && !hasWaitedMost) { // with latest, it would supersede newer ones
+                    if (e instanceof RefusedException) {
+                        throw explain(hold, problem);
+                    }
+                    throw e;
+                }
+                if (Clock.now() >= waitEnd && !reserves) {
+                    throw new UnavailableException("the request has lost its session: " + e.getMessage(), e);
+                }
+            }
+            closing.sleep(RESTART_MS);
+        }
+    }
+
+    private void acquire(Hold hold) throws InterruptedException {
+        long leftMs = Math.min(waitEnd - Clock.now(), Clock.DAY_MS);
+        Json body = request.fields().with("run_id", hold.runId(), "session", hold.session().id(), "seq", 1,
+                "open", hold.session().toOpen(), "wait", Json.duration(leftMs), "latest", options.latest && leftMs > 0,
+                "reason", options.reason, "min_hold", Json.duration(options.minHoldMs), "first", options.first,
+                "keep_on_failure", Json.duration(options.keepOnFailureMs));
+        isOverdue = false;
+        try {
+            Json answer = send(hold, body);
+            while (answer.text("result").equals("queued")) {
+                hold.cancellation().sleep(REPEAT_MS);
+                // A try gets the refusal that the cluster is late with, or a grant that has just been made.
+                isOverdue = Clock.now() >= waitEnd + WAIT_SLACK_MS;
+                answer = send(hold, isOverdue ? body.with("wait", null, "latest", null, "seq", 2) : body);
+            }
+            hold.accept(answer);
+        } catch (InterruptedException | RuntimeException e) {
+            boolean isFinal = !isOverdue && e instanceof RefusedException refusal && RefusedException.is(e, FINAL_CODES)
+                    && (refusal.isRemoved() || !refusal.problem().flag("withdrawn"));
+            if (!isFinal) { // after an outage, a recall would only make the call miss its time limit
+                Runs.settleAbandonment(hold, !(e instanceof UnavailableException));
+            }
+            throw e;
+        }
+    }
+
+    private Json send(Hold hold, Json body) throws InterruptedException {
+        Call call = Call.command(request.path("acquire"), body, deadline).until(hold.cancellation());
+        call.pollUntil = body.has("wait") ? waitEnd + WAIT_SLACK_MS : null;
+        return hold.cluster().call(call).body();
+    }
+
+    /** Finds out which tree or request is in the way. A refusal does not name them. */
+    private RefusedException explain(Hold hold, Json problem) throws InterruptedException {
+        long end = Clock.now() + AFTER_REFUSAL_MS;
+        Map<String, CompletableFuture<Json>> reads = new HashMap<>();
+        for (Json conflict : problem.flag("removed") ? List.<Json>of() : problem.objects("conflicts")) {
+            List<Json> holders = conflict.objects("holders");
+            if (options.tree || holders.isEmpty() || holders.get(0).text("scope").equals("tree")) {
+                Call query = Call.query(Holders.path(false, conflict.text("ref")), new Deadline(0));
+                reads.put(conflict.text("ref"), Threads.start(() -> hold.cluster().call(query).body()));
+            }
+        }
+        Map<String, Json> states = new HashMap<>();
+        for (var read : reads.entrySet()) {
+            Threads.await(read.getValue(), end - Clock.now());
+            states.put(read.getKey(), read.getValue().exceptionally(error -> Json.EMPTY).getNow(Json.EMPTY));
+        }
+        Threads.await(hold.ended(), end - Clock.now());
+        return new RefusedException(problem, Refusals.describe(problem, options.tree, states));
+    }
+}

@@ -1,0 +1,100 @@
+package lockd;
+
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+
+/** Waits for one node to answer a request. A command gets more time while the node answers probes. */
+final class Attempt {
+    /** For one node to answer. */
+    static final long ATTEMPT_MS = 2500;
+    /** How often a node is probed while it holds back an answer. */
+    static final long PROBE_EVERY_MS = 1000;
+    static final long PROBE_MS = 1500;
+    /** For a node that answers probes to answer a command. It gives up after 25 s. */
+    private static final long COMMAND_MS = 30_000;
+
+    /** What a probe has found. */
+    enum Health { SERVES, LEADERLESS, SILENT }
+
+    private final Cluster cluster;
+    private final Node node;
+    private final Call call;
+    private final Long pollMs;
+    private final long answerDue;
+    private long end;
+    private volatile boolean othersServe;
+
+    /** {@code pollMs} is how long the node may hold back "queued", or null for a request that does not wait. */
+    Attempt(Cluster cluster, Node node, Call call, Long pollMs, long timeoutMs) {
+        this.cluster = cluster;
+        this.node = node;
+        this.call = call;
+        this.pollMs = pollMs;
+        answerDue = Clock.awake() + (pollMs == null ? 0 : pollMs);
+        end = Clock.awake() + timeoutMs;
+    }
+
+    /** Returns the body of the answer. It throws RefusedException if that is a problem. */
+    Json run() throws IOException, InterruptedException {
+        CompletableFuture<Json> answer = cluster.transport().send(node, call, pollMs);
+        try {
+            while (!await(answer, call.kind == Call.Kind.COMMAND ? PROBE_EVERY_MS : Clock.FOREVER)) {
+                CompletableFuture<Health> probe = cluster.probe(node);
+                await(CompletableFuture.anyOf(answer, probe), Clock.FOREVER);
+                if (!answer.isDone()) {
+                    note(probe.join());
+                }
+            }
+            return answer.get();
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof RefusedException refusal) {
+                throw new RefusedException(refusal.problem()); // with the caller's stack
+            }
+            throw e.getCause() instanceof IOException failure ? failure : new IOException(e.getCause());
+        } finally {
+            answer.cancel(true);
+        }
+    }
+
+    /** Reports whether {@code work} is done within {@code ms}. It throws if the attempt's time is over first. */
+    private boolean await(CompletableFuture<?> work, long ms) throws IOException, InterruptedException {
+        long until = Clock.awake() + ms;
+        while (!call.cancellation.await(work, Math.min(until, limit()) - Clock.awake())) {
+            if (Clock.awake() >= limit()) {
+                throw new IOException("no answer" + cluster.transport().proxyFailure(node));
+            } else if (Clock.awake() >= until) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private long limit() {
+        return Math.min(end, call.deadline.cutOff());
+    }
+
+    private void note(Health health) {
+        if (health == Health.SERVES) {
+            noteLeader();
+            call.onProgress.run();
+        } else { // the cluster may be well, and this node alone cut off
+            cluster.nodes().all().stream().filter(other -> !other.equals(node)).map(cluster::probe)
+                    .forEach(probe -> probe.thenAccept(this::noteOther));
+        }
+        if (health == Health.SERVES || health == Health.LEADERLESS && !othersServe) {
+            end = Math.max(end, Math.min(Clock.awake(), answerDue + COMMAND_MS) + ATTEMPT_MS);
+        }
+    }
+
+    private void noteOther(Health health) {
+        if (health == Health.SERVES) {
+            othersServe = true;
+            noteLeader();
+        }
+    }
+
+    private void noteLeader() {
+        call.deadline.noteLeader(Clock.awake() < answerDue);
+    }
+}

@@ -1,0 +1,136 @@
+package lockd;
+
+import java.io.IOException;
+import java.security.cert.CertificateException;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
+
+/** Gets a request to a node that answers it. */
+final class Cluster {
+    /** How long a node may hold back its answer to a waiting request. */
+    private static final long POLL_MS = 5000;
+    /** How long calls share the result of a probe. */
+    private static final long PROBE_SHARED_MS = 200;
+    /** How many different settings the process remembers. */
+    private static final int MAX_CLUSTERS = 16;
+    /** After these, another node or a later attempt may succeed. */
+    private static final Set<String> RETRY_CODES = Set.of("no_leader", "outcome_unknown", "shutting_down", "internal",
+            "overloaded", "unauthenticated", "not_found", "method_not_allowed");
+    private static final Map<Settings, Cluster> CLUSTERS = new LinkedHashMap<>();
+
+    private final Nodes nodes;
+    private final Transport transport;
+    private final Voters voters;
+    private final Watcher watcher = new Watcher(this);
+    private final Map<Node, CompletableFuture<Attempt.Health>> probes = new ConcurrentHashMap<>();
+
+    /** The body of an answer, and a time by Clock.now just before the attempt that got it. */
+    record Answer(Json body, long sent) { }
+
+    private Cluster(Settings settings) {
+        var tls = new Tls(settings);
+        nodes = new Nodes(settings.addresses());
+        transport = new Transport(new Connections(settings, tls), nodes);
+        voters = new Voters(this, settings.addresses(), tls);
+    }
+
+    /** Clients with the same settings share a Cluster, so a client that is never closed leaks no connection. */
+    static synchronized Cluster of(Settings settings) {
+        Cluster cluster = CLUSTERS.computeIfAbsent(settings, Cluster::new);
+        if (CLUSTERS.size() > MAX_CLUSTERS) {
+            CLUSTERS.remove(CLUSTERS.keySet().iterator().next());
+        }
+        return cluster;
+    }
+
+    Nodes nodes() {
+        return nodes;
+    }
+
+    Transport transport() {
+        return transport;
+    }
+
+    Watcher watcher() {
+        return watcher;
+    }
+
+    /** Sends the same request to one node after the other. It throws RefusedException or UnavailableException. */
+    Answer call(Call call) throws InterruptedException {
+        var failures = new LinkedHashMap<Node, Exception>();
+        var tried = new HashSet<Node>();
+        for (int attempts = 1;; attempts++) {
+            call.cancellation.check();
+            Node node = nodes.pick(tried);
+            int count = nodes.all().size();
+            long sent = Clock.now();
+            Long pollMs = null;
+            if (call.pollUntil != null) { // after a failure, a prompt "queued" shows that the outage is over
+                pollMs = attempts > 1 ? 0 : Math.max(Math.min(call.pollUntil - sent, POLL_MS), 0);
+            }
+            try {
+                Json body = new Attempt(this, node, call, pollMs, call.attemptMs * (attempts > count ? 2 : 1)).run();
+                call.deadline.noteAnswer();
+                voters.refresh(node);
+                return new Answer(body, sent);
+            } catch (IOException | RefusedException e) {
+                failures.put(node, e);
+                if (e instanceof RefusedException refusal && isFinal(refusal, failures)) {
+                    throw refusal;
+                }
+                // A flood of the client's own requests must not drive its keepalives away from a good node.
+                if (!RefusedException.is(e, "overloaded") && !SpareFiles.areNeeded(e)) {
+                    nodes.noteFailure(node);
+                }
+            }
+            tried.add(node);
+            if (tried.containsAll(nodes.all())) {
+                tried.clear();
+            }
+            long untrusted = failures.values().stream().filter(Cluster::isUntrusted).count();
+            if (!call.deadline.allowsRetry() || untrusted >= count) {
+                throw new UnavailableException(failures.entrySet().stream()
+                        .map(failure -> failure.getKey() + ": " + failure.getValue().getMessage())
+                        .collect(Collectors.joining("; ", "no node serves; ", "")), failures.get(node));
+            }
+            if (attempts >= count) {
+                long pauseMs = Math.min(20L * attempts, Math.min(call.attemptMs / 2, 1000));
+                pauseMs -= ThreadLocalRandom.current().nextLong(pauseMs / 2 + 1);
+                call.cancellation.sleep(Math.min(pauseMs, call.deadline.cutOff() - Clock.awake()));
+            }
+        }
+    }
+
+    private boolean isFinal(RefusedException refusal, Map<Node, Exception> failures) {
+        boolean isWrongHost = refusal.code().equals("forbidden") && !refusal.problem().has("user");
+        long refuseToken = failures.values().stream().filter(e -> RefusedException.is(e, "unauthenticated")).count();
+        return !isWrongHost && !RETRY_CODES.contains(refusal.code()) || 2 * refuseToken > nodes.voterCount();
+    }
+
+    private static boolean isUntrusted(Throwable error) {
+        return error != null && (error instanceof CertificateException || isUntrusted(error.getCause()));
+    }
+
+    /** It does not ask for /livez, which a proxy may pass although it delivers nothing else. */
+    CompletableFuture<Attempt.Health> probe(Node node) {
+        return probes.computeIfAbsent(node, key -> get(node, "/v1/leader", Attempt.PROBE_MS).handle((body, error) -> {
+            Threads.after(PROBE_SHARED_MS, () -> probes.remove(node));
+            if (error == null) {
+                return Attempt.Health.SERVES;
+            }
+            return error instanceof RefusedException ? Attempt.Health.LEADERLESS : Attempt.Health.SILENT;
+        }));
+    }
+
+    /** Asks one node once. A failure does not count against the node. */
+    CompletableFuture<Json> get(Node node, String path, long timeoutMs) {
+        var call = new Call(Call.Kind.PROBE, "GET", path, null, new Deadline(Deadline.DEFAULT));
+        return Threads.start(new Attempt(this, node, call, null, timeoutMs)::run);
+    }
+}

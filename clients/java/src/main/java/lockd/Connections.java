@@ -1,0 +1,132 @@
+package lockd;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ProxySelector;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.WebSocket;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import javax.net.ssl.SSLParameters;
+
+/** Reaches a node, directly or through a proxy, and signs each request in. */
+final class Connections {
+    /** How long a node may take to accept a connection before the proxy is tried. */
+    private static final int DIRECT_MS = 250;
+    private static final Duration TRIAL = Duration.ofSeconds(5);
+
+    private final Settings settings;
+    private final Tls tls;
+    private final Map<Pool, HttpClient> clients = new ConcurrentHashMap<>();
+    /** For the nodes to which a proxy applies: that proxy, or null while they are reached directly. */
+    private final Map<Node, CompletableFuture<Proxy>> routes = new ConcurrentHashMap<>();
+    private final Map<Node, String> proxyFailures = new ConcurrentHashMap<>();
+    private volatile String token;
+
+    /** Each pool is an HttpClient. {@code name} is the host whose certificate an IP address must show. */
+    private record Pool(boolean isForKeepalives, String name, Proxy proxy) { }
+
+    Connections(Settings settings, Tls tls) {
+        this.settings = settings;
+        this.tls = tls;
+        token = settings.token();
+        // Later, the process may be short of descriptors.
+        client(new Pool(false, null, null));
+        client(new Pool(true, null, null));
+    }
+
+    /** Sends a request. It does not use sendAsync, whose answers pass through the common pool. */
+    HttpResponse<String> send(Node node, Call call, Json body) throws IOException, InterruptedException {
+        Proxy proxy = route(node);
+        HttpRequest.Builder request = HttpRequest.newBuilder(node.uri(call.path)).method(call.method,
+                body == null ? BodyPublishers.noBody() : BodyPublishers.ofString(body.toString()));
+        headers(proxy, true).forEach(request::header);
+        request.header("Content-Type", "application/json");
+        try {
+            return client(pool(node, call.kind == Call.Kind.KEEPALIVE, proxy)).send(request.build(), AnswerReader::new);
+        } catch (IOException | InterruptedException e) {
+            routes.remove(node);
+            throw e;
+        }
+    }
+
+    CompletableFuture<WebSocket> openWebSocket(Node node, WebSocket.Listener listener) throws InterruptedException {
+        Proxy proxy = route(node);
+        WebSocket.Builder builder = client(pool(node, false, proxy)).newWebSocketBuilder();
+        headers(proxy, true).forEach(builder::header);
+        URI url = URI.create(node.uri("/v1/stream").toString().replaceFirst("^http", "ws"));
+        return builder.connectTimeout(Duration.ofMillis(Attempt.ATTEMPT_MS)).buildAsync(url, listener);
+    }
+
+    /** Returns the end of an error message that says why the proxy was of no use, or an empty string. */
+    String proxyFailure(Node node) {
+        return proxyFailures.getOrDefault(node, "");
+    }
+
+    /** Returns the proxy if the node accepts no connection and the proxy reaches it, and else null. */
+    private Proxy route(Node node) throws InterruptedException {
+        Proxy proxy = Proxy.of(URI.create(node.url()), settings.environment()).orElse(null);
+        try {
+            return proxy == null ? null
+                    : routes.computeIfAbsent(node, key -> Threads.start(() -> choose(node, proxy))).get();
+        } catch (ExecutionException e) {
+            routes.remove(node);
+            return null;
+        }
+    }
+
+    private Proxy choose(Node node, Proxy proxy) throws InterruptedException {
+        URI url = node.uri("/v1/leader");
+        try (var socket = new Socket(java.net.Proxy.NO_PROXY)) {
+            socket.connect(new InetSocketAddress(url.getHost(), Proxy.port(url)), DIRECT_MS);
+            proxyFailures.remove(node);
+            return null;
+        } catch (IOException unreachable) {
+            HttpRequest.Builder request = HttpRequest.newBuilder(url).timeout(TRIAL);
+            headers(proxy, false).forEach(request::header);
+            try {
+                AnswerReader.check(client(pool(node, false, proxy)).send(request.build(), AnswerReader::new));
+                proxyFailures.remove(node);
+                return proxy;
+            } catch (IOException e) {
+                proxyFailures.put(node, ", and through " + proxy + ": " + Transport.describe(e));
+                return null;
+            }
+        }
+    }
+
+    private Map<String, String> headers(Proxy proxy, boolean signsIn) {
+        var headers = new HashMap<String, String>();
+        if (signsIn && !token.isEmpty()) {
+            settings.currentToken().ifPresent(current -> token = current);
+            headers.put("Authorization", "Bearer " + token);
+        }
+        if (proxy != null && proxy.authorization() != null) {
+            headers.put("Proxy-Authorization", proxy.authorization());
+        }
+        return headers;
+    }
+
+    private static Pool pool(Node node, boolean isForKeepalives, Proxy proxy) {
+        boolean needsName = node.ip() != null && node.url().startsWith("https:");
+        return new Pool(isForKeepalives, needsName ? URI.create(node.url()).getHost() : null, proxy);
+    }
+
+    private HttpClient client(Pool pool) {
+        return clients.computeIfAbsent(pool, key -> HttpClient.newBuilder()
+                .version(HttpClient.Version.HTTP_1_1).executor(Threads.WORKERS)
+                .sslContext(tls.contextFor(pool.name)).sslParameters(new SSLParameters())
+                .proxy(pool.proxy == null ? HttpClient.Builder.NO_PROXY : ProxySelector.of(
+                        InetSocketAddress.createUnresolved(pool.proxy.url().getHost(), Proxy.port(pool.proxy.url()))))
+                .build());
+    }
+}

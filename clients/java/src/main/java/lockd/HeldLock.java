@@ -1,0 +1,187 @@
+package lockd;
+
+import java.lang.ref.Cleaner;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A lock that a {@link LockdClient} has acquired. Declare it in a try-with-resources statement. Any thread may use it.
+ *
+ * <p>If the lock is lost, {@link #lost} completes, and {@link #token} and {@link #close} throw. The client also
+ * interrupts the thread that acquired the lock, unless that has {@linkplain LockOptions.Builder#interruptOnLoss
+ * declined}, or is itself closing the client, checking the lock or locking the name again in the same run.
+ */
+public final class HeldLock implements AutoCloseable {
+    private static final Cleaner DROPPED = Cleaner.create(task -> Threads.daemon("cleaner", task));
+
+    private final Hold hold;
+
+    /** The package keeps no reference to this object, so it can tell when the program has none. */
+    HeldLock(Hold hold) {
+        this.hold = hold;
+        DROPPED.register(this, () -> {
+            if (hold.isHeld()) {
+                Log.warn("a lock was garbage collected and not released; it stays held until its client is closed: "
+                        + hold.names());
+            }
+        });
+    }
+
+    /**
+     * {@return the fencing token, to be sent with each write} For several names, it is the highest.
+     *
+     * @throws LockLostException if the lock is lost or released
+     */
+    public long token() {
+        check();
+        return hold.grants().stream().mapToLong(grant -> grant.number("token")).max().orElseThrow();
+    }
+
+    /**
+     * {@return the fencing token of one name}
+     *
+     * @param name the key, or one of {@link #refs}
+     * @throws LockLostException if the lock is lost or released
+     */
+    public long token(String name) {
+        check();
+        return grant(name).number("token");
+    }
+
+    /** Throws {@link LockLostException} unless the lock is held. It reads the clock, so it is right after a pause. */
+    public void check() {
+        hold.check();
+    }
+
+    /** {@return whether the lock is neither lost nor released} Once it is false, it stays so. */
+    public boolean isHeld() {
+        return hold.isHeld();
+    }
+
+    /** {@return a future that completes with the cause if the lock is lost} After a release, it never completes. */
+    public CompletableFuture<LockLostException> lost() {
+        return hold.lost();
+    }
+
+    /** {@return the id of the run that holds the lock} */
+    public String runId() {
+        return hold.runId();
+    }
+
+    /** {@return the references that were granted, in canonical form and sorted} It is empty for a key. */
+    public List<String> refs() {
+        return hold.request().isKey() ? List.of() : hold.grants().stream().map(grant -> grant.text("ref")).toList();
+    }
+
+    /** {@return a number below the limit that no other holder has, or 0} For several names, it is that of the first. */
+    public int slot() {
+        return (int) hold.grants().get(0).number("slot");
+    }
+
+    /**
+     * {@return the slot of one name}
+     *
+     * @param name the key, or one of {@link #refs}
+     */
+    public int slot(String name) {
+        return (int) grant(name).number("slot");
+    }
+
+    /** {@return the labels of the resource at the grant} For several references, they are those of the first. */
+    public Map<String, String> labels() {
+        return labels(hold.grants().get(0).text(hold.request().nameField()));
+    }
+
+    /**
+     * {@return the labels of one resource at the grant}
+     *
+     * @param ref one of {@link #refs}
+     */
+    public Map<String, String> labels(String ref) {
+        var labels = new LinkedHashMap<String, String>();
+        grant(ref).object("labels").fields().forEach((key, value) -> labels.put(key, String.valueOf(value)));
+        return labels;
+    }
+
+    /** {@return the last holder, with "expired" or "broken", if it may have left its work half done} */
+    public Optional<Previous> previous() {
+        return previous("previous", "end");
+    }
+
+    /** {@return the last holder, with the text of its failure, if its work has failed} */
+    public Optional<Previous> previousFailure() {
+        return previous("previous_failure", "failure");
+    }
+
+    /**
+     * Releases the lock after successful work. It waits for the cluster, also in an interrupted thread, until no node
+     * has worked on the release for 5 s. A second release changes nothing.
+     *
+     * @throws LockLostException if the lock was not held until now. If the loss has interrupted this thread, the
+     *     exception replaces that interrupt.
+     */
+    public void release() {
+        hold.release(null);
+    }
+
+    /**
+     * Is {@link #release} for work that has failed. A lock with {@link LockOptions.Builder#keepOnFailure} is kept.
+     *
+     * @param error the history of the lock and its next holder get its text, so it must contain no secret
+     */
+    public void fail(Throwable error) {
+        hold.release(error.toString());
+    }
+
+    /**
+     * Is {@link #release}. It cannot see an exception that leaves the block, so a lock with
+     * {@link LockOptions.Builder#keepOnFailure} counts as failed unless the block has called release.
+     */
+    @Override
+    public void close() {
+        hold.release(hold.request().options().keepOnFailureMs > 0 ? "its block ended without lock.release()" : null);
+    }
+
+    @Override
+    public String toString() {
+        return "lock of run " + runId() + " on " + hold.names();
+    }
+
+    /** Runs {@code work}, and then releases the lock with its outcome. */
+    <T, E extends Exception> T during(LockWork<T, E> work) throws E, InterruptedException {
+        T result;
+        try {
+            result = work.run(this);
+        } catch (Exception | Error e) {
+            try {
+                fail(e);
+            } catch (LockLostException loss) {
+                e.addSuppressed(loss);
+            }
+            throw e;
+        }
+        release();
+        return result;
+    }
+
+    private Json grant(String name) {
+        return hold.grants().stream().filter(grant -> grant.text(hold.request().nameField()).equals(name)).findFirst()
+                .orElseThrow(() -> new IllegalArgumentException(name + " is not among " + hold.names()));
+    }
+
+    private Optional<Previous> previous(String field, String cause) {
+        return hold.grants().stream().filter(grant -> grant.has(field)).map(grant -> grant.object(field)).findFirst()
+                .map(last -> new Previous(last.text("run_id"), last.text(cause)));
+    }
+
+    /**
+     * The last holder of a lock.
+     *
+     * @param runId the id of its run
+     * @param cause why its hold or its work came to an end
+     */
+    public record Previous(String runId, String cause) { }
+}

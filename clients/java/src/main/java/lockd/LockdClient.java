@@ -1,0 +1,321 @@
+package lockd;
+
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+
+/**
+ * A client of one cluster. Any number of threads may share it, and they exclude each other like machines.
+ *
+ * <pre>{@code
+ * try (var lock = client.lock("prod/db", options)) {
+ *     write(lock.token());
+ * }
+ * }</pre>
+ *
+ * <p>A call throws {@link RefusedException} if the cluster refuses it, for example as "occupied" after its wait,
+ * {@link UnavailableException} if no node serves it in time, and IllegalArgumentException for a wrong value. An
+ * interrupt makes it leave the queue. After any exception, nothing stays locked or queued.
+ *
+ * <p>At a normal exit, the JVM releases the locks, except those of daemon threads that still run. System.exit releases
+ * the locks of its caller. All others expire, also after SIGTERM, because their work may go on until the JVM halts.
+ */
+public final class LockdClient implements AutoCloseable {
+    /** A call that has more others beside it opens its session with a log entry of its own. */
+    private static final int MAX_RESERVING = 4;
+
+    private final Cluster cluster;
+    private final Json newSession;
+    private final long timeoutMs;
+    /** The locks from their request to the end of their release. */
+    private final Set<Hold> holds = ConcurrentHashMap.newKeySet();
+    private final AtomicInteger acquiring = new AtomicInteger();
+    private final Cancellation closing = new Cancellation();
+    private boolean isClosed;
+
+    private LockdClient(Builder from) {
+        cluster = Cluster.of(Settings.read(from.addresses, from.credentials, from.environment));
+        newSession = Json.of("ttl", Json.duration(from.ttlMs), "lock_delay", Json.duration(from.lockDelayMs),
+                "client", Program.IDENTITY);
+        timeoutMs = from.timeoutMs;
+    }
+
+    /** {@return a client with the defaults of {@link Builder}} */
+    public static LockdClient create() {
+        return builder().build();
+    }
+
+    /** {@return a builder with the defaults} */
+    public static Builder builder() {
+        return new Builder(System.getenv());
+    }
+
+    /**
+     * {@return an exclusive lock} It waits without limit.
+     *
+     * @param ref a reference, such as "prod/db"
+     * @throws InterruptedException if the thread is interrupted while it waits
+     */
+    public HeldLock lock(String ref) throws InterruptedException {
+        return lock(ref, LockOptions.DEFAULT);
+    }
+
+    /**
+     * {@return a lock on a reference}
+     *
+     * @param ref a reference, such as "prod/db"
+     * @param options how to lock it
+     * @throws InterruptedException if the thread is interrupted while it waits
+     */
+    public HeldLock lock(String ref, LockOptions options) throws InterruptedException {
+        return lock(List.of(Checks.name("ref", ref)), options);
+    }
+
+    /**
+     * {@return a lock on all references, or on {@linkplain LockOptions.Builder#any some of them}}
+     *
+     * @param refs 1 to 64 references
+     * @param options how to lock them
+     * @throws InterruptedException if the thread is interrupted while it waits
+     */
+    public HeldLock lock(Collection<String> refs, LockOptions options) throws InterruptedException {
+        return new HeldLock(acquire(Request.forRefs(refs, options), Thread.currentThread()));
+    }
+
+    /**
+     * {@return a lock on a key}
+     *
+     * @param key any text, which is not part of a tree
+     * @param options how to lock it: not shared, tree, any, where or through
+     * @throws InterruptedException if the thread is interrupted while it waits
+     */
+    public HeldLock lockKey(String key, LockOptions options) throws InterruptedException {
+        return new HeldLock(acquire(Request.forKey(key, options), Thread.currentThread()));
+    }
+
+    /**
+     * {@return the future result of {@link #lock(Collection, LockOptions)}} Cancelling the future leaves the queue. A
+     * thread of the client does the waiting, and a loss interrupts no thread.
+     *
+     * @param refs 1 to 64 references
+     * @param options how to lock them
+     */
+    public CompletableFuture<HeldLock> lockAsync(Collection<String> refs, LockOptions options) {
+        Request request = Request.forRefs(refs, options);
+        var result = new CompletableFuture<HeldLock>();
+        return Threads.complete(result, Threads.WORKERS, () -> {
+            Hold hold = acquire(request, null);
+            var lock = new HeldLock(hold);
+            result.whenComplete((delivered, error) -> {
+                if (delivered != lock) {
+                    hold.end(null);
+                }
+            });
+            return lock;
+        });
+    }
+
+    /**
+     * Holds a lock while {@code work} runs. If work throws, the lock is released as by {@link HeldLock#fail}.
+     *
+     * @param <T> the result of work
+     * @param <E> its exception
+     * @param ref a reference, such as "prod/db"
+     * @param options how to lock it
+     * @param work runs in the calling thread
+     * @return the result of work
+     * @throws E if work throws it
+     * @throws InterruptedException if the thread is interrupted
+     * @throws LockLostException if work has returned, but the lock was lost. If work has thrown, this is suppressed.
+     */
+    public <T, E extends Exception> T withLock(String ref, LockOptions options, LockWork<T, E> work)
+            throws E, InterruptedException {
+        Objects.requireNonNull(work, "work");
+        return lock(ref, options).during(work);
+    }
+
+    /**
+     * {@return a view of a reference as a {@link java.util.concurrent.locks.Lock}}
+     *
+     * @param ref a reference, such as "prod/db"
+     * @param options how to lock it. The view's methods decide how long to wait.
+     */
+    public LockView asLock(String ref, LockOptions options) {
+        return new LockView(this, Checks.name("ref", ref), Objects.requireNonNull(options, "options"));
+    }
+
+    /**
+     * Runs {@code lead} whenever this process is the leader, and campaigns again after a loss or an outage. A loss, an
+     * interrupt of the caller and {@link #close} interrupt lead, which must then return soon.
+     *
+     * @param <T> the result of lead
+     * @param <E> its exception
+     * @param ref the reference that all candidates lock
+     * @param options how to lock it. The reason tells observers who leads. Candidates must not share a run id.
+     * @param lead runs in a thread of its own
+     * @return the result of lead, once that returns while it still leads
+     * @throws E if lead throws it while it still leads
+     * @throws InterruptedException if the thread is interrupted. By then, lead has returned and the lock is released.
+     */
+    public <T, E extends Exception> T campaign(String ref, LockOptions options, LockWork<T, E> lead)
+            throws E, InterruptedException {
+        Objects.requireNonNull(lead, "lead");
+        Request request = Request.forRefs(List.of(ref), options.toBuilder().interruptOnLoss(true).build());
+        return new Election(this, closing).campaign(request, lead);
+    }
+
+    /**
+     * Reports the leader of a {@link #campaign}, and then each change, until the thread is interrupted or the client is
+     * closed. It asks twice a second, so it may miss a short term. It outlasts outages.
+     *
+     * @param ref the reference that all candidates lock
+     * @param observer gets the exclusive holder, if there is one, in the calling thread
+     * @throws InterruptedException when the thread is interrupted
+     */
+    public void observe(String ref, Consumer<Optional<Holder>> observer) throws InterruptedException {
+        new Election(this, closing).observe(ref, Objects.requireNonNull(observer, "observer"));
+    }
+
+    /**
+     * {@return the runs that hold a reference, and then those that hold a tree above it}
+     *
+     * @param ref a reference, such as "prod/db"
+     * @throws InterruptedException if the thread is interrupted
+     */
+    public List<Holder> holders(String ref) throws InterruptedException {
+        return Holders.read(cluster, false, Checks.name("ref", ref), new Deadline(timeoutMs), closing);
+    }
+
+    /**
+     * {@return the runs that hold a key}
+     *
+     * @param key the key
+     * @throws InterruptedException if the thread is interrupted
+     */
+    public List<Holder> keyHolders(String key) throws InterruptedException {
+        return Holders.read(cluster, true, Checks.name("key", key), new Deadline(timeoutMs), closing);
+    }
+
+    /**
+     * Releases the client's locks, which count as lost from now on. Calls that wait, and all later ones, throw
+     * {@link LockdException}. It may be called again.
+     */
+    @Override
+    public void close() {
+        synchronized (holds) {
+            isClosed = true;
+        }
+        closing.cancel(LockdClient::closed);
+        Hold.abortAll(List.copyOf(holds), "its client was closed");
+    }
+
+    /** {@code holder} is the thread that will work under the lock, or null. */
+    Hold acquire(Request request, Thread holder) throws InterruptedException {
+        try {
+            boolean mayReserve = acquiring.incrementAndGet() <= MAX_RESERVING; // many reservations would collide
+            return new Acquisition(request, timeoutMs, closing).run(() -> add(request, holder), newSession, mayReserve);
+        } finally {
+            acquiring.decrementAndGet();
+        }
+    }
+
+    private Hold add(Request request, Thread holder) {
+        var hold = new Hold(cluster, request, timeoutMs, holder);
+        synchronized (holds) {
+            if (isClosed) {
+                throw closed();
+            }
+            holds.add(hold);
+        }
+        hold.ended().thenRun(() -> holds.remove(hold));
+        Exit.add(hold);
+        return hold;
+    }
+
+    private static LockdException closed() {
+        return new LockdException("the client is closed");
+    }
+
+    /** Builds a {@link LockdClient}. Its methods throw IllegalArgumentException for a value that is out of range. */
+    public static final class Builder {
+        private final Map<String, String> environment;
+        private List<String> addresses = List.of();
+        private String credentials = "";
+        private long ttlMs = 15_000;
+        private long lockDelayMs;
+        private long timeoutMs = Deadline.DEFAULT;
+
+        Builder(Map<String, String> environment) {
+            this.environment = environment;
+        }
+
+        /**
+         * Names the nodes. The default is LOCKD_ADDR, else those in the credentials, else the local cluster.
+         *
+         * @param urls such as "https://10.0.0.1:7410"
+         * @return this builder
+         */
+        public Builder addresses(String... urls) {
+            addresses = Arrays.stream(urls).map(url -> Checks.name("each of addresses", url)).toList();
+            return this;
+        }
+
+        /**
+         * Signs in. The default is LOCKD_CREDENTIALS. The client notices when the file gets a new API token.
+         *
+         * @param pathOrContent the file that {@code lockctl user add} has written, or its content
+         * @return this builder
+         */
+        public Builder credentials(String pathOrContent) {
+            credentials = Objects.requireNonNull(pathOrContent, "credentials");
+            return this;
+        }
+
+        /**
+         * Says how long the locks of a process stay after it has died. A pause of half that time can lose them.
+         *
+         * @param time 1 second to 24 hours; 15 seconds by default
+         * @return this builder
+         */
+        public Builder ttl(Duration time) {
+            ttlMs = Checks.millis("ttl", time, 1000, Clock.DAY_MS);
+            return this;
+        }
+
+        /**
+         * Says how long a name stays blocked after its lock has expired or was broken.
+         *
+         * @param time at most 60 seconds; zero by default
+         * @return this builder
+         */
+        public Builder lockDelay(Duration time) {
+            lockDelayMs = Checks.millis("lockDelay", time, 0, 60_000);
+            return this;
+        }
+
+        /**
+         * Says how long a call goes on while no node serves it, from the start of the outage.
+         *
+         * @param time by default 30 seconds, not counting up to 5 minutes in which a node works on the command
+         * @return this builder
+         */
+        public Builder timeout(Duration time) {
+            timeoutMs = Checks.millis("timeout", time, 0, Clock.FOREVER);
+            return this;
+        }
+
+        /** {@return the client} It throws {@link LockdException} for bad addresses, credentials or CAs. */
+        public LockdClient build() {
+            return new LockdClient(this);
+        }
+    }
+}

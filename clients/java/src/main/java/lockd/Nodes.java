@@ -1,0 +1,110 @@
+package lockd;
+
+import java.net.InetAddress;
+import java.net.URI;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/** Knows the nodes of a cluster, and which one to ask next. */
+final class Nodes {
+    /** How long a leader that has failed is asked only after the others. */
+    private static final long AVOID_MS = 10_000;
+    private static final int MAX_ADDRESSES = 8;
+
+    private final List<Node> given;
+    private final Map<Node, Long> failedAt = new HashMap<>();
+    /** The further addresses of the given names. */
+    private final Map<Node, List<Node>> resolved = new HashMap<>();
+    private final AtomicBoolean isResolving = new AtomicBoolean();
+    private List<String> voters = List.of();
+    private List<Node> all;
+    private Node leader = new Node("");
+
+    Nodes(List<String> addresses) {
+        given = addresses.stream().map(Node::new).toList();
+        all = given;
+        resolve();
+    }
+
+    synchronized List<Node> all() {
+        return all;
+    }
+
+    /** Returns how many nodes the cluster has, as far as the client knows. */
+    synchronized int voterCount() {
+        return voters.isEmpty() ? all.size() : voters.size();
+    }
+
+    /** Returns the leader, or else the node whose last failure is the oldest. It avoids those in {@code tried}. */
+    synchronized Node pick(Set<Node> tried) {
+        Node best = all.stream().min(Comparator.<Node, Boolean>comparing(tried::contains).thenComparing(this::failedAt))
+                .orElseThrow();
+        // A learned leader is followed only after the given nodes have failed.
+        boolean follows = given.contains(leader) || all.contains(leader) && !given.contains(best);
+        return follows && !tried.contains(leader) && Clock.now() - failedAt(leader) >= AVOID_MS ? leader : best;
+    }
+
+    synchronized void noteLeader(String url) {
+        leader = new Node(url);
+    }
+
+    synchronized void noteFailure(Node node) {
+        failedAt.put(node, Clock.now());
+        resolve();
+    }
+
+    /** Replaces the learned nodes. The URLs are in lower case. */
+    synchronized void noteVoters(List<String> urls) {
+        voters = urls;
+        arrange();
+    }
+
+    private long failedAt(Node node) {
+        return failedAt.getOrDefault(node, -Clock.FOREVER);
+    }
+
+    /** Puts the voters first. The other addresses may be those of machines that are gone. */
+    private synchronized void arrange() {
+        var nodes = new ArrayList<>(given);
+        voters.stream().filter(url -> given.stream().noneMatch(node -> node.url().equalsIgnoreCase(url)))
+                .forEach(url -> nodes.add(new Node(url)));
+        given.forEach(node -> nodes.addAll(resolved.getOrDefault(node, List.of())));
+        nodes.sort(Comparator.comparing(node -> !voters.contains(node.url().toLowerCase(Locale.ROOT))));
+        all = List.copyOf(nodes);
+        failedAt.keySet().retainAll(all);
+    }
+
+    /** Looks up the given names in the background. An HttpClient would only ever use the first address of each. */
+    private void resolve() {
+        if (isResolving.compareAndSet(false, true)) {
+            Threads.WORKERS.execute(() -> {
+                given.forEach(this::resolve);
+                isResolving.set(false);
+            });
+        }
+    }
+
+    private void resolve(Node node) {
+        try {
+            InetAddress[] found = InetAddress.getAllByName(URI.create(node.url()).getHost());
+            // An IPv4 and an IPv6 address usually belong to the same node.
+            List<Node> further = Arrays.stream(found).filter(each -> each.getClass() == found[0].getClass())
+                    .map(InetAddress::getHostAddress).map(ip -> ip.contains(":") ? "[" + ip + "]" : ip)
+                    .distinct().limit(MAX_ADDRESSES).skip(1).map(ip -> new Node(node.url(), ip)).toList();
+            synchronized (this) {
+                resolved.put(node, further);
+                arrange();
+            }
+        } catch (UnknownHostException e) {
+            // The last result stays, and requests report the error.
+        }
+    }
+}

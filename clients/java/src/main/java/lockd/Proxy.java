@@ -1,0 +1,75 @@
+package lockd;
+
+import java.math.BigInteger;
+import java.net.InetAddress;
+import java.net.URI;
+import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+
+/** The proxy that HTTP_PROXY, HTTPS_PROXY and NO_PROXY prescribe. */
+record Proxy(String variable, URI url) {
+    /** Returns the proxy for a node, if there is one with http://. */
+    static Optional<Proxy> of(URI node, Map<String, String> environment) {
+        String variable = spelling(node.getScheme().equals("https") ? "HTTPS_PROXY" : "HTTP_PROXY", environment);
+        String value = environment.getOrDefault(variable, "").strip();
+        if (value.isEmpty() || Settings.isLoopback(node.getHost())) {
+            return Optional.empty();
+        }
+        String host = node.getHost().toLowerCase(Locale.ROOT);
+        for (String entry : Settings.split(environment.getOrDefault(spelling("NO_PROXY", environment), ""))) {
+            if (covers(entry.toLowerCase(Locale.ROOT).replaceFirst(":" + port(node) + "$", ""), host)) {
+                return Optional.empty();
+            }
+        }
+        return Settings.url(value.contains("://") ? value : "http://" + value)
+                .filter(url -> url.getScheme().equalsIgnoreCase("http")).map(url -> new Proxy(variable, url));
+    }
+
+    static int port(URI url) {
+        return url.getPort() >= 0 ? url.getPort() : url.getScheme().equals("https") ? 443 : 80;
+    }
+
+    /** Returns the value of Proxy-Authorization, or null. */
+    String authorization() {
+        String user = url.getUserInfo();
+        return user == null ? null : "Basic " + Base64.getEncoder()
+                .encodeToString((user.contains(":") ? user : user + ":").getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static String spelling(String name, Map<String, String> environment) {
+        boolean isFromRequest = name.equals("HTTP_PROXY") && environment.containsKey("REQUEST_METHOD"); // CGI
+        return isFromRequest || environment.getOrDefault(name, "").isEmpty() ? name.toLowerCase(Locale.ROOT) : name;
+    }
+
+    private static boolean covers(String entry, String host) {
+        String[] parts = entry.split("/", 2);
+        byte[] network = literal(parts[0]);
+        byte[] address = literal(host);
+        if (network.length == 0) {
+            return entry.equals("*") || ("." + host).endsWith("." + entry.replaceFirst("^[*.]+", ""));
+        }
+        int bits = parts.length > 1 && parts[1].matches("\\d{1,3}") ? Integer.parseInt(parts[1]) : Integer.MAX_VALUE;
+        return network.length == address.length && new BigInteger(1, network).xor(new BigInteger(1, address))
+                .bitLength() <= Math.max(8 * network.length - bits, 0);
+    }
+
+    /** Returns the bytes of an IP address, or none for a name. It never asks a name server. */
+    private static byte[] literal(String text) {
+        String bare = text.replaceAll("[\\[\\]]", "");
+        try {
+            boolean isFourBytes = bare.matches("((25[0-5]|2[0-4]\\d|1?\\d?\\d)(\\.|$)){4}(?<!\\.)");
+            return InetAddress.getByName(isFourBytes ? bare : "[" + bare + "]").getAddress();
+        } catch (UnknownHostException e) {
+            return new byte[0];
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "the proxy " + url.getHost() + ":" + port(url) + " that " + variable + " names"; // without its password
+    }
+}

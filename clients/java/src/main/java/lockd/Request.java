@@ -1,0 +1,67 @@
+package lockd;
+
+import java.text.Normalizer;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.List;
+
+/**
+ * What a call wants to lock. Its factories throw IllegalArgumentException if names and options do not fit together.
+ *
+ * @param names the key, or the references in canonical form
+ * @param fields the fields of the acquire that say what to lock
+ */
+record Request(boolean isKey, List<String> names, Json fields, LockOptions options) {
+    static final int MAX_REFS = 64;
+
+    static Request forKey(String key, LockOptions options) {
+        Checks.name("key", key);
+        Checks.require(!options.shared && !options.tree && options.any == null && options.where == null
+                && options.through == null, "shared, tree, any, where and through apply to references, not to a key");
+        return new Request(true, List.of(key), Json.of("key", key, "limit", options.limit), options);
+    }
+
+    static Request forRefs(Collection<String> given, LockOptions options) {
+        Checks.range("the number of refs", given.size(), 1, MAX_REFS);
+        List<String> refs = given.stream().map(ref -> Checks.name("each ref", ref)).toList();
+        List<String> names = refs.stream().map(Request::canonical).distinct().toList();
+        // Limit 1 is a plain lock, which a cluster at level 1 grants, too.
+        Integer limit = options.limit != null && options.limit > 1 ? options.limit : null;
+        String mode = options.shared || limit != null ? "shared" : "exclusive";
+        List<Json> wants = refs.stream()
+                .map(ref -> Json.of("ref", ref, "mode", mode, "scope", options.tree ? "tree" : "node")).toList();
+        Json fields;
+        if (options.where != null) {
+            Checks.require(refs.size() == 1, "where selects below one ref, not below " + refs.size());
+            fields = wants.get(0).with("where", options.where, "any", options.any == null ? 1 : options.any);
+        } else {
+            Checks.require(options.any == null || options.any <= names.size(),
+                    "any must not exceed the number of different refs, which is " + names.size());
+            fields = Json.of("refs", wants, "any", options.any);
+        }
+        return new Request(false, names, fields.with("limit", limit, "through", options.through), options);
+    }
+
+    /** Returns the path of an operation, such as "acquire". */
+    String path(String operation) {
+        return (isKey ? "/v1/keys/" : "/v1/locks/") + operation;
+    }
+
+    /** Returns the field that holds a name in requests and grants. */
+    String nameField() {
+        return isKey ? "key" : "ref";
+    }
+
+    /** Returns a reference as the cluster stores it. */
+    static String canonical(String ref) {
+        var segments = new ArrayDeque<String>();
+        for (String segment : Normalizer.normalize(ref, Normalizer.Form.NFC).split("/")) {
+            if (segment.equals("..")) {
+                segments.pollLast();
+            } else if (!segment.isEmpty() && !segment.equals(".")) {
+                segments.add(segment);
+            }
+        }
+        return String.join("/", segments);
+    }
+}

@@ -1,0 +1,126 @@
+package lockd;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Consumer;
+
+/** A session's lease, as the client counts it. */
+final class Session {
+    static final String GONE = "it was broken or taken over, or its session has ended";
+    private static final long MAX_MARGIN_MS = 2000;
+
+    private final String id;
+    private final long ttlMs;
+    private final Consumer<String> onLoss;
+    private volatile Json toOpen;
+    private volatile boolean isRenewed = true;
+    /** When the last acknowledged request was sent, by Clock.now. */
+    private long renewedAt;
+    private long stalledAtRenewal = Clock.stalled();
+    /** Says why the lease is over, or is null. */
+    private String expiry;
+
+    private Session(Json opened, long renewedAt, Json toOpen, Consumer<String> onLoss) {
+        id = opened.text("id");
+        ttlMs = opened.number("ttl_ms");
+        this.renewedAt = renewedAt;
+        this.toOpen = toOpen;
+        this.onLoss = onLoss;
+    }
+
+    /**
+     * Opens or reserves a session, and has it renewed. {@code onLoss} is told why if the lease or a hold is lost. If
+     * the call is cancelled, a session may be left to expire, but it holds nothing.
+     */
+    static Session open(Cluster cluster, Json settings, Deadline deadline, Cancellation cancellation,
+            Consumer<String> onLoss) throws InterruptedException {
+        Cluster.Answer answer;
+        try {
+            answer = cluster.call(Call.command("/v1/sessions", settings, deadline).until(cancellation));
+        } catch (RefusedException e) {
+            if (settings.flag("reserve") && RefusedException.is(e, "invalid_request")) { // an older node
+                return open(cluster, settings.with("reserve", null), deadline, cancellation, onLoss);
+            }
+            throw e;
+        }
+        Json opened = answer.body();
+        long ttlMs = opened.number("ttl_ms");
+        boolean isReserved = opened.flag("reserved");
+        if (!isReserved && Clock.now() >= answer.sent() + ttlMs / 3) {
+            // The session was slow to open. Nothing relies on its lease yet, so that may begin anew.
+            Call first = Keeper.keepalive(Call.Kind.QUERY, List.of(opened.text("id")), deadline).until(cancellation);
+            first.attemptMs = Keeper.attemptMs(ttlMs);
+            answer = cluster.call(first);
+            if (answer.body().objects("alive").isEmpty()) {
+                return open(cluster, settings, deadline, cancellation, onLoss);
+            }
+        }
+        var session = isReserved ? new Session(opened, Clock.now(), settings.with("reserve", null), onLoss)
+                : new Session(opened, answer.sent(), null, onLoss);
+        Keeper.add(cluster, ttlMs, session);
+        return session;
+    }
+
+    String id() {
+        return id;
+    }
+
+    /** Returns what an acquire sends to open the session, or null once that is known to be open. */
+    Json toOpen() {
+        return toOpen;
+    }
+
+    void noteOpen() {
+        toOpen = null;
+    }
+
+    boolean isRenewed() {
+        return isRenewed;
+    }
+
+    void stopRenewing() {
+        isRenewed = false;
+    }
+
+    synchronized boolean isDue() {
+        return Clock.now() >= renewedAt + ttlMs / 3;
+    }
+
+    /** Reads the clock, and returns why the lease is over, or null. A margin leaves time for the work to stop. */
+    synchronized String expiry() {
+        long stalledMs = Clock.stalled() - stalledAtRenewal;
+        if (expiry == null && isRenewed && Clock.now() >= renewedAt + ttlMs - Math.min(ttlMs / 10, MAX_MARGIN_MS)) {
+            expiry = stalledMs < ttlMs / 4 ? "no keepalive was answered in time" : String.format(Locale.ROOT,
+                    "this process was too late to renew it: it stood still for %.1f s of a TTL of %.1f s",
+                    stalledMs / 1000.0, ttlMs / 1000.0);
+        }
+        return expiry;
+    }
+
+    void checkLease() {
+        if (expiry() != null) {
+            reportLoss();
+            stopRenewing();
+        }
+    }
+
+    void reportLoss() {
+        onLoss.accept(GONE);
+    }
+
+    /** Records the answer to a keepalive. {@code kept} is null if the session is gone. */
+    void noteKeepalive(long sent, long stalledMs, Json kept) {
+        synchronized (this) {
+            if (expiry() == null && kept != null) {
+                renewedAt = sent;
+                stalledAtRenewal = stalledMs;
+            }
+        }
+        if (kept == null || kept.number("lost") > 0) {
+            reportLoss();
+        }
+        if (kept == null) {
+            stopRenewing();
+        }
+    }
+}

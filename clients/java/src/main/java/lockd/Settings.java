@@ -1,0 +1,103 @@
+package lockd;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import java.io.FileNotFoundException;
+import java.io.IOException;
+import java.net.URI;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Says where a cluster is and how to sign in. Clients with equal settings share their connections.
+ *
+ * @param credentials the path or the content of the credentials, or empty
+ * @param ca the PEM text of the CAs to trust, or null for those of the JVM
+ */
+record Settings(List<String> addresses, String credentials, String token, String ca, Map<String, String> environment) {
+    private static final List<String> LOCAL_CLUSTER =
+            List.of("http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430");
+
+    /** Completes what the program has given from the environment. */
+    static Settings read(List<String> given, String givenCredentials, Map<String, String> environment) {
+        String credentials =
+                givenCredentials.isEmpty() ? environment.getOrDefault("LOCKD_CREDENTIALS", "") : givenCredentials;
+        Json found = credentials.isEmpty() ? Json.EMPTY : readCredentials(credentials);
+        String token = found.text("token");
+        List<String> addresses = Stream
+                .of(given, split(environment.getOrDefault("LOCKD_ADDR", "")), found.texts("addresses"), LOCAL_CLUSTER)
+                .filter(list -> !list.isEmpty()).findFirst().orElseThrow()
+                .stream().map(address -> checkAddress(address, !token.isEmpty())).distinct().toList();
+        String ownCa = found.text("ca").isEmpty() ? null : found.text("ca");
+        String caFile = environment.getOrDefault("LOCKD_CACERT", "");
+        try {
+            String ca = caFile.isEmpty() ? ownCa : TextFile.read(caFile);
+            return new Settings(addresses, credentials, token, ca, environment);
+        } catch (IOException e) {
+            throw new LockdException("LOCKD_CACERT: " + e.getMessage(), e);
+        }
+    }
+
+    /** Returns the elements of a variable with commas or spaces between them. */
+    static List<String> split(String list) {
+        return Arrays.stream(list.split("[,\\s]+")).filter(element -> !element.isEmpty()).toList();
+    }
+
+    static boolean isLoopback(String host) {
+        return host.matches("(?i)localhost|127(\\.\\d+){3}|\\[::1]");
+    }
+
+    /** Parses a URL that has a host. */
+    static Optional<URI> url(String text) {
+        try {
+            return Optional.of(URI.create(text)).filter(url -> url.getHost() != null && url.getPort() <= 0xffff);
+        } catch (IllegalArgumentException e) {
+            return Optional.empty();
+        }
+    }
+
+    /** Reads the API token again, because it may have been rotated. */
+    Optional<String> currentToken() {
+        try {
+            return credentials.isEmpty() ? Optional.empty() : Optional.of(readCredentials(credentials).text("token"));
+        } catch (LockdException e) {
+            return Optional.empty(); // the file is being replaced
+        }
+    }
+
+    private static String checkAddress(String address, boolean hasToken) {
+        URI url = url(address).filter(parsed -> address.matches("https?://[^?#@]*")).orElseThrow(
+                () -> new LockdException("the address " + address + " is not a URL such as https://10.0.0.1:7410"));
+        if (hasToken && url.getScheme().equals("http") && !isLoopback(url.getHost())) {
+            throw new LockdException("everybody on the way to " + address + " could read the token: use https://");
+        }
+        return address.replaceAll("/+$", "");
+    }
+
+    /** Its errors never show the token, which may be in {@code source} even if that is taken for a path. */
+    private static Json readCredentials(String source) {
+        String content = source.replace("\uFEFF", "").strip();
+        String why = "cut off or something else";
+        try {
+            Json found = Json.parse(content.startsWith("{") ? content : TextFile.read(source));
+            if (found.text("token").matches("[!-~]+")) {
+                return found;
+            }
+        } catch (IOException e) {
+            if (e instanceof FileNotFoundException) {
+                why = "the file is missing or cannot be read";
+            } else if (!(e instanceof JsonProcessingException)) {
+                why = e.getMessage();
+            }
+        }
+        throw new LockdException(
+                "credentials: " + why + "; use the file that `lockctl user add` has written, or its content");
+    }
+
+    @Override
+    public String toString() {
+        return addresses.toString(); // without the secrets
+    }
+}

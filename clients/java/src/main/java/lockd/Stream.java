@@ -1,0 +1,156 @@
+package lockd;
+
+import java.io.IOException;
+import java.net.http.WebSocket;
+import java.nio.ByteBuffer;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** A WebSocket to one node (docs/STREAM.md). It carries many requests at once, and reports losses. */
+final class Stream implements WebSocket.Listener {
+    private static final long PING_EVERY_MS = 1000;
+    /** A stream that is silent for that long is closed. */
+    private static final long SILENCE_MS = 5000;
+
+    private final Consumer<String> onLoss;
+    private final Map<Long, Pending> pending = new ConcurrentHashMap<>();
+    private final AtomicLong lastId = new AtomicLong();
+    private final StringBuilder message = new StringBuilder();
+    /** Completes when the stream has closed, exceptionally if it has failed. */
+    private final CompletableFuture<Void> closed = new CompletableFuture<>();
+    /** The last write. A WebSocket takes one at a time. */
+    private CompletableFuture<WebSocket> written;
+    private volatile long heardAt;
+    private volatile boolean closesWhenIdle;
+
+    private record Pending(CompletableFuture<Json> answer, long pollMs) { }
+
+    Stream(Consumer<String> onLoss) {
+        this.onLoss = onLoss;
+    }
+
+    synchronized void start(WebSocket socket) {
+        written = CompletableFuture.completedFuture(socket);
+        heardAt = Clock.awake();
+        closed.whenComplete((nothing, error) -> {
+            socket.abort();
+            pending.values().forEach(request -> fail(request.answer));
+        });
+        Threads.after(PING_EVERY_MS, this::tick);
+    }
+
+    /** Completes {@code answer}. Like a node over HTTP, it holds back the answer "queued" for {@code pollMs}. */
+    void send(Call call, long pollMs, CompletableFuture<Json> answer) {
+        long id = lastId.incrementAndGet();
+        pending.put(id, new Pending(answer, pollMs));
+        if (isClosed()) {
+            fail(answer);
+        } else if (!answer.isDone()) {
+            write(Json.of("id", id, "method", call.method, "path", call.path, "body", call.body));
+        }
+        answer.whenComplete((body, error) -> {
+            if (pending.remove(id) != null && call.pollUntil != null) {
+                write(Json.of("id", id, "cancel", true));
+            }
+        });
+    }
+
+    /** Returns a future that completes when the stream has closed, exceptionally if it has failed. */
+    CompletableFuture<Void> closeWhenIdle() {
+        closesWhenIdle = true;
+        return closed;
+    }
+
+    boolean isClosed() {
+        return closed.isDone();
+    }
+
+    void close() {
+        closed.complete(null);
+    }
+
+    private static void fail(CompletableFuture<?> future) {
+        future.completeExceptionally(new IOException("the stream has closed"));
+    }
+
+    private void tick() {
+        if (closesWhenIdle && pending.isEmpty()) {
+            close();
+        } else if (Clock.awake() - heardAt > SILENCE_MS) {
+            fail(closed);
+        } else if (!isClosed()) {
+            write(socket -> socket.sendPing(ByteBuffer.allocate(0)));
+            Threads.after(PING_EVERY_MS, this::tick);
+        }
+    }
+
+    private void write(Json request) {
+        write(socket -> socket.sendText("[" + request + "]", true));
+    }
+
+    private synchronized void write(Function<WebSocket, CompletableFuture<WebSocket>> send) {
+        written = written.thenComposeAsync(send, Threads.WORKERS);
+        written.exceptionally(error -> {
+            fail(closed);
+            return null;
+        });
+    }
+
+    private void receive(Json entry) {
+        if (entry.has("lost")) {
+            onLoss.accept(entry.object("lost").text("session"));
+        }
+        long status = entry.number("status");
+        Json body = entry.object("body");
+        Pending request = status == 202 ? pending.get(entry.number("id")) : pending.remove(entry.number("id"));
+        if (request == null) {
+            return;
+        } else if (status == 202) {
+            Threads.after(request.pollMs, () -> request.answer.complete(body));
+        } else if (status >= 300) {
+            request.answer.completeExceptionally(new RefusedException(body));
+        } else {
+            request.answer.complete(body);
+        }
+    }
+
+    @Override
+    public CompletionStage<?> onText(WebSocket socket, CharSequence part, boolean isLast) {
+        heardAt = Clock.awake();
+        try {
+            if (message.append(part).length() > AnswerReader.MAX_BYTES) {
+                throw new IOException("the message is too long");
+            } else if (isLast) {
+                Json.parseArray(message.toString()).forEach(this::receive);
+                message.setLength(0);
+            }
+            socket.request(1);
+        } catch (IOException e) {
+            fail(closed);
+        }
+        return null;
+    }
+
+    @Override
+    public CompletionStage<?> onPong(WebSocket socket, ByteBuffer data) {
+        heardAt = Clock.awake();
+        socket.request(1);
+        return null;
+    }
+
+    @Override
+    public CompletionStage<?> onClose(WebSocket socket, int code, String reason) {
+        fail(closed);
+        return null;
+    }
+
+    @Override
+    public void onError(WebSocket socket, Throwable error) {
+        fail(closed);
+    }
+}

@@ -1,0 +1,138 @@
+package lockd;
+
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.http.HttpResponse;
+import java.nio.channels.UnresolvedAddressException;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import java.util.function.Consumer;
+
+/** Sends one request to one node: over a connection of its own, or over a stream if there are many. */
+final class Transport {
+    /** How many commands and queries get a connection each. */
+    private static final int MAX_CONNECTIONS = 32;
+    /** A longer body could make the node close a stream, which others share. */
+    private static final int MAX_STREAM_BODY_LENGTH = 64 << 10;
+    /** How long a node whose stream has failed is not asked for another. */
+    private static final long NO_STREAM_MS = 5000;
+    /** How often a waiting request asks again if it gets neither a connection of its own nor a stream. */
+    private static final long ASK_EVERY_MS = 1000;
+
+    private final Connections connections;
+    private final Nodes nodes;
+    private final Semaphore free = new Semaphore(MAX_CONNECTIONS);
+    private final Executor withoutStream = Threads.queue(MAX_CONNECTIONS);
+    private final Map<Node, CompletableFuture<Stream>> streams = new ConcurrentHashMap<>();
+    /** The last handshake that came too late. The JDK finishes handshakes in the common pool, which may be full. */
+    private final Map<Node, CompletableFuture<?>> overdue = new ConcurrentHashMap<>();
+
+    Transport(Connections connections, Nodes nodes) {
+        this.connections = connections;
+        this.nodes = nodes;
+    }
+
+    /** Returns the body of the answer, or RefusedException. Cancelling the future gives the request up. */
+    CompletableFuture<Json> send(Node node, Call call, Long pollMs) {
+        boolean isUrgent = call.kind == Call.Kind.PROBE || call.kind == Call.Kind.KEEPALIVE;
+        boolean isCounted = !isUrgent && free.tryAcquire();
+        if (isUrgent || isCounted || String.valueOf(call.body).length() > MAX_STREAM_BODY_LENGTH) {
+            CompletableFuture<Json> answer = Threads.start(() -> overHttp(node, call, pollMs));
+            answer.whenComplete((body, error) -> free.release(isCounted ? 1 : 0));
+            return answer;
+        }
+        var answer = new CompletableFuture<Json>();
+        sharedStream(node).whenComplete((stream, error) -> {
+            if (stream != null) {
+                stream.send(call, pollMs == null ? 0 : pollMs, answer);
+            } else if (!answer.isDone()) {
+                askWithoutWaiting(node, call, pollMs, answer);
+            }
+        });
+        return answer;
+    }
+
+    /** Opens a stream that reports the sessions which have lost something. */
+    Stream openStream(Node node, Consumer<String> onLoss) throws IOException, InterruptedException {
+        if (overdue.containsKey(node)) {
+            throw new IOException("the last handshake is not over");
+        }
+        var stream = new Stream(onLoss);
+        var handshake = connections.openWebSocket(node, stream);
+        if (!Threads.await(handshake, Attempt.ATTEMPT_MS) || handshake.isCompletedExceptionally()) {
+            overdue.put(node, handshake);
+            handshake.whenComplete((socket, error) -> overdue.remove(node));
+            handshake.thenAccept(socket -> socket.abort());
+            throw new IOException("the node offers no stream");
+        }
+        stream.start(handshake.join());
+        return stream;
+    }
+
+    String proxyFailure(Node node) {
+        return connections.proxyFailure(node);
+    }
+
+    /** Returns the message of an error. Those of an HttpClient often have none. */
+    static String describe(Throwable error) {
+        for (Throwable cause = error; cause != null; cause = cause.getCause()) {
+            if (cause.getMessage() != null || cause instanceof UnresolvedAddressException) {
+                return cause.getMessage() != null ? cause.getMessage() : "the name is unknown";
+            }
+        }
+        return error instanceof ConnectException ? "cannot connect" : error.toString();
+    }
+
+    private CompletableFuture<Stream> sharedStream(Node node) {
+        var opening = new CompletableFuture<Stream>();
+        CompletableFuture<Stream> present = streams.putIfAbsent(node, opening);
+        if (present != null) {
+            return present;
+        }
+        opening.thenCompose(Stream::closeWhenIdle).whenComplete((closed, error) -> {
+            if (error == null) {
+                streams.remove(node);
+            } else {
+                streams.put(node, CompletableFuture.failedFuture(error));
+                Threads.after(NO_STREAM_MS, () -> streams.remove(node));
+            }
+        });
+        return Threads.complete(opening, Threads.WORKERS, () -> openStream(node, session -> { }));
+    }
+
+    private void askWithoutWaiting(Node node, Call call, Long pollMs, CompletableFuture<Json> answer) {
+        var asking = new CompletableFuture<Json>();
+        answer.whenComplete((body, error) -> asking.cancel(true));
+        asking.whenComplete((body, error) -> {
+            if (error != null) {
+                answer.completeExceptionally(error);
+            } else {
+                boolean isQueued = pollMs != null && body.text("result").equals("queued");
+                Threads.after(isQueued ? Math.min(pollMs, ASK_EVERY_MS) : 0, () -> answer.complete(body));
+            }
+        });
+        Threads.complete(asking, withoutStream, () -> overHttp(node, call, pollMs == null ? null : 0L));
+    }
+
+    private Json overHttp(Node node, Call call, Long pollMs) throws IOException, InterruptedException {
+        try {
+            HttpResponse<String> answer =
+                    connections.send(node, call, pollMs == null ? call.body : call.body.with("poll", pollMs + "ms"));
+            AnswerReader.check(answer);
+            nodes.noteLeader(answer.headers().firstValue("Lockd-Leader").orElse(""));
+            Json body = Json.parse(answer.body());
+            if (answer.statusCode() >= 300) {
+                throw new RefusedException(body);
+            }
+            return body;
+        } catch (IOException | InternalError e) {
+            if (call.kind == Call.Kind.KEEPALIVE && SpareFiles.areNeeded(e) && SpareFiles.free()) {
+                return overHttp(node, call, pollMs);
+            }
+            throw new IOException(describe(e) + proxyFailure(node), e);
+        }
+    }
+}

@@ -1,0 +1,85 @@
+package lockd;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Learns of lost locks between two keepalives, from a stream. Without one, the next keepalive reports the loss. */
+final class Watcher {
+    /** How soon a new lock is watched. Shorter locks need no stream. */
+    private static final long TICK_MS = 100;
+
+    private final Cluster cluster;
+    private final Map<String, Session> sessions = new ConcurrentHashMap<>();
+    private boolean isRunning;
+
+    Watcher(Cluster cluster) {
+        this.cluster = cluster;
+    }
+
+    synchronized void add(Session session) {
+        sessions.put(session.id(), session);
+        if (!isRunning) {
+            isRunning = true;
+            Threads.WORKERS.execute(this::run);
+        }
+    }
+
+    void remove(Session session) {
+        sessions.remove(session.id());
+    }
+
+    private synchronized boolean goesOn() {
+        isRunning = !sessions.isEmpty();
+        return isRunning;
+    }
+
+    private void run() {
+        long pauseMs = TICK_MS;
+        for (Threads.pause(pauseMs); goesOn(); Threads.pause(pauseMs)) {
+            long began = Clock.now();
+            try {
+                watch(cluster.transport().openStream(cluster.nodes().pick(Set.of()), this::lose));
+            } catch (IOException | InterruptedException | RuntimeException | InternalError e) {
+                // No lease depends on the stream.
+            }
+            boolean hasWorked = Clock.now() - began > 1000 || sessions.isEmpty();
+            pauseMs = hasWorked ? TICK_MS : Math.min(2 * pauseMs, Attempt.ATTEMPT_MS);
+        }
+    }
+
+    /** The node watches the sessions that were kept alive over the stream. */
+    private void watch(Stream stream) {
+        Set<String> watched = Set.of();
+        while (!stream.isClosed() && !sessions.isEmpty()) {
+            Set<String> known = watched;
+            watched = Set.copyOf(sessions.keySet());
+            List<String> added = watched.stream().filter(id -> !known.contains(id)).toList();
+            for (List<String> ids : Keeper.batches(added)) {
+                var answer = new CompletableFuture<Json>();
+                answer.thenAccept(this::note).exceptionally(error -> {
+                    stream.close();
+                    return null;
+                });
+                stream.send(Keeper.keepalive(Call.Kind.KEEPALIVE, ids, new Deadline(Deadline.DEFAULT)), 0, answer);
+            }
+            Threads.pause(TICK_MS);
+        }
+        stream.close();
+    }
+
+    private void note(Json answer) {
+        answer.texts("gone").forEach(this::lose);
+        answer.objects("alive").stream().filter(kept -> kept.number("lost") > 0).forEach(kept -> lose(kept.text("id")));
+    }
+
+    private void lose(String id) {
+        Session session = sessions.get(id);
+        if (session != null) {
+            session.reportLoss();
+        }
+    }
+}
