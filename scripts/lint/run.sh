@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs ruff, ESLint and ShellCheck on each Python, TypeScript, JavaScript and shell file that
-# exempt.txt does not list. It installs the linters first, and needs no git history.
+# Runs ruff, ESLint, Checkstyle and ShellCheck on each Python, TypeScript, JavaScript, Java and shell
+# file that exempt.txt does not list. It installs the linters first, and needs no git history.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -41,6 +41,7 @@ linter_of() {
 	case ${1##*/} in
 	*.py | *.pyi) linter=ruff ;;
 	*.[jt]s | *.[cm][jt]s | *.[jt]sx) linter=eslint ;;
+	*.java) linter=checkstyle ;;
 	*.sh | *.bash) linter=shellcheck ;;
 	*)
 		[[ -f $1 ]] && { read -r -n 200 first <"$1" || true; }
@@ -54,18 +55,19 @@ linter_of() {
 	esac
 }
 
-scripts/install-tools.sh git=git npm=npm shellcheck=shellcheck
+scripts/install-tools.sh git=git npm=npm shellcheck=shellcheck checkstyle=checkstyle
 mkdir -p "$tools"
 install_ruff
 install_eslint
 
 files=$(new_files)
-python=() javascript=() shell=()
+python=() javascript=() java=() shell=()
 while IFS= read -r file; do
 	linter_of "$file"
 	case $linter in
 	ruff) python+=("$file") ;;
 	eslint) javascript+=("$file") ;;
+	checkstyle) java+=("$file") ;;
 	shellcheck) shell+=("$file") ;;
 	esac
 done <<<"$files"
@@ -74,6 +76,7 @@ code=0
 ((${#python[@]} == 0)) || ruff check --quiet --no-cache --config "$here/ruff.toml" "${python[@]}" || code=1
 ((${#javascript[@]} == 0)) ||
 	"$tools/node_modules/.bin/eslint" --max-warnings 0 --config "$tools/eslint.config.mjs" "${javascript[@]}" || code=1
+((${#java[@]} == 0)) || checkstyle -c "$here/checkstyle.xml" "${java[@]}" || code=1
 ((${#shell[@]} == 0)) || shellcheck "${shell[@]}" || code=1
-echo "checked ${#python[@]} Python, ${#javascript[@]} TypeScript or JavaScript, and ${#shell[@]} shell files"
+echo "checked ${#python[@]} Python, ${#javascript[@]} TypeScript or JavaScript, ${#java[@]} Java, and ${#shell[@]} shell files"
 exit $code
