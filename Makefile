@@ -120,7 +120,7 @@ recipes: ## run docs/recipes (Ansible and HAProxy from Debian, OpenTofu from con
 	@scripts/install-tools.sh npm=npm
 	cd test/tools/generated && $(TEST) .
 
-clients: http-deps ## run the same scenarios against the clients for Go, Python and TypeScript
+clients: http-deps java-deps ## run the same scenarios against the clients for Go, Python, TypeScript and Java
 	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip tinyproxy=tinyproxy-bin /usr/bin/gunicorn=gunicorn \
 		uwsgi_python3=uwsgi-plugin-python3 $(foreach p,gevent eventlet freezegun pytest,/usr/lib/python3/dist-packages/$p=python3-$p)
 	test/clients/install.sh "$(CURDIR)/build/clients"

@@ -1,4 +1,4 @@
-// Package clients runs the same scenarios against the clients for Go, Python and TypeScript,
+// Package clients runs the same scenarios against the clients for Go, Python, TypeScript and Java,
 // with real clusters, and prints one table. "make clients" installs the tools and runs it.
 //
 // Each language has a driver in testdata. Its argument is a job in JSON. It takes the lock, prints

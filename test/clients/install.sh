@@ -4,6 +4,7 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "$1"
 go build -o "$1/driver" "$here/testdata/driver.go"
+"$here/install-java.sh" "$1"
 cd "$1"
 rm -rf python typescript site node_modules package-lock.json
 cp -r "$here"/../../clients/{python,typescript} "$here"/testdata/driver.{py,mts} .

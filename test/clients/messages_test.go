@@ -20,7 +20,7 @@ type wrongValue struct {
 	values []any
 	// wasRefused says that version 0.1.0 passed on the server's refusal, which programs may catch.
 	wasRefused bool
-	// isUntyped says that Go's types rule the values out.
+	// isUntyped says that Go's types rule the values out. So do Java's, except for -1.
 	isUntyped bool
 }
 
@@ -65,12 +65,17 @@ func checksValues(x *trial) {
 			x.Errorf("%v %v %v: the client has sent a request", s.Names, s.Config, s.Options)
 		}
 	}
-	const refused, invalid = "refused invalid_request .*", "(invalid|failed|refused invalid_request) .*"
+	refused, invalid := "refused invalid_request .*", "(invalid|failed|refused invalid_request) .*"
+	isJava := x.language == "Java"
+	if isJava { // which always throws IllegalArgumentException
+		refused, invalid = "invalid .*", "invalid .*"
+	}
+	refusesLimit0 := isJava || x.language == "Python" // the other two take 0 for no limit on a reference
 	for _, wrong := range wrongValues {
-		if wrong.isUntyped && x.language == "Go" {
-			continue
-		}
 		for _, value := range wrong.values {
+			if wrong.isUntyped && (x.language == "Go" || isJava && value != -1) {
+				continue
+			}
 			s := step{Names: []any{fmt.Sprint("name", clients)}, Key: wrong.option == "limit"}
 			s.Options = options{wrong.option: value}
 			if slices.Contains([]string{"ttl", "lock_delay", "timeout"}, wrong.option) {
@@ -81,21 +86,21 @@ func checksValues(x *trial) {
 				kind = refused
 			}
 			refuses(s, kind+strings.Replace(wrong.option, "_", ".?", 1))
-			if s.Key && (value != 0 || x.language == "Python") { // the other two take 0 for no limit on a reference
+			if s.Key && (value != 0 || refusesLimit0) {
 				s.Key = false
 				refuses(s, kind+wrong.option)
 			}
 		}
 	}
 	refuses(step{}, refused+"(ref|name)")
-	if x.language != "Go" {
+	if x.language != "Go" && !isJava {
 		refuses(step{Names: []any{5}}, invalid+"(ref|name)")
 		refuses(step{Names: []any{[]string{"a", "b"}}, Key: true}, invalid+"(key|name)")
 		refuses(step{Names: []any{"a"}, Options: options{"shard": true}}, invalid+"shard")
 		refuses(step{Names: []any{"b"}, Config: options{"tll": 5}}, invalid+"tll")
 		d.do(step{Do: "lock", Names: []any{"c"}, Options: options{"wait": "Infinity"}}).want("held .*")
 	}
-	if x.language != "Python" {
+	if !refusesLimit0 {
 		d.do(step{Do: "lock", Names: []any{"unlimited"}, Options: options{"limit": 0}}).want("held .*")
 	}
 	if x.language == "TypeScript" {

@@ -222,7 +222,7 @@ func worksAtLevel1(x *trial) {
 	d.do(step{Do: "fail", Names: []any{"failed"}}).want("thrown")
 	x.must(x.occupy("failed", client.NoWait()).Release(x.Context()))
 	limited := step{Do: "lock", Names: []any{"two"}, Options: options{"limit": 2, "wait": 0}}
-	if x.language == "Python" { // the other two ignored a limit in version 0.1.0
+	if x.language == "Python" || x.language == "Java" { // the other two ignored a limit in version 0.1.0
 		d.do(limited).want("refused invalid_request .*")
 		return
 	}

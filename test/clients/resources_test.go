@@ -52,7 +52,7 @@ func blamesTheRightSide(x *trial) {
 	paused, blocked := hold("paused"), hold("blocked")
 	x.idle(500 * time.Millisecond)
 	paused.signal(syscall.SIGSTOP)
-	if x.language == "Go" { // nothing but a pause stops all goroutines
+	if x.language == "Go" || x.language == "Java" { // nothing but a pause stops all threads
 		blocked.do(step{Do: "release"}).want("released")
 	} else {
 		blocked.do(step{Do: "block", Count: 4}).want("blocked")

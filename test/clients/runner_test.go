@@ -48,13 +48,15 @@ var languages = []struct {
 	{"Go", []string{"./driver"}},
 	{"Python", []string{"python3", "driver.py"}},
 	{"TypeScript", []string{"node", "driver.mjs"}},
+	// The JVM decodes its arguments by the locale, and cannot handle a signal that its parent ignores.
+	{"Java", []string{"env", "--default-signal=INT", "LC_ALL=C.UTF-8", "java", "@java/driver.args"}},
 }
 
 func TestAllClientsKeepTheSamePromises(t *testing.T) {
 	needDrivers(t)
 	results := make([][]string, len(scenarios))
 	t.Cleanup(func() {
-		fmt.Println("| scenario | Go | Python | TypeScript |\n|---|---|---|---|")
+		fmt.Println("| scenario | Go | Python | TypeScript | Java |\n|---|---|---|---|---|")
 		for i, s := range scenarios {
 			fmt.Printf("| %s | %s |\n", s.name, strings.Join(results[i], " | "))
 		}
