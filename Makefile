@@ -258,7 +258,7 @@ bench-peers-deps: etcd-deps
 browser-deps:
 	@scripts/install-tools.sh chromium=chromium
 
-compat-deps:
+compat-deps: java-deps
 	@scripts/install-tools.sh python3=python3 npm=npm
 
 disk-deps:

@@ -21,3 +21,15 @@ func typescriptExports(t *testing.T, testdata string) []string {
 	output(t, client, "npm", "ci", "--prefer-offline", "--no-audit", "--no-fund") // it also runs tsc
 	return lines(output(t, client, "node", "exports.mjs"))
 }
+
+// javaExports compiles the Java client and returns what it offers.
+func javaExports(t *testing.T, testdata string) []string {
+	const jackson = "/usr/share/java/jackson-core.jar"
+	sources, err := filepath.Glob(filepath.Join(real.Root(), "clients/java/src/main/java/lockd/*.java"))
+	must(t, err)
+	classes := t.TempDir()
+	sources = append(sources, filepath.Join(testdata, "Exports.java"))
+	javac := []string{"javac", "-J-XX:TieredStopAtLevel=1", "-encoding", "UTF-8", "-cp", jackson, "-d", "."}
+	output(t, classes, append(javac, sources...)...)
+	return lines(output(t, classes, "java", "-cp", ".:"+jackson, "Exports", "."))
+}

@@ -23,7 +23,7 @@ var (
 const newest = "main"
 
 func TestNothingHasGone(t *testing.T) {
-	real.NeedTools(t, "compat", "python3", "npm")
+	real.NeedTools(t, "compat", "python3", "npm", "javac")
 	testdata := filepath.Join(real.Root(), "test", "compat", "testdata")
 	lists := baselines{folder: filepath.Join(testdata, "lists"), last: newest}
 	if *record != "" {
@@ -44,7 +44,7 @@ func TestNothingHasGone(t *testing.T) {
 		must(t, err)
 		promised := lists.names(t)
 		offered := slices.Concat(commandLines(t, binaries), serverSettings(t, binaries),
-			pythonExports(t, testdata), typescriptExports(t, testdata))
+			pythonExports(t, testdata), typescriptExports(t, testdata), javaExports(t, testdata))
 		t.Run("cluster", func(t *testing.T) { // a subtest, so that the logs of the nodes do not bury the verdict
 			cluster := real.Start(t, binaries, 3)
 			offered = slices.Concat(offered,
