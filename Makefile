@@ -217,7 +217,7 @@ compat-record: ## add what is new to the lists of "make compat"; it refuses if s
 version:
 	@echo $(VERSION)
 
-dist: $(if $(SKIP_CLIENTS),,dist-deps) ## build a release in dist: archives, .deb, .rpm, images, wheel, npm tarball, SBOMs and checksums
+dist: $(if $(SKIP_CLIENTS),,dist-deps) ## build a release in dist: archives, .deb, .rpm, images, wheel, npm tarball, jar, SBOMs and checksums
 	rm -rf dist
 	cd packaging && $(GO) run . -version $(VERSION) $(if $(SKIP_CLIENTS),-skip-clients) $(PLATFORMS)
 	@ls dist
@@ -266,7 +266,7 @@ disk-deps:
 	cd test/tools && $(GO) mod download github.com/hanwen/go-fuse/v2
 
 dist-deps:
-	@scripts/install-tools.sh npm=npm /usr/bin/pip3=python3-pip \
+	@$(MAKE) -s java-deps && scripts/install-tools.sh npm=npm /usr/bin/pip3=python3-pip \
 		$$(/usr/bin/python3 -c 'import setuptools, wheel' 2>/dev/null || echo setuptools=python3-setuptools bdist_wheel=python3-wheel) || \
 		{ echo 'The packages of the clients need these. To leave them out, run: make dist SKIP_CLIENTS=1'; exit 1; }
 

@@ -18,9 +18,11 @@ var clientPackages = []struct{ folder, pattern, command string }{
 	{"python", "lockd-*-py3-none-any.whl",
 		"/usr/bin/python3 -m pip wheel --quiet --no-index --no-deps --no-build-isolation --wheel-dir .. ."},
 	{"typescript", "lockd-*.tgz", "npm pack --loglevel error --ignore-scripts=false --pack-destination .."},
+	{"java", "lockd-*.jar", `MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -B -q -o -Dmaven.repo.local=/usr/share/maven-repo \
+		-Dmaven.test.skip -Dproject.build.outputTimestamp=$SOURCE_DATE_EPOCH package >&2; mv target/*.jar ..`},
 }
 
-// writeClients adds the Python wheel and the npm tarball. They have the version of their manifests.
+// writeClients adds the Python wheel, the npm tarball and the jar. They have the version of their manifests.
 func (r *release) writeClients() error {
 	sources := filepath.Join(r.work, "clients")
 	if _, err := run(nil, "sh", "-ec", copyClients, sources); err != nil {

@@ -31,3 +31,21 @@ func TestTheNpmTarballInstalls(t *testing.T) {
 		`^Client\nClient$`)
 	sh(t, `cmp ../LICENSE "$1/LICENSE"; test -s "$1/README.md"`, project+"/node_modules/lockd")
 }
+
+// The program is the example of the client's README, and the node is that of the release.
+func TestAProgramTakesALockWithTheJar(t *testing.T) {
+	jar, project := released(t, "lockd-"+version+".jar"), t.TempDir()
+	sh(t, `tar -xf "$1" -C "$2" --strip-components=1
+		sed -n '/^...java$/,/^...$/{//!p}' ../clients/java/README.md >"$2/Example.java"`,
+		filepath.Join(dist, stem+".tar.gz"), project)
+	want(t, sh(t, `cd "$2"; export CLASSPATH="$1:/usr/share/java/jackson-core.jar:." PATH="$PWD:$PATH"
+		echo 'class Main { public static void main(String[] args) throws Exception {
+			try (var node = lockd.TestNode.start()) {
+				var example = new ProcessBuilder("java", "Example").inheritIO();
+				example.environment().put("LOCKD_ADDR", node.url());
+				example.start().waitFor();
+			} } }' >Main.java
+		javac Main.java Example.java; java Main`, jar, project), `^writing with token 1$`)
+	sh(t, `(cd "$2"; jar xf "$1" META-INF); cmp ../LICENSE "$2/META-INF/LICENSE"
+		cmp ../clients/java/pom.xml "$2/META-INF/maven/lockd/lockd/pom.xml"`, jar, project)
+}

@@ -26,7 +26,7 @@ func main() {
 	var r release
 	flag.StringVar(&r.version, "version", "", "the version, such as 0.1.0")
 	flag.StringVar(&r.out, "out", "../dist", "the folder for the files")
-	flag.BoolVar(&r.skipsClients, "skip-clients", false, "leave out the Python wheel and the npm tarball")
+	flag.BoolVar(&r.skipsClients, "skip-clients", false, "leave out the clients' packages")
 	flag.Parse()
 	if err := r.build(flag.Args()...); err != nil {
 		fmt.Fprintln(os.Stderr, "packaging:", err)
