@@ -19,7 +19,7 @@ import sys
 import threading
 from collections import deque
 from contextlib import closing, suppress
-from typing import Any, Callable, Coroutine, Generic, TypeVar
+from typing import Any, Callable, Coroutine, Generic, TypeVar, cast
 
 from ._cluster import now
 from ._errors import Error, Unavailable
@@ -281,7 +281,10 @@ class Worker:
         def hear() -> None:
             with suppress(BlockingIOError):
                 ear.recv(256)
-            start_jobs()
+            try:
+                start_jobs()
+            except Exception as error:  # asyncio would only log it, and the job's caller would hang
+                cast(Loop, loop).failure = error
             if self._inbox or self._last_jobs:
                 wake(self._woken)
 

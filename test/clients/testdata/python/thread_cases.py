@@ -7,8 +7,8 @@ import ctypes
 import gc
 import logging
 import queue
+import sys
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 from logging.handlers import QueueHandler
 
@@ -24,16 +24,23 @@ def own_thread() -> int:
     return thread.ident or 0
 
 
+def hit_the_loop(error: type[BaseException]) -> bool:
+    """Raises an exception in the thread if that is waiting for events. In a task, it would end only the task."""
+    thread = own_thread()
+    if is_waiting := sys._current_frames()[thread].f_code.co_name == "select":
+        ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(error))
+    return is_waiting
+
+
 def test_calls_end_when_the_thread_dies() -> None:
+    sys.setswitchinterval(10)  # the thread must not move between the look at it and the exception
     client = lockd.Client(ttl=TTL)
     for number, error in enumerate([MemoryError, SystemExit, RuntimeError]):
         held = client.lock(f"x{number}")
         with ThreadPoolExecutor() as pool:
             waiting, sleeping = pool.submit(client.lock, f"x{number}"), pool.submit(held.sleep)
             eventually(lambda: counts(f"x{number}") == (1, 1))  # noqa: B023
-            while not waiting.done():  # a task that the exception hits may end alone
-                ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(own_thread()), ctypes.py_object(error))
-                time.sleep(1)
+            eventually(lambda: hit_the_loop(error))  # noqa: B023
             assert isinstance(waiting.exception(), lockd.Unavailable) and error.__name__ in str(waiting.exception())
             assert isinstance(sleeping.exception(PATIENCE), lockd.LockLost)
         with raises(lockd.LockLost, "own thread"):
