@@ -110,10 +110,12 @@ operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades 
 	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
 	$(TEST) -parallel 6 -run TestOperations ./test/fault
 
-recipes: ## run docs/recipes (Ansible and HAProxy from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
+recipes: ## run docs/recipes (Ansible, HAProxy and Spring from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
 	@$(MAKE) -s http-deps lockctl-deps || echo 'The recipes that need these tools will be skipped.'
 	@scripts/install-tools.sh ansible-playbook=ansible-core || echo 'The recipe for Ansible will be skipped.'
 	@scripts/install-tools.sh haproxy=haproxy || echo 'The recipe for HAProxy will be skipped.'
+	@$(MAKE) -s java-deps && scripts/install-tools.sh /usr/share/java/spring3-context.jar=libspring-context-java || \
+		echo 'The recipe for Spring will be skipped.'
 	@command -v tofu || test -d build/tofu/bin || micromamba create -q -y -p "$(CURDIR)/build/tofu" -c conda-forge opentofu || \
 		echo 'The recipe for Terraform will be skipped: install OpenTofu or micromamba.'
 	PATH="$$PATH:/usr/sbin:$(CURDIR)/build/tofu/bin" $(TEST) -v -run 'TestTheRecipesWork|TestOpenTofu' ./test/lockctl

@@ -70,6 +70,7 @@ var recipesWithServers = map[string]struct {
 }{
 	"chat.md":    {"curl", testChat},
 	"haproxy.md": {"haproxy", testHAProxy},
+	"spring.md":  {"javac", testSpring},
 }
 
 // jenkinsCheck runs the sh step of the Jenkinsfile. abort signals the processes of a step as Jenkins's
