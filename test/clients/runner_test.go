@@ -48,9 +48,11 @@ var languages = []struct {
 	{"Go", []string{"./driver"}},
 	{"Python", []string{"python3", "driver.py"}},
 	{"TypeScript", []string{"node", "driver.mjs"}},
-	// The JVM decodes its arguments by the locale, and cannot handle a signal that its parent ignores.
-	{"Java", []string{"env", "--default-signal=INT", "LC_ALL=C.UTF-8", "java", "@java/driver.args"}},
+	{"Java", java},
 }
+
+// The JVM decodes its arguments by the locale, and cannot handle a signal that its parent ignores.
+var java = []string{"env", "--default-signal=INT", "LC_ALL=C.UTF-8", "java", "@java/driver.args"}
 
 func TestAllClientsKeepTheSamePromises(t *testing.T) {
 	needDrivers(t)
