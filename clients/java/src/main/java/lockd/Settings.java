@@ -1,6 +1,5 @@
 package lockd;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.net.URI;
@@ -79,20 +78,24 @@ record Settings(List<String> addresses, String credentials, String token, String
     /** Its errors never show the token, which may be in {@code source} even if that is taken for a path. */
     private static Json readCredentials(String source) {
         String content = source.replace("\uFEFF", "").strip();
-        String why = "cut off or something else";
         try {
-            Json found = Json.parse(content.startsWith("{") ? content : TextFile.read(source));
+            content = content.startsWith("{") ? content : TextFile.read(source);
+        } catch (IOException e) {
+            throw badCredentials(e instanceof FileNotFoundException ? "cannot open the file" : e.getMessage());
+        }
+        try {
+            Json found = Json.parse(content);
             if (found.text("token").matches("[!-~]+")) {
                 return found;
             }
         } catch (IOException e) {
-            if (e instanceof FileNotFoundException) {
-                why = "the file is missing or cannot be read";
-            } else if (!(e instanceof JsonProcessingException)) {
-                why = e.getMessage();
-            }
+            // Its message would quote the content.
         }
-        throw new LockdException(
+        throw badCredentials("cut off or something else");
+    }
+
+    private static LockdException badCredentials(String why) {
+        return new LockdException(
                 "credentials: " + why + "; use the file that `lockctl user add` has written, or its content");
     }
 
