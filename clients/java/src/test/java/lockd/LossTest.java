@@ -13,7 +13,7 @@ import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Test;
 
 class LossTest extends WithNode {
-    private static final int SHORT_TTL_S = 4;
+    private static final int SHORT_TTL_S = 6;
 
     @Test
     void lossInterruptsTheHolderAndCompletesTheFuture() throws Exception {
