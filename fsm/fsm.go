@@ -71,6 +71,7 @@ type lockTable interface {
 // Restore, one at a time. The other methods are safe for concurrent use.
 type FSM struct {
 	config Config
+	ahead  decodedAhead
 
 	mu    sync.Mutex
 	table lockTable
@@ -119,7 +120,7 @@ func New(config Config) *FSM {
 // if this build cannot decode the whole entry: skipping any part of it would make this
 // replica differ from the others. In that case it has applied nothing of the entry.
 func (f *FSM) Apply(entry *raft.Log) any {
-	e, err := decodeEntry(entry.Data)
+	e, err := decodeEntry(entry.Data, f.ahead.take(entry.Data))
 	if err != nil {
 		panic(fmt.Errorf("fsm: cannot apply entry %d of term %d: %w; %s", entry.Index, entry.Term, err, remedy(err)))
 	}
@@ -183,7 +184,8 @@ type decodedEntry struct {
 	spans    []Span
 }
 
-func decodeEntry(entry []byte) (e decodedEntry, err error) {
+// decodeEntry decodes an entry. commands are its commands, or nil if they are not known.
+func decodeEntry(entry []byte, commands []*gate.Command) (e decodedEntry, err error) {
 	batch, err := DecodeBatch(entry)
 	if err != nil {
 		return e, err
@@ -197,10 +199,10 @@ func decodeEntry(entry []byte) (e decodedEntry, err error) {
 		}
 		left -= span.Count
 	}
-	if e.commands, err = decodeCommands(batch.Commands); err != nil {
-		return e, err
+	if e.commands = commands; commands == nil {
+		e.commands, err = decodeCommands(batch.Commands)
 	}
-	if len(batch.Members) > 0 {
+	if len(batch.Members) > 0 && err == nil {
 		e.members, err = DecodeMemberOp(batch.Members)
 	}
 	if len(batch.Access) > 0 && err == nil {
@@ -212,7 +214,7 @@ func decodeEntry(entry []byte) (e decodedEntry, err error) {
 // CheckEntry returns an error if this build cannot decode the whole log entry, so that Apply
 // would panic.
 func CheckEntry(entry []byte) error {
-	_, err := decodeEntry(entry)
+	_, err := decodeEntry(entry, nil)
 	if errors.Is(err, ErrNewer) {
 		err = fmt.Errorf("%w; %s", err, remedy(err))
 	}

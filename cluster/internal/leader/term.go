@@ -107,19 +107,20 @@ func (t *Term) Append(b *batcher.Batch) (_ Entry, appended bool) {
 	}
 	batch := b.Proposals
 	entry := fsm.Batch{Time: gate.Wall(clock().UnixMilli()), Commands: make([][]byte, len(batch))}
-	size := 2 * (binary.MaxVarintLen64 + 2)
+	commands, size := make([]*gate.Command, len(batch)), 2*(binary.MaxVarintLen64+2)
 	// A follower may have applied the entry that raises the level a moment before this node.
 	isTagged := slices.ContainsFunc(batch, func(p *batcher.Proposal) bool { return p.Term != 0 })
 	for i, p := range batch {
-		entry.Commands[i] = p.Encoded
+		entry.Commands[i], commands[i] = p.Encoded, p.Command
 		size += len(p.Encoded) + binary.MaxVarintLen32 + 1
 		if isTagged {
 			entry.Term, entry.Spans = t.number, batcher.AppendTag(entry.Spans, p.Tag)
 		}
 	}
 	began := clock()
-	future := log.Append(fsm.AppendBatch(make([]byte, 0, size+len(entry.Spans)*usualSpanBytes), &entry))
-	return Entry{term: t, batch: b, future: future, began: began}, true
+	data := fsm.AppendBatch(make([]byte, 0, size+len(entry.Spans)*usualSpanBytes), &entry)
+	log.Expect(data, commands)
+	return Entry{term: t, batch: b, future: log.Append(data), began: began}, true
 }
 
 // Await waits until the entry is applied, releases its batch and finishes the proposals. After an error,

@@ -6,7 +6,6 @@ import (
 
 	"lockd/cluster/internal/env"
 	"lockd/cluster/raftstore"
-	"lockd/fsm"
 
 	"github.com/hashicorp/raft"
 )
@@ -53,7 +52,7 @@ func (t *Transport) checkEntries(r *raft.AppendEntriesRequest) error {
 		var err error
 		switch entry.Type {
 		case raft.LogCommand:
-			err = fsm.CheckEntry(entry.Data)
+			err = t.config.CheckEntry(entry.Data)
 		case raft.LogConfiguration:
 			err = t.checkConfiguration(entry.Data)
 		case raft.LogNoop, raft.LogBarrier:

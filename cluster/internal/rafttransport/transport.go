@@ -40,6 +40,8 @@ type Config struct {
 	// Level returns the level that the log has reached, and Applied the last entry in the table.
 	Level   func() uint32
 	Applied func() uint64
+	// CheckEntry returns an error if this build could not apply an entry.
+	CheckEntry func(data []byte) error
 	// CheckSpace returns an error if the disk has no room for a snapshot of that size.
 	CheckSpace func(bytes uint64) error
 	// Accepted is told of each AppendEntries that a member accepted while this node was in its term.

@@ -21,7 +21,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// table has the methods of fsm.FSM that read what this node has applied. The other parts of a node may
+// table has the methods of fsm.FSM that do not change what this node has applied. The other parts of a node may
 // call these, and no others.
 type table interface {
 	View() (*gate.View, uint64)
@@ -33,6 +33,7 @@ type table interface {
 	Hash() (hash, index uint64)
 	HashAt(index uint64) (hash uint64, known bool)
 	State() fsm.State
+	Expect(entry []byte, commands []*gate.Command)
 }
 
 // Replica is this node's copy of the log and of the table. Any goroutine may call its methods.

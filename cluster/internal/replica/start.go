@@ -119,7 +119,7 @@ func (r *Replica) startRaft(failed <-chan error) (err error) {
 	r.transport = rafttransport.New(r.env, rafttransport.Config{
 		Network: r.config.Network, Log: r.log, Entries: cached, Votes: r.votes, Pacer: r.pacer,
 		Detector: r.detector, Disk: &r.disk, Level: r.Level, Applied: r.fsm.Applied, CheckSpace: r.checkSpace,
-		Accepted: r.config.Accepted, Heard: r.freshness.heard,
+		Accepted: r.config.Accepted, Heard: r.freshness.heard, CheckEntry: r.fsm.Check,
 	})
 	r.raft, err = raft.NewRaft(r.raftConfig(), r.log.FSM(&lockTable{r.fsm, r}), r.votes.Log(r.pacer.Log(cached)),
 		r.votes, r.votes.Snapshots(r.stores.Snapshots), r.transport)
