@@ -64,7 +64,7 @@ func OfUser(name string) ReadOption {
 }
 
 // getAll reads pages until they have p.Limit entries: the server ends a page early when that
-// gets long. join adds a page to the first one, unless they are the same. It returns how many
+// gets long. join adds a page to those before it. It returns how many
 // entries there are now, and where the next page begins.
 func getAll[T any](ctx context.Context, c *Client, path string, p Page, opts []ReadOption, join func(all, page *T) (count int, next string), query ...string) (*T, error) {
 	var all *T
@@ -73,10 +73,11 @@ func getAll[T any](ctx context.Context, c *Client, path string, p Page, opts []R
 		if err != nil {
 			return nil, err
 		}
+		before := all
 		if all == nil {
-			all = page
+			all, before = page, new(T) // the first page is only counted
 		}
-		count, next := join(all, page)
+		count, next := join(before, page)
 		if next == "" || count >= wanted {
 			return all, nil
 		}
@@ -94,9 +95,7 @@ func partOf(opts []ReadOption) Page {
 }
 
 func joinLists(all, page *api.HoldersAndWaiters) (count int, next string) {
-	if all != page {
-		all.Holders, all.Waiters, all.Next = append(all.Holders, page.Holders...), append(all.Waiters, page.Waiters...), page.Next
-	}
+	all.Holders, all.Waiters, all.Next = append(all.Holders, page.Holders...), append(all.Waiters, page.Waiters...), page.Next
 	return max(len(all.Holders), len(all.Waiters)), all.Next
 }
 
@@ -206,9 +205,7 @@ func (c *Client) KeyGet(ctx context.Context, key string, opts ...ReadOption) (*a
 // each. Many keys come from several reads, between which they may have changed.
 func (c *Client) KeyList(ctx context.Context, p Page, opts ...ReadOption) (*api.KeyList, error) {
 	return getAll(ctx, c, "/v1/keys", p, opts, func(all, page *api.KeyList) (int, string) {
-		if all != page {
-			all.Keys, all.Next, all.Index = append(all.Keys, page.Keys...), page.Next, page.Index
-		}
+		all.Keys, all.Next, all.Index = append(all.Keys, page.Keys...), page.Next, page.Index
 		return len(all.Keys), all.Next
 	})
 }
@@ -293,9 +290,7 @@ func (c *Client) LockGet(ctx context.Context, ref string, opts ...ReadOption) (*
 // LockList is KeyList for references.
 func (c *Client) LockList(ctx context.Context, p Page, opts ...ReadOption) (*api.LockList, error) {
 	return getAll(ctx, c, "/v1/locks", p, opts, func(all, page *api.LockList) (int, string) {
-		if all != page {
-			all.Locks, all.Next, all.Index = append(all.Locks, page.Locks...), page.Next, page.Index
-		}
+		all.Locks, all.Next, all.Index = append(all.Locks, page.Locks...), page.Next, page.Index
 		return len(all.Locks), all.Next
 	})
 }
@@ -308,9 +303,7 @@ func (c *Client) History(ctx context.Context, name api.Name, opts ...ReadOption)
 // Breaks reads who has broken locks, the newest break first.
 func (c *Client) Breaks(ctx context.Context, p Page, opts ...ReadOption) (*api.BreakList, error) {
 	return getAll(ctx, c, "/v1/breaks", p, opts, func(all, page *api.BreakList) (int, string) {
-		if all != page {
-			all.Breaks, all.Next = append(all.Breaks, page.Breaks...), page.Next
-		}
+		all.Breaks, all.Next = append(all.Breaks, page.Breaks...), page.Next
 		return len(all.Breaks), all.Next
 	})
 }
@@ -320,9 +313,7 @@ func (c *Client) Breaks(ctx context.Context, p Page, opts ...ReadOption) (*api.B
 // answer ErrNotFound.
 func (c *Client) LossList(ctx context.Context, search string, p Page, opts ...ReadOption) (*api.LossList, error) {
 	return getAll(ctx, c, "/v1/losses", p, opts, func(all, page *api.LossList) (int, string) {
-		if all != page {
-			all.Losses, all.Next = append(all.Losses, page.Losses...), page.Next
-		}
+		all.Losses, all.Next = append(all.Losses, page.Losses...), page.Next
 		return len(all.Losses), all.Next
 	}, "search", search)
 }
@@ -382,9 +373,7 @@ func (c *Client) SessionGet(ctx context.Context, id string, opts ...ReadOption) 
 func (c *Client) SessionList(ctx context.Context, p Page, opts ...ReadOption) (*api.SessionList, error) {
 	p.Prefix = ""
 	return getAll(ctx, c, "/v1/sessions", p, opts, func(all, page *api.SessionList) (int, string) {
-		if all != page {
-			all.Sessions, all.Next, all.Index = append(all.Sessions, page.Sessions...), page.Next, page.Index
-		}
+		all.Sessions, all.Next, all.Index = append(all.Sessions, page.Sessions...), page.Next, page.Index
 		return len(all.Sessions), all.Next
 	})
 }
@@ -392,9 +381,7 @@ func (c *Client) SessionList(ctx context.Context, p Page, opts ...ReadOption) (*
 // RunGet reads what a run holds and waits for. If it holds much, that comes from several reads.
 func (c *Client) RunGet(ctx context.Context, run string, opts ...ReadOption) (*api.RunState, error) {
 	return getAll(ctx, c, "/v1/runs", partOf(opts), opts, func(all, page *api.RunState) (int, string) {
-		if all != page {
-			all.Holds, all.Next, all.Hidden = append(all.Holds, page.Holds...), page.Next, all.Hidden || page.Hidden
-		}
+		all.Holds, all.Next, all.Hidden = append(all.Holds, page.Holds...), page.Next, all.Hidden || page.Hidden
 		return len(all.Holds), all.Next
 	}, "run_id", run)
 }

@@ -111,22 +111,9 @@ func (c *Client) newRunID() string {
 	return c.runPrefix + "-" + strconv.FormatUint(c.runs.Add(1), 10)
 }
 
-// goBackground runs f in a goroutine that Close waits for. After Close it returns false and
-// does not run f.
-func (c *Client) goBackground(f func()) bool {
-	if !c.background.Add() {
-		return false
-	}
-	go func() {
-		defer c.background.Done()
-		f()
-	}()
-	return true
-}
-
 // warn logs in the background, so that a slow logger delays no keepalive.
 func (c *Client) warn(message string, args ...any) {
-	c.goBackground(func() { c.config.Logger.Warn(message, args...) })
+	c.background.Go(func() { c.config.Logger.Warn(message, args...) })
 }
 
 // openSessions returns the sessions that have not ended.

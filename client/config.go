@@ -112,15 +112,7 @@ func (c Config) withDefaults() Config {
 	if len(c.Addrs) == 0 {
 		c.Addrs = d.Addrs
 	}
-	if c.Name == "" {
-		c.Name = d.Name
-	}
-	if c.TTL == 0 {
-		c.TTL = d.TTL
-	}
-	if c.Logger == nil {
-		c.Logger = d.Logger
-	}
+	c.Name, c.TTL, c.Logger = cmp.Or(c.Name, d.Name), cmp.Or(c.TTL, d.TTL), cmp.Or(c.Logger, d.Logger)
 	return c
 }
 
@@ -215,10 +207,7 @@ func (c *Config) tls() (*tls.Config, error) {
 
 // self returns what the cluster shows about the client.
 func (c *Config) self() *api.Client {
-	host, err := os.Hostname()
-	if err != nil {
-		host = ""
-	}
+	host, _ := os.Hostname() // empty after an error
 	return &api.Client{Name: printable(c.Name, maxNameBytes), Host: printable(host, maxNameBytes), PID: uint32(os.Getpid())}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/internal/chans"
 )
 
 // Campaign waits for the lock on ref and calls lead while it holds it. If the lock is lost, Campaign
@@ -101,12 +102,7 @@ func (c *Client) Observe(ctx context.Context, ref string) iter.Seq2[*api.Hold, e
 
 // watchRef signals changed whenever the holder of ref may have changed, until ctx is done.
 func (c *Client) watchRef(ctx context.Context, ref string, changed chan<- struct{}) {
-	signal := func() {
-		select {
-		case changed <- struct{}{}:
-		default: // a read is due already
-		}
-	}
+	signal := func() { chans.TrySend(changed, struct{}{}) }
 	onEvent := func(e Event, _ error) bool {
 		if e.Ref == ref && e.Kind != api.EventQueued && e.Kind != api.EventLeft {
 			signal()

@@ -265,7 +265,7 @@ func (g *guardState) startRelease(ctx context.Context, failed api.Failed) {
 		h.failed = failed
 	}
 	s.mu.Unlock()
-	started := s.c.goBackground(func() {
+	started := s.c.background.Go(func() {
 		defer close(g.released)
 		if err := s.release(ctx, unused); err != nil && g.err == nil {
 			g.err = fmt.Errorf("client: release %s: %w", g.names(), err)

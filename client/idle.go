@@ -49,7 +49,7 @@ func (p *process) removeClient(c *Client) {
 // disconnectIfIdle closes the sessions without locks. If there are no others, it closes the
 // connections, too.
 func (c *Client) disconnectIfIdle() {
-	c.goBackground(func() {
+	c.background.Go(func() {
 		for _, s := range c.openSessions() {
 			s.closeIfIdle(0)
 		}

@@ -76,7 +76,7 @@ func (c *Client) learnSoon(at *node) {
 	}
 	now, next := c.now(), c.learner.next.Load()
 	if int64(now) >= next && c.learner.next.CompareAndSwap(next, int64(now+learnEvery)) {
-		c.goBackground(func() {
+		c.background.Go(func() {
 			if sleep(c.ctx, learnDelay) != nil || !c.connected.Load() {
 				return
 			}

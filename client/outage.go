@@ -20,7 +20,7 @@ func (c *Client) withOutageLimit(ctx context.Context, wait time.Duration) (conte
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(wait+servingPause, func() {
 		due := time.Now().Add(-servingPause) // later than the end of the wait if this process was paused
-		c.goBackground(func() {
+		c.background.Go(func() {
 			for {
 				left := outageTime - min(time.Since(due), c.now()-time.Duration(c.served.Load()))
 				if left <= 0 {
@@ -45,7 +45,7 @@ func (c *Client) checkServing() {
 	if c.now()-time.Duration(c.served.Load()) < servingPause/2 || c.checking.Swap(true) {
 		return
 	}
-	c.goBackground(func() {
+	c.background.Go(func() {
 		defer c.checking.Store(false)
 		ctx, cancel := context.WithTimeout(c.ctx, outageTime)
 		defer cancel()

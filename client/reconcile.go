@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockd/api"
+	"lockd/internal/chans"
 )
 
 // reportLosses is told how many holds the cluster has taken from the session so far.
@@ -19,21 +20,11 @@ func (s *session) reportLosses(total uint64) {
 	}
 }
 
-func (s *session) requestReconcile() {
-	select {
-	case s.reconcileDue <- struct{}{}:
-	default: // one is due already
-	}
-}
+func (s *session) requestReconcile() { chans.TrySend(s.reconcileDue, struct{}{}) }
 
 // reconcileLoop compares the holds with the lock table after each call of requestReconcile.
 func (s *session) reconcileLoop() {
-	for {
-		select {
-		case <-s.reconcileDue:
-		case <-s.ctx.Done():
-			return
-		}
+	for chans.Await(s.ctx, s.reconcileDue) {
 		for run, holds := range s.grantedHolds(anyName) {
 			if s.reconcileRun(s.ctx, run, holds) != nil {
 				s.requestReconcile()

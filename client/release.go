@@ -147,7 +147,7 @@ func (s *session) releaseInBackground(holds []*hold) {
 	if len(holds) == 0 {
 		return
 	}
-	s.c.goBackground(func() {
+	s.c.background.Go(func() {
 		if err := s.release(context.Background(), holds); err != nil && s.ctx.Err() == nil {
 			s.c.config.Logger.Error("lockd: an abandoned lock may stay held until its session ends",
 				"name", holds[0].name.name, "run", holds[0].name.run, "session", s.id, "error", err)
@@ -159,7 +159,7 @@ func (s *session) releaseInBackground(holds []*hold) {
 // out. A release would end the hold, on which guards still rely. The caller must hold s.mu.
 func (s *session) withdrawInBackground(n holdName) {
 	s.blockAcquires(n)
-	s.c.goBackground(func() {
+	s.c.background.Go(func() {
 		defer s.unblockAcquires(n)
 		if err := s.withdraw(context.Background(), n); err != nil && s.ctx.Err() == nil {
 			s.c.config.Logger.Warn("lockd: an abandoned upgrade may stay queued until the lock is released",

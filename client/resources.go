@@ -43,9 +43,7 @@ func (c *Client) ResourceList(ctx context.Context, ref string, where []string, o
 ) (*api.ResourceList, error) {
 	opts = append(opts[:len(opts):len(opts)], func(r *read) { r.query["where"] = where })
 	return getAll(ctx, c, "/v1/resources", Page{Limit: 1 << 30}, opts, func(all, page *api.ResourceList) (int, string) {
-		if all != page {
-			all.Resources, all.Next = append(all.Resources, page.Resources...), page.Next
-		}
+		all.Resources, all.Next = append(all.Resources, page.Resources...), page.Next
 		return len(all.Resources), all.Next
 	}, "ref", ref)
 }
@@ -66,7 +64,7 @@ func (c *Client) acquireInSession(ctx context.Context, r *lockRequest, wait time
 
 // retire closes the session of one call in the background. Until that is done, Close closes it, too.
 func (c *Client) retire(key sessionKey) {
-	c.goBackground(func() {
+	c.background.Go(func() {
 		for _, s := range c.openSessions() {
 			if s.key == key {
 				_ = s.close(c.ctx) // otherwise it expires

@@ -9,6 +9,7 @@ import (
 
 	"lockd/api"
 	"lockd/client/internal/wire"
+	"lockd/internal/chans"
 	"lockd/internal/patience"
 )
 
@@ -293,20 +294,10 @@ func encode(body any) ([]byte, error) {
 
 // sleep waits for d. It returns early, with the error of ended, when ctx is done.
 func sleep(ctx context.Context, d time.Duration) error {
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || d > 0 && !chans.Sleep(ctx, d) {
 		return ended(ctx)
 	}
-	if d <= 0 {
-		return nil
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ended(ctx)
-	}
+	return nil
 }
 
 // endedError says why a context is done. It also wraps the context's own error.

@@ -104,7 +104,7 @@ func (c *Client) session(ctx context.Context, key sessionKey, reserve bool) (*se
 	defer c.mu.Unlock()
 	slot.session, s.key = s, key
 	for _, loop := range []func(){s.keepaliveLoop, s.expiryLoop, s.reconcileLoop} {
-		if !c.goBackground(loop) {
+		if !c.background.Go(loop) {
 			c.process.removeSession(s)
 			return nil, ErrClosed
 		}

@@ -49,9 +49,7 @@ func (c *Client) UserGet(ctx context.Context, name string) (*api.User, error) {
 // UserList reads all users.
 func (c *Client) UserList(ctx context.Context) (*api.UserList, error) {
 	return getAll(ctx, c, "/v1/users", Page{Limit: math.MaxInt}, nil, func(all, page *api.UserList) (int, string) {
-		if all != page {
-			all.Users, all.Next = append(all.Users, page.Users...), page.Next
-		}
+		all.Users, all.Next = append(all.Users, page.Users...), page.Next
 		return len(all.Users), all.Next
 	})
 }

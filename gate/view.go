@@ -385,14 +385,11 @@ func (v *View) Timers(now Wall) iter.Seq[Timer] {
 				return
 			}
 		}
-		for r := range v.AllRequests() {
-			if !yield(Timer{Kind: RequestWait, ID: r.Number, After: r.Wait}) {
-				return
-			}
-		}
-		for r := range v.AllRemovals() {
-			if !yield(Timer{Kind: RequestWait, ID: r.Number, After: r.Wait}) {
-				return
+		for _, requests := range []iter.Seq[*Request]{v.AllRequests(), v.AllRemovals()} {
+			for r := range requests {
+				if !yield(Timer{Kind: RequestWait, ID: r.Number, After: r.Wait}) {
+					return
+				}
 			}
 		}
 		for h := range stateIn(v).lockDelays.All {

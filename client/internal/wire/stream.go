@@ -14,6 +14,7 @@ import (
 	"github.com/coder/websocket"
 
 	"lockd/api"
+	"lockd/internal/chans"
 )
 
 // streamSlot holds the stream to one node. Transport.mu guards it.
@@ -67,11 +68,9 @@ func (t *Transport) stream(ctx context.Context, node string) *stream {
 	opened, patience := slot.opened, slot.patience
 	t.mu.Unlock()
 
-	timer := time.NewTimer(time.Until(patience))
-	defer timer.Stop()
 	select {
 	case <-opened:
-	case <-timer.C:
+	case <-time.After(time.Until(patience)):
 	case <-ctx.Done():
 	}
 	t.mu.Lock()
@@ -308,19 +307,11 @@ func (s *stream) abandon(id uint64) {
 func (s *stream) push(r api.StreamRequest) {
 	s.queue = append(s.queue, r)
 	s.lastUsed = time.Now()
-	select {
-	case s.enqueued <- struct{}{}:
-	default:
-	}
+	chans.TrySend(s.enqueued, struct{}{})
 }
 
 func (s *stream) writeLoop() {
-	for {
-		select {
-		case <-s.enqueued:
-		case <-s.ctx.Done():
-			return
-		}
+	for chans.Await(s.ctx, s.enqueued) {
 		// Let runnable callers enqueue their requests, so that they join this message.
 		runtime.Gosched()
 		s.mu.Lock()
@@ -406,14 +397,7 @@ func (s *stream) readMessage(ctx context.Context) error {
 // heartbeatLoop closes the stream when the node stops responding, or after idleTimeout without
 // requests.
 func (s *stream) heartbeatLoop() {
-	ticker := time.NewTicker(heartbeatTick)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-s.ctx.Done():
-			return
-		}
+	for tick := time.Tick(heartbeatTick); chans.Await(s.ctx, tick); {
 		s.mu.Lock()
 		idle := len(s.pending) == 0 && time.Since(s.lastUsed) > idleTimeout
 		silent := time.Since(s.lastHeard) > silenceTimeout

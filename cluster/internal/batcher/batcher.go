@@ -7,6 +7,7 @@ import (
 
 	"lockd/cluster/internal/env"
 	"lockd/gate"
+	"lockd/internal/chans"
 )
 
 // Batcher queues commands and hands them out in batches. While as many batches are in flight as
@@ -80,10 +81,7 @@ func (b *Batcher) enqueue(proposals []*Proposal, commands, bytes int) (rest []*P
 		b.queue.push(p)
 	}
 	if b.queue.commands >= b.wanted || b.queue.bytes >= MaxBytes {
-		select {
-		case b.filled <- struct{}{}:
-		default:
-		}
+		chans.TrySend(b.filled, struct{}{})
 	}
 	return rest, err
 }

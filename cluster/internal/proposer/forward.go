@@ -10,6 +10,7 @@ import (
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/router"
 	"lockd/cluster/internal/rpc"
+	"lockd/internal/chans"
 
 	"github.com/hashicorp/raft"
 )
@@ -211,9 +212,7 @@ func (p *Proposer) watchTerms() {
 			p.forwarded.failIf(func(f *forwardedBatch) bool { return f.isSuperseded(t.Number, t.Leader) },
 				errors.Join(env.ErrOutcomeUnknown, env.ErrSuperseded))
 		}
-		select {
-		case <-changed:
-		case <-p.env.Running.Done():
+		if !chans.Await(p.env.Running, changed) {
 			return
 		}
 	}

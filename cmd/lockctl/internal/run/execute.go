@@ -22,6 +22,7 @@ import (
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
+	"lockd/internal/chans"
 )
 
 // parentInterval is how often --with-parent looks for lockctl's parent.
@@ -82,16 +83,13 @@ func Execute(ctx context.Context, host Host, o *Options) error {
 // bindToParent returns a context that also ends with the process that started lockctl.
 func (x *execution) bindToParent(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	ended, stop := make(chan struct{}), make(chan struct{})
+	watching, stop := context.WithCancel(context.Background())
+	ended := make(chan struct{})
 	x.parentEnded = ended
 	parent := os.Getppid()
 	go func() {
-		ticker := time.NewTicker(parentInterval)
-		defer ticker.Stop()
 		for os.Getppid() == parent {
-			select {
-			case <-ticker.C:
-			case <-stop:
+			if !chans.Sleep(watching, parentInterval) {
 				return
 			}
 		}
@@ -99,7 +97,7 @@ func (x *execution) bindToParent(ctx context.Context) (context.Context, func()) 
 		close(ended)
 	}()
 	return ctx, func() {
-		close(stop)
+		stop()
 		cancel(nil)
 	}
 }
