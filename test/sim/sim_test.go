@@ -175,15 +175,15 @@ func TestBugsOfTheEnvironmentAreDetected(t *testing.T) {
 		from   int
 		checks []string
 	}{
-		{"keepalives and reads without a read index", NoReadIndex, 3, []string{"expiry", "client exclusion", "reads"}},
-		{"leadership confirmed from when the response arrives", LeaseFromResponse, 278, []string{"expiry", "client exclusion", "reads"}},
+		{"keepalives and reads without a read index", NoReadIndex, 7, []string{"expiry", "client exclusion", "reads"}},
+		{"leadership confirmed from when the response arrives", LeaseFromResponse, 319, []string{"expiry", "client exclusion", "reads"}},
 		{"keepalives acknowledged during an expiry", AckDuringExpiry, 22, []string{"expiry", "client exclusion"}},
-		{"reads and keepalives served before the leader is ready", ServeBeforeReady, 9, []string{"expiry", "client exclusion", "reads"}},
-		{"entries committed without a quorum", CommitWithoutQuorum, 0, []string{"log", "replicas differ"}},
+		{"reads and keepalives served before the leader is ready", ServeBeforeReady, 49, []string{"expiry", "client exclusion", "reads"}},
+		{"entries committed without a quorum", CommitWithoutQuorum, 1, []string{"log", "replicas differ"}},
 		{"forwarded commands applied twice", ForwardTwice, 1, []string{"copies"}},
-		{"client leases that start with the answer", ClientLeaseFromAnswer, 897, []string{"client exclusion", "expiry"}},
-		{"a lease margin smaller than the difference of clocks", SmallMargin, 29, []string{"client exclusion"}},
-		{"storage that ignores tokens", NoFencing, 23, []string{"fencing"}},
+		{"client leases that start with the answer", ClientLeaseFromAnswer, 1042, []string{"client exclusion", "expiry"}},
+		{"a lease margin smaller than the difference of clocks", SmallMargin, 812, []string{"client exclusion"}},
+		{"storage that ignores tokens", NoFencing, 28, []string{"fencing"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var detected *Failure
