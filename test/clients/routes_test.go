@@ -58,8 +58,9 @@ func usesOneNameForAll(x *trial) {
 	d := x.console()
 	d.do(step{Do: "lock", Config: options{"ttl": ttl}}).want("held .*")
 	for _, n := range x.Nodes {
+		fresh := x.console() // it has no client yet, and the start of a JVM must not count
 		pause(n)
-		began, fresh := time.Now(), x.console()
+		began := time.Now()
 		for i, each := range []*driver{d, fresh} {
 			each.do(step{Do: "lock", Lock: n.Name, Names: []any{fmt.Sprint(n.Name, i)}})
 		}
