@@ -43,3 +43,6 @@ else:
 def _release_forgotten() -> None:
     if release := getattr(sys.modules.get(__name__ + "._core"), "release_forgotten", None):
         release()
+    # Python empties the newest modules first. If it begins with this one, it spares those that finalizers need.
+    if package := sys.modules.pop(__name__, None):
+        sys.modules[__name__] = package

@@ -149,7 +149,8 @@ class Session:
             answer = await self._ask_for_session(body, reserve)
             self.id, self.ttl = answer.body["id"], answer.body["ttl_ms"] / 1000
             if answer.body.get("reserved"):  # its TTL begins later
-                self.to_open, answer = {name: value for name, value in body.items() if value}, answer._replace(sent=now())
+                self.to_open = {name: value for name, value in body.items() if value}
+                answer = answer._replace(sent=now())
             elif now() >= answer.sent + self.ttl / 3:
                 # The session was slow to open. Nothing relies on its lease yet, so that may begin anew.
                 answer = await self._send_keepalive(self._open_limit)
