@@ -108,14 +108,13 @@ func flagsOf(command acquirers, first string, own ...cli.Flag) (flags []cli.Flag
 		}
 	}
 	flags = append(flags, own...)
-	order := strings.Fields(first)
-	rank := func(f cli.Flag) int {
-		if i := slices.Index(order, f.Names()[0]); i >= 0 {
-			return i
+	order, rank := strings.Fields(first), make(map[cli.Flag]int)
+	for _, f := range flags {
+		if rank[f] = slices.Index(order, f.Names()[0]); rank[f] < 0 {
+			rank[f] = len(order)
 		}
-		return len(order)
 	}
-	slices.SortStableFunc(flags, func(a, b cli.Flag) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortStableFunc(flags, func(a, b cli.Flag) int { return cmp.Compare(rank[a], rank[b]) })
 	return flags
 }
 

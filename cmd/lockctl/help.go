@@ -46,7 +46,7 @@ func (a *app) sections() []cmdline.Section {
 			cmdline.Group("access", "whether the cluster needs tokens", a.accessShow(), a.accessClose()),
 			cmdline.Group("audit", "the record of all changes", a.auditVerify()),
 		}},
-		{Title: "Your shell", Commands: []*cli.Command{a.completionCommand(), a.manCommand(), supervisorCommand()}},
+		{Title: "Your shell", Commands: []*cli.Command{a.completionCommand(), a.manCommand()}},
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/run"
+	"lockd/cmd/lockctl/internal/supervise"
 	"lockd/internal/buildinfo"
 	"lockd/internal/patience"
 )
@@ -62,6 +63,13 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer, env lockenv.Env) *app {
 
 // run does what args ask and returns the exit code.
 func (a *app) run(ctx context.Context, args []string) int {
+	if len(args) > 1 && args[1] == supervise.SupervisorCommand { // it needs no tree of commands, which is slow to build
+		err := supervise.RunSupervisor(args[2:])
+		if err != nil {
+			a.out.Say("%v", err)
+		}
+		return exit.Code(ctx, err)
+	}
 	ctx, stop := exit.Interruptible(ctx)
 	defer stop()
 	err := a.line.Run(ctx, a.root(), args)

@@ -109,14 +109,6 @@ func (a *app) execute(c *cli.Context) error {
 	}, o)
 }
 
-// supervisorCommand is the second process of "run".
-func supervisorCommand() *cli.Command {
-	return &cli.Command{
-		Name: supervise.SupervisorCommand, Hidden: true,
-		Action: func(c *cli.Context) error { return supervise.RunSupervisor(c.Args().Slice()) },
-	}
-}
-
 // defaultKillAfter is the time between the first signal and KILL.
 const defaultKillAfter = 5 * time.Second
 

@@ -76,7 +76,9 @@ func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cl
 		if c.BashComplete == nil {
 			c.BashComplete = complete
 		}
-		l.prepare(c.HelpName, c.Subcommands, flags, complete)
+		if len(c.Subcommands) > 0 {
+			l.prepare(c.HelpName, c.Subcommands, flags, complete)
+		}
 	}
 }
 

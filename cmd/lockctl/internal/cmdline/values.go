@@ -84,13 +84,12 @@ func explainValue(flags []cli.Flag, text string) string {
 func checkValues(c *cli.Context) error {
 	for _, f := range c.Command.Flags {
 		name := f.Names()[0]
-		switch {
-		case !c.IsSet(name):
+		switch { // IsSet is slow
 		case isDurationFlag(f) && c.Duration(name) < 0:
 			return fmt.Errorf("--%s %v: a duration cannot be negative", name, c.Duration(name))
-		case name == "limit" && c.Uint(name) == 0: // the cluster would take it for the default
+		case name == "limit" && c.Uint(name) == 0 && c.IsSet(name): // the cluster would take it for the default
 			return fmt.Errorf("--%s 0: choose at least 1. To keep all runs out, take the lock yourself", name)
-		case name == "any" && c.Uint(name) == 0:
+		case name == "any" && c.Uint(name) == 0 && c.IsSet(name):
 			return fmt.Errorf("--%s 0: choose at least 1", name)
 		}
 	}

@@ -249,9 +249,13 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 
 func (x *execution) processConfig() supervise.Config {
 	names, tokens := x.grants()
+	outerRuns, outerTokens := x.Env.OuterRuns(), []string(nil)
+	if len(outerRuns) > 0 { // the search reads the environment of each process above
+		outerTokens = x.Env.OuterTokens()
+	}
 	variables := append(lockenv.Variables(x.guard.Run(), "", names, tokens),
-		lockenv.OuterRuns+"="+strings.Join(append(x.Env.OuterRuns(), x.guard.Run()), "\n"),
-		lockenv.OuterTokens+"="+strings.Join(append(x.Env.OuterTokens(), render.Joined(tokens, "\n")), "\n"),
+		lockenv.OuterRuns+"="+strings.Join(append(outerRuns, x.guard.Run()), "\n"),
+		lockenv.OuterTokens+"="+strings.Join(append(outerTokens, render.Joined(tokens, "\n")), "\n"),
 		lockenv.PreviousFailure+"="+x.previousFailure())
 	if x.hasSlots() {
 		variables = append(variables, lockenv.SlotVariable(names, x.guard.Slots()))

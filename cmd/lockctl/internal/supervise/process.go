@@ -278,8 +278,8 @@ func (p *Process) Close() {
 
 // run handles all that happens to the command until it ends.
 func (p *Process) run() {
+	defer signal.Stop(p.signals) // it is slow, so the release does not wait for it
 	defer close(p.done)
-	defer signal.Stop(p.signals)
 	ticker := time.NewTicker(leaseInterval)
 	defer ticker.Stop()
 	p.updateDeadline() // the launch may have taken most of the first one

@@ -227,6 +227,9 @@ func (s *supervisor) childChanged(c childStatus) {
 
 // stop begins to end all processes.
 func (s *supervisor) stop(gently bool) {
+	if s.finished {
+		return
+	}
 	if !s.stopping {
 		s.stopping, s.killAt = true, uptime()+s.KillAfter
 	} else if gently || !s.gently {
