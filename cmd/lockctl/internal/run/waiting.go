@@ -21,7 +21,7 @@ import (
 func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	leader, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.Timeout)
 	defer cancel()
-	if _, err := x.cluster.Leader(leader); err != nil {
+	if _, err := x.cluster.RunGet(leader, x.RunID, client.Most(1)); err != nil { // it takes the stream, too
 		return nil, err
 	}
 	options := append(slices.Clone(x.ClientOptions), client.OwnSession())
