@@ -11,7 +11,7 @@ import (
 const maxAhead, maxAheadBytes = 32, 128 << 10
 
 // decodedAhead keeps the commands of the entries that are on their way to Apply, so that a node decodes each
-// command once at most. That saves a tenth of the CPU time over the stream (W1s in bench, 1024 clients).
+// command once at most. That saves 9 % of the CPU time over the stream (W1s in bench, 1024 clients).
 // An entry is known by the address of its bytes, which never change.
 type decodedAhead struct {
 	mu      sync.Mutex
