@@ -21,7 +21,8 @@ import (
 func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	leader, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.Timeout)
 	defer cancel()
-	if _, err := x.cluster.RunGet(leader, x.RunID, client.Most(1)); err != nil { // it takes the stream, too
+	// Unlike the question for the leader, this one takes the stream that the lock will use.
+	if _, err := x.cluster.RunGet(leader, "probe", client.Most(1)); err != nil {
 		return nil, err
 	}
 	options := append(slices.Clone(x.ClientOptions), client.OwnSession())
