@@ -46,6 +46,7 @@ func TestALateCopyFromALostSessionTakesNothing(t *testing.T) {
 	})
 	c := must[*client.Client](t)(client.New(client.Config{Addrs: []string{address}, PlainHTTP: true, TTL: 4 * time.Second}))
 	t.Cleanup(func() { closeNow(t, c) })
+	release(t, must[*client.Guard](t)(c.AcquireKey(within(t), "late/opens the session")))
 	guard := must[*client.Guard](t)(c.Lock(within(t), "late/copy", client.WithRun("late")))
 	defer release(t, guard)
 
