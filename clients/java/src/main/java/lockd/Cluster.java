@@ -80,7 +80,12 @@ final class Cluster {
                 voters.refresh(node);
                 return new Answer(body, sent);
             } catch (IOException | RefusedException e) {
-                failures.put(node, e);
+                // An attempt that the deadline has cut short says less than the one before it.
+                if (e instanceof RefusedException || Clock.awake() < call.deadline.cutOff()) {
+                    failures.put(node, e);
+                } else {
+                    failures.putIfAbsent(node, e);
+                }
                 if (e instanceof RefusedException refusal && isFinal(refusal, failures)) {
                     throw refusal;
                 }
