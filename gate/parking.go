@@ -74,10 +74,12 @@ func (t *Table) reviewPools() {
 	}
 }
 
-// beginReview reviews the first requests for pools at a name, or in a tree. It leaves half of the steps to
-// the grants and to older tasks. One task does the rest, however often the name changes meanwhile.
+// beginReview reviews the first requests for pools at a name, or in a tree. It does so whatever else the
+// entry does, or later requests would pass. One task does the rest, however often the name changes meanwhile.
 func (t *Table) beginReview(n Name, tree bool) {
-	rest, isDone := t.reviewSome(Stretch{Name: n, Tree: tree, From: n.Text, Pools: true}, t.maxSteps/2)
+	before := t.steps
+	rest, isDone := t.reviewSome(Stretch{Name: n, Tree: tree, From: n.Text, Pools: true}, before-t.reviewSteps)
+	t.reviewSteps -= before - t.steps
 	switch pending, found := t.tasksByStretch.Get(rest); {
 	case isDone && found:
 		t.dropTask(pending)

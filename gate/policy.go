@@ -71,7 +71,8 @@ func (v *View) Policy() Policy { return stateIn(v).policy }
 // SetPolicy replaces the policy, as a log entry of its own. Waiting requests that the new policy
 // does not allow are never granted, and end in this entry or in the next ones. Holds stay.
 func (t *Table) SetPolicy(p Policy, now Wall) Outcome {
-	t.policy, t.now, t.steps, t.looks, t.reserveSteps, t.out = p, now, t.maxSteps, 0, 0, Outcome{}
+	t.policy, t.now, t.out = p, now, Outcome{}
+	t.steps, t.reviewSteps, t.looks, t.reserveSteps = t.maxSteps, t.maxSteps/2, 0, 0
 	if t.requestsByNumber.Len() > 0 {
 		t.addTask(Task{Recheck: 1})
 	}

@@ -253,3 +253,21 @@ func tasksOfPools(t *testing.T, level uint32) {
 		}
 	}
 }
+
+func TestAParkedRequestComesBackInAnEntryThatDoesOtherWork(t *testing.T) {
+	for _, holds := range []int{gate.MaxSteps * 3 / 5, gate.MaxSteps} {
+		l := newLab(t, 2)
+		var others []gate.Want
+		for i := range holds {
+			others = append(others, gate.Want{Name: gate.Name{Kind: gate.Reference, Text: fmt.Sprint("other/", i)}})
+		}
+		l.want("large", 0, others, gate.Acquired)
+		l.do(&gate.Acquire{Run: "repair", Wants: l.devices})
+		l.want("first", 2, l.devices, gate.Queued)
+		l.want("second", 1, l.devices, gate.Queued)
+		out := l.table.ApplyEntry([]*gate.Command{{Op: &gate.ReleaseRun{Run: "large"}}, {Op: &gate.ReleaseRun{Run: "repair"}}}, 1)
+		if ended := out[1].EndedRequests; len(ended) != 1 || ended[0].Result.Run != "first" {
+			t.Errorf("beside %d holds that end: granted %+v", holds, ended)
+		}
+	}
+}

@@ -11,8 +11,8 @@ type Table struct {
 	state
 
 	// maxSteps is MaxSteps except in tests. steps are left to the commands of the log entry
-	// that is being applied.
-	maxSteps, steps int
+	// that is being applied. beginReview may spend reviewSteps, even if that overdraws them.
+	maxSteps, steps, reviewSteps int
 	// looks is the part of a step that reviews have spent.
 	looks int
 	// effort is left for the searches of its commands.
@@ -46,7 +46,7 @@ func (t *Table) Apply(cmd *Command, now Wall) Outcome { return t.ApplyEntry([]*C
 
 // ApplyEntry is Apply for all commands of one log entry, in order. They share MaxSteps.
 func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
-	t.now, t.steps, t.looks, t.effort = now, t.maxSteps, 0, t.newEffort()
+	t.now, t.steps, t.reviewSteps, t.looks, t.effort = now, t.maxSteps, t.maxSteps/2, 0, t.newEffort()
 	outcomes := make([]Outcome, len(commands))
 	for i, cmd := range commands {
 		t.out, t.sharesEffort, t.effort.left = Outcome{}, !t.effort.isMostlyLeft(), max(t.effort.left, t.effort.reserve)
