@@ -17,6 +17,7 @@ import (
 	"lockd/fsm/membership"
 	"lockd/gate"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -62,6 +63,8 @@ type slowCluster struct {
 	*testCluster
 	disks map[raft.ServerID]*slowDisk
 	calls atomic.Int64
+	// handOvers counts the attempts, also those that fail.
+	handOvers atomic.Int64
 }
 
 func inSlowCluster(t *testing.T, test func(t *testing.T, c *slowCluster)) {
@@ -83,6 +86,13 @@ func newSlowCluster(t *testing.T, voters int) *slowCluster {
 		d := c.disks[raft.ServerID(config.ID)]
 		d.LogStore, d.StableStore = config.Stores.Log, config.Stores.Stable
 		config.Stores = &raftstore.Stores{Log: d, Stable: d, Snapshots: config.Stores.Snapshots}
+		count := func(_ hclog.Level, message string, _ ...any) (exclude bool) {
+			if strings.Contains(message, "handing over leadership") {
+				c.handOvers.Add(1)
+			}
+			return false
+		}
+		config.Logger = hclog.New(&hclog.LoggerOptions{Name: config.ID, Output: t.Output(), TimeFormat: "05.000", Exclude: count})
 	})
 	return c
 }
@@ -237,6 +247,9 @@ func TestHoldersKeepTheirLocksWhileAllDisksStandStill(t *testing.T) {
 					n.Alive(within(t, time.Second)) != nil {
 					t.Errorf("%s: held by %q; ready: %v; hung: %v", n.env.ID, got, n.Ready(), n.Hung())
 				}
+			}
+			if c.handOvers.Load() > 0 {
+				t.Error("the leader has tried to hand over to a node whose disk stands still, too")
 			}
 			began := time.Now()
 			do(t, nodes[1], acquire("run-2", "after"), gate.Acquired)
