@@ -89,7 +89,7 @@ func (s *Server) clusterRoutes() []route {
 	events := &eventHandler{Server: s}
 	return []route{
 		{"GET /v1/status", anyUser, nil, s.asReport(status.serveStatus), nil},
-		{"GET /v1/voters", anyUser, nil, voters.serveVoters, nil},
+		{"GET /v1/voters", anyUser, voters.getVoters, nil, nil},
 		{"GET /v1/leader", anyUser, nil, status.serveLeader, nil},
 		{"POST /v1/leader/transfer", admin, nil, maintenance.transferLeadership, nil},
 		{"GET /v1/snapshot", admin, nil, limited(s.limits.Backups, maintenance.serveBackup), nil},

@@ -3,11 +3,13 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"sync"
 	"time"
 
 	"lockd/api"
 	"lockd/fsm/membership"
+	"lockd/transport/httpapi/internal/operation"
 )
 
 // voterHandler tells clients where the voters are. Every client asks every few seconds, so it
@@ -25,10 +27,14 @@ type voterHandler struct {
 	isAsking bool
 }
 
-func (h *voterHandler) serveVoters(x *exchange, _ *request) *api.Problem {
+func (h *voterHandler) getVoters(r *request) operation.Operation {
+	return operation.Operation{Client: r.who, Local: h.voters}
+}
+
+func (h *voterHandler) voters(ctx context.Context) operation.Response {
 	if leaderOf(h.node) == nil {
-		return api.NewProblem(api.CodeNoLeader,
-			"this node knows no leader, so its list of voters may be old; ask another node")
+		return operation.Refusal(api.NewProblem(api.CodeNoLeader,
+			"this node knows no leader, so its list of voters may be old; ask another node"))
 	}
 	var ids []string
 	for _, m := range h.node.ListMembers() {
@@ -36,13 +42,13 @@ func (h *voterHandler) serveVoters(x *exchange, _ *request) *api.Problem {
 			ids = append(ids, m.ID)
 		}
 	}
-	urls, voters := h.clientURLs(x.r.Context(), ids), api.Voters{Self: h.self, ClientURLs: []string{}}
+	urls, voters := h.clientURLs(ctx, ids), api.Voters{Self: h.self, ClientURLs: []string{}}
 	for _, id := range ids {
 		if urls[id] != "" {
 			voters.ClientURLs = append(voters.ClientURLs, urls[id])
 		}
 	}
-	return x.ok(voters)
+	return operation.Response{Status: http.StatusOK, Body: voters}
 }
 
 // clientURLs returns the URLs of the members by id. It asks the members if its knowledge is old or

@@ -15,7 +15,7 @@ import (
 )
 
 // stalledNode answers all but POSTs over a stream, and everything by HTTP. It passes the path of
-// each POST of the stream to posts.
+// each POST of the stream to posts. Its stream does not know the voters, as at level 2.
 func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(api.HeaderNode, "n1")
@@ -31,7 +31,11 @@ func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
 				if request.Method == http.MethodPost {
 					posts <- request.Path
 				} else if !request.Cancel {
-					answer, _ := api.Marshal([]api.StreamMessage{{ID: request.ID, Status: http.StatusOK}})
+					status := http.StatusOK
+					if request.Path == votersPath {
+						status = http.StatusNotFound
+					}
+					answer, _ := api.Marshal([]api.StreamMessage{{ID: request.ID, Status: status}})
 					err = conn.Write(r.Context(), websocket.MessageText, answer)
 				}
 			}
@@ -75,5 +79,13 @@ func TestAKeepaliveOvertakesTheCommandsOfACongestedStream(t *testing.T) {
 	case <-posts:
 	case <-ctx.Done():
 		t.Error("the stream got no copy, so it would not report the losses of the session")
+	}
+}
+
+func TestAnOlderNodeIsAskedForTheVotersOverHTTP(t *testing.T) {
+	transport, node := stalledNode(t, nil)
+	response, err := transport.Do(t.Context(), node, &Request{Method: http.MethodGet, Path: votersPath})
+	if err != nil || response.Status != http.StatusOK {
+		t.Errorf("%+v, %v", response, err)
 	}
 }

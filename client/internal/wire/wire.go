@@ -182,7 +182,9 @@ func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response,
 		return t.doBoth(ctx, node, s, r)
 	}
 	if s != nil {
-		return s.do(ctx, r)
+		if response, err := s.do(ctx, r); err != nil || r.Path != votersPath || response.Status != http.StatusNotFound {
+			return response, err
+		}
 	}
 	return t.doHTTP(ctx, node, r)
 }

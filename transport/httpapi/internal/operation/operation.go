@@ -12,7 +12,7 @@ import (
 	"lockd/transport/httpapi/internal/readmodel"
 )
 
-// Operation is a decoded request: exactly one of a command, a query, a keepalive and a reservation.
+// Operation is a decoded request: exactly one of a command, a query, a keepalive and a local answer.
 type Operation struct {
 	Client *admission.Client
 
@@ -27,7 +27,8 @@ type Operation struct {
 	Stale bool
 
 	Keepalive *Keepalive
-	Reserved  *api.SessionOpened
+	// Local makes a response that needs no leader.
+	Local func(context.Context) Response
 }
 
 // MayWait reports whether op is an acquire that the lock table may queue.
@@ -98,7 +99,8 @@ func (e *Executor) Reserve(op Operation) Operation {
 	if id, ok := view.Counters().Reserve(open.Nonce); ok && known {
 		opened := sessionOpened(id, open.TTL, open.LockDelay)
 		opened.Reserved = true
-		return Operation{Client: op.Client, Reserved: &opened}
+		response := Response{Status: http.StatusCreated, Body: opened}
+		return Operation{Client: op.Client, Local: func(context.Context) Response { return response }}
 	}
 	return op
 }
@@ -106,8 +108,8 @@ func (e *Executor) Reserve(op Operation) Operation {
 // Answer carries out all but a command. The node bounds the time. For a keepalive, Answer also
 // returns the leases.
 func (e *Executor) Answer(ctx context.Context, op *Operation) (Response, []cluster.Lease) {
-	if op.Reserved != nil {
-		return Response{Status: http.StatusCreated, Body: *op.Reserved}, nil
+	if op.Local != nil {
+		return op.Local(ctx), nil
 	}
 	if op.Keepalive != nil {
 		return e.keepAlive(ctx, op.Client, op.Keepalive)
