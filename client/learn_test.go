@@ -44,6 +44,7 @@ func TestAClientLearnsOnlyWhereTheClustersOwnCAProtectsItsToken(t *testing.T) {
 
 func TestLearnedNodesComeAfterTheGivenOnesAndReplaceEachOther(t *testing.T) {
 	n := newNodes([]string{"https://a"})
+	n.answers = followAfter
 	want := func(urls ...string) (order []*node) {
 		t.Helper()
 		for at, _ := n.pick(nil); at != nil; at, _ = n.pick(order) {

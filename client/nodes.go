@@ -11,7 +11,7 @@ import (
 	"lockd/client/internal/wire"
 )
 
-// nodes chooses the node for the next attempt: the leader if it is known, else the
+// nodes chooses the node for the next attempt: the leader, once a connection to it pays, and else the
 // node that answered last. It avoids nodes that have failed. It turns to a learned node only when
 // the given ones fail.
 type nodes struct {
@@ -22,8 +22,8 @@ type nodes struct {
 	// all has the given nodes, and then the learned ones and the further lanes.
 	all       []*node
 	preferred int // index in all
-	// voters is how many voters the cluster has named, or zero.
-	voters int
+	// voters is how many voters the cluster has named, or zero. answers counts the requests that were answered.
+	voters, answers int
 }
 
 type node struct {
@@ -148,12 +148,11 @@ func (n *nodes) isAlive(at *node) bool {
 	return time.Since(at.lastSign) < aliveTime
 }
 
-// responded records that at has answered a probe, and named the leader.
-func (n *nodes) responded(at *node, leader string) {
+// responded records that at has answered a probe.
+func (n *nodes) responded(at *node) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	at.lastSign = time.Now()
-	n.follow(leader)
 }
 
 // answered records that at has answered a request, and named the leader.
@@ -161,7 +160,9 @@ func (n *nodes) answered(at *node, leader string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	at.failures, at.pausedUntil, at.avoidedUntil, at.lastSign = 0, time.Time{}, time.Time{}, time.Now()
-	n.follow(leader)
+	if n.answers++; n.answers >= followAfter {
+		n.follow(leader)
+	}
 	if n.all[n.preferred].avoidedUntil.After(time.Now()) {
 		n.preferred = max(0, slices.Index(n.all, at)) // at may have been forgotten meanwhile
 	}

@@ -198,13 +198,14 @@ func TestTheLeaderIsFollowed(t *testing.T) {
 				f.react(func(r *request) reaction {
 					return reaction{header: map[string]string{api.HeaderLeader: tc.leader}}
 				})
-				for range 2 {
+				for range followAfter + 1 {
 					if _, err := c.Check(t.Context(), api.Check{Key: "k", Token: 1}); err != nil {
 						t.Fatal(err)
 					}
 				}
-				if last := f.seen("")[1]; last.node != tc.want {
-					t.Errorf("the second call went to node %d, want %d", last.node, tc.want)
+				if sent := f.seen(""); sent[followAfter-1].node != 0 || sent[followAfter].node != tc.want {
+					t.Errorf("the last calls went to nodes %d and %d, want 0 and %d",
+						sent[followAfter-1].node, sent[followAfter].node, tc.want)
 				}
 			})
 		})
@@ -326,6 +327,7 @@ func TestANodeDoesNotCountAsFailedWhenTheCallerGivesUp(t *testing.T) {
 
 func TestAWaitingAcquireIsResumedAtAnyNodeWithTheSameBody(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fake, c *Client, _ *bubbleClock) {
+		c.nodes.answers = followAfter
 		f.take("a", "other")
 		time.AfterFunc(25*time.Second, func() { f.free("a") })
 		f.react(func(r *request) reaction {
