@@ -57,15 +57,16 @@ func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cl
 	var common []cli.Flag
 	for _, f := range flags() {
 		help += "   " + f.String() + "\n"
-		common = append(common, commonFlag{f.(describedFlag)})
+		common = append(common, commonFlag{&namedFlag{describedFlag: f.(describedFlag)}})
 	}
 	for _, c := range commands {
 		c.HelpName = parent + " " + c.Name
 		c.HideHelpCommand = true // else "help" could not be an argument
 		c.CustomHelpTemplate = help
 		for i, f := range c.Flags {
-			if f, ok := f.(describedFlag); ok && slices.Contains([]string{"false", "0", "0s"}, f.GetDefaultText()) {
-				c.Flags[i] = optionalFlag{f}
+			named := &namedFlag{describedFlag: f.(describedFlag)}
+			if c.Flags[i] = named; slices.Contains([]string{"false", "0", "0s"}, named.GetDefaultText()) {
+				c.Flags[i] = optionalFlag{named}
 			}
 		}
 		c.Flags = slices.Concat(c.Flags, []cli.Flag{cli.HelpFlag}, common)
@@ -88,14 +89,29 @@ type describedFlag interface {
 	cli.CategorizableFlag
 }
 
+// namedFlag remembers its names. Package cli asks all flags for them at each look at one, and uses a regexp to answer.
+type namedFlag struct {
+	describedFlag
+	names []string
+}
+
+func (f *namedFlag) unwrap() cli.Flag { return f.describedFlag }
+
+func (f *namedFlag) Names() []string {
+	if f.names == nil {
+		f.names = f.describedFlag.Names()
+	}
+	return f.names
+}
+
 // commonFlag is a flag that the help of a command lists apart from the command's own.
-type commonFlag struct{ describedFlag }
+type commonFlag struct{ *namedFlag }
 
 func (commonFlag) IsVisible() bool { return false }
 
 // optionalFlag is a flag whose default is zero, which means that it is not given. The
 // help does not mention that default.
-type optionalFlag struct{ describedFlag }
+type optionalFlag struct{ *namedFlag }
 
 func (optionalFlag) GetDefaultText() string { return "" }
 func (f optionalFlag) String() string       { return cli.FlagStringer(f) }

@@ -22,11 +22,8 @@ var (
 func isNumber(text string) bool { return number.MatchString(text) }
 
 func isDurationFlag(f cli.Flag) bool {
-	switch wrapped := f.(type) {
-	case commonFlag:
-		f = wrapped.describedFlag
-	case optionalFlag:
-		f = wrapped.describedFlag
+	if wrapped, ok := f.(interface{ unwrap() cli.Flag }); ok {
+		f = wrapped.unwrap()
 	}
 	_, isDuration := f.(*cli.DurationFlag)
 	return isDuration
@@ -84,7 +81,7 @@ func explainValue(flags []cli.Flag, text string) string {
 func checkValues(c *cli.Context) error {
 	for _, f := range c.Command.Flags {
 		name := f.Names()[0]
-		switch { // IsSet is slow
+		switch {
 		case isDurationFlag(f) && c.Duration(name) < 0:
 			return fmt.Errorf("--%s %v: a duration cannot be negative", name, c.Duration(name))
 		case name == "limit" && c.Uint(name) == 0 && c.IsSet(name): // the cluster would take it for the default

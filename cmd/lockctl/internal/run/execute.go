@@ -127,14 +127,13 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	for i, stream := range []any{x.Stdin, x.Out.Stdout, x.Out.Stderr} {
 		files[i], _ = stream.(*os.File) // CMD gets no stream that is not a file
 	}
-	process, err := supervise.Prepare(files, file)
-	if err != nil {
-		return err
-	}
-	defer process.Close()
 	subject := advice.Subject{Kind: x.Kind, Names: x.Names, Tree: x.Want.Scope == api.Tree, Timeout: x.Timeout}
 	waitForHints := advice.StartKindHints(ctx, x.cluster, subject, x.sayWaiting)
-	x.guard, err = x.acquire(ctx)
+	process, err := supervise.Prepare(files, file) // while the hints make the connection
+	if err == nil {
+		defer process.Close()
+		x.guard, err = x.acquire(ctx)
+	}
 	x.grantedAt = time.Now()
 	if waitForHints(); err != nil {
 		return err

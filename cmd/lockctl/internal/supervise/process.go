@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
+
+	"lockd/internal/chans"
 )
 
 // Config says what to run and when it must end.
@@ -55,7 +57,8 @@ type Process struct {
 	// sentDeadline is the last one that the supervisor was told.
 	sentDeadline time.Duration
 
-	signals chan os.Signal
+	signals  chan os.Signal
+	notified sync.WaitGroup
 	// changes receives the report of the command's end.
 	changes chan report
 	// done is closed after ended was set, which is the report of the command's end.
@@ -91,6 +94,8 @@ func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 	if p.socket, err = p.startSupervisor(keep); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSupervisor, err)
 	}
+	// The runtime needs milliseconds for that many. Start drops those that come too early.
+	p.notified.Go(func() { signal.Notify(p.signals, forwarded()...) })
 	return p, nil
 }
 
@@ -98,16 +103,17 @@ func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 // cause.
 func (p *Process) Start(ctx context.Context, config Config) error {
 	p.config = config
-	signal.Notify(p.signals, forwarded()...)
-	err := context.Cause(ctx)
-	if err == nil {
-		p.restoreTerminal = saveTerminal(p.files[0], p.files[1])
-		err = p.launch(gob.NewDecoder(p.socket))
+	p.notified.Wait()
+	for range len(p.signals) {
+		if s := <-p.signals; asksToEnd(s.(syscall.Signal)) { // ctx may not show it yet
+			chans.TrySend(p.signals, s)
+		}
 	}
-	if err != nil {
-		signal.Stop(p.signals)
+	if err := context.Cause(ctx); err != nil {
+		return err
 	}
-	return err
+	p.restoreTerminal = saveTerminal(p.files[0], p.files[1])
+	return p.launch(gob.NewDecoder(p.socket))
 }
 
 // startSupervisor starts the supervisor and returns the socket to it. The supervisor
@@ -278,7 +284,6 @@ func (p *Process) Close() {
 
 // run handles all that happens to the command until it ends.
 func (p *Process) run() {
-	defer signal.Stop(p.signals) // it is slow, so the release does not wait for it
 	defer close(p.done)
 	ticker := time.NewTicker(leaseInterval)
 	defer ticker.Stop()

@@ -136,15 +136,13 @@ func (s *supervisor) start() error {
 		s.hasOwnGroup = parentOf(os.Getpid()) == 0 // nothing else would find all its processes
 	}
 	attributes.Setpgid = s.hasOwnGroup
-	files := []*os.File{os.Stdin, os.Stdout, os.Stderr}
 	publishEnvironment(s.Env)
 	s.takeSignals() // the command has missed these, so they are left to the parent
-	process, err := os.StartProcess(s.Path, s.Args, &os.ProcAttr{Env: s.Env, Files: files, Sys: attributes})
+	pid, err := syscall.ForkExec(s.Path, s.Args, &syscall.ProcAttr{Env: s.Env, Files: []uintptr{0, 1, 2}, Sys: attributes})
 	if err != nil {
 		return err
 	}
-	s.pid = process.Pid
-	if !s.hasOwnGroup {
+	if s.pid = pid; !s.hasOwnGroup {
 		s.witness = startWitness()
 	}
 	if s.hasOwnGroup || s.witness != nil { // otherwise this process is the witness
@@ -162,7 +160,7 @@ func (s *supervisor) start() error {
 		defer close(s.statuses)
 		reap(func(pid int, status syscall.WaitStatus) { s.statuses <- childStatus{pid, status} })
 	}()
-	return process.Release()
+	return nil
 }
 
 // report fails only if the parent has ended, which closes the orders, too.

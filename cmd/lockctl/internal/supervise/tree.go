@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 )
 
@@ -48,16 +49,21 @@ func descendants() (found []process, listed bool) {
 // LostVariable returns a variable that a process above this one has, such as the supervisor,
 // although sudo or "env -i" have removed it since. It returns "" if there is none, or no /proc.
 func LostVariable(name string) string {
-	for pid := os.Getppid(); pid > 0; pid = parentOf(pid) {
-		environment, _ := os.ReadFile(environmentOf(pid)) // only root can read that of another user
-		for variable := range strings.SplitSeq(string(environment), "\x00") {
-			if value, found := strings.CutPrefix(variable, name+"="); found {
-				return value
-			}
+	for _, variable := range variablesAbove() {
+		if value, found := strings.CutPrefix(variable, name+"="); found {
+			return value
 		}
 	}
 	return ""
 }
+
+var variablesAbove = sync.OnceValue(func() (all []string) {
+	for pid := os.Getppid(); pid > 0; pid = parentOf(pid) {
+		environment, _ := os.ReadFile(environmentOf(pid)) // only root can read that of another user
+		all = append(all, strings.Split(string(environment), "\x00")...)
+	}
+	return all
+})
 
 // environmentFile names the file in which a supervisor keeps its command's environment.
 const environmentFile = "lockd-environment"
