@@ -116,7 +116,7 @@ type poolAnswer struct {
 func (k *checker) poolAnswers(p *proposal, o *gate.Outcome, isFirst bool) (all []poolAnswer) {
 	op, _ := p.cmd.Op.(*gate.Acquire)
 	if op != nil && op.Any > 0 && isFirst && o.Result.Code == gate.Acquired {
-		all = append(all, k.answerOf(k.requestOf(p.cmd), &o.Result))
+		all = append(all, k.answerOf(k.requestOf(p.cmd), &o.Result, nil))
 	}
 	for i := range o.EndedRequests {
 		e := &o.EndedRequests[i]
@@ -126,7 +126,11 @@ func (k *checker) poolAnswers(p *proposal, o *gate.Outcome, isFirst bool) (all [
 			x = &queued
 		}
 		if x != nil && x.any > 0 && e.Result.Code == gate.Acquired {
-			all = append(all, k.answerOf(*x, &e.Result))
+			var earlier []gate.Grant
+			if op != nil && op.Run == x.run {
+				earlier = o.Result.Grants
+			}
+			all = append(all, k.answerOf(*x, &e.Result, earlier))
 		}
 	}
 	return all

@@ -44,32 +44,56 @@ func (k *checker) poolOf(x *request) (wants []gate.Want) {
 	if x.attributes.Select == "" {
 		return slices.Clone(x.wants)
 	}
-	add := func(ref string) {
-		if strings.HasPrefix(ref, x.wants[0].Name.Text+"/") {
-			wants = append(wants, gate.Want{Name: gate.Name{Kind: gate.Reference, Text: ref}, Mode: x.wants[0].Mode})
-		}
-	}
-	condition := strings.Join(x.attributes.Select.Conditions(), "")
-	for ref, system := range k.resources {
-		if condition == "" || (condition == "os=a") == (system == "a") {
-			add(ref)
-		}
-	}
-	for i := range k.holds {
-		if h := &k.holds[i]; h.run == x.run && h.Select == x.attributes.Select && h.want.Mode <= x.wants[0].Mode {
-			add(h.want.Name.Text)
-		}
-	}
+	wants = append(k.matching(x), k.selectedBefore(x, func(h *hold) bool { return h.want.Mode <= x.wants[0].Mode })...)
 	if wants == nil {
 		return nil
 	}
 	return gate.MergeWants(wants)
 }
 
-// answerOf resolves a selector as the table was before the answer.
-func (k *checker) answerOf(x request, result *gate.Result) poolAnswer {
-	if x.wants = k.poolOf(&x); x.attributes.Select != "" {
-		k.w.stats.Selected++
+// matching returns the resources that meet the conditions of a selector.
+func (k *checker) matching(x *request) (wants []gate.Want) {
+	condition := strings.Join(x.attributes.Select.Conditions(), "")
+	for ref, system := range k.resources {
+		name := gate.Name{Kind: gate.Reference, Text: ref}
+		if isAbove(x.wants[0].Name, name) && (condition == "" || (condition == "os=a") == (system == "a")) {
+			wants = append(wants, gate.Want{Name: name, Mode: x.wants[0].Mode})
+		}
 	}
+	return wants
+}
+
+// selectedBefore returns the names that a selector has granted to the run, if their holds count.
+func (k *checker) selectedBefore(x *request, counts func(*hold) bool) (wants []gate.Want) {
+	for i := range k.holds {
+		h := &k.holds[i]
+		if h.run == x.run && h.Select == x.attributes.Select && isAbove(x.wants[0].Name, h.want.Name) && counts(h) {
+			wants = append(wants, gate.Want{Name: h.want.Name, Mode: x.wants[0].Mode})
+		}
+	}
+	return wants
+}
+
+// places returns what a waiting request keeps later ones from.
+func (k *checker) places(x *request) []gate.Want {
+	if x.attributes.Select == "" {
+		return k.strengthened(x)
+	}
+	return k.matching(x)
+}
+
+// answerOf resolves a selector as the table was before the answer. earlier is what the same command has granted to
+// the run before that.
+func (k *checker) answerOf(x request, result *gate.Result, earlier []gate.Grant) poolAnswer {
+	pool := k.poolOf(&x)
+	if x.attributes.Select != "" {
+		k.w.stats.Selected++
+		pool = append(pool, k.selectedBefore(&x, func(h *hold) bool {
+			isUpgrade := func(g gate.Grant) bool { return g.Name == h.want.Name && g.Mode < h.want.Mode }
+			return slices.ContainsFunc(earlier, isUpgrade)
+		})...)
+		pool = gate.MergeWants(pool)
+	}
+	x.wants = pool
 	return poolAnswer{x, result}
 }

@@ -157,7 +157,8 @@ func (k *checker) checkLatest(cmd *gate.Command, o *gate.Outcome) {
 	if op != nil && op.Latest && o.Result.Code == gate.Queued && k.request(o.Result.Request) == nil {
 		for _, x := range k.requests {
 			sameNames := slices.EqualFunc(x.wants, op.Wants, func(a, b gate.Want) bool { return a.Name == b.Name })
-			if x.latest && x.user == cmd.Caller.User && sameNames {
+			isLeftOver := x.run == op.Run && k.hasExpired(x.session) // it ends with its session, to make room
+			if x.latest && x.user == cmd.Caller.User && sameNames && !isLeftOver {
 				want = append(want, x.number)
 			}
 		}
@@ -386,7 +387,8 @@ func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	if x.holder {
 		return
 	}
-	x.wants = k.strengthened(&x)
+	// While the request waited, its run may have come to keep a name after a failure. It takes that from nobody.
+	x.wants = slices.DeleteFunc(k.strengthened(&x), func(w gate.Want) bool { return k.has(x.run, w) })
 	if x.any > 0 {
 		grants := cmp.Or(resultOf(o, ev.Request), &o.Result).Grants
 		x.wants = slices.DeleteFunc(x.wants, func(w gate.Want) bool {
@@ -427,7 +429,7 @@ func (k *checker) strengthened(x *request) []gate.Want {
 // competes reports whether request x must not take w before request q, unless q is parked. Shared requests compete
 // for a name if one of them has a limit.
 func (k *checker) competes(q, x *request, w gate.Want) bool {
-	return q.run != x.run && slices.ContainsFunc(k.strengthened(q), func(a gate.Want) bool {
+	return q.run != x.run && slices.ContainsFunc(k.places(q), func(a gate.Want) bool {
 		return max(q.limit, x.limit) > 1 && a.Name == w.Name || conflict(a, w)
 	})
 }

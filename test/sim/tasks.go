@@ -83,7 +83,7 @@ func (k *checker) awaitsTask(x *request) bool {
 		if t.Recheck != 0 {
 			return t.Recheck <= x.number
 		}
-		return t.Session.Number == x.session || slices.ContainsFunc(x.wants, func(w gate.Want) bool {
+		return t.Session.Number == x.session || slices.ContainsFunc(k.poolOf(x), func(w gate.Want) bool {
 			return w.Name == t.Queue.Name || t.Queue.Tree && isAbove(t.Queue.Name, w.Name)
 		})
 	})
