@@ -150,6 +150,7 @@ type stream struct {
 	onLoss func(*api.StreamLoss)
 	// greeting has the fields that all responses of the stream share.
 	greeting *Response
+	opened   time.Time // before the first request
 	// ctx ends, with the reason as its cause, when the stream has failed.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -176,7 +177,7 @@ type stream struct {
 // newStream returns a stream that ends with ctx.
 func newStream(ctx context.Context, conn *websocket.Conn, greeting *Response, onLoss func(*api.StreamLoss)) *stream {
 	s := &stream{
-		conn: conn, greeting: greeting, onLoss: onLoss, leader: greeting.Leader,
+		conn: conn, greeting: greeting, opened: time.Now(), onLoss: onLoss, leader: greeting.Leader,
 		enqueued: make(chan struct{}, 1), pending: make(map[uint64]chan api.StreamMessage),
 		lastUsed: time.Now(), lastHeard: time.Now(),
 	}

@@ -89,3 +89,19 @@ func TestAnOlderNodeIsAskedForTheVotersOverHTTP(t *testing.T) {
 		t.Errorf("%+v, %v", response, err)
 	}
 }
+
+func TestAProbeOfAnOpenStreamNeedsAnAnswer(t *testing.T) {
+	posts := make(chan string) // the node stands still at the first POST
+	transport, node := stalledNode(t, posts)
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if _, err := transport.Do(ctx, node, &Request{Method: http.MethodPost, Path: "/v1/keys/acquire"}); err == nil {
+		t.Fatal("the node has answered")
+	}
+	ctx, cancel = context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if _, err := transport.Probe(ctx, node, false); err == nil {
+		t.Error("a node that stands still passes the probe")
+	}
+	<-posts
+}

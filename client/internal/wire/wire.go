@@ -218,10 +218,15 @@ func (t *Transport) doBoth(ctx context.Context, node string, s *stream, r *Reque
 
 // Probe finds out whether a node answers at the moment. urgent is that of the request that will follow.
 func (t *Transport) Probe(ctx context.Context, node string, urgent bool) (*Response, error) {
-	if s := t.stream(ctx, node); s != nil {
+	asked := time.Now()
+	switch s := t.stream(ctx, node); {
+	case s == nil:
+		return t.doHTTP(ctx, node, &Request{Method: http.MethodGet, Path: "/livez", Urgent: urgent})
+	case s.opened.After(asked): // the node has just answered
+		return s.response(&api.StreamMessage{Status: http.StatusOK}), nil
+	default:
 		return s.ping(ctx)
 	}
-	return t.doHTTP(ctx, node, &Request{Method: http.MethodGet, Path: "/livez", Urgent: urgent})
 }
 
 // Open is like Do for a response whose body does not end. The caller must close the
