@@ -7,8 +7,11 @@ import (
 	"lockd/cmd/lockctl/internal/locks"
 )
 
-// sections has all commands, in the order of the help.
-func (a *app) sections() []cmdline.Section {
+// sections has all commands, in the order of the help. If args are those of "run", it saves the job that time.
+func (a *app) sections(args []string) []cmdline.Section {
+	if len(args) > 1 && args[1] == "run" {
+		return []cmdline.Section{{Commands: []*cli.Command{a.runCommand()}}}
+	}
 	return []cmdline.Section{
 		{Title: "Take locks", Commands: []*cli.Command{
 			a.runCommand(), a.holdCommand(), a.releaseCommand(), a.breakCommand(), a.promoteCommand(),

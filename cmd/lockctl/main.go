@@ -72,7 +72,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 	}
 	ctx, stop := exit.Interruptible(ctx)
 	defer stop()
-	err := a.line.Run(ctx, a.root(), args)
+	err := a.line.Run(ctx, a.root(args...), args)
 	if text := advice.Explain(err); text != "" {
 		a.out.Say("%s", text)
 	}
@@ -92,7 +92,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 
 // root is the tree of commands. --help, completion, the manual pages and
 // docs/lockctl/commands.md are made from it.
-func (a *app) root() *cli.App {
+func (a *app) root(args ...string) *cli.App {
 	root := &cli.App{
 		Name:        "lockctl",
 		Usage:       "take locks of a lockd cluster, and see who holds them",
@@ -106,7 +106,7 @@ func (a *app) root() *cli.App {
 		DisableSliceFlagSeparator: true, // a label may have a comma
 		BashComplete:              a.complete(nil),
 	}
-	a.line.Prepare(root, a.sections(), a.commonFlags)
+	a.line.Prepare(root, a.sections(args), a.commonFlags)
 	return root
 }
 
@@ -187,11 +187,7 @@ func (a *app) request(least, most int, do func(context.Context, *request) error)
 
 // requestOver is request with a client that connect returns.
 func (a *app) requestOver(connect func(*cli.Context) (*client.Client, error), least, most int, do func(context.Context, *request) error) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		args, err := a.line.Arguments(c, least, most)
-		if err != nil {
-			return err
-		}
+	return a.withArguments(least, most, func(c *cli.Context, args []string) error {
 		cluster, err := connect(c)
 		if err != nil {
 			return err
@@ -205,7 +201,7 @@ func (a *app) requestOver(connect func(*cli.Context) (*client.Client, error), le
 			health.NoteOldCredentials(ctx, a.out, cluster, a.config, err)
 		}
 		return err
-	}
+	})
 }
 
 // maxCommandTime is how long lockctl waits while a node is working on its command, beyond --wait. "run"

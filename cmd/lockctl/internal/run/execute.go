@@ -103,6 +103,7 @@ func (x *execution) bindToParent(ctx context.Context) (context.Context, func()) 
 }
 
 func (x *execution) lockAndRun(ctx context.Context) error {
+	go x.Env.OuterRuns() // it reads the environments of all processes above, once
 	var err error
 	x.cluster, err = x.Connect(func(config *client.Config) {
 		config.Name = filepath.Base(x.Command[0]) // others see who works under the lock
@@ -205,7 +206,7 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 	if why != commandEnded || process.Interrupted() {
 		killed, survivors = process.Stop(x.guard.Context(), why != lockLost)
 	}
-	process.Close()
+	process.Dismiss()
 	if survivors != "" || why == lockLost {
 		x.giveUp(ctx)
 	}

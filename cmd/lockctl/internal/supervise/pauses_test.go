@@ -53,8 +53,8 @@ func TestAnEmptyReportIsNotTheEndOfTheCommand(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p := &Process{changes: make(chan report, 1), finished: make(chan struct{})}
-	go p.receive(gob.NewDecoder(&sent))
+	p := &Process{changes: make(chan report, 1), finished: make(chan struct{}), reports: gob.NewDecoder(&sent)}
+	go p.receive()
 	awaitClosed(t, p.finished, "the last report is never read")
 	if got := <-p.changes; got.Status != 9 {
 		t.Errorf("the command ended with %+v", got)

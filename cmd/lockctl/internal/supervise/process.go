@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -39,10 +40,11 @@ type Config struct {
 // Process is a running command. It reaps all children of this process, because process 1
 // of a container must do so.
 type Process struct {
-	config Config
-	pid    int
-	files  [3]*os.File
-	socket *os.File
+	config  Config
+	pid     int
+	files   [3]*os.File
+	socket  *os.File
+	reports *gob.Decoder
 	// restoreTerminal undoes the settings of a full-screen program.
 	restoreTerminal func()
 	supervisor      *os.Process
@@ -50,15 +52,15 @@ type Process struct {
 	// process has no child.
 	supervisorEnded, childless chan struct{}
 
-	// sending guards orders and closing.
+	// sending guards orders.
 	sending sync.Mutex
 	orders  *gob.Encoder
-	closing bool
+	closing atomic.Bool
 	// sentDeadline is the last one that the supervisor was told.
 	sentDeadline time.Duration
 
 	signals  chan os.Signal
-	notified sync.WaitGroup
+	prepared sync.WaitGroup
 	// changes receives the report of the command's end.
 	changes chan report
 	// done is closed after ended was set, which is the report of the command's end.
@@ -94,8 +96,11 @@ func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 	if p.socket, err = p.startSupervisor(keep); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSupervisor, err)
 	}
-	// The runtime needs milliseconds for that many. Start drops those that come too early.
-	p.notified.Go(func() { signal.Notify(p.signals, forwarded()...) })
+	p.orders, p.reports = gob.NewEncoder(p.socket), gob.NewDecoder(p.socket)
+	p.prepared.Go(func() {
+		signal.Notify(p.signals, forwarded()...) // that takes milliseconds; Start drops those that come too early
+		_, _ = p.sendLaunch(launch{Deadline: 1}) // it is refused, but gob has then compiled its types on both sides
+	})
 	return p, nil
 }
 
@@ -103,7 +108,7 @@ func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 // cause.
 func (p *Process) Start(ctx context.Context, config Config) error {
 	p.config = config
-	p.notified.Wait()
+	p.prepared.Wait()
 	for range len(p.signals) {
 		if s := <-p.signals; asksToEnd(s.(syscall.Signal)) { // ctx may not show it yet
 			chans.TrySend(p.signals, s)
@@ -113,7 +118,7 @@ func (p *Process) Start(ctx context.Context, config Config) error {
 		return err
 	}
 	p.restoreTerminal = saveTerminal(p.files[0], p.files[1])
-	return p.launch(gob.NewDecoder(p.socket))
+	return p.launch()
 }
 
 // startSupervisor starts the supervisor and returns the socket to it. The supervisor
@@ -162,11 +167,15 @@ func (p *Process) startSupervisor(keep *os.File) (*os.File, error) {
 }
 
 // launch lets the supervisor start the command.
-func (p *Process) launch(reports *gob.Decoder) error {
-	p.orders = gob.NewEncoder(p.socket)
-	first, err := p.sendLaunch(reports)
+func (p *Process) launch() error {
+	l := launch{
+		Path: p.config.Path, Args: p.config.Args, Env: p.config.Env, Mixed: p.config.Mixed,
+		StopSignal: p.config.StopSignal, KillAfter: p.config.KillAfter, Deadline: p.deadline(),
+	}
+	first, err := p.sendLaunch(l)
 	for err == nil && first.Late && p.config.TimeLeft() > 0 { // the lease was renewed meanwhile
-		first, err = p.sendLaunch(reports)
+		l.Deadline = p.deadline()
+		first, err = p.sendLaunch(l)
 	}
 	switch {
 	case err != nil:
@@ -177,20 +186,15 @@ func (p *Process) launch(reports *gob.Decoder) error {
 		err = &os.PathError{Op: "start", Path: p.config.Path, Err: first.Errno}
 	default:
 		p.pid = first.PID
-		go p.receive(reports)
+		go p.receive()
 		go p.run()
 	}
 	return err
 }
 
-// sendLaunch sends a launch with the present deadline, and returns the answer.
-func (p *Process) sendLaunch(reports *gob.Decoder) (answer report, err error) {
-	err = p.orders.Encode(launch{
-		Path: p.config.Path, Args: p.config.Args, Env: p.config.Env, Mixed: p.config.Mixed,
-		StopSignal: p.config.StopSignal, KillAfter: p.config.KillAfter, Deadline: p.deadline(),
-	})
-	if err == nil {
-		err = reports.Decode(&answer)
+func (p *Process) sendLaunch(l launch) (answer report, err error) {
+	if err = p.orders.Encode(l); err == nil {
+		err = p.reports.Decode(&answer)
 	}
 	return answer, err
 }
@@ -272,12 +276,15 @@ func (p *Process) Stop(ctx context.Context, gently bool) (killed bool, survivors
 	}
 }
 
-// Close ends the supervisor, but none of the processes that the command has left.
-func (p *Process) Close() {
-	p.sending.Lock()
-	p.closing = true
-	p.sending.Unlock()
+// Dismiss ends the supervisor, but none of the processes that the command has left.
+func (p *Process) Dismiss() {
+	p.closing.Store(true)
 	_ = p.supervisor.Kill() // it may have ended
+}
+
+// Close is Dismiss, and waits for the end of the supervisor.
+func (p *Process) Close() {
+	p.Dismiss()
 	<-p.supervisorEnded
 	_ = p.socket.Close() // receive may have closed it
 }
@@ -304,12 +311,12 @@ func (p *Process) run() {
 }
 
 // receive handles the supervisor's reports until the supervisor ends.
-func (p *Process) receive(reports *gob.Decoder) {
+func (p *Process) receive() {
 	defer p.socket.Close() // the supervisor then exits
 	hasEnded := false
 	for {
 		var r report
-		if reports.Decode(&r) != nil {
+		if p.reports.Decode(&r) != nil {
 			break
 		}
 		switch {
@@ -325,10 +332,7 @@ func (p *Process) receive(reports *gob.Decoder) {
 			p.changes <- r
 		}
 	}
-	p.sending.Lock()
-	closing := p.closing
-	p.sending.Unlock()
-	if !closing {
+	if !p.closing.Load() {
 		p.killOrphans(hasEnded)
 	}
 }

@@ -97,8 +97,7 @@ func RunSupervisor(args []string) error {
 		return nil
 	}
 	if err := s.start(); err != nil {
-		var errno syscall.Errno
-		_ = errors.As(err, &errno) // else it is 0
+		errno, _ := errors.AsType[syscall.Errno](err) // else it is 0
 		return s.reports.Encode(report{Errno: errno})
 	}
 	s.report(report{PID: s.pid})
@@ -119,7 +118,7 @@ func RunSupervisor(args []string) error {
 // awaitLaunch reads launches until one has time left. On a busy machine this process may take longer
 // to start than a lease lasts. It returns false if the parent has ended.
 func (s *supervisor) awaitLaunch(decoder *gob.Decoder) bool {
-	for decoder.Decode(&s.launch) == nil {
+	for ; decoder.Decode(&s.launch) == nil; s.launch = (launch{}) { // gob does not send zeros
 		if s.timeLeft() > 0 {
 			return true
 		}
