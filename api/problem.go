@@ -1,6 +1,10 @@
 package api
 
-import "strconv"
+import (
+	"maps"
+	"slices"
+	"strconv"
+)
 
 // Code is a problem's code. Programs compare codes, not texts.
 type Code string
@@ -139,13 +143,7 @@ var codes = map[Code]codeFacts{
 }
 
 // Codes returns all codes, in no particular order.
-func Codes() []Code {
-	all := make([]Code, 0, len(codes))
-	for c := range codes {
-		all = append(all, c)
-	}
-	return all
-}
+func Codes() []Code { return slices.Collect(maps.Keys(codes)) }
 
 // Status returns the HTTP status of answers with this code. It is 500 for an unknown code.
 func (c Code) Status() int {

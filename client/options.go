@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -177,12 +178,7 @@ func (r *lockRequest) validate(lockDelay time.Duration) error {
 func (r *lockRequest) setRefs(refs []Ref) {
 	for _, ref := range refs {
 		ref.Ref = canonicalRef(ref.Ref)
-		if ref.Mode == "" {
-			ref.Mode = r.mode
-		}
-		if ref.Scope == "" {
-			ref.Scope = r.scope
-		}
+		ref.Mode, ref.Scope = cmp.Or(ref.Mode, r.mode), cmp.Or(ref.Scope, r.scope)
 		r.refs = append(r.refs, ref)
 	}
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -143,10 +144,7 @@ func (r *call) pause(ctx context.Context, d time.Duration) error {
 
 // attempt sends r to one node. first shortens the timeout.
 func (c *Client) attempt(ctx context.Context, at *node, r *call, first bool) (*wire.Response, error) {
-	timeout := r.timeout
-	if timeout == 0 {
-		timeout = requestTimeout
-	}
+	timeout := cmp.Or(r.timeout, requestTimeout)
 	if first {
 		timeout = min(timeout, firstTimeout)
 	}

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -78,9 +79,7 @@ func (t *Table) JumpAndFreeze(jump uint64) error {
 		t.dropReplies(x.ID.Number)
 		t.endIfIdle(x.ID)
 	}
-	if c.Freeze.Wait == 0 {
-		c.Freeze.Wait = usualLease
-	}
+	c.Freeze.Wait = cmp.Or(c.Freeze.Wait, usualLease)
 	return nil
 }
 

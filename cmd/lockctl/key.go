@@ -30,10 +30,7 @@ func (a *app) keyAcquire() *cli.Command {
 			if run == "" {
 				return needsRun(r.Context)
 			}
-			if err := a.checkLease(r.Context); err != nil {
-				return err
-			}
-			if err := checkAcquireFlags(r.Context, r.args); err != nil {
+			if err := a.checkAcquire(r.Context, r.args); err != nil {
 				return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 			}
 			defer a.hintKinds(ctx, r, locks.Key)()
@@ -97,16 +94,16 @@ func (a *app) holdingRun(c *cli.Context) (string, error) {
 	return run, nil
 }
 
-// checkLease checks that a request which may wait has a session, so that its place in
-// the queue ends with its client.
-func (a *app) checkLease(c *cli.Context) error {
+// checkAcquire is checkAcquireFlags, and also checks that a request which may wait has a session, so that its
+// place in the queue ends with its client.
+func (a *app) checkAcquire(c *cli.Context, names []string) error {
 	switch {
 	case c.IsSet("session") && c.IsSet("ttl"):
-		return exit.Usagef("%s: choose --session or --ttl, not both", c.Command.HelpName)
+		return exit.Usagef("choose --session or --ttl, not both")
 	case c.Duration("wait") > 0 && !c.IsSet("session") && c.Duration("ttl") == 0:
-		return exit.Usagef("%s: --wait needs --ttl or --session", c.Command.HelpName)
+		return exit.Usagef("--wait needs --ttl or --session")
 	case c.IsSet("ttl") && c.Duration("ttl") == 0:
 		a.out.Say("warning: --ttl 0 opens no session, so the lock stays until it is released or broken")
 	}
-	return nil
+	return checkAcquireFlags(c, names)
 }

@@ -54,10 +54,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if ask.RunID == "" {
 		ask.RunID = newRun()
 	}
-	if err := a.checkLease(r.Context); err != nil {
-		return err
-	}
-	if err := checkAcquireFlags(r.Context, r.args); err != nil {
+	if err := a.checkAcquire(r.Context, r.args); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}
 	defer a.hintKinds(ctx, r, locks.Reference)()

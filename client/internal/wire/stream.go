@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -40,12 +41,8 @@ const votersPath = "/v1/voters"
 
 // fitsStream reports whether nodes take requests with that path over a stream.
 func fitsStream(path string) bool {
-	for _, prefix := range []string{"/v1/keys", "/v1/locks", "/v1/sessions", "/v1/runs", "/v1/check", votersPath} {
-		if strings.HasPrefix(path, prefix) {
-			return true
-		}
-	}
-	return false
+	prefixes := []string{"/v1/keys", "/v1/locks", "/v1/sessions", "/v1/runs", "/v1/check", votersPath}
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
 }
 
 // stream returns the open stream to the node. It returns nil if requests must go by HTTP:

@@ -204,10 +204,7 @@ func (c *Campaigner) AwaitPoll(ctx context.Context, request *raft.RequestPreVote
 		c.config.Detector.Lost(c.config.Self)
 	}
 	c.config.Detector.wake()
-	if !chans.Await(ctx, r.decided) {
-		return false
-	}
-	return r.granted
+	return chans.Await(ctx, r.decided) && r.granted
 }
 
 // Asking records that raft asks a voter for its vote in term. The caller calls answered when it no

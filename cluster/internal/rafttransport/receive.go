@@ -239,26 +239,22 @@ func (t *Transport) withoutLostLeader(message any) any {
 func (t *Transport) withKnownCandidate(message any) any {
 	switch r := message.(type) {
 	case *raft.RequestVoteRequest:
-		if voter, needed := t.standIn(r.ID); needed {
-			known := *r
-			known.ID = voter
-			return &known
-		}
+		known := *r
+		known.ID = t.standIn(r.ID)
+		return &known
 	case *raft.RequestPreVoteRequest:
-		if voter, needed := t.standIn(r.ID); needed {
-			known := *r
-			known.ID = voter
-			return &known
-		}
+		known := *r
+		known.ID = t.standIn(r.ID)
+		return &known
 	}
 	return message
 }
 
-// standIn returns the id of any voter if raft would refuse the candidate's.
-func (t *Transport) standIn(candidate []byte) (voter []byte, needed bool) {
+// standIn returns the id of any voter if raft would refuse the candidate's, and else that.
+func (t *Transport) standIn(candidate []byte) []byte {
 	voters := Voters(t.raft)
 	if len(voters) == 0 || slices.Contains(voters, raft.ServerID(candidate)) {
-		return nil, false
+		return candidate
 	}
-	return []byte(voters[0]), true
+	return []byte(voters[0])
 }

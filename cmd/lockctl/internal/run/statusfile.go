@@ -77,10 +77,7 @@ func newStatusFile(o *Options) *statusFile {
 	return s
 }
 
-func timestamp() *time.Time {
-	now := time.Now().UTC()
-	return &now
-}
+func timestamp() *time.Time { return new(time.Now().UTC()) }
 
 func (s *statusFile) granted(names []string, tokens map[string]uint64) {
 	s.State, s.AcquiredAt, s.Tokens = stateRunning, timestamp(), tokens
@@ -94,10 +91,7 @@ func (s *statusFile) granted(names []string, tokens map[string]uint64) {
 
 func (s *statusFile) ended(code int) { s.EndedAt, s.CommandExitCode = timestamp(), &code }
 
-func (s *statusFile) margin(d time.Duration) {
-	ms := float64(d.Microseconds()) / 1000
-	s.MarginMS = &ms
-}
+func (s *statusFile) margin(d time.Duration) { s.MarginMS = new(float64(d.Microseconds()) / 1000) }
 
 func (s *statusFile) lost(cause error) { s.State, s.Lost = stateLost, cause.Error() }
 
@@ -134,8 +128,7 @@ func (s *statusFile) write() error {
 		return fmt.Errorf("--status-file: %w", err)
 	}
 	_, err = draft.Write(text)
-	err = errors.Join(err, draft.Close())
-	if err == nil {
+	if err = errors.Join(err, draft.Close()); err == nil {
 		err = os.Rename(draft.Name(), s.path)
 	}
 	if err != nil {
