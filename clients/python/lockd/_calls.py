@@ -12,12 +12,13 @@ from typing import Any, Callable, Coroutine, NamedTuple, TypeVar
 from ._cluster import NODE_URL, Cluster, now, without_lane
 from ._dial import count_lanes
 from ._errors import Refused, Unavailable
-from ._http import FAILURES, Pool, Response, close_idle, is_out_of_files
+from ._http import FAILURES, Connection, Pool, Response, close_idle, is_out_of_files
 from ._limits import ATTEMPT, Limit, Overdue, Slots
 from ._loop import crash_if_failed
 from ._options import duration
 from ._seqs import Seqs
 from ._stream import Stream
+from ._wire import Reading
 from ._worker import TICK, sleep, wake, warn, worker
 
 T = TypeVar("T")
@@ -180,7 +181,7 @@ class Caller:
         if stream:
             pending = stream.send(call.method, call.path, body)
         else:
-            pending = self.spawn(self._exchange(address, call, headers, body))
+            pending = self._exchange(address, call, headers, body)
         self._polls += polls
         try:
             await self.wait(pending, call.limit, attempt)
@@ -220,21 +221,24 @@ class Caller:
                 body["done"] = sorted({*body["done"], call.gives_up})
         return {name: value for name, value in body.items() if value or name == "where"}  # no condition selects all
 
-    async def _exchange(self, address: str, call: Call, headers: dict[str, str],
-                        body: dict[str, Any] | None) -> Response | Exception:
-        connection = None
-        try:
-            connection = await self.pool.take(address, call.is_keepalive, call.is_cleanup)
-            response = await connection.request(call.method, call.path, headers, body)
+    def _exchange(self, address: str, call: Call, headers: dict[str, str],
+                  body: dict[str, Any] | None) -> asyncio.Future[Any]:
+        """Returns the future response, or one of FAILURES, which it may raise or have as its result."""
+        def use(connection: Connection) -> Reading[Response]:
+            response = yield from connection.request(call.method, call.path, headers, body)
             self.pool.put(connection)
-            connection = None
-        except FAILURES as error:
-            return error
-        finally:
-            if connection:
-                connection.close()
-        self.cluster.leader = response.leader or ""
-        return response
+            self.cluster.leader = response.leader or ""
+            return response
+
+        async def use_new() -> Response | Exception:
+            try:
+                new = await self.pool.open(address, call.is_cleanup)
+                return await new.read(use(new))
+            except FAILURES as error:  # asyncio would log it if the call has ended
+                return error
+
+        ready = self.pool.take(address, call.is_keepalive)
+        return ready.read(use(ready)) if ready else self.spawn(use_new())
 
     def _note_service(self, call: Call, address: str, sent: float, response: Response) -> None:
         limit, time = call.limit, worker.awake()
@@ -338,7 +342,7 @@ class Caller:
     async def _read_from(self, address: str, path: str, timeout: float) -> Response | None:
         """Asks one node once. A failure does not count against the node."""
         call = Call("GET", path, Limit(), is_cleanup=True)
-        with suppress(asyncio.TimeoutError):
+        with suppress(asyncio.TimeoutError, *FAILURES):
             outcome = await asyncio.wait_for(self._exchange(address, call, self.cluster.headers(), None), timeout)
             return outcome if isinstance(outcome, Response) else None
         return None

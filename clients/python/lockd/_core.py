@@ -36,7 +36,7 @@ TAKEN_HERE = "this process has asked for it again with the same run id"
 
 claims: dict[tuple[str, str, str], set[Claim]] = {}  # of all clients, by run, kind and name
 sessions: dict[Session, Core] = {}  # of all clients, until they are closed
-unused: dict[Session, asyncio.TimerHandle] = {}  # the oldest first
+unused: dict[Session, float] = {}  # and since when, the oldest first
 
 
 class Ticket:
@@ -216,8 +216,7 @@ class Core:
         session = claim.session = usable[0] if usable else Session(self._caller, self.settings, reserve)
         if not usable and not is_alone:
             self._shared.append(session)
-        if session in unused:
-            unused.pop(session).cancel()
+        unused.pop(session, None)
         sessions[session] = self
         self._sessions.add(session)
         session.claims.add(claim)
@@ -276,10 +275,19 @@ class Core:
         if closes_session or session.why_over() or session not in self._shared or exiting:
             await settle(self._close_session(session))
             return
-        unused[session] = asyncio.get_running_loop().call_later(LINGER, self._close_session, session)
+        unused[session] = now()
+        if not session.closer or session.closer.done():
+            session.closer = self._caller.spawn(self._close_when_unused(session))
         if len(unused) > MAX_UNUSED_SESSIONS:
             oldest = next(iter(unused))
             sessions[oldest]._close_session(oldest)
+
+    async def _close_when_unused(self, session: Session) -> None:
+        """One task serves a series of short locks, and a timer for each would slow them down."""
+        while session in unused and now() < unused[session] + LINGER:
+            await sleep(TICK)
+        if session in unused:
+            self._close_session(session)
 
     async def _spare_rivals(self, claim: Claim, session: Session) -> None:
         """Finds out what an abandoned acquire has taken over, so that the other locks of its run stay valid."""
@@ -307,8 +315,7 @@ class Core:
             if not self._sessions:
                 close_idle(self._caller.pool)
 
-        if session in unused:
-            unused.pop(session).cancel()
+        unused.pop(session, None)
         if not session.closing:
             session.close(why).add_done_callback(forget)
         return session.close()

@@ -5,23 +5,25 @@ from __future__ import annotations
 import asyncio
 import errno
 import json
+import re
 import socket
 import ssl
-from contextlib import closing, suppress
-from typing import Any, NamedTuple, cast
+from contextlib import closing
+from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ._cluster import now
-from ._dial import NEXT_ADDRESS, dial, sockets
+from ._dial import NEXT_ADDRESS, dial
 from ._fork import forgetters, inherited
 from ._proxy import Proxy, proxy_for
-from ._worker import sleep, worker
+from ._wire import MAX_ANSWER_BYTES, Reading, Wire
+from ._worker import worker
 
-MAX_ANSWER_BYTES = 8 << 20
-READ_BYTES = 32 << 10
+HTTP = b"HTTP/1."
+USED_HEADERS = re.compile("\n(lockd-node|lockd-leader|connection|content-length|transfer-encoding):(.*)", re.I | re.A)
 MAX_IDLE = 60.0  # after that, a firewall may have forgotten a connection
 MAX_IDLE_CONNECTIONS = 48  # for all clients together
-FAILURES = (OSError, ValueError, EOFError, asyncio.LimitOverrunError)  # what a bad node or route can cause
+FAILURES = (OSError, ValueError, EOFError)  # what a bad node or route can cause
 
 
 class Response(NamedTuple):
@@ -67,28 +69,25 @@ def discard(opening: asyncio.Task[Connection]) -> None:
         opening.result().close()
 
 
-class Connection:
-    def __init__(self, address: str, raw: socket.socket, reader: asyncio.StreamReader,
-                 writer: asyncio.StreamWriter) -> None:
-        self.address, self.reader, self.writer, self._raw = address, reader, writer, raw
+class Connection(Wire):
+    def __init__(self, address: str, raw: socket.socket, relay: Proxy | None) -> None:
+        """The `relay` reads the requests, unlike a tunnel."""
         url = urlsplit(address)
+        self.address, self._relay = address, relay
         self._host, self._prefix, self._used_at = url.netloc.encode("idna").decode(), url.path, now()
-        with suppress(AttributeError):  # for each read, asyncio would map and unmap 256 KiB
-            cast(Any, writer.transport).max_size = READ_BYTES
-        self._relay: Proxy | None = None  # reads the requests, unlike a tunnel
+        super().__init__(raw)
 
     @classmethod
     async def open(cls, address: str, tls: ssl.SSLContext | None, proxy: Proxy | None) -> Connection:
         url = urlsplit(address)
-        is_tls = url.scheme == "https"
         raw = await (proxy.dial(url) if proxy else dial(url))
+        connection = cls(address, raw, None if url.scheme == "https" else proxy)
         try:
-            connection = cls(address, raw, *await asyncio.open_connection(
-                sock=raw, ssl=(tls or True) if is_tls else None, server_hostname=url.hostname if is_tls else None))
+            if url.scheme == "https":
+                await connection.read(connection.handshake(tls or ssl.create_default_context(), url.hostname))
         except BaseException:
-            sockets.discard(raw)  # the transport closes it
+            connection.close()
             raise
-        connection._relay = None if is_tls else proxy
         return connection
 
     @classmethod
@@ -96,44 +95,37 @@ class Connection:
         """Is `open`, but fails if the proxy does not reach the node. Without a tunnel, only a request shows that."""
         if proxy and address.lower().startswith("http:") and address not in proxied:
             with closing(await cls.open(address, tls, proxy)) as trial:  # a proxy may serve one request only
-                await trial.request("GET", "/v1/leader", {}, None)
+                await trial.read(trial.request("GET", "/v1/leader", {}, None))
         return await cls.open(address, tls, proxy)
 
     @property
     def is_usable(self) -> bool:
-        return not self.writer.is_closing() and not self.reader.at_eof() and now() - self._used_at < MAX_IDLE
+        return self.is_open and not self.received and now() - self._used_at < MAX_IDLE
 
-    def close(self) -> None:
-        if self._raw in sockets:
-            sockets.discard(self._raw)
-            self.writer.transport.abort()
-
-    async def ask(self, method: str, path: str, headers: dict[str, str], data: bytes) -> tuple[int, dict[str, str]]:
+    def ask(self, method: str, path: str, headers: dict[str, str], data: bytes) -> Reading[tuple[int, dict[str, str]]]:
         """Sends a request, and reads the status and the headers of its response."""
         host, path = self._host, self._prefix + path
         if self._relay:
             path, headers = f"http://{host}{path}", {**headers, **self._relay.headers()}
-        lines = [f"{method} {path} HTTP/1.1", f"Host: {host}"]
-        lines += [f"{name}: {value}" for name, value in headers.items()]
-        if not all(map(str.isprintable, lines)):
+        lines = [f"{method} {path} HTTP/1.1", f"Host: {host}", *map(": ".join, headers.items()), "", ""]
+        if not "".join(lines).isprintable():
             raise ValueError("the address or the token contains a control character")
-        self.writer.write("\r\n".join([*lines, "", ""]).encode() + data)
-        if not (first := await self.reader.read(1)):
-            raise ConnectionError("the connection was closed without a response")
-        if first != b"H" or await self.reader.readexactly(6) != b"TTP/1.":
+        self.write("\r\n".join(lines).encode() + data)
+        while len(self.received) < len(HTTP) and HTTP.startswith(self.received):
+            yield from self.more()
+        if not self.received.startswith(HTTP):
             raise ValueError("the response is not HTTP")
-        status, *lines = (await self.reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")
-        fields = (line.partition(":") for line in lines)
-        return int(status[2:5]), {name.lower(): value.strip() for name, _, value in fields}
+        head = (yield from self.until(b"\r\n\r\n")).decode("latin-1")
+        return int(head[9:12]), {name.lower(): value.strip() for name, value in USED_HEADERS.findall(head)}
 
-    async def request(self, method: str, path: str, headers: dict[str, str], body: dict[str, Any] | None) -> Response:
+    def request(self, method: str, path: str, headers: dict[str, str], body: dict[str, Any] | None) -> Reading[Response]:
         data = b"" if body is None else json.dumps(body).encode()
         headers = {**headers, "Content-Type": "application/json", "Content-Length": str(len(data))}
-        status, found = await self.ask(method, path, headers, data)
+        status, found = yield from self.ask(method, path, headers, data)
         if "lockd-node" not in found:
             proxied.discard(self.address)
             raise ValueError(f"status {status} from something that is not lockd")
-        answer = json.loads(await self._read_body(found))
+        answer = json.loads((yield from self._read_body(found)).decode())
         if not isinstance(answer, dict):
             raise ValueError("the response is not a JSON object")
         self._used_at = now()
@@ -141,20 +133,18 @@ class Connection:
             self.close()
         return Response(status, answer, found.get("lockd-leader", ""))
 
-    async def _read_body(self, headers: dict[str, str]) -> bytes:
-        body = b""
+    def _read_body(self, headers: dict[str, str]) -> Reading[bytearray]:
         if "chunked" in headers.get("transfer-encoding", "").lower():
-            while size := int((await self.reader.readuntil()).split(b";")[0], 16):
-                body += (await self.reader.readexactly(checked_size(size, len(body)) + 2))[:-2]
-            while (await self.reader.readuntil()).strip():  # trailers
+            body = bytearray()
+            while size := int((yield from self.until(b"\n")).split(b";")[0], 16):
+                body += (yield from self.exactly(checked_size(size, len(body)) + 2))[:-2]
+            while (yield from self.until(b"\n")).strip():  # trailers
                 pass
-        elif "content-length" in headers:
-            body = await self.reader.readexactly(checked_size(int(headers["content-length"])))
-        else:
-            while more := await self.reader.read(65536):
-                checked_size(len(more), len(body))
-                body += more
-        return body
+            return body
+        while "content-length" not in headers and self.is_open:
+            checked_size(len(self.received))
+            yield from self.more()
+        return (yield from self.exactly(checked_size(int(headers.get("content-length", len(self.received))))))
 
 
 def checked_size(size: int, before: int = 0) -> int:
@@ -192,19 +182,22 @@ class Pool:
         elif is_needed and not self.reserve:
             self.reserve = self._take_idle(None)
 
-    async def take(self, address: str, is_keepalive: bool, may_borrow: bool) -> Connection:
-        """Returns a connection. With `may_borrow`, that is the reserve if the process has no file left."""
+    def take(self, address: str, is_keepalive: bool) -> Connection | None:
+        """Returns a connection if one is open."""
         if is_keepalive and self.reserve:
             connection, self.reserve = self.reserve, None
             if connection.address == address and connection.is_usable:
                 return connection
-            connection.close()
-            await sleep(0)  # frees its file
+            connection.close()  # frees its file
+        return self._take_idle(address)
+
+    async def open(self, address: str, may_borrow: bool) -> Connection:
+        """Returns a new connection. With `may_borrow`, the reserve stands in if the process has no file left."""
         try:
-            return self._take_idle(address) or await connect(address, self._tls)
+            return await connect(address, self._tls)
         except OSError as error:
             if may_borrow and self.reserve and is_out_of_files(error):
-                return await self.take(address, True, False)
+                return self.take(address, True) or await self.open(address, False)
             raise
 
     def put(self, connection: Connection) -> None:

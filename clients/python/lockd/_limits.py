@@ -88,18 +88,17 @@ class Slots:
     def ask(self, goes_first: bool = False) -> asyncio.Future[None]:
         """Returns a future that is done when the caller has a slot. The caller must pass it to `leave`."""
         slot: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._queues[not goes_first].append(slot)
-        self._admit()
+        if self._free:
+            self._free -= 1
+            slot.set_result(None)
+        else:
+            self._queues[not goes_first].append(slot)
         return slot
 
     def leave(self, slot: asyncio.Future[None]) -> None:
-        if not slot.cancel():
-            self._free += 1
-            self._admit()
-
-    def _admit(self) -> None:
-        for queue in self._queues:
-            while queue and self._free:
-                if not (slot := queue.popleft()).done():
-                    slot.set_result(None)
-                    self._free -= 1
+        if slot.cancel():
+            return
+        while queue := self._queues[0] or self._queues[1]:
+            if not (slot := queue.popleft()).done():
+                return slot.set_result(None)
+        self._free += 1

@@ -84,6 +84,7 @@ class Session:
         self.claims: set[Claim] = set()
         self.acquires = 0  # in progress
         self.closing: asyncio.Task[None] | None = None
+        self.closer: asyncio.Task[None] | None = None  # closes it if it stays unused
         self._seqs = Seqs()
         self._why_over, self._is_gone = "", False
         self._lease = now(), worker.stalled()  # as of the last keepalive

@@ -12,6 +12,7 @@ import os
 from typing import Any, Callable
 
 from ._http import FAILURES, Connection, Response, checked_size
+from ._wire import Reading
 from ._worker import worker
 
 CONTINUATION, TEXT, CLOSE, PING, PONG = 0, 1, 8, 9, 10  # opcodes of RFC 6455
@@ -38,12 +39,15 @@ class Stream:
         self._outbox: list[bytes] = []
 
     async def greet(self, headers: dict[str, str]) -> None:
-        status, _ = await self._connection.ask("GET", "/v1/stream", {
+        await self._connection.read(self._greet(headers))
+
+    def _greet(self, headers: dict[str, str]) -> Reading[None]:
+        status, _ = yield from self._connection.ask("GET", "/v1/stream", {
             "Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
             "Sec-WebSocket-Key": base64.b64encode(os.urandom(16)).decode(), **headers}, b"")
         if status != 101:
             raise ConnectionError(f"status {status} instead of a stream")
-        await self._read_message()  # hello
+        yield from self._read_message()  # hello
 
     def send(self, method: str, path: str, body: dict[str, Any] | None = None) -> asyncio.Future[Response]:
         """Returns the final response to a request. Cancelling the future gives up the response."""
@@ -61,18 +65,21 @@ class Stream:
 
     async def listen(self) -> None:
         try:
-            while True:
-                for entry in json.loads(await self._read_message()):
-                    if "lost" in entry:
-                        self._on_loss(entry["lost"])
-                    elif entry.get("status", 202) != 202:
-                        future = self._unanswered.pop(entry["id"], None)
-                        if future and not future.done():
-                            future.set_result(Response(entry["status"], entry["body"]))
+            await self._connection.read(self._listen())
         except FAILURES:
             pass
         finally:
             self.close()
+
+    def _listen(self) -> Reading[None]:
+        while True:
+            for entry in json.loads((yield from self._read_message())):
+                if "lost" in entry:
+                    self._on_loss(entry["lost"])
+                elif entry.get("status", 202) != 202:
+                    future = self._unanswered.pop(entry["id"], None)
+                    if future and not future.done():
+                        future.set_result(Response(entry["status"], entry["body"]))
 
     def close(self) -> None:
         self.is_open = False
@@ -92,20 +99,20 @@ class Stream:
         for end, request in enumerate(requests, 1):
             size += len(request) + 1
             if self.is_open and (size > MAX_MESSAGE_BYTES or end - first == 1000 or end == len(requests)):
-                self._connection.writer.write(frame(TEXT, b"[" + b",".join(requests[first:end]) + b"]"))
+                self._connection.write(frame(TEXT, b"[" + b",".join(requests[first:end]) + b"]"))
                 first, size = end, 0
 
-    async def _read_message(self) -> bytes:
-        reader, message = self._connection.reader, b""
+    def _read_message(self) -> Reading[bytes]:
+        wire, message = self._connection, b""
         while True:
-            flags, size = await reader.readexactly(2)
+            flags, size = yield from wire.exactly(2)
             if size in (126, 127):
-                size = int.from_bytes(await reader.readexactly(2 if size == 126 else 8), "big")
-            opcode, payload = flags & 0x0F, await reader.readexactly(checked_size(size, len(message)))
+                size = int.from_bytes((yield from wire.exactly(2 if size == 126 else 8)), "big")
+            opcode, payload = flags & 0x0F, bytes((yield from wire.exactly(checked_size(size, len(message)))))
             if opcode == CLOSE:
                 raise ConnectionError("the node has closed the stream")
             if opcode == PING:
-                self._connection.writer.write(frame(PONG, payload))
+                wire.write(frame(PONG, payload))
             elif opcode in (TEXT, CONTINUATION):
                 message += payload
                 if flags & 0x80:

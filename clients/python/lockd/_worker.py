@@ -196,7 +196,8 @@ class Worker:
 
     def awake(self) -> float:
         """Reads a clock that stops during stalls, so that no node is blamed for them."""
-        return now() - self.stalled()
+        tick, before = self._clock
+        return min(now(), tick + 2 * TICK) - before
 
     # Only the thread calls the rest.
 
