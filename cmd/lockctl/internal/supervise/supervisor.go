@@ -82,7 +82,6 @@ func RunSupervisor(args []string) error {
 	if len(files) == 0 {
 		return errors.New("only \"lockctl run\" can start it")
 	}
-	runtime.LockOSThread() // the command ends with this thread: see commandAttributes
 	socket := os.NewFile(uintptr(files[0]), "socket")
 	s := &supervisor{
 		statuses: make(chan childStatus), signals: make(chan os.Signal, 64), reports: gob.NewEncoder(socket),
@@ -128,6 +127,7 @@ func (s *supervisor) awaitLaunch(decoder *gob.Decoder) bool {
 }
 
 func (s *supervisor) start() error {
+	runtime.LockOSThread() // the command ends with this thread: see commandAttributes
 	attributes := commandAttributes()
 	if tty, err := os.Open("/dev/tty"); err == nil {
 		_ = tty.Close() // nothing was written
