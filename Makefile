@@ -49,7 +49,8 @@ help:
 
 build: ## build bin/lockd and bin/lockctl, which run on any Linux
 	@mkdir -p bin
-	$(GO) build -o bin/ ./cmd/lockd ./cmd/lockctl
+	$(GO) build -o bin/ ./cmd/lockd
+	$(GO) build -o bin/ -tags urfave_cli_no_docs ./cmd/lockctl
 
 install: ## as root, after "make build": install the service (undo: make uninstall)
 	sh packaging/install.sh

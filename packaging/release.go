@@ -89,11 +89,12 @@ func run(env []string, command ...string) (string, error) {
 // compile returns a folder with the programs for a platform. Nodes run on Linux only.
 func (r *release) compile(system, arch string) (string, error) {
 	folder := filepath.Join(r.work, system+"_"+arch)
-	command := []string{"go", "build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w -X main.version=" + r.version, "-o", folder + "/", "./cmd/lockctl"}
-	if system == "linux" {
-		command = append(command, "./cmd/lockd")
+	env := []string{"CGO_ENABLED=0", "GOFLAGS=", "GOAMD64=v1", "GOOS=" + system, "GOARCH=" + arch}
+	build := []string{"go", "build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w -X main.version=" + r.version, "-o", folder + "/"}
+	_, err := run(env, append(build, "-tags=urfave_cli_no_docs", "./cmd/lockctl")...)
+	if err == nil && system == "linux" {
+		_, err = run(env, append(build, "./cmd/lockd")...)
 	}
-	_, err := run([]string{"CGO_ENABLED=0", "GOFLAGS=", "GOAMD64=v1", "GOOS=" + system, "GOARCH=" + arch}, command...)
 	return folder, err
 }
 

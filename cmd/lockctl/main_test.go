@@ -119,7 +119,7 @@ func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 	const heading = "Flags:"
 	uses := make(map[string]int)
 	for _, c := range all {
-		_, flags, _ := strings.Cut(cmdline.Markdown(c, heading), heading+"\n\n")
+		_, flags, _ := strings.Cut(markdown(c, heading), heading+"\n\n")
 		for line := range strings.Lines(flags) {
 			uses[line]++
 		}
@@ -133,7 +133,7 @@ func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 	page += strings.Join(links, ",\n") + "\n"
 	common := make(map[string]string) // by name, so that a name has one meaning there
 	for i, c := range all {
-		text, flags, _ := strings.Cut(cmdline.Markdown(c, heading), heading+"\n\n")
+		text, flags, _ := strings.Cut(markdown(c, heading), heading+"\n\n")
 		var own string
 		var shared []string
 		for line := range strings.Lines(flags) {
@@ -166,6 +166,27 @@ func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 		page += common[name]
 	}
 	golden(t, filepath.Join("..", "..", "docs", "lockctl", "commands.md"), page)
+}
+
+func TestManualPagesKeepWhatRoffWouldTakeForItsOwn(t *testing.T) {
+	dir := t.TempDir()
+	app := &cli.App{
+		Name: "tool", Usage: "do it", Description: ".so is text,\n'and' so is \\n.\n\n  tool --now",
+		Flags: []cli.Flag{&cli.StringFlag{Name: "in", Usage: ".env or another `FILE`"}},
+	}
+	if err := cmdline.WriteManual(app, "1.0", dir); err != nil {
+		t.Fatal(err)
+	}
+	page, err := os.ReadFile(filepath.Join(dir, "tool.1"))
+	for _, want := range []string{
+		"\n\\&.so is text,\n\\&\\(aqand\\(aq so is \\en.\n.PP\n",
+		"\n.EX\n  tool \\-\\-now\n.EE\n",
+		"\n.TP\n\\fB\\-\\-in FILE\\fP\n\\&.env or another FILE\n",
+	} {
+		if !strings.Contains(string(page), want) {
+			t.Errorf("the page lacks %q (%v):\n%s", want, err, page)
+		}
+	}
 }
 
 func TestCompletion(t *testing.T) {

@@ -148,7 +148,7 @@ var layers = map[string]layer{
 	},
 	ctl + "cmdline": {
 		inside:  []string{ctl + "advice", ctl + "render", ctl + "exit", textfile},
-		outside: []string{cli, "github.com/cpuguy83/go-md2man/v2", "golang.org/x/term", xsys},
+		outside: []string{cli, "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
 	ctl + "inventory": {inside: []string{"api", "gate"}, outside: []string{"go.yaml.in/yaml/v4"}, never: []string{"log"}},

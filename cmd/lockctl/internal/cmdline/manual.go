@@ -1,19 +1,14 @@
 package cmdline
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"lockd/cmd/lockctl/internal/render"
-
-	"github.com/cpuguy83/go-md2man/v2/md2man"
 	"github.com/urfave/cli/v2"
 )
-
-// The manual pages and docs/lockctl/commands.md say what --help says. Both are made
-// from the same Markdown.
 
 // WriteManual writes a manual page for each of DocumentedCommands into dir, which it creates.
 func WriteManual(root *cli.App, version, dir string) error {
@@ -21,10 +16,7 @@ func WriteManual(root *cli.App, version, dir string) error {
 		return err
 	}
 	for _, page := range DocumentedCommands(root) {
-		name := PageName(page)
-		text := fmt.Sprintf("%% %s 1 \"\" \"lockd %s\"\n\n# NAME\n\n%s - %s\n\n# SYNOPSIS\n\n%s",
-			strings.ToUpper(name), version, name, page.Usage, Markdown(page, "# OPTIONS"))
-		if err := os.WriteFile(filepath.Join(dir, name+".1"), md2man.Render([]byte(text)), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, PageName(page)+".1"), []byte(manualPage(page, version)), 0o644); err != nil {
 			return err
 		}
 	}
@@ -54,40 +46,27 @@ func commandsBelow(c *cli.Command) []*cli.Command {
 // PageName returns the name of the manual page of c, such as lockctl-lock-get.
 func PageName(c *cli.Command) string { return strings.ReplaceAll(c.HelpName, " ", "-") }
 
-// Markdown describes a command. heading stands above its flags.
-func Markdown(c *cli.Command, heading string) string {
+// manualPage says in roff what --help says. The library that urfave/cli has for this compiles regular
+// expressions at every start, a twentieth of "lockctl run". The tag urfave_cli_no_docs leaves it out.
+func manualPage(c *cli.Command, version string) string {
+	escape := strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`).Replace
 	var b strings.Builder
-	fmt.Fprintf(&b, "    %s\n\n", strings.TrimSpace(c.HelpName+" [flags] "+c.ArgsUsage))
-	b.WriteString(strings.ReplaceAll(indentExamples(c.Description), "<", "\\<") + "\n\n")
-	if len(c.VisibleFlags()) > 0 {
-		b.WriteString(heading + "\n\n")
+	fmt.Fprintf(&b, ".TH %s 1 \"\" \"lockd %s\"\n.nr HY 0\n.nh\n.SH NAME\n%s \\- %s\n.SH SYNOPSIS\n\\fB%s\\fP [flags] %s\n.SH DESCRIPTION\n",
+		strings.ToUpper(PageName(c)), version, PageName(c), escape(c.Usage), c.HelpName, escape(c.ArgsUsage))
+	for line := range strings.SplitSeq(escape(cmp.Or(c.Description, c.Usage)), "\n") {
+		switch {
+		case line == "":
+			b.WriteString(".PP\n")
+		case line[0] == ' ':
+			fmt.Fprintf(&b, ".EX\n%s\n.EE\n", line)
+		default:
+			fmt.Fprintf(&b, "\\&%s\n", line)
+		}
 	}
+	b.WriteString(".SH OPTIONS\n")
 	for _, f := range c.VisibleFlags() {
-		documented, ok := f.(cli.DocGenerationFlag)
-		if !ok {
-			continue
-		}
-		names := render.JoinFunc(f.Names(), ", ", func(n string) string {
-			return "**" + strings.Repeat("-", min(2, len(n))) + n + "**"
-		})
-		usage, value := documented.GetUsage(), ""
-		if _, rest, found := strings.Cut(usage, "`"); found {
-			value, _, _ = strings.Cut(rest, "`")
-			value = " *" + value + "*"
-			usage = strings.ReplaceAll(usage, "`", "")
-		}
-		fmt.Fprintf(&b, "- %s%s: %s%s\n", names, value, usage, defaultText(documented))
+		names, usage, _ := strings.Cut(escape(f.String()), "\t")
+		fmt.Fprintf(&b, ".TP\n\\fB%s\\fP\n\\&%s\n", names, usage)
 	}
 	return b.String()
 }
-
-func defaultText(f cli.DocGenerationFlag) string {
-	text := strings.Trim(f.GetDefaultText(), `"`)
-	if text == "" || !f.TakesValue() {
-		return ""
-	}
-	return " (default: " + text + ")"
-}
-
-// indentExamples makes the lines that --help indents by two spaces a code block.
-func indentExamples(text string) string { return strings.ReplaceAll("\n"+text, "\n  ", "\n    ")[1:] }
