@@ -118,7 +118,8 @@ class Connection(Wire):
         head = (yield from self.until(b"\r\n\r\n")).decode("latin-1")
         return int(head[9:12]), {name.lower(): value.strip() for name, value in USED_HEADERS.findall(head)}
 
-    def request(self, method: str, path: str, headers: dict[str, str], body: dict[str, Any] | None) -> Reading[Response]:
+    def request(self, method: str, path: str, headers: dict[str, str],
+                body: dict[str, Any] | None) -> Reading[Response]:
         data = b"" if body is None else json.dumps(body).encode()
         headers = {**headers, "Content-Type": "application/json", "Content-Length": str(len(data))}
         status, found = yield from self.ask(method, path, headers, data)
