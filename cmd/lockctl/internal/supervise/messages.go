@@ -1,6 +1,12 @@
 package supervise
 
 import (
+	"bufio"
+	"fmt"
+	"io"
+	"reflect"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -45,4 +51,46 @@ type report struct {
 	// Finished says that no process is left since Ended, and Killed that SIGKILL was
 	// needed.
 	Finished, Killed bool
+}
+
+// write sends a message, each field as a line in Go's syntax. JSON cannot carry every argument, and encoding/gob
+// takes a twentieth of a job to start.
+func write(w io.Writer, message any) error {
+	var lines []byte
+	for _, field := range reflect.ValueOf(message).Fields() {
+		lines = fmt.Appendf(lines, "%#v\n", field)
+	}
+	_, err := w.Write(lines)
+	return err
+}
+
+// read sets all fields of a message to what write has sent.
+func read(r *bufio.Reader, message any) error {
+	for _, field := range reflect.ValueOf(message).Elem().Fields() {
+		line, err := r.ReadString('\n')
+		if err != nil {
+			return err
+		}
+		switch to := field.Addr().Interface().(type) {
+		case *[]string:
+			*to = quotedIn(line)
+		case *string:
+			*to, err = strconv.Unquote(strings.TrimSpace(line))
+		default:
+			_, err = fmt.Sscan(line, to)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func quotedIn(line string) (all []string) {
+	for at := strings.IndexByte(line, '"'); at >= 0; at = strings.IndexByte(line, '"') {
+		quoted, _ := strconv.QuotedPrefix(line[at:]) // write has quoted it
+		text, _ := strconv.Unquote(quoted)
+		all, line = append(all, text), line[at+max(1, len(quoted)):]
+	}
+	return all
 }

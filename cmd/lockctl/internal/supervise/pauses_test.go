@@ -1,8 +1,8 @@
 package supervise
 
 import (
+	"bufio"
 	"bytes"
-	"encoding/gob"
 	"errors"
 	"os"
 	"os/exec"
@@ -28,7 +28,7 @@ func awaitClosed(t *testing.T, closed <-chan struct{}, what string) {
 func TestAPauseAfterTheKillMakesNoSurvivors(t *testing.T) {
 	const noProcess = 1 << 30 // higher than any pid
 	var reports bytes.Buffer
-	s := &supervisor{pid: noProcess, reports: gob.NewEncoder(&reports), killedAt: uptime() - 2*killTimeout}
+	s := &supervisor{pid: noProcess, reports: &reports, killedAt: uptime() - 2*killTimeout}
 	unreaped := exec.Command("sleep", "600")
 	if err := unreaped.Start(); err != nil {
 		t.Fatal(err)
@@ -47,13 +47,12 @@ func TestAPauseAfterTheKillMakesNoSurvivors(t *testing.T) {
 
 func TestAnEmptyReportIsNotTheEndOfTheCommand(t *testing.T) {
 	var sent bytes.Buffer
-	encoder := gob.NewEncoder(&sent)
 	for _, r := range []report{{}, {Ended: 1, Status: 9}, {}, {Finished: true}} {
-		if err := encoder.Encode(r); err != nil {
+		if err := write(&sent, r); err != nil {
 			t.Fatal(err)
 		}
 	}
-	p := &Process{changes: make(chan report, 1), finished: make(chan struct{}), reports: gob.NewDecoder(&sent)}
+	p := &Process{changes: make(chan report, 1), finished: make(chan struct{}), reports: bufio.NewReader(&sent)}
 	go p.receive()
 	awaitClosed(t, p.finished, "the last report is never read")
 	if got := <-p.changes; got.Status != 9 {

@@ -1,8 +1,8 @@
 package supervise
 
 import (
+	"bufio"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"os"
@@ -44,7 +44,7 @@ type Process struct {
 	pid     int
 	files   [3]*os.File
 	socket  *os.File
-	reports *gob.Decoder
+	reports *bufio.Reader
 	// restoreTerminal undoes the settings of a full-screen program.
 	restoreTerminal func()
 	supervisor      *os.Process
@@ -52,9 +52,6 @@ type Process struct {
 	// process has no child.
 	supervisorEnded, childless chan struct{}
 
-	// sending guards orders.
-	sending sync.Mutex
-	orders  *gob.Encoder
 	closing atomic.Bool
 	// sentDeadline is the last one that the supervisor was told.
 	sentDeadline time.Duration
@@ -96,11 +93,8 @@ func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 	if p.socket, err = p.startSupervisor(keep); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSupervisor, err)
 	}
-	p.orders, p.reports = gob.NewEncoder(p.socket), gob.NewDecoder(p.socket)
-	p.prepared.Go(func() {
-		signal.Notify(p.signals, forwarded()...) // that takes milliseconds; Start drops those that come too early
-		_, _ = p.sendLaunch(launch{Deadline: 1}) // it is refused, but gob has then compiled its types on both sides
-	})
+	p.reports = bufio.NewReader(p.socket)
+	p.prepared.Go(func() { signal.Notify(p.signals, forwarded()...) }) // it is slow; Start drops those that come too early
 	return p, nil
 }
 
@@ -193,8 +187,8 @@ func (p *Process) launch() error {
 }
 
 func (p *Process) sendLaunch(l launch) (answer report, err error) {
-	if err = p.orders.Encode(l); err == nil {
-		err = p.reports.Decode(&answer)
+	if err = write(p.socket, l); err == nil {
+		err = read(p.reports, &answer)
 	}
 	return answer, err
 }
@@ -316,7 +310,7 @@ func (p *Process) receive() {
 	hasEnded := false
 	for {
 		var r report
-		if p.reports.Decode(&r) != nil {
+		if read(p.reports, &r) != nil {
 			break
 		}
 		switch {
@@ -368,12 +362,8 @@ func (p *Process) killOrphans(hasEnded bool) {
 	}
 }
 
-// send fails only if the supervisor has ended, which receive notices.
-func (p *Process) send(o order) {
-	p.sending.Lock()
-	defer p.sending.Unlock()
-	_ = p.orders.Encode(o)
-}
+// send fails only if the supervisor has ended, which receive notices. A file takes one write at a time.
+func (p *Process) send(o order) { _ = write(p.socket, o) }
 
 // deadline returns when the command must get SIGKILL, in terms of uptime, or 0.
 func (p *Process) deadline() time.Duration {

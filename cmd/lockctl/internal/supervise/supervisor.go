@@ -1,9 +1,10 @@
 package supervise
 
 import (
-	"encoding/gob"
+	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"runtime"
@@ -29,7 +30,7 @@ type supervisor struct {
 	pid      int
 	statuses chan childStatus
 	signals  chan os.Signal
-	reports  *gob.Encoder
+	reports  io.Writer
 
 	// hasOwnGroup says that the command has a process group, which stands for all its processes.
 	hasOwnGroup bool
@@ -84,30 +85,26 @@ func RunSupervisor(args []string) error {
 	}
 	socket := os.NewFile(uintptr(files[0]), "socket")
 	s := &supervisor{
-		statuses: make(chan childStatus), signals: make(chan os.Signal, 64), reports: gob.NewEncoder(socket),
+		statuses: make(chan childStatus), signals: make(chan os.Signal, 64), reports: socket,
 		pause: minPause, asked: make(map[int]bool), seen: make(map[arrival]time.Duration),
 	}
 	Survive(syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGPIPE)
 	signal.Notify(s.signals, forwarded()...)
-	decoder := gob.NewDecoder(socket)
+	parent := bufio.NewReader(socket)
 	adoptOrphans()
 	setName(supervisorName)
-	if !s.awaitLaunch(decoder) {
+	if !s.awaitLaunch(parent) {
 		return nil
 	}
 	if err := s.start(); err != nil {
 		errno, _ := errors.AsType[syscall.Errno](err) // else it is 0
-		return s.reports.Encode(report{Errno: errno})
+		return write(s.reports, report{Errno: errno})
 	}
 	s.report(report{PID: s.pid})
 	orders := make(chan order)
 	go func() {
 		defer close(orders)
-		for {
-			var o order
-			if decoder.Decode(&o) != nil {
-				return
-			}
+		for o := (order{}); read(parent, &o) == nil; {
 			orders <- o
 		}
 	}()
@@ -116,8 +113,8 @@ func RunSupervisor(args []string) error {
 
 // awaitLaunch reads launches until one has time left. On a busy machine this process may take longer
 // to start than a lease lasts. It returns false if the parent has ended.
-func (s *supervisor) awaitLaunch(decoder *gob.Decoder) bool {
-	for ; decoder.Decode(&s.launch) == nil; s.launch = (launch{}) { // gob does not send zeros
+func (s *supervisor) awaitLaunch(parent *bufio.Reader) bool {
+	for read(parent, &s.launch) == nil {
 		if s.timeLeft() > 0 {
 			return true
 		}
@@ -163,7 +160,7 @@ func (s *supervisor) start() error {
 }
 
 // report fails only if the parent has ended, which closes the orders, too.
-func (s *supervisor) report(r report) { _ = s.reports.Encode(r) }
+func (s *supervisor) report(r report) { _ = write(s.reports, r) }
 
 // run obeys orders until the parent has ended, and all that the command has started.
 func (s *supervisor) run(orders <-chan order) error {
