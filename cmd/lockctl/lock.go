@@ -51,9 +51,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if ask.RunID == "" && !r.Bool("export") {
 		return needsRun(r.Context)
 	}
-	if ask.RunID == "" {
-		ask.RunID = newRun()
-	}
+	ask.RunID = cmp.Or(ask.RunID, newRun())
 	if err := a.checkAcquire(r.Context, r.args); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}

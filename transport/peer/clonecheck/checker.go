@@ -177,10 +177,7 @@ func (c *Checker) await(ctx context.Context, members []string, done func(string,
 			return !c.unreachable[member] && !done(member, c.meetings[member])
 		})
 		c.mu.Unlock()
-		if !missing {
-			return
-		}
-		if !chans.Await(ctx, changed) {
+		if !missing || !chans.Await(ctx, changed) {
 			return
 		}
 	}
