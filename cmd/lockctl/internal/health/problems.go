@@ -61,10 +61,6 @@ const ExitUnknown = int(levelUnknown)
 
 func (l level) String() string { return [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}[l] }
 
-func (l level) colour() string {
-	return [...]string{render.Green, render.Yellow, render.Red, render.Yellow}[l]
-}
-
 // Problem is something wrong with the cluster, and what to do about it.
 type Problem struct {
 	level        level
@@ -73,7 +69,7 @@ type Problem struct {
 
 // Say tells the person the problem and its remedy.
 func (p Problem) Say(out *render.Printer) {
-	out.Say("%s: %s; %s", out.ErrScreen.Paint(p.level.colour(), strings.ToLower(p.level.String())), p.what, p.remedy)
+	out.Say("%s: %s; %s", strings.ToLower(p.level.String()), p.what, p.remedy)
 }
 
 // Threshold has the values beyond which a measurement is a warning, and critical.

@@ -131,7 +131,7 @@ func (h *Report) print(out *render.Printer) error {
 		_, err := fmt.Fprintf(out.Stdout, "%s\t%s\n", h.level, text)
 		return err
 	}
-	line := "LOCKD " + out.Screen.Paint(h.level.colour(), h.level.String()) + ": " + strings.ReplaceAll(text, "|", "/")
+	line := "LOCKD " + out.Screen.Paint(render.Colours[strings.ToLower(h.level.String())], h.level.String()) + ": " + strings.ReplaceAll(text, "|", "/")
 	if limits := h.limits; h.Leader != "" {
 		line += fmt.Sprintf(" | read=%dms;%d;%d healthy=%d;;;0;%d lag=%d;%d;%d contact=%dms;%d;%d disk_free=%d%%;%d:;%d:",
 			h.ReadMS, limits.Read.Warning, limits.Read.Critical, h.Healthy, h.Voters, h.Lag, limits.Lag.Warning, limits.Lag.Critical,

@@ -24,7 +24,7 @@ func SayVerdict(
 	}
 	verdict := ""
 	if len(problems) == 0 {
-		verdict = out.ErrScreen.Paint(render.Green, "ok") + ": "
+		verdict = "ok: "
 	}
 	leader, term := leaderOf(s)
 	out.Say("%sleader %s in term %d; %d of %d voters are healthy", verdict, leader, term, healthy, voters)

@@ -20,7 +20,7 @@ type column struct {
 	// shrink is the column's rank among those that a narrow terminal shortens and, if that is not enough,
 	// leaves out. Rank 1 goes first. A column without a rank stays.
 	shrink int
-	// coloured gives the words in colours their colour.
+	// coloured gives the words in Colours their colour.
 	coloured bool
 }
 

@@ -29,10 +29,12 @@ type Printer struct {
 	Format string
 }
 
-// Say tells the user something, on stderr. The text may contain names that others have chosen.
+// Say tells the user something, on stderr. The text may contain names that others have chosen, so it
+// cannot bring colours. A verdict before the first colon gets its own.
 func (p *Printer) Say(format string, args ...any) {
-	lines := strings.Split("lockctl: "+fmt.Sprintf(format, args...), "\n")
-	fmt.Fprintln(p.Stderr, JoinFunc(lines, "\n", Printable))
+	text := JoinFunc(strings.Split(fmt.Sprintf(format, args...), "\n"), "\n", Printable)
+	verdict, _, _ := strings.Cut(text, ":")
+	fmt.Fprintln(p.Stderr, "lockctl:", p.ErrScreen.Paint(Colours[verdict], verdict)+text[len(verdict):])
 }
 
 // Print writes an answer to stdout: as the API's JSON, or as its table.

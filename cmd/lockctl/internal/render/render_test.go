@@ -83,6 +83,15 @@ func TestOnlyStatesHaveColours(t *testing.T) {
 	}
 }
 
+func TestAVerdictHasItsColourAndTheRestCannotSteerTheTerminal(t *testing.T) {
+	var out strings.Builder
+	p := Printer{Stderr: &out, ErrScreen: Screen{colour: true}}
+	p.Say("warning: %s is late", "n\x1b[2J")
+	if want := "lockctl: " + Yellow + "warning" + reset + `: n\x1b[2J is late` + "\n"; out.String() != want {
+		t.Errorf("got %q, want %q", out.String(), want)
+	}
+}
+
 func TestNamesCannotSteerTheTerminal(t *testing.T) {
 	for format, want := range map[string]string{FormatPlain: "a?[2Jb?c?d\t-\n", FormatTable: `"a\x1b[2Jb?c\nd"  -` + "\n"} {
 		var out strings.Builder

@@ -88,10 +88,10 @@ func (s Screen) Paint(colour, text string) string {
 	return colour + text + reset
 }
 
-// colours gives words a colour in the columns that are coloured.
-var colours = map[string]string{
+// Colours gives words a colour in the columns that are coloured, and as the verdict of a message.
+var Colours = map[string]string{
 	"leader": Green, "candidate": Yellow, "down": Red, "shutdown": Red,
-	"free": Green, "acquired": Green, "alive": Green,
+	"free": Green, "acquired": Green, "alive": Green, "ok": Green, "warning": Yellow, "unknown": Yellow, "critical": Red,
 	"joining": Yellow, "leaving": Yellow, "waits": Yellow, "queued": Yellow, "covers": Yellow, "delayed": Yellow,
 	"moved": Yellow, "replaced": Yellow, "in_use": Yellow, "out_of_service": Red,
 	"expired": Red, "broken": Red, "gone": Red, "session_expired": Red,
@@ -162,7 +162,7 @@ func (s Screen) line(headers, cells []string, widths []int) string {
 		if headers == nil {
 			colour = Bold
 		} else if columnOf(headers[i]).coloured {
-			colour = colours[cell]
+			colour = Colours[cell]
 		}
 		b.WriteString(gap + s.Paint(colour, text))
 		used += len(gap) + runewidth.StringWidth(text)
