@@ -22,10 +22,10 @@ PROBE_EVERY = 1.0
 
 async def watch(caller: Caller, sessions: Callable[[], list[Session]]) -> None:
     """Passes the reports of a stream to `sessions`, until none is left."""
-    pause, due = TICK, now() + TICK  # short locks need no stream
-    while sessions():
+    pause, due = TICK, now()
+    while before := {claim for session in sessions() for claim in session.claims}:  # short locks need no stream
         await sleep(TICK)
-        if now() >= due and any(session.id for session in sessions()):
+        if now() >= due and any(session.id and session.claims & before for session in sessions()):
             began = now()
             with suppress(asyncio.TimeoutError, *FAILURES):
                 await use_stream(caller, sessions)
