@@ -7,6 +7,7 @@ import random
 import ssl
 from contextlib import suppress
 from dataclasses import dataclass
+from operator import itemgetter
 from typing import Any, Callable, Coroutine, NamedTuple, TypeVar
 
 from ._cluster import NODE_URL, Cluster, now, without_lane
@@ -34,6 +35,7 @@ POLLS_PER_SECOND = 200  # for the other waiting requests together, if there is n
 LEARN_EVERY = 4.0  # the shortest time between two questions for the voters
 PROXY_TIMEOUT = 1.0  # for finding out whether an address is a proxy
 MAX_LEARNED = 8
+HAS_VALUE = itemgetter(1)
 # After these, another node or a later attempt may succeed.
 RETRY_CODES = {"no_leader", "outcome_unknown", "shutting_down", "internal", "overloaded",
                "unauthenticated", "not_found", "method_not_allowed"}
@@ -163,8 +165,9 @@ class Caller:
         if not call.is_keepalive and not self._open_stream_for(call.limit):
             slot = self._slots.ask(call.is_cleanup)
             try:
-                await self.wait(slot, call.limit)
-                if not self._open_stream_for(call.limit):
+                if slot:
+                    await self.wait(slot, call.limit)
+                if not slot or not self._open_stream_for(call.limit):
                     return await self._send(call, None)
             finally:
                 self._slots.leave(slot)
@@ -212,14 +215,15 @@ class Caller:
         """Returns the body of an attempt. Copies of a command may differ in what this adds."""
         if call.body is None:
             return None
-        body = dict(call.body)
+        body = call.body.copy()
         if body.get("wait"):
             body["poll"] = duration(FIRST_POLL if call.limit.queued_at is None else POLL) if polls else "0s"
         if call.seqs and with_report:
             body.update(call.seqs.report())
             if call.gives_up:
                 body["done"] = sorted({*body["done"], call.gives_up})
-        return {name: value for name, value in body.items() if value or name == "where"}  # no condition selects all
+        filled = dict(filter(HAS_VALUE, body.items()))
+        return {**filled, "where": body["where"]} if "where" in body else filled  # no condition selects all
 
     def _exchange(self, address: str, call: Call, headers: dict[str, str],
                   body: dict[str, Any] | None) -> asyncio.Future[Any]:

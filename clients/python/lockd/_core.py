@@ -151,11 +151,14 @@ class Core:
             while endings := [rival.ending for rival in rivals(claim) if rival.ending and self._is_peer(rival)]:
                 await self._caller.wait(endings[0], limit)
             slots.append(self._starting.ask())
-            await self._caller.wait(slots[0], limit)
+            if slots[0]:
+                await self._caller.wait(slots[0], limit)
+            limit.check()
             session = self._join_session(claim, reserve)
             session.acquires += 1
             try:
-                await self._caller.wait(session.opening, limit)
+                if not session.opening.done():
+                    await self._caller.wait(session.opening, limit)
                 if failure := session.opening.result():
                     raise failure
                 left = deadline - now()

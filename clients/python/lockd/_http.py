@@ -9,6 +9,7 @@ import re
 import socket
 import ssl
 from contextlib import closing
+from functools import lru_cache
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
@@ -24,6 +25,8 @@ USED_HEADERS = re.compile("\n(lockd-node|lockd-leader|connection|content-length|
 MAX_IDLE = 60.0  # after that, a firewall may have forgotten a connection
 MAX_IDLE_CONNECTIONS = 48  # for all clients together
 FAILURES = (OSError, ValueError, EOFError)  # what a bad node or route can cause
+
+decode_json = json.JSONDecoder().raw_decode
 
 
 class Response(NamedTuple):
@@ -107,14 +110,11 @@ class Connection(Wire):
         host, path = self._host, self._prefix + path
         if self._relay:
             path, headers = f"http://{host}{path}", {**headers, **self._relay.headers()}
-        lines = [f"{method} {path} HTTP/1.1", f"Host: {host}", *map(": ".join, headers.items()), "", ""]
-        if not "".join(lines).isprintable():
-            raise ValueError("the address or the token contains a control character")
-        self.write("\r\n".join(lines).encode() + data)
-        while len(self.received) < len(HTTP) and HTTP.startswith(self.received):
+        self.write(request_head(method, path, host, *headers.items()) + data)
+        while not self.received.startswith(HTTP):
+            if not HTTP.startswith(self.received):
+                raise ValueError("the response is not HTTP")
             yield from self.more()
-        if not self.received.startswith(HTTP):
-            raise ValueError("the response is not HTTP")
         head = (yield from self.until(b"\r\n\r\n")).decode("latin-1")
         return int(head[9:12]), {name.lower(): value.strip() for name, value in USED_HEADERS.findall(head)}
 
@@ -126,7 +126,7 @@ class Connection(Wire):
         if "lockd-node" not in found:
             proxied.discard(self.address)
             raise ValueError(f"status {status} from something that is not lockd")
-        answer = json.loads((yield from self._read_body(found)).decode())
+        answer, _ = decode_json((yield from self._read_body(found)).decode().lstrip())
         if not isinstance(answer, dict):
             raise ValueError("the response is not a JSON object")
         self._used_at = now()
@@ -146,6 +146,14 @@ class Connection(Wire):
             checked_size(len(self.received))
             yield from self.more()
         return (yield from self.exactly(checked_size(int(headers.get("content-length", len(self.received))))))
+
+
+@lru_cache(maxsize=32)
+def request_head(method: str, path: str, host: str, *headers: tuple[str, str]) -> bytes:
+    lines = [f"{method} {path} HTTP/1.1", f"Host: {host}", *map(": ".join, headers), "", ""]
+    if not "".join(lines).isprintable():
+        raise ValueError("the address or the token contains a control character")
+    return "\r\n".join(lines).encode()
 
 
 def checked_size(size: int, before: int = 0) -> int:

@@ -85,18 +85,17 @@ class Slots:
         self._free = count
         self._queues: tuple[deque[asyncio.Future[None]], ...] = deque(), deque()
 
-    def ask(self, goes_first: bool = False) -> asyncio.Future[None]:
-        """Returns a future that is done when the caller has a slot. The caller must pass it to `leave`."""
-        slot: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+    def ask(self, goes_first: bool = False) -> asyncio.Future[None] | None:
+        """Takes a slot, or returns a future that is done when the caller has one. `leave` must get the result."""
         if self._free:
             self._free -= 1
-            slot.set_result(None)
-        else:
-            self._queues[not goes_first].append(slot)
+            return None
+        slot: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._queues[not goes_first].append(slot)
         return slot
 
-    def leave(self, slot: asyncio.Future[None]) -> None:
-        if slot.cancel():
+    def leave(self, slot: asyncio.Future[None] | None) -> None:
+        if slot and slot.cancel():
             return
         while queue := self._queues[0] or self._queues[1]:
             if not (slot := queue.popleft()).done():

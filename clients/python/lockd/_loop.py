@@ -7,11 +7,13 @@ import os
 import selectors
 import threading
 from collections import deque
+from functools import partial
 from typing import Any, Callable, cast
 
 from ._cluster import now
 
-POLL_EVERY = 8  # generations of callbacks
+POLL_EVERY = 16  # callbacks, for each that was due at the last poll
+IDLE = 60.0  # how long a poll lasts if no timer is set
 
 
 class Loop(asyncio.SelectorEventLoop):
@@ -24,6 +26,8 @@ class Loop(asyncio.SelectorEventLoop):
         selector: Any = getattr(selectors, "PollSelector", selectors.SelectSelector)()
         self._wait_for_events, selector.select = selector.select, self._select
         self._soon: deque[tuple[Callable[..., object], tuple[Any, ...]]] = deque()
+        self._readers: dict[Any, Callable[[], object]] = {}
+        self._has_news = False  # asyncio must look at its timers, or stop
         super().__init__(selector)
         self.set_debug(False)
         self.failure: BaseException | None = None
@@ -36,32 +40,51 @@ class Loop(asyncio.SelectorEventLoop):
         """Returns no handle, and ignores the context. Tasks, futures and this package need neither."""
         self._soon.append((callback, args))
 
-    def add_reader(self, fd: Any, callback: Any, *args: Any) -> None:
-        def on_readable() -> None:
-            callback(*args)
-            self._run_callbacks()
+    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:
+        self._has_news = True
+        return super().call_at(when, callback, *args, context=context)
 
-        super().add_reader(fd, on_readable)
+    def stop(self) -> None:
+        self._has_news = True
+        super().stop()
+
+    def add_reader(self, fd: Any, callback: Any, *args: Any) -> None:
+        super().add_reader(fd, callback, *args)
+        self._readers[fd] = partial(callback, *args)
+
+    def remove_reader(self, fd: Any) -> bool:
+        self._readers.pop(fd, None)
+        return super().remove_reader(fd)
 
     def _run_callbacks(self) -> None:
         soon = self._soon
-        for _ in range(POLL_EVERY):
-            for _ in range(len(soon)):
-                callback, args = soon.popleft()
-                try:
-                    callback(*args)
-                except Exception as error:
-                    self.call_exception_handler({"message": f"Exception in callback {callback}", "exception": error})
+        for _ in range(POLL_EVERY * len(soon)):
+            callback, args = soon.popleft()
+            try:
+                callback(*args)
+            except Exception as error:
+                self.call_exception_handler({"message": f"Exception in callback {callback}", "exception": error})
             if not soon:
                 return
 
     def _select(self, timeout: float | None = None) -> Any:
-        Loop.rounds += 1
-        if self.failure:
-            raise self.failure
-        if self._soon:
+        """Serves readers until `timeout` is over, or asyncio has something to do."""
+        deadline, self._has_news = now() + (IDLE if timeout is None else timeout), False
+        while True:
+            Loop.rounds += 1
             self._run_callbacks()
-            timeout = 0  # they may have set timers
+            if self.failure:
+                raise self.failure
+            left = 0 if self._soon or self._has_news else deadline - now()
+            events = self._poll(left)
+            if left <= 0 or len(events) != 1:
+                return events
+            key, mask = events[0]
+            if mask != selectors.EVENT_READ or not (reader := self._readers.get(key.fileobj)):
+                return events
+            self._soon.append((reader, ()))
+
+    def _poll(self, timeout: float) -> Any:
         # With gevent, the program's own code runs in this thread meanwhile. If it saw a running loop,
         # asyncio.run and Django's queries would fail.
         asyncio._set_running_loop(None)

@@ -56,7 +56,7 @@ def duration(seconds: float) -> str | None:
 
 
 def number(option: str, value: Any, rule: str, least: float, most: float) -> float:
-    is_number = isinstance(value, (numbers.Real, Decimal)) and not isinstance(value, bool)
+    is_number = isinstance(value, (int, float, numbers.Real, Decimal)) and not isinstance(value, bool)
     if not is_number:
         refuse(option, rule, value, InvalidType)
     if value != value or not least <= value <= most:  # NaN differs from itself
@@ -148,7 +148,8 @@ def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait:
                 run_id: str | None, latest: bool, min_hold: float, first: bool, keep_on_failure: float) -> Request:
     """Adds the options that keys and references have in common."""
     fields["reason"] = "" if reason is None else text("reason", reason)
-    fields["min_hold"] = duration(seconds("min_hold", min_hold, 0, DAY))
+    if min_hold != 0:
+        fields["min_hold"] = duration(seconds("min_hold", min_hold, 0, DAY))
     fields["first"] = flag("first", first)
     if keep_on_failure:
         fields["keep_on_failure"] = duration(seconds("keep_on_failure", keep_on_failure, 1, MAX_KEEP))

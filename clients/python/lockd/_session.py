@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import os
 import socket
 import sys
@@ -88,6 +89,7 @@ class Session:
         self._seqs = Seqs()
         self._why_over, self._is_gone = "", False
         self._lease = now(), worker.stalled()  # as of the last keepalive
+        self._lease_end = math.inf  # until it is open
         self._losses = 0
         self._unaudited: set[Claim] = set()
         self._recalls: set[Limit] = set()
@@ -98,13 +100,15 @@ class Session:
 
     def why_over(self) -> str:
         """Returns why the session is over, or nothing. It reads the clock, and any thread may call it."""
-        renewed, stalled = self._lease
-        margin = min(self.ttl / 10, 2)  # for the work to stop
-        if self._tasks and not self._why_over and now() >= renewed + self.ttl - margin:
-            stall = worker.stalled() - stalled
+        if now() >= self._lease_end and not self._why_over:
+            stall = worker.stalled() - self._lease[1]
             self._why_over = "no keepalive was answered in time" if stall < self.ttl / 4 else (
                 f"this process could not send keepalives for {stall:.1f} s: it was paused, or a call kept the GIL")
         return self._why_over
+
+    def _renew(self, sent: float, stalled: float) -> None:
+        self._lease = sent, stalled
+        self._lease_end = sent + self.ttl - min(self.ttl / 10, 2)  # leaves the work time to stop
 
     def end(self, why: str) -> None:
         """Stops the keepalives. The holds stay until they are released or expire, so that the work can stop."""
@@ -158,7 +162,7 @@ class Session:
         except Error as error:
             self._why_over = self._why_over or str(error)
             return error
-        self._lease = answer.sent, worker.stalled()
+        self._renew(answer.sent, worker.stalled())
         if not self._why_over:
             self._tasks = [self.caller.spawn(self._keep_alive()), self.caller.spawn(self._expire())]
         return None
@@ -190,7 +194,7 @@ class Session:
                     continue
             if self.why_over():  # a lease that has ended stays so
                 return
-            self._lease = kept.sent, stalled
+            self._renew(kept.sent, stalled)
             self.note_losses(kept.body)
 
     async def _expire(self) -> None:

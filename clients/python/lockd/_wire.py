@@ -165,6 +165,7 @@ class Wire:
             next(reading)
         except StopIteration as end:
             self._reading = None
+            future.remove_done_callback(self._close_if_cancelled)
             future.set_result(end.value)
         except Exception as error:
             self._reading = None

@@ -173,8 +173,10 @@ class Worker:
         with job.posting:
             self._inbox.append(job)
             if bell := self._bell:
-                with suppress(BlockingIOError):  # it has been rung often enough
+                try:
                     bell.send(b"\0")
+                except BlockingIOError:  # it has been rung often enough
+                    return
             elif self._has_begun:
                 self._start_thread()
 
@@ -280,10 +282,11 @@ class Worker:
         loop, busy_at = asyncio.get_running_loop(), now()
 
         def hear() -> None:
-            with suppress(BlockingIOError):
-                ear.recv(256)
             try:
+                ear.recv(256)
                 start_jobs()
+            except BlockingIOError:  # it was not rung after all
+                pass
             except Exception as error:  # asyncio would only log it, and the job's caller would hang
                 cast(Loop, loop).failure = error
             if self._inbox or self._last_jobs:
@@ -323,6 +326,7 @@ class Worker:
 
     def _start(self, job: Job[Any]) -> None:
         def finish(_: object) -> None:
+            self._tasks.discard(task)
             self._jobs.discard(job)
             if job.is_last:
                 self._last_jobs.append(job)
@@ -332,7 +336,9 @@ class Worker:
 
         self._jobs.add(job)
         self._posting.append(job)
-        self.spawn(job.run()).add_done_callback(finish)
+        task = asyncio.get_running_loop().create_task(job.run())
+        self._tasks.add(task)
+        task.add_done_callback(finish)
 
 
 def wake(future: asyncio.Future[None]) -> None:
