@@ -239,6 +239,9 @@ func (s *logStore) DeleteRange(from, to uint64) error {
 		return fmt.Errorf("disk: entries %d to %d are in the middle of the log", from, to)
 	}
 	return s.write(false, func(c *content) {
+		if c.last == 0 || from > c.last || to < c.first { // a data directory decides when its turn has come
+			return
+		}
 		for i := from; i <= to; i++ {
 			delete(c.entries, i)
 		}
