@@ -61,8 +61,10 @@ type Campaigner struct {
 	mu sync.Mutex
 	// abortPoll ends the poll in progress; nil if there is none.
 	abortPoll func()
-	// stood is when the last poll succeeded, and yielded when this node last gave way to another.
-	stood, yielded time.Time
+	// backed is the last member that got this node's pre-vote, which is this node once its poll has succeeded.
+	backed raft.ServerID
+	// backedAt is when that was, and yielded when this node last gave way to another.
+	backedAt, yielded time.Time
 	// handedOver is when this node last asked another to take its place as the leader.
 	handedOver time.Time
 	// round is the latest round of pre-votes that raft has begun by itself, nil once it is decided.

@@ -44,7 +44,7 @@ func (c *Campaigner) poll(ctx context.Context, term uint64) bool {
 	if ctx.Err() != nil {
 		return false
 	}
-	c.stood = time.Now() // the detector learns of the campaign only when raft has begun it
+	c.backed, c.backedAt = c.config.Self, time.Now() // the detector learns of the campaign only when raft has begun it
 	return true
 }
 
@@ -79,15 +79,15 @@ func (c *Campaigner) adoptTerm(term uint64) {
 }
 
 // MayGrant decides whether the pre-vote that raft has granted to candidate may leave. Two members that have
-// lost their leader in the same moment would split the vote. So a node that stands for election grants
-// none, and a node that grants one to a lower id drops its own poll and pauses.
+// lost their leader in the same moment would split the vote. So a node backs one at a time, itself
+// included, and a node that grants one to a lower id drops its own poll and pauses.
 func (c *Campaigner) MayGrant(candidate raft.ServerID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.config.Detector.State().Trusts() || time.Since(c.stood) < c.config.Timeout/yieldPart {
+	if c.config.Detector.State().Trusts() || candidate != c.backed && time.Since(c.backedAt) < c.config.Timeout/yieldPart {
 		return false
 	}
-	if candidate < c.config.Self {
+	if c.backed, c.backedAt = candidate, time.Now(); candidate < c.config.Self {
 		c.yielded = time.Now()
 		if c.abortPoll != nil {
 			c.abortPoll()
