@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockd/cluster/internal/election"
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/rpc"
 	"lockd/internal/chans"
 	"lockd/internal/coalesce"
@@ -18,14 +19,20 @@ import (
 // The leader must fail twice, with a write of this node's in between. If all disks stand still, that write does
 // not end, and the leader stays: it would have no successor, and no keepalive would be answered.
 func (n *Node) watchLeader() {
-	overdue := n.env.Timing.Overdue()
+	overdue, silentTerm := n.env.Timing.Overdue(), uint64(0)
 	for chans.Await(n.env.Running, coalesce.Next(aliveCheck)) {
-		contact, began := n.replica.Contact(), time.Now()
+		contact, second := n.replica.Contact(), time.Now().Add(overdue)
+		if contact.Term == silentTerm { // a leader that was silent at the last look has had its time
+			second = time.Now()
+		}
+		if silentTerm = 0; !contact.IsCandidate && !contact.IsWaiting() {
+			silentTerm = contact.Term
+		}
 		if n.troubleOf(contact) == "" {
 			continue
 		}
 		took := n.replica.TryDisk()
-		if !chans.Sleep(n.env.Running, max(n.env.Timing.Stall, overdue-time.Since(began))) {
+		if !chans.Sleep(n.env.Running, max(n.env.Timing.Stall, time.Until(second))) {
 			return
 		}
 		if trouble := n.troubleOf(contact); trouble != "" {
@@ -37,10 +44,30 @@ func (n *Node) watchLeader() {
 }
 
 // troubleOf says why the leader that contact names does not work. It returns "" if it works or leads no more.
+//
+// A leader must also commit what this node has written, as soon as disks like this node's would. It may depend on a
+// slow disk, its own or another's, only because it does not reach the fast ones.
 func (n *Node) troubleOf(contact election.State) string {
-	if now := n.replica.Contact(); !n.replica.IsFollowing(now) || contact.IsCandidate || now.Term != contact.Term {
-		return ""
+	for last := n.replica.LastAccepted(); ; {
+		if now := n.replica.Contact(); !n.replica.IsFollowing(now) || contact.IsCandidate || now.Term != contact.Term {
+			return ""
+		}
+		switch trouble := n.reportedTrouble(contact); {
+		case trouble != "":
+			return trouble
+		case last == nil || n.replica.CommitIndex() >= last.End ||
+			time.Since(n.replica.LastAccepted().At) > n.env.Timing.Heartbeat: // it may be catching up
+			n.replica.Doubt(contact, 0)
+			return ""
+		case time.Since(last.Written) > n.env.Timing.Heartbeat+env.MostSyncs*n.replica.Disk().Sync:
+			return "it does not commit what this node has written"
+		case !chans.Sleep(n.env.Running, n.env.Timing.Stall):
+			return ""
+		}
 	}
+}
+
+func (n *Node) reportedTrouble(contact election.State) string {
 	ctx, cancel := context.WithTimeout(n.env.Running, n.env.Timing.Heartbeat)
 	defer cancel()
 	text, err := n.peers.Call(ctx, contact.Member, rpc.KindStatus, nil)
@@ -54,6 +81,5 @@ func (n *Node) troubleOf(contact election.State) string {
 	case report.Sync > n.env.Timing.Overdue()+3*n.replica.Disk().Sync:
 		return "its disk is far too slow"
 	}
-	n.replica.Doubt(contact, 0)
 	return ""
 }

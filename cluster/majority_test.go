@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -58,6 +59,45 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 				c.disks[nodes[0].env.ID].stall(time.Minute)
 				servesSoon(t, nodes[1], x.extra)
 				time.Sleep(time.Minute)
+			})
+		})
+	}
+}
+
+func TestALeaderThatWaitsForASlowDiskWhichAMajorityCanSpareIsReplaced(t *testing.T) {
+	for _, x := range []struct {
+		name         string
+		voters, slow int   // the leader has the place 0
+		unreached    []int // places
+	}{
+		{"its own", 3, 0, []int{2}},
+		{"another's", 5, 2, []int{3, 4}},
+	} {
+		t.Run(x.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newSlowCluster(t, 3)
+				c.members = []string{n1, n2, n3, n4, "n5-00000005"}[:x.voters]
+				for _, id := range c.members {
+					c.disks[raft.ServerID(id)] = new(slowDisk)
+				}
+				c.run(func() {
+					time.Sleep(2 * time.Second)
+					nodes := c.all()
+					for _, i := range x.unreached {
+						c.network.cut(nodes[0].config.ID, nodes[i].config.ID)
+					}
+					slow := c.disks[nodes[x.slow].env.ID]
+					slow.setSync(2 * time.Second)
+					err := errors.New("no command was sent")
+					for began := time.Now(); err != nil && time.Since(began) < 10*time.Second; time.Sleep(100 * time.Millisecond) {
+						_, err = nodes[1].Do(within(t, time.Second), release("nobody", "k"))
+					}
+					if err != nil {
+						t.Errorf("commands still wait for the slow disk: %v", err)
+					}
+					slow.setSync(0)
+					time.Sleep(time.Minute)
+				})
 			})
 		})
 	}

@@ -139,7 +139,11 @@ func (t *Transport) noteResponse(message, response any, seen uint64) {
 			if most := t.mostEntries(); lacks <= most && uint64(len(r.Entries)) < most && bytesOf(r.Entries) < maxSentBytes {
 				lacks = 0
 			}
-			t.following.Store(&Following{Term: r.Term, At: time.Now(), Lacks: lacks})
+			now := Following{Term: r.Term, At: time.Now(), Written: time.Now(), End: end, Lacks: lacks}
+			if last := t.following.Load(); last != nil && last.Term == now.Term && last.End == end {
+				now.Written = last.Written
+			}
+			t.following.Store(&now)
 		}
 	case *raft.RequestVoteRequest:
 		if response.(*raft.RequestVoteResponse).Granted {

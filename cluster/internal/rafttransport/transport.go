@@ -77,9 +77,10 @@ type Transport struct {
 // Following is a part of the log that this node has accepted from the leader of Term.
 type Following struct {
 	Term uint64
-	At   time.Time
-	// Lacks counts the committed entries that came after it, if they need more than one message.
-	Lacks uint64
+	// At is when it came, and Written when this node first had its last entry.
+	At, Written time.Time
+	// End is that entry. Lacks counts the committed ones after it, if they need more than one message.
+	End, Lacks uint64
 }
 
 // New returns a Transport for raft.NewRaft. It passes on no message before Open.
