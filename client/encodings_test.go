@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"lockd/internal/textfile/textfiletest"
 	"lockd/internal/usertoken"
+	"lockd/test/textfiletest"
 )
 
 func saved(t *testing.T, raw []byte) string {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"lockd/internal/clusterkey"
-	"lockd/internal/textfile/textfiletest"
+	"lockd/test/textfiletest"
 )
 
 func TestAJoinTokenOnStandardInputMayHaveAnyEncoding(t *testing.T) {

@@ -128,9 +128,6 @@ var layers = map[string]layer{
 	"metrics": {inside: []string{"api", "cluster", "fsm", "gate", memberid}, outside: []string{prom}},
 	"web":     {never: []string{"net/http"}},
 	textfile:  {never: []string{"net", "log", "log/slog"}},
-	"internal/textfile/textfiletest": {
-		outside: []string{"golang.org/x/text"},
-	},
 	"api": {
 		outside: []string{jsonv2},
 		never:   []string{"net/http", "os", "log", "log/slog"},

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"lockd/internal/textfile/textfiletest"
+	"lockd/test/textfiletest"
 )
 
 func readSaved(t *testing.T, raw string) (*Keys, error) {

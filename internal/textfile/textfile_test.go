@@ -12,7 +12,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"lockd/internal/textfile/textfiletest"
+	"lockd/test/textfiletest"
 )
 
 func TestEveryFormGivesTheSameText(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 
 	"lockd/api"
-	"lockd/internal/textfile/textfiletest"
 	"lockd/test/real"
+	"lockd/test/textfiletest"
 )
 
 func readsAnyEncoding(x *trial) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockd/internal/textfile/textfiletest"
+	"lockd/test/textfiletest"
 )
 
 func TestTheFileMayHaveAnyEncoding(t *testing.T) {

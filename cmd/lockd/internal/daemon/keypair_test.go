@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"lockd/internal/textfile/textfiletest"
+	"lockd/test/textfiletest"
 )
 
 func TestACertificateAndItsKeyMayHaveAnyEncoding(t *testing.T) {
