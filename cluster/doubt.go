@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"time"
 
-	"lockd/cluster/internal/election"
 	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/rpc"
 	"lockd/internal/chans"
 	"lockd/internal/coalesce"
 	"lockd/internal/memberid"
+
+	"github.com/hashicorp/raft"
 )
 
 // watchLeader doubts a leader that sends heartbeats and does not work, until the node stops. A majority that
@@ -18,41 +19,47 @@ import (
 //
 // The leader must fail twice, with a write of this node's in between. If all disks stand still, that write does
 // not end, and the leader stays: it would have no successor, and no keepalive would be answered.
+// Its terms do not matter: a leader whose links come and go may win one after the other.
 func (n *Node) watchLeader() {
-	overdue, silentTerm := n.env.Timing.Overdue(), uint64(0)
+	overdue := n.env.Timing.Overdue()
+	var suspect raft.ServerID // it has been silent or has failed, and has not worked since
 	for chans.Await(n.env.Running, coalesce.Next(aliveCheck)) {
 		contact, second := n.replica.Contact(), time.Now().Add(overdue)
-		if contact.Term == silentTerm { // a leader that was silent at the last look has had its time
+		if contact.Member == suspect { // it has had its time
 			second = time.Now()
 		}
-		if silentTerm = 0; !contact.IsCandidate && !contact.IsWaiting() {
-			silentTerm = contact.Term
+		if !contact.IsCandidate {
+			suspect = contact.Member
 		}
-		if n.troubleOf(contact) == "" {
+		if n.troubleOf(contact.Member) == "" {
+			if n.replica.IsFollowing(contact) {
+				suspect = ""
+			}
 			continue
 		}
 		took := n.replica.TryDisk()
 		if !chans.Sleep(n.env.Running, max(n.env.Timing.Stall, time.Until(second))) {
 			return
 		}
-		if trouble := n.troubleOf(contact); trouble != "" {
+		if trouble, now := n.troubleOf(contact.Member), n.replica.Contact(); trouble != "" && now.Member == contact.Member {
 			n.env.Logger.Warn("the leader does not work: asking for another",
 				"leader", memberid.Display(string(contact.Member)), "because", trouble)
-			n.replica.Doubt(contact, 2*overdue+min(took, overdue))
+			n.replica.Doubt(now, 2*overdue+min(took, overdue))
 		}
 	}
 }
 
-// troubleOf says why the leader that contact names does not work. It returns "" if it works or leads no more.
+// troubleOf says why the leader does not work. It returns "" if it works or leads no more.
 //
 // A leader must also commit what this node has written, as soon as disks like this node's would. It may depend on a
 // slow disk, its own or another's, only because it does not reach the fast ones.
-func (n *Node) troubleOf(contact election.State) string {
+func (n *Node) troubleOf(leader raft.ServerID) string {
 	for last := n.replica.LastAccepted(); ; {
-		if now := n.replica.Contact(); !n.replica.IsFollowing(now) || contact.IsCandidate || now.Term != contact.Term {
+		contact := n.replica.Contact()
+		if !n.replica.IsFollowing(contact) || contact.Member != leader {
 			return ""
 		}
-		switch trouble := n.reportedTrouble(contact); {
+		switch trouble := n.reportedTrouble(leader); {
 		case trouble != "":
 			return trouble
 		case last == nil || n.replica.CommitIndex() >= last.End ||
@@ -67,10 +74,10 @@ func (n *Node) troubleOf(contact election.State) string {
 	}
 }
 
-func (n *Node) reportedTrouble(contact election.State) string {
+func (n *Node) reportedTrouble(leader raft.ServerID) string {
 	ctx, cancel := context.WithTimeout(n.env.Running, n.env.Timing.Heartbeat)
 	defer cancel()
-	text, err := n.peers.Call(ctx, contact.Member, rpc.KindStatus, nil)
+	text, err := n.peers.Call(ctx, leader, rpc.KindStatus, nil)
 	var report memberReport
 	_ = json.Unmarshal(text, &report) // a leader that is too busy for a report can be reached
 	switch {

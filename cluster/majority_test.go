@@ -126,6 +126,28 @@ func TestALeaderThatNoRequestReachesIsReplaced(t *testing.T) {
 	})
 }
 
+func TestALeaderThatNoRequestReachesIsReplacedAlthoughItBeginsTermAfterTerm(t *testing.T) {
+	var walled atomic.Pointer[string]
+	inTunedCluster(t, func(config *Config) { config.Link = deafLink{config.Link, &walled} }, func(t *testing.T, c *testCluster) {
+		leader := c.leader()
+		follower, r := c.followers(leader)[0], leader.parts()
+		walled.Store(&leader.config.ID)
+		began := time.Now()
+		for ; r.Raft.State() == raft.Leader && time.Since(began) < 10*time.Second; time.Sleep(2 * time.Second) {
+			r.Transport.Deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{
+				RPCHeader: r.Transport.Header(), Term: r.Raft.CurrentTerm() + 1, LeadershipTransfer: true,
+			}})
+			r.Transport.Deliver(t.Context(), raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: r.Transport.Header()}})
+			time.Sleep(100 * time.Millisecond)
+			if r.Raft.State() != raft.Leader && time.Since(began) < time.Second {
+				t.Fatal("the leader does not win its next term, so this test shows nothing")
+			}
+		}
+		servesSoon(t, follower, min(0, -time.Since(began)))
+		walled.Store(nil)
+	})
+}
+
 func TestARemovalCountsOnNoMemberWhoseDiskHangs(t *testing.T) {
 	for _, x := range []struct {
 		voters        int
