@@ -249,8 +249,7 @@ func (a *app) accessClose() *cli.Command {
 				if !a.line.CanAsk() {
 					return exit.Usagef("there is no terminal on which you could confirm: add --yes")
 				}
-				err := a.line.Confirm(r.Context.Context, "yes", "close the cluster", "nothing was changed")
-				if err != nil {
+				if err := a.line.Confirm(r.Context.Context, "yes", "close the cluster", "nothing was changed"); err != nil {
 					return err
 				}
 			}

@@ -80,18 +80,22 @@ func (c *Campaigner) adoptTerm(term uint64) {
 
 // MayGrant decides whether the pre-vote that raft has granted to candidate may leave. Two members that have
 // lost their leader in the same moment would split the vote. So a node backs one at a time, itself
-// included, and a node that grants one to a lower id drops its own poll and pauses.
+// included, and a node that a lower id asks drops its own poll and pauses.
 func (c *Campaigner) MayGrant(candidate raft.ServerID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.config.Detector.State().Trusts() || candidate != c.backed && time.Since(c.backedAt) < c.config.Timeout/yieldPart {
+	isBound := candidate != c.backed && time.Since(c.backedAt) < c.config.Timeout/yieldPart
+	if c.config.Detector.State().Trusts() || isBound && c.backed == c.config.Self {
 		return false
 	}
-	if c.backed, c.backedAt = candidate, time.Now(); candidate < c.config.Self {
+	if !isBound {
+		c.backed, c.backedAt = candidate, time.Now()
+	}
+	if candidate < c.config.Self {
 		c.yielded = time.Now()
 		if c.abortPoll != nil {
 			c.abortPoll()
 		}
 	}
-	return true
+	return !isBound
 }
