@@ -149,19 +149,23 @@ func TestStaleReportsTheAgeOfTheTable(t *testing.T) {
 		leader := c.leader()
 		do(t, leader, acquire("run-1", "k"), gate.Acquired)
 		time.Sleep(time.Second)
-		for _, n := range c.nodes {
-			view, _, age, known := n.Stale()
-			if !known || age > 150*time.Millisecond { // an idle leader sends every 125 ms
-				t.Errorf("%s: age %s, known %t", n.config.ID, age, known)
+		const oldest = 255 * time.Millisecond // an idle leader sends 4 messages a second
+		for range 100 {
+			for _, n := range c.nodes {
+				view, _, age, known := n.Stale()
+				if !known || age > oldest {
+					t.Fatalf("%s: age %s, known %t", n.config.ID, age, known)
+				}
+				if got := view.Lock(key("k")).Holders; len(got) != 1 {
+					t.Fatalf("%s: holders %+v", n.config.ID, got)
+				}
 			}
-			if got := view.Lock(key("k")).Holders; len(got) != 1 {
-				t.Errorf("%s: holders %+v", n.config.ID, got)
-			}
+			time.Sleep(10 * time.Millisecond)
 		}
 		away := c.followers(leader)[0]
 		c.network.isolate(away.config.ID)
 		time.Sleep(10 * time.Second)
-		if _, _, age, known := away.Stale(); !known || age < 10*time.Second || age > 10200*time.Millisecond {
+		if _, _, age, known := away.Stale(); !known || age < 10*time.Second || age > 10*time.Second+oldest {
 			t.Errorf("after the cut: age %s, known %t", age, known)
 		}
 	})
