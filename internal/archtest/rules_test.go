@@ -89,7 +89,7 @@ var layers = map[string]layer{
 	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
 	"transport/peer": {
 		inside: []string{"cluster", "internal/limiter", atomicfile, clusterid, clusterkey, coalesce, memberid, turns,
-			waitgroup},
+			patience, waitgroup},
 		outside: []string{raft, hclog, xsys},
 		never:   []string{"net/http", "log", "log/slog"},
 	},

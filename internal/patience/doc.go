@@ -1,5 +1,5 @@
-// Package patience provides a timeout that is extended while the cluster works on a command.
+// Package patience provides timeouts that outlast a slow cluster (Timeout) or a pause of this process (Read).
 //
-// lockctl puts such a timeout into a context, and package client extends it. So lockctl fails
+// lockctl puts a Timeout into a context, and package client extends it. So lockctl fails
 // soon if no node serves, and still waits for a cluster with slow disks.
 package patience

@@ -2,6 +2,9 @@ package patience
 
 import (
 	"context"
+	"errors"
+	"net"
+	"os"
 	"sync"
 	"time"
 )
@@ -63,3 +66,17 @@ func WithFixedTimeout(ctx context.Context, timeout time.Duration) (context.Conte
 
 // IsSet reports whether ctx has a timeout of this package. The client then adds none of its own.
 func IsSet(ctx context.Context) bool { return From(ctx) != nil || ctx.Value(fixedKey{}) != nil }
+
+// Read reads from conn, and fails after timeout without a byte. It sets two deadlines in turn: if this process
+// was suspended, the first expires before the bytes that arrived meanwhile can be read.
+func Read(conn net.Conn, b []byte, timeout time.Duration) (n int, err error) {
+	for range 2 {
+		if err = conn.SetReadDeadline(time.Now().Add(timeout / 2)); err != nil {
+			return 0, err
+		}
+		if n, err = conn.Read(b); n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			break
+		}
+	}
+	return n, err
+}

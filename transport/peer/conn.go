@@ -16,6 +16,7 @@ import (
 	"lockd/internal/chans"
 	"lockd/internal/clusterkey"
 	"lockd/internal/coalesce"
+	"lockd/internal/patience"
 )
 
 // A memberConn is a connection to another node that has shown who it is.
@@ -145,21 +146,9 @@ func (c *linkConn) read(from io.Reader, limit uint32, handle func(frame) error) 
 }
 
 // Read reads from the connection. It fails after timeout without a byte.
-//
-// It divides timeout into several deadlines. If this process was suspended, a
-// deadline expires before the bytes that arrived meanwhile can be read. The next
-// attempt finds them.
-func (c *linkConn) Read(b []byte) (n int, err error) {
-	for range readAttempts {
-		if err = c.conn.SetReadDeadline(time.Now().Add(c.timeout / readAttempts)); err != nil {
-			return 0, err
-		}
-		n, err = c.conn.Read(b)
-		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
-			return n, err
-		}
-	}
-	return 0, explainTimeout("was silent", c.timeout, err)
+func (c *linkConn) Read(b []byte) (int, error) {
+	n, err := patience.Read(c.conn, b, c.timeout)
+	return n, explainTimeout("was silent", c.timeout, err)
 }
 
 func explainTimeout(what string, timeout time.Duration, err error) error {

@@ -38,8 +38,6 @@ const (
 	// writeChunkBytes is written under one deadline of writeTimeouts PingTimeouts.
 	writeChunkBytes = 256 << 10
 	writeTimeouts   = 2
-	// readAttempts is into how many deadlines a read divides PingTimeout.
-	readAttempts = 2
 	// readBufferBytes is the size of a link's read buffer.
 	readBufferBytes = 64 << 10
 	// snapshotBytesPerTimeout is how much of a message of raft must arrive within one

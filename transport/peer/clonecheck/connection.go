@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"lockd/internal/coalesce"
+	"lockd/internal/patience"
 )
 
 // A kind says what a message is for.
@@ -148,20 +149,11 @@ func (c *connection) read() {
 }
 
 // Read reads from the connection. It fails after silenceTimeout without a byte.
-//
-// It divides that time into several deadlines. If this process was suspended, a deadline expires
-// before the bytes that arrived meanwhile can be read. The next attempt finds them.
 func (c *connection) Read(b []byte) (n int, err error) {
-	for range readAttempts {
-		if err = c.conn.SetReadDeadline(time.Now().Add(silenceTimeout / readAttempts)); err != nil {
-			return 0, err
-		}
-		n, err = c.conn.Read(b)
-		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
-			return n, err
-		}
+	if n, err = patience.Read(c.conn, b, silenceTimeout); errors.Is(err, os.ErrDeadlineExceeded) {
+		err = fmt.Errorf("%w for %v", ErrSilent, silenceTimeout)
 	}
-	return 0, fmt.Errorf("%w for %v", ErrSilent, silenceTimeout)
+	return n, err
 }
 
 func readMessage(in io.Reader) (message, error) {

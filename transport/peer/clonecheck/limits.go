@@ -20,8 +20,6 @@ const (
 	// without any.
 	aliveEvery     = time.Second
 	silenceTimeout = 3 * time.Second
-	// readAttempts is into how many deadlines a read divides silenceTimeout, see connection.Read.
-	readAttempts = 2
 	// writeTimeout limits one write.
 	writeTimeout = 3 * time.Second
 

@@ -7,8 +7,6 @@ import (
 	"net"
 	"slices"
 	"time"
-
-	"lockd/internal/chans"
 )
 
 // A Meeting is a connection between this process and the process that is the other member.
@@ -264,11 +262,6 @@ func (m *Meeting) age() time.Duration {
 
 // met reports whether the members have met and are still connected. The caller holds Checker.mu.
 func (m *Meeting) met() bool { return m.ticket != (number{}) && m.ctx.Err() == nil }
-
-// lose makes the goroutine that serves m refuse the other process.
-func (m *Meeting) lose(r refusal) {
-	chans.TrySend(m.lost, r) // a meeting loses only once
-}
 
 // addTicket accepts a number as a ticket, besides the last ones.
 func (m *Meeting) addTicket(n number) {
