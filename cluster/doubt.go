@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"strings"
 	"time"
 
 	"lockd/cluster/internal/env"
@@ -25,13 +26,14 @@ func (n *Node) watchLeader() {
 	var suspect raft.ServerID // it has been silent or has failed, and has not worked since
 	for chans.Await(n.env.Running, coalesce.Next(aliveCheck)) {
 		contact, second := n.replica.Contact(), time.Now().Add(overdue)
-		if contact.Member == suspect { // it has had its time
+		trouble := n.troubleOf(contact.Member)
+		if contact.Member == suspect || strings.HasPrefix(trouble, hangs) { // it has had its time
 			second = time.Now()
 		}
 		if !contact.IsCandidate {
 			suspect = contact.Member
 		}
-		if n.troubleOf(contact.Member) == "" {
+		if trouble == "" {
 			if n.replica.IsFollowing(contact) {
 				suspect = ""
 			}

@@ -148,6 +148,35 @@ func TestALeaderThatNoRequestReachesIsReplacedAlthoughItBeginsTermAfterTerm(t *t
 	})
 }
 
+func TestNoCampaignBeginsInATermInWhichAVoterHasStoodAlready(t *testing.T) {
+	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
+		nodes := c.all()
+		leader, loser, next := nodes[0], nodes[1], nodes[2]
+		part := func(a, b *Node) {
+			c.network.cut(a.config.ID, b.config.ID)
+			c.network.cut(b.config.ID, a.config.ID)
+		}
+		part(leader, loser)
+		part(next, loser)
+		sendTo := loser.parts().Transport
+		sendTo.Deliver(t.Context(), raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: sendTo.Header()}})
+		servesSoon(t, leader, 0)
+		time.Sleep(30 * time.Second)
+		c.network.heal()
+		part(leader, loser)
+		time.Sleep(3 * time.Second)
+		if ahead := loser.replica.RaftTerm() - next.replica.RaftTerm(); ahead != 1 {
+			t.Fatalf("the loser is %d terms ahead, so this test shows nothing", ahead)
+		}
+		part(leader, next)
+		began := time.Now()
+		servesSoon(t, next, 0)
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("the election took %v, so the vote was split", took)
+		}
+	})
+}
+
 func TestARemovalCountsOnNoMemberWhoseDiskHangs(t *testing.T) {
 	for _, x := range []struct {
 		voters        int

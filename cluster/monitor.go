@@ -19,7 +19,7 @@ const (
 	// slowSync and longRoundTrip are the figures from which the log names a disk or a link.
 	slowSync, longRoundTrip = 100 * time.Millisecond, 100 * time.Millisecond
 	// noLeader is also what a new leader says until its first entry is applied.
-	noLeader = "it has no leader"
+	noLeader, hangs = "it has no leader", "it hangs: "
 )
 
 // A node finds out by itself whether it hangs, and whether it can acknowledge the next log entry.
@@ -70,7 +70,7 @@ func (n *Node) notReady() string {
 	case disk.IsStalled(overdue):
 		return fmt.Sprintf("its disk has not finished a write for %v", disk.Waiting.Round(100*time.Millisecond))
 	case n.failed.Load() >= unreadyAfterChecks:
-		return (*n.failure.Load()).Error()
+		return hangs + (*n.failure.Load()).Error()
 	case own != nil && !own.HasQuorum():
 		return "it leads, and too few voters take its log"
 	case known.Self != nil:

@@ -133,9 +133,14 @@ func (c *Campaigner) step(ctx context.Context) time.Duration {
 		return check
 	}
 	c.config.Detector.changed() // the leader's time may just have run out
-	term := c.config.Raft.CurrentTerm()
-	if c.poll(ctx, term+1) {
-		c.stand(term+1, state.Member)
+	// Raft grants a pre-vote also for a term in which it has voted, so this node skips the terms that others have used.
+	if state.askedFor > c.config.Raft.CurrentTerm()+1 {
+		c.adoptTerm(state.askedFor - 1)
+	}
+	// A node that nobody reaches would win, and then lead badly. So the others get their chance first.
+	term := c.config.Raft.CurrentTerm() + 1
+	if c.poll(ctx, term) && (c.isReached() || chans.Sleep(ctx, c.config.Timeout) && c.poll(ctx, term)) {
+		c.stand(term, state.Member)
 	}
 	return c.config.Timeout / firstPause
 }
@@ -152,6 +157,12 @@ func (c *Campaigner) mayStand() bool {
 	role := c.config.Raft.State()
 	return !hasSuccessor && (role == raft.Follower || role == raft.Candidate && isPreVoting) &&
 		(slices.Contains(c.config.Voters(), c.config.Self) || c.mayBeNeeded())
+}
+
+// isReached reports whether a leader, or a member in search of one, has lately called this node.
+func (c *Campaigner) isReached() bool {
+	state := c.config.Detector.State()
+	return min(time.Since(c.started), time.Since(state.Heard), time.Since(state.asked)) < pollTimeouts*c.config.Timeout
 }
 
 // mayBeNeeded reports whether this node stands although it has no vote. It may be the only one with the entry

@@ -36,6 +36,9 @@ type State struct {
 	Heard time.Time
 
 	doubt doubt
+	// asked is when a request for a pre-vote last came, and askedFor the highest term of any.
+	asked    time.Time
+	askedFor uint64
 }
 
 // doubt says that the leader of a term does not work, and for how long that is believed.
@@ -96,6 +99,16 @@ func (d *Detector) await(member raft.ServerID, term uint64, isCandidate bool) bo
 		d.changed()
 	}
 	return true
+}
+
+// Asked records that member wants a pre-vote for term.
+func (d *Detector) Asked(member raft.ServerID, term uint64) {
+	d.mu.Lock()
+	d.state.asked, d.state.askedFor = time.Now(), max(d.state.askedFor, term)
+	d.mu.Unlock()
+	if term > d.State().Term { // it has given up the term that this node knows of
+		d.Lost(member)
+	}
 }
 
 // Lost ends the wait for member at once: its process has stopped, or it has given up its term.

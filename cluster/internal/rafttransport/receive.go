@@ -55,9 +55,7 @@ func (t *Transport) answerAtOnce(message any) (response any) {
 	case *raft.RequestVoteRequest:
 		t.see(r.Term)
 	case *raft.RequestPreVoteRequest:
-		if r.Term > t.config.Detector.State().Term { // the sender has given up the term that this node knows of
-			t.config.Detector.Lost(raft.ServerID(r.ID))
-		}
+		t.config.Detector.Asked(raft.ServerID(r.ID), r.Term)
 		if t.config.Detector.State().Opposes(raft.ServerID(r.ID), r.Term) || t.raft.State() == raft.Leader {
 			return &raft.RequestPreVoteResponse{RPCHeader: t.Header(), Term: t.term()}
 		}
