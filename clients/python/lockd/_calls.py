@@ -145,17 +145,23 @@ class Caller:
         limit.check()
         if future.done():
             return
-        waker = limit.waker = asyncio.get_running_loop().create_future()
+        waker = asyncio.get_running_loop().create_future()
         future.add_done_callback(on_done)
-        self._waiting[limit] = worker.awake(), attempt
+        try:
+            await self._wait_or_end(waker, limit, attempt)
+        finally:
+            future.remove_done_callback(on_done)
+
+    async def _wait_or_end(self, future: asyncio.Future[Any], limit: Limit, attempt: Attempt | None) -> None:
+        """Is `wait` for a future that nobody else needs. If the waiting ends first, its result is None."""
+        limit.waker, self._waiting[limit] = future, (worker.awake(), attempt)
         if not self._watcher or self._watcher.done():
             self._watcher = self.spawn(self._watch())
             self._watcher.add_done_callback(crash_if_failed)
         try:
-            await waker
+            await future
         finally:
             del self._waiting[limit]
-            future.remove_done_callback(on_done)
         limit.check()
 
     def _open_stream_for(self, limit: Limit) -> Stream | None:
@@ -178,18 +184,21 @@ class Caller:
         address, sent, headers = stream.address if stream else self._pick(call), now(), self.cluster.headers()
         polls = not stream and bool(call.body and call.body.get("wait")) and self._polls < MAX_POLLS
         body = self._body(call, polls, with_report=not stream)
-        patience = call.patience * (1 if call.failures < len(self.cluster.addresses) or stream else 2)
-        attempt = Attempt(address, patience, call.method != "GET" and not call.is_keepalive, bool(stream))
         pending: asyncio.Future[Any]
         if stream:
             pending = stream.send(call.method, call.path, body)
         else:
             pending = self._exchange(address, call, headers, body)
+        patience = call.patience * (1 if call.failures < len(self.cluster.addresses) or stream else 2)
+        attempt = Attempt(address, patience, call.method != "GET" and not call.is_keepalive, bool(stream))
         self._polls += polls
         try:
-            await self.wait(pending, call.limit, attempt)
+            if stream or isinstance(pending, asyncio.Task):  # these must learn of the end by `cancel`
+                await self.wait(pending, call.limit, attempt)
+            else:
+                await self._wait_or_end(pending, call.limit, attempt)
             is_answered = pending.done() and not pending.cancelled()  # `close` cancels
-            outcome: Response | Exception = pending.result() if is_answered else TimeoutError("timed out")
+            outcome: Response | Exception = is_answered and pending.result() or TimeoutError("timed out")
         except FAILURES as error:
             outcome = error
         finally:
@@ -199,7 +208,7 @@ class Caller:
             code = outcome.body.get("code") if outcome.status >= 300 else ""
             if code in RETRY_CODES or code == "forbidden" and "user" not in outcome.body:  # or a wrong Host
                 outcome = Refused(outcome.body)
-            elif call.seqs and body and outcome.status in (200, 202, 409):
+            elif call.seqs and body and "done" in body and outcome.status in (200, 202, 409):
                 call.seqs.confirm(body)
         if stream and isinstance(outcome, Exception) and getattr(outcome, "code", "") != "overloaded":
             stream.close()
@@ -221,15 +230,19 @@ class Caller:
         if call.seqs and with_report:
             body.update(call.seqs.report())
             if call.gives_up:
-                body["done"] = sorted({*body["done"], call.gives_up})
+                body["done"] = sorted({*body.get("done", ()), call.gives_up})
         filled = dict(filter(HAS_VALUE, body.items()))
         return {**filled, "where": body["where"]} if "where" in body else filled  # no condition selects all
 
     def _exchange(self, address: str, call: Call, headers: dict[str, str],
                   body: dict[str, Any] | None) -> asyncio.Future[Any]:
-        """Returns the future response, or one of FAILURES, which it may raise or have as its result."""
-        def use(connection: Connection) -> Reading[Response]:
-            response = yield from connection.request(call.method, call.path, headers, body)
+        """Returns a future whose result is the response, or one of FAILURES."""
+        def use(connection: Connection) -> Reading[Response | Exception]:
+            try:
+                response = yield from connection.request(call.method, call.path, headers, body)
+            except FAILURES as error:
+                connection.close()
+                return error
             self.pool.put(connection)
             self.cluster.leader = response.leader or ""
             return response

@@ -65,12 +65,12 @@ class Lock(_BaseLock):
             self._raise_if_lost()
 
     def _end(self, has_failed: bool, waits: bool = True) -> None:
-        work = functools.partial(self._core.release, self._claim, has_failed)
+        core, claim = self._core, self._claim
         if self._begin_release():
-            if waits:
-                worker.clean_up(work)
-            else:
-                worker.start(work)
+            if not waits:
+                worker.start(lambda: core.release(claim, has_failed))
+            elif not worker.run_briefly(lambda: core.release_in_this_task(claim, has_failed)):
+                worker.clean_up(lambda: core.release(claim, has_failed))
 
     def _refuse(self, advice: str) -> NoReturn:
         if self._belongs_to(object()):

@@ -127,7 +127,7 @@ class Core:
 
     async def _name_trees(self, request: Request, refusal: Refused) -> None:
         """Adds to a refusal which tree is in the way. The problem contains the hold, but not its name."""
-        is_tree = any(want["scope"] == "tree" for want in request.fields.get("refs", []))
+        is_tree = any("scope" in want for want in request.fields.get("refs", [request.fields]))
         states, began = {}, now()
         with suppress(Error):
             for conflict in refusal.problem.get("conflicts", []):
@@ -148,7 +148,8 @@ class Core:
         request, limit, slots = claim.request, claim.limit, []
         try:
             # The clean-up of an earlier claim would undo this one.
-            while endings := [rival.ending for rival in rivals(claim) if rival.ending and self._is_peer(rival)]:
+            while request.run_id and (
+                    endings := [rival.ending for rival in rivals(claim) if rival.ending and self._is_peer(rival)]):
                 await self._caller.wait(endings[0], limit)
             slots.append(self._starting.ask())
             if slots[0]:
@@ -182,8 +183,9 @@ class Core:
             raise Retry()
         grants, session.to_open = answer.get("locks", [answer]), None
         note_grant(claim, grants)
-        claim.previous = next((grant["previous"] for grant in grants if "previous" in grant), None)
-        claim.previous_failure = next((each["previous_failure"] for each in grants if "previous_failure" in each), None)
+        for grant in reversed(grants):  # the first counts
+            claim.previous = grant.get("previous", claim.previous)
+            claim.previous_failure = grant.get("previous_failure", claim.previous_failure)
         if claim.is_in_doubt:
             await session.audit([claim], Limit(RELEASE_WAIT, RELEASE_WAIT))
         await self._displace_rivals(claim)
@@ -213,7 +215,7 @@ class Core:
     def _join_session(self, claim: Claim, reserve: bool) -> Session:
         self._shared = [session for session in self._shared if not session.why_over()]
         # Only the end of its session undoes an abandoned selector, whose names are unknown.
-        is_alone = bool(rivals(claim)) or "where" in claim.request.fields
+        is_alone = bool(claim.request.run_id and rivals(claim)) or "where" in claim.request.fields
         usable = [session for session in self._shared if session.acquires < MAX_ACQUIRES and not is_alone]
         reserve = reserve and not any(other.acquires for other in self._sessions)  # many reservations would collide
         session = claim.session = usable[0] if usable else Session(self._caller, self.settings, reserve)
@@ -236,6 +238,14 @@ class Core:
         """Releases a lock. After a failure the program may be about to exit, so an unused session is closed, too."""
         if self.life is worker.life:
             await wait_while_working(self._caller, self._end(claim, has_failed), self._release_limit())
+
+    async def release_in_this_task(self, claim: Claim, has_failed: bool) -> None:
+        """Is `release` without its second task, and so without its limit. A caller that tires calls `release`."""
+        if claim.ending or self.life is not worker.life:
+            return await self.release(claim, has_failed)
+        claim.ending = asyncio.current_task()
+        claim.notify()
+        await self._clean_up(claim, has_failed)
 
     async def give_up(self, ticket: Ticket) -> None:
         """Undoes a call of `lock`, however far it has come."""
@@ -370,8 +380,8 @@ def note_grant(claim: Claim, grants: list[dict[str, Any]]) -> None:
     """Records the holds of a claim. The other references of a pool no longer make it anyone's rival."""
     kind = claim.request.kind
     claim.tokens = {grant[kind]: grant["token"] for grant in grants}
-    claim.slots = {grant[kind]: grant.get("slot", 0) for grant in grants}
-    claim.labels = {grant[kind]: grant.get("labels", {}) for grant in grants}
+    for grant in grants:
+        claim.slots[grant[kind]], claim.labels[grant[kind]] = grant.get("slot", 0), grant.get("labels", {})
     if "any" in claim.request.fields:
         drop_names(claim)
         claim.keys = [(claim.run_id, kind, name) for name in claim.tokens]

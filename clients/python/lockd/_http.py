@@ -8,9 +8,9 @@ import json
 import re
 import socket
 import ssl
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import lru_cache
-from typing import Any, NamedTuple
+from typing import Any, Callable, NamedTuple
 from urllib.parse import urlsplit
 
 from ._cluster import now
@@ -26,7 +26,19 @@ MAX_IDLE = 60.0  # after that, a firewall may have forgotten a connection
 MAX_IDLE_CONNECTIONS = 48  # for all clients together
 FAILURES = (OSError, ValueError, EOFError)  # what a bad node or route can cause
 
-decode_json = json.JSONDecoder().raw_decode
+
+
+def json_encoder() -> Callable[[Any], str]:
+    """Returns json.dumps, but with one encoder for all calls. Making it costs more than encoding a command."""
+    parts = vars(json.encoder)
+    with suppress(KeyError, TypeError):  # they are not documented
+        encode = parts["c_make_encoder"](
+            None, json.JSONEncoder().default, parts["encode_basestring_ascii"], None, ":", ",", False, False, True)
+        return lambda value: "".join(encode(value, 0))
+    return json.dumps
+
+
+encode_json, decode_json = json_encoder(), json.JSONDecoder().raw_decode
 
 
 class Response(NamedTuple):
@@ -116,17 +128,21 @@ class Connection(Wire):
                 raise ValueError("the response is not HTTP")
             yield from self.more()
         head = (yield from self.until(b"\r\n\r\n")).decode("latin-1")
-        return int(head[9:12]), {name.lower(): value.strip() for name, value in USED_HEADERS.findall(head)}
+        return int(head[9:12]), by_name(*USED_HEADERS.findall(head))
 
     def request(self, method: str, path: str, headers: dict[str, str],
                 body: dict[str, Any] | None) -> Reading[Response]:
-        data = b"" if body is None else json.dumps(body).encode()
+        data = b"" if body is None else encode_json(body).encode()
         headers = {**headers, "Content-Type": "application/json", "Content-Length": str(len(data))}
         status, found = yield from self.ask(method, path, headers, data)
         if "lockd-node" not in found:
             proxied.discard(self.address)
             raise ValueError(f"status {status} from something that is not lockd")
-        answer, _ = decode_json((yield from self._read_body(found)).decode().lstrip())
+        if "content-length" in found and "transfer-encoding" not in found:
+            text = yield from self.exactly(checked_size(int(found["content-length"])))
+        else:
+            text = yield from self._read_open_ended(found)
+        answer, _ = decode_json(text.decode().lstrip())
         if not isinstance(answer, dict):
             raise ValueError("the response is not a JSON object")
         self._used_at = now()
@@ -134,7 +150,7 @@ class Connection(Wire):
             self.close()
         return Response(status, answer, found.get("lockd-leader", ""))
 
-    def _read_body(self, headers: dict[str, str]) -> Reading[bytearray]:
+    def _read_open_ended(self, headers: dict[str, str]) -> Reading[bytearray]:
         if "chunked" in headers.get("transfer-encoding", "").lower():
             body = bytearray()
             while size := int((yield from self.until(b"\n")).split(b";")[0], 16):
@@ -142,10 +158,10 @@ class Connection(Wire):
             while (yield from self.until(b"\n")).strip():  # trailers
                 pass
             return body
-        while "content-length" not in headers and self.is_open:
+        while self.is_open:
             checked_size(len(self.received))
             yield from self.more()
-        return (yield from self.exactly(checked_size(int(headers.get("content-length", len(self.received))))))
+        return (yield from self.exactly(checked_size(len(self.received))))
 
 
 @lru_cache(maxsize=32)
@@ -154,6 +170,12 @@ def request_head(method: str, path: str, host: str, *headers: tuple[str, str]) -
     if not "".join(lines).isprintable():
         raise ValueError("the address or the token contains a control character")
     return "\r\n".join(lines).encode()
+
+
+@lru_cache(maxsize=32)
+def by_name(*headers: tuple[str, str]) -> dict[str, str]:
+    """The result must not be changed."""
+    return {name.lower(): value.strip() for name, value in headers}
 
 
 def checked_size(size: int, before: int = 0) -> int:

@@ -5,15 +5,17 @@ from __future__ import annotations
 import asyncio
 import os
 import selectors
+import sys
 import threading
 from collections import deque
-from functools import partial
 from typing import Any, Callable, cast
 
 from ._cluster import now
 
 POLL_EVERY = 16  # callbacks, for each that was due at the last poll
 IDLE = 60.0  # how long a poll lasts if no timer is set
+
+Callback = tuple[Callable[..., object], tuple[Any, ...]]
 
 
 class Loop(asyncio.SelectorEventLoop):
@@ -24,9 +26,12 @@ class Loop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
         # A forked process would share the state of epoll or kqueue with its parent.
         selector: Any = getattr(selectors, "PollSelector", selectors.SelectSelector)()
-        self._wait_for_events, selector.select = selector.select, self._select
-        self._soon: deque[tuple[Callable[..., object], tuple[Any, ...]]] = deque()
-        self._readers: dict[Any, Callable[[], object]] = {}
+        self._get_events, selector.select = selector.select, self.select
+        # A selector takes long to describe an event, so the usual one comes straight from its poll object.
+        self._get_ready = getattr(getattr(selector, "_selector", None), "poll", None)
+        self._may_be_greenlet = "greenlet" in sys.modules
+        self._soon: deque[Callback] = deque()
+        self._readers: dict[tuple[int, int], Callback] = {}  # by `readable`
         self._has_news = False  # asyncio must look at its timers, or stop
         super().__init__(selector)
         self.set_debug(False)
@@ -50,10 +55,10 @@ class Loop(asyncio.SelectorEventLoop):
 
     def add_reader(self, fd: Any, callback: Any, *args: Any) -> None:
         super().add_reader(fd, callback, *args)
-        self._readers[fd] = partial(callback, *args)
+        self._readers[readable(fd)] = callback, args
 
     def remove_reader(self, fd: Any) -> bool:
-        self._readers.pop(fd, None)
+        self._readers.pop(readable(fd), None)
         return super().remove_reader(fd)
 
     def _run_callbacks(self) -> None:
@@ -67,7 +72,7 @@ class Loop(asyncio.SelectorEventLoop):
             if not soon:
                 return
 
-    def _select(self, timeout: float | None = None) -> Any:
+    def select(self, timeout: float | None = None) -> Any:
         """Serves readers until `timeout` is over, or asyncio has something to do."""
         deadline, self._has_news = now() + (IDLE if timeout is None else timeout), False
         while True:
@@ -76,24 +81,28 @@ class Loop(asyncio.SelectorEventLoop):
             if self.failure:
                 raise self.failure
             left = 0 if self._soon or self._has_news else deadline - now()
-            events = self._poll(left)
-            if left <= 0 or len(events) != 1:
-                return events
-            key, mask = events[0]
-            if mask != selectors.EVENT_READ or not (reader := self._readers.get(key.fileobj)):
-                return events
-            self._soon.append((reader, ()))
+            if left <= 0 or not (poll := self._get_ready):
+                return self._outside_loop(self._get_events, left)
+            ready = self._outside_loop(poll, left * 1000) if self._may_be_greenlet else poll(left * 1000)
+            if len(ready) != 1 or not (reader := self._readers.get(ready[0])):
+                return self._outside_loop(self._get_events, 0)
+            self._soon.append(reader)
 
-    def _poll(self, timeout: float) -> Any:
+    def _outside_loop(self, poll: Callable[[float], Any], timeout: float) -> Any:
         # With gevent, the program's own code runs in this thread meanwhile. If it saw a running loop,
         # asyncio.run and Django's queries would fail.
         asyncio._set_running_loop(None)
         try:
-            return self._wait_for_events(timeout)
+            return poll(timeout)
         finally:
             while os.getpid() != self._pid:  # a greenlet survives a fork, and must not work for the parent
                 threading.Event().wait()
             asyncio._set_running_loop(self)
+
+
+def readable(fd: Any) -> tuple[int, int]:
+    """Returns what poll says of a file that has something to read: its number, and POLLIN."""
+    return fd if isinstance(fd, int) else fd.fileno(), 1
 
 
 def crash_if_failed(task: asyncio.Task[None]) -> None:

@@ -118,24 +118,30 @@ def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, a
              where: Sequence[str] | None, *common: Any) -> Request:
     if not 1 <= len(refs) <= MAX_REFS:
         refuse("refs", f"1 to {MAX_REFS} names", len(refs))
-    mode, scope = "shared" if flag("shared", shared) else "exclusive", "tree" if flag("tree", tree) else "node"
+    strength = {"mode": "shared"} if flag("shared", shared) else {}
+    if flag("tree", tree):
+        strength["scope"] = "tree"
     fields: dict[str, Any] = {}
     if limit is not None and (most_holders := count("limit", limit, MAX_LIMIT)) > 1:
-        mode, fields["limit"] = "shared", most_holders
+        strength["mode"], fields["limit"] = "shared", most_holders
     elif limit is not None and shared:  # else it is a plain lock, which a cluster at level 1 grants, too
         refuse("limit", "above 1 for a shared lock", limit)
-    fields["refs"] = [{"ref": name("each of refs", ref), "mode": mode, "scope": scope} for ref in refs]
+    if len(refs) == 1 and (any_of is None or where is not None):
+        fields.update(strength, ref=name("each of refs", refs[0]))
+    else:
+        fields["refs"] = [{"ref": name("each of refs", ref), **strength} for ref in refs]
     names = tuple(dict.fromkeys(map(canonical, refs)))
     if where is not None:
         if len(refs) > 1:
             refuse("refs", "one name, below which `where` selects", refs)
         if not isinstance(where, (list, tuple)):
             refuse("where", 'a list such as ["os=android"]', where, InvalidType)
-        fields.update(fields.pop("refs")[0], where=[text("each of where", condition) for condition in where],
+        fields.update(where=[text("each of where", condition) for condition in where],
                       any=1 if any_of is None else count("any", any_of, MAX_REFS))
     elif any_of is not None:
         fields["any"] = count("any", any_of, len(names), " (the number of different references)")
-    fields["through"] = "" if through is None else text("through", through)
+    if through not in (None, ""):
+        fields["through"] = text("through", through)
     return new_request("ref", names, fields, *common)
 
 
@@ -147,14 +153,16 @@ def for_key(key: str, limit: int | None, *common: Any) -> Request:
 def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait: float | None, reason: str | None,
                 run_id: str | None, latest: bool, min_hold: float, first: bool, keep_on_failure: float) -> Request:
     """Adds the options that keys and references have in common."""
-    fields["reason"] = "" if reason is None else text("reason", reason)
+    if reason not in (None, ""):
+        fields["reason"] = text("reason", reason)
     if min_hold != 0:
         fields["min_hold"] = duration(seconds("min_hold", min_hold, 0, DAY))
-    fields["first"] = flag("first", first)
+    if first:
+        fields["first"] = flag("first", first)
     if keep_on_failure:
         fields["keep_on_failure"] = duration(seconds("keep_on_failure", keep_on_failure, 1, MAX_KEEP))
     return Request(kind, names, fields, math.inf if wait is None else seconds("wait", wait),
-                   "" if run_id is None else text("run_id", run_id), flag("latest", latest))
+                   "" if run_id in (None, "") else text("run_id", run_id), flag("latest", latest))
 
 
 def failure_of(error: object) -> str:

@@ -26,6 +26,9 @@ class Seqs:
 
     def report(self) -> dict[str, Any]:
         """Returns the fields that tell the cluster which responses it may forget."""
+        if len(self._open) == 1 and self._last in self._open:  # one command follows the other
+            self._done.clear()
+            return {"acked": self._last - 1}
         acked = next(iter(self._open), self._last + 1) - 1
         self._done = {seq for seq in self._done if seq > acked}
         return {"acked": acked, "done": list(islice(self._done, MAX_DONE))}

@@ -32,23 +32,24 @@ def printable(text: str) -> str:
 class Claim:
     """One attempt to acquire, and the holds that result from it. Any thread may call `why_not_held`."""
 
+    session: Session | None = None
+    call: Call | None = None  # the acquire, from when it is sent until it is refused
+    previous: dict[str, str] | None = None
+    previous_failure: dict[str, str] | None = None
+    failure = ""  # of the work, for the release
+    is_in_doubt = False  # the grant may be out of date when it arrives
+    why_lost = ""
+    is_released = False
+    owner: Callable[[], object] | None = None  # a weak reference to the program's lock object
+    ending: asyncio.Task[None] | None = None
+
     def __init__(self, request: Request, limit: Limit, thread: threading.Thread) -> None:
         self.request, self.limit, self.thread = request, limit, thread
         self.run_id = request.run_id or f"python-{os.urandom(10).hex()}"
         self.keys = [(self.run_id, request.kind, name) for name in request.names]
-        self.session: Session | None = None
-        self.call: Call | None = None  # the acquire, from when it is sent until it is refused
         self.tokens: dict[str, int] = {}
         self.slots: dict[str, int] = {}
         self.labels: dict[str, dict[str, str]] = {}
-        self.previous: dict[str, str] | None = None
-        self.previous_failure: dict[str, str] | None = None
-        self.failure = ""  # of the work, for the release
-        self.is_in_doubt = False  # the grant may be out of date when it arrives
-        self.why_lost = ""
-        self.is_released = False
-        self.owner: Callable[[], object] | None = None  # a weak reference to the program's lock object
-        self.ending: asyncio.Task[None] | None = None
         self.listeners: set[Callable[[], None]] = set()  # the worker calls each once, after a loss or a release
 
     def why_not_held(self) -> str:
@@ -362,8 +363,8 @@ class Session:
         """Sends a release for as long as the session lives. It returns false if the run lacks one of the holds."""
         gives = [{claim.request.kind: name, "token": token} if token else {claim.request.kind: name}
                  for name, token in holds]
-        body: dict[str, Any] = {**(gives[0] if len(gives) == 1 else {"refs": gives}), "run_id": claim.run_id}
-        body["failure"] = claim.failure
+        body: dict[str, Any] = gives[0] if len(gives) == 1 else {"refs": gives}
+        body["run_id"], body["failure"] = claim.run_id, claim.failure
         gives_up = claim.abandoned_seq()
         limit, failure = self._cleanup_limit(), None
         while not self._has_expired():

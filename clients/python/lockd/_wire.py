@@ -23,7 +23,7 @@ READ_BYTES = 16 << 10  # a whole record of TLS
 
 
 class Wire:
-    """It closes when a reading fails or is cancelled, because nobody knows then where the next message begins."""
+    """It closes when a reading fails or is given up, because nobody knows then where the next message begins."""
 
     def __init__(self, raw: socket.socket) -> None:
         self._raw, self._loop = raw, asyncio.get_running_loop()
@@ -49,9 +49,9 @@ class Wire:
                 self._loop.call_soon(self._go_on)
 
     def read(self, reading: Reading[T]) -> asyncio.Future[T]:
-        """Returns the future result of a reading. There is one at a time."""
+        """Returns the future result of a reading. There is one at a time. Who ends the future gives it up."""
         future: asyncio.Future[T] = self._loop.create_future()
-        future.add_done_callback(self._close_if_cancelled)
+        future.add_done_callback(self._abandon)
         self._reading = reading, future
         self._go_on()
         return future
@@ -99,11 +99,12 @@ class Wire:
             if len(self.received) > MAX_LINE_BYTES:
                 raise ValueError("the response has a line that is too long")
             yield from self.more()
-        return (yield from self.exactly(found + len(end)))
+        data = self.received[:found + len(end)]
+        del self.received[:len(data)]
+        return data
 
-    def _close_if_cancelled(self, future: asyncio.Future[Any]) -> None:
-        if future.cancelled():
-            self.close()
+    def _abandon(self, _: object) -> None:
+        self.close()
 
     def _fail(self, error: OSError) -> None:
         self._failure = self._failure or error
@@ -155,7 +156,8 @@ class Wire:
                 self.received += data
         except ssl.SSLWantReadError:
             pass
-        self._send(self._outgoing.read())  # the node may have asked for new keys
+        if self._outgoing.pending:  # the node has asked for new keys
+            self._send(self._outgoing.read())
 
     def _go_on(self) -> None:
         if not self._reading or self._reading[1].done():
@@ -165,7 +167,7 @@ class Wire:
             next(reading)
         except StopIteration as end:
             self._reading = None
-            future.remove_done_callback(self._close_if_cancelled)
+            future.remove_done_callback(self._abandon)
             future.set_result(end.value)
         except Exception as error:
             self._reading = None

@@ -145,6 +145,17 @@ class Worker:
         if not sys.is_finalizing():
             self._post(Job(work, lambda: None))
 
+    def run_briefly(self, work: Work[None]) -> bool:
+        """Is `run` for work without a limit of its own. It waits for a moment, and reports whether that was enough."""
+        if self._why_no_waiting():
+            return False
+        done = closed_gate()
+        job = Job(work, done.release)
+        self._post(job)
+        if (is_done := done.acquire(timeout=TICK)) and job.error and not isinstance(job.error, Unavailable):
+            raise job.error
+        return is_done
+
     def clean_up(self, work: Work[None], is_last: bool = False) -> None:
         """Is `run`, or `start` in a finalizer that cannot wait."""
         if self._why_no_waiting():
@@ -198,8 +209,8 @@ class Worker:
 
     def awake(self) -> float:
         """Reads a clock that stops during stalls, so that no node is blamed for them."""
-        tick, before = self._clock
-        return min(now(), tick + 2 * TICK) - before
+        time, (tick, before) = now(), self._clock
+        return (time if time < tick + 2 * TICK else tick + 2 * TICK) - before
 
     # Only the thread calls the rest.
 
@@ -283,7 +294,8 @@ class Worker:
 
         def hear() -> None:
             try:
-                ear.recv(256)
+                if not self._inbox:  # else the jobs go first, and the loop calls this again
+                    ear.recv(256)
                 start_jobs()
             except BlockingIOError:  # it was not rung after all
                 pass
@@ -336,7 +348,7 @@ class Worker:
 
         self._jobs.add(job)
         self._posting.append(job)
-        task = asyncio.get_running_loop().create_task(job.run())
+        task = asyncio.Task(job.run())
         self._tasks.add(task)
         task.add_done_callback(finish)
 
