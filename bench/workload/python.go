@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -61,7 +62,11 @@ func pythonImport(ctx context.Context, b jobBench) error {
 
 // pythonCycles is J4: it compares lockd's client with the same two requests over http.client.
 func pythonCycles(ctx context.Context, b jobBench) error {
-	for _, client := range []string{"lockd", "http.client"} {
+	clients := []string{"lockd", "http.client"}
+	if b.Number%2 == 1 { // the first one meets a cluster that has just started
+		slices.Reverse(clients)
+	}
+	for _, client := range clients {
 		output, err := b.run(ctx, b.python(cyclesProgram, client,
 			fmt.Sprint(b.WarmUp.Seconds()), fmt.Sprint(b.Duration.Seconds())))
 		if err != nil {
