@@ -4,7 +4,6 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -62,11 +61,7 @@ func pythonImport(ctx context.Context, b jobBench) error {
 
 // pythonCycles is J4: it compares lockd's client with the same two requests over http.client.
 func pythonCycles(ctx context.Context, b jobBench) error {
-	clients := []string{"lockd", "http.client"}
-	if b.Number%2 == 1 { // the first one meets a cluster that has just started
-		slices.Reverse(clients)
-	}
-	for _, client := range clients {
+	for _, client := range []string{"lockd", "http.client"} {
 		output, err := b.run(ctx, b.python(cyclesProgram, client,
 			fmt.Sprint(b.WarmUp.Seconds()), fmt.Sprint(b.Duration.Seconds())))
 		if err != nil {

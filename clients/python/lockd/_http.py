@@ -122,7 +122,7 @@ class Connection(Wire):
         host, path = self._host, self._prefix + path
         if self._relay:
             path, headers = f"http://{host}{path}", {**headers, **self._relay.headers()}
-        self.write(request_head(method, path, host, *headers.items()) + data)
+        self.write(request_head(method, path, host, len(data), *headers.items()) + data)
         while not self.received.startswith(HTTP):
             if not HTTP.startswith(self.received):
                 raise ValueError("the response is not HTTP")
@@ -133,7 +133,6 @@ class Connection(Wire):
     def request(self, method: str, path: str, headers: dict[str, str],
                 body: dict[str, Any] | None) -> Reading[Response]:
         data = b"" if body is None else encode_json(body).encode()
-        headers = {**headers, "Content-Type": "application/json", "Content-Length": str(len(data))}
         status, found = yield from self.ask(method, path, headers, data)
         if "lockd-node" not in found:
             proxied.discard(self.address)
@@ -165,8 +164,9 @@ class Connection(Wire):
 
 
 @lru_cache(maxsize=32)
-def request_head(method: str, path: str, host: str, *headers: tuple[str, str]) -> bytes:
-    lines = [f"{method} {path} HTTP/1.1", f"Host: {host}", *map(": ".join, headers), "", ""]
+def request_head(method: str, path: str, host: str, size: int, *headers: tuple[str, str]) -> bytes:
+    lines = [f"{method} {path} HTTP/1.1", f"Host: {host}", *map(": ".join, headers),
+             "Content-Type: application/json", f"Content-Length: {size}", "", ""]
     if not "".join(lines).isprintable():
         raise ValueError("the address or the token contains a control character")
     return "\r\n".join(lines).encode()

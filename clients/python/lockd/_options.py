@@ -10,6 +10,7 @@ import re
 import unicodedata
 from contextlib import suppress
 from decimal import Decimal
+from functools import lru_cache
 from typing import Any, Collection, NamedTuple, NoReturn, Sequence
 
 from ._errors import Invalid, InvalidType
@@ -51,6 +52,7 @@ def refuse(option: str, rule: str, value: object, kind: type[Invalid] = Invalid)
     raise kind({"code": "invalid_request", "status": 400, "detail": f"{option} must be {rule}, not {value!r:.80}"})
 
 
+@lru_cache(maxsize=8)
 def duration(seconds: float) -> str | None:
     return f"{math.ceil(seconds * 1000)}ms" if seconds > 0 else None
 
@@ -97,6 +99,7 @@ def flag(option: str, value: object) -> bool:
     return bool(value)
 
 
+@lru_cache(maxsize=256)
 def canonical(ref: str) -> str:
     return posixpath.normpath(unicodedata.normalize("NFC", ref).lstrip("/"))
 

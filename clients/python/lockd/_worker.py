@@ -296,6 +296,7 @@ class Worker:
             try:
                 if not self._inbox:  # else the jobs go first, and the loop calls this again
                     ear.recv(256)
+                    self._forget_posted()
                 start_jobs()
             except BlockingIOError:  # it was not rung after all
                 pass
@@ -319,7 +320,7 @@ class Worker:
             while self._last_jobs:
                 self._last_jobs.pop().notify()
             start_jobs()
-            self._posting = [job for job in self._posting if job.posting.locked()]
+            self._forget_posted()
             timer = loop.call_later(0 if self._inbox else TICK, wake, self._woken)
             await self._woken
             timer.cancel()
@@ -328,6 +329,9 @@ class Worker:
             callback()
         for _ in range(3):  # transports close in later rounds of the loop
             await sleep(0)
+
+    def _forget_posted(self) -> None:
+        self._posting = [job for job in self._posting if job.posting.locked()]
 
     def _remove_bell(self) -> bool:
         """Takes the bell away so that it can be closed. It fails if a caller may be about to ring it."""
