@@ -1,30 +1,42 @@
-"""Prints how often one thread acquires and releases a lock in a second.
+"""Prints how often one thread acquires and releases a lock in a second, with lockd's client and with http.client.
 
-The arguments are the client ("lockd" or "http.client"), and the seconds of the warm-up and of the measurement.
+Each has a process of its own. They take short turns, because a disk's speed changes from one second to the next.
+The arguments are the seconds of the warm-up and of the measurement, for each.
 """
 
+import contextlib
 import http.client
 import itertools
 import json
+import math
 import os
 import ssl
 import sys
 import time
 import uuid
 
+TURN = 0.05
+WARM_UP, DURATION = map(float, sys.argv[1:3])
+
 
 def rate(cycle, seconds):
-    begun = time.perf_counter()
-    for count in itertools.count(1):
-        cycle()
-        took = time.perf_counter() - begun
-        if took >= seconds:
-            return count / took
+    count = took = 0
+    for _ in range(math.ceil(seconds / TURN)):
+        if not os.read(my_turn, 1):
+            sys.exit("the other client has failed")
+        begun = now = time.perf_counter()
+        while now < begun + TURN:
+            cycle()
+            count, now = count + 1, time.perf_counter()
+        took += now - begun
+        with contextlib.suppress(BrokenPipeError):  # the other has had its last turn
+            os.write(its_turn, b"!")
+    return count / took if took else 0
 
 
-def measure(cycle):
-    rate(cycle, float(sys.argv[2]))
-    print(rate(cycle, float(sys.argv[3])))
+def measure(client, cycle):
+    rate(cycle, WARM_UP)
+    print(client, rate(cycle, DURATION), flush=True)
 
 
 def with_lockd():
@@ -35,7 +47,7 @@ def with_lockd():
             pass
 
     with lockd.Client() as client:
-        measure(cycle)
+        measure("lockd", cycle)
 
 
 def with_http_client():
@@ -67,9 +79,18 @@ def with_http_client():
 
     connection = connect(credentials["addresses"][0])
     connection = connect(call("GET", "/v1/status")["leader"]["client_url"])
-    ttl = float(sys.argv[2]) + float(sys.argv[3]) + 60  # needs no keepalive
+    ttl = 4 * (WARM_UP + DURATION) + 60  # needs no keepalive
     session, seqs = call("POST", "/v1/sessions", {"ttl": f"{ttl:.0f}s"})["id"], itertools.count(1)
-    measure(cycle)
+    measure("http.client", cycle)
 
 
-{"lockd": with_lockd, "http.client": with_http_client}[sys.argv[1]]()
+first, second = os.pipe(), os.pipe()
+os.write(first[1], b"!")
+child = os.fork()
+(my_turn, unused_writer), (unused_reader, its_turn) = (first, second) if child else (second, first)
+os.close(unused_writer)
+os.close(unused_reader)
+if child:
+    with_lockd()
+    sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
+with_http_client()

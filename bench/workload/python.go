@@ -61,13 +61,13 @@ func pythonImport(ctx context.Context, b jobBench) error {
 
 // pythonCycles is J4: it compares lockd's client with the same two requests over http.client.
 func pythonCycles(ctx context.Context, b jobBench) error {
-	for _, client := range []string{"lockd", "http.client"} {
-		output, err := b.run(ctx, b.python(cyclesProgram, client,
-			fmt.Sprint(b.WarmUp.Seconds()), fmt.Sprint(b.Duration.Seconds())))
-		if err != nil {
-			return err
-		}
-		rate, err := strconv.ParseFloat(strings.TrimSpace(output), 64)
+	output, err := b.run(ctx, b.python(cyclesProgram, fmt.Sprint(b.WarmUp.Seconds()), fmt.Sprint(b.Duration.Seconds())))
+	if err != nil {
+		return err
+	}
+	for line := range strings.Lines(output) {
+		client, figure, _ := strings.Cut(strings.TrimSpace(line), " ")
+		rate, err := strconv.ParseFloat(figure, 64)
 		if err != nil {
 			return err
 		}
