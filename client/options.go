@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -140,7 +141,7 @@ func (c *Client) newRequest(opts []Option) *lockRequest {
 		}
 	}
 	if r.run == "" {
-		r.run, r.ownRun = c.newRunID(), true
+		r.run, r.ownRun = c.runPrefix+"-"+strconv.FormatUint(c.runs.Add(1), 10), true // no other call gets it
 	}
 	return r
 }

@@ -133,7 +133,8 @@ func (c *Checker) Met(member string) *Meeting {
 func (c *Checker) Admit(member, ticket string) *Meeting {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if m := c.meetings[member]; m != nil && m.ctx.Err() == nil && m.hasTicket(ticket) {
+	isTicket := func(n number) bool { return n.String() == ticket }
+	if m := c.meetings[member]; m != nil && m.ctx.Err() == nil && slices.ContainsFunc(m.tickets, isTicket) {
 		return m
 	}
 	return nil

@@ -245,11 +245,6 @@ func (m *Meeting) refuse(r refusal) error {
 	}
 }
 
-// hasTicket reports whether the text is one of the newest numbers. The caller holds Checker.mu.
-func (m *Meeting) hasTicket(text string) bool {
-	return slices.ContainsFunc(m.tickets, func(n number) bool { return n.String() == text })
-}
-
 // age returns for how long this process has accepted the other one, or zero if it has not yet.
 func (m *Meeting) age() time.Duration {
 	m.checker.mu.Lock()
