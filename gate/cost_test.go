@@ -210,6 +210,24 @@ var costliest = map[string]costly{
 	},
 }
 
+func TestASearchFollowsAChainOfAbout2000Runs(t *testing.T) {
+	for runs, want := range map[int]Code{2000: Deadlock, 2200: Overloaded} {
+		table := New()
+		table.Apply(&Command{Op: &RaiseLevel{Level: MaxLevel}}, 1)
+		session := table.Apply(&Command{Op: &OpenSession{TTL: time.Hour, Nonce: 1}}, 1).Result.Session
+		var last Code
+		for next, wait := range []time.Duration{0, time.Hour} {
+			for i := range runs {
+				op := take(fmt.Sprint("r", i), wait, fmt.Sprint("own/", (i+next)%runs))
+				last = table.Apply(&Command{Session: session, Op: op}, 1).Result.Code
+			}
+		}
+		if last != want {
+			t.Errorf("the request that closes a cycle of %d runs gets code %d, want %d", runs, last, want)
+		}
+	}
+}
+
 // BenchmarkCostliestEntries applies single commands that clients have made as costly as the
 // limits allow: none may delay the commands of others for more than some milliseconds. Each
 // needs a large table, so run it with -benchtime 5x.

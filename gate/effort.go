@@ -18,8 +18,8 @@ type effort struct {
 type prices struct {
 	// hold is the price of looking at a hold, and repeat that of a hold whose run the search has found before.
 	hold, repeat int
-	// name is the price of one name of a request that moves.
-	name int
+	// request is the price of a request that moves, and name that of each of its names.
+	request, name int
 	// mostMoved bounds those names for one request.
 	mostMoved int
 	// reserve is what each command may spend, whatever the earlier ones of its entry have spent.
@@ -32,7 +32,7 @@ type prices struct {
 func (s *state) newEffort() effort {
 	p := prices{hold: 1, repeat: 1, name: requestEffort, mostMoved: MaxMoved, reserve: MaxSearch / 100}
 	if s.counters.Level() >= 3 {
-		p = prices{holdPrice, repeatPrice, namePrice, math.MaxInt, holdPrice * MaxSearch / 500, true}
+		p = prices{holdPrice, repeatPrice, requestPrice, namePrice, math.MaxInt, holdPrice * MaxSearch / 500, true}
 	}
 	return effort{p.hold * MaxSearch, p}
 }

@@ -101,8 +101,8 @@ const (
 	MaxMoved = 500
 	// requestEffort is how many holds a search could look at in the time for one name of a request.
 	requestEffort = 8
-	// holdPrice, repeatPrice and namePrice are the prices of effort.go from level 3 on.
-	holdPrice, repeatPrice, namePrice = 100, 20, 80
+	// These are the prices of effort.go from level 3 on.
+	holdPrice, repeatPrice, requestPrice, namePrice = 100, 20, 300, 80
 	// firstFactor is how many times the usual effort an operator may spend to put a request first.
 	firstFactor = 32
 	// MaxListed bounds the runs of a cycle and the lists of View.Lock. It also bounds the holds that

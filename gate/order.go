@@ -233,7 +233,7 @@ func (p *placing) follow(waiting Owner, h *Hold) bool {
 		if r := p.state.requestOf(holder); r != nil && !r.Place.before(frontOf(p.turn)) {
 			p.holders = append(p.holders, r)
 			p.moves += len(r.Wants)
-			p.left.pay(p.left.name * len(r.Wants))
+			p.left.pay(p.left.request + p.left.name*len(r.Wants))
 		}
 	}
 	return !p.isTooLarge()
