@@ -12,6 +12,7 @@ import (
 
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/raftstore"
+	"lockd/fsm"
 	"lockd/fsm/membership"
 	"lockd/gate"
 
@@ -341,6 +342,24 @@ func TestASnapshotIsTakenAfterEnoughEntries(t *testing.T) {
 			taken, err := n.parts().Stores.Snapshots.List()
 			if err != nil || len(taken) == 0 || n.replica.Applied()-taken[0].Index >= 150 {
 				t.Errorf("%s applied entry %d; snapshots: %+v, %v", n.config.ID, n.replica.Applied(), taken, err)
+			}
+		}
+	})
+}
+
+func TestASnapshotIsTakenBeforeARestartWouldTakeLong(t *testing.T) {
+	slow := func(c *Config) { c.OnApply = func(*fsm.Applied) { time.Sleep(100 * time.Millisecond) } }
+	inTunedCluster(t, slow, func(t *testing.T, c *testCluster) {
+		leader := c.leader()
+		for _, wanted := range []int{0, 1} { // after 6 s of applying, and after 12 s
+			for i := range 60 {
+				do(t, leader, acquire(fmt.Sprint("run-", wanted), fmt.Sprint(wanted, "-", i)), gate.Acquired)
+			}
+			time.Sleep(20 * time.Second)
+			for name, n := range c.nodes {
+				if taken, err := n.parts().Stores.Snapshots.List(); err != nil || len(taken) != wanted {
+					t.Errorf("%s has %d snapshots, want %d: %v", name, len(taken), wanted, err)
+				}
 			}
 		}
 	})

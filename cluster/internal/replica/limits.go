@@ -10,6 +10,8 @@ const (
 	minFreeBytes = 64 << 20
 	// SnapshotAge is the longest time between two snapshots, unless nothing has changed.
 	SnapshotAge = 24 * time.Hour
+	// longestReplay is the time for applying entries that counts as Config.SnapshotBytes.
+	longestReplay = 10 * time.Second
 	// While a member catches up, the leader lets its log grow to these multiples of Config.SnapshotEntries and
 	// Config.SnapshotBytes. The member would otherwise need the next snapshot when it has installed one.
 	patientEntries, patientBytes = 32, 4

@@ -119,6 +119,14 @@ type lockTable struct {
 	replica *Replica
 }
 
+// Apply implements raft.FSM. A restart applies the log again, so an entry that takes long counts as a large one.
+func (t *lockTable) Apply(entry *raft.Log) any {
+	began, done := time.Now(), t.FSM.Apply(entry)
+	size := float64(t.replica.config.SnapshotBytes) * float64(time.Since(began)) / float64(longestReplay)
+	t.replica.snapshots.bytes.Add(uint64(max(0, size-float64(len(entry.Data))))) // applied has counted its true size
+	return done
+}
+
 // Restore implements raft.FSM. Raft has already stored a snapshot of the leader's when it is
 // restored. If this node cannot read it, it must go, before a few like it displace those that
 // the node needs at its next start.
