@@ -71,6 +71,7 @@ func TestReferenceOfLimits(t *testing.T) {
 		Table([][]string{
 			{"what", "limit"},
 			{"holds, and names of requests that must move, for one acquire", "about " + count(gate.MaxSearch)},
+			{"runs that wait for each other in a chain", "about " + count(2000)}, // a test in gate checks it
 		}),
 		"\n## One session or stream\n\nBeyond these limits, the answer is `429 overloaded`, too.\n",
 		Table([][]string{
