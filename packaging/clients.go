@@ -30,7 +30,8 @@ func (r *release) writeClients() error {
 	}
 	env := []string{fmt.Sprint("SOURCE_DATE_EPOCH=", r.date.Unix())}
 	for _, p := range clientPackages {
-		if _, err := run(env, "sh", "-ec", `umask 022; cd "$0"; `+p.command, filepath.Join(sources, p.folder)); err != nil {
+		_, err := run(env, "sh", "-ec", `umask 022; cd "$0"; `+p.command, filepath.Join(sources, p.folder))
+		if err != nil {
 			return fmt.Errorf("clients/%s: %w", p.folder, err)
 		}
 		built, _ := filepath.Glob(filepath.Join(sources, p.pattern))

@@ -249,7 +249,8 @@ func (a *app) accessClose() *cli.Command {
 				if !a.line.CanAsk() {
 					return exit.Usagef("there is no terminal on which you could confirm: add --yes")
 				}
-				if err := a.line.Confirm(r.Context.Context, "yes", "close the cluster", "nothing was changed"); err != nil {
+				err := a.line.Confirm(r.Context.Context, "yes", "close the cluster", "nothing was changed")
+				if err != nil {
 					return err
 				}
 			}

@@ -24,7 +24,10 @@ func TestALeaderThatHangsIsNotFollowedByAMemberThatNobodyReaches(t *testing.T) {
 				w.network.wall("n2")
 				w.blockRaft("n1", 20*time.Second)
 				began := time.Now()
-				for !w.send("n3", http.MethodDelete, "/v1/runs/nobody", nil, 200*time.Millisecond).ok() && w.sleep(time.Millisecond) {
+				serves := func() bool {
+					return w.send("n3", http.MethodDelete, "/v1/runs/nobody", nil, 200*time.Millisecond).ok()
+				}
+				for !serves() && w.sleep(time.Millisecond) {
 					if time.Since(began) > 6*time.Second {
 						w.violated("no command succeeds, and %q leads", w.leader())
 					}

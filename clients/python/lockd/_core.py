@@ -240,7 +240,7 @@ class Core:
             await wait_while_working(self._caller, self._end(claim, has_failed), self._release_limit())
 
     async def release_in_this_task(self, claim: Claim, has_failed: bool) -> None:
-        """Is `release` without its second task, and so without its limit. A caller that tires calls `release`."""
+        """Is `release` without a second task or a time limit. If it is slow, the caller goes on with `release`."""
         if claim.ending or self.life is not worker.life:
             return await self.release(claim, has_failed)
         claim.ending = asyncio.current_task()

@@ -27,9 +27,8 @@ MAX_IDLE_CONNECTIONS = 48  # for all clients together
 FAILURES = (OSError, ValueError, EOFError)  # what a bad node or route can cause
 
 
-
 def json_encoder() -> Callable[[Any], str]:
-    """Returns json.dumps, but with one encoder for all calls. Making it costs more than encoding a command."""
+    """Returns a json.dumps that reuses its encoder, which takes longer to create than a command to encode."""
     parts = vars(json.encoder)
     with suppress(KeyError, TypeError):  # they are not documented
         encode = parts["c_make_encoder"](
@@ -174,7 +173,7 @@ def request_head(method: str, path: str, host: str, size: int, *headers: tuple[s
 
 @lru_cache(maxsize=32)
 def by_name(*headers: tuple[str, str]) -> dict[str, str]:
-    """The result must not be changed."""
+    """Returns the headers by their names in lower case. The result is cached, so callers must not change it."""
     return {name.lower(): value.strip() for name, value in headers}
 
 

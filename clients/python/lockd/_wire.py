@@ -49,7 +49,7 @@ class Wire:
                 self._loop.call_soon(self._go_on)
 
     def read(self, reading: Reading[T]) -> asyncio.Future[T]:
-        """Returns the future result of a reading. There is one at a time. Who ends the future gives it up."""
+        """Returns the future result of a reading. There is one at a time. Ending the future closes the wire."""
         future: asyncio.Future[T] = self._loop.create_future()
         future.add_done_callback(self._abandon)
         self._reading = reading, future

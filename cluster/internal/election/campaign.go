@@ -137,7 +137,7 @@ func (c *Campaigner) step(ctx context.Context) time.Duration {
 	if state.askedFor > c.config.Raft.CurrentTerm()+1 {
 		c.adoptTerm(state.askedFor - 1)
 	}
-	// A node that nobody reaches would win, and then lead badly. So the others get their chance first.
+	// A node behind a firewall can win, but its followers cannot call it. So it lets the other voters stand first.
 	term := c.config.Raft.CurrentTerm() + 1
 	if c.poll(ctx, term) && (c.isReached() || chans.Sleep(ctx, c.config.Timeout) && c.poll(ctx, term)) {
 		c.stand(term, state.Member)
