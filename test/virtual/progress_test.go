@@ -21,6 +21,8 @@ const (
 	// The promise of docs/GUARANTEES.md: progressTime, and the fsyncs of an election and of a command.
 	progressTime, progressSyncs = 10 * time.Second, 7 + 4
 	defaultTTL                  = 15 * time.Second
+	// handOverFactor is how many times as slow as a majority's the leader's disk must be for it to hand over.
+	handOverFactor = 3
 	// roundLength is how long the faults of a round last after the last one has begun.
 	roundLength   = 25 * time.Second
 	roundsPerSeed = 12
@@ -83,6 +85,8 @@ type round struct {
 	// served is when a command last succeeded, or the last fault began.
 	served  time.Time
 	longest time.Duration
+	// leaderSync is the slowest fsync with which a member may go on leading. A command takes four of them.
+	leaderSync time.Duration
 }
 
 func newRound(w *world) *round {
@@ -155,6 +159,7 @@ func (r *round) burdenTheHealthy() {
 		r.sync = []time.Duration{40 * time.Millisecond, 800 * time.Millisecond}[r.rng.IntN(2)]
 		r.trace("with an fsync of %v on %s", r.sync, r.healthy[0])
 		r.slow(r.healthy[0], r.sync-time.Millisecond, r.sync)
+		r.leaderSync = r.sync
 	}
 }
 
@@ -184,7 +189,10 @@ func (r *round) node(i int) string {
 
 func (r *round) sendCommands(node int) {
 	for r.pause(500 * time.Millisecond) {
-		if r.send(r.node(node), http.MethodDelete, "/v1/runs/nobody", nil, 3*time.Second+4*r.sync).ok() {
+		r.mu.Lock()
+		limit := 3*time.Second + 4*r.leaderSync
+		r.mu.Unlock()
+		if r.send(r.node(node), http.MethodDelete, "/v1/runs/nobody", nil, limit).ok() {
 			r.mu.Lock()
 			r.served = time.Now()
 			r.mu.Unlock()
@@ -246,6 +254,11 @@ func (r *round) breakOne(name string) {
 		long := time.Duration(1+r.rng.IntN(20)) * time.Second
 		r.begins("an fsync of %s takes %v", name, long)
 		r.slow(name, long/2, long)
+		if long/2 < handOverFactor*r.sync {
+			r.mu.Lock()
+			r.leaderSync = max(r.leaderSync, min(long, handOverFactor*r.sync))
+			r.mu.Unlock()
+		}
 	case 6:
 		r.begins("a firewall closes the port of %s", name)
 		r.network.wall(name)

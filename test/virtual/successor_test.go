@@ -40,3 +40,41 @@ func TestALeaderThatHangsIsNotFollowedByAMemberThatNobodyReaches(t *testing.T) {
 		})
 	}
 }
+
+// An election on slow disks may cost holders their locks, so only a far slower leader is worth one.
+func TestASlowLeaderBesideASlowVoterStaysUntilItIsThreeTimesAsSlow(t *testing.T) {
+	const sync = 800 * time.Millisecond
+	const promised = progressTime + progressSyncs*sync
+	for own, stays := range map[time.Duration]bool{2000 * time.Millisecond: true, 2300 * time.Millisecond: true,
+		2500 * time.Millisecond: false, 4 * time.Second: false} {
+		t.Run(fmt.Sprint(own), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, 1, 1, logs())
+				w.startAll()
+				w.awaitVoters()
+				w.lead("n1")
+				w.startClients()
+				w.sleep(3 * time.Second)
+				w.setHealthy(false)
+				w.slow("n1", own-time.Millisecond, own)
+				w.slow("n2", sync-time.Millisecond, sync)
+				served := time.Now()
+				for end := served.Add(time.Minute); time.Now().Before(end) && w.sleep(500*time.Millisecond); {
+					a := w.send("n3", http.MethodDelete, "/v1/runs/nobody", nil, promised)
+					if time.Since(served) > promised || stays && !a.ok() {
+						w.violated("no command has succeeded for %v: %s", time.Since(served), a.code)
+					}
+					if a.ok() {
+						served = time.Now()
+					}
+				}
+				if leader := w.leader(); (leader == "n1") != stays {
+					w.violated("%q leads", leader)
+				}
+				w.recover("the slow disks")
+				w.finishClients()
+				w.stopAll()
+			})
+		})
+	}
+}
