@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"lockd/api"
 	"lockd/client"
@@ -77,9 +76,4 @@ func (e *Explanation) poolMemberLines() (lines []string) {
 		}
 	}
 	return lines
-}
-
-// isInPool reports whether poolMemberLines describes the hold.
-func (e *Explanation) isInPool(h api.NamedHold) bool {
-	return slices.ContainsFunc(e.Pool, func(state *api.LockState) bool { return state.Ref == h.Ref })
 }
