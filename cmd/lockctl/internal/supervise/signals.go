@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -104,7 +106,8 @@ func (s *supervisor) forward(f forward) {
 		at, seen := s.seen[arrival{f.signal, by}]
 		return seen && at >= f.at-within
 	}
-	if f.signal == syscall.SIGCONT && s.timeLeft() <= 0 {
+	// A stop discards a SIGCONT that the witness has not taken yet. The job must then stay stopped.
+	if f.signal == syscall.SIGCONT && (s.timeLeft() <= 0 || strings.HasPrefix(statusOf(os.Getppid(), "State"), "T")) {
 		return
 	}
 	toAll := hasGot(atParent, broadcastDelay) && hasGot(atSupervisor, broadcastDelay)
@@ -134,6 +137,19 @@ func (s *supervisor) targets(by syscall.Signal) []process {
 	return slices.DeleteFunc(s.processes(), func(p process) bool {
 		return by != syscall.SIGTERM && p.pid > 0 && !isSameGroup(p.pid, s.pid)
 	})
+}
+
+// handles reports whether a process has a handler for the signal.
+func handles(pid int, s syscall.Signal) bool {
+	caught, _ := strconv.ParseUint(statusOf(pid, "SigCgt"), 16, 64)
+	return caught>>(s-1)&1 == 1
+}
+
+// statusOf returns a field of /proc/PID/status, or "" if the process has ended or the system has no such file.
+func statusOf(pid int, field string) string {
+	status, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
+	_, rest, _ := strings.Cut(string(status), "\n"+field+":\t")
+	return strings.SplitN(rest, "\n", 2)[0]
 }
 
 func isSameGroup(a, b int) bool {

@@ -46,14 +46,6 @@ func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) } 
 // otherwise.
 func setName(name string) { _ = os.WriteFile("/proc/self/comm", []byte(name), 0) }
 
-// handles reports whether a process has a handler for the signal.
-func handles(pid int, s syscall.Signal) bool {
-	status, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status") // it may have ended
-	_, rest, _ := strings.Cut(string(status), "SigCgt:\t")
-	caught, _ := strconv.ParseUint(rest[:min(len(rest), 16)], 16, 64)
-	return caught>>(s-1)&1 == 1
-}
-
 // publishEnvironment keeps the command's environment where LostVariable finds it, until this process ends.
 func publishEnvironment(env []string) {
 	if file, err := unix.MemfdCreate(environmentFile, unix.MFD_CLOEXEC); err == nil {

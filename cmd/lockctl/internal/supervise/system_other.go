@@ -30,8 +30,6 @@ func adoptOrphans() {}
 
 func setName(string) {}
 
-func handles(int, syscall.Signal) bool { return false }
-
 func publishEnvironment([]string) {}
 
 // processes returns the parent of each process that ps shows.
