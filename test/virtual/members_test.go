@@ -103,9 +103,18 @@ func (w *world) allVote() bool {
 		if all[i].ID != w.id(memberid.Name(all[i].ID)) {
 			return false
 		}
-		if all[i].State == membership.Voter {
+		if all[i].State == membership.Voter && w.knowsThatItVotes(all[i].ID) {
 			voters++
 		}
 	}
 	return len(all) == len(w.members) && voters == len(w.founders)
+}
+
+// knowsThatItVotes is false while the entry that gives the member its vote is on its way. The leader lists the
+// member as a voter already, but the cluster could not yet lose that leader.
+func (w *world) knowsThatItVotes(id string) bool {
+	p := w.process(memberid.Name(id))
+	return p == nil || slices.ContainsFunc(p.node.ListMembers(), func(m membership.Listed) bool {
+		return m.ID == id && m.State == membership.Voter
+	})
 }

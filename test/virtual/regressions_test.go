@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockd/cluster"
+	"lockd/fsm/membership"
 
 	"github.com/hashicorp/raft"
 )
@@ -76,5 +77,29 @@ func TestACrashDuringAVoteLeavesNoGrantBehind(t *testing.T) {
 			t.Error("the vote was granted after the crash")
 		}
 		w.recover("the crash")
+	})
+}
+
+func TestAClusterThatHasGrownFromOneVoterCanLoseItAtOnce(t *testing.T) {
+	inWorld(t, func(*cluster.Config) {}, func(w *world) {
+		w.lead("n1")
+		w.setHealthy(false)
+		ids := []string{w.id("n2"), w.id("n3")}
+		w.changeMembers(&membership.Remove{Names: ids}, "n1")
+		for !w.haveLeft("n1", ids) && w.sleep(100*time.Millisecond) {
+		}
+		w.lengthenLinks()
+		for _, name := range []string{"n2", "n3"} {
+			w.crash(name)
+			w.joinEmpty(name, "n1")
+		}
+		for !w.allVote() && w.sleep(time.Millisecond) {
+		}
+		w.crash("n1")
+		w.sleep(progressTime)
+		if w.leader() == "" {
+			w.violated("the newcomers elect no leader")
+		}
+		w.recover("the loss")
 	})
 }
