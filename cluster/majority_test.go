@@ -361,3 +361,34 @@ func TestADeposedLeaderTakesTheEntriesThatFollowASnapshot(t *testing.T) {
 		}
 	})
 }
+
+// The leader refuses a command that it has held back for 3 s, before the command's node hears of any election.
+func TestACommandThatHasWaitedLongAtADeposedLeaderWaitsForTheNextOne(t *testing.T) {
+	inSlowCluster(t, func(t *testing.T, c *slowCluster) {
+		nodes := c.all()
+		for _, n := range nodes {
+			c.disks[n.env.ID].setSync(2 * time.Second)
+		}
+		for range 3 {
+			do(t, nodes[1], release("nobody", "k"), gate.NotHeld)
+		}
+		for _, n := range nodes[1:] {
+			c.disks[n.env.ID].stall(5 * time.Second)
+		}
+		go func() { _, _ = nodes[2].Do(t.Context(), release("first", "k")) }() // it only holds up the second
+		time.Sleep(100 * time.Millisecond)
+		r := nodes[0].parts()
+		time.AfterFunc(3*time.Second, func() {
+			r.Transport.Deliver(t.Context(), raft.RPC{Command: &raft.RequestVoteRequest{
+				RPCHeader: r.Transport.Header(), Term: r.Raft.CurrentTerm() + 1, LeadershipTransfer: true,
+			}})
+			for _, n := range nodes {
+				c.disks[n.env.ID].setSync(0)
+			}
+		})
+		if _, err := nodes[1].Do(t.Context(), release("second", "k")); err != nil {
+			t.Error(err)
+		}
+		time.Sleep(time.Minute)
+	})
+}

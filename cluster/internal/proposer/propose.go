@@ -233,8 +233,8 @@ func (p *Proposer) retry(ctx context.Context, c command, last *attempt, a batche
 			return a
 		case errors.Is(a.Err, env.ErrOutcomeUnknown):
 			unknown, since = a.Err, time.Now()
-		case errors.Is(a.Err, env.ErrNotInLog):
-			since = time.Now()
+		case errors.Is(a.Err, env.ErrNotInLog), since.Equal(last.began) && !errors.Is(a.Err, env.ErrNoAnswer):
+			since = time.Now() // a slow leader may have held the command back for long before it refused it
 		}
 		limit := p.env.Timing.LongestWait()
 		if unknown != nil && !p.router.IsElecting() {
