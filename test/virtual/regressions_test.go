@@ -80,26 +80,28 @@ func TestACrashDuringAVoteLeavesNoGrantBehind(t *testing.T) {
 	})
 }
 
+// A look at the leader takes a round trip, so the pause decides how soon after the change it sees three voters.
 func TestAClusterThatHasGrownFromOneVoterCanLoseItAtOnce(t *testing.T) {
-	inWorld(t, func(*cluster.Config) {}, func(w *world) {
-		w.lead("n1")
-		w.setHealthy(false)
-		ids := []string{w.id("n2"), w.id("n3")}
-		w.changeMembers(&membership.Remove{Names: ids}, "n1")
-		for !w.haveLeft("n1", ids) && w.sleep(100*time.Millisecond) {
-		}
-		w.lengthenLinks()
-		for _, name := range []string{"n2", "n3"} {
-			w.crash(name)
-			w.joinEmpty(name, "n1")
-		}
-		for !w.allVote() && w.sleep(time.Millisecond) {
-		}
-		w.crash("n1")
-		w.sleep(progressTime)
-		if w.leader() == "" {
-			w.violated("the newcomers elect no leader")
-		}
-		w.recover("the loss")
-	})
+	for pause := time.Millisecond; pause < 300*time.Millisecond; pause += 40 * time.Millisecond {
+		inWorld(t, func(*cluster.Config) {}, func(w *world) {
+			w.lead("n1")
+			w.setHealthy(false)
+			ids := []string{w.id("n2"), w.id("n3")}
+			w.changeMembers(&membership.Remove{Names: ids}, "n1")
+			for w.sleep(100*time.Millisecond) && !w.haveLeft("n1", ids) {
+			}
+			w.lengthenLinks()
+			for _, name := range []string{"n2", "n3"} {
+				w.crash(name)
+				w.joinEmpty(name, "n1")
+			}
+			for w.sleep(pause) && !w.allVote() {
+			}
+			w.crash("n1")
+			if w.sleep(progressTime) && w.leader() == "" {
+				w.violated("the newcomers elect no leader")
+			}
+			w.recover("the loss")
+		})
+	}
 }
