@@ -26,7 +26,7 @@ type sample struct {
 	nextToken uint64
 }
 
-var samples = []sample{{"0.1.0", 1, 4}, {"0.2.0", 2, 18}}
+var samples = []sample{{"0.1.0", 1, 4}, {"0.2.0", 2, 18}, {"0.3.0", 3, 36}}
 
 // forEachSample runs test with a cluster of one that is not started, and the folder of an unpacked sample.
 func forEachSample(t *testing.T, test func(t *testing.T, s sample, c *real.Cluster, dir string)) {
@@ -72,6 +72,53 @@ func (s sample) checkState(t *testing.T, k *caller) {
 	if s.level >= 2 {
 		checkLevel2(t, k, "snapshot")
 		checkLevel2(t, k, "log")
+	}
+	if s.level >= 3 {
+		checkLevel3(t, k, "snapshot")
+		checkLevel3(t, k, "log")
+	}
+}
+
+// checkLevel3 checks what the function fill3 of make-sample.sh has stored below base.
+func checkLevel3(t *testing.T, k *caller, base string) {
+	t.Helper()
+	if got := read[api.ResourceList](k.get("/v1/resources?ref=" + base)).Resources; len(got) != 1 ||
+		got[0].Ref != base+"/lab/pixel" || got[0].Labels["os"] != "android" {
+		t.Errorf("the resources below %s are now %+v", base, got)
+	}
+	for ref, run := range map[string]string{"/lab/pixel": "selected", "/frozen": "freeze", "/frozen/shop": "hotfix", "/extended": "extended", "/reserved": "job"} {
+		got := k.lock(base + ref).Holders
+		if len(got) != 1 || got[0].RunID != run || !got[0].EndsAt.IsZero() || (got[0].Through != "") != (run == "hotfix") {
+			t.Errorf("%s is now held as %+v", base+ref, got)
+		}
+	}
+	if got := read[api.History](k.get("/v1/history?ref=" + base + "/failed")).Endings; len(got) != 1 || got[0].Failure != "exited with 3" {
+		t.Errorf("the history of %s/failed is now %+v", base, got)
+	}
+	// It is kept for a year, and then the history has it.
+	if held := k.lock(base + "/kept").Holders; len(held) > 0 {
+		if !held[0].Kept || held[0].Failure != "exited with 4" {
+			t.Errorf("%s/kept is now held as %+v", base, held)
+		}
+	} else if got := read[api.History](k.get("/v1/history?ref=" + base + "/kept")).Endings; len(got) == 0 || time.Since(got[0].AcquiredAt) < 365*24*time.Hour {
+		t.Errorf("%s/kept has ended early: %+v", base, got)
+	}
+}
+
+// checkLevel3Requests is for the directory only, like checkPoolRequests.
+func checkLevel3Requests(t *testing.T, k *caller) {
+	t.Helper()
+	for _, base := range []string{"snapshot", "log"} {
+		if next := k.acquireLock(api.LockAcquire{Ref: base + "/failed", RunID: "next"}); next.Locks[0].PreviousFailure == nil {
+			t.Errorf("the next holder is not told of the failure: %+v", next)
+		}
+		ref := base + "/lab/pixel"
+		for _, turn := range [][2]string{{"selected", base + "-first"}, {base + "-first", base + "-selector"}} {
+			k.releaseLock(ref, turn[0])
+			if got := runs(k.lock(ref).Holders); !slices.Equal(got, turn[1:]) {
+				t.Fatalf("after %s, %s is held by %q, want %s", turn[0], ref, got, turn[1])
+			}
+		}
 	}
 }
 
@@ -168,6 +215,9 @@ func TestANodeStartsWithTheFilesOfEachRelease(t *testing.T) {
 		}
 		if s.level >= 2 {
 			checkPoolRequests(t, k)
+			if s.level >= 3 {
+				checkLevel3Requests(t, k)
+			}
 			checkOtherFiles(t, c, dir)
 		}
 	})

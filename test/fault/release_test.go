@@ -26,6 +26,7 @@ type release struct {
 var releases = []release{
 	{"0.1.0", "a169c87ab5abdee6eb420a4f62ba6b8dc72fa604", 1},
 	{"0.2.0", "2e71aff86958011ff9ad4c8e1e0b0ec82fc4ec89", 2},
+	{"0.3.0", "7e8d6878740217e298d62cf57b6deaa172e19eb9", 3},
 }
 
 const (
@@ -153,7 +154,7 @@ var reads = []string{
 }
 
 // expectOldLevelServes calls one node, with the lockctl of this build, before the upgrade is finished.
-func (u *upgraded) expectOldLevelServes(n *real.Node) {
+func (u *upgraded) expectOldLevelServes(n *real.Node, level uint32) {
 	u.t.Helper()
 	for _, path := range reads {
 		if status, body := n.Get("/v1/" + path); status == http.StatusInternalServerError {
@@ -166,6 +167,9 @@ func (u *upgraded) expectOldLevelServes(n *real.Node) {
 	}
 	lockctl(1, "", "run old/a -- false")
 	lockctl(0, "", "run --wait 0 old/a -- true")
+	if level >= 3 {
+		return
+	}
 	lockctl(64, "too old for --first", "run --first --reason x old/a -- true")
 	lockctl(64, "too old for --through", "run --through old --reason x old/a -- true")
 	lockctl(64, "too old for --keep-on-failure", "run --keep-on-failure 1h old/a -- true")
@@ -214,8 +218,8 @@ func upgradeFrom(t *testing.T, r release) {
 				u.awaitProgress()
 				switch round {
 				case 0:
-					u.expectOldLevelServes(n1)
-					u.expectOldLevelServes(n3)
+					u.expectOldLevelServes(n1, r.level)
+					u.expectOldLevelServes(n3, r.level)
 					stop()
 					u.expectQuietIdleSpell()
 					stop = u.load()

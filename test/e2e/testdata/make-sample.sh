@@ -45,6 +45,26 @@ fill() {
 	eventually grep -q "\"kind\":\"expired\".*$1/expired" audit.jsonl
 }
 
+# fill3 stores what level 3 adds, below the reference $1.
+fill3() {
+	local waits='"ttl":"24h","wait":"24h","poll":"0s"'
+	post resources/set '{"ref":"'"$1"'/lab/pixel","labels":{"os":"android"}}'
+	post locks/acquire '{"ref":"'"$1"'/lab","where":["os=android"],"run_id":"selected"}'
+	post locks/acquire '{"ref":"'"$1"'/lab","where":["os!=ios"],"run_id":"'"$1"'-selector",'"$waits"'}'
+	post locks/acquire '{"ref":"'"$1"'/lab/pixel","first":true,"reason":"repair","run_id":"'"$1"'-first",'"$waits"'}'
+	post locks/acquire '{"ref":"'"$1"'/frozen","scope":"tree","run_id":"freeze"}'
+	post locks/acquire '{"ref":"'"$1"'/frozen/shop","through":"'"$1"'/frozen","reason":"INC-7","run_id":"hotfix"}'
+	post locks/acquire '{"ref":"'"$1"'/extended","run_id":"extended","hold_for":"1h"}'
+	post locks/acquire '{"ref":"'"$1"'/extended","run_id":"extended","extend":true}'
+	post locks/acquire '{"ref":"'"$1"'/failed","run_id":"unlucky"}'
+	post locks/release '{"ref":"'"$1"'/failed","run_id":"unlucky","failure":"exited with 3"}'
+	post locks/acquire '{"ref":"'"$1"'/kept","run_id":"'"$1"'-kept","ttl":"24h","keep_on_failure":"8760h"}'
+	post locks/release '{"ref":"'"$1"'/kept","run_id":"'"$1"'-kept","failure":"exited with 4"}'
+	local session
+	session=$(post sessions '{"ttl":"24h","reserve":true}' | grep -oE '"id":"[^"]+"' | cut -d'"' -f4)
+	post locks/acquire '{"ref":"'"$1"'/reserved","run_id":"job","session":"'"$session"'","seq":1,"open":{"ttl":"24h"}}'
+}
+
 cat >lockd.yaml <<EOF
 name: n1
 data-dir: data
@@ -68,11 +88,13 @@ n2=$!
 eventually grep -q 'This machine is n2' n2.log
 stop "$n2"
 fill snapshot
+fill3 snapshot
 sleep 2 # for the snapshot
 stop "$n1"
 
 start
 fill log
+fill3 log
 post locks/acquire '{"ref":"late","run_id":"fourth"}'
 admin snapshot save backup
 eventually grep -q backup_saved audit.jsonl
