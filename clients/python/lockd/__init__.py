@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ._errors import Error, Invalid, LockLost, Refused, Unavailable
 
-__version__ = "0.3.0"
+__version__ = "0.4.0.dev0"
 
 __all__ = [
     "AsyncClient", "AsyncLock", "Client", "Error", "Holder", "Invalid", "Lock", "LockLost", "Refused", "Unavailable",
