@@ -86,21 +86,26 @@ func checkLevel3(t *testing.T, k *caller, base string) {
 		got[0].Ref != base+"/lab/pixel" || got[0].Labels["os"] != "android" {
 		t.Errorf("the resources below %s are now %+v", base, got)
 	}
-	for ref, run := range map[string]string{"/lab/pixel": "selected", "/frozen": "freeze", "/frozen/shop": "hotfix", "/extended": "extended", "/reserved": "job"} {
+	for ref, run := range map[string]string{
+		"/lab/pixel": "selected", "/frozen": "freeze", "/frozen/shop": "hotfix",
+		"/extended": "extended", "/reserved": "job",
+	} {
 		got := k.lock(base + ref).Holders
-		if len(got) != 1 || got[0].RunID != run || !got[0].EndsAt.IsZero() || (got[0].Through != "") != (run == "hotfix") {
+		if len(got) != 1 || got[0].RunID != run || !got[0].EndsAt.IsZero() ||
+			(got[0].Through != "") != (run == "hotfix") {
 			t.Errorf("%s is now held as %+v", base+ref, got)
 		}
 	}
-	if got := read[api.History](k.get("/v1/history?ref=" + base + "/failed")).Endings; len(got) != 1 || got[0].Failure != "exited with 3" {
+	history := func(ref string) api.History { return read[api.History](k.get("/v1/history?ref=" + base + ref)) }
+	if got := history("/failed").Endings; len(got) != 1 || got[0].Failure != "exited with 3" {
 		t.Errorf("the history of %s/failed is now %+v", base, got)
 	}
-	// It is kept for a year, and then the history has it.
+	// The failed job's lock is kept for a year after the sample was made. From then on, it is in the history.
 	if held := k.lock(base + "/kept").Holders; len(held) > 0 {
 		if !held[0].Kept || held[0].Failure != "exited with 4" {
 			t.Errorf("%s/kept is now held as %+v", base, held)
 		}
-	} else if got := read[api.History](k.get("/v1/history?ref=" + base + "/kept")).Endings; len(got) == 0 || time.Since(got[0].AcquiredAt) < 365*24*time.Hour {
+	} else if got := history("/kept").Endings; len(got) == 0 || time.Since(got[0].AcquiredAt) < 365*24*time.Hour {
 		t.Errorf("%s/kept has ended early: %+v", base, got)
 	}
 }
@@ -109,7 +114,8 @@ func checkLevel3(t *testing.T, k *caller, base string) {
 func checkLevel3Requests(t *testing.T, k *caller) {
 	t.Helper()
 	for _, base := range []string{"snapshot", "log"} {
-		if next := k.acquireLock(api.LockAcquire{Ref: base + "/failed", RunID: "next"}); next.Locks[0].PreviousFailure == nil {
+		next := k.acquireLock(api.LockAcquire{Ref: base + "/failed", RunID: "next"})
+		if next.Locks[0].PreviousFailure == nil {
 			t.Errorf("the next holder is not told of the failure: %+v", next)
 		}
 		ref := base + "/lab/pixel"

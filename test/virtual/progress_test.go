@@ -21,7 +21,7 @@ const (
 	// The promise of docs/GUARANTEES.md: progressTime, and the fsyncs of an election and of a command.
 	progressTime, progressSyncs = 10 * time.Second, 7 + 4
 	defaultTTL                  = 15 * time.Second
-	// handOverFactor is how many times as slow as a majority's the leader's disk must be for it to hand over.
+	// A leader hands over if its fsyncs take handOverFactor times as long as those of a majority.
 	handOverFactor = 3
 	// roundLength is how long the faults of a round last after the last one has begun.
 	roundLength   = 25 * time.Second
