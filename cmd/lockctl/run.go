@@ -7,25 +7,23 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/sys/unix"
 
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/run"
-	"lockd/cmd/lockctl/internal/supervise"
 )
 
 func (a *app) runCommand() *cli.Command {
 	return &cli.Command{
 		Name: "run", Usage: "hold a lock while a command runs", ArgsUsage: "REF... -- CMD [ARG...]",
 		Description: `lockctl waits for the lock, runs CMD and releases the lock when CMD ends, even if CMD left
-a daemon running. It locks several references together or none of them. CMD finds
+a daemon running. After a failure it names what still runs, and --wait-all keeps the lock until
+all of that has exited. It locks several references together or none of them. CMD finds
 LOCKD_REF, LOCKD_RUN_ID and LOCKD_FENCE (the token) in its environment. With several
 references, each has a line of its own, sorted by name. Pass the token to the resource
 that the lock protects. With --limit or --key, LOCKD_SLOT has a number from 0 that no other
@@ -46,12 +44,14 @@ run can get the lock, even if lockctl itself is stopped or killed. If somebody b
 lock, the next run gets it at once, while CMD is still ending: only the token protects you
 then.
 
-Signals to lockctl reach CMD and what it has started. With --kill-mode mixed they reach CMD
-alone, which suits a server that ends its own workers. If lockctl gets TERM, or if a signal
-ends CMD, lockctl also ends what CMD has left before it releases the lock. It cannot end
-processes of another user: for a job that needs root, run "sudo lockctl run", not "lockctl
-run REF -- sudo". Nor can it end what a service does for CMD, as with docker exec,
-systemd-run or ssh.
+Signals to lockctl reach CMD and what it has started, once. With --kill-mode mixed they reach
+CMD alone, which suits a program that stops its own workers. After TERM, Ctrl-C or a hang-up,
+or if a signal kills CMD, lockctl stops what CMD has left before it releases the lock. That
+may take --kill-after. After a loss it takes the default, unless --ttl is over twice as long.
+
+lockctl cannot stop processes of another user: for a job that needs root, run "sudo lockctl
+run", not "lockctl run REF -- sudo". Nor can it stop what a service does for CMD, as with
+docker exec, systemd-run or ssh. For work on another machine, see "lockctl fence".
 
 If a REF looks like a program, or like the rest of a --reason without quotes, lockctl says on
 stderr what it locks. At a terminal it asks first.
@@ -80,10 +80,7 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
 			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs", Usage: "end CMD after `DURATION`, and exit with 124"},
 			&cli.BoolFlag{Name: "with-parent", Usage: "end CMD when the process that started lockctl ends, such as the shell of a CI job, or sshd"},
 			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` happens to CMD when the lock is lost: stop or continue"},
-			&cli.StringFlag{Name: "signal", Aliases: []string{"s"}, Value: "TERM", Usage: "end CMD with `SIGNAL` before KILL"},
-			&cli.DurationFlag{Name: "kill-after", Aliases: []string{"k"}, DefaultText: "5s, or a quarter of a shorter ttl", Usage: "when lockctl ends CMD, send KILL `DURATION` after the first signal"},
-			&cli.StringFlag{Name: "kill-mode", Value: "all",
-				Usage: "`WHO` gets signals while the lock is held: all processes, or with mixed CMD alone"},
+			waitAllFlag(), signalFlag(), killAfterFlag("5s, or a quarter of a shorter ttl"), killModeFlag(),
 			&cli.StringFlag{Name: "status-file", Usage: "write what happens to `FILE`, as JSON"},
 			&cli.BoolFlag{Name: "verbose", Usage: "say on stderr when the lock is granted and when CMD ends"},
 		),
@@ -109,9 +106,6 @@ func (a *app) execute(c *cli.Context) error {
 	}, o)
 }
 
-// defaultKillAfter is the time between the first signal and KILL.
-const defaultKillAfter = 5 * time.Second
-
 func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 	o := &run.Options{
 		Kind: kindOf(c), Names: c.Args().Slice(), Command: a.line.AfterDashes,
@@ -120,13 +114,14 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 		Wait: c.Duration("wait"), WaitForever: !c.IsSet("wait") && !c.Bool("nonblock"),
 		Inside: c.Bool("inside"), Flock: c.String("flock"), ExitCodeIfOccupied: c.Int("conflict-exit-code"),
 		MaxHold: c.Duration("max-hold"), WithParent: c.Bool("with-parent"),
-		ContinueWhenLost: c.String("on-lost") == "continue", StopSignal: parseSignal(c.String("signal")),
-		KillAfter: c.Duration("kill-after"), StatusFile: c.String("status-file"), Verbose: c.Bool("verbose"),
+		ContinueWhenLost: c.String("on-lost") == "continue",
+		StatusFile:       c.String("status-file"), Verbose: c.Bool("verbose"),
 		KeepOnFailure: c.Duration("keep-on-failure"), KeepOn: parseExitCodes(c.String("keep-on")),
-		KillMixed: c.String("kill-mode") == "mixed", Selects: whereOf(c) != nil,
+		Selects: whereOf(c) != nil,
 	}
-	if !c.IsSet("kill-after") {
-		o.KillAfter = min(defaultKillAfter, o.TTL/4)
+	var err error
+	if o.Policy, err = policyOf(c, run.DefaultKillAfter(o.TTL)); err != nil {
+		return nil, err
 	}
 	if o.RunID == "" {
 		o.RunID = "lockctl-" + strings.ToLower(rand.Text()[:12])
@@ -139,7 +134,6 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 		return nil, fmt.Errorf("lockctl run: %w", err)
 	}
 	o.ClientOptions = append(clientOptions(c), client.TTL(o.TTL), client.WithRun(o.RunID))
-	var err error
 	if o.Path, err = exec.LookPath(o.Command[0]); err != nil {
 		return nil, advice.NotInPath(err, o.Command)
 	}
@@ -149,8 +143,6 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 func checkRunFlags(c *cli.Context, o *run.Options) error {
 	isKey, shared, minHold := c.Bool("key"), c.Bool("shared"), c.Duration("min-hold")
 	switch {
-	case o.StopSignal == 0:
-		return exit.Usagef("--signal %q: choose a name such as TERM, or a number. To share the lock, write --shared", c.String("signal"))
 	case len(o.Names) == 0 || len(o.Command) == 0:
 		return exit.Usagef("name what to lock and what to run: lockctl run REF... -- CMD [ARG...]")
 	case isKey && len(o.Names) > 1:
@@ -161,6 +153,8 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 		return exit.Usagef("--any is for references, not for a --key")
 	case o.Inside && (o.Flock != "" || o.StatusFile != "" || minHold > 0 || o.MaxHold > 0 || o.WithParent):
 		return exit.Usagef("--inside cannot be combined with --flock, --status-file, --min-hold, --max-hold or --with-parent: add them to the outer lockctl run")
+	case o.Inside && o.WaitAll:
+		return exit.Usagef("--inside takes no lock that it could keep: add --wait-all to the outer lockctl run")
 	case o.Inside && o.KeepOnFailure > 0:
 		return exit.Usagef("--inside takes no lock that it could keep: add --keep-on-failure to the outer lockctl run")
 	case c.IsSet("keep-on") && !c.IsSet("keep-on-failure"):
@@ -179,13 +173,8 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 		return exit.Usagef("--min-hold keeps only exclusive locks closed: leave out --shared")
 	case c.Bool("latest") && !o.WaitForever && o.Wait == 0:
 		return exit.Usagef("--latest is for a run that waits: leave out --nonblock, or give --wait a time")
-	case o.KillAfter+run.MinKillMargin > o.TTL/2:
-		return exit.Usagef("--kill-after %v needs a --ttl of at least %v",
-			o.KillAfter, 2*(o.KillAfter+run.MinKillMargin))
 	case o.ExitCodeIfOccupied < 0 || o.ExitCodeIfOccupied > 255:
 		return exit.Usagef("-E %d: an exit code is 0 to 255", o.ExitCodeIfOccupied)
-	case !o.KillMixed && c.String("kill-mode") != "all" && c.String("kill-mode") != "control-group":
-		return exit.Usagef("--kill-mode %q: choose all or mixed", c.String("kill-mode"))
 	case !o.ContinueWhenLost && c.String("on-lost") != "stop":
 		return exit.Usagef("--on-lost %q: choose stop or continue", c.String("on-lost"))
 	}
@@ -202,12 +191,4 @@ func parseExitCodes(text string) (codes []int) {
 		codes = append(codes, code)
 	}
 	return codes
-}
-
-// parseSignal returns the signal with that name or number, or 0.
-func parseSignal(text string) syscall.Signal {
-	if n, err := strconv.Atoi(text); err == nil && n > 0 && n <= int(supervise.MaxSignal) {
-		return syscall.Signal(n)
-	}
-	return unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(text), "SIG"))
 }

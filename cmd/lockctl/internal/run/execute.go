@@ -22,11 +22,7 @@ import (
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
-	"lockd/internal/chans"
 )
-
-// parentInterval is how often --with-parent looks for lockctl's parent.
-const parentInterval = 200 * time.Millisecond
 
 // errParentEnded is the cause of a context that --with-parent has cancelled.
 var errParentEnded = exit.With(exit.Signal+int(syscall.SIGHUP), errors.New("the process that started lockctl has ended (--with-parent)"))
@@ -82,24 +78,16 @@ func Execute(ctx context.Context, host Host, o *Options) error {
 
 // bindToParent returns a context that also ends with the process that started lockctl.
 func (x *execution) bindToParent(ctx context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	watching, stop := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	x.parentEnded = ended
-	parent := os.Getppid()
-	go func() {
-		for os.Getppid() == parent {
-			if !chans.Sleep(watching, parentInterval) {
-				return
-			}
-		}
-		cancel(errParentEnded)
-		close(ended)
-	}()
-	return ctx, func() {
-		stop()
-		cancel(nil)
+	// Only sshd is known to close a pipe because the caller has gone. Elsewhere, "| head" may have done so.
+	var output *os.File
+	if x.Env.Get("SSH_CONNECTION") != "" || supervise.LostVariable("SSH_CONNECTION") != "" {
+		output, _ = x.Out.Stderr.(*os.File)
 	}
+	caller, stop := supervise.WithCaller(context.Background(), errParentEnded, output)
+	x.parentEnded = caller.Done()
+	ctx, cancel := context.WithCancelCause(ctx)
+	context.AfterFunc(caller, func() { cancel(context.Cause(caller)) })
+	return ctx, stop
 }
 
 func (x *execution) lockAndRun(ctx context.Context) error {
@@ -108,7 +96,7 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	x.cluster, err = x.Connect(func(config *client.Config) {
 		config.Name = filepath.Base(x.Command[0]) // others see who works under the lock
 		config.TTL = x.TTL
-		config.Margin = min(x.KillAfter+x.killMargin(), x.TTL/2)
+		config.Margin = min(x.killAfterLoss()+x.killMargin(), x.TTL/2)
 		config.PlainHTTP = false
 		config.Logger = slog.New(slog.NewTextHandler(x.Out.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	})
@@ -124,13 +112,9 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 		return err
 	}
 	defer file.Close() // nil is allowed, and nothing was written
-	var files [3]*os.File
-	for i, stream := range []any{x.Stdin, x.Out.Stdout, x.Out.Stderr} {
-		files[i], _ = stream.(*os.File) // CMD gets no stream that is not a file
-	}
 	subject := advice.Subject{Kind: x.Kind, Names: x.Names, Tree: x.Want.Scope == api.Tree, Timeout: x.Timeout}
 	waitForHints := advice.StartKindHints(ctx, x.cluster, subject, x.sayWaiting)
-	process, err := supervise.Prepare(files, file) // while the hints make the connection
+	process, err := supervise.Prepare(supervise.Files(x.Stdin, x.Out.Stdout, x.Out.Stderr), file) // while the hints make the connection
 	if err == nil {
 		defer process.Close()
 		x.guard, err = x.acquire(ctx)
@@ -202,10 +186,7 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 		x.Out.Say("%v", err)
 	}
 	why := x.awaitEnd(process)
-	killed, survivors := false, ""
-	if why != commandEnded || process.Interrupted() {
-		killed, survivors = process.Stop(x.guard.Context(), why != lockLost)
-	}
+	survivors := x.stop(process, why)
 	process.Dismiss()
 	if survivors != "" || why == lockLost {
 		x.giveUp(ctx)
@@ -215,12 +196,13 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 		x.Out.Say("the lock was lost: %v. lockctl cannot end these, and they go on without the lock: %s", x.guard.Err(), survivors)
 		return exit.Silent(exit.Lost)
 	}
-	code, margin := process.ExitCode(), x.guard.Lease()+process.SinceEnd()
+	outcome := process.Outcome()
+	code, margin := outcome.ExitCode(), x.guard.Lease()+outcome.SinceEnd()
 	x.status.ended(code)
 	x.status.margin(margin)
 	switch why {
 	case lockLost:
-		return x.lost(killed)
+		return x.lost(outcome.Killed)
 	case commandOverdue:
 		x.release(ctx, x.failure(exit.Lost, "was killed, because lockctl stood still"))
 		x.status.lost(errOverdue)
@@ -267,8 +249,7 @@ func (x *execution) processConfig() supervise.Config {
 	variables = append(variables, x.Env.LabelVariables(labels, x.Selects)...)
 	config := supervise.Config{
 		Path: x.Path, Args: x.Command, Env: x.Env.With(variables),
-		StopSignal: x.StopSignal, KillAfter: x.KillAfter, Mixed: x.KillMixed,
-		Warn: func(err error) { x.Out.Say("%v", err) },
+		Policy: x.Policy, Say: x.Out.Say, Holds: "the lock", Verbose: x.Verbose || x.Out.ErrScreen.Width > 0,
 	}
 	if !x.ContinueWhenLost {
 		config.TimeLeft = func() time.Duration { return x.guard.Lease() - x.killMargin() }
@@ -287,7 +268,7 @@ const (
 	parentEnded
 )
 
-// awaitEnd returns when CMD has ended or must end.
+// awaitEnd returns when the job is over or must stop.
 func (x *execution) awaitEnd(process *supervise.Process) endReason {
 	var maxHold <-chan time.Time
 	if x.MaxHold > 0 {
@@ -300,7 +281,7 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 			if x.guard.Err() != nil && !x.ContinueWhenLost {
 				return lockLost // while lockctl was stopped
 			}
-			if process.Overdue() {
+			if process.Outcome().Overdue {
 				return commandOverdue
 			}
 			return commandEnded
@@ -315,6 +296,22 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 			x.Out.Say("the lock was lost, but %s continues: %v", x.Command[0], x.guard.Err())
 			lost = nil
 		}
+	}
+}
+
+// stop returns when the job is over. Only after a loss of the lock does it give up on processes, and names them.
+func (x *execution) stop(process *supervise.Process, why endReason) (survivors string) {
+	switch why {
+	case commandEnded:
+		return ""
+	case lockLost:
+		return process.Abort(x.killAfterLoss())
+	}
+	select {
+	case <-process.Stop():
+		return ""
+	case <-x.guard.Context().Done():
+		return process.Abort(x.killAfterLoss())
 	}
 }
 

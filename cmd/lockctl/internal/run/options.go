@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"io"
-	"syscall"
 	"time"
 
 	"lockd/api"
@@ -11,6 +10,7 @@ import (
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/cmd/lockctl/internal/supervise"
 )
 
 // Options say what to lock and what to run. Most are the flags of the same names. The caller checks
@@ -27,16 +27,14 @@ type Options struct {
 	// Path is the program that Command[0] names.
 	Path    string
 	Command []string
+	supervise.Policy
 
 	RunID, Reason, Flock, StatusFile                           string
-	Wait, TTL, Timeout, MaxHold, KillAfter                     time.Duration
+	Wait, TTL, Timeout, MaxHold                                time.Duration
 	WaitForever, Inside, ContinueWhenLost, Verbose, WithParent bool
-	StopSignal                                                 syscall.Signal
 	ExitCodeIfOccupied                                         int
 	// Selects says that ClientOptions select resources below the one name.
 	Selects bool
-	// KillMixed is --kill-mode mixed.
-	KillMixed bool
 	// KeepOnFailure is also among ClientOptions. KeepOn is empty if every failure counts for it.
 	KeepOnFailure time.Duration
 	KeepOn        []int
@@ -58,6 +56,18 @@ type Host struct {
 
 // killMargin is how long before the end of the lease KILL is sent.
 func (o *Options) killMargin() time.Duration { return max(MinKillMargin, o.TTL/20) }
+
+// DefaultKillAfter returns the time between the first signal and KILL for a lease of ttl.
+func DefaultKillAfter(ttl time.Duration) time.Duration { return min(supervise.DefaultKillAfter, ttl/4) }
+
+// killAfterLoss is KillAfter for a job that has lost its lock. That time is taken from the end of the lease.
+// If KillAfter does not fit, the default applies: with more, a short outage would cost the job its lock.
+func (o *Options) killAfterLoss() time.Duration {
+	if o.KillAfter > o.TTL/2-MinKillMargin {
+		return DefaultKillAfter(o.TTL)
+	}
+	return o.KillAfter
+}
 
 // hasSlots reports whether CMD gets LOCKD_SLOT.
 func (o *Options) hasSlots() bool { return o.Kind == locks.Key || o.Limit > 0 }

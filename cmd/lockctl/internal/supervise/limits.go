@@ -3,8 +3,12 @@ package supervise
 import "time"
 
 const (
-	// leaseInterval is how often the supervisor is told of a renewed lease.
-	leaseInterval = 250 * time.Millisecond
+	// DefaultKillAfter is the usual Policy.KillAfter.
+	DefaultKillAfter = 5 * time.Second
+	// MaxKillAfter is the longest Policy.KillAfter.
+	MaxKillAfter = 365 * 24 * time.Hour
+	// heartbeatInterval is how often the parent tells the supervisor the deadline.
+	heartbeatInterval = 250 * time.Millisecond
 	// wakeInterval is how late the supervisor notices that a suspended machine has
 	// woken: timers do not count the time in suspend.
 	wakeInterval = time.Second
@@ -17,13 +21,19 @@ const (
 	broadcastDelay = 100 * time.Millisecond
 	// groupDelay is how far apart the witness and this program may report a signal to the process group.
 	groupDelay = time.Second
+	// callerInterval is how often WithCaller looks for the caller.
+	callerInterval = 200 * time.Millisecond
 	// killTimeout is how long processes may take to end after SIGKILL, such as one in
 	// the middle of a write to a dead file server.
 	killTimeout = 5 * time.Second
 	// minKillRounds is how often SIGKILL is sent before a process counts as a survivor. killTimeout
 	// alone may have passed while the supervisor itself did not run.
 	minKillRounds = 20
+	// roundsBeforeSearch is how often SIGKILL is sent before all pids are searched for a hidden process.
+	roundsBeforeSearch = 8
 	// minPause and maxPause bound the pause between two looks at the process tree.
 	minPause = 2 * time.Millisecond
 	maxPause = 50 * time.Millisecond
+	// maxNames is how many processes a message names.
+	maxNames = 10
 )

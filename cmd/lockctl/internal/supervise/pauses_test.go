@@ -1,7 +1,6 @@
 package supervise
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"os"
@@ -26,36 +25,26 @@ func awaitClosed(t *testing.T, closed <-chan struct{}, what string) {
 }
 
 func TestAPauseAfterTheKillMakesNoSurvivors(t *testing.T) {
-	const noProcess = 1 << 30 // higher than any pid
-	var reports bytes.Buffer
-	s := &supervisor{pid: noProcess, reports: &reports, killedAt: uptime() - 2*killTimeout}
+	k := killer{rounds: 1, beganAt: uptime() - 2*killTimeout}
 	unreaped := exec.Command("sleep", "600")
 	if err := unreaped.Start(); err != nil {
 		t.Fatal(err)
 	}
-	s.kill()
-	if reports.Len() > 0 {
-		t.Errorf("a process that has yet to be reaped is reported: %q", s.survivors)
+	if k.round(newTree(0, 0)); k.survivors != "" {
+		t.Errorf("a process that has yet to be reaped is reported: %q", k.survivors)
 	}
 	_ = unreaped.Wait() // it was killed
-	reports.Reset()
-	s.survivors, s.killRounds = "", minKillRounds
-	if s.kill(); reports.Len() > 0 {
-		t.Error("survivors are reported although no process is left")
-	}
 }
 
 func TestAnEmptyReportIsNotTheEndOfTheCommand(t *testing.T) {
-	var sent bytes.Buffer
-	for _, r := range []report{{}, {Ended: 1, Status: 9}, {}, {Finished: true}} {
-		if err := write(&sent, r); err != nil {
-			t.Fatal(err)
-		}
+	l := newLink(new(bytes.Buffer))
+	for _, r := range []report{{}, {}, {Kind: reportFinished, Outcome: Outcome{Status: 9}}} {
+		l.send(r)
 	}
-	p := &Process{changes: make(chan report, 1), finished: make(chan struct{}), reports: bufio.NewReader(&sent)}
-	go p.receive()
+	p := &Process{config: shellConfig(t, ""), done: make(chan struct{}), finished: make(chan struct{}), link: l}
+	go p.receiveReports()
 	awaitClosed(t, p.finished, "the last report is never read")
-	if got := <-p.changes; got.Status != 9 {
+	if got := p.Outcome(); got.Status != 9 {
 		t.Errorf("the command ended with %+v", got)
 	}
 }
@@ -84,8 +73,8 @@ func TestALeaseThatWasRenewedDuringASlowStartCounts(t *testing.T) {
 		}
 		return time.Minute
 	}
-	if p, _ := start(t, config); p.ExitCode() != 4 {
-		t.Errorf("exit code %d", p.ExitCode())
+	if p, _ := start(t, config); p.Outcome().ExitCode() != 4 {
+		t.Errorf("exit code %d", p.Outcome().ExitCode())
 	}
 }
 
@@ -99,8 +88,8 @@ func TestOnlyAKillAtTheDeadlineIsOverdue(t *testing.T) {
 		if want {
 			left.Store(0)
 		}
-		if p.Overdue() != want || p.ExitCode() != 128+9 {
-			t.Errorf("%s: overdue %t, exit code %d", script, p.Overdue(), p.ExitCode())
+		if p.Outcome().Overdue != want || p.Outcome().ExitCode() != 128+9 {
+			t.Errorf("%s: overdue %t, exit code %d", script, p.Outcome().Overdue, p.Outcome().ExitCode())
 		}
 		p.Close()
 	}
@@ -124,7 +113,7 @@ func awaitNoReaper(t *testing.T) {
 func TestTheEndOfTheCommandIsNoticedIfTheSupervisorIsStopped(t *testing.T) {
 	awaitNoReaper(t)
 	p, _ := start(t, shellConfig(t, "echo ready; exec sleep 600"))
-	if err := errors.Join(p.supervisor.Signal(syscall.SIGSTOP), syscall.Kill(p.pid, syscall.SIGTERM)); err != nil {
+	if err := errors.Join(p.supervisor.Signal(syscall.SIGSTOP), syscall.Kill(p.PID(), syscall.SIGTERM)); err != nil {
 		t.Fatal(err)
 	}
 	awaitClosed(t, p.Done(), "the end of the command goes unnoticed")

@@ -1,10 +1,10 @@
 package supervise
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"strconv"
@@ -13,38 +13,17 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-	"golang.org/x/term"
-
 	"lockd/internal/chans"
 )
 
-// Config says what to run and when it must end.
-type Config struct {
-	// Path is the program, Args its arguments with the program's name in front.
-	Path      string
-	Args, Env []string
-	// StopSignal asks the command to end. SIGKILL follows KillAfter later.
-	StopSignal syscall.Signal
-	KillAfter  time.Duration
-	// Mixed has signals go to the command alone, which must pass them on. Its children get StopSignal when it
-	// has ended.
-	Mixed bool
-	// TimeLeft returns how long the command may still run before it must get
-	// SIGKILL. If it is nil, the command has no deadline.
-	TimeLeft func() time.Duration
-	// Warn tells the user that processes do not get a signal or do not end.
-	Warn func(error)
-}
-
-// Process is a running command. It reaps all children of this process, because process 1
+// Process is a running job. It reaps all children of this process, because process 1
 // of a container must do so.
 type Process struct {
 	config  Config
-	pid     int
+	command launched
 	files   [3]*os.File
 	socket  *os.File
-	reports *bufio.Reader
+	link    link
 	// restoreTerminal undoes the settings of a full-screen program.
 	restoreTerminal func()
 	supervisor      *os.Process
@@ -53,24 +32,19 @@ type Process struct {
 	supervisorEnded, childless chan struct{}
 
 	closing atomic.Bool
-	// sentDeadline is the last one that the supervisor was told.
-	sentDeadline time.Duration
+	// aborted says that Abort was called.
+	aborted atomic.Bool
 
 	signals  chan os.Signal
 	prepared sync.WaitGroup
-	// changes receives the report of the command's end.
-	changes chan report
-	// done is closed after ended was set, which is the report of the command's end.
-	done  chan struct{}
-	ended report
-	// terminated says that this process got TERM. It is set before done is closed.
-	terminated bool
-	// finished is closed when no process is left, after killed and finishedAt were set.
-	finished   chan struct{}
-	killed     bool
-	finishedAt time.Duration
-	// survivors receives the names of processes that SIGKILL does not end.
-	survivors chan string
+
+	// outcome is that of the last report. It is set before done is closed.
+	outcome atomic.Pointer[Outcome]
+	// done is closed when the job is detached or finished, and finished when no process is left.
+	done, finished chan struct{}
+	// stuck is closed after survivors was set, which names the processes that SIGKILL does not stop.
+	stuck     chan struct{}
+	survivors string
 }
 
 // ErrSupervisor is in the error of Prepare or Start if the second process could not start. Other
@@ -80,12 +54,20 @@ var ErrSupervisor = errors.New("the supervisor process could not start")
 // ErrNoTimeLeft is the error of Start if the deadline was over before the command could start.
 var ErrNoTimeLeft = errors.New("no time is left for the command")
 
+// Files returns the argument of Prepare for three streams. The command gets no stream that is not a file.
+func Files(stdin io.Reader, stdout, stderr io.Writer) (files [3]*os.File) {
+	for i, stream := range []any{stdin, stdout, stderr} {
+		files[i], _ = stream.(*os.File)
+	}
+	return files
+}
+
 // Prepare starts the supervisor, which takes milliseconds that the caller can spend waiting for its lock. The caller
 // must call Close. files are the command's stdin, stdout and stderr; a nil one is /dev/null. keep is a file that stays
 // open until the command has ended, even if this process is killed, or nil. The command does not get it.
 func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 	p := &Process{
-		files: files, signals: make(chan os.Signal, 64), changes: make(chan report), survivors: make(chan string, 1),
+		files: files, signals: make(chan os.Signal, 64), stuck: make(chan struct{}),
 		supervisorEnded: make(chan struct{}), childless: make(chan struct{}),
 		done: make(chan struct{}), finished: make(chan struct{}),
 	}
@@ -93,7 +75,7 @@ func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 	if p.socket, err = p.startSupervisor(keep); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSupervisor, err)
 	}
-	p.reports = bufio.NewReader(p.socket)
+	p.link = newLink(p.socket)
 	p.prepared.Go(func() { signal.Notify(p.signals, forwarded()...) }) // it is slow; Start drops those that come too early
 	return p, nil
 }
@@ -129,8 +111,7 @@ func (p *Process) startSupervisor(keep *os.File) (*os.File, error) {
 	}
 	syscall.CloseOnExec(pair[0])
 	defer syscall.Close(pair[1])
-	// "pkill -f lockctl" must not end it, so it has a name of its own.
-	args := []string{"lockd-supervisor", SupervisorCommand, strconv.Itoa(pair[1])}
+	args := []string{supervisorProgram, SupervisorCommand, strconv.Itoa(pair[1])}
 	if keep != nil {
 		kept, err := syscall.Dup(int(keep.Fd())) // it is not closed on exec
 		if err != nil {
@@ -149,9 +130,9 @@ func (p *Process) startSupervisor(keep *os.File) (*os.File, error) {
 		close(p.supervisorEnded)
 	}()
 	go func() {
-		reap(func(pid int, status syscall.WaitStatus) {
+		reap(func(c childStatus) {
 			// A stopped supervisor would neither report the command's end nor enforce the deadline.
-			if pid == p.supervisor.Pid && status.Stopped() && status.StopSignal() == syscall.SIGSTOP {
+			if c.pid == p.supervisor.Pid && c.stopSignal() == syscall.SIGSTOP {
 				_ = p.supervisor.Signal(syscall.SIGCONT) // it may have ended
 			}
 		})
@@ -162,112 +143,65 @@ func (p *Process) startSupervisor(keep *os.File) (*os.File, error) {
 
 // launch lets the supervisor start the command.
 func (p *Process) launch() error {
-	l := launch{
-		Path: p.config.Path, Args: p.config.Args, Env: p.config.Env, Mixed: p.config.Mixed,
-		StopSignal: p.config.StopSignal, KillAfter: p.config.KillAfter, Deadline: p.deadline(),
-	}
-	first, err := p.sendLaunch(l)
-	for err == nil && first.Late && p.config.TimeLeft() > 0 { // the lease was renewed meanwhile
-		l.Deadline = p.deadline()
-		first, err = p.sendLaunch(l)
+	command, err := p.sendLaunch()
+	for err == nil && command.Late && p.config.TimeLeft() > 0 { // the lease was renewed meanwhile
+		command, err = p.sendLaunch()
 	}
 	switch {
 	case err != nil:
-		err = fmt.Errorf("%w: %w", ErrSupervisor, err)
-	case first.Late:
-		err = ErrNoTimeLeft
-	case first.PID == 0:
-		err = &os.PathError{Op: "start", Path: p.config.Path, Err: first.Errno}
-	default:
-		p.pid = first.PID
-		go p.receive()
-		go p.run()
+		p.killOrphans(newTree(0, 0)) // the command may have started
+		return fmt.Errorf("%w: %w", ErrSupervisor, err)
+	case command.Late:
+		return ErrNoTimeLeft
+	case command.PID == 0:
+		return &os.PathError{Op: "start", Path: p.config.Path, Err: command.Errno}
 	}
-	return err
+	p.command = command
+	go p.receiveReports()
+	go p.sendOrders()
+	return nil
 }
 
-func (p *Process) sendLaunch(l launch) (answer report, err error) {
-	if err = write(p.socket, l); err == nil {
-		err = read(p.reports, &answer)
-	}
-	return answer, err
+func (p *Process) sendLaunch() (launched, error) {
+	c := p.config
+	p.link.send(launch{Path: c.Path, Args: c.Args, Env: c.Env, Policy: c.Policy, Deadline: p.deadline()})
+	return receive[launched](p.link)
 }
 
 // PID returns the command's process id.
-func (p *Process) PID() int { return p.pid }
+func (p *Process) PID() int { return p.command.PID }
 
-// Done is closed when the command has ended. Processes that it started may still run.
+// Done is closed when the job is over: the command has exited, and what still runs may go on.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// ExitCode waits for the end of the command. It returns the command's own exit code,
-// or 128+n if signal n ended it.
-func (p *Process) ExitCode() int {
+// Outcome waits until the job is over, and returns how that came about.
+func (p *Process) Outcome() Outcome {
 	<-p.done
-	if p.ended.Status.Signaled() {
-		return 128 + int(p.ended.Status.Signal())
-	}
-	return p.ended.Status.ExitStatus()
+	return *p.outcome.Load()
 }
 
-// SinceEnd waits for the end of the command, and returns how long ago that was. After
-// Stop, it is the end of the last process. It may have been while this process was stopped.
-func (p *Process) SinceEnd() time.Duration {
-	<-p.done
+// Stop begins to stop the job as its Policy says. The channel is closed when no process is left. That
+// may never happen, for example with a process of another user.
+func (p *Process) Stop() <-chan struct{} {
+	p.link.send(order{Kind: orderStop})
+	return p.finished
+}
+
+// Abort stops a job that has lost its right to run, also after Stop. All processes get the stop signal
+// at once, and SIGKILL after within, or when no time is left. Abort returns when none is left, or else
+// names those that SIGKILL does not stop.
+func (p *Process) Abort(within time.Duration) (survivors string) {
+	p.aborted.Store(true)
+	p.sendHeartbeat()
+	p.link.send(order{Kind: orderAbort, Within: within})
 	select {
 	case <-p.finished:
-		return uptime() - p.finishedAt
-	default:
-		return uptime() - p.ended.Ended
+	case <-p.stuck:
 	}
-}
-
-// Interrupted waits for the end of the command, and reports whether a signal ended it or
-// this process got TERM. The command then had no chance to end what it had started.
-func (p *Process) Interrupted() bool {
-	<-p.done
-	return p.terminated || p.ended.Status.Signaled()
-}
-
-// Overdue waits for the end of the command, and reports whether the supervisor killed it at the last
-// deadline that it knew. TimeLeft may have grown since, while this process was stopped or too slow
-// to pass that on.
-func (p *Process) Overdue() bool {
-	<-p.done
-	return p.ended.Overdue
-}
-
-// Stop ends the command and every process that descends from it. Each gets StopSignal
-// first, and SIGKILL when KillAfter or the time left is over. Stop returns when none is
-// left, and reports whether SIGKILL was needed.
-//
-// Config.Mixed applies only with gently, and until ctx is done.
-//
-// This process may be unable to end some, for example those of another user. Stop then
-// waits until they have ended or ctx is done, and returns the names of those that are
-// left.
-func (p *Process) Stop(ctx context.Context, gently bool) (killed bool, survivors string) {
-	_ = p.supervisor.Signal(syscall.SIGCONT) // somebody may have stopped it
-	p.send(order{Stop: true, Gently: gently})
-	var given, lost <-chan struct{}
-	if gently {
-		lost = ctx.Done()
+	if isClosed(p.finished) {
+		return ""
 	}
-	for {
-		select {
-		case <-lost:
-			lost = nil
-			p.send(order{Stop: true})
-		case <-p.finished:
-			return p.killed, ""
-		case survivors = <-p.survivors:
-			given = ctx.Done()
-			if ctx.Err() == nil {
-				p.config.Warn(fmt.Errorf("these cannot be ended, so lockctl keeps the lock until they have ended: %s", survivors))
-			}
-		case <-given:
-			return true, survivors
-		}
-	}
+	return p.survivors
 }
 
 // Dismiss ends the supervisor, but none of the processes that the command has left.
@@ -280,90 +214,30 @@ func (p *Process) Dismiss() {
 func (p *Process) Close() {
 	p.Dismiss()
 	<-p.supervisorEnded
-	_ = p.socket.Close() // receive may have closed it
+	_ = p.socket.Close() // receiveReports may have closed it
 }
 
-// run handles all that happens to the command until it ends.
-func (p *Process) run() {
-	defer close(p.done)
-	ticker := time.NewTicker(leaseInterval)
+// sendOrders tells the supervisor of signals and renewals for as long as it runs.
+func (p *Process) sendOrders() {
+	ticker := time.NewTicker(heartbeatInterval)
 	defer ticker.Stop()
-	p.updateDeadline() // the launch may have taken most of the first one
+	p.sendHeartbeat() // the launch may have taken most of the first deadline
 	for {
 		select {
 		case s := <-p.signals:
-			p.forward(s.(syscall.Signal))
-		case <-ticker.C:
-			p.updateDeadline()
-		case p.ended = <-p.changes:
-			if p.ended.Status.Signal() == syscall.SIGKILL {
-				p.restoreTerminal()
+			if s == syscall.SIGCONT {
+				_ = p.supervisor.Signal(s) // it may have been stopped together with this process
 			}
+			p.link.send(order{Kind: orderForward, Signal: s.(syscall.Signal)})
+		case <-ticker.C:
+			p.sendHeartbeat()
+		case <-p.supervisorEnded:
 			return
 		}
 	}
 }
 
-// receive handles the supervisor's reports until the supervisor ends.
-func (p *Process) receive() {
-	defer p.socket.Close() // the supervisor then exits
-	hasEnded := false
-	for {
-		var r report
-		if read(p.reports, &r) != nil {
-			break
-		}
-		switch {
-		case r.Finished:
-			p.finish(r.Killed, r.Ended)
-			return
-		case r.Survivors != "":
-			p.survivors <- r.Survivors
-		case r.Refused != "":
-			p.config.Warn(fmt.Errorf("these do not get the signal, because they belong to another user: %s. End them as that user", r.Refused))
-		case !hasEnded && r.Ended != 0:
-			hasEnded = true
-			p.changes <- r
-		}
-	}
-	if !p.closing.Load() {
-		p.killOrphans(hasEnded)
-	}
-}
-
-func (p *Process) finish(killed bool, at time.Duration) {
-	p.killed, p.finishedAt = killed, at
-	close(p.finished)
-}
-
-// killOrphans kills what a supervisor leaves that was killed itself. The kernel has killed
-// the command.
-func (p *Process) killOrphans(hasEnded bool) {
-	if !hasEnded {
-		p.config.Warn(fmt.Errorf("%s was killed, because its supervisor process was killed", p.config.Args[0]))
-		p.changes <- report{Ended: uptime(), Status: syscall.WaitStatus(syscall.SIGKILL)}
-	}
-	giveUp, reported := uptime()+killTimeout, false
-	for round, pause := 1, minPause; ; round++ {
-		all, _ := descendants()
-		for _, d := range all {
-			_ = syscall.Kill(d.pid, syscall.SIGKILL)
-		}
-		select {
-		case <-p.childless:
-			p.finish(true, uptime())
-			return
-		case <-time.After(pause):
-		}
-		if !reported && len(all) > 0 && round >= minKillRounds && uptime() > giveUp {
-			p.survivors <- describe(all)
-			reported, pause = true, wakeInterval
-		}
-	}
-}
-
-// send fails only if the supervisor has ended, which receive notices. A file takes one write at a time.
-func (p *Process) send(o order) { _ = write(p.socket, o) }
+func (p *Process) sendHeartbeat() { p.link.send(order{Kind: orderHeartbeat, Deadline: p.deadline()}) }
 
 // deadline returns when the command must get SIGKILL, in terms of uptime, or 0.
 func (p *Process) deadline() time.Duration {
@@ -373,32 +247,11 @@ func (p *Process) deadline() time.Duration {
 	return uptime() + p.config.TimeLeft()
 }
 
-// updateDeadline does not pass on renewals that change next to nothing.
-func (p *Process) updateDeadline() {
-	if deadline := p.deadline(); (deadline - p.sentDeadline).Abs() > time.Millisecond {
-		p.sentDeadline = deadline
-		p.send(order{Deadline: deadline})
-	}
-}
-
-// forward lets the supervisor forward a signal.
-func (p *Process) forward(s syscall.Signal) {
-	if s == syscall.SIGCONT {
-		_ = p.supervisor.Signal(s) // it may have been stopped together with this process
-	}
-	p.terminated = p.terminated || s == syscall.SIGTERM
-	p.send(order{Forward: s})
-}
-
-// saveTerminal returns a function that restores the terminal's present settings. It does nothing in a pipeline,
-// where they may be those of another program, and in the background.
-func saveTerminal(stdin, stdout *os.File) (restore func()) {
-	fd := int(stdin.Fd())
-	state, err := term.GetState(fd)
-	return func() {
-		group, _ := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
-		if err == nil && term.IsTerminal(int(stdout.Fd())) && group == syscall.Getpgrp() {
-			_ = term.Restore(fd, state) // fails only if the terminal is gone
-		}
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }

@@ -2,6 +2,7 @@ package supervise
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -34,8 +35,13 @@ func shellConfig(t *testing.T, script string) Config {
 		t.Fatal(err)
 	}
 	return Config{
-		Path: path, Args: []string{"sh", "-c", script}, Env: os.Environ(), StopSignal: syscall.SIGTERM, KillAfter: time.Minute,
-		Warn: func(err error) { t.Error(err) },
+		Path: path, Args: []string{"sh", "-c", script}, Env: os.Environ(),
+		Policy: Policy{StopSignal: syscall.SIGTERM, KillAfter: time.Minute},
+		Say: func(format string, args ...any) {
+			if !strings.HasPrefix(format, "killed") && !strings.Contains(format, "still run") {
+				t.Errorf(format, args...)
+			}
+		},
 	}
 }
 
@@ -67,8 +73,7 @@ func start(t *testing.T, config Config) (p *Process, rest *bufio.Reader) {
 	}
 	t.Cleanup(func() {
 		p.Close()
-		all, _ := descendants()
-		for _, d := range all {
+		for _, d := range newTree(0, 0).list() {
 			_ = syscall.Kill(d.pid, syscall.SIGKILL) // the test may have ended it
 		}
 	})
@@ -85,7 +90,7 @@ func start(t *testing.T, config Config) (p *Process, rest *bufio.Reader) {
 func TestExitCodeIsTheCommandsOwn(t *testing.T) {
 	for script, want := range map[string]int{"exit 0": 0, "exit 7": 7, "kill -9 $$": 128 + 9, "kill -TERM $$": 128 + 15} {
 		p, _ := start(t, shellConfig(t, script))
-		if code := p.ExitCode(); code != want {
+		if code := p.Outcome().ExitCode(); code != want {
 			t.Errorf("%s: exit code %d, want %d", script, code, want)
 		}
 		p.Close()
@@ -129,11 +134,12 @@ func TestStopEndsTheCommandAndAllItStarted(t *testing.T) {
 			config := shellConfig(t, c.script)
 			config.KillAfter = c.killAfter
 			p, rest := start(t, config)
-			killed, survivors := p.Stop(t.Context(), false)
+			survivors := p.Abort(c.killAfter)
+			killed := p.Outcome().Killed
 			if survivors != "" {
 				t.Errorf("%s survive", survivors)
 			}
-			if code := p.ExitCode(); code != c.code || killed != c.killed {
+			if code := p.Outcome().ExitCode(); code != c.code || killed != c.killed {
 				t.Errorf("exit code %d, killed %v", code, killed)
 			}
 			if text, err := io.ReadAll(rest); err != nil || string(text) != c.output {
@@ -150,7 +156,7 @@ func TestStopKillsAtOnceWhenNoTimeIsLeft(t *testing.T) {
 	config.TimeLeft = func() time.Duration { return time.Duration(left.Load()) }
 	p, _ := start(t, config)
 	left.Store(0)
-	if killed, _ := p.Stop(t.Context(), false); !killed {
+	if p.Abort(time.Minute); !p.Outcome().Killed {
 		t.Error("it was not killed")
 	}
 }
@@ -161,13 +167,14 @@ func TestAStoppedCommandDoesNotContinueAfterItsDeadline(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitStopped(t, stopped.Process.Pid)
-	s := &supervisor{pid: stopped.Process.Pid, asked: make(map[int]bool), launch: launch{Deadline: uptime(), Mixed: true}}
-	resume := forward{arrival: arrival{syscall.SIGCONT, atParent}}
-	if s.forward(resume); stateOf(s.pid) != "T" {
+	s := newSupervisor(newLink(new(bytes.Buffer)))
+	s.tree, s.launch = newTree(stopped.Process.Pid, 0), launch{Deadline: uptime(), Policy: Policy{Mixed: true}}
+	resume := []sighting{{signal: syscall.SIGCONT, by: atParent}}
+	if s.deliverAll(resume); stateOf(stopped.Process.Pid) != "T" {
 		t.Error("it continues")
 	}
 	s.Deadline += time.Minute
-	s.forward(resume)
+	s.deliverAll(resume)
 	_ = stopped.Wait() // an earlier test may have left a goroutine that reaps it
 }
 
@@ -195,7 +202,7 @@ func TestSignalsReachTheWholeGroup(t *testing.T) {
 	if err := syscall.Kill(os.Getpid(), syscall.SIGUSR1); err != nil {
 		t.Fatal(err)
 	}
-	if code := p.ExitCode(); code != 4 {
+	if code := p.Outcome().ExitCode(); code != 4 {
 		t.Errorf("exit code %d", code)
 	}
 	if text, err := rest.ReadString('\n'); err != nil || text != "usr1\n" {
@@ -214,8 +221,8 @@ func TestStartDoesNothingAfterASignal(t *testing.T) {
 
 func TestParentsAreListedBeforeTheirChildren(t *testing.T) {
 	p, _ := start(t, shellConfig(t, `sh -c 'sh -c "sleep 600 & sleep 600 & echo ready; wait"; true'; true`))
-	all, listed := descendants()
-	if !listed {
+	all := newTree(0, 0).list()
+	if !hasProc() {
 		t.Skip("this system does not list processes: run the test on Linux, with /proc mounted")
 	}
 	seen := map[int]bool{os.Getpid(): true}
@@ -224,14 +231,14 @@ func TestParentsAreListedBeforeTheirChildren(t *testing.T) {
 			t.Errorf("%d comes before its parent %d", d.pid, d.parent)
 		}
 	}
-	if len(all) < 6 || !seen[p.pid] { // the supervisor, three shells and two children
+	if len(all) < 6 || !seen[p.PID()] { // the supervisor, three shells and two children
 		t.Errorf("%v", all)
 	}
 }
 
 func TestADaemonSurvivesTheEndOfTheCommand(t *testing.T) {
 	p, rest := start(t, shellConfig(t, `(setsid sh -c 'echo $$; sleep 0.3; echo done' &); exit 0`))
-	if p.ExitCode() != 0 || p.Interrupted() {
+	if p.Outcome().ExitCode() != 0 {
 		t.Error("the command did not end by itself")
 	}
 	p.Close()
@@ -247,7 +254,7 @@ func TestTheSupervisorKillsWhenTheDeadlineIsOver(t *testing.T) {
 	config.TimeLeft = func() time.Duration { return time.Duration(left.Load()) }
 	p, rest := start(t, config)
 	left.Store(int64(10 * time.Millisecond)) // and nothing calls Stop, as if this process were stopped
-	if code := p.ExitCode(); code != 128+int(syscall.SIGKILL) {
+	if code := p.Outcome().ExitCode(); code != 128+int(syscall.SIGKILL) {
 		t.Errorf("exit code %d", code)
 	}
 	if _, err := io.ReadAll(rest); err != nil { // ends with the last process that can write
@@ -257,27 +264,28 @@ func TestTheSupervisorKillsWhenTheDeadlineIsOver(t *testing.T) {
 
 func TestTheSupervisorLooksForANewDeadlineBeforeItKills(t *testing.T) {
 	const noProcess = 1 << 30 // higher than any pid
-	s := &supervisor{pid: noProcess, statuses: make(chan childStatus), launch: launch{Deadline: uptime() - time.Second}}
-	if pause := s.act(); pause != orderDelay || s.killedAt != 0 {
-		t.Errorf("pause %v, killed at %v", pause, s.killedAt)
+	s := newSupervisor(newLink(new(bytes.Buffer)))
+	s.tree, s.Deadline = newTree(noProcess, 0), uptime()-time.Second
+	if s.act(); s.pause() > orderDelay || s.state != running {
+		t.Errorf("pause %v, %s", s.pause(), s.state)
 	}
-	s.obey(order{Deadline: uptime() + time.Minute})
-	if pause := s.act(); pause != wakeInterval || s.killedAt != 0 {
-		t.Errorf("pause %v, killed at %v", pause, s.killedAt)
+	s.obey(order{Kind: orderHeartbeat, Deadline: uptime() + time.Minute})
+	if s.act(); s.pause() != wakeInterval || s.state != running {
+		t.Errorf("pause %v, %s", s.pause(), s.state)
 	}
 }
 
 func TestNothingSurvivesASupervisorThatIsKilled(t *testing.T) {
-	config, warnings := shellConfig(t, `setsid sleep 600 & (setsid sleep 600 &); echo ready; wait`), make(chan error, 1)
-	config.Warn = func(err error) { warnings <- err }
+	config, warnings := shellConfig(t, `setsid sleep 600 & (setsid sleep 600 &); echo ready; wait`), make(chan string, 1)
+	config.Say = func(format string, _ ...any) { warnings <- format }
 	p, rest := start(t, config)
 	if err := p.supervisor.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	if code := p.ExitCode(); code != 128+int(syscall.SIGKILL) || !p.Interrupted() {
+	if code := p.Outcome().ExitCode(); code != 128+int(syscall.SIGKILL) {
 		t.Errorf("exit code %d", code)
 	}
-	if killed, survivors := p.Stop(t.Context(), false); !killed || survivors != "" {
+	if killed, survivors := p.Outcome().Killed, p.Abort(0); !killed || survivors != "" {
 		t.Errorf("killed %v, survivors %q", killed, survivors)
 	}
 	if len(warnings) != 1 {
@@ -293,7 +301,7 @@ func TestASignalToTheSupervisorReachesTheCommand(t *testing.T) {
 	if err := p.supervisor.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if code := p.ExitCode(); code != 4 {
+	if code := p.Outcome().ExitCode(); code != 4 {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -301,7 +309,7 @@ func TestASignalToTheSupervisorReachesTheCommand(t *testing.T) {
 func TestASignalToAllProcessesArrivesOnce(t *testing.T) {
 	p, rest := start(t, shellConfig(t, `trap 'echo term' TERM; trap 'over=1' USR1; echo ready; while test -z "$over"; do sleep 0.01; done; sleep 0.1; exit 4`))
 	// As systemd does when it stops a service.
-	for _, pid := range []int{os.Getpid(), p.supervisor.Pid, p.pid} {
+	for _, pid := range []int{os.Getpid(), p.supervisor.Pid, p.PID()} {
 		if err := syscall.Kill(pid, syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}
@@ -309,7 +317,7 @@ func TestASignalToAllProcessesArrivesOnce(t *testing.T) {
 	if err := syscall.Kill(os.Getpid(), syscall.SIGUSR1); err != nil { // forwarded after TERM
 		t.Fatal(err)
 	}
-	if code := p.ExitCode(); code != 4 {
+	if code := p.Outcome().ExitCode(); code != 4 {
 		t.Errorf("exit code %d", code)
 	}
 	if text, err := io.ReadAll(rest); err != nil || string(text) != "term\n" {

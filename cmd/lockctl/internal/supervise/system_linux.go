@@ -1,7 +1,8 @@
+//go:build !noproc
+
 package supervise
 
 import (
-	"bytes"
 	"os"
 	"os/exec"
 	"strconv"
@@ -53,53 +54,60 @@ func publishEnvironment(env []string) {
 	}
 }
 
-// processes returns the parent of each process that /proc shows.
-func processes() map[int]int {
-	entries, err := os.ReadDir("/proc")
-	if err != nil {
-		return nil
-	}
-	parents := make(map[int]int)
+func hasProc() bool {
+	_, found := lookUp(os.Getpid())
+	return found
+}
+
+// allProcesses returns the processes that /proc shows, by pid.
+func allProcesses() map[int]process {
+	entries, _ := os.ReadDir("/proc") // without it, none is listed
+	all := make(map[int]process)
 	for _, e := range entries {
 		if pid, err := strconv.Atoi(e.Name()); err == nil {
-			if parent := parentOf(pid); parent != 0 {
-				parents[pid] = parent
+			if p, found := lookUp(pid); found {
+				all[pid] = p
 			}
 		}
 	}
-	return parents
+	return all
 }
 
-// parentOf reads /proc/PID/stat (proc_pid_stat(5)): after the program's name in brackets,
-// which may contain anything, come state and parent. It returns 0 if the process has
-// ended. All processes are read while the lease runs out, and os.ReadFile would take four
-// times as long.
-func parentOf(pid int) int {
+// lookUp reads /proc/PID/stat (proc_pid_stat(5)): after the program's name in brackets, which may
+// contain anything, come state, parent and group. All processes are read while the lease runs out,
+// and os.ReadFile would take four times as long.
+func lookUp(pid int) (p process, found bool) {
+	p.pid = pid
 	file, err := unix.Open("/proc/"+strconv.Itoa(pid)+"/stat", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return 0
+		return p, false
 	}
 	buffer := make([]byte, 512)
 	n, err := unix.Read(file, buffer)
 	_ = unix.Close(file)
 	if err != nil {
-		return 0
+		return p, false
 	}
-	fields := bytes.Fields(buffer[bytes.LastIndexByte(buffer[:n], ')')+1 : n])
-	if len(fields) < 2 {
-		return 0
+	_, text, _ := strings.Cut(string(buffer[:n]), "(")
+	nameEnd := strings.LastIndex(text, ") ")
+	if nameEnd < 0 {
+		return p, false
 	}
-	parent, _ := strconv.Atoi(string(fields[1])) // 0 if it is no number
-	return parent
+	fields := strings.SplitN(text[nameEnd+2:], " ", 4)
+	if len(fields) < 4 {
+		return p, false
+	}
+	p.name = text[:nameEnd]
+	p.setState(fields[0])
+	p.parent, _ = strconv.Atoi(fields[1]) // the kernel writes numbers
+	p.group, _ = strconv.Atoi(fields[2])
+	return p, true
 }
 
-// nameOf returns the name of a process's program and the id of its user.
-func nameOf(pid int) (name string, uid uint32, err error) {
-	folder := "/proc/" + strconv.Itoa(pid)
-	var found unix.Stat_t
-	if err := unix.Stat(folder, &found); err != nil {
-		return "", 0, err
-	}
-	text, err := os.ReadFile(folder + "/comm")
-	return strings.TrimSpace(string(text)), found.Uid, err
+// statusOf returns a field of /proc/PID/status, or "" if that cannot be read.
+func statusOf(pid int, field string) string {
+	status, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
+	_, rest, _ := strings.Cut(string(status), "\n"+field+":\t")
+	value, _, _ := strings.Cut(rest, "\n")
+	return value
 }

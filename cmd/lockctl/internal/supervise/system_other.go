@@ -1,16 +1,18 @@
-//go:build unix && !linux
+//go:build unix && (!linux || noproc)
 
 package supervise
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 )
+
+// This file is for macOS and the BSDs. The build tag noproc lets the tests run it on Linux.
 
 const adopts = false
 
@@ -32,20 +34,38 @@ func setName(string) {}
 
 func publishEnvironment([]string) {}
 
-// processes returns the parent of each process that ps shows.
-func processes() map[int]int {
-	ps := exec.Command("/bin/ps", "-A", "-o", "pid=", "-o", "ppid=")
-	out, _ := ps.Output() // reap may take its exit code
-	parents := make(map[int]int)
+func hasProc() bool { return false }
+
+// allProcesses returns the processes that ps shows, by pid. It leaves zombies out, because this process
+// cannot reap them.
+func allProcesses() map[int]process {
+	ps := exec.Command("/bin/ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid=", "-o", "state=", "-o", "args=")
+	ps.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not cut the list short
+	out, _ := ps.Output()                                // reap may take its exit code
+	all := make(map[int]process)
 	for line := range strings.Lines(string(out)) {
-		var pid, parent int
-		if _, err := fmt.Sscan(line, &pid, &parent); err == nil && pid != ps.Process.Pid {
-			parents[pid] = parent
+		var p process
+		var state, program string
+		_, err := fmt.Sscan(line, &p.pid, &p.parent, &p.group, &state, &program)
+		p.name = filepath.Base(program)
+		p.setState(state)
+		if err == nil && p.pid != ps.Process.Pid && !p.isZombie {
+			all[p.pid] = p
 		}
 	}
-	return parents
+	return all
 }
 
-func parentOf(int) int { return 0 }
+func lookUp(pid int) (p process, found bool) { return process{pid: pid}, false }
 
-func nameOf(int) (string, uint32, error) { return "", 0, errors.ErrUnsupported }
+func statusOf(int, string) string { return "" }
+
+type hiddenProcesses struct{}
+
+func newHiddenProcesses(int) *hiddenProcesses { return nil }
+
+func (*hiddenProcesses) track() {}
+
+func (*hiddenProcesses) searchAll() {}
+
+func (*hiddenProcesses) addTo(map[int]process) {}

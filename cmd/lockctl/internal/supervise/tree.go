@@ -1,118 +1,116 @@
 package supervise
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"os"
-	"os/user"
-	"path/filepath"
-	"slices"
-	"strings"
-	"sync"
 	"syscall"
 )
 
-// process is one process of the tree. A negative pid stands for a process group, as in
-// kill(2).
-type process struct {
-	pid, parent int
-	// depth is how far below this process it is.
-	depth int
+// A tree finds the processes of a job.
+type tree struct {
+	// command is the command's pid, or 0 once it has exited.
+	command int
+	// group is the command's process group if it has one of its own, and else 0.
+	group int
+	// listed has the pids of the last list. Without adoption, nothing else links an orphan to the job.
+	listed map[int]bool
+	// hidden is nil if the system shows all processes.
+	hidden *hiddenProcesses
 }
 
-func (p process) exists() bool { return !errors.Is(syscall.Kill(p.pid, 0), syscall.ESRCH) }
-
-// descendants lists the processes that descend from this one. Orphans are among them,
-// because this process adopts them. Parents come before their children: a script whose
-// present step is ended first would begin the next one. listed is false where the system
-// lists no processes.
-func descendants() (found []process, listed bool) {
-	parents := processes()
-	for pid, parent := range parents {
-		ancestor := parent
-		for depth := range len(parents) { // the list is no snapshot, so it may contain a cycle
-			if ancestor == os.Getpid() {
-				found = append(found, process{pid, parent, depth})
-			}
-			if ancestor == os.Getpid() || ancestor == 0 {
-				break
-			}
-			ancestor = parents[ancestor]
-		}
-	}
-	slices.SortFunc(found, func(a, b process) int { return cmp.Compare(a.depth, b.depth) })
-	_, listed = parents[os.Getpid()]
-	return found, listed
+func newTree(command, group int) *tree {
+	return &tree{command: command, group: group, hidden: newHiddenProcesses(command)}
 }
 
-// LostVariable returns a variable that a process above this one has, such as the supervisor,
-// although sudo or "env -i" have removed it since. It returns "" if there is none, or no /proc.
-func LostVariable(name string) string {
-	for _, variable := range variablesAbove() {
-		if value, found := strings.CutPrefix(variable, name+"="); found {
-			return value
+// track must be called about once in a second.
+func (t *tree) track() { t.hidden.track() }
+
+// list returns the processes of the job, as far as the system tells. Parents come before their children: a
+// script whose present step is stopped first would begin the next one.
+func (t *tree) list() []process {
+	all := allProcesses()
+	if _, isListed := all[os.Getpid()]; !isListed {
+		return t.guess()
+	}
+	t.hidden.addTo(all)
+	children := make(map[int][]process)
+	var found []process
+	for _, p := range all {
+		if t.isMember(p) && !t.isMember(all[p.parent]) {
+			found = append(found, p)
+		} else {
+			children[p.parent] = append(children[p.parent], p)
 		}
 	}
-	return ""
+	t.listed = make(map[int]bool)
+	for i := 0; i < len(found); i++ {
+		t.listed[found[i].pid] = true
+		found = append(found, children[found[i].pid]...)
+	}
+	return found
 }
 
-var variablesAbove = sync.OnceValue(func() (all []string) {
-	for pid := os.Getppid(); pid > 0; pid = parentOf(pid) {
-		environment, _ := os.ReadFile(environmentOf(pid)) // only root can read that of another user
-		all = append(all, strings.Split(string(environment), "\x00")...)
+// isMember reports whether p belongs to the job, whatever its ancestors are.
+func (t *tree) isMember(p process) bool {
+	switch {
+	case p.pid == 0:
+		return false
+	case p.parent == os.Getpid(), p.pid == t.command:
+		return true
+	case t.group != 0 && p.group == t.group:
+		return true
 	}
-	return all
-})
+	return !adopts && t.listed[p.pid]
+}
 
-// environmentFile names the file in which a supervisor keeps its command's environment.
-const environmentFile = "lockd-environment"
-
-// environmentOf returns the path of a process's environment. For a supervisor, that is its command's.
-func environmentOf(pid int) string {
-	if name, _, _ := nameOf(pid); name == supervisorName {
-		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
-		for _, file := range files {
-			if target, _ := os.Readlink(file); strings.HasPrefix(target, "/memfd:"+environmentFile) {
-				return file
-			}
-		}
+// guess stands in for list where the system lists no processes.
+func (t *tree) guess() []process {
+	p := process{pid: t.command}
+	if t.group != 0 {
+		p = process{pid: -t.group, group: t.group}
 	}
-	return fmt.Sprintf("/proc/%d/environ", pid)
+	if p.pid == 0 || !p.exists() {
+		return nil
+	}
+	return []process{p}
+}
+
+// isEmpty reports whether list is empty, once this process has no child. It spares most jobs a start of ps.
+func (t *tree) isEmpty() bool {
+	if len(t.listed) == 0 && len(t.guess()) == 0 {
+		return true
+	}
+	return len(t.list()) == 0
+}
+
+// childStatus is a change of a child's state.
+type childStatus struct {
+	pid    int
+	status syscall.WaitStatus
+}
+
+func (c childStatus) hasExited() bool { return c.status.Exited() || c.status.Signaled() }
+
+// stopSignal returns the signal that has paused the child, or 0. On macOS, the methods Stopped and StopSignal
+// of a status do not know SIGSTOP.
+func (c childStatus) stopSignal() syscall.Signal {
+	if c.hasExited() {
+		return 0
+	}
+	return syscall.Signal(c.status >> 8 & 0xff)
 }
 
 // reap waits for all children, also for adopted ones, and reports each change of their
 // state. It returns when there is no child left. Since this process adopts the orphans
 // among its descendants, there is no descendant left then.
-func reap(changed func(pid int, status syscall.WaitStatus)) {
+func reap(changed func(childStatus)) {
 	for {
 		var status syscall.WaitStatus
 		pid, err := syscall.Wait4(-1, &status, syscall.WUNTRACED, nil)
 		if err == nil {
-			changed(pid, status)
+			changed(childStatus{pid, status})
 		} else if !errors.Is(err, syscall.EINTR) {
 			return
 		}
 	}
-}
-
-// describe names processes for people, with their users: a process of another user is
-// one that this program may not signal.
-func describe(all []process) string {
-	var names []string
-	for _, p := range all {
-		pid := max(p.pid, -p.pid)
-		name, uid, err := nameOf(pid)
-		if err != nil { // it has just ended, or there is no /proc
-			names = append(names, fmt.Sprint("process ", pid))
-			continue
-		}
-		owner := fmt.Sprint("uid ", uid)
-		if u, err := user.LookupId(fmt.Sprint(uid)); err == nil {
-			owner = "user " + u.Username
-		}
-		names = append(names, fmt.Sprintf("%s (pid %d, %s)", name, pid, owner))
-	}
-	slices.Sort(names)
-	return strings.Join(names, ", ")
 }

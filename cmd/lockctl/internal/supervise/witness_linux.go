@@ -1,3 +1,5 @@
+//go:build !noproc
+
 package supervise
 
 import (

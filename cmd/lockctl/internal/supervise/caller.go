@@ -1,0 +1,60 @@
+package supervise
+
+import (
+	"context"
+	"os"
+	"slices"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+	"golang.org/x/term"
+
+	"lockd/internal/chans"
+)
+
+// WithCaller returns a context that is cancelled with cause when the caller of this program has gone: when
+// the parent process has exited, or one of outputs has lost its reader. Only the latter happens to a
+// command on a shared ssh connection, whose sshd lives on. An output may be nil.
+func WithCaller(ctx context.Context, cause error, outputs ...*os.File) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	parent := os.Getppid()
+	look := func() {
+		if os.Getppid() != parent || slices.ContainsFunc(outputs, hasHungUp) {
+			cancel(cause)
+		}
+	}
+	look()
+	go func() {
+		for chans.Sleep(ctx, callerInterval) {
+			look()
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// hasHungUp reports whether the other end of a pipe, a socket or a terminal is closed. file may be nil.
+func hasHungUp(file *os.File) bool {
+	raw, err := file.SyscallConn()
+	if err != nil {
+		return false
+	}
+	polled := []unix.PollFd{{Events: unix.POLLOUT}} // macOS reports nothing unless it is asked for an event
+	_ = raw.Control(func(fd uintptr) {
+		polled[0].Fd = int32(fd)
+		_, _ = unix.Poll(polled, 0) // after an error, no event is set
+	})
+	return polled[0].Revents&(unix.POLLERR|unix.POLLHUP) != 0
+}
+
+// saveTerminal returns a function that restores the terminal's present settings. It does nothing in a pipeline,
+// where they may be those of another program, and in the background.
+func saveTerminal(stdin, stdout *os.File) (restore func()) {
+	fd := int(stdin.Fd())
+	state, err := term.GetState(fd)
+	return func() {
+		group, _ := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
+		if err == nil && term.IsTerminal(int(stdout.Fd())) && group == syscall.Getpgrp() {
+			_ = term.Restore(fd, state) // fails only if the terminal is gone
+		}
+	}
+}
