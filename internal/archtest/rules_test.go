@@ -155,6 +155,11 @@ var layers = map[string]layer{
 		outside: []string{xsys},
 		never:   []string{"log"},
 	},
+	ctl + "fence": {
+		inside:  []string{ctl + "advice", ctl + "supervise", ctl + "render", ctl + "exit", atomicfile},
+		outside: []string{xsys},
+		never:   []string{"log", "net"},
+	},
 	ctl + "why": {
 		inside: []string{"api", "client", ctl + "advice", ctl + "render", ctl + "locks"}, never: []string{"log"},
 	},

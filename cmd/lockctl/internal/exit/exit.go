@@ -41,7 +41,7 @@ func List() string {
   69     no node answers, or the cluster has no quorum or is frozen
   75     occupied, also after --wait; superseded; or taken out of the queue
   77     access denied
-  79     the lock was lost while CMD ran
+  79     the lock was lost while CMD ran, or a fence has seen a higher token
   124    --max-hold was over
   125    lockctl failed
   126    CMD cannot be executed

@@ -1,0 +1,16 @@
+package fence
+
+import "time"
+
+const (
+	// MaxToken is the highest token that a cluster grants.
+	MaxToken = 1<<53 - 1
+	// MaxSlot is the highest slot that a cluster grants.
+	MaxSlot = 9999
+	// pollInterval is how often a job looks for a higher token, and for the end of what it waits for.
+	pollInterval = 50 * time.Millisecond
+	// noticeDelay is how long a job waits for the lock of the files before it says so.
+	noticeDelay = 2 * time.Second
+	// reminderInterval is how often a job says again what it waits for.
+	reminderInterval = 30 * time.Second
+)
