@@ -293,3 +293,9 @@ lockctl-deps:
 
 metrics-deps:
 	@scripts/install-tools.sh promtool=prometheus
+
+# The tests start their own sshd. The file keeps a newly installed package from opening port 22.
+ssh-deps:
+	@if [ ! -e /usr/sbin/sshd ] && [ -w /etc/debian_version ]; then mkdir -p /etc/ssh && touch /etc/ssh/sshd_not_to_be_run && \
+		echo 'Installing sshd. Its service stays off until you remove /etc/ssh/sshd_not_to_be_run.'; fi
+	@scripts/install-tools.sh ssh=openssh-client /usr/sbin/sshd=openssh-server
