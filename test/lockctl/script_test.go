@@ -48,6 +48,18 @@ type stateKey struct{}
 
 func stateOf(ts *testscript.TestScript) *scriptState { return ts.Value(stateKey{}).(*scriptState) }
 
+// useBuildWithoutProc gives a script a lockctl that supervises as on macOS.
+func useBuildWithoutProc(env *testscript.Env) error {
+	dir := filepath.Join(env.WorkDir, "bin")
+	build := exec.Command("go", "build", "-tags", "noproc", "-o", dir+"/", "./cmd/lockctl")
+	build.Dir = real.Root()
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("go build: %w\n%s", err, out)
+	}
+	env.Setenv("PATH", dir+string(filepath.ListSeparator)+env.Getenv("PATH"))
+	return nil
+}
+
 // scripts returns parameters for scripts as doc.go describes them.
 func scripts(t *testing.T) testscript.Params {
 	t.Helper()
@@ -75,6 +87,9 @@ func scripts(t *testing.T) testscript.Params {
 			env.Setenv("LOCKD_ADDR", s.cluster.URLs())
 			env.Setenv("NODES", filepath.Dir(s.cluster.Nodes[0].Socket()))
 			env.Setenv("PATH", string(binaries)+string(filepath.ListSeparator)+env.Getenv("PATH"))
+			if strings.HasPrefix(name, "noproc_") {
+				return useBuildWithoutProc(env)
+			}
 			return nil
 		},
 	}

@@ -78,10 +78,9 @@ func Execute(ctx context.Context, host Host, o *Options) error {
 
 // bindToParent returns a context that also ends with the process that started lockctl.
 func (x *execution) bindToParent(ctx context.Context) (context.Context, func()) {
-	// Only sshd is known to close a pipe because the caller has gone. Elsewhere, "| head" may have done so.
-	var output *os.File
-	if x.Env.Get("SSH_CONNECTION") != "" || supervise.LostVariable("SSH_CONNECTION") != "" {
-		output, _ = x.Out.Stderr.(*os.File)
+	output, _ := x.Out.Stdout.(*os.File)
+	if !supervise.LeadsToSSH(output) { // "| head" closes a pipe, too
+		output = nil
 	}
 	caller, stop := supervise.WithCaller(context.Background(), errParentEnded, output)
 	x.parentEnded = caller.Done()

@@ -2,6 +2,7 @@ package supervise
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"slices"
 	"syscall"
@@ -30,6 +31,20 @@ func WithCaller(ctx context.Context, cause error, outputs ...*os.File) (context.
 		}
 	}()
 	return ctx, func() { cancel(nil) }
+}
+
+// LeadsToSSH reports whether stdout is the one that sshd gave to this session. stdout may be nil.
+func LeadsToSSH(stdout *os.File) bool {
+	if os.Getenv("SSH_CONNECTION") == "" && LostVariable("SSH_CONNECTION") == "" {
+		return false
+	}
+	leader, _ := unix.Getsid(0) // this process exists
+	if leader == os.Getpid() {
+		return true
+	}
+	own, ownErr := stdout.Stat()
+	first, firstErr := os.Stat(fmt.Sprintf("/proc/%d/fd/1", leader))
+	return ownErr == nil && firstErr == nil && os.SameFile(own, first)
 }
 
 // hasHungUp reports whether the other end of a pipe, a socket or a terminal is closed. file may be nil.

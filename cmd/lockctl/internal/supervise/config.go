@@ -36,7 +36,7 @@ type Policy struct {
 
 // Outcome says how a job came to its end.
 type Outcome struct {
-	// Status is the command's.
+	// Status is the command's, or that of a signal which cut the job short afterwards.
 	Status syscall.WaitStatus
 	// EndedAt is when the last process exited, or the command if others go on, in terms of uptime.
 	EndedAt time.Duration

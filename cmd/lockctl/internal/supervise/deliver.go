@@ -74,6 +74,9 @@ func (s *supervisor) noteMeaning(seen sighting) {
 		s.gotReload = s.gotReload || s.state != waiting
 	case asksToEnd(seen.signal):
 		s.gotCancel = true
+		if s.state == waiting && s.outcome.ExitCode() == 0 { // the job has not succeeded, although its command has
+			s.outcome.Status = syscall.WaitStatus(seen.signal)
+		}
 	}
 }
 

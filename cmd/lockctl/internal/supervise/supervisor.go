@@ -33,6 +33,8 @@ type supervisor struct {
 	// state changes only in handle.
 	state   state
 	outcome Outcome
+	// isEmpty says that no process is left.
+	isEmpty bool
 	// gotCancel says that the job got TERM, INT, QUIT or a hang-up, and gotReload that it got another HUP.
 	gotCancel, gotReload bool
 	// isAborted says that the job has lost its right to run, so nothing delays the stop signal.
@@ -151,10 +153,7 @@ func say(format string, args ...any) { go fmt.Fprintf(os.Stderr, format, args...
 
 // act raises the events that no message announces, and does the repeated work of the present state.
 func (s *supervisor) act() {
-	// Without adoption, processes may be left when there is no child.
-	if s.statuses == nil && (adopts || s.tree.isEmpty()) {
-		s.handle(nothingLeft)
-	}
+	s.checkRest()
 	s.checkTime()
 	s.tree.track()
 	s.deliverAll(s.relay.takeDue())
@@ -179,6 +178,20 @@ func (s *supervisor) verdict() event {
 		return restIsWork
 	}
 	return restMayStay
+}
+
+// checkRest finishes a job that has no process left.
+func (s *supervisor) checkRest() {
+	wasEmpty := s.isEmpty
+	// Without adoption, processes may be left when there is no child.
+	s.isEmpty = s.statuses == nil && (adopts || s.tree.isEmpty())
+	switch {
+	case !s.isEmpty:
+	case s.state == waiting && !wasEmpty: // a signal to the group may have killed the rest
+		s.relay.awaitStragglers()
+	case s.state != waiting, s.relay.isIdle():
+		s.handle(nothingLeft)
+	}
 }
 
 func (s *supervisor) checkTime() {
