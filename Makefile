@@ -8,6 +8,7 @@ SOAK        ?= 1h
 ATTACK      ?= all
 LOAD        ?=
 ROW         ?=
+SEED        ?=
 BASELINE    ?= main
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
@@ -27,7 +28,7 @@ TEST  = $(GO) test -vet=off -count=1 $(TESTFLAGS)
 SUITE = LOCKD_TEST_LENGTH=$(LENGTH) $(TEST)
 WITH_RACE = CGO_ENABLED=1 TESTFLAGS='-race -timeout 40m'
 # "make test" runs all packages but these, which have targets of their own.
-SUITES = attack badnode clients compat disk e2e fault load lockctl sdk sim slow virtual
+SUITES = attack badnode clients compat disk e2e fault jobs load lockctl sdk sim slow virtual
 # by_length returns its first argument if LENGTH is long, and else its second.
 by_length = $(if $(filter long,$(LENGTH)),$1,$2)
 $(if $(filter short long,$(LENGTH)),,$(error LENGTH is "$(LENGTH)": choose short or long))
@@ -159,6 +160,9 @@ soak: ## run the simulation for an hour (SOAK=4h for more), then 100 hours of vi
 fault: fault-deps ## cut, delay, pause and kill real nodes (root, 25 minutes)
 	$(SUITE) $(call by_length,-v -timeout 40m) -skip TestOperations ./test/fault
 
+jobs: ssh-deps lockctl-deps ## cancel, pause and kill real jobs, and judge by what they write (Linux, 4 minutes; SEED=N: another order)
+	$(SUITE) $(call by_length,-v) ./test/jobs $(if $(SEED),-seed $(SEED))
+
 disk: disk-deps ## run every disk fault, and 40 power cuts of all nodes (root)
 	cd test/tools/forgetful && $(TEST) ./...
 	$(SUITE) $(call by_length,-v -timeout 30m) ./test/disk
@@ -249,6 +253,7 @@ test-deps: e2e-deps
 e2e-deps:
 	@$(MAKE) -s http-deps || echo 'Programs in docs/HTTP.md will be skipped.'
 	@$(MAKE) -s lockctl-deps || echo 'The tests of lockctl that need these tools will be skipped.'
+	@$(MAKE) -s ssh-deps || echo 'The tests over ssh will be skipped.'
 	@$(MAKE) -s metrics-deps || echo 'The tests of the alerts will be skipped.'
 	@$(MAKE) -s disk-deps || echo 'The tests that need a failing disk will be skipped.'
 
@@ -289,7 +294,7 @@ java-deps:
 		$(foreach p,compiler resources jar,$(MAVEN_PLUGINS)/maven-$p-plugin=libmaven-$p-plugin-java)
 
 lockctl-deps:
-	@scripts/install-tools.sh jq=jq tmux=tmux less=less man=man-db zsh=zsh fish=fish ps=procps script=bsdutils
+	@scripts/install-tools.sh jq=jq tmux=tmux less=less man=man-db zsh=zsh fish=fish ps=procps script=bsdutils setcap=libcap2-bin
 
 metrics-deps:
 	@scripts/install-tools.sh promtool=prometheus

@@ -7,10 +7,11 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 )
 
-// A Proxy forwards connections to the peer port of one node. It can delay, stall and reset them.
+// A Proxy forwards connections to a port of one node. It can delay, stall and reset them.
 // It keeps the order of the bytes.
 type Proxy struct {
 	listener net.Listener
@@ -30,10 +31,15 @@ type Proxy struct {
 // No node of the cluster may have run yet.
 func (n *Node) AddProxy(listener net.Listener) *Proxy {
 	n.PeerListen, n.PeerAddr = n.PeerAddr, listener.Addr().String()
-	p := &Proxy{listener: listener, target: n.PeerListen}
+	return NewProxy(n.tb, listener, n.PeerListen)
+}
+
+// NewProxy forwards the connections of listener to the address target, until the test ends.
+func NewProxy(tb testing.TB, listener net.Listener, target string) *Proxy {
+	p := &Proxy{listener: listener, target: target}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.all.Go(p.accept)
-	n.tb.Cleanup(func() {
+	tb.Cleanup(func() {
 		p.stop()
 		_ = listener.Close()
 		p.all.Wait()
