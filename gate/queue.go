@@ -194,16 +194,3 @@ func (t *Table) settle(r *Request, answer, reply Result) {
 		t.settleReply(j, r.Number, &reply)
 	}
 }
-
-func (t *Table) requestEvent(kind EventKind, r *Request) {
-	for _, w := range r.Wants {
-		t.wantEvent(kind, r, w)
-	}
-}
-
-func (t *Table) wantEvent(kind EventKind, r *Request, w Want) {
-	t.event(t.with(Event{
-		Kind: kind, Name: w.Name, User: r.Caller.User, Run: r.Run, Session: r.Session, Mode: w.Mode, Scope: w.Scope,
-		Request: r.Number, Reason: r.Reason,
-	}, Details{First: r.First, Through: r.Through}))
-}

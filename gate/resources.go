@@ -101,58 +101,5 @@ func (s *state) holdsCovering(n Name) (holds []*Hold) {
 	return holds
 }
 
-// Use says whether a job could get a resource.
-type Use uint8
-
-// A resource is out of service under a persistent hold that is no booking, and in use under any other hold.
-const (
-	Free Use = iota
-	InUse
-	OutOfService
-)
-
-// UseOf returns the use of a reference, and the first holds that cover it.
-//
-//go:noinline
-func (v *View) UseOf(n Name) (use Use, holds []*Hold) {
-	holds = stateIn(v).holdsCovering(n)
-	for _, h := range holds {
-		if use = max(use, InUse); h.isPersistent() && !h.isBooking() || h.isFreeze() {
-			use = OutOfService
-		}
-	}
-	return use, holds
-}
-
-// Resources yields the resources that the reader may read, by name, beginning at a text.
-//
-//go:noinline
-func (v *View) Resources(from string) iter.Seq[*Resource] {
-	return func(yield func(*Resource) bool) {
-		stateIn(v).resources.Ascend(from, func(x *Resource) bool { return !v.mayRead(x.Name) || yield(x) })
-	}
-}
-
-// IsResource reports whether a resource has the name.
-func (v *View) IsResource(n Name) bool { return stateIn(v).resource(n) != nil }
-
-// UseCounts has a number for each Use.
-type UseCounts [OutOfService + 1]int
-
-// GroupOf returns the reference directly above a name, or "".
-func GroupOf(n Name) string { return n.Text[:max(0, strings.LastIndexByte(n.Text, '/'))] }
-
-// Groups counts the resources of each group.
-func (v *View) Groups() map[string]UseCounts {
-	groups := make(map[string]UseCounts)
-	for x := range v.Resources("") {
-		use, _ := v.UseOf(x.Name)
-		counts := groups[GroupOf(x.Name)]
-		counts[use]++
-		groups[GroupOf(x.Name)] = counts
-	}
-	return groups
-}
-
 // Resource adds a resource.
 func (l *Loader) Resource(x *Resource) { l.table.putResource(x) }

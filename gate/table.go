@@ -96,50 +96,6 @@ func (t *Table) do(cmd *Command) Result {
 	panic(fmt.Sprintf("gate: unknown operation %T", cmd.Op))
 }
 
-func (t *Table) event(e Event) {
-	e.At, e.By, e.ByClient = t.now, t.caller, t.byClient
-	t.out.Events = append(t.out.Events, e)
-}
-
-func (t *Table) holdEvent(kind EventKind, h *Hold, reason string) {
-	t.event(eventOf(kind, h, reason))
-}
-
-// grantEvent reports a hold that is new, stronger or kept.
-func (t *Table) grantEvent(h *Hold) {
-	e, d := eventOf(EventAcquired, h, h.Reason), Details{First: h.First, Through: h.Through, HoldFor: h.HoldFor}
-	if h.IsKept() {
-		d.Kept, d.Failure = true, h.Keep.Failure
-	}
-	t.event(t.with(e, d))
-}
-
-// with returns the event with details, if the level has them.
-func (t *Table) with(e Event, d Details) Event {
-	if d != (Details{}) && t.counters.Level() >= 3 {
-		e.Details = new(d)
-	}
-	return e
-}
-
-// lossEvent reports a hold that has ended or moved. from is the session from which it was taken, or zero.
-func (t *Table) lossEvent(e Event, from SessionID) {
-	if x := t.session(from); x != nil {
-		next := *x
-		next.Lost++
-		t.putSession(&next)
-		e.LostBy, e.Lost = from, next.Lost
-	}
-	t.event(e)
-}
-
-func eventOf(kind EventKind, h *Hold, reason string) Event {
-	return Event{
-		Kind: kind, Mode: h.Mode, Scope: h.Scope, Name: h.Name, User: h.User, Run: h.Run, Session: h.Session, Token: h.Token,
-		Request: h.Request, Reason: reason,
-	}
-}
-
 func (t *Table) timer(kind TimerKind, id uint64, after time.Duration) {
 	t.out.Timers = append(t.out.Timers, Timer{Kind: kind, ID: id, After: after})
 }
