@@ -112,14 +112,17 @@ operations: fault-deps ## run every command of docs/OPERATIONS.md, and upgrades 
 	@scripts/install-tools.sh curl=curl openssl=openssl setpriv=util-linux useradd=passwd /bin/kill=procps
 	$(TEST) -parallel 6 -run TestOperations ./test/fault
 
-recipes: ## run docs/recipes (Ansible, HAProxy and Spring from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
+recipes: ## run docs/recipes (Ansible, sshd, databases, adb, HAProxy and Spring from Debian, OpenTofu from conda-forge) and clients generated from openapi.yaml
 	@$(MAKE) -s http-deps lockctl-deps || echo 'The recipes that need these tools will be skipped.'
 	@scripts/install-tools.sh ansible-playbook=ansible-core || echo 'The recipe for Ansible will be skipped.'
+	@$(MAKE) -s ssh-deps || echo 'The recipes that need sshd will be skipped.'
+	@$(MAKE) -s database-deps || echo 'The recipes for databases will be skipped.'
+	@scripts/install-tools.sh adb=adb || echo 'The recipe for adb will be skipped.'
 	@scripts/install-tools.sh haproxy=haproxy || echo 'The recipe for HAProxy will be skipped.'
 	@$(MAKE) -s java-deps && scripts/install-tools.sh /usr/share/java/spring3-context.jar=libspring-context-java || \
 		echo 'The recipe for Spring will be skipped.'
-	@command -v tofu || test -d build/tofu/bin || micromamba create -q -y -p "$(CURDIR)/build/tofu" -c conda-forge opentofu || \
-		echo 'The recipe for Terraform will be skipped: install OpenTofu or micromamba.'
+	@test -d build/tofu/plugins || micromamba create -q -y -p "$(CURDIR)/build/tofu" -c conda-forge opentofu terraform-provider-external || \
+		echo 'Tests of the recipe for Terraform will be skipped: install micromamba.'
 	PATH="$$PATH:/usr/sbin:$(CURDIR)/build/tofu/bin" $(TEST) -v -run 'TestTheRecipesWork|TestOpenTofu' ./test/lockctl
 	@scripts/install-tools.sh npm=npm
 	cd test/tools/generated && $(TEST) .
@@ -268,6 +271,10 @@ browser-deps:
 
 compat-deps: java-deps
 	@scripts/install-tools.sh python3=python3 npm=npm
+
+database-deps:
+	@scripts/install-tools.sh $(firstword $(wildcard /usr/lib/postgresql/*/bin/initdb) initdb)=postgresql setpriv=util-linux \
+		/usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core sqlite3=sqlite3
 
 disk-deps:
 	@scripts/install-tools.sh strace=strace mkfs.ext4=e2fsprogs e2fsck=e2fsprogs findmnt=util-linux fusermount3=fuse3

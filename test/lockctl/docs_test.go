@@ -122,8 +122,12 @@ func runSteps(t *testing.T, cluster *real.Cluster, all []step) {
 		}
 		fmt.Fprintf(&script, "%s\necho '%s'\n", s.Text, mark)
 	}
-	cmd := exec.CommandContext(t.Context(), "bash")
-	cmd.Stdin = strings.NewReader(script.String())
+	// On standard input, ssh would read the rest of the script.
+	file := filepath.Join(t.TempDir(), "page.sh")
+	if err := os.WriteFile(file, []byte(script.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), "bash", file)
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(os.Environ(), "LOCKD_ADDR="+cluster.URLs(), "LOCKD_RUN_ID=", "HOME="+cmd.Dir,
 		"PATH="+string(binaries)+string(filepath.ListSeparator)+os.Getenv("PATH"))
@@ -171,6 +175,7 @@ func runAlone(t *testing.T, cmd *exec.Cmd) string {
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.WaitDelay = pageTime // a process outside the group may keep the output open
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

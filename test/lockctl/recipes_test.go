@@ -3,6 +3,7 @@ package lockctl
 import (
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -26,7 +27,6 @@ unit() { $(sed -n "s/%H/$(hostname)/; s/^ExecStart=//p" *.service); }
 // recipes has the program that each page needs, and what runs its files in place of a CI system or
 // systemd. That prints nothing if all is well.
 var recipes = map[string]struct{ needs, check string }{
-	"ansible.md":   {"ansible-playbook", `grep -qx '[0-9][0-9]*' ran || echo no token`},
 	"terraform.md": {"tofu", `lockctl history infra/network -o json | grep -q '"user": "ci"' || echo no user`},
 	"reboot.md": {"curl", `
 		echo reboot | diff - ran
@@ -68,7 +68,10 @@ var recipesWithServers = map[string]struct {
 	needs string
 	test  func(t *testing.T, page string)
 }{
+	"ansible.md": {"ansible-playbook", testAnsible},
 	"chat.md":    {"curl", testChat},
+	"daemons.md": {"", testDaemons},
+	"fencing.md": {"pgrep", testFencing},
 	"haproxy.md": {"haproxy", testHAProxy},
 	"spring.md":  {"javac", testSpring},
 }
@@ -105,6 +108,30 @@ const jenkinsCheck = `
 	build; await 'test -s started'; abort; next test ! -e /proc/$(cat started)`
 
 func shellSteps(text string) []step { return []step{{Block: real.Block{Text: text}}} }
+
+// shellCheck returns a step that must print want, which is compared like the output on a page.
+func shellCheck(text, want string) []step {
+	return []step{{Block: real.Block{Text: text}, output: &real.Block{Text: want}}}
+}
+
+// readSection returns the steps between a heading of the page and the next heading.
+func readSection(t *testing.T, page, heading string) []step {
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, found := strings.Cut(string(text), "## "+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no heading %q", page, heading)
+	}
+	section, _, _ := strings.Cut(rest, "\n##")
+	first := strings.Count(before, "\n") + 2
+	last := first + strings.Count(section, "\n")
+	return slices.DeleteFunc(readSteps(t, page), func(s step) bool { return s.Line < first || s.Line > last })
+}
+
+// saveAsJob returns a step that writes the commands of s to job.sh.
+func saveAsJob(s step) []step { return shellSteps("cat >job.sh <<'EOF'\n" + s.Text + "EOF") }
 
 func needProgram(t *testing.T, program string) {
 	if _, err := exec.LookPath(program); program != "" && err != nil {

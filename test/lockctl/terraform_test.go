@@ -7,7 +7,10 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -112,4 +115,34 @@ func TestOpenTofuTrustsOnlyTheCAsOfItsSetting(t *testing.T) {
 		TF_HTTP_CLIENT_CA_CERTIFICATE_PEM=$ca try
 		TF_HTTP_CLIENT_CA_CERTIFICATE_PEM=$(echo "$ca"; cat system.pem) try`,
 		"successfully initialized\nunknown authority\nsuccessfully initialized")
+}
+
+// cancelDuringACall cancels job.sh while a provider works, and prints how the providers exited.
+const cancelDuringACall = `
+cat >main.tf <<'EOF'
+terraform {
+  required_providers {
+    external = { source = "registry.terraform.io/hashicorp/external" }
+  }
+}
+data "external" "call" { program = ["sh", "-c", "touch called; read line <finish; echo {}"] }
+EOF
+unset TF_CLI_CONFIG_FILE
+export CHECKPOINT_DISABLE=1
+tofu init -plugin-dir "$plugins" >/dev/null || exit
+mkfifo finish; exec 3<>finish
+TF_LOG=debug bash job.sh >out 2>log &
+await 'test -e called'
+kill $(pgrep -P $!); await 'grep "Interrupt received" out'
+echo >&3; wait
+grep -o 'plugin process exited\|signal: terminated' log | sort -u`
+
+func TestOpenTofuStopsItsProviderItselfWhenCancelled(t *testing.T) {
+	plugins := filepath.Join(real.Root(), "build/tofu/plugins")
+	if _, err := os.Stat(plugins); err != nil {
+		t.Skip("no provider is installed: see `make recipes`")
+	}
+	recipe := readSection(t, filepath.Join(real.Root(), "docs/recipes/terraform.md"), "With lockctl run")
+	runSteps(t, tofuCluster(t), slices.Concat(shellSteps(fmt.Sprintf("plugins=%q", plugins)), saveAsJob(recipe[0]),
+		shellCheck(cancelDuringACall, "plugin process exited")))
 }
