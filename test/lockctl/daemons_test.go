@@ -43,8 +43,8 @@ func testDaemons(t *testing.T, page string) {
 	})
 	t.Run("ssh", func(t *testing.T) {
 		recipe := readSection(t, page, "ssh")
-		runSteps(t, real.Start(t, binaries, 1), slices.Concat(startWeb1(t), shellSteps("share_connections"),
-			recipe, saveAsJob(recipe[0]), shellSteps(cancelOneOfTwoJobs)))
+		runSteps(t, real.Start(t, binaries, 1), slices.Concat(startWeb1(t), recipe, shellSteps("share_connections"),
+			saveAsJob(recipe[0]), shellSteps(cancelOneOfTwoJobs)))
 	})
 }
 
