@@ -49,6 +49,7 @@ func testDaemons(t *testing.T, page string) {
 }
 
 func testAnsible(t *testing.T, page string) {
+	needProgram(t, "ansible-playbook")
 	playbook := shellSteps(`echo '[{hosts: all, gather_facts: false, tasks: [command: deploy.sh]}]' >site.yml`)
 	t.Run("page", func(t *testing.T) {
 		runSteps(t, real.Start(t, binaries, 1), slices.Concat(shellSteps(recipeSetUp), startWeb1(t), playbook,

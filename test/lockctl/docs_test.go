@@ -1,7 +1,7 @@
 package lockctl
 
 import (
-	"bytes"
+	"bufio"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,8 +16,8 @@ import (
 	"lockd/test/real"
 )
 
-// pageTime bounds the blocks of one page together.
-const pageTime = 90 * time.Second
+// stepTime is how long a step of a page may take before it counts as hung.
+const stepTime = 90 * time.Second
 
 // step is a block of commands with the output that the page shows, if any.
 type step struct {
@@ -129,7 +129,7 @@ func runSteps(t *testing.T, cluster *real.Cluster, all []step) {
 	}
 	cmd := exec.CommandContext(t.Context(), "bash", file)
 	cmd.Dir = t.TempDir()
-	cmd.Env = append(os.Environ(), "LOCKD_ADDR="+cluster.URLs(), "LOCKD_RUN_ID=", "HOME="+cmd.Dir,
+	cmd.Env = append(os.Environ(), "LOCKD_ADDR="+cluster.URLs(), "LOCKD_RUN_ID=", "LOCKD_FENCE_DIR=", "HOME="+cmd.Dir,
 		"PATH="+string(binaries)+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	out := diskWarning.ReplaceAllString(runAlone(t, cmd), "")
 	outputs := strings.Split(out, mark+"\n")
@@ -172,15 +172,31 @@ func TestOutputMatchesThePage(t *testing.T) {
 // the whole group.
 func runAlone(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
+	pipe, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd.Stderr = cmd.Stdout
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.WaitDelay = pageTime // a process outside the group may keep the output open
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	timer := time.AfterFunc(pageTime, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
+	timer := time.AfterFunc(stepTime, func() {
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		_ = pipe.Close() // a process outside the group may keep it open
+	})
 	defer timer.Stop()
+	var out strings.Builder
+	lines := bufio.NewScanner(pipe)
+	for lines.Scan() {
+		fmt.Fprintln(&out, lines.Text())
+		if strings.HasSuffix(lines.Text(), mark) {
+			timer.Reset(stepTime)
+		}
+	}
+	if err := lines.Err(); err != nil {
+		t.Errorf("the page's output: %v", err)
+	}
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("the page's shell: %v", err)
 	}

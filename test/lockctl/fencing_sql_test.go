@@ -43,4 +43,9 @@ var cancelledStatements = shellCheck(`
 
 var namesThatDifferInCase = shellCheck(`sed s,prod/db,prod/DB, write.sh | LOCKD_FENCE=1 sh -s 90; stored`, "90")
 
+// schemaChange shows what the page warns of: the next holder comes in between, and is overwritten.
+var schemaChange = shellCheck(`
+	sed '/^UPDATE/i ALTER TABLE settings ADD note text;\nsystem LOCKD_FENCE=14 sh write.sh 92' write.sh >alter.sh
+	LOCKD_FENCE=13 sh alter.sh 91; sql 'SELECT max(token) FROM fences'; stored`, "14\n91")
+
 var withoutBail = shellCheck(`sed s/-bail// write.sh | LOCKD_FENCE=1 sh -s 90 2>log; stored`, "90")

@@ -21,8 +21,11 @@ type fencedTarget struct {
 }
 
 var fencedTargets = []fencedTarget{
+	{"ssh", startWeb1, sshTerms, slices.Concat(cancelledOverSSH, replacedOverSSH, quotedOverSSH, slotsOverSSH)},
+	{"Ansible", startAnsible, ansibleTerms, cancelledPlaybook},
+	{"A file", func(*testing.T) []step { return nil }, fileTerms, nil},
 	{"PostgreSQL", startPostgreSQL, sqlTerms, slices.Concat(repeatedTokens, pausedInATransaction, cancelledStatements)},
-	{"MariaDB", startMariaDB, sqlTerms, slices.Concat(repeatedTokens, pausedInATransaction, namesThatDifferInCase)},
+	{"MariaDB", startMariaDB, sqlTerms, slices.Concat(repeatedTokens, pausedInATransaction, namesThatDifferInCase, schemaChange)},
 	{"SQLite", startSQLite, sqlTerms, slices.Concat(repeatedTokens, withoutBail)},
 }
 
@@ -63,6 +66,13 @@ func testFencing(t *testing.T, page string) {
 			t.Parallel()
 			runSteps(t, real.Start(t, binaries, 1), slices.Concat(target.start(t), restored, shellSteps(target.terms),
 				recipe, shellCheck("stored", "42"), pausedHolder, afterARestore, target.checks))
+		})
+	}
+	for heading, test := range fenceTopics {
+		recipe := readSection(t, page, heading)
+		untested -= len(recipe)
+		t.Run(heading, func(t *testing.T) {
+			runSteps(t, real.Start(t, binaries, 1), slices.Concat(startWeb1(t), test(t, recipe)))
 		})
 	}
 	if untested != 0 {

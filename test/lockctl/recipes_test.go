@@ -68,12 +68,17 @@ var recipesWithServers = map[string]struct {
 	needs string
 	test  func(t *testing.T, page string)
 }{
-	"ansible.md": {"ansible-playbook", testAnsible},
 	"chat.md":    {"curl", testChat},
-	"daemons.md": {"", testDaemons},
-	"fencing.md": {"pgrep", testFencing},
 	"haproxy.md": {"haproxy", testHAProxy},
 	"spring.md":  {"javac", testSpring},
+}
+
+// recipesWithTargets are the pages that need sshd or databases. They keep the CPUs busy, so they do not
+// run beside the others.
+var recipesWithTargets = map[string]func(t *testing.T, page string){
+	"ansible.md": testAnsible,
+	"daemons.md": testDaemons,
+	"fencing.md": testFencing,
 }
 
 // jenkinsCheck runs the sh step of the Jenkinsfile. abort signals the processes of a step as Jenkins's
@@ -143,7 +148,7 @@ func TestTheRecipesWork(t *testing.T) {
 	emptyState := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(emptyState.Close)
 	pages, _ := filepath.Glob(filepath.Join(real.Root(), "docs/recipes/*.md"))
-	if tested := len(recipes) + len(recipesWithServers); len(pages) != tested {
+	if tested := len(recipes) + len(recipesWithServers) + len(recipesWithTargets); len(pages) != tested {
 		t.Fatalf("%d recipes are tested of %s", tested, strings.Join(pages, ", "))
 	}
 	for name, recipe := range recipes {
@@ -162,6 +167,12 @@ func TestTheRecipesWork(t *testing.T) {
 			needProgram(t, system.needs)
 			page := readSteps(t, filepath.Join(real.Root(), "docs/lockctl/deploys.md"))
 			runSteps(t, real.Start(t, binaries, 1), slices.Concat(shellSteps(recipeSetUp), page, shellSteps(system.check)))
+		})
+	}
+	for name, test := range recipesWithTargets {
+		t.Run(name, func(t *testing.T) {
+			needProgram(t, "pgrep")
+			test(t, filepath.Join(real.Root(), "docs/recipes", name))
 		})
 	}
 	for name, recipe := range recipesWithServers {
