@@ -17,7 +17,7 @@ import (
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
-const fenceExample = `lockctl run prod/shop -- sh -c 'exec ssh web1 lockctl fence "$LOCKD_REF" "$LOCKD_FENCE" -- ./deploy.sh'`
+const fenceExample = `lockctl run prod/shop -- sh -c 'exec ssh -S none web1 lockctl fence "$LOCKD_REF" "$LOCKD_FENCE" -- ./deploy.sh'`
 
 func (a *app) fenceCommand() *cli.Command {
 	return &cli.Command{
@@ -31,7 +31,8 @@ and then starts CMD. The older ones exit with 79. Commands with the same TOKEN r
 Holders of a lock with --limit add --slot "$LOCKD_SLOT", and then leave other slots alone.
 
 CMD is also stopped when the caller goes away: when the parent of lockctl exits, or its stdout
-or stderr loses its reader. The exit code is then 129.
+or stderr loses its reader. The exit code is then 129. Behind a redirection or a pipe of your
+own, lockctl may miss that, and CMD runs on until the next TOKEN.
 
 Each account has its own tokens. To share them, give the accounts a --dir that only their group
 can write to.
@@ -96,6 +97,13 @@ func (a *app) executeFenced(c *cli.Context) error {
 }
 
 func claimOf(c *cli.Context) (name string, claim fence.Claim, err error) {
+	if c.IsSet("slot") { // it comes first, because an empty one swallows NAME
+		slot, err := strconv.Atoi(c.String("slot"))
+		if err != nil || slot < 0 || slot > fence.MaxSlot {
+			return "", claim, exit.Usagef("--slot %q: write the value of $LOCKD_SLOT, a number from 0 to %d", c.String("slot"), fence.MaxSlot)
+		}
+		claim.Slot = &slot
+	}
 	name, token := c.Args().Get(0), c.Args().Get(1)
 	switch {
 	case name == "" || token == "": // ssh drops an empty argument
@@ -110,13 +118,6 @@ func claimOf(c *cli.Context) (name string, claim fence.Claim, err error) {
 	claim.Token, err = strconv.ParseUint(token, 10, 64)
 	if err != nil || claim.Token == 0 || claim.Token > fence.MaxToken {
 		return "", claim, exit.Usagef("TOKEN %q: write the value of $LOCKD_FENCE, a number from 1 to %d", token, uint64(fence.MaxToken))
-	}
-	if c.IsSet("slot") {
-		slot, err := strconv.Atoi(c.String("slot"))
-		if err != nil || slot < 0 || slot > fence.MaxSlot {
-			return "", claim, exit.Usagef("--slot %q: write the value of $LOCKD_SLOT, a number from 0 to %d", c.String("slot"), fence.MaxSlot)
-		}
-		claim.Slot = &slot
 	}
 	return name, claim, nil
 }

@@ -65,6 +65,7 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
   lockctl run --keep-on-failure 4h prod/db -- ./migrate.sh
   lockctl run --through prod --reason INC-7 prod/shop -- ./hotfix.sh
   lockctl run --limit 3 build-slots -- make all
+  adb start-server  # outside the lock, because all jobs share it
   lockctl run --any 1 --where os=android lab -- sh -c 'adb -s "$LOCKD_LABEL_SERIAL" reboot'`,
 		Flags: flagsOf(inRun,
 			"shared exclusive tree limit any where select key flock inside nonblock wait latest first through conflict-exit-code "+
