@@ -224,6 +224,9 @@ bench-baseline: ## renew bench/check/baseline.txt
 compat-record: ## add what is new to the lists of "make compat"; it refuses if something has gone
 	@$(MAKE) -s compat COMPATFLAGS='-run TestNothingHasGone -record $(BASELINE) $(if $(TREE),-tree $(abspath $(TREE)))'
 
+pin: ## write what the released levels do into test/levels, with each release's own code (SEEDS=N: compare in more logs)
+	$(TEST) -v ./test/levels -pin $(if $(SEEDS),-seeds $(SEEDS))
+
 version:
 	@echo $(VERSION)
 

@@ -16,19 +16,6 @@ import (
 	"lockd/test/real"
 )
 
-// A release is a version that people run. level is its highest level.
-type release struct {
-	version, commit string
-	level           uint32
-}
-
-// releases has the oldest one first.
-var releases = []release{
-	{"0.1.0", "a169c87ab5abdee6eb420a4f62ba6b8dc72fa604", 1},
-	{"0.2.0", "2e71aff86958011ff9ad4c8e1e0b0ec82fc4ec89", 2},
-	{"0.3.0", "7e8d6878740217e298d62cf57b6deaa172e19eb9", 3},
-}
-
 const (
 	// idleSpell is long enough for an idle leader to slow down its messages, and for several
 	// election timeouts after that.
@@ -37,23 +24,13 @@ const (
 	busyEntries = 100
 )
 
-// build builds the release's lockd and returns its path.
-func (r release) build(t *testing.T) string {
-	dir := t.TempDir()
-	archive := filepath.Join(dir, "source.tar")
-	git := exec.Command("git", "-C", real.Root(), "archive", "-o", archive, r.commit)
-	if out, err := git.CombinedOutput(); err != nil {
-		t.Skipf("this clone lacks the commit of %s (try 'git fetch --unshallow'): %v: %s", r.version, err, out)
-	}
-	for _, args := range [][]string{
-		{"tar", "-xf", archive},
-		{"go", "build", "-buildvcs=false", "-ldflags=-X main.version=" + r.version, "-o", "bin/", "./cmd/lockd"},
-	} {
-		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v: %s", args, err, out)
-		}
+// buildRelease builds the release's lockd and returns its path.
+func buildRelease(t *testing.T, r real.Release) string {
+	dir := r.Source(t)
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-X main.version="+r.Version, "-o", "bin/", "./cmd/lockd")
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("go build: %v: %s", err, out)
 	}
 	syscall.Sync() // as real.Build does
 	return filepath.Join(dir, "bin", "lockd")
@@ -191,8 +168,8 @@ func (u *upgraded) expectLevel(level uint32) {
 
 func TestOperationsUpgradeFromEachReleaseGoBackAndFinishUnderLoad(t *testing.T) {
 	inMemoryAndParallel(t)
-	for _, r := range releases {
-		t.Run(r.version, func(t *testing.T) {
+	for _, r := range real.Releases {
+		t.Run(r.Version, func(t *testing.T) {
 			t.Parallel()
 			upgradeFrom(t, r)
 		})
@@ -201,8 +178,8 @@ func TestOperationsUpgradeFromEachReleaseGoBackAndFinishUnderLoad(t *testing.T) 
 
 // upgradeFrom gives the nodes the default timing. They take snapshots often, so that each build
 // reads those of the other.
-func upgradeFrom(t *testing.T, r release) {
-	old, current := r.build(t), binaries.Lockd()
+func upgradeFrom(t *testing.T, r real.Release) {
+	old, current := buildRelease(t, r), binaries.Lockd()
 	u := newUpgraded(t, old)
 	u.Cluster = real.Start(t, u.bin, 3, "--snapshot-entries=50", "--trailing-logs=100", "--snapshot-interval=200ms")
 	n1, n3 := u.Nodes[0], u.Nodes[2]
@@ -218,8 +195,8 @@ func upgradeFrom(t *testing.T, r release) {
 				u.awaitProgress()
 				switch round {
 				case 0:
-					u.expectOldLevelServes(n1, r.level)
-					u.expectOldLevelServes(n3, r.level)
+					u.expectOldLevelServes(n1, r.Level)
+					u.expectOldLevelServes(n3, r.Level)
 					stop()
 					u.expectQuietIdleSpell()
 					stop = u.load()
@@ -229,13 +206,13 @@ func upgradeFrom(t *testing.T, r release) {
 				}
 			}
 		}
-		if build == current && gate.MaxLevel > r.level {
+		if build == current && gate.MaxLevel > r.Level {
 			u.lockctl(1, "n3 runs", "upgrade", "finish")
 		}
 		u.roll(build, n3)
 		u.awaitProgress()
 		stop()
-		u.expectLevel(r.level)
+		u.expectLevel(r.Level)
 		stop = u.load()
 	}
 	u.lockctl(0, fmt.Sprint("level ", gate.MaxLevel), "upgrade", "finish")

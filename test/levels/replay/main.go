@@ -1,0 +1,25 @@
+// Command replay prints the report of a levels.Replica. Its argument names the log, and stdin has the entries as
+// one [][]byte in gob.
+package main
+
+import (
+	"encoding/gob"
+	"fmt"
+	"os"
+	"strings"
+
+	"lockd/test/levels"
+)
+
+func main() {
+	var entries [][]byte
+	if err := gob.NewDecoder(os.Stdin).Decode(&entries); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	replica := levels.NewReplica(os.Args[1])
+	for _, entry := range entries {
+		replica.Apply(entry)
+	}
+	fmt.Println(strings.Join(replica.Report(), "\n"))
+}

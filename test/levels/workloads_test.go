@@ -1,0 +1,94 @@
+package levels
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"lockd/gate"
+)
+
+// A workload is a kind of log.
+type workload struct {
+	name string
+	// since is the first level that has it.
+	since uint32
+	play  func(*log)
+}
+
+var workloads = []workload{
+	{"few-names", 1, crowd{entries: 300, devices: 12, runs: 40, width: 3, pools: 3, selectors: 2}.play},
+	{"wide-requests", 1, crowd{entries: 100, devices: 150, runs: 80, width: 64, pools: 3}.play},
+	{"many-waiters", 1, crowd{entries: 150, devices: 80, runs: 600, width: 2, pools: 2, selectors: 1}.play},
+	{"own-trees", 1, crowd{entries: 150, devices: 24, runs: 20, width: 4, pools: 3, selectors: 1, ownHolds: 128}.play},
+	{"large-run", 1, largeRun},
+	{"pools", 2, crowd{entries: 150, devices: 30, runs: 150, width: 10, pools: 8}.play},
+	{"selectors", 3, crowd{entries: 150, devices: 60, runs: 150, width: 8, pools: 2, selectors: 6}.play},
+	{"large-lab", 3, crowd{entries: 100, devices: 600, runs: 200, width: 4, pools: 1, selectors: 6}.play},
+	{"largest-lab", 3, largestLab},
+}
+
+func workloadsOf(level uint32) []workload {
+	return slices.DeleteFunc(slices.Clone(workloads), func(w workload) bool { return w.since > level })
+}
+
+func (w workload) write(t *testing.T, level uint32, seed uint64) *log {
+	l := &log{Replica: NewReplica(fmt.Sprint(w.name, "-", seed)), t: t, level: level, random: rand.New(rand.NewPCG(seed, uint64(level)))}
+	l.do(&gate.StartTerm{Term: 1, Leader: "n1"})
+	l.do(&gate.RaiseLevel{Level: level})
+	w.play(l)
+	return l
+}
+
+// largeRun lets a run grow, hold by hold, past what a search may spend on a tree, and on going first.
+func largeRun(l *log) {
+	session, door := l.openSession(), []gate.Want{{Name: ref("door")}}
+	l.holdAll("keeper", door)
+	l.entry(&gate.Command{Session: session, Op: &gate.Acquire{Run: "waiter", Wants: door, Wait: time.Minute}})
+	names := below("deep"+strings.Repeat("/d", gate.MaxSegments-2), gate.MaxSearch+2)
+	const last = 5
+	l.holdAll("large", names[last:])
+	for _, w := range names[:last] {
+		l.holdAll("large", []gate.Want{w})
+		l.entry(&gate.Command{Session: session, Op: &gate.Acquire{
+			Run: "large", Wants: door, Wait: time.Minute, Reason: "urgent", Attributes: gate.Attributes{First: true},
+		}})
+		l.do(&gate.Release{Run: "large", Gives: []gate.Give{{Name: door[0].Name}}})
+		l.do(&gate.Acquire{Run: "large", Wants: tree(ref("deep"))})
+		l.do(&gate.Release{Run: "large", Gives: []gate.Give{{Name: ref("deep")}}})
+	}
+}
+
+// largestLab makes the scans of resources run into their bounds.
+func largestLab(l *log) {
+	session, devices := l.openSession(), below("lab/a", gate.MaxResources-1)
+	spare := gate.Resource{Name: ref("lab/spare"), Labels: "\nos=spare\n"}
+	commands := []*gate.Command{{Op: &gate.SetResource{Resource: spare}}}
+	for _, w := range devices {
+		commands = append(commands, &gate.Command{Op: &gate.SetResource{Resource: gate.Resource{Name: w.Name}}})
+	}
+	l.entry(commands...)
+	selecting := func(run string, conditions ...string) *gate.Command {
+		op := &gate.Acquire{Run: run, Wants: []gate.Want{{Name: ref("lab")}}, Wait: time.Minute, Attributes: gate.Attributes{Any: 1}}
+		op.Select, _ = gate.ParseSelector(conditions)
+		return &gate.Command{Session: session, Op: op}
+	}
+	l.entry(selecting("holder", "os=spare"))
+	// None of these selectors matches below lab/a, but with each the tree lock must look at more resources.
+	for i := range 4 {
+		l.entry(selecting(fmt.Sprint("waiter", i), "os=spare", fmt.Sprint("rack!=", i)))
+		l.do(&gate.Acquire{Run: "rack", Wants: tree(ref("lab/a"))})
+		l.do(&gate.ReleaseRun{Run: "rack"})
+	}
+	// The holder finds its relabelled device again, until it has too many other holds.
+	l.do(&gate.SetResource{Resource: gate.Resource{Name: spare.Name}})
+	const last = 4
+	l.holdAll("holder", devices[last:])
+	for _, w := range devices[:last] {
+		l.holdAll("holder", []gate.Want{w})
+		l.entry(selecting("holder", "os=spare"))
+	}
+}

@@ -1,0 +1,34 @@
+package real
+
+import (
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// A Release is a version that people run. Level is its highest level.
+type Release struct {
+	Version, Commit string
+	Level           uint32
+}
+
+// Releases has the oldest one first.
+var Releases = []Release{
+	{"0.1.0", "a169c87ab5abdee6eb420a4f62ba6b8dc72fa604", 1},
+	{"0.2.0", "2e71aff86958011ff9ad4c8e1e0b0ec82fc4ec89", 2},
+	{"0.3.0", "7e8d6878740217e298d62cf57b6deaa172e19eb9", 3},
+}
+
+// Source returns a temporary directory with the release's files. It skips the test if git lacks the commit.
+func (r Release) Source(tb testing.TB) string {
+	tb.Helper()
+	dir := tb.TempDir()
+	archive := filepath.Join(dir, "source.tar")
+	if out, err := exec.Command("git", "-C", Root(), "archive", "-o", archive, r.Commit).CombinedOutput(); err != nil {
+		tb.Skipf("this clone lacks the commit of %s (try 'git fetch --unshallow'): %v: %s", r.Version, err, out)
+	}
+	if out, err := exec.Command("tar", "-C", dir, "-xf", archive).CombinedOutput(); err != nil {
+		tb.Fatalf("tar: %v: %s", err, out)
+	}
+	return dir
+}
