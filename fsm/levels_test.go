@@ -34,7 +34,10 @@ func TestEachLevelBehavesAsItsGoldenFileSays(t *testing.T) {
 // A new field, operation or limit may not show in the random log.
 func TestFieldsAndLimitsAreThoseOfTheHighestLevelsGoldenFile(t *testing.T) {
 	var lines []string
-	for _, name := range []string{"messages.go", "members.go", "access.go", "../gate/limits.go"} {
+	for _, name := range []string{
+		"messages.go", "members.go", "access.go",
+		"../gate/limits.go", "../gate/budget.go", "../gate/budget_search.go", "../gate/behaviour.go",
+	} {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -45,9 +48,7 @@ func TestFieldsAndLimitsAreThoseOfTheHighestLevelsGoldenFile(t *testing.T) {
 			case *ast.FuncDecl:
 				function = x.Name.Name
 			case *ast.ValueSpec:
-				if len(x.Values) == 1 {
-					lines = append(lines, x.Names[0].Name+" = "+types.ExprString(x.Values[0]))
-				}
+				lines = append(lines, valuesOf(x)...)
 			case *ast.CallExpr:
 				if len(x.Args) > 2 && types.ExprString(x.Args[0]) == "c" {
 					lines = append(lines, function+": "+types.ExprString(x))
@@ -56,8 +57,21 @@ func TestFieldsAndLimitsAreThoseOfTheHighestLevelsGoldenFile(t *testing.T) {
 		}
 	}
 	if !equalsLevelFile(t, gate.MaxLevel, "formats", strings.Join(lines, "\n")+"\n") {
-		t.Errorf("a field, an operation or a limit has changed: %s. If only a name has changed, edit testdata by hand", recipe)
+		t.Errorf("a field, an operation, a limit or a price has changed: %s. If only a name has changed, edit testdata by hand", recipe)
 	}
+}
+
+// valuesOf returns a line for each name of a declaration, and for each field of a table of prices.
+func valuesOf(x *ast.ValueSpec) (lines []string) {
+	for i, value := range x.Values {
+		lines = append(lines, x.Names[i].Name+" = "+types.ExprString(value))
+		for node := range ast.Preorder(value) {
+			if field, ok := node.(*ast.KeyValueExpr); ok {
+				lines = append(lines, x.Names[i].Name+"."+types.ExprString(field.Key)+" = "+types.ExprString(field.Value))
+			}
+		}
+	}
+	return lines
 }
 
 // equalsLevelFile lets -update write the files of the highest level only, and only before its release.

@@ -35,38 +35,57 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	if op.Resume != 0 {
 		return t.resume(cmd, op, r)
 	}
-	if r.selects() && !t.effort.spend(t.sizeBelow(r)*3/4) {
+	t.budget.search.chargeSelection(r)
+	if t.budget.search.isSpent() {
 		return t.tooCostly(r)
 	}
-	c, waiting := t.claimOf(r), t.requestOf(r.Owner())
+	return t.decide(cmd, op, r)
+}
+
+// decide grants, queues or refuses the request of an acquire.
+func (t *Table) decide(cmd *Command, op *Acquire, r *Request) Result {
+	c := t.claimOf(r)
+	waiting := t.requestOf(r.Owner())
 	repeats := waiting != nil && r.mayJoin(waiting)
-	isTry := op.Wait == 0 || cmd.Session.IsZero() && op.TTL == 0
+	hasSession := !cmd.Session.IsZero() || op.TTL != 0
+	isTry := op.Wait == 0 || !hasSession
+	joins := repeats && !isTry // rule 6
 	switch {
-	case len(c.Wants) < c.needs() && (isTry || !repeats):
+	case len(c.Wants) < c.needs() && !joins: // rule 26
 		return t.noMatch(op, c)
-	case op.Extend && !repeats && c.notHeld() != nil:
+	case op.Extend && !repeats && c.notHeld() != nil: // rule 22
 		return Result{Code: NotHeld, Run: op.Run, Missing: c.notHeld()}
-	case !t.effort.spend(t.ownBelow(c)):
+	}
+
+	t.budget.search.chargeClaim(c)
+	switch {
+	case t.budget.search.isSpent():
 		return t.tooCostly(r)
-	case c.held():
+	case c.held(): // rule 3
 		return t.take(op, c)
 	}
-	left := t.effortFor(r)
-	wants := t.grantableAtOnce(c, left)
+
+	search := t.budget.searchFor(r)
+	wants := t.grantableAtOnce(c, search) // rule 5
 	switch {
-	case wants == nil && left.left < 0 && t.tooCostly(r).More:
+	case wants == nil && search.isSpent() && t.budget.isWorthRetrying(r):
 		return t.tooCostly(r)
 	case wants == nil && isTry:
 		return t.occupied(c)
 	case wants == nil:
 		return t.enqueue(cmd, op, r, c)
-	case repeats && !isTry && t.counters.Level() >= 2:
+	case joins && t.has(repeatGrantsRequest):
 		return t.joinAndGrant(cmd, op, waiting, wants)
 	}
-	if c.hasChoice() {
+	if c.hasChoice() { // rule 21
 		c = t.claimOf(r.narrowed(wants))
 	}
 	return t.take(op, c)
+}
+
+// tooCostly refuses an acquire whose search has run out of budget. With More, its node sends it again.
+func (t *Table) tooCostly(r *Request) Result {
+	return Result{Code: Overloaded, Run: r.Run, More: t.budget.isWorthRetrying(r)}
 }
 
 // newRequest returns the request that an acquire makes, at the end of the queue. It has no
@@ -79,13 +98,14 @@ func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, heldLimit uin
 		Extend: op.Extend,
 	}
 	names := op.Wants
-	if r.selects() && s.holdsAny(r.Owner()) {
-		names = s.resolved(r, MaxResources).Wants
+	if r.isUnresolved() && s.holdsAny(r.Owner()) {
+		names = s.resolve(r, MaxResources).Wants
 	}
 	limit, ok := s.limitFor(r.Owner(), op, names)
-	if r.Limit = limit; !ok {
+	if !ok {
 		return nil, limit
 	}
+	r.Limit = limit
 	if want := (Want{Name: op.Wants[0].Name, Mode: keyMode(limit)}); want.Name.Kind == Key && want != op.Wants[0] {
 		r.Wants = []Want{want}
 	}
@@ -97,24 +117,25 @@ func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, heldLimit uin
 
 // take grants an acquire that need not wait.
 func (t *Table) take(op *Acquire, c claim) Result {
-	missing := 0
-	for _, own := range c.own {
-		if own == nil {
-			missing++
+	waiting := t.requestOf(c.Owner())
+	if waiting != nil {
+		t.budget.search.chargeRequeue(waiting)
+		if t.budget.search.isSpent() && t.budget.isWorthRetrying(c.Request) {
+			return t.tooCostly(c.Request)
 		}
 	}
-	waiting := t.requestOf(c.Owner())
-	if waiting != nil && t.counters.Level() >= 3 && !t.effort.pay(2*namePrice*len(waiting.Wants)) &&
-		t.tooCostly(c.Request).More {
-		return t.tooCostly(c.Request) // lineUpAgain would be too much for this entry
+	if more := c.newHolds(); more > 0 && t.tooManyHolds(more, accountOf(c.Caller.User, &op.Client)) {
+		return Result{Code: Overloaded, Run: op.Run}
 	}
-	if missing > 0 && t.tooManyHolds(missing, accountOf(c.Caller.User, &op.Client)) || !t.enterSession(op, c.Request) {
+	if ok := t.enterSession(op, c.Request); !ok {
 		return Result{Code: Overloaded, Run: op.Run}
 	}
 	lastToken := t.counters.Token
 	result := t.grant(c)
 	// A hotfix must wait for a freeze that has moved to a session.
-	if waiting != nil && (!result.Reentrant || t.counters.Token > lastToken && t.counters.Level() >= 3) {
+	mayHaveMoved := t.counters.Token > lastToken && t.has(queueFollowsFreezes)
+	blocksMore := !result.Reentrant || mayHaveMoved
+	if waiting != nil && blocksMore {
 		t.lineUpAgain(waiting)
 	}
 	return result
@@ -169,7 +190,7 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 		h.Window = &Window{Token: h.Token, Run: h.Run, Start: t.now, Length: length}
 		t.timer(MinHold, h.Token, length)
 	}
-	if !h.isBooking() || t.counters.Level() < 3 { // a booking parks no request that is older
+	if !h.isBooking() || !t.has(laterBookingsStayInService) {
 		t.noteService(h)
 	}
 	t.putHold(h)
@@ -190,10 +211,10 @@ func (t *Table) replace(own, h *Hold, r *Request) {
 	case moves && own.Session.IsZero(): // a client with a lease must not lose its lock unawares
 		h.Keep = nil
 		t.setEnd(h, 0, 0)
-	case h.Session.IsZero() && !hasMinHold && !r.Extend && t.counters.Level() >= 3:
+	case h.Session.IsZero() && !hasMinHold && !r.Extend && t.has(strengtheningMovesEnd):
 		t.setEnd(h, r.HoldFor, h.Token)
 	}
-	if h.isFreeze() && !own.isFreeze() && t.counters.Level() >= 3 {
+	if h.isFreeze() && !own.isFreeze() && t.has(queueFollowsFreezes) {
 		t.free(own.strength()) // a hotfix passes it from now on
 	}
 	t.noteService(h)
@@ -287,7 +308,7 @@ func grantedBy(holds []*Hold, request uint64) bool {
 // MaxBlockers holds. It does not look below trees in which the run itself holds very much.
 func (s *state) occupied(c claim) Result {
 	r := Result{Code: Occupied, Run: c.Run, Limit: c.Limit}
-	left, looksBelow := MaxBlockers, s.ownBelow(c) <= maxLooks
+	left, looksBelow := MaxBlockers, affordsListingBelow(s, c)
 	for i, w := range c.joinedWants {
 		if c.has(i) || !s.policy.Sees(c.Caller.User, Want{Name: w.Name}) {
 			continue
@@ -303,7 +324,8 @@ func (s *state) occupied(c claim) Result {
 			x.Holders = append(x.Holders, *h)
 			return len(x.Holders) < left
 		}
-		if s.blockingHolds(c.Request, w.exclusiveIfKey(), add) && s.isFull(c, i) {
+		hasRoom := s.blockingHolds(c.Request, w.exclusiveIfKey(), add)
+		if hasRoom && s.isFull(c, i) {
 			s.sharers(w.Name, add)
 		}
 		left -= len(x.Holders)
@@ -340,8 +362,12 @@ func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 		return Result{}, false
 	}
 	c := s.claimOf(r)
-	left := s.newEffort()
-	if !left.spend(s.ownBelow(c)) || len(c.Wants) < c.needs() || c.held() || s.grantableAtOnce(c, &left) != nil {
+	search := newSearchBudget(s)
+	search.chargeClaim(c)
+	if search.isSpent() || len(c.Wants) < c.needs() || c.held() {
+		return Result{}, false
+	}
+	if wants := s.grantableAtOnce(c, &search); wants != nil {
 		return Result{}, false
 	}
 	return s.occupied(c), true

@@ -71,7 +71,8 @@ func (c *holdChecker) check(from, to int) {
 		}
 		c.tokens, last = append(c.tokens, h.Token), h.Name
 		c.overlaps(h, among)
-		if c.hold(h); h.isClosed() {
+		c.hold(h)
+		if h.isClosed() {
 			c.closed++
 		}
 		if h.Limit > 1 {
@@ -207,8 +208,9 @@ func (c *checker) indexes() {
 		{"requests for keys", sameItems(now.requests[Key].all, anew.requests[Key].all)},
 		{"requests for references", sameItems(now.requests[Reference].all, anew.requests[Reference].all)},
 		{"requests with a limit", sameItems(now.limited.all, anew.limited.all)},
-		{"requests for pools", sameItems(now.pools.all, anew.pools.all)},
-		{"requests with a selector", sameItems(now.selections.all, anew.selections.all)},
+		{"requests for pools", sameItems(now.parkable.all, anew.parkable.all)},
+		{"requests with a selector", sameItems(now.selectors.all, anew.selectors.all)},
+		{"parked requests with a selector", sameItems(now.parkedSelectors.all, anew.parkedSelectors.all)},
 		{"rechecks counted", now.fullRechecks == anew.fullRechecks},
 		{"slots", sameItems(now.slots.All, anew.slots.All)},
 		{"latest requests", sameItems(now.latestRequests.All, anew.latestRequests.All)},

@@ -19,14 +19,15 @@ type claim struct {
 
 // claimOf returns the claim of a request. If the run holds enough names of a pool, it claims only those.
 func (s *state) claimOf(r *Request) claim {
-	r = s.resolved(r, MaxResources)
+	r = s.resolve(r, MaxResources)
 	c := claim{Request: r, joinedWants: r.Wants, own: make([]*Hold, len(r.Wants)), leftOver: s.isLeftOver(r.Session)}
 	if len(r.Wants) > MaxWants && !s.holdsAny(r.Owner()) {
 		return c
 	}
 	for i, w := range r.Wants {
 		own := s.holdOf(r.Owner(), w.Name)
-		if c.own[i] = own; own == nil {
+		c.own[i] = own
+		if own == nil {
 			continue
 		}
 		c.leftOver = c.leftOver || s.isLeftOver(own.Session)
@@ -62,6 +63,16 @@ func (c claim) held() bool {
 	return true
 }
 
+// newHolds counts the names of the claim on which its run has no hold.
+func (c claim) newHolds() (count int) {
+	for _, own := range c.own {
+		if own == nil {
+			count++
+		}
+	}
+	return count
+}
+
 // blockedByHold reports whether holds of other runs are in the way of the claim's i-th want.
 func (s *state) blockedByHold(c claim, i int) bool {
 	return s.isFull(c, i) || s.hasBlockingHold(c.Request, c.joinedWants[i])
@@ -74,8 +85,10 @@ func (s *state) blockedByRequest(c claim, w Want) bool {
 		return false
 	}
 	isAhead := func(r *Request) bool { return r != nil && r.Place.before(c.Place) }
-	return isAhead(s.firstRequest(c.Owner(), w.exclusiveIfKey())) || isAhead(s.firstRival(c.Owner(), c.Limit, w.Name)) ||
-		!s.selections.isEmpty() && s.blockedBySelector(c, w)
+	if isAhead(s.firstRequest(c.Owner(), w.exclusiveIfKey())) || isAhead(s.firstRival(c.Owner(), c.Limit, w.Name)) {
+		return true
+	}
+	return s.hasSelectors() && s.blockedBySelector(c, w)
 }
 
 // available returns the wants that the claim would get now in its place (rules 5, 7 and 21), or nil.
@@ -112,7 +125,7 @@ func (s *state) grantable(r *Request) []Want {
 
 // grantableAtOnce is grantable for a request that is not in the queue: it need not wait for
 // those that would stand behind it there.
-func (s *state) grantableAtOnce(c claim, left *effort) []Want {
+func (s *state) grantableAtOnce(c claim, search *searchBudget) []Want {
 	own := s.requestOf(c.Owner())
 	isAwaited := func(w Want) bool { return s.awaits(own, w.Name) }
 	if own != nil && own.Limit != c.Limit && slices.ContainsFunc(c.Wants, isAwaited) {
@@ -122,8 +135,9 @@ func (s *state) grantableAtOnce(c claim, left *effort) []Want {
 	if wants != nil || !inLine {
 		return wants
 	}
-	turn, known := s.turnOf(c.Owner(), left)
-	if turn = earlierTurn(turn, s.ownTurn(c.Request)); !known || turn == atTheEnd.Turn {
+	turn, known := s.turnOf(c.Owner(), search)
+	turn = earlierTurn(turn, s.ownTurn(c.Request))
+	if !known || turn == atTheEnd.Turn {
 		return nil
 	}
 	c.Place = frontOf(turn)
@@ -150,7 +164,7 @@ func (s *state) openingOf(c claim, i int, stays func(*Hold) bool, most int) (o o
 	}
 	if !c.has(i) {
 		s.blockingHolds(c.Request, w, func(h *Hold) bool {
-			if stays(h) {
+			if isStaying := stays(h); isStaying {
 				o = opening{blocker: h}
 			}
 			return goesOn()
@@ -158,8 +172,9 @@ func (s *state) openingOf(c claim, i int, stays func(*Hold) bool, most int) (o o
 	}
 	if o.isOpen && s.needsRoom(c, i) {
 		s.sharers(w.Name, func(h *Hold) bool {
-			if stays(h) {
-				sharers, allowed = sharers+1, min(allowed, cmp.Or(h.Limit, noLimit))
+			if isStaying := stays(h); isStaying {
+				sharers++
+				allowed = min(allowed, cmp.Or(h.Limit, noLimit))
 				o.isOpen = sharers < allowed
 			}
 			return goesOn()
@@ -170,7 +185,7 @@ func (s *state) openingOf(c claim, i int, stays func(*Hold) bool, most int) (o o
 
 // blockingHolds calls yield for the holds that keep a request from a want: those of other runs, except
 // for a freeze that it passes, and disowned ones. yield returns whether to go on. blockingHolds returns
-// false if yield stopped it, or if it had to pass over more than MaxSearch holds.
+// false if yield stopped it, or if it had to pass over more than maxPassed holds.
 func (s *state) blockingHolds(r *Request, w Want, yield func(*Hold) bool) bool {
 	passed, run := 0, r.Owner()
 	return s.holds[w.Name.Kind].conflicting(w, func(h *Hold) bool {
@@ -178,7 +193,7 @@ func (s *state) blockingHolds(r *Request, w Want, yield func(*Hold) bool) bool {
 			return yield(h)
 		}
 		passed++
-		return passed <= MaxSearch
+		return passed <= maxPassed
 	})
 }
 
@@ -189,28 +204,14 @@ func (s *state) hasBlockingHold(r *Request, w Want) bool {
 }
 
 // ownBelow counts the run's own holds below each tree that it claims. A search for what is
-// in the way of the claim must pass them all. It adds the price of resolving a selector.
+// in the way of the claim must pass them all.
 func (s *state) ownBelow(c claim) (count int) {
-	count = c.looked / 32
 	for i, w := range c.joinedWants {
 		if w.Scope == Tree && !c.has(i) {
-			const afterSlash = string('/' + 1)
 			count += s.holdsByRun.Count(runKey{c.Owner(), Name{Reference, w.Name.Text + "/"}}, runKey{c.Owner(), Name{Reference, w.Name.Text + afterSlash}})
 		}
 	}
 	return count
-}
-
-// stepsOf returns the steps that it takes to look at a waiting request, or to end it.
-func (s *state) stepsOf(r *Request) int {
-	steps := len(r.Wants) + s.sizeBelow(r)/looksPerStep
-	for i, j := range r.Joins {
-		steps += min(i, 1) + s.repliesOf(j.Session)/repliesPerStep
-	}
-	if r.selects() || !s.holdsAny(r.Owner()) {
-		return steps
-	}
-	return steps + s.ownBelow(s.claimOf(r))*MaxSteps/MaxSearch
 }
 
 // firstRequest returns the first request in the queue that conflicts with a want and is
@@ -263,7 +264,7 @@ func (e *earliest) among(x *requestIndex, w Want) {
 // at looks at the requests in an index that wait at a text, whatever they want there. One with a selector wants
 // nothing there.
 func (e *earliest) at(x *requestIndex, text string) {
-	consider := func(x queueEntry) bool { return x.selects() || e.consider(x) }
+	consider := func(x queueEntry) bool { return x.isUnresolved() || e.consider(x) }
 	for m := range x.trees {
 		scanText(&x.trees[m][Node], text, consider)
 		scanText(&x.trees[m][Tree], text, consider)

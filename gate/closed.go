@@ -52,6 +52,14 @@ func (t *Table) leaveClosed(h *Hold, end End, delay time.Duration) {
 	}
 }
 
+// endLockDelay is endTimer for a lock delay, which may be that of a thaw.
+func (t *Table) endLockDelay(token uint64) bool {
+	if token == wholeTable {
+		return t.finishThaw()
+	}
+	return t.endTimer(LockDelay, token)
+}
+
 // endTimer ends the lock delay or the window with that token, and opens the name if nothing
 // else keeps it closed. It returns false if there is none.
 func (t *Table) endTimer(kind TimerKind, token uint64) bool {

@@ -20,10 +20,12 @@ type conflictIndex[E entry[indexKey, T], T indexed] struct {
 type (
 	holdIndex    = conflictIndex[nameEntry, *Hold]
 	requestIndex = conflictIndex[queueEntry, queueEntry]
+	queueTree    = index[indexKey, queueEntry, queueEntry]
 )
 
-// parked takes the place of the mode in a conflictIndex, for requests that conflict with nothing (parking.go).
-const parked Mode = 2
+// nonBlocking takes the place of the mode in a conflictIndex, for a request that is listed at a name but in no
+// other's way there: a parked one, or a selector at its base.
+const nonBlocking Mode = 2
 
 // indexed is an item of a conflictIndex.
 type indexed interface{ indexKey() indexKey }
@@ -85,10 +87,9 @@ func rankOfText(p probe[indexKey]) (n uint64) {
 // of returns the tree of the items that cover what w does.
 func (x *conflictIndex[E, T]) of(w Want) *index[indexKey, E, T] { return &x.trees[w.Mode][w.Scope] }
 
-// addRequest puts an entry in as covering w.
-func addRequest(x *requestIndex, w Want, e queueEntry) { x.of(w).Set(e.indexKey(), e) }
+func addRequest(tree *queueTree, e queueEntry) { tree.Set(e.indexKey(), e) }
 
-func removeRequest(x *requestIndex, w Want, e queueEntry) { x.of(w).Delete(e.indexKey()) }
+func removeRequest(tree *queueTree, e queueEntry) { tree.Delete(e.indexKey()) }
 
 func (x *conflictIndex[E, T]) isEmpty() bool {
 	for m := range x.trees {
@@ -209,9 +210,9 @@ func (x *conflictIndex[E, T]) next(from string) (text string, found bool) {
 	return x.nextIn(len(x.trees), from)
 }
 
-// nextUnparked is next for the items that are not parked.
-func (x *conflictIndex[E, T]) nextUnparked(from string) (text string, found bool) {
-	return x.nextIn(int(parked), from)
+// nextBlocking is next for the items that are not nonBlocking.
+func (x *conflictIndex[E, T]) nextBlocking(from string) (text string, found bool) {
+	return x.nextIn(int(nonBlocking), from)
 }
 
 func (x *conflictIndex[E, T]) nextIn(modes int, from string) (text string, found bool) {

@@ -98,7 +98,7 @@ func (t *Table) grantEvent(h *Hold) {
 
 // with returns the event with details, if the level has them.
 func (t *Table) with(e Event, d Details) Event {
-	if d != (Details{}) && t.counters.Level() >= 3 {
+	if d != (Details{}) && t.has(eventsHaveDetails) {
 		e.Details = new(d)
 	}
 	return e

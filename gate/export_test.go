@@ -3,13 +3,13 @@ package gate
 // WithoutTasks lets each command finish all that it causes, as the model does. Even the small
 // universe of the random histories can need more than MaxSteps. tasks_test.go tests the tasks.
 func (t *Table) WithoutTasks() *Table {
-	t.maxSteps = 1 << 20
+	t.budget.stepsPerEntry = 1 << 20
 	return t
 }
 
 // WithSteps lowers MaxSteps, so that small histories leave tasks.
 func (t *Table) WithSteps(steps int) *Table {
-	t.maxSteps = steps
+	t.budget.stepsPerEntry = steps
 	return t
 }
 

@@ -190,7 +190,8 @@ func digest(op Op) uint64 {
 		for _, w := range op.Wants {
 			h = h.want(w)
 		}
-		if h = h.attributes(op.Attributes); op.Extend {
+		h = h.attributes(op.Attributes)
+		if op.Extend {
 			h = h.flag(true)
 		}
 	case *Release:

@@ -55,7 +55,8 @@ func (t *Table) remember(e *Ending) {
 	t.counters.Ending++
 	e.Order, e.EndedAt = t.counters.Ending, t.now
 	t.putEnding(e)
-	if e.End == EndBroken || e.End == EndExpired && t.counters.Level() >= 2 {
+	isListedExpiry := e.End == EndExpired && t.has(expiriesAreListed)
+	if e.End == EndBroken || isListedExpiry {
 		t.putBreak(e)
 	}
 	for i := range t.evictionQueues {

@@ -108,7 +108,11 @@ func (s *state) borrowedHolds(from, to int) iter.Seq[*Hold] {
 			for m := range s.holds[k].trees {
 				for _, x := range s.holds[k].trees[m] {
 					for e := range x.tree.All {
-						if passed++; passed > to || passed > from && !yield(x.holds.Borrow(e.ref, buffer)) {
+						passed++
+						if passed > to {
+							return
+						}
+						if passed > from && !yield(x.holds.Borrow(e.ref, buffer)) {
 							return
 						}
 					}

@@ -70,7 +70,8 @@ func (t *Table) setEnd(h *Hold, length time.Duration, timer uint64) {
 		t.timer(MinHold, h.Window.Token, 0)
 		h.Window = nil
 	}
-	if h.HoldFor = length; length > 0 {
+	h.HoldFor = length
+	if length > 0 {
 		h.Window = &Window{Token: timer, Run: h.Run, Start: t.now, Length: length}
 		t.timer(MinHold, timer, length)
 	}

@@ -95,7 +95,8 @@ func ParseSelector(conditions []string) (Selector, error) {
 			return "", fmt.Errorf("the condition %q is neither LABEL=VALUE nor LABEL!=VALUE", condition)
 		}
 		list := &required
-		if key, found = strings.CutSuffix(key, negation); found {
+		key, found = strings.CutSuffix(key, negation)
+		if found {
 			list = &forbidden
 		}
 		pair, err := parsePair(key, value)
@@ -126,6 +127,12 @@ func (w Selector) Conditions() (conditions []string) {
 func (w Selector) Matches(l Labels) bool {
 	start, _ := w.unmet(l)
 	return start < 0
+}
+
+// asksAbout reports whether a condition has the key of pair.
+func (w Selector) asksAbout(pair string) bool {
+	key, _, _ := strings.Cut(pair, "=")
+	return strings.Contains(string(w), "\n"+key+"=")
 }
 
 // unmet returns where the first condition begins that the labels do not meet, or -1, and if it requires a pair.

@@ -23,7 +23,7 @@ func (t *Table) supersede(newest *Request) {
 	if !found || !newest.Latest {
 		return
 	}
-	t.steps -= t.stepsOf(old)
+	t.budget.chargeRequest(old)
 	t.dequeue(old)
 	result := Result{Code: Superseded, Run: old.Run, SupersededBy: newest.Run}
 	t.settle(old, result, result)

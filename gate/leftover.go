@@ -5,7 +5,7 @@ import "time"
 // A session expires at once, but a task may have to end its holds and requests (tasks.go). Until
 // then they are left over. They keep their names from all runs, and do nothing else for their own:
 // it can neither hold them again nor release or downgrade them, which would skip the lock delay
-// (rule 10). Level 1 only keeps the run from holding them again.
+// (rule 10). Without expiryDisowns, the run is only kept from holding them again.
 
 // isLeftOver reports whether a session has expired whose holds and requests are still to be
 // ended. They are neither granted nor held again.
@@ -15,7 +15,7 @@ func (s *state) isLeftOver(id SessionID) bool {
 
 // isDisowned reports whether the holds and requests of a session are left over, and do not count
 // as those of their runs any more.
-func (s *state) isDisowned(id SessionID) bool { return s.isLeftOver(id) && s.counters.Level() >= 2 }
+func (s *state) isDisowned(id SessionID) bool { return s.isLeftOver(id) && s.has(expiryDisowns) }
 
 // liveHoldOf is holdOf, but returns nil for a disowned hold.
 func (s *state) liveHoldOf(run Owner, n Name) *Hold {
@@ -57,7 +57,7 @@ func (t *Table) expireHold(h *Hold) {
 func (t *Table) expireRequest(r *Request) {
 	caller := t.caller
 	t.caller = Caller{}
-	t.steps -= t.stepsOf(r)
+	t.budget.chargeRequest(r)
 	t.leave(r, SessionNotFound, false)
 	t.caller = caller
 }

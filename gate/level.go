@@ -1,7 +1,8 @@
 package gate
 
 // A level is one version of what commands do (rule 18). The table behaves as the level says that its
-// log has reached, whichever build applies it. CONTRIBUTING.md has the recipe for a new level.
+// log has reached, whichever build applies it. behaviour.go lists the differences, and
+// CONTRIBUTING.md has the recipe for a new level.
 
 // MaxLevel is the highest level that this build knows.
 const MaxLevel = 3
@@ -26,7 +27,7 @@ func (c *Command) Level() uint32 {
 func (c *Command) Needs() (level uint32, feature string) {
 	switch op := c.Op.(type) {
 	case *NoteTransfer:
-		return notesLevel, "the record of a transfer"
+		return uint32(changesGetNotes), "the record of a transfer"
 	case *Promote:
 		return 3, "promote"
 	case *SetResource:

@@ -3,7 +3,7 @@ package gate
 import "time"
 
 // The limits of the lock table. Replicas with different limits would differ, so a
-// change needs a new level.
+// change needs a new level. The prices of work are in budget.go and budget_search.go.
 const (
 	// MaxNameBytes bounds a key and a canonical reference.
 	MaxNameBytes = 512
@@ -68,9 +68,8 @@ const (
 	// MaxJoins bounds the commands that wait for the answer of one request.
 	MaxJoins = 8
 	// MaxReplies bounds the numbered commands of one session that wait, together with its
-	// answers. Storing one more copies the list; repliesPerStep of them count as a step.
-	MaxReplies     = 10_000
-	repliesPerStep = 128
+	// answers. Storing one more copies the list.
+	MaxReplies = 10_000
 	// MaxHistory bounds the endings that are remembered of one name.
 	MaxHistory = 8
 	// MaxHistories bounds the names with a history: those whose last holder ended
@@ -88,8 +87,6 @@ const (
 	// go on with the rest. A command that finds them spent gets a hundredth of them.
 	// A step takes 5 to 20 µs.
 	MaxSteps = 100
-	// looksPerStep is how many names and holds the review of a pool looks at in a step.
-	looksPerStep = 16
 	// taskPause is how long the leader waits for a client's command before it adds an entry for the
 	// next steps. Without a pause, that work would keep a processor of every node busy.
 	taskPause = 5 * time.Millisecond
@@ -97,14 +94,8 @@ const (
 	// or to pass a run's own holds in a tree. An acquire beyond that is refused as overloaded.
 	MaxSearch = 10_000
 	// MaxMoved bounds the names whose queues change for one request below level 3. From then on they
-	// count towards MaxSearch: see effort.go.
+	// count towards MaxSearch: see budget_search.go.
 	MaxMoved = 500
-	// requestEffort is how many holds a search could look at in the time for one name of a request.
-	requestEffort = 8
-	// These are the prices of effort.go from level 3 on.
-	holdPrice, repeatPrice, requestPrice, namePrice = 100, 20, 300, 80
-	// firstFactor is how many times the usual effort an operator may spend to put a request first.
-	firstFactor = 32
 	// MaxListed bounds the runs of a cycle and the lists of View.Lock. It also bounds the holds that
 	// are looked at to find out whether a name of a pool is in service.
 	MaxListed = 100

@@ -1,7 +1,7 @@
 package gate
 
 // A Note is a change for the audit log that has no event, because subscribers could do nothing with it.
-// The table makes notes from notesLevel on: they take numbers in the audit logs of all nodes.
+// The table makes notes only with changesGetNotes: they take numbers in the audit logs of all nodes.
 type Note struct {
 	// Kind is the word in the audit log.
 	Kind string
@@ -19,8 +19,6 @@ type Note struct {
 	Resource *Resource
 }
 
-const notesLevel = 2
-
 // NoteTransfer records that leadership went to a member on request. It changes nothing in the table. Only
 // admins may send it.
 type NoteTransfer struct{ To string }
@@ -28,7 +26,7 @@ type NoteTransfer struct{ To string }
 func (*NoteTransfer) isOp() {}
 
 func (t *Table) note(n Note) {
-	if t.counters.Level() >= notesLevel {
+	if t.has(changesGetNotes) {
 		n.By, n.ByClient = t.caller, t.byClient
 		t.out.Notes = append(t.out.Notes, n)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strings"
 )
 
 // Requests stand in one queue (rule 5). A request goes in the order in which it came,
@@ -88,7 +87,7 @@ func (s *state) ownTurn(r *Request) uint64 {
 
 // turnOf returns the earliest turn of the requests that wait for what the run holds, or
 // math.MaxUint64 if there is none. known is false if that takes too long to find out.
-func (s *state) turnOf(run Owner, left *effort) (turn uint64, known bool) {
+func (s *state) turnOf(run Owner, search *searchBudget) (turn uint64, known bool) {
 	turn = math.MaxUint64
 	if s.requestsByNumber.Len() == 0 {
 		return turn, true
@@ -97,7 +96,8 @@ func (s *state) turnOf(run Owner, left *effort) (turn uint64, known bool) {
 		if h.Owner() != run {
 			break
 		}
-		if !left.spend(1 + strings.Count(h.Name.Text, "/")) { // it looks at all references above, too
+		search.chargeWaitersOf(h)
+		if search.isSpent() {
 			return turn, false
 		}
 		if first := s.firstWaitingFor(h); first != nil && !s.isDisowned(h.Session) {
@@ -112,13 +112,16 @@ func (s *state) firstWaitingFor(h *Hold) *Request {
 	first := earliest{except: h.Owner()}
 	first.among(&s.requests[h.Name.Kind], h.strength())
 	if h.Name.Kind == Reference {
-		first.among(&s.pools, h.strength()) // they may be parked
+		first.among(&s.parkable, h.strength()) // they may be parked
 		first.at(&s.limited, h.Name.Text)
 		hasLimit := s.lowestLimit(h.Name) > 0
 		if hasLimit {
 			first.at(&s.requests[Reference], h.Name.Text)
 		}
-		for l := range s.linesAgainst(h.strength(), hasLimit, parkedScope) {
+		for l := range s.linesAgainst(&s.selectors, h.strength(), hasLimit) {
+			l.scan(first.consider)
+		}
+		for l := range s.linesAgainst(&s.parkedSelectors, h.strength(), hasLimit) {
 			l.scan(first.consider)
 		}
 	}
@@ -140,7 +143,7 @@ type placing struct {
 	cycle []*Hold
 	// cameFrom has the runs that were found, each with the edge that led to it.
 	cameFrom map[Owner]edge
-	left     *effort
+	budget   *searchBudget
 	// moves counts the names of the holders' requests.
 	moves int
 	// hasChoices says that the search has met a request that need not wait for every hold in its way. A cycle
@@ -158,12 +161,12 @@ type edge struct {
 
 // placingOf finds the place of a request that is not in the queue. undecided says that it
 // takes too long.
-func (s *state) placingOf(c claim, left *effort) (p placing, undecided bool) {
-	turn, known := s.turnOf(c.Owner(), left)
+func (s *state) placingOf(c claim, search *searchBudget) (p placing, undecided bool) {
+	turn, known := s.turnOf(c.Owner(), search)
 	if c.Place == atTheEnd {
 		turn = earlierTurn(turn, s.ownTurn(c.Request))
 	}
-	p = placing{state: s, left: left, run: c.Owner(), turn: earlierTurn(turn, c.Place.Turn)}
+	p = placing{state: s, budget: search, run: c.Owner(), turn: earlierTurn(turn, c.Place.Turn)}
 	if !known || p.turn == math.MaxUint64 {
 		return p, !known
 	}
@@ -176,7 +179,7 @@ func (s *state) placingOf(c claim, left *effort) (p placing, undecided bool) {
 	return p, p.cycle == nil && p.isTooLarge()
 }
 
-func (p *placing) isTooLarge() bool { return p.left.left < 0 || p.moves > p.left.mostMoved }
+func (p *placing) isTooLarge() bool { return p.budget.isSpent() || !p.budget.allowsMoving(p.moves) }
 
 // findHolders searches breadth first.
 func (p *placing) findHolders(c claim) {
@@ -185,15 +188,23 @@ func (p *placing) findHolders(c claim) {
 		for i, w := range c.joinedWants {
 			needsRoom := w.Name.Kind == Reference && p.state.needsRoom(c, i)
 			p.hasChoices = p.hasChoices || needsRoom || c.hasChoice()
-			if !c.has(i) && !p.state.blockingHolds(c.Request, w, follow) ||
-				needsRoom && !p.state.sharers(w.Name, follow) {
+			goesOn := true
+			if !c.has(i) {
+				goesOn = p.state.blockingHolds(c.Request, w, follow)
+			}
+			if goesOn && needsRoom {
+				goesOn = p.state.sharers(w.Name, follow)
+			}
+			if !goesOn {
 				return
 			}
 		}
 		if next == len(p.holders) {
 			return
 		}
-		if c = p.state.claimOf(p.holders[next]); !p.left.spend(p.state.ownBelow(c)) {
+		c = p.state.claimOf(p.holders[next])
+		p.budget.chargeClaim(c)
+		if p.budget.isSpent() {
 			return
 		}
 	}
@@ -205,9 +216,9 @@ func (p *placing) follow(waiting Owner, h *Hold) bool {
 	holder := h.Owner()
 	_, seen := p.cameFrom[holder]
 	if seen {
-		p.left.pay(p.left.repeat)
+		p.budget.chargeKnownHold()
 	} else {
-		p.left.spend(1)
+		p.budget.chargeHold()
 	}
 	if p.state.isDisowned(h.Session) { // it ends whatever its run waits for
 		return !p.isTooLarge()
@@ -233,7 +244,7 @@ func (p *placing) follow(waiting Owner, h *Hold) bool {
 		if r := p.state.requestOf(holder); r != nil && !r.Place.before(frontOf(p.turn)) {
 			p.holders = append(p.holders, r)
 			p.moves += len(r.Wants)
-			p.left.pay(p.left.request + p.left.name*len(r.Wants))
+			p.budget.chargeMove(r)
 		}
 	}
 	return !p.isTooLarge()
@@ -291,7 +302,7 @@ func (t *Table) nextAhead(turn uint64) Place {
 func (t *Table) lineUpAgain(old *Request) {
 	r := *old
 	t.dropRequest(old)
-	if p, undecided := t.placingOf(t.claimOf(&r), t.effortFor(&r)); p.cycle == nil && !undecided {
+	if p, undecided := t.placingOf(t.claimOf(&r), t.budget.searchFor(&r)); p.cycle == nil && !undecided {
 		t.lineUp(&r, p)
 	}
 	t.putRequest(&r)

@@ -1,13 +1,17 @@
 package gate
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
-// A request for several names of a pool keeps the first free ones until it has enough. While too few are
-// in service it would keep them in vain, so it is parked: it is in the way of no other request (rule 21).
-// It is reviewed when a persistent hold on one of its names changes, or a hold of its own run.
+// A request for several names of a pool holds none while it waits, but keeps later requests from the free ones
+// until it has enough. While too few names are in service it would do so in vain, so it is parked: it keeps its
+// place, and is in the way of no other request (rule 21).
+//
+// A review decides anew whether a request is parked. It is due when a persistent hold or a resource changes in the
+// request's pool (wakeList.service), and when the request itself is woken (wakeList.requests).
+
+// canBeParked reports whether the request is for several names of a pool. One that needs a single name takes the
+// first free one, so it keeps none in vain.
+func (r *Request) canBeParked() bool { return r.Any > 1 }
 
 // isPersistent reports whether a run has the hold without a session.
 func (h *Hold) isPersistent() bool { return h.Session.IsZero() && !h.isClosed() }
@@ -18,21 +22,25 @@ func (h *Hold) isBooking() bool { return h.HoldFor > 0 && h.Keep == nil && !h.Fi
 // takesOutOfService reports whether the hold counts for parking the request. A booking that has passed the
 // request does not: bookings could otherwise take turns and keep it parked for ever.
 func (h *Hold) takesOutOfService(r *Request) bool {
-	return h.isPersistent() && (!h.isBooking() || r.NextToken == 0 || h.Token < r.NextToken)
+	isLaterBooking := h.isBooking() && r.NextToken != 0 && h.Token >= r.NextToken
+	return h.isPersistent() && !isLaterBooking
 }
 
 // mustPark reports whether too few names of the claim's pool are in service. looks counts the names and
 // holds that it has looked at.
 func (s *state) mustPark(c claim) (must bool, looks int) {
-	if c.Any < 2 {
+	if !c.canBeParked() {
 		return false, 0
 	}
-	inService, counts := 0, func(h *Hold) bool {
+	takesOutOfService := func(h *Hold) bool {
 		looks++
 		return h.takesOutOfService(c.Request)
 	}
+	inService := 0
 	for i := 0; i < len(c.Wants) && inService < c.needs(); i++ {
-		if looks++; s.openingOf(c, i, counts, MaxListed).isOpen {
+		looks++
+		name := s.openingOf(c, i, takesOutOfService, maxServiceLooks)
+		if name.isOpen {
 			inService++
 		}
 	}
@@ -41,88 +49,101 @@ func (s *state) mustPark(c claim) (must bool, looks int) {
 
 // noteService notes that a hold begins, changes or ends. If it is persistent, pools may gain or lose a name.
 func (t *Table) noteService(h *Hold) {
-	if h.isPersistent() && h.Name.Kind == Reference && !t.pools.isEmpty() {
+	if h.isPersistent() && h.Name.Kind == Reference && !t.parkable.isEmpty() {
 		t.woken.service = append(t.woken.service, Want{Name: h.Name, Scope: h.Scope})
 	}
 }
 
-// reviewPools parks the requests that the command has left with too few names, and brings back those
-// that have enough again. If there are too many to look at, it leaves tasks.
+// reviewPools does the reviews that are due. If there are too many, it leaves tasks.
 func (t *Table) reviewPools() {
 	switch {
-	case t.pools.isEmpty():
-		return
-	case t.counters.Level() < 3:
-		t.reviewAllPools()
-		return
+	case t.parkable.isEmpty():
+	case t.has(reviewsGoByName):
+		t.reviewByName()
+	default:
+		t.reviewByConflict()
 	}
-	own := t.woken.requests // a review appends to it
+}
+
+func (t *Table) reviewByName() {
+	woken := t.woken.requests // without those that the reviews append
 	for _, w := range slices.Compact(t.woken.service) {
+		// Selectors, and pools of trees, are listed above the name.
 		for text, ok := parent(w.Name.Text); ok; text, ok = parent(text) {
-			t.beginReview(Name{Reference, text}, false)
+			t.reviewImmediately(Name{Reference, text}, Node)
 		}
-		t.beginReview(w.Name, w.Scope == Tree)
+		t.reviewImmediately(w.Name, w.Scope)
 	}
-	for _, number := range own {
-		switch r := t.request(number); {
-		case r == nil || r.Any < 2:
-		case t.steps > 0:
+	for _, number := range woken {
+		r := t.request(number)
+		if r == nil || !r.canBeParked() {
+			continue
+		}
+		if t.budget.hasSteps() {
 			t.review(r)
-		default:
-			t.beginReview(r.Wants[0].Name, false)
+		} else {
+			t.reviewImmediately(r.Wants[0].Name, Node)
 		}
 	}
 }
 
-// beginReview reviews the first requests for pools at a name, or in a tree. It does so whatever else the
-// entry does, or later requests would pass. One task does the rest, however often the name changes meanwhile.
-func (t *Table) beginReview(n Name, tree bool) {
-	before := t.steps
-	rest, isDone := t.reviewSome(Stretch{Name: n, Tree: tree, From: n.Text, Pools: true}, before-t.reviewSteps)
-	t.reviewSteps -= before - t.steps
-	switch pending, found := t.tasksByStretch.Get(rest); {
-	case isDone && found:
-		t.dropTask(pending)
-	case found:
-		again := *pending
+// reviewImmediately reviews the first requests that are listed at a name, or in its tree. It has steps of its own,
+// because later requests would pass a parked one if other work put its review off. One task does the rest, however
+// often the name changes meanwhile.
+func (t *Table) reviewImmediately(n Name, scope Scope) {
+	t.budget.beginImmediateReview()
+	rest, isDone := t.reviewSome(Stretch{Name: n, Tree: scope == Tree, From: n.Text, Pools: true})
+	t.budget.endImmediateReview()
+
+	older, hasOlder := t.tasksByStretch.Get(rest) // it finds the name's task, however far that has got
+	switch {
+	case isDone && hasOlder:
+		t.dropTask(older)
+	case isDone:
+	case hasOlder: // the requests that it has passed are due again
+		again := *older
 		again.Again = true
-		t.dropTask(pending)
+		t.dropTask(older)
 		t.putTask(&again)
-	case !isDone:
+	default:
 		t.addTask(Task{Queue: rest})
 	}
 }
 
-// goOnReviewing does a part of a task that beginReview has left.
+// goOnReviewing does a part of a task that reviewImmediately has left.
 func (t *Table) goOnReviewing(x *Task) {
-	switch rest, isDone := t.reviewSome(x.Queue, 0); {
+	rest, isDone := t.reviewSome(x.Queue)
+	switch {
 	case !isDone:
 		t.addTask(Task{Queue: rest, Again: x.Again})
 	case x.Again:
-		rest.From, rest.After = rest.Name.Text, Place{}
-		t.addTask(Task{Queue: rest})
+		t.addTask(Task{Queue: rest.from(rest.Name.Text)})
 	}
 }
 
-// reviewSome reviews the requests of a stretch until only spare steps are left, and returns the rest.
-func (t *Table) reviewSome(x Stretch, spare int) (rest Stretch, isDone bool) {
-	isInStretch := func(w Want) bool {
-		return w.Name == x.Name || x.Tree && strings.HasPrefix(w.Name.Text, x.Name.Text+"/")
-	}
+// reviewSome reviews the requests of a stretch as far as the budget allows, and returns the rest.
+func (t *Table) reviewSome(x Stretch) (rest Stretch, isDone bool) {
+	const pageSize = 16 // a review changes the index, so it works on a copy
 	for {
-		entries, more := t.pools.page(x.From, x.After, looksPerStep)
-		for _, e := range entries {
-			if t.steps <= spare {
+		page, hasMore := t.parkable.page(x.From, x.After, pageSize)
+		for _, entry := range page {
+			if !t.budget.mayReview() {
 				return x, false
 			}
-			if t.spendLooks(1); e.Wants[slices.IndexFunc(e.Wants, isInStretch)].Name.Text == x.From { // once in a tree
-				t.review(e.Request)
+			t.budget.chargeLook()
+			if x.isAtFirstNameOf(entry.Request) { // a request with several names in a tree gets one review
+				t.review(entry.Request)
 			}
-			x.After = e.Place
+			x.After = entry.Place
 		}
-		if !more && !x.moveToNext(t.pools.next) {
+		if hasMore {
+			continue
+		}
+		text, found := x.nextName(t.parkable.next)
+		if !found {
 			return x, true
 		}
+		x = x.from(text)
 	}
 }
 
@@ -130,16 +151,13 @@ func (t *Table) reviewSome(x Stretch, spare int) (rest Stretch, isDone bool) {
 func (t *Table) review(r *Request) {
 	c := t.claimOf(r)
 	must, looks := t.mustPark(c)
-	if t.spendLooks(len(r.Wants) + looks + t.ownBelow(c)); must != r.Parked {
-		t.steps -= len(r.Wants)
-		t.setParked(r, must)
-		t.woken.requests = append(t.woken.requests, r.Number)
+	t.budget.chargeReview(r, c, looks)
+	if must == r.Parked {
+		return
 	}
-}
-
-func (t *Table) spendLooks(looks int) {
-	t.looks += looks
-	t.steps, t.looks = t.steps-t.looks/looksPerStep, t.looks%looksPerStep
+	t.budget.chargeParking(r)
+	t.setParked(r, must)
+	t.woken.requests = append(t.woken.requests, r.Number)
 }
 
 func (t *Table) setParked(r *Request, isParked bool) {
@@ -152,26 +170,28 @@ func (t *Table) setParked(r *Request, isParked bool) {
 	}
 }
 
-// reviewAllPools is reviewPools at level 2, whose task looks at every request in the table.
-func (t *Table) reviewAllPools() {
-	first := len(t.woken.requests)
+// reviewByConflict is reviewPools without reviewsGoByName. It wakes the requests that conflict with what has
+// changed, and reviews all that are woken. Its task looks at every request in the table.
+func (t *Table) reviewByConflict() {
+	wokenBefore := len(t.woken.requests)
 	for _, w := range t.woken.service {
-		finished := t.pools.conflicting(w, func(x queueEntry) bool {
-			if w.Scope == Tree && slices.Contains(t.woken.requests[first:], x.Number) {
+		isDone := t.parkable.conflicting(w, func(x queueEntry) bool {
+			if w.Scope == Tree && slices.Contains(t.woken.requests[wokenBefore:], x.Number) {
 				return true // it has several names in the tree
 			}
-			if !t.spendSteps(x.Request) {
+			if !t.budget.affordsCandidate(x.Request) {
 				return false
 			}
+			t.budget.chargeCandidate(x.Request)
 			t.woken.requests = append(t.woken.requests, x.Number)
 			return true
 		})
-		if !finished && t.fullRechecks == 0 {
+		if !isDone && t.fullRechecks == 0 {
 			t.addTask(Task{Recheck: 1})
 		}
 	}
 	for _, number := range t.woken.requests {
-		if r := t.request(number); r != nil && r.Any > 1 {
+		if r := t.request(number); r != nil && r.canBeParked() {
 			if must, _ := t.mustPark(t.claimOf(r)); must != r.Parked {
 				t.setParked(r, must)
 			}

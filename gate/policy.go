@@ -71,8 +71,10 @@ func (v *View) Policy() Policy { return stateIn(v).policy }
 // SetPolicy replaces the policy, as a log entry of its own. Waiting requests that the new policy
 // does not allow are never granted, and end in this entry or in the next ones. Holds stay.
 func (t *Table) SetPolicy(p Policy, now Wall) Outcome {
-	t.policy, t.now, t.out = p, now, Outcome{}
-	t.steps, t.reviewSteps, t.looks, t.reserveSteps = t.maxSteps, t.maxSteps/2, 0, 0
+	t.policy = p
+	t.now = now
+	t.out = Outcome{}
+	t.budget.beginEntry(&t.state)
 	if t.requestsByNumber.Len() > 0 {
 		t.addTask(Task{Recheck: 1})
 	}
@@ -82,12 +84,12 @@ func (t *Table) SetPolicy(p Policy, now Wall) Outcome {
 
 // recheck ends the requests that the policy does not allow, from the one with that number on.
 func (t *Table) recheck(from uint64) {
-	for _, r := range first(t.steps+1, t.requestsByNumber.From(from)) {
-		if t.steps <= 0 {
+	for _, r := range first(t.budget.mostRequests(), t.requestsByNumber.From(from)) {
+		if !t.budget.hasSteps() {
 			t.addTask(Task{Recheck: r.Number})
 			return
 		}
-		t.steps -= t.stepsOf(r)
+		t.budget.chargeRequest(r)
 		if t.mayWait(r) {
 			// An earlier policy may have kept it from its grant.
 			t.woken.requests = append(t.woken.requests, r.Number)
@@ -110,7 +112,7 @@ func (t *Table) recheck(from uint64) {
 // counts, because it is valid for longest. A copy with an older one may come late, or from a node that resumes
 // the request for an earlier call.
 func (s *state) callerAfter(r *Request, cmd *Command) Caller {
-	if cmd.Caller.Serial < r.Caller.Serial && s.counters.Level() >= 2 {
+	if cmd.Caller.Serial < r.Caller.Serial && s.has(newestAPITokenCounts) {
 		return r.Caller
 	}
 	return cmd.Caller
@@ -119,7 +121,8 @@ func (s *state) callerAfter(r *Request, cmd *Command) Caller {
 // renewCaller lets a request go on with the API token of cmd, which repeats a seq, and returns the request.
 func (t *Table) renewCaller(old *Request, cmd *Command) *Request {
 	r := *old
-	if r.Caller = t.callerAfter(old, cmd); r.Caller == old.Caller || t.counters.Level() < 2 {
+	r.Caller = t.callerAfter(old, cmd)
+	if r.Caller == old.Caller || !t.has(newestAPITokenCounts) {
 		return old
 	}
 	t.dropRequest(old)

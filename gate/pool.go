@@ -16,11 +16,13 @@ func (r *Request) hasChoice() bool { return r.needs() < len(r.Wants) }
 
 // narrowed returns the request for some of its wants.
 func (r *Request) narrowed(wants []Want) *Request {
-	if len(wants) == len(r.Wants) && !r.selects() {
+	if len(wants) == len(r.Wants) && !r.isUnresolved() {
 		return r
 	}
 	part := *r
-	part.Wants, part.looked = wants, 1
+	part.Wants = wants
+	part.isResolved = true
+	part.scanned = 0
 	return &part
 }
 

@@ -23,7 +23,7 @@ func (t *Table) promote(op *Promote) Result {
 			return refusal
 		}
 		t.putRequest(&r)
-		t.steps -= t.stepsOf(&r)
+		t.budget.chargeRequest(&r)
 		t.woken.requests = append(t.woken.requests, r.Number)
 		t.note(Note{Kind: "request_promoted", Request: &r, Reason: op.Reason})
 	}
@@ -39,7 +39,7 @@ func (t *Table) putFirst(r *Request) (refusal Result, ok bool) {
 		return Result{}, true
 	}
 	r.Place = Place{Turn: turn}
-	p, undecided := t.placingOf(t.claimOf(r), t.effortFor(r))
+	p, undecided := t.placingOf(t.claimOf(r), t.budget.searchFor(r))
 	switch {
 	case p.cycle != nil: // its run has closed the cycle by taking something else
 		return Result{Code: Deadlock, Run: r.Run, Hidden: true}, false

@@ -23,18 +23,19 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	if t.tooManyRequests(r.Wants, cmd.account()) || t.tooManyHolds(r.needs(), cmd.account()) {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
-	p, undecided := t.placingOf(c, t.effortFor(r))
+	p, undecided := t.placingOf(c, t.budget.searchFor(r))
 	switch {
 	case p.cycle != nil:
 		cycle, hidden := p.cycleRuns()
 		return Result{Code: Deadlock, Run: r.Run, Cycle: cycle, Hidden: hidden}
 	case undecided:
 		return t.tooCostly(r)
-	case !t.enterSession(op, r):
+	}
+	if ok := t.enterSession(op, r); !ok {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
 	r.Number, r.At = t.nextNumber(), t.now
-	if r.Any > 1 && t.counters.Level() >= 3 {
+	if r.canBeParked() && t.has(laterBookingsStayInService) {
 		r.NextToken = t.counters.Token + 1
 	}
 	r.Parked, _ = t.mustPark(c)
@@ -81,7 +82,7 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 	}
 	if x := t.session(old.Session); op.TTL > 0 && (x == nil || !x.Private) {
 		entered := Request{Caller: r.Caller, Run: r.Run, Wants: op.Wants}
-		if !t.enterSession(op, &entered) {
+		if ok := t.enterSession(op, &entered); !ok {
 			return Result{Code: Overloaded, Run: op.Run}
 		}
 		r.Session = entered.Session
@@ -133,13 +134,13 @@ func (t *Table) grantRequest(r *Request, wants []Want) Result {
 	t.caller, t.byClient = r.Caller, true
 	for _, w := range r.Wants {
 		switch {
-		case !slices.Contains(wants, w):
+		case !slices.Contains(wants, w): // a name of a pool that was not chosen, or the base of a selector
 			t.freeWant(r, w)
 			t.wantEvent(EventLeft, r, w)
-		case t.firstRival(r.Owner(), r.Limit, w.Name) != nil, w.Mode == Shared && !t.selections.isEmpty():
+		case t.firstRival(r.Owner(), r.Limit, w.Name) != nil, w.Mode == Shared && t.hasSelectors():
 			t.free(Want{Name: w.Name}) // there may be room for the next
 		}
-		if w := t.joined(r.Owner(), w); w.Scope == Tree && r.Persistent && t.counters.Level() >= 3 {
+		if w := t.joined(r.Owner(), w); w.Scope == Tree && r.Persistent && t.has(queueFollowsFreezes) {
 			t.free(w) // a hotfix passes the hold, but did not pass the request
 		}
 	}
@@ -164,7 +165,7 @@ func (t *Table) leave(r *Request, code Code, withdrawn bool) {
 		return
 	}
 	asked := r
-	if r.selects() && (withdrawn || code == SessionNotFound) {
+	if r.isUnresolved() && (withdrawn || code == SessionNotFound) {
 		asked = r.narrowed(nil) // hundreds may give up in one entry, and none cares who was in the way
 	}
 	result := t.occupied(t.claimOf(asked))

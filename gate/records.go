@@ -80,16 +80,17 @@ type Request struct {
 	Parked bool
 	// Extend is that of the acquire.
 	Extend bool
+	// isResolved says that Wants has resources, and not the base of Select (selection.go). It is false in a table.
+	isResolved bool
 	// NextToken is the lowest token that was not granted yet when the request came. It is zero unless the
-	// request can be parked, and below level 3.
+	// request can be parked, and came with laterBookingsStayInService.
 	NextToken uint64
 	// PromotedBy is nil unless an operator has promoted the request.
 	PromotedBy *Breaker
 	// RemovedBy is nil while the request is in the queue: see removal.go.
 	RemovedBy *Breaker
-	// looked is zero in a table. In a request that is resolved (selection.go), it is above the number of resources
-	// that this took.
-	looked int
+	// scanned counts the resources and holds that resolve has looked at to make this copy. It is zero in a table.
+	scanned int
 }
 
 // Join is one command that waits for a request.

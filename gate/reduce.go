@@ -24,17 +24,19 @@ func (p *placing) reduce(c claim) {
 	stuck := map[Owner]bool{p.run: true}
 	for _, r := range p.holders {
 		x := p.state.claimOf(r)
-		remaining, stuck[r.Owner()] = append(remaining, demand{x, make([]opening, len(x.Wants))}), true
+		remaining = append(remaining, demand{x, make([]opening, len(x.Wants))})
+		stuck[r.Owner()] = true
 	}
 	remaining = append(remaining, demand{c, make([]opening, len(c.Wants))})
 	var order []Owner
 	for before := -1; len(order) > before; {
 		before = len(order)
 		remaining = slices.DeleteFunc(remaining, func(x demand) bool {
-			if !p.couldGo(x, stuck) {
+			if could := p.couldGo(x, stuck); !could {
 				return false
 			}
-			order, stuck[x.Owner()] = append(order, x.Owner()), false
+			order = append(order, x.Owner())
+			stuck[x.Owner()] = false
 			return true
 		})
 	}
@@ -57,16 +59,19 @@ func (p *placing) reduce(c claim) {
 
 // couldGo reports whether a claim would get enough names if only the stuck runs kept their holds.
 func (p *placing) couldGo(x demand, stuck map[Owner]bool) bool {
-	if !p.left.pay(len(x.Wants) + p.left.hold*p.state.ownBelow(x.claim)) {
+	p.budget.chargeReduction(x.claim)
+	if p.budget.isSpent() {
 		return false
 	}
 	stays := func(h *Hold) bool {
-		p.left.pay(p.left.repeat)
+		p.budget.chargeKnownHold()
 		return stuck[h.Owner()] && !p.state.isDisowned(h.Session)
 	}
 	open := 0
 	for i, last := range x.names {
-		if isKnown := last.isOpen || last.blocker != nil && stuck[last.blocker.Owner()]; !isKnown || !p.left.remembers {
+		isStillBlocked := last.blocker != nil && stuck[last.blocker.Owner()]
+		isKnown := last.isOpen || isStillBlocked
+		if !isKnown || !p.budget.paysOnce() {
 			x.names[i] = p.state.openingOf(x.claim, i, stays, math.MaxInt)
 		}
 		if x.names[i].isOpen {
@@ -78,10 +83,7 @@ func (p *placing) couldGo(x demand, stuck map[Owner]bool) bool {
 
 // cycleAmong returns a cycle that leads from the claim through stuck runs alone, or nil.
 func (p *placing) cycleAmong(stuck map[Owner]bool, c claim) []*Hold {
-	among := placing{state: p.state, run: p.run, turn: p.turn, left: p.left, stuck: stuck}
-	if p.left.remembers { // the first search has paid for all that this one can meet
-		among.left = &effort{math.MaxInt, p.left.prices}
-	}
+	among := placing{state: p.state, run: p.run, turn: p.turn, budget: p.budget.forSecondPass(), stuck: stuck}
 	among.cameFrom = make(map[Owner]edge)
 	among.findHolders(c)
 	return among.cycle

@@ -82,8 +82,9 @@ func (t *Table) releaseRun(op *ReleaseRun) Result {
 
 // firstHolds returns as many holds as one command may end. It counts them as steps.
 func (t *Table) firstHolds(holds iter.Seq[*Hold]) []*Hold {
-	list := first(t.part(), holds)
-	t.steps -= len(list)
+	quota := t.budget.newQuota()
+	list := first(quota.mostRecords(), holds)
+	t.budget.chargeEndedHolds(list)
 	return list
 }
 
@@ -111,7 +112,7 @@ func (t *Table) downgrade(op *Downgrade) Result {
 		e.FormerScope = h.Scope
 		t.event(e)
 	}
-	if r := t.requestOf(h.Owner()); r != nil && h.isFreeze() && !weaker.isFreeze() && t.counters.Level() >= 3 {
+	if r := t.requestOf(h.Owner()); r != nil && h.isFreeze() && !weaker.isFreeze() && t.has(queueFollowsFreezes) {
 		t.lineUpAgain(r) // a hotfix for the reference itself must wait for the hold now
 	}
 	return Result{Code: Downgraded, Run: op.Run, Session: h.Session, At: h.At, Grants: []Grant{t.grantWithPast(&weaker)}}
@@ -170,7 +171,8 @@ func (t *Table) endHold(h *Hold, how holdEnd) {
 	t.freeHold(h)
 	t.dropHold(h)
 	e := eventOf(endEvents[how.end], h, "")
-	if e.Since = h.At; how.by != nil {
+	e.Since = h.At
+	if how.by != nil {
 		e.Reason = how.by.Reason
 	}
 	t.lossEvent(t.with(e, Details{Failure: how.failure}), how.loser)

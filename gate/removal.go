@@ -11,16 +11,16 @@ func (t *Table) remove(op *Break) Result {
 	if r == nil || !r.names(op.Name) {
 		return Result{Code: NotHeld, Missing: []Name{op.Name}}
 	}
-	if r.Any > 0 && t.counters.Level() >= 3 && t.unbreakable(t.caller.User, r.Wants) != nil {
+	if r.Any > 0 && t.has(poolRemovalNeedsAllNames) && t.unbreakable(t.caller.User, r.Wants) != nil {
 		return Result{Code: Forbidden, Request: r.Number}
 	}
-	t.steps -= t.stepsOf(r)
+	t.budget.chargeRequest(r)
 	t.note(Note{Kind: "request_removed", Request: r, Reason: op.Reason})
 	t.dequeue(r)
 	removed := *r
 	removed.RemovedBy = &Breaker{Reason: op.Reason, Caller: t.caller, Client: op.Client}
 	result, session := t.removedResult(&removed), t.session(r.Session)
-	remembers := len(r.Joins) == 0 && session != nil && t.counters.Level() >= 3
+	remembers := len(r.Joins) == 0 && session != nil && t.has(removalsAreRemembered)
 	if remembers {
 		result.Request, removed.Wait = r.Number, session.TTL
 	}

@@ -30,9 +30,10 @@ func (t *Table) applyOnce(cmd *Command) Result {
 		return t.do(cmd)
 	}
 	cache := t.replyCache(cmd.Session.Number)
-	switch {
-	case !t.acknowledge(cache, cmd):
+	if ok := t.acknowledge(cache, cmd); !ok {
 		return Result{Code: Overloaded, Session: cmd.Session}
+	}
+	switch {
 	case cmd.Seq == 0:
 		return t.do(cmd)
 	case cache.seen(cmd.Seq):
@@ -68,13 +69,22 @@ func (t *Table) repeat(cmd *Command, reply *Reply, digest uint64) Result {
 			c := t.claimOf(r)
 			if result.Code == Occupied {
 				result.Conflicts = t.occupied(c).Conflicts
-			} else if t.effort.spend(t.ownBelow(c)) {
-				p, _ := t.placingOf(c, &t.effort)
-				result.Cycle, result.Hidden = p.cycleRuns()
+			} else {
+				result.Cycle, result.Hidden = t.presentCycle(c)
 			}
 		}
 	}
 	return result
+}
+
+// presentCycle returns the cycle that a claim would close now, as far as the budget lets it find one.
+func (t *Table) presentCycle(c claim) (runs []string, hidden bool) {
+	t.budget.search.chargeClaim(c)
+	if t.budget.search.isSpent() {
+		return nil, false
+	}
+	p, _ := t.placingOf(c, &t.budget.search)
+	return p.cycleRuns()
 }
 
 // keepReply stores what a command came to, unless it has ended its own session.

@@ -8,14 +8,14 @@ package gate
 // Reserve returns an id for a session that an Acquire with Open may open. The table does not know of the
 // reservation. ok is false if the table could not open the session.
 func (c Counters) Reserve(nonce uint64) (id SessionID, ok bool) {
-	return SessionID{max(c.Number, c.Fence) + 1 + nonce%reservedNumbers, nonce}, c.Level() >= 3 && !c.IsFrozen()
+	return SessionID{max(c.Number, c.Fence) + 1 + nonce%reservedNumbers, nonce}, c.has(sessionsCanBeReserved) && !c.IsFrozen()
 }
 
 // isReservable reports whether a session with that number may still be opened.
 func (s *state) isReservable(number uint64) bool {
 	c := &s.counters
 	_, isTaken := s.sessions.Get(number)
-	return c.Level() >= 3 && !isTaken && c.Fence < number && number <= max(c.Number, c.Fence)+reservedNumbers
+	return c.has(sessionsCanBeReserved) && !isTaken && c.Fence < number && number <= max(c.Number, c.Fence)+reservedNumbers
 }
 
 // openReserved opens the session of cmd, which does not exist, or returns the refusal of cmd. Any command that
@@ -32,7 +32,7 @@ func (t *Table) openReserved(cmd *Command) (refusal Result, ok bool) {
 }
 
 func (t *Table) raiseFence(number uint64) {
-	if t.counters.Level() >= 3 {
+	if t.has(sessionsCanBeReserved) {
 		t.counters.Fence = max(t.counters.Fence, number)
 	}
 }

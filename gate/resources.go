@@ -73,7 +73,7 @@ func (t *Table) setResource(op *SetResource) Result {
 		t.putResource(new(op.Resource))
 		t.note(Note{Kind: "resource_set", Resource: &op.Resource})
 	}
-	if !t.selections.isEmpty() {
+	if t.hasSelectors() {
 		t.changePools(op.Name)
 	}
 	return Result{Code: Done, Count: 1}
@@ -85,7 +85,12 @@ func (t *Table) changePools(n Name) {
 	t.free(Want{Name: n})
 	t.woken.service = append(t.woken.service, Want{Name: n})
 	for _, h := range t.holdsCovering(n) {
-		if r := t.requestOf(h.Owner()); r != nil && t.effort.spend(1) {
+		r := t.requestOf(h.Owner())
+		if r == nil {
+			continue
+		}
+		t.budget.search.chargeHold()
+		if !t.budget.search.isSpent() {
 			t.lineUpAgain(r)
 		}
 	}

@@ -65,7 +65,7 @@ func (v *View) Groups() map[string]UseCounts {
 //
 //go:noinline
 func (v *View) IsParked(r *Request) bool {
-	return r.Parked || r.selects() && len(stateIn(v).resolved(r, 1).Wants) == 0
+	return r.Parked || r.isUnresolved() && len(stateIn(v).resolve(r, 1).Wants) == 0
 }
 
 // WaitingFor returns the first most requests that want one of the resources, in the order of the queue, and
@@ -83,14 +83,14 @@ func (v *View) WaitingFor(ref string, resources []*Resource, most int) (queue []
 		}
 		more = more || hasMore
 	}
-	add(ref, (*Request).selects)
+	add(ref, (*Request).isUnresolved)
 	above := map[string]bool{ref: true}
 	for _, x := range resources {
-		add(x.Name.Text, func(r *Request) bool { return !r.selects() })
+		add(x.Name.Text, func(r *Request) bool { return !r.isUnresolved() })
 		for text, ok := parent(x.Name.Text); ok && !above[text]; text, ok = parent(text) {
 			if above[text] = true; v.mayRead(Name{Reference, text + "/*"}) {
 				add(text, func(r *Request) bool {
-					return r.selects() && slices.ContainsFunc(resources, func(x *Resource) bool {
+					return r.isUnresolved() && slices.ContainsFunc(resources, func(x *Resource) bool {
 						return isInside(x.Name, r.Wants[0].Name) && r.Select.Matches(x.Labels)
 					})
 				})

@@ -104,7 +104,7 @@ type Result struct {
 	LockDelay time.Duration
 	Count     uint32
 	// More says that the command is not finished: there was too much to end, or earlier commands have
-	// spent the entry's effort. Whoever sent it must send it again, until More is false.
+	// spent the entry's search budget. Whoever sent it must send it again, until More is false.
 	More bool
 	// Removed says that a Break has taken an Occupied request out of the queue, and Reason why. Request
 	// is then set if the table remembers the removal: see removal.go.

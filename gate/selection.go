@@ -1,21 +1,38 @@
 package gate
 
 import (
-	"iter"
 	"slices"
 	"strings"
 )
 
 // A request with a selector is for the pool of all resources that match at the moment (rule 26). A thousand such
-// requests cannot each stand at a thousand names. So the table keeps one as it came, with the reference above the
-// pool as its only name, where it conflicts with nothing. The rules meet it in two ways:
+// requests cannot each stand in the queues of a thousand names. So a request has two forms:
 //
-//   - claimOf resolves it into a request for an ordinary pool, for as long as a decision takes.
-//   - state.selections has equal selectors side by side in the order of the queue. A search for the requests
-//     that wait for a name looks at the first of each selector that matches.
+//   - Unresolved, as the table keeps it. Its only want is the reference above the pool, its base. It is listed
+//     there, but does not lock it.
+//   - Resolved, for as long as one decision takes. It is then a copy whose wants are the matching resources, and
+//     the rules treat it like any request for a pool (pool.go).
+//
+// This is how a waiting selector gets a device:
+//
+//  1. The device's hold ends, or its labels change, and Table.free notes its name.
+//  2. After the command, Table.lookAt collects the candidates at that name (wake.go). selectorsInLine adds the
+//     selectors that match the device and have their turn. It finds them in an index (selector_index.go).
+//  3. couldTake drops those that cannot have this device, because the next step is costly.
+//  4. Table.grantAll resolves each candidate, in the order of the queue. If enough resources are free, choose picks
+//     them, and need not pick this device. Otherwise the request gets nothing, and waits on.
+//  5. A grant frees the tree below the base, so that the requests behind it become candidates.
+//
+// Until then, blockedBySelector keeps later requests from the resources that the selector matches, unless it is parked.
 
-// selects reports whether the request has a selector and is not resolved.
-func (r *Request) selects() bool { return r.Select != "" && r.looked == 0 }
+// isUnresolved reports whether the request has a selector, and its want is still the base.
+func (r *Request) isUnresolved() bool { return r.Select != "" && !r.isResolved }
+
+// base returns the reference below which an unresolved request selects.
+func (r *Request) base() Name { return r.Wants[0].Name }
+
+// wantAt returns what an unresolved request asks of one resource.
+func (r *Request) wantAt(n Name) Want { return Want{Name: n, Mode: r.Wants[0].Mode} }
 
 // guarded returns the names for which the user of an acquire or a request needs rules.
 func (a *Attributes) guarded(wants []Want) []Want {
@@ -25,48 +42,64 @@ func (a *Attributes) guarded(wants []Want) []Want {
 	return []Want{{Name: Name{Reference, wants[0].Name.Text + "/*"}}}
 }
 
-// sizeBelow counts the resources among which the request selects.
-func (s *state) sizeBelow(r *Request) int {
-	if !r.selects() {
+// afterSlash is the character that follows "/". The names below a reference sort before the reference plus this.
+const afterSlash = string('/' + 1)
+
+// resourcesToScan counts the resources below the base of an unresolved request. It is zero for other requests.
+func (s *state) resourcesToScan(r *Request) int {
+	if !r.isUnresolved() {
 		return 0
 	}
-	return s.resources.Count(r.Wants[0].Name.Text+"/", r.Wants[0].Name.Text+string('/'+1))
+	return s.resources.Count(r.base().Text+"/", r.base().Text+afterSlash)
 }
 
-// resolved returns the request for the first most names of its pool. What the selector has granted to the run stays
-// in the pool, so that a repeat gets the same answer after a change of labels.
-func (s *state) resolved(r *Request, most int) *Request {
-	if !r.selects() {
+// resolve returns the resolved form of an unresolved request, with the first most resources that match. It returns
+// other requests as they are.
+func (s *state) resolve(r *Request, most int) *Request {
+	if !r.isUnresolved() {
 		return r
 	}
-	pool, base := *r, r.Wants[0]
-	pool.Wants, pool.looked = nil, 1
-	for x := range s.resourcesBelow(base.Name.Text) {
-		if pool.looked++; r.Select.Matches(x.Labels) {
-			if pool.Wants = append(pool.Wants, Want{Name: x.Name, Mode: base.Mode}); len(pool.Wants) == most {
-				break
-			}
+	pool := *r
+	pool.Wants = nil
+	pool.isResolved = true
+	for x := range s.resourcesBelow(r.base().Text) {
+		pool.scanned++
+		if r.Select.Matches(x.Labels) {
+			pool.Wants = append(pool.Wants, r.wantAt(x.Name))
 		}
-	}
-	for h := range s.holdsByRun.From(runKey{r.Owner(), Name{Reference, base.Name.Text + "/"}}) {
-		if pool.looked++; h.Owner() != r.Owner() || !isInside(h.Name, base.Name) || pool.looked > 2*MaxResources {
+		if len(pool.Wants) == most {
 			break
 		}
-		i, found := slices.BinarySearchFunc(pool.Wants, h.Name, func(w Want, n Name) int { return compareNames(w.Name, n) })
-		if !found && h.Select == r.Select && h.Mode <= base.Mode {
-			pool.Wants = slices.Insert(pool.Wants, i, Want{Name: h.Name, Mode: base.Mode})
+	}
+	s.addEarlierGrants(&pool, r)
+	return &pool
+}
+
+// addEarlierGrants adds to pool what the selector of r has granted to its run. So a repeat gets the same response,
+// even if the resource was relabelled or removed since.
+func (s *state) addEarlierGrants(pool, r *Request) {
+	byName := func(w Want, n Name) int { return compareNames(w.Name, n) }
+	for h := range s.holdsByRun.From(runKey{r.Owner(), Name{Reference, r.base().Text + "/"}}) {
+		pool.scanned++
+		if h.Owner() != r.Owner() || !isInside(h.Name, r.base()) || pool.scanned >= maxScanned {
+			return
+		}
+		w := r.wantAt(h.Name)
+		isStrongEnough := h.Mode == Exclusive || w.Mode == Shared
+		i, isInPool := slices.BinarySearchFunc(pool.Wants, h.Name, byName)
+		if !isInPool && h.Select == r.Select && isStrongEnough {
+			pool.Wants = slices.Insert(pool.Wants, i, w)
 		}
 	}
-	return &pool
 }
 
 // awaits reports whether a name is among those that a waiting request wants.
 func (s *state) awaits(r *Request, n Name) bool {
-	if !r.selects() {
+	if !r.isUnresolved() {
 		return r.names(n)
 	}
 	x := s.resource(n)
-	return x != nil && isInside(n, r.Wants[0].Name) && r.Select.Matches(x.Labels)
+	return x != nil && isInside(n, r.base()) && r.Select.Matches(x.Labels)
 }
 
 func isInside(n, above Name) bool {
@@ -75,15 +108,14 @@ func isInside(n, above Name) bool {
 }
 
 // noMatch refuses an acquire whose pool is too small. It lists values of the labels in its conditions, or of all
-// labels if none has those.
+// labels if no resource has those.
 func (s *state) noMatch(op *Acquire, c claim) Result {
 	base := op.Wants[0].Name
-	result := Result{Code: NoMatch, Run: op.Run, Missing: []Name{base}, Count: uint32(len(c.Wants))}
 	var named, others []string
 	for x := range s.resourcesBelow(base.Text) {
-		for pair := range splitLines(string(x.Labels)) {
+		for pair := range x.Labels.Pairs() {
 			list := &others
-			if strings.Contains(string(op.Select), "\n"+pair[:strings.IndexByte(pair, '=')+1]) {
+			if op.Select.asksAbout(pair) {
 				list = &named
 			}
 			if len(*list) < MaxValues && !slices.Contains(*list, pair) {
@@ -95,133 +127,38 @@ func (s *state) noMatch(op *Acquire, c claim) Result {
 		named = others
 	}
 	slices.Sort(named)
-	result.Values = Labels(joinLines(named))
-	return result
-}
-
-// In state.selections, a request with a limit has a mode of its own, and a parked one has the scope parkedScope.
-const (
-	limitedMode Mode  = 2
-	parkedScope Scope = 1
-)
-
-// changeSelection is changeList for a request with a selector.
-func (s *state) changeSelection(r *Request, change func(*requestIndex, Want, queueEntry)) {
-	w := r.Wants[0]
-	entry := queueEntry{r, w.Name.Text}
-	if change(&s.requests[Reference], Want{Mode: parked}, entry); r.Any > 1 {
-		change(&s.pools, Want{Mode: parked}, entry)
-	}
-	if r.Limit > 1 {
-		w.Mode = limitedMode
-	}
-	if r.Parked {
-		w.Scope = parkedScope
-	}
-	change(&s.selections, w, queueEntry{r, w.Name.Text + "\x00" + string(r.Select)})
-}
-
-// A line is the requests with one selector, mode and reference, in the order of the queue.
-type line struct {
-	tree *index[indexKey, queueEntry, queueEntry]
-	text string
-}
-
-func (l line) scan(yield func(queueEntry) bool) bool { return scanText(l.tree, l.text, yield) }
-
-// linesAgainst yields the lines that conflict with a want, or compete with it for room. last is parkedScope to get
-// parked requests, too, and else zero.
-func (s *state) linesAgainst(w Want, hasLimit bool, last Scope) iter.Seq[line] {
-	return func(yield func(line) bool) {
-		for m := range limitedMode + 1 {
-			w := w
-			if m != Exclusive && w.Mode == Shared {
-				w.Scope = Node
-			}
-			for scope := range last + 1 {
-				tree := &s.selections.trees[m][scope]
-				if (m != Shared || w.Mode == Exclusive || hasLimit) && !s.linesAt(tree, w, yield) {
-					return
-				}
-			}
-		}
+	return Result{
+		Code: NoMatch, Run: op.Run, Missing: []Name{base}, Count: uint32(len(c.Wants)), Values: Labels(joinLines(named)),
 	}
 }
 
-// linesAt calls yield for the lines in whose pool is a name that w covers. It returns false if yield has.
-func (s *state) linesAt(tree *index[indexKey, queueEntry, queueEntry], w Want, yield func(line) bool) bool {
-	own, looks := s.resource(w.Name), 0
-	if tree.Len() == 0 || w.Name.Kind != Reference || own == nil && w.Scope == Node {
-		return true
-	}
-	scan := func(prefix string) bool {
-		for from := prefix; ; {
-			heads := first(1, tree.From(indexKey{text: from}))
-			if len(heads) == 0 || !strings.HasPrefix(heads[0].text, prefix) {
-				return true
-			}
-			head := heads[0]
-			if from = head.text + "\x00"; w.Scope == Node {
-				from = prefix + head.Select.nextFor(own.Labels)
-			}
-			isHit := s.awaits(head.Request, w.Name) || w.Scope == Tree && s.selectsBelow(head.Request, w.Name, &looks)
-			if isHit && !yield(line{tree, head.text}) {
-				return false
-			}
-		}
-	}
-	for above, ok := parent(w.Name.Text); ok; above, ok = parent(above) {
-		if !scan(above + "\x00") {
-			return false
-		}
-	}
-	return w.Scope == Node || scan(w.Name.Text+"\x00") && scan(w.Name.Text+"/")
-}
-
-// selectsBelow reports whether a name of the request's pool is below n. After many looks it says so in any case.
-func (s *state) selectsBelow(r *Request, n Name, looks *int) bool {
-	if base := r.Wants[0].Name; isInside(base, n) {
-		n = base
-	}
-	for x := range s.resourcesBelow(n.Text) {
-		if *looks++; *looks > 2*MaxResources || r.Select.Matches(x.Labels) {
-			return true
-		}
-	}
-	return false
-}
-
-// blockedBySelector is blockedByRequest for the requests with a selector.
+// blockedBySelector reports whether the selector of another run stands ahead of c, and is in the way of w.
 func (s *state) blockedBySelector(c claim, w Want) bool {
 	first := earliest{except: c.Owner()}
-	for l := range s.linesAgainst(w, c.Limit > 1, 0) {
-		if l.scan(first.consider); first.request != nil && first.request.Place.before(c.Place) {
+	for l := range s.linesAgainst(&s.selectors, w, c.Limit > 1) {
+		l.scan(first.consider)
+		if first.request != nil && first.request.Place.before(c.Place) {
 			return true
 		}
 	}
 	return false
 }
 
-// selectorsInLine is firstInLine for the requests with a selector. It leaves out those that could not get the name.
+// selectorsInLine returns the selectors that match the resource n, may have their turn there, and stand after a
+// place. Those are the shared ones, which can be granted together, and the earliest of all the others.
 func (t *Table) selectorsInLine(n Name, after Place) (list []*Request) {
-	t.spendLooks(1)
-	if h, held := t.holds[Reference].first(n.Text); held && h.strength() == (Want{Name: n}) &&
-		t.requestOf(h.Owner()) == nil {
-		return nil // as nearly always while requests wait
+	t.budget.chargeLook()
+	if t.isOutOfReach(n) {
+		return nil
 	}
 	var first earliest
-	for l := range t.linesAgainst(Want{Name: n}, true, 0) {
-		t.spendLooks(1)
-		count := 0
-		l.scan(func(x queueEntry) bool {
-			if x.Wants[0].Mode == Exclusive || x.Limit > 1 {
-				return first.consider(x)
-			}
-			if after.before(x.Place) {
-				list, count = append(list, x.Request), count+1
-			}
-			return count <= t.steps
-		})
+	for l := range t.linesAgainst(&t.selectors, Want{Name: n, Mode: Exclusive}, true) {
+		t.budget.chargeLook()
+		if l.kind == sharedLine {
+			list = l.appendAfter(list, after, t.budget.mostRequests())
+		} else {
+			l.scan(first.consider)
+		}
 	}
 	if first.request != nil && after.before(first.request.Place) {
 		list = append(list, first.request)
@@ -229,22 +166,35 @@ func (t *Table) selectorsInLine(n Name, after Place) (list []*Request) {
 	return list
 }
 
-// couldTake reports whether nothing keeps a request with a selector from one name of its pool.
-func (t *Table) couldTake(r *Request, n Name) bool {
-	t.spendLooks(looksPerStep / 2)
-	c := t.claimOf(r.narrowed([]Want{{Name: n, Mode: r.Wants[0].Mode}}))
-	return c.has(0) || !t.blockedByHold(c, 0) && !t.blockedByRequest(c, c.joinedWants[0])
+// isOutOfReach reports whether no waiting request can use n: it is held exclusively, and not by a run that waits
+// and could count it towards its pool. That is nearly always so while requests wait.
+func (s *state) isOutOfReach(n Name) bool {
+	h, isHeld := s.holds[Reference].first(n.Text)
+	return isHeld && h.Mode == Exclusive && h.Scope == Node && s.requestOf(h.Owner()) == nil
 }
 
-// nextAwaited returns the first reference at or after from at which a request may wait.
-func (s *state) nextAwaited(from string) (text string, found bool) {
-	text, found = s.requests[Reference].nextUnparked(from)
-	if !s.selections.isEmpty() {
-		for _, x := range first(1, s.resources.From(from)) {
-			if !found || x.Name.Text < text {
-				return x.Name.Text, true
-			}
-		}
+// couldTake reports whether nothing keeps an unresolved request from the resource n.
+func (s *state) couldTake(r *Request, n Name) bool {
+	c := s.claimOf(r.narrowed([]Want{r.wantAt(n)}))
+	if c.has(0) {
+		return true
 	}
-	return text, found
+	return !s.blockedByHold(c, 0) && !s.blockedByRequest(c, c.joinedWants[0])
+}
+
+// nextAwaited returns the first reference at or after from at which a request may wait. While any selector waits,
+// each resource is such a reference.
+func (s *state) nextAwaited(from string) (text string, found bool) {
+	text, found = s.requests[Reference].nextBlocking(from)
+	if !s.hasSelectors() {
+		return text, found
+	}
+	resources := first(1, s.resources.From(from))
+	if len(resources) == 0 {
+		return text, found
+	}
+	if !found {
+		return resources[0].Name.Text, true
+	}
+	return min(text, resources[0].Name.Text), true
 }

@@ -40,7 +40,8 @@ func (t *Table) newSession(x Session) *Session {
 func (t *Table) enterSession(op *Acquire, r *Request) bool {
 	x := t.session(r.Session)
 	if op.TTL > 0 {
-		if x = t.privateOf(r.Owner(), r.Wants); x != nil {
+		x = t.privateOf(r.Owner(), r.Wants)
+		if x != nil {
 			t.restart(x)
 		} else {
 			x = t.newSession(Session{ID: SessionID{Nonce: op.Nonce}, TTL: op.TTL, Client: clientOf(op.Client, nil), Private: true})
@@ -119,19 +120,18 @@ func (t *Table) closeSession(id SessionID) Result {
 // endSome ends a session's requests and then its holds, for as many steps as are left. It
 // returns the number of holds.
 func (t *Table) endSome(session uint64, end End, delay time.Duration) uint32 {
-	left := t.part()
-	for _, r := range first(left, t.sessionRequests(session)) {
-		if left <= 0 {
+	quota := t.budget.newQuota()
+	for _, r := range first(quota.mostRecords(), t.sessionRequests(session)) {
+		if quota.isSpent() {
 			break
 		}
-		steps := t.stepsOf(r)
-		left -= steps
-		t.steps -= steps
+		quota.chargeRequest(r)
+		t.budget.chargeRequest(r)
 		t.leave(r, SessionNotFound, false)
 	}
-	holds := first(left, t.sessionHolds(session))
+	holds := first(quota.mostRecords(), t.sessionHolds(session))
+	t.budget.chargeEndedHolds(holds)
 	for _, h := range holds {
-		t.steps--
 		t.endHold(h, holdEnd{end: end, delay: delay, keep: h.keepAfterSession(end)})
 	}
 	return uint32(len(holds))
@@ -182,29 +182,29 @@ func (t *Table) expire(op *Expire) Result {
 		}
 	}
 	for _, token := range op.Delays {
-		if token == wholeTable && t.finishThaw() || t.endTimer(LockDelay, token) {
+		if ended := t.endLockDelay(token); ended {
 			result.Count++
 		}
 	}
 	for _, token := range op.Windows {
-		if t.endTimer(MinHold, token) {
+		if ended := t.endTimer(MinHold, token); ended {
 			result.Count++
 		}
 	}
 	// Requests get what became free even if their wait is over by now: none is
 	// refused without a holder in the way.
 	t.wake()
-	left := t.part()
+	quota := t.budget.newQuota()
 	for _, number := range op.Requests {
 		if r, found := t.removals.Get(number); found {
 			t.forgetRemoval(r)
 		}
 		if r := t.request(number); r != nil {
-			if left <= 0 {
+			if quota.isSpent() {
 				t.timer(RequestWait, number, 1) // the next Expire ends it
 				continue
 			}
-			left -= t.stepsOf(r)
+			quota.chargeRequest(r)
 			if wants := t.grantable(r); wants != nil { // a task would have found it
 				t.grantRequest(r, wants)
 			} else {
@@ -213,6 +213,6 @@ func (t *Table) expire(op *Expire) Result {
 			result.Count++
 		}
 	}
-	t.steps = min(t.steps, left)
+	t.budget.chargeQuota(quota)
 	return result
 }

@@ -23,11 +23,12 @@ type state struct {
 	requests  [3]requestIndex
 	// limited has the requests for references with a limit, too.
 	limited requestIndex
-	// pools has the requests that can be parked, too, always under their real modes.
-	pools requestIndex
-	// selections has the requests with a selector, too: see selection.go.
-	selections requestIndex
-	resources  cowtree.Tree[string, *Resource]
+	// parkable has the requests that can be parked, too. Parking does not change their modes here.
+	parkable requestIndex
+	// Each request with a selector is also in one of these two, as its Parked says.
+	selectors, parkedSelectors selectorIndex
+
+	resources cowtree.Tree[string, *Resource]
 
 	holdsByRun     index[runKey, runEntry, *Hold]
 	holdsBySession index[sessionKey, sessionEntry, *Hold]
@@ -158,8 +159,9 @@ func newState() state {
 		breaks:            cowtree.New(epoch, byBreak),
 		expiries:          cowtree.New(epoch, byBreak),
 		limited:           newConflictIndex(epoch, requestsOfName),
-		pools:             newConflictIndex(epoch, requestsOfName),
-		selections:        newConflictIndex(epoch, requestsOfName),
+		parkable:          newConflictIndex(epoch, requestsOfName),
+		selectors:         newSelectorIndex(epoch),
+		parkedSelectors:   newSelectorIndex(epoch),
 		resources:         cowtree.New(epoch, resourceOfText),
 		slots:             cowtree.New(epoch, bySlot),
 		windows:           cowtree.New(epoch, byToken),
@@ -232,25 +234,25 @@ func (s *state) list(r *Request, n Name) { s.changeList(r, n, addRequest) }
 
 func (s *state) unlist(r *Request, n Name) { s.changeList(r, n, removeRequest) }
 
-func (s *state) changeList(r *Request, n Name, change func(*requestIndex, Want, queueEntry)) {
+func (s *state) changeList(r *Request, n Name, change func(*queueTree, queueEntry)) {
 	w, named := r.want(n)
 	if !named {
 		return
 	}
-	if r.selects() {
-		s.changeSelection(r, change)
+	if r.isUnresolved() {
+		s.changeSelectorLists(r, change)
 		return
 	}
 	w, entry := s.joined(r.Owner(), w), queueEntry{r, n.Text}
-	if r.Any > 1 {
-		change(&s.pools, w, entry)
+	if r.canBeParked() {
+		change(s.parkable.of(w), entry)
 	}
 	if r.Parked {
-		w.Mode = parked
+		w.Mode = nonBlocking
 	}
-	change(&s.requests[n.Kind], w, entry)
+	change(s.requests[n.Kind].of(w), entry)
 	if r.Limit > 1 && n.Kind == Reference {
-		change(&s.limited, w, entry)
+		change(s.limited.of(w), entry)
 	}
 }
 

@@ -118,7 +118,7 @@ func scanReadable[E entry[indexKey, T], T indexed](v *View, indexes *[3]conflict
 		for _, kind := range kinds {
 			scan(kind, Exclusive, scope)
 			scan(kind, Shared, scope)
-			scan(kind, parked, scope)
+			scan(kind, nonBlocking, scope)
 		}
 	}
 	return left >= 0

@@ -10,22 +10,12 @@ import (
 type Table struct {
 	state
 
-	// maxSteps is MaxSteps except in tests. steps are left to the commands of the log entry
-	// that is being applied. beginReview may spend reviewSteps, even if that overdraws them.
-	maxSteps, steps, reviewSteps int
-	// looks is the part of a step that reviews have spent.
-	looks int
-	// effort is left for the searches of its commands.
-	effort effort
-	// Of the command that is being applied:
-	// sharesEffort says that earlier commands have spent a part of the effort.
-	sharesEffort bool
-	now          Wall
-	out          Outcome
-	woken        wakeList
-	// reserveSteps is the command's reserve after earlier commands have spent the entry's steps. It keeps a
-	// flood from delaying a simple hand-off.
-	reserveSteps int
+	// budget and now are those of the log entry that is being applied.
+	budget budget
+	now    Wall
+	// out and woken are those of the command that is being applied.
+	out   Outcome
+	woken wakeList
 	// caller sent the command or request that is being served. It is zero while the table does work that is left over.
 	caller Caller
 	// byClient says that caller is a client, which may be the zero Caller, and not the leader.
@@ -33,7 +23,7 @@ type Table struct {
 }
 
 // New returns an empty table.
-func New() *Table { return &Table{state: newState(), maxSteps: MaxSteps} }
+func New() *Table { return &Table{state: newState(), budget: budget{stepsPerEntry: MaxSteps}} }
 
 // Hash returns View.Hash of the present version, without making one.
 func (t *Table) Hash() uint64 { return t.stateHash() }
@@ -46,13 +36,12 @@ func (t *Table) Apply(cmd *Command, now Wall) Outcome { return t.ApplyEntry([]*C
 
 // ApplyEntry is Apply for all commands of one log entry, in order. They share MaxSteps.
 func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
-	t.now, t.steps, t.reviewSteps, t.looks, t.effort = now, t.maxSteps, t.maxSteps/2, 0, t.newEffort()
+	t.now = now
+	t.budget.beginEntry(&t.state)
 	outcomes := make([]Outcome, len(commands))
 	for i, cmd := range commands {
-		t.out, t.sharesEffort, t.effort.left = Outcome{}, !t.effort.isMostlyLeft(), max(t.effort.left, t.effort.reserve)
-		if t.reserveSteps = 0; t.steps <= 0 {
-			t.reserveSteps = t.maxSteps / 100
-		}
+		t.out = Outcome{}
+		t.budget.beginCommand()
 		t.caller, t.byClient = cmd.Caller, isFromClient(cmd.Op)
 		result := t.applyOnce(cmd)
 		t.caller, t.byClient = Caller{}, false

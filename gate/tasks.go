@@ -20,7 +20,7 @@ func (t *Table) addTask(x Task) {
 
 // doTasks goes on with the tasks, oldest first, for as many steps as are left.
 func (t *Table) doTasks() {
-	for t.steps > 0 {
+	for t.budget.hasSteps() {
 		x := t.firstTask()
 		if x == nil {
 			return
@@ -45,7 +45,7 @@ func (t *Table) doTasks() {
 
 // endExpired ends the holds and requests of a session that has expired.
 func (t *Table) endExpired(x *Task) {
-	if t.steps > 0 {
+	if t.budget.hasSteps() {
 		t.endSome(x.Session.Number, EndExpired, x.LockDelay)
 	}
 	if !t.idle(x.Session.Number) {
@@ -54,7 +54,3 @@ func (t *Table) endExpired(x *Task) {
 	}
 	t.event(Event{Kind: EventSessionEnded, User: x.User, Session: x.Session})
 }
-
-// part returns how many holds or requests of its own a command may end. It is never zero, so
-// that each command gets on.
-func (t *Table) part() int { return max(1, t.steps, t.maxSteps/16) }

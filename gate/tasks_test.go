@@ -271,7 +271,7 @@ func TestRandomCommandsBetweenTheParts(t *testing.T) {
 	}
 	for seed := range uint64(400) {
 		l, r := atLevel(t, 1+uint32(seed%MaxLevel)), rand.New(rand.NewPCG(seed, 3))
-		l.maxSteps = 1 + r.IntN(6)
+		l.budget.stepsPerEntry = 1 + r.IntN(6)
 		name := func() Name { return ref([]string{"a", "a/b", "a/b/c", "a/d", "e"}[r.IntN(5)]) }
 		run := func() string { return fmt.Sprint("r", r.IntN(12)) }
 		apply := func(session SessionID, op Op) {

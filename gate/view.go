@@ -182,7 +182,7 @@ func (v *View) Place(r *Request) (position, waiting uint32) { return stateIn(v).
 // BlockedBy returns the runs that a waiting request waits for.
 func (v *View) BlockedBy(r *Request) Blockers {
 	s := stateIn(v)
-	b := blockerSearch{claim: s.claimOf(s.resolved(r, MaxBlockers+1))}
+	b := blockerSearch{claim: s.claimOf(s.resolve(r, MaxBlockers+1))}
 	for i, w := range b.joinedWants {
 		switch {
 		case b.has(i):
@@ -205,7 +205,7 @@ func (v *View) BlockedBy(r *Request) Blockers {
 			searchBlockers(&b, &s.requests[w.Name.Kind], w, r.Place, queueEntry.Owner)
 			ahead := func(x queueEntry) bool { return x.Place.before(r.Place) && b.look(x.Owner()) }
 			s.rivals(r.Limit, w.Name, ahead)
-			for l := range s.linesAgainst(w, r.Limit > 1, 0) {
+			for l := range s.linesAgainst(&s.selectors, w, r.Limit > 1) {
 				if l.scan(ahead); !b.look(Owner{}) {
 					break
 				}

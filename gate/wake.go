@@ -3,7 +3,6 @@ package gate
 import (
 	"cmp"
 	"slices"
-	"strings"
 )
 
 // After each command the table grants every request that has become grantable. Only two
@@ -39,8 +38,10 @@ func (t *Table) freeWants(r *Request) {
 	}
 }
 
+// freeWant is freeWants for one want. A selector may have been in the way anywhere below its base.
 func (t *Table) freeWant(r *Request, w Want) {
-	if w = t.joined(r.Owner(), w); r.selects() {
+	w = t.joined(r.Owner(), w)
+	if r.isUnresolved() {
 		w.Scope = Tree
 	}
 	t.free(w)
@@ -55,7 +56,7 @@ func (t *Table) freeHold(h *Hold) {
 		if w, named := r.want(h.Name); named {
 			t.free(h.join(w))
 			t.woken.requests = append(t.woken.requests, r.Number)
-		} else if r.selects() && isInside(h.Name, r.Wants[0].Name) {
+		} else if r.isUnresolved() && isInside(h.Name, r.Wants[0].Name) {
 			t.woken.requests = append(t.woken.requests, r.Number)
 		}
 	}
@@ -83,7 +84,8 @@ func (t *Table) grantAll(candidates []*Request) []*Request {
 			t.grantRequest(candidates[i], wants)
 		}
 		if len(t.woken.freed)+len(t.woken.service) > 0 {
-			candidates, i = t.collect(slices.Delete(candidates, 0, i+1)), -1
+			candidates = t.collect(slices.Delete(candidates, 0, i+1))
+			i = -1 // begin again, with the earliest
 		}
 	}
 	clear(candidates)
@@ -118,8 +120,8 @@ func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 	for {
 		n := Name{x.Name.Kind, x.From}
 		inLine := t.firstInLine(n, x.After)
-		if !t.selections.isEmpty() && t.resource(n) != nil {
-			if t.steps <= 0 {
+		if t.hasSelectors() && t.resource(n) != nil {
+			if !t.budget.hasSteps() {
 				t.addTask(Task{Queue: x})
 				return candidates
 			}
@@ -130,38 +132,26 @@ func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 			if r.isLastInLine(x.From) && slices.Contains(candidates, r) {
 				continue // a request for a pool is often the first at all its names
 			}
-			if r.selects() && !t.couldTake(r, n) {
-				continue
+			if r.isUnresolved() {
+				t.budget.chargeSelectorCheck()
+				if !t.couldTake(r, n) {
+					continue
+				}
 			}
-			if !t.spendSteps(r) {
+			if !t.budget.affordsCandidate(r) {
 				t.addTask(Task{Queue: x})
 				return candidates
 			}
+			t.budget.chargeCandidate(r)
 			x.After = r.Place
 			candidates = append(candidates, r)
 		}
-		if !x.moveToNext(t.nextAwaited) {
+		text, found := x.nextName(t.nextAwaited)
+		if !found {
 			return candidates
 		}
+		x = x.from(text)
 	}
-}
-
-// moveToNext goes on with the next name of a tree at which requests wait, and reports whether there is one.
-// next is that of an index of requests.
-func (x *Stretch) moveToNext(next func(from string) (string, bool)) bool {
-	if !x.Tree {
-		return false
-	}
-	from := x.From + "\x00"
-	if x.From == x.Name.Text {
-		from = x.From + "/"
-	}
-	text, found := next(from)
-	if !found || !strings.HasPrefix(text, x.Name.Text+"/") {
-		return false
-	}
-	x.From, x.After = text, Place{}
-	return true
 }
 
 // isLastInLine reports whether the request is for a pool, and ends the list of firstInLine at a text. Only such
@@ -177,19 +167,6 @@ func (r *Request) isLastInLine(text string) bool {
 	return w.Mode == Exclusive || r.Limit > 1
 }
 
-// spendSteps reports whether there are steps left to look at the request.
-func (t *Table) spendSteps(r *Request) bool {
-	switch {
-	case t.steps > 0:
-		t.steps -= t.stepsOf(r)
-	case len(r.Wants) <= t.reserveSteps && t.stepsOf(r) == len(r.Wants):
-		t.reserveSteps -= len(r.Wants)
-	default:
-		return false
-	}
-	return true
-}
-
 // firstInLine returns the requests at a name that may be grantable and stand after a place:
 // the shared ones before the first exclusive one, and that. At a reference, a request with a limit counts
 // as exclusive here. It returns at most one more than there are steps left.
@@ -200,7 +177,7 @@ func (t *Table) firstInLine(n Name, after Place) []*Request {
 		scanText(&trees[Exclusive][scope], n.Text, first.consider)
 	}
 	exclusive := first.request
-	most := max(0, t.steps) + t.reserveSteps + 1
+	most := t.budget.mostCandidates()
 	if n.Kind == Key {
 		scanText(&trees[Shared][Node], n.Text, func(head queueEntry) bool {
 			most = min(most, t.vacancies(n, head.Limit))

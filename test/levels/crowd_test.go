@@ -15,6 +15,8 @@ type crowd struct {
 	width, pools, selectors int
 	// ownHolds is the most holds that a run collects below a rack at a time.
 	ownHolds int
+	// upgradeTo is a level that the log reaches in the middle of an entry, or 0.
+	upgradeTo uint32
 
 	*log
 	view     *gate.View
@@ -43,9 +45,13 @@ func (c crowd) play(l *log) {
 		resources = append(resources, &gate.Command{Op: c.setResource(i)})
 	}
 	c.entry(resources...)
-	for range c.entries {
+	for i := range c.entries {
 		c.prepare()
 		commands := c.spendSearch()
+		if c.upgradeTo != 0 && i == c.entries/2 {
+			commands = append(commands, &gate.Command{Op: &gate.RaiseLevel{Level: c.upgradeTo}})
+			c.level = c.upgradeTo
+		}
 		for range 1 + c.random.IntN(pick(l, 4, 48, 48)) {
 			commands = append(commands, c.command())
 		}

@@ -19,6 +19,9 @@ type workload struct {
 	play  func(*log)
 }
 
+// upgrade is the workload that begins one level lower.
+const upgrade = "upgrade"
+
 var workloads = []workload{
 	{"few-names", 1, crowd{entries: 300, devices: 12, runs: 40, width: 3, pools: 3, selectors: 2}.play},
 	{"wide-requests", 1, crowd{entries: 100, devices: 150, runs: 80, width: 64, pools: 3}.play},
@@ -26,6 +29,9 @@ var workloads = []workload{
 	{"own-trees", 1, crowd{entries: 150, devices: 24, runs: 20, width: 4, pools: 3, selectors: 1, ownHolds: 128}.play},
 	{"large-run", 1, largeRun},
 	{"pools", 2, crowd{entries: 150, devices: 30, runs: 150, width: 10, pools: 8}.play},
+	{upgrade, 2, func(l *log) {
+		crowd{entries: 100, devices: 30, runs: 60, width: 6, pools: 5, selectors: 1, upgradeTo: l.level + 1}.play(l)
+	}},
 	{"selectors", 3, crowd{entries: 150, devices: 60, runs: 150, width: 8, pools: 2, selectors: 6}.play},
 	{"large-lab", 3, crowd{entries: 100, devices: 600, runs: 200, width: 4, pools: 1, selectors: 6}.play},
 	{"largest-lab", 3, largestLab},
@@ -36,6 +42,9 @@ func workloadsOf(level uint32) []workload {
 }
 
 func (w workload) write(t *testing.T, level uint32, seed uint64) *log {
+	if w.name == upgrade {
+		level--
+	}
 	l := &log{Replica: NewReplica(fmt.Sprint(w.name, "-", seed)), t: t, level: level, random: rand.New(rand.NewPCG(seed, uint64(level)))}
 	l.do(&gate.StartTerm{Term: 1, Leader: "n1"})
 	l.do(&gate.RaiseLevel{Level: level})

@@ -1,0 +1,49 @@
+package gate
+
+// A behaviour is something that the table does only from some level on. Its value is that level. This file
+// lists all that the same command does differently at two levels, and rule 18 lists those that users notice.
+// Fields and operations that a level adds are in Command.Needs.
+type behaviour uint32
+
+// has reports whether the log has reached the level of b.
+func (c *Counters) has(b behaviour) bool { return c.Level() >= uint32(b) }
+
+func (s *state) has(b behaviour) bool { return s.counters.has(b) }
+
+// Level 2
+const (
+	// Rule 6: a repeat that need not wait has its waiting request granted, and gets no tokens of its own.
+	repeatGrantsRequest behaviour = 2
+	// Rule 10: the holds and requests of an expired session no longer count as their run's (leftover.go).
+	expiryDisowns behaviour = 2
+	// Rule 16: a waiting request goes on with the newest API token of its repeats.
+	newestAPITokenCounts behaviour = 2
+	// Expired holds are listed apart from the histories, as broken ones are.
+	expiriesAreListed behaviour = 2
+	// Changes without an event get a Note for the audit log.
+	changesGetNotes behaviour = 2
+)
+
+// Level 3
+const (
+	// Rule 8: an acquire can open a session that was reserved (reservation.go).
+	sessionsCanBeReserved behaviour = 3
+	// Rule 9: the caller of a removed request is told at its next poll (removal.go).
+	removalsAreRemembered behaviour = 3
+	// Rule 9: to remove a request for a pool, a user needs the rule break on all its names.
+	poolRemovalNeedsAllNames behaviour = 3
+	// Rule 21: a booking does not park a request that came before it.
+	laterBookingsStayInService behaviour = 3
+	// Rule 21: a change of service has only the requests at its names reviewed (parking.go).
+	reviewsGoByName behaviour = 3
+	// Rule 22: a strengthened hold takes the end that the acquire asks for.
+	strengtheningMovesEnd behaviour = 3
+	// Rule 25: the queue is looked at again when a hold becomes, or ceases to be, one that a hotfix passes.
+	queueFollowsFreezes behaviour = 3
+	// Events have Details.
+	eventsHaveDetails behaviour = 3
+	// A search pays finePrices in place of flatPrices, also for the move of its run's waiting request.
+	searchHasFinePrices behaviour = 3
+	// An acquire is sent again if earlier commands of its entry have left it too little for its search.
+	crowdedSearchIsRetried behaviour = 3
+)
