@@ -48,7 +48,10 @@ func (t *Table) Apply(cmd *Command, now Wall) Outcome { return t.ApplyEntry([]*C
 func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
 	t.now, t.steps, t.reviewSteps, t.looks, t.effort = now, t.maxSteps, t.maxSteps/2, 0, t.newEffort()
 	outcomes := make([]Outcome, len(commands))
+	var position int
+	defer blame(&position)
 	for i, cmd := range commands {
+		position = i
 		t.out, t.sharesEffort, t.effort.left = Outcome{}, !t.effort.isMostlyLeft(), max(t.effort.left, t.effort.reserve)
 		if t.reserveSteps = 0; t.steps <= 0 {
 			t.reserveSteps = t.maxSteps / 100
@@ -58,6 +61,7 @@ func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
 		t.caller, t.byClient = Caller{}, false
 		t.wake()
 		if i == len(commands)-1 { // new commands come before old work
+			position = leftOverWork
 			t.doTasks()
 		}
 		t.out.Result = result
