@@ -119,6 +119,9 @@ func New(config Config) *FSM {
 // Apply applies a log entry, which is an encoded Batch, and returns an *Applied. It panics
 // if this build cannot decode the whole entry: skipping any part of it would make this
 // replica differ from the others. In that case it has applied nothing of the entry.
+//
+// If a bug panics while the entry changes the state, the FSM stays locked for good. No reader and no
+// snapshot can then see the half-changed table. A caller that recovers must abandon the FSM.
 func (f *FSM) Apply(entry *raft.Log) any {
 	e, err := decodeEntry(entry.Data, f.ahead.take(entry.Data))
 	if err != nil {
@@ -131,7 +134,7 @@ func (f *FSM) Apply(entry *raft.Log) any {
 		Index: entry.Index, Term: entry.Term, Time: e.time, Bytes: uint64(len(entry.Data)), Spans: e.spans,
 	}
 
-	f.mu.Lock()
+	f.mu.Lock() // no deferred Unlock: a panic must leave it locked
 	done.Outcomes = f.table.ApplyEntry(e.commands, e.time)
 	if e.members != nil {
 		f.applyMembers(e.members, done)

@@ -20,6 +20,7 @@ const (
 	xsys       = "golang.org/x/sys"
 
 	jsonv2     = "github.com/go-json-experiment/json"
+	applyguard = "internal/applyguard"
 	atomicfile = "internal/atomicfile"
 	backup     = "internal/backup"
 	coalesce   = "internal/coalesce"
@@ -58,9 +59,11 @@ var layers = map[string]layer{
 		outside: []string{raft, hclog, "google.golang.org/protobuf/encoding/protowire"},
 		never:   append([]string{"net/http", "encoding/json", "log", "log/slog", "os"}, nondeterminism...),
 	},
+	applyguard: {inside: []string{"fsm", "fsm/access", "gate"}, outside: []string{raft},
+		never: []string{"net", "os", "log", "log/slog"}},
 	"cluster": {
 		inside: []string{
-			"fsm", "fsm/access", "fsm/membership", "gate", "internal/limiter", coalesce, memberid, waitgroup,
+			"fsm", "fsm/access", "fsm/membership", "gate", "internal/limiter", applyguard, coalesce, memberid, waitgroup,
 		},
 		outside: []string{raft, hclog},
 		never:   []string{"net/http", "log", "log/slog"},
@@ -194,8 +197,8 @@ var layers = map[string]layer{
 	"cmd/lockd/internal/enroll": {
 		inside: []string{"cmd/lockd/internal/config", "cluster", "cluster/datadir", "fsm", "gate", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", backup, clusterid, clusterkey, memberid,
-			"cmd/lockd/internal/host", "cluster/raftstore", "internal/buildinfo", setaside},
-		outside: []string{hclog},
+			"cmd/lockd/internal/host", "cluster/raftstore", "fsm/access", "internal/buildinfo", applyguard, setaside},
+		outside: []string{raft, hclog},
 		never:   []string{"net/http", "os/exec", "log/slog"},
 	},
 	"cmd/lockd/internal/daemon": {
@@ -203,7 +206,7 @@ var layers = map[string]layer{
 			"api", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate", "internal/auditlog",
 			"internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
-			"cmd/lockd/internal/host", clusterkey, memberid, socket, textfile},
+			"cmd/lockd/internal/host", applyguard, clusterkey, memberid, socket, textfile},
 		outside: []string{hclog, prom, xsys},
 		never:   []string{"os/exec", "log/slog"},
 	},
