@@ -85,7 +85,8 @@ type Config struct {
 	// Observer is told of the node's work.
 	Observer Observer
 	// OnFatal is called once, from any goroutine, when the node cannot go on safely.
-	// The process must then end. The error says what the operator should do.
+	// The process must then end. The error says what the operator should do. After a bug in
+	// the lock table, Start and the methods of Node may block for ever.
 	OnFatal func(error)
 }
 

@@ -12,6 +12,7 @@ import (
 	"lockd/cluster/internal/rafttransport"
 	"lockd/cluster/parallelwrite"
 	"lockd/fsm"
+	"lockd/internal/applyguard"
 	"lockd/internal/chans"
 
 	"github.com/hashicorp/raft"
@@ -121,7 +122,11 @@ type lockTable struct {
 
 // Apply implements raft.FSM. A restart applies the log again, so an entry that takes long counts as a large one.
 func (t *lockTable) Apply(entry *raft.Log) any {
-	began, done := time.Now(), t.FSM.Apply(entry)
+	began := time.Now()
+	done, failure := applyguard.Apply(t.FSM, entry)
+	if failure != nil {
+		t.replica.halt(failure)
+	}
 	size := float64(t.replica.config.SnapshotBytes) * float64(time.Since(began)) / float64(longestReplay)
 	t.replica.snapshots.bytes.Add(uint64(max(0, size-float64(len(entry.Data))))) // applied has counted its true size
 	return done

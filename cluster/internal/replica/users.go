@@ -3,6 +3,7 @@ package replica
 import (
 	"lockd/fsm"
 	"lockd/fsm/access"
+	"lockd/internal/applyguard"
 
 	"github.com/hashicorp/raft"
 )
@@ -14,6 +15,12 @@ type loggedUsers struct {
 	registry *access.Registry
 	// index and term are those of the last change.
 	index, term uint64
+}
+
+func (l *loggedUsers) apply(cmd *access.Command, entry *raft.Log) {
+	if changed, result := l.registry.Apply(cmd); result.Code == access.Accepted {
+		*l = loggedUsers{changed, entry.Index, entry.Term}
+	}
 }
 
 // Users returns the registry of users, as far as this node knows it. It does not block.
@@ -42,8 +49,9 @@ func (r *Replica) readLoggedUsers() {
 			if err != nil {
 				continue
 			}
-			if changed, result := logged.registry.Apply(cmd); result.Code == access.Accepted {
-				logged = loggedUsers{changed, index, entry.Term}
+			caught := applyguard.Catch(func() { logged.apply(cmd, &entry) })
+			if caught != nil {
+				break // the node halts at this entry, if it is committed
 			}
 		}
 	}

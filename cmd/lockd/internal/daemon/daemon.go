@@ -23,6 +23,7 @@ import (
 	"lockd/cmd/lockd/internal/enroll"
 	"lockd/cmd/lockd/internal/host"
 	"lockd/cmd/lockd/internal/memory"
+	"lockd/internal/applyguard"
 	"lockd/internal/auditlog"
 	"lockd/internal/chans"
 	"lockd/internal/logdedupe"
@@ -71,6 +72,8 @@ type daemon struct {
 	audit   *auditlog.Log // nil without --audit-log
 	// fatal gets the reason why the process must exit.
 	fatal chan error
+	// halted gets the reason instead if a log entry has hit a bug.
+	halted chan error
 	// isReexecuting is set when the node has called Process.Reexec.
 	isReexecuting atomic.Bool
 	trials        trials
@@ -96,7 +99,8 @@ type daemon struct {
 func Run(ctx context.Context, c *config.Config, dir *enroll.Dir, process Process) (err error) {
 	options := &hclog.LoggerOptions{Name: "lockd", Level: c.LogLevel, JSONFormat: c.LogJSON, Output: process.Log}
 	d := &daemon{
-		config: c, process: process, logger: logdedupe.New(options), fatal: make(chan error, 1),
+		config: c, process: process, logger: logdedupe.New(options),
+		fatal: make(chan error, 1), halted: make(chan error, 1),
 		memory: memory.Limit(memory.Available(os.DirFS("/")), os.Getenv), trials: trials{wanted: make(chan struct{}, 1)},
 	}
 	defer d.memory.Close()
@@ -127,15 +131,36 @@ func Run(ctx context.Context, c *config.Config, dir *enroll.Dir, process Process
 	defer follower.Wait()
 	defer stopFollowing()
 	follower.Go(func() { d.followAddress(following) }) // the start may wait for members that cannot reach this one
-	if err = d.start(ctx, dir.HeldLock()); err == nil {
-		err = d.serve(ctx)
-	}
+	err = d.startAndServe(ctx, dir.HeldLock())
 	if errors.Is(err, peer.ErrSuperseded) {
 		// The cluster has gone on without this node, which must not start again: two old members would be
 		// a majority whenever they cannot reach the new cluster.
 		return errors.Join(err, datadir.MarkSuperseded(c.DataDir, err.Error()))
 	}
 	return err
+}
+
+// startAndServe returns when the node has stopped or halted. The table of a halted node blocks its readers for
+// good, and a start or a stop may be among them. Their goroutine is then left to the exit of the process.
+func (d *daemon) startAndServe(ctx context.Context, dirLock io.Closer) error {
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	detach := context.AfterFunc(ctx, stop)
+	stopped := make(chan error, 1)
+	go func() {
+		err := d.start(running, dirLock)
+		if err == nil {
+			err = d.serve(running)
+		}
+		stopped <- err
+	}()
+	select {
+	case err := <-stopped:
+		return err
+	case err := <-d.halted:
+		detach() // a halted node must not begin a graceful stop
+		d.logger.Error("giving up", "error", err)
+		return err
+	}
 }
 
 // start opens both ports before it opens the log, so that a port in use is found early.
@@ -220,6 +245,10 @@ func (d *daemon) stop() error {
 
 // giveUp makes Run return err. The first reason is enough.
 func (d *daemon) giveUp(err error) {
+	if _, hasHitBug := errors.AsType[*applyguard.Failure](err); hasHitBug {
+		chans.TrySend(d.halted, err)
+		return
+	}
 	chans.TrySend(d.fatal, err)
 }
 
