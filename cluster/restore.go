@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"lockd/cluster/internal/compare"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
+	"lockd/internal/applyguard"
 
 	"github.com/hashicorp/raft"
 )
@@ -18,6 +20,8 @@ import (
 // includes the last entries, of which the node cannot know whether they were committed. last is the time
 // of the last entry, or of the snapshot that has it. The caller must have locked dir. If the data are
 // unusable, the error wraps raftstore.ErrDamaged, datadir.ErrIncomplete, fsm.ErrMalformed or ErrTableWrong.
+//
+// If an entry hits a bug, the error names it, and table and last are those before that entry.
 func Replay(dir string) (table *fsm.FSM, last time.Time, err error) {
 	stores, err := raftstore.OpenCopy(dir)
 	if err != nil {
@@ -27,13 +31,34 @@ func Replay(dir string) (table *fsm.FSM, last time.Time, err error) {
 	if err := compare.CheckNotWrong(stores.Stable); err != nil {
 		return nil, last, err
 	}
+	end, err := stores.Log.LastIndex()
+	if err != nil {
+		return nil, last, err
+	}
+	table, last, err = replayUpTo(dir, stores, end)
+	failure, hasHitBug := errors.AsType[*applyguard.Failure](err)
+	if !hasHitBug {
+		return table, last, err
+	}
+	tail, err := readTail(stores.Log, failure, end)
+	if err != nil {
+		return nil, last, err
+	}
+	// The first table contains a part of the failed entry.
+	if table, last, err = replayUpTo(dir, stores, failure.Index-1); err != nil {
+		return nil, last, err
+	}
+	return table, last, tail
+}
+
+// replayUpTo applies the newest snapshot, and the log up to entry end, to a new FSM.
+func replayUpTo(dir string, stores *raftstore.Stores, end uint64) (table *fsm.FSM, last time.Time, err error) {
 	table = fsm.New(fsm.Config{OnApply: func(a *fsm.Applied) { last = time.UnixMilli(int64(a.Time)) }})
 	restored, last, err := restoreNewest(table, stores.Snapshots)
 	if err != nil {
 		return nil, last, err
 	}
-	end, err := stores.Log.LastIndex()
-	if err == nil && max(restored, end) == 0 {
+	if max(restored, end) == 0 {
 		err = fmt.Errorf("%w: %s has no snapshot and no log entry", datadir.ErrIncomplete, dir)
 	}
 	for index := restored + 1; err == nil && index <= end; index++ {
@@ -41,11 +66,27 @@ func Replay(dir string) (table *fsm.FSM, last time.Time, err error) {
 		if err = stores.Log.GetLog(index, &entry); err != nil || entry.Type != raft.LogCommand {
 			continue
 		}
-		if err = fsm.CheckEntry(entry.Data); err == nil {
-			table.Apply(&entry)
+		if err = fsm.CheckEntry(entry.Data); err != nil {
+			break
+		}
+		if _, failure := applyguard.Apply(table, &entry); failure != nil {
+			return nil, last, failure
 		}
 	}
 	return table, last, err
+}
+
+// readTail describes the log from the failed entry up to entry end.
+func readTail(log raft.LogStore, failure *applyguard.Failure, end uint64) (*applyguard.Tail, error) {
+	tail := &applyguard.Tail{Failure: failure}
+	for index := failure.Index; index <= end; index++ {
+		var entry raft.Log
+		if err := log.GetLog(index, &entry); err != nil {
+			return nil, err
+		}
+		tail.Add(&entry)
+	}
+	return tail, nil
 }
 
 // restoreNewest returns the index and the time of the snapshot. Both are zero if there is none.

@@ -116,17 +116,24 @@ func (p *program) initCommand() *cli.Command {
 
 func (p *program) recoverCommand() *cli.Command {
 	return p.setupCommand(&cli.Command{
-		Name: "recover", Usage: "go on with this stopped node alone, after most members have lost their data",
-		Flags: withTokenFlags(&cli.BoolFlag{Name: "apply", Usage: "carry the plan out"}),
+		Name:  "recover",
+		Usage: "go on with this stopped node alone, after most members have lost their data or hit a bug",
+		Flags: withTokenFlags(
+			&cli.BoolFlag{Name: "apply", Usage: "carry the plan out"},
+			&cli.Uint64Flag{
+				Name: "drop-from", DefaultText: "none",
+				Usage: "agree to drop the log from entry `INDEX` on, if that entry hits a bug",
+			},
+		),
 	}, func(c *cli.Context, dir *enroll.Dir) error {
-		return dir.Recover(c.Context, tokenOptions(c), c.Bool("apply"))
+		consent := enroll.Consent{Apply: c.Bool("apply"), DropFrom: c.Uint64("drop-from")}
+		return dir.Recover(c.Context, tokenOptions(c), consent)
 	})
 }
 
 // withTokenFlags returns first and the flags of tokenOptions.
-func withTokenFlags(first cli.Flag) []cli.Flag {
-	return []cli.Flag{
-		first,
+func withTokenFlags(first ...cli.Flag) []cli.Flag {
+	return append(first,
 		&cli.BoolFlag{
 			Name:  "trust-clock",
 			Usage: "begin the tokens at this machine's clock, although it does not fit the data or this build",
@@ -139,7 +146,7 @@ func withTokenFlags(first cli.Flag) []cli.Flag {
 			Name: "jumps", DefaultText: "none",
 			Usage: "raise tokens that are ahead of the clock by `N` times 2^40; others need no jump",
 		},
-	}
+	)
 }
 
 func tokenOptions(c *cli.Context) enroll.TokenOptions {

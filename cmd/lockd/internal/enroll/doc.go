@@ -13,7 +13,8 @@
 //
 // Before join writes anything, reach.go checks the network in both directions. repeat.go has what init
 // and join do on a machine that is a member already. inspect.go serves 'lockd check-config', and
-// setaside.go serves 'lockd set-aside'.
+// setaside.go serves 'lockd set-aside'. If a log entry hits a bug, drop.go tells the operator what recover
+// would drop, and rehearse.go checks that this would help.
 //
 // A Dir locks the directory before it writes a member's files, and keeps the lock for the node that the
 // caller starts afterwards. Only Recover and SetAside change the log of a member. The package starts no

@@ -9,6 +9,7 @@ import (
 	"lockd/cmd/lockd/internal/config"
 	"lockd/fsm"
 	"lockd/gate"
+	"lockd/internal/applyguard"
 	"lockd/internal/buildinfo"
 )
 
@@ -44,7 +45,13 @@ func (o TokenOptions) successorState(table *fsm.FSM, written time.Time, stdout i
 	if err != nil {
 		return fsm.State{}, err
 	}
-	first, err := table.SuccessorStateAbove(floor, jump, gate.Wall(clock.now.UnixMilli()))
+	var first fsm.State
+	caught := applyguard.Catch(func() { // the table does left-over work here
+		first, err = table.SuccessorStateAbove(floor, jump, gate.Wall(clock.now.UnixMilli()))
+	})
+	if caught != nil {
+		return fsm.State{}, cannotStart(caught)
+	}
 	if err != nil {
 		return fsm.State{}, err
 	}

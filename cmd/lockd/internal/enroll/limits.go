@@ -47,3 +47,6 @@ var (
 	earliestClock = time.Date(2026, time.December, 1, 0, 0, 0, 0, time.UTC)
 	latestClock   = time.Date(2200, time.January, 1, 0, 0, 0, 0, time.UTC)
 )
+
+// maxRehearsedEntries limits how long a rehearsal waits for left-over work, which a bug may never finish.
+const maxRehearsedEntries = 100_000

@@ -20,6 +20,7 @@ import (
 	"lockd/cluster/raftstore"
 	"lockd/cmd/lockd/internal/config"
 	"lockd/fsm"
+	"lockd/internal/applyguard"
 	"lockd/internal/clusterid"
 	"lockd/internal/memberid"
 	"lockd/transport/peer"
@@ -29,10 +30,13 @@ import (
 // ErrOnlyPlan says that Recover has found no obstacle and has changed nothing.
 var ErrOnlyPlan = errors.New("nothing was changed")
 
+const preferMajority = "If another member still has its data, start both instead: a majority loses nothing. " +
+	"Among fewer, recover the\none with the highest term, and then index.\n\n"
+
 // Recover makes this stopped member the first of a new, frozen cluster that starts from the member's own
-// data. It prints the plan, and refuses if another member responds. Without apply it then returns
-// ErrOnlyPlan.
-func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, apply bool) error {
+// data. It prints the plan, and refuses if another member responds. Without consent.Apply it then returns
+// ErrOnlyPlan. If a log entry hits a bug, the plan drops the log from that entry on.
+func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, consent Consent) error {
 	dir := d.config.DataDir
 	if err := d.lockIfExists(); errors.Is(err, datadir.ErrInUse) {
 		return fmt.Errorf("the node in %s runs: stop it first, as with 'systemctl stop lockd'", dir)
@@ -54,20 +58,37 @@ func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, apply bool) erro
 		return err
 	}
 	table, last, err := cluster.Replay(dir)
-	if err != nil {
+	tail, dropsTail := errors.AsType[*applyguard.Tail](err)
+	if err != nil && !dropsTail {
 		return explainReplay(dir, err)
 	}
 	others := d.printPlan(identity, book, table, last)
-	if err := checkAlone(ctx, d.config, identity, book); err != nil {
+	ifAnswered := "start this node, or stop that one if the two are no majority"
+	if dropsTail {
+		d.printTail(tail)
+		ifAnswered = "if 'lockctl status' there shows a leader, do not recover, but start this node with the " +
+			"version of that one. Otherwise stop lockd on all nodes"
+	} else {
+		fmt.Fprint(d.stdout, preferMajority)
+	}
+	if err := checkAlone(ctx, d.config, identity, book, ifAnswered); err != nil {
 		return err
 	}
 	first, err := tokens.successorState(table, last, d.stdout)
 	if err = cmp.Or(err, d.config.ResolveAddresses(book.Address(identity.ID))); err != nil {
 		return err
 	}
-	if !apply {
-		fmt.Fprintln(d.stdout, "No other member answers. Nothing was changed. To go on, add --apply.")
+	if dropsTail {
+		if err := d.rehearse(first); err != nil {
+			return err
+		}
+	}
+	if !consent.Apply {
+		fmt.Fprintf(d.stdout, "No other member answers. Nothing was changed. To go on, add %s.\n", consentFlags(tail))
 		return ErrOnlyPlan
+	}
+	if dropsTail && consent.DropFrom != tail.Index {
+		return fmt.Errorf("the plan drops log entries, so nothing was changed: to agree, add --drop-from %d", tail.Index)
 	}
 	next := datadir.Identity{
 		ID: identity.ID, Cluster: successorID(identity.Cluster, first), Closed: identity.Closed, HasLog: true,
@@ -118,17 +139,16 @@ func (d *Dir) printPlan(self *datadir.Identity, book *addressbook.Book, table *f
   dropped:      %d waiting requests, and the answers kept for repeats
   may be lost:  every grant, release and change of a user that the others committed after that index
 
-If another member still has its data, start both instead: a majority loses nothing. Among fewer, recover the
-one with the highest term, and then index.
-
 `, self.Cluster, memberid.Name(self.ID), cmp.Or(strings.Join(lost, ", "), "none"),
 		state.Index, state.View.Counters().Term, when, size.Holds, size.Sessions, size.Requests)
 	return others
 }
 
 // checkAlone returns an error if another node with the cluster key has a log. It asks as a node without
-// a cluster, which changes nothing there.
-func checkAlone(ctx context.Context, c *config.Config, identity *datadir.Identity, book *addressbook.Book) error {
+// a cluster, which changes nothing there. advice is the next step if a member of the same cluster responds.
+func checkAlone(
+	ctx context.Context, c *config.Config, identity *datadir.Identity, book *addressbook.Book, advice string,
+) error {
 	keys, err := readKeyFile(c.KeyPath(), "")
 	if err != nil {
 		return err
@@ -158,8 +178,7 @@ func checkAlone(ctx context.Context, c *config.Config, identity *datadir.Identit
 				refusals[i] = fmt.Errorf("%s at %s has gone on without this node, so nothing was changed: "+
 					"run 'lockd set-aside' for %s, and join it", g.ID, address, c.DataDir)
 			default:
-				refusals[i] = fmt.Errorf("%s answers at %s, so nothing was changed: "+
-					"start this node, or stop that one if the two are no majority", g.ID, address)
+				refusals[i] = fmt.Errorf("%s answers at %s, so nothing was changed: %s", g.ID, address, advice)
 			}
 		})
 	}
