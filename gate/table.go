@@ -39,7 +39,10 @@ func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
 	t.now = now
 	t.budget.beginEntry(&t.state)
 	outcomes := make([]Outcome, len(commands))
+	var position int
+	defer blame(&position)
 	for i, cmd := range commands {
+		position = i
 		t.out = Outcome{}
 		t.budget.beginCommand()
 		t.caller, t.byClient = cmd.Caller, isFromClient(cmd.Op)
@@ -47,6 +50,7 @@ func (t *Table) ApplyEntry(commands []*Command, now Wall) []Outcome {
 		t.caller, t.byClient = Caller{}, false
 		t.wake()
 		if i == len(commands)-1 { // new commands come before old work
+			position = leftOverWork
 			t.doTasks()
 		}
 		t.out.Result = result
