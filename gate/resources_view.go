@@ -11,7 +11,8 @@ import (
 // Use says whether a job could get a resource.
 type Use uint8
 
-// A resource is out of service under a persistent hold that is no booking, and in use under any other hold.
+// A resource is out of service under a freeze, or a persistent hold that is no booking. It is in use
+// under any other hold.
 const (
 	Free Use = iota
 	InUse
@@ -24,11 +25,20 @@ const (
 func (v *View) UseOf(n Name) (use Use, holds []*Hold) {
 	holds = stateIn(v).holdsCovering(n)
 	for _, h := range holds {
-		if use = max(use, InUse); h.isPersistent() && !h.isBooking() || h.isFreeze() {
-			use = OutOfService
-		}
+		use = max(use, useUnder(h))
 	}
 	return use, holds
+}
+
+// useUnder returns the use of a resource that h covers.
+func useUnder(h *Hold) Use {
+	switch {
+	case h.isFreeze():
+		return OutOfService
+	case h.isPersistent() && !h.isBooking():
+		return OutOfService
+	}
+	return InUse
 }
 
 // Resources yields the resources that the reader may read, by name, beginning at a text.
@@ -36,7 +46,12 @@ func (v *View) UseOf(n Name) (use Use, holds []*Hold) {
 //go:noinline
 func (v *View) Resources(from string) iter.Seq[*Resource] {
 	return func(yield func(*Resource) bool) {
-		stateIn(v).resources.Ascend(from, func(x *Resource) bool { return !v.mayRead(x.Name) || yield(x) })
+		stateIn(v).resources.Ascend(from, func(x *Resource) bool {
+			if !v.mayRead(x.Name) {
+				return true
+			}
+			return yield(x)
+		})
 	}
 }
 
@@ -54,9 +69,10 @@ func (v *View) Groups() map[string]UseCounts {
 	groups := make(map[string]UseCounts)
 	for x := range v.Resources("") {
 		use, _ := v.UseOf(x.Name)
-		counts := groups[GroupOf(x.Name)]
+		group := GroupOf(x.Name)
+		counts := groups[group]
 		counts[use]++
-		groups[GroupOf(x.Name)] = counts
+		groups[group] = counts
 	}
 	return groups
 }
@@ -65,38 +81,81 @@ func (v *View) Groups() map[string]UseCounts {
 //
 //go:noinline
 func (v *View) IsParked(r *Request) bool {
-	return r.Parked || r.selects() && len(stateIn(v).resolved(r, 1).Wants) == 0
+	if r.Parked {
+		return true
+	}
+	return r.selects() && len(stateIn(v).resolved(r, 1).Wants) == 0
 }
 
 // WaitingFor returns the first most requests that want one of the resources, in the order of the queue, and
-// whether there are more. It also has those that select at ref, whatever matches.
+// whether there are more. It also returns those that select at ref, whatever matches. The resources
+// come from v.Resources. Only a reader of all names below its reference gets a request with a selector.
 //
 //go:noinline
 func (v *View) WaitingFor(ref string, resources []*Resource, most int) (queue []*Request, more bool) {
-	s, seen := stateIn(v), make(map[*Request]bool)
-	add := func(text string, wanted func(*Request) bool) {
-		entries, hasMore := s.requests[Reference].page(text, Place{}, most)
-		for _, x := range entries {
-			if !seen[x.Request] && wanted(x.Request) {
-				seen[x.Request], queue = true, append(queue, x.Request)
-			}
-		}
-		more = more || hasMore
-	}
-	add(ref, (*Request).selects)
-	above := map[string]bool{ref: true}
+	merged := mergedQueue{view: v, most: most, found: make(map[*Request]bool)}
 	for _, x := range resources {
-		add(x.Name.Text, func(r *Request) bool { return !r.selects() })
-		for text, ok := parent(x.Name.Text); ok && !above[text]; text, ok = parent(text) {
-			if above[text] = true; v.mayRead(Name{Reference, text + "/*"}) {
-				add(text, func(r *Request) bool {
-					return r.selects() && slices.ContainsFunc(resources, func(x *Resource) bool {
-						return isInside(x.Name, r.Wants[0].Name) && r.Select.Matches(x.Labels)
-					})
-				})
-			}
+		merged.add(x.Name.Text, func(r *Request) bool { return !r.selects() })
+	}
+	merged.addSelectors(ref, func(*Request) bool { return true })
+	for _, above := range referencesAbove(resources, ref) {
+		merged.addSelectors(above, func(r *Request) bool { return selectsOneOf(r, resources) })
+	}
+	slices.SortFunc(merged.requests, func(a, b *Request) int { return a.Place.compare(b.Place) })
+	if len(merged.requests) > most {
+		return merged.requests[:most], true
+	}
+	return merged.requests, merged.more
+}
+
+// mergedQueue collects requests from the queues of several references.
+type mergedQueue struct {
+	view *View
+	// most is how many requests of each queue it looks at. more says that a queue was longer.
+	most int
+	more bool
+	// requests contains each key of found once.
+	requests []*Request
+	found    map[*Request]bool
+}
+
+// add collects the wanted requests in the queue of ref.
+func (q *mergedQueue) add(ref string, isWanted func(*Request) bool) {
+	entries, more := stateIn(q.view).requests[Reference].page(ref, Place{}, q.most)
+	q.more = q.more || more
+	for _, x := range entries {
+		if !q.found[x.Request] && isWanted(x.Request) {
+			q.found[x.Request] = true
+			q.requests = append(q.requests, x.Request)
 		}
 	}
-	slices.SortFunc(queue, func(a, b *Request) int { return a.Place.compare(b.Place) })
-	return queue[:min(len(queue), most)], more || len(queue) > most
+}
+
+// addSelectors collects the wanted requests that select below ref, if the reader may see them.
+func (q *mergedQueue) addSelectors(ref string, isWanted func(*Request) bool) {
+	if q.view.mayReadAllBelow(ref) {
+		q.add(ref, func(r *Request) bool { return r.selects() && isWanted(r) })
+	}
+}
+
+// mayReadAllBelow asks about a name that no rule can spell out, so only a rule for all below ref matches.
+func (v *View) mayReadAllBelow(ref string) bool { return v.mayRead(Name{Reference, ref + "/*"}) }
+
+// referencesAbove returns the ancestors of the resources, each once. The way up stops short of top.
+func referencesAbove(resources []*Resource, top string) (refs []string) {
+	visited := map[string]bool{top: true}
+	for _, x := range resources {
+		for ref, ok := parent(x.Name.Text); ok && !visited[ref]; ref, ok = parent(ref) {
+			visited[ref] = true
+			refs = append(refs, ref)
+		}
+	}
+	return refs
+}
+
+// selectsOneOf reports whether one of the resources is in the pool of a request with a selector.
+func selectsOneOf(r *Request, resources []*Resource) bool {
+	return slices.ContainsFunc(resources, func(x *Resource) bool {
+		return isInside(x.Name, r.Wants[0].Name) && r.Select.Matches(x.Labels)
+	})
 }

@@ -66,3 +66,23 @@ func TestResourcesAreListedInPagesWithOneQueueAndAPoolIsOneRow(t *testing.T) {
 		h.get("/v1/overview?order=tree").is(200).shows(`"waiting_below":1`)
 	})
 }
+
+func TestOnlyAReaderOfTheWholePoolSeesItsSelectors(t *testing.T) {
+	withClosed(t, func(t *testing.T, h *harness) {
+		owner := h.user("owner", "break lab")
+		owner.post("/v1/resources/set", `{"ref":"lab/a"}`).is(200)
+		owner.acquire(`"ref":"lab/a","run_id":"holder"`).is(200)
+		owner.acquire(`"ref":"lab","where":[],"run_id":"waiter","ttl":"1h"` + andWait).is(202)
+		for i, c := range []struct {
+			rule string
+			want int
+		}{{"read lab", 1}, {"read lab/*", 1}, {"read lab/a", 0}, {"read other", 0}} {
+			reader := h.user(fmt.Sprint("reader", i), c.rule)
+			for _, query := range []string{"", "ref=lab", "ref=lab/a"} {
+				if got := reader.resources(query); got.WaiterCount != c.want || len(got.Waiters) != c.want {
+					t.Errorf("with %q, %q shows %+v, want %d requests", c.rule, query, got, c.want)
+				}
+			}
+		}
+	})
+}
