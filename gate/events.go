@@ -67,7 +67,10 @@ type Event struct {
 
 // Details are the fields of an event that few events have.
 type Details struct {
-	// First and Through are the attributes of a request that was queued, or of a hold that was granted.
+	// Attributes are those of a request that was queued or has left, or of a hold that was granted. Any,
+	// KeepOnFailure and Select are zero, and HoldFor equals the field below.
+	Attributes Attributes
+	// First and Through equal those in Attributes.
 	First   bool
 	Through string
 	// HoldFor is the time until the end of a hold that was granted, kept or extended.
@@ -76,6 +79,17 @@ type Details struct {
 	Extended bool
 	// Failure is that of a hold that has ended or was kept.
 	Failure string
+}
+
+// published returns the details as an event shows them. It clears the attributes that the audit lines of
+// level 3 lack, because nodes of all releases must write the same lines. A new attribute needs no code
+// here: it is zero below its level.
+func (d Details) published() Details {
+	a := &d.Attributes
+	a.Any, a.KeepOnFailure, a.Select = 0, 0, ""
+	a.HoldFor = d.HoldFor
+	d.First, d.Through = a.First, a.Through
+	return d
 }
 
 func (t *Table) event(e Event) {
@@ -89,7 +103,8 @@ func (t *Table) holdEvent(kind EventKind, h *Hold, reason string) {
 
 // grantEvent reports a hold that is new, stronger or kept.
 func (t *Table) grantEvent(h *Hold) {
-	e, d := eventOf(EventAcquired, h, h.Reason), Details{First: h.First, Through: h.Through, HoldFor: h.HoldFor}
+	e := eventOf(EventAcquired, h, h.Reason)
+	d := Details{Attributes: h.Attributes, HoldFor: h.HoldFor}
 	if h.IsKept() {
 		d.Kept, d.Failure = true, h.Keep.Failure
 	}
@@ -98,6 +113,7 @@ func (t *Table) grantEvent(h *Hold) {
 
 // with returns the event with details, if the level has them.
 func (t *Table) with(e Event, d Details) Event {
+	d = d.published()
 	if d != (Details{}) && t.counters.Level() >= 3 {
 		e.Details = new(d)
 	}
@@ -132,5 +148,5 @@ func (t *Table) wantEvent(kind EventKind, r *Request, w Want) {
 	t.event(t.with(Event{
 		Kind: kind, Name: w.Name, User: r.Caller.User, Run: r.Run, Session: r.Session, Mode: w.Mode, Scope: w.Scope,
 		Request: r.Number, Reason: r.Reason,
-	}, Details{First: r.First, Through: r.Through}))
+	}, Details{Attributes: r.Attributes}))
 }

@@ -21,6 +21,7 @@ const (
 
 	jsonv2     = "github.com/go-json-experiment/json"
 	atomicfile = "internal/atomicfile"
+	attributes = "internal/attributes"
 	backup     = "internal/backup"
 	coalesce   = "internal/coalesce"
 	turns      = "internal/turns"
@@ -104,14 +105,14 @@ var layers = map[string]layer{
 		never:   []string{"log", "log/slog"},
 	},
 	"transport/httpapi/internal/operation": {
-		inside: []string{"api", "cluster", "fsm/access", "gate", "transport/httpapi/internal/admission",
+		inside: []string{"api", "cluster", "fsm/access", "gate", attributes, "transport/httpapi/internal/admission",
 			"transport/httpapi/internal/problem", "transport/httpapi/internal/readmodel"},
 		outside: []string{jsonv2},
 		never:   []string{"log", "log/slog"},
 	},
 	"transport/httpapi/internal/problem": {inside: []string{"api", "fsm/access", "gate"}, never: []string{"net/http"}},
 	"transport/httpapi/internal/readmodel": {
-		inside: []string{"api", "fsm/access", "gate", memberid, "transport/httpapi/internal/problem"},
+		inside: []string{"api", "fsm/access", "gate", attributes, memberid, "transport/httpapi/internal/problem"},
 		never:  []string{"context", "net", "net/http", "os", "sync", "log", "log/slog"},
 	},
 	"transport/httpapi/internal/stream": {
@@ -203,7 +204,7 @@ var layers = map[string]layer{
 			"api", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate", "internal/auditlog",
 			"internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
-			"cmd/lockd/internal/host", clusterkey, memberid, socket, textfile},
+			"cmd/lockd/internal/host", attributes, clusterkey, memberid, socket, textfile},
 		outside: []string{hclog, prom, xsys},
 		never:   []string{"os/exec", "log/slog"},
 	},

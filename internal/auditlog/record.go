@@ -1,6 +1,10 @@
 package auditlog
 
-import "time"
+import (
+	"time"
+
+	"lockd/api"
+)
 
 const (
 	// maxQueued bounds the records that wait while writes fail, and maxBehind those that wait while they
@@ -49,8 +53,8 @@ type Record struct {
 	Session string `json:"session,omitzero"`
 	Token   uint64 `json:"token,omitzero"`
 	// The other fields of a hold or request need level 3.
-	First    bool   `json:"first,omitzero"`
-	Through  string `json:"through,omitzero"`
+	api.Attributes
+	// HoldFor hides that of Attributes, because lines have it after the other attributes.
 	HoldFor  string `json:"hold_for,omitzero"`
 	Extended bool   `json:"extended,omitzero"`
 	Kept     bool   `json:"kept,omitzero"`

@@ -11,6 +11,7 @@ import (
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
 	"lockd/gate"
+	"lockd/internal/attributes"
 	"lockd/internal/auditlog"
 )
 
@@ -66,7 +67,8 @@ func eventRecord(e *gate.Event, position, level uint32) auditlog.Record {
 	r.Position, r.Kind, r.Reason, r.Member = position, e.Kind.String(), e.Reason, e.Leader
 	r.Owner, r.RunID, r.Session, r.Token = e.User.Name(), e.Run, e.Session.String(), e.Token
 	if d := e.Details; d != nil {
-		r.First, r.Through, r.Extended, r.Kept, r.Failure = d.First, d.Through, d.Extended, d.Kept, d.Failure
+		r.Attributes = attributes.Describe(d.Attributes)
+		r.Extended, r.Kept, r.Failure = d.Extended, d.Kept, d.Failure
 		if d.HoldFor > 0 {
 			r.HoldFor = d.HoldFor.String()
 		}

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -107,6 +108,40 @@ func TestLinesSayWhoWentAheadWhatFailedAndWhatWasKept(t *testing.T) {
 	isDevice := func(r auditlog.Record) bool { return r.Ref == "prod/shop" && strings.Join(r.Labels, " ") == "os=a" }
 	want(&device, "resource_set root", isDevice)
 	want(&gate.SetResource{Resource: gate.Resource{Name: shop}, Remove: true}, "resource_removed root", isDevice)
+}
+
+// Nodes of different releases run side by side, and their lines are compared.
+func TestTheAttributesInLinesOfReleasedLevelsAreFinal(t *testing.T) {
+	pool := gate.Attributes{Any: 1, HoldFor: time.Hour}
+	all := gate.Attributes{Any: 1, HoldFor: time.Hour, First: true, KeepOnFailure: time.Minute, Through: "a"}
+	for _, c := range []struct {
+		level      uint32
+		attributes gate.Attributes
+		// granted and queued are the fields before "cluster".
+		granted, queued string
+	}{
+		{2, pool, ``, ``},
+		{3, pool, `"hold_for":"1h0m0s",`, ``},
+		{3, all, `"first":true,"through":"a","hold_for":"1h0m0s",`, `"first":true,"through":"a",`},
+	} {
+		l := &auditedLog{t: t, table: fsm.New(fsm.Config{})}
+		l.apply(byRoot(&gate.RaiseLevel{Level: c.level}))
+		session := l.want(byRoot(&gate.OpenSession{TTL: time.Hour, Nonce: 1}), "session_opened root").Session
+		acquire := func(run, kind, fields string) {
+			cmd := byRoot(&gate.Acquire{
+				Run: run, Reason: "why", Wants: []gate.Want{{Name: gate.Name{Kind: gate.Reference, Text: "a/b"}}},
+				Wait: time.Hour, Persistent: true, Attributes: c.attributes,
+			})
+			cmd.Session = session
+			l.want(cmd, kind)
+			line, err := json.Marshal(l.records[0])
+			if err != nil || !strings.HasSuffix(string(line), fields+`"cluster":""}`) {
+				t.Errorf("level %d: %s, want %s before the cluster: %v", c.level, line, fields, err)
+			}
+		}
+		acquire("holder", "acquired root", `"token":1,`+c.granted)
+		acquire("waiter", "queued root", `"session":"`+session.String()+`",`+c.queued)
+	}
 }
 
 func TestAThawHasLines(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"lockd/cluster"
 	"lockd/fsm/access"
 	"lockd/gate"
+	"lockd/internal/attributes"
 	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/readmodel"
 )
@@ -83,7 +84,7 @@ func acquired(kind gate.Kind, r *gate.Result) any {
 		grant := &r.Grants[i]
 		lock := api.LockGrant{
 			Ref: grant.Name.Text, Mode: api.Mode(grant.Mode.String()), Scope: api.Scope(grant.Scope.String()),
-			Grant: granted(grant), Attributes: readmodel.Attributes(grant.Attributes),
+			Grant: granted(grant), Attributes: attributes.Describe(grant.Attributes),
 		}
 		if grant.Limit > 0 {
 			lock.Limit, lock.Slot = grant.Limit, &grant.Slot

@@ -7,6 +7,7 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/internal/attributes"
 	"lockd/internal/memberid"
 	"lockd/transport/httpapi/internal/problem"
 )
@@ -30,7 +31,7 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 		User: h.User.Name(), RunID: h.Run, Session: h.Session.String(), Token: h.Token, Mode: api.Mode(h.Mode.String()),
 		AcquiredAt: WallTime(h.At), HeldMS: t.since(h.At), Reason: h.Reason,
 		Client: Client(h.Client), ExpiresInMS: t.leaseLeft(h.Session), Ended: api.End(h.Ended.String()),
-		Attributes: Attributes(h.Attributes), Scope: scopeOf(h.Name, h.Scope),
+		Attributes: attributes.Describe(h.Attributes), Scope: scopeOf(h.Name, h.Scope),
 	}
 	t.countBytes(hold.RunID, hold.Reason, hold.Through, hold.Client.Name, hold.Client.Host)
 	if h.Keep != nil && h.Run != "" {
@@ -53,14 +54,6 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 	return hold
 }
 
-// Attributes describes the attributes of a request, a grant or a hold.
-func Attributes(a gate.Attributes) api.Attributes {
-	return api.Attributes{
-		Any: a.Any, HoldFor: api.Duration(a.HoldFor),
-		First: a.First, KeepOnFailure: api.Duration(a.KeepOnFailure), Through: a.Through,
-	}
-}
-
 func (t *tableReader) namedHold(h *gate.Hold) api.NamedHold {
 	named := api.NamedHold{Hold: t.hold(h)}
 	named.Key, named.Ref = keyAndRef(h.Name)
@@ -77,7 +70,8 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 			Position: w.Position, WaitedMS: t.since(w.Request.At), Blockers: blockers(w.Blockers),
 			Reason: shortened(w.Request.Reason, maxWaitReasonBytes),
 			Client: Client(w.Request.Client), Limit: w.Request.Limit, Latest: w.Request.Latest,
-			Request: w.Request.Number, Attributes: Attributes(w.Request.Attributes), Parked: t.view.IsParked(w.Request),
+			Request: w.Request.Number, Attributes: attributes.Describe(w.Request.Attributes),
+			Parked:     t.view.IsParked(w.Request),
 			PromotedBy: operator(w.Request.PromotedBy), Where: w.Request.Select.Conditions(),
 			Scope: scopeOf(w.Request.Wants[0].Name, w.Scope),
 		}

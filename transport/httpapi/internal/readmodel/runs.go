@@ -5,6 +5,7 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
+	"lockd/internal/attributes"
 	"lockd/transport/httpapi/internal/problem"
 )
 
@@ -74,7 +75,7 @@ func (t *tableReader) request(r *gate.Request, wants []gate.Want) *api.RunReques
 		Session: r.Session.String(), Position: position,
 		WaitMS: r.Wait.Milliseconds(), WaitedMS: t.since(r.At), Blockers: blockers(t.view.BlockedBy(r)),
 		Reason: r.Reason, Client: Client(r.Client), Limit: r.Limit,
-		Request: r.Number, Attributes: Attributes(r.Attributes), Parked: t.view.IsParked(r),
+		Request: r.Number, Attributes: attributes.Describe(r.Attributes), Parked: t.view.IsParked(r),
 		PromotedBy: operator(r.PromotedBy), Where: r.Select.Conditions(),
 	}
 	if r.Wants[0].Name.Kind == gate.Key {

@@ -1,0 +1,14 @@
+package attributes
+
+import (
+	"lockd/api"
+	"lockd/gate"
+)
+
+// Describe converts the attributes of a request, a grant, a hold or an event.
+func Describe(a gate.Attributes) api.Attributes {
+	return api.Attributes{
+		Any: a.Any, HoldFor: api.Duration(a.HoldFor),
+		First: a.First, KeepOnFailure: api.Duration(a.KeepOnFailure), Through: a.Through,
+	}
+}
