@@ -3235,4 +3235,6 @@ components:
         cycle: {type: array, items: {$ref: '#/components/schemas/RunId'}, description: Each run waits for the next. A repeated command is answered without it if the runs no longer wait for each other.}
         limit: {type: integer, minimum: 1, description: 'The limit with which the run holds the name. Absent if it shares a reference without one'}
         values: {type: object, additionalProperties: {type: array, items: {type: string}}, description: 'For no_match, the first values that exist of the labels in the conditions, or of all labels if none has those'}
+        level: {type: integer, minimum: 2, description: 'For invalid_request, the level that the request needs, if the cluster has not reached it'}
+        field: {type: string, description: 'The field that needs that level. Absent if the whole operation does'}
         superseded_by: {$ref: '#/components/schemas/RunId', description: The run of the newer request}

@@ -208,6 +208,10 @@ type Problem struct {
 	// Values are, for no_match, the first values that the resources have for each label in the conditions, or
 	// for all labels if none has those.
 	Values map[string][]string `json:"values,omitzero"`
+	// Level is the level that an invalid request needs, if the cluster has not reached it (rule 18). Field is
+	// the field that needs it, unless the whole operation does. Nodes up to version 0.3.0 send neither.
+	Level uint32 `json:"level,omitzero"`
+	Field string `json:"field,omitzero"`
 }
 
 // NewProblem returns a problem with this code and detail.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/internal/tooold"
 )
 
 // explanation says why the cluster has refused a request. Where the server's detail tells how
@@ -18,9 +19,8 @@ func (e *Error) explanation() string {
 	case api.CodeAlreadyWaiting:
 		return "the run already waits for another lock, and can wait for only one at a time"
 	case api.CodeInvalidRequest:
-		// This package misspells no field. Version 0.1.0 has no code for an unknown one.
-		if field, _, found := strings.Cut(p.Detail, " is unknown; leave it out"); found {
-			return "node " + e.Node + " is too old for the " + field + "; upgrade the cluster"
+		if field := tooold.UnknownField(p); field != "" {
+			return fmt.Sprintf("node %s is too old for the field %q; upgrade the cluster", e.Node, field)
 		}
 	case api.CodeLimitMismatch:
 		if p.Limit == 0 {

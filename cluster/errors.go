@@ -25,6 +25,9 @@ var (
 	// ErrInvalid: the command is not one that a client may send, or the leader runs an
 	// older release and cannot read it. It was not applied.
 	ErrInvalid = env.ErrInvalid
+	// ErrNeedsUpgrade comes together with ErrInvalid: the log has not reached the level that
+	// gate.Command.Needs returns.
+	ErrNeedsUpgrade = env.ErrNeedsUpgrade
 	// ErrTooOld: the node has dropped the events.
 	ErrTooOld = events.ErrTooOld
 	// ErrUnknownMember: the cluster has no member with that name.

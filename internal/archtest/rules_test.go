@@ -33,6 +33,7 @@ const (
 	setaside   = "internal/setaside"
 	socket     = "internal/unixsocket"
 	textfile   = "internal/textfile"
+	tooold     = "internal/tooold"
 	usertoken  = "internal/usertoken"
 )
 
@@ -134,7 +135,7 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "os", "log", "log/slog"},
 	},
 	"client": {
-		inside:  []string{"api", patience, socket, textfile, usertoken, waitgroup},
+		inside:  []string{"api", patience, socket, textfile, tooold, usertoken, waitgroup},
 		outside: []string{jsonv2, "github.com/coder/websocket", "golang.org/x/text/unicode/norm", xsys},
 		never:   []string{"log"},
 	},
@@ -166,7 +167,7 @@ var layers = map[string]layer{
 	},
 	ctl + "health": {inside: []string{"api", "client", ctl + "render", ctl + "exit"}, never: []string{"log"}},
 	ctl + "advice": {
-		inside: []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit"}, never: []string{"log"},
+		inside: []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", tooold}, never: []string{"log"},
 	},
 	ctl + "lockenv": {
 		inside: []string{"api", "client", ctl + "supervise", ctl + "render", ctl + "locks", ctl + "exit"},

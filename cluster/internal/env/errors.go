@@ -15,6 +15,7 @@ var (
 	ErrOverloaded     = errors.New("overloaded")
 	ErrShuttingDown   = errors.New("node is shutting down")
 	ErrInvalid        = gate.ErrInvalid
+	ErrNeedsUpgrade   = errors.New("upgrade all nodes, then run `lockctl upgrade finish`")
 	ErrTransferFailed = errors.New("leadership was not transferred")
 	ErrTableWrong     = errors.New("the lock table of this node is wrong")
 	ErrTablesDiffer   = errors.New("the nodes have different lock tables")

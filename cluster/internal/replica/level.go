@@ -46,8 +46,9 @@ func (r *Replica) noteLevel(level uint32) {
 // Validate returns an error that wraps ErrInvalid unless a command may go into the log.
 func (r *Replica) Validate(cmd *gate.Command) error {
 	if level, feature := cmd.Needs(); level > r.Level() {
-		return fmt.Errorf("%w: %s needs level %d, and the cluster is at level %d; "+
-			"upgrade all nodes, then run `lockctl upgrade finish`", env.ErrInvalid, feature, level, r.Level())
+		// Released clients match this text.
+		return fmt.Errorf("%w: %s needs level %d, and the cluster is at level %d; %w",
+			env.ErrInvalid, feature, level, r.Level(), env.ErrNeedsUpgrade)
 	}
 	return cmd.Validate()
 }

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -13,6 +14,7 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/tooold"
 )
 
 // Explain says what went wrong and what to do. It returns "" if there is nothing to say.
@@ -95,10 +97,8 @@ func RefusalText(err error) string {
 		return string(p.Code) + ": the cluster is too old for " + flag +
 			"; upgrade all nodes, then run `lockctl upgrade finish`"
 	}
-	// lockctl misspells no field. Version 0.1.0 has no code for an unknown one.
-	field, _, found := strings.Cut(p.Detail, " is unknown; leave it out")
-	if found && p.Code == api.CodeInvalidRequest {
-		return string(p.Code) + ": the node is too old for the " + field + "; upgrade the cluster"
+	if field := tooold.UnknownField(p); field != "" {
+		return fmt.Sprintf("%s: the node is too old for the field %q; upgrade the cluster", p.Code, field)
 	}
 	var reasons []string
 	if p.Key != "" && p.Code == api.CodeOccupied {
@@ -119,11 +119,9 @@ func RefusalText(err error) string {
 // refusedFlag returns the flag of level 3 that an older node does not know, or that a newer one refuses until
 // the upgrade is finished. It returns "" for other problems.
 func refusedFlag(p *api.Problem) string {
-	for _, field := range []string{"first", "through", "extend", "keep_on_failure"} {
-		if p.Code == api.CodeInvalidRequest &&
-			(strings.Contains(p.Detail, field+" needs level") || strings.Contains(p.Detail, field+`" is unknown`)) {
-			return "--" + strings.ReplaceAll(field, "_", "-")
-		}
+	switch field := cmp.Or(tooold.FieldAboveLevel(p), tooold.UnknownField(p)); field {
+	case "first", "through", "extend", "keep_on_failure":
+		return "--" + strings.ReplaceAll(field, "_", "-")
 	}
 	return ""
 }

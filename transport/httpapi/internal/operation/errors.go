@@ -31,6 +31,8 @@ func NodeProblem(err error, cmd *gate.Command) *api.Problem {
 	case errors.Is(err, cluster.ErrShuttingDown):
 		return api.NewProblem(api.CodeShuttingDown,
 			"the node is shutting down; nothing was changed, so try another node")
+	case errors.Is(err, cluster.ErrNeedsUpgrade) && cmd != nil:
+		return needsUpgrade(err, cmd)
 	case errors.Is(err, cluster.ErrInvalid):
 		return api.NewProblem(api.CodeInvalidRequest, err.Error())
 	case !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled):
@@ -39,6 +41,18 @@ func NodeProblem(err error, cmd *gate.Command) *api.Problem {
 		return unknownOutcome(cmd)
 	}
 	return api.NewProblem(api.CodeNoLeader, "no quorum confirmed the read in time; try again shortly, on any node")
+}
+
+// needsUpgrade refuses a command that is above the cluster's level (rule 18).
+func needsUpgrade(err error, cmd *gate.Command) *api.Problem {
+	p := api.NewProblem(api.CodeInvalidRequest, err.Error())
+	level, feature := cmd.Needs()
+	p.Level = level
+	switch cmd.Op.(type) {
+	case *gate.Acquire, *gate.Release, *gate.Break: // all levels have these operations, so a field is new
+		p.Field = feature
+	}
+	return p
 }
 
 // unknownOutcome says how to go on. A repeat is safe with a seq (rule 12). It is also safe

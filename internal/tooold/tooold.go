@@ -1,0 +1,32 @@
+package tooold
+
+import (
+	"strings"
+
+	"lockd/api"
+)
+
+// UnknownField returns the field of the body that the node does not know, or "". If the client misspells
+// no field, the node is older than the client.
+func UnknownField(p *api.Problem) string {
+	return wordInDetail(p, `field "`, `" is unknown; leave it out`)
+}
+
+// FieldAboveLevel returns the field that the cluster refuses until its upgrade is finished, or "". For an
+// old node, the result may be a word that is no field, so compare it with those that were sent.
+func FieldAboveLevel(p *api.Problem) string {
+	if p.Level != 0 {
+		return p.Field
+	}
+	return wordInDetail(p, "invalid command: ", " needs level ")
+}
+
+// wordInDetail returns the text between before and after in the detail of an invalid request, or "".
+func wordInDetail(p *api.Problem, before, after string) string {
+	rest, hasBefore := strings.CutPrefix(p.Detail, before)
+	word, _, hasAfter := strings.Cut(rest, after)
+	if p.Code != api.CodeInvalidRequest || !hasBefore || !hasAfter {
+		return ""
+	}
+	return word
+}
