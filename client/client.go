@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -103,6 +104,11 @@ func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Cli
 		PlainHTTP: cfg.PlainHTTP, OnLoss: c.onLoss, OnLanes: c.nodes.addLanes,
 	})
 	return c
+}
+
+// newRunID returns a run id that no other call gets.
+func (c *Client) newRunID() string {
+	return c.runPrefix + "-" + strconv.FormatUint(c.runs.Add(1), 10)
 }
 
 // warn logs in the background, so that a slow logger delays no keepalive.

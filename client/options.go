@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -141,7 +140,7 @@ func (c *Client) newRequest(opts []Option) *lockRequest {
 		}
 	}
 	if r.run == "" {
-		r.run, r.ownRun = c.runPrefix+"-"+strconv.FormatUint(c.runs.Add(1), 10), true // no other call gets it
+		r.run, r.ownRun = c.newRunID(), true
 	}
 	return r
 }
