@@ -31,8 +31,10 @@ type clientQueue struct {
 // and bytes. One client may fill half of it.
 func (q *fairQueue) hasRoom(p *Proposal, commands, bytes int) bool {
 	c := q.clients[p.Client]
-	hasItsHalf := c != nil && p.Client != "" && (len(c.proposals) >= commands/2 || c.bytes+len(p.Encoded) > bytes/2)
-	return !hasItsHalf && q.commands < commands && q.bytes+len(p.Encoded) <= bytes
+	if c != nil && p.Client != "" && (len(c.proposals) >= commands/2 || c.bytes+len(p.Encoded) > bytes/2) {
+		return false
+	}
+	return q.commands < commands && q.bytes+len(p.Encoded) <= bytes
 }
 
 func (q *fairQueue) push(p *Proposal) {

@@ -115,7 +115,10 @@ func (l *Leadership) remaining(ctx context.Context, p timersPage) (remainingTime
 		if former != nil && former.term == p.term {
 			return former.from(p.first), nil
 		}
-		if current == nil || current.number != p.term || !chans.Await(ctx, changed) {
+		if current == nil || current.number != p.term {
+			return remainingTimers{}, env.ErrNotApplied
+		}
+		if !chans.Await(ctx, changed) {
 			return remainingTimers{}, env.ErrNotApplied
 		}
 	}

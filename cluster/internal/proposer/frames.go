@@ -29,6 +29,10 @@ func appendFirst(b []byte, term uint64, results []batcher.Result) []byte {
 	return b
 }
 
+func appendLate(b []byte, request uint64, late batcher.Result) []byte {
+	return appendResult(rpc.AppendNumbers(append(b, frameLate), request), late)
+}
+
 func appendResult(b []byte, a batcher.Result) []byte {
 	b = append(b, rpc.StatusOf(a.Err))
 	if dispute, ok := errors.AsType[env.Dispute](a.Err); ok {

@@ -129,7 +129,7 @@ func (s *servedBatch) late(request uint64, late batcher.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting--
-	s.reply(appendResult(rpc.AppendNumbers([]byte{frameLate}, request), late), s.waiting == 0)
+	s.reply(appendLate(nil, request, late), s.waiting == 0)
 	if s.waiting == 0 && s.stopWatching != nil {
 		s.stopWatching()
 	}

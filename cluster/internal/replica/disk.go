@@ -20,8 +20,11 @@ type Space struct {
 
 // Space describes the data directory's file system. It returns nil if that is unknown.
 func (r *Replica) Space() *Space {
+	if r.config.Storage.Stores != nil {
+		return nil
+	}
 	total, free, ok := datadir.DiskSpace(r.config.Storage.Dir)
-	if !ok || r.config.Storage.Stores != nil {
+	if !ok {
 		return nil
 	}
 	return &Space{Total: total, Free: free}
@@ -56,8 +59,10 @@ func (r *Replica) WatchWrite(fsyncs int, write func() error) error {
 // ProbeDisk makes a write, and returns ErrOverloaded unless an fsync takes less than limit. It does not
 // add to the work of a disk that is known to be too slow.
 func (r *Replica) ProbeDisk(limit time.Duration) error {
-	disk := r.Disk()
-	if max(disk.Sync, disk.Waiting) > limit || r.TryDisk() > min(raftstore.VoteSyncs*limit, r.env.Timing.Answer) {
+	if disk := r.Disk(); max(disk.Sync, disk.Waiting) > limit {
+		return env.ErrOverloaded
+	}
+	if r.TryDisk() > min(raftstore.VoteSyncs*limit, r.env.Timing.Answer) {
 		return env.ErrOverloaded
 	}
 	return nil

@@ -5,6 +5,13 @@ import (
 	"time"
 )
 
+// CurrentAt returns the latest time at which this node's table was the cluster's latest, zero if none
+// is known. While the node leads, its term knows a later one.
+func (r *Replica) CurrentAt() time.Time { return r.freshness.at() }
+
+// WasCurrentAt records that the table contains all that was committed at that time.
+func (r *Replica) WasCurrentAt(at time.Time) { r.freshness.confirmed(at) }
+
 // freshness tracks the latest time at which this node's table was the cluster's
 // latest. A follower whose leader said at some time "committed up to i" has, once i
 // is applied, everything that was committed then. Contact with the leader is not
@@ -37,8 +44,8 @@ func (f *freshness) heard(term, commit uint64, now time.Time) {
 	}
 }
 
-// WasCurrentAt records that the table contains all that was committed at that time.
-func (f *freshness) WasCurrentAt(until time.Time) {
+// confirmed records that the table contains all that was committed at that time.
+func (f *freshness) confirmed(until time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if until.After(f.latest) {
@@ -60,9 +67,8 @@ func (f *freshness) update() {
 	f.pending = time.Time{}
 }
 
-// CurrentAt returns the latest time at which this node's table was the cluster's latest, zero if none
-// is known. While the node leads, its term knows a later one.
-func (f *freshness) CurrentAt() time.Time {
+// at returns the latest time, zero if none is known.
+func (f *freshness) at() time.Time {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.update()

@@ -12,7 +12,7 @@ func TestATableIsAsFreshAsTheLastAppliedCommitIndex(t *testing.T) {
 	f.applied = func() (uint64, uint64) { return applied, begun }
 	check := func(what string, want time.Time) {
 		t.Helper()
-		if got := f.CurrentAt(); !got.Equal(want) {
+		if got := f.at(); !got.Equal(want) {
 			t.Errorf("%s: as of %v, want %v", what, got, want)
 		}
 	}
@@ -28,7 +28,7 @@ func TestATableIsAsFreshAsTheLastAppliedCommitIndex(t *testing.T) {
 	check("applied", at(3))
 	f.heard(3, 5, at(5))
 	check("nothing new", at(5))
-	f.WasCurrentAt(at(4))
+	f.confirmed(at(4))
 	check("never back", at(5))
 	f.heard(4, 5, at(6))
 	check("a new leader may know of fewer commits", at(5))

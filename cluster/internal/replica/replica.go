@@ -14,27 +14,11 @@ import (
 	"lockd/cluster/quiesce"
 	"lockd/cluster/raftstore"
 	"lockd/fsm"
-	"lockd/fsm/membership"
 	"lockd/gate"
 	"lockd/internal/limiter"
 
 	"github.com/hashicorp/raft"
 )
-
-// table has the methods of fsm.FSM that do not change what this node has applied. The other parts of a node may
-// call these, and no others.
-type table interface {
-	View() (*gate.View, uint64)
-	Applied() uint64
-	WaitApplied(index uint64) <-chan struct{}
-	Counters() gate.Counters
-	Members() *membership.Registry
-	ConfigurationIndex() uint64
-	Hash() (hash, index uint64)
-	HashAt(index uint64) (hash uint64, known bool)
-	State() fsm.State
-	Expect(entry []byte, commands []*gate.Command)
-}
 
 // Replica is this node's copy of the log and of the table. Any goroutine may call its methods.
 type Replica struct {
@@ -47,7 +31,6 @@ type Replica struct {
 	reading *limiter.Limiter
 
 	// Start sets these.
-	table
 	config    Config
 	fsm       *fsm.FSM
 	raft      *raft.Raft
@@ -57,7 +40,7 @@ type Replica struct {
 	transport *rafttransport.Transport
 	pacer     *quiesce.Pacer
 
-	freshness
+	freshness freshness
 	snapshots snapshotTriggers
 	level     atomic.Uint32
 	// replayed is the last entry that was in the log when the node started.

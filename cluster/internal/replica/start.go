@@ -67,7 +67,6 @@ func New(e *env.Env) *Replica {
 func (r *Replica) Start(config Config) error {
 	r.config = config
 	r.fsm = fsm.New(fsm.Config{Logger: config.Logger.Named("fsm"), OnApply: r.applied, OnRestore: r.restored})
-	r.table = r.fsm
 	storage, failed := config.Storage, make(chan error, 1)
 	storage.WriteTimeout, storage.Logger, storage.Watch = r.env.Timing.StuckWrite, r.env.Logger, r.disk.Watch
 	storage.OnFatal = func(err error) {
