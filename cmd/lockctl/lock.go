@@ -51,7 +51,9 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if ask.RunID == "" && !r.Bool("export") {
 		return needsRun(r.Context)
 	}
-	ask.RunID = cmp.Or(ask.RunID, newRun())
+	if ask.RunID == "" {
+		ask.RunID = newRun()
+	}
 	if err := a.checkAcquire(r.Context, r.args); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}

@@ -12,11 +12,15 @@ import (
 
 // WriteManual writes a manual page for each of DocumentedCommands into dir, which it creates.
 func WriteManual(root *cli.App, version, dir string) error {
-	err := os.MkdirAll(dir, 0o755)
-	for _, page := range DocumentedCommands(root) {
-		err = cmp.Or(err, os.WriteFile(filepath.Join(dir, PageName(page)+".1"), []byte(manualPage(page, version)), 0o644))
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
 	}
-	return err
+	for _, page := range DocumentedCommands(root) {
+		if err := os.WriteFile(filepath.Join(dir, PageName(page)+".1"), []byte(manualPage(page, version)), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // DocumentedCommands lists lockctl itself and the visible commands that do something.

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -121,8 +120,10 @@ func (h *Report) measure(ctx context.Context, cluster *client.Client, s *api.Sta
 // print writes one line in the format of Nagios plugins. Behind the bar comes
 // what Nagios calls performance data.
 func (h *Report) print(out *render.Printer) error {
-	text := cmp.Or(render.Printable(strings.Join(h.Problems, "; ")),
-		fmt.Sprintf("leader %s in term %d, %d of %d voters healthy", h.Leader, h.Term, h.Healthy, h.Voters))
+	text := render.Printable(strings.Join(h.Problems, "; "))
+	if text == "" {
+		text = fmt.Sprintf("leader %s in term %d, %d of %d voters healthy", h.Leader, h.Term, h.Healthy, h.Voters)
+	}
 	switch out.Format {
 	case render.FormatJSON:
 		return out.PrintJSON(h)

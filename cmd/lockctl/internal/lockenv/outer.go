@@ -29,7 +29,10 @@ func (env Env) OuterTokens() []string { return env.inherited(OuterTokens, Token)
 
 // inherited returns the lines of two variables: one for all locks around this process, and one for the innermost.
 func (env Env) inherited(all, innermost string) []string {
-	text := cmp.Or(env.Get(all), supervise.LostVariable(all))
+	text := env.Get(all)
+	if text == "" {
+		text = supervise.LostVariable(all)
+	}
 	var lines []string
 	for line := range strings.SplitSeq(text+"\n"+env.Get(innermost), "\n") {
 		if line != "" && !slices.Contains(lines, line) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"lockd/api"
 	"lockd/client"
@@ -76,4 +77,9 @@ func (e *Explanation) poolMemberLines() (lines []string) {
 		}
 	}
 	return lines
+}
+
+// isInPool reports whether poolMemberLines describes the hold.
+func (e *Explanation) isInPool(h api.NamedHold) bool {
+	return slices.ContainsFunc(e.Pool, func(state *api.LockState) bool { return state.Ref == h.Ref })
 }

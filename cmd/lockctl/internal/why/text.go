@@ -192,8 +192,7 @@ func (e *Explanation) elsewhereLines() []string {
 			name := h.Key + h.Ref
 			told := name == e.Name ||
 				slices.ContainsFunc(e.CoveredBy, func(c api.NamedHold) bool { return c.Token == h.Token })
-			isInPool := slices.ContainsFunc(e.Pool, func(state *api.LockState) bool { return state.Ref == h.Ref })
-			if told || isInPool || holdsIt && !strings.HasPrefix(name, e.Name+"/") {
+			if told || e.isInPool(h) || holdsIt && !strings.HasPrefix(name, e.Name+"/") {
 				continue
 			}
 			lines = append(lines, fmt.Sprintf("run %s holds %s (%s) for %s, token %d", run.RunID, name, render.Mode(h.Hold), render.Span(h.HeldMS), h.Token))
