@@ -21,13 +21,20 @@ func (p *program) setAsideCommand() *cli.Command {
 				return err
 			}
 			loader.LogWarnings(p.log)
-			// A flag such as --data-dir keeps lockd from reading the installed file, which may name a key
-			// in that directory.
-			installed := p.installedConfig()
-			if installed != nil && host.IsSameFile(settings.DataDir, installed.DataDir) && settings.ClusterKey == "" {
+			if installed := p.installedConfigOf(settings.DataDir); installed != nil && settings.ClusterKey == "" {
 				settings = installed
 			}
 			return p.newNode(settings).dir.SetAside()
 		},
 	}
+}
+
+// installedConfigOf returns the configuration of the installed node if dataDir is its directory, and
+// otherwise nil. A flag such as --data-dir keeps lockd from reading the installed file, which may name
+// a key in that directory.
+func (p *program) installedConfigOf(dataDir string) *config.Config {
+	if installed := p.installedConfig(); installed != nil && host.IsSameFile(dataDir, installed.DataDir) {
+		return installed
+	}
+	return nil
 }

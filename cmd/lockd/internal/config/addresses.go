@@ -115,14 +115,23 @@ func (p *ClientPort) resolve(peerAddress string) error {
 }
 
 func isUnspecified(host string) bool {
+	if host == "" {
+		return true
+	}
 	ip, err := netip.ParseAddr(host)
-	return host == "" || err == nil && ip.IsUnspecified()
+	return err == nil && ip.IsUnspecified()
 }
 
 // IsLoopback looks at a HOST:PORT. It trusts no name except localhost, because others may come to
 // resolve to another address.
 func IsLoopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
-	ip, _ := netip.ParseAddr(host)
-	return err == nil && (host == "localhost" || ip.Unmap().IsLoopback())
+	if err != nil {
+		return false
+	}
+	if host == "localhost" {
+		return true
+	}
+	ip, err := netip.ParseAddr(host)
+	return err == nil && ip.Unmap().IsLoopback()
 }

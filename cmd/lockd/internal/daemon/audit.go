@@ -2,11 +2,17 @@ package daemon
 
 import (
 	"cmp"
+	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"lockd/api"
+	"lockd/cluster/datadir"
+	"lockd/cmd/lockd/internal/config"
 	"lockd/fsm"
 	"lockd/fsm/access"
 	"lockd/fsm/membership"
@@ -14,6 +20,22 @@ import (
 	"lockd/internal/attributes"
 	"lockd/internal/auditlog"
 )
+
+// openAudit opens the file of --audit-log. It returns nil if there is none. The caller must close
+// it after the node has stopped.
+func openAudit(c *config.Config, clusterID string, logger hclog.Logger) (*auditlog.Log, error) {
+	if c.AuditLog == "" {
+		return nil, nil
+	}
+	log, err := auditlog.Open(auditlog.Config{
+		Path: c.AuditLog, Bookmark: filepath.Join(c.DataDir, datadir.AuditFile), Cluster: clusterID,
+		Logger: logger.Named("audit"),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("--audit-log: %w", err)
+	}
+	return log, nil
+}
 
 // auditRecords returns a record for each change that a log entry has made. All nodes must
 // return the same.

@@ -48,9 +48,10 @@ func (d *daemon) decideCluster(ctx context.Context, id string, keys *enroll.KeyF
 	// The service manager may start the next node only when this one is ready.
 	m := &maintenance{
 		Process: &d.process, logger: d.logger, reload: []func() error{keys.Reload},
-		alive: func(context.Context) error { return nil }, processGoesOn: func() bool { return true },
+		alive: func(context.Context) error { return nil },
 	}
-	defer m.start()()
+	stopLoops := m.startLoops()
+	defer stopLoops()
 	decision, err := bootstrap.Decide(ctx, peers, c.Peer.Founders, c.Name, func(reason string) {
 		if waiting.Swap("it waits for "+reason) != "it waits for "+reason {
 			d.logger.Info("waiting for the other nodes", "for", reason)

@@ -88,7 +88,9 @@ func (c *Certificate) haveChanged() bool {
 // stat returns nil for a file that is missing.
 func (c *Certificate) stat() (files [2]fs.FileInfo) {
 	for i, name := range []string{c.cert, c.key} {
-		files[i], _ = os.Stat(name)
+		if file, err := os.Stat(name); err == nil {
+			files[i] = file
+		}
 	}
 	return files
 }

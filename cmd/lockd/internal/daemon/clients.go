@@ -5,8 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"runtime/debug"
-	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -48,8 +46,8 @@ func (d *daemon) startAPI() (err error) {
 
 func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 	port, identity, process := &d.config.Client, d.member.Identity, &d.process
-	var files syscall.Rlimit // package os has raised the soft limit to the hard one
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+	connections, err := maxConnections()
+	if err != nil {
 		return nil, fmt.Errorf("read the limit of open files: %w", err)
 	}
 	server := httpapi.DefaultConfig()
@@ -59,7 +57,7 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 	server.ClientURL, server.Hosts, server.Proxies, server.Socket = port.URL, port.Hosts, port.Proxies, socketPath
 	server.RequireToken = d.requiresAuthentication()
 	server.OwnAuthority = port.SpeaksTLS() && process.Certificate == nil
-	server.MaxConnections = connectionLimit(uint64(files.Cur), debug.SetMemoryLimit(-1))
+	server.MaxConnections = connections
 	server.Logger, server.Registry = d.logger.Named("http"), d.registry
 	server.Activity = func() api.Activity { return d.recorder.Activity(d.tableSize()) }
 	d.registry.MustRegister(

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -112,15 +111,11 @@ func Run(ctx context.Context, c *config.Config, dir *enroll.Dir, process Process
 	if err := process.DropPrivileges(); err != nil {
 		return err
 	}
-	if c.AuditLog != "" {
-		d.audit, err = auditlog.Open(auditlog.Config{
-			Path: c.AuditLog, Bookmark: filepath.Join(c.DataDir, datadir.AuditFile),
-			Cluster: d.member.Identity.Cluster, Logger: d.logger.Named("audit"),
-		})
-		if err != nil {
-			return fmt.Errorf("--audit-log: %w", err)
-		}
-		defer d.audit.Close() // after the node has stopped
+	if d.audit, err = openAudit(c, d.member.Identity.Cluster, d.logger); err != nil {
+		return err
+	}
+	if d.audit != nil {
+		defer d.audit.Close()
 	}
 	following, stopFollowing := context.WithCancel(ctx)
 	var follower sync.WaitGroup

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"net"
+	"runtime/debug"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -49,6 +51,16 @@ func listenLocal(c *config.Config, logger hclog.Logger) (net.Listener, string, e
 	}
 	logger.Warn("no Unix socket for administrators: name one with --socket", "error", failed)
 	return nil, "", nil
+}
+
+// maxConnections returns how many connections clients may have.
+func maxConnections() (int, error) {
+	// Package os has raised the soft limit to the hard one.
+	var files syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+		return 0, err
+	}
+	return connectionLimit(uint64(files.Cur), debug.SetMemoryLimit(-1)), nil
 }
 
 // connectionLimit returns how many connections clients may have if the process may open that many

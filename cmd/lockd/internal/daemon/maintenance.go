@@ -30,6 +30,17 @@ type maintenance struct {
 // start reports that the node serves, and starts the loops. The caller must call stop once, when
 // the node begins to stop.
 func (m *maintenance) start() (stop func()) {
+	stopLoops := m.startLoops()
+	return func() {
+		stopLoops()
+		if m.processGoesOn == nil || !m.processGoesOn() { // systemd kills a process that stops for too long
+			m.tell(m.Manager.Send(sdnotify.Stopping))
+		}
+	}
+}
+
+// startLoops is start for a phase after which the process goes on.
+func (m *maintenance) startLoops() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var loops sync.WaitGroup
 	if interval := m.Manager.WatchdogInterval(); interval > 0 {
@@ -47,9 +58,6 @@ func (m *maintenance) start() (stop func()) {
 	return func() {
 		cancel()
 		loops.Wait()
-		if m.processGoesOn == nil || !m.processGoesOn() { // systemd kills a process that stops for too long
-			m.tell(m.Manager.Send(sdnotify.Stopping))
-		}
 	}
 }
 

@@ -83,9 +83,8 @@ func (d *Dir) checkNoLinks() error {
 // checkAccess returns an error if this process cannot use a file of the node's, because another user has it.
 func (d *Dir) checkAccess() error {
 	dir := d.config.DataDir
-	_, unreadKey := os.ReadFile(filepath.Join(dir, datadir.KeyFile))
 	for _, name := range append([]string{"."}, nodeFiles...) {
-		if name == datadir.KeyFile && unreadKey == nil { // it is only read
+		if name == datadir.KeyFile && isReadable(filepath.Join(dir, name)) { // it is only read
 			continue
 		}
 		if err := filepath.WalkDir(filepath.Join(dir, name), func(path string, _ fs.DirEntry, _ error) error {
@@ -98,6 +97,11 @@ func (d *Dir) checkAccess() error {
 		}
 	}
 	return nil
+}
+
+func isReadable(path string) bool {
+	_, err := os.ReadFile(path)
+	return err == nil
 }
 
 // IsInUse reports whether another process has locked the directory.

@@ -202,12 +202,15 @@ func checkKeyFile(path string, cluster *clusterkey.Keys) error {
 // directory, which the cluster may know already, or a new one.
 func joinNonce(dataDir, id string) (uint64, error) {
 	last, err := datadir.ReadIdentity(dataDir)
-	if err == nil && last != nil && last.ID == id {
+	if err != nil {
+		return 0, err
+	}
+	if last != nil && last.ID == id {
 		return last.Nonce, nil
 	}
 	var nonce [8]byte
 	_, _ = rand.Read(nonce[:]) // never fails
-	return binary.LittleEndian.Uint64(nonce[:]), err
+	return binary.LittleEndian.Uint64(nonce[:]), nil
 }
 
 // redeem tries until the member at address responds, or for joinTimeout. The last try is not cut

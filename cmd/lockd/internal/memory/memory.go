@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"bufio"
 	"io/fs"
 	"math"
 	"path"
@@ -100,18 +101,18 @@ func (m *Watcher) measure() cluster.Memory {
 // the file system.
 func Available(root fs.FS) uint64 {
 	limit := uint64(math.MaxUint64)
-	for _, line := range linesOf(root, "proc/meminfo") {
+	forLines(root, "proc/meminfo", func(line string) {
 		if fields := strings.Fields(line); len(fields) == 3 && fields[0] == "MemTotal:" {
 			if kilobytes, err := strconv.ParseUint(fields[1], 10, 64); err == nil {
 				limit = kilobytes << 10
 			}
 		}
-	}
-	for _, line := range linesOf(root, "proc/self/cgroup") {
+	})
+	forLines(root, "proc/self/cgroup", func(line string) {
 		// hierarchy:controllers:path, such as 4:memory:/docker/1f, or 0::/lockd.service
 		parts := strings.SplitN(line, ":", 3)
 		if len(parts) < 3 {
-			continue
+			return
 		}
 		mount, files := "sys/fs/cgroup", []string{"memory.max", "memory.high"}
 		if parts[1] == "memory" {
@@ -121,21 +122,28 @@ func Available(root fs.FS) uint64 {
 		// outside of what is mounted; then only the mounted group itself is found.
 		for group := path.Join("/", parts[2]); ; group = path.Dir(group) {
 			for _, file := range files {
-				text := linesOf(root, path.Join(mount, group, file))[0]
-				if bytes, err := strconv.ParseUint(text, 10, 64); err == nil { // not "max"
-					limit = min(limit, bytes)
-				}
+				forLines(root, path.Join(mount, group, file), func(text string) {
+					if bytes, err := strconv.ParseUint(text, 10, 64); err == nil { // not "max"
+						limit = min(limit, bytes)
+					}
+				})
 			}
 			if group == "/" {
-				break
+				return
 			}
 		}
-	}
+	})
 	return limit
 }
 
-// linesOf returns the lines of a file. A file that cannot be read has one, which is empty.
-func linesOf(root fs.FS, name string) []string {
-	text, _ := fs.ReadFile(root, name)
-	return strings.Split(string(text), "\n")
+// forLines calls do with each line of a file, if it exists.
+func forLines(root fs.FS, name string, do func(line string)) {
+	file, err := root.Open(name)
+	if err != nil {
+		return
+	}
+	defer file.Close()
+	for lines := bufio.NewScanner(file); lines.Scan(); {
+		do(lines.Text())
+	}
 }
