@@ -32,6 +32,10 @@ type Entry struct {
 	Change uint64 `json:"change"`
 }
 
+func (e *Entry) isValid() bool {
+	return memberid.Valid(e.ID) && e.Address != "" && len(e.Address) <= MaxAddressBytes
+}
+
 // A Book has the announcements that one member knows, its own included. Any goroutine may
 // call its methods. Entries, Address and Learn never wait for the disk.
 type Book struct {
@@ -104,8 +108,7 @@ func (b *Book) Learn(others []Entry) (changed bool) {
 	for _, other := range others {
 		known, found := b.entries[other.ID]
 		switch {
-		case !memberid.Valid(other.ID), other.Address == "", len(other.Address) > MaxAddressBytes,
-			other.Change < known.Change, other == known:
+		case !other.isValid() || other.Change < known.Change || other == known:
 			continue
 		case !found && len(b.entries) >= MaxEntries:
 			continue

@@ -79,7 +79,7 @@ func (c *Checker) compare(witness, m *Meeting) {
 		case other.Process == "":
 			return
 		case other.Age > m.age():
-			chans.TrySend(m.lost, runsElsewhere(witness.member, m.member, other.Address)) // a meeting loses only once
+			m.lose(runsElsewhere(witness.member, m.member, other.Address))
 			return
 		case time.Now().After(deadline): // neither process is accepted, because each waits for the other
 			m.end(ErrContested)

@@ -133,8 +133,7 @@ func (c *Checker) Met(member string) *Meeting {
 func (c *Checker) Admit(member, ticket string) *Meeting {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	isTicket := func(n number) bool { return n.String() == ticket }
-	if m := c.meetings[member]; m != nil && m.ctx.Err() == nil && slices.ContainsFunc(m.tickets, isTicket) {
+	if m := c.meetings[member]; m != nil && m.ctx.Err() == nil && m.hasTicket(ticket) {
 		return m
 	}
 	return nil
@@ -178,7 +177,10 @@ func (c *Checker) await(ctx context.Context, members []string, done func(string,
 			return !c.unreachable[member] && !done(member, c.meetings[member])
 		})
 		c.mu.Unlock()
-		if !missing || !chans.Await(ctx, changed) {
+		if !missing {
+			return
+		}
+		if !chans.Await(ctx, changed) {
 			return
 		}
 	}

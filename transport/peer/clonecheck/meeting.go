@@ -7,6 +7,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"lockd/internal/chans"
 )
 
 // A Meeting is a connection between this process and the process that is the other member.
@@ -245,6 +247,11 @@ func (m *Meeting) refuse(r refusal) error {
 	}
 }
 
+// hasTicket reports whether the text is one of the newest numbers. The caller holds Checker.mu.
+func (m *Meeting) hasTicket(text string) bool {
+	return slices.ContainsFunc(m.tickets, func(n number) bool { return n.String() == text })
+}
+
 // age returns for how long this process has accepted the other one, or zero if it has not yet.
 func (m *Meeting) age() time.Duration {
 	m.checker.mu.Lock()
@@ -257,6 +264,11 @@ func (m *Meeting) age() time.Duration {
 
 // met reports whether the members have met and are still connected. The caller holds Checker.mu.
 func (m *Meeting) met() bool { return m.ticket != (number{}) && m.ctx.Err() == nil }
+
+// lose makes the goroutine that serves m refuse the other process.
+func (m *Meeting) lose(r refusal) {
+	chans.TrySend(m.lost, r) // a meeting loses only once
+}
 
 // addTicket accepts a number as a ticket, besides the last ones.
 func (m *Meeting) addTicket(n number) {
