@@ -76,6 +76,16 @@ func (s sample) checkState(t *testing.T, k *caller) {
 	if s.level >= 3 {
 		checkLevel3(t, k, "snapshot")
 		checkLevel3(t, k, "log")
+	} else {
+		checkLevel3IsRefused(t, k)
+	}
+}
+
+func checkLevel3IsRefused(t *testing.T, k *caller) {
+	t.Helper()
+	hotfix := map[string]string{"ref": "prod/shop", "through": "prod", "run_id": "hotfix", "reason": "why"}
+	if p := k.refused(api.CodeInvalidRequest, "/v1/locks/acquire", hotfix); p.Field != "through" || p.Level != 3 {
+		t.Errorf("the refusal has field %q and level %d: %s", p.Field, p.Level, p.Detail)
 	}
 }
 
