@@ -22,6 +22,7 @@ const (
 	jsonv2     = "github.com/go-json-experiment/json"
 	applyguard = "internal/applyguard"
 	atomicfile = "internal/atomicfile"
+	attributes = "internal/attributes"
 	backup     = "internal/backup"
 	coalesce   = "internal/coalesce"
 	turns      = "internal/turns"
@@ -33,6 +34,7 @@ const (
 	setaside   = "internal/setaside"
 	socket     = "internal/unixsocket"
 	textfile   = "internal/textfile"
+	tooold     = "internal/tooold"
 	usertoken  = "internal/usertoken"
 )
 
@@ -107,14 +109,14 @@ var layers = map[string]layer{
 		never:   []string{"log", "log/slog"},
 	},
 	"transport/httpapi/internal/operation": {
-		inside: []string{"api", "cluster", "fsm/access", "gate", "transport/httpapi/internal/admission",
+		inside: []string{"api", "cluster", "fsm/access", "gate", attributes, "transport/httpapi/internal/admission",
 			"transport/httpapi/internal/problem", "transport/httpapi/internal/readmodel"},
 		outside: []string{jsonv2},
 		never:   []string{"log", "log/slog"},
 	},
 	"transport/httpapi/internal/problem": {inside: []string{"api", "fsm/access", "gate"}, never: []string{"net/http"}},
 	"transport/httpapi/internal/readmodel": {
-		inside: []string{"api", "fsm/access", "gate", memberid, "transport/httpapi/internal/problem"},
+		inside: []string{"api", "fsm/access", "gate", attributes, memberid, "transport/httpapi/internal/problem"},
 		never:  []string{"context", "net", "net/http", "os", "sync", "log", "log/slog"},
 	},
 	"transport/httpapi/internal/stream": {
@@ -136,7 +138,7 @@ var layers = map[string]layer{
 		never:   []string{"net/http", "os", "log", "log/slog"},
 	},
 	"client": {
-		inside:  []string{"api", patience, socket, textfile, usertoken, waitgroup},
+		inside:  []string{"api", patience, socket, textfile, tooold, usertoken, waitgroup},
 		outside: []string{jsonv2, "github.com/coder/websocket", "golang.org/x/text/unicode/norm", xsys},
 		never:   []string{"log"},
 	},
@@ -168,7 +170,7 @@ var layers = map[string]layer{
 	},
 	ctl + "health": {inside: []string{"api", "client", ctl + "render", ctl + "exit"}, never: []string{"log"}},
 	ctl + "advice": {
-		inside: []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit"}, never: []string{"log"},
+		inside: []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", tooold}, never: []string{"log"},
 	},
 	ctl + "lockenv": {
 		inside: []string{"api", "client", ctl + "supervise", ctl + "render", ctl + "locks", ctl + "exit"},
@@ -206,7 +208,7 @@ var layers = map[string]layer{
 			"api", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate", "internal/auditlog",
 			"internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
-			"cmd/lockd/internal/host", applyguard, clusterkey, memberid, socket, textfile},
+			"cmd/lockd/internal/host", applyguard, attributes, clusterkey, memberid, socket, textfile},
 		outside: []string{hclog, prom, xsys},
 		never:   []string{"os/exec", "log/slog"},
 	},
