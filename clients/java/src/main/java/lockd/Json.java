@@ -1,23 +1,15 @@
 package lockd;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
 import java.io.IOException;
-import java.io.StringWriter;
-import java.io.UncheckedIOException;
-import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 
 /** An immutable JSON object. A field that is absent or of another type reads as empty, 0 or false. */
 record Json(Map<String, Object> fields) {
     static final Json EMPTY = new Json(Map.of());
-
-    private static final JsonFactory FACTORY = new JsonFactory();
-    private static final int MAX_DEPTH = 32;
 
     static Json of(Object... pairs) {
         return EMPTY.with(pairs);
@@ -72,79 +64,40 @@ record Json(Map<String, Object> fields) {
     }
 
     static Json parse(String text) throws IOException {
-        if (read(text) instanceof Json object) {
+        if (JsonReader.read(text) instanceof Json object) {
             return object;
         }
         throw new IOException("not a JSON object");
     }
 
     static List<Json> parseArray(String text) throws IOException {
-        return elements(read(text), Json.class);
+        return elements(JsonReader.read(text), Json.class);
     }
 
-    private static Object read(String text) throws IOException {
-        try (JsonParser parser = FACTORY.createParser(text)) {
-            parser.nextToken();
-            Object value = read(parser, 0);
-            if (parser.nextToken() != null) {
-                throw new IOException("more than one JSON value");
-            }
-            return value;
+    private static String write(Object value) {
+        if (value instanceof List<?> array) {
+            return array.stream().map(Json::write).collect(Collectors.joining(",", "[", "]"));
         }
+        return value instanceof String text ? quote(text) : String.valueOf(value);
     }
 
-    private static Object read(JsonParser parser, int depth) throws IOException {
-        JsonToken token = parser.currentToken();
-        if (token == null || depth > MAX_DEPTH) {
-            throw new IOException("JSON that is empty or nested too deeply");
-        } else if (token == JsonToken.START_OBJECT) {
-            var object = new LinkedHashMap<String, Object>();
-            for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
-                parser.nextToken();
-                object.put(name, read(parser, depth + 1));
+    private static String quote(String text) {
+        var quoted = new StringBuilder("\"");
+        for (char c : text.toCharArray()) {
+            if (c < ' ') {
+                quoted.append("\\u").append(HexFormat.of().toHexDigits(c));
+            } else if (c == '"' || c == '\\') {
+                quoted.append('\\').append(c);
+            } else {
+                quoted.append(c);
             }
-            return new Json(object);
-        } else if (token == JsonToken.START_ARRAY) {
-            var array = new ArrayList<>();
-            while (parser.nextToken() != JsonToken.END_ARRAY) {
-                array.add(read(parser, depth + 1));
-            }
-            return array;
-        } else if (token.isNumeric()) {
-            return parser.getNumberValue();
-        } else if (token.isBoolean()) {
-            return parser.getBooleanValue();
         }
-        return parser.getValueAsString();
-    }
-
-    private static void write(JsonGenerator out, Object value) throws IOException {
-        if (value instanceof Json object) {
-            out.writeStartObject();
-            for (var field : object.fields.entrySet()) {
-                out.writeFieldName(field.getKey());
-                write(out, field.getValue());
-            }
-            out.writeEndObject();
-        } else if (value instanceof List<?> array) {
-            out.writeStartArray();
-            for (Object element : array) {
-                write(out, element);
-            }
-            out.writeEndArray();
-        } else {
-            out.writeObject(value);
-        }
+        return quoted.append('"').toString();
     }
 
     @Override
     public String toString() {
-        var text = new StringWriter();
-        try (JsonGenerator out = FACTORY.createGenerator(text)) {
-            write(out, this);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-        return text.toString();
+        return fields.entrySet().stream().map(field -> quote(field.getKey()) + ":" + write(field.getValue()))
+                .collect(Collectors.joining(",", "{", "}"));
     }
 }

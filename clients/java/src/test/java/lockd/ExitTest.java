@@ -30,7 +30,7 @@ class ExitTest extends WithNode {
 
     private Process start(String ending) throws Exception {
         return new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"), ExitTest.class.getName(),
+                "-XX:TieredStopAtLevel=1", "-cp", Jvm.classPath(), ExitTest.class.getName(),
                 node.url(), ref, ending).start();
     }
 

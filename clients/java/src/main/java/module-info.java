@@ -1,0 +1,6 @@
+/** The client for lockd, a replicated lock service. */
+module lockd {
+    requires java.net.http;
+
+    exports lockd;
+}
