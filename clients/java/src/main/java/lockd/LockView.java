@@ -7,8 +7,12 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 
 /**
- * A reference as a {@link Lock}. A thread that holds this view can lock it again, and must unlock it as often. Its
- * methods also throw the exceptions of {@link LockdClient}, and a loss interrupts the thread as for a {@link HeldLock}.
+ * A reference as a {@link Lock}. Its methods also throw the exceptions of {@link LockdClient}, and a loss interrupts
+ * the thread as for a {@link HeldLock}.
+ *
+ * <p>It is reentrant by thread and name, across all views of a client. The thread must unlock as often as it has
+ * locked, and the options of the outermost call apply. A shared lock does not stand in for an exclusive one, nor a
+ * single name for its tree: tryLock then returns false, and lock throws IllegalStateException.
  */
 public final class LockView implements Lock {
     private static final Duration FOREVER = ChronoUnit.FOREVER.getDuration();
@@ -16,22 +20,21 @@ public final class LockView implements Lock {
     private final LockdClient client;
     private final String ref;
     private final LockOptions options;
-    private final ThreadLocal<Entry> entries = new ThreadLocal<>();
+    private final ViewLocks locks;
+    /** The reference in canonical form. */
+    private final String name;
 
-    private record Entry(HeldLock lock, int depth) { }
-
-    LockView(LockdClient client, String ref, LockOptions options) {
+    LockView(LockdClient client, ViewLocks locks, String ref, LockOptions options) {
         this.client = client;
         this.ref = ref;
         this.options = options;
+        this.locks = locks;
+        name = Request.canonical(ref);
     }
 
     /** {@return the current thread's lock, with its token} It throws IllegalMonitorStateException if there is none. */
     public HeldLock held() {
-        if (entries.get() == null) {
-            throw new IllegalMonitorStateException("this thread has not locked " + ref);
-        }
-        return entries.get().lock;
+        return locks.latest(name, options).lock();
     }
 
     /** Waits without limit. After an interrupt, it waits on at the end of the queue, and the interrupt stays set. */
@@ -58,15 +61,16 @@ public final class LockView implements Lock {
         return enter(Duration.ofNanos(Math.max(unit.toNanos(time), 0)));
     }
 
-    /** The last unlock is {@link HeldLock#close}, so it throws {@link LockLostException} after a loss. */
+    /**
+     * The last unlock is {@link HeldLock#release}, so it throws {@link LockLostException} after a loss. To report a
+     * failure, call {@code held().fail(error)} first.
+     */
     @Override
     public void unlock() {
-        HeldLock lock = held();
-        if (entries.get().depth > 1) {
-            entries.set(new Entry(lock, entries.get().depth - 1));
-        } else {
-            entries.remove();
-            lock.close();
+        ViewLocks.Entry entry = locks.latest(name, options);
+        boolean wasLast = locks.remove(name, entry);
+        if (wasLast) {
+            entry.lock().release();
         }
     }
 
@@ -80,14 +84,17 @@ public final class LockView implements Lock {
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
-        Entry outer = entries.get();
+        HeldLock outer = locks.covering(name, options).orElse(null);
         if (outer != null) {
-            outer.lock.check();
-            entries.set(new Entry(outer.lock, outer.depth + 1));
+            outer.check();
+            locks.add(name, new ViewLocks.Entry(options, outer));
             return true;
         }
+        if (wait.equals(FOREVER) && locks.blocks(name, options)) {
+            throw new IllegalStateException("this thread would wait forever for its own weaker lock on " + name);
+        }
         try {
-            entries.set(new Entry(client.lock(ref, options.toBuilder().maxWait(wait).build()), 1));
+            locks.add(name, new ViewLocks.Entry(options, client.lock(ref, options.toBuilder().maxWait(wait).build())));
             return true;
         } catch (RefusedException e) {
             if (RefusedException.is(e, "occupied") && !e.isRemoved() && !wait.equals(FOREVER)) {

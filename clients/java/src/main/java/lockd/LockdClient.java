@@ -40,6 +40,7 @@ public final class LockdClient implements AutoCloseable {
     private final Set<Hold> holds = ConcurrentHashMap.newKeySet();
     private final AtomicInteger acquiring = new AtomicInteger();
     private final Cancellation closing = new Cancellation();
+    private final ViewLocks viewLocks = new ViewLocks();
     private boolean isClosed;
 
     private LockdClient(Builder from) {
@@ -150,7 +151,7 @@ public final class LockdClient implements AutoCloseable {
      * @param options how to lock it. The view's methods decide how long to wait.
      */
     public LockView asLock(String ref, LockOptions options) {
-        return new LockView(this, Checks.name("ref", ref), Objects.requireNonNull(options, "options"));
+        return new LockView(this, viewLocks, Checks.name("ref", ref), Objects.requireNonNull(options, "options"));
     }
 
     /**

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -55,5 +56,36 @@ class LockViewTest extends WithNode {
         assertThrows(LockLostException.class, view::lock);
         assertThrows(LockLostException.class, view::unlock);
         assertTrue(view.tryLock());
+    }
+
+    @Test
+    void viewsOfOneNameShareTheLockOfAThread() throws Exception {
+        client.asLock(ref, TRY).lock();
+        assertTrue(client.asLock("/" + ref, LockOptions.builder().shared(true).reason("inner").build()).tryLock());
+        client.asLock(ref, TRY).unlock();
+        assertEquals("1 hold, 0 wait", state());
+        client.asLock(ref, LockOptions.DEFAULT).unlock();
+        assertEquals("0 hold, 0 wait", state());
+    }
+
+    @Test
+    void weakerLockDoesNotStandInForAStrongerOne() {
+        client.asLock(ref, LockOptions.builder().shared(true).build()).lock();
+        assertFalse(client.asLock(ref, TRY).tryLock());
+        assertThrows(IllegalStateException.class, client.asLock(ref, TRY)::lock);
+        client.asLock(ref + "/node", TRY).lock();
+        assertFalse(client.asLock(ref + "/node", LockOptions.builder().tree(true).build()).tryLock());
+    }
+
+    @Test
+    void lockIsKeptOnlyAfterAFailure() throws Exception {
+        LockView view = client.asLock(ref, LockOptions.builder().keepOnFailure(Duration.ofHours(1)).build());
+        view.lock();
+        view.unlock();
+        assertEquals("0 hold, 0 wait", state());
+        view.lock();
+        view.held().fail(new IllegalStateException());
+        view.unlock();
+        assertEquals("1 hold, 0 wait", state());
     }
 }
