@@ -125,8 +125,7 @@ final class Connections {
         return clients.computeIfAbsent(pool, key -> HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1).executor(Threads.WORKERS)
                 .sslContext(tls.contextFor(pool.name)).sslParameters(new SSLParameters())
-                .proxy(pool.proxy == null ? HttpClient.Builder.NO_PROXY : ProxySelector.of(
-                        InetSocketAddress.createUnresolved(pool.proxy.url().getHost(), Proxy.port(pool.proxy.url()))))
+                .proxy(pool.proxy == null ? HttpClient.Builder.NO_PROXY : ProxySelector.of(pool.proxy.address()))
                 .build());
     }
 }

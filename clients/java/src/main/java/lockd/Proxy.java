@@ -2,6 +2,7 @@ package lockd;
 
 import java.math.BigInteger;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
@@ -9,9 +10,18 @@ import java.util.Base64;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
-/** The proxy that HTTP_PROXY, HTTPS_PROXY and NO_PROXY prescribe. */
-record Proxy(String variable, URI url) {
+/**
+ * The proxy that HTTP_PROXY, HTTPS_PROXY and NO_PROXY prescribe.
+ *
+ * @param user the user's name and password, or null
+ */
+record Proxy(String variable, InetSocketAddress address, String user) {
+    /** Splits a URL into what precedes the host, the host, and the rest. */
+    private static final Pattern PARTS = Pattern.compile("(?i)(http://(?:[^/@]*@)?)(\\[.*]|[^:/?#]+)(.*)");
+
     /** Returns the proxy for a node, if there is one with http://. */
     static Optional<Proxy> of(URI node, Map<String, String> environment) {
         String variable = spelling(node.getScheme().equals("https") ? "HTTPS_PROXY" : "HTTP_PROXY", environment);
@@ -25,8 +35,18 @@ record Proxy(String variable, URI url) {
                 return Optional.empty();
             }
         }
-        return Settings.url(value.contains("://") ? value : "http://" + value)
-                .filter(url -> url.getScheme().equalsIgnoreCase("http")).map(url -> new Proxy(variable, url));
+        return parse(variable, value.contains("://") ? value : "http://" + value);
+    }
+
+    private static Optional<Proxy> parse(String variable, String text) {
+        Matcher parts = PARTS.matcher(text);
+        if (!parts.matches()) {
+            return Optional.empty();
+        }
+        String host = parts.group(2);
+        // A URI refuses an underscore in the host. A socket address accepts it.
+        return Settings.url(parts.group(1) + host.replace('_', 'x') + parts.group(3)).map(url ->
+                new Proxy(variable, InetSocketAddress.createUnresolved(host, port(url)), url.getUserInfo()));
     }
 
     static int port(URI url) {
@@ -35,7 +55,6 @@ record Proxy(String variable, URI url) {
 
     /** Returns the value of Proxy-Authorization, or null. */
     String authorization() {
-        String user = url.getUserInfo();
         return user == null ? null : "Basic " + Base64.getEncoder()
                 .encodeToString((user.contains(":") ? user : user + ":").getBytes(StandardCharsets.UTF_8));
     }
@@ -70,6 +89,7 @@ record Proxy(String variable, URI url) {
 
     @Override
     public String toString() {
-        return "the proxy " + url.getHost() + ":" + port(url) + " that " + variable + " names"; // without its password
+        // It leaves out the password.
+        return "the proxy " + address.getHostString() + ":" + address.getPort() + " that " + variable + " names";
     }
 }

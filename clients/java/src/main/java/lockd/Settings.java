@@ -3,6 +3,7 @@ package lockd;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.net.URI;
+import java.net.URISyntaxException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -68,11 +69,25 @@ record Settings(List<String> addresses, String credentials, String token, String
 
     private static String checkAddress(String address, boolean hasToken) {
         URI url = url(address).filter(parsed -> address.matches("https?://[^?#@]*")).orElseThrow(
-                () -> new LockdException("the address " + address + " is not a URL such as https://10.0.0.1:7410"));
+                () -> new LockdException(
+                        "the address " + address + " is not a URL such as https://10.0.0.1:7410" + flaw(address)));
         if (hasToken && url.getScheme().equals("http") && !isLoopback(url.getHost())) {
             throw new LockdException("everybody on the way to " + address + " could read the token: use https://");
         }
         return address.replaceAll("/+$", "");
+    }
+
+    /** Returns the end of an error message that says why Java cannot use an address, or an empty string. */
+    private static String flaw(String address) {
+        if (address.matches("https?://[^/@]*_[^@]*")) {
+            return ": Java's HTTP client refuses a host name with an underscore; "
+                    + "use the IP address, or a name without one, such as a network alias in Compose";
+        }
+        try {
+            return new URI(address).parseServerAuthority().getPort() > 0xffff ? ": the port is above 65535" : "";
+        } catch (URISyntaxException e) {
+            return ": " + e.getReason();
+        }
     }
 
     /** Its errors never show the token, which may be in {@code source} even if that is taken for a path. */
@@ -89,7 +104,7 @@ record Settings(List<String> addresses, String credentials, String token, String
                 return found;
             }
         } catch (IOException e) {
-            // Its message would quote the content.
+            // The error below says what to do.
         }
         throw badCredentials("cut off or something else");
     }

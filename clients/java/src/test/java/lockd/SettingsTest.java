@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.net.URI;
 import java.util.List;
@@ -38,5 +39,22 @@ class SettingsTest {
                 "[fe12::1]", true, "one", false, "two", true, "localhost", false).forEach((host, isProxied) ->
                 assertEquals(isProxied, Proxy.of(URI.create("https://" + host + ":7410"), environment).isPresent(),
                         host));
+    }
+
+    @Test
+    void refusalOfAnAddressNamesTheCause() {
+        Map.of("http://app_lockd_1:7410", "underscore", "http://-a:7410", "hostname", "http://a:x", "port",
+                "http://a:70000", "port").forEach((address, cause) -> {
+                    var error = assertThrows(LockdException.class, () -> Settings.read(List.of(address), "", Map.of()));
+                    assertTrue(error.getMessage().contains(cause), error.getMessage());
+                });
+    }
+
+    @Test
+    void nameOfAProxyMayContainAnUnderscore() {
+        var environment = Map.of("HTTP_PROXY", "a_b:c@app_proxy_1:3128");
+        Proxy proxy = Proxy.of(URI.create("http://node"), environment).orElseThrow();
+        assertEquals("the proxy app_proxy_1:3128 that HTTP_PROXY names", proxy.toString());
+        assertEquals("Basic YV9iOmM=", proxy.authorization());
     }
 }
