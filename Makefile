@@ -131,6 +131,7 @@ clients: http-deps java-deps ## run the same scenarios against the clients for G
 	$(TEST) -run FromAGitURL ./test/sdk
 
 java: java-deps ## build the Java client with Maven from Debian's packages, and run its JUnit tests
+	@scripts/install-tools.sh /usr/share/java/tomcat10-catalina.jar=libtomcat10-java
 	$(GO) build -o build/java/ ./cmd/lockd
 	rm -rf clients/java/target
 	cd clients/java && PATH="$(CURDIR)/build/java:$$PATH" MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -B -o \

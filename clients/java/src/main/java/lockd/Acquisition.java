@@ -106,13 +106,14 @@ final class Acquisition {
 
     /** Finds out which tree or request is in the way. A refusal does not name them. */
     private RefusedException explain(Hold hold, Json problem) throws InterruptedException {
+        Cluster cluster = hold.cluster();
         long end = Clock.now() + AFTER_REFUSAL_MS;
         Map<String, CompletableFuture<Json>> reads = new HashMap<>();
         for (Json conflict : problem.flag("removed") ? List.<Json>of() : problem.objects("conflicts")) {
             List<Json> holders = conflict.objects("holders");
             if (options.tree || holders.isEmpty() || holders.get(0).text("scope").equals("tree")) {
                 Call query = Call.query(Holders.path(false, conflict.text("ref")), new Deadline(0));
-                reads.put(conflict.text("ref"), Threads.start(() -> hold.cluster().call(query).body()));
+                reads.put(conflict.text("ref"), cluster.threads().start(() -> cluster.call(query).body()));
             }
         }
         Map<String, Json> states = new HashMap<>();

@@ -59,6 +59,7 @@ final class Attempt {
 
     /** Reports whether {@code work} is done within {@code ms}. It throws if the attempt's time is over first. */
     private boolean await(CompletableFuture<?> work, long ms) throws IOException, InterruptedException {
+        cluster.ticker().wake();
         long until = Clock.awake() + ms;
         while (!call.cancellation.await(work, Math.min(until, limit()) - Clock.awake())) {
             if (Clock.awake() >= limit()) {

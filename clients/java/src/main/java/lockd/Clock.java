@@ -3,83 +3,75 @@ package lockd;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * Two clocks, in milliseconds. Leases follow {@link #now}. Timeouts follow {@link #awake}, so that a node is not blamed
- * for the time in which this process could not read its answer.
+ * for the time in which this process could not read its answer. Keepalives read them, so they take no lock.
  */
 final class Clock {
     /** A time that never comes. A few of them can be added without an overflow. */
     static final long FOREVER = Long.MAX_VALUE / 8;
     static final long DAY_MS = 86_400_000;
 
-    /** How often a thread checks that the process runs. A gap of twice that is a stall. */
+    /** A {@link Ticker} samples at least that often. A gap of twice that is a stall. */
     private static final long SAMPLE_MS = 100;
     /** Timeouts leave room for shorter stalls, so a busy process does not stretch them. */
     private static final long LONG_STALL_MS = 500;
-    /** That thread exits after so many samples without a reader. */
-    private static final int IDLE_SAMPLES = 100;
     private static final long ORIGIN = System.nanoTime();
     private static final long BOOTED = -uptime();
 
-    private static long suspendedMs;
-    private static long dateOffset = System.currentTimeMillis();
-    private static long stalledMs;
-    private static long longStalledMs;
-    private static long sampledAt;
-    private static int samplesLeft;
+    private static final AtomicReference<Offsets> OFFSETS =
+            new AtomicReference<>(new Offsets(System.currentTimeMillis() - monotonic(), 0));
+    private static final AtomicReference<Sample> LAST_SAMPLE = new AtomicReference<>(new Sample(0, 0, 0));
+
+    /** How far the date, and the time including suspensions, are ahead of nanoTime. */
+    private record Offsets(long dateMs, long suspendedMs) { }
+
+    /** A time by {@link #now}, and the sums of the stalls until then. */
+    record Sample(long at, long stalledMs, long longStalledMs) { }
 
     private Clock() { }
 
     /** Reads a monotonic clock that also runs while the machine is suspended (rule 8), as nanoTime does not. */
-    static synchronized long now() {
-        long time = monotonic();
-        long jump = System.currentTimeMillis() - time - dateOffset;
-        dateOffset += jump;
-        if (jump > SAMPLE_MS) {
-            // Linux tells a suspension from a change of the date. Elsewhere, it is safer to assume a suspension.
-            long uptime = BOOTED < 0 ? uptime() : 0;
-            suspendedMs = uptime > 0 ? Math.max(suspendedMs, BOOTED + uptime - monotonic()) : suspendedMs + jump;
-        }
-        return time + suspendedMs;
+    static long now() {
+        return OFFSETS.updateAndGet(Clock::followDate).suspendedMs + monotonic();
     }
 
     /** Reads a clock that stands still during a long stall. */
-    static synchronized long awake() {
-        return keepSampling() - longStalledMs;
+    static long awake() {
+        Sample sample = sample();
+        return sample.at - sample.longStalledMs;
     }
 
-    /** Returns for how long the process has stood still. It counts while it, or {@link #awake}, is read regularly. */
-    static synchronized long stalled() {
-        keepSampling();
-        return stalledMs;
+    /** Returns for how long the process has stood still. Any time in which no Ticker runs counts, too. */
+    static long stalled() {
+        return sample().stalledMs;
     }
 
-    private static long keepSampling() {
-        if (samplesLeft == 0) {
-            sampledAt = now();
-            Threads.daemon("clock", () -> {
-                do {
-                    Threads.pause(SAMPLE_MS);
-                } while (tick());
-            }).start();
-        }
-        samplesLeft = IDLE_SAMPLES;
-        return sample();
-    }
-
-    private static synchronized boolean tick() {
-        sample();
-        return --samplesLeft > 0;
-    }
-
-    private static long sample() {
+    /** Records that the process runs. */
+    static Sample sample() {
         long time = now();
-        long late = time - sampledAt - SAMPLE_MS;
-        stalledMs += Math.max(late - SAMPLE_MS, 0);
-        longStalledMs += Math.max(late - LONG_STALL_MS, 0);
-        sampledAt = time;
-        return time;
+        return LAST_SAMPLE.updateAndGet(last -> {
+            long late = time - last.at - SAMPLE_MS;
+            return time <= last.at ? last : new Sample(time, last.stalledMs + Math.max(late - SAMPLE_MS, 0),
+                    last.longStalledMs + Math.max(late - LONG_STALL_MS, 0));
+        });
+    }
+
+    private static Offsets followDate(Offsets known) {
+        // A pause of this thread between the readings must not look like a jump.
+        long before = monotonic();
+        long date = System.currentTimeMillis();
+        long jump = date - monotonic() - known.dateMs;
+        if (jump <= SAMPLE_MS) {
+            boolean isSetBack = date - before < known.dateMs - SAMPLE_MS;
+            return isSetBack ? new Offsets(date - before, known.suspendedMs) : known;
+        }
+        // Linux tells a suspension from a change of the date. Elsewhere, it is safer to assume a suspension.
+        long uptime = BOOTED < 0 ? uptime() : 0;
+        long suspendedMs = uptime > 0 ? BOOTED + uptime - monotonic() : known.suspendedMs + jump;
+        return new Offsets(known.dateMs + jump, Math.max(known.suspendedMs, suspendedMs));
     }
 
     private static long monotonic() {

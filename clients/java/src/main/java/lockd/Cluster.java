@@ -11,19 +11,23 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 
-/** Gets a request to a node that answers it. */
+/** Gets a request to a node that answers it. It owns the threads and the connections that this takes. */
 final class Cluster {
     /** How long a node may hold back its answer to a waiting request. */
     private static final long POLL_MS = 5000;
     /** How long calls share the result of a probe. */
     private static final long PROBE_SHARED_MS = 200;
-    /** How many different settings the process remembers. */
-    private static final int MAX_CLUSTERS = 16;
+    /** How long each step of closing waits for the threads. A lookup of a name ignores interrupts. */
+    private static final long CLOSE_MS = 1000;
     /** After these, another node or a later attempt may succeed. */
     private static final Set<String> RETRY_CODES = Set.of("no_leader", "outcome_unknown", "shutting_down", "internal",
             "overloaded", "unauthenticated", "not_found", "method_not_allowed");
-    private static final Map<Settings, Cluster> CLUSTERS = new LinkedHashMap<>();
 
+    private final Threads threads = new Threads();
+    private final Ticker ticker = new Ticker(threads);
+    private final Exit exit = new Exit();
+    private final Map<Long, Keeper> keepers = new ConcurrentHashMap<>();
+    private final Connections connections;
     private final Nodes nodes;
     private final Transport transport;
     private final Voters voters;
@@ -33,20 +37,40 @@ final class Cluster {
     /** The body of an answer, and a time by Clock.now just before the attempt that got it. */
     record Answer(Json body, long sent) { }
 
-    private Cluster(Settings settings) {
+    Cluster(Settings settings) {
         var tls = new Tls(settings);
-        nodes = new Nodes(settings.addresses());
-        transport = new Transport(new Connections(settings, tls), nodes);
+        nodes = new Nodes(settings.addresses(), threads);
+        connections = new Connections(settings, tls, threads);
+        transport = new Transport(connections, nodes, threads, ticker);
         voters = new Voters(this, settings.addresses(), tls);
     }
 
-    /** Clients with the same settings share a Cluster, so a client that is never closed leaks no connection. */
-    static synchronized Cluster of(Settings settings) {
-        Cluster cluster = CLUSTERS.computeIfAbsent(settings, Cluster::new);
-        if (CLUSTERS.size() > MAX_CLUSTERS) {
-            CLUSTERS.remove(CLUSTERS.keySet().iterator().next());
-        }
-        return cluster;
+    /** Stops the threads and closes the connections. No hold may be left. */
+    void close() {
+        threads.stop();
+        transport.close();
+        // Java 17 closes only idle connections, so the threads must first give up their requests and streams.
+        Threads.poll(threads::haveExited, CLOSE_MS);
+        connections.close(CLOSE_MS);
+        Threads.poll(threads::haveExited, CLOSE_MS);
+        ticker.clear();
+        keepers.values().forEach(Keeper::close);
+    }
+
+    Threads threads() {
+        return threads;
+    }
+
+    Ticker ticker() {
+        return ticker;
+    }
+
+    Exit exit() {
+        return exit;
+    }
+
+    Keeper keeper(long ttlMs) {
+        return keepers.computeIfAbsent(ttlMs, key -> new Keeper(this, ttlMs));
     }
 
     Nodes nodes() {
@@ -67,6 +91,9 @@ final class Cluster {
         var tried = new HashSet<Node>();
         for (int attempts = 1;; attempts++) {
             call.cancellation.check();
+            if (threads.isStopped()) {
+                throw LockdClient.closed();
+            }
             Node node = nodes.pick(tried);
             int count = nodes.all().size();
             long sent = Clock.now();
@@ -124,18 +151,26 @@ final class Cluster {
 
     /** It does not ask for /livez, which a proxy may pass although it delivers nothing else. */
     CompletableFuture<Attempt.Health> probe(Node node) {
-        return probes.computeIfAbsent(node, key -> get(node, "/v1/leader", Attempt.PROBE_MS).handle((body, error) -> {
-            Threads.after(PROBE_SHARED_MS, () -> probes.remove(node));
-            if (error == null) {
-                return Attempt.Health.SERVES;
-            }
-            return error instanceof RefusedException ? Attempt.Health.LEADERLESS : Attempt.Health.SILENT;
-        }));
+        return probes.computeIfAbsent(node, key -> {
+            CompletableFuture<Attempt.Health> probe =
+                    get(node, "/v1/leader", Attempt.PROBE_MS).handle((body, error) -> health(error));
+            Runnable forget = () -> probes.remove(node, probe);
+            probe.thenRun(() -> ticker.after(PROBE_SHARED_MS, forget));
+            ticker.after(Attempt.ATTEMPT_MS, forget); // with a full heap, the stage above may fail
+            return probe;
+        });
+    }
+
+    private static Attempt.Health health(Throwable error) {
+        if (error == null) {
+            return Attempt.Health.SERVES;
+        }
+        return error instanceof RefusedException ? Attempt.Health.LEADERLESS : Attempt.Health.SILENT;
     }
 
     /** Asks one node once. A failure does not count against the node. */
     CompletableFuture<Json> get(Node node, String path, long timeoutMs) {
         var call = new Call(Call.Kind.PROBE, "GET", path, null, new Deadline(Deadline.DEFAULT));
-        return Threads.start(new Attempt(this, node, call, null, timeoutMs)::run);
+        return threads.start(new Attempt(this, node, call, null, timeoutMs)::run);
     }
 }

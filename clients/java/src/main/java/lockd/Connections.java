@@ -11,7 +11,9 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.WebSocket;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -26,18 +28,26 @@ final class Connections {
 
     private final Settings settings;
     private final Tls tls;
-    private final Map<Pool, HttpClient> clients = new ConcurrentHashMap<>();
+    private final Threads threads;
+    private final Map<List<Object>, HttpPool> pools = new ConcurrentHashMap<>();
     /** For the nodes to which a proxy applies: that proxy, or null while they are reached directly. */
     private final Map<Node, CompletableFuture<Proxy>> routes = new ConcurrentHashMap<>();
     private final Map<Node, String> proxyFailures = new ConcurrentHashMap<>();
     private volatile String token;
+    private boolean isClosed;
 
     /** Each pool is an HttpClient. {@code name} is the host whose certificate an IP address must show. */
-    private record Pool(boolean isForKeepalives, String name, Proxy proxy) { }
+    private record Pool(boolean isForKeepalives, String name, InetSocketAddress proxy) {
+        /** {@link Node#equals} says why a record is no key. */
+        List<Object> key() {
+            return Arrays.asList(isForKeepalives, name, proxy);
+        }
+    }
 
-    Connections(Settings settings, Tls tls) {
+    Connections(Settings settings, Tls tls, Threads threads) {
         this.settings = settings;
         this.tls = tls;
+        this.threads = threads;
         token = settings.token();
         // Later, the process may be short of descriptors.
         client(new Pool(false, null, null));
@@ -59,12 +69,24 @@ final class Connections {
         }
     }
 
-    CompletableFuture<WebSocket> openWebSocket(Node node, WebSocket.Listener listener) throws InterruptedException {
+    WebSocket openWebSocket(Node node, WebSocket.Listener listener) throws IOException, InterruptedException {
         Proxy proxy = route(node);
-        WebSocket.Builder builder = client(pool(node, false, proxy)).newWebSocketBuilder();
+        HttpPool pool = open(pool(node, false, proxy));
+        WebSocket.Builder builder = pool.client().newWebSocketBuilder();
         headers(proxy, true).forEach(builder::header);
         URI url = URI.create(node.uri("/v1/stream").toString().replaceFirst("^http", "ws"));
-        return builder.connectTimeout(Duration.ofMillis(Attempt.ATTEMPT_MS)).buildAsync(url, listener);
+        builder.connectTimeout(Duration.ofMillis(Attempt.ATTEMPT_MS));
+        return pool.openWebSocket(node, () -> builder.buildAsync(url, listener));
+    }
+
+    /** Closes all connections, and waits for up to {@code ms} for their threads. Later requests fail. */
+    void close(long ms) {
+        synchronized (this) {
+            isClosed = true;
+        }
+        pools.values().forEach(HttpPool::close);
+        Threads.poll(() -> pools.values().stream().allMatch(HttpPool::isDead), ms);
+        pools.clear(); // for as long as an HttpClient is reachable, the JDK keeps our class loader
     }
 
     /** Returns the end of an error message that says why the proxy was of no use, or an empty string. */
@@ -77,7 +99,7 @@ final class Connections {
         Proxy proxy = Proxy.of(URI.create(node.url()), settings.environment()).orElse(null);
         try {
             return proxy == null ? null
-                    : routes.computeIfAbsent(node, key -> Threads.start(() -> choose(node, proxy))).get();
+                    : routes.computeIfAbsent(node, key -> threads.start(() -> choose(node, proxy))).get();
         } catch (ExecutionException e) {
             routes.remove(node);
             return null;
@@ -118,14 +140,29 @@ final class Connections {
 
     private static Pool pool(Node node, boolean isForKeepalives, Proxy proxy) {
         boolean needsName = node.ip() != null && node.url().startsWith("https:");
-        return new Pool(isForKeepalives, needsName ? URI.create(node.url()).getHost() : null, proxy);
+        return new Pool(isForKeepalives, needsName ? URI.create(node.url()).getHost() : null,
+                proxy == null ? null : proxy.address());
     }
 
     private HttpClient client(Pool pool) {
-        return clients.computeIfAbsent(pool, key -> HttpClient.newBuilder()
-                .version(HttpClient.Version.HTTP_1_1).executor(Threads.WORKERS)
+        return open(pool).client();
+    }
+
+    /** Creates a pool at its first use, and again if it has died, as it does when the heap is full. */
+    private synchronized HttpPool open(Pool pool) {
+        if (isClosed) {
+            throw LockdClient.closed();
+        }
+        HttpPool present = pools.get(pool.key());
+        if (present != null && !present.isDead()) {
+            return present;
+        }
+        var created = new HttpPool(HttpClient.newBuilder()
+                .version(HttpClient.Version.HTTP_1_1).executor(threads)
                 .sslContext(tls.contextFor(pool.name)).sslParameters(new SSLParameters())
-                .proxy(pool.proxy == null ? HttpClient.Builder.NO_PROXY : ProxySelector.of(pool.proxy.address()))
+                .proxy(pool.proxy == null ? HttpClient.Builder.NO_PROXY : ProxySelector.of(pool.proxy))
                 .build());
+        pools.put(pool.key(), created);
+        return created;
     }
 }

@@ -7,29 +7,40 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** Releases locks when the JVM exits. Other threads run on during shutdown hooks, so their locks must stay. */
 final class Exit {
-    private static final Set<Hold> HOLDS = ConcurrentHashMap.newKeySet();
+    private final Set<Hold> holds = ConcurrentHashMap.newKeySet();
+    /** Is registered only while there are holds, because it keeps the class loader of the application. */
+    private final Thread hook = Threads.daemon("exit", this::releaseAll);
+    private boolean isRegistered;
 
-    static {
+    void add(Hold hold) {
+        holds.add(hold);
+        updateHook();
+        hold.ended().thenRun(() -> {
+            holds.remove(hold);
+            updateHook();
+        });
+    }
+
+    private synchronized void updateHook() {
+        boolean isNeeded = !holds.isEmpty();
         try {
-            Runtime.getRuntime().addShutdownHook(Threads.daemon("exit", Exit::releaseAll));
+            if (isNeeded && !isRegistered) {
+                Runtime.getRuntime().addShutdownHook(hook);
+            } else if (!isNeeded && isRegistered) {
+                Runtime.getRuntime().removeShutdownHook(hook);
+            }
+            isRegistered = isNeeded;
         } catch (IllegalStateException e) {
-            // Another hook takes the first lock. If it does not release it, the lock expires.
+            // The JVM exits. If another hook takes a lock and does not release it, the lock expires.
         }
     }
 
-    private Exit() { }
-
-    static void add(Hold hold) {
-        HOLDS.add(hold);
-        hold.ended().thenRun(() -> HOLDS.remove(hold));
-    }
-
-    private static void releaseAll() {
+    private void releaseAll() {
         // These threads have called System.exit, or handle a signal. Without any, the last non-daemon has finished.
         List<Thread> exiting = Thread.getAllStackTraces().entrySet().stream()
                 .filter(thread -> Arrays.stream(thread.getValue()).anyMatch(Exit::isExit))
                 .map(thread -> thread.getKey()).toList();
-        Hold.abortAll(HOLDS.stream().filter(hold -> hold.isEnding() || hasStopped(hold.holder(), exiting)).toList(),
+        Hold.abortAll(holds.stream().filter(hold -> hold.isEnding() || hasStopped(hold, exiting)).toList(),
                 "the JVM exits");
     }
 
@@ -37,7 +48,11 @@ final class Exit {
         return frame.getClassName().equals("java.lang.Shutdown") && frame.getMethodName().equals("exit");
     }
 
-    private static boolean hasStopped(Thread holder, List<Thread> exiting) {
-        return holder == null ? exiting.isEmpty() : exiting.contains(holder) || exiting.isEmpty() && !holder.isAlive();
+    private static boolean hasStopped(Hold hold, List<Thread> exiting) {
+        Thread holder = hold.holder() != null ? hold.holder() : hold.users().owner();
+        if (exiting.isEmpty()) {
+            return holder == null || !holder.isAlive();
+        }
+        return holder != null && exiting.contains(holder);
     }
 }

@@ -1,9 +1,9 @@
 package lockd;
 
-import java.lang.ref.Cleaner;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -15,19 +15,25 @@ import java.util.concurrent.CompletableFuture;
  * declined}, or is itself closing the client, checking the lock or locking the name again in the same run.
  */
 public final class HeldLock implements AutoCloseable {
-    private static final Cleaner DROPPED = Cleaner.create(task -> Threads.daemon("cleaner", task));
+    /** Stands in for the text of a failure that cannot be built. */
+    private static final String FAILED = "failed";
+    private static final String NOT_RELEASED = "its block ended without lock.release()";
 
     private final Hold hold;
 
-    /** The package keeps no reference to this object, so it can tell when the program has none. */
     HeldLock(Hold hold) {
+        this(hold, null);
+    }
+
+    /** {@code delivery} is null unless the lock goes to a future. */
+    HeldLock(Hold hold, Delivery delivery) {
         this.hold = hold;
-        DROPPED.register(this, () -> {
-            if (hold.isHeld()) {
-                Log.warn("a lock was garbage collected and not released; it stays held until its client is closed: "
-                        + hold.names());
-            }
-        });
+        try {
+            new DropWatch(this, hold, delivery).schedule();
+        } catch (OutOfMemoryError e) {
+            hold.end(null);
+            throw e;
+        }
     }
 
     /**
@@ -54,15 +60,18 @@ public final class HeldLock implements AutoCloseable {
     /** Throws {@link LockLostException} unless the lock is held. It reads the clock, so it is right after a pause. */
     public void check() {
         hold.check();
+        hold.users().noteCheck();
     }
 
     /** {@return whether the lock is neither lost nor released} Once it is false, it stays so. */
     public boolean isHeld() {
+        hold.users().noteUse();
         return hold.isHeld();
     }
 
     /** {@return a future that completes with the cause if the lock is lost} After a release, it never completes. */
     public CompletableFuture<LockLostException> lost() {
+        hold.users().noteUse();
         return hold.lost();
     }
 
@@ -133,7 +142,13 @@ public final class HeldLock implements AutoCloseable {
      * @param error the history of the lock and its next holder get its text, so it must contain no secret
      */
     public void fail(Throwable error) {
-        hold.release(error.toString());
+        Objects.requireNonNull(error);
+        String text = FAILED;
+        try {
+            text = error.toString();
+        } finally {
+            hold.release(text);
+        }
     }
 
     /**
@@ -142,7 +157,7 @@ public final class HeldLock implements AutoCloseable {
      */
     @Override
     public void close() {
-        hold.release(hold.request().options().keepOnFailureMs > 0 ? "its block ended without lock.release()" : null);
+        hold.release(hold.request().options().keepOnFailureMs > 0 ? NOT_RELEASED : null);
     }
 
     @Override
@@ -150,8 +165,13 @@ public final class HeldLock implements AutoCloseable {
         return "lock of run " + runId() + " on " + hold.names();
     }
 
+    Users users() {
+        return hold.users();
+    }
+
     /** Runs {@code work}, and then releases the lock with its outcome. */
     <T, E extends Exception> T during(LockWork<T, E> work) throws E, InterruptedException {
+        hold.users().enterScope();
         T result;
         try {
             result = work.run(this);

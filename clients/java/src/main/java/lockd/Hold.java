@@ -20,15 +20,17 @@ final class Hold {
     /** If no node works on a release for that long, it goes on in the background. */
     private static final long RELEASE_WAIT_MS = 5000;
     private static final int MAX_FAILURE_BYTES = 256;
+    private static final long REVIEW_MS = 500;
 
     private final Cluster cluster;
     private final Request request;
     private final long timeoutMs;
     private final String runId;
+    private final Users users;
     private final Cancellation cancellation = new Cancellation();
     private final CompletableFuture<LockLostException> lost = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
-    /** The thread that works under the lock, or null if that is unknown. */
+    /** The thread that a loss interrupts, or null. */
     private volatile Thread holder;
     private volatile Session session;
     private volatile boolean isGranted;
@@ -38,12 +40,17 @@ final class Hold {
     private volatile boolean isEnding;
     private volatile long progressAt;
     private boolean hasInterrupted;
+    /** Why the work has failed, or null. It is final once isEnding is set. */
+    private volatile String failure;
+    private volatile boolean isLossAnnounced;
+    private volatile boolean isGivingBack;
 
-    Hold(Cluster cluster, Request request, long timeoutMs, Thread holder) {
+    Hold(Cluster cluster, Request request, long timeoutMs, Users users) {
         this.cluster = cluster;
         this.request = request;
         this.timeoutMs = timeoutMs;
-        this.holder = holder;
+        this.users = users;
+        holder = users.owner();
         runId = request.options().runId != null ? request.options().runId : "java-" + UUID.randomUUID();
     }
 
@@ -65,6 +72,10 @@ final class Hold {
 
     Thread holder() {
         return holder;
+    }
+
+    Users users() {
+        return users;
     }
 
     List<Json> grants() {
@@ -94,8 +105,30 @@ final class Hold {
     }
 
     void open(Json settings, Deadline deadline) throws InterruptedException {
-        session = Session.open(cluster, settings, deadline, cancellation, this::lose);
+        cluster.ticker().after(REVIEW_MS, this::review);
+        session = Session.open(cluster, settings, deadline, cancellation,
+                () -> cluster.threads().execute(() -> lose(Session.GONE)));
         Runs.claim(this, request.names());
+    }
+
+    /** Resumes a release, or the report of a loss, that has run out of memory. */
+    private void review() {
+        if (ended.isDone()) {
+            return;
+        }
+        if (session != null && session.isLost()) {
+            lose(Session.GONE);
+        }
+        if (loss != null && !isLossAnnounced) {
+            announceLoss();
+        }
+        if (isEnding && !isGivingBack) {
+            end(failure);
+        }
+        boolean isSettled = isLossAnnounced && session != null && !session.isRenewed() && !isEnding;
+        if (!isSettled) {
+            cluster.ticker().after(REVIEW_MS, this::review);
+        }
     }
 
     /** Takes the answer to the acquire. It throws LockLostException if the grant is lost already. */
@@ -132,7 +165,7 @@ final class Hold {
 
     /** Reads the clock, and reports whether the lock is neither lost nor released. */
     boolean isHeld() {
-        if (session.expiry() != null) {
+        if (session.isLost()) {
             lose(Session.GONE);
         }
         return loss == null && !isEnding;
@@ -149,7 +182,13 @@ final class Hold {
     }
 
     /** It does nothing once the release has begun, whose answer tells whether the lock was held. */
-    synchronized void lose(String why) {
+    void lose(String why) {
+        if (loss == null && !isEnding) { // threads that keep checking a lost lock stay away from the monitor
+            loseOnce(why);
+        }
+    }
+
+    private synchronized void loseOnce(String why) {
         if (loss != null || isEnding) {
             return;
         }
@@ -170,9 +209,15 @@ final class Hold {
             hasInterrupted = true;
             holder.interrupt();
         }
+        announceLoss();
+    }
+
+    private void announceLoss() {
         cancellation.cancel(() -> new LockLostException(loss));
-        // The program's callbacks must not run in the thread of the keepalives.
-        Threads.WORKERS.execute(() -> lost.complete(new LockLostException(loss)));
+        // The program's callbacks may block, or close the client.
+        var cause = new LockLostException(loss);
+        Threads.daemon("lost", () -> lost.complete(cause)).start();
+        isLossAnnounced = true;
     }
 
     /** Gives the lock back, and throws if it was lost. That exception replaces an interrupt that is still pending. */
@@ -192,24 +237,51 @@ final class Hold {
 
     /** Begins to give everything back. {@code failure} says why the work has failed, or is null. */
     synchronized void end(String failure) {
-        if (isEnding) {
-            return;
-        } else if (session == null) {
-            isEnding = true;
-            ended.complete(null);
-            return;
+        if (!isEnding) {
+            beginEnd(failure);
         }
-        boolean isFailed = !isHeld() && request.options().keepOnFailureMs > 0;
-        progressAt = Clock.now();
-        isEnding = true;
-        cluster.watcher().remove(session);
-        Threads.start(() -> giveBack(isFailed ? loss : failure)).whenComplete((nothing, error) -> {
+        if (session == null) {
+            ended.complete(null);
+        } else if (!isGivingBack) {
+            cluster.watcher().remove(session);
+            cluster.threads().execute(this::finish);
+            isGivingBack = true;
+        }
+    }
+
+    private void beginEnd(String given) {
+        failure = given;
+        try {
+            boolean isLost = session != null && !isHeld();
+            if (isLost && request.options().keepOnFailureMs > 0) {
+                failure = loss;
+            }
+            progressAt = Clock.now();
+        } finally {
+            isEnding = true; // with a full heap, review does the rest
+        }
+    }
+
+    private void finish() {
+        try {
+            giveBackOrWarn();
             Runs.remove(this);
             ended.complete(null);
-            if (error != null && !(error instanceof RefusedException)) {
-                Log.warn("run " + runId + " has not released its lock, which will expire: " + error.getMessage());
+        } finally {
+            synchronized (this) {
+                isGivingBack = ended.isDone();
             }
-        });
+        }
+    }
+
+    private void giveBackOrWarn() {
+        try {
+            giveBack();
+        } catch (RefusedException e) {
+            // The session is gone.
+        } catch (InterruptedException | RuntimeException | LinkageError e) {
+            Log.warn("run " + runId + " has not released its lock, which will expire: " + e.getMessage());
+        }
     }
 
     /** Marks the holds as lost, and waits until they are given back. */
@@ -217,6 +289,10 @@ final class Hold {
         holds.forEach(hold -> hold.lose(why));
         // A call that is under way ends its own hold, after it has warned the other locks of its run.
         holds.stream().filter(hold -> !hold.grants.isEmpty()).forEach(hold -> hold.end(null));
+        awaitEnds(holds);
+    }
+
+    static void awaitEnds(List<Hold> holds) {
         long began = Clock.now();
         holds.forEach(hold -> hold.awaitEnd(began));
     }
@@ -233,7 +309,7 @@ final class Hold {
         } while (leftMs > 0 && !Threads.awaitUninterruptibly(ended, leftMs));
     }
 
-    private Void giveBack(String failure) throws InterruptedException {
+    private void giveBack() throws InterruptedException {
         try {
             if (!grants.isEmpty()) {
                 sendRelease(failure);
@@ -243,7 +319,6 @@ final class Hold {
         }
         send(new Call(Call.Kind.COMMAND, "DELETE", "/v1/sessions/" + session.id(), null,
                 new Deadline(Deadline.MAX_STALL_MS)));
-        return null;
     }
 
     private void sendRelease(String failure) throws InterruptedException {

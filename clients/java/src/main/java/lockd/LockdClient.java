@@ -33,9 +33,11 @@ public final class LockdClient implements AutoCloseable {
     /** A call that has more others beside it opens its session with a log entry of its own. */
     private static final int MAX_RESERVING = 4;
 
+    private final Clusters.Shared shared;
     private final Cluster cluster;
     private final Json newSession;
     private final long timeoutMs;
+    private final long closeTimeoutMs;
     /** The locks from their request to the end of their release. */
     private final Set<Hold> holds = ConcurrentHashMap.newKeySet();
     private final AtomicInteger acquiring = new AtomicInteger();
@@ -44,10 +46,12 @@ public final class LockdClient implements AutoCloseable {
     private boolean isClosed;
 
     private LockdClient(Builder from) {
-        cluster = Cluster.of(Settings.read(from.addresses, from.credentials, from.environment));
+        shared = Clusters.join(Settings.read(from.addresses, from.credentials, from.environment));
+        cluster = shared.cluster;
         newSession = Json.of("ttl", Json.duration(from.ttlMs), "lock_delay", Json.duration(from.lockDelayMs),
                 "client", Program.IDENTITY);
         timeoutMs = from.timeoutMs;
+        closeTimeoutMs = from.closeTimeoutMs;
     }
 
     /** {@return a client with the defaults of {@link Builder}} */
@@ -89,7 +93,7 @@ public final class LockdClient implements AutoCloseable {
      * @throws InterruptedException if the thread is interrupted while it waits
      */
     public HeldLock lock(Collection<String> refs, LockOptions options) throws InterruptedException {
-        return new HeldLock(acquire(Request.forRefs(refs, options), Thread.currentThread()));
+        return new HeldLock(acquire(Request.forRefs(refs, options), new Users(Thread.currentThread())));
     }
 
     /**
@@ -100,29 +104,24 @@ public final class LockdClient implements AutoCloseable {
      * @throws InterruptedException if the thread is interrupted while it waits
      */
     public HeldLock lockKey(String key, LockOptions options) throws InterruptedException {
-        return new HeldLock(acquire(Request.forKey(key, options), Thread.currentThread()));
+        return new HeldLock(acquire(Request.forKey(key, options), new Users(Thread.currentThread())));
     }
 
     /**
-     * {@return the future result of {@link #lock(Collection, LockOptions)}} Cancelling the future leaves the queue. A
-     * thread of the client does the waiting, and a loss interrupts no thread.
+     * {@return the future result of {@link #lock(Collection, LockOptions)}} A thread of the client does the waiting,
+     * and a loss interrupts no thread.
+     *
+     * <p>The request leaves the queue when the future, or all stages that were made from it, are cancelled or time out.
+     * After a timeout of get, it waits on until you cancel it. A function that gets the lock must release it. A lock
+     * that never reaches the program, or whose stages all fail, is released when it is garbage collected at the latest.
      *
      * @param refs 1 to 64 references
      * @param options how to lock them
      */
     public CompletableFuture<HeldLock> lockAsync(Collection<String> refs, LockOptions options) {
         Request request = Request.forRefs(refs, options);
-        var result = new CompletableFuture<HeldLock>();
-        return Threads.complete(result, Threads.WORKERS, () -> {
-            Hold hold = acquire(request, null);
-            var lock = new HeldLock(hold);
-            result.whenComplete((delivered, error) -> {
-                if (delivered != lock) {
-                    hold.end(null);
-                }
-            });
-            return lock;
-        });
+        var users = new Users(null);
+        return LockFuture.start(users, () -> acquire(request, users));
     }
 
     /**
@@ -207,42 +206,58 @@ public final class LockdClient implements AutoCloseable {
     }
 
     /**
-     * Releases the client's locks, which count as lost from now on. Calls that wait, and all later ones, throw
-     * {@link LockdException}. It may be called again.
+     * Releases the client's locks, and then its threads and connections unless another client shares them. Calls that
+     * wait, and all later ones, throw {@link LockdException}. It may be called again.
+     *
+     * <p>The locks count as lost at once, which tells their holders to stop. A lock under which another thread may
+     * still work stays held until that thread releases it or exits. This method waits for that, also after an
+     * interrupt, for up to {@link Builder#closeTimeout}. Inside {@link #withLock} or {@link #campaign}, the caller's
+     * own lock stays until its function returns.
      */
     @Override
     public void close() {
+        boolean wasClosed;
         synchronized (holds) {
+            wasClosed = isClosed;
             isClosed = true;
         }
         closing.cancel(LockdClient::closed);
-        Hold.abortAll(List.copyOf(holds), "its client was closed");
+        List<Hold> remaining = List.copyOf(holds);
+        Drain.run(remaining, closeTimeoutMs);
+        if (!wasClosed) { // in an outage, the releases go on in the background, and still need the cluster
+            CompletableFuture.allOf(remaining.stream().map(Hold::ended).toArray(CompletableFuture<?>[]::new))
+                    .thenRun(() -> Clusters.leave(shared));
+        }
     }
 
-    /** {@code holder} is the thread that will work under the lock, or null. */
-    Hold acquire(Request request, Thread holder) throws InterruptedException {
+    Hold acquire(Request request, Users users) throws InterruptedException {
         try {
             boolean mayReserve = acquiring.incrementAndGet() <= MAX_RESERVING; // many reservations would collide
-            return new Acquisition(request, timeoutMs, closing).run(() -> add(request, holder), newSession, mayReserve);
+            return new Acquisition(request, timeoutMs, closing).run(() -> add(request, users), newSession, mayReserve);
         } finally {
             acquiring.decrementAndGet();
         }
     }
 
-    private Hold add(Request request, Thread holder) {
-        var hold = new Hold(cluster, request, timeoutMs, holder);
+    private Hold add(Request request, Users users) {
+        var hold = new Hold(cluster, request, timeoutMs, users);
         synchronized (holds) {
             if (isClosed) {
                 throw closed();
             }
             holds.add(hold);
         }
-        hold.ended().thenRun(() -> holds.remove(hold));
-        Exit.add(hold);
+        try {
+            hold.ended().thenRun(() -> holds.remove(hold));
+            cluster.exit().add(hold);
+        } catch (OutOfMemoryError e) {
+            hold.end(null);
+            throw e;
+        }
         return hold;
     }
 
-    private static LockdException closed() {
+    static LockdException closed() {
         return new LockdException("the client is closed");
     }
 
@@ -254,6 +269,7 @@ public final class LockdClient implements AutoCloseable {
         private long ttlMs = 15_000;
         private long lockDelayMs;
         private long timeoutMs = Deadline.DEFAULT;
+        private long closeTimeoutMs = 30_000;
 
         Builder(Map<String, String> environment) {
             this.environment = environment;
@@ -311,6 +327,18 @@ public final class LockdClient implements AutoCloseable {
          */
         public Builder timeout(Duration time) {
             timeoutMs = Checks.millis("timeout", time, 0, Clock.FOREVER);
+            return this;
+        }
+
+        /**
+         * Says how long {@link LockdClient#close} waits for other threads to release their locks. After that, it logs a
+         * warning and releases them as failed, although their work may still run.
+         *
+         * @param time 30 seconds by default
+         * @return this builder
+         */
+        public Builder closeTimeout(Duration time) {
+            closeTimeoutMs = Checks.millis("closeTimeout", time, 0, Clock.FOREVER);
             return this;
         }
 

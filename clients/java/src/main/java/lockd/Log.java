@@ -2,11 +2,9 @@ package lockd;
 
 /** Writes the client's warnings. */
 final class Log {
-    private static final System.Logger LOGGER = System.getLogger("lockd");
-
     private Log() { }
 
     static void warn(String text) {
-        LOGGER.log(System.Logger.Level.WARNING, text);
+        System.getLogger("lockd").log(System.Logger.Level.WARNING, text);
     }
 }

@@ -11,52 +11,56 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.ConcurrentSkipListMap;
 
-/** Knows the nodes of a cluster, and which one to ask next. */
+/** Knows the nodes of a cluster, and which one to ask next. The methods that keepalives call take no lock. */
 final class Nodes {
     /** How long a leader that has failed is asked only after the others. */
     private static final long AVOID_MS = 10_000;
     private static final int MAX_ADDRESSES = 8;
 
     private final List<Node> given;
-    private final Map<Node, Long> failedAt = new HashMap<>();
+    private final Map<Node, Long> failedAt = new ConcurrentSkipListMap<>(Comparator.comparing(Node::toString));
     /** The further addresses of the given names. */
     private final Map<Node, List<Node>> resolved = new HashMap<>();
-    private final AtomicBoolean isResolving = new AtomicBoolean();
-    private List<String> voters = List.of();
-    private List<Node> all;
-    private Node leader = new Node("");
+    private final Loop resolver;
+    private volatile boolean needsResolving;
+    private volatile List<String> voters = List.of();
+    private volatile List<Node> all;
+    private volatile Node leader = new Node("");
 
-    Nodes(List<String> addresses) {
+    Nodes(List<String> addresses, Threads threads) {
+        resolver = new Loop(threads, "resolver", () -> needsResolving, this::resolveAll);
         given = addresses.stream().map(Node::new).toList();
         all = given;
         resolve();
     }
 
-    synchronized List<Node> all() {
+    List<Node> all() {
         return all;
     }
 
     /** Returns how many nodes the cluster has, as far as the client knows. */
-    synchronized int voterCount() {
-        return voters.isEmpty() ? all.size() : voters.size();
+    int voterCount() {
+        int learned = voters.size();
+        return learned == 0 ? all.size() : learned;
     }
 
     /** Returns the leader, or else the node whose last failure is the oldest. It avoids those in {@code tried}. */
-    synchronized Node pick(Set<Node> tried) {
+    Node pick(Set<Node> tried) {
         Node best = all.stream().min(Comparator.<Node, Boolean>comparing(tried::contains).thenComparing(this::failedAt))
                 .orElseThrow();
+        Node named = leader;
         // A learned leader is followed only after the given nodes have failed.
-        boolean follows = given.contains(leader) || all.contains(leader) && !given.contains(best);
-        return follows && !tried.contains(leader) && Clock.now() - failedAt(leader) >= AVOID_MS ? leader : best;
+        boolean follows = given.contains(named) || all.contains(named) && !given.contains(best);
+        return follows && !tried.contains(named) && Clock.now() - failedAt(named) >= AVOID_MS ? named : best;
     }
 
-    synchronized void noteLeader(String url) {
+    void noteLeader(String url) {
         leader = new Node(url);
     }
 
-    synchronized void noteFailure(Node node) {
+    void noteFailure(Node node) {
         failedAt.put(node, Clock.now());
         resolve();
     }
@@ -84,12 +88,13 @@ final class Nodes {
 
     /** Looks up the given names in the background. An HttpClient would only ever use the first address of each. */
     private void resolve() {
-        if (isResolving.compareAndSet(false, true)) {
-            Threads.WORKERS.execute(() -> {
-                given.forEach(this::resolve);
-                isResolving.set(false);
-            });
-        }
+        needsResolving = true;
+        resolver.wake();
+    }
+
+    private void resolveAll() {
+        given.forEach(this::resolve);
+        needsResolving = false;
     }
 
     private void resolve(Node node) {

@@ -14,7 +14,7 @@ final class Recall {
      * cannot be recalled at level 1, or if it is for a key.
      */
     static boolean run(Hold hold) {
-        var recalling = Threads.start(() -> {
+        var recalling = hold.cluster().threads().start(() -> {
             // Its "acked" makes the cluster refuse late copies of the acquire, which would outdate the read.
             release(hold, Json.of("seq", Hold.RELEASE_SEQ + 1, "token", NO_TOKEN));
             Call query = Call.query("/v1/runs?limit=1&run_id=" + Holders.escape(hold.runId()), new Deadline(RECALL_MS));

@@ -16,19 +16,17 @@ final class Runs {
     private static final long CONFIRM_MS = 5000;
     private static final long ABANDON_MS = 1000;
 
-    private static final Map<Claim, Set<Hold>> HOLDS = new HashMap<>();
-    private static final Map<Hold, List<Claim>> CLAIMS = new HashMap<>();
+    private static final Map<String, Set<Hold>> HOLDS = new HashMap<>();
+    private static final Map<Hold, List<String>> CLAIMS = new HashMap<>();
     /** The holds that have had a rival at some time. */
     private static final Set<Hold> CONTESTED = new HashSet<>();
-
-    private record Claim(String runId, boolean isKey, String name) { }
 
     private Runs() { }
 
     /** Sets the names that a hold has or asks for. It keeps them until {@link #remove}, when its session is closed. */
     static synchronized void claim(Hold hold, List<String> names) {
         dropClaims(hold);
-        CLAIMS.put(hold, names.stream().map(name -> new Claim(hold.runId(), hold.request().isKey(), name)).toList());
+        CLAIMS.put(hold, names.stream().map(name -> claimOf(hold, name)).toList());
         CLAIMS.get(hold).forEach(claim -> HOLDS.computeIfAbsent(claim, key -> new HashSet<>()).add(hold));
         rivals(hold).forEach(rival -> CONTESTED.addAll(List.of(hold, rival)));
     }
@@ -36,6 +34,11 @@ final class Runs {
     static synchronized void remove(Hold hold) {
         dropClaims(hold);
         CONTESTED.remove(hold);
+    }
+
+    /** A run id contains no control characters. */
+    private static String claimOf(Hold hold, String name) {
+        return String.join("\n", hold.runId(), hold.request().nameField(), name);
     }
 
     private static void dropClaims(Hold hold) {
@@ -75,7 +78,7 @@ final class Runs {
      */
     static void settleAbandonment(Hold hold, boolean triesRecall) {
         boolean isRecalled = triesRecall && !holdersBeside(hold).isEmpty() && Recall.run(hold);
-        holdersBeside(hold).stream().map(rival -> Threads.start(() -> {
+        holdersBeside(hold).stream().map(rival -> hold.cluster().threads().start(() -> {
             // Only the cluster knows whether other settings lead to the same cluster and user.
             boolean isAtRisk = !isRecalled && (rival.cluster() == hold.cluster()
                     || ask(rival, hold.session(), ABANDON_MS).handle((kept, e) -> e != null || kept != null).join());
@@ -100,8 +103,9 @@ final class Runs {
     private static CompletableFuture<Json> ask(Hold asker, Session session, long timeoutMs) {
         String path = "/v1/sessions/" + session.id() + "/keepalive";
         var call = new Call(Call.Kind.QUERY, "POST", path, null, new Deadline(Deadline.DEFAULT));
-        Threads.after(timeoutMs, () -> call.cancellation.cancel(() -> new UnavailableException("no answer", null)));
-        return Threads.start(() -> {
+        asker.cluster().ticker().after(timeoutMs,
+                () -> call.cancellation.cancel(() -> new UnavailableException("no answer", null)));
+        return asker.cluster().threads().start(() -> {
             try {
                 return asker.cluster().call(call).body();
             } catch (RefusedException e) {

@@ -2,38 +2,42 @@ package lockd;
 
 import java.util.List;
 import java.util.Locale;
-import java.util.function.Consumer;
+import java.util.concurrent.atomic.AtomicReference;
 
-/** A session's lease, as the client counts it. */
+/** A session's lease, as the client counts it. Keepalives and callers share it, so it takes no lock. */
 final class Session {
     static final String GONE = "it was broken or taken over, or its session has ended";
     private static final long MAX_MARGIN_MS = 2000;
 
     private final String id;
     private final long ttlMs;
-    private final Consumer<String> onLoss;
+    private final Runnable onLoss;
     private volatile Json toOpen;
     private volatile boolean isRenewed = true;
-    /** When the last acknowledged request was sent, by Clock.now. */
-    private long renewedAt;
-    private long stalledAtRenewal = Clock.stalled();
-    /** Says why the lease is over, or is null. */
-    private String expiry;
+    private volatile boolean isLossReported;
+    private final AtomicReference<Lease> lease;
 
-    private Session(Json opened, long renewedAt, Json toOpen, Consumer<String> onLoss) {
+    /**
+     * @param renewedAt when the last acknowledged request was sent, by Clock.now
+     * @param stalledMs Clock.stalled at that time
+     * @param expiry why the lease is over, or null
+     */
+    private record Lease(long renewedAt, long stalledMs, String expiry) { }
+
+    private Session(Json opened, long renewedAt, Json toOpen, Runnable onLoss) {
         id = opened.text("id");
         ttlMs = opened.number("ttl_ms");
-        this.renewedAt = renewedAt;
+        lease = new AtomicReference<>(new Lease(renewedAt, Clock.stalled(), null));
         this.toOpen = toOpen;
         this.onLoss = onLoss;
     }
 
     /**
-     * Opens or reserves a session, and has it renewed. {@code onLoss} is told why if the lease or a hold is lost. If
-     * the call is cancelled, a session may be left to expire, but it holds nothing.
+     * Opens or reserves a session, and has it renewed. {@code onLoss} runs if the lease or a hold is lost, and must
+     * not block. If the call is cancelled, a session may be left to expire, but it holds nothing.
      */
     static Session open(Cluster cluster, Json settings, Deadline deadline, Cancellation cancellation,
-            Consumer<String> onLoss) throws InterruptedException {
+            Runnable onLoss) throws InterruptedException {
         Cluster.Answer answer;
         try {
             answer = cluster.call(Call.command("/v1/sessions", settings, deadline).until(cancellation));
@@ -57,7 +61,7 @@ final class Session {
         }
         var session = isReserved ? new Session(opened, Clock.now(), settings.with("reserve", null), onLoss)
                 : new Session(opened, answer.sent(), null, onLoss);
-        Keeper.add(cluster, ttlMs, session);
+        cluster.keeper(ttlMs).add(session);
         return session;
     }
 
@@ -82,19 +86,30 @@ final class Session {
         isRenewed = false;
     }
 
-    synchronized boolean isDue() {
-        return Clock.now() >= renewedAt + ttlMs / 3;
+    boolean isDue() {
+        return Clock.now() >= lease.get().renewedAt + ttlMs / 3;
     }
 
     /** Reads the clock, and returns why the lease is over, or null. A margin leaves time for the work to stop. */
-    synchronized String expiry() {
-        long stalledMs = Clock.stalled() - stalledAtRenewal;
-        if (expiry == null && isRenewed && Clock.now() >= renewedAt + ttlMs - Math.min(ttlMs / 10, MAX_MARGIN_MS)) {
-            expiry = stalledMs < ttlMs / 4 ? "no keepalive was answered in time" : String.format(Locale.ROOT,
-                    "this process was too late to renew it: it stood still for %.1f s of a TTL of %.1f s",
-                    stalledMs / 1000.0, ttlMs / 1000.0);
+    String expiry() {
+        return lease.updateAndGet(this::expireIfOver).expiry;
+    }
+
+    private Lease expireIfOver(Lease known) {
+        long end = known.renewedAt + ttlMs - Math.min(ttlMs / 10, MAX_MARGIN_MS);
+        if (known.expiry != null || !isRenewed || Clock.now() < end) {
+            return known;
         }
-        return expiry;
+        long stalledMs = Clock.stalled() - known.stalledMs;
+        String why = stalledMs < ttlMs / 4 ? "no keepalive was answered in time" : String.format(Locale.ROOT,
+                "this process was too late to renew it: it stood still for %.1f s of a TTL of %.1f s",
+                stalledMs / 1000.0, ttlMs / 1000.0);
+        return new Lease(known.renewedAt, known.stalledMs, why);
+    }
+
+    /** Reads the clock, and reports whether the lease or a hold is lost. */
+    boolean isLost() {
+        return expiry() != null || isLossReported;
     }
 
     void checkLease() {
@@ -105,16 +120,14 @@ final class Session {
     }
 
     void reportLoss() {
-        onLoss.accept(GONE);
+        isLossReported = true;
+        onLoss.run();
     }
 
     /** Records the answer to a keepalive. {@code kept} is null if the session is gone. */
     void noteKeepalive(long sent, long stalledMs, Json kept) {
-        synchronized (this) {
-            if (expiry() == null && kept != null) {
-                renewedAt = sent;
-                stalledAtRenewal = stalledMs;
-            }
+        if (expiry() == null && kept != null) {
+            lease.updateAndGet(known -> known.expiry == null ? new Lease(sent, stalledMs, null) : known);
         }
         if (kept == null || kept.number("lost") > 0) {
             reportLoss();

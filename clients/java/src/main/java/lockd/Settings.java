@@ -58,6 +58,11 @@ record Settings(List<String> addresses, String credentials, String token, String
         }
     }
 
+    /** Returns all components, as the key of a map. {@link Node#equals} says why. */
+    List<Object> key() {
+        return Arrays.asList(addresses, credentials, token, ca, environment);
+    }
+
     /** Reads the API token again, because it may have been rotated. */
     Optional<String> currentToken() {
         try {

@@ -2,15 +2,14 @@ package lockd;
 
 import java.io.IOException;
 import java.nio.channels.SocketChannel;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 
 /** Sets descriptors aside, so that a keepalive can connect when the process has used up the others. */
 final class SpareFiles {
     private static final int COUNT = 4;
-    private static final Deque<SocketChannel> SPARES = new ArrayDeque<>();
 
-    private SpareFiles() { }
+    private final Queue<SocketChannel> spares = new ConcurrentLinkedQueue<>();
 
     /** Reports whether a request has failed for want of a descriptor. */
     static boolean areNeeded(Throwable error) {
@@ -18,10 +17,10 @@ final class SpareFiles {
         return error != null && (error instanceof InternalError || areNeeded(error.getCause()));
     }
 
-    static synchronized void reserve() {
+    void reserve() {
         try {
-            while (SPARES.size() < COUNT) {
-                SPARES.add(SocketChannel.open());
+            while (spares.size() < COUNT) {
+                spares.add(SocketChannel.open());
             }
         } catch (IOException e) {
             // None is free. The caller tries again later.
@@ -29,11 +28,17 @@ final class SpareFiles {
     }
 
     /** Frees one descriptor, and reports whether there was one. */
-    static synchronized boolean free() {
-        try (SocketChannel spare = SPARES.poll()) {
+    boolean free() {
+        try (SocketChannel spare = spares.poll()) {
             return spare != null;
         } catch (IOException e) {
             return true;
+        }
+    }
+
+    void freeAll() {
+        while (!spares.isEmpty()) {
+            free();
         }
     }
 }

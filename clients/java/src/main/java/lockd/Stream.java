@@ -12,11 +12,13 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** A WebSocket to one node (docs/STREAM.md). It carries many requests at once, and reports losses. */
-final class Stream implements WebSocket.Listener {
+final class Stream implements WebSocket.Listener, AutoCloseable {
     private static final long PING_EVERY_MS = 1000;
     /** A stream that is silent for that long is closed. */
     private static final long SILENCE_MS = 5000;
 
+    private final Threads threads;
+    private final Ticker ticker;
     private final Consumer<String> onLoss;
     private final Map<Long, Pending> pending = new ConcurrentHashMap<>();
     private final AtomicLong lastId = new AtomicLong();
@@ -30,7 +32,9 @@ final class Stream implements WebSocket.Listener {
 
     private record Pending(CompletableFuture<Json> answer, long pollMs) { }
 
-    Stream(Consumer<String> onLoss) {
+    Stream(Threads threads, Ticker ticker, Consumer<String> onLoss) {
+        this.threads = threads;
+        this.ticker = ticker;
         this.onLoss = onLoss;
     }
 
@@ -41,7 +45,7 @@ final class Stream implements WebSocket.Listener {
             socket.abort();
             pending.values().forEach(request -> fail(request.answer));
         });
-        Threads.after(PING_EVERY_MS, this::tick);
+        ticker.after(PING_EVERY_MS, this::tick);
     }
 
     /** Completes {@code answer}. Like a node over HTTP, it holds back the answer "queued" for {@code pollMs}. */
@@ -70,7 +74,8 @@ final class Stream implements WebSocket.Listener {
         return closed.isDone();
     }
 
-    void close() {
+    @Override
+    public void close() {
         closed.complete(null);
     }
 
@@ -85,7 +90,7 @@ final class Stream implements WebSocket.Listener {
             fail(closed);
         } else if (!isClosed()) {
             write(socket -> socket.sendPing(ByteBuffer.allocate(0)));
-            Threads.after(PING_EVERY_MS, this::tick);
+            ticker.after(PING_EVERY_MS, this::tick);
         }
     }
 
@@ -94,7 +99,7 @@ final class Stream implements WebSocket.Listener {
     }
 
     private synchronized void write(Function<WebSocket, CompletableFuture<WebSocket>> send) {
-        written = written.thenComposeAsync(send, Threads.WORKERS);
+        written = written.thenComposeAsync(send, threads);
         written.exceptionally(error -> {
             fail(closed);
             return null;
@@ -111,7 +116,7 @@ final class Stream implements WebSocket.Listener {
         if (request == null) {
             return;
         } else if (status == 202) {
-            Threads.after(request.pollMs, () -> request.answer.complete(body));
+            ticker.after(request.pollMs, () -> request.answer.complete(body));
         } else if (status >= 300) {
             request.answer.completeExceptionally(new RefusedException(body));
         } else {

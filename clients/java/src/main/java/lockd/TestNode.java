@@ -79,9 +79,8 @@ public final class TestNode implements AutoCloseable {
     }
 
     private void stop() {
-        while (process.destroyForcibly().isAlive()) {
-            Threads.awaitUninterruptibly(Threads.start(process::waitFor), START_MS);
-        }
+        process.destroyForcibly();
+        Threads.poll(() -> !process.isAlive(), Clock.FOREVER);
         delete();
     }
 

@@ -1,73 +1,130 @@
 package lockd;
 
-import java.util.concurrent.BlockingQueue;
+import java.util.Queue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 
-/** The client's own threads. They are daemons, exit when they are idle, and do not depend on the common pool. */
-final class Threads {
+/**
+ * The threads that serve one cluster. They are daemons, exit when they are idle, and do not depend on the common pool.
+ * The functions of the program never run in them.
+ */
+final class Threads implements Executor {
     private static final long IDLE_MS = 10_000;
+    private static final long RETRY_MS = 100;
+    private static final long MAX_POLL_MS = 50;
 
-    /** Runs each task at once, so a task may block. */
-    static final Executor WORKERS = pool(Integer.MAX_VALUE, new SynchronousQueue<>());
-    private static final ScheduledThreadPoolExecutor TIMER =
-            new ScheduledThreadPoolExecutor(1, task -> daemon("timer", task));
+    private final SynchronousQueue<Runnable> idleWorkers = new SynchronousQueue<>();
+    private final Queue<Thread> running = new ConcurrentLinkedQueue<>();
+    private volatile boolean isStopped;
 
-    static {
-        TIMER.setKeepAliveTime(IDLE_MS, TimeUnit.MILLISECONDS);
-        TIMER.allowCoreThreadTimeOut(true);
+    Threads() {
+        // With a full heap, the JVM could not load the classes that it needs to survive one.
+        OutOfMemoryError.class.getName();
+        LockSupport.parkNanos(0);
     }
 
-    private Threads() { }
-
+    /** Returns a thread that {@link #stop} leaves alone. */
     static Thread daemon(String name, Runnable task) {
-        var thread = new Thread(null, task, "lockd-" + name, 0, false);
+        // From Java 21 on, a thread keeps its task after it has exited. That must keep no lock and no HttpClient.
+        var pending = new AtomicReference<>(task);
+        var thread = new Thread(null, () -> pending.getAndSet(null).run(), "lockd-" + name, 0, false);
         thread.setDaemon(true);
         return thread;
     }
 
-    /** Returns an executor that runs up to {@code size} tasks at a time, and queues the others. */
-    static Executor queue(int size) {
-        return pool(size, new LinkedBlockingQueue<>());
+    /** Returns a thread that {@link #stop} interrupts. */
+    Thread create(String name, Runnable task) {
+        Thread thread = daemon(name, task);
+        running.removeIf(each -> each.getState() == Thread.State.TERMINATED);
+        running.add(thread);
+        return thread;
     }
 
-    private static Executor pool(int size, BlockingQueue<Runnable> queue) {
-        int core = queue instanceof SynchronousQueue ? 0 : size;
-        var pool = new ThreadPoolExecutor(core, size, IDLE_MS, TimeUnit.MILLISECONDS, queue, t -> daemon("worker", t));
+    /**
+     * Runs a task at once, so the task may block. Keepalives use it, so it is no ThreadPoolExecutor: they would queue
+     * for its lock behind virtual threads that have no carrier.
+     */
+    @Override
+    public void execute(Runnable task) {
+        boolean isTaken = idleWorkers.offer(task);
+        if (!isTaken) {
+            create("worker", () -> work(task)).start();
+        }
+    }
+
+    private void work(Runnable first) {
+        try {
+            Runnable task = first;
+            while (task != null) {
+                task.run();
+                Thread.interrupted(); // it was meant for that task
+                task = isStopped ? null : idleWorkers.poll(IDLE_MS, TimeUnit.MILLISECONDS);
+            }
+        } catch (InterruptedException | OutOfMemoryError e) {
+            // The next task gets another thread.
+        }
+    }
+
+    /** Returns an executor that runs up to {@code size} tasks at a time, and queues the others. Shut it down. */
+    ExecutorService queue(int size) {
+        var pool = new ThreadPoolExecutor(size, size, IDLE_MS, TimeUnit.MILLISECONDS, new LinkedBlockingQueue<>(),
+                task -> create("worker", task), new ThreadPoolExecutor.DiscardPolicy());
         pool.allowCoreThreadTimeOut(true);
         return pool;
     }
 
-    /** Runs a task that does not block after {@code ms}. */
-    static void after(long ms, Runnable task) {
-        TIMER.schedule(task, ms, TimeUnit.MILLISECONDS);
+    /** Interrupts the threads. A later task still runs, and its thread exits after it. */
+    void stop() {
+        isStopped = true;
+        running.stream().filter(thread -> thread != Thread.currentThread()).forEach(Thread::interrupt);
     }
 
-    static <T> CompletableFuture<T> start(Callable<T> work) {
-        return complete(new CompletableFuture<>(), WORKERS, work);
+    boolean isStopped() {
+        return isStopped;
+    }
+
+    boolean haveExited() {
+        return running.stream().noneMatch(thread -> thread.isAlive() && thread != Thread.currentThread());
+    }
+
+    /** Sleeps without allocating, and not after {@link #stop}. */
+    void pause(long ms) {
+        Thread.interrupted();
+        if (!isStopped) {
+            LockSupport.parkNanos(ms * 1_000_000);
+        }
+    }
+
+    <T> CompletableFuture<T> start(Callable<T> work) {
+        return complete(new CompletableFuture<>(), this, work);
     }
 
     /** Completes {@code result} with the outcome of {@code work}. If it completes earlier, work is interrupted. */
-    static <T> CompletableFuture<T> complete(CompletableFuture<T> result, Executor executor, Callable<T> work) {
+    <T> CompletableFuture<T> complete(CompletableFuture<T> result, Executor executor, Callable<T> work) {
         var isOver = new AtomicBoolean();
         var task = new FutureTask<>(() -> {
             try {
                 T value = work.call();
                 return !isOver.getAndSet(true) && result.complete(value);
             } catch (Exception | Error e) {
-                return !isOver.getAndSet(true) && result.completeExceptionally(e);
+                isOver.set(true);
+                return fail(result, e);
             }
         });
         result.whenComplete((value, error) -> {
@@ -77,6 +134,17 @@ final class Threads {
         });
         executor.execute(task);
         return result;
+    }
+
+    /** Completing allocates, and other threads may wait for {@code result} without a limit. */
+    private boolean fail(CompletableFuture<?> result, Throwable error) {
+        while (true) {
+            try {
+                return result.completeExceptionally(error);
+            } catch (OutOfMemoryError e) {
+                pause(RETRY_MS);
+            }
+        }
     }
 
     /** Waits for up to {@code ms}, and reports whether {@code work} is done. */
@@ -108,12 +176,14 @@ final class Threads {
         }
     }
 
-    /** Sleeps in one of the client's threads, which an interrupt must not stop. */
-    static void pause(long ms) {
-        try {
-            Thread.sleep(ms);
-        } catch (InterruptedException e) {
-            // The caller's loop only comes round early.
+    /** Calls {@code isDone} until it returns true, for up to {@code ms}. An interrupt stays pending. */
+    static void poll(BooleanSupplier isDone, long ms) {
+        long end = Clock.now() + ms;
+        for (long pauseMs = 1; !isDone.getAsBoolean(); pauseMs = Math.min(2 * pauseMs, MAX_POLL_MS)) {
+            if (Clock.now() >= end) {
+                return;
+            }
+            awaitUninterruptibly(new CompletableFuture<>(), pauseMs);
         }
     }
 }

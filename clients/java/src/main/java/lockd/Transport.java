@@ -7,7 +7,7 @@ import java.nio.channels.UnresolvedAddressException;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 
@@ -24,15 +24,23 @@ final class Transport {
 
     private final Connections connections;
     private final Nodes nodes;
+    private final Threads threads;
+    private final Ticker ticker;
     private final Semaphore free = new Semaphore(MAX_CONNECTIONS);
-    private final Executor withoutStream = Threads.queue(MAX_CONNECTIONS);
+    private final ExecutorService withoutStream;
     private final Map<Node, CompletableFuture<Stream>> streams = new ConcurrentHashMap<>();
-    /** The last handshake that came too late. The JDK finishes handshakes in the common pool, which may be full. */
-    private final Map<Node, CompletableFuture<?>> overdue = new ConcurrentHashMap<>();
 
-    Transport(Connections connections, Nodes nodes) {
+    Transport(Connections connections, Nodes nodes, Threads threads, Ticker ticker) {
         this.connections = connections;
         this.nodes = nodes;
+        this.threads = threads;
+        this.ticker = ticker;
+        withoutStream = threads.queue(MAX_CONNECTIONS);
+    }
+
+    void close() {
+        withoutStream.shutdownNow();
+        streams.values().forEach(opening -> opening.thenAccept(Stream::close));
     }
 
     /** Returns the body of the answer, or RefusedException. Cancelling the future gives the request up. */
@@ -40,9 +48,7 @@ final class Transport {
         boolean isUrgent = call.kind == Call.Kind.PROBE || call.kind == Call.Kind.KEEPALIVE;
         boolean isCounted = !isUrgent && free.tryAcquire();
         if (isUrgent || isCounted || String.valueOf(call.body).length() > MAX_STREAM_BODY_LENGTH) {
-            CompletableFuture<Json> answer = Threads.start(() -> overHttp(node, call, pollMs));
-            answer.whenComplete((body, error) -> free.release(isCounted ? 1 : 0));
-            return answer;
+            return sendAlone(node, call, pollMs, isCounted ? 1 : 0);
         }
         var answer = new CompletableFuture<Json>();
         sharedStream(node).whenComplete((stream, error) -> {
@@ -55,20 +61,21 @@ final class Transport {
         return answer;
     }
 
+    private CompletableFuture<Json> sendAlone(Node node, Call call, Long pollMs, int permits) {
+        try {
+            CompletableFuture<Json> answer = threads.start(() -> overHttp(node, call, pollMs));
+            answer.whenComplete((body, error) -> free.release(permits));
+            return answer;
+        } catch (OutOfMemoryError e) {
+            free.release(permits);
+            throw e;
+        }
+    }
+
     /** Opens a stream that reports the sessions which have lost something. */
     Stream openStream(Node node, Consumer<String> onLoss) throws IOException, InterruptedException {
-        if (overdue.containsKey(node)) {
-            throw new IOException("the last handshake is not over");
-        }
-        var stream = new Stream(onLoss);
-        var handshake = connections.openWebSocket(node, stream);
-        if (!Threads.await(handshake, Attempt.ATTEMPT_MS) || handshake.isCompletedExceptionally()) {
-            overdue.put(node, handshake);
-            handshake.whenComplete((socket, error) -> overdue.remove(node));
-            handshake.thenAccept(socket -> socket.abort());
-            throw new IOException("the node offers no stream");
-        }
-        stream.start(handshake.join());
+        var stream = new Stream(threads, ticker, onLoss);
+        stream.start(connections.openWebSocket(node, stream));
         return stream;
     }
 
@@ -87,20 +94,36 @@ final class Transport {
     }
 
     private CompletableFuture<Stream> sharedStream(Node node) {
+        CompletableFuture<Stream> present = streams.get(node);
+        if (present != null) {
+            return present;
+        }
         var opening = new CompletableFuture<Stream>();
-        CompletableFuture<Stream> present = streams.putIfAbsent(node, opening);
+        ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(node, opening));
+        present = streams.putIfAbsent(node, opening);
         if (present != null) {
             return present;
         }
         opening.thenCompose(Stream::closeWhenIdle).whenComplete((closed, error) -> {
             if (error == null) {
-                streams.remove(node);
+                streams.remove(node, opening);
             } else {
-                streams.put(node, CompletableFuture.failedFuture(error));
-                Threads.after(NO_STREAM_MS, () -> streams.remove(node));
+                CompletableFuture<Stream> failed = CompletableFuture.failedFuture(error);
+                ticker.after(NO_STREAM_MS, () -> streams.remove(node, failed));
+                streams.replace(node, opening, failed);
             }
         });
-        return Threads.complete(opening, Threads.WORKERS, () -> openStream(node, session -> { }));
+        return threads.complete(opening, threads, () -> openStream(node, session -> { }));
+    }
+
+    /** With a full heap, a future may never complete, or may not run its dependents. */
+    private void forgetUnlessOpen(Node node, CompletableFuture<Stream> opening) {
+        boolean isOpen = opening.handle((stream, error) -> stream != null && !stream.isClosed()).getNow(false);
+        if (isOpen) {
+            ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(node, opening));
+        } else {
+            streams.remove(node, opening);
+        }
     }
 
     private void askWithoutWaiting(Node node, Call call, Long pollMs, CompletableFuture<Json> answer) {
@@ -111,10 +134,10 @@ final class Transport {
                 answer.completeExceptionally(error);
             } else {
                 boolean isQueued = pollMs != null && body.text("result").equals("queued");
-                Threads.after(isQueued ? Math.min(pollMs, ASK_EVERY_MS) : 0, () -> answer.complete(body));
+                ticker.after(isQueued ? Math.min(pollMs, ASK_EVERY_MS) : 0, () -> answer.complete(body));
             }
         });
-        Threads.complete(asking, withoutStream, () -> overHttp(node, call, pollMs == null ? null : 0L));
+        threads.complete(asking, withoutStream, () -> overHttp(node, call, pollMs == null ? null : 0L));
     }
 
     private Json overHttp(Node node, Call call, Long pollMs) throws IOException, InterruptedException {
@@ -129,7 +152,8 @@ final class Transport {
             }
             return body;
         } catch (IOException | InternalError e) {
-            if (call.kind == Call.Kind.KEEPALIVE && SpareFiles.areNeeded(e) && SpareFiles.free()) {
+            boolean hasFreedFile = SpareFiles.areNeeded(e) && call.spares.free();
+            if (hasFreedFile) {
                 return overHttp(node, call, pollMs);
             }
             throw new IOException(describe(e) + proxyFailure(node), e);

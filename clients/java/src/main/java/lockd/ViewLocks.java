@@ -10,9 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /** The locks that threads hold through the views of one client. Each method concerns the current thread. */
 final class ViewLocks {
     /** Each list has the latest entry first. Only its own thread touches it. */
-    private final Map<Key, List<Entry>> entries = new ConcurrentHashMap<>();
-
-    private record Key(Thread thread, String name) { }
+    private final Map<List<Object>, List<Entry>> entries = new ConcurrentHashMap<>();
 
     /** A call of lock() that awaits its unlock(). Nested calls share their HeldLock. */
     record Entry(LockOptions options, HeldLock lock) { }
@@ -55,8 +53,8 @@ final class ViewLocks {
         return entries.getOrDefault(key(name), List.of());
     }
 
-    private static Key key(String name) {
-        return new Key(Thread.currentThread(), name);
+    private static List<Object> key(String name) {
+        return List.of(Thread.currentThread(), name);
     }
 
     private static boolean covers(LockOptions held, LockOptions wanted) {

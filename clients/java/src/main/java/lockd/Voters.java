@@ -31,7 +31,7 @@ final class Voters {
         long due = learnAt.get();
         if (Clock.now() >= due && learnAt.compareAndSet(due, Clock.now() + LEARN_EVERY_MS)) {
             cluster.get(node, "/v1/voters", Attempt.ATTEMPT_MS)
-                    .thenAcceptAsync(answer -> learn(node, answer), Threads.WORKERS);
+                    .thenAcceptAsync(answer -> learn(node, answer), cluster.threads());
         }
     }
 

@@ -14,45 +14,41 @@ final class Watcher {
 
     private final Cluster cluster;
     private final Map<String, Session> sessions = new ConcurrentHashMap<>();
-    private boolean isRunning;
+    private final Loop loop;
+    private long pauseMs = TICK_MS;
 
     Watcher(Cluster cluster) {
         this.cluster = cluster;
+        loop = new Loop(cluster.threads(), "watcher", () -> !sessions.isEmpty(), this::connect);
     }
 
-    synchronized void add(Session session) {
+    void add(Session session) {
         sessions.put(session.id(), session);
-        if (!isRunning) {
-            isRunning = true;
-            Threads.WORKERS.execute(this::run);
-        }
+        loop.wake();
     }
 
     void remove(Session session) {
         sessions.remove(session.id());
     }
 
-    private synchronized boolean goesOn() {
-        isRunning = !sessions.isEmpty();
-        return isRunning;
-    }
-
-    private void run() {
-        long pauseMs = TICK_MS;
-        for (Threads.pause(pauseMs); goesOn(); Threads.pause(pauseMs)) {
-            long began = Clock.now();
-            try {
-                watch(cluster.transport().openStream(cluster.nodes().pick(Set.of()), this::lose));
-            } catch (IOException | InterruptedException | RuntimeException | InternalError e) {
-                // No lease depends on the stream.
-            }
-            boolean hasWorked = Clock.now() - began > 1000 || sessions.isEmpty();
-            pauseMs = hasWorked ? TICK_MS : Math.min(2 * pauseMs, Attempt.ATTEMPT_MS);
+    private void connect() throws InterruptedException {
+        Thread.sleep(pauseMs);
+        if (sessions.isEmpty()) {
+            pauseMs = TICK_MS;
+            return;
         }
+        long began = Clock.now();
+        try (Stream stream = cluster.transport().openStream(cluster.nodes().pick(Set.of()), this::lose)) {
+            watch(stream);
+        } catch (IOException | RuntimeException | InternalError e) {
+            // No lease depends on the stream.
+        }
+        boolean hasWorked = Clock.now() - began > 1000 || sessions.isEmpty();
+        pauseMs = hasWorked ? TICK_MS : Math.min(2 * pauseMs, Attempt.ATTEMPT_MS);
     }
 
     /** The node watches the sessions that were kept alive over the stream. */
-    private void watch(Stream stream) {
+    private void watch(Stream stream) throws InterruptedException {
         Set<String> watched = Set.of();
         while (!stream.isClosed() && !sessions.isEmpty()) {
             Set<String> known = watched;
@@ -66,9 +62,8 @@ final class Watcher {
                 });
                 stream.send(Keeper.keepalive(Call.Kind.KEEPALIVE, ids, new Deadline(Deadline.DEFAULT)), 0, answer);
             }
-            Threads.pause(TICK_MS);
+            Thread.sleep(TICK_MS);
         }
-        stream.close();
     }
 
     private void note(Json answer) {

@@ -51,7 +51,7 @@ abstract class WithNode {
 
     @BeforeEach
     void connect(TestInfo test) {
-        client = node.client().ttl(LONG_TTL).build();
+        client = node.client().ttl(LONG_TTL).closeTimeout(Duration.ofSeconds(PATIENCE_S + 1)).build();
         ref = test.getTestMethod().orElseThrow().getName();
     }
 

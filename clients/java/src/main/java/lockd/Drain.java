@@ -1,0 +1,39 @@
+package lockd;
+
+import java.util.List;
+
+/** Releases the locks of a closed client, each one after the work under it has stopped. */
+final class Drain {
+    private static final String OVERDUE = "its client was closed, and its holder did not release it in closeTimeout";
+
+    private Drain() { }
+
+    /** Tells the holders, gives them {@code timeoutMs} to release, and waits until all is given back. */
+    static void run(List<Hold> all, long timeoutMs) {
+        all.forEach(hold -> hold.lose("its client was closed"));
+        // The caller cannot wait for its own function to return.
+        List<Hold> holds = all.stream().filter(hold -> !hold.users().isInScope()).toList();
+        Threads.poll(() -> releaseUnused(holds), timeoutMs);
+        for (Hold hold : unreleased(holds)) {
+            hold.end(OVERDUE);
+            Log.warn("releasing " + hold.names() + ": " + OVERDUE);
+        }
+        Hold.awaitEnds(holds);
+    }
+
+    /** Reports whether no lock is left. */
+    private static boolean releaseUnused(List<Hold> holds) {
+        for (Hold hold : unreleased(holds)) {
+            boolean protectsWork = hold.session().isRenewed() && hold.users().mayWorkElsewhere();
+            if (!protectsWork) {
+                hold.end(null);
+            }
+        }
+        return unreleased(holds).isEmpty();
+    }
+
+    /** It leaves out the calls that are under way, which end their own holds. */
+    private static List<Hold> unreleased(List<Hold> holds) {
+        return holds.stream().filter(hold -> !hold.grants().isEmpty() && !hold.isEnding()).toList();
+    }
+}

@@ -1,0 +1,94 @@
+package lockd;
+
+import java.io.IOException;
+import java.net.http.HttpClient;
+import java.net.http.WebSocket;
+import java.util.Arrays;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+
+/**
+ * An HttpClient that can be closed, and that tells when an error has killed its selector thread. Java 21 has methods
+ * for both. Before that, this class finds the thread by its name, and interrupts it to close the connections.
+ */
+final class HttpPool {
+    private static final boolean HAS_SHUTDOWN = Runtime.version().feature() >= 21;
+
+    private final HttpClient client;
+    /** Is null from Java 21 on. */
+    private final Thread selector;
+    /** The nodes whose last handshake is late. The JDK finishes handshakes in the common pool, which may be full. */
+    private final Set<Node> overdue = ConcurrentHashMap.newKeySet();
+
+    HttpPool(HttpClient client) {
+        this.client = client;
+        selector = HAS_SHUTDOWN ? null : findSelector(client);
+    }
+
+    HttpClient client() {
+        return client;
+    }
+
+    /** Starts a handshake with {@code node}, and waits for it. */
+    WebSocket openWebSocket(Node node, Supplier<CompletableFuture<WebSocket>> start)
+            throws IOException, InterruptedException {
+        if (overdue.contains(node)) {
+            throw new IOException("the last handshake is not over");
+        }
+        CompletableFuture<WebSocket> handshake = start.get();
+        WebSocket socket = null;
+        try {
+            Threads.await(handshake, Attempt.ATTEMPT_MS);
+            socket = handshake.exceptionally(error -> null).getNow(null);
+        } finally {
+            if (socket == null) {
+                handshake.thenAccept(WebSocket::abort);
+            }
+        }
+        if (socket == null) {
+            overdue.add(node);
+            handshake.whenComplete((late, error) -> overdue.remove(node));
+            throw new IOException("the node offers no stream");
+        }
+        return socket;
+    }
+
+    /** Reports whether the client will never answer again. */
+    boolean isDead() {
+        if (HAS_SHUTDOWN) {
+            return (Boolean) invoke("isTerminated");
+        }
+        return selector != null && !selector.isAlive();
+    }
+
+    /** Begins to close the connections and to stop the selector thread. */
+    void close() {
+        if (HAS_SHUTDOWN) {
+            invoke("shutdownNow");
+        } else if (selector != null) {
+            selector.interrupt();
+        }
+    }
+
+    private Object invoke(String method) {
+        try {
+            return HttpClient.class.getMethod(method).invoke(client);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException("HttpClient." + method + " has failed", e);
+        }
+    }
+
+    /** The text of a client ends with its id in parentheses. Its thread is in the group of its creator. */
+    private static Thread findSelector(HttpClient client) {
+        String name = client.toString().replaceFirst(".*\\((\\d+)\\)$", "HttpClient-$1-SelectorManager");
+        Thread[] threads = new Thread[0];
+        int count = 0;
+        while (count == threads.length) {
+            threads = new Thread[2 * count + Thread.activeCount() + 1];
+            count = Thread.enumerate(threads);
+        }
+        return Arrays.stream(threads, 0, count).filter(each -> each.getName().equals(name)).findAny().orElse(null);
+    }
+}

@@ -1,0 +1,131 @@
+package lockd;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.lang.ref.Reference;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.logging.Logger;
+import org.junit.jupiter.api.Test;
+
+class FutureTest extends WithNode {
+    private interface Use extends Consumer<CompletableFuture<HeldLock>> { }
+
+    private CompletableFuture<HeldLock> request() {
+        return client.lockAsync(List.of(ref), LockOptions.builder().shared(true).build());
+    }
+
+    private static void timeOut(CompletableFuture<?> future) {
+        assertThrows(TimeoutException.class, () -> future.get(1, MILLISECONDS));
+    }
+
+    @Test
+    void givingUpTheLastStageLeavesTheQueue() throws Exception {
+        client.lock(ref);
+        for (Use use : List.<Use>of(
+                future -> future.orTimeout(1, MILLISECONDS),
+                future -> future.thenAccept(HeldLock::close).cancel(true),
+                future -> future.thenApply(lock -> lock).thenAcceptAsync(HeldLock::close).orTimeout(1, MILLISECONDS),
+                future -> future.handle((lock, error) -> lock).completeOnTimeout(null, 1, MILLISECONDS),
+                future -> future.copy().completeExceptionally(new IllegalStateException()),
+                future -> {
+                    var other = new CompletableFuture<HeldLock>();
+                    future.applyToEither(other, lock -> lock);
+                    other.complete(null);
+                })) {
+            var future = request();
+            awaitState("1 hold, 1 wait");
+            use.accept(future);
+            awaitState("1 hold, 0 wait");
+        }
+    }
+
+    @Test
+    void requestStaysForAnotherStageAndAfterATimedGet() throws Exception {
+        HeldLock first = client.lock(ref);
+        var future = request();
+        timeOut(future);
+        var wanted = future.thenApply(lock -> lock);
+        future.thenAccept(HeldLock::close).cancel(true);
+        first.close();
+        assertTrue(wanted.get().isHeld());
+    }
+
+    @Test
+    void grantIsReleasedIfItsFunctionWillNeverRun() throws Exception {
+        var stopped = Executors.newSingleThreadExecutor();
+        stopped.shutdown();
+        for (Use use : List.<Use>of(
+                future -> future.thenAcceptAsync(HeldLock::close, stopped),
+                future -> future.thenApplyAsync(lock -> lock, task -> { }).thenAccept(HeldLock::close).cancel(true))) {
+            var future = request();
+            await(future::isDone);
+            use.accept(future);
+            awaitState("0 hold, 0 wait");
+            Reference.reachabilityFence(future);
+        }
+    }
+
+    @Test
+    void cancelAfterATimedGetReleasesAGrantThatCameInBetween() throws Exception {
+        HeldLock first = client.lock(ref);
+        var future = request();
+        timeOut(future);
+        first.close();
+        await(future::isDone);
+        assertTrue(future.cancel(true));
+        awaitState("0 hold, 0 wait");
+    }
+
+    @Test
+    void cancelLeavesTheLockOfAFunctionThatRuns() throws Exception {
+        var working = new CompletableFuture<HeldLock>();
+        var mayFinish = new CompletableFuture<Void>();
+        var future = request();
+        var stage = future.thenAcceptAsync(lock -> {
+            working.complete(lock);
+            mayFinish.join();
+        });
+        try (HeldLock lock = working.get()) {
+            stage.cancel(true);
+            assertFalse(future.cancel(true));
+            assertTrue(lock.isHeld());
+        } finally {
+            mayFinish.complete(null);
+        }
+    }
+
+    @Test
+    void unreachableLockIsReleasedUnlessTheProgramHasTakenIt() throws Exception {
+        var warnings = new CopyOnWriteArrayList<String>();
+        Logger logger = Logger.getLogger("lockd");
+        logger.setFilter(entry -> !warnings.add(entry.getMessage()));
+        HeldLock first = client.lock(ref);
+        timeOut(request());
+        timeOut(request().exceptionally(error -> null));
+        CompletableFuture.completedFuture(0).thenCompose(zero -> request()).cancel(true);
+        CompletableFuture.anyOf(request(), CompletableFuture.completedFuture(0));
+        request().thenCombine(CompletableFuture.failedFuture(new IllegalStateException()), (lock, other) -> lock);
+        request().thenApply(lock -> lock.token("a wrong name"));
+        // The program may work under the next three.
+        request().thenRun(() -> { });
+        CompletableFuture.completedFuture(0).thenCompose(zero -> request()).thenAccept(HeldLock::token);
+        first.close();
+        request().join();
+        await(() -> {
+            System.gc();
+            return warnings.stream().filter(text -> text.endsWith(ref)).count() == 9;
+        });
+        logger.setFilter(null);
+        assertEquals(3, warnings.stream().filter(text -> text.endsWith(ref) && text.contains("stays held")).count());
+        awaitState("3 hold, 0 wait");
+    }
+}

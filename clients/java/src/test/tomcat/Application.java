@@ -1,0 +1,32 @@
+import jakarta.servlet.ServletContextEvent;
+import jakarta.servlet.ServletContextListener;
+import java.time.Duration;
+import java.util.List;
+import lockd.LockOptions;
+import lockd.LockdClient;
+import lockd.RefusedException;
+
+/** A web application that uses its client in several ways, and leaves it to close() to clean up. */
+public final class Application implements ServletContextListener {
+    private static final LockdClient CLIENT = LockdClient.builder().ttl(Duration.ofMinutes(5)).build();
+
+    @Override
+    public void contextInitialized(ServletContextEvent event) {
+        String name = event.getServletContext().getContextPath();
+        CLIENT.asLock(name, LockOptions.DEFAULT).lock();
+        CLIENT.lockAsync(List.of(name + "/async"), LockOptions.DEFAULT).thenAccept(lock -> lock.close()).join();
+        for (int i = 0; i < 40; i++) { // so many waiters share a stream
+            CLIENT.lockAsync(List.of(name), LockOptions.DEFAULT);
+        }
+        try {
+            CLIENT.lock(name, LockOptions.builder().maxWait(Duration.ofMillis(300)).build());
+        } catch (RefusedException | InterruptedException expected) {
+            // By now the client watches its lock.
+        }
+    }
+
+    @Override
+    public void contextDestroyed(ServletContextEvent event) {
+        CLIENT.close();
+    }
+}
