@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import lockd.LockOptions;
 import lockd.LockdClient;
-import lockd.RefusedException;
+import lockd.LockdException;
 
 /** A web application that uses its client in several ways, and leaves it to close() to clean up. */
 public final class Application implements ServletContextListener {
@@ -12,7 +12,7 @@ public final class Application implements ServletContextListener {
 
     @Override
     public void contextInitialized(ServletContextEvent event) {
-        String name = event.getServletContext().getContextPath();
+        String name = "app/" + System.nanoTime();
         CLIENT.asLock(name, LockOptions.DEFAULT).lock();
         CLIENT.lockAsync(List.of(name + "/async"), LockOptions.DEFAULT).thenAccept(lock -> lock.close()).join();
         for (int i = 0; i < 40; i++) { // so many waiters share a stream
@@ -20,7 +20,7 @@ public final class Application implements ServletContextListener {
         }
         try {
             CLIENT.lock(name, LockOptions.builder().maxWait(Duration.ofMillis(300)).build());
-        } catch (RefusedException | InterruptedException expected) {
+        } catch (LockdException | InterruptedException expected) {
             // By now the client watches its lock.
         }
     }

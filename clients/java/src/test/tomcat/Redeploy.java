@@ -19,7 +19,7 @@ final class Redeploy {
         for (int i = 0; i < 5; i++) {
             deployAndRemove(tomcat, new File(args[0], "app"));
         }
-        for (int i = 0; i < 100 && loaders() + threads() > 0; i++) {
+        for (int i = 0; i < 500 && loaders() + threads() > 0; i++) {
             System.gc();
             Thread.sleep(200);
         }

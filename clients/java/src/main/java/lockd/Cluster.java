@@ -18,7 +18,7 @@ final class Cluster {
     /** How long calls share the result of a probe. */
     private static final long PROBE_SHARED_MS = 200;
     /** How long each step of closing waits for the threads. A lookup of a name ignores interrupts. */
-    private static final long CLOSE_MS = 1000;
+    private static final long CLOSE_MS = 2000;
     /** After these, another node or a later attempt may succeed. */
     private static final Set<String> RETRY_CODES = Set.of("no_leader", "outcome_unknown", "shutting_down", "internal",
             "overloaded", "unauthenticated", "not_found", "method_not_allowed");
@@ -45,7 +45,7 @@ final class Cluster {
         voters = new Voters(this, settings.addresses(), tls);
     }
 
-    /** Stops the threads and closes the connections. No hold may be left. */
+    /** Stops the threads and closes the connections. A release that is still under way fails. */
     void close() {
         threads.stop();
         transport.close();

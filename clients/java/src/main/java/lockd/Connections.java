@@ -50,8 +50,8 @@ final class Connections {
         this.threads = threads;
         token = settings.token();
         // Later, the process may be short of descriptors.
-        client(new Pool(false, null, null));
-        client(new Pool(true, null, null));
+        open(new Pool(false, null, null));
+        open(new Pool(true, null, null));
     }
 
     /** Sends a request. It does not use sendAsync, whose answers pass through the common pool. */
@@ -62,7 +62,7 @@ final class Connections {
         headers(proxy, true).forEach(request::header);
         request.header("Content-Type", "application/json");
         try {
-            return client(pool(node, call.kind == Call.Kind.KEEPALIVE, proxy)).send(request.build(), AnswerReader::new);
+            return open(pool(node, call.kind == Call.Kind.KEEPALIVE, proxy)).send(request.build());
         } catch (IOException | InterruptedException e) {
             routes.remove(node);
             throw e;
@@ -72,7 +72,7 @@ final class Connections {
     WebSocket openWebSocket(Node node, WebSocket.Listener listener) throws IOException, InterruptedException {
         Proxy proxy = route(node);
         HttpPool pool = open(pool(node, false, proxy));
-        WebSocket.Builder builder = pool.client().newWebSocketBuilder();
+        WebSocket.Builder builder = pool.newWebSocketBuilder();
         headers(proxy, true).forEach(builder::header);
         URI url = URI.create(node.uri("/v1/stream").toString().replaceFirst("^http", "ws"));
         builder.connectTimeout(Duration.ofMillis(Attempt.ATTEMPT_MS));
@@ -116,7 +116,7 @@ final class Connections {
             HttpRequest.Builder request = HttpRequest.newBuilder(url).timeout(TRIAL);
             headers(proxy, false).forEach(request::header);
             try {
-                AnswerReader.check(client(pool(node, false, proxy)).send(request.build(), AnswerReader::new));
+                AnswerReader.check(open(pool(node, false, proxy)).send(request.build()));
                 proxyFailures.remove(node);
                 return proxy;
             } catch (IOException e) {
@@ -144,10 +144,6 @@ final class Connections {
                 proxy == null ? null : proxy.address());
     }
 
-    private HttpClient client(Pool pool) {
-        return open(pool).client();
-    }
-
     /** Creates a pool at its first use, and again if it has died, as it does when the heap is full. */
     private synchronized HttpPool open(Pool pool) {
         if (isClosed) {
@@ -163,6 +159,9 @@ final class Connections {
                 .proxy(pool.proxy == null ? HttpClient.Builder.NO_PROXY : ProxySelector.of(pool.proxy))
                 .build());
         pools.put(pool.key(), created);
+        if (present != null) {
+            present.close();
+        }
         return created;
     }
 }

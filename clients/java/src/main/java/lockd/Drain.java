@@ -11,14 +11,18 @@ final class Drain {
     /** Tells the holders, gives them {@code timeoutMs} to release, and waits until all is given back. */
     static void run(List<Hold> all, long timeoutMs) {
         all.forEach(hold -> hold.lose("its client was closed"));
-        // The caller cannot wait for its own function to return.
-        List<Hold> holds = all.stream().filter(hold -> !hold.users().isInScope()).toList();
+        List<Hold> holds = all.stream().filter(hold -> !isCallers(hold)).toList();
         Threads.poll(() -> releaseUnused(holds), timeoutMs);
         for (Hold hold : unreleased(holds)) {
             hold.end(OVERDUE);
             Log.warn("releasing " + hold.names() + ": " + OVERDUE);
         }
         Hold.awaitEnds(holds);
+    }
+
+    /** Reports whether the current thread runs the function of this lock, and so cannot wait for its return. */
+    static boolean isCallers(Hold hold) {
+        return hold.users().isInScope() && !hold.isEnding();
     }
 
     /** Reports whether no lock is left. */

@@ -264,7 +264,11 @@ final class Hold {
 
     private void finish() {
         try {
-            giveBackOrWarn();
+            try {
+                giveBackOrWarn();
+            } catch (LinkageError e) {
+                // A server has stopped the class loader of the application. The session expires.
+            }
             Runs.remove(this);
             ended.complete(null);
         } finally {
@@ -279,8 +283,9 @@ final class Hold {
             giveBack();
         } catch (RefusedException e) {
             // The session is gone.
-        } catch (InterruptedException | RuntimeException | LinkageError e) {
-            Log.warn("run " + runId + " has not released its lock, which will expire: " + e.getMessage());
+        } catch (InterruptedException | RuntimeException e) {
+            String why = cluster.threads().isStopped() ? "no node served before the client was closed" : e.getMessage();
+            Log.warn("run " + runId + " has not released its lock, which will expire: " + why);
         }
     }
 
@@ -338,7 +343,7 @@ final class Hold {
     }
 
     private void send(Call call) throws InterruptedException {
-        if (!grants.isEmpty()) {
+        if (!grants.isEmpty() || isLost()) { // closing the client loses a request, and must wait for its withdrawal
             call.onProgress = () -> progressAt = Clock.now();
         }
         call.onProgress.run();

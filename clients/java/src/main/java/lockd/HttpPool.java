@@ -2,8 +2,11 @@ package lockd;
 
 import java.io.IOException;
 import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.net.http.WebSocket;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -21,14 +24,29 @@ final class HttpPool {
     private final Thread selector;
     /** The nodes whose last handshake is late. The JDK finishes handshakes in the common pool, which may be full. */
     private final Set<Node> overdue = ConcurrentHashMap.newKeySet();
+    /** The threads that wait for a response. It guards itself. */
+    private final Set<Thread> senders = new HashSet<>();
 
     HttpPool(HttpClient client) {
         this.client = client;
         selector = HAS_SHUTDOWN ? null : findSelector(client);
     }
 
-    HttpClient client() {
-        return client;
+    HttpResponse<String> send(HttpRequest request) throws IOException, InterruptedException {
+        try {
+            synchronized (senders) {
+                senders.add(Thread.currentThread());
+            }
+            return client.send(request, AnswerReader::new);
+        } finally {
+            synchronized (senders) {
+                senders.remove(Thread.currentThread());
+            }
+        }
+    }
+
+    WebSocket.Builder newWebSocketBuilder() {
+        return client.newWebSocketBuilder();
     }
 
     /** Starts a handshake with {@code node}, and waits for it. */
@@ -65,6 +83,9 @@ final class HttpPool {
 
     /** Begins to close the connections and to stop the selector thread. */
     void close() {
+        synchronized (senders) { // a dead client may leave them waiting
+            senders.forEach(Thread::interrupt);
+        }
         if (HAS_SHUTDOWN) {
             invoke("shutdownNow");
         } else if (selector != null) {

@@ -46,7 +46,7 @@ final class LockFuture extends Stage<HeldLock> {
             deliver(hold);
         } catch (Exception | Error e) {
             isAnswered = true;
-            completeExceptionally(e);
+            Threads.fail(this, e);
         }
     }
 

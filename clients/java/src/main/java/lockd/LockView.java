@@ -34,7 +34,7 @@ public final class LockView implements Lock {
 
     /** {@return the current thread's lock, with its token} It throws IllegalMonitorStateException if there is none. */
     public HeldLock held() {
-        return locks.latest(name, options).lock();
+        return locks.held(name, options);
     }
 
     /** Waits without limit. After an interrupt, it waits on at the end of the queue, and the interrupt stays set. */
@@ -67,11 +67,7 @@ public final class LockView implements Lock {
      */
     @Override
     public void unlock() {
-        ViewLocks.Entry entry = locks.latest(name, options);
-        boolean wasLast = locks.remove(name, entry);
-        if (wasLast) {
-            entry.lock().release();
-        }
+        locks.unlock(name, options);
     }
 
     /** Throws UnsupportedOperationException, because lockd has no conditions. */
@@ -87,14 +83,14 @@ public final class LockView implements Lock {
         HeldLock outer = locks.covering(name, options).orElse(null);
         if (outer != null) {
             outer.check();
-            locks.add(name, new ViewLocks.Entry(options, outer));
+            locks.add(name, options, outer);
             return true;
         }
         if (wait.equals(FOREVER) && locks.blocks(name, options)) {
             throw new IllegalStateException("this thread would wait forever for its own weaker lock on " + name);
         }
         try {
-            locks.add(name, new ViewLocks.Entry(options, client.lock(ref, options.toBuilder().maxWait(wait).build())));
+            locks.add(name, options, client.lock(ref, options.toBuilder().maxWait(wait).build()));
             return true;
         } catch (RefusedException e) {
             if (RefusedException.is(e, "occupied") && !e.isRemoved() && !wait.equals(FOREVER)) {

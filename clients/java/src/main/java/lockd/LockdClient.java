@@ -212,7 +212,7 @@ public final class LockdClient implements AutoCloseable {
      * <p>The locks count as lost at once, which tells their holders to stop. A lock under which another thread may
      * still work stays held until that thread releases it or exits. This method waits for that, also after an
      * interrupt, for up to {@link Builder#closeTimeout}. Inside {@link #withLock} or {@link #campaign}, the caller's
-     * own lock stays until its function returns.
+     * own lock stays until its function returns. If no node works on a release for 5 s, the lock is left to expire.
      */
     @Override
     public void close() {
@@ -222,11 +222,10 @@ public final class LockdClient implements AutoCloseable {
             isClosed = true;
         }
         closing.cancel(LockdClient::closed);
-        List<Hold> remaining = List.copyOf(holds);
-        Drain.run(remaining, closeTimeoutMs);
-        if (!wasClosed) { // in an outage, the releases go on in the background, and still need the cluster
-            CompletableFuture.allOf(remaining.stream().map(Hold::ended).toArray(CompletableFuture<?>[]::new))
-                    .thenRun(() -> Clusters.leave(shared));
+        Drain.run(List.copyOf(holds), closeTimeoutMs);
+        if (!wasClosed) { // the caller's own function still needs the cluster
+            var ownEnds = holds.stream().filter(Drain::isCallers).map(Hold::ended).toArray(CompletableFuture<?>[]::new);
+            CompletableFuture.allOf(ownEnds).thenRun(() -> Clusters.leave(shared));
         }
     }
 

@@ -5,8 +5,6 @@ import java.util.function.BooleanSupplier;
 
 /** Repeats a step in one thread for as long as there is work. No error stops it, and waking it takes no lock. */
 final class Loop {
-    private static final long RETRY_MS = 100;
-
     private final Threads threads;
     private final String name;
     private final BooleanSupplier hasWork;
@@ -54,7 +52,9 @@ final class Loop {
                 try {
                     step.run();
                 } catch (Throwable e) { // with a full heap, the JVM may fail to load any narrower class
-                    threads.pause(RETRY_MS);
+                    if (!threads.isStopped()) {
+                        Threads.backOff();
+                    }
                 }
             }
             isRunning.set(false);

@@ -103,12 +103,10 @@ final class Threads implements Executor {
         return running.stream().noneMatch(thread -> thread.isAlive() && thread != Thread.currentThread());
     }
 
-    /** Sleeps without allocating, and not after {@link #stop}. */
-    void pause(long ms) {
+    /** Pauses after an error, without allocating. It clears an interrupt, so call it only in the client's threads. */
+    static void backOff() {
         Thread.interrupted();
-        if (!isStopped) {
-            LockSupport.parkNanos(ms * 1_000_000);
-        }
+        LockSupport.parkNanos(RETRY_MS * 1_000_000);
     }
 
     <T> CompletableFuture<T> start(Callable<T> work) {
@@ -116,7 +114,7 @@ final class Threads implements Executor {
     }
 
     /** Completes {@code result} with the outcome of {@code work}. If it completes earlier, work is interrupted. */
-    <T> CompletableFuture<T> complete(CompletableFuture<T> result, Executor executor, Callable<T> work) {
+    static <T> CompletableFuture<T> complete(CompletableFuture<T> result, Executor executor, Callable<T> work) {
         var isOver = new AtomicBoolean();
         var task = new FutureTask<>(() -> {
             try {
@@ -137,12 +135,12 @@ final class Threads implements Executor {
     }
 
     /** Completing allocates, and other threads may wait for {@code result} without a limit. */
-    private boolean fail(CompletableFuture<?> result, Throwable error) {
+    static boolean fail(CompletableFuture<?> result, Throwable error) {
         while (true) {
             try {
                 return result.completeExceptionally(error);
             } catch (OutOfMemoryError e) {
-                pause(RETRY_MS);
+                backOff();
             }
         }
     }

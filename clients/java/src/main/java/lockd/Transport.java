@@ -113,7 +113,7 @@ final class Transport {
                 streams.replace(node, opening, failed);
             }
         });
-        return threads.complete(opening, threads, () -> openStream(node, session -> { }));
+        return Threads.complete(opening, threads, () -> openStream(node, session -> { }));
     }
 
     /** With a full heap, a future may never complete, or may not run its dependents. */
@@ -137,7 +137,7 @@ final class Transport {
                 ticker.after(isQueued ? Math.min(pollMs, ASK_EVERY_MS) : 0, () -> answer.complete(body));
             }
         });
-        threads.complete(asking, withoutStream, () -> overHttp(node, call, pollMs == null ? null : 0L));
+        Threads.complete(asking, withoutStream, () -> overHttp(node, call, pollMs == null ? null : 0L));
     }
 
     private Json overHttp(Node node, Call call, Long pollMs) throws IOException, InterruptedException {

@@ -6,55 +6,88 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
-/** The locks that threads hold through the views of one client. Each method concerns the current thread. */
+/**
+ * The locks that threads hold through the views of one client. Each method concerns the current thread. Those for an
+ * unlock do not allocate, because a program does not repeat an unlock that has run out of memory.
+ */
 final class ViewLocks {
-    /** Each list has the latest entry first. Only its own thread touches it. */
-    private final Map<List<Object>, List<Entry>> entries = new ConcurrentHashMap<>();
+    /** Each list has the latest entry last. Only its own thread touches it. */
+    private final Map<Thread, List<Entry>> entries = new ConcurrentHashMap<>();
 
-    /** A call of lock() that awaits its unlock(). Nested calls share their HeldLock. */
-    record Entry(LockOptions options, HeldLock lock) { }
+    /** A call of lock() that awaits its unlock(). A nested call shares the HeldLock of an earlier one. */
+    private record Entry(String name, LockOptions options, HeldLock lock) { }
 
     /** Returns a lock on {@code name} that excludes all that one with {@code wanted} would exclude. */
     Optional<HeldLock> covering(String name, LockOptions wanted) {
-        return of(name).stream().filter(entry -> covers(entry.options, wanted)).map(Entry::lock).findFirst();
+        return of(name).filter(entry -> covers(entry.options, wanted)).map(Entry::lock).findFirst();
     }
 
     /** Reports whether a new request with {@code wanted} would wait for a lock of this thread. */
     boolean blocks(String name, LockOptions wanted) {
-        return of(name).stream().anyMatch(entry -> entry.lock.isHeld() && conflicts(entry.options, wanted));
+        return of(name).anyMatch(entry -> entry.lock.isHeld() && conflicts(entry.options, wanted));
     }
 
-    /** Returns the latest entry for the same kind of lock, or else the latest of all. */
-    Entry latest(String name, LockOptions options) {
-        List<Entry> all = of(name);
-        if (all.isEmpty()) {
+    HeldLock held(String name, LockOptions options) {
+        return own().get(latest(name, options)).lock;
+    }
+
+    void add(String name, LockOptions options, HeldLock lock) {
+        try {
+            entries.computeIfAbsent(Thread.currentThread(), key -> new ArrayList<>())
+                    .add(new Entry(name, options, lock));
+        } catch (OutOfMemoryError e) {
+            releaseIfUnused(lock);
+            throw e;
+        }
+    }
+
+    /** Removes an entry, and releases its lock if that has no other. */
+    void unlock(String name, LockOptions options) {
+        Entry entry = own().remove(latest(name, options));
+        if (own().isEmpty()) {
+            entries.remove(Thread.currentThread());
+        }
+        releaseIfUnused(entry.lock);
+    }
+
+    private void releaseIfUnused(HeldLock lock) {
+        List<Entry> all = own();
+        for (int i = 0; i < all.size(); i++) {
+            if (all.get(i).lock == lock) {
+                return;
+            }
+        }
+        lock.release();
+    }
+
+    /** Returns the index of the latest entry of a name, and prefers one for the same kind of lock. */
+    private int latest(String name, LockOptions options) {
+        List<Entry> all = own();
+        int found = -1;
+        for (int i = all.size() - 1; i >= 0; i--) {
+            Entry entry = all.get(i);
+            if (!entry.name.equals(name)) {
+                continue;
+            }
+            if (covers(entry.options, options) && covers(options, entry.options)) {
+                return i;
+            }
+            found = Math.max(found, i);
+        }
+        if (found < 0) {
             throw new IllegalMonitorStateException("this thread has not locked " + name);
         }
-        return all.stream().filter(entry -> covers(entry.options, options) && covers(options, entry.options))
-                .findFirst().orElse(all.get(0));
+        return found;
     }
 
-    void add(String name, Entry entry) {
-        entries.computeIfAbsent(key(name), key -> new ArrayList<>()).add(0, entry);
+    private List<Entry> own() {
+        return entries.getOrDefault(Thread.currentThread(), List.of());
     }
 
-    /** Removes an entry, and reports whether it was the last one of its lock. */
-    boolean remove(String name, Entry entry) {
-        List<Entry> all = of(name);
-        all.removeIf(each -> each == entry);
-        if (all.isEmpty()) {
-            entries.remove(key(name));
-        }
-        return all.stream().noneMatch(each -> each.lock == entry.lock);
-    }
-
-    private List<Entry> of(String name) {
-        return entries.getOrDefault(key(name), List.of());
-    }
-
-    private static List<Object> key(String name) {
-        return List.of(Thread.currentThread(), name);
+    private Stream<Entry> of(String name) {
+        return own().stream().filter(entry -> entry.name.equals(name));
     }
 
     private static boolean covers(LockOptions held, LockOptions wanted) {
@@ -73,6 +106,7 @@ final class ViewLocks {
     }
 
     private static boolean isExclusive(LockOptions options) {
-        return !options.shared && Objects.requireNonNullElse(options.limit, 1) == 1;
+        boolean isSemaphore = options.limit != null && options.limit > 1;
+        return !options.shared && !isSemaphore;
     }
 }

@@ -113,4 +113,15 @@ class CloseTest extends WithNode {
         other.close();
         client.lock(ref).close();
     }
+
+    @Test
+    void closingDuringAnOutageLeavesNoThread() throws Exception {
+        client.close();
+        try (var doomed = TestNode.start()) {
+            client = doomed.client().ttl(LONG_TTL).timeout(LONG_TTL).build();
+            client.lock(ref);
+        }
+        client.close();
+        await(() -> Thread.getAllStackTraces().keySet().stream().noneMatch(t -> t.getName().startsWith("lockd-")));
+    }
 }

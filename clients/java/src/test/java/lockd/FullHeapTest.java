@@ -9,40 +9,26 @@ import org.junit.jupiter.api.Timeout;
 class FullHeapTest extends WithNode {
     private static Object[] ballast;
 
-    /** Holds a lock while the heap is full for 4 s, and then uses all parts of the client. */
+    /**
+     * Lets the JDK's selector threads die twice: of a full heap, and then of an interrupt while a lock is held. No
+     * request runs while the heap is full, because a class is unusable for good if its initializer runs out of memory.
+     */
     public static void main(String[] args) throws Exception {
         LockdClient client = LockdClient.builder().ttl(LONG_TTL).build();
-        HeldLock kept = client.lock(args[0], LockOptions.builder().interruptOnLoss(false).build());
-        HeldLock released = client.lock("released");
-        client.lock("before").close();
-        awaitStream();
-        fillHeap(released);
-        client.lock("released").close();
-        LockdClient.builder().ttl(LONG_TTL).build().lock("new client").close();
-        System.out.println("held " + kept.isHeld());
-        kept.lost().join();
-        System.out.println("lost");
-    }
-
-    /** A class of the JDK is unusable for good if its first use meets a full heap. So this uses a stream first. */
-    private static void awaitStream() throws Exception {
-        HeldLock lock = LockdClient.builder().ttl(LONG_TTL).build()
-                .lock("watched", LockOptions.builder().interruptOnLoss(false).build());
-        System.out.println("watching");
-        lock.lost().join();
-    }
-
-    private static void fillHeap(HeldLock toRelease) {
-        takeFreeMemory();
-        try {
-            toRelease.close();
-        } catch (OutOfMemoryError e) {
-            // A program would not try again.
-        }
+        client.holders(args[0]);
+        Thread.getAllStackTraces(); // initializes the classes with which the JDK reports an error
         for (long end = System.nanoTime() + 4_000_000_000L; System.nanoTime() < end;) {
             takeFreeMemory();
         }
         ballast = null;
+        LockdClient.builder().ttl(LONG_TTL).build().lock(args[0]).close();
+        HeldLock lock = client.lock(args[0], LockOptions.builder().interruptOnLoss(false).build());
+        Thread.getAllStackTraces().keySet().stream().filter(thread -> thread.getName().endsWith("SelectorManager"))
+                .forEach(Thread::interrupt);
+        client.lock("other").close();
+        System.out.println("held " + lock.isHeld());
+        lock.lost().join();
+        System.out.println("lost");
     }
 
     private static void takeFreeMemory() {
@@ -59,12 +45,8 @@ class FullHeapTest extends WithNode {
 
     @Test
     void clientRecoversFromAFullHeap() throws Exception {
-        try (var program = new Jvm("-Xmx24m", "-cp", Jvm.classPath(), getClass().getName(), "kept")) {
-            assertEquals("watching", program.nextLine());
-            ref = "watched";
-            breakLock();
+        try (var program = new Jvm("-Xmx24m", "-cp", Jvm.classPath(), getClass().getName(), ref)) {
             assertEquals("held true", program.nextLine());
-            ref = "kept";
             breakLock();
             assertEquals("lost", program.nextLine());
         }
