@@ -15,6 +15,7 @@ final class Redeploy {
         var tomcat = new Tomcat(); // it has no connector, so it listens nowhere
         tomcat.setBaseDir(args[0]);
         tomcat.getHost();
+        tomcat.getEngine().setBackgroundProcessorDelay(-1); // that thread would race with the removal
         tomcat.start();
         for (int i = 0; i < 5; i++) {
             deployAndRemove(tomcat, new File(args[0], "app"));
