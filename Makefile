@@ -125,7 +125,8 @@ recipes: ## run docs/recipes (Ansible, HAProxy and Spring from Debian, OpenTofu 
 
 clients: http-deps java-deps ## run the same scenarios against the clients for Go, Python, TypeScript and Java
 	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip tinyproxy=tinyproxy-bin /usr/bin/gunicorn=gunicorn \
-		uwsgi_python3=uwsgi-plugin-python3 $(foreach p,gevent eventlet freezegun pytest,/usr/lib/python3/dist-packages/$p=python3-$p)
+		uwsgi_python3=uwsgi-plugin-python3 $(foreach p,gevent eventlet freezegun pytest,/usr/lib/python3/dist-packages/$p=python3-$p) \
+		/usr/lib/python3/dist-packages/nest_asyncio.py=python3-nest-asyncio
 	test/clients/install.sh "$(CURDIR)/build/clients"
 	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -parallel 4
 	$(TEST) -run FromAGitURL ./test/sdk

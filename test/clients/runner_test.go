@@ -26,6 +26,9 @@ var binaries real.Binaries
 // drivers is the folder that install.sh has filled.
 var drivers = os.Getenv("LOCKD_DRIVERS")
 
+// python is the interpreter that has pip, pytest and the other packages that the tests need.
+var python = cmp.Or(os.Getenv("TEST_PYTHON"), "/usr/bin/python3")
+
 func TestMain(m *testing.M) {
 	if drivers == "" {
 		os.Exit(m.Run())

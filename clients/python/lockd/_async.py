@@ -12,10 +12,11 @@ from typing import TYPE_CHECKING, Any, Coroutine, Generator, NoReturn, cast
 from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._core import Core, Ticket
 from ._errors import Error
+from ._loop import wake
 from ._options import Request, name
 from ._query import Holder
 from ._session import Claim
-from ._worker import wake, worker
+from ._worker import worker
 
 
 class AsyncLock(_BaseLock):

@@ -15,12 +15,12 @@ from ._dial import count_lanes
 from ._errors import Refused, Unavailable
 from ._http import FAILURES, Connection, Pool, Response, close_idle, is_out_of_files
 from ._limits import ATTEMPT, Limit, Overdue, Slots
-from ._loop import crash_if_failed
+from ._loop import sleep, wait_for, wake
 from ._options import duration
 from ._seqs import Seqs
 from ._stream import Stream
 from ._wire import Reading
-from ._worker import TICK, sleep, wake, warn, worker
+from ._worker import TICK, warn, worker
 
 T = TypeVar("T")
 
@@ -157,7 +157,7 @@ class Caller:
         limit.waker, self._waiting[limit] = future, (worker.awake(), attempt)
         if not self._watcher or self._watcher.done():
             self._watcher = self.spawn(self._watch())
-            self._watcher.add_done_callback(crash_if_failed)
+            self._watcher.add_done_callback(worker.crash_if_failed)
         try:
             await future
         finally:
@@ -360,7 +360,7 @@ class Caller:
         """Asks one node once. A failure does not count against the node."""
         call = Call("GET", path, Limit(), is_cleanup=True)
         with suppress(asyncio.TimeoutError, *FAILURES):
-            outcome = await asyncio.wait_for(self._exchange(address, call, self.cluster.headers(), None), timeout)
+            outcome = await wait_for(self._exchange(address, call, self.cluster.headers(), None), timeout)
             return outcome if isinstance(outcome, Response) else None
         return None
 

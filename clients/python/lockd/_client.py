@@ -69,7 +69,7 @@ class Lock(_BaseLock):
         if self._begin_release():
             if not waits:
                 worker.start(lambda: core.release(claim, has_failed))
-            elif not worker.run_briefly(lambda: core.release_in_this_task(claim, has_failed)):
+            else:
                 worker.clean_up(lambda: core.release(claim, has_failed))
 
     def _refuse(self, advice: str) -> NoReturn:

@@ -19,12 +19,13 @@ from ._errors import Error, Refused, Unavailable
 from ._fork import forgetters, inherited, notice_fork
 from ._http import close_idle
 from ._limits import ATTEMPT, Limit, Overdue, Retry, Slots
+from ._loop import sleep
 from ._options import DAY, Request, Settings, duration
 from ._query import Holder, read, read_holders
 from ._refusal import describe
 from ._session import Claim, Session
 from ._watch import watch
-from ._worker import CRASHED, LINGER, TICK, settle, sleep, worker
+from ._worker import CRASHED, LINGER, TICK, settle, worker
 
 RELEASE_WAIT = 5.0  # if no node works on a release for that long, it goes on in the background
 WITHDRAW_WAIT = 1.0  # how long an interrupted call waits until it has left the queue
@@ -238,14 +239,6 @@ class Core:
         """Releases a lock. After a failure the program may be about to exit, so an unused session is closed, too."""
         if self.life is worker.life:
             await wait_while_working(self._caller, self._end(claim, has_failed), self._release_limit())
-
-    async def release_in_this_task(self, claim: Claim, has_failed: bool) -> None:
-        """Is `release` without a second task or a time limit. If it is slow, the caller goes on with `release`."""
-        if claim.ending or self.life is not worker.life:
-            return await self.release(claim, has_failed)
-        claim.ending = asyncio.current_task()
-        claim.notify()
-        await self._clean_up(claim, has_failed)
 
     async def give_up(self, ticket: Ticket) -> None:
         """Undoes a call of `lock`, however far it has come."""

@@ -12,7 +12,8 @@ from urllib.parse import SplitResult, urlsplit
 
 from ._cluster import now
 from ._fork import after_fork, forgetters, inherited, notice_fork
-from ._worker import detach, sleep, wake, worker
+from ._loop import sleep, wake
+from ._worker import detach, worker
 
 RESOLVE_EVERY = 1.0
 NEXT_ADDRESS = 0.25  # how long a host's address may be silent before the next one is tried, too (RFC 8305)

@@ -8,9 +8,9 @@ import json
 import re
 import socket
 import ssl
-from contextlib import closing, suppress
+from contextlib import closing
 from functools import lru_cache
-from typing import Any, Callable, NamedTuple
+from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ._cluster import now
@@ -26,18 +26,8 @@ MAX_IDLE = 60.0  # after that, a firewall may have forgotten a connection
 MAX_IDLE_CONNECTIONS = 48  # for all clients together
 FAILURES = (OSError, ValueError, EOFError)  # what a bad node or route can cause
 
-
-def json_encoder() -> Callable[[Any], str]:
-    """Returns a json.dumps that reuses its encoder, which takes longer to create than a command to encode."""
-    parts = vars(json.encoder)
-    with suppress(KeyError, TypeError):  # they are not documented
-        encode = parts["c_make_encoder"](
-            None, json.JSONEncoder().default, parts["encode_basestring_ascii"], None, ":", ",", False, False, True)
-        return lambda value: "".join(encode(value, 0))
-    return json.dumps
-
-
-encode_json, decode_json = json_encoder(), json.JSONDecoder().raw_decode
+encode_json = json.JSONEncoder(separators=(",", ":")).encode
+decode_json = json.JSONDecoder().raw_decode
 
 
 class Response(NamedTuple):

@@ -8,7 +8,8 @@ from collections import deque
 from typing import Callable
 
 from ._errors import Error
-from ._worker import wake, worker
+from ._loop import wake
+from ._worker import worker
 
 ATTEMPT = 2.5  # for one node to answer; twice as long once all have been tried
 GRACE = 3.0  # how long after its wait a call looks for a node that serves; enough for a failover

@@ -15,10 +15,11 @@ from ._calls import Answer, Call, Caller
 from ._cluster import now
 from ._errors import Error, LockLost, Refused
 from ._limits import ATTEMPT, Limit, Retry
+from ._loop import sleep
 from ._options import Request, Settings, duration
 from ._query import read_all
 from ._seqs import Seqs
-from ._worker import settle, sleep, warn, worker
+from ._worker import settle, warn, worker
 
 CLOCK_TICK = 0.25  # how often the clock is read; a timer stops while the machine is suspended
 NO_TOKEN = 2**53 - 1  # a release that names it releases nothing

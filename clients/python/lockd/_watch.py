@@ -9,11 +9,12 @@ from typing import Any, Callable
 
 from ._calls import Caller
 from ._cluster import now
-from ._http import FAILURES, Response, connect
+from ._http import FAILURES, Response, connect, discard
 from ._limits import ATTEMPT
+from ._loop import sleep, wait_for
 from ._session import Session
 from ._stream import Stream
-from ._worker import TICK, sleep, worker
+from ._worker import TICK, worker
 
 # A proxy may answer pings itself, so the probe is a request. Nodes answer it without their leader.
 PROBE_PATH = "/v1/runs?run_id=probe&consistency=stale"
@@ -49,9 +50,14 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
                 stream.close()
 
     cluster, headers = caller.cluster, caller.cluster.headers()
-    stream = Stream(await asyncio.wait_for(connect(cluster.pick(), cluster.tls), ATTEMPT), on_loss)
+    opening = caller.spawn(connect(cluster.pick(), cluster.tls))
     try:
-        await asyncio.wait_for(stream.greet(headers), ATTEMPT)
+        stream = Stream(await wait_for(opening, ATTEMPT), on_loss)
+    except (asyncio.CancelledError, asyncio.TimeoutError):
+        opening.add_done_callback(discard)
+        raise
+    try:
+        await wait_for(caller.spawn(stream.greet(headers)), ATTEMPT)
         caller.stream, listener = stream, caller.spawn(stream.listen())
         watched: set[Session] = set()
         probed = worker.awake()

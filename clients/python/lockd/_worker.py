@@ -19,12 +19,12 @@ import sys
 import threading
 from collections import deque
 from contextlib import closing, suppress
-from typing import Any, Callable, Coroutine, Generic, TypeVar, cast
+from typing import Any, Callable, Coroutine, Generic, TypeVar
 
 from ._cluster import now
 from ._errors import Error, Unavailable
 from ._fork import forgetters, inherited, notice_fork
-from ._loop import Loop
+from ._loop import Loop, sleep, wake
 
 T = TypeVar("T")
 Work = Callable[[], Coroutine[Any, Any, T]]
@@ -34,8 +34,6 @@ LINGER = 1.0  # how long an unused thread or session waits for the next call
 BATCH = 64  # how many jobs start before keepalives get their turn
 LOOK = 1.0  # how often a caller looks whether the thread still runs
 CRASHED = "lockd's own thread has failed"
-
-sleep = asyncio.tasks.sleep  # tests replace asyncio.sleep
 
 
 class Job(Generic[T]):
@@ -102,6 +100,7 @@ class Worker:
         self._jobs: set[Job[Any]] = set()  # those that have started and not finished
         self._last_jobs: list[Job[Any]] = []
         self._deliveries: dict[asyncio.AbstractEventLoop, list[Callable[[], None]]] = {}
+        self._failure: BaseException | None = None  # crashes the thread at its next tick
         self._clock = now(), 0.0  # the last tick, and the sum of the stalls before it
 
     def run(self, work: Work[T], wait: float, timeout: float, is_last: bool = False) -> T:
@@ -144,17 +143,6 @@ class Worker:
         """Is `run` without the waiting. It does nothing once Python has stopped its threads."""
         if not sys.is_finalizing():
             self._post(Job(work, lambda: None))
-
-    def run_briefly(self, work: Work[None]) -> bool:
-        """Is `run` for work without a limit of its own. It waits for a moment, and reports whether that was enough."""
-        if self._why_no_waiting():
-            return False
-        done = closed_gate()
-        job = Job(work, done.release)
-        self._post(job)
-        if (is_done := done.acquire(timeout=TICK)) and job.error and not isinstance(job.error, Unavailable):
-            raise job.error
-        return is_done
 
     def clean_up(self, work: Work[None], is_last: bool = False) -> None:
         """Is `run`, or `start` in a finalizer that cannot wait."""
@@ -221,6 +209,11 @@ class Worker:
         task.add_done_callback(self._tasks.discard)
         return task
 
+    def crash_if_failed(self, task: asyncio.Task[None]) -> None:
+        """Is the callback of a task without which calls would hang."""
+        if not task.cancelled() and task.exception():
+            self._failure = task.exception()
+
     def deliver(self, loop: asyncio.AbstractEventLoop, callback: Callable[[], None]) -> None:
         """Calls `callback` in a caller's loop. It wakes the loop once for many, because that gives up the GIL."""
         self._deliveries.setdefault(loop, []).append(callback)
@@ -269,6 +262,7 @@ class Worker:
             bell.setblocking(False)
             ear.setblocking(False)
             self._clock = now(), self._clock[1]
+            self._failure = None
             self._bell = bell
             try:
                 loop.run_until_complete(self._serve(ear))
@@ -301,7 +295,7 @@ class Worker:
             except BlockingIOError:  # it was not rung after all
                 pass
             except Exception as error:  # asyncio would only log it, and the job's caller would hang
-                cast(Loop, loop).failure = error
+                self._failure = error
             if self._inbox or self._last_jobs:
                 wake(self._woken)
 
@@ -324,6 +318,8 @@ class Worker:
             timer = loop.call_later(0 if self._inbox else TICK, wake, self._woken)
             await self._woken
             timer.cancel()
+            if self._failure:
+                raise self._failure
         loop.remove_reader(ear)
         for callback in self.on_exit:
             callback()
@@ -352,14 +348,9 @@ class Worker:
 
         self._jobs.add(job)
         self._posting.append(job)
-        task = asyncio.Task(job.run())
+        task = asyncio.get_running_loop().create_task(job.run())
         self._tasks.add(task)
         task.add_done_callback(finish)
-
-
-def wake(future: asyncio.Future[None]) -> None:
-    if not future.done():
-        future.set_result(None)
 
 
 async def settle(*tasks: asyncio.Task[Any], timeout: float | None = None) -> None:
