@@ -22,8 +22,11 @@ import (
 func TestPythonCases(t *testing.T) {
 	needDrivers(t)
 	t.Parallel()
-	for _, file := range []string{"asyncio_cases.py", "blocking_cases.py", "finalizer_cases.py", "thread_cases.py"} {
-		file = filepath.Join("testdata", "python", file)
+	files, err := filepath.Glob("testdata/python/*_cases.py")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no cases: %v", err)
+	}
+	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -45,12 +48,39 @@ func runPythonCase(t *testing.T, file, function string) {
 	url := real.Start(t, binaries, 1).Nodes[0].URL
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "python3", "-B", "-Wdefault", "-Wignore:This process", file, function)
+	cmd := exec.CommandContext(ctx, python, "-B", "-Wdefault", "-Wignore:This process", file, function)
 	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(drivers, "site"),
 		"LOCKD_ADDR="+url, "NODE_URL="+url, "REPOSITORY="+real.Root())
 	cmd.WaitDelay = time.Second
 	if output, err := cmd.CombinedOutput(); err != nil || len(droppedLock.ReplaceAll(output, nil)) > 0 {
 		t.Errorf("%v\n%s", err, output)
+	}
+}
+
+// A release waits 5 s for a cluster that does not serve. A script that holds nothing must not do that.
+func TestPythonExitsSoonAfterACallThatFoundNoQuorum(t *testing.T) {
+	needDrivers(t)
+	t.Parallel()
+	for name, last := range map[string]string{"exit": "", "close": "client.close()"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			x := newTrial(t, []string{python, "-uc", `
+import atexit, time
+atexit.register(lambda: print("exit after", int(time.monotonic() - failed), "s"))
+import lockd
+client = lockd.Client(ttl=300, timeout=5)
+try:
+    client.lock("prod/db")
+except lockd.Unavailable:
+    failed = time.monotonic()
+` + last}, false)
+			x.occupy("prod/db")
+			d := x.start(job{})
+			x.await(1, 1)
+			x.Nodes[0].Kill()
+			x.Nodes[1].Kill()
+			d.want("exit after [0-3] s")
+		})
 	}
 }
 

@@ -99,6 +99,7 @@ class Caller:
         self._failures: dict[str, str] = {}  # of each node, since it last served
         self._served = self._knew_leader = self._learn_at = 0.0
         self._has_warned = False
+        self.is_in_outage = False  # a call has failed as unavailable, and no node has served since
 
     def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         task = worker.spawn(work)
@@ -269,6 +270,7 @@ class Caller:
             limit.queued_at = time
             call.on_queued()
         limit.served = time
+        self.is_in_outage = False
         if not call.is_keepalive:
             self._served = time
 

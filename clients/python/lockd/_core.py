@@ -29,6 +29,7 @@ from ._worker import CRASHED, LINGER, TICK, settle, worker
 
 RELEASE_WAIT = 5.0  # if no node works on a release for that long, it goes on in the background
 WITHDRAW_WAIT = 1.0  # how long an interrupted call waits until it has left the queue
+OUTAGE_WAIT = 0.5  # how long a close or the exit waits during an outage, if it has no lock to release
 MAX_STARTING = 32  # acquires that are neither queued nor decided
 MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between the seqs that are done
 MAX_UNUSED_SESSIONS = 8  # of all clients together
@@ -76,6 +77,9 @@ class Core:
         limit = self._begin_call(float("inf"))
         try:
             return await read_holders(self._caller, limit, kind, name)
+        except Error as error:
+            self._note_outage(error)
+            raise
         finally:
             self._calls.discard(limit)
 
@@ -105,9 +109,14 @@ class Core:
             raise
         except Error as error:
             ticket.error = error
+            self._note_outage(error)
             raise
         finally:
             self._calls.discard(limit)
+
+    def _note_outage(self, error: Error) -> None:
+        if isinstance(error, Unavailable):
+            self._caller.is_in_outage = True
 
     async def _raise_if_final(self, claim: Claim, error: Error, deadline: float) -> None:
         problem = error.problem if isinstance(error, Refused) else {}
@@ -336,7 +345,14 @@ class Core:
             for session in self._sessions:
                 self._close_session(session, "its client was closed")
             self._closing = worker.spawn(self._finish_closing([self._end(claim) for claim in self._claims]))
-        await wait_while_working(self._caller, self._closing, self._release_limit())
+        await self.await_cleanup(self._closing)
+
+    async def await_cleanup(self, task: asyncio.Task[None]) -> None:
+        """Waits for a task of a close or of the exit. Only a lock is worth waiting for the same outage twice."""
+        if self._caller.is_in_outage and not any(claim.tokens for claim in self._claims):
+            await settle(task, timeout=OUTAGE_WAIT)
+        else:
+            await wait_while_working(self._caller, task, self._release_limit())
 
     async def _finish_closing(self, endings: list[asyncio.Task[None]]) -> None:
         await settle(*endings, *(session.close() for session in self._sessions))
@@ -399,7 +415,7 @@ exiting: list[bool] = []
 
 async def end_all() -> None:
     await asyncio.gather(*(
-        wait_while_working(session.caller, task, core._release_limit())
+        core.await_cleanup(task)
         for session, core in list(sessions.items()) for task in core.end_at_exit(session)))
 
 
