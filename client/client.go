@@ -45,7 +45,11 @@ type Client struct {
 	cancel context.CancelCauseFunc
 	// background counts the goroutines that Close waits for.
 	background waitgroup.Group
-	closeOnce  sync.Once
+	// leaders counts the functions of Campaign that are running.
+	leaders   waitgroup.Group
+	closeOnce sync.Once
+	// closed is closed when Close has finished, which may be after it has returned.
+	closed chan struct{}
 
 	mu       sync.Mutex
 	sessions map[sessionKey]*sessionSlot
@@ -94,6 +98,7 @@ func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Cli
 		config: cfg, nodes: newNodes(cfg.Addrs), now: now, process: newProcess(),
 		runPrefix: printable(cfg.Name, maxRunPrefix) + "-" + strings.ToLower(rand.Text()[:12]),
 		sessions:  make(map[sessionKey]*sessionSlot),
+		closed:    make(chan struct{}),
 	}
 	c.served.Store(int64(now() - outageTime))
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
@@ -134,36 +139,4 @@ func (c *Client) onLoss(loss *api.StreamLoss) {
 			s.reportLosses(loss.Lost)
 		}
 	}
-}
-
-// Close releases all locks and ends all goroutines of the client. The contexts of its
-// guards end with ErrClosed. Release the guards first: otherwise others may get the
-// locks while this process still works under them.
-//
-// If the cluster does not answer before ctx is done or the TTL is over, Close returns
-// an error, and the locks are released when their session expires. It waits up to 30 s beyond
-// the TTL while a node is working on the request. Later calls wait for the first and return nil.
-func (c *Client) Close(ctx context.Context) (err error) {
-	c.closeOnce.Do(func() { err = c.close(ctx) })
-	return err
-}
-
-func (c *Client) close(ctx context.Context) error {
-	c.background.Close()
-	open := c.openSessions()
-	for _, s := range open {
-		s.end(ErrClosed)
-	}
-	c.cancel(ErrClosed)
-	c.process.removeClient(c)
-	var failed error
-	for _, s := range open {
-		s.reconcileBeforeClose(ctx)
-		if err := s.close(ctx); err != nil && failed == nil {
-			failed = fmt.Errorf("client: session %s was not closed and will expire: %w", s.id, err)
-		}
-	}
-	_ = c.background.Wait(context.Background()) // all goroutines end with c.ctx
-	c.wire.Close()
-	return failed
 }

@@ -14,8 +14,8 @@ import (
 // Campaign waits for the lock on ref and calls lead while it holds it. If the lock is lost, Campaign
 // waits for lead to return, and campaigns again. It also outlasts outages of the cluster.
 //
-// The context of lead ends when the lock is lost and when ctx is done; lead must then return soon.
-// Campaign releases the guard after that, so that the next leader starts at once.
+// The context of lead ends when the lock is lost, when ctx is done and when the client is closed; lead
+// must then return soon. Campaign releases the guard after that, so that the next leader starts at once.
 //
 // Campaign returns the result of lead if lead returns while it has the lock. Otherwise it returns an
 // error of Lock, such as the one of ctx or ErrForbidden. Reason tells observers who leads.
@@ -30,7 +30,7 @@ func (c *Client) Campaign(
 		guard, err := c.Lock(ctx, ref, opts...)
 		if err == nil {
 			var lost bool
-			if lost, err = serveTerm(ctx, guard, lead); !lost {
+			if lost, err = c.serveTerm(ctx, guard, lead); !lost {
 				return err
 			}
 		} else if !errors.Is(err, ErrFrozen) {
@@ -43,15 +43,24 @@ func (c *Client) Campaign(
 }
 
 // serveTerm calls lead and releases the guard, also after a panic.
-func serveTerm(ctx context.Context, guard *Guard, lead func(context.Context, *Guard) error) (lost bool, err error) {
+func (c *Client) serveTerm(
+	ctx context.Context, guard *Guard, lead func(context.Context, *Guard) error,
+) (lost bool, err error) {
 	defer func() {
 		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 		defer cancel()
 		_ = guard.Release(cleanup) // it continues in the background
+		if errors.Is(guard.Err(), ErrClosed) {
+			c.awaitClosed(cleanup) // the program may exit next
+		}
 	}()
 	if ctx.Err() != nil {
 		return false, ended(ctx)
 	}
+	if ok := c.leaders.Add(); !ok {
+		return false, ErrClosed
+	}
+	defer c.leaders.Done()
 	term, stop := merge(guard.Context(), ctx)
 	defer stop()
 	err = lead(term, guard)

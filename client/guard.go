@@ -275,7 +275,7 @@ func (g *guardState) startRelease(ctx context.Context, failed api.Failed) {
 		}
 	})
 	if !started {
-		close(g.released) // Close has released everything
+		close(g.released) // Close releases everything
 	}
 }
 

@@ -204,7 +204,7 @@ func isTableRefusal(err error) bool {
 // last acknowledged keepalive was sent.
 func (s *session) keepaliveLoop() {
 	for failures := 0; ; {
-		pause := s.leaseLeft() + s.margin - (s.ttl - s.ttl/3)
+		pause := s.untilKeepalive()
 		if failures > 0 {
 			pause = min(backoff(failures), s.ttl/10)
 		}
@@ -230,6 +230,11 @@ func (s *session) keepaliveLoop() {
 			s.c.warn("lockd: keepalive refused", "session", s.id, "error", err)
 		}
 	}
+}
+
+// untilKeepalive returns how long it is until the next keepalive is due.
+func (s *session) untilKeepalive() time.Duration {
+	return s.leaseLeft() + s.margin - (s.ttl - s.ttl/3)
 }
 
 // renewLease records that a keepalive was acknowledged. The lease counts from before

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"testing"
+	"time"
 
 	"lockd/api"
 	"lockd/client"
@@ -74,5 +75,25 @@ func TestACampaignEndsWithItsLeaderOrItsClient(t *testing.T) {
 		if !errors.Is(err, client.ErrClosed) {
 			t.Errorf("an observer of a closed client: %v", err)
 		}
+	}
+}
+
+func TestCloseLeavesTheLockToALeaderThatStillWorks(t *testing.T) {
+	ctx, c, rival := within(t), connect(t), connect(t)
+	err := c.Campaign(ctx, "closed-leader", func(term context.Context, _ *client.Guard) error {
+		if err := c.Close(ctx); err != nil {
+			t.Errorf("Close returned %v", err)
+		}
+		<-term.Done()
+		if _, err := rival.TryLock(ctx, "closed-leader"); !errors.Is(err, client.ErrOccupied) {
+			t.Errorf("while the leader works, a rival gets %v", err)
+		}
+		return nil
+	}, client.TTL(time.Hour))
+	if !errors.Is(err, client.ErrClosed) {
+		t.Errorf("Campaign returned %v", err)
+	}
+	if _, err := rival.Lock(ctx, "closed-leader"); err != nil {
+		t.Errorf("after the leader has returned, a rival gets %v", err)
 	}
 }

@@ -65,11 +65,15 @@ type world struct {
 	events []string
 }
 
-func runStory(t *testing.T, story, file string, firstLine int) {
-	w := &world{
+func newWorld(t *testing.T) *world {
+	return &world{
 		t: t, node: startNode(t, host), clients: map[string]*client.Client{}, links: map[string]*link{},
 		cancels: map[string]context.CancelFunc{}, guards: map[string]*client.Guard{}, live: map[string]*client.Guard{},
 	}
+}
+
+func runStory(t *testing.T, story, file string, firstLine int) {
+	w := newWorld(t)
 	defer w.close()
 	for i, line := range strings.Split(story, "\n") {
 		if line == "" || strings.HasPrefix(line, "#") {
