@@ -71,7 +71,7 @@ func TestNodeInstallsThePackageFromAFreshFolder(t *testing.T) {
 func TestNodeCasesWithoutFaults(t *testing.T) {
 	for _, name := range []string{
 		"bothForms", "cleanUpByHand", "missingAwait", "plainUsing", "inspection", "extraKeys", "manyHolders",
-		"sharedWithLimit1",
+		"sharedWithLimit1", "closeBesideBlocks", "closeInsideABlock",
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := nodeTrial(t, name)

@@ -153,6 +153,7 @@ class _BaseLock:
         if not self._belongs_to(block):
             self.check()
             raise Error("this lock is in use by another block; call client.lock() for each block")
+        self._claim.is_entered = True
 
     def _note_failure(self, error: object) -> None:
         """Has the release tell of an exception or a text, unless the release has begun."""

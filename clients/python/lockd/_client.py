@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 import math
+import threading
 from typing import TYPE_CHECKING, Any, Generator, NoReturn, cast
 
 from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
@@ -109,9 +110,12 @@ class Client(_BaseClient[Lock]):
         return worker.run(work, math.inf, self._settings.timeout)
 
     def close(self) -> None:
-        """Releases all locks, which then count as lost. Waiting calls and later ones raise Error."""
+        """Releases all locks, which then count as lost. Waiting calls and later ones raise Error.
+
+        A running `with` block keeps its lock until it is left, for 60 s at most. `close` waits up to 2 s for that.
+        """
         self._is_closed = True
-        worker.clean_up(self._core().close, is_last=True)
+        worker.clean_up(functools.partial(self._core().close, threading.current_thread()), is_last=True)
 
     def __enter__(self) -> Client:
         self._open_core()

@@ -30,10 +30,13 @@ from ._worker import CRASHED, LINGER, TICK, settle, worker
 RELEASE_WAIT = 5.0  # if no node works on a release for that long, it goes on in the background
 WITHDRAW_WAIT = 1.0  # how long an interrupted call waits until it has left the queue
 OUTAGE_WAIT = 0.5  # how long a close or the exit waits during an outage, if it has no lock to release
+CLOSE_WAIT = 2.0  # how long `close` waits for running blocks
+CLOSE_GRACE = 60.0  # how long those keep their locks
 MAX_STARTING = 32  # acquires that are neither queued nor decided
 MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between the seqs that are done
 MAX_UNUSED_SESSIONS = 8  # of all clients together
 CLOSED = "the client is closed"
+CLIENT_CLOSED = "its client was closed"
 TAKEN_HERE = "this process has asked for it again with the same run id"
 
 claims: dict[tuple[str, str, str], set[Claim]] = {}  # of all clients, by run, kind and name
@@ -335,17 +338,38 @@ class Core:
             session.close(why).add_done_callback(forget)
         return session.close()
 
-    async def close(self) -> None:
+    async def close(self, blocked: threading.Thread | None = None) -> None:
+        """`blocked` is the thread that waits for this call, so its blocks cannot finish meanwhile."""
         self.is_closed = True
         if self.life is not worker.life:
             return
         if not self._closing:
-            for limit in self._calls:
-                limit.abort(Error(CLOSED))
-            for session in self._sessions:
-                self._close_session(session, "its client was closed")
-            self._closing = worker.spawn(self._finish_closing([self._end(claim) for claim in self._claims]))
-        await self.await_cleanup(self._closing)
+            self._begin_closing()
+            self._closing = worker.spawn(self._finish_closing())
+        await await_blocks([claim for claim in self._claims if claim.thread is not blocked], CLOSE_WAIT)
+        if any(claim.has_running_block() for claim in self._claims):
+            await asyncio.gather(*(self.await_cleanup(claim.ending) for claim in self._claims if claim.ending))
+        else:
+            await self.await_cleanup(self._closing)
+
+    def _begin_closing(self) -> None:
+        """Reports all locks as lost, and releases those without a running block."""
+        for limit in self._calls:
+            limit.abort(Error(CLOSED))
+        for claim in self._claims:
+            claim.lose(CLIENT_CLOSED)  # from now on, no block can begin
+        running = {claim for claim in self._claims if claim.has_running_block()}
+        for session in self._sessions:
+            if not session.claims & running:
+                self._close_session(session, CLIENT_CLOSED)
+        for claim in self._claims - running:
+            self._end(claim)
+
+    async def _finish_closing(self) -> None:
+        await await_blocks(list(self._claims), CLOSE_GRACE)
+        await settle(*(self._end(claim) for claim in self._claims))
+        await settle(*(self._close_session(session) for session in self._sessions))
+        await self._caller.close()
 
     async def await_cleanup(self, task: asyncio.Task[None]) -> None:
         """Waits for a task of a close or of the exit. Only a lock is worth waiting for the same outage twice."""
@@ -353,10 +377,6 @@ class Core:
             await settle(task, timeout=OUTAGE_WAIT)
         else:
             await wait_while_working(self._caller, task, self._release_limit())
-
-    async def _finish_closing(self, endings: list[asyncio.Task[None]]) -> None:
-        await settle(*endings, *(session.close() for session in self._sessions))
-        await self._caller.close()
 
     def end_at_exit(self, session: Session) -> list[asyncio.Task[None]]:
         """The locks of daemon threads that still work must expire instead, so that the next holder is warned."""
@@ -378,6 +398,12 @@ class Exiting(Error):
 async def wait_while_working(caller: Caller, task: asyncio.Future[Any], limit: Limit) -> None:
     with suppress(Unavailable):
         await caller.wait(task, limit)
+
+
+async def await_blocks(watched: list[Claim], timeout: float) -> None:
+    deadline = now() + timeout
+    while any(claim.has_running_block() for claim in watched) and now() < deadline:
+        await sleep(TICK / 5)
 
 
 def rivals(claim: Claim) -> list[Claim]:

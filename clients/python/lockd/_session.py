@@ -41,6 +41,7 @@ class Claim:
     is_in_doubt = False  # the grant may be out of date when it arrives
     why_lost = ""
     is_released = False
+    is_entered = False  # by a `with` statement
     owner: Callable[[], object] | None = None  # a weak reference to the program's lock object
     ending: asyncio.Task[None] | None = None
 
@@ -57,6 +58,10 @@ class Claim:
         if not self.is_released and self.session and (why := self.session.why_over()):
             self.why_lost = self.why_lost or why
         return self.why_lost or ("it was released" if self.is_released else "")
+
+    def has_running_block(self) -> bool:
+        is_dropped = not self.owner or not self.owner()
+        return self.is_entered and not self.is_released and not is_dropped
 
     def abandoned_seq(self) -> int:
         """Returns the seq of the acquire if its outcome is unknown, or else 0."""

@@ -21,6 +21,10 @@ import { sleep } from "./timers.js";
 const AFTER_REFUSAL_MS = 1000;
 /** A call that has more others beside it opens its session with a log entry of its own. */
 const MAX_RESERVING = 4;
+/** How long close waits for running blocks. It is short, because a block may be the caller. */
+const CLOSE_WAIT_MS = 2000;
+/** How long those blocks keep their locks. */
+const CLOSE_GRACE_MS = 60_000;
 
 const LIMIT_IGNORED = "the limit is ignored, because the cluster has no limits on references yet; " +
   "upgrade all nodes, then run `lockctl upgrade finish`";
@@ -64,8 +68,10 @@ export class Client {
    */
   async withLock<T>(refs: string | string[], options: LockOptions, work: (lock: Lock) => T): Promise<Awaited<T>> {
     const lock = await this.lock(refs, options);
+    lock.enterBlock();
     let result: Awaited<T>;
     try {
+      lock.check(); // the client may have been closed since the grant
       result = await work(lock);
     } catch (error) {
       await lock.fail(error).catch(() => {}); // the error of the work says more than a loss
@@ -96,6 +102,9 @@ export class Client {
   /**
    * Releases the client's locks, which count as lost from now on. Calls that wait, and all later ones,
    * reject with LockdError. It never rejects, and may be called again.
+   *
+   * A running block of withLock or `await using` keeps its lock until it is left, for 60 s at most. close waits
+   * up to 2 s for that.
    */
   close(): Promise<void> {
     if (!this.#closed) {
@@ -114,9 +123,11 @@ export class Client {
 
   async #drain(): Promise<void> {
     // A call ends its own lock, after it has warned the other locks of its run.
-    const releases = [...this.#locks].filter((lock) => lock.tokens.size > 0).map((lock) => lock.end());
-    await Promise.allSettled([...releases, ...this.#calls.values()]);
-    await Promise.all([...this.#locks].map((lock) => lock.end()));
+    const held = [...this.#locks].filter((lock) => lock.tokens.size > 0);
+    for (const lock of held) lock.endAfterBlock(CLOSE_GRACE_MS);
+    await waitAtMost(CLOSE_WAIT_MS, Promise.all(held.map((lock) => lock.runningBlock)));
+    await Promise.allSettled(this.#calls.values());
+    await Promise.all([...this.#locks].filter((lock) => !lock.runningBlock).map((lock) => lock.end()));
     if (!hasSessions()) closeIdleConnections();
   }
 

@@ -55,6 +55,8 @@ export class Hold {
   #failure?: string;
   #keepsOnFailure = false;
   #ended?: Promise<void>;
+  #block?: Promise<void>;
+  #onBlockLeft?: () => void;
 
   /** onEnd is called when the promise of `end` resolves. */
   constructor(
@@ -95,6 +97,28 @@ export class Hold {
   fail(error: unknown): Promise<void> {
     if (!this.#ended) this.#failure = failureText(error);
     return this.release();
+  }
+
+  /** Notes that a block works under the lock, and will release it. */
+  enterBlock(): void {
+    this.#block ??= new Promise((resolve) => {
+      this.#onBlockLeft = resolve;
+    });
+  }
+
+  /** It is set while a block runs, and resolves when the release begins. */
+  get runningBlock(): Promise<void> | undefined {
+    return this.#ended ? undefined : this.#block;
+  }
+
+  /** Is end, but gives a running block up to graceMs to finish. */
+  endAfterBlock(graceMs: number): void {
+    if (this.runningBlock) {
+      const timer = setTimeout(() => void this.end(), graceMs).unref();
+      void this.runningBlock.then(() => clearTimeout(timer));
+    } else {
+      void this.end();
+    }
   }
 
   /** Notes the end of a block, which cannot tell whether it has failed. */
@@ -184,6 +208,7 @@ export class Hold {
       }).then(() => this.#onEnd(this));
       if (this.tokens.size > 0) void inForeground(this.#ended);
       this.#unwatch?.();
+      this.#onBlockLeft?.();
       this.#work.abort(new LockLost("the lock was released"));
     }
     return this.#ended;

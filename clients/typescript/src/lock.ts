@@ -83,6 +83,11 @@ export class Lock {
   }
 
   /** @internal */
+  enterBlock(): void {
+    this.#hold.enterBlock();
+  }
+
+  /** @internal */
   end(): Promise<void> {
     return this.#hold.end();
   }
@@ -107,6 +112,7 @@ export class Lock {
   /** Is release, but does not repeat a loss that check or token has thrown: the two would become a SuppressedError. */
   get [Symbol.asyncDispose](): () => Promise<void> {
     if (isCompiledUsing(new Error().stack)) this.#enter();
+    this.enterBlock(); // reading this property is all that a native `await using` does first
     return this.#dispose;
   }
 

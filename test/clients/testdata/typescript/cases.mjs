@@ -76,6 +76,29 @@ const cases = {
     assert.throws(() => next[Symbol.dispose](), LockLost);
   },
 
+  async closeBesideBlocks() {
+    const [client, observer] = [new Client(LONG), new Client(LONG)];
+    const counts = () => Promise.all(["plain", "using"].map(async (ref) => (await observer.holders(ref)).length));
+    const [plain, using] = [await client.lock("plain"), await client.lock("using")];
+    const dispose = using[Symbol.asyncDispose]; // as a native `await using` does
+    await client.close();
+    assert(plain.signal.aborted && using.signal.aborted);
+    assert.deepEqual(await counts(), [0, 1]);
+    await assert.rejects(dispose.call(using), LockLost);
+    assert.deepEqual(await counts(), [0, 0]);
+  },
+
+  async closeInsideABlock() {
+    const [client, observer] = [new Client(LONG), new Client(LONG)];
+    const leading = client.withLock("leader", {}, async (lock) => {
+      await client.close();
+      assert(lock.signal.aborted);
+      assert.equal((await observer.holders("leader")).length, 1);
+    });
+    await assert.rejects(leading, LockLost);
+    assert.deepEqual(await observer.holders("leader"), []);
+  },
+
   async inspection() {
     const pending = new Client(LONG).lock("prod/db");
     inspect(pending, { showHidden: true, getters: true });

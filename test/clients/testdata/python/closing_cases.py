@@ -1,0 +1,83 @@
+"""Closing a client while a block works under one of its locks."""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import lockd
+from support import PATIENCE, TTL, counts, eventually, raises, run, sessions
+
+
+def test_close_leaves_a_lock_to_the_block_of_another_thread() -> None:
+    def lead() -> None:
+        with client.lock("leader") as lock:
+            leads.set()
+            with raises(lockd.LockLost, "closed"):
+                lock.sleep(PATIENCE)
+            may_stop.wait(PATIENCE)
+
+    client = lockd.Client(ttl=TTL)
+    leads, may_stop = threading.Event(), threading.Event()
+    plain = client.lock("plain")
+    with ThreadPoolExecutor() as pool:
+        leader = pool.submit(lead)
+        assert leads.wait(PATIENCE)
+        candidate = pool.submit(client.lock, "leader")
+        eventually(lambda: counts("leader") == (1, 1))
+        client.close()
+        assert (counts("leader"), counts("plain")) == ((1, 0), (0, 0))
+        may_stop.set()
+    for call in leader.result, candidate.result, plain.check:
+        with raises(lockd.Error, "closed"):
+            call()
+    assert counts("leader") == (0, 0)
+    eventually(lambda: sessions() == 0 and threading.active_count() == 1)
+
+
+def test_close_in_a_signal_handler_leaves_a_lock_to_the_interrupted_function() -> None:
+    client = lockd.Client(ttl=TTL)
+
+    @client.locked("leader")
+    def lead() -> None:
+        signal.raise_signal(signal.SIGTERM)
+        assert counts("leader") == (1, 0)
+
+    signal.signal(signal.SIGTERM, lambda *_: client.close())
+    with raises(lockd.LockLost, "closed"):
+        lead()
+    assert counts("leader") == (0, 0)
+
+
+async def test_close_leaves_a_lock_to_a_task_that_cleans_up() -> None:
+    async def lead() -> None:
+        async with client.lock("leader"):
+            try:
+                leads.set()
+                await asyncio.sleep(TTL)
+            finally:
+                await may_stop.wait()
+
+    client = lockd.AsyncClient(ttl=TTL)
+    leads, may_stop = asyncio.Event(), asyncio.Event()
+    leader = asyncio.create_task(lead())
+    await leads.wait()
+    await client.close()
+    assert counts("leader") == (1, 0)
+    may_stop.set()
+    with raises(lockd.LockLost, "closed"):
+        await leader
+    assert counts("leader") == (0, 0)
+
+
+def test_close_releases_the_lock_of_a_block_that_never_stops() -> None:
+    client = lockd.Client(ttl=TTL)
+    lockd._core.CLOSE_GRACE = 1
+    with raises(lockd.LockLost, "closed"), client.lock("leader"):
+        client.close()
+        eventually(lambda: sessions() == 0)
+
+
+run(globals())
