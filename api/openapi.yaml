@@ -2035,6 +2035,7 @@ components:
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [no_leader, outcome_unknown, shutting_down, frozen]}}}
+  # "Either field" is anyOf with not. NSwag drops all properties of a schema with oneOf.
   schemas:
     Duration: {type: string, description: A Go duration string, pattern: '^[+-]?((0|([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+)$', examples: [30s, 1m30s, 250ms]}
     Milliseconds: {type: integer, format: int64, minimum: 0}
@@ -2063,11 +2064,6 @@ components:
       required: [status]
       additionalProperties: false
       properties: {status: {type: string, enum: [live, ready]}}
-    Client:
-      description: The former name of ClientInfo, for programs that refer to it
-      deprecated: true
-      x-go-name: FormerClient # oapi-codegen has a type Client of its own
-      allOf: [{$ref: '#/components/schemas/ClientInfo'}]
     ClientInfo:
       type: object
       description: What a client says about itself, for display
@@ -2076,6 +2072,12 @@ components:
         name: {type: string, maxLength: 256}
         host: {type: string, maxLength: 256}
         pid: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
+    # It must follow ClientInfo. NSwag names their one class after the first, and has a class Client of its own.
+    Client:
+      description: The former name of ClientInfo, for programs that refer to it
+      deprecated: true
+      x-go-name: FormerClient # oapi-codegen has a type Client of its own
+      allOf: [{$ref: '#/components/schemas/ClientInfo'}]
     Previous:
       type: object
       description: The last holder, if its session expired or its hold was broken
@@ -2163,7 +2165,8 @@ components:
       type: object
       description: Send key or ref, any name for which the request waits
       required: [request, reason]
-      oneOf: [{required: [key]}, {required: [ref]}]
+      anyOf: [{required: [key]}, {required: [ref]}]
+      not: {required: [key, ref]}
       additionalProperties: false
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
@@ -2322,7 +2325,8 @@ components:
       type: object
       description: Send the token of a hold, or the number of a waiting request
       required: [key, reason]
-      oneOf: [{required: [token]}, {required: [request]}]
+      anyOf: [{required: [token]}, {required: [request]}]
+      not: {required: [token, request]}
       allOf: [{$ref: '#/components/schemas/OnceFields'}]
       unevaluatedProperties: false
       properties:
@@ -2335,7 +2339,8 @@ components:
       type: object
       description: Send the token of a hold, or the number of a waiting request
       required: [ref, reason]
-      oneOf: [{required: [token]}, {required: [request]}]
+      anyOf: [{required: [token]}, {required: [request]}]
+      not: {required: [token, request]}
       allOf: [{$ref: '#/components/schemas/OnceFields'}]
       unevaluatedProperties: false
       properties:
@@ -2390,7 +2395,8 @@ components:
       description: Send either ref or refs
       allOf: [{$ref: '#/components/schemas/AcquireFields'}, {$ref: '#/components/schemas/Attributes'}]
       unevaluatedProperties: false
-      oneOf: [{required: [ref]}, {required: [refs]}]
+      anyOf: [{required: [ref]}, {required: [refs]}]
+      not: {required: [ref, refs]}
       properties:
         limit: {type: integer, minimum: 1, maximum: 10000, description: 'How many runs may hold each reference while this one does. Above 1 it needs level 2, and the holds are shared, so leave mode out'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2466,7 +2472,8 @@ components:
       required: [run_id]
       allOf: [{$ref: '#/components/schemas/OnceFields'}, {$ref: '#/components/schemas/FailedFields'}]
       unevaluatedProperties: false
-      oneOf: [{required: [ref]}, {required: [refs]}]
+      anyOf: [{required: [ref]}, {required: [refs]}]
+      not: {required: [ref, refs]}
       properties:
         close: {type: boolean, description: 'Also closes the session, unless it has other holds or requests. Needs level 3'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2547,7 +2554,8 @@ components:
       description: Has either key or ref. The newest ending is first
       required: [endings]
       additionalProperties: false
-      oneOf: [{required: [key]}, {required: [ref]}]
+      anyOf: [{required: [key]}, {required: [ref]}]
+      not: {required: [key, ref]}
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2590,7 +2598,8 @@ components:
       description: Either key or ref
       required: [token]
       additionalProperties: false
-      oneOf: [{required: [key]}, {required: [ref]}]
+      anyOf: [{required: [key]}, {required: [ref]}]
+      not: {required: [key, ref]}
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2607,7 +2616,8 @@ components:
       description: A hold with its key or ref
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
       unevaluatedProperties: false
-      oneOf: [{required: [key]}, {required: [ref]}]
+      anyOf: [{required: [key]}, {required: [ref]}]
+      not: {required: [key, ref]}
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2617,7 +2627,8 @@ components:
       required: [session, position, wait_ms, waited_ms, blocked_by, client]
       allOf: [{$ref: '#/components/schemas/Attributes'}]
       unevaluatedProperties: false
-      oneOf: [{required: [key]}, {required: [refs]}]
+      anyOf: [{required: [key]}, {required: [refs]}]
+      not: {required: [key, refs]}
       properties:
         request: {$ref: '#/components/schemas/RequestNumber'}
         parked: {$ref: '#/components/schemas/Parked'}
@@ -3163,7 +3174,8 @@ components:
       type: object
       description: 'One entry of a message from a node: an answer if it has an id'
       additionalProperties: false
-      oneOf: [{required: [id, status, index, body]}, {required: [hello]}, {required: [leader]}, {required: [lost]}]
+      anyOf: &messageKinds [{required: [id, status, index, body]}, {required: [hello]}, {required: [leader]}, {required: [lost]}]
+      not: {not: {oneOf: *messageKinds}} # only one of them
       properties:
         id: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991}
         status: {type: integer, description: 'The HTTP status. After 202, another answer follows'}

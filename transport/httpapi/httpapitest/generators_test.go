@@ -88,3 +88,18 @@ func TestNoPropertyHasADefault(t *testing.T) {
 		}
 	})
 }
+
+// NSwag makes an empty class of such a schema.
+func TestNoSchemaWithPropertiesHasOneOf(t *testing.T) {
+	var document struct {
+		Components struct{ Schemas map[string]object }
+	}
+	if err := yaml.Unmarshal(api.OpenAPI(), &document); err != nil {
+		t.Fatal(err)
+	}
+	for name, schema := range document.Components.Schemas {
+		if schema["properties"] != nil && schema["oneOf"] != nil {
+			t.Errorf("%s has oneOf; write anyOf and not", name)
+		}
+	}
+}
