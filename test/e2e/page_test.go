@@ -142,8 +142,8 @@ func (h *holding) finish(t *testing.T) {
 	}
 }
 
-// awaitLoss waits until the program has ended its work because it lost the lock.
-func (h *holding) awaitLoss(t *testing.T, within time.Duration) {
+// awaitLoss waits until the program has ended its work because it lost the lock, and returns its exit code.
+func (h *holding) awaitLoss(t *testing.T, within time.Duration) int {
 	t.Helper()
 	late := time.AfterFunc(within, func() {
 		_ = h.cmd.Process.Kill()
@@ -151,9 +151,11 @@ func (h *holding) awaitLoss(t *testing.T, within time.Duration) {
 	})
 	_, _ = io.Copy(io.Discard, h.lines) // until no process is left that could write
 	inTime := late.Stop()
-	if code := exit(h.cmd); !inTime || code == 0 {
+	code := exit(h.cmd)
+	if !inTime || code == 0 {
 		t.Errorf("%v: has lost its lock; in time: %v, exit %d: %s", h.cmd.Args, inTime, code, h.err)
 	}
+	return code
 }
 
 // loseAnswers returns the URL of a proxy that passes all requests to the node and loses every
@@ -240,7 +242,11 @@ func TestThePagesProgramsEndTheirWorkWhenTheLockIsLost(t *testing.T) {
 	}
 	deadline := time.Now().Add(pageKeepalive + pageGrace + slack)
 	for _, h := range all {
-		h.awaitLoss(t, time.Until(deadline))
+		code := h.awaitLoss(t, time.Until(deadline))
+		diesOfSignal := h.cmd.Args[0] == "python3"
+		if code != 79 && !diesOfSignal {
+			t.Errorf("%v: exit %d, want 79 as from lockctl run", h.cmd.Args, code)
+		}
 	}
 }
 
