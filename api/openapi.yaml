@@ -2035,7 +2035,7 @@ components:
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [no_leader, outcome_unknown, shutting_down, frozen]}}}
-  # "Either field" is anyOf with not. NSwag drops all properties of a schema with oneOf.
+  # "Either field" is a oneOf inside allOf. NSwag drops the properties that stand beside a oneOf.
   schemas:
     Duration: {type: string, description: A Go duration string, pattern: '^[+-]?((0|([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+)$', examples: [30s, 1m30s, 250ms]}
     Milliseconds: {type: integer, format: int64, minimum: 0}
@@ -2165,8 +2165,7 @@ components:
       type: object
       description: Send key or ref, any name for which the request waits
       required: [request, reason]
-      anyOf: [{required: [key]}, {required: [ref]}]
-      not: {required: [key, ref]}
+      allOf: [{oneOf: [{required: [key]}, {required: [ref]}]}]
       additionalProperties: false
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
@@ -2325,9 +2324,7 @@ components:
       type: object
       description: Send the token of a hold, or the number of a waiting request
       required: [key, reason]
-      anyOf: [{required: [token]}, {required: [request]}]
-      not: {required: [token, request]}
-      allOf: [{$ref: '#/components/schemas/OnceFields'}]
+      allOf: [{$ref: '#/components/schemas/OnceFields'}, {oneOf: [{required: [token]}, {required: [request]}]}]
       unevaluatedProperties: false
       properties:
         request: {$ref: '#/components/schemas/RequestNumber'}
@@ -2339,9 +2336,7 @@ components:
       type: object
       description: Send the token of a hold, or the number of a waiting request
       required: [ref, reason]
-      anyOf: [{required: [token]}, {required: [request]}]
-      not: {required: [token, request]}
-      allOf: [{$ref: '#/components/schemas/OnceFields'}]
+      allOf: [{$ref: '#/components/schemas/OnceFields'}, {oneOf: [{required: [token]}, {required: [request]}]}]
       unevaluatedProperties: false
       properties:
         request: {$ref: '#/components/schemas/RequestNumber'}
@@ -2393,10 +2388,8 @@ components:
     LockAcquire:
       type: object
       description: Send either ref or refs
-      allOf: [{$ref: '#/components/schemas/AcquireFields'}, {$ref: '#/components/schemas/Attributes'}]
+      allOf: [{$ref: '#/components/schemas/AcquireFields'}, {$ref: '#/components/schemas/Attributes'}, {oneOf: [{required: [ref]}, {required: [refs]}]}]
       unevaluatedProperties: false
-      anyOf: [{required: [ref]}, {required: [refs]}]
-      not: {required: [ref, refs]}
       properties:
         limit: {type: integer, minimum: 1, maximum: 10000, description: 'How many runs may hold each reference while this one does. Above 1 it needs level 2, and the holds are shared, so leave mode out'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2470,10 +2463,8 @@ components:
       type: object
       description: Send either ref or refs
       required: [run_id]
-      allOf: [{$ref: '#/components/schemas/OnceFields'}, {$ref: '#/components/schemas/FailedFields'}]
+      allOf: [{$ref: '#/components/schemas/OnceFields'}, {$ref: '#/components/schemas/FailedFields'}, {oneOf: [{required: [ref]}, {required: [refs]}]}]
       unevaluatedProperties: false
-      anyOf: [{required: [ref]}, {required: [refs]}]
-      not: {required: [ref, refs]}
       properties:
         close: {type: boolean, description: 'Also closes the session, unless it has other holds or requests. Needs level 3'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2554,8 +2545,7 @@ components:
       description: Has either key or ref. The newest ending is first
       required: [endings]
       additionalProperties: false
-      anyOf: [{required: [key]}, {required: [ref]}]
-      not: {required: [key, ref]}
+      allOf: [{oneOf: [{required: [key]}, {required: [ref]}]}]
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2598,8 +2588,7 @@ components:
       description: Either key or ref
       required: [token]
       additionalProperties: false
-      anyOf: [{required: [key]}, {required: [ref]}]
-      not: {required: [key, ref]}
+      allOf: [{oneOf: [{required: [key]}, {required: [ref]}]}]
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2614,10 +2603,8 @@ components:
         highest: {type: integer, format: int64, minimum: 0}
     NamedHold:
       description: A hold with its key or ref
-      allOf: [{$ref: '#/components/schemas/HoldFields'}]
+      allOf: [{$ref: '#/components/schemas/HoldFields'}, {oneOf: [{required: [key]}, {required: [ref]}]}]
       unevaluatedProperties: false
-      anyOf: [{required: [key]}, {required: [ref]}]
-      not: {required: [key, ref]}
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -2625,10 +2612,8 @@ components:
       type: object
       description: Either key or refs
       required: [session, position, wait_ms, waited_ms, blocked_by, client]
-      allOf: [{$ref: '#/components/schemas/Attributes'}]
+      allOf: [{$ref: '#/components/schemas/Attributes'}, {oneOf: [{required: [key]}, {required: [refs]}]}]
       unevaluatedProperties: false
-      anyOf: [{required: [key]}, {required: [refs]}]
-      not: {required: [key, refs]}
       properties:
         request: {$ref: '#/components/schemas/RequestNumber'}
         parked: {$ref: '#/components/schemas/Parked'}
@@ -3174,8 +3159,7 @@ components:
       type: object
       description: 'One entry of a message from a node: an answer if it has an id'
       additionalProperties: false
-      anyOf: &messageKinds [{required: [id, status, index, body]}, {required: [hello]}, {required: [leader]}, {required: [lost]}]
-      not: {not: {oneOf: *messageKinds}} # only one of them
+      allOf: [{oneOf: [{required: [id, status, index, body]}, {required: [hello]}, {required: [leader]}, {required: [lost]}]}]
       properties:
         id: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991}
         status: {type: integer, description: 'The HTTP status. After 202, another answer follows'}

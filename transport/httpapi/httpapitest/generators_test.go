@@ -99,7 +99,7 @@ func TestNoSchemaWithPropertiesHasOneOf(t *testing.T) {
 	}
 	for name, schema := range document.Components.Schemas {
 		if schema["properties"] != nil && schema["oneOf"] != nil {
-			t.Errorf("%s has oneOf; write anyOf and not", name)
+			t.Errorf("%s has oneOf; move it into allOf", name)
 		}
 	}
 }

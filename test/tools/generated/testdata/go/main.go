@@ -8,6 +8,13 @@ import (
 	"os"
 )
 
+// Programs may use these names, which depend on how openapi.yaml words a schema.
+var (
+	_ FormerClient
+	_ = LockAcquire.AsLockAcquire0
+	_ = Check.AsCheck1
+)
+
 func main() {
 	client, err := NewClientWithResponses(os.Args[1])
 	if err != nil {
