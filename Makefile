@@ -8,6 +8,7 @@ SOAK        ?= 1h
 ATTACK      ?= all
 LOAD        ?=
 ROW         ?=
+VERSIONS    ?= oldest newest nswag
 BASELINE    ?= main
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
@@ -180,6 +181,10 @@ load: ## run 200 000 acquires and releases against nodes with the race detector 
 race: test-deps ## run all tests of the packages, and the short suites, with the race detector (30 minutes)
 	@$(MAKE) test LENGTH=long $(WITH_RACE)
 	@$(MAKE) -o fault-deps -o disk-deps e2e soak slow fault disk attack load LENGTH=short $(WITH_RACE)
+
+versions: http-deps java-deps ## test each client on its oldest and the newest language version, and NSwag (micromamba; VERSIONS=newest: one step)
+	@scripts/install-tools.sh npm=npm
+	test/clients/versions.sh $(VERSIONS)
 
 members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
 	$(SUITE) -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e

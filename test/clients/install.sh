@@ -17,7 +17,7 @@ example go >testdata/example.go
 go build -o example testdata/example.go
 
 mypy --strict --python-version 3.9 python/lockd
-/usr/bin/python3 -m pip install --quiet --root-user-action ignore --no-index --no-build-isolation --target site ./python
+"${TEST_PYTHON:-/usr/bin/python3}" -m pip install --quiet --root-user-action ignore --no-index --no-build-isolation --target site ./python
 
 (cd typescript && rm -rf ./*.tgz node_modules dist && npm pack --silent)
 echo '{}' >package.json

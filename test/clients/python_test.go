@@ -68,7 +68,7 @@ func TestPythonExitsSoonAfterACallThatFoundNoQuorum(t *testing.T) {
 import atexit, time
 atexit.register(lambda: print("exit after", int(time.monotonic() - failed), "s"))
 import lockd
-client = lockd.Client(ttl=300, timeout=5)
+client = lockd.Client(ttl=300, timeout=10)
 try:
     client.lock("prod/db")
 except lockd.Unavailable:

@@ -40,8 +40,8 @@ func TestAGoProgramCanBeTested(t *testing.T) {
 }
 
 func TestAPythonProgramCanBeTested(t *testing.T) {
-	const pytest = "timeout 120 /usr/bin/python3 -B -m pytest -p no:cacheprovider test_program.py"
-	if out := userOfHelpers(t).shell("testdata/python", pytest); !strings.Contains(out, " 5 passed in ") {
+	const pytest = `timeout 120 "$1" -B -m pytest -p no:cacheprovider test_program.py`
+	if out := userOfHelpers(t).shell("testdata/python", pytest, python); !strings.Contains(out, " 5 passed in ") {
 		t.Error(out)
 	}
 }
@@ -76,17 +76,17 @@ func TestNodeWarnsOfADroppedLock(t *testing.T) {
 // The commands are those of the manual.
 func TestPipAndNpmInstallFromAGitURL(t *testing.T) {
 	x := nodeTrial(t, "")
-	out := x.shell(t.TempDir(), `mkdir lockd.git app
+	out := x.shell(t.TempDir(), `python=$2; mkdir lockd.git app
 		git -C "$1" ls-files -co --exclude-standard package.json .gitignore clients docs/CLIENTS.md go.mod |
 			tar -C "$1" -cT - | tar -C lockd.git -x
 		git -C lockd.git init -q; git -C lockd.git add .; git -C lockd.git -c user.name=a -c user.email=a@b commit -qm all
 		manual() { sed -n "s|https://git.example.com/team|file://$PWD/..|; s|COMMIT|$(git -C ../lockd.git rev-parse HEAD)|
 			/^$1 install .*git+/p" ../lockd.git/docs/CLIENTS.md; }
-		pip() { /usr/bin/python3 -m pip "$@" -q --root-user-action ignore --no-index --no-build-isolation --target .; }
+		pip() { "$python" -m pip "$@" -q --root-user-action ignore --no-index --no-build-isolation --target .; }
 		cd app; echo {} >package.json; eval "$(manual npm; manual pip)"
 		node -e 'new (require("lockd").Client)().lock("a").then((lock) => console.log("token", lock.token))'
 		node --input-type=module -e 'import { Client } from "lockd"; console.log("token", (await new Client().lock("b")).token)'
-		PYTHONPATH= python3 -c 'import lockd; print("token", (lock := lockd.Client().lock("c")).token)'`, real.Root())
+		PYTHONPATH= python3 -c 'import lockd; print("token", (lock := lockd.Client().lock("c")).token)'`, real.Root(), python)
 	if !strings.HasSuffix(out, "token 1\ntoken 2\ntoken 3\n") {
 		t.Error(out)
 	}

@@ -1,0 +1,99 @@
+#!/usr/bin/env bash
+# Tests the clients with other versions of their languages, from conda-forge. Each argument is a step:
+# "oldest" takes the versions that the clients claim, "newest" the newest, and "nswag" tests a C# client.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+
+tools=$PWD/build/.versions
+export GOTOOLCHAIN=local npm_config_update_notifier=false PIP_DISABLE_PIP_VERSION_CHECK=1
+
+# provide NAME PACKAGE... installs packages and puts them first in PATH. Each language has a folder of
+# its own, so that the libraries of one cannot hold back the version of another.
+provide() {
+	micromamba create -q -y -p "$tools/$1" --override-channels -c conda-forge "${@:2}" >/dev/null
+	PATH=$tools/$1/bin:$PATH
+}
+
+# claimed FILE TEXT prints the version that follows TEXT, a regular expression, in FILE.
+claimed() {
+	grep -o -m1 -P "$2\\K[0-9]+(\\.[0-9]+)*" "$1"
+}
+
+choose_oldest() {
+	go=$(claimed go.mod '^go ')
+	[[ $go == *.*.* ]] || go+=.0
+	python=$(claimed clients/python/pyproject.toml 'requires-python = ">=')
+	node=$(claimed clients/typescript/package.json '"node": ">=')
+	typescript=$(claimed docs/CLIENTS.md 'and TypeScript ')
+	java=$(claimed docs/CLIENTS.md 'needs Java ')
+}
+
+choose_newest() {
+	go='*' python='*' node='*' typescript=latest java='*'
+}
+
+install_languages() {
+	provide go "go-nocgo=$go"
+	provide java "openjdk=$java"
+	provide node "nodejs=$node"
+	provide python "python=$python"
+	# A second step, because these packages must not choose the version of Python.
+	micromamba install -q -y -p "$tools/python" --override-channels -c conda-forge \
+		setuptools pip wheel pytest freezegun nest-asyncio >/dev/null
+	npm install --prefix "$tools/typescript" --silent --ignore-scripts --no-audit "typescript@$typescript"
+	unset GOROOT
+	export JAVA_HOME=$tools/java/lib/jvm TEST_PYTHON=$tools/python/bin/python3
+	tsc=$tools/typescript/node_modules/.bin/tsc
+	echo "== $(go env GOVERSION), $(python3 -V), Node.js $(node -v), tsc $("$tsc" -v), $(javac -version)"
+}
+
+# without_warnings PATTERN COMMAND... fails if the command fails, or prints a line that matches.
+without_warnings() {
+	"${@:2}" 2>&1 | tee "$tools/log"
+	if grep -i -P "$1" "$tools/log"; then
+		echo "the lines above are warnings of: ${*:2}" >&2
+		return 1
+	fi
+}
+
+build_packages() (
+	cp -r clients "$tools/clients"
+	cd "$tools/clients/python"
+	unset PYTHONDONTWRITEBYTECODE # setuptools warns of it
+	without_warnings 'warning|deprecat' python3 -m pip wheel --verbose --no-index --no-build-isolation .
+	cd ../typescript
+	# The user's own configuration of npm is no part of the package.
+	without_warnings '^npm warn (?!Unknown (user|global|env) config)|warning' npm pack --loglevel warn
+)
+
+test_clients() {
+	install_languages
+	build_packages
+	go vet ./client/...
+	go test -count=1 ./client/... ./test/sdk
+	without_warnings '^\[WARNING\]' make java
+	make clients
+	"$tsc" --noEmit --strict --target es2022 --module nodenext --lib esnext --types node \
+		--typeRoots build/clients/typescript/node_modules/@types build/clients/{driver,example}.mts
+}
+
+test_nswag() {
+	provide dotnet dotnet-sdk=10 dotnet-aspnetcore=10
+	TEST_DOTNET=$tools/dotnet/lib/dotnet go test -C test/tools/generated -count=1 -run NSwag .
+}
+
+if ! command -v micromamba >/dev/null; then
+	echo 'micromamba is missing: it installs the languages from conda-forge' >&2
+	exit 1
+fi
+for step in "$@"; do
+	rm -rf "$tools"
+	case $step in
+	oldest | newest) ("choose_$step"; test_clients) ;;
+	nswag) (test_nswag) ;;
+	*)
+		echo "there is no step $step: choose oldest, newest or nswag" >&2
+		exit 1
+		;;
+	esac
+done
