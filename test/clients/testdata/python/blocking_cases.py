@@ -148,7 +148,7 @@ def test_close_leaves_no_thread_and_no_file() -> None:
     with lockd.Client(ttl=TTL) as client:
         for number in range(500):
             client.lock(f"x/{number}")
-        assert threading.active_count() == 2
+        eventually(lambda: threading.active_count() == 2)  # a warning has a thread of its own
     eventually(lambda: threading.active_count() == 1)
     assert os.listdir("/dev/fd") == files and sessions() == 0
 
