@@ -71,7 +71,7 @@ test_clients() {
 	build_packages
 	go vet ./client/...
 	go test -count=1 ./client/... ./test/sdk
-	without_warnings '^\[WARNING\]' make java
+	without_warnings '^\[WARNING\] (?!Tests run:)' make java # some tests skip an old JDK
 	make clients
 	"$tsc" --noEmit --strict --target es2022 --module nodenext --lib esnext --types node \
 		--typeRoots build/clients/typescript/node_modules/@types build/clients/{driver,example}.mts
