@@ -9,6 +9,7 @@ ATTACK      ?= all
 LOAD        ?=
 ROW         ?=
 SEED        ?=
+VERSIONS    ?= oldest newest nswag
 BASELINE    ?= main
 VERSION     = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' internal/buildinfo/buildinfo.go)
 PLATFORMS   ?= linux/amd64 linux/arm64 darwin/arm64
@@ -129,7 +130,8 @@ recipes: ## run docs/recipes (Ansible, sshd, databases, adb, HAProxy and Spring 
 
 clients: http-deps java-deps ## run the same scenarios against the clients for Go, Python, TypeScript and Java
 	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip tinyproxy=tinyproxy-bin /usr/bin/gunicorn=gunicorn \
-		uwsgi_python3=uwsgi-plugin-python3 $(foreach p,gevent eventlet freezegun pytest,/usr/lib/python3/dist-packages/$p=python3-$p)
+		uwsgi_python3=uwsgi-plugin-python3 $(foreach p,gevent eventlet freezegun pytest,/usr/lib/python3/dist-packages/$p=python3-$p) \
+		/usr/lib/python3/dist-packages/nest_asyncio.py=python3-nest-asyncio
 	test/clients/install.sh "$(CURDIR)/build/clients"
 	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -parallel 4
 	$(TEST) -run FromAGitURL ./test/sdk
@@ -187,6 +189,10 @@ load: ## run 200 000 acquires and releases against nodes with the race detector 
 race: test-deps ## run all tests of the packages, and the short suites, with the race detector (30 minutes)
 	@$(MAKE) test LENGTH=long $(WITH_RACE)
 	@$(MAKE) -o fault-deps -o disk-deps e2e soak slow fault disk attack load LENGTH=short $(WITH_RACE)
+
+versions: http-deps java-deps ## test each client on its oldest and the newest language version, and NSwag (micromamba; VERSIONS=newest: one step)
+	@scripts/install-tools.sh npm=npm
+	test/clients/versions.sh $(VERSIONS)
 
 members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
 	$(SUITE) -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e

@@ -12,10 +12,11 @@ from typing import TYPE_CHECKING, Any, Coroutine, Generator, NoReturn, cast
 from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._core import Core, Ticket
 from ._errors import Error
+from ._loop import wake
 from ._options import Request, name
 from ._query import Holder
 from ._session import Claim
-from ._worker import wake, worker
+from ._worker import worker
 
 
 class AsyncLock(_BaseLock):
@@ -185,7 +186,10 @@ class AsyncClient(_BaseClient[PendingLock]):
         return await worker.run_async(work, math.inf, self._settings.timeout)
 
     async def close(self) -> None:
-        """Releases all locks, which then count as lost. Waiting calls and later ones raise Error."""
+        """Releases all locks, which then count as lost. Waiting calls and later ones raise Error.
+
+        A running `async with` block keeps its lock until it is left, for 60 s at most. `close` waits up to 2 s.
+        """
         self._is_closed = True
         await worker.clean_up_async(self._core().close, is_last=True)
 

@@ -15,12 +15,12 @@ from ._dial import count_lanes
 from ._errors import Refused, Unavailable
 from ._http import FAILURES, Connection, Pool, Response, close_idle, is_out_of_files
 from ._limits import ATTEMPT, Limit, Overdue, Slots
-from ._loop import crash_if_failed
+from ._loop import sleep, wait_for, wake
 from ._options import duration
 from ._seqs import Seqs
 from ._stream import Stream
 from ._wire import Reading
-from ._worker import TICK, sleep, wake, warn, worker
+from ._worker import TICK, warn, worker
 
 T = TypeVar("T")
 
@@ -99,6 +99,7 @@ class Caller:
         self._failures: dict[str, str] = {}  # of each node, since it last served
         self._served = self._knew_leader = self._learn_at = 0.0
         self._has_warned = False
+        self.is_in_outage = False  # a call has failed as unavailable, and no node has served since
 
     def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         task = worker.spawn(work)
@@ -157,7 +158,7 @@ class Caller:
         limit.waker, self._waiting[limit] = future, (worker.awake(), attempt)
         if not self._watcher or self._watcher.done():
             self._watcher = self.spawn(self._watch())
-            self._watcher.add_done_callback(crash_if_failed)
+            self._watcher.add_done_callback(worker.crash_if_failed)
         try:
             await future
         finally:
@@ -269,6 +270,7 @@ class Caller:
             limit.queued_at = time
             call.on_queued()
         limit.served = time
+        self.is_in_outage = False
         if not call.is_keepalive:
             self._served = time
 
@@ -360,7 +362,7 @@ class Caller:
         """Asks one node once. A failure does not count against the node."""
         call = Call("GET", path, Limit(), is_cleanup=True)
         with suppress(asyncio.TimeoutError, *FAILURES):
-            outcome = await asyncio.wait_for(self._exchange(address, call, self.cluster.headers(), None), timeout)
+            outcome = await wait_for(self._exchange(address, call, self.cluster.headers(), None), timeout)
             return outcome if isinstance(outcome, Response) else None
         return None
 

@@ -19,19 +19,24 @@ from ._errors import Error, Refused, Unavailable
 from ._fork import forgetters, inherited, notice_fork
 from ._http import close_idle
 from ._limits import ATTEMPT, Limit, Overdue, Retry, Slots
+from ._loop import sleep
 from ._options import DAY, Request, Settings, duration
 from ._query import Holder, read, read_holders
 from ._refusal import describe
 from ._session import Claim, Session
 from ._watch import watch
-from ._worker import CRASHED, LINGER, TICK, settle, sleep, worker
+from ._worker import CRASHED, LINGER, TICK, settle, worker
 
 RELEASE_WAIT = 5.0  # if no node works on a release for that long, it goes on in the background
 WITHDRAW_WAIT = 1.0  # how long an interrupted call waits until it has left the queue
+OUTAGE_WAIT = 0.5  # how long a close or the exit waits during an outage, if it has no lock to release
+CLOSE_WAIT = 2.0  # how long `close` waits for running blocks
+CLOSE_GRACE = 60.0  # how long those keep their locks
 MAX_STARTING = 32  # acquires that are neither queued nor decided
 MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between the seqs that are done
 MAX_UNUSED_SESSIONS = 8  # of all clients together
 CLOSED = "the client is closed"
+CLIENT_CLOSED = "its client was closed"
 TAKEN_HERE = "this process has asked for it again with the same run id"
 
 claims: dict[tuple[str, str, str], set[Claim]] = {}  # of all clients, by run, kind and name
@@ -75,6 +80,9 @@ class Core:
         limit = self._begin_call(float("inf"))
         try:
             return await read_holders(self._caller, limit, kind, name)
+        except Error as error:
+            self._note_outage(error)
+            raise
         finally:
             self._calls.discard(limit)
 
@@ -104,9 +112,14 @@ class Core:
             raise
         except Error as error:
             ticket.error = error
+            self._note_outage(error)
             raise
         finally:
             self._calls.discard(limit)
+
+    def _note_outage(self, error: Error) -> None:
+        if isinstance(error, Unavailable):
+            self._caller.is_in_outage = True
 
     async def _raise_if_final(self, claim: Claim, error: Error, deadline: float) -> None:
         problem = error.problem if isinstance(error, Refused) else {}
@@ -239,14 +252,6 @@ class Core:
         if self.life is worker.life:
             await wait_while_working(self._caller, self._end(claim, has_failed), self._release_limit())
 
-    async def release_in_this_task(self, claim: Claim, has_failed: bool) -> None:
-        """Is `release` without a second task or a time limit. If it is slow, the caller goes on with `release`."""
-        if claim.ending or self.life is not worker.life:
-            return await self.release(claim, has_failed)
-        claim.ending = asyncio.current_task()
-        claim.notify()
-        await self._clean_up(claim, has_failed)
-
     async def give_up(self, ticket: Ticket) -> None:
         """Undoes a call of `lock`, however far it has come."""
         if (claim := ticket.claim) and self.life is worker.life:
@@ -333,21 +338,45 @@ class Core:
             session.close(why).add_done_callback(forget)
         return session.close()
 
-    async def close(self) -> None:
+    async def close(self, blocked: threading.Thread | None = None) -> None:
+        """`blocked` is the thread that waits for this call, so its blocks cannot finish meanwhile."""
         self.is_closed = True
         if self.life is not worker.life:
             return
         if not self._closing:
-            for limit in self._calls:
-                limit.abort(Error(CLOSED))
-            for session in self._sessions:
-                self._close_session(session, "its client was closed")
-            self._closing = worker.spawn(self._finish_closing([self._end(claim) for claim in self._claims]))
-        await wait_while_working(self._caller, self._closing, self._release_limit())
+            self._begin_closing()
+            self._closing = worker.spawn(self._finish_closing())
+        await await_blocks([claim for claim in self._claims if claim.thread is not blocked], CLOSE_WAIT)
+        if any(claim.has_running_block() for claim in self._claims):
+            await asyncio.gather(*(self.await_cleanup(claim.ending) for claim in self._claims if claim.ending))
+        else:
+            await self.await_cleanup(self._closing)
 
-    async def _finish_closing(self, endings: list[asyncio.Task[None]]) -> None:
-        await settle(*endings, *(session.close() for session in self._sessions))
+    def _begin_closing(self) -> None:
+        """Reports all locks as lost, and releases those without a running block."""
+        for limit in self._calls:
+            limit.abort(Error(CLOSED))
+        for claim in self._claims:
+            claim.lose(CLIENT_CLOSED)  # from now on, no block can begin
+        running = {claim for claim in self._claims if claim.has_running_block()}
+        for session in self._sessions:
+            if not session.claims & running:
+                self._close_session(session, CLIENT_CLOSED)
+        for claim in self._claims - running:
+            self._end(claim)
+
+    async def _finish_closing(self) -> None:
+        await await_blocks(list(self._claims), CLOSE_GRACE)
+        await settle(*(self._end(claim) for claim in self._claims))
+        await settle(*(self._close_session(session) for session in self._sessions))
         await self._caller.close()
+
+    async def await_cleanup(self, task: asyncio.Task[None]) -> None:
+        """Waits for a task of a close or of the exit. Only a lock is worth waiting for the same outage twice."""
+        if self._caller.is_in_outage and not any(claim.tokens for claim in self._claims):
+            await settle(task, timeout=OUTAGE_WAIT)
+        else:
+            await wait_while_working(self._caller, task, self._release_limit())
 
     def end_at_exit(self, session: Session) -> list[asyncio.Task[None]]:
         """The locks of daemon threads that still work must expire instead, so that the next holder is warned."""
@@ -369,6 +398,12 @@ class Exiting(Error):
 async def wait_while_working(caller: Caller, task: asyncio.Future[Any], limit: Limit) -> None:
     with suppress(Unavailable):
         await caller.wait(task, limit)
+
+
+async def await_blocks(watched: list[Claim], timeout: float) -> None:
+    deadline = now() + timeout
+    while any(claim.has_running_block() for claim in watched) and now() < deadline:
+        await sleep(TICK / 5)
 
 
 def rivals(claim: Claim) -> list[Claim]:
@@ -406,7 +441,7 @@ exiting: list[bool] = []
 
 async def end_all() -> None:
     await asyncio.gather(*(
-        wait_while_working(session.caller, task, core._release_limit())
+        core.await_cleanup(task)
         for session, core in list(sessions.items()) for task in core.end_at_exit(session)))
 
 

@@ -15,10 +15,11 @@ from ._calls import Answer, Call, Caller
 from ._cluster import now
 from ._errors import Error, LockLost, Refused
 from ._limits import ATTEMPT, Limit, Retry
+from ._loop import sleep
 from ._options import Request, Settings, duration
 from ._query import read_all
 from ._seqs import Seqs
-from ._worker import settle, sleep, warn, worker
+from ._worker import settle, warn, worker
 
 CLOCK_TICK = 0.25  # how often the clock is read; a timer stops while the machine is suspended
 NO_TOKEN = 2**53 - 1  # a release that names it releases nothing
@@ -40,6 +41,7 @@ class Claim:
     is_in_doubt = False  # the grant may be out of date when it arrives
     why_lost = ""
     is_released = False
+    is_entered = False  # by a `with` statement
     owner: Callable[[], object] | None = None  # a weak reference to the program's lock object
     ending: asyncio.Task[None] | None = None
 
@@ -56,6 +58,10 @@ class Claim:
         if not self.is_released and self.session and (why := self.session.why_over()):
             self.why_lost = self.why_lost or why
         return self.why_lost or ("it was released" if self.is_released else "")
+
+    def has_running_block(self) -> bool:
+        is_dropped = not self.owner or not self.owner()
+        return self.is_entered and not self.is_released and not is_dropped
 
     def abandoned_seq(self) -> int:
         """Returns the seq of the acquire if its outcome is unknown, or else 0."""
