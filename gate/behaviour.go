@@ -42,7 +42,7 @@ const (
 	queueFollowsFreezes behaviour = 3
 	// Events have Details.
 	eventsHaveDetails behaviour = 3
-	// A search pays finePrices in place of flatPrices, also for the move of its run's waiting request.
+	// A search pays finePrices in place of coarsePrices, also for the move of its run's waiting request.
 	searchHasFinePrices behaviour = 3
 	// An acquire is sent again if earlier commands of its entry have left it too little for its search.
 	crowdedSearchIsRetried behaviour = 3

@@ -19,7 +19,7 @@ type budget struct {
 	// looks is the fraction of a step that was used and not yet taken from steps. It is below looksPerStep.
 	looks int
 	// reserveSteps are left to the present command. They are zero unless it began without steps, and keep a flood
-	// from delaying a simple hand-off.
+	// from delaying a simple hand-off. lookAt does not use them at a resource while selectors wait.
 	reserveSteps int
 	// reviewSteps are left to the entry's immediate reviews. Those also use up steps, but do not stop for lack of them.
 	reviewSteps int
@@ -44,12 +44,12 @@ const (
 	holdsPerStep = MaxSearch / MaxSteps
 )
 
-// Parts of stepsPerEntry, as divisors.
+// stepsPerEntry is divided by these.
 const (
-	reviewShare  = 2
-	reserveShare = 100
-	// leastQuotaShare is that of the smallest quota.
-	leastQuotaShare = 16
+	reviewDivisor  = 2
+	reserveDivisor = 100
+	// leastQuotaDivisor is that of the smallest quota.
+	leastQuotaDivisor = 16
 )
 
 func (b *budget) beginEntry(table *state) {
@@ -57,7 +57,7 @@ func (b *budget) beginEntry(table *state) {
 		table:         table,
 		stepsPerEntry: b.stepsPerEntry,
 		steps:         b.stepsPerEntry,
-		reviewSteps:   b.stepsPerEntry / reviewShare,
+		reviewSteps:   b.stepsPerEntry / reviewDivisor,
 		search:        newSearchBudget(table),
 	}
 }
@@ -65,7 +65,7 @@ func (b *budget) beginEntry(table *state) {
 func (b *budget) beginCommand() {
 	b.reserveSteps = 0
 	if !b.hasSteps() {
-		b.reserveSteps = b.stepsPerEntry / reserveShare
+		b.reserveSteps = b.stepsPerEntry / reserveDivisor
 	}
 	b.isSearchCrowded = !b.search.isMostlyLeft()
 	b.search.refillToReserve()
@@ -83,7 +83,7 @@ func (b *budget) stepsOf(r *Request) int {
 		steps += b.table.repliesOf(j.Session) / repliesPerStep
 	}
 	if !r.isUnresolved() && b.table.holdsAny(r.Owner()) {
-		steps += claimSize(b.table, b.table.claimOf(r)) / holdsPerStep
+		steps += claimPrice(b.table, b.table.claimOf(r)) / holdsPerStep
 	}
 	return steps
 }
@@ -94,8 +94,8 @@ func (b *budget) chargeRequest(r *Request) { b.steps -= b.stepsOf(r) }
 // chargeEndedHolds is for holds that end together with their run or session.
 func (b *budget) chargeEndedHolds(holds []*Hold) { b.steps -= len(holds) }
 
-// mostRequests returns how many requests are worth listing: one more than the steps can pay for, so that
-// the caller runs out of steps if the list was cut.
+// mostRequests returns how many requests are worth listing: one more than the steps can pay for. A caller that
+// charges for each then runs out of steps if the list was cut.
 func (b *budget) mostRequests() int { return b.steps + 1 }
 
 // mostCandidates is mostRequests for requests that the reserve can pay for, too.
@@ -143,7 +143,7 @@ func (b *budget) mayReview() bool { return b.steps > b.reviewFloor }
 
 // chargeReview is for a call of mustPark on the claim c of r, which took looks.
 func (b *budget) chargeReview(r *Request, c claim, looks int) {
-	b.spendLooks(len(r.Wants) + looks + claimSize(b.table, c))
+	b.spendLooks(len(r.Wants) + looks + claimPrice(b.table, c))
 }
 
 // chargeParking is for parking a request, or bringing it back.
@@ -156,7 +156,9 @@ type quota struct {
 	steps  int
 }
 
-func (b *budget) newQuota() quota { return quota{b, max(1, b.steps, b.stepsPerEntry/leastQuotaShare)} }
+func (b *budget) newQuota() quota {
+	return quota{b, max(1, b.steps, b.stepsPerEntry/leastQuotaDivisor)}
+}
 
 func (q *quota) isSpent() bool { return q.steps <= 0 }
 
@@ -166,5 +168,5 @@ func (q *quota) mostRecords() int { return q.steps }
 // chargeRequest charges the quota alone.
 func (q *quota) chargeRequest(r *Request) { q.steps -= q.budget.stepsOf(r) }
 
-// chargeQuota leaves the entry no more steps than q has left.
-func (b *budget) chargeQuota(q quota) { b.steps = min(b.steps, q.steps) }
+// limitTo leaves the entry no more steps than q has left.
+func (b *budget) limitTo(q quota) { b.steps = min(b.steps, q.steps) }

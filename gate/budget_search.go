@@ -32,7 +32,7 @@ type searchPrices struct {
 }
 
 var (
-	flatPrices = searchPrices{
+	coarsePrices = searchPrices{
 		hold: 1, knownHold: 1, move: 0, movedName: 8, reducedName: 1, mostMoved: MaxMoved, reserve: 100,
 	}
 	// The runs in a busy pool all wait for the same holds, and a search meets each many times. With finePrices, that
@@ -52,7 +52,9 @@ const (
 	selectionPercent = 75
 	// scannedPerHold is how many records resolve can scan for the price of a hold.
 	scannedPerHold = 32
-	// requeuedNamePrice is that of each name of a request that leaves the queue and enters it again.
+	// requeuedNamePrice is that of each name of a request that leaves the queue and enters it again, in the unit of
+	// finePrices. It is no field of those, because it counts from the command that raises the level, and they from
+	// the next entry.
 	requeuedNamePrice = 160
 	// maxScanned bounds the records that one call of resolve, or one lineSearch, looks at.
 	maxScanned = 2 * MaxResources
@@ -63,15 +65,15 @@ const (
 )
 
 func newSearchBudget(table *state) searchBudget {
-	prices := &flatPrices
+	prices := &coarsePrices
 	if table.has(searchHasFinePrices) {
 		prices = &finePrices
 	}
 	return searchBudget{table, prices, MaxSearch * prices.hold}
 }
 
-// searchFor returns what pays for placing r. An operator who stops work must not be refused, so a request that goes
-// first gets a new, larger budget from each call.
+// searchFor returns what pays for placing r. An operator must be able to stop work behind a long queue, so a
+// request that goes first gets a new, larger budget from each call.
 func (b *budget) searchFor(r *Request) *searchBudget {
 	if !r.goesFirst() {
 		return &b.search
@@ -107,12 +109,12 @@ func (b *searchBudget) refillToReserve() { b.left = max(b.left, b.prices.reserve
 // allowsMoving reports whether requests with that many names in all may move for one request.
 func (b *searchBudget) allowsMoving(names int) bool { return names <= b.prices.mostMoved }
 
-// claimSize returns the price of deciding on a claim, in holds: the run's own that it must pass over, and the work
+// claimPrice returns the price of deciding on a claim, in holds: the run's own that it must pass over, and the work
 // of resolve.
-func claimSize(table *state, c claim) int { return table.ownBelow(c) + (1+c.scanned)/scannedPerHold }
+func claimPrice(table *state, c claim) int { return table.ownBelow(c) + (1+c.scanned)/scannedPerHold }
 
 // affordsListingBelow reports whether the refusal of c may list what is below its trees.
-func affordsListingBelow(table *state, c claim) bool { return claimSize(table, c) <= maxLooks }
+func affordsListingBelow(table *state, c claim) bool { return claimPrice(table, c) <= maxLooks }
 
 func (b *searchBudget) spendHolds(holds int) { b.left -= holds * b.prices.hold }
 
@@ -122,7 +124,7 @@ func (b *searchBudget) chargeSelection(r *Request) {
 }
 
 // chargeClaim is for finding what is in the way of c.
-func (b *searchBudget) chargeClaim(c claim) { b.spendHolds(claimSize(b.table, c)) }
+func (b *searchBudget) chargeClaim(c claim) { b.spendHolds(claimPrice(b.table, c)) }
 
 // chargeReduction is for c in one round of reduce.
 func (b *searchBudget) chargeReduction(c claim) {

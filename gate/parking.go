@@ -87,8 +87,8 @@ func (t *Table) reviewByName() {
 	}
 }
 
-// reviewImmediately reviews the first requests that are listed at a name, or in its tree. It has steps of its own,
-// because later requests would pass a parked one if other work put its review off. One task does the rest, however
+// reviewImmediately reviews the first requests that are listed at a name, or in its tree. It does so even in an
+// entry without steps, because later requests pass a parked one until its review. One task does the rest, however
 // often the name changes meanwhile.
 func (t *Table) reviewImmediately(n Name, scope Scope) {
 	t.budget.beginImmediateReview()
@@ -170,8 +170,8 @@ func (t *Table) setParked(r *Request, isParked bool) {
 	}
 }
 
-// reviewByConflict is reviewPools without reviewsGoByName. It wakes the requests that conflict with what has
-// changed, and reviews all that are woken. Its task looks at every request in the table.
+// reviewByConflict is reviewPools at the levels before reviewsGoByName. It wakes the requests that conflict with
+// what has changed, and reviews all that are woken. Its task looks at every request in the table.
 func (t *Table) reviewByConflict() {
 	wokenBefore := len(t.woken.requests)
 	for _, w := range t.woken.service {
@@ -187,7 +187,7 @@ func (t *Table) reviewByConflict() {
 			return true
 		})
 		if !isDone && t.fullRechecks == 0 {
-			t.addTask(Task{Recheck: 1})
+			t.addTask(Task{Recheck: 1}) // from the first request on
 		}
 	}
 	for _, number := range t.woken.requests {

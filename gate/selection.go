@@ -15,15 +15,15 @@ import (
 //
 // This is how a waiting selector gets a device:
 //
-//  1. The device's hold ends, or its labels change, and Table.free notes its name.
+//  1. The device's hold ends, or the device is added or relabelled, and Table.free notes its name.
 //  2. After the command, Table.lookAt collects the candidates at that name (wake.go). selectorsInLine adds the
 //     selectors that match the device and have their turn. It finds them in an index (selector_index.go).
 //  3. couldTake drops those that cannot have this device, because the next step is costly.
 //  4. Table.grantAll resolves each candidate, in the order of the queue. If enough resources are free, choose picks
 //     them, and need not pick this device. Otherwise the request gets nothing, and waits on.
-//  5. A grant frees the tree below the base, so that the requests behind it become candidates.
+//  5. After a grant, the table looks at all names below the base, for the requests that stood behind this one.
 //
-// Until then, blockedBySelector keeps later requests from the resources that the selector matches, unless it is parked.
+// While a selector waits and is not parked, blockedBySelector keeps later requests from the resources that it matches.
 
 // isUnresolved reports whether the request has a selector, and its want is still the base.
 func (r *Request) isUnresolved() bool { return r.Select != "" && !r.isResolved }
@@ -34,7 +34,7 @@ func (r *Request) base() Name { return r.Wants[0].Name }
 // wantAt returns what an unresolved request asks of one resource.
 func (r *Request) wantAt(n Name) Want { return Want{Name: n, Mode: r.Wants[0].Mode} }
 
-// guarded returns the names for which the user of an acquire or a request needs rules.
+// guarded returns the names for which the user of an acquire or a request needs access rules.
 func (a *Attributes) guarded(wants []Want) []Want {
 	if a.Select == "" {
 		return wants
@@ -53,9 +53,9 @@ func (s *state) resourcesToScan(r *Request) int {
 	return s.resources.Count(r.base().Text+"/", r.base().Text+afterSlash)
 }
 
-// resolve returns the resolved form of an unresolved request, with the first most resources that match. It returns
-// other requests as they are.
-func (s *state) resolve(r *Request, most int) *Request {
+// resolve returns the resolved form of an unresolved request, and other requests as they are. It stops looking for
+// matches at maxMatches.
+func (s *state) resolve(r *Request, maxMatches int) *Request {
 	if !r.isUnresolved() {
 		return r
 	}
@@ -67,7 +67,7 @@ func (s *state) resolve(r *Request, most int) *Request {
 		if r.Select.Matches(x.Labels) {
 			pool.Wants = append(pool.Wants, r.wantAt(x.Name))
 		}
-		if len(pool.Wants) == most {
+		if len(pool.Wants) == maxMatches {
 			break
 		}
 	}
@@ -145,7 +145,7 @@ func (s *state) blockedBySelector(c claim, w Want) bool {
 }
 
 // selectorsInLine returns the selectors that match the resource n, may have their turn there, and stand after a
-// place. Those are the shared ones, which can be granted together, and the earliest of all the others.
+// place. Those are the shared ones without a limit, which can be granted together, and the earliest of the others.
 func (t *Table) selectorsInLine(n Name, after Place) (list []*Request) {
 	t.budget.chargeLook()
 	if t.isOutOfReach(n) {

@@ -85,16 +85,16 @@ type line struct {
 // scan calls yield for the requests in the order of the queue, until it returns false.
 func (l line) scan(yield func(queueEntry) bool) { scanText(l.tree, l.text, yield) }
 
-// appendAfter appends the requests that stand after a place. It stops when it has most of them, but always looks
+// appendAfter appends the requests that stand after a place. It stops at limit, but always looks
 // at the first.
-func (l line) appendAfter(list []*Request, after Place, most int) []*Request {
+func (l line) appendAfter(list []*Request, after Place, limit int) []*Request {
 	count := 0
 	l.scan(func(x queueEntry) bool {
 		if after.before(x.Place) {
 			list = append(list, x.Request)
 			count++
 		}
-		return count < most
+		return count < limit
 	})
 	return list
 }
@@ -154,7 +154,7 @@ func (q *lineSearch) all(yield func(line) bool) bool {
 	return q.withPrefix(q.name.Text+"/", yield)
 }
 
-// withPrefix is all for the lines whose text begins with prefix.
+// withPrefix calls yield for the matching lines whose text begins with prefix. It returns false if yield has.
 func (q *lineSearch) withPrefix(prefix string, yield func(line) bool) bool {
 	resource := q.state.resource(q.name)
 	for from := prefix; ; {

@@ -213,6 +213,6 @@ func (t *Table) expire(op *Expire) Result {
 			result.Count++
 		}
 	}
-	t.budget.chargeQuota(quota)
+	t.budget.limitTo(quota)
 	return result
 }

@@ -58,7 +58,8 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 		if x.Longest == nil || r.Number < x.Longest.Number {
 			x.Longest = r.Request
 		}
-		if x.Waiters++; search.Waits != nil {
+		x.Waiters++
+		if search.Waits != nil {
 			search.Waits(n, r.Request)
 		}
 		want, _ := r.want(n)
@@ -71,7 +72,8 @@ func (v *View) Summaries(search Search) (list []*Summary, partial bool) {
 		if x.Holder == nil || h.Token < x.Holder.Token {
 			x.Holder = h
 		}
-		if x.Holders++; search.Holds != nil {
+		x.Holders++
+		if search.Holds != nil {
 			search.Holds(h)
 		}
 		x.TreeHeld = x.TreeHeld || h.Scope == Tree
@@ -107,7 +109,8 @@ func scanReadable[E entry[indexKey, T], T indexed](v *View, indexes *[3]conflict
 					from, more = v.seek(n)
 					break
 				}
-				if left--; left < 0 {
+				left--
+				if left < 0 {
 					return
 				}
 				add(n, item)

@@ -124,7 +124,8 @@ func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
 	s := stateIn(v)
 	holds, requests := &s.holds[n.Kind], &s.requests[n.Kind]
 	l := Lock{Name: n, HolderCount: holds.countBefore(n.Text, atTheEnd), WaiterCount: int(s.waitingAt(n))}
-	if l.Limit = s.lowestLimit(n); n.Kind == Key {
+	l.Limit = s.lowestLimit(n)
+	if n.Kind == Key {
 		l.Limit = max(1, l.Limit)
 	}
 	next := after
@@ -206,7 +207,8 @@ func (v *View) BlockedBy(r *Request) Blockers {
 			ahead := func(x queueEntry) bool { return x.Place.before(r.Place) && b.look(x.Owner()) }
 			s.rivals(r.Limit, w.Name, ahead)
 			for l := range s.linesAgainst(&s.selectors, w, r.Limit > 1) {
-				if l.scan(ahead); !b.look(Owner{}) {
+				l.scan(ahead)
+				if goesOn := b.look(Owner{}); !goesOn {
 					break
 				}
 			}
@@ -247,7 +249,7 @@ func searchBlockers[E entry[indexKey, T], T indexed](b *blockerSearch, x *confli
 			if key := item.indexKey(); key.text != text || !key.place.before(end) {
 				break
 			}
-			if !b.look(runOf(item)) {
+			if goesOn := b.look(runOf(item)); !goesOn {
 				return false
 			}
 		}
@@ -309,7 +311,8 @@ func (v *View) RunHolds(run Owner, after Name, most int) (holds []*Hold, more bo
 		if !found || len(next) == 0 || next[0].Owner() != run {
 			return holds, false
 		}
-		if after = next[0].Name; v.mayRead(after) {
+		after = next[0].Name
+		if v.mayRead(after) {
 			if len(holds) == most {
 				return holds, true
 			}

@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// After each command the table grants every request that has become grantable. Only two
-// things can make a request grantable:
+// After each command the table grants the requests that have become grantable, and leaves a task for those that the
+// budget does not cover. A request becomes grantable in one of two ways:
 //
-//   - Something in its way is gone: a hold ended or was weakened, or an earlier request
-//     left. free notes what that covered.
-//   - It went ahead of others, or asks for less. woken.requests has its number.
+//   - A name opens for it: a hold ended or was weakened, an earlier request left or was parked, or a
+//     resource joined its pool. free notes the name.
+//   - It went ahead of others, asks for less, or is no longer parked. woken.requests has its number.
 //
 // A grant seldom unblocks another request, because those behind it now conflict with its hold. At a key, the
 // next that fits is a later candidate already. The names of a pool that were not chosen, and a reference
@@ -18,17 +18,17 @@ import (
 
 // wakeList collects the candidates while a command is carried out.
 type wakeList struct {
-	// freed is what ended holds and requests covered.
+	// freed is what ended holds and requests covered, and the resources that changed.
 	freed []Want
 	// requests are the numbers of requests that may be grantable.
 	requests []uint64
-	// service is what persistent holds covered that began, changed or ended.
+	// service is what persistent holds covered that began, changed or ended, and the resources that changed.
 	service []Want
-	// candidates are all requests that are looked at.
+	// candidates is empty, and only keeps its memory for grantAll.
 	candidates []*Request
 }
 
-// free notes that something which covered w is gone or weaker.
+// free notes that the requests for w are worth a look. It releases nothing.
 func (t *Table) free(w Want) { t.woken.freed = append(t.woken.freed, w) }
 
 // freeWants notes that a request is about to stop blocking others: it leaves the queue, or is parked.
@@ -129,7 +129,7 @@ func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 			slices.SortStableFunc(inLine, func(a, b *Request) int { return a.Place.compare(b.Place) })
 		}
 		for _, r := range inLine {
-			if r.isLastInLine(x.From) && slices.Contains(candidates, r) {
+			if r.mayBeSkippedAt(x.From) && slices.Contains(candidates, r) {
 				continue // a request for a pool is often the first at all its names
 			}
 			if r.isUnresolved() {
@@ -154,9 +154,10 @@ func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 	}
 }
 
-// isLastInLine reports whether the request is for a pool, and ends the list of firstInLine at a text. Only such
-// a request may cost no steps: lookAt learns that the list was cut by running out of them.
-func (r *Request) isLastInLine(text string) bool {
+// mayBeSkippedAt reports whether lookAt may skip the request for free, if it is a candidate already. That is so
+// for a request for a pool behind which firstInLine lists none at text. The others must cost steps, because
+// lookAt learns that the list was cut by running out of them.
+func (r *Request) mayBeSkippedAt(text string) bool {
 	if r.Any == 0 {
 		return false
 	}
@@ -169,7 +170,7 @@ func (r *Request) isLastInLine(text string) bool {
 
 // firstInLine returns the requests at a name that may be grantable and stand after a place:
 // the shared ones before the first exclusive one, and that. At a reference, a request with a limit counts
-// as exclusive here. It returns at most one more than there are steps left.
+// as exclusive here. It returns at most budget.mostCandidates shared ones of each scope.
 func (t *Table) firstInLine(n Name, after Place) []*Request {
 	trees := &t.requests[n.Kind].trees
 	first := earliest{request: t.firstRival(Owner{}, 0, n)}
