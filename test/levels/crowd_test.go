@@ -32,8 +32,7 @@ const racks = 4
 // entry's search in no time.
 var ballast = []int{1000, 100, 10, 1}
 
-func (c crowd) play(l *log) {
-	c.log = l
+func (c *crowd) setUp() {
 	for _, size := range ballast {
 		c.holdAll("ballast", below(fmt.Sprint("ballast/", size), size))
 	}
@@ -45,6 +44,11 @@ func (c crowd) play(l *log) {
 		resources = append(resources, &gate.Command{Op: c.setResource(i)})
 	}
 	c.entry(resources...)
+}
+
+func (c crowd) play(l *log) {
+	c.log = l
+	c.setUp()
 	for i := range c.entries {
 		c.prepare()
 		commands := c.spendSearch()

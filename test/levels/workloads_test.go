@@ -28,6 +28,8 @@ var workloads = []workload{
 	{"many-waiters", 1, crowd{entries: 150, devices: 80, runs: 600, width: 2, pools: 2, selectors: 1}.play},
 	{"own-trees", 1, crowd{entries: 150, devices: 24, runs: 20, width: 4, pools: 3, selectors: 1, ownHolds: 128}.play},
 	{"large-run", 1, largeRun},
+	{"knot", 1, playKnot},
+	{"shared-name", 2, sharedName},
 	{"pools", 2, crowd{entries: 150, devices: 30, runs: 150, width: 10, pools: 8}.play},
 	{upgrade, 2, func(l *log) {
 		crowd{entries: 100, devices: 30, runs: 60, width: 6, pools: 5, selectors: 1, upgradeTo: l.level + 1}.play(l)
@@ -68,6 +70,28 @@ func largeRun(l *log) {
 		l.do(&gate.Release{Run: "large", Gives: []gate.Give{{Name: door[0].Name}}})
 		l.do(&gate.Acquire{Run: "large", Wants: tree(ref("deep"))})
 		l.do(&gate.Release{Run: "large", Gives: []gate.Give{{Name: ref("deep")}}})
+	}
+	// It grows past the bound again, while it waits for its tree.
+	l.do(&gate.ReleaseRun{Run: "large"})
+	l.holdAll("keeper", []gate.Want{{Name: ref("deep")}})
+	l.do(&gate.ReleaseRun{Run: "waiter"})
+	l.entry(&gate.Command{Session: session, Op: &gate.Acquire{Run: "large", Wants: tree(ref("deep")), Wait: time.Minute}})
+	l.holdAll("large", names[:2*gate.MaxSteps])
+	l.do(&gate.ReleaseRun{Run: "keeper"})
+}
+
+// sharedName hides a persistent hold behind more holds than a review looks at, and then lets it come into sight.
+func sharedName(l *log) {
+	session, pool := l.openSession(), below("lab", 2)
+	shared := []gate.Want{{Name: pool[0].Name, Mode: gate.Shared}}
+	for i := range gate.MaxListed + 1 {
+		l.entry(&gate.Command{Session: session, Op: &gate.Acquire{Run: fmt.Sprint("r", i), Wants: shared}})
+	}
+	l.holdAll("repair", shared)
+	for i := range 4 {
+		op := &gate.Acquire{Run: fmt.Sprint("job", i), Wants: pool, Wait: time.Minute, Attributes: gate.Attributes{Any: 2}}
+		l.entry(&gate.Command{Session: session, Op: op})
+		l.do(&gate.ReleaseRun{Run: fmt.Sprint("r", i)})
 	}
 }
 
