@@ -18,10 +18,7 @@ import (
 	"lockd/cmd/lockctl/internal/run"
 )
 
-func (a *app) runCommand() *cli.Command {
-	return &cli.Command{
-		Name: "run", Usage: "hold a lock while a command runs", ArgsUsage: "REF... -- CMD [ARG...]",
-		Description: `lockctl waits for the lock, runs CMD and releases the lock when CMD ends, even if CMD left
+const runDescription = `lockctl waits for the lock, runs CMD and releases the lock when CMD ends, even if CMD left
 a daemon running. After a failure it names what still runs, and --wait-all keeps the lock until
 all of that has exited. It locks several references together or none of them. CMD finds
 LOCKD_REF, LOCKD_RUN_ID and LOCKD_FENCE (the token) in its environment. With several
@@ -66,7 +63,12 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
   lockctl run --through prod --reason INC-7 prod/shop -- ./hotfix.sh
   lockctl run --limit 3 build-slots -- make all
   adb start-server  # outside the lock, because all jobs share it
-  lockctl run --any 1 --where os=android lab -- sh -c 'adb -s "$LOCKD_LABEL_SERIAL" reboot'`,
+  lockctl run --any 1 --where os=android lab -- sh -c 'adb -s "$LOCKD_LABEL_SERIAL" reboot'`
+
+func (a *app) runCommand() *cli.Command {
+	return &cli.Command{
+		Name: "run", Usage: "hold a lock while a command runs", ArgsUsage: "REF... -- CMD [ARG...]",
+		Description: runDescription,
 		Flags: flagsOf(inRun,
 			"shared exclusive tree limit any where select key flock inside nonblock wait latest first through conflict-exit-code "+
 				"reason run-id ttl keep-on-failure keep-on",
