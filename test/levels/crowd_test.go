@@ -51,7 +51,7 @@ func (c crowd) play(l *log) {
 	c.setUp()
 	for i := range c.entries {
 		c.prepare()
-		commands := c.spendSearch()
+		commands := spendSearch(pick(l, 0, 0, c.random.IntN(1200), gate.MaxSearch-c.random.IntN(1000), gate.MaxSearch))
 		if c.upgradeTo != 0 && i == c.entries/2 {
 			commands = append(commands, &gate.Command{Op: &gate.RaiseLevel{Level: c.upgradeTo}})
 			c.level = c.upgradeTo
@@ -84,9 +84,8 @@ func (c *crowd) prepare() {
 	c.view, _ = c.FSM.View()
 }
 
-// spendSearch returns commands that leave all, most, little or nothing of the search to the rest of the entry.
-func (c *crowd) spendSearch() (commands []*gate.Command) {
-	holds := pick(c.log, 0, 0, c.random.IntN(1200), gate.MaxSearch-c.random.IntN(1000), gate.MaxSearch)
+// spendSearch returns commands that spend as much of an entry's search as that many holds cost.
+func spendSearch(holds int) (commands []*gate.Command) {
 	for _, size := range ballast {
 		for ; holds >= size; holds -= size {
 			commands = append(commands, &gate.Command{Op: &gate.Acquire{Run: "ballast", Wants: tree(ref("ballast/%d", size))}})

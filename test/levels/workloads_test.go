@@ -28,7 +28,8 @@ var workloads = []workload{
 	{"many-waiters", 1, crowd{entries: 150, devices: 80, runs: 600, width: 2, pools: 2, selectors: 1}.play},
 	{"own-trees", 1, crowd{entries: 150, devices: 24, runs: 20, width: 4, pools: 3, selectors: 1, ownHolds: 128}.play},
 	{"large-run", 1, largeRun},
-	{"knot", 1, playKnot},
+	{"knot", 1, knot{crowd{runs: 14}}.play},
+	{"small-knot", 1, knot{crowd{runs: 4}}.play},
 	{"shared-name", 2, sharedName},
 	{"pools", 2, crowd{entries: 150, devices: 30, runs: 150, width: 10, pools: 8}.play},
 	{upgrade, 2, func(l *log) {
@@ -70,6 +71,13 @@ func largeRun(l *log) {
 		l.do(&gate.Release{Run: "large", Gives: []gate.Give{{Name: door[0].Name}}})
 		l.do(&gate.Acquire{Run: "large", Wants: tree(ref("deep"))})
 		l.do(&gate.Release{Run: "large", Gives: []gate.Give{{Name: ref("deep")}}})
+	}
+	// Earlier commands of the entry decide whether its refusal says to try again.
+	for _, size := range []int{gate.MaxSearch / 10, gate.MaxSearch/10 + 1} {
+		run := fmt.Sprint("earlier", size)
+		l.holdAll(run, below(run, size))
+		l.entry(&gate.Command{Op: &gate.Acquire{Run: run, Wants: tree(ref("%s", run))}},
+			&gate.Command{Op: &gate.Acquire{Run: "large", Wants: tree(ref("deep"))}})
 	}
 	// It grows past the bound again, while it waits for its tree.
 	l.do(&gate.ReleaseRun{Run: "large"})
