@@ -82,7 +82,7 @@ func TestLockctlExitCodesTellWrongUsageFromAnUnreachableCluster(t *testing.T) {
 		{"key", "acquire", "k", "--run-id", "r", "--ttl", "soon"},
 		{"status", "-o", "xml"}, {"status", "--made-up"}, {"status", "--addr", "no url"},
 		{"run"}, {"run", "r"}, {"run", "r", "--"}, {"run", "--", "true"},
-		{"run", "r", "-n", "-w", "1s", "--", "true"}, {"run", "r", "--kill-after", "1m", "--", "true"},
+		{"run", "r", "-n", "-w", "1s", "--", "true"}, {"run", "r", "--kill-after", "400d", "--", "true"},
 	} {
 		k.run(64, args...)
 	}
