@@ -17,6 +17,7 @@ func (k knot) play(l *log) {
 	k.setUp()
 	session := l.openSession()
 	l.holdAll("keeper", below("wide", gate.MaxWants))
+	l.holdAll("r0", []gate.Want{{Name: ref("wide/last")}})
 	for i := range k.runs {
 		run := fmt.Sprint("r", i)
 		l.holdAll(run, below("own/"+run, pick(l, 3, 20, 20, 105)))
@@ -58,6 +59,8 @@ func (k *knot) acquire(i int, phase uint64) *gate.Acquire {
 		op.Any = 2
 		if k.oneIn(4) { // it can go when the keeper does, and then so can those that wait for it
 			op.Wants = append(op.Wants, below("wide", 40)...)
+		} else if i != 0 && k.oneIn(2) { // each look at this tree passes the keeper's holds, and ends at that of r0
+			op.Wants = append(op.Wants, tree(ref("wide"))...)
 		}
 	}
 	op.Wants = gate.MergeWants(op.Wants)
