@@ -49,6 +49,7 @@ func anyOperation() *rapid.Generator[gate.Op] {
 		generated[gate.OpenSession](), generated[gate.CloseSession](), generated[gate.ReleaseRun](),
 		generated[gate.StartTerm](), generated[gate.Expire](), generated[gate.Thaw](), generated[gate.NoteBackup](), generated[gate.RaiseLevel](),
 		generated[gate.NoteTransfer](), generated[gate.Promote](), generated[gate.SetResource](),
+		generated[gate.SetFreeze](), generated[gate.Unfreeze](),
 	)
 }
 
@@ -104,6 +105,7 @@ func TestEveryFieldOfEveryMessageSurvivesEncoding(t *testing.T) {
 	checkRoundTrip(t, "request", requestFields)
 	checkRoundTrip(t, "ending", endingFields)
 	checkRoundTrip(t, "task", taskFields)
+	checkRoundTrip(t, "freeze", freezeFields)
 }
 
 func checkRoundTrip[T any](t *testing.T, what string, fields func(*coder, *T)) {
@@ -176,6 +178,27 @@ func TestEncodingsOfLevel3EqualTheGoldenFiles(t *testing.T) {
 	checkGolden(t, "level3_request", encode(nil, request, requestFields))
 	task := &gate.Task{Queue: gate.Stretch{Name: ref("lab/a"), Pools: true}, Again: true}
 	checkGolden(t, "level3_task", encode(nil, task, taskFields))
+}
+
+func TestEncodingsOfLevel4EqualTheGoldenFiles(t *testing.T) {
+	attributes := gate.Attributes{Through: "prod", AlsoThrough: "prod/db\n", Outer: "deploy"}
+	wants, client := []gate.Want{{Name: ref("prod/db")}}, gate.Client{Name: "page"}
+	for name, op := range map[string]gate.Op{
+		"acquire":  &gate.Acquire{Run: "run-1", Wants: wants, Attributes: attributes},
+		"lift":     &gate.Break{Name: ref("lab/a"), Token: 7, Lift: true},
+		"freeze":   &gate.SetFreeze{Name: ref("prod"), ID: "weekend", Reason: "rest", For: time.Hour, Client: client},
+		"unfreeze": &gate.Unfreeze{Name: ref("prod"), ID: "weekend", All: true},
+	} {
+		checkGolden(t, "level4_command_"+name, AppendCommand(nil, &gate.Command{Op: op}))
+	}
+	freezes := []gate.FreezeRecord{{
+		Name: ref("prod"), ID: "weekend", Since: 5, User: "kim#2", Client: client, Reason: "rest", Window: gate.Window{Token: 9},
+	}}
+	retry := gate.Hold{Name: ref("lab/a"), Unrepaired: &gate.Unrepaired{Reason: "build 7", Failure: "exit 3", Until: 6}}
+	conflict := gate.Conflict{Name: ref("prod/db"), Holders: []gate.Hold{retry}, Freezes: freezes}
+	checkGolden(t, "level4_result", AppendResult(nil, &gate.Result{Freezes: freezes, Conflicts: []gate.Conflict{conflict}}))
+	request := &gate.Request{Wants: wants, Nesting: gate.Nesting{Runs: "deploy\n", Through: "prod\n"}}
+	checkGolden(t, "level4_request", encode(nil, request, requestFields))
 }
 
 // checkGolden lets -update write a file only if it is missing.

@@ -129,6 +129,8 @@ func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
 	}
 	cmd := &gate.Command{Session: session.ID, Seq: pick(random, 0, i+2, i+3), Acked: i}
 	switch {
+	case view.Counters().Level() >= 4 && hold != nil && hold.Run != "" && random.IntN(5) == 0:
+		cmd.Op = randomOpOfLevel4(random, run, hold)
 	case view.Counters().Level() >= 3 && hold != nil && hold.Run != "" && random.IntN(4) == 0:
 		cmd.Op = randomOpOfLevel3(random, view, run, hold)
 	case view.Counters().Level() >= 2 && random.IntN(3) == 0:
@@ -220,6 +222,26 @@ func randomOpOfLevel3(random *rand.Rand, view *gate.View, run string, hold *gate
 		op.Select = pick[gate.Selector](random, "\n!\n", "\nos=a\n!\n")
 	default:
 		op.First, op.KeepOnFailure = what == 5, time.Hour
+	}
+	return op
+}
+
+// randomOpOfLevel4 returns an operation that uses what level 4 adds. hold is that of any run.
+func randomOpOfLevel4(random *rand.Rand, run string, hold *gate.Hold) gate.Op {
+	name, id := ref(pick(random, "a", "a/b", "d")), pick(random, "x", "y")
+	op := randomAcquire(random, run)
+	switch what := random.IntN(10); {
+	case what == 0:
+		return &gate.SetFreeze{Name: name, ID: id, Reason: "stop", For: pick(random, 0, time.Hour)}
+	case what < 4:
+		return pick(random, &gate.Unfreeze{Name: name}, &gate.Unfreeze{Name: name, ID: id}, &gate.Unfreeze{Name: name, All: true})
+	case what == 4:
+		return &gate.Break{Name: hold.Name, Token: hold.Token, Lift: true}
+	case what < 7:
+		op.Wants, op.Limit, op.Reason = []gate.Want{{Name: ref("a/b")}}, 0, "INC-7"
+		op.Through, op.AlsoThrough = "a", "a/b\n"
+	default:
+		op.Outer = hold.Run
 	}
 	return op
 }

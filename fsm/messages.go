@@ -160,6 +160,8 @@ func operationField(c *coder, x *gate.Op) {
 		resourceFields(c, &x.Resource)
 		boolean(c, 3, &x.Remove)
 	})
+	operation(c, 31, x, setFreezeFields)
+	operation(c, 32, x, unfreezeFields)
 	c.requireOperation(before, *x != nil)
 }
 
@@ -217,6 +219,32 @@ func attributesFields(c *coder, x *gate.Attributes) {
 	integer(c, 4, &x.KeepOnFailure)
 	text(c, 5, &x.Through)
 	text(c, 6, &x.Select)
+	text(c, 7, &x.AlsoThrough)
+	text(c, 8, &x.Outer)
+}
+
+func setFreezeFields(c *coder, x *gate.SetFreeze) {
+	requiredName(c, 1, &x.Name)
+	text(c, 2, &x.ID)
+	text(c, 3, &x.Reason)
+	integer(c, 4, &x.For)
+	message(c, 5, &x.Client, clientFields)
+}
+
+func unfreezeFields(c *coder, x *gate.Unfreeze) {
+	requiredName(c, 1, &x.Name)
+	text(c, 2, &x.ID)
+	boolean(c, 3, &x.All)
+}
+
+func freezeFields(c *coder, x *gate.FreezeRecord) {
+	requiredName(c, 1, &x.Name)
+	text(c, 2, &x.ID)
+	integer(c, 3, &x.Since)
+	sharedText(c, 4, &x.User)
+	message(c, 5, &x.Client, clientFields)
+	text(c, 6, &x.Reason)
+	message(c, 7, &x.Window, windowFields)
 }
 
 func resourceFields(c *coder, x *gate.Resource) {
@@ -255,6 +283,7 @@ func breakFields(c *coder, x *gate.Break) {
 	text(c, 3, &x.Reason)
 	message(c, 5, &x.Client, clientFields)
 	integer(c, 6, &x.Request)
+	boolean(c, 7, &x.Lift)
 }
 
 func promoteFields(c *coder, x *gate.Promote) {
@@ -315,6 +344,7 @@ func resultFields(c *coder, x *gate.Result) {
 	boolean(c, 26, &x.Kept)
 	boolean(c, 27, &x.NeedsBreak)
 	text(c, 28, &x.Values)
+	messages(c, 29, &x.Freezes, freezeFields)
 }
 
 func grantFields(c *coder, x *gate.Grant) {
@@ -335,6 +365,7 @@ func conflictFields(c *coder, x *gate.Conflict) {
 	message(c, 1, &x.Name, nameFields)
 	messages(c, 2, &x.Holders, holdFields)
 	integer(c, 3, &x.Waiting)
+	messages(c, 4, &x.Freezes, freezeFields)
 }
 
 func sessionIDFields(c *coder, x *gate.SessionID) {
@@ -391,6 +422,13 @@ func holdFields(c *coder, x *gate.Hold) {
 	pointer(c, 16, &x.Window, windowFields)
 	message(c, 17, &x.Attributes, attributesFields)
 	pointer(c, 18, &x.Keep, keepFields)
+	pointer(c, 19, &x.Unrepaired, unrepairedFields)
+}
+
+func unrepairedFields(c *coder, x *gate.Unrepaired) {
+	text(c, 1, &x.Reason)
+	text(c, 2, &x.Failure)
+	integer(c, 3, &x.Until)
 }
 
 func keepFields(c *coder, x *gate.Keep) {
@@ -502,6 +540,8 @@ func requestFields(c *coder, x *gate.Request) {
 	integer(c, 19, &x.NextToken)
 	pointer(c, 20, &x.PromotedBy, breakerFields)
 	pointer(c, 21, &x.RemovedBy, breakerFields)
+	text(c, 22, &x.Nesting.Runs)
+	text(c, 23, &x.Nesting.Through)
 	c.require(len(x.Wants) > 0, "names")
 }
 

@@ -40,12 +40,13 @@ const (
 	breakRecord    byte = 11
 	removalRecord  byte = 12
 	resourceRecord byte = 13
+	freezeRecord   byte = 14
 )
 
 const (
 	// maxRecordBytes limits a record. The largest ones name gate.MaxWants names of
-	// gate.MaxNameBytes, with their labels some 400 KB.
-	maxRecordBytes = 1 << 20
+	// gate.MaxNameBytes, with their labels, attributes and last holders some 1.5 MB.
+	maxRecordBytes = 2 << 20
 	// snapshotBufferBytes is how much of a snapshot is read or written at once.
 	snapshotBufferBytes = 64 << 10
 )
@@ -95,6 +96,7 @@ func (s *snapshot) write(to io.Writer) error {
 	writeRecords(&w, userRecord, users.All(), userFields)
 	writeRecords(&w, sessionRecord, view.AllSessions(), sessionFields)
 	writeRecords(&w, resourceRecord, view.Resources(""), resourceFields)
+	writeRecords(&w, freezeRecord, view.AllFreezes(), freezeFields)
 	writeRecords(&w, taskRecord, view.AllTasks(), taskFields)
 	writeRecords(&w, acksRecord, view.AllAcks(), acksFields)
 	writeRecords(&w, replyRecord, view.AllReplies(), replyFields)

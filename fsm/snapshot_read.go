@@ -146,6 +146,8 @@ func (r *snapshotReader) decode(kind byte, record []byte) (any, error) {
 		return decodeRecord(r, record, sessionFields)
 	case resourceRecord:
 		return decodeRecord(r, record, resourceFields)
+	case freezeRecord:
+		return decodeRecord(r, record, freezeFields)
 	case taskRecord:
 		return decodeRecord(r, record, taskFields)
 	case acksRecord:
@@ -194,6 +196,8 @@ func (l *snapshotLoader) load(record decodedRecord) {
 		l.table.Session(x)
 	case *gate.Resource:
 		l.table.Resource(x)
+	case *gate.FreezeRecord:
+		l.table.Freeze(x)
 	case *gate.Task:
 		l.table.Task(x)
 	case *gate.Acks:

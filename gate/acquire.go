@@ -3,6 +3,7 @@ package gate
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
 // MergeWants returns wants sorted by name, with equal names merged to the
@@ -95,8 +96,9 @@ func (s *state) newRequest(cmd *Command, op *Acquire) (r *Request, heldLimit uin
 	r = &Request{
 		Place: atTheEnd, Caller: cmd.Caller, Run: op.Run, Session: cmd.Session, Wants: op.Wants, Wait: op.Wait,
 		Reason: op.Reason, Persistent: op.Persistent, Latest: op.Latest, MinHold: op.MinHold, Attributes: op.Attributes,
-		Extend: op.Extend,
+		Extend: op.Extend, opensSession: op.TTL > 0,
 	}
+	r.Nesting = s.nestingOf(r)
 	names := op.Wants
 	if r.isUnresolved() && s.holdsAny(r.Owner()) {
 		names = s.resolve(r, MaxResources).Wants
@@ -132,8 +134,8 @@ func (t *Table) take(op *Acquire, c claim) Result {
 	}
 	lastToken := t.counters.Token
 	result := t.grant(c)
-	// A hotfix must wait for a freeze that has moved to a session.
-	mayHaveMoved := t.counters.Token > lastToken && t.has(queueFollowsFreezes)
+	// A hotfix must wait for a tree lock that has moved to a session.
+	mayHaveMoved := t.counters.Token > lastToken && t.has(queueFollowsTreeLocks)
 	blocksMore := !result.Reentrant || mayHaveMoved
 	if waiting != nil && blocksMore {
 		t.lineUpAgain(waiting)
@@ -166,7 +168,7 @@ func (t *Table) grant(c claim) Result {
 // on the name, or nil. The new hold is then a copy of own that moves to another
 // session, is stronger, or both (rule 3).
 func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
-	h := &Hold{Name: w.Name, User: r.Caller.User, Run: r.Run, At: t.now, Limit: r.Limit, Attributes: r.Attributes}
+	h := &Hold{Name: w.Name, User: r.Caller.User, Run: r.Run, At: t.now, Limit: r.Limit, Attributes: r.holdAttributes()}
 	if own != nil {
 		*h = *own
 	}
@@ -178,6 +180,7 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 	if session := r.holdSession(); !session.IsZero() {
 		h.Session = session
 	}
+	t.noteWork(h)
 	if own != nil {
 		t.replace(own, h, r)
 		return h
@@ -187,8 +190,7 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 		h.Slot = t.freeSlot(h.Name)
 	}
 	if length := max(r.MinHold, r.HoldFor); length > 0 {
-		h.Window = &Window{Token: h.Token, Run: h.Run, Start: t.now, Length: length}
-		t.timer(MinHold, h.Token, length)
+		t.openWindow(h, length)
 	}
 	if !h.isBooking() || !t.has(laterBookingsStayInService) {
 		t.noteService(h)
@@ -198,25 +200,42 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 	return h
 }
 
+// openWindow gives a hold with a new token a window that begins now.
+func (t *Table) openWindow(h *Hold, length time.Duration) {
+	h.Window = &Window{Token: h.Token, Run: h.Run, Start: t.now, Length: length}
+	t.timer(MinHold, h.Token, length)
+}
+
 // replace puts h, which a request has moved or strengthened, in the place of own.
 func (t *Table) replace(own, h *Hold, r *Request) {
 	stronger, moves := own.strength() != h.strength(), h.Session != own.Session
 	if stronger {
-		h.At, h.Through = t.now, r.Through
+		h.At = t.now
+	}
+	passesAgain := r.hasThrough() && r.takesOver(own) && t.has(takeoverWaits)
+	if stronger || passesAgain {
+		asked := r.holdAttributes()
+		h.Through, h.AlsoThrough = asked.Through, asked.AlsoThrough
 	}
 	if moves {
 		h.KeepOnFailure = r.KeepOnFailure
+		h.Outer = r.Outer
 	}
 	switch hasMinHold := h.Window != nil && h.HoldFor == 0; {
 	case moves && own.Session.IsZero(): // a client with a lease must not lose its lock unawares
 		h.Keep = nil
+		h.Unrepaired = t.unrepairedOf(own)
 		t.setEnd(h, 0, 0)
+		if own.IsKept() && h.Window == nil && r.MinHold > 0 && t.has(retryOpensWindow) {
+			t.openWindow(h, r.MinHold)
+		}
 	case h.Session.IsZero() && !hasMinHold && !r.Extend && t.has(strengtheningMovesEnd):
 		t.setEnd(h, r.HoldFor, h.Token)
 	}
-	if h.isFreeze() && !own.isFreeze() && t.has(queueFollowsFreezes) {
+	if h.isTreeLock() && !own.isTreeLock() && t.has(queueFollowsTreeLocks) {
 		t.free(own.strength()) // a hotfix passes it from now on
 	}
+	t.notePassable(h)
 	t.noteService(h)
 	t.noteService(own)
 	t.dropHold(own)
@@ -309,6 +328,8 @@ func grantedBy(holds []*Hold, request uint64) bool {
 func (s *state) occupied(c claim) Result {
 	r := Result{Code: Occupied, Run: c.Run, Limit: c.Limit}
 	left, looksBelow := MaxBlockers, affordsListingBelow(s, c)
+	freezesLeft := MaxBlockers
+	c.frozen = s.newFrozenFilter(maxLooks)
 	for i, w := range c.joinedWants {
 		if c.has(i) || !s.policy.Sees(c.Caller.User, Want{Name: w.Name}) {
 			continue
@@ -316,20 +337,24 @@ func (s *state) occupied(c claim) Result {
 		if left == 0 || len(r.Conflicts) == MaxWants {
 			break
 		}
+		x := Conflict{Name: w.Name, Waiting: s.waitingAt(w.Name), Freezes: s.freezesInTheWay(c.Request, w, freezesLeft)}
+		freezesLeft -= len(x.Freezes)
 		if !looksBelow {
 			w.Scope = Node
 		}
-		x := Conflict{Name: w.Name, Waiting: s.waitingAt(w.Name)}
 		add := func(h *Hold) bool {
 			x.Holders = append(x.Holders, *h)
 			return len(x.Holders) < left
 		}
 		hasRoom := s.blockingHolds(c.Request, w.exclusiveIfKey(), add)
+		if hasRoom && s.avoids(c.Request, c.own[i]) {
+			hasRoom = add(c.own[i])
+		}
 		if hasRoom && s.isFull(c, i) {
 			s.sharers(w.Name, add)
 		}
 		left -= len(x.Holders)
-		if len(x.Holders) > 0 || s.blockedByRequest(c, w) {
+		if len(x.Holders)+len(x.Freezes) > 0 || s.blockedByRequest(c, w) {
 			r.Conflicts = append(r.Conflicts, x)
 		}
 	}

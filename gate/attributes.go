@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 )
 
 // Attributes travel as one value from an acquire to its request, to each new hold, and back in the
-// grant. A new field of an acquire belongs here. Each needs a level (Command.Needs), and all must be
-// equal in an acquire that joins a request. Asking again leaves those of a hold as they are. A key can
-// have only First and KeepOnFailure.
+// grant. A new field of an acquire belongs here. Each needs a level (Command.Needs), and all but Outer must
+// be equal in an acquire that joins a request. Asking again leaves those of a hold as they are. A key can
+// have only First, KeepOnFailure and Outer.
 type Attributes struct {
 	// Any makes the names of the acquire a pool, of which it wants that many (rule 21). Zero means all.
 	Any uint32
@@ -21,10 +20,14 @@ type Attributes struct {
 	First bool
 	// KeepOnFailure is how long the hold stays if its work fails or its session expires (rule 24).
 	KeepOnFailure time.Duration
-	// Through is the reference whose freeze the request passes (rule 25).
+	// Through is a reference on which the request passes what stops work (rule 25).
 	Through string
 	// Select makes the pool the matching resources below the acquire's one name (rule 26). It needs Any.
 	Select Selector
+	// AlsoThrough are further references like Through, which it needs.
+	AlsoThrough List
+	// Outer is the run of the same user in which this one is nested (rule 28).
+	Outer string
 }
 
 // attributes leaves the hash of a record as it is at the lowest level that has its attributes.
@@ -39,7 +42,17 @@ func (h hasher) attributes(a Attributes) hasher {
 	if a.Select != "" {
 		h = h.text(string(a.Select))
 	}
+	if a.AlsoThrough != "" || a.Outer != "" {
+		h = h.word(4).text(string(a.AlsoThrough)).text(a.Outer)
+	}
 	return h
+}
+
+// withoutOuter returns what must be equal in an acquire that joins a request. A run that is started again
+// has another outer run.
+func (a Attributes) withoutOuter() Attributes {
+	a.Outer = ""
+	return a
 }
 
 // validateAttributes is the part of Command.Validate for op.Attributes and op.Extend.
@@ -57,9 +70,8 @@ func (op *Acquire) validateAttributes(session SessionID) error {
 		return errors.New("an end for a hold with a window or a session")
 	case (op.First || op.Through != "") && op.Reason == "":
 		return errors.New("first or through without a reason")
-	case op.Through != "" && slices.ContainsFunc(op.Wants, func(w Want) bool { return !op.MayPassTo(w.Name) }):
-		return fmt.Errorf("a name that is not below %q", op.Through)
 	}
 	return cmp.Or(validateDuration("time to hold", op.HoldFor, 0, MaxHoldFor),
-		validateDuration("time to keep", op.KeepOnFailure, 0, MaxHoldFor))
+		validateDuration("time to keep", op.KeepOnFailure, 0, MaxHoldFor),
+		validateText("outer run", op.Outer, MaxRunBytes), op.validateThrough())
 }

@@ -39,11 +39,27 @@ const (
 	// Rule 22: a strengthened hold takes the end that the acquire asks for.
 	strengtheningMovesEnd behaviour = 3
 	// Rule 25: the queue is looked at again when a hold becomes, or ceases to be, one that a hotfix passes.
-	queueFollowsFreezes behaviour = 3
+	queueFollowsTreeLocks behaviour = 3
 	// Events have Details.
 	eventsHaveDetails behaviour = 3
 	// A search pays finePrices in place of coarsePrices, also for the move of its run's waiting request.
 	searchHasFinePrices behaviour = 3
 	// An acquire is sent again if earlier commands of its entry have left it too little for its search.
 	crowdedSearchIsRetried behaviour = 3
+)
+
+// Level 4
+const (
+	// Rule 24: a run takes over its persistent hold only when no hotfix works beside it (takeover.go).
+	takeoverWaits behaviour = 4
+	// Rule 24: a kept hold comes back if its retry does not succeed.
+	failureOutlastsRetries behaviour = 4
+	// Rule 24: a retry opens the window that it asks for.
+	retryOpensWindow behaviour = 4
+	// Rule 24: a pool does not give a run the name that is kept after its own failure.
+	poolsAvoidOwnFailures behaviour = 4
+	// Rule 24: the failure does not replace the reason of a kept hold.
+	keptHoldKeepsReason behaviour = 4
+	// Rule 25: a hotfix also passes kept holds, and the bookings of its user.
+	hotfixPassesIdleHolds behaviour = 4
 )

@@ -122,6 +122,16 @@ func (b *budget) chargeCandidate(r *Request) {
 // chargeLook is for a look at one item of an index.
 func (b *budget) chargeLook() { b.spendLooks(1) }
 
+// mostSkipped returns the looks that a frozenFilter may take.
+func (b *budget) mostSkipped() int {
+	if b.hasSteps() {
+		return maxSkipped
+	}
+	return 0
+}
+
+func (b *budget) chargeSkipped(f *frozenFilter) { b.spendLooks(f.spent()) }
+
 // chargeSelectorCheck is for a call of couldTake.
 func (b *budget) chargeSelectorCheck() { b.spendLooks(selectorCheckLooks) }
 

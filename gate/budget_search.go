@@ -62,6 +62,17 @@ const (
 	maxPassed = MaxSearch
 	// maxServiceLooks bounds the holds that decide whether one name of a pool is in service.
 	maxServiceLooks = MaxListed
+	// maxSkipped bounds the looks of a frozenFilter. A search can pay for that many twice, so that an acquire
+	// behind more frozen requests is queued and not refused.
+	maxSkipped = 2 * MaxSearch
+	// maxPassedFreezes bounds the frozen references that a request passes for one of its names.
+	maxPassedFreezes = MaxListed
+	// maxWorkLooks bounds the holds of a run that decide whether it works below a freeze.
+	maxWorkLooks = MaxListed
+	// maxOuterHolds bounds the holds of each outer run from which a request inherits.
+	maxOuterHolds = MaxWants
+	// maxTakeoverLooks bounds the holds on a name whose runs are woken out of turn.
+	maxTakeoverLooks = MaxBlockers
 )
 
 func newSearchBudget(table *state) searchBudget {
@@ -135,6 +146,11 @@ func (b *searchBudget) chargeReduction(c claim) {
 func (b *searchBudget) chargeHold() { b.spendHolds(1) }
 
 func (b *searchBudget) chargeKnownHold() { b.left -= b.prices.knownHold }
+
+// mostSkipped returns the looks that a frozenFilter may take.
+func (b *searchBudget) mostSkipped() int { return min(b.left/b.prices.knownHold, maxSkipped) }
+
+func (b *searchBudget) chargeSkipped(f *frozenFilter) { b.left -= f.spent() * b.prices.knownHold }
 
 // chargeWaitersOf is for looking for requests at the name of h, and at each reference above it.
 func (b *searchBudget) chargeWaitersOf(h *Hold) { b.spendHolds(1 + strings.Count(h.Name.Text, "/")) }

@@ -183,7 +183,7 @@ func (c *checker) reply(cache *replyCache, r *Reply) {
 func (c *checker) history(h *history) {
 	last := uint64(0)
 	for _, e := range h.endings {
-		if e.Name != h.name || e.Order <= last || e.Order > c.counters.Ending || e.By != nil && e.End != EndBroken {
+		if e.Name != h.name || e.Order <= last || e.Order > c.counters.Ending || e.By != nil && e.End != EndBroken && e.End != EndReleased {
 			c.fail("%v: ending %d is out of place", h.name, e.Order)
 		}
 		last = e.Order
@@ -212,6 +212,9 @@ func (c *checker) indexes() {
 		{"requests with a selector", sameItems(now.selectors.all, anew.selectors.all)},
 		{"parked requests with a selector", sameItems(now.parkedSelectors.all, anew.parkedSelectors.all)},
 		{"rechecks counted", now.fullRechecks == anew.fullRechecks},
+		{"nested requests", sameItems(now.nested.All, anew.nested.All)},
+		{"freezes by token", sameItems(now.freezes.byToken.All, anew.freezes.byToken.All)},
+		{"freezes by account", sameItems(now.freezes.byAccount.All, anew.freezes.byAccount.All)},
 		{"slots", sameItems(now.slots.All, anew.slots.All)},
 		{"latest requests", sameItems(now.latestRequests.All, anew.latestRequests.All)},
 		{"windows", sameItems(now.windows.All, anew.windows.All)},

@@ -15,6 +15,10 @@ type claim struct {
 	own []*Hold
 	// leftOver says that the request or one of these is still to be ended.
 	leftOver bool
+	// barred are those of own that the request cannot take over now (takeover.go).
+	barred []*Hold
+	// frozen skips the requests that are not in its way. A function that looks at the queue sets it.
+	frozen *frozenFilter
 }
 
 // claimOf returns the claim of a request. If the run holds enough names of a pool, it claims only those.
@@ -31,6 +35,9 @@ func (s *state) claimOf(r *Request) claim {
 			continue
 		}
 		c.leftOver = c.leftOver || s.isLeftOver(own.Session)
+		if s.isBarred(r, own) {
+			c.barred = append(c.barred, own)
+		}
 		if joined := own.join(w); joined != w {
 			if &c.joinedWants[0] == &r.Wants[0] {
 				c.joinedWants = slices.Clone(r.Wants)
@@ -48,7 +55,9 @@ func (s *state) claimOf(r *Request) claim {
 
 // has reports whether the run holds the i-th want already, as strongly. The run need not
 // wait for such a want.
-func (c claim) has(i int) bool { return c.own[i] != nil && c.own[i].strength() == c.joinedWants[i] }
+func (c claim) has(i int) bool {
+	return c.own[i] != nil && c.own[i].strength() == c.joinedWants[i] && !slices.Contains(c.barred, c.own[i])
+}
 
 // held reports whether the run holds all of the claim already.
 func (c claim) held() bool {
@@ -73,9 +82,14 @@ func (c claim) newHolds() (count int) {
 	return count
 }
 
-// blockedByHold reports whether holds of other runs are in the way of the claim's i-th want.
+// isShut reports whether the claim could not get its i-th want even if all other runs were gone.
+func (s *state) isShut(c claim, i int) bool {
+	return !c.has(i) && (s.isFrozenFor(c.Request, c.joinedWants[i]) || s.avoids(c.Request, c.own[i]))
+}
+
+// blockedByHold reports whether holds or freezes are in the way of the claim's i-th want.
 func (s *state) blockedByHold(c claim, i int) bool {
-	return s.isFull(c, i) || s.hasBlockingHold(c.Request, c.joinedWants[i])
+	return s.isFull(c, i) || s.hasBlockingHold(c.Request, c.joinedWants[i]) || s.isShut(c, i)
 }
 
 // blockedByRequest reports whether a request of another run that is ahead in the queue
@@ -84,8 +98,10 @@ func (s *state) blockedByRequest(c claim, w Want) bool {
 	if s.requestsByNumber.Len() == 0 {
 		return false
 	}
-	isAhead := func(r *Request) bool { return r != nil && r.Place.before(c.Place) }
-	if isAhead(s.firstRequest(c.Owner(), w.exclusiveIfKey())) || isAhead(s.firstRival(c.Owner(), c.Limit, w.Name)) {
+	first := c.earliestAgainst(w)
+	first.among(&s.requests[w.Name.Kind], w.exclusiveIfKey())
+	s.rivals(c.Limit, w.Name, first.consider)
+	if first.isBefore(c.Place) {
 		return true
 	}
 	return s.hasSelectors() && s.blockedBySelector(c, w)
@@ -119,7 +135,9 @@ func (s *state) grantable(r *Request) []Want {
 	if s.tasks.Len() > 0 && !s.mayWait(r) {
 		return nil
 	}
-	wants, _ := s.available(s.claimOf(r))
+	c := s.claimOf(r)
+	c.frozen = s.newFrozenFilter(maxSkipped)
+	wants, _ := s.available(c)
 	return wants
 }
 
@@ -131,19 +149,27 @@ func (s *state) grantableAtOnce(c claim, search *searchBudget) []Want {
 	if own != nil && own.Limit != c.Limit && slices.ContainsFunc(c.Wants, isAwaited) {
 		return nil // the request would be granted as a hold with another limit
 	}
-	wants, inLine := s.available(c)
+	wants, inLine := s.availableWithin(c, search)
 	if wants != nil || !inLine {
 		return wants
 	}
-	turn, known := s.turnOf(c.Owner(), search)
+	turn, known := s.inheritedTurn(c.Request, search)
 	turn = earlierTurn(turn, s.ownTurn(c.Request))
 	if !known || turn == atTheEnd.Turn {
 		return nil
 	}
 	c.Place = frontOf(turn)
 	defer func() { c.Place = atTheEnd }()
-	wants, _ = s.available(c)
+	wants, _ = s.availableWithin(c, search)
 	return wants
+}
+
+// availableWithin is available for a new request, whose search pays for the frozen requests that it skips.
+func (s *state) availableWithin(c claim, search *searchBudget) (wants []Want, inLine bool) {
+	c.frozen = s.newFrozenFilter(search.mostSkipped())
+	wants, inLine = s.available(c)
+	search.chargeSkipped(c.frozen)
+	return wants, inLine
 }
 
 // opening says whether a claim could get one of its names. blocker is a hold that conflicts with it, and
@@ -184,12 +210,12 @@ func (s *state) openingOf(c claim, i int, stays func(*Hold) bool, most int) (o o
 }
 
 // blockingHolds calls yield for the holds that keep a request from a want: those of other runs, except
-// for a freeze that it passes, and disowned ones. yield returns whether to go on. blockingHolds returns
+// for those that it passes, and disowned ones. yield returns whether to go on. blockingHolds returns
 // false if yield stopped it, or if it had to pass over more than maxPassed holds.
 func (s *state) blockingHolds(r *Request, w Want, yield func(*Hold) bool) bool {
 	passed, run := 0, r.Owner()
 	return s.holds[w.Name.Kind].conflicting(w, func(h *Hold) bool {
-		if h.Owner() != run && !s.passes(r, h) || s.isDisowned(h.Session) {
+		if h.Owner() != run && !s.passes(r, h, w.Name) || s.isDisowned(h.Session) {
 			return yield(h)
 		}
 		passed++
@@ -214,35 +240,41 @@ func (s *state) ownBelow(c claim) (count int) {
 	return count
 }
 
-// firstRequest returns the first request in the queue that conflicts with a want and is
-// not the run's own, or nil.
-func (s *state) firstRequest(run Owner, w Want) *Request {
-	if s.requestsByNumber.Len() == 0 {
-		return nil
-	}
-	first := earliest{except: run}
-	first.among(&s.requests[w.Name.Kind], w)
-	return first.request
-}
-
 // earliest finds the request that stands first in the queue, apart from that of one run.
 type earliest struct {
 	except  Owner
 	request *Request
+	// frozen may be nil. It is asked about the requests before end, as competitors for want.
+	frozen *frozenFilter
+	want   Want
+	end    Place
+}
+
+// earliestAgainst begins a search for the first request that is in the way of one want of the claim.
+func (c claim) earliestAgainst(w Want) earliest {
+	return earliest{except: c.Owner(), frozen: c.frozen, want: w, end: c.Place}
+}
+
+func (e *earliest) isBefore(p Place) bool { return e.request != nil && e.request.Place.before(p) }
+
+func (e *earliest) ignores(x queueEntry) bool {
+	if x.Owner() == e.except {
+		return true
+	}
+	return e.frozen != nil && x.Place.before(e.end) && e.frozen.skips(x, e.want)
 }
 
 // consider looks at one entry. It reports whether the next one at the same text may still be the first.
 func (e *earliest) consider(x queueEntry) bool {
-	isOwn := x.Owner() == e.except
-	if !isOwn && (e.request == nil || x.Place.before(e.request.Place)) {
+	isIgnored := e.ignores(x)
+	if !isIgnored && (e.request == nil || x.Place.before(e.request.Place)) {
 		e.request = x.Request
 	}
-	return isOwn
+	return isIgnored
 }
 
 // among looks at the requests in an index that conflict with w.
 func (e *earliest) among(x *requestIndex, w Want) {
-	own := func(x queueEntry) bool { return x.Owner() == e.except }
 	for _, m := range conflictingModes(w.Mode) {
 		trees := &x.trees[m]
 		scanText(&trees[Node], w.Name.Text, e.consider)
@@ -253,7 +285,7 @@ func (e *earliest) among(x *requestIndex, w Want) {
 		for scope := range trees {
 			if w.Scope == Tree {
 				below := w.Name.Text + "/"
-				if least, found := trees[scope].Least(indexKey{text: below}, isBelow[queueEntry](below), own); found {
+				if least, found := trees[scope].Least(indexKey{text: below}, isBelow[queueEntry](below), e.ignores); found {
 					e.consider(least)
 				}
 			}

@@ -45,6 +45,7 @@ func (t *Table) leaveClosed(h *Hold, end End, delay time.Duration) {
 	}
 	closed := *h
 	closed.Run, closed.Session, closed.Request = "", SessionID{}, 0
+	closed.Unrepaired = nil
 	closed.Ended, closed.Delay, closed.Window = end, delay, window
 	t.putHold(&closed)
 	if delay > 0 {
@@ -58,6 +59,14 @@ func (t *Table) endLockDelay(token uint64) bool {
 		return t.finishThaw()
 	}
 	return t.endTimer(LockDelay, token)
+}
+
+// endWindow is endTimer for a window, which may be that of a freeze.
+func (t *Table) endWindow(token uint64) bool {
+	if ended := t.expireFreeze(token); ended {
+		return true
+	}
+	return t.endTimer(MinHold, token)
 }
 
 // endTimer ends the lock delay or the window with that token, and opens the name if nothing

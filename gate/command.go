@@ -158,6 +158,8 @@ type Break struct {
 	Client Client
 	// Request, in place of Token, is the number of a request for Name that is to leave the queue (rule 9).
 	Request uint64
+	// Lift ends a persistent hold as if its run had released it (rule 24).
+	Lift bool
 }
 
 // Promote puts the waiting request with that number ahead of all ordinary ones (rule 23). Name is one

@@ -26,6 +26,8 @@ type generator struct {
 	nonce uint64
 	// hasLab says that the history has resources, and that many acquires select them.
 	hasLab bool
+	// hasFreezes says that it sets and removes freezes, and often nests runs and retries.
+	hasFreezes bool
 }
 
 var (
@@ -46,7 +48,7 @@ func universeNames() []gate.Name {
 }
 
 func newGenerator(s source, m *model) *generator {
-	return &generator{source: s, model: m, queuedAs: map[gate.Op]uint64{}, seqs: map[uint64]uint64{}, hasLab: s.n(2) == 1}
+	return &generator{source: s, model: m, queuedAs: map[gate.Op]uint64{}, seqs: map[uint64]uint64{}, hasLab: s.n(2) == 1, hasFreezes: s.n(3) > 0}
 }
 
 func (g *generator) chance(percent int) bool { return g.n(100) < percent }
@@ -90,6 +92,8 @@ func (g *generator) make() *gate.Command {
 			op.Labels = labelsOf(g.pairs("=")...)
 		}
 		return &gate.Command{Op: op}
+	case g.hasFreezes && g.chance(9):
+		return g.freezing()
 	case c < 42:
 		return g.acquire()
 	case c < 56:
@@ -206,6 +210,10 @@ func (g *generator) acquire() *gate.Command {
 	if g.hasLab && a.Wants[0].Name.Kind == gate.Reference && !a.Extend && g.chance(50) {
 		g.selecting(a)
 	}
+	if g.hasFreezes && g.chance(30) {
+		a.Outer = g.run()
+	}
+	g.passing(a)
 	if g.chance(20) {
 		// As a waiting request, to join or supersede it.
 		if r, waits := g.model.waiting([]string{a.Run, g.run()}[g.n(2)]); waits {
@@ -232,7 +240,7 @@ func (g *generator) acquire() *gate.Command {
 	return cmd
 }
 
-// stopping sometimes lets an acquire go first, keep after a failure, freeze a tree, pass one, or extend a hold.
+// stopping sometimes lets an acquire go first, keep after a failure, lock a tree, or extend or retry a hold.
 func (g *generator) stopping(a *gate.Acquire) {
 	a.First = g.chance(10)
 	if g.chance(25) {
@@ -250,12 +258,43 @@ func (g *generator) stopping(a *gate.Acquire) {
 		a.Run, a.Wants[0].Name, a.Extend, a.MinHold = h.Run, h.Name, true, 0
 		a.Wants = gate.MergeWants(a.Wants[:1+g.n(len(a.Wants))])
 		a.Any, a.HoldFor = min(a.Any, 1), time.Duration(g.n(2))*time.Minute
-	case c < 55:
-		a.Through = []string{"a", "a", "a/b"}[g.n(3)]
-		if slices.ContainsFunc(a.Wants, func(w gate.Want) bool { return !a.MayPassTo(w.Name) }) {
-			a.Through = ""
+	case c < 50 && isPersistent(h) && h.Name.Kind == gate.Reference: // a retry, or a repair beside the hold
+		a.Wants, a.Limit, a.Any = []gate.Want{strength(h)}, 0, min(a.Any, 1)
+		if g.chance(50) {
+			a.Run = h.Run
+		} else {
+			a.Through = h.Name.Text
 		}
 	}
+}
+
+// passing sometimes makes an acquire a hotfix.
+func (g *generator) passing(a *gate.Acquire) {
+	refs := []string{a.Through}
+	a.Through = ""
+	for range g.n(2) * g.n(4) {
+		refs = append(refs, []string{"a", g.ref().Text}[g.n(2)])
+	}
+	for _, ref := range refs {
+		if a.ThroughMatters(ref, a.Wants) {
+			a.AddThrough(ref)
+		}
+	}
+}
+
+// freezing sets or ends a freeze.
+func (g *generator) freezing() *gate.Command {
+	if len(g.model.freezes) <= g.n(3) {
+		return &gate.Command{Op: &gate.SetFreeze{
+			Name: g.ref(), ID: g.word("id"), Reason: g.word("why"), For: time.Duration(g.n(2)) * time.Hour, Client: g.client(),
+		}}
+	}
+	f := g.model.freezes[g.n(len(g.model.freezes))]
+	return &gate.Command{Op: []gate.Op{
+		&gate.Unfreeze{Name: f.Name}, &gate.Unfreeze{Name: f.Name, All: true}, &gate.Unfreeze{Name: f.Name, ID: g.word("id")},
+		&gate.SetFreeze{Name: f.Name, ID: g.word("id"), Reason: "longer"},
+		&gate.Expire{Term: g.model.counters.Term, Windows: []uint64{f.Window.Token}},
+	}[g.n(5)]}
 }
 
 // pairs returns up to two labels or conditions.
@@ -271,9 +310,7 @@ func (g *generator) pairs(signs ...string) (pairs []string) {
 func (g *generator) selecting(a *gate.Acquire) {
 	base := gate.Name{Kind: gate.Reference, Text: []string{"a", "a", "a", "a/b"}[g.n(4)]}
 	a.Wants, a.Any = []gate.Want{{Name: base, Mode: a.Wants[0].Mode}}, uint32(1+g.n(3)/2)
-	if a.Select = selectorOf(g.pairs("=", "!=")...); !a.MayPassTo(base) {
-		a.Through = ""
-	}
+	a.Select = selectorOf(g.pairs("=", "!=")...)
 }
 
 func (g *generator) promote() *gate.Command {
@@ -373,7 +410,7 @@ func (g *generator) breakHold() *gate.Command {
 		h.Token++
 	}
 	return g.in(&gate.Break{
-		Name: h.Name, Token: h.Token, Reason: "stuck", Client: gate.Client{Name: g.word("c")},
+		Name: h.Name, Token: h.Token, Lift: g.chance(30), Reason: "stuck", Client: gate.Client{Name: g.word("c")},
 	}, 70)
 }
 

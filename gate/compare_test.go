@@ -217,6 +217,9 @@ func (p *pair) compareStates() error {
 		return fmt.Errorf("the table's own check: %w", err)
 	}
 	v := p.table.Snapshot()
+	if err := jobsOverlap(v); err != nil {
+		return err
+	}
 	for _, name := range p.names {
 		if got, want := lockText(v.Lock(name)), lockText(p.model.Lock(name)); got != want {
 			return differ("lock "+name.Text, got, want)
@@ -238,6 +241,20 @@ func (p *pair) compareStates() error {
 		}
 	}
 	return errors.Join(p.compareValid(v), p.compareLists(v))
+}
+
+// jobsOverlap is rule 1 as its users need it. It knows no exception, so the table and the model cannot share a
+// wrong one: whatever a hotfix has passed, no two holds in sessions conflict.
+func jobsOverlap(v *gate.View) error {
+	jobs := slices.DeleteFunc(slices.Collect(v.AllHolds()), func(h *gate.Hold) bool { return h.Session.IsZero() })
+	for i, a := range jobs {
+		for _, b := range jobs[:i] {
+			if a.Owner() != b.Owner() && conflict(strength(*a), strength(*b)) {
+				return fmt.Errorf("two jobs work at once:\n%s\n%s", holdLine(*a), holdLine(*b))
+			}
+		}
+	}
+	return nil
 }
 
 // compareValid compares which tokens are holds.
@@ -351,6 +368,9 @@ func (p *pair) reload() error {
 	}
 	for x := range v.Resources("") {
 		l.Resource(x)
+	}
+	for f := range v.AllFreezes() {
+		l.Freeze(f)
 	}
 	for a := range v.AllAcks() {
 		l.Acks(a)

@@ -76,10 +76,12 @@ func newConflictIndex[E entry[indexKey, T], T indexed](epoch *cowtree.Epoch, ord
 
 const rankBytes = 8
 
-// rankOfText returns the first rankBytes of a text as a number that keeps the order of texts.
-func rankOfText(p probe[indexKey]) (n uint64) {
-	for i := range min(len(p.key.text), rankBytes) {
-		n |= uint64(p.key.text[i]) << (56 - 8*i)
+func rankOfText(p probe[indexKey]) uint64 { return rankOfString(p.key.text) }
+
+// rankOfString returns the first rankBytes of a text as a number that keeps the order of texts.
+func rankOfString(text string) (n uint64) {
+	for i := range min(len(text), rankBytes) {
+		n |= uint64(text[i]) << (56 - 8*i)
 	}
 	return n
 }

@@ -17,12 +17,15 @@ const (
 	EventSessionClosed EventKind = 9
 	EventSessionEnded  EventKind = 10
 	EventLeader        EventKind = 11
+	EventFrozen        EventKind = 12
+	EventUnfrozen      EventKind = 13
 )
 
 var eventWords = [...]string{
 	EventAcquired: "acquired", EventReleased: "released", EventExpired: "expired", EventBroken: "broken",
 	EventMoved: "moved", EventQueued: "queued", EventLeft: "left", EventSessionOpened: "session_opened",
 	EventSessionClosed: "session_closed", EventSessionEnded: "session_expired", EventLeader: "leader",
+	EventFrozen: "frozen", EventUnfrozen: "unfrozen",
 }
 
 // String returns the wire word for the kind.
@@ -79,6 +82,10 @@ type Details struct {
 	Extended bool
 	// Failure is that of a hold that has ended or was kept.
 	Failure string
+	// FreezeID is that of a freeze that was set or has ended. With Extended, it has replaced one.
+	FreezeID string
+	// Lifted says that an operator has released the hold in the place of its run.
+	Lifted bool
 }
 
 // published returns the details as an event shows them. It clears the attributes that the audit lines of

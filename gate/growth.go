@@ -21,11 +21,14 @@ func (v *View) Grows(cmd *Command) bool {
 		return cmd.Seq > 0 && result.Code != Released
 	case *Break:
 		valid, _ := v.Valid(op.Name, op.Token)
+		if valid && op.Lift {
+			valid = s.holdWith(op.Name, op.Token).isPersistent()
+		}
 		waiting := s.request(op.Request)
 		return cmd.Seq > 0 && !valid && (waiting == nil || !waiting.names(op.Name))
 	case *SetResource:
 		return cmd.Seq > 0 || !op.Remove
-	case *Downgrade, *Promote:
+	case *Downgrade, *Promote, *SetFreeze, *Unfreeze: // a person can stop work even when memory is short
 		return cmd.Seq > 0
 	}
 	return false

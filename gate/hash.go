@@ -70,6 +70,13 @@ func (h hasher) keep(k *Keep) hasher {
 	return h.word(uint64(k.For)).text(k.Reason).text(k.Failure)
 }
 
+func (h hasher) unrepaired(u *Unrepaired) hasher {
+	if u == nil {
+		return h
+	}
+	return h.text(u.Reason).text(u.Failure).word(uint64(u.Until))
+}
+
 func (h hasher) breaker(by *Breaker) hasher {
 	if by == nil {
 		return h
@@ -93,7 +100,7 @@ func hashName(n Name) uint64 { return hashStart.name(n).sum() }
 func hashHold(x *Hold) uint64 {
 	return hashStart.word(1).want(x.strength()).word(uint64(x.Ended)<<32 | uint64(x.Limit)).text(string(x.User)).text(x.Run).id(x.Session).
 		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).
-		word(uint64(x.Slot)).window(x.Window).attributes(x.Attributes).keep(x.Keep).sum()
+		word(uint64(x.Slot)).window(x.Window).attributes(x.Attributes).keep(x.Keep).unrepaired(x.Unrepaired).sum()
 }
 
 func hashRequest(r *Request) uint64 {
@@ -111,6 +118,9 @@ func hashRequest(r *Request) uint64 {
 	}
 	if r.Extend || r.NextToken != 0 || r.PromotedBy != nil || r.RemovedBy != nil {
 		h = h.flag(r.Extend).word(r.NextToken).breaker(r.PromotedBy).flag(r.RemovedBy != nil).breaker(r.RemovedBy)
+	}
+	if r.Nesting != (Nesting{}) {
+		h = h.word(28).text(string(r.Nesting.Runs)).text(string(r.Nesting.Through))
 	}
 	return h.attributes(r.Attributes).sum()
 }
@@ -213,6 +223,13 @@ func digest(op Op) uint64 {
 		if op.Request != 0 {
 			h = h.word(op.Request)
 		}
+		if op.Lift {
+			h = h.flag(true)
+		}
+	case *SetFreeze:
+		h = h.word(8).name(op.Name).text(op.ID).text(op.Reason).word(uint64(op.For)).client(anywhere(op.Client))
+	case *Unfreeze:
+		h = h.word(9).name(op.Name).text(op.ID).flag(op.All)
 	case *Promote:
 		h = h.word(7).name(op.Name).word(op.Request).text(op.Reason).client(anywhere(op.Client))
 	case *SetResource:

@@ -1,58 +1,188 @@
 package gate
 
-import "strings"
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
 
-// A hotfix is a request that passes a freeze (rule 25). The freeze stays as it is and keeps all others
-// out, so nothing has to be put back when the hotfix ends, however it ends. The price is the one exception
-// to rule 1: the two holds overlap.
+// A hotfix is a request that passes what stops work on a reference (rule 25): freezes (frozen.go), and holds under
+// which no job runs. Such a hold stays as it is and keeps all others out, so nothing has to be put back when the hotfix
+// ends, however it ends. The price is the one exception to rule 1: the two holds overlap. So no job may begin under the
+// passed hold meanwhile (takeover.go).
 //
-// The requests that wait for the freeze would be in the way, so a hotfix has a turn before all of them.
+// The requests that wait for the passed hold would be in the way, so a hotfix has a turn before all of them.
 
-// MayPassTo reports whether the acquire may name n with its Through: n is below that reference, or is the
-// reference itself. There the freeze would count as a holder, so the acquire must have no limit.
-func (op *Acquire) MayPassTo(n Name) bool {
-	return n.Text == op.Through && op.Limit == 0 || strings.HasPrefix(n.Text, op.Through+"/")
+// AllThrough yields Through and the references in AlsoThrough.
+func (a *Attributes) AllThrough(yield func(string) bool) {
+	if a.Through != "" && yield(a.Through) {
+		a.AlsoThrough.All(yield)
+	}
 }
 
-// isFreeze reports whether a hotfix can pass the hold. It passes neither another hotfix nor a holder with a
-// limit: those are at work.
-func (h *Hold) isFreeze() bool {
+// AddThrough adds a reference to those that AllThrough yields, unless it is among them.
+func (a *Attributes) AddThrough(ref string) {
+	switch {
+	case a.Through == "":
+		a.Through = ref
+	case !a.namesThrough(ref):
+		a.AlsoThrough = a.AlsoThrough.With(ref)
+	}
+}
+
+func (a *Attributes) namesThrough(ref string) bool { return a.Through == ref || a.AlsoThrough.Has(ref) }
+
+// ThroughMatters reports whether a freeze on ref would cover a part of what an acquire with these attributes wants.
+func (a *Attributes) ThroughMatters(ref string, wants []Want) bool {
+	top := Name{Reference, ref}
+	return slices.ContainsFunc(wants, func(w Want) bool {
+		reachesDown := w.Scope == Tree || a.Select != ""
+		if reachesDown && isInside(top, w.Name) {
+			return true
+		}
+		return w.Name == top || isInside(w.Name, top)
+	})
+}
+
+// fitsThrough reports whether the list is short enough for AlsoThrough.
+func (l List) fitsThrough() bool {
+	return len(l) <= MaxThroughBytes && strings.Count(string(l), "\n") < MaxThrough
+}
+
+func (op *Acquire) validateThrough() error {
+	var canonical Attributes
+	for ref := range op.AllThrough {
+		if (Name{Reference, ref}).validate() != nil || !op.ThroughMatters(ref, op.Wants) {
+			return fmt.Errorf("through %q, which is not canonical or covers none of the names", ref)
+		}
+		canonical.AddThrough(ref)
+	}
+	if canonical.AlsoThrough != op.AlsoThrough || !op.AlsoThrough.fitsThrough() {
+		return errors.New("a list for through that is too long or not canonical")
+	}
+	return nil
+}
+
+// MayPassTo reports whether the acquire can pass a hold on its Through to get n. Below level 4 that must be so
+// for all its names.
+func (op *Acquire) MayPassTo(n Name) bool { return mayPassTo(Name{Reference, op.Through}, n, op.Limit) }
+
+// mayPassTo reports whether wanted is below held, or is held itself. There the passed hold would count as a
+// holder, so the request must have no limit.
+func mayPassTo(held, wanted Name, limit uint32) bool {
+	if wanted.Text == held.Text {
+		return limit == 0
+	}
+	return isInside(wanted, held)
+}
+
+func (r *Request) hasThrough() bool { return r.Through != "" || r.Nesting.Through != "" }
+
+func (r *Request) goesThrough(ref string) bool {
+	return r.namesThrough(ref) || r.Nesting.Through.Has(ref)
+}
+
+// holdAttributes returns the attributes of the request with all that it has inherited.
+func (r *Request) holdAttributes() Attributes {
+	a := r.Attributes
+	for ref := range r.Nesting.Through.All {
+		a.AddThrough(ref)
+	}
+	return a
+}
+
+// isTreeLock reports whether the hold only keeps others out of a tree. A hotfix and a holder with a limit do not:
+// those are at work.
+func (h *Hold) isTreeLock() bool {
 	return h.Scope == Tree && h.isPersistent() && h.Through == "" && h.Limit == 0
 }
 
-// passes reports whether a hold is a freeze that the request names and may pass.
-func (s *state) passes(r *Request, h *Hold) bool {
-	return r.Through != "" && r.Through == h.Name.Text && h.isFreeze() &&
-		(h.User == r.Caller.User || s.policy.MayBreak(r.Caller.User, h.Name))
-}
-
-// hasPassed reports whether the hold was granted through a freeze on the other's name.
-func (h *Hold) hasPassed(other *Hold) bool {
-	return h.Through == other.Name.Text && other.Through == ""
-}
-
-// freezesOn tells whose freezes stand on a reference. It looks at MaxListed holds of each mode.
-func (s *state) freezesOn(ref string, user User) (own, others bool) {
-	for _, m := range conflictingModes(Exclusive) {
-		looks := 0
-		scanText(&s.holds[Reference].trees[m][Tree], ref, func(h *Hold) bool {
-			own, others = own || h.isFreeze() && h.User == user, others || h.isFreeze() && h.User != user
-			looks++
-			return looks < MaxListed
-		})
+// passes reports whether r names the reference of a hold, and may pass the hold to get wanted.
+func (s *state) passes(r *Request, h *Hold, wanted Name) bool {
+	if !r.hasThrough() || !r.goesThrough(h.Name.Text) || !mayPassTo(h.Name, wanted, r.Limit) {
+		return false
 	}
-	return own, others
+	return s.mayPass(r.Caller.User, h) && (h.isTreeLock() || r.isForSession())
 }
 
-// isHotfix reports whether a request with Through goes ahead of all others. Without a freeze of its user
-// or the right to break one, it is an ordinary request.
+// mayPass reports whether a job of the user may work beside the hold.
+func (s *state) mayPass(user User, h *Hold) bool {
+	switch {
+	case h.isTreeLock():
+		return h.User == user || s.policy.MayBreak(user, h.Name)
+	case !s.has(hotfixPassesIdleHolds):
+		return false
+	case h.User == user && h.HoldFor > 0 && !h.isKeptFailure(): // its own booking
+		return true
+	}
+	return h.IsKept() && s.policy.MayBreak(user, h.Name)
+}
+
+// hasPassed reports whether the hold may have been granted beside the other. Without takeoverWaits, the other
+// may have moved to a session since, and such a table must still load.
+func (h *Hold) hasPassed(other *Hold) bool {
+	return h.namesThrough(other.Name.Text) && (other.Session.IsZero() || other.Through == "")
+}
+
+// hasHoldOn reports whether a hold that a hotfix might pass stands on a reference, and meets a condition. It looks
+// at MaxListed holds of each mode and scope.
+func (s *state) hasHoldOn(ref string, meets func(*Hold) bool) (found bool) {
+	for _, m := range conflictingModes(Exclusive) {
+		for scope := range s.holds[Reference].trees[m] {
+			looks := 0
+			scanText(&s.holds[Reference].trees[m][scope], ref, func(h *Hold) bool {
+				found = found || meets(h)
+				looks++
+				return looks < MaxListed
+			})
+		}
+	}
+	return found
+}
+
+// isHotfix reports whether a request goes ahead of all others. For each of its names, its user must have the right
+// to break a reference that it goes through there, or a hold of their own to pass.
 func (s *state) isHotfix(r *Request) bool {
-	own, _ := s.freezesOn(r.Through, r.Caller.User)
-	return own || s.policy.MayBreak(r.Caller.User, Name{Reference, r.Through})
+	if !r.hasThrough() {
+		return false
+	}
+	user, attributes, rest := r.Caller.User, r.holdAttributes(), slices.Clone(r.Wants)
+	for ref := range attributes.AllThrough {
+		top := Name{Reference, ref}
+		isOwn := func(h *Hold) bool { return h.User == user && s.mayPass(user, h) }
+		isOwnTree := func(h *Hold) bool { return h.Scope == Tree && isOwn(h) }
+		switch {
+		case s.policy.MayBreak(user, top), s.hasHoldOn(ref, isOwnTree):
+			rest = slices.DeleteFunc(rest, func(w Want) bool { return w.Name == top || isInside(w.Name, top) })
+		case s.hasHoldOn(ref, isOwn):
+			rest = slices.DeleteFunc(rest, func(w Want) bool { return w.Name == top && w.Scope == Node })
+		}
+	}
+	return len(rest) == 0
 }
 
-// mayGoThrough reports whether the user may pass all freezes that stand on a reference.
-func (s *state) mayGoThrough(user User, ref string) bool {
-	_, others := s.freezesOn(ref, user)
-	return !others || s.policy.MayBreak(user, Name{Reference, ref})
+// impassable returns the first reference of the acquire's through on which something stands that the run may only
+// pass with the rule break, which it lacks. It returns nil if there is none.
+func (s *state) impassable(run Owner, op *Acquire) []Name {
+	stops := func(h *Hold) bool {
+		isKeptByOther := h.IsKept() && h.Owner() != run && s.has(hotfixPassesIdleHolds)
+		return (h.isTreeLock() || isKeptByOther) && !s.mayPass(run.User, h)
+	}
+	for ref := range op.AllThrough {
+		if s.policy.MayBreak(run.User, Name{Reference, ref}) {
+			continue
+		}
+		if s.freezes.hasOn(ref) || s.hasHoldOn(ref, stops) {
+			return []Name{{Reference, ref}}
+		}
+	}
+	return nil
+}
+
+// notePassable notes that a persistent hold has changed, so that a waiting hotfix may pass it now.
+func (t *Table) notePassable(h *Hold) {
+	if h.isPersistent() && t.has(hotfixPassesIdleHolds) {
+		t.free(h.strength())
+	}
 }

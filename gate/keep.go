@@ -24,24 +24,82 @@ const expiryFailure = "its session expired"
 // IsKept reports whether the hold has outlasted its job.
 func (h *Hold) IsKept() bool { return h.Keep != nil && h.isPersistent() }
 
-// keepAfter returns what is to stay of a hold that ends, or nil. failure is empty unless it counts for
-// KeepOnFailure. bySession says that the hold's session ends it, or ends.
-func (h *Hold) keepAfter(failure string, bySession bool) *Keep {
+// isKeptFailure reports whether the hold is kept because its work has failed.
+func (h *Hold) isKeptFailure() bool { return h.IsKept() && h.Keep.Failure != "" }
+
+// Unrepaired is a kept failure while a retry works on it.
+type Unrepaired struct {
+	Reason, Failure string
+	// Until is when the kept hold was to end, or zero.
+	Until Wall
+}
+
+// unrepairedOf returns the kept failure that h is or retries, or nil.
+func (s *state) unrepairedOf(h *Hold) *Unrepaired {
+	if h.isKeptFailure() && s.has(failureOutlastsRetries) {
+		return &Unrepaired{Reason: h.Reason, Failure: h.Keep.Failure, Until: h.EndsAt()}
+	}
+	return h.Unrepaired
+}
+
+// jobEnd says how the work under a hold has ended.
+type jobEnd struct {
+	// failure is empty unless it counts for KeepOnFailure.
+	failure string
+	// isSuccess says that the hold was released without any failure.
+	isSuccess bool
+	// bySession says that the hold's session ends it, or ends.
+	bySession bool
+}
+
+// keepAfter returns what is to stay of a hold that ends, or nil.
+func (t *Table) keepAfter(h *Hold, job jobEnd) *Keep {
+	var earlier Unrepaired
+	if u := t.unrepairedOf(h); u != nil && !job.isSuccess {
+		earlier = *u
+	}
 	switch {
-	case h.Keep != nil && !h.Session.IsZero() && bySession:
-		return &Keep{For: h.Keep.For, Reason: h.Keep.Reason, Failure: failure}
-	case h.KeepOnFailure > 0 && failure != "":
-		return &Keep{For: h.KeepOnFailure, Reason: "kept after a failure: " + failure, Failure: failure}
+	case h.Keep != nil && !h.Session.IsZero() && job.bySession:
+		return &Keep{For: h.Keep.For, Reason: h.Keep.Reason, Failure: cmp.Or(job.failure, earlier.Failure)}
+	case h.KeepOnFailure > 0 && job.failure != "":
+		return &Keep{For: h.KeepOnFailure, Reason: t.keptReason(h, job.failure), Failure: job.failure}
+	case earlier.Failure != "":
+		return &Keep{For: t.timeUntil(earlier.Until), Reason: earlier.Reason, Failure: earlier.Failure}
 	}
 	return nil
 }
 
-// keepAfterSession is keepAfter for a hold whose session is closed or has expired.
-func (h *Hold) keepAfterSession(end End) *Keep {
-	if end == EndExpired {
-		return h.keepAfter(expiryFailure, true)
+// keepAfterRelease is keepAfter for a release that was sent in session, which may be zero.
+func (t *Table) keepAfterRelease(h *Hold, op *Release, session SessionID) *Keep {
+	job := jobEnd{isSuccess: op.Failure == "", bySession: session == h.Session}
+	if !op.NoKeep {
+		job.failure = op.Failure
 	}
-	return h.keepAfter("", true)
+	return t.keepAfter(h, job)
+}
+
+// keepAfterSession is keepAfter for a hold whose session is closed or has expired.
+func (t *Table) keepAfterSession(h *Hold, end End) *Keep {
+	if end == EndExpired {
+		return t.keepAfter(h, jobEnd{failure: expiryFailure, bySession: true})
+	}
+	return t.keepAfter(h, jobEnd{bySession: true})
+}
+
+func (s *state) keptReason(h *Hold, failure string) string {
+	if h.Reason != "" && s.has(keptHoldKeepsReason) {
+		return h.Reason
+	}
+	return "kept after a failure: " + failure
+}
+
+// timeUntil returns the HoldFor of a hold that is to end at a wall time, or with zero never. If that time is
+// over, a timer ends the hold at once, so that the clock decides nothing here (rule 11).
+func (t *Table) timeUntil(end Wall) time.Duration {
+	if end == 0 {
+		return 0
+	}
+	return time.Duration(min(max(1, end-t.now), Wall(MaxHoldFor.Milliseconds()))) * time.Millisecond
 }
 
 // keep gives the run of a hold that has just ended a persistent one. That takes the place of the lock
@@ -50,6 +108,7 @@ func (t *Table) keep(ended *Hold, keep *Keep, delay time.Duration) {
 	h := *ended
 	h.Session, h.Request, h.Token, h.At = SessionID{}, 0, t.nextToken(), t.now
 	h.Keep, h.Reason = keep, keep.Reason
+	h.Unrepaired = nil
 	length := keep.For
 	if length > 0 && h.Window != nil && h.HoldFor == 0 {
 		length = max(length, h.Window.Length)
@@ -87,6 +146,7 @@ func (t *Table) extend(old *Hold, r *Request) *Hold {
 		h.Keep = &Keep{For: r.HoldFor, Reason: reason}
 	}
 	t.noteService(old)
+	t.notePassable(&h)
 	t.dropHold(old)
 	t.putHold(&h)
 	t.event(t.with(eventOf(EventAcquired, &h, cmp.Or(r.Reason, h.Reason)), Details{HoldFor: r.HoldFor, Extended: true}))

@@ -49,7 +49,7 @@ func (s *state) lockDelayOf(h *Hold) time.Duration {
 func (t *Table) expireHold(h *Hold) {
 	caller := t.caller
 	t.caller = Caller{}
-	t.endHold(h, holdEnd{end: EndExpired, delay: t.lockDelayOf(h), keep: h.keepAfterSession(EndExpired)})
+	t.endHold(h, holdEnd{end: EndExpired, delay: t.lockDelayOf(h), keep: t.keepAfterSession(h, EndExpired)})
 	t.caller = caller
 }
 

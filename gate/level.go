@@ -1,11 +1,13 @@
 package gate
 
+import "slices"
+
 // A level is one version of what commands do (rule 18). The table behaves as the level says that its
 // log has reached, whichever build applies it. behaviour.go lists the differences, and
 // CONTRIBUTING.md has the recipe for a new level.
 
 // MaxLevel is the highest level that this build knows.
-const MaxLevel = 3
+const MaxLevel = 4
 
 // RaiseLevel lets the behaviour of a higher level begin with the next command. Every member must know
 // that level. Only admins may send it.
@@ -28,6 +30,8 @@ func (c *Command) Needs() (level uint32, feature string) {
 	switch op := c.Op.(type) {
 	case *NoteTransfer:
 		return uint32(changesGetNotes), "the record of a transfer"
+	case *SetFreeze, *Unfreeze:
+		return 4, "freezes"
 	case *Promote:
 		return 3, "promote"
 	case *SetResource:
@@ -45,6 +49,9 @@ func (c *Command) Needs() (level uint32, feature string) {
 			return 2, "withdraw"
 		}
 	case *Break:
+		if op.Lift {
+			return 4, "lift"
+		}
 		if op.Request != 0 {
 			return 2, "request"
 		}
@@ -54,6 +61,12 @@ func (c *Command) Needs() (level uint32, feature string) {
 
 func (op *Acquire) needs() (level uint32, feature string) {
 	switch {
+	case op.Outer != "":
+		return 4, "outer_run_id"
+	case op.AlsoThrough != "":
+		return 4, "also_through"
+	case op.Through != "" && slices.ContainsFunc(op.Wants, func(w Want) bool { return !op.MayPassTo(w.Name) }):
+		return 4, "through"
 	case op.Select != "":
 		return 3, "where"
 	case op.First:

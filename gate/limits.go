@@ -26,6 +26,13 @@ const (
 	MaxLabels, MaxKeyBytes, MaxValueBytes = 16, 63, 256
 	// MaxValues bounds the values that the refusal of a selector lists.
 	MaxValues = 32
+	// MaxFreezes bounds the freezes of the cluster, of which an account may set one in Share. MaxFreezesOfName
+	// bounds those on one reference.
+	MaxFreezes, MaxFreezesOfName = 200_000, 100
+	// MaxThrough bounds the references that an acquire goes through, and MaxThroughBytes the size of its AlsoThrough.
+	MaxThrough, MaxThroughBytes = 16, 1024
+	// MaxNesting bounds the runs around a request that count for it.
+	MaxNesting = 8
 	// MaxLimit bounds the holders that a limit allows.
 	MaxLimit = 10_000
 	// All tokens are below MaxToken, so that every JSON reader can represent them

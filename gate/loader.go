@@ -138,6 +138,9 @@ func rebuild(v *View) *Table {
 	for x := range v.Resources("") {
 		l.Resource(x)
 	}
+	for x := range v.AllFreezes() {
+		l.Freeze(x)
+	}
 	for x := range v.AllTasks() {
 		l.Task(x)
 	}

@@ -29,9 +29,9 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 	}
 	granted, ok := m.obtainable(request, m.requests)
 	if !ok {
-		granted, ok = m.obtainable(request, m.requests[:m.frontOf(min(m.turnOf(a.Run), m.nextTurn(request)))])
+		granted, ok = m.obtainable(request, m.requests[:m.frontOf(min(m.turnOf(request), m.nextTurn(request)))])
 	}
-	if ok && repeats && len(m.lacking(a.Run, granted.Wants, limit)) > 0 {
+	if ok && repeats && len(m.lacking(granted)) > 0 {
 		if joined := m.join(own, session, seq, a); joined.Code != gate.Queued {
 			return joined
 		}
@@ -61,6 +61,7 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 
 // isCopy says whether two requests of a run ask for the same (rule 6).
 func isCopy(a, b gate.Request) bool {
+	a.Outer = b.Outer
 	return reflect.DeepEqual(a.Wants, b.Wants) && a.Limit == b.Limit && a.Latest == b.Latest &&
 		a.MinHold == b.MinHold && a.Attributes == b.Attributes && a.Extend == b.Extend
 }
@@ -83,6 +84,9 @@ func (m *model) enqueue(request gate.Request) gate.Result {
 	return m.queued(request.Number)
 }
 
+// sessionToCome stands for the private session that an acquire with a ttl is going to open.
+var sessionToCome = gate.SessionID{Number: gate.MaxToken}
+
 // requestOf is the request that an acquire makes.
 func (m *model) requestOf(session gate.SessionID, a *gate.Acquire, limit uint32) gate.Request {
 	pool := m.pooled(gate.Request{Run: a.Run, Wants: a.Wants, Attributes: a.Attributes}).Wants
@@ -92,7 +96,11 @@ func (m *model) requestOf(session gate.SessionID, a *gate.Acquire, limit uint32)
 			session = s.ID
 		}
 	}
+	if a.TTL > 0 && session.IsZero() && !a.Persistent {
+		session = sessionToCome
+	}
 	return gate.Request{
+		Nesting:   m.nesting(a),
 		NextToken: m.counters.Token + 1, Persistent: a.Persistent, Latest: a.Latest, MinHold: a.MinHold,
 		Run: a.Run, Session: session, Wants: a.Wants, Limit: limit, Wait: a.Wait, At: m.now,
 		Reason: a.Reason, Client: &a.Client, Attributes: a.Attributes, Extend: a.Extend,
@@ -244,6 +252,7 @@ func (m *model) take(r gate.Request, full gate.Want, old gate.Hold, moved bool) 
 		m.begin(&h, r)
 	} else {
 		h.Window, h.Attributes, h.Keep = old.Window, old.Attributes, old.Keep
+		h.Unrepaired = old.Unrepaired
 		if h.Limit, h.Slot = old.Limit, old.Slot; h.Name.Kind == gate.Reference && h.Mode == gate.Exclusive {
 			h.Limit, h.Slot = 0, 0
 		}
@@ -287,6 +296,7 @@ func (m *model) begin(h *gate.Hold, r gate.Request) {
 	if h.Attributes = r.Attributes; r.Limit > 0 {
 		h.Slot = m.freeSlot(h.Name)
 	}
+	setThrough(h, r)
 	h.First = r.First || r.PromotedBy != nil
 	if length := r.MinHold + r.HoldFor; length > 0 {
 		h.Window = &gate.Window{Token: h.Token, Run: h.Run, Start: m.now, Length: length}
@@ -337,7 +347,7 @@ func (m *model) resume(session gate.SessionID, seq uint64, a *gate.Acquire, r ga
 	var granted, highest uint64
 	for _, w := range r.Wants {
 		h, ok := m.held(a.Run, w.Name)
-		if !ok || strength(h) != m.full(a.Run, w, limit) {
+		if !ok || !m.has(r, w) {
 			granted = 0
 			break
 		}

@@ -42,7 +42,7 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		}
 		m.takeAway(h, session)
 		m.failure = op.Failure
-		m.keep = keepOf(h, op.Failure, !op.NoKeep, !session.IsZero() && session == h.Session)
+		m.keep = m.keepOf(h, op.Failure, !op.NoKeep, !session.IsZero() && session == h.Session, op.Failure == "")
 		result.Kept = result.Kept || m.keep != nil
 		m.endHold(h, gate.EndReleased, nil)
 	}
@@ -86,7 +86,7 @@ func (m *model) downgrade(op *gate.Downgrade) gate.Result {
 	if h.Mode == gate.Shared && mode == gate.Exclusive || h.Scope == gate.Node && scope == gate.Tree {
 		return gate.Result{Code: gate.NotWeaker, Run: op.Run}
 	}
-	wasFreeze := isFreeze(h)
+	wasTreeLock := isTreeLock(h)
 	if h.Mode != mode || h.Scope != scope {
 		h.Mode, h.Scope = mode, scope
 		m.putHold(h)
@@ -95,7 +95,7 @@ func (m *model) downgrade(op *gate.Downgrade) gate.Result {
 			Mode: h.Mode, Scope: h.Scope, Token: h.Token, Request: h.Request, Reason: h.Reason,
 		})
 	}
-	if own, waits := m.waiting(h.Run); waits && wasFreeze && !isFreeze(h) {
+	if own, waits := m.waiting(h.Run); waits && wasTreeLock && !isTreeLock(h) {
 		m.lineUpAgain(own, own)
 	}
 	return gate.Result{
@@ -114,14 +114,14 @@ func (m *model) breakHold(op *gate.Break) gate.Result {
 	for _, h := range m.holds {
 		// A lock delay is not broken: a break sent twice would end the delay
 		// that the first one left behind.
-		if h.Name != op.Name || h.Token != op.Token || h.Run == "" && h.Window == nil {
+		if h.Name != op.Name || h.Token != op.Token || h.Run == "" && h.Window == nil || op.Lift && !isPersistent(h) {
 			continue
 		}
 		if s := m.session(h.Session); s != nil {
 			s.Lost++
 			m.loser = *s
 		}
-		m.endHold(h, gate.EndBroken, &gate.Breaker{Reason: op.Reason, Client: op.Client})
+		m.endHold(h, map[bool]gate.End{false: gate.EndBroken, true: gate.EndReleased}[op.Lift], &gate.Breaker{Reason: op.Reason, Client: op.Client})
 		if h.Run == "" {
 			h.Run = h.Window.Run
 			m.counters.Ending++ // in the list of breaks
@@ -185,7 +185,7 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 		h.Window = nil
 	}
 	if (h.Delay > 0 || h.Window != nil) && (h.Mode == gate.Exclusive || h.Limit > 0) {
-		h.Run, h.Session, h.Ended, h.Request = "", gate.SessionID{}, end, 0
+		h.Run, h.Session, h.Ended, h.Request, h.Unrepaired = "", gate.SessionID{}, end, 0, nil
 		m.putHold(h)
 		m.timer(gate.LockDelay, h.Token, h.Delay)
 	}
@@ -233,7 +233,10 @@ func (m *model) endSession(s gate.Session, end gate.End) uint32 {
 	n := uint32(0)
 	for _, h := range slices.Clone(m.holds) {
 		if h.Session == s.ID {
-			m.keep = keepOf(h, map[gate.End]string{gate.EndExpired: "its session expired"}[end], true, true)
+			m.keep = m.keepOf(h, map[gate.End]string{gate.EndExpired: "its session expired"}[end], true, true, false)
+			if end == gate.EndClosed && h.Unrepaired != nil {
+				m.failure = h.Unrepaired.Failure
+			}
 			m.endHold(h, end, nil)
 			n++
 		}
@@ -265,6 +268,7 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 		}
 	}
 	for _, token := range op.Windows {
+		result.Count += uint32(len(m.endFreezes(func(f gate.FreezeRecord) bool { return f.Window.Token == token })))
 		for _, h := range slices.Clone(m.holds) {
 			if h.HoldFor > 0 && h.Window.Token == token {
 				m.failure = cmp.Or(h.Keep, &gate.Keep{}).Failure

@@ -12,12 +12,12 @@ func (m *model) competes(r gate.Request, name gate.Name) bool {
 	return name.Kind == gate.Reference && (r.Limit > 1 || m.limitOf(name) > 0)
 }
 
-// turnOf is the earliest turn of those that may wait for what the run holds.
-func (m *model) turnOf(run string) uint64 {
+// turnOf is the earliest turn of those that may wait for what the run holds, or a run around it.
+func (m *model) turnOf(own gate.Request) uint64 {
 	turn := uint64(math.MaxUint64)
 	for _, r := range m.requests {
 		for _, h := range m.holds {
-			if h.Run == run && r.Run != run && slices.ContainsFunc(m.matching(r), func(w gate.Want) bool {
+			if slices.Contains(family(own), h.Run) && r.Run != h.Run && slices.ContainsFunc(m.matching(r), func(w gate.Want) bool {
 				return conflict(m.standing(r, w), strength(h)) || w.Name == h.Name && m.competes(r, w.Name)
 			}) {
 				turn = min(turn, r.Place.Turn)
@@ -40,7 +40,7 @@ func (m *model) frontOf(turn uint64) int {
 // awaited lists the runs for whose holds a request may wait.
 func (m *model) awaited(r gate.Request) (runs []string) {
 	r = m.asked(r)
-	holds := m.holdsInTheWay(r, m.lacking(r.Run, r.Wants, r.Limit))
+	holds := m.holdsInTheWay(r, m.lacking(r))
 	for _, w := range r.Wants {
 		if _, has := m.held(r.Run, w.Name); !has && w.Mode == gate.Shared && m.competes(r, w.Name) {
 			holds = append(holds, m.holdsOn(w.Name)...)
@@ -53,8 +53,8 @@ func (m *model) awaited(r gate.Request) (runs []string) {
 }
 
 // reach returns those of the requests for whose runs r may wait, directly or through others of them. back
-// is such a way that leads to r's own run, or nil.
-func (m *model) reach(r gate.Request, among []gate.Request) (reached []gate.Request, back []string) {
+// is such a way that leads to r's own run, or nil. With nested, a run also waits for those nested in it.
+func (m *model) reach(r gate.Request, among []gate.Request, nested bool) (reached []gate.Request, back []string) {
 	ways := map[string][]string{r.Run: {r.Run}}
 	for next := []gate.Request{r}; len(next) > 0; next = next[1:] {
 		for _, run := range m.awaited(next[0]) {
@@ -64,6 +64,11 @@ func (m *model) reach(r gate.Request, among []gate.Request) (reached []gate.Requ
 			}
 			if i := slices.IndexFunc(among, func(x gate.Request) bool { return x.Run == run }); i >= 0 && ways[run] == nil {
 				ways[run], next = way, append(next, among[i])
+			}
+			for _, x := range among {
+				if nested && run != r.Run && x.Nesting.Runs.Has(run) && ways[x.Run] == nil {
+					ways[x.Run], next = way, append(next, x)
+				}
 			}
 		}
 	}
@@ -92,20 +97,20 @@ func (m *model) reduced(requests []gate.Request, countsKeys bool) (gone, stuck [
 // placed is rules 5 and 6 for a request that is not in the queue. It returns the requests that go to the front
 // of its turn, itself among them, or else the cycle that it would close.
 func (m *model) placed(r gate.Request) (front []gate.Request, cycle []string) {
-	front, back := m.reach(r, m.requests[m.frontOf(r.Place.Turn):])
+	front, back := m.reach(r, m.requests[m.frontOf(r.Place.Turn):], true)
 	if front = append(front, r); back == nil {
 		return front, nil
 	}
 	gone, stuck := m.reduced(front, false)
 	if slices.ContainsFunc(stuck, func(x gate.Request) bool { return x.Run == r.Run }) {
-		_, cycle = m.reach(r, stuck)
+		_, cycle = m.reach(r, stuck, false)
 	}
 	return append(gone, stuck...), cycle
 }
 
 // cycle is rule 6 for an acquire that would have to wait.
 func (m *model) cycle(r gate.Request) []string {
-	r.Place.Turn = min(m.turnOf(r.Run), m.nextTurn(r))
+	r.Place.Turn = min(m.turnOf(r), m.nextTurn(r))
 	_, cycle := m.placed(r)
 	return cycle
 }
@@ -128,7 +133,7 @@ func (m *model) lineUp(r gate.Request) bool {
 func (m *model) lineUpAgain(old, r gate.Request) bool {
 	place := len(m.ahead(old))
 	m.requests = slices.Delete(m.requests, place, place+1)
-	if r.Place.Turn = min(r.Place.Turn, m.turnOf(r.Run)); !m.lineUp(r) {
+	if r.Place.Turn = min(r.Place.Turn, m.turnOf(r)); !m.lineUp(r) {
 		m.requests = slices.Insert(m.requests, place, old)
 		return false
 	}

@@ -24,7 +24,7 @@ func (m *model) had(r gate.Request) (wants []gate.Want) {
 	for _, inSession := range []bool{true, false} {
 		for _, h := range m.holds {
 			for _, w := range r.Wants {
-				if h.Run == r.Run && strength(h) == m.full(r.Run, w, r.Limit) && (h.Session == session) == inSession {
+				if h.Run == r.Run && strength(h) == m.full(r.Run, w, r.Limit) && m.has(r, w) && (h.Session == session) == inSession {
 					wants = append(wants, w)
 				}
 			}
@@ -47,7 +47,7 @@ func (m *model) obtainable(r gate.Request, ahead []gate.Request) (granted gate.R
 	if r = m.asked(r); len(r.Wants) < needs(r) {
 		return r, false
 	}
-	lacking := m.lacking(r.Run, r.Wants, r.Limit)
+	lacking := m.lacking(r)
 	own, waits := m.waiting(r.Run)
 	if waits && own.Limit != r.Limit && len(lacking) > 0 && slices.ContainsFunc(r.Wants, func(w gate.Want) bool {
 		return slices.ContainsFunc(m.matching(own), func(x gate.Want) bool { return x.Name == w.Name })
@@ -55,7 +55,7 @@ func (m *model) obtainable(r gate.Request, ahead []gate.Request) (granted gate.R
 		return r, false
 	}
 	free := slices.DeleteFunc(lacking, func(w gate.Want) bool {
-		return !m.isOpen(r, w, m.holds) || len(m.requestsInTheWay(r.Run, []gate.Want{w}, r.Limit, ahead)) > 0
+		return !m.isOpen(r, w, m.holds) || m.isShut(r, w) || len(m.requestsInTheWay(r.Run, []gate.Want{w}, r.Limit, ahead)) > 0
 	})
 	first := int(m.counters.Token % uint64(len(r.Wants)))
 	turns := slices.Concat(r.Wants[first:], r.Wants[:first])
@@ -79,12 +79,12 @@ func (m *model) obtainable(r gate.Request, ahead []gate.Request) (granted gate.R
 // isOpen is rules 1 and 7 for one want of a request, if there were only these holds.
 func (m *model) isOpen(r gate.Request, w gate.Want, holds []gate.Hold) bool {
 	full := m.full(r.Run, w, r.Limit)
-	if own, has := m.held(r.Run, w.Name); has && strength(own) == full {
+	if m.has(r, w) {
 		return true
 	}
 	return !m.isFull(r, w, holds) &&
 		!slices.ContainsFunc(holds, func(h gate.Hold) bool {
-			return h.Run != r.Run && !passes(r, h) && conflict(full, strength(h))
+			return h.Run != r.Run && !passes(r, h, w) && conflict(full, strength(h))
 		})
 }
 
@@ -110,6 +110,8 @@ func (m *model) couldGo(r gate.Request, stays func(gate.Hold) bool) bool {
 }
 
 func (m *model) mustPark(r gate.Request) bool {
+	r = m.pooled(r)
+	r.Wants = slices.DeleteFunc(slices.Clone(r.Wants), func(w gate.Want) bool { return m.isShut(r, w) })
 	return r.Any > 1 && !m.couldGo(r, func(h gate.Hold) bool {
 		isLaterBooking := h.HoldFor > 0 && h.Keep == nil && !h.First && h.Token >= r.NextToken
 		return h.Run != "" && h.Session.IsZero() && !isLaterBooking

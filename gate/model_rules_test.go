@@ -51,11 +51,8 @@ func (m *model) full(run string, w gate.Want, limit uint32) gate.Want {
 // lacking are the wants that the run does not hold already: what it holds it
 // may acquire again whatever else covers the name (rule 3), such as a lock
 // delay that one of its own wider holds left behind.
-func (m *model) lacking(run string, wants []gate.Want, limit uint32) []gate.Want {
-	return slices.DeleteFunc(slices.Clone(wants), func(w gate.Want) bool {
-		h, ok := m.held(run, w.Name)
-		return ok && strength(h) == m.full(run, w, limit)
-	})
+func (m *model) lacking(r gate.Request) []gate.Want {
+	return slices.DeleteFunc(slices.Clone(m.pooled(r).Wants), func(w gate.Want) bool { return m.has(r, w) })
 }
 
 // isSemaphore says whether rule 7 governs the request rather than rule 5.
@@ -67,8 +64,8 @@ func isSemaphore(wants []gate.Want, limit uint32) bool {
 func (m *model) holdsInTheWay(r gate.Request, wants []gate.Want) []gate.Hold {
 	var found []gate.Hold
 	for _, h := range m.holds {
-		if h.Run != r.Run && !passes(r, h) && slices.ContainsFunc(wants, func(w gate.Want) bool {
-			return conflict(m.full(r.Run, w, r.Limit), strength(h))
+		if h.Run != r.Run && slices.ContainsFunc(wants, func(w gate.Want) bool {
+			return !passes(r, h, w) && conflict(m.full(r.Run, w, r.Limit), strength(h))
 		}) {
 			found = append(found, h)
 		}
@@ -95,7 +92,7 @@ func (m *model) ahead(r gate.Request) []gate.Request {
 // excludes says whether a waiting request and the wants of another run
 // conflict. Two requests for one name do if either has a limit: they are served in order.
 func (m *model) excludes(r gate.Request, run string, wants []gate.Want, limit uint32) bool {
-	for _, theirs := range m.matching(r) {
+	for _, theirs := range m.unfrozen(r) {
 		for _, ours := range wants {
 			if max(limit, r.Limit) > 0 && ours.Name == theirs.Name {
 				return true
@@ -157,7 +154,8 @@ func (m *model) queue(name gate.Name) []gate.Request {
 func (m *model) conflicts(r gate.Request, ahead []gate.Request) []gate.Conflict {
 	run, wants, limit := r.Run, m.pooled(r).Wants, r.Limit
 	var found []gate.Conflict
-	for _, w := range m.lacking(run, wants, limit) {
+	freezesLeft := gate.MaxBlockers
+	for _, w := range m.lacking(r) {
 		one := []gate.Want{w}
 		c := gate.Conflict{Name: w.Name, Waiting: uint32(len(m.queue(w.Name)))}
 		c.Holders = m.holdsInTheWay(r, one)
@@ -167,7 +165,13 @@ func (m *model) conflicts(r gate.Request, ahead []gate.Request) []gate.Conflict 
 			isExclusive := func(h gate.Hold) bool { return h.Mode == gate.Exclusive }
 			c.Holders = append(c.Holders, slices.DeleteFunc(m.holdsOn(w.Name), isExclusive)...)
 		}
-		if len(c.Holders) > 0 || len(m.requestsInTheWay(run, one, limit, ahead)) > 0 {
+		if own, _ := m.held(run, w.Name); avoids(r, own) {
+			c.Holders = append(c.Holders, own)
+		}
+		c.Freezes = m.freezesAgainst(r, m.full(run, w, limit))
+		c.Freezes = c.Freezes[:min(len(c.Freezes), freezesLeft)]
+		freezesLeft -= len(c.Freezes)
+		if len(c.Holders)+len(c.Freezes) > 0 || len(m.requestsInTheWay(run, one, limit, ahead)) > 0 {
 			found = append(found, c)
 		}
 	}

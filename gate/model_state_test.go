@@ -60,13 +60,13 @@ func shownMode(w gate.Want, limit uint32) gate.Mode {
 // blockedBy lists the runs in the way of a request, sorted: holders, and those ahead.
 func (m *model) blockedBy(r gate.Request) []string {
 	var runs []string
-	lacking := m.lacking(r.Run, m.pooled(r).Wants, r.Limit)
+	lacking := slices.DeleteFunc(m.lacking(r), func(w gate.Want) bool { return m.freezesAgainst(r, m.full(r.Run, w, r.Limit)) != nil })
 	for _, earlier := range m.requestsInTheWay(r.Run, lacking, r.Limit, m.ahead(r)) {
 		runs = append(runs, earlier.Run)
 	}
 	for _, c := range m.conflicts(r, nil) {
 		for _, h := range c.Holders {
-			if h.Run != "" {
+			if h.Run != "" && h.Run != r.Run {
 				runs = append(runs, h.Run)
 			}
 		}
@@ -162,6 +162,11 @@ func (m *model) timers() []gate.Timer {
 			timers = append(timers, gate.Timer{Kind: gate.LockDelay, ID: h.Token, After: h.Delay})
 		}
 	}
+	for _, f := range m.freezes {
+		if f.Window.Length > 0 {
+			timers = append(timers, gate.Timer{Kind: gate.MinHold, ID: f.Window.Token, After: f.Window.Length})
+		}
+	}
 	return timers
 }
 
@@ -169,6 +174,9 @@ func (m *model) timers() []gate.Timer {
 func (m *model) state() string {
 	w := &lines{}
 	w.counters(m.counters)
+	for _, f := range m.freezes {
+		w.add("freeze %+v", f)
+	}
 	for text, labels := range m.resources {
 		w.add("resource %s %q", text, labels)
 	}
@@ -203,6 +211,9 @@ func (m *model) state() string {
 func stateOf(v *gate.View) string {
 	w := &lines{}
 	w.counters(v.Counters())
+	for f := range v.AllFreezes() {
+		w.add("freeze %+v", *f)
+	}
 	for x := range v.Resources("") {
 		w.add("resource %s %q", x.Name, x.Labels)
 	}
@@ -253,17 +264,17 @@ func (w *lines) session(s gate.Session) {
 func (w *lines) hold(h gate.Hold) { w.add("%s", holdLine(h)) }
 
 func holdLine(h gate.Hold) string {
-	return fmt.Sprintf("hold %v %q %v %v run=%s session=%v token=%d at=%d reason=%q client=%v limit=%d request=%d ended=%v delay=%v slot=%d window=%v %+v keep=%v",
+	return fmt.Sprintf("hold %v %q %v %v run=%s session=%v token=%d at=%d reason=%q client=%v limit=%d request=%d ended=%v delay=%v slot=%d window=%v %+v keep=%v unrepaired=%v",
 		h.Name.Kind, h.Name.Text, h.Mode, h.Scope, h.Run, h.Session, h.Token, h.At, h.Reason, clientOf(h.Client),
-		h.Limit, h.Request, h.Ended, h.Delay, h.Slot, h.Window, h.Attributes, h.Keep)
+		h.Limit, h.Request, h.Ended, h.Delay, h.Slot, h.Window, h.Attributes, h.Keep, h.Unrepaired)
 }
 
 func (w *lines) request(r gate.Request) { w.add("%s", requestLine(r)) }
 
 func requestLine(r gate.Request) string {
-	return fmt.Sprintf("request %d run=%s session=%v wants=%v limit=%d wait=%v at=%d reason=%q client=%v %+v parked=%t promoted=%v",
+	return fmt.Sprintf("request %d run=%s session=%v wants=%v limit=%d wait=%v at=%d reason=%q client=%v %+v parked=%t promoted=%v %q",
 		r.Number, r.Run, r.Session, wantsText(r.Wants), r.Limit, r.Wait, r.At, r.Reason, clientOf(r.Client), r.Attributes, r.Parked,
-		r.PromotedBy)
+		r.PromotedBy, r.Nesting)
 }
 
 func (w *lines) reply(session, seq, request uint64, result *gate.Result) {
@@ -324,7 +335,7 @@ func resultLine(r gate.Result) string {
 		r.Code, r.Run, r.Session, r.Reentrant, r.Withdrawn, r.At, r.Limit, r.Request, r.Position, r.Waiting)
 	parts.add("wait=%v waited=%v ttl=%v delay=%v count=%d cycle=%v missing=%v repeated=%t by=%s",
 		r.Wait, r.Waited, r.TTL, r.LockDelay, r.Count, r.Cycle, r.Missing, r.Repeated, r.SupersededBy)
-	parts.add("removed=%t reason=%q kept=%t values=%q", r.Removed, r.Reason, r.Kept, r.Values)
+	parts.add("removed=%t reason=%q kept=%t values=%q freezes=%+v", r.Removed, r.Reason, r.Kept, r.Values, r.Freezes)
 	for _, g := range r.Grants {
 		parts.add("granted %v %q %v %v token=%d slot=%d", g.Name.Kind, g.Name.Text, g.Mode, g.Scope, g.Token, g.Slot)
 		parts.add("limit=%d %+v until=%d labels=%q", g.Limit, g.Attributes, g.EndsAt, g.Labels)
@@ -336,7 +347,7 @@ func resultLine(r gate.Result) string {
 		}
 	}
 	for _, c := range r.Conflicts {
-		parts.add("conflict %q waiting=%d", c.Name.Text, c.Waiting)
+		parts.add("conflict %q waiting=%d freezes=%+v", c.Name.Text, c.Waiting, c.Freezes)
 		// The rules give an order to the holders of one key only.
 		holders := slices.Clone(c.Holders)
 		if c.Name.Kind == gate.Reference {

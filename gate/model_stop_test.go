@@ -19,7 +19,7 @@ const (
 // may break locks.
 func (m *model) nextTurn(r gate.Request) uint64 {
 	switch {
-	case r.Through != "":
+	case r.PromotedBy == nil && through(r) != nil && isHotfix(m.asked(r)):
 		return hotfixTurns + m.counters.Number + 1
 	case r.First || r.PromotedBy != nil:
 		return firstTurns + m.counters.Number + 1
@@ -30,7 +30,7 @@ func (m *model) nextTurn(r gate.Request) uint64 {
 // takeTurn returns the turn of a request that has just got its number, or was promoted. A turn ahead of
 // the ordinary ones takes a number of its own.
 func (m *model) takeTurn(r gate.Request) uint64 {
-	own, inherited := m.nextTurn(r), m.turnOf(r.Run)
+	own, inherited := m.nextTurn(r), m.turnOf(r)
 	switch {
 	case own >= ordinaryTurns:
 		return min(ordinaryTurns+r.Number, inherited)
@@ -64,12 +64,9 @@ func (m *model) promote(op *gate.Promote) gate.Result {
 	}
 }
 
-func isFreeze(h gate.Hold) bool {
+func isTreeLock(h gate.Hold) bool {
 	return h.Run != "" && h.Session.IsZero() && h.Scope == gate.Tree && h.Through == "" && h.Limit == 0
 }
-
-// passes is rule 25.
-func passes(r gate.Request, h gate.Hold) bool { return isFreeze(h) && r.Through == h.Name.Text }
 
 // unheld lists the names of a request on which its run has no hold.
 func (m *model) unheld(r gate.Request) (names []gate.Name) {
@@ -94,17 +91,21 @@ func (m *model) endAfter(h *gate.Hold, length time.Duration) {
 
 // carryOver settles the end and the attributes of h, which a request has put in the place of old.
 func (m *model) carryOver(h *gate.Hold, old gate.Hold, r gate.Request, moved bool) {
-	if strength(*h) != strength(old) {
-		h.Through = r.Through
+	if strength(*h) != strength(old) || takesOver(r, old) && through(r) != nil {
+		setThrough(h, r)
 	}
 	if moved {
-		h.KeepOnFailure = r.KeepOnFailure
+		h.KeepOnFailure, h.Outer = r.KeepOnFailure, r.Outer
 	}
 	switch {
 	case !old.Session.IsZero():
 	case moved:
-		h.Keep = nil
+		h.Keep, h.Unrepaired = nil, unrepaired(old)
 		m.endAfter(h, 0)
+		if old.Keep != nil && h.Window == nil && r.MinHold > 0 {
+			h.Window = &gate.Window{Token: h.Token, Run: h.Run, Start: m.now, Length: r.MinHold}
+			m.timer(gate.MinHold, h.Token, r.MinHold)
+		}
 	case !r.Extend && (old.Window == nil || old.HoldFor > 0):
 		m.endAfter(h, r.HoldFor)
 	}
@@ -128,17 +129,31 @@ func (m *model) extend(h gate.Hold, r gate.Request) gate.Hold {
 }
 
 // keepOf is rule 24: what stays of a hold that ends, or nil.
-func keepOf(h gate.Hold, failure string, counts, bySession bool) *gate.Keep {
+func (m *model) keepOf(h gate.Hold, failure string, counts, bySession, succeeded bool) *gate.Keep {
 	if !counts {
 		failure = ""
 	}
+	var again *gate.Keep
+	if u := unrepaired(h); u != nil && !succeeded {
+		again = &gate.Keep{Reason: u.Reason, Failure: u.Failure}
+		if u.Until != 0 {
+			again.For = max(-m.since(u.Until), time.Millisecond)
+		}
+	}
 	if h.Keep != nil && bySession {
-		return &gate.Keep{For: h.Keep.For, Reason: h.Keep.Reason, Failure: failure}
+		return &gate.Keep{For: h.Keep.For, Reason: h.Keep.Reason, Failure: cmp.Or(failure, cmp.Or(again, new(gate.Keep)).Failure)}
 	}
 	if h.KeepOnFailure > 0 && failure != "" {
-		return &gate.Keep{For: h.KeepOnFailure, Reason: "kept after a failure: " + failure, Failure: failure}
+		return &gate.Keep{For: h.KeepOnFailure, Reason: cmp.Or(h.Reason, "kept after a failure: "+failure), Failure: failure}
 	}
-	return nil
+	return again
+}
+
+func unrepaired(h gate.Hold) *gate.Unrepaired {
+	if isKeptFailure(h) {
+		return &gate.Unrepaired{Reason: h.Reason, Failure: h.Keep.Failure, Until: grantOf(h).EndsAt}
+	}
+	return h.Unrepaired
 }
 
 // keepOn makes a persistent hold of one that has ended. h.Delay is the lock delay that it would have.
@@ -151,7 +166,7 @@ func (m *model) keepOn(h gate.Hold, keep *gate.Keep) {
 	}
 	m.counters.Token++
 	h.Session, h.Request, h.Delay, h.Token, h.At = gate.SessionID{}, 0, 0, m.counters.Token, m.now
-	h.Keep, h.Reason = keep, keep.Reason
+	h.Keep, h.Reason, h.Unrepaired = keep, keep.Reason, nil
 	m.endAfter(&h, length)
 	m.putHold(h)
 	m.event(gate.Event{

@@ -24,6 +24,7 @@ type model struct {
 	endings  map[gate.Name][]gate.Ending // in log order
 	// resources are the labels of each reference.
 	resources map[string]gate.Labels
+	freezes   []gate.FreezeRecord // by reference and id
 
 	// Of the command being applied:
 	now gate.Wall
@@ -200,6 +201,10 @@ func (m *model) perform(cmd *gate.Command) gate.Result {
 		return m.breakHold(op)
 	case *gate.Promote:
 		return m.promote(op)
+	case *gate.SetFreeze:
+		return m.setFreeze(op)
+	case *gate.Unfreeze:
+		return m.unfreeze(op)
 	case *gate.SetResource:
 		return m.setResource(op)
 	case *gate.OpenSession:

@@ -77,12 +77,25 @@ func (p Place) before(q Place) bool { return p.compare(q) < 0 }
 // ownTurn returns the turn in which a new request goes if no other waits for its run.
 func (s *state) ownTurn(r *Request) uint64 {
 	switch {
-	case r.Through != "" && s.isHotfix(r):
+	case s.isHotfix(r):
 		return nextTurnOf(hotfixClass)
 	case r.goesFirst():
 		return nextTurnOf(firstClass)
 	}
 	return atTheEnd.Turn
+}
+
+// inheritedTurn is turnOf for the run of a request and the runs around it (rule 28).
+func (s *state) inheritedTurn(r *Request, search *searchBudget) (turn uint64, known bool) {
+	turn = math.MaxUint64
+	for run := range r.runAndOuterRuns {
+		ofRun, known := s.turnOf(run, search)
+		turn = earlierTurn(turn, ofRun)
+		if !known {
+			return turn, false
+		}
+	}
+	return turn, true
 }
 
 // turnOf returns the earliest turn of the requests that wait for what the run holds, or
@@ -143,7 +156,9 @@ type placing struct {
 	cycle []*Hold
 	// cameFrom has the runs that were found, each with the edge that led to it.
 	cameFrom map[Owner]edge
-	budget   *searchBudget
+	// nested has the runs that were found because they are nested in one of cameFrom.
+	nested map[Owner]bool
+	budget *searchBudget
 	// moves counts the names of the holders' requests.
 	moves int
 	// hasChoices says that the search has met a request that need not wait for every hold in its way. A cycle
@@ -162,7 +177,7 @@ type edge struct {
 // placingOf finds the place of a request that is not in the queue. undecided says that it
 // takes too long.
 func (s *state) placingOf(c claim, search *searchBudget) (p placing, undecided bool) {
-	turn, known := s.turnOf(c.Owner(), search)
+	turn, known := s.inheritedTurn(c.Request, search)
 	if c.Place == atTheEnd {
 		turn = earlierTurn(turn, s.ownTurn(c.Request))
 	}
@@ -240,14 +255,39 @@ func (p *placing) follow(waiting Owner, h *Hold) bool {
 	}
 	if !seen && !h.isClosed() {
 		p.cameFrom[holder] = edge{waiting, h}
-		// Requests of earlier turns are ahead already, and so is all that they wait for.
-		if r := p.state.requestOf(holder); r != nil && !r.Place.before(frontOf(p.turn)) {
-			p.holders = append(p.holders, r)
-			p.moves += len(r.Wants)
-			p.budget.chargeMove(r)
+		if r := p.state.requestOf(holder); r != nil && !p.nested[holder] {
+			p.bringAhead(r)
+		}
+		if p.stuck == nil {
+			p.state.requestsNestedIn(holder, p.followNested)
 		}
 	}
 	return !p.isTooLarge()
+}
+
+// followNested is follow for the request of a run that is nested in a holder. The holder may finish without it, so
+// a cycle through it is no deadlock.
+func (p *placing) followNested(r *Request) bool {
+	p.budget.chargeKnownHold()
+	_, isHolder := p.cameFrom[r.Owner()]
+	if !isHolder && !p.nested[r.Owner()] && r.Owner() != p.run {
+		if p.nested == nil {
+			p.nested = make(map[Owner]bool)
+		}
+		p.nested[r.Owner()] = true
+		p.hasChoices = true
+		p.bringAhead(r)
+	}
+	return !p.isTooLarge()
+}
+
+// bringAhead adds r to p.holders. Requests of earlier turns are ahead already, and so is all that they wait for.
+func (p *placing) bringAhead(r *Request) {
+	if !r.Place.before(frontOf(p.turn)) {
+		p.holders = append(p.holders, r)
+		p.moves += len(r.Wants)
+		p.budget.chargeMove(r)
+	}
 }
 
 // cycleRuns returns the runs of the cycle, if there is one. hidden says that it leads through a

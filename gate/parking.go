@@ -6,8 +6,8 @@ import "slices"
 // until it has enough. While too few names are in service it would do so in vain, so it is parked: it keeps its
 // place, and is in the way of no other request (rule 21).
 //
-// A review decides anew whether a request is parked. It is due when a persistent hold or a resource changes in the
-// request's pool (wakeList.service), and when the request itself is woken (wakeList.requests).
+// A review decides anew whether a request is parked. It is due when a persistent hold, a freeze or a resource changes
+// in the request's pool (wakeList.service), and when the request itself is woken (wakeList.requests).
 
 // canBeParked reports whether the request is for several names of a pool. One that needs a single name takes the
 // first free one, so it keeps none in vain.
@@ -40,7 +40,7 @@ func (s *state) mustPark(c claim) (must bool, looks int) {
 	for i := 0; i < len(c.Wants) && inService < c.needs(); i++ {
 		looks++
 		name := s.openingOf(c, i, takesOutOfService, maxServiceLooks)
-		if name.isOpen {
+		if name.isOpen && !s.isShut(c, i) {
 			inService++
 		}
 	}
@@ -186,8 +186,8 @@ func (t *Table) reviewByConflict() {
 			t.woken.requests = append(t.woken.requests, x.Number)
 			return true
 		})
-		if !isDone && t.fullRechecks == 0 {
-			t.addTask(Task{Recheck: 1}) // from the first request on
+		if !isDone {
+			t.recheckAllLater()
 		}
 	}
 	for _, number := range t.woken.requests {

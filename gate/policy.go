@@ -82,6 +82,13 @@ func (t *Table) SetPolicy(p Policy, now Wall) Outcome {
 	return t.out
 }
 
+// recheckAllLater leaves a task that wakes every request, unless one is still to begin.
+func (t *Table) recheckAllLater() {
+	if t.fullRechecks == 0 {
+		t.addTask(Task{Recheck: 1})
+	}
+}
+
 // recheck ends the requests that the policy does not allow, from the one with that number on.
 func (t *Table) recheck(from uint64) {
 	for _, r := range first(t.budget.mostRequests(), t.requestsByNumber.From(from)) {
@@ -181,15 +188,16 @@ func (s *state) checkCaller(cmd *Command) (refusal Result, ok bool) {
 	return Result{Code: Forbidden, Session: cmd.Session}, false
 }
 
-// checkAcquire refuses an acquire if the table is frozen or its user has no rule. A repeat needs no rule:
+// checkAcquire refuses an acquire if the table is not yet thawed, or its user has no rule. A repeat needs no rule:
 // it takes nothing that the run does not have.
 func (s *state) checkAcquire(cmd *Command, op *Acquire) (refusal Result, ok bool) {
 	if s.counters.IsFrozen() {
 		return Result{Code: Frozen, Run: op.Run}, false
 	}
 	missing, needsBreak := s.forbidden(cmd.Caller.User, op.guarded(op.Wants), op.First)
-	if missing == nil && op.Through != "" && !s.mayGoThrough(cmd.Caller.User, op.Through) {
-		missing, needsBreak = []Name{{Reference, op.Through}}, true
+	if missing == nil && op.Through != "" {
+		missing = s.impassable(Owner{cmd.Caller.User, op.Run}, op)
+		needsBreak = missing != nil
 	}
 	if missing == nil || !op.Extend && s.isRepeat(cmd, op) {
 		return Result{}, true

@@ -53,7 +53,7 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, r *Request, c claim) Result {
 // mayJoin reports whether the request asks for the same as the one that its run waits with.
 func (r *Request) mayJoin(waiting *Request) bool {
 	return slices.Equal(r.Wants, waiting.Wants) && r.Limit == waiting.Limit && r.Latest == waiting.Latest &&
-		r.MinHold == waiting.MinHold && r.Attributes == waiting.Attributes && r.Extend == waiting.Extend
+		r.MinHold == waiting.MinHold && r.withoutOuter() == waiting.withoutOuter() && r.Extend == waiting.Extend
 }
 
 // shortened cuts the middle out of a cycle of more than MaxListed runs.
@@ -140,8 +140,10 @@ func (t *Table) grantRequest(r *Request, wants []Want) Result {
 		case t.firstRival(r.Owner(), r.Limit, w.Name) != nil, w.Mode == Shared && t.hasSelectors():
 			t.free(Want{Name: w.Name}) // there may be room for the next
 		}
-		if w := t.joined(r.Owner(), w); w.Scope == Tree && r.Persistent && t.has(queueFollowsFreezes) {
-			t.free(w) // a hotfix passes the hold, but did not pass the request
+		joined := t.joined(r.Owner(), w)
+		isPassable := joined.Scope == Tree || t.has(hotfixPassesIdleHolds)
+		if isPassable && r.Persistent && t.has(queueFollowsTreeLocks) {
+			t.free(joined) // a hotfix passes the hold, but did not pass the request
 		}
 	}
 	result := t.grant(t.claimOf(r.narrowed(wants)))

@@ -262,13 +262,21 @@ func TestTheQueueNeverDeadlocks(t *testing.T) {
 			h.pair.model.Apply(cmd, 1)
 		}
 		waited += h.table.Snapshot().Size().Requests
+		for _, f := range slices.Clone(h.pair.model.freezes) {
+			cmd := &gate.Command{Op: &gate.Unfreeze{Name: f.Name, All: true}}
+			h.table.Apply(cmd, 1)
+			h.pair.model.Apply(cmd, 1)
+		}
 		for released := true; released; {
 			released = false
 			for _, run := range append(universeRuns, "") {
 				holds, request := h.pair.model.run(run)
 				for _, hold := range holds {
-					if request == nil {
+					if request == nil || avoids(*request, *hold) {
 						cmd := &gate.Command{Op: &gate.ReleaseRun{Run: run}}
+						if request != nil { // its pool waits for the repair
+							cmd.Op = &gate.Break{Name: hold.Name, Token: hold.Token, Lift: true}
+						}
 						if run == "" {
 							cmd.Op = &gate.Expire{Term: h.pair.model.counters.Term, Delays: []uint64{hold.Token}, Windows: []uint64{cmp.Or(hold.Window, new(gate.Window)).Token}}
 						}

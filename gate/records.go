@@ -37,6 +37,8 @@ type Hold struct {
 	Attributes
 	// Keep is nil unless the hold was kept or, while it has a session, is going to be: see keep.go.
 	Keep *Keep
+	// Unrepaired is nil unless the hold has a session, and has taken over one that was kept after a failure.
+	Unrepaired *Unrepaired
 	// sum is the hash of all other fields, once the hold is in a table.
 	sum uint64
 }
@@ -89,6 +91,10 @@ type Request struct {
 	PromotedBy *Breaker
 	// RemovedBy is nil while the request is in the queue: see removal.go.
 	RemovedBy *Breaker
+	// Nesting is zero unless the request has an Outer.
+	Nesting Nesting
+	// opensSession says that the request is still to get a private session. It is false in a table.
+	opensSession bool
 	// scanned counts the resources and holds that resolve has looked at to make this copy. It is zero in a table.
 	scanned int
 }
@@ -177,13 +183,13 @@ type Ending struct {
 	Order uint64
 	// EndedAt is when the hold ended; for display.
 	EndedAt Wall
-	// By is nil unless the hold was broken.
+	// By is nil unless the hold was broken or lifted.
 	By *Breaker
 	// Failure is empty unless the work under the hold has failed (rule 24).
 	Failure string
 }
 
-// Breaker is the operator who broke a hold, or removed or promoted a request, and the reason.
+// Breaker is the operator who broke or lifted a hold, or removed or promoted a request, and the reason.
 type Breaker struct {
 	Reason string
 	Caller Caller

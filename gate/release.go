@@ -14,11 +14,7 @@ func (t *Table) release(session SessionID, op *Release) Result {
 	}
 	for _, g := range result.Grants {
 		if h := t.liveHoldOf(Owner{t.caller.User, op.Run}, g.Name); h != nil && h.Token == g.Token {
-			counted := op.Failure
-			if op.NoKeep {
-				counted = ""
-			}
-			keep := h.keepAfter(counted, session == h.Session)
+			keep := t.keepAfterRelease(h, op, session)
 			t.endHold(h, holdEnd{end: EndReleased, failure: op.Failure, keep: keep, loser: t.loser(h, session)})
 			result.Kept = result.Kept || keep != nil
 		}
@@ -112,7 +108,7 @@ func (t *Table) downgrade(op *Downgrade) Result {
 		e.FormerScope = h.Scope
 		t.event(e)
 	}
-	if r := t.requestOf(h.Owner()); r != nil && h.isFreeze() && !weaker.isFreeze() && t.has(queueFollowsFreezes) {
+	if r := t.requestOf(h.Owner()); r != nil && h.isTreeLock() && !weaker.isTreeLock() && t.has(queueFollowsTreeLocks) {
 		t.lineUpAgain(r) // a hotfix for the reference itself must wait for the hold now
 	}
 	return Result{Code: Downgraded, Run: op.Run, Session: h.Session, At: h.At, Grants: []Grant{t.grantWithPast(&weaker)}}
@@ -132,11 +128,23 @@ func (t *Table) breakHold(op *Break) Result {
 		return Result{Code: NotHeld, Missing: []Name{op.Name}}
 	}
 	by := &Breaker{Reason: op.Reason, Caller: t.caller, Client: op.Client}
+	if op.Lift {
+		return t.lift(found, by)
+	}
 	if found.isClosed() {
 		return t.breakWindow(found, by)
 	}
 	t.endHold(found, holdEnd{end: EndBroken, delay: t.lockDelayOf(found), by: by, loser: found.Session})
 	return Result{Code: Broken, Run: found.Run, Session: found.Session, Grants: []Grant{grantOf(found)}}
+}
+
+// lift releases a persistent hold in the place of its run. No job runs under it that could be harmed.
+func (t *Table) lift(h *Hold, by *Breaker) Result {
+	if !h.isPersistent() {
+		return Result{Code: NotHeld, Missing: []Name{h.Name}}
+	}
+	t.endHold(h, holdEnd{end: EndReleased, by: by})
+	return Result{Code: Broken, Run: h.Run, Grants: []Grant{grantOf(h)}}
 }
 
 var endEvents = [...]EventKind{
@@ -158,7 +166,7 @@ type holdEnd struct {
 	end End
 	// delay is zero unless the hold ends badly (rule 10).
 	delay time.Duration
-	// by is nil unless the hold is broken.
+	// by is nil unless the hold is broken or lifted.
 	by *Breaker
 	// loser is the session from which the hold was taken, if any.
 	loser   SessionID
@@ -168,6 +176,9 @@ type holdEnd struct {
 }
 
 func (t *Table) endHold(h *Hold, how holdEnd) {
+	if how.end == EndClosed && h.Unrepaired != nil { // the next retry must still be told
+		how.failure = h.Unrepaired.Failure
+	}
 	t.freeHold(h)
 	t.dropHold(h)
 	e := eventOf(endEvents[how.end], h, "")
@@ -175,7 +186,8 @@ func (t *Table) endHold(h *Hold, how holdEnd) {
 	if how.by != nil {
 		e.Reason = how.by.Reason
 	}
-	t.lossEvent(t.with(e, Details{Failure: how.failure}), how.loser)
+	isLifted := how.by != nil && how.end == EndReleased
+	t.lossEvent(t.with(e, Details{Failure: how.failure, Lifted: isLifted}), how.loser)
 	t.remember(&Ending{Hold: h, End: how.end, By: how.by, Failure: how.failure})
 	if how.keep != nil {
 		t.keep(h, how.keep, how.delay)

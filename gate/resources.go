@@ -23,7 +23,7 @@ type SetResource struct {
 func (*SetResource) isOp() {}
 
 var resourceOfText = &cowtree.Order[string, *Resource]{
-	Rank:    func(text string) uint64 { return rankOfText(probe[indexKey]{key: indexKey{text: text}}) },
+	Rank:    rankOfString,
 	Compare: func(x *Resource, text string) int { return strings.Compare(x.Name.Text, text) },
 }
 

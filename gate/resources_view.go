@@ -11,7 +11,7 @@ import (
 // Use says whether a job could get a resource.
 type Use uint8
 
-// A resource is out of service under a freeze, or a persistent hold that is no booking. It is in use
+// A resource is out of service under a freeze, a tree lock, or a persistent hold that is no booking. It is in use
 // under any other hold.
 const (
 	Free Use = iota
@@ -27,13 +27,16 @@ func (v *View) UseOf(n Name) (use Use, holds []*Hold) {
 	for _, h := range holds {
 		use = max(use, useUnder(h))
 	}
+	if stateIn(v).freezes.meets(Want{Name: n}) {
+		use = OutOfService
+	}
 	return use, holds
 }
 
 // useUnder returns the use of a resource that h covers.
 func useUnder(h *Hold) Use {
 	switch {
-	case h.isFreeze():
+	case h.isTreeLock():
 		return OutOfService
 	case h.isPersistent() && !h.isBooking():
 		return OutOfService

@@ -65,6 +65,14 @@ const (
 	NoMatch Code = 27
 	// TooManyResources: the table has MaxResources; nothing changed.
 	TooManyResources Code = 28
+	// FreezeSet: Freezes contains the freeze. Reentrant says that it has replaced one.
+	FreezeSet Code = 29
+	// Unfrozen: Freezes lists what was removed, which may be nothing.
+	Unfrozen Code = 30
+	// SeveralFreezes: an Unfreeze must say which of Freezes it means; nothing changed.
+	SeveralFreezes Code = 31
+	// TooManyFreezes: MaxFreezes, its share or MaxFreezesOfName is reached; nothing changed.
+	TooManyFreezes Code = 32
 )
 
 // Result is the answer to one command. Which fields are set depends on Code.
@@ -116,6 +124,8 @@ type Result struct {
 	NeedsBreak bool
 	// Values are pairs that the resources of a NoMatch have. A key may be there several times.
 	Values Labels
+	// Freezes are those that a SetFreeze or an Unfreeze has found.
+	Freezes []FreezeRecord
 }
 
 // Grant is one name that a command granted, released or broke.
@@ -144,6 +154,8 @@ type Conflict struct {
 	Holders []Hold
 	// Waiting counts the requests queued at the name.
 	Waiting uint32
+	// Freezes are in its way, too.
+	Freezes []FreezeRecord
 }
 
 // EndedRequest is a request that waited, and its result. The result belongs to the

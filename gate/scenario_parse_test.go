@@ -1,6 +1,7 @@
 package gate_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -98,7 +99,7 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 		return p.parseDowngrade()
 	case "break":
 		name, token, err := parseName(p.plain[0])
-		p.cmd.Op = &gate.Break{Name: name, Token: token, Request: s.request(p.options["request"]), Reason: "stuck"}
+		p.cmd.Op = &gate.Break{Name: name, Token: token, Request: s.request(p.options["request"]), Reason: "stuck", Lift: p.options["lift"] != ""}
 		return err
 	case "promote":
 		name, _, err := parseName(p.plain[0])
@@ -108,6 +109,15 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 		name, _, err := parseName(p.plain[0])
 		resource := gate.Resource{Name: name, Labels: labelsOf(commaList(p.options["labels"])...)}
 		p.cmd.Op = &gate.SetResource{Resource: resource, Remove: p.options["remove"] != ""}
+		return err
+	case "freeze":
+		name, _, err := parseName(p.plain[0])
+		op := &gate.SetFreeze{Name: name, ID: cmp.Or(p.options["id"], "f"), Reason: "stop"}
+		p.cmd.Op = op
+		return cmp.Or(err, p.durations(map[string]*time.Duration{"for": &op.For}))
+	case "unfreeze":
+		name, _, err := parseName(p.plain[0])
+		p.cmd.Op = &gate.Unfreeze{Name: name, ID: p.options["id"], All: p.options["all"] != ""}
 		return err
 	case "release-run":
 		p.cmd.Op = &gate.ReleaseRun{Run: p.plain[0]}
@@ -164,7 +174,10 @@ func (s *scenario) parseAcquire(p *parsed) error {
 	_, op.Latest = p.options["latest"]
 	_, op.First = p.options["first"]
 	_, op.Extend = p.options["extend"]
-	op.Through = p.options["through"]
+	op.Outer = p.options["outer"]
+	for _, ref := range commaList(p.options["through"]) {
+		op.AddThrough(ref)
+	}
 	if where, selects := p.options["where"]; selects {
 		op.Select = selectorOf(commaList(where)...)
 	}

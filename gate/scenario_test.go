@@ -23,12 +23,14 @@ import (
 //	open SESSION [ttl=10s] [delay=5s]      close SESSION
 //	acquire RUN NAME... [limit=N] [any=N] [latest=yes] [min_hold=10s | hold_for=1h] [wait=20s]
 //		[session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
-//		[persistent=yes] [first=yes] [through=NAME] [keep_on_failure=4h] [extend=yes] [where=K=V,K!=V]
+//		[persistent=yes] [first=yes] [through=NAME,NAME] [keep_on_failure=4h] [extend=yes] [where=K=V,K!=V]
+//		[outer=RUN]
+//	freeze NAME [id=ID] [for=1h]           unfreeze NAME [id=ID | all=yes]
 //	resource NAME [labels=K=V,K=V | remove=yes]
 //	release RUN NAME[@TOKEN]... [failure=WORD] [no_keep=yes] [close=yes] [session=S ...]
 //	acquire ... session=S reserved=NUMBER open=yes, where NUMBER is that of a new S
 //	promote NAME request=RUN
-//	downgrade RUN NAME [token=N]           break NAME@TOKEN | break NAME request=RUN
+//	downgrade RUN NAME [token=N]           break NAME@TOKEN [lift=yes] | break NAME request=RUN
 //	release-run RUN                        term N
 //	expire [term=N] SESSION... #REQUEST... @DELAY... ~WINDOW...
 //	show NAME                              check NAME@TOKEN
@@ -38,7 +40,7 @@ import (
 // exclusive and for the node alone, or key=KEY. A token stands behind "@". A
 // waiting request is meant by "#" and its number or its run, a lock delay by
 // "@" and the token of the hold that it came from, a window by "~" and the token
-// of the first grant. A session is meant by the
+// of the first grant or of the freeze. A session is meant by the
 // name it was opened with, or by "s" and its number.
 //
 // What comes of a step is its result and then, behind ";", what became of each

@@ -134,10 +134,10 @@ func (s *state) noMatch(op *Acquire, c claim) Result {
 
 // blockedBySelector reports whether the selector of another run stands ahead of c, and is in the way of w.
 func (s *state) blockedBySelector(c claim, w Want) bool {
-	first := earliest{except: c.Owner()}
+	first := c.earliestAgainst(w)
 	for l := range s.linesAgainst(&s.selectors, w, c.Limit > 1) {
 		l.scan(first.consider)
-		if first.request != nil && first.request.Place.before(c.Place) {
+		if first.isBefore(c.Place) {
 			return true
 		}
 	}
@@ -146,16 +146,16 @@ func (s *state) blockedBySelector(c claim, w Want) bool {
 
 // selectorsInLine returns the selectors that match the resource n, may have their turn there, and stand after a
 // place. Those are the shared ones without a limit, which can be granted together, and the earliest of the others.
-func (t *Table) selectorsInLine(n Name, after Place) (list []*Request) {
+func (t *Table) selectorsInLine(n Name, after Place, frozen *frozenFilter) (list []*Request) {
 	t.budget.chargeLook()
 	if t.isOutOfReach(n) {
 		return nil
 	}
-	var first earliest
+	first := earliest{frozen: frozen, want: Want{Name: n}, end: atTheEnd}
 	for l := range t.linesAgainst(&t.selectors, Want{Name: n, Mode: Exclusive}, true) {
 		t.budget.chargeLook()
 		if l.kind == sharedLine {
-			list = l.appendAfter(list, after, t.budget.mostRequests())
+			list = l.appendAfter(list, after, t.budget.mostRequests(), first.ignores)
 		} else {
 			l.scan(first.consider)
 		}
@@ -167,15 +167,19 @@ func (t *Table) selectorsInLine(n Name, after Place) (list []*Request) {
 }
 
 // isOutOfReach reports whether no waiting request can use n: it is held exclusively, and not by a run that waits
-// and could count it towards its pool. That is nearly always so while requests wait.
+// and could count it towards its pool, nor so that a hotfix could pass. That is nearly always so while requests wait.
 func (s *state) isOutOfReach(n Name) bool {
 	h, isHeld := s.holds[Reference].first(n.Text)
+	if isHeld && h.isPersistent() && s.has(hotfixPassesIdleHolds) {
+		return false
+	}
 	return isHeld && h.Mode == Exclusive && h.Scope == Node && s.requestOf(h.Owner()) == nil
 }
 
 // couldTake reports whether nothing keeps an unresolved request from the resource n.
-func (s *state) couldTake(r *Request, n Name) bool {
+func (s *state) couldTake(r *Request, n Name, frozen *frozenFilter) bool {
 	c := s.claimOf(r.narrowed([]Want{r.wantAt(n)}))
+	c.frozen = frozen
 	if c.has(0) {
 		return true
 	}

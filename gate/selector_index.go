@@ -85,11 +85,14 @@ type line struct {
 // scan calls yield for the requests in the order of the queue, until it returns false.
 func (l line) scan(yield func(queueEntry) bool) { scanText(l.tree, l.text, yield) }
 
-// appendAfter appends the requests that stand after a place. It stops at limit, but always looks
-// at the first.
-func (l line) appendAfter(list []*Request, after Place, limit int) []*Request {
+// appendAfter appends the requests that stand after a place, except those to ignore. It stops at limit, but
+// always looks at the first.
+func (l line) appendAfter(list []*Request, after Place, limit int, ignores func(queueEntry) bool) []*Request {
 	count := 0
 	l.scan(func(x queueEntry) bool {
+		if ignores(x) {
+			return true
+		}
 		if after.before(x.Place) {
 			list = append(list, x.Request)
 			count++

@@ -50,6 +50,7 @@ func (t *Table) enterSession(op *Acquire, r *Request) bool {
 			return false
 		}
 		r.Session = x.ID
+		r.opensSession = false
 	}
 	r.Client = clientOf(op.Client, x)
 	return true
@@ -132,7 +133,7 @@ func (t *Table) endSome(session uint64, end End, delay time.Duration) uint32 {
 	holds := first(quota.mostRecords(), t.sessionHolds(session))
 	t.budget.chargeEndedHolds(holds)
 	for _, h := range holds {
-		t.endHold(h, holdEnd{end: end, delay: delay, keep: h.keepAfterSession(end)})
+		t.endHold(h, holdEnd{end: end, delay: delay, keep: t.keepAfterSession(h, end)})
 	}
 	return uint32(len(holds))
 }
@@ -187,7 +188,7 @@ func (t *Table) expire(op *Expire) Result {
 		}
 	}
 	for _, token := range op.Windows {
-		if ended := t.endTimer(MinHold, token); ended {
+		if ended := t.endWindow(token); ended {
 			result.Count++
 		}
 	}

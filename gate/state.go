@@ -29,6 +29,7 @@ type state struct {
 	selectors, parkedSelectors selectorIndex
 
 	resources cowtree.Tree[string, *Resource]
+	freezes   freezeIndex
 
 	holdsByRun     index[runKey, runEntry, *Hold]
 	holdsBySession index[sessionKey, sessionEntry, *Hold]
@@ -40,6 +41,7 @@ type state struct {
 	requestsByRun     cowtree.Tree[Owner, *Request]
 	requestsBySession cowtree.Tree[sessionKey, *Request]
 	latestRequests    cowtree.Tree[*Request, *Request]
+	nested            cowtree.Tree[nestedKey, nestedEntry]
 	// removals are requests that have left the queue (removal.go), by number.
 	removals      cowtree.Tree[uint64, *Request]
 	removalsByRun cowtree.Tree[Owner, *Request]
@@ -163,6 +165,8 @@ func newState() state {
 		selectors:         newSelectorIndex(epoch),
 		parkedSelectors:   newSelectorIndex(epoch),
 		resources:         cowtree.New(epoch, resourceOfText),
+		freezes:           newFreezeIndex(epoch),
+		nested:            cowtree.New(epoch, requestsOfOuterRun),
 		slots:             cowtree.New(epoch, bySlot),
 		windows:           cowtree.New(epoch, byToken),
 		lockDelays:        cowtree.New(epoch, byToken),
@@ -211,6 +215,7 @@ func (s *state) putRequest(r *Request) {
 	if r.Latest {
 		s.latestRequests.Set(r, r)
 	}
+	s.listNested(r)
 	s.hash += hashRequest(r)
 }
 
@@ -225,6 +230,7 @@ func (s *state) dropRequest(r *Request) {
 	if r.Latest {
 		s.latestRequests.Delete(r)
 	}
+	s.unlistNested(r)
 	s.hash -= hashRequest(r)
 }
 

@@ -36,8 +36,8 @@ type Search struct {
 	Waits func(Name, *Request)
 }
 
-// NeedsAttention reports whether the hold is a freeze, or was kept after a failure.
-func (h *Hold) NeedsAttention() bool { return h.isFreeze() || h.IsKept() && h.Keep.Failure != "" }
+// NeedsAttention reports whether the hold is a tree lock, or was kept after a failure.
+func (h *Hold) NeedsAttention() bool { return h.isTreeLock() || h.isKeptFailure() }
 
 // Summaries describes the names that are in use and that the reader may read, in no useful order. It
 // takes a few microseconds for each record. partial says that it has reached search.Most; the
@@ -168,6 +168,9 @@ type Extremes struct {
 	LongestQueue int
 	// Persistent counts the holds without a session.
 	Persistent int
+	// Freezes counts the freezes, and OldestFreeze is when the first of them was set.
+	Freezes      int
+	OldestFreeze Wall
 }
 
 // Extremes looks at every hold and every queue.
@@ -181,6 +184,10 @@ func (v *View) Extremes() Extremes {
 	}
 	for _, r := range first(1, s.requestsByNumber.All) {
 		x.OldestRequest = r.At
+	}
+	for f := range s.freezes.byName.All {
+		x.Freezes++
+		x.OldestFreeze = min(cmp.Or(x.OldestFreeze, f.Since), f.Since)
 	}
 	for u := range s.usage.All {
 		if u.account == "" {

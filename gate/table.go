@@ -71,6 +71,10 @@ func (t *Table) do(cmd *Command) Result {
 		return t.breakHold(op)
 	case *Promote:
 		return t.promote(op)
+	case *SetFreeze:
+		return t.setFreeze(op)
+	case *Unfreeze:
+		return t.unfreeze(op)
 	case *SetResource:
 		return t.setResource(op)
 	case *OpenSession:

@@ -77,12 +77,16 @@ func (c *Command) validateOp() error {
 	case *Downgrade:
 		return cmp.Or(CheckRun(op.Run), op.Name.validate(), validateToken(op.Token), validateStrength(op.Mode, op.Scope))
 	case *Break:
-		if op.Token != 0 && op.Request != 0 {
+		if (op.Token != 0 || op.Lift) && op.Request != 0 {
 			return errors.New("a token and a request")
 		}
 		return cmp.Or(op.Name.validate(), validateToken(op.Token), validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
 	case *Promote:
 		return cmp.Or(op.Name.validate(), validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
+	case *SetFreeze:
+		return op.validate()
+	case *Unfreeze:
+		return op.validate()
 	case *SetResource:
 		if op.Name.Kind != Reference {
 			return errors.New("a key as a resource")

@@ -60,6 +60,8 @@ type Lock struct {
 	WaitingAbove []QueuedRequest
 	// Limit is the lowest of the holders. It is zero for a reference whose holders have none.
 	Limit uint32
+	// Freezes are those on the name and above it, at most MaxBlockers.
+	Freezes []FreezeRecord
 }
 
 // Cursor says where a part of a name's holders and waiters begins. The zero value is the
@@ -92,6 +94,8 @@ type Blockers struct {
 	More bool
 	// Hidden says that the request also waits at names that the reader may not read.
 	Hidden bool
+	// FrozenBy are the first MaxBlockers freezes in its way.
+	FrozenBy []FreezeRecord
 }
 
 // Size counts the records of a version.
@@ -125,6 +129,7 @@ func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
 	holds, requests := &s.holds[n.Kind], &s.requests[n.Kind]
 	l := Lock{Name: n, HolderCount: holds.countBefore(n.Text, atTheEnd), WaiterCount: int(s.waitingAt(n))}
 	l.Limit = s.lowestLimit(n)
+	l.Freezes = v.FreezesOver(n, MaxBlockers)
 	if n.Kind == Key {
 		l.Limit = max(1, l.Limit)
 	}
@@ -184,12 +189,14 @@ func (v *View) Place(r *Request) (position, waiting uint32) { return stateIn(v).
 func (v *View) BlockedBy(r *Request) Blockers {
 	s := stateIn(v)
 	b := blockerSearch{claim: s.claimOf(s.resolve(r, MaxBlockers+1))}
+	b.frozen = s.newFrozenFilter(maxLooks)
 	for i, w := range b.joinedWants {
 		switch {
 		case b.has(i):
 		case v.mayRead(w.Name):
+			b.addFreezes(s.freezesInTheWay(r, w, MaxBlockers))
 			searchBlockers(&b, &s.holds[w.Name.Kind], w, atTheEnd, func(h *Hold) Owner {
-				if s.passes(r, h) {
+				if s.passes(r, h, w.Name) {
 					return Owner{}
 				}
 				return h.Owner()
@@ -202,9 +209,15 @@ func (v *View) BlockedBy(r *Request) Blockers {
 		}
 	}
 	for i, w := range b.joinedWants {
-		if !b.has(i) && v.mayRead(w.Name) {
-			searchBlockers(&b, &s.requests[w.Name.Kind], w, r.Place, queueEntry.Owner)
-			ahead := func(x queueEntry) bool { return x.Place.before(r.Place) && b.look(x.Owner()) }
+		if !b.has(i) && v.mayRead(w.Name) && !s.isFrozenFor(r, w) {
+			runOf := func(x queueEntry) Owner {
+				if isFrozen := b.frozen.skips(x, w); isFrozen {
+					return Owner{}
+				}
+				return x.Owner()
+			}
+			searchBlockers(&b, &s.requests[w.Name.Kind], w, r.Place, runOf)
+			ahead := func(x queueEntry) bool { return x.Place.before(r.Place) && b.look(runOf(x)) }
 			s.rivals(r.Limit, w.Name, ahead)
 			for l := range s.linesAgainst(&s.selectors, w, r.Limit > 1) {
 				l.scan(ahead)
@@ -223,6 +236,14 @@ type blockerSearch struct {
 	found Blockers
 	// looks counts the items and the texts that were looked at.
 	looks int
+}
+
+func (b *blockerSearch) addFreezes(freezes []FreezeRecord) {
+	for _, f := range freezes {
+		if len(b.found.FrozenBy) < MaxBlockers && !slices.Contains(b.found.FrozenBy, f) {
+			b.found.FrozenBy = append(b.found.FrozenBy, f)
+		}
+	}
 }
 
 // look adds a run, and reports whether the search goes on.
@@ -402,6 +423,11 @@ func (v *View) Timers(now Wall) iter.Seq[Timer] {
 		}
 		for h := range stateIn(v).windows.All {
 			if !yield(h.Window.timer(now)) {
+				return
+			}
+		}
+		for f := range v.AllFreezes() {
+			if f.Window.Length > 0 && !yield(f.Window.timer(now)) {
 				return
 			}
 		}

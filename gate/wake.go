@@ -8,8 +8,8 @@ import (
 // After each command the table grants the requests that have become grantable, and leaves a task for those that the
 // budget does not cover. A request becomes grantable in one of two ways:
 //
-//   - A name opens for it: a hold ended or was weakened, an earlier request left or was parked, or a
-//     resource joined its pool. free notes the name.
+//   - A name opens for it: a hold or a freeze ended, a hold was weakened, an earlier request left or was parked or
+//     frozen, or a resource joined its pool. free notes the name.
 //   - It went ahead of others, asks for less, or is no longer parked. woken.requests has its number.
 //
 // A grant seldom unblocks another request, because those behind it now conflict with its hold. At a key, the
@@ -52,6 +52,7 @@ func (t *Table) freeWant(r *Request, w Want) {
 func (t *Table) freeHold(h *Hold) {
 	t.free(h.strength())
 	t.noteService(h)
+	t.noteWork(h)
 	if r := t.requestOf(h.Owner()); r != nil {
 		if w, named := r.want(h.Name); named {
 			t.free(h.join(w))
@@ -118,33 +119,11 @@ func (t *Table) collect(candidates []*Request) []*Request {
 // leaves a task for those that it has no steps left to look at.
 func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 	for {
-		n := Name{x.Name.Kind, x.From}
-		inLine := t.firstInLine(n, x.After)
-		if t.hasSelectors() && t.resource(n) != nil {
-			if !t.budget.hasSteps() {
-				t.addTask(Task{Queue: x})
-				return candidates
-			}
-			inLine = append(inLine, t.selectorsInLine(n, x.After)...)
-			slices.SortStableFunc(inLine, func(a, b *Request) int { return a.Place.compare(b.Place) })
-		}
-		for _, r := range inLine {
-			if r.mayBeSkippedAt(x.From) && slices.Contains(candidates, r) {
-				continue // a request for a pool is often the first at all its names
-			}
-			if r.isUnresolved() {
-				t.budget.chargeSelectorCheck()
-				if !t.couldTake(r, n) {
-					continue
-				}
-			}
-			if !t.budget.affordsCandidate(r) {
-				t.addTask(Task{Queue: x})
-				return candidates
-			}
-			t.budget.chargeCandidate(r)
-			x.After = r.Place
-			candidates = append(candidates, r)
+		var isDone bool
+		candidates, isDone = t.lookAtName(&x, candidates)
+		if !isDone {
+			t.addTask(Task{Queue: x})
+			return candidates
 		}
 		text, found := x.nextName(t.nextAwaited)
 		if !found {
@@ -152,6 +131,41 @@ func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 		}
 		x = x.from(text)
 	}
+}
+
+// lookAtName is lookAt for the name x.From. It moves x.After behind the candidates that it adds.
+func (t *Table) lookAtName(x *Stretch, candidates []*Request) (_ []*Request, isDone bool) {
+	n := Name{x.Name.Kind, x.From}
+	frozen := t.newFrozenFilter(t.budget.mostSkipped())
+	defer t.budget.chargeSkipped(frozen) // last, so that steps are left for the request behind the frozen ones
+	inLine := t.firstInLine(n, x.After, frozen)
+	asksSelectors := t.hasSelectors() && t.resource(n) != nil
+	if !t.budget.hasSteps() && (asksSelectors || frozen.isSpent()) {
+		return candidates, false
+	}
+	if asksSelectors {
+		inLine = append(inLine, t.selectorsInLine(n, x.After, frozen)...)
+	}
+	inLine = append(inLine, t.takeoversAt(n, x.After)...)
+	slices.SortStableFunc(inLine, func(a, b *Request) int { return a.Place.compare(b.Place) })
+	for _, r := range inLine {
+		if r.mayBeSkippedAt(x.From) && slices.Contains(candidates, r) {
+			continue // a request for a pool is often the first at all its names
+		}
+		if r.isUnresolved() {
+			t.budget.chargeSelectorCheck()
+			if !t.couldTake(r, n, frozen) {
+				continue
+			}
+		}
+		if !t.budget.affordsCandidate(r) {
+			return candidates, false
+		}
+		t.budget.chargeCandidate(r)
+		x.After = r.Place
+		candidates = append(candidates, r)
+	}
+	return candidates, true
 }
 
 // mayBeSkippedAt reports whether lookAt may skip the request for free, if it is a candidate already. That is so
@@ -171,9 +185,10 @@ func (r *Request) mayBeSkippedAt(text string) bool {
 // firstInLine returns the requests at a name that may be grantable and stand after a place:
 // the shared ones before the first exclusive one, and that. At a reference, a request with a limit counts
 // as exclusive here. It returns at most budget.mostCandidates shared ones of each scope.
-func (t *Table) firstInLine(n Name, after Place) []*Request {
+func (t *Table) firstInLine(n Name, after Place, frozen *frozenFilter) []*Request {
 	trees := &t.requests[n.Kind].trees
-	first := earliest{request: t.firstRival(Owner{}, 0, n)}
+	first := earliest{frozen: frozen, want: Want{Name: n}, end: atTheEnd}
+	t.rivals(0, n, first.consider)
 	for scope := range trees[Exclusive] {
 		scanText(&trees[Exclusive][scope], n.Text, first.consider)
 	}
@@ -192,7 +207,7 @@ func (t *Table) firstInLine(n Name, after Place) []*Request {
 			if count == most || x.text != n.Text || exclusive != nil && !x.Place.before(exclusive.Place) {
 				break
 			}
-			if after.before(x.Place) {
+			if isDue := after.before(x.Place) && !first.ignores(x); isDue {
 				list = append(list, x.Request)
 				count++
 			}

@@ -2,6 +2,7 @@ package gate_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"lockd/gate"
@@ -21,7 +22,8 @@ func commandText(cmd *gate.Command) string {
 		}
 		w.some("hold_for", op.HoldFor)
 		w.some("first", op.First)
-		w.some("through", op.Through)
+		w.some("through", strings.Join(slices.Collect(op.AllThrough), ","))
+		w.some("outer", op.Outer)
 		w.some("keep_on_failure", op.KeepOnFailure)
 		w.some("extend", op.Extend)
 		w.some("persistent", op.Persistent)
@@ -40,6 +42,13 @@ func commandText(cmd *gate.Command) string {
 	case *gate.SetResource:
 		w.add("resource %s labels=%s", op.Name, pairsText(op.Labels))
 		w.some("remove", op.Remove)
+	case *gate.SetFreeze:
+		w.add("freeze %s id=%s", op.Name, op.ID)
+		w.some("for", op.For)
+	case *gate.Unfreeze:
+		w.add("unfreeze %s", op.Name)
+		w.some("id", op.ID)
+		w.some("all", op.All)
 	case *gate.Promote:
 		w.add("promote %s request=%d", nameWord(op.Name), op.Request)
 	case *gate.Downgrade:
@@ -48,6 +57,7 @@ func commandText(cmd *gate.Command) string {
 	case *gate.Break:
 		w.add("break %s", nameWord(op.Name)+tokenWord(op.Token))
 		w.some("request", op.Request)
+		w.some("lift", op.Lift)
 	case *gate.OpenSession:
 		w.add("open ttl=%v", op.TTL)
 		w.some("delay", op.LockDelay)
@@ -126,6 +136,7 @@ var codeWords = [...]string{
 	gate.Downgraded: "downgraded", gate.Broken: "broken", gate.SessionOpened: "opened",
 	gate.SessionClosed: "closed", gate.RunReleased: "released", gate.TermStarted: "started", gate.Expired: "expired",
 	gate.Superseded: "superseded", gate.Promoted: "promoted", gate.Done: "done", gate.NoMatch: "no_match",
+	gate.FreezeSet: "frozen", gate.Unfrozen: "unfrozen", gate.SeveralFreezes: "several_freezes",
 }
 
 // resultText writes what a scenario says of a result.
@@ -166,6 +177,10 @@ func resultText(r gate.Result) string {
 	case gate.NotHeld:
 		for _, name := range r.Missing {
 			w.add("%s", nameWord(name))
+		}
+	case gate.Unfrozen, gate.SeveralFreezes:
+		for _, f := range r.Freezes {
+			w.add("%s", f.ID)
 		}
 	case gate.NoMatch:
 		w.add("%d match, values [%s]", r.Count, pairsText(r.Values))
@@ -219,6 +234,9 @@ func conflictText(c gate.Conflict) string {
 	text := nameWord(c.Name)
 	if len(runs) > 0 {
 		text += " by " + strings.Join(runs, ",")
+	}
+	for _, f := range c.Freezes {
+		text += " frozen=" + f.Name.Text
 	}
 	if c.Waiting > 0 {
 		text += fmt.Sprintf(" waiting=%d", c.Waiting)

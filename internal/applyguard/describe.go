@@ -64,6 +64,10 @@ func describeCommand(encoded []byte) string {
 		text += names(op.Name, 1)
 	case *gate.Promote:
 		text += names(op.Name, 1)
+	case *gate.SetFreeze:
+		text += names(op.Name, 1)
+	case *gate.Unfreeze:
+		text += names(op.Name, 1)
 	case *gate.SetResource:
 		text += names(op.Name, 1)
 	}
