@@ -1,7 +1,7 @@
 package api
 
 // Attributes are fields of a LockAcquire that come back, as they were sent, in its waiting request, its
-// grants and its holds. Any and HoldFor need level 2, the others level 3.
+// grants and its holds. Any and HoldFor need level 2, AlsoThrough and OuterRunID level 4, the others level 3.
 type Attributes struct {
 	// Any makes the references a pool. The run gets that many of them, and the answer says which.
 	Any uint32 `json:"any,omitzero"`
@@ -13,9 +13,37 @@ type Attributes struct {
 	// KeepOnFailure turns a hold into a persistent one for that long if it is released with a failure, or
 	// its session expires.
 	KeepOnFailure Duration `json:"keep_on_failure,omitzero"`
-	// Through is a reference above the wanted ones. The request passes a persistent tree hold on it. That
-	// needs a reason, and the rule break unless the hold is the user's own.
+	// Through is a reference on which the request passes the freezes, tree locks, kept holds and its user's
+	// bookings. That needs a reason, and the rule break except for the user's own tree locks and bookings.
 	Through string `json:"through,omitzero"`
+	// AlsoThrough are further references like Through, which it needs. It is a pointer so that Attributes can be
+	// compared. In a hold, the two also contain what it has inherited.
+	AlsoThrough *[]string `json:"also_through,omitzero"`
+	// OuterRunID is the run of the same user for which this one does a part of the work. The request passes the
+	// freezes that this run would pass, and goes ahead of the requests that wait for its holds.
+	OuterRunID string `json:"outer_run_id,omitzero"`
+}
+
+// AllThrough returns Through and AlsoThrough as one list.
+func (a Attributes) AllThrough() (refs []string) {
+	if a.Through != "" {
+		refs = append(refs, a.Through)
+	}
+	if a.AlsoThrough != nil {
+		refs = append(refs, *a.AlsoThrough...)
+	}
+	return refs
+}
+
+// SetThrough undoes AllThrough.
+func (a *Attributes) SetThrough(refs []string) {
+	a.Through, a.AlsoThrough = "", nil
+	if len(refs) > 0 {
+		a.Through = refs[0]
+	}
+	if len(refs) > 1 {
+		a.AlsoThrough = new(refs[1:])
+	}
 }
 
 // Failed has the fields by which a release says that the work has failed. They need level 3.

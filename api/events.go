@@ -29,12 +29,16 @@ const (
 	EventSessionExpired EventKind = "session_expired"
 	// EventLeader: A new leader began its term.
 	EventLeader EventKind = "leader"
+	// EventFrozen: A user set a freeze, or gave it a new reason and end.
+	EventFrozen EventKind = "frozen"
+	// EventUnfrozen: A user removed a freeze, or its time was over. Other freezes may still cover the name.
+	EventUnfrozen EventKind = "unfrozen"
 )
 
 // EventKinds lists all kinds of events.
 var EventKinds = []EventKind{
 	EventAcquired, EventReleased, EventExpired, EventBroken, EventMoved, EventQueued, EventLeft,
-	EventSessionOpened, EventSessionClosed, EventSessionExpired, EventLeader,
+	EventSessionOpened, EventSessionClosed, EventSessionExpired, EventLeader, EventFrozen, EventUnfrozen,
 }
 
 // EventDropped is the event field of the last message to a reader that is too slow. Its data
@@ -58,7 +62,7 @@ type Event struct {
 	// Token is the hold's token. A moved hold has a new one.
 	Token  uint64 `json:"token,omitzero"`
 	Reason string `json:"reason,omitzero"`
-	// By is the user who broke a hold, and Actor the address that the break came from.
+	// By is the user who broke or lifted a hold or removed a freeze, and Actor the address that they called from.
 	By    string `json:"by,omitzero"`
 	Actor string `json:"actor,omitzero"`
 	// Leader is the new leader of a leader event.
@@ -67,4 +71,7 @@ type Event struct {
 	// that was released or kept.
 	Kept    bool   `json:"kept,omitzero"`
 	Failure string `json:"failure,omitzero"`
+	// FreezeID is the id of a freeze, and EndsAt the end that it was given.
+	FreezeID string    `json:"freeze_id,omitzero"`
+	EndsAt   time.Time `json:"ends_at,omitzero"`
 }

@@ -32,7 +32,7 @@ type Ending struct {
 	// Reason and Client come from the acquire.
 	Reason string  `json:"reason,omitzero"`
 	Client *Client `json:"client,omitzero"`
-	// By says who broke the hold. It is nil unless End is WasBroken.
+	// By says who broke the hold, or with WasReleased who lifted it. It is nil otherwise.
 	By *BrokenBy `json:"by,omitzero"`
 	// Failure is absent unless the work under the hold has failed.
 	Failure string `json:"failure,omitzero"`

@@ -32,6 +32,8 @@ type KeyAcquire struct {
 	KeepOnFailure Duration `json:"keep_on_failure,omitzero"`
 	// Open opens Session first, if that is only reserved. It needs Seq and level 3.
 	Open *SessionOpen `json:"open,omitzero"`
+	// OuterRunID is as in Attributes.
+	OuterRunID string `json:"outer_run_id,omitzero"`
 }
 
 // KeyAcquired is the 200 answer to KeyAcquire.
@@ -83,6 +85,9 @@ type KeyBreak struct {
 	Once
 	// Request, in place of Token, is the number of a waiting request that is to leave the queue. It needs level 2.
 	Request uint64 `json:"request,omitzero"`
+	// Lift ends a persistent hold as if its run had released it: that is no loss, and repairs a kept failure.
+	// It needs no Reason, and level 4.
+	Lift bool `json:"lift,omitzero"`
 }
 
 // BrokenAnswer is the 200 answer to KeyBreak and LockBreak.

@@ -92,6 +92,8 @@ type Conflict struct {
 	Holders []Hold `json:"holders"`
 	// Waiting is the number of requests that wait for the reference.
 	Waiting uint32 `json:"waiting"`
+	// Freezes are in its way, too. The first of Holders then stands for the first of them.
+	Freezes []Freeze `json:"freezes,omitzero"`
 }
 
 // LockGive is one reference of a release.
@@ -148,6 +150,9 @@ type LockBreak struct {
 	Once
 	// Request, in place of Token, is the number of a waiting request that is to leave the queue. It needs level 2.
 	Request uint64 `json:"request,omitzero"`
+	// Lift ends a persistent hold as if its run had released it: that is no loss, and repairs a kept failure.
+	// It needs no Reason, and level 4.
+	Lift bool `json:"lift,omitzero"`
 }
 
 // LockState is one reference: the answer to GET /v1/locks/{ref}.
@@ -160,6 +165,8 @@ type LockState struct {
 	WaitingAbove []NamedWait `json:"waiting_above,omitzero"`
 	// Limit is the lowest of the holders' limits. It is absent if none has one.
 	Limit uint32 `json:"limit,omitzero"`
+	// Freezes are the first on the reference and above it. The last of CoveredBy then stands for the first of them.
+	Freezes []Freeze `json:"freezes,omitzero"`
 }
 
 // LockList is a page of GET /v1/locks, sorted by reference.

@@ -23,8 +23,11 @@ type Overview struct {
 	// Above has the references above the prefix, and above the search read as a reference, whose tree is
 	// held or waited for. Their summaries leave out the holds and requests that have the scope Node.
 	Above []Summary `json:"above,omitzero"`
-	// Attention has the first freezes and kept failures among the names, the newest first.
+	// Attention has the first tree locks and kept failures among the names, the newest first.
 	Attention []NamedHold `json:"attention,omitzero"`
+	// Freezes are the newest of FreezeCount freezes among the names and above them.
+	Freezes     []Freeze `json:"freezes,omitzero"`
+	FreezeCount int      `json:"freeze_count,omitzero"`
 	// Total counts the names that were found, on all pages.
 	Total int `json:"total"`
 	// Partial says that there were too many holds or requests to look at. A prefix narrows the search.
@@ -50,6 +53,8 @@ type Summary struct {
 	WaitingBelow int `json:"waiting_below,omitzero"`
 	// CoveredBy is the nearest reference above with a tree lock.
 	CoveredBy string `json:"covered_by,omitzero"`
+	// FrozenBy is the highest reference with a freeze that covers this one.
+	FrozenBy string `json:"frozen_by,omitzero"`
 	// AwaitedTree is the nearest reference above for whose tree a request waits.
 	AwaitedTree string `json:"awaited_tree,omitzero"`
 	// IgnoredTree is the nearest reference with a tree lock that would cover this key if it were a reference.

@@ -46,6 +46,11 @@ const (
 	CodeNoMatch Code = "no_match"
 	// CodeTooManyResources: The cluster stores as many resources as it can. Remove some.
 	CodeTooManyResources Code = "too_many_resources"
+	// CodeSeveralFreezes: Several freezes stand on the reference, and the answer lists them. Send the id of one,
+	// or all.
+	CodeSeveralFreezes Code = "several_freezes"
+	// CodeTooManyFreezes: The reference, the user or the cluster has as many freezes as it may. Remove some.
+	CodeTooManyFreezes Code = "too_many_freezes"
 	// CodeStaleRequest: The client has acknowledged the answer to this seq, so the cluster has forgotten
 	// that answer. Use a new number.
 	CodeStaleRequest Code = "stale_request"
@@ -124,6 +129,8 @@ var codes = map[Code]codeFacts{
 	CodeSuperseded:           {409, "A newer request waits instead", false, AppliedNo},
 	CodeNoMatch:              {409, "Too few resources match", false, AppliedNo},
 	CodeTooManyResources:     {409, "There are too many resources", false, AppliedNo},
+	CodeSeveralFreezes:       {409, "Several freezes stand on the reference", false, AppliedNo},
+	CodeTooManyFreezes:       {409, "There are too many freezes", false, AppliedNo},
 	CodeStaleRequest:         {409, "The answer to this seq was acknowledged", false, AppliedNo},
 	CodeSeqReused:            {409, "The seq was used with another body", false, AppliedNo},
 	CodeMembersRefused:       {409, "The members cannot change like this", false, AppliedNo},
@@ -212,6 +219,8 @@ type Problem struct {
 	// the field that needs it, unless the whole operation does. Nodes up to version 0.3.0 send neither.
 	Level uint32 `json:"level,omitzero"`
 	Field string `json:"field,omitzero"`
+	// Freezes are those of several_freezes.
+	Freezes []Freeze `json:"freezes,omitzero"`
 }
 
 // NewProblem returns a problem with this code and detail.

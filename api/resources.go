@@ -19,7 +19,8 @@ type ResourceChanged struct {
 // Use says whether a job could get a resource.
 type Use string
 
-// A resource is out of service under a freeze, a kept hold, or a persistent hold that has no end or went first.
+// A resource is out of service under a freeze, a tree lock, a kept hold, or a persistent hold that has no end or
+// went first.
 const (
 	Free         Use = "free"
 	InUse        Use = "in_use"
@@ -33,6 +34,8 @@ type Resource struct {
 	State  Use    `json:"state"`
 	// Holders are the first holds on it and on the trees above it.
 	Holders []NamedHold `json:"holders"`
+	// Freezes are the first on it and above it.
+	Freezes []Freeze `json:"freezes,omitzero"`
 }
 
 // UseCounts count resources by their state.

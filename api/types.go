@@ -103,6 +103,9 @@ type Hold struct {
 	Kept     bool   `json:"kept,omitzero"`
 	Failure  string `json:"failure,omitzero"`
 	ToBeKept bool   `json:"to_be_kept,omitzero"`
+	// Freeze says that this is no hold. It stands for a freeze in a Conflict or in LockState.CoveredBy, for clients
+	// that do not know the field Freezes beside it.
+	Freeze bool `json:"freeze,omitzero"`
 }
 
 // HoldersAndWaiters is one page of the holders and of the waiting requests of a name.
@@ -164,6 +167,8 @@ type Blockers struct {
 	MoreBlockers bool `json:"more_blockers,omitzero"`
 	// Hidden says that the request also wants names that the caller may not read.
 	Hidden bool `json:"hidden,omitzero"`
+	// FrozenBy has the first references whose freezes are in its way.
+	FrozenBy []string `json:"frozen_by,omitzero"`
 }
 
 // Previous says that the last holder of a name ended badly.

@@ -115,6 +115,8 @@ const (
 	ErrSuperseded       = codeError(api.CodeSuperseded)
 	ErrNoMatch          = codeError(api.CodeNoMatch)
 	ErrTooManyResources = codeError(api.CodeTooManyResources)
+	ErrSeveralFreezes   = codeError(api.CodeSeveralFreezes)
+	ErrTooManyFreezes   = codeError(api.CodeTooManyFreezes)
 	ErrStaleRequest     = codeError(api.CodeStaleRequest)
 	ErrSeqReused        = codeError(api.CodeSeqReused)
 	ErrMembersRefused   = codeError(api.CodeMembersRefused)

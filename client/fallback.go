@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockd/api"
+	"lockd/internal/tooold"
 )
 
 // In version 0.1.0, references ignored Limit. A program that passed it got the lock without a limit,
@@ -36,6 +37,17 @@ func (r *lockRequest) dropRefusedLimit(err error) bool {
 		return false
 	}
 	r.limit, r.limitRefused = 0, r.limit > 1 // a limit of 1 loses nothing
+	return true
+}
+
+// dropRefusedOuter removes the outer run from a request that failed with err, if the cluster is too old for it, and
+// reports whether it has. Such a cluster has no freezes, and the request only loses its place ahead of others.
+func (r *lockRequest) dropRefusedOuter(err error) bool {
+	refusal, ok := errors.AsType[*Error](err)
+	if !ok || r.outer == "" || !tooold.Lacks(&refusal.Problem, "outer_run_id") {
+		return false
+	}
+	r.outer = ""
 	return true
 }
 

@@ -103,7 +103,7 @@ func (c *Client) acquireUntilDecided(ctx context.Context, r *lockRequest) (*Guar
 			return guard, nil
 		case c.ctx.Err() != nil:
 			err = ErrClosed
-		case r.dropRefusedLimit(err):
+		case r.dropRefusedOuter(err), r.dropRefusedLimit(err):
 			err = nil
 		case errors.Is(err, ErrRemoved): // even if its session has ended meanwhile
 		case r.canRepeat(err):
@@ -281,6 +281,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 				Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 				Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
 				First: r.attributes.First, KeepOnFailure: r.attributes.KeepOnFailure, Open: s.opening.Load(),
+				OuterRunID: r.outer,
 			}
 		})
 		if err != nil {
@@ -295,6 +296,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 			Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 			Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold), Open: s.opening.Load(),
 		}
+		ask.OuterRunID = r.outer
 		return ask.Selecting(r.where)
 	})
 	if err != nil {

@@ -71,9 +71,20 @@ func Any(n uint32) Option { return func(r *lockRequest) { r.attributes.Any, r.is
 // First, Through and KeepOnFailure need level 3. An older cluster refuses them with ErrInvalidRequest.
 func First() Option { return func(r *lockRequest) { r.attributes.First = true } }
 
-// Through lets the call pass a freeze: a persistent tree hold on ref, which must be above the references.
-// Calls that wait for the freeze stay out. It needs Reason, and the rule break unless the freeze is the user's own.
+// Through lets the call pass what stops work on exactly ref: its freezes, tree locks and kept holds, and the user's
+// bookings. All of them stay, so other calls stay out. It needs Reason, and the rule break except for the user's own
+// tree locks and bookings. Below level 4 it passes only tree locks.
 func Through(ref string) Option { return func(r *lockRequest) { r.attributes.Through = ref } }
+
+// AlsoThrough adds references to that of Through, as when both prod and prod/db are frozen. It needs level 4.
+func AlsoThrough(refs ...string) Option {
+	return func(r *lockRequest) { r.alsoThrough = append(r.alsoThrough, refs...) }
+}
+
+// NestedIn says that the call does a part of the work of another run of the same user, such as Guard.Run. So that
+// this run can finish, the call passes the freezes that it would pass, and goes ahead of the calls that wait for its
+// locks. A cluster below level 4 serves the call as if it were not nested.
+func NestedIn(run string) Option { return func(r *lockRequest) { r.outer = run } }
 
 // KeepOnFailure keeps the lock for d after Guard.Fail, or after its session has expired. A later call with the
 // same WithRun takes it over, and the user can release it sooner. d is from 1 s to 365 days.
@@ -117,7 +128,11 @@ type lockRequest struct {
 	minHold time.Duration
 	// attributes are sent as they are. A key has only First and KeepOnFailure.
 	attributes api.Attributes
-	isPool     bool
+	// alsoThrough goes into attributes once all options are known.
+	alsoThrough []string
+	// outer is that of NestedIn, until the cluster refuses it.
+	outer  string
+	isPool bool
 	// where is nil unless the call selects.
 	where []string
 	// limitRefused says that the cluster has refused the request with its limit, which is now zero.
@@ -139,6 +154,7 @@ func (c *Client) newRequest(opts []Option) *lockRequest {
 			option(r)
 		}
 	}
+	r.attributes.SetThrough(append(r.attributes.AllThrough(), r.alsoThrough...))
 	if r.run == "" {
 		r.run, r.ownRun = c.newRunID(), true
 	}
@@ -157,7 +173,7 @@ func (r *lockRequest) validate(lockDelay time.Duration) error {
 	case r.isKey && r.isPool:
 		return invalid("Any chooses among references; pass them to LockAll")
 	case r.isKey && r.attributes.Through != "":
-		return invalid("Through passes a tree lock, and no tree lock covers a key")
+		return invalid("Through is for references: no freeze and no tree lock covers a key")
 	case r.where != nil && len(r.refs) != 1:
 		return invalid("Where selects below one reference")
 	case r.isPool && (r.attributes.Any < 1 || int(r.attributes.Any) > len(r.holdNames()) && r.where == nil):

@@ -36,7 +36,11 @@ func (e *Error) explanation() string {
 			reasons = append(reasons, conflictText("key "+p.Key, p.Holders, nil))
 		}
 		for _, conflict := range p.Conflicts {
-			reasons = append(reasons, conflictText(conflict.Ref, conflict.Holders, e.trees))
+			if len(conflict.Freezes) > 0 {
+				reasons = append(reasons, frozenText(conflict))
+			} else {
+				reasons = append(reasons, conflictText(conflict.Ref, conflict.Holders, e.trees))
+			}
 		}
 		switch {
 		case p.Withdrawn:
@@ -66,6 +70,29 @@ func conflictText(name string, holders []api.Hold, trees map[uint64]string) stri
 	return text
 }
 
+// frozenText describes the first freeze of a conflict.
+func frozenText(c api.Conflict) string {
+	f, text := c.Freezes[0], c.Ref
+	switch {
+	case len(f.Ref) < len(c.Ref):
+		text += " is below " + f.Ref + ", which"
+	case len(f.Ref) > len(c.Ref):
+		text += " is above " + f.Ref + ", which"
+	}
+	text += " is frozen since " + f.FrozenAt.Format(time.RFC3339)
+	if !f.EndsAt.IsZero() {
+		text += " until " + f.EndsAt.Format(time.RFC3339)
+	}
+	if f.User != "" {
+		text += ", user " + f.User
+	}
+	text += ": " + f.Reason
+	if more := len(c.Freezes) - 1; more > 0 {
+		text += fmt.Sprintf(" (and %d more)", more)
+	}
+	return text
+}
+
 func holdText(h api.Hold) string {
 	switch {
 	case h.RunID == "" && !h.MinHoldUntil.IsZero():
@@ -89,6 +116,9 @@ func holdText(h api.Hold) string {
 	if h.Reason != "" {
 		text += ": " + h.Reason
 	}
+	if h.Kept && !strings.HasSuffix(h.Reason, h.Failure) {
+		text += " (kept after a failure: " + h.Failure + ")"
+	}
 	return text
 }
 
@@ -96,7 +126,7 @@ func holdText(h api.Hold) string {
 // fails, the message lacks the name of the tree.
 func (c *Client) nameTrees(ctx context.Context, e *Error) {
 	conflicts := slices.DeleteFunc(slices.Clone(e.Problem.Conflicts), func(conflict api.Conflict) bool {
-		return len(conflict.Holders) == 0 || conflict.Holders[0].Scope != api.Tree
+		return len(conflict.Holders) == 0 || len(conflict.Freezes) > 0 || conflict.Holders[0].Scope != api.Tree
 	})
 	if len(conflicts) == 0 {
 		return

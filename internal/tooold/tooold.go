@@ -21,6 +21,11 @@ func FieldAboveLevel(p *api.Problem) string {
 	return wordInDetail(p, "invalid command: ", " needs level ")
 }
 
+// Lacks reports whether the node or the cluster has refused a request because it is too old for field.
+func Lacks(p *api.Problem, field string) bool {
+	return UnknownField(p) == field || FieldAboveLevel(p) == field
+}
+
 // wordInDetail returns the text between before and after in the detail of an invalid request, or "".
 func wordInDetail(p *api.Problem, before, after string) string {
 	rest, hasBefore := strings.CutPrefix(p.Detail, before)

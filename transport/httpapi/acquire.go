@@ -12,12 +12,12 @@ import (
 // acquireFields are the fields that both kinds of acquire have. Callers fill it by position,
 // so that the compiler notices a forgotten field.
 type acquireFields struct {
-	run, session, reason string
-	ttl, wait, minHold   api.Duration
-	poll                 *api.Duration
-	persistent, latest   bool
-	once                 *api.Once
-	open                 *api.SessionOpen
+	run, outer, session, reason string
+	ttl, wait, minHold          api.Duration
+	poll                        *api.Duration
+	persistent, latest          bool
+	once                        *api.Once
+	open                        *api.SessionOpen
 }
 
 // acquire completes op, which has its names already.
@@ -25,6 +25,8 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	r.checkRun(f.run)
 	r.checkText("reason", f.reason, gate.MaxReasonBytes)
 	op.Run, op.Reason, op.Persistent = f.run, f.reason, f.persistent
+	r.checkText("outer_run_id", f.outer, gate.MaxRunBytes)
+	op.Outer = f.outer
 	op.TTL, op.Wait = time.Duration(f.ttl), time.Duration(f.wait)
 	checkRange(r, "ttl", op.TTL, gate.MinTTL, gate.MaxTTL)
 	checkRange(r, "wait", op.Wait, 0, gate.MaxWait)
@@ -90,15 +92,32 @@ func (r *request) setAttributes(op *gate.Acquire, b *api.LockAcquire) {
 	case setsEnd && !b.Persistent && (b.Session != "" || b.TTL != 0):
 		r.refuseField(field, "is for persistent holds; send persistent, or neither session nor ttl")
 	}
-	if b.Through == "" && !r.has("through") {
+	r.setThrough(op, b)
+}
+
+func (r *request) setThrough(op *gate.Acquire, b *api.LockAcquire) {
+	refs := b.AllThrough()
+	switch {
+	case b.Through == "" && (len(refs) > 0 || r.has("through")):
+		r.refuseField("through", "is missing; it may not be empty")
+	case len(refs) > gate.MaxThrough:
+		r.refuseField("also_through", fmt.Sprintf("has more than %d entries; send fewer", gate.MaxThrough-1))
 		return
 	}
-	op.Through = r.ref("through", b.Through).Text
-	for _, w := range op.Wants {
-		if !op.MayPassTo(w.Name) {
-			r.refuseField("through", fmt.Sprintf("is %q, and %q is not below it; name the reference that is frozen",
-				op.Through, w.Name.Text))
+	for i, text := range refs {
+		field := "through"
+		if i > 0 {
+			field = fmt.Sprintf("also_through[%d]", i-1)
 		}
+		ref := r.ref(field, text).Text
+		if r.problem == nil && !op.ThroughMatters(ref, op.Wants) {
+			r.refuseField(field, fmt.Sprintf("is %q, and %q is not below it; name the reference that is frozen",
+				ref, op.Wants[0].Name.Text))
+		}
+		op.AddThrough(ref)
+	}
+	if len(op.AlsoThrough) > gate.MaxThroughBytes {
+		r.refuseField("also_through", fmt.Sprintf("has more than %d bytes; send fewer references", gate.MaxThroughBytes))
 	}
 }
 

@@ -24,7 +24,7 @@ const (
 	fleetLockPrefix = "/v1/fleetlock/"
 	fleetLockHeader = "Fleet-Lock-Protocol"
 	// fleetLockClient is the name of the client in the holds. Zincati sends no User-Agent.
-	fleetLockClient = "fleetlock"
+	fleetLockClient = readmodel.FleetLockClient
 )
 
 var (
@@ -162,6 +162,10 @@ func noFreeSlot(slot rebootSlot, conflicts []gate.Conflict) *api.Problem {
 	if len(conflicts) > 0 && len(conflicts[0].Holders) > 0 && conflicts[0].Holders[0].Run != "" {
 		h := &conflicts[0].Holders[0]
 		why = fmt.Sprintf("run %q holds %s", h.Run, h.Name.Text)
+	}
+	if len(conflicts) > 0 && len(conflicts[0].Freezes) > 0 {
+		f := &conflicts[0].Freezes[0]
+		why = fmt.Sprintf("%s is frozen (%s)", f.Name.Text, f.Reason)
 	}
 	return api.NewProblem(api.CodeOccupied, fmt.Sprintf(
 		"%s has no free slot: %s; see `lockctl why %[1]s`", slot.name.Text, why))

@@ -19,7 +19,7 @@ func acquireKey(r *request) operation.Operation {
 	op.First, op.KeepOnFailure = b.First, time.Duration(b.KeepOnFailure)
 	checkRange(r, "limit", b.Limit, 1, gate.MaxLimit)
 	return r.acquire(gate.Key, op, acquireFields{
-		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once, b.Open,
+		b.RunID, b.OuterRunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once, b.Open,
 	})
 }
 
@@ -36,7 +36,7 @@ func releaseKey(r *request) operation.Operation {
 func breakKey(r *request) operation.Operation {
 	var b api.KeyBreak
 	r.read(&b)
-	op := &gate.Break{Name: r.key("key", b.Key), Token: b.Token, Request: b.Request, Reason: b.Reason}
+	op := &gate.Break{Name: r.key("key", b.Key), Token: b.Token, Request: b.Request, Reason: b.Reason, Lift: b.Lift}
 	return r.breakHold(op, b.Client, b.Session, &b.Once)
 }
 
@@ -48,10 +48,12 @@ func (r *request) breakHold(op *gate.Break, client *api.Client, session string, 
 		r.refuseField("token", "is missing; send the token of the hold to be broken")
 	case op.Token != 0 && op.Request != 0:
 		r.refuseField("request", "cannot be combined with token; send the token of a hold, or the number of a request")
+	case op.Lift && op.Request != 0:
+		r.refuseField("lift", "cannot be combined with request; send the token of a persistent hold")
 	}
 	checkRange(r, "token", op.Token, 1, gate.MaxToken-1)
 	checkRange(r, "request", op.Request, 1, gate.MaxToken-1)
-	if op.Reason == "" {
+	if op.Reason == "" && !op.Lift {
 		r.refuseField("reason", "is missing; say why, for the history of the lock")
 	}
 	r.checkText("reason", op.Reason, gate.MaxReasonBytes)

@@ -20,7 +20,7 @@ func acquireLocks(r *request) operation.Operation {
 	}
 	r.setAttributes(op, &b)
 	return r.acquire(gate.Reference, op, acquireFields{
-		b.RunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once, b.Open,
+		b.RunID, b.OuterRunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once, b.Open,
 	})
 }
 
@@ -167,7 +167,7 @@ func downgradeLock(r *request) operation.Operation {
 func breakLock(r *request) operation.Operation {
 	var b api.LockBreak
 	r.read(&b)
-	op := &gate.Break{Name: r.ref("ref", b.Ref), Token: b.Token, Request: b.Request, Reason: b.Reason}
+	op := &gate.Break{Name: r.ref("ref", b.Ref), Token: b.Token, Request: b.Request, Reason: b.Reason, Lift: b.Lift}
 	return r.breakHold(op, b.Client, b.Session, &b.Once)
 }
 

@@ -30,7 +30,7 @@ type lockInfo struct {
 func (info *lockInfo) isForced() bool { return info.Operation == "" }
 
 // terraformClient is the name of the client in Terraform's holds.
-const terraformClient = "terraform"
+const terraformClient = readmodel.TerraformClient
 
 // readLockInfo ignores unknown fields, because Terraform's versions differ.
 func (r *request) readLockInfo() (name gate.Name, info lockInfo) {
@@ -73,6 +73,13 @@ func (h *adapter) lock(x *exchange, r *request) *api.Problem {
 
 // holderInfo always has an ID: without one, Terraform ignores -lock-timeout.
 func holderInfo(conflicts []gate.Conflict) lockInfo {
+	if len(conflicts) > 0 && len(conflicts[0].Freezes) > 0 {
+		f := &conflicts[0].Freezes[0]
+		return lockInfo{
+			ID: "(" + f.Name.Text + " is frozen)", Operation: f.Reason,
+			Who: cmp.Or(f.User.Name(), f.Client.Host), Created: readmodel.WallTime(f.Since),
+		}
+	}
 	if len(conflicts) == 0 || len(conflicts[0].Holders) == 0 {
 		return lockInfo{ID: "(others wait)"}
 	}

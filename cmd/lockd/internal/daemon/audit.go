@@ -91,6 +91,7 @@ func eventRecord(e *gate.Event, position, level uint32) auditlog.Record {
 	if d := e.Details; d != nil {
 		r.Attributes = attributes.Describe(d.Attributes)
 		r.Extended, r.Kept, r.Failure = d.Extended, d.Kept, d.Failure
+		r.FreezeID, r.Lifted = d.FreezeID, d.Lifted
 		if d.HoldFor > 0 {
 			r.HoldFor = d.HoldFor.String()
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,6 +39,10 @@ func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
 		a.Body = api.PromotedAnswer{Result: api.Promoted, RunID: r.Run, Position: r.Position, Waiting: r.Waiting}
 	case gate.Done:
 		a.Body = api.ResourceChanged{Changed: r.Count > 0}
+	case gate.FreezeSet:
+		a.Body = api.FreezeAnswer{Freeze: readmodel.Freezes(r.Freezes, e.clock())[0], Replaced: r.Reentrant}
+	case gate.Unfrozen:
+		a.Body = api.FreezesRemoved{Removed: readmodel.Freezes(r.Freezes, e.clock())}
 	case gate.SessionOpened:
 		a.Status, a.Body = http.StatusCreated, sessionOpened(r.Session, r.TTL, r.LockDelay)
 	case gate.SessionClosed, gate.RunReleased:
@@ -133,15 +138,7 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 	case gate.Occupied:
 		return e.occupied(op, r)
 	case gate.NotHeld:
-		p := notHeld(op.Kind, r)
-		if _, isExtend := op.Command.Op.(*gate.Acquire); isExtend {
-			p.Detail = "the run does not hold this any more, so there is no end to move; nothing was changed, " +
-				"and others may have had the lock meanwhile"
-		} else if isAboutRequest(op.Command.Op) {
-			p.Detail = "no request with this number waits for the name; it was granted or has left, " +
-				"and nothing was changed, so look who holds the name now"
-		}
-		return p
+		return notHeldFor(op, r)
 	case gate.Deadlock:
 		why := strings.Join(r.Cycle, " waits for ")
 		if r.Hidden {
@@ -171,6 +168,12 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 	case gate.TooManyResources:
 		return api.NewProblem(api.CodeTooManyResources, fmt.Sprintf(
 			"the cluster stores at most %d resources; nothing was changed, so remove some first", gate.MaxResources))
+	case gate.SeveralFreezes:
+		return e.severalFreezes(r)
+	case gate.TooManyFreezes:
+		return api.NewProblem(api.CodeTooManyFreezes, fmt.Sprintf("there may be %d freezes on one reference, %d of one user "+
+			"and %d in all; nothing was changed, so remove some first, or send the id of one to replace it",
+			gate.MaxFreezesOfName, gate.MaxFreezes/gate.Share, gate.MaxFreezes))
 	case gate.StaleRequest:
 		return api.NewProblem(api.CodeStaleRequest,
 			"acked or done said that the answer to this seq was seen; use a new seq")
@@ -195,6 +198,13 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 			"or scope asks for more than the run holds; a downgrade only weakens, so use acquire to strengthen")
 	}
 	panic(fmt.Sprintf("httpapi: a command ended with code %d", r.Code))
+}
+
+func (e *Executor) severalFreezes(r *gate.Result) *api.Problem {
+	p := api.NewProblem(api.CodeSeveralFreezes, fmt.Sprintf("%d freezes stand on %s; nothing was changed, "+
+		"so send the id of one, or all", len(r.Freezes), r.Freezes[0].Name.Text))
+	p.Freezes = readmodel.Freezes(r.Freezes, e.clock())
+	return p
 }
 
 func noMatch(op *gate.Acquire, r *gate.Result) *api.Problem {
@@ -254,9 +264,7 @@ func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 	} else {
 		p.Conflicts = make([]api.Conflict, 0, len(r.Conflicts))
 		for _, c := range r.Conflicts {
-			p.Conflicts = append(p.Conflicts, api.Conflict{
-				Ref: c.Name.Text, Holders: readmodel.Holds(c.Holders, now), Waiting: c.Waiting,
-			})
+			p.Conflicts = append(p.Conflicts, readmodel.Conflict(&c, now))
 		}
 	}
 	wasQueued := !r.Session.IsZero() // the table names the session of queued requests only
@@ -264,12 +272,17 @@ func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 		p.WaitedMS = new(r.Waited.Milliseconds())
 	}
 	p.Withdrawn, p.Repeated, p.Removed = r.Withdrawn, r.Repeated, r.Removed
+	frozen := slices.IndexFunc(r.Conflicts, func(c gate.Conflict) bool { return len(c.Freezes) > 0 })
 	switch {
 	case r.Removed:
 		p.Detail = "an operator has taken the request out of the queue: " + r.Reason
 	case r.Withdrawn:
 		p.Detail = "the request has left the queue: its names were released, " +
 			"or it was granted and lost before this node could tell; acquire again if that was not meant"
+	case frozen >= 0:
+		f := &r.Conflicts[frozen].Freezes[0]
+		p.Detail = fmt.Sprintf("%s is frozen: %s; try again later, or for a hotfix name it in through or also_through",
+			f.Name.Text, f.Reason)
 	case wasQueued:
 		p.Detail = "the wait is over and the request has left the queue; try again, with a longer wait"
 	case r.Repeated:
@@ -277,6 +290,25 @@ func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 	default:
 		p.Detail = "another run holds it or is ahead in the queue; send wait, with a session or ttl, " +
 			"to queue for it, or try again later"
+	}
+	return p
+}
+
+// notHeldFor is notHeld with the advice that fits the operation.
+func notHeldFor(op *Operation, r *gate.Result) *api.Problem {
+	p := notHeld(op.Kind, r)
+	_, isExtend := op.Command.Op.(*gate.Acquire)
+	b, isBreak := op.Command.Op.(*gate.Break)
+	switch {
+	case isExtend:
+		p.Detail = "the run does not hold this any more, so there is no end to move; nothing was changed, " +
+			"and others may have had the lock meanwhile"
+	case isAboutRequest(op.Command.Op):
+		p.Detail = "no request with this number waits for the name; it was granted or has left, " +
+			"and nothing was changed, so look who holds the name now"
+	case isBreak && b.Lift:
+		p.Detail = "no persistent hold has this token, and the hold of a running job can only be broken; " +
+			"nothing was changed, so look who holds the name now"
 	}
 	return p
 }
@@ -303,13 +335,12 @@ func notHeld(kind gate.Kind, r *gate.Result) *api.Problem {
 // forbiddenCommand explains a result with the code gate.Forbidden.
 func forbiddenCommand(op *Operation, r *gate.Result) *api.Problem {
 	user := op.Command.Caller.User
-	_, isBreak := op.Command.Op.(*gate.Break)
-	_, isEdit := op.Command.Op.(*gate.SetResource)
+	_, isAcquire := op.Command.Op.(*gate.Acquire)
 	switch {
 	case r.Request != 0:
 		return problem.ForbiddenTo(user, fmt.Sprintf("the request also waits for names that the user %s may not break; "+
 			"an admin changes the rules with `lockctl user set %[1]s`", problem.UserName(user)))
-	case len(r.Missing) > 0 && (isBreak || isEdit || r.NeedsBreak || isAboutRequest(op.Command.Op)):
+	case len(r.Missing) > 0 && (!isAcquire || r.NeedsBreak):
 		return problem.Forbidden(user, access.Break, r.Missing[0])
 	case len(r.Missing) > 0:
 		return problem.Forbidden(user, access.Lock, r.Missing[0])

@@ -17,6 +17,8 @@ const (
 	maxSessionsSeen = 10_000
 	// maxQueued is how many requests a list of resources shows.
 	maxQueued = 50
+	// maxWorkListed is how many holds of each kind the work below a reference shows.
+	maxWorkListed = 20
 	// maxSummarized limits the holds, and the waiting requests, that one overview looks at.
 	maxSummarized = 30_000
 )

@@ -20,6 +20,10 @@ func (t *tableReader) lock(name gate.Name, after gate.Cursor, most int) api.Lock
 	for i := range l.CoveredBy {
 		state.CoveredBy = append(state.CoveredBy, t.namedHold(&l.CoveredBy[i]))
 	}
+	if len(l.Freezes) > 0 {
+		state.Freezes = t.freezes(l.Freezes)
+		state.CoveredBy = append(state.CoveredBy, api.NamedHold{Ref: l.Freezes[0].Name.Text, Hold: t.standIn(&l.Freezes[0])})
+	}
 	for i, wait := range t.waiters(l.WaitingAbove) {
 		ref := l.WaitingAbove[i].Name.Text
 		t.size += len(ref)

@@ -88,6 +88,7 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 			page.Attention = append(page.Attention, t.namedHold(attention[token]))
 		}
 	}
+	page.Freezes, page.FreezeCount = t.newestFreezes(q)
 	t.size = 0
 	for _, row := range rows[min(q.Skip, len(rows)):] {
 		if len(page.Names) == q.Limit || t.isFull() {
@@ -255,7 +256,10 @@ func (t *tableReader) summary(row overviewRow) api.Summary {
 		OtherKindInUse: row.Holders+row.Waiters > 0 && t.isOtherKindInUse(row.Name),
 	}
 	x.Key, x.Ref = keyAndRef(row.Name)
-	t.countBytes(row.Name.Text, row.coveredBy, row.awaitedTree, row.ignoredTree)
+	if freezes := t.view.FreezesOver(row.Name, 1); len(freezes) > 0 {
+		x.FrozenBy = freezes[0].Name.Text
+	}
+	t.countBytes(row.Name.Text, x.FrozenBy, row.coveredBy, row.awaitedTree, row.ignoredTree)
 	if row.Holder != nil {
 		x.Holder, x.Limit = new(t.hold(row.Holder)), row.Limit
 	}

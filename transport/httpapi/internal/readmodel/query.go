@@ -29,6 +29,8 @@ const (
 	OpAccess     Op = "access"
 	OpPermission Op = "permission"
 	OpResources  Op = "resources"
+	OpFreezes    Op = "freezes"
+	OpWork       Op = "work"
 )
 
 // Query is a read of the lock table. Op decides which other fields count. Nodes send it to the
@@ -62,7 +64,7 @@ type Query struct {
 // IsList reports whether the response contains a list that can fill a page.
 func (q *Query) IsList() bool {
 	switch q.Op {
-	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpLosses, OpUsers, OpResources:
+	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpLosses, OpUsers, OpResources, OpFreezes, OpWork:
 		return true
 	}
 	return false
@@ -77,7 +79,7 @@ func (q *Query) check(users *access.Registry) *api.Problem {
 		return nil
 	case q.NeedsAdmin:
 		return problem.CheckRule(users, q.Caller, access.Admin, gate.Name{})
-	case q.Op == OpName || q.Op == OpHistory || q.Op == OpCheck:
+	case q.Op == OpName || q.Op == OpHistory || q.Op == OpCheck || q.Op == OpWork:
 		return problem.CheckRule(users, q.Caller, access.Read, q.name())
 	}
 	return problem.CheckCaller(users, q.Caller)
@@ -162,6 +164,10 @@ func (t *tableReader) answer(q *Query) any {
 		return t.losses(q)
 	case OpResources:
 		return t.resources(q)
+	case OpFreezes:
+		return t.freezeList(q)
+	case OpWork:
+		return t.work(name)
 	case OpUser:
 		if u := t.users.ByName(q.User); u != nil {
 			return describeUser(u)

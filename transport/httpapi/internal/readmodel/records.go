@@ -33,7 +33,7 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 		Client: Client(h.Client), ExpiresInMS: t.leaseLeft(h.Session), Ended: api.End(h.Ended.String()),
 		Attributes: attributes.Describe(h.Attributes), Scope: scopeOf(h.Name, h.Scope),
 	}
-	t.countBytes(hold.RunID, hold.Reason, hold.Through, hold.Client.Name, hold.Client.Host)
+	t.countBytes(hold.RunID, hold.Reason, hold.Through, string(h.AlsoThrough), h.Outer, hold.Client.Name, hold.Client.Host)
 	if h.Keep != nil && h.Run != "" {
 		hold.Kept, hold.ToBeKept, hold.Failure = h.IsKept(), !h.IsKept(), h.Keep.Failure
 	}
@@ -83,6 +83,7 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 		}
 		t.countBytes(append([]string{wait.RunID, wait.Reason, string(w.Request.Select), wait.Client.Name, wait.Client.Host},
 			wait.BlockedBy...)...)
+		t.size += len(strings.Join(wait.FrozenBy, "")) + len(w.Request.AlsoThrough) + len(w.Request.Outer)
 		list = append(list, wait)
 	}
 	return list
@@ -97,7 +98,7 @@ func shortened(text string, most int) string {
 }
 
 func blockers(b gate.Blockers) api.Blockers {
-	described := api.Blockers{MoreBlockers: b.More, Hidden: b.Hidden}
+	described := api.Blockers{MoreBlockers: b.More, Hidden: b.Hidden, FrozenBy: frozenRefs(b.FrozenBy)}
 	hasUsers := slices.ContainsFunc(b.BlockedBy, func(o gate.Owner) bool { return o.User != gate.Nobody })
 	for _, run := range b.BlockedBy {
 		described.BlockedBy = append(described.BlockedBy, run.Run)
@@ -143,14 +144,19 @@ func Event(e *gate.Event) *api.Event {
 		Kind: api.EventKind(e.Kind.String()), At: WallTime(e.At), RunID: e.Run, Session: e.Session.String(),
 		Token: e.Token, Reason: e.Reason, User: e.User.Name(), Scope: scopeOf(e.Name, e.Scope),
 	}
-	if e.Kind == gate.EventBroken {
+	isLifted := e.Details != nil && e.Details.Lifted
+	if e.Kind == gate.EventBroken || e.Kind == gate.EventUnfrozen || isLifted {
 		described.By, described.Actor = e.By.User.Name(), e.By.Address
 	}
 	if d := e.Details; d != nil {
 		described.Kept, described.Failure = d.Kept, d.Failure
+		described.FreezeID = d.FreezeID
+		if e.Kind == gate.EventFrozen && d.HoldFor > 0 {
+			described.EndsAt = described.At.Add(d.HoldFor)
+		}
 	}
 	described.Key, described.Ref = keyAndRef(e.Name)
-	if e.Name.Kind != 0 {
+	if e.Name.Kind != 0 && described.FreezeID == "" {
 		described.Mode = api.Mode(e.Mode.String())
 	}
 	if e.Kind == gate.EventLeader {

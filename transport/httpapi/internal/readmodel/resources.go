@@ -38,6 +38,7 @@ func (t *tableReader) resources(q *Query) (page api.ResourceList) {
 			for _, h := range holds[:min(len(holds), partSize)] {
 				resource.Holders = append(resource.Holders, t.namedHold(h))
 			}
+			resource.Freezes = t.freezes(t.view.FreezesOver(x.Name, partSize))
 			t.countBytes(x.Name.Text, string(x.Labels))
 			page.Resources = append(page.Resources, resource)
 		}

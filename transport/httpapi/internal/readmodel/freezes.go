@@ -1,0 +1,166 @@
+package readmodel
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/api"
+	"lockd/gate"
+)
+
+// The names of the clients in the holds that the adapters take. Those holds are persistent, and yet jobs run under them.
+const (
+	TerraformClient = "terraform"
+	FleetLockClient = "fleetlock"
+)
+
+// Freezes describes the freezes in the result of a command.
+func Freezes(freezes []gate.FreezeRecord, now time.Time) []api.Freeze {
+	t := tableReader{now: now}
+	return t.freezes(freezes)
+}
+
+func (t *tableReader) freezes(freezes []gate.FreezeRecord) (list []api.Freeze) {
+	for i := range freezes {
+		list = append(list, t.freeze(&freezes[i]))
+	}
+	return list
+}
+
+func (t *tableReader) freeze(f *gate.FreezeRecord) api.Freeze {
+	t.countBytes(f.Name.Text, f.ID, f.Reason, f.Client.Name, f.Client.Host)
+	described := api.Freeze{
+		Ref: f.Name.Text, ID: f.ID, User: f.User.Name(), Client: Client(&f.Client), Reason: f.Reason,
+		FrozenAt: WallTime(f.Since), FrozenMS: t.since(f.Since),
+	}
+	if f.EndsAt() != 0 {
+		described.EndsAt = WallTime(f.EndsAt())
+	}
+	return described
+}
+
+// standIn describes a freeze as a tree lock, so that a client that knows no freezes shows its reason.
+func (t *tableReader) standIn(f *gate.FreezeRecord) api.Hold {
+	x := t.freeze(f)
+	return api.Hold{
+		Freeze: true, User: x.User, RunID: "freeze:" + x.ID, Token: f.Window.Token, Mode: api.Exclusive, Scope: api.Tree,
+		AcquiredAt: x.FrozenAt, HeldMS: x.FrozenMS, Reason: x.Reason, Client: x.Client, EndsAt: x.EndsAt,
+	}
+}
+
+// Conflict describes a reference that an acquire did not get.
+func Conflict(c *gate.Conflict, now time.Time) api.Conflict {
+	t := tableReader{now: now}
+	conflict := api.Conflict{Ref: c.Name.Text, Holders: t.holds(c.Holders), Waiting: c.Waiting, Freezes: t.freezes(c.Freezes)}
+	if len(c.Freezes) > 0 {
+		conflict.Holders = slices.Insert(conflict.Holders, 0, t.standIn(&c.Freezes[0]))
+	}
+	return conflict
+}
+
+// freezeCursorMark stands between the reference and the id in a cursor. No reference contains it, or ends with a slash.
+const freezeCursorMark = "//"
+
+// ParseFreezeCursor reads a place in the list of freezes. The empty text is its beginning.
+func ParseFreezeCursor(text string) (ref, id string, ok bool) {
+	ref, id, found := strings.Cut(text, freezeCursorMark)
+	return ref, id, text == "" || found && len(ref) <= gate.MaxNameBytes && len(id) <= gate.MaxRunBytes
+}
+
+// freezeList lists the freezes that cover a part of the tree q.Text, or without that all.
+func (t *tableReader) freezeList(q *Query) (page api.FreezeList) {
+	ref, id, _ := ParseFreezeCursor(q.After)
+	for f := range t.visibleFreezes(q.Text, ref, id) {
+		if rest, found := strings.CutPrefix(f.Name.Text, q.Text); found && q.Text != "" && rest != "" && rest[0] != '/' {
+			continue // such as prod-2 beside prod
+		}
+		if len(page.Freezes) == q.Limit || t.isFull() {
+			last := page.Freezes[len(page.Freezes)-1]
+			page.Next = last.Ref + freezeCursorMark + last.ID
+			break
+		}
+		page.Freezes = append(page.Freezes, t.freeze(f))
+	}
+	return page
+}
+
+// visibleFreezes yields the freezes after a place that the caller sees: those whose reference begins with
+// prefix, or is above it.
+func (t *tableReader) visibleFreezes(prefix, afterRef, afterID string) iter.Seq[*gate.FreezeRecord] {
+	top, _, _ := strings.Cut(prefix, "/")
+	if afterRef < top {
+		afterRef, afterID = top, ""
+	}
+	return func(yield func(*gate.FreezeRecord) bool) {
+		for f := range t.view.FreezesAfter(afterRef, afterID) {
+			hasPrefix := strings.HasPrefix(f.Name.Text, prefix)
+			if !hasPrefix && f.Name.Text > prefix {
+				return
+			}
+			matters := hasPrefix || strings.HasPrefix(prefix, f.Name.Text+"/")
+			if matters && t.rules.Sees(f.Name, gate.Tree) && !yield(f) {
+				return
+			}
+		}
+	}
+}
+
+// newestFreezes returns the freezes for an overview, and how many it has found. A search also finds those above it.
+func (t *tableReader) newestFreezes(q *OverviewQuery) (list []api.Freeze, count int) {
+	matches, above := matcher(q.Search), ancestorsOfQuery(q)
+	var found []*gate.FreezeRecord
+	for f := range t.visibleFreezes(q.Prefix, "", "") {
+		if matches(f.Name, gate.Owner{User: f.User, Run: f.ID}, &f.Client, f.Reason) || slices.Contains(above, f.Name.Text) {
+			found = append(found, f)
+		}
+	}
+	slices.SortFunc(found, func(a, b *gate.FreezeRecord) int { return cmp.Compare(b.Window.Token, a.Window.Token) })
+	for _, f := range found[:min(len(found), maxQueued)] {
+		list = append(list, t.freeze(f))
+	}
+	return list, len(found)
+}
+
+// frozenRefs returns the references of the freezes, each once.
+func frozenRefs(freezes []gate.FreezeRecord) (refs []string) {
+	for i := range freezes {
+		if ref := freezes[i].Name.Text; !slices.Contains(refs, ref) {
+			refs = append(refs, ref)
+		}
+	}
+	return refs
+}
+
+func (t *tableReader) work(top gate.Name) api.Work {
+	work, looks := api.Work{Ref: top.Text}, 0
+	add := func(h *gate.Hold, list *[]api.NamedHold, count *int) {
+		*count++
+		if len(*list) < maxWorkListed {
+			*list = append(*list, t.namedHold(h))
+		}
+	}
+	for h := range t.view.HoldsMeeting(gate.Want{Name: top, Scope: gate.Tree}) {
+		looks++
+		switch {
+		case looks > maxSummarized:
+			work.Partial = true
+			return work
+		case mayBeAtWork(h):
+			add(h, &work.Running, &work.RunningCount)
+		case h.Run != "":
+			add(h, &work.Persistent, &work.PersistentCount)
+		}
+	}
+	return work
+}
+
+func mayBeAtWork(h *gate.Hold) bool {
+	if h.Run == "" {
+		return h.Delay > 0
+	}
+	program := Client(h.Client).Name
+	return !h.Session.IsZero() || program == TerraformClient || program == FleetLockClient
+}
