@@ -252,7 +252,7 @@ docs: ## write the documentation as a site with a search, to build/docs
 	@echo 'Open build/docs/index.html in a browser.'
 
 reference: ## write the tables in docs/reference again, from the code
-	LOCKD_WRITE_REFERENCE=1 $(GO) test -count=1 -run TestReference ./test/manual ./cmd/lockd/internal/config
+	LOCKD_WRITE_REFERENCE=1 $(GO) test -count=1 -run TestReference ./test/manual ./cmd/lockd ./cmd/lockd/internal/config
 
 man: ## write the manual pages of lockctl to build/man/man1
 	$(GO) run ./cmd/lockctl man build/man/man1
