@@ -29,6 +29,19 @@ const layouts = `n1,n3,n5$ mkdir /var/lib/lockd && mount -t tmpfs none /var/lib/
 const tokenRises = `n1$ lockctl thaw --now
 	n4$ lockctl --credentials ci.lockd run prod/x -- printenv LOCKD_FENCE >>tokens && sort -cnu tokens`
 
+// newCredentialsWork gives the client the file that a procedure has made.
+const newCredentialsWork = "n4$ mv ci-new.lockd ci.lockd\n" + tokenRises
+
+// adaptations turns what a person types into what the test runs. The machines have no Go, so the link
+// "checkout" names the program that a build would make. A person who repeats a procedure leaves out the
+// commands that add what exists.
+var adaptations = strings.NewReplacer(
+	"make build", "cp -P --remove-destination checkout bin/lockd",
+	"sudo lockctl user add ci", "lockctl user show ci || sudo lockctl user add ci",
+	"sudo lockctl member invite n4", "lockctl member list | grep -w n4 || sudo lockctl member invite n4",
+	"sudo lockctl member invite n5", "lockctl member list | grep -w n5 || sudo lockctl member invite n5",
+)
+
 // around has what the test runs before and after the commands of a section, as lines of that page.
 // A line with "?" in place of "$" is repeated until it succeeds.
 var around = map[string]struct{ before, after string }{
@@ -41,10 +54,10 @@ var around = map[string]struct{ before, after string }{
 		after: `n1$ lockctl member list | grep 10.0.0.13:7411
 			n3$ test $(grep -c ^peer-advertise /etc/lockd/lockd.yaml) = 1`,
 	},
-	"Upgrade": {before: `n1$ ln -sf $NEXT bin/lockd`, after: `n2$ test $(lockctl status | grep -c next-) = 3`},
+	"Upgrade": {before: `n1$ ln -sf $NEXT checkout`, after: `n2$ test $(lockctl status | grep -c next-) = 3`},
 	"Rotate the cluster key": {
 		before: `n1$ truncate -s -1 /var/lib/lockd/cluster.key # no last line end`,
-		after:  tokenRises,
+		after:  newCredentialsWork,
 	},
 	"Rotate certificates": {
 		before: `n2$ for x in first node; do openssl req -x509 -newkey ed25519 -nodes -subj /CN=$x -addext subjectAltName=IP:10.0.0.2 -keyout $x.key -out $x.crt; done
@@ -61,7 +74,7 @@ var around = map[string]struct{ before, after string }{
 			n1,n2,n3$ systemctl stop lockd; find $d -mindepth 1 -delete; cp -a /run/image/. $d`,
 		after: tokenRises,
 	},
-	"Restore": {before: `n3$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete`, after: tokenRises},
+	"Restore": {before: `n3$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete`, after: newCredentialsWork},
 }
 
 // machine is a shell in namespaces of its own. All that it has started ends with it.
@@ -77,10 +90,15 @@ type site struct {
 	machines map[string]*machine
 	// joinLines has the last line that was printed for each machine.
 	joinLines map[string]string
+	// followed contains the titles of the sections that have run.
+	followed map[string]bool
 }
 
 func newSite(t *testing.T) *site {
-	s := &site{t: t, net: newNetwork(t, 5), machines: make(map[string]*machine), joinLines: make(map[string]string)}
+	s := &site{
+		t: t, net: newNetwork(t, 5), machines: make(map[string]*machine),
+		joinLines: make(map[string]string), followed: make(map[string]bool),
+	}
 	home, next := t.TempDir(), buildNextLevel(t)
 	for i := range s.net.nodes {
 		name := fmt.Sprint("n", i+1)
@@ -103,6 +121,7 @@ func newSite(t *testing.T) *site {
 		})
 	}
 	s.run(fmt.Sprintf("n1$ mkdir bin && ln -s %s %s bin && ln -s %s/{packaging,Makefile} .", binaries.Lockd(), binaries.Lockctl(), real.Root()))
+	s.run("n1$ cp -P bin/lockd checkout")
 	s.run(layouts)
 	return s
 }
@@ -116,38 +135,83 @@ func (m *machine) run(command string) (output string, ok bool) {
 var (
 	promptedLine = regexp.MustCompile(`(?m)^\s*(n[\dn,]+)([$?]) (.*)$`)
 	joinLine     = regexp.MustCompile(`sudo lockd join \S+ (\w+)\S*`)
+	// healthQuery matches the commands that a person repeats until the cluster has settled.
+	healthQuery = regexp.MustCompile(`^sudo lockctl (status|check)\b`)
 )
+
+// instruction is a line with a prompt.
+type instruction struct {
+	machines []string
+	command  string
+	// shown describes the output, for real.Shows.
+	shown string
+	// polls says that the command is repeated until it succeeds and prints what is shown.
+	polls bool
+}
+
+const anyLines = "…\n"
+
+// parse returns the instructions in text. The lines below a prompt are an excerpt of its output.
+func (s *site) parse(text string) []instruction {
+	var all []instruction
+	for line := range strings.Lines(strings.ReplaceAll(text, "10.0.0.", s.net.subnet+".")) {
+		if match := promptedLine.FindStringSubmatch(line); match != nil {
+			all = append(all, instruction{
+				machines: strings.Split(match[1], ","), command: match[3], shown: anyLines,
+				polls: match[2] == "?" || healthQuery.MatchString(match[3]),
+			})
+		} else if len(all) > 0 && line != "\n" {
+			all[len(all)-1].shown += line + anyLines
+		}
+	}
+	return all
+}
 
 // run runs each line with a prompt on the machines that the prompt names.
 func (s *site) run(lines string) {
-	for _, line := range promptedLine.FindAllStringSubmatch(strings.ReplaceAll(lines, "10.0.0.", s.net.subnet+"."), -1) {
-		for name := range strings.SplitSeq(line[1], ",") {
-			command, output, ok := line[3], "", false
-			if joinLine.MatchString(command) {
-				command = cmp.Or(s.joinLines[name], "false # no join line was printed")
-			}
-			end := time.Now().Add(30 * time.Second)
-			real.Await(s.t, 3*time.Minute, command, func() bool {
-				output, ok = s.machines[name].run(command)
-				return ok || line[2] == "$" || time.Now().After(end)
-			})
-			if s.t.Logf("%s$ %s\n%s", name, command, output); !ok {
-				s.t.FailNow()
-			}
-			for _, printed := range joinLine.FindAllStringSubmatch(output, -1) {
-				if !strings.Contains(command, "journalctl") {
-					s.joinLines[printed[1]] = printed[0]
-				}
+	for _, i := range s.parse(lines) {
+		s.follow(i)
+	}
+}
+
+func (s *site) follow(i instruction) {
+	for _, name := range i.machines {
+		command, output, ok := adaptations.Replace(i.command), "", false
+		if joinLine.MatchString(command) {
+			command = cmp.Or(s.joinLines[name], "false # no join line was printed")
+		}
+		end := time.Now().Add(90 * time.Second) // nodes try new connections once a minute
+		real.Await(s.t, 3*time.Minute, command, func() bool {
+			output, ok = s.machines[name].run(command)
+			ok = ok && real.Shows(i.shown, output)
+			return ok || !i.polls || time.Now().After(end)
+		})
+		s.t.Logf("%s$ %s\n%s", name, command, output)
+		if !ok {
+			s.t.Fatalf("the command must succeed and print:\n%s", i.shown)
+		}
+		for _, printed := range joinLine.FindAllStringSubmatch(output, -1) {
+			if !strings.Contains(command, "journalctl") {
+				s.joinLines[printed[1]] = printed[0]
 			}
 		}
 	}
 }
 
-// runSection runs a procedure, and checks that the cluster is whole afterwards.
+// runSection runs a procedure, and checks that the cluster is whole afterwards. The page shows what
+// the procedure prints the first time.
 func (s *site) runSection(title, section string) {
 	s.run(around[title].before)
 	began := time.Now()
-	s.run(section)
+	for _, block := range real.Blocks(section) {
+		for _, i := range s.parse(block.Text) {
+			if s.followed[title] && !i.polls {
+				i.shown = anyLines
+			}
+			s.follow(i)
+		}
+	}
+	s.followed[title] = true
 	if title != "Add machines" {
 		s.run("n1,n2,n3? lockctl status 2>&1 | grep '3 of 3 voters'")
 	}

@@ -1,6 +1,9 @@
 package real
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 // Block is a fenced block of a Markdown page.
 type Block struct {
@@ -25,4 +28,23 @@ func Blocks(text string) []Block {
 		}
 	}
 	return found
+}
+
+// Shows reports whether shown, a text on a page, describes output. In shown, … stands for any text in a
+// line. Alone in its line, or at the start of any line but the first, it also covers any number of lines.
+// The width of gaps does not matter.
+func Shows(shown, output string) bool {
+	var pattern strings.Builder
+	for line := range strings.Lines(regexp.QuoteMeta(strings.TrimSpace(shown)) + "\n") {
+		isFirst := pattern.Len() == 0
+		spansLines := strings.HasPrefix(line, "…") && !isFirst
+		if spansLines || line == "…\n" {
+			pattern.WriteString(`(?:.*\n)*`)
+		}
+		if line != "…\n" {
+			line = regexp.MustCompile(`… *`).ReplaceAllString(line, ".*")
+			pattern.WriteString(regexp.MustCompile(` +`).ReplaceAllString(line, `[ \t]+`))
+		}
+	}
+	return regexp.MustCompile("^" + pattern.String() + "$").MatchString(strings.TrimSpace(output) + "\n")
 }

@@ -28,7 +28,7 @@ start() {
 }
 case $1 in
 enable | start) runs || start ;;
-restart) start ;;
+restart | reboot) start ;;
 stop | disable) stop ;;
 reload) MAINPID=$(</run/lockd.pid) sh -c "$(unit ExecReload)" ;;
 is-active) runs ;;
