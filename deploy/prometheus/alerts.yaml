@@ -187,5 +187,5 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: The cluster was restored and grants no locks yet.
+          summary: The cluster is restored and not yet thawed, so it grants no locks.
           runbook_url: docs/ALERTS.md#lockdfrozen

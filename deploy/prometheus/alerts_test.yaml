@@ -363,7 +363,7 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdBackupOld"}', value: 1}]
-  - name: The cluster was restored and grants no locks yet
+  - name: The cluster is restored and not yet thawed
     interval: 1m
     input_series:
       - {series: 'lockd_frozen{job="lockd",instance="n1"}', values: '1x95'}

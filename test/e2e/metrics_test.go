@@ -118,6 +118,11 @@ func TestEachAlertFiresInItsFaultOnlyAndHasASection(t *testing.T) {
 		if !strings.Contains(rule, "docs/ALERTS.md#"+strings.ToLower(name)+"\n") || !strings.Contains(projectFile(t, "docs/ALERTS.md"), "\n## "+name+"\n") {
 			t.Errorf("%s does not link to a section of its own in docs/ALERTS.md", name)
 		}
+		_, summary, _ := strings.Cut(rule, "summary: ")
+		summary, _, _ = strings.Cut(summary, "\n")
+		if !strings.Contains(projectFile(t, "docs/ALERTS.md"), "\n## "+name+"\n\n"+summary+"\n") {
+			t.Errorf("the section %s of docs/ALERTS.md does not begin with the summary %q", name, summary)
+		}
 		if !strings.Contains(tests, `alertname="`+name+`"`) {
 			t.Errorf("%s fires in no test", name)
 		}
