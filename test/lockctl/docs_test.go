@@ -3,6 +3,7 @@ package lockctl
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,8 +29,16 @@ type step struct {
 // hiddenLine matches a line of a page that the test runs and readers do not see.
 var hiddenLine = regexp.MustCompile(`^<!-- test: (.*) -->$`)
 
-// pageHelpers are the shell functions for hidden lines. "await CONDITION" polls. After "stall", the
-// program sleep returns only at "wake", so that a page can write "sleep 30" for a job that takes a while.
+// transcript is a file in the directory of a page's shell, with all that the shell has printed so far.
+const transcript = ".transcript"
+
+// pageHelpers are the shell functions for hidden lines:
+//   - "await CONDITION" polls.
+//   - After "stall", the program sleep returns only at "wake", so that a page can write "sleep 30" for a job
+//     that takes a while.
+//   - "wake_after TEXT" wakes, in the background, once the page has printed TEXT.
+//   - After "repeat_until TEXT", lockctl repeats each command until it prints TEXT, as a reader would while
+//     the cluster settles.
 const pageHelpers = `
 await() { until eval "$1" >/dev/null 2>&1; do /bin/sleep 0.1; done; }
 stall() {
@@ -38,6 +47,14 @@ stall() {
 	chmod +x stalled/sleep
 }
 wake() { touch woken; }
+wake_after() { { await "grep -F '$1' ` + transcript + `"; wake; } & }
+repeat_until() {
+	awaited=$1
+	lockctl() {
+		until printed=$(command lockctl "$@" 2>&1); [[ $printed = *"$awaited"* ]]; do /bin/sleep 0.1; done
+		echo "$printed"
+	}
+}
 `
 
 // readBlocks returns the fenced blocks of a page and, with the language "hidden", its hidden lines.
@@ -64,6 +81,8 @@ func readSteps(t *testing.T, page string) []step {
 		switch b.Language {
 		case "sh", "hidden":
 			all = append(all, step{Block: b})
+		case "console":
+			all = append(all, readConsole(t, b)...)
 		case "crontab":
 			b.Text = regexp.MustCompile(`(?m)^(\S+ +){5}`).ReplaceAllString(b.Text, "")
 			all = append(all, step{Block: b})
@@ -82,14 +101,23 @@ func readSteps(t *testing.T, page string) []step {
 	return all
 }
 
-// matches compares output with the text of a page: … stands for any text in a line or, alone
-// in its line, for any lines. The width of gaps does not matter.
-func matches(page, got string) bool {
-	pattern := regexp.QuoteMeta(strings.TrimSpace(page))
-	pattern = strings.ReplaceAll(pattern, "\n…", "\n(?s:.*)")
-	pattern = strings.ReplaceAll(pattern, "…", ".*")
-	pattern = regexp.MustCompile(` +`).ReplaceAllString(pattern, `[ \t]+`)
-	return regexp.MustCompile("^" + strings.ReplaceAll(pattern, `.*[ \t]+`, ".*") + "$").MatchString(strings.TrimSpace(got))
+// readConsole returns a step for each line with the prompt "$ ". The lines up to the next prompt are its output.
+func readConsole(t *testing.T, b real.Block) []step {
+	var all []step
+	number := b.Line
+	for line := range strings.Lines(b.Text) {
+		number++
+		command, isCommand := strings.CutPrefix(line, "$ ")
+		switch {
+		case isCommand:
+			all = append(all, step{Block: real.Block{Line: number, Text: command}, output: &real.Block{}})
+		case len(all) == 0:
+			t.Fatalf("line %d: output without a command", number)
+		default:
+			all[len(all)-1].output.Text += line
+		}
+	}
+	return all
 }
 
 // mark separates the outputs of the steps.
@@ -100,10 +128,50 @@ func TestTheDocumentationShowsRealOutput(t *testing.T) {
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}
-	cluster := real.Start(t, binaries, 3)
 	for _, page := range pages {
-		t.Run(filepath.Base(page), func(t *testing.T) { runSteps(t, cluster, readSteps(t, page)) })
+		steps := readSteps(t, page)
+		if len(steps) == 0 {
+			continue
+		}
+		// A page has a cluster of its own, so that it can show and use fencing tokens.
+		t.Run(filepath.Base(page), func(t *testing.T) {
+			nodes := 1
+			if filepath.Base(page) == "monitoring.md" {
+				nodes = 3
+			}
+			runSteps(t, real.Start(t, binaries, nodes), steps)
+		})
 	}
+}
+
+// The test leaves out the blocks that need a clone or several machines.
+func TestTheReadmeShowsRealOutput(t *testing.T) {
+	var steps []step
+	for _, b := range readBlocks(t, filepath.Join(real.Root(), "README.md")) {
+		if strings.HasPrefix(b.Text, "$ lockctl ") && !strings.Contains(b.Text, "scripts/") {
+			steps = append(steps, readConsole(t, b)...)
+		}
+	}
+	if len(steps) == 0 {
+		t.Fatal("the README shows no command")
+	}
+	runSteps(t, real.Start(t, binaries, 1), steps)
+}
+
+func TestTheSymptomsShowRealOutput(t *testing.T) {
+	page := filepath.Join(real.Root(), "docs", "SYMPTOMS.md")
+	oneDown := readSection(t, page, "A node is down")
+	twoDown := readSection(t, page, "Exit code 69: no service")
+	others := slices.DeleteFunc(readSteps(t, page), func(s step) bool {
+		return slices.ContainsFunc(slices.Concat(oneDown, twoDown), func(down step) bool { return down.Line == s.Line })
+	})
+	runSteps(t, real.Start(t, binaries, 1), others)
+
+	cluster := real.Start(t, binaries, 3)
+	cluster.Nodes[2].Kill()
+	runSteps(t, cluster, oneDown)
+	cluster.Nodes[1].Kill()
+	runSteps(t, cluster, twoDown)
 }
 
 // diskWarning matches a message of lockctl on a machine with a nearly full disk.
@@ -138,7 +206,7 @@ func runSteps(t *testing.T, cluster *real.Cluster, all []step) {
 	}
 	for i, s := range all {
 		switch {
-		case s.output != nil && !matches(s.output.Text, outputs[i]):
+		case s.output != nil && !real.Shows(s.output.Text, outputs[i]):
 			t.Errorf("line %d prints\n%s\nand the page shows\n%s", s.Line, outputs[i], s.output.Text)
 		case s.output == nil && strings.TrimSpace(outputs[i]) != "":
 			t.Errorf("line %d prints, but the page shows nothing:\n%s", s.Line, outputs[i])
@@ -158,11 +226,16 @@ func TestOutputMatchesThePage(t *testing.T) {
 		{"a …\n", "a\nb\n", false},
 		{"a\n…\nb\n", "a\nx\ny\nb\n", true},
 		{"a\n…\nb\n", "a\nx\n", false},
+		{"…\na\n…\nb\n…\n", "a\nb\n", true},
+		{"…\nb\n", "x\ny\nb\n", true},
+		{"…\nb\n", "ab\n", false},
+		{"…b\n", "a\nb\n", false},
+		{"", "", true},
 		{"token …, ok\n", "token 12, ok\n", true},
 		{"[a] (b)\n", "[a] (b)\n", true},
 		{"", "a\n", false},
 	} {
-		if got := matches(c.page, c.got); got != c.want {
+		if got := real.Shows(c.page, c.got); got != c.want {
 			t.Errorf("%q for %q: %v", c.got, c.page, got)
 		}
 	}
@@ -172,6 +245,11 @@ func TestOutputMatchesThePage(t *testing.T) {
 // the whole group.
 func runAlone(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
+	printed, err := os.Create(filepath.Join(cmd.Dir, transcript))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer printed.Close()
 	pipe, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -187,7 +265,7 @@ func runAlone(t *testing.T, cmd *exec.Cmd) string {
 	})
 	defer timer.Stop()
 	var out strings.Builder
-	lines := bufio.NewScanner(pipe)
+	lines := bufio.NewScanner(io.TeeReader(pipe, printed))
 	for lines.Scan() {
 		fmt.Fprintln(&out, lines.Text())
 		if strings.HasSuffix(lines.Text(), mark) {

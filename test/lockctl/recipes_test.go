@@ -166,6 +166,8 @@ func TestTheRecipesWork(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			needProgram(t, system.needs)
 			page := readSteps(t, filepath.Join(real.Root(), "docs/lockctl/deploys.md"))
+			isFile := func(s step) bool { return s.Language == "yaml" || s.Language == "groovy" }
+			page = slices.DeleteFunc(page, func(s step) bool { return !isFile(s) })
 			runSteps(t, real.Start(t, binaries, 1), slices.Concat(shellSteps(recipeSetUp), page, shellSteps(system.check)))
 		})
 	}
