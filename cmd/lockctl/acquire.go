@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/tooold"
 )
 
 // acquirers is a set of the commands that acquire locks.
@@ -77,8 +79,9 @@ func acquireFlags() []acquireFlag {
 			Usage: "give your hold the end that --for names, counted from now, or without --for none"}},
 		{inAll, &cli.BoolFlag{Name: "first",
 			Usage: "go ahead of the waiting requests; needs --reason and the rule break"}},
-		{inRun | inHold | inLock, &cli.StringFlag{Name: "through",
-			Usage: "pass the freeze of the tree `REF`; needs --reason, and the rule break unless it is yours"}},
+		{inRun | inHold | inLock, &cli.StringSliceFlag{Name: "through", KeepSpace: true,
+			Usage: "pass the freezes, the tree lock or the kept hold on `REF`, or your booking of it; " +
+				"needs --reason, and mostly the rule break"}},
 		{inRun, &cli.DurationFlag{Name: "keep-on-failure",
 			Usage: "if CMD fails or the lock expires, let the cluster keep the lock for `DURATION`"}},
 		{inRun | inHold | inLock, &cli.BoolFlag{Name: "shared", Usage: "let other shared locks in"}},
@@ -153,10 +156,12 @@ func lockRequest(c *cli.Context, refs []string) api.LockAcquire {
 
 // attributesOf returns the attributes that the flags ask for.
 func attributesOf(c *cli.Context) api.Attributes {
-	return api.Attributes{
+	attributes := api.Attributes{
 		Any: uint32(min(c.Uint("any"), math.MaxUint32)), HoldFor: api.Duration(c.Duration("for")),
-		First: c.Bool("first"), Through: c.String("through"),
+		First: c.Bool("first"),
 	}
+	attributes.SetThrough(c.StringSlice("through"))
+	return attributes
 }
 
 // maxHoldFor is the cluster's limit for --for and --keep-on-failure.
@@ -164,11 +169,6 @@ const maxHoldFor = 365 * 24 * time.Hour
 
 // checkAcquireFlags refuses the flags of an acquire of refs if they contradict each other.
 func checkAcquireFlags(c *cli.Context, refs []string) error {
-	for _, flag := range []string{"for", "keep-on-failure"} {
-		if d := c.Duration(flag); c.IsSet(flag) && (d < time.Second || d > maxHoldFor) {
-			return exit.Usagef("--%s %v: choose from 1s to 365d", flag, d)
-		}
-	}
 	switch {
 	case c.IsSet("limit") && c.Bool("shared"):
 		return exit.Usagef("choose --limit or --shared, not both: --shared lets any number of runs in")
@@ -177,31 +177,53 @@ func checkAcquireFlags(c *cli.Context, refs []string) error {
 	case c.Bool("first") && reasonOf(c) == "":
 		return exit.Usagef("--first needs --reason TEXT, for those who wait")
 	}
-	return cmp.Or(checkThrough(c, refs), checkPool(c, refs))
+	return cmp.Or(checkEnds(c), checkThrough(c, refs), checkPool(c, refs))
 }
 
-// checkThrough refuses a --through that cannot let the references pass.
-func checkThrough(c *cli.Context, refs []string) error {
-	frozen := locks.Clean(c.String("through"))
-	switch {
-	case !c.IsSet("through"):
-		return nil
-	case c.Bool("key"):
-		return exit.Usagef("--through is for references: no freeze covers a --key")
-	case frozen == "":
-		return exit.Usagef("--through needs the reference that is frozen, such as --through prod")
-	case reasonOf(c) == "":
-		return exit.Usagef("--through needs --reason TEXT, for the owner of the freeze")
-	}
-	for _, ref := range locks.Distinct(refs) {
-		if ref == frozen && limitOf(c) > 1 {
-			return exit.Usagef("--limit cannot pass a freeze of %s itself: leave it out", render.Name(ref))
-		}
-		if !strings.HasPrefix(ref+"/", frozen+"/") {
-			return exit.Usagef("--through %s: %s is not below it", render.Name(frozen), render.Name(ref))
+// checkEnds refuses a time after which the cluster cannot end a hold or a freeze.
+func checkEnds(c *cli.Context) error {
+	for _, flag := range []string{"for", "keep-on-failure"} {
+		if d := c.Duration(flag); c.IsSet(flag) && (d < time.Second || d > maxHoldFor) {
+			return exit.Usagef("--%s %v: choose from 1s to 365d", flag, d)
 		}
 	}
 	return nil
+}
+
+// checkThrough refuses a --through that cannot let any of the references pass.
+func checkThrough(c *cli.Context, refs []string) error {
+	reachesDown := c.Bool("tree") || whereOf(c) != nil
+	for _, through := range locks.Distinct(c.StringSlice("through")) {
+		matters := func(ref string) bool { return locks.Covers(through, ref) || reachesDown && locks.Covers(ref, through) }
+		switch {
+		case c.Bool("key"):
+			return exit.Usagef("--through is for references: no freeze covers a --key")
+		case through == "":
+			return exit.Usagef("--through needs the reference that is frozen, such as --through prod")
+		case reasonOf(c) == "":
+			return exit.Usagef("--through needs --reason TEXT, for those who have stopped the work")
+		case !slices.ContainsFunc(locks.Distinct(refs), matters):
+			return exit.Usagef("--through %s: %s is not below it", render.Name(through), render.Name(refs[0]))
+		}
+	}
+	return nil
+}
+
+// sendAcquire sends ask, nested in the run that this process runs under.
+func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire) (*api.LockAcquired, error) {
+	return nestedIn(a.env.OuterRun(ask.RunID), func(outer string) (*api.LockAcquired, error) {
+		ask.OuterRunID = outer
+		return r.cluster.LockAcquire(ctx, ask)
+	})
+}
+
+// nestedIn calls acquire with the outer run, and without it if the cluster is too old for that.
+func nestedIn[T any](outer string, acquire func(outer string) (T, error)) (T, error) {
+	got, err := acquire(outer)
+	if refused, ok := errors.AsType[*client.Error](err); ok && tooold.Lacks(&refused.Problem, "outer_run_id") {
+		return acquire("")
+	}
+	return got, err
 }
 
 // clientOptions returns the options of "run" for the flags that are given. "run" itself adds those for
@@ -221,7 +243,7 @@ func clientOptions(c *cli.Context) (options []client.Option) {
 	addIf(c.Bool("shared"), client.Shared())
 	addIf(c.Bool("tree"), client.Tree())
 	addIf(c.Bool("first"), client.First())
-	addIf(c.IsSet("through"), client.Through(c.String("through")))
+	addIf(c.IsSet("through"), client.AlsoThrough(c.StringSlice("through")...))
 	addIf(c.IsSet("keep-on-failure"), client.KeepOnFailure(c.Duration("keep-on-failure")))
 	return options
 }

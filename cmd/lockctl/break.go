@@ -72,6 +72,10 @@ func (a *app) breakHold(ctx context.Context, c *cli.Context, cluster *client.Cli
 	if c.IsSet("request") {
 		return a.removeWaiter(ctx, c, cluster, n)
 	}
+	if len(n.Holders) == 0 && len(n.Freezes) > 0 {
+		return exit.With(exit.Refused, fmt.Errorf("no run holds %s, so there is nothing to break. %s",
+			render.Name(n.Name), advice.ButFrozen(n.Freezes)))
+	}
 	if len(n.Holders) == 0 && len(n.CoveredBy) > 0 {
 		h := n.CoveredBy[0]
 		return exit.With(exit.Refused, fmt.Errorf("no run holds %s itself, so there is nothing to break. %s",
@@ -130,22 +134,28 @@ func (a *app) removeWaiter(ctx context.Context, c *cli.Context, cluster *client.
 // sendBreak sends ask, which has a token or a request, for the name n, and prints the answer.
 func (a *app) sendBreak(
 	ctx context.Context, c *cli.Context, cluster *client.Client, n *locks.Entry, ask api.LockBreak,
-) (err error) {
+) error {
 	ctx, cancel := withTimeout(ctx, c, 0)
 	defer cancel()
-	var got *api.BrokenAnswer
-	if ask.Ref, ask.Reason, ask.Client = n.Name, reasonOf(c), thisClient(); n.Kind == locks.Key {
-		got, err = cluster.KeyBreak(ctx,
-			api.KeyBreak{Key: n.Name, Token: ask.Token, Request: ask.Request, Reason: ask.Reason, Client: ask.Client})
-	} else {
-		got, err = cluster.LockBreak(ctx, ask)
-	}
+	ask.Ref = n.Name
+	got, err := breakName(ctx, &request{Context: c, cluster: cluster}, n.Kind, ask)
 	if err != nil {
 		return err
 	}
 	t := &render.Table{Columns: []string{"RESULT", "NAME", "RUN", "TOKEN"}}
 	t.Add(got.Result, n.Name, render.Run(got.RunID), render.Token(got.Token))
 	return a.out.Print(got, t)
+}
+
+// breakName completes and sends ask, whose Ref is a name of kind k.
+func breakName(ctx context.Context, r *request, k locks.Kind, ask api.LockBreak) (*api.BrokenAnswer, error) {
+	ask.Reason, ask.Client = reasonOf(r.Context), thisClient()
+	if k == locks.Reference {
+		return r.cluster.LockBreak(ctx, ask)
+	}
+	return r.cluster.KeyBreak(ctx, api.KeyBreak{
+		Key: ask.Ref, Token: ask.Token, Request: ask.Request, Lift: ask.Lift, Reason: ask.Reason, Client: ask.Client,
+	})
 }
 
 // thisClient describes lockctl for the record of what an operator has done.

@@ -14,8 +14,10 @@ func (a *app) sections(args []string) []cmdline.Section {
 	}
 	return []cmdline.Section{
 		{Title: "Take locks", Commands: []*cli.Command{
-			a.runCommand(), a.fenceCommand(), a.holdCommand(), a.releaseCommand(), a.breakCommand(),
-			a.promoteCommand(), a.resourceCommand(),
+			a.runCommand(), a.fenceCommand(), a.holdCommand(), a.releaseCommand(), a.resourceCommand(),
+		}},
+		{Title: "Stop work", Commands: []*cli.Command{
+			a.freezeCommand(), a.unfreezeCommand(), a.freezesCommand(), a.breakCommand(), a.promoteCommand(),
 		}},
 		{Title: "Look at locks", Commands: []*cli.Command{
 			a.whyCommand(), a.listCommand(), a.topCommand(), a.uiCommand(), a.watchCommand(), a.historyCommand(),

@@ -26,16 +26,17 @@ with "lockctl release", or when somebody else uses "lockctl break". Everybody ca
 who holds and why. "lockctl release" finds it on this machine; on another one, add the
 --run-id that "hold" prints. If the lock is occupied, also by an earlier "hold" of your
 own, the exit code is 75. With --wait lockctl stands last in the queue, so all that wait
-already still run. To stop them, add --first: the hold then waits for the holders alone.
+already still run. With --first the hold waits for the holders alone. To stop new work at once,
+use "lockctl freeze" instead.
 
 With --for the hold also ends by itself, and --extend moves or removes that end without a
 gap. A held reference is out of service for "lockctl run --any". Inside "lockctl run", a hold
 with --run-id "$LOCKD_RUN_ID" makes the job's own lock stay when the job ends.
 
-  lockctl hold prod --tree --first --wait 1h --reason "migrating disks, ask Ann"
-  lockctl hold prod --tree --for 2h --reason "the sale begins"
-  lockctl hold prod --for 6h --extend
-  lockctl release prod`,
+  lockctl hold lab/pixel --for 2h --reason "debugging the camera"
+  lockctl hold lab/pixel --for 6h --extend
+  lockctl hold staging --tree --first --wait 1h --reason "load test"
+  lockctl release staging`,
 		Flags:        flagsOf(inHold, "reason for extend wait first"),
 		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action:       a.request(1, api.MaxRefs, a.hold),
@@ -72,12 +73,20 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		if !errors.Is(err, client.ErrOutcomeUnknown) && isNewRun {
 			a.forgetRun(ask.RunID)
 		}
+		gaveUp := errors.Is(err, client.ErrOccupied) || errors.As(err, new(exit.Interrupted))
+		if gaveUp && r.Bool("tree") && !ask.Extend {
+			a.out.Say("%s", advice.TreeNotLocked(r.args[0], ask.Reason))
+		}
 		return err
 	}
 	if !isNewRun && !ask.Extend { // the run may have held it before
 		if got, err = a.settleEarlierHold(ctx, r, ask, got); err != nil {
 			return err
 		}
+	}
+	if !ask.Extend && ask.Where == nil {
+		advice.SayIfNoResource(ctx, r.cluster, a.out, r.args...)
+		advice.SayIfMoreBelow(ctx, r.cluster, a.out, got.Locks)
 	}
 	return a.printAcquired(got)
 }
@@ -92,7 +101,7 @@ func (a *app) acquirePersistent(ctx context.Context, r *request, ask api.LockAcq
 			return why.HoldNotice(ctx, r.cluster, ask.RunID)
 		})
 	}
-	got, err := r.cluster.LockAcquire(ctx, ask)
+	got, err := a.sendAcquire(ctx, r, ask)
 	stopNotices()
 	cause, interrupted := errors.AsType[exit.Interrupted](context.Cause(ctx))
 	switch {

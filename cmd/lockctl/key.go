@@ -37,7 +37,11 @@ func (a *app) keyAcquire() *cli.Command {
 			if _, err := a.avoidOuterLocks(ctx, r, run, locks.Key); err != nil {
 				return err
 			}
-			got, err := r.cluster.KeyAcquire(ctx, keyRequest(r.Context, r.args[0]))
+			ask := keyRequest(r.Context, r.args[0])
+			got, err := nestedIn(a.env.OuterRun(run), func(outer string) (*api.KeyAcquired, error) {
+				ask.OuterRunID = outer
+				return r.cluster.KeyAcquire(ctx, ask)
+			})
 			if err != nil {
 				return advice.MayBeHeld(err, "key", "release", r.args[0], "--run-id", run)
 			}
@@ -51,9 +55,12 @@ func (a *app) keyRelease() *cli.Command {
 	return &cli.Command{
 		Name: "release", Usage: "give a key back, or leave its queue", ArgsUsage: "KEY",
 		Description:  `  lockctl key release deploy --run-id "$BUILD_ID"`,
-		Flags:        []cli.Flag{runFlag(), tokenFlag()},
+		Flags:        append([]cli.Flag{runFlag(), tokenFlag()}, liftFlags()...),
 		BashComplete: a.complete(completeNames(locks.Key)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			if r.IsSet("user") {
+				return a.lift(ctx, r, locks.Key)
+			}
 			run, err := a.holdingRun(r.Context)
 			if err != nil {
 				return err

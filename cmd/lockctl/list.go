@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -69,6 +70,9 @@ func (a *app) list(ctx context.Context, r *request) error {
 				l.Locks = append(l.Locks, answer)
 			}
 		}
+	}
+	if a.out.Format == render.FormatTable {
+		advice.SayFreezes(ctx, r.cluster, a.out, "these freezes stand", locks.Clean(page.Prefix), readOptions(r.Context)...)
 	}
 	if l.More {
 		a.out.Say("there are more than --max %d: choose a longer PREFIX or a larger --max", r.Int("max"))

@@ -38,7 +38,7 @@ With --any N lockctl locks N of the references, and prints only those.
 
   eval "$(lockctl lock acquire prod/db --ttl 10m --wait 1h --export)" || exit
   lockctl lock acquire prod/db prod/api --run-id "$BUILD_ID"
-  lockctl lock acquire prod --tree --run-id freeze --reason "moving disks"`,
+  lockctl lock acquire prod --tree --run-id disks --reason "moving disks"`,
 		Flags: flagsOf(inLock, "",
 			&cli.BoolFlag{Name: "export", Usage: "print commands that make a shell remember the locks"}),
 		BashComplete: a.complete(completeNames(locks.Reference)),
@@ -63,7 +63,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 		return err
 	}
 	ask = ask.Selecting(ask.Where)
-	got, err := r.cluster.LockAcquire(ctx, ask)
+	got, err := a.sendAcquire(ctx, r, ask)
 	if err != nil {
 		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
 	}
@@ -84,7 +84,7 @@ func (a *app) printAcquired(got *api.LockAcquired) error {
 	for _, l := range got.Locks {
 		advice.SayPrevious(a.out, l.Ref, l.Grant)
 		if l.Mode == api.Shared && l.Scope == api.Tree && l.Limit == 0 && got.Session == "" {
-			a.out.Say("%s", advice.SharedFreeze(l.Ref))
+			a.out.Say("%s", advice.SharedTreeLock(l.Ref))
 		}
 	}
 	return a.out.Print(got, locksAcquiredTable(got))

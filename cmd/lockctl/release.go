@@ -20,14 +20,23 @@ user has kept, or what the run --run-id holds. If a reference cannot be released
 code is 1, and lockctl says what has happened to each. To release what a script has acquired,
 use "lockctl lock release".
 
-  lockctl release prod`,
-		Flags:        []cli.Flag{&cli.StringFlag{Name: "run-id", DefaultText: "yours on this machine", Usage: "`ID` of the run that holds it"}},
+With --user it releases what another user has kept or held. The history names you. That is no
+loss, and the next holder hears of no failure.
+
+  lockctl release prod
+  lockctl release lab/pixel --user ci --reason "new cable"`,
+		Flags: append([]cli.Flag{
+			&cli.StringFlag{Name: "run-id", DefaultText: "yours on this machine", Usage: "`ID` of the run that holds it"},
+		}, liftFlags()...),
 		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action:       a.request(1, api.MaxRefs, a.release),
 	}
 }
 
 func (a *app) release(ctx context.Context, r *request) error {
+	if r.IsSet("user") {
+		return a.lift(ctx, r, locks.Reference)
+	}
 	runs := make(map[string][]api.LockGive)
 	own := a.rememberedRuns()
 	for _, ref := range r.args {

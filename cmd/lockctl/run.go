@@ -13,10 +13,26 @@ import (
 
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
+	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/run"
 )
+
+const runUsage = `lockctl run [flags] REF... -- CMD [ARG...]
+
+lockctl run prod/db -- ./migrate.sh    # wait for the lock, run the command, release the lock
+lockctl run -n jobs/backup -- backup   # do not wait: exit with 75 if the lock is taken`
+
+var runFlagGroups = []cmdline.FlagGroup{
+	{Title: "COMMON OPTIONS", Names: "nonblock wait reason conflict-exit-code"},
+	{Title: "WHAT TO LOCK", Names: "shared exclusive tree limit any where select key flock inside"},
+	{Title: "THE QUEUE", Names: "latest first through"},
+	{Title: "HOW LONG THE LOCK LASTS", Names: "ttl min-hold keep-on-failure keep-on run-id wait-all"},
+	{Title: "STOPPING CMD", Names: "max-hold with-parent on-lost signal kill-after kill-mode"},
+	{Title: "OUTPUT", Names: "status-file verbose"},
+}
 
 const runDescription = `lockctl waits for the lock, runs CMD and releases the lock when CMD ends, even if CMD left
 a daemon running. After a failure it names what still runs, and --wait-all keeps the lock until
@@ -25,15 +41,16 @@ LOCKD_REF, LOCKD_RUN_ID and LOCKD_FENCE (the token) in its environment. With sev
 references, each has a line of its own, sorted by name. Pass the token to the resource
 that the lock protects. With --limit or --key, LOCKD_SLOT has a number from 0 that no other
 holder has. LOCKD_OUTER_RUNS and LOCKD_OUTER_FENCES tell a nested lockctl what is held around it.
+A nested run inherits --through, and passes a freeze above the running job.
 
 With --any N the references are a pool. lockctl locks N of them, and LOCKD_REF has only
 those. With --where or --select the pool is the resources below REF ("lockctl resource"). CMD
-finds their labels in variables such as LOCKD_LABEL_SERIAL. "lockctl hold" takes a reference
+finds their labels in variables such as LOCKD_LABEL_SERIAL. "lockctl freeze" takes a reference
 out of service.
 
 If CMD fails, "lockctl history" and the next holder are told: its CMD finds the text in
 LOCKD_PREVIOUS_FAILURE. With --keep-on-failure the lock stays held instead, until a retry
-with the same --run-id takes it over, you release it, or the time is over.
+with the same --run-id succeeds, somebody releases it, or the time is over.
 
 If the lock is lost, CMD and all that it has started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
@@ -69,9 +86,8 @@ func (a *app) runCommand() *cli.Command {
 	return &cli.Command{
 		Name: "run", Usage: "hold a lock while a command runs", ArgsUsage: "REF... -- CMD [ARG...]",
 		Description: runDescription,
-		Flags: flagsOf(inRun,
-			"shared exclusive tree limit any where select key flock inside nonblock wait latest first through conflict-exit-code "+
-				"reason run-id ttl keep-on-failure keep-on",
+		UsageText:   runUsage, CustomHelpTemplate: cmdline.GroupedHelp(runFlagGroups),
+		Flags: flagsOf(inRun, render.JoinFunc(runFlagGroups, " ", func(g cmdline.FlagGroup) string { return g.Names }),
 			&cli.StringFlag{Name: "keep-on", DefaultText: "all but 0",
 				Usage: "keep the lock only after these exit `CODES`, such as 3,4"},
 			&cli.BoolFlag{Name: "exclusive", Aliases: []string{"x", "e"}, Hidden: true}, // the default, which users of flock(1) write out

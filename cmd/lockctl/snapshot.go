@@ -93,11 +93,16 @@ func (a *app) thawCommand() *cli.Command {
 	return &cli.Command{
 		Name: "thaw", Usage: "let a restored cluster grant locks again",
 		Description: `It shows what is held and what to make sure of, and asks if there is a terminal. Then it ends
-the sessions from before. Grants begin when the longest of their TTLs is over.
+the sessions from before. Grants begin when the longest of their TTLs is over. Freezes stay:
+"lockctl unfreeze" removes those.
 
   sudo lockctl thaw`,
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still counts on a lease"}},
-		Action: a.request(0, 0, func(ctx context.Context, r *request) error {
+		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
+			if len(r.args) > 0 {
+				return exit.Usagef("%s is for a whole cluster after a restore. To end a freeze: lockctl unfreeze %s",
+					r.Command.HelpName, render.Pasteable(r.args[0]))
+			}
 			var held []*locks.Entry
 			for _, k := range []locks.Kind{locks.Reference, locks.Key} { // first, because this waits for a leader
 				names, next, _, err := k.List(ctx, r.cluster, client.Page{Limit: api.DefaultListed})
@@ -108,15 +113,16 @@ the sessions from before. Grants begin when the longest of their TTLs is over.
 					a.out.Say(`these are the first %ss; "lockctl list" shows all`, k)
 				}
 			}
+			advice.SayFreezes(ctx, r.cluster, a.out, `"thaw" is for a restored cluster, and ends no freeze. "unfreeze" does`, "")
 			if s, err := r.cluster.Status(ctx); err != nil || !s.Frozen {
-				return a.printChange(&api.Done{Detail: "the cluster is not frozen"}, err)
+				return a.printChange(&api.Done{Detail: "the cluster needs no thaw"}, err)
 			}
 			if err := a.out.SayTable(render.HoldsTable(held...)); err != nil {
 				return err
 			}
 			a.out.Say("%s", advice.BeforeThaw)
 			if a.line.CanAsk() {
-				if err := a.line.Confirm(r.Context.Context, "yes", "thaw the cluster", "it stays frozen"); err != nil {
+				if err := a.line.Confirm(r.Context.Context, "yes", "thaw the cluster", "it is not thawed"); err != nil {
 					return err
 				}
 			}

@@ -151,7 +151,7 @@ func historyTable(got *api.History) *render.Table {
 	for _, e := range got.Endings {
 		breaker, reason := "", e.Reason
 		if e.By != nil {
-			breaker, reason = render.By(e.By.User, render.OptionalClient(e.By.Client, "")), e.By.Reason
+			breaker, reason = render.By(e.By.User, render.OptionalClient(e.By.Client, "")), cmp.Or(e.By.Reason, reason)
 		}
 		t.Add(e.EndedAt.Local().Format(time.DateTime), e.End, render.Run(e.RunID), e.Token, render.Span(e.HeldMS),
 			render.OptionalClient(e.Client, ""), breaker, reason, e.User, e.Failure)

@@ -44,7 +44,8 @@ func readJournal(text string) map[string]*trace {
 	return traces
 }
 
-// violations judges the journal of one scene. All its jobs conflict, except for two readers.
+// violations judges the journal of one scene. All its jobs conflict, except for two readers. Only a hotfix
+// may begin during a freeze.
 func violations(traces map[string]*trace) (found []string) {
 	for job, t := range traces {
 		for _, signals := range t.signals {
@@ -54,7 +55,8 @@ func violations(traces map[string]*trace) (found []string) {
 		}
 		for other, o := range traces {
 			bothRead := strings.HasPrefix(job, "reader") && strings.HasPrefix(other, "reader")
-			if t.first < o.first && o.first < t.last && !bothRead {
+			passes := job == freezeJob && other == hotfixJob
+			if t.first < o.first && o.first < t.last && !bothRead && !passes && other != freezeJob {
 				found = append(found, fmt.Sprintf("%s began while %s worked", other, job))
 			}
 		}
@@ -64,11 +66,13 @@ func violations(traces map[string]*trace) (found []string) {
 
 func TestTheCheckerFindsWhatItShould(t *testing.T) {
 	for journal, want := range map[string][]string{
-		"a 1 step,a 1 terminated,a 2 terminated,a 1 done,b 3 step": nil,
-		"reader1 1 step,reader2 2 step,reader1 1 step":             nil,
-		"a 1 step,b 2 step,a 3 step":                               {"b began while a worked"},
-		"reader1 1 step,b 2 step,reader1 1 done":                   {"b began while reader1 worked"},
-		"a 1 interrupt,a 1 step,a 1 terminated":                    {"a worker of a got 2 signals: [interrupt terminated]"},
+		"a 1 step,a 1 terminated,a 2 terminated,a 1 done,b 3 step":    nil,
+		"reader1 1 step,reader2 2 step,reader1 1 step":                nil,
+		"a 1 step,freeze 0 step,a 1 done,hotfix 2 step,freeze 0 step": nil,
+		"freeze 0 step,b 2 step,freeze 0 step":                        {"b began while freeze worked"},
+		"a 1 step,b 2 step,a 3 step":                                  {"b began while a worked"},
+		"reader1 1 step,b 2 step,reader1 1 done":                      {"b began while reader1 worked"},
+		"a 1 interrupt,a 1 step,a 1 terminated":                       {"a worker of a got 2 signals: [interrupt terminated]"},
 	} {
 		if got := violations(readJournal(strings.ReplaceAll(journal, ",", "\n"))); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", journal, got, want)

@@ -46,10 +46,21 @@ func (s *scene) play(shape shape, fault fault) {
 	}
 	first := s.start("first", manner, fmt.Sprintf("%s jobs/%d/app %s", lease, s.number, shape.line))
 	s.awaitWorkers(first, shape.workers)
+	// A short lease may end early on a busy machine. A job that waits could then get its lock before the freeze.
+	freezes := s.random.IntN(3) == 0
+	if freezes && fault.expires {
+		s.freeze()
+	}
 	waiting := s.startWaiters(shape.isRemote)
+	if freezes && !fault.expires {
+		s.freeze()
+	}
 	real.Pause(s.t.Context(), time.Duration(s.random.Int64N(int64(300*time.Millisecond))))
 
 	fault.hit(first)
+	if freezes {
+		s.unfreezeAfterHotfix(shape)
+	}
 	for _, j := range waiting {
 		s.awaitWorkers(j, 1)
 	}

@@ -41,7 +41,7 @@ func newSite(t *testing.T) *site {
 
 	s := &site{cluster: real.Found(t, binaries), env: []string{"PATH=" + sshd.Bin + ":" + path, "MASTER=" + dir + "/master"}}
 	for _, name := range []string{"ci", "cron", "ops"} {
-		s.users = append(s.users, s.cluster.AddUser(name, "lock jobs"))
+		s.users = append(s.users, s.cluster.AddUser(name, "break jobs"))
 	}
 	return s
 }

@@ -38,7 +38,7 @@ func LocateConflicts(ctx context.Context, cluster *client.Client, err error, tre
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
 	locate := func(c api.Conflict) string { return locateConflict(ctx, cluster, c, tree) }
-	reasons := render.JoinFunc(refused.Problem.Conflicts, "; ", locate)
+	reasons := conflictsText(refused.Problem.Conflicts, locate)
 	return &explainedError{err, string(api.CodeOccupied) + ": " + reasons}
 }
 
@@ -141,15 +141,26 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 		return fmt.Sprintf("run %s holds it with another token than %d", run, give.Token)
 	case len(state.Holders) > 0 && state.Holders[0].RunID == "":
 		return render.Conflict("it", state.Holders)
+	case len(state.Holders) > 0 && state.Holders[0].Session == "" && isOfAnotherUser(ctx, cluster, state.Holders[0]):
+		h := state.Holders[0]
+		return fmt.Sprintf("run %s is that of the user %s. With the rule break, this releases it: %s",
+			h.RunID, cmp.Or(h.User, api.UserNobody), LiftCommand(locks.Reference, state.Ref, h))
 	case len(state.Holders) > 0 && state.Holders[0].RunID == run:
 		return fmt.Sprintf("run %s is that of the user %s, and only that user can release it; see \"lockctl break --help\"",
 			run, cmp.Or(state.Holders[0].User, api.UserNobody))
 	case len(state.Holders) > 0:
 		return fmt.Sprintf("it is held by run %s, not by %s: add --run-id, or see \"lockctl break --help\"",
 			state.Holders[0].RunID, run)
+	case len(state.Freezes) > 0:
+		return "no run holds it. " + ButFrozen(state.Freezes)
 	case len(state.CoveredBy) > 0:
 		h := state.CoveredBy[0]
 		return "no run holds it itself. " + render.Conflict(render.TreeAbove(state.Ref, h.Ref), []api.Hold{h.Hold})
 	}
 	return "no run holds it"
+}
+
+func isOfAnotherUser(ctx context.Context, cluster *client.Client, h api.Hold) bool {
+	access, err := cluster.Access(ctx)
+	return err == nil && access.User != cmp.Or(h.User, api.UserNobody)
 }

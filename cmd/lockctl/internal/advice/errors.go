@@ -104,8 +104,9 @@ func RefusalText(err error) string {
 	if p.Key != "" && p.Code == api.CodeOccupied {
 		reasons = append(reasons, render.Conflict("key "+render.Name(p.Key), p.Holders))
 	}
-	for _, c := range p.Conflicts {
-		reasons = append(reasons, render.Conflict(render.Name(c.Ref), c.Holders))
+	if len(p.Conflicts) > 0 {
+		describe := func(c api.Conflict) string { return render.Conflict(render.Name(c.Ref), c.Holders) }
+		reasons = append(reasons, conflictsText(p.Conflicts, describe))
 	}
 	if len(p.Cycle) > 0 {
 		reasons = append(reasons, "waiting would close a cycle: "+strings.Join(p.Cycle, " -> "))
@@ -116,10 +117,14 @@ func RefusalText(err error) string {
 	return string(p.Code) + ": " + strings.Join(reasons, "; ")
 }
 
-// refusedFlag returns the flag of level 3 that an older node does not know, or that a newer one refuses until
+// refusedFlag returns the flag that an older node does not know, or that a newer one refuses until
 // the upgrade is finished. It returns "" for other problems.
 func refusedFlag(p *api.Problem) string {
 	switch field := cmp.Or(tooold.FieldAboveLevel(p), tooold.UnknownField(p)); field {
+	case "also_through":
+		return "a second --through"
+	case "lift":
+		return "--user"
 	case "first", "through", "extend", "keep_on_failure":
 		return "--" + strings.ReplaceAll(field, "_", "-")
 	}

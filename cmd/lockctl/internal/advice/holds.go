@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,10 +61,10 @@ func SayPrevious(out *render.Printer, name string, g api.Grant) {
 	}
 }
 
-// SharedFreeze says whom a shared tree hold without a session lets in.
-func SharedFreeze(ref string) string {
-	return "warning: a shared freeze of " + render.Name(ref) + " lets in readers, and also jobs with --limit and " +
-		"FleetLock's reboots with a limit above 1. Only an exclusive one stops those"
+// SharedTreeLock says whom a shared tree hold without a session lets in.
+func SharedTreeLock(ref string) string {
+	return "warning: a shared tree lock on " + render.Name(ref) + " lets in readers, and also jobs with --limit and " +
+		"FleetLock's reboots with a limit above 1. Only an exclusive one, or a freeze, stops those"
 }
 
 // PromoteCommand returns the command that puts one request ahead of the ordinary ones.
@@ -79,6 +80,11 @@ func ReleaseCommand(k locks.Kind, run string, names ...string) string {
 		words = []string{"key", "release"}
 	}
 	return "lockctl " + render.QuotedWords(append(append(words, names...), "--run-id", run))
+}
+
+// LiftCommand returns the command with which a user who has the rule break ends a persistent hold.
+func LiftCommand(k locks.Kind, name string, h api.Hold) string {
+	return ReleaseCommand(k, h.RunID, name) + " --user " + render.Pasteable(cmp.Or(h.User, api.UserNobody))
 }
 
 // BreakCommand returns the command that breaks one hold.

@@ -62,6 +62,10 @@ func keyHint(ctx context.Context, cluster *client.Client, name string, options [
 	if err != nil {
 		return "" // not every key is a valid reference, and a rule is for one kind
 	}
+	if len(state.Freezes) > 0 {
+		return fmt.Sprintf("keys ignore freezes, so the key %s stays open although %s",
+			render.Name(name), render.Freeze(state.Freezes[0]))
+	}
 	isHeld := func(h api.NamedHold) bool { return h.RunID != "" }
 	if i := slices.IndexFunc(state.CoveredBy, isHeld); i >= 0 {
 		h := state.CoveredBy[i]

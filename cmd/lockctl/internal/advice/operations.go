@@ -56,4 +56,5 @@ const BeforeThaw = `the holds with a session will end, and the others stay. This
   - No node of the lost cluster runs, or can start again.
   - Clients of the lost cluster may still count on leases that this table does not know. Those are over after their TTL.
   - Holds without a session that were taken later are missing: stop their work. Those that were released later are back: break them.
+  - Freezes that were set later are missing: set them again now, with "lockctl freeze".
   - Users and tokens that were removed later are back: see "lockctl user list".`

@@ -1,6 +1,7 @@
 package cmdline
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -51,9 +52,32 @@ func addSections(root *cli.App, sections []Section) {
 		`{{template "visibleCommandCategoryTemplate" .}}`, strings.Join(lists, "\n"), 1)
 }
 
+// A FlagGroup is a part of a long list of flags. Names are their names, separated by spaces.
+type FlagGroup struct{ Title, Names string }
+
+// GroupedHelp returns the CustomHelpTemplate of a command whose flags are in the order of groups. It puts the
+// usage and the flags before the long description.
+func GroupedHelp(groups []FlagGroup) string {
+	titles := ""
+	for _, g := range groups {
+		first, _, _ := strings.Cut(g.Names, " ")
+		titles += fmt.Sprintf("{{if eq (index .Names 0) %q}}\n%s:\n{{end}}", first, g.Title)
+	}
+	return `NAME:
+   {{template "helpNameTemplate" .}}
+
+USAGE:
+   {{template "usageTemplate" .}}
+{{range .VisibleFlags}}` + titles + `   {{.String}}
+{{end}}
+DESCRIPTION:
+   {{template "descriptionTemplate" .}}
+`
+}
+
 // prepare completes commands that stand below parent.
 func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cli.Flag, complete cli.BashCompleteFunc) {
-	help := cli.SubcommandHelpTemplate + "\nGLOBAL OPTIONS:\n"
+	help := "\nGLOBAL OPTIONS:\n"
 	var common []cli.Flag
 	for _, f := range flags() {
 		help += "   " + f.String() + "\n"
@@ -62,7 +86,7 @@ func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cl
 	for _, c := range commands {
 		c.HelpName = parent + " " + c.Name
 		c.HideHelpCommand = true // else "help" could not be an argument
-		c.CustomHelpTemplate = help
+		c.CustomHelpTemplate = cmp.Or(c.CustomHelpTemplate, cli.SubcommandHelpTemplate) + help
 		for i, f := range c.Flags {
 			named := &namedFlag{describedFlag: f.(describedFlag)}
 			if c.Flags[i] = named; slices.Contains([]string{"false", "0", "0s"}, named.GetDefaultText()) {

@@ -227,7 +227,7 @@ func (l *Line) confirmNames(c *cli.Context) error {
 }
 
 // lockingCommands lock any number of references.
-var lockingCommands = []string{"lockctl run", "lockctl hold", "lockctl lock acquire"}
+var lockingCommands = []string{"lockctl run", "lockctl hold", "lockctl freeze", "lockctl lock acquire"}
 
 // isAttended reports whether a question would be seen, and could be answered. A job in the background
 // would stop if it read from the terminal. Input that is already waiting, or its end, is meant for CMD.

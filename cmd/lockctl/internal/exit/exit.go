@@ -38,12 +38,12 @@ func List() string {
 	return `  0      done
   1      refused: not held, a deadlock, a lower limit; for "check" a warning
   64     wrong flags or arguments
-  69     no node answers, or the cluster has no quorum or is frozen
-  75     occupied, also after --wait; superseded; or taken out of the queue
+  69     no node answers, or the cluster has no quorum, or is restored and not yet thawed
+  75     occupied or frozen, also after --wait; superseded; or taken out of the queue
   77     access denied
   79     the lock was lost while CMD ran, or a fence has seen a higher token
   124    --max-hold was over
-  125    lockctl failed
+  125    lockctl failed; for "run" also a refusal, since 1 may be CMD's
   126    CMD cannot be executed
   127    CMD was not found
   128+n  signal n ended CMD, or lockctl while it waited`
@@ -92,6 +92,8 @@ var refusalExitCodes = map[api.Code]int{
 	api.CodeLimitMismatch:    Refused,
 	api.CodeNoMatch:          Refused,
 	api.CodeTooManyResources: Refused,
+	api.CodeTooManyFreezes:   Refused,
+	api.CodeSeveralFreezes:   Usage,
 	api.CodeStaleRequest:     Refused,
 	api.CodeSeqReused:        Refused,
 	api.CodeMembersRefused:   Refused,

@@ -24,6 +24,16 @@ import (
 // OuterRuns returns the runs under whose locks this process was started.
 func (env Env) OuterRuns() []string { return env.inherited(OuterRuns, Run) }
 
+// OuterRun returns the innermost of OuterRuns that is not own, or "".
+func (env Env) OuterRun(own string) string {
+	for _, run := range slices.Backward(env.OuterRuns()) {
+		if run != own {
+			return run
+		}
+	}
+	return ""
+}
+
 // OuterTokens returns the fencing tokens of those locks, in decimal.
 func (env Env) OuterTokens() []string { return env.inherited(OuterTokens, Token) }
 

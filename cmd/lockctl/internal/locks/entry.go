@@ -42,7 +42,9 @@ type Entry struct {
 	Name string
 	// HoldersAndWaiters is a part of Answer.
 	*api.HoldersAndWaiters
+	// CoveredBy are the tree locks above it, and Freezes the freezes on it and above it.
 	CoveredBy []api.NamedHold
+	Freezes   []api.Freeze
 	// Limit is the lowest of the holders' limits. It is at most 1 if they have none.
 	Limit uint32
 	// Answer is the API's own form.
@@ -66,13 +68,14 @@ func OfKey(k *api.KeyState) *Entry {
 // OfLock returns the entry of a reference. It shares its holds and requests with l.
 func OfLock(l *api.LockState) *Entry {
 	return &Entry{
-		Kind: Reference, Name: l.Ref, HoldersAndWaiters: &l.HoldersAndWaiters, CoveredBy: l.CoveredBy,
-		Limit: l.Limit, Answer: l,
+		Kind: Reference, Name: l.Ref, HoldersAndWaiters: &l.HoldersAndWaiters, Freezes: l.Freezes,
+		CoveredBy: slices.DeleteFunc(slices.Clone(l.CoveredBy), func(h api.NamedHold) bool { return h.Freeze }),
+		Limit:     l.Limit, Answer: l,
 	}
 }
 
 // Free reports whether a request for the name would be granted at once.
-func (n *Entry) Free() bool { return n.HolderCount+n.WaiterCount+len(n.CoveredBy) == 0 }
+func (n *Entry) Free() bool { return n.HolderCount+n.WaiterCount+len(n.CoveredBy)+len(n.Freezes) == 0 }
 
 // Get reads one name. It returns the errors of the client as they are.
 func (k Kind) Get(ctx context.Context, cluster *client.Client, name string, opts ...client.ReadOption) (*Entry, error) {

@@ -3,6 +3,7 @@ package locks
 import (
 	"path"
 	"slices"
+	"strings"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -21,6 +22,9 @@ func CleanPrefix(prefix string) string {
 	}
 	return folder + "/" + last
 }
+
+// Covers reports whether ref is top, or below it. Both must be clean.
+func Covers(top, ref string) bool { return strings.HasPrefix(ref+"/", top+"/") }
 
 // Distinct returns refs as Clean spells them, sorted, and each once.
 func Distinct(refs []string) []string {

@@ -31,7 +31,7 @@ var columns = []column{
 		hold: func(h api.Hold) any { return Run(h.RunID) }, wait: func(w api.Wait) any { return w.RunID }},
 	{header: "MODE", shrink: 11,
 		hold: func(h api.Hold) any { return Mode(h) }, wait: func(w api.Wait) any { return w.Mode }},
-	{header: "TOKEN", hold: func(h api.Hold) any { return h.Token }},
+	{header: "TOKEN", hold: func(h api.Hold) any { return Token(h.Token) }},
 	{header: "FOR",
 		hold: func(h api.Hold) any { return Span(h.HeldMS) }, wait: func(w api.Wait) any { return Span(w.WaitedMS) }},
 	{header: "LEASE", shrink: 10, hold: func(h api.Hold) any { return OptionalSpan(h.ExpiresInMS) }},
@@ -39,7 +39,7 @@ var columns = []column{
 		hold: func(h api.Hold) any { return Client(h.Client) },
 		wait: func(w api.Wait) any { return Client(w.Client) }},
 	{header: "REASON", shrink: 1,
-		hold: func(h api.Hold) any { return h.Reason }, wait: func(w api.Wait) any { return Behind(w.Blockers) }},
+		hold: func(h api.Hold) any { return Reason(h) }, wait: func(w api.Wait) any { return Behind(w.Blockers) }},
 	{header: "USER", optional: true,
 		hold: func(h api.Hold) any { return h.User }, wait: func(w api.Wait) any { return w.User }},
 	{header: "SLOT", optional: true, hold: func(h api.Hold) any { return Slot(h) }},
@@ -143,11 +143,14 @@ func (t *Table) addHold(name, state string, h api.Hold) {
 	t.Add(holdCells(name, state, &h, nil)...)
 }
 
-// NameTable is HoldsTable for one name, with the tree locks that cover it.
+// NameTable is HoldsTable for one name, with the tree locks and the freezes that cover it.
 func NameTable(n *locks.Entry) *Table {
 	t := HoldsTable(n)
 	for _, h := range n.CoveredBy {
 		t.addHold(n.Name, "covers", h.Hold)
+	}
+	for _, f := range n.Freezes {
+		t.Add(holdCells(n.Name, "frozen", freezeAsHold(f), nil)...)
 	}
 	if n.Free() {
 		t.Add(holdCells(n.Name, "free", nil, nil)...)

@@ -43,7 +43,7 @@ func (p *Printer) PrintEvent(e client.Event) error {
 // eventTable has one event. For one without a name, NAME is the leader or the session.
 func eventTable(e client.Event) *Table {
 	t := &Table{Columns: []string{"TIME", "EVENT", "NAME", "RUN", "TOKEN", "REASON"}}
-	name, reason := e.Key+e.Ref, e.Reason
+	name, reason := e.Key+e.Ref, Reason(api.Hold{Reason: e.Reason, Kept: e.Kept, Failure: e.Failure})
 	switch {
 	case e.Leader != nil:
 		name, reason = e.Leader.ID, fmt.Sprintf("term %d", e.Leader.Term)
@@ -56,6 +56,6 @@ func eventTable(e client.Event) *Table {
 	if by := By(e.By, e.Actor); by != "" {
 		reason += " (by " + by + ")"
 	}
-	t.Add(e.At.Local().Format("15:04:05.000"), e.Kind, name, e.RunID, Token(e.Token), reason)
+	t.Add(e.At.Local().Format("15:04:05.000"), e.Kind, name, e.RunID+e.FreezeID, Token(e.Token), reason)
 	return t
 }

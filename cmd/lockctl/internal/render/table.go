@@ -94,7 +94,7 @@ var Colours = map[string]string{
 	"free": Green, "acquired": Green, "alive": Green, "ok": Green, "warning": Yellow, "unknown": Yellow, "critical": Red,
 	"joining": Yellow, "leaving": Yellow, "waits": Yellow, "queued": Yellow, "covers": Yellow, "delayed": Yellow,
 	"moved": Yellow, "replaced": Yellow, "in_use": Yellow, "out_of_service": Red,
-	"expired": Red, "broken": Red, "gone": Red, "session_expired": Red,
+	"expired": Red, "broken": Red, "gone": Red, "session_expired": Red, "frozen": Yellow, "unfrozen": Green,
 }
 
 const (

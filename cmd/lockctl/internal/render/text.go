@@ -111,9 +111,12 @@ func Token(token uint64) string {
 	return fmt.Sprint(token)
 }
 
-// Behind names the runs for which a request waits. It is empty if there are none.
+// Behind names the runs and the freezes for which a request waits. It is empty if there are none.
 func Behind(b api.Blockers) string {
 	runs := b.BlockedBy
+	for _, ref := range b.FrozenBy {
+		runs = append(slices.Clip(runs), "(freeze of "+ref+")")
+	}
 	if b.Hidden {
 		runs = append(slices.Clip(runs), "(hidden)")
 	}
@@ -140,9 +143,18 @@ func Hold(h api.Hold) string {
 		text += ", " + from
 	}
 	if h.Reason != "" {
-		text += ": " + h.Reason
+		text += ": " + Reason(h)
 	}
 	return text
+}
+
+// Reason returns the reason of a hold, and the failure after which it is kept.
+func Reason(h api.Hold) string {
+	kept := "kept after a failure: " + h.Failure
+	if !h.Kept || h.Failure == "" || h.Reason == kept {
+		return h.Reason
+	}
+	return h.Reason + " (" + kept + ")"
 }
 
 // Conflict says who holds a name that was refused.

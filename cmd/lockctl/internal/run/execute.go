@@ -129,7 +129,7 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 		x.status.Slot, x.status.Slots = new(x.guard.Slot()), x.guard.Slots()
 	}
 	x.status.PreviousFailure = x.previousFailure()
-	advice.SayPrevious(x.Out, strings.Join(names, ", "),
+	advice.SayPrevious(x.Out, strings.Join(names, " or "),
 		api.Grant{Previous: x.guard.Previous(), PreviousFailure: x.guard.PreviousFailure()})
 	x.detail("run %s holds %s with token %s", x.RunID, strings.Join(names, ", "), render.Joined(tokens, ", "))
 	return x.runLocked(ctx, process)
@@ -174,7 +174,7 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 		return exit.Silent(exit.Lost)
 	}
 	if err != nil {
-		x.release(ctx, nil)
+		x.abandon(ctx)
 		if ctx.Err() != nil || errors.Is(err, supervise.ErrSupervisor) {
 			return err
 		}
@@ -219,6 +219,16 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 		return exit.Silent(exit.MaxHold)
 	}
 	x.detail("%s ended with %d, %s before the end of the lease", x.Command[0], code, render.Span(margin.Milliseconds()))
+	return x.releaseAfter(ctx, outcome)
+}
+
+// releaseAfter releases the lock of a CMD that lockctl has not stopped itself, and returns lockctl's exit code.
+func (x *execution) releaseAfter(ctx context.Context, outcome supervise.Outcome) error {
+	code := outcome.ExitCode()
+	if code == exit.OK && outcome.Cancelled && x.guard.Err() == nil {
+		x.abandon(ctx)
+		return nil
+	}
 	if !x.release(ctx, x.failure(code, fmt.Sprint("exited with ", code))) {
 		return exit.Silent(exit.Lost)
 	}

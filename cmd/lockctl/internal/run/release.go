@@ -11,6 +11,7 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -72,10 +73,45 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 		x.Out.Say("%s, so %s is kept for %v. A retry with --run-id %s takes it over, and this releases it: %s",
 			f.text, render.Name(strings.Join(names, ", ")), x.KeepOnFailure, render.Pasteable(x.RunID),
 			advice.ReleaseCommand(x.Kind, x.RunID, names...))
-	default:
+	case f == nil:
 		x.status.released()
+	default:
+		x.status.Kept = x.sayIfKeptAgain(ctx, names)
+		if !x.status.Kept {
+			x.status.released()
+		}
 	}
 	return true
+}
+
+// sayIfKeptAgain reports whether CMD was a retry, so that an earlier failure still keeps one of the names.
+func (x *execution) sayIfKeptAgain(ctx context.Context, names []string) bool {
+	ctx, cancel := context.WithTimeout(ctx, maxCleanupTime)
+	defer cancel()
+	state, err := x.cluster.RunGet(ctx, x.RunID, client.Most(locks.MaxRead))
+	if err != nil {
+		return false
+	}
+	for _, h := range state.Holds {
+		if name := h.Key + h.Ref; h.Kept && h.Failure != "" && slices.Contains(names, name) {
+			x.Out.Say("%s stays kept after its earlier failure. This releases it: %s",
+				render.Name(name), advice.ReleaseCommand(x.Kind, x.RunID, name))
+			return true
+		}
+	}
+	return false
+}
+
+// abandon gives up the lock of a CMD that has neither failed nor succeeded, by closing the session. A release
+// would count as a success, and lift a kept failure.
+func (x *execution) abandon(ctx context.Context) {
+	ctx, cancel := forCleanup(ctx, maxReleaseTime)
+	defer cancel()
+	if err := x.cluster.Close(ctx); err != nil {
+		x.Out.Say("the lock could not be released and stays until its lease ends: %v", err)
+		return
+	}
+	x.status.released()
 }
 
 // giveUp tells the cluster of the failure after a loss, because the run may still hold some of its names.

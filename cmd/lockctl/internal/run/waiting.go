@@ -25,7 +25,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	if _, err := x.cluster.RunGet(leader, "probe", client.Most(1)); err != nil {
 		return nil, err
 	}
-	options := append(slices.Clone(x.ClientOptions), client.OwnSession())
+	options := append(slices.Clone(x.ClientOptions), client.OwnSession(), client.NestedIn(x.Env.OuterRun(x.RunID)))
 	if !x.waitUntil.IsZero() {
 		wait := max(time.Until(x.waitUntil), 0)
 		options = append(options, client.Wait(wait))
@@ -91,5 +91,5 @@ func (x *execution) notice(ctx context.Context) (text, situation string) {
 	if x.WaitForever && x.Timeout != DefaultTimeout {
 		text += ". --timeout does not limit this: --wait does"
 	}
-	return text + why.Blockers(ctx, x.cluster, r), fmt.Sprint(r.Position, r.BlockedBy, r.Parked)
+	return text + why.Blockers(ctx, x.cluster, r), fmt.Sprint(r.Position, r.BlockedBy, r.FrozenBy, r.Parked)
 }

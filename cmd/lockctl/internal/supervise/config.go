@@ -40,6 +40,8 @@ type Outcome struct {
 	Status syscall.WaitStatus
 	// EndedAt is when the last process exited, or the command if others go on, in terms of uptime.
 	EndedAt time.Duration
+	// Cancelled says that the job got TERM, INT, QUIT or a hang-up. It may have exited with 0 before its work was done.
+	Cancelled bool
 	// Killed says that SIGKILL was needed.
 	Killed bool
 	// Overdue says that it was sent at the last deadline that the supervisor knew. TimeLeft may have grown

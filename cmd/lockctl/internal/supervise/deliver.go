@@ -73,7 +73,7 @@ func (s *supervisor) noteMeaning(seen sighting) {
 	case seen.signal == syscall.SIGHUP && !isHangUp:
 		s.gotReload = s.gotReload || s.state != waiting
 	case asksToEnd(seen.signal):
-		s.gotCancel = true
+		s.outcome.Cancelled = true
 		if s.state == waiting && s.outcome.ExitCode() == 0 { // the job has not succeeded, although its command has
 			s.outcome.Status = syscall.WaitStatus(seen.signal)
 		}

@@ -35,8 +35,8 @@ type supervisor struct {
 	outcome Outcome
 	// isEmpty says that no process is left.
 	isEmpty bool
-	// gotCancel says that the job got TERM, INT, QUIT or a hang-up, and gotReload that it got another HUP.
-	gotCancel, gotReload bool
+	// gotReload says that the job got a HUP that was no hang-up.
+	gotReload bool
 	// isAborted says that the job has lost its right to run, so nothing delays the stop signal.
 	isAborted bool
 	// killAt is when a stop turns to SIGKILL, or 0 before a stop.
@@ -172,7 +172,7 @@ func (s *supervisor) act() {
 func (s *supervisor) verdict() event {
 	failedAfterHUP := s.gotReload && s.outcome.ExitCode() != 0
 	switch {
-	case s.gotCancel, failedAfterHUP, s.outcome.Status.Signaled():
+	case s.outcome.Cancelled, failedAfterHUP, s.outcome.Status.Signaled():
 		return jobCancelled
 	case s.Policy.WaitAll:
 		return restIsWork

@@ -24,7 +24,7 @@ type Explanation struct {
 	// Either Key or Lock is the name as the API answers it.
 	Key  *api.KeyState  `json:"key,omitempty"`
 	Lock *api.LockState `json:"lock,omitempty"`
-	// State is free, held, delayed (by a lock delay or min_hold), covered (by a tree lock above) or
+	// State is free, held, delayed (by a lock delay or min_hold), frozen, covered (by a tree lock above) or
 	// queued (not held, but others wait before you).
 	State string `json:"state"`
 	// Above lists requests for a whole tree above the reference. New requests below
@@ -38,6 +38,8 @@ type Explanation struct {
 	// below a free one.
 	Resources  *api.ResourceList `json:"resources,omitempty"`
 	InUseBelow int               `json:"in_use_below,omitzero"`
+	// AllFreezes are those on the reference, above it and below it.
+	AllFreezes []api.Freeze `json:"freezes,omitempty"`
 	// Circle lists runs that wait for each other, if any. The last one is the first again.
 	Circle []string `json:"circle,omitempty"`
 	// Next lists what you can do.
@@ -85,7 +87,7 @@ func Explain(
 	case *api.LockState:
 		e.Lock = answer
 		for _, w := range answer.WaitingAbove {
-			if !w.Parked {
+			if !w.Parked && len(w.FrozenBy) == 0 {
 				e.Above = append(e.Above, TreeRequest{Ref: w.Ref, User: w.User, RunID: w.RunID})
 			}
 		}
@@ -95,15 +97,17 @@ func Explain(
 		e.State = "held"
 	case len(n.Holders) > 0:
 		e.State = "delayed"
+	case len(n.Freezes) > 0:
+		e.State = "frozen"
 	case len(n.CoveredBy) > 0:
 		e.State = "covered"
-	case len(e.Above) > 0, slices.ContainsFunc(n.Waiters, func(w api.Wait) bool { return !w.Parked && w.Where == nil }):
+	case len(e.Above) > 0, slices.ContainsFunc(n.Waiters, isInTheWay):
 		e.State = "queued"
 	default:
 		e.State = "free"
 	}
 	if k == locks.Reference {
-		err = e.findBelow(ctx, r)
+		err = cmp.Or(e.findBelow(ctx, r), e.findFreezes(ctx, r))
 	}
 	if err := cmp.Or(err, e.findRuns(ctx, r), e.findPool(ctx, r)); err != nil {
 		return nil, err
@@ -114,6 +118,12 @@ func Explain(
 		return e, e.hintOtherKind(ctx, r)
 	}
 	return e, nil
+}
+
+// isInTheWay reports whether a request keeps later ones from a name that is not frozen.
+func isInTheWay(w api.Wait) bool {
+	isFrozen := len(w.FrozenBy) > 0 && w.Any == 0
+	return !w.Parked && !isFrozen && w.Where == nil
 }
 
 // findRuns reads the runs that a new request would wait for, the runs that they wait
@@ -211,9 +221,13 @@ func (e *Explanation) Steps() []Step {
 		{"lockctl watch " + render.Pasteable(e.Name), "see when something happens to it"},
 		{"lockctl history " + name, "see how its last holds ended"},
 	}
+	all = append(all, e.freezeSteps()...)
 	for _, h := range render.Shown(e.Holders) {
 		if h.Kept {
 			all = append(all, Step{advice.ReleaseCommand(e.Kind, h.RunID, e.Name), "release it, as its user"})
+		}
+		if h.Kept && h.User != "" {
+			all = append(all, Step{advice.LiftCommand(e.Kind, e.Name, h), "release it, with the rule break"})
 		}
 		if h.RunID != "" {
 			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), "take it away from " + h.RunID + ", if that is dead"})
@@ -249,7 +263,7 @@ func (e *Explanation) runStep() Step {
 	command := "lockctl run " + e.Kind.Flag() + render.Pasteable(e.Name) + " -- CMD"
 	if e.Kind == locks.Reference && e.Limit > 1 {
 		command = fmt.Sprintf("lockctl run --limit %d %s -- CMD", e.Limit, render.Pasteable(e.Name))
-		if e.HolderCount < int(e.Limit) && e.WaiterCount+len(e.Above)+len(e.CoveredBy) == 0 {
+		if e.HolderCount < int(e.Limit) && e.WaiterCount+len(e.Above)+len(e.CoveredBy)+len(e.Freezes) == 0 {
 			return Step{command, "take a free slot"}
 		}
 	}

@@ -62,7 +62,7 @@ func HoldNotice(ctx context.Context, cluster *client.Client, run string) (text, 
 		}
 		text += ", behind " + behind + " before this hold. To go ahead, start it again with --first"
 	}
-	return text + Blockers(ctx, cluster, r), fmt.Sprint(count, r.BlockedBy, r.Parked)
+	return text + Blockers(ctx, cluster, r), fmt.Sprint(count, r.BlockedBy, r.FrozenBy, r.Parked)
 }
 
 // countAhead counts the ordinary requests that came before r and are in its way. isPart says that it
@@ -117,7 +117,7 @@ func addWaitersBelow(ctx context.Context, cluster *client.Client, ref string, ad
 func wentAhead(a api.Attributes, promotedBy *api.BrokenBy, reason string) string {
 	switch {
 	case a.Through != "":
-		return "passes the freeze of " + render.Name(a.Through) + ": " + reason
+		return "goes through " + render.JoinFunc(a.AllThrough(), ", ", render.Name) + ": " + reason
 	case a.First:
 		return "went first: " + reason
 	case promotedBy == nil:

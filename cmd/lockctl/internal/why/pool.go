@@ -68,6 +68,8 @@ func (e *Explanation) poolMemberLines() (lines []string) {
 			name, holds = render.TreeAbove(state.Ref, state.CoveredBy[0].Ref), []api.Hold{state.CoveredBy[0].Hold}
 		}
 		switch {
+		case len(state.Freezes) > 0:
+			lines = append(lines, render.Name(state.Ref)+" is out of service, because "+render.Freeze(state.Freezes[0]))
 		case len(holds) == 0:
 			lines = append(lines, name+" is not held")
 		case holds[0].RunID != "" && holds[0].Session == "" && holds[0].Mode == api.Exclusive:

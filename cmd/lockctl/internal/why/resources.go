@@ -33,7 +33,7 @@ func (e *Explanation) findBelow(ctx context.Context, r reader) error {
 
 // isGroup reports whether the name is of interest for the resources below it, and not held itself.
 func (e *Explanation) isGroup() bool {
-	return e.Resources != nil && e.Resources.Resources[0].Ref != e.Name && len(e.Holders)+len(e.CoveredBy) == 0
+	return e.Resources != nil && e.Resources.Resources[0].Ref != e.Name && len(e.Holders)+len(e.CoveredBy)+len(e.Freezes) == 0
 }
 
 // Counts says how many resources are in which state.
@@ -44,13 +44,21 @@ func Counts(list *api.ResourceList) string {
 
 // ResourceTable has a row for each resource.
 func ResourceTable(resources []api.Resource) *render.Table {
-	t := &render.Table{Columns: []string{"NAME", "STATE", "LABELS", "RUN", "CLIENT", "REASON"}}
+	t := &render.Table{Columns: []string{"NAME", "STATE", "LABELS", "RUN", "CLIENT", "REASON", "USER"}}
 	for _, x := range resources {
 		run, h := "", api.NamedHold{}
 		if len(x.Holders) > 0 {
 			run, h = render.Run(x.Holders[0].RunID), x.Holders[0]
 		}
-		t.Add(x.Ref, x.State, render.Labels(x.Labels), run, render.Client(h.Client), h.Reason)
+		reason := render.Reason(h.Hold)
+		if len(x.Freezes) > 0 {
+			f := x.Freezes[0]
+			reason = "frozen: " + f.Reason
+			if run == "" {
+				h.User, h.Client = f.User, f.Client
+			}
+		}
+		t.Add(x.Ref, x.State, render.Labels(x.Labels), run, render.Client(h.Client), reason, h.User)
 	}
 	return t
 }
@@ -63,9 +71,9 @@ func Resources(list *api.ResourceList, most int, on render.Screen) (text string)
 	if more := len(list.Resources) - most; more > 0 {
 		text += fmt.Sprintf("  ... and %d more\n", more)
 	}
-	queue := &render.Table{Columns: []string{"QUEUE", "RUN", "WANTS", "WAITS", "CLIENT", "REQUEST"}}
+	queue := &render.Table{Columns: []string{"QUEUE", "RUN", "WANTS", "WAITS", "CLIENT", "REQUEST", "USER"}}
 	for _, w := range render.Shown(list.Waiters) {
-		queue.Add(w.Position, w.RunID, cmp.Or(render.Pool(w.Wait), w.Ref), render.Span(w.WaitedMS), render.Client(w.Client), w.Request)
+		queue.Add(w.Position, w.RunID, cmp.Or(render.Pool(w.Wait), w.Ref), render.Span(w.WaitedMS), render.Client(w.Client), w.Request, w.User)
 	}
 	if len(list.Waiters) > 0 {
 		text += "\n" + strings.Join(on.Lines(queue), "") + moreText(list.WaiterCount)

@@ -14,7 +14,11 @@ import (
 // Text explains the name to a person.
 func (e *Explanation) Text(on render.Screen) string {
 	var b strings.Builder
-	b.WriteString(e.headline(on) + "\n")
+	b.WriteString(e.headline(on))
+	if len(e.Freezes) > 0 && e.State != "frozen" {
+		b.WriteString(", and " + on.Paint(render.Yellow, "frozen"))
+	}
+	b.WriteString("\n")
 	section := func(title string, lines []string) {
 		if len(lines) > 0 {
 			b.WriteString("\n" + on.Paint(render.Bold, title) + "\n")
@@ -33,6 +37,7 @@ func (e *Explanation) Text(on render.Screen) string {
 		}
 	}
 	b.WriteString(moreText(e.HolderCount))
+	section("Freezes", e.freezeLines())
 	section("Above it", e.aboveLines())
 	if e.Resources != nil {
 		b.WriteString(Resources(e.Resources, render.MaxShown, on))
@@ -77,6 +82,8 @@ func (e *Explanation) headline(on render.Screen) string {
 		return fmt.Sprintf("%s is not held itself; references in use below it: %d", name, e.InUseBelow)
 	case e.State == "free":
 		return name + " is " + on.Paint(render.Green, "free")
+	case e.State == "frozen":
+		return name + " is " + on.Paint(render.Yellow, "frozen")
 	case e.State == "covered":
 		return name + " is " + on.Paint(render.Yellow, "covered") + ": " + render.Printable(render.Run(e.CoveredBy[0].RunID)) + " holds a lock of a whole tree above it"
 	case e.State == "delayed":
@@ -123,8 +130,8 @@ func (e *Explanation) facts(h api.Hold) [][2]string {
 		{"user", h.User}, {"token", fmt.Sprint(h.Token)}, {"slot", render.Slot(h)}, {"limit", render.Limit(h.Limit)},
 		{"host", h.Client.Host}, {"pid", pid}, {"program", h.Client.Name},
 		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + render.Span(h.HeldMS) + " ago)"},
-		{"reason", h.Reason}, {"through", h.Through}, {"kept", keptText(h)}, {"heard", heard}, {"left", left},
-		{"waits", waits},
+		{"reason", render.Reason(h)}, {"through", strings.Join(h.AllThrough(), ", ")}, {"inside", h.OuterRunID},
+		{"kept", keptText(h)}, {"heard", heard}, {"left", left}, {"waits", waits},
 	}
 }
 
@@ -154,6 +161,9 @@ func (e *Explanation) aheadLines() (lines []string) {
 		why := wentAhead(w.Attributes, w.PromotedBy, w.Reason)
 		if why == "" && slices.ContainsFunc(e.Waiters[i:], func(x api.Wait) bool { return x.Request < w.Request }) {
 			why = "came later, but others wait for what it holds"
+			if w.OuterRunID != "" {
+				why = "came later, but works for run " + w.OuterRunID
+			}
 		}
 		if why != "" {
 			lines = append(lines, "run "+w.RunID+" "+why)

@@ -1,0 +1,224 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+	"lockd/internal/chans"
+)
+
+func (a *app) freezeCommand() *cli.Command {
+	return &cli.Command{
+		Name: "freeze", Usage: "stop new work on a reference and all below it, at once", ArgsUsage: "REF",
+		Description: `Jobs that hold a lock there go on, and lockctl lists them. All others wait, and keep their
+order. Pools skip a frozen device. The freeze stays when lockctl ends, also if --wait runs out
+(exit code 75) or is interrupted. "lockctl run --through" lets a hotfix pass.
+
+Each call adds a freeze, unless one with its --id stands: that gets the new reason and end.
+You need the rule break, and everybody who has it can remove your freeze.
+
+  lockctl freeze prod --reason "moving disks" --wait 1h
+  lockctl freeze prod --reason weekend --id weekend --for 64h
+  lockctl freeze lab/pixel --reason "swollen battery"`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "reason", Usage: "`TEXT` for those who wait (required)"},
+			&cli.DurationFlag{Name: "for", DefaultText: "until it is removed",
+				Usage: "let the cluster remove it after `DURATION`, such as 2h or 3d"},
+			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"},
+				Usage: "wait at most `DURATION` for the jobs that still run"},
+			&cli.StringFlag{Name: "id", DefaultText: "a new one", Usage: "name the freeze `ID`"},
+		},
+		BashComplete: a.complete(completeNames(locks.Reference)),
+		Action:       a.request(1, 1, a.freeze),
+	}
+}
+
+func (a *app) freeze(ctx context.Context, r *request) error {
+	deadline := time.Now().Add(r.Duration("wait"))
+	if reasonOf(r.Context) == "" {
+		return exit.Usagef("%s: add --reason TEXT, for those who wait", r.Command.HelpName)
+	}
+	if err := errors.Join(checkEnds(r.Context), checkFreezeID(r)); err != nil {
+		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
+	}
+	got, err := r.cluster.Freeze(ctx, api.FreezeSet{
+		Ref: r.args[0], ID: r.String("id"), Reason: reasonOf(r.Context), For: api.Duration(r.Duration("for")),
+		Client: thisClient(),
+	})
+	if err != nil {
+		return advice.NotFrozen(err, r.args[0])
+	}
+	f := got.Freeze
+	if err := a.out.Print(got, render.FreezeTable(f)); err != nil {
+		return err
+	}
+	advice.SayIfNoResource(ctx, r.cluster, a.out, f.Ref)
+	advice.SayIfKeysBelow(ctx, r.cluster, a.out, f.Ref)
+	if r.IsSet("wait") {
+		return a.drain(ctx, r, f, deadline)
+	}
+	if work, err := r.cluster.Work(ctx, f.Ref); err != nil {
+		a.out.Say("the freeze stands, but lockctl could not read what still runs: %v", err)
+	} else {
+		a.out.Say("%s", advice.StillRunning(work)+advice.StillHeld(work))
+	}
+	return nil
+}
+
+// checkFreezeID refuses the --id of an unset variable, which would mean a new freeze, or any.
+func checkFreezeID(r *request) error {
+	if r.IsSet("id") && r.String("id") == "" {
+		return exit.Usagef("--id is empty")
+	}
+	return nil
+}
+
+// drainPause is how often "freeze --wait" asks what still runs.
+const drainPause = 250 * time.Millisecond
+
+// drain waits until no job runs below f, and says when one has ended.
+func (a *app) drain(ctx context.Context, r *request, f api.Freeze, deadline time.Time) error {
+	stays := "The freeze stays. This removes it: " + advice.UnfreezeCommand(f)
+	for last := ""; ; chans.Sleep(ctx, min(drainPause, time.Until(deadline))) {
+		work, isFrozen, err := a.othersWork(ctx, r.cluster, f.Ref)
+		if cause, ok := errors.AsType[exit.Interrupted](context.Cause(ctx)); ok {
+			return fmt.Errorf("%w. %s", cause, stays)
+		}
+		switch {
+		case err != nil:
+			return exit.With(exit.Code(ctx, err), fmt.Errorf("%w\n%s", err, stays))
+		case !isFrozen:
+			return exit.With(exit.Refused, fmt.Errorf("%s is not frozen any more: the freeze was removed, or its time is over",
+				render.Name(f.Ref)))
+		case work.RunningCount == 0 && !work.Partial:
+			a.out.Say("%s", advice.StillRunning(work)+advice.StillHeld(work))
+			return nil
+		case !time.Now().Before(deadline):
+			return exit.With(exit.Occupied, fmt.Errorf("--wait is over, and %s\n%s", advice.StillRunning(work), stays))
+		}
+		tokens := render.JoinFunc(work.Running, " ", func(h api.NamedHold) string { return render.Token(h.Token) })
+		if situation := fmt.Sprint(work.RunningCount, ": ", tokens); situation != last {
+			last = situation
+			a.out.Say("waiting, because %s", advice.StillRunning(work))
+		}
+	}
+}
+
+// othersWork reads the work at ref, and then whether ref is still frozen. It leaves out the locks that this
+// process runs under, because their jobs wait for it.
+func (a *app) othersWork(ctx context.Context, cluster *client.Client, ref string) (*api.Work, bool, error) {
+	work, err := cluster.Work(ctx, ref)
+	if err != nil {
+		return nil, false, err
+	}
+	listed, outer := len(work.Running), a.env.OuterTokens()
+	work.Running = slices.DeleteFunc(work.Running, func(h api.NamedHold) bool {
+		return slices.Contains(outer, strconv.FormatUint(h.Token, 10))
+	})
+	work.RunningCount -= listed - len(work.Running)
+	state, err := cluster.LockGet(ctx, ref, client.Most(1))
+	if err != nil {
+		return nil, false, err
+	}
+	return work, len(state.Freezes) > 0, nil
+}
+
+func (a *app) unfreezeCommand() *cli.Command {
+	return &cli.Command{
+		Name: "unfreeze", Usage: "remove a freeze, whoever has set it", ArgsUsage: "REF",
+		Description: `If several freezes stand on REF, lockctl lists them, and wants --id or --all. It then says
+what still blocks the name. If it has removed nothing, and REF or a name below it stays frozen,
+the exit code is 1. You need the rule break.
+
+  lockctl unfreeze prod
+  lockctl unfreeze prod --id weekend`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "id", DefaultText: "the only one", Usage: "remove the freeze `ID`"},
+			&cli.BoolFlag{Name: "all", Usage: "remove all freezes on REF, but none above or below it"},
+		},
+		BashComplete: a.complete(completeNames(locks.Reference)),
+		Action:       a.request(1, 1, a.unfreeze),
+	}
+}
+
+func (a *app) unfreeze(ctx context.Context, r *request) error {
+	if r.IsSet("id") && r.Bool("all") {
+		return exit.Usagef("%s: choose --id or --all, not both", r.Command.HelpName)
+	}
+	if err := checkFreezeID(r); err != nil {
+		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
+	}
+	ref := locks.Clean(r.args[0])
+	got, err := removeFreezes(ctx, r.cluster, api.FreezeRemove{Ref: r.args[0], ID: r.String("id"), All: r.Bool("all")})
+	if err != nil {
+		return advice.NotUnfrozen(err)
+	}
+	if len(got.Removed) > 0 || a.out.Format == render.FormatJSON {
+		if err := a.out.Print(got, render.FreezeTable(got.Removed...)); err != nil {
+			return err
+		}
+	}
+	if len(got.Removed) == 0 {
+		a.out.Say("nothing was removed: %s has no %s", render.Name(ref), strings.TrimSpace("freeze "+r.String("id")))
+	}
+	blocks, isFrozen, err := advice.StillBlocked(ctx, r.cluster, ref)
+	if err != nil {
+		a.out.Say("lockctl could not read what still blocks %s: %v", render.Name(ref), err)
+		return nil
+	}
+	a.out.Say("%s", blocks)
+	if len(got.Removed) == 0 && isFrozen {
+		return exit.Silent(exit.Refused)
+	}
+	return nil
+}
+
+// removeFreezes sends ask. If a node fails, the client repeats a removal by id, which may then find nothing. So the
+// answer also contains the freeze with that id if it stood just before.
+func removeFreezes(ctx context.Context, cluster *client.Client, ask api.FreezeRemove) (*api.FreezesRemoved, error) {
+	before, err := cluster.FreezeList(ctx, ask.Ref)
+	if err != nil {
+		return nil, err
+	}
+	got, err := cluster.Unfreeze(ctx, ask)
+	if err == nil && len(got.Removed) == 0 {
+		isOther := func(f api.Freeze) bool { return f.Ref != locks.Clean(ask.Ref) || f.ID != ask.ID }
+		got.Removed = slices.DeleteFunc(before.Freezes, isOther)
+	}
+	return got, err
+}
+
+func (a *app) freezesCommand() *cli.Command {
+	return &cli.Command{
+		Name: "freezes", Usage: "list the freezes", ArgsUsage: "[REF]",
+		Description: `With REF it lists those on it, above it and below it.
+
+  lockctl freezes
+  lockctl freezes prod/shop -o plain | cut -f1,2`,
+		Flags:        []cli.Flag{staleFlag()},
+		BashComplete: a.complete(completeNames(locks.Reference)),
+		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
+			list, err := r.cluster.FreezeList(ctx, strings.Join(r.args, ""), readOptions(r.Context)...)
+			if errors.Is(err, client.ErrNotFound) { // an old node knows no freezes, so none stands
+				list, err = new(api.FreezeList), nil
+			}
+			if err != nil {
+				return err
+			}
+			return a.out.Print(list, render.FreezeTable(list.Freezes...))
+		}),
+	}
+}

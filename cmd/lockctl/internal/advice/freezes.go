@@ -1,0 +1,173 @@
+package advice
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// UnfreezeCommand returns the command that removes one freeze.
+func UnfreezeCommand(f api.Freeze) string {
+	return "lockctl " + render.QuotedWords([]string{"unfreeze", f.Ref, "--id", f.ID})
+}
+
+// ThroughFlags returns the flags with which a hotfix passes the freezes.
+func ThroughFlags(freezes []api.Freeze) string {
+	var refs []string
+	for _, f := range freezes {
+		refs = append(refs, f.Ref)
+	}
+	return render.JoinFunc(locks.Distinct(refs), " ", func(ref string) string { return "--through " + render.Pasteable(ref) })
+}
+
+// conflictsText describes the freezes in the way of a refused acquire, each once, and with describe the conflicts
+// that have none.
+func conflictsText(conflicts []api.Conflict, describe func(api.Conflict) string) string {
+	var reasons []string
+	var freezes []api.Freeze
+	for _, c := range conflicts {
+		if len(c.Freezes) == 0 {
+			reasons = append(reasons, describe(c))
+		}
+		for _, f := range c.Freezes {
+			if !slices.Contains(reasons, render.Freeze(f)) {
+				reasons = append(reasons, render.Freeze(f))
+				freezes = append(freezes, f)
+			}
+		}
+	}
+	text := render.Joined(reasons, "; ")
+	if len(freezes) > 0 {
+		text += "\nFor a hotfix, add " + ThroughFlags(freezes)
+	}
+	return text
+}
+
+const tooOldForFreezes = "the cluster is too old for freezes; upgrade all nodes, then run `lockctl upgrade finish`"
+
+func isTooOld(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && (refused.Problem.Code == api.CodeNotFound || refused.Problem.Level != 0)
+}
+
+// NotFrozen adds what to do to an error of client.Freeze.
+func NotFrozen(err error, ref string) error {
+	switch {
+	case isTooOld(err):
+		return exit.Usagef("nothing is frozen: %s. Until then, this stops new work once it is granted:\n"+
+			"  lockctl hold %s --tree --first --wait 1h --reason WHY", tooOldForFreezes, render.Pasteable(ref))
+	case errors.Is(err, client.ErrOutcomeUnknown):
+		return fmt.Errorf("%w\nThe freeze may stand. This shows it: lockctl freezes %s", err, render.Pasteable(ref))
+	}
+	return err
+}
+
+// NotUnfrozen adds what to do to an error of client.Unfreeze.
+func NotUnfrozen(err error) error {
+	refused, ok := errors.AsType[*client.Error](err)
+	switch {
+	case isTooOld(err):
+		return exit.Usagef("%s. \"lockctl release\" ends a tree lock", tooOldForFreezes)
+	case ok && refused.Problem.Code == api.CodeSeveralFreezes:
+		freezes := refused.Problem.Freezes
+		return &explainedError{err, fmt.Sprintf("%d freezes stand there, and none was removed. Choose one with --id, or add --all:%s",
+			len(freezes), freezeLines(freezes))}
+	}
+	return err
+}
+
+// freezeLines describes freezes and how to remove each, in indented lines that each begin with a newline.
+func freezeLines(freezes []api.Freeze) (text string) {
+	for _, f := range render.Shown(freezes) {
+		text += "\n  " + render.Freeze(f) + "\n    " + UnfreezeCommand(f)
+	}
+	return text + moreLine(len(freezes)-render.MaxShown)
+}
+
+// ButFrozen is for a person who has taken freezes for holds.
+func ButFrozen(freezes []api.Freeze) string {
+	return "It is frozen, which is no hold:" + freezeLines(freezes)
+}
+
+// holdLines is freezeLines for the first of count holds.
+func holdLines(holds []api.NamedHold, count int) (text string) {
+	for _, h := range holds {
+		text += "\n  " + render.Conflict(render.Name(h.Ref), []api.Hold{h.Hold})
+	}
+	return text + moreLine(count-len(holds))
+}
+
+func moreLine(count int) string {
+	if count <= 0 {
+		return ""
+	}
+	return fmt.Sprintf("\n  ... and %d more", count)
+}
+
+// StillRunning lists the jobs of work.
+func StillRunning(work *api.Work) string {
+	switch {
+	case work.RunningCount > 0:
+		return "work still runs in " + render.Name(work.Ref) + ":" + holdLines(work.Running, work.RunningCount)
+	case work.Partial:
+		return render.Name(work.Ref) + " has too many holds to tell whether work still runs"
+	}
+	return "no job runs in " + render.Name(work.Ref)
+}
+
+// StillHeld lists the persistent holds of work, after a newline. It is empty if there are none.
+func StillHeld(work *api.Work) string {
+	if work.PersistentCount == 0 {
+		return ""
+	}
+	return "\nThese holds have no session, so lockd cannot tell if a job runs under them:" +
+		holdLines(work.Persistent, work.PersistentCount)
+}
+
+// StillBlocked says what keeps work from ref or from a part of its tree, and whether that includes a freeze.
+func StillBlocked(ctx context.Context, cluster *client.Client, ref string) (text string, isFrozen bool, err error) {
+	list, err := cluster.FreezeList(ctx, ref)
+	if err != nil {
+		return "", false, err
+	}
+	work, err := cluster.Work(ctx, ref)
+	if err != nil {
+		return "", false, err
+	}
+	lines := freezeLines(list.Freezes) + holdLines(work.Persistent, work.PersistentCount)
+	if s, err := cluster.Status(ctx); err == nil && s.Frozen {
+		lines += "\n  the cluster is restored and not yet thawed\n    sudo lockctl thaw"
+	}
+	text = render.Name(ref) + " is open"
+	if lines != "" {
+		text = "this still blocks work in " + render.Name(ref) + ":" + lines
+	}
+	if work.RunningCount > 0 {
+		text += "\nThese jobs run there now:" + holdLines(work.Running, work.RunningCount)
+	}
+	return text, len(list.Freezes) > 0, nil
+}
+
+// SayFreezes lists the freezes that meet ref, or with "" all, below a heading. Without any, it says nothing.
+func SayFreezes(ctx context.Context, cluster *client.Client, out *render.Printer, heading, ref string,
+	options ...client.ReadOption,
+) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	if list, err := cluster.FreezeList(ctx, ref, options...); err == nil && len(list.Freezes) > 0 {
+		out.Say("%s:%s", heading, freezeLines(list.Freezes))
+	}
+}
+
+// TreeNotLocked is for a person who wanted to stop work with a tree lock on ref, and has not got it.
+func TreeNotLocked(ref, reason string) string {
+	return "nothing is frozen by this command. To stop new work at once: lockctl " +
+		render.QuotedWords([]string{"freeze", ref, "--reason", reason})
+}

@@ -1,0 +1,60 @@
+package why
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// findFreezes reads the freezes on a reference, above it and below it. An old node has none.
+func (e *Explanation) findFreezes(ctx context.Context, r reader) error {
+	list, err := r.cluster.FreezeList(ctx, e.Name, r.options...)
+	if errors.Is(err, client.ErrNotFound) {
+		return nil
+	}
+	if err == nil {
+		e.AllFreezes = list.Freezes
+	}
+	return err
+}
+
+func (e *Explanation) freezeLines() (lines []string) {
+	for _, f := range e.AllFreezes {
+		lines = append(lines, render.Freeze(f))
+	}
+	return lines
+}
+
+// freezeSteps says how to pass or remove the freezes that cover the name.
+func (e *Explanation) freezeSteps() (steps []Step) {
+	if len(e.Freezes) > 0 {
+		hotfix := "lockctl run " + advice.ThroughFlags(e.Freezes) + " --reason WHY " + render.Pasteable(e.Name) + " -- CMD"
+		steps = append(steps, Step{hotfix, "pass as a hotfix"})
+	}
+	for _, f := range e.Freezes {
+		steps = append(steps, Step{advice.UnfreezeCommand(f), "remove the freeze"})
+	}
+	return steps
+}
+
+// frozenText is the part of Blockers for the freezes on refs.
+func frozenText(ctx context.Context, cluster *client.Client, refs []string) (text string) {
+	var all []api.Freeze
+	for _, ref := range refs[:min(len(refs), maxBlockers)] {
+		if list, err := cluster.FreezeList(ctx, ref); err == nil {
+			all = append(all, slices.DeleteFunc(list.Freezes, func(f api.Freeze) bool { return f.Ref != ref })...)
+		}
+	}
+	for _, f := range render.Shown(all) {
+		text += "\n  " + render.Freeze(f)
+	}
+	if len(all) > 0 {
+		text += "\n  for a hotfix, add " + advice.ThroughFlags(all)
+	}
+	return text
+}

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// liftFlags are those with which a release lifts another user's hold.
+func liftFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "user", Usage: "release the kept or other persistent hold of user `NAME`; needs the rule break"},
+		&cli.StringFlag{Name: "reason", Usage: "with --user, `TEXT` for the history"},
+	}
+}
+
+// lift is "release --user". It finds all holds before it releases one, and prints those that it has released.
+func (a *app) lift(ctx context.Context, r *request, k locks.Kind) (err error) {
+	names := r.args
+	if k == locks.Reference {
+		names = locks.Distinct(names)
+	}
+	holds := make([]api.Hold, len(names))
+	for i, name := range names {
+		if holds[i], err = findLiftable(ctx, r, k, name); err != nil {
+			return err
+		}
+	}
+	done := api.LockReleased{Result: api.Released}
+	t := &render.Table{Columns: []string{"RESULT", "NAME", "RUN"}}
+	for i, h := range holds {
+		if _, err = breakName(ctx, r, k, api.LockBreak{Ref: names[i], Token: h.Token, Lift: true}); err != nil {
+			break
+		}
+		done.Refs = append(done.Refs, names[i])
+		t.Add(done.Result, names[i], h.RunID)
+	}
+	if len(done.Refs) == 0 {
+		return err
+	}
+	return errors.Join(a.out.Print(done, t), err)
+}
+
+// findLiftable returns the one persistent hold on name that --user, --run-id and --token describe.
+func findLiftable(ctx context.Context, r *request, k locks.Kind, name string) (api.Hold, error) {
+	n, err := k.Get(ctx, r.cluster, name)
+	if err != nil {
+		return api.Hold{}, err
+	}
+	user := r.String("user")
+	ofUser := slices.DeleteFunc(slices.Clone(n.Holders), func(h api.Hold) bool {
+		isNamed := h.RunID == cmp.Or(r.String("run-id"), h.RunID) && h.Token == cmp.Or(r.Uint64("token"), h.Token)
+		return h.RunID == "" || !isNamed || cmp.Or(h.User, api.UserNobody) != user
+	})
+	persistent := slices.DeleteFunc(slices.Clone(ofUser), func(h api.Hold) bool { return h.Session != "" })
+	why := "no run holds it"
+	switch {
+	case len(persistent) == 1:
+		return persistent[0], nil
+	case len(persistent) > 1:
+		command := func(h api.Hold) string { return "\n  " + advice.LiftCommand(k, n.Name, h) }
+		return api.Hold{}, exit.Usagef("%s has %d holds on %s: choose one:%s",
+			user, len(persistent), render.Name(n.Name), render.JoinFunc(render.Shown(persistent), "", command))
+	case len(ofUser) > 0:
+		why = fmt.Sprintf("run %s is at work under it; see \"lockctl break --help\"", ofUser[0].RunID)
+	case len(n.Holders) > 0:
+		why = fmt.Sprintf("the user %s has no such hold, and %s", render.Name(user), render.Conflict("it", n.Holders))
+	}
+	return api.Hold{}, exit.With(exit.Refused, fmt.Errorf("%s: %s was not released: %s", api.CodeNotHeld, render.Name(n.Name), why))
+}
