@@ -1,7 +1,7 @@
 """The event loop of the worker's thread.
 
 Libraries such as nest_asyncio patch asyncio for the whole process. So this loop leaves all scheduling to
-asyncio, and differs only in its clock and its selector.
+asyncio, and differs only in its clock, its selector and how it is freed.
 """
 
 from __future__ import annotations
@@ -11,9 +11,10 @@ import os
 import selectors
 import sys
 import threading
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from ._cluster import now
+from ._garbage import leave_weak_sets
 
 T = TypeVar("T")
 Events = list[tuple[selectors.SelectorKey, int]]
@@ -21,6 +22,8 @@ Events = list[tuple[selectors.SelectorKey, int]]
 
 class Loop(asyncio.SelectorEventLoop):
     rounds = 0  # of all loops; it shows that the thread runs
+    # A built-in that does nothing replaces asyncio's warning of an unclosed loop. See _garbage.py.
+    __del__: Any = tuple
 
     def __init__(self) -> None:
         super().__init__(new_selector())
@@ -28,6 +31,11 @@ class Loop(asyncio.SelectorEventLoop):
 
     def time(self) -> float:
         return now()
+
+    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
+        task: asyncio.Task[Any] = super().create_task(coro, **options)
+        task.add_done_callback(leave_weak_sets)
+        return task
 
 
 def new_selector() -> selectors.BaseSelector:
@@ -45,6 +53,7 @@ def new_selector() -> selectors.BaseSelector:
         def select_among_greenlets(self, timeout: float | None) -> Events:
             # With gevent or eventlet, the program's own code runs in this thread meanwhile. If it saw a running
             # loop, asyncio.run and Django's queries would fail. asyncio exports this hook for event loops.
+            # Stopping the loop for each wait is no substitute: it cannot start again while the program's loop runs.
             loop = asyncio.get_running_loop()
             asyncio._set_running_loop(None)
             try:

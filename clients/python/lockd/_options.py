@@ -8,7 +8,6 @@ import os
 import posixpath
 import re
 import unicodedata
-from contextlib import suppress
 from decimal import Decimal
 from functools import lru_cache
 from typing import Any, Collection, NamedTuple, NoReturn, Sequence
@@ -168,11 +167,23 @@ def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait:
                    "" if run_id in (None, "") else text("run_id", run_id), flag("latest", latest))
 
 
+def message_of(error: object) -> str:
+    """Returns str(error), or nothing if the program's __str__ is broken."""
+    try:
+        return str(error)
+    except Exception:
+        try:
+            str(error)
+        except Exception:
+            return ""
+        raise  # __str__ works, so the exception came from a signal handler
+
+
 def failure_of(error: object) -> str:
     """Returns what the cluster is told of an exception or a text. It is empty if the work is done."""
     if error is None or isinstance(error, GeneratorExit) or isinstance(error, SystemExit) and not error.code:
         return ""
     words = [type(error).__name__] if isinstance(error, BaseException) else []
-    with suppress(Exception):  # str runs the program's own code
-        words.append(" ".join("".join(c if c.isprintable() else " " for c in str(error)[:MAX_FAILURE_BYTES]).split()))
+    message = message_of(error)[:MAX_FAILURE_BYTES]
+    words.append(" ".join("".join(c if c.isprintable() else " " for c in message).split()))
     return ": ".join(filter(None, words)).encode()[:MAX_FAILURE_BYTES].decode(errors="ignore") or "failed"

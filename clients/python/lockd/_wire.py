@@ -105,6 +105,8 @@ class Wire:
 
     def _abandon(self, _: object) -> None:
         self.close()
+        if self._reading and self._reading[1].done():
+            self._reading[0].close()  # else the thread that frees the generator would run it; see _garbage.py
 
     def _fail(self, error: OSError) -> None:
         self._failure = self._failure or error

@@ -24,6 +24,7 @@ from typing import Any, Callable, Coroutine, Generic, TypeVar
 from ._cluster import now
 from ._errors import Error, Unavailable
 from ._fork import forgetters, inherited, notice_fork
+from ._garbage import leave_weak_sets
 from ._loop import Loop, sleep, wake
 
 T = TypeVar("T")
@@ -383,8 +384,14 @@ def detach(function: Callable[[], None], name: str) -> None:
 
 
 def call_in_named_thread(function: Callable[[], None], name: str) -> None:
+    def call() -> None:
+        try:
+            function()
+        finally:
+            leave_weak_sets(threading.current_thread())
+
     try:
-        threading.Thread(target=function, name=name, daemon=True).start()
+        threading.Thread(target=call, name=name, daemon=True).start()
     except RuntimeError:
         function()
 
