@@ -2,19 +2,13 @@ package lockd;
 
 import java.util.concurrent.CancellationException;
 
-/**
- * Decides whether the program or the client must release the lock of a {@link LockFuture}. It refers to neither the
- * futures nor the HeldLock, so it can still decide after those are garbage.
- */
+/** Decides whether the program or the client must release the lock of a {@link LockFuture}. */
 final class Delivery {
     private final Users users;
     private Hold hold;
     /** The stages of the first future that could get the lock without calling {@link #receive}. */
     private int unguardedStages;
-    private boolean hasStages;
     private boolean isReceived;
-    private boolean isRead;
-    private boolean isGivenUp;
     private boolean isWithdrawn;
 
     Delivery(Users users) {
@@ -32,18 +26,11 @@ final class Delivery {
     synchronized void noteStage() {
         users.notePassedOn();
         unguardedStages++;
-        hasStages = true;
-        isGivenUp = false;
     }
 
     /** Records that one of the stages calls {@link #receive} before its function. */
     synchronized void noteGuard() {
         unguardedStages--;
-    }
-
-    /** Records that each stage has failed or was given up. */
-    synchronized void noteGivenUp() {
-        isGivenUp = true;
     }
 
     /** Hands the lock to a function of the program, unless it is withdrawn. */
@@ -57,7 +44,6 @@ final class Delivery {
     /** Records that get or join has returned the lock. */
     synchronized void read() {
         receive();
-        isRead = true;
         users.noteReader();
     }
 
@@ -69,13 +55,5 @@ final class Delivery {
         isWithdrawn = true;
         hold.end(null);
         return true;
-    }
-
-    /** Reports, for a lock that is garbage, that no work of the program can rely on it. */
-    synchronized boolean isUnwanted() {
-        if (isRead) {
-            return false;
-        }
-        return hasStages ? isGivenUp : !users.isUsed();
     }
 }

@@ -8,13 +8,10 @@ final class DropWatch {
 
     private final WeakReference<HeldLock> lock;
     private final Hold hold;
-    /** Is null unless the lock went to a future. */
-    private final Delivery delivery;
 
-    DropWatch(HeldLock lock, Hold hold, Delivery delivery) {
+    DropWatch(HeldLock lock, Hold hold) {
         this.lock = new WeakReference<>(lock);
         this.hold = hold;
-        this.delivery = delivery;
     }
 
     void schedule() {
@@ -34,10 +31,7 @@ final class DropWatch {
 
     private void report() {
         hold.users().noteDropped();
-        if (delivery != null && delivery.isUnwanted()) {
-            hold.end(null);
-            Log.warn("releasing the lock of a future that the program has given up: " + hold.names());
-        } else if (hold.isHeld()) {
+        if (hold.isHeld()) {
             Log.warn("a lock was garbage collected and not released; it stays held until its client is closed: "
                     + hold.names());
         }

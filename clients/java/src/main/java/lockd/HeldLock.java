@@ -22,14 +22,9 @@ public final class HeldLock implements AutoCloseable {
     private final Hold hold;
 
     HeldLock(Hold hold) {
-        this(hold, null);
-    }
-
-    /** {@code delivery} is null unless the lock goes to a future. */
-    HeldLock(Hold hold, Delivery delivery) {
         this.hold = hold;
         try {
-            new DropWatch(this, hold, delivery).schedule();
+            new DropWatch(this, hold).schedule();
         } catch (OutOfMemoryError e) {
             hold.end(null);
             throw e;

@@ -1,23 +1,33 @@
 package lockd;
 
 import java.lang.ref.Reference;
+import java.lang.ref.WeakReference;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
  * The future of {@link LockdClient#lockAsync}. The JDK skips the function of a stage that is already cancelled, so the
  * common stages report to the {@link Delivery} whether their function has got the lock.
+ *
+ * <p>Once the future is complete, the program may work under the lock without any call that this class could see, for
+ * example after allOf. So a grant that arrives after get has timed out is deferred: the future stays incomplete until
+ * the program looks at it again. Only such a grant is released when its future is garbage.
  */
 final class LockFuture extends Stage<HeldLock> {
+    private static final long POLL_NS = 100_000_000;
+
     /** Runs the acquire, and then the program's stages. Closing the client does not interrupt it. */
     private final Thread waiter;
     private final int ownDependents;
+    private final AtomicReference<Hold> deferred = new AtomicReference<>();
     private volatile boolean isAnswered;
 
     private LockFuture(Users users, Callable<Hold> acquire) {
@@ -43,15 +53,75 @@ final class LockFuture extends Stage<HeldLock> {
         try {
             Hold hold = acquire.call();
             isAnswered = true;
-            deliver(hold);
+            if (isAbandoned()) {
+                defer(hold);
+            } else {
+                deliver(hold);
+            }
         } catch (Exception | Error e) {
             isAnswered = true;
             Threads.fail(this, e);
         }
     }
 
+    private boolean isAbandoned() {
+        return isUnattended() && getNumberOfDependents() <= ownDependents && !super.isDone();
+    }
+
+    private void defer(Hold hold) {
+        deferred.set(hold);
+        try {
+            var future = new WeakReference<>(this);
+            AtomicReference<Hold> grant = deferred; // the thread must not keep this future reachable
+            Threads.daemon("async", () -> watchDeferred(future, grant)).start();
+        } catch (OutOfMemoryError e) {
+            deliverDeferred();
+        }
+    }
+
+    /** It polls, because allOf and anyOf add their dependents without a call of this class. */
+    private static void watchDeferred(WeakReference<LockFuture> future, AtomicReference<Hold> grant) {
+        while (grant.get() != null) {
+            reviewDeferred(future.get(), grant);
+            LockSupport.parkNanos(POLL_NS);
+        }
+    }
+
+    /** {@code future} is null if it is garbage. */
+    private static void reviewDeferred(LockFuture future, AtomicReference<Hold> grant) {
+        Hold hold = future == null ? grant.getAndSet(null) : grant.get();
+        if (hold == null) {
+            return;
+        }
+        if (future == null) {
+            hold.end(null);
+            Log.warn("releasing the lock of a future that the program has given up: " + hold.names());
+        } else if (!future.isAbandoned() || !hold.isHeld()) {
+            future.deliverDeferred();
+        }
+    }
+
+    private void deliverDeferred() {
+        Hold hold = deferred.getAndSet(null);
+        if (hold != null) {
+            deliver(hold);
+        }
+    }
+
+    @Override
+    void addTaker() {
+        super.addTaker();
+        deliverDeferred();
+    }
+
+    @Override
+    public boolean isDone() {
+        deliverDeferred();
+        return super.isDone();
+    }
+
     private void deliver(Hold hold) {
-        var lock = new HeldLock(hold, delivery);
+        var lock = new HeldLock(hold);
         delivery.noteGrant(hold);
         // A dependent that is no taker comes from allOf or anyOf.
         if (getNumberOfDependents() > ownDependents && !hasTakers()) {
@@ -76,7 +146,6 @@ final class LockFuture extends Stage<HeldLock> {
 
     @Override
     void giveUp() {
-        delivery.noteGivenUp();
         super.cancel(false);
         withdraw();
     }

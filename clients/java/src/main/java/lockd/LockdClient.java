@@ -112,8 +112,8 @@ public final class LockdClient implements AutoCloseable {
      * and a loss interrupts no thread.
      *
      * <p>The request leaves the queue when the future, or all stages that were made from it, are cancelled or time out.
-     * After a timeout of get, it waits on until you cancel it. A function that gets the lock must release it. A lock
-     * that never reaches the program, or whose stages all fail, is released when it is garbage collected at the latest.
+     * After a timeout of get, it waits on until you cancel it. If you drop the future instead, garbage collection
+     * releases its lock. It never releases the lock of a completed future. A function that gets the lock must do that.
      *
      * @param refs 1 to 64 references
      * @param options how to lock them

@@ -29,14 +29,14 @@ class Stage<T> extends CompletableFuture<T> {
     @Override
     public <U> CompletableFuture<U> newIncompleteFuture() {
         var next = new Stage<U>(delivery, this);
-        takers.incrementAndGet();
+        addTaker();
         next.whenDone(next::review);
         return next;
     }
 
     @Override
     public T get() throws InterruptedException, ExecutionException {
-        takers.incrementAndGet();
+        addTaker();
         try {
             return read(super.get());
         } catch (InterruptedException e) {
@@ -47,7 +47,7 @@ class Stage<T> extends CompletableFuture<T> {
 
     @Override
     public T get(long timeout, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
-        takers.incrementAndGet();
+        addTaker();
         try {
             return read(super.get(timeout, unit));
         } catch (InterruptedException | TimeoutException e) {
@@ -58,13 +58,17 @@ class Stage<T> extends CompletableFuture<T> {
 
     @Override
     public T join() {
-        takers.incrementAndGet();
+        addTaker();
         return read(super.join());
     }
 
     @Override
     public T getNow(T valueIfAbsent) {
         return isDone() ? join() : valueIfAbsent;
+    }
+
+    void addTaker() {
+        takers.incrementAndGet();
     }
 
     /** The last taker calls this when it leaves. */

@@ -104,28 +104,58 @@ class FutureTest extends WithNode {
     }
 
     @Test
-    void unreachableLockIsReleasedUnlessTheProgramHasTakenIt() throws Exception {
+    void garbageCollectionReleasesOnlyAGrantThatTheProgramCannotKnowOf() throws Exception {
         var warnings = new CopyOnWriteArrayList<String>();
         Logger logger = Logger.getLogger("lockd");
         logger.setFilter(entry -> !warnings.add(entry.getMessage()));
+        try {
+            dropSevenFutures();
+            await(() -> {
+                System.gc();
+                return warnings.stream().filter(text -> text.endsWith(ref)).count() == 7;
+            });
+        } finally {
+            logger.setFilter(null);
+        }
+        assertEquals(6, warnings.stream().filter(text -> text.endsWith(ref) && text.contains("stays held")).count());
+        awaitState("6 hold, 0 wait");
+        client.close();
+        awaitState("0 hold, 0 wait");
+    }
+
+    /** The program may work under the locks of all but {@code abandoned}. */
+    private void dropSevenFutures() throws Exception {
         HeldLock first = client.lock(ref);
-        timeOut(request());
-        timeOut(request().exceptionally(error -> null));
-        CompletableFuture.completedFuture(0).thenCompose(zero -> request()).cancel(true);
-        CompletableFuture.anyOf(request(), CompletableFuture.completedFuture(0));
-        request().thenCombine(CompletableFuture.failedFuture(new IllegalStateException()), (lock, other) -> lock);
-        request().thenApply(lock -> lock.token("a wrong name"));
-        // The program may work under the next three.
+        var abandoned = request();
+        var resumed = request();
+        timeOut(abandoned);
+        timeOut(resumed);
+        var all = CompletableFuture.allOf(request());
         request().thenRun(() -> { });
-        CompletableFuture.completedFuture(0).thenCompose(zero -> request()).thenAccept(HeldLock::token);
+        CompletableFuture.completedFuture(0).thenCompose(zero -> request()).thenRun(() -> { });
         first.close();
-        request().join();
-        await(() -> {
-            System.gc();
-            return warnings.stream().filter(text -> text.endsWith(ref)).count() == 9;
-        });
-        logger.setFilter(null);
-        assertEquals(3, warnings.stream().filter(text -> text.endsWith(ref) && text.contains("stays held")).count());
-        awaitState("3 hold, 0 wait");
+        all.get();
+        await(request()::isDone);
+        request().get();
+        awaitState("7 hold, 0 wait");
+        CompletableFuture.allOf(resumed).get();
+        Reference.reachabilityFence(abandoned);
+    }
+
+    @Test
+    void loserOfAnyOfCanBeGivenUpBeforeAndAfterItsGrant() throws Exception {
+        HeldLock first = client.lock(ref);
+        Use giveUp = future -> {
+            CompletableFuture.anyOf(CompletableFuture.completedFuture(0), future).join();
+            if (!future.cancel(true)) {
+                future.thenAccept(HeldLock::close);
+            }
+        };
+        var granted = request();
+        giveUp.accept(request());
+        first.close();
+        await(granted::isDone);
+        giveUp.accept(granted);
+        awaitState("0 hold, 0 wait");
     }
 }
