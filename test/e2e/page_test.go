@@ -243,8 +243,7 @@ func TestThePagesProgramsEndTheirWorkWhenTheLockIsLost(t *testing.T) {
 	deadline := time.Now().Add(pageKeepalive + pageGrace + slack)
 	for _, h := range all {
 		code := h.awaitLoss(t, time.Until(deadline))
-		diesOfSignal := h.cmd.Args[0] == "python3"
-		if code != 79 && !diesOfSignal {
+		if code != 79 {
 			t.Errorf("%v: exit %d, want 79 as from lockctl run", h.cmd.Args, code)
 		}
 	}
@@ -263,7 +262,11 @@ func TestThePagesProgramsEndTheirWorkBeforeTheLeaseIsOver(t *testing.T) {
 	}
 	var all sync.WaitGroup
 	for h, at := range began {
-		all.Go(func() { h.awaitLoss(t, time.Until(at.Add(pageTTL))) })
+		all.Go(func() {
+			if code := h.awaitLoss(t, time.Until(at.Add(pageTTL))); code != 79 {
+				t.Errorf("%v: exit %d, want 79 as from lockctl run", h.cmd.Args, code)
+			}
+		})
 	}
 	all.Wait()
 }
