@@ -84,6 +84,20 @@ except lockd.Unavailable:
 	}
 }
 
+// With gevent, the event loops of the client and of the program share a thread.
+func TestPythonKeepsALockWhileAGreenletRunsAnEventLoop(t *testing.T) {
+	needDrivers(t)
+	t.Parallel()
+	x := newTrial(t, []string{"/usr/bin/python3", "-uc", `
+import gevent.monkey
+gevent.monkey.patch_all()
+import asyncio, lockd
+with lockd.Client(ttl=12).lock("prod/db") as lock:
+    asyncio.run(asyncio.sleep(13))
+    print("valid", lock.token)`}, false)
+	x.start(job{}).want("valid 1")
+}
+
 // The proxy delivers an acquire only after the client has given it up and cleaned up. An older
 // request still waits, so the number of the acquire is not covered by "acked".
 func TestPythonFencesALateCopyInItsSharedSession(t *testing.T) {
