@@ -74,11 +74,18 @@ func TestJavaServesMoreWaitingRequestsThanItHasFilesWithoutAStream(t *testing.T)
 // Only the second address of the name leads to a node. Its certificate is for "locks" and for that address.
 func TestJavaChecksTheNameAtEachOfItsAddresses(t *testing.T) {
 	x := javaTrial(t, true)
-	for host, want := range map[string]string{"locks": "held .*", "other": "unavailable .*matching other.*"} {
+	for _, tc := range []struct {
+		host, want string
+		options    options
+	}{
+		{"locks", "held .*", options{}},
+		// The call fails after its wait, which must outlast the first handshake of a JVM on a busy machine.
+		{"other", "unavailable .*matching other.*", options{"wait": 15}},
+	} {
 		hosts := x.TempDir() + "/hosts"
-		x.shell(".", `printf '127.0.0.9 %s\n127.0.0.1 %s\n' $1 $1 >"$2"`, host, hosts)
+		x.shell(".", `printf '127.0.0.9 %s\n127.0.0.1 %s\n' $1 $1 >"$2"`, tc.host, hosts)
 		x.env = append(x.env, "JDK_JAVA_OPTIONS=-Djdk.net.hosts.file="+hosts, "LOCKD_CREDENTIALS="+real.Credentials(),
-			"LOCKD_ADDR="+strings.Replace(x.Leader().URL, "127.0.0.1", host, 1))
-		x.console().do(step{Do: "lock", Options: options{"wait": 1}}).want(want)
+			"LOCKD_ADDR="+strings.Replace(x.Leader().URL, "127.0.0.1", tc.host, 1))
+		x.console().do(step{Do: "lock", Options: tc.options}).want(tc.want)
 	}
 }

@@ -100,16 +100,19 @@ func TestNodeKeepsEqualRunsOfTwoClustersApart(t *testing.T) {
 	x.start(job{}).want("ok")
 }
 
+// The crowd keeps two cores busy, so this test is not parallel.
 func TestNodeServesMoreWaitingRequestsThanItHasFiles(t *testing.T) {
+	needDrivers(t)
 	for name, hasStream := range map[string]bool{"over a stream": true, "without a stream": false} {
 		t.Run(name, func(t *testing.T) {
-			x := nodeTrial(t, "crowd")
+			x := newTrial(t, []string{"node", nodeProject + "/cases.mjs", "crowd"}, false)
+			x.limitFiles(256)
 			if !hasStream {
 				x.useProxy(withoutStream)
 			}
 			d := x.start(job{})
 			d.want("ready")
-			x.Await(patience, "all requests wait", func() bool {
+			x.Await(3*patience, "all requests wait", func() bool {
 				waiting := 0
 				for _, ref := range []string{"prod/0", "prod/1"} {
 					if state, err := x.admin.LockGet(x.Context(), ref, client.Most(1)); err == nil {

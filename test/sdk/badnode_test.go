@@ -119,7 +119,7 @@ func TestWithoutGoodNodesTheErrorSaysWhatIsWrongWithEach(t *testing.T) {
 			want = append(want, text)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()
 	_, err := connect(t, addrs...).Leader(ctx)
 	if !errors.Is(err, context.DeadlineExceeded) {

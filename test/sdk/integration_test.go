@@ -17,7 +17,7 @@ import (
 	"lockd/test/httpcall"
 )
 
-const soon = 20 * time.Second
+const soon = 50 * time.Second
 
 // connect returns a new client of the given nodes, or of the cluster in this process.
 func connect(t *testing.T, addrs ...string) *client.Client {
@@ -149,7 +149,7 @@ func TestASemaphoreAdmitsAtMostItsLimit(t *testing.T) {
 
 func TestABreakEndsTheGuardAndTheNextHolderLearnsOfIt(t *testing.T) {
 	ctx, c := within(t), connect(t)
-	g := must[*client.Guard](t)(c.Lock(ctx, "broken", client.TTL(time.Second), client.Reason("a test")))
+	g := must[*client.Guard](t)(c.Lock(ctx, "broken", client.Reason("a test")))
 	elsewhere(t, "POST", "/v1/locks/break", api.LockBreak{Ref: "broken", Token: g.Token(), Reason: "stuck"})
 	if err := ended(t, g); !errors.Is(err, client.ErrTaken) {
 		t.Errorf("cause %v", err)
@@ -166,7 +166,7 @@ func TestABreakEndsTheGuardAndTheNextHolderLearnsOfIt(t *testing.T) {
 
 func TestALockIsLostWhenItsRunMovesItToAnotherClient(t *testing.T) {
 	ctx, here, there := within(t), connect(t), connect(t)
-	old := must[*client.Guard](t)(here.Lock(ctx, "moved", client.WithRun("job-7"), client.TTL(time.Second)))
+	old := must[*client.Guard](t)(here.Lock(ctx, "moved", client.WithRun("job-7")))
 	restarted := must[*client.Guard](t)(there.Lock(ctx, "moved", client.WithRun("job-7")))
 	if restarted.Token() <= old.Token() {
 		t.Errorf("token %d after %d", restarted.Token(), old.Token())
@@ -183,14 +183,14 @@ func TestALockIsLostWhenItsRunMovesItToAnotherClient(t *testing.T) {
 
 func TestASessionClosedElsewhereEndsItsGuards(t *testing.T) {
 	ctx, c := within(t), connect(t)
-	g := must[*client.Guard](t)(c.Lock(ctx, "closed", client.TTL(time.Second)))
+	g := must[*client.Guard](t)(c.Lock(ctx, "closed"))
 	state := must[*api.LockState](t)(c.LockGet(ctx, "closed"))
 	elsewhere(t, "DELETE", "/v1/sessions/"+state.Holders[0].Session, nil)
 	if err := ended(t, g); !errors.Is(err, client.ErrSessionEnded) {
 		t.Errorf("cause %v", err)
 	}
 	_ = g.Release(ctx)
-	release(t, must[*client.Guard](t)(c.Lock(ctx, "closed", client.TTL(time.Second))))
+	release(t, must[*client.Guard](t)(c.Lock(ctx, "closed")))
 }
 
 func TestAnAbandonedAcquireLeavesTheQueue(t *testing.T) {

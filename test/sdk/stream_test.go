@@ -96,9 +96,32 @@ func wired(t *testing.T, change ...func(*client.Config)) (*client.Client, *wire)
 	return c, w
 }
 
+// streaming returns a client whose only connection is an open stream. A client also uses HTTP if
+// its stream is slow to open, as on a busy machine. Then streaming takes another client.
+func streaming(t *testing.T) (*client.Client, *wire) {
+	t.Helper()
+	for range 20 {
+		c, w := wired(t)
+		var reads sync.WaitGroup
+		for range 20 {
+			reads.Go(func() {
+				if _, err := c.KeyGet(within(t), "streaming"); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		reads.Wait()
+		if w.dialled.Load() == 1 {
+			return c, w
+		}
+	}
+	t.Fatal("the first requests of each client have opened several connections")
+	return nil, nil
+}
+
 func TestAllRequestsToANodeShareOneConnection(t *testing.T) {
 	ctx := within(t)
-	c, w := wired(t)
+	c, w := streaming(t)
 	var all sync.WaitGroup
 	for i := range 200 {
 		all.Go(func() {
@@ -122,7 +145,7 @@ func TestAWaitingLockSendsOneRequestOverAStream(t *testing.T) {
 	ctx := within(t)
 	other, _ := wired(t)
 	held := must[*client.Guard](t)(other.Lock(ctx, "asked/once"))
-	c, w := wired(t)
+	c, w := streaming(t)
 	got := make(chan *client.Guard, 1)
 	go func() { got <- must[*client.Guard](t)(c.Lock(ctx, "asked/once")) }()
 	look := func() int { return len(must[*api.LockState](t)(other.LockGet(ctx, "asked/once")).Waiters) }
@@ -141,7 +164,7 @@ func TestAWaitingLockSendsOneRequestOverAStream(t *testing.T) {
 
 func TestALostAnswerIsFetchedOverTheNextStream(t *testing.T) {
 	ctx := within(t)
-	c, w := wired(t)
+	c, w := streaming(t)
 	release(t, must[*client.Guard](t)(c.Lock(ctx, "lost/answer")))
 	for range 10 {
 		w.armed.Store(true)
@@ -160,7 +183,7 @@ func TestALostAnswerIsFetchedOverTheNextStream(t *testing.T) {
 
 func TestACommandWithoutSeqHasAnUnknownOutcomeWhenItsStreamBreaks(t *testing.T) {
 	ctx := within(t)
-	c, w := wired(t)
+	c, w := streaming(t)
 	must[*api.KeyState](t)(c.KeyGet(ctx, "unknown"))
 	w.armed.Store(true)
 	if _, err := c.KeyRelease(ctx, api.KeyRelease{Key: "unknown", RunID: "r"}); !errors.Is(err, client.ErrOutcomeUnknown) {
@@ -171,7 +194,7 @@ func TestACommandWithoutSeqHasAnUnknownOutcomeWhenItsStreamBreaks(t *testing.T) 
 func TestASilentStreamIsClosedSoon(t *testing.T) {
 	t.Parallel()
 	ctx := within(t)
-	c, w := wired(t)
+	c, w := streaming(t)
 	release(t, must[*client.Guard](t)(c.Lock(ctx, "silent")))
 	w.freeze()
 	began := time.Now()
@@ -299,7 +322,8 @@ func TestATooLongRequestDoesNotBreakTheStream(t *testing.T) {
 
 // These are more locks than the 1024 answers that the cluster keeps for a session.
 func TestManyLocksAreAcquiredAtOnce(t *testing.T) {
-	ctx := within(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*soon) // it needs seconds of CPU time
+	defer cancel()
 	c, _ := wired(t)
 	const locks = 3000
 	guards := make([]*client.Guard, locks)

@@ -160,7 +160,8 @@ const cases = {
   async crowd() {
     const numbers = [...Array(1100).keys()];
     const gate = await new Client(LONG).lock("prod", { tree: true });
-    const waiting = numbers.map((number) => new Client(LONG).lock(`prod/${number % 2}`, { shared: true }));
+    const patient = { ...LONG, timeoutMs: 300_000 }; // on a busy machine, the last calls wait long for their turn
+    const waiting = numbers.map((number) => new Client(patient).lock(`prod/${number % 2}`, { shared: true }));
     await awaitFault();
     await gate.release();
     const locks = await Promise.all(waiting);
