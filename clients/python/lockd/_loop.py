@@ -37,6 +37,13 @@ class Loop(asyncio.SelectorEventLoop):
         task.add_done_callback(leave_weak_sets)
         return task
 
+    def close(self) -> None:
+        """Also frees the parts that have a finalizer, such as the child watcher of newer Pythons."""
+        super().close()
+        for name, part in list(vars(self).items()):
+            if hasattr(type(part), "__del__"):
+                setattr(self, name, None)
+
 
 def new_selector() -> selectors.BaseSelector:
     """Returns a selector without epoll or kqueue, whose state a forked process would share with its parent."""
