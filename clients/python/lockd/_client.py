@@ -5,7 +5,6 @@ from __future__ import annotations
 import functools
 import inspect
 import math
-import threading
 from typing import TYPE_CHECKING, Any, Generator, NoReturn, cast
 
 from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
@@ -14,7 +13,7 @@ from ._core import Ticket
 from ._options import Request, name
 from ._query import Holder
 from ._session import CLOCK_TICK
-from ._worker import Stuck, closed_gate, worker
+from ._worker import Stuck, calling_thread, closed_gate, worker
 
 ASYNC_ADVICE = "lockd.Client blocks: use `with`, or lockd.AsyncClient"
 GENERATOR_ADVICE = "a generator runs after its call has returned; lock inside it"
@@ -115,7 +114,7 @@ class Client(_BaseClient[Lock]):
         A running `with` block keeps its lock until it is left, for 60 s at most. `close` waits up to 2 s for that.
         """
         self._is_closed = True
-        worker.clean_up(functools.partial(self._core().close, threading.current_thread()), is_last=True)
+        worker.clean_up(functools.partial(self._core().close, calling_thread()), is_last=True)
 
     def __enter__(self) -> Client:
         self._open_core()

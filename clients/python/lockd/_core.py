@@ -25,7 +25,7 @@ from ._query import Holder, read, read_holders
 from ._refusal import describe
 from ._session import Claim, Session
 from ._watch import watch
-from ._worker import CRASHED, LINGER, TICK, settle, worker
+from ._worker import CRASHED, LINGER, TICK, calling_thread, settle, worker
 
 RELEASE_WAIT = 5.0  # if no node works on a release for that long, it goes on in the background
 WITHDRAW_WAIT = 1.0  # how long an interrupted call waits until it has left the queue
@@ -48,7 +48,7 @@ class Ticket:
     """A call of `lock`. Its caller keeps it, so that it can give up the call at any moment."""
 
     def __init__(self, request: Request) -> None:
-        self.request, self.thread = request, threading.current_thread()
+        self.request, self.thread = request, calling_thread()
         self.claim: Claim | None = None
         self.error: Error | None = None  # the call's own failure, after which there is nothing to give up
 

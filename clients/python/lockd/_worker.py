@@ -360,6 +360,12 @@ async def settle(*tasks: asyncio.Task[Any], timeout: float | None = None) -> Non
         await asyncio.wait(pending, timeout=timeout)
 
 
+def calling_thread() -> threading.Thread:
+    """Is threading.current_thread, which would swallow the KeyError of a signal handler."""
+    main = threading.main_thread()
+    return main if threading.get_ident() == main.ident else threading.current_thread()
+
+
 def closed_gate() -> threading.Lock:
     """Returns a lock that another thread releases to wake this one."""
     gate = threading.Lock()

@@ -12,9 +12,10 @@ import sys
 import threading
 from contextlib import suppress
 from types import FrameType
+from typing import Callable
 
 import lockd
-from support import PATIENCE, TTL, break_lock, counts, eventually, raises, run
+from support import PATIENCE, TTL, ask, break_lock, counts, eventually, raises, run
 
 
 def calls_while_freeing(objects: list[object]) -> set[str]:
@@ -63,6 +64,44 @@ def test_freeing_a_client_runs_no_python_code() -> None:
         eventually(lambda: threading.active_count() == 1)
     calls = calls_while_freeing(kept)
     assert not calls, calls
+
+
+class Alarm(TimeoutError, KeyError, ValueError, TypeError, RuntimeError, lockd.Error):
+    """Matches the except clauses for all these kinds."""
+
+
+def raise_at(step: int, work: Callable[[], None]) -> bool:
+    """Raises at one of the calls of `work`, where Python runs handlers. It returns false if there are fewer."""
+    def count(frame: FrameType, event: str, _: object) -> None:
+        if event in ("call", "c_return"):
+            places.append(frame.f_code.co_name)
+            if len(places) == step:
+                raise Alarm()
+
+    places: list[str] = []
+    try:
+        sys.setprofile(count)
+        work()
+    except Alarm:
+        return True
+    finally:
+        sys.setprofile(None)
+    assert len(places) < step, f"the exception in {places[-1]} was swallowed"
+    return False
+
+
+def test_an_exception_passes_through_at_each_step() -> None:
+    def work() -> None:
+        with lockd.Client(ttl=TTL) as own, own.lock(f"own/{step}"):
+            own.holders("x")
+        client.lock(f"x/{step}").release()
+
+    client, step = lockd.Client(ttl=TTL), 1
+    while raise_at(step, work):
+        step += 1
+    assert step > 100
+    client.close()
+    assert not ask("/v1/locks?prefix=x/")["locks"]
 
 
 def test_a_signal_handler_may_raise_while_a_failure_is_described() -> None:
