@@ -128,6 +128,7 @@ func (u *upgraded) expectQuietIdleSpell() {
 var reads = []string{
 	"keys", "keys/k", "locks", "locks/a", "history?ref=a", "breaks", "losses", "runs", "runs/r", "sessions", "sessions/s",
 	"access", "can?action=lock&ref=a", "users", "users/root", "status", "voters", "leader", "members", "overview", "activity",
+	"freezes", "work?ref=a",
 }
 
 // expectOldLevelServes calls one node, with the lockctl of this build, before the upgrade is finished.
@@ -144,6 +145,13 @@ func (u *upgraded) expectOldLevelServes(n *real.Node, level uint32) {
 	}
 	lockctl(1, "", "run old/a -- false")
 	lockctl(0, "", "run --wait 0 old/a -- true")
+	lockctl(0, "", "run old/a -- "+binaries.Lockctl()+" --addr "+n.URL+" run --wait 0 old/b -- true")
+	lockctl(0, "", "why old/a")
+	if level >= 4 {
+		return
+	}
+	lockctl(64, "too old for freezes", "freeze old --reason x")
+	lockctl(64, "too old for freezes", "unfreeze old")
 	if level >= 3 {
 		return
 	}
