@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"strings"
 	"time"
 
 	"lockd/cluster/internal/env"
@@ -18,7 +17,7 @@ import (
 // watchLeader doubts a leader that sends heartbeats and does not work, until the node stops. A majority that
 // doubts elects another.
 //
-// The leader must fail twice, with a write of this node's in between. If all disks stand still, that write does
+// The leader must fail twice, each time followed by a write of this node's. If all disks stand still, that write does
 // not end, and the leader stays: it would have no successor, and no keepalive would be answered.
 // Its terms do not matter: a leader whose links come and go may win one after the other.
 func (n *Node) watchLeader() {
@@ -26,14 +25,14 @@ func (n *Node) watchLeader() {
 	var suspect raft.ServerID // it has been silent or has failed, and has not worked since
 	for chans.Await(n.env.Running, coalesce.Next(aliveCheck)) {
 		contact, second := n.replica.Contact(), time.Now().Add(overdue)
-		trouble := n.troubleOf(contact.Member)
-		if contact.Member == suspect || strings.HasPrefix(trouble, hangs) { // it has had its time
+		first := n.troubleOf(contact.Member)
+		if contact.Member == suspect || first.fault == faultHangs { // it has had its time
 			second = time.Now()
 		}
 		if !contact.IsCandidate {
 			suspect = contact.Member
 		}
-		if trouble == "" {
+		if first.fault == noFault {
 			if n.replica.IsFollowing(contact) {
 				suspect = ""
 			}
@@ -43,52 +42,63 @@ func (n *Node) watchLeader() {
 		if !chans.Sleep(n.env.Running, max(n.env.Timing.Stall, time.Until(second))) {
 			return
 		}
-		if trouble, now := n.troubleOf(contact.Member), n.replica.Contact(); trouble != "" && now.Member == contact.Member {
-			n.env.Logger.Warn("the leader does not work: asking for another",
-				"leader", memberid.Display(string(contact.Member)), "because", trouble)
-			n.replica.Doubt(now, 2*overdue+min(took, overdue))
-		}
+		n.doubtIfFailing(contact.Member, took)
 	}
 }
 
-// troubleOf says why the leader does not work. It returns "" if it works or leads no more.
+// doubtIfFailing is the second look at the leader. took is the time of this node's write after the first.
+func (n *Node) doubtIfFailing(leader raft.ServerID, took time.Duration) {
+	overdue := n.env.Timing.Overdue()
+	failure, contact := n.troubleOf(leader), n.replica.Contact()
+	if failure.fault == noFault || contact.Member != leader {
+		return
+	}
+	if again := n.replica.TryDisk(); again >= n.env.Timing.Stall+2*min(took, 2*overdue) {
+		return // this disk has stopped, too, and what the leader said is out of date
+	}
+	n.env.Logger.Warn("the leader does not work: asking for another",
+		"leader", memberid.Display(string(leader)), "because", failure.text)
+	n.replica.Doubt(contact, 2*overdue+min(took, overdue))
+}
+
+// troubleOf says why the leader does not work. It is zero if it works or leads no more.
 //
 // A leader must also commit what this node has written, as soon as disks like this node's would. It may depend on a
 // slow disk, its own or another's, only because it does not reach the fast ones.
-func (n *Node) troubleOf(leader raft.ServerID) string {
+func (n *Node) troubleOf(leader raft.ServerID) trouble {
 	for last := n.replica.LastAccepted(); ; {
 		contact := n.replica.Contact()
 		if !n.replica.IsFollowing(contact) || contact.Member != leader {
-			return ""
+			return trouble{}
 		}
-		switch trouble := n.reportedTrouble(leader); {
-		case trouble != "":
-			return trouble
+		switch reported := n.reportedTrouble(leader); {
+		case reported.fault != noFault:
+			return reported
 		case last == nil || n.replica.CommitIndex() >= last.End ||
 			time.Since(n.replica.LastAccepted().At) > n.env.Timing.Heartbeat: // it may be catching up
 			n.replica.Doubt(contact, 0)
-			return ""
+			return trouble{}
 		case time.Since(last.Written) > n.env.Timing.Heartbeat+env.MostSyncs*n.replica.Disk().Sync:
-			return "it does not commit what this node has written"
+			return otherTrouble("it does not commit what this node has written")
 		case !chans.Sleep(n.env.Running, n.env.Timing.Stall):
-			return ""
+			return trouble{}
 		}
 	}
 }
 
-func (n *Node) reportedTrouble(leader raft.ServerID) string {
+func (n *Node) reportedTrouble(leader raft.ServerID) trouble {
 	ctx, cancel := context.WithTimeout(n.env.Running, n.env.Timing.Heartbeat)
 	defer cancel()
 	text, err := n.peers.Call(ctx, leader, rpc.KindStatus, nil)
 	var report memberReport
 	_ = json.Unmarshal(text, &report) // a leader that is too busy for a report can be reached
-	switch {
+	switch own := report.trouble(); {
 	case err != nil:
-		return "this node cannot reach it: " + err.Error()
-	case report.NotReady != "" && report.NotReady != noLeader:
-		return report.NotReady
+		return otherTrouble("this node cannot reach it: " + err.Error())
+	case own.fault != noFault && own.fault != faultNoLeader:
+		return own
 	case report.Sync > n.env.Timing.Overdue()+3*n.replica.Disk().Sync:
-		return "its disk is far too slow"
+		return otherTrouble("its disk is far too slow")
 	}
-	return ""
+	return trouble{}
 }

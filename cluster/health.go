@@ -114,7 +114,7 @@ func (n *Node) Hung() error {
 // Ready returns nil if this node can acknowledge the next log entry, and otherwise says why not. It does
 // not block. Only the leader itself knows whether it has a quorum: Read asks it.
 func (n *Node) Ready() error {
-	if reason := n.notReady(); reason != "" {
+	if reason := n.notReady().text; reason != "" {
 		return errors.New(reason)
 	}
 	return nil

@@ -18,8 +18,6 @@ const (
 	unreadyAfterChecks, hungAfterChecks = 2, 5
 	// slowSync and longRoundTrip are the figures from which the log names a disk or a link.
 	slowSync, longRoundTrip = 100 * time.Millisecond, 100 * time.Millisecond
-	// noLeader is also what a new leader says until its first entry is applied.
-	noLeader, hangs = "it has no leader", "it hangs: "
 )
 
 // A node finds out by itself whether it hangs, and whether it can acknowledge the next log entry.
@@ -62,28 +60,28 @@ func (n *Node) checkAlive() {
 	}
 }
 
-// notReady says why this node cannot acknowledge the next log entry. It returns "" if it can.
-func (n *Node) notReady() string {
+// notReady says why this node cannot acknowledge the next log entry. It is zero if it can.
+func (n *Node) notReady() trouble {
 	disk, overdue := n.replica.Disk(), n.env.Timing.Overdue()
 	own, known, last := n.leadership.Current(), n.router.Leader(), n.replica.LastAccepted()
 	switch {
 	case disk.IsStalled(overdue):
-		return fmt.Sprintf("its disk has not finished a write for %v", disk.Waiting.Round(100*time.Millisecond))
+		return otherTrouble(fmt.Sprintf("its disk has not finished a write for %v", disk.Waiting.Round(100*time.Millisecond)))
 	case n.failed.Load() >= unreadyAfterChecks:
-		return hangs + (*n.failure.Load()).Error()
+		return trouble{faultHangs, hangsPrefix + (*n.failure.Load()).Error()}
 	case own != nil && !own.HasQuorum():
-		return "it leads, and too few voters take its log"
+		return otherTrouble("it leads, and too few voters take its log")
 	case known.Self != nil:
-		return ""
+		return trouble{}
 	case !known.IsKnown():
-		return noLeader
+		return trouble{faultNoLeader, noLeaderText}
 	case last == nil || last.Term != known.Term ||
 		time.Since(last.At) > overdue+max(disk.Waiting, env.MostSyncs*disk.Sync):
-		return "it does not get the leader's log yet"
+		return otherTrouble("it does not get the leader's log yet")
 	case last.Lacks > 0:
-		return fmt.Sprintf("it lacks %d log entries", last.Lacks)
+		return otherTrouble(fmt.Sprintf("it lacks %d log entries", last.Lacks))
 	case n.router.CurrentAt().IsZero():
-		return "it has not caught up since it started"
+		return otherTrouble("it has not caught up since it started")
 	}
-	return ""
+	return trouble{}
 }

@@ -32,6 +32,7 @@ type memberReport struct {
 	Sync     time.Duration `json:"sync_ns,omitempty"`
 	Stalled  time.Duration `json:"stalled_ns,omitempty"`
 	NotReady string        `json:"not_ready,omitempty"`
+	Fault    fault         `json:"fault,omitempty"`
 
 	Obstacles []Obstacle `json:"obstacles,omitempty"`
 	Trying    bool       `json:"trying,omitempty"`
@@ -84,12 +85,12 @@ func (n *Node) collectReports(ctx context.Context, servers []raft.Server) map[ra
 }
 
 func (n *Node) ownReport(withObstacles bool) memberReport {
-	local := n.replica
+	local, notReady := n.replica, n.notReady()
 	report := memberReport{
 		ClientURL: n.config.ClientURL, Version: n.config.Version, Level: local.Level(), MaxLevel: gate.MaxLevel,
 		Applied: local.Applied(), Commit: local.CommitIndex(),
 		Role: local.Role(), Term: local.RaftTerm(),
-		Disk: local.Space(), NotReady: n.notReady(),
+		Disk: local.Space(), NotReady: notReady.text, Fault: notReady.fault,
 		memberSetup: n.setup(), Time: n.env.Clock(),
 	}
 	if heard := local.Contact().Heard; report.Role != "leader" && !heard.IsZero() {

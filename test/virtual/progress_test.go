@@ -28,8 +28,10 @@ const (
 	roundsPerSeed = 12
 )
 
-func TestAHealthyMajorityServesWhateverTheOthersDo(t *testing.T) {
-	first, runs := uint64(1), max(1, uint64(*hours*2))
+func TestAHealthyMajorityServesWhateverTheOthersDo(t *testing.T) { runSeeds(t, 2, (*round).run) }
+
+func runSeeds(t *testing.T, perHour float64, play func(*round) time.Duration) {
+	first, runs := uint64(1), max(1, uint64(*hours*perHour))
 	if *seed != 0 {
 		first, runs = *seed, 1
 	} else if testing.Short() {
@@ -38,13 +40,13 @@ func TestAHealthyMajorityServesWhateverTheOthersDo(t *testing.T) {
 	for seed := first; seed < first+runs; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { runRounds(t, seed) })
+			synctest.Test(t, func(t *testing.T) { runRounds(t, seed, play) })
 		})
 	}
 }
 
 // runRounds has 3 or 5 voters, and one member without a vote or none, as the seed says.
-func runRounds(t *testing.T, seed uint64) {
+func runRounds(t *testing.T, seed uint64, play func(*round) time.Duration) {
 	w := newWorld(t, seed, 1, logs())
 	w.timing.StuckWrite = cluster.DefaultTiming().StuckWrite
 	for range seed % 2 * 2 {
@@ -59,7 +61,7 @@ func runRounds(t *testing.T, seed uint64) {
 	for i := 0; i < roundsPerSeed && !w.isOver(); i++ {
 		w.awaitVoters()
 		w.sleep(2 * w.election())
-		longest = max(longest, newRound(w).run())
+		longest = max(longest, play(newRound(w)))
 	}
 	t.Logf("with fast disks, no command succeeded for %v at most", longest.Round(time.Millisecond))
 	w.awaitVoters()
@@ -139,6 +141,11 @@ func (r *round) run() time.Duration {
 	default:
 		r.breakOthers()
 	}
+	return r.finish()
+}
+
+// finish lets the faults last, and then mends them. It returns what run does.
+func (r *round) finish() time.Duration {
 	r.sleep(roundLength + progressSyncs*r.sync)
 	close(r.ended)
 	r.recoverAt(r.staying(), "the round")
@@ -236,12 +243,16 @@ func (r *round) breakOthers() {
 	}
 }
 
-func (r *round) breakOne(name string) {
-	switch r.rng.IntN(12) {
+const faultKinds, replacement = 12, 1
+
+func (r *round) breakOne(name string) { r.breakBy(r.rng.IntN(faultKinds), name) }
+
+func (r *round) breakBy(kind int, name string) {
+	switch kind {
 	case 0:
 		r.begins("%s crashes", name)
 		r.crash(name)
-	case 1:
+	case replacement:
 		r.begins("%s is replaced", name)
 		r.crash(name)
 		r.disks[name].mend()

@@ -221,7 +221,7 @@ func (c *Campaigner) AwaitPoll(ctx context.Context, request *raft.RequestPreVote
 }
 
 // Asking records that raft asks a voter for its vote in term. The caller calls answered when it no
-// longer waits for that voter. Only the first call counts.
+// longer waits for that voter. It may call it again, if a voter that it could not reach answers after all.
 func (c *Campaigner) Asking(term uint64) (answered func(refused bool)) {
 	c.mu.Lock()
 	if term > c.campaign.term {
@@ -238,11 +238,14 @@ func (c *Campaigner) Asking(term uint64) (answered func(refused bool)) {
 	return func(refused bool) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if waits && term == c.campaign.term {
+		if term != c.campaign.term {
+			return
+		}
+		if waits {
 			waits = false
 			c.campaign.unanswered--
-			c.campaign.refused = c.campaign.refused || refused
 		}
+		c.campaign.refused = c.campaign.refused || refused
 	}
 }
 
