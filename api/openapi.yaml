@@ -110,7 +110,7 @@ paths:
       tags: [keys]
       operationId: breakKey
       summary: Take a hold away from its run, as an operator
-      description: Also opens a name that min_hold keeps closed, or takes a waiting request out of the queue. A lock delay alone cannot be broken
+      description: Also lifts a persistent hold, opens a name that min_hold keeps closed, or takes a waiting request out of the queue. A lock delay alone cannot be broken
       requestBody:
         required: true
         content:
@@ -286,7 +286,7 @@ paths:
       tags: [locks]
       operationId: breakLock
       summary: Take a hold away from its run, as an operator
-      description: Also opens a name that min_hold keeps closed, or takes a waiting request out of the queue. A lock delay alone cannot be broken
+      description: Also lifts a persistent hold, opens a name that min_hold keeps closed, or takes a waiting request out of the queue. A lock delay alone cannot be broken
       requestBody:
         required: true
         content:
@@ -384,6 +384,112 @@ paths:
         "409": {$ref: '#/components/responses/Refused'}
         "413": {$ref: '#/components/responses/TooLarge'}
         "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/freezes/set:
+    post:
+      tags: [locks]
+      operationId: setFreeze
+      summary: Keep new work from a reference and from all below it
+      description: |
+        The freeze stands at once, whatever is held or waits, and also on a cluster that is restored and not yet thawed. Holders
+        stay, and GET /v1/work lists them. Send `id`, so that you can repeat the request. Needs the rule break, and level 4.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/FreezeSet'}
+      responses:
+        "200":
+          description: The freeze stands.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/FreezeAnswer'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/Refused'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/freezes/remove:
+    post:
+      tags: [locks]
+      operationId: removeFreeze
+      summary: Remove a freeze of any user
+      description: |
+        Without `id` and `all`, it removes the only freeze on the reference, or is refused as `several_freezes`. Freezes above and
+        below the reference stay. Needs the rule break, and level 4.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/FreezeRemove'}
+      responses:
+        "200":
+          description: The freezes that were removed.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/FreezesRemoved'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/Refused'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/freezes:
+    get:
+      tags: [locks]
+      operationId: listFreezes
+      summary: List the freezes
+      description: The list shows each freeze that covers a name that the caller may read
+      parameters:
+        - {name: ref, in: query, description: 'Only the freezes on this reference, above it and below it', schema: {type: string, minLength: 1}}
+        - {name: after, in: query, description: Only entries after this one. Send `next` of the page before, schema: {type: string, maxLength: 642}}
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        "200":
+          description: A page of freezes, by reference and id.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/FreezeList'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/LeaderTooOld'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/work:
+    get:
+      tags: [locks]
+      operationId: getWork
+      summary: Show what still runs on a reference and below it
+      description: The work under a freeze has finished when `running_count` is 0 and `partial` is absent
+      parameters:
+        - {name: ref, in: query, required: true, schema: {$ref: '#/components/schemas/Reference'}}
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        "200":
+          description: The holds on the reference, below it, and on the trees above it.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Work'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/LeaderTooOld'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -496,7 +602,7 @@ paths:
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
         "423":
-          description: Locked by another run
+          description: Locked by another run, or frozen
           headers: *headers
           content:
             application/json:
@@ -508,7 +614,7 @@ paths:
       summary: Unlock a reference for Terraform's http backend
       description: |
         The method UNLOCK, which is the backend's default, means the same. A repeated unlock is answered with 200 and changes
-        nothing, even if another run holds the reference by then. The answer is 409 if the lock was broken, or if the
+        nothing, even if another run holds the reference by then. The answer is 409 if the lock was broken or lifted, or if the
         reference is locked and `ID` has not held it.
 
         A body without `Operation` is that of `force-unlock`. It also breaks the lock that Terraform took with this `ID` as
@@ -1591,7 +1697,7 @@ paths:
       summary: Search and sort keys and references
       description: >-
         The node answers from its own lock table, also without a leader, but with 503 until it has caught up once since it started.
-        It looks at 30 000 holds and as many waiting requests at most. A reference that the caller may not read is listed
+        It looks at 30 000 holds, and as many waiting requests and freezes, at most. A reference that the caller may not read is listed
         with its tree holds and tree requests, if they cover a name that the caller may read.
       parameters:
         - {name: search, in: query, description: 'Only names where this text is in the name or in a run id, user, program, host or reason, in upper or lower case', schema: {type: string, maxLength: 512}}
@@ -1969,7 +2075,7 @@ components:
             x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
-              - {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, stale_request, seq_reused]}}}
+              - {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, stale_request, seq_reused]}}}
     TooOld:
       description: 'too_old: the events asked for are gone'
       headers: *headers
@@ -2088,13 +2194,16 @@ components:
         end: {type: string, enum: [expired, broken]}
     Attributes:
       type: object
-      description: Fields of an acquire of references that come back in its request, grants and holds. any and hold_for need level 2, the others level 3
+      description: Fields of an acquire of references that come back in its request, grants and holds. any and hold_for need level 2, also_through and outer_run_id level 4, the others level 3
       properties:
         any: {type: integer, minimum: 1, maximum: 64, description: 'Makes the references a pool, of which the run gets this many'}
         hold_for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. A persistent hold ends by itself this long after its grant. Not with min_hold'}
         first: {$ref: '#/components/schemas/First'}
         keep_on_failure: {$ref: '#/components/schemas/KeepOnFailure'}
-        through: {$ref: '#/components/schemas/Reference', description: 'The request passes a persistent tree hold on this reference, and those who wait for that hold. Needs a reason, and the rule break unless the hold is your own'}
+        through: {$ref: '#/components/schemas/Reference', description: 'The request passes the freezes, tree locks and kept holds on this reference, and your bookings there (rule 25). Needs a reason, and the rule break except for your own tree locks and bookings'}
+        also_through: {type: array, maxItems: 15, items: {$ref: '#/components/schemas/Reference'}, description: 'Further references like through, which it needs. In a hold, the two also contain what it has inherited. Reads leave out a reference that covers nothing that you may read'}
+        outer_run_id: {$ref: '#/components/schemas/OuterRunId'}
+    OuterRunId: {type: string, maxLength: 128, description: 'Your run for which this one does a part of the work (rule 28). The request passes the freezes that the outer run would pass, and goes ahead of the requests that wait for its holds. Needs level 4'}
     First: {type: boolean, description: 'The request goes ahead of all ordinary ones. Needs the rule break, a reason and level 3'}
     KeepOnFailure: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. If the hold is released with a failure or its session expires, the run keeps it for this long, with a new token. Needs level 3'}
     Failure: {type: string, minLength: 1, maxLength: 256, description: Why the work under the hold has failed}
@@ -2150,6 +2259,7 @@ components:
         labels: {$ref: '#/components/schemas/Labels'}
         state: {$ref: '#/components/schemas/Use'}
         holders: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: The first holds on it and on the trees above it}
+        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: The first freezes on it and above it}
     ResourceList:
       type: object
       description: Only the first page has the counts and the queue, and only if they are not zero
@@ -2161,6 +2271,72 @@ components:
         waiters: {type: array, items: {$ref: '#/components/schemas/Wait'}, description: 'The first 50 requests for any of the resources, each once, without their blockers'}
         waiter_count: {type: integer, minimum: 1, maximum: 1000}
         next: {type: string, description: The parameter after of the next page. Absent on the last page}
+    FreezeId: {type: string, minLength: 1, maxLength: 128, description: Tells the freezes of one reference apart}
+    FrozenBy: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/Reference'}, description: The first references whose freezes are in the way of the request}
+    Freeze:
+      type: object
+      description: Keeps new work from a reference and from all below it (rule 27). user, client, reason and ends_at come from the last request that set it
+      required: [ref, id, client, reason, frozen_at, frozen_ms]
+      additionalProperties: false
+      properties:
+        ref: {$ref: '#/components/schemas/Reference'}
+        id: {$ref: '#/components/schemas/FreezeId'}
+        user: {$ref: '#/components/schemas/Owner'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
+        reason: {$ref: '#/components/schemas/Reason'}
+        frozen_at: {$ref: '#/components/schemas/Time', description: When it was first set}
+        frozen_ms: {$ref: '#/components/schemas/Milliseconds'}
+        ends_at: {$ref: '#/components/schemas/Time', description: Absent if it stays until it is removed}
+    FreezeSet:
+      type: object
+      required: [ref, reason]
+      additionalProperties: false
+      properties:
+        ref: {$ref: '#/components/schemas/Reference'}
+        id: {$ref: '#/components/schemas/FreezeId', description: 'A freeze with this id gets the new reason and end. Without it, the node makes one up, so a repeat adds a second freeze'}
+        reason: {$ref: '#/components/schemas/Reason'}
+        for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h, counted from now. Without it, the freeze stays until it is removed'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
+    FreezeAnswer:
+      type: object
+      required: [freeze, replaced]
+      additionalProperties: false
+      properties:
+        freeze: {$ref: '#/components/schemas/Freeze'}
+        replaced: {type: boolean, description: A freeze with this id stood already}
+    FreezeRemove:
+      type: object
+      required: [ref]
+      additionalProperties: false
+      properties:
+        ref: {$ref: '#/components/schemas/Reference'}
+        id: {$ref: '#/components/schemas/FreezeId'}
+        all: {type: boolean, description: Removes every freeze on the reference. Not with id}
+    FreezesRemoved:
+      type: object
+      required: [removed]
+      additionalProperties: false
+      properties:
+        removed: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: Empty if there was no such freeze}
+    FreezeList:
+      type: object
+      required: [freezes]
+      additionalProperties: false
+      properties:
+        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}}
+        next: {type: string, description: The parameter after of the next page. Absent on the last page}
+    Work:
+      type: object
+      required: [ref, running, running_count, persistent, persistent_count]
+      additionalProperties: false
+      properties:
+        ref: {$ref: '#/components/schemas/Reference'}
+        running: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 20 holds under which a job may be at work: those of sessions, of Terraform and of FleetLock, and lock delays'}
+        running_count: {type: integer, minimum: 0}
+        persistent: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 20 other holds of runs, such as kept ones, bookings and tree locks'}
+        persistent_count: {type: integer, minimum: 0}
+        partial: {type: boolean, description: 'There are more than 30 000 holds, and only those were counted'}
+    Lift: {type: boolean, description: 'Releases a persistent hold in the place of its run. That is no loss, and repairs a kept failure. reason may then be empty. Needs token, and level 4'}
     Promote:
       type: object
       description: Send key or ref, any name for which the request waits
@@ -2210,6 +2386,7 @@ components:
         kept: {$ref: '#/components/schemas/Kept'}
         failure: {$ref: '#/components/schemas/Failure'}
         to_be_kept: {type: boolean, description: The hold is going to stay when it leaves its session}
+        freeze: {type: boolean, description: 'This is no hold. It stands for the first of the `freezes` beside its list, for clients that do not know that field'}
     Hold:
       allOf: [{$ref: '#/components/schemas/HoldFields'}]
       unevaluatedProperties: false
@@ -2240,6 +2417,7 @@ components:
         waited_ms: {$ref: '#/components/schemas/Milliseconds'}
         blocked_by: {$ref: '#/components/schemas/BlockedBy'}
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
+        frozen_by: {$ref: '#/components/schemas/FrozenBy'}
         client: {$ref: '#/components/schemas/ClientInfo'}
         promoted_by: {$ref: '#/components/schemas/BrokenBy'}
     BlockedBy: {type: array, maxItems: 10, description: 'The first runs for which the request waits: those that hold, then those that came before', items: {$ref: '#/components/schemas/RunId'}}
@@ -2283,6 +2461,7 @@ components:
         limit: {type: integer, minimum: 1, maximum: 10000, description: 'How many runs may hold the key while this one does. If absent: 1, or the limit with which the run holds it already'}
         first: {$ref: '#/components/schemas/First'}
         keep_on_failure: {$ref: '#/components/schemas/KeepOnFailure'}
+        outer_run_id: {$ref: '#/components/schemas/OuterRunId'}
     KeyAcquired:
       type: object
       required: [result, key, run_id, token, reentrant, acquired_at, limit, slot]
@@ -2332,6 +2511,7 @@ components:
         token: {$ref: '#/components/schemas/Token'}
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/ClientInfo'}
+        lift: {$ref: '#/components/schemas/Lift'}
     LockBreak:
       type: object
       description: Send the token of a hold, or the number of a waiting request
@@ -2344,6 +2524,7 @@ components:
         token: {$ref: '#/components/schemas/Token'}
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/ClientInfo'}
+        lift: {$ref: '#/components/schemas/Lift'}
     Broken:
       type: object
       required: [result, run_id, token]
@@ -2495,7 +2676,7 @@ components:
       type: object
       description: |
         A page of the holders and of the waiting requests. Send `next` as `after` to get the next page. covered_by lists the
-        first ten tree holds on references above this one.
+        first ten tree holds on references above this one. If a freeze covers the reference, its last entry stands for that.
       required: [ref, holders, waiters, holder_count, waiter_count, covered_by]
       additionalProperties: false
       properties:
@@ -2508,6 +2689,7 @@ components:
         limit: {type: integer, minimum: 2, description: The lowest limit of the holders. Absent if none has one}
         covered_by: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/NamedHold'}}
         waiting_above: {type: array, maxItems: 10, description: 'The first requests for trees above, without their blockers', items: {$ref: '#/components/schemas/Wait'}}
+        freezes: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/Freeze'}, description: 'The first freezes on the reference and above it, the highest first'}
     LockList:
       type: object
       description: 'Sorted by name. Send `next` as `after` to get the next page'
@@ -2526,6 +2708,7 @@ components:
         ref: {$ref: '#/components/schemas/Reference'}
         holders: {type: array, description: The first holds in the way, items: {$ref: '#/components/schemas/Hold'}}
         waiting: {type: integer, minimum: 0}
+        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: The first freezes in the way. The first of holders then stands for the first of them}
     Queued:
       type: object
       required: [result, position, waiting, wait_left_ms, session]
@@ -2575,7 +2758,7 @@ components:
         failure: {$ref: '#/components/schemas/Failure'}
     BrokenBy:
       type: object
-      description: Who broke the hold or promoted the request, and why. client is what the break said about its client, or the host that it came from
+      description: Who broke or lifted the hold, or promoted the request, and why. client is what the break said about its client, or the host that it came from
       required: [reason]
       additionalProperties: false
       properties:
@@ -2629,6 +2812,7 @@ components:
         waited_ms: {$ref: '#/components/schemas/Milliseconds'}
         blocked_by: {$ref: '#/components/schemas/BlockedBy'}
         more_blockers: {$ref: '#/components/schemas/MoreBlockers'}
+        frozen_by: {$ref: '#/components/schemas/FrozenBy'}
         reason: {$ref: '#/components/schemas/Reason'}
         client: {$ref: '#/components/schemas/ClientInfo'}
         promoted_by: {$ref: '#/components/schemas/BrokenBy'}
@@ -2800,7 +2984,9 @@ components:
           description: >-
             The references above `prefix`, and above `search` read as a reference, whose tree is held or waited for.
             Only their holds and requests with the scope `tree` count
-        attention: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 50 freezes and kept failures among the names, the newest first'}
+        attention: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 50 tree locks and kept failures among the names, the newest first'}
+        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: 'The newest 50 freezes that match, or are above `prefix` or `search`'}
+        freeze_count: {type: integer, minimum: 1, description: How many such freezes were found}
         total: {type: integer, minimum: 0, description: 'How many names were found, on all pages'}
         partial: {type: boolean, description: 'There were too many records to look at all'}
         staleness_ms: {type: integer, format: int64, minimum: 0, description: 'How old the table may be. Absent if the node cannot know'}
@@ -2821,6 +3007,7 @@ components:
         pool: {$ref: '#/components/schemas/UseCounts', description: 'The references that `pools` has merged into this one. waiter_count and longest include their requests'}
         has_resources: {type: boolean, description: Some of them are resources}
         covered_by: {type: string, description: 'The nearest reference above with a tree lock'}
+        frozen_by: {type: string, description: 'The highest reference with a freeze that covers this one'}
         awaited_tree: {type: string, description: 'The nearest reference above for whose tree a request waits'}
         ignored_tree: {type: string, description: 'The nearest reference with a tree lock that would cover this key if it were a reference'}
         other_kind_in_use: {type: boolean, description: 'The same text is in use both as a key and as a reference'}
@@ -3108,7 +3295,7 @@ components:
         commit_index: {type: integer, format: int64, minimum: 0}
         state_hash: {$ref: '#/components/schemas/StateHash'}
         level: {type: integer, minimum: 1, description: The level of behaviour that the log has reached}
-        frozen: {type: boolean, description: The cluster was restored and grants nothing yet}
+        frozen: {type: boolean, description: 'The cluster is restored and not yet thawed, so it grants nothing'}
         thawing: {type: boolean, description: Grants will begin by themselves}
         obstacles:
           description: What the members found when they last tried new connections. This request has them try again
@@ -3128,9 +3315,9 @@ components:
       required: [kind, at]
       additionalProperties: false
       properties:
-        by: {type: string, description: The user who broke the hold}
+        by: {type: string, description: 'The user who broke or lifted the hold, or removed the freeze'}
         user: {$ref: '#/components/schemas/Owner'}
-        kind: {type: string, enum: [acquired, released, expired, broken, moved, queued, left, session_opened, session_closed, session_expired, leader]}
+        kind: {type: string, enum: [acquired, released, expired, broken, moved, queued, left, session_opened, session_closed, session_expired, leader, frozen, unfrozen]}
         at: {$ref: '#/components/schemas/Time'}
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
@@ -3144,6 +3331,8 @@ components:
         leader: {$ref: '#/components/schemas/Leader'}
         kept: {$ref: '#/components/schemas/Kept'}
         failure: {$ref: '#/components/schemas/Failure'}
+        freeze_id: {$ref: '#/components/schemas/FreezeId'}
+        ends_at: {$ref: '#/components/schemas/Time', description: The end that a freeze was given}
     StreamRequest:
       type: object
       description: One entry of a message from a client. With cancel, only id is needed
@@ -3193,7 +3382,7 @@ components:
         - {if: {properties: {status: {const: 403}}}, then: {properties: {code: {enum: [forbidden]}}}}
         - {if: {properties: {status: {const: 404}}}, then: {properties: {code: {enum: [session_not_found, user_not_found, not_found]}}}}
         - {if: {properties: {status: {const: 405}}}, then: {properties: {code: {enum: [method_not_allowed]}}}}
-        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, stale_request, seq_reused, members_refused, users_refused, upgrade_refused]}}}}
+        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, stale_request, seq_reused, members_refused, users_refused, upgrade_refused]}}}}
         - {if: {properties: {status: {const: 410}}}, then: {properties: {code: {enum: [too_old]}}}}
         - {if: {properties: {status: {const: 413}}}, then: {properties: {code: {enum: [too_large]}}}}
         - {if: {properties: {status: {const: 415}}}, then: {properties: {code: {enum: [unsupported_media_type]}}}}
@@ -3213,7 +3402,7 @@ components:
         title: {type: string, minLength: 1}
         status: {type: integer, enum: [400, 401, 403, 404, 405, 409, 410, 413, 415, 426, 429, 431, 500, 503]}
         detail: {type: string, minLength: 1, description: What is wrong and what to do about it}
-        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
+        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
         retryable: {type: boolean, description: Whether the same request may succeed if sent again}
         applied: {type: string, enum: ["no", unknown]}
         result: {type: string, enum: [occupied, not_held, deadlock]}
@@ -3233,4 +3422,5 @@ components:
         values: {type: object, additionalProperties: {type: array, items: {type: string}}, description: 'For no_match, the first values that exist of the labels in the conditions, or of all labels if none has those'}
         level: {type: integer, minimum: 2, description: 'For invalid_request, the level that the request needs, if the cluster has not reached it'}
         field: {type: string, description: 'The field that needs that level. Absent if the whole operation does'}
+        freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: 'For several_freezes, the freezes on the reference'}
         superseded_by: {$ref: '#/components/schemas/RunId', description: The run of the newer request}

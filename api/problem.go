@@ -91,7 +91,7 @@ const (
 	CodeOutcomeUnknown Code = "outcome_unknown"
 	// CodeShuttingDown: The node is stopping. Try another node.
 	CodeShuttingDown Code = "shutting_down"
-	// CodeFrozen: The cluster was restored, and grants nothing until an operator has thawed it.
+	// CodeFrozen: The cluster is restored and not yet thawed, so it grants nothing. A freeze gives occupied instead.
 	CodeFrozen Code = "frozen"
 )
 
@@ -145,7 +145,7 @@ var codes = map[Code]codeFacts{
 	CodeInternal:             {500, "The node failed to answer", false, AppliedUnknown},
 	CodeNoLeader:             {503, "No leader is known", true, AppliedNo},
 	CodeOutcomeUnknown:       {503, "The outcome is unknown", false, AppliedUnknown},
-	CodeFrozen:               {503, "The cluster is frozen after a restore", true, AppliedNo},
+	CodeFrozen:               {503, "The cluster is restored and not yet thawed", true, AppliedNo},
 	CodeShuttingDown:         {503, "The node is shutting down", true, AppliedNo},
 }
 

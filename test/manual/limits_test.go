@@ -19,6 +19,10 @@ func count(n int) string {
 	return fmt.Sprintf("%s %03d", count(n/1000), n%1000)
 }
 
+func shared(what string, limit int) []string {
+	return []string{what, count(limit), count(limit / gate.Share)}
+}
+
 func span(d time.Duration) string {
 	if d%time.Hour == 0 {
 		return fmt.Sprintf("%.0f h", d.Hours())
@@ -26,19 +30,31 @@ func span(d time.Duration) string {
 	return fmt.Sprintf("%.0f s", d.Seconds())
 }
 
+func limitsOfFreezes() string {
+	return "\n## Freezes\n\nBeyond these limits, the answer is `409 too_many_freezes`. A freeze can still be replaced.\n" +
+		Table([][]string{
+			{"freezes", "limit"},
+			{"on one reference", count(gate.MaxFreezesOfName)},
+			{"of one user, or without users of one address", count(gate.MaxFreezes / gate.Share)},
+			{"in the cluster", count(gate.MaxFreezes)},
+		}) +
+		"\nA nested run passes the freezes that the nearest " + count(gate.MaxNesting) + " runs around it pass.\n"
+}
+
 func TestReferenceOfLimits(t *testing.T) {
-	shared := func(what string, limit int) []string { return []string{what, count(limit), count(limit / gate.Share)} }
 	sections := []string{
 		"\n## One request\n\nBeyond these limits, the answer is `400 invalid_request`, or `413 too_large` for the body.\n",
 		Table([][]string{
 			{"what", "limit"},
 			{"length of a key or a reference", count(gate.MaxNameBytes) + " bytes"},
 			{"segments of a reference", count(gate.MaxSegments)},
-			{"length of a run id", count(gate.MaxRunBytes) + " bytes"},
+			{"length of a run id, and of a freeze's id", count(gate.MaxRunBytes) + " bytes"},
 			{"length of a reason", count(gate.MaxReasonBytes) + " bytes"},
 			{"length of a failure", count(gate.MaxFailureBytes) + " bytes"},
 			{"length of a client's name, and of its host", count(gate.MaxClientBytes) + " bytes"},
 			{"references in one acquire or release", count(gate.MaxWants)},
+			{"references in `through` and `also_through` together", count(gate.MaxThrough)},
+			{"length of `also_through`, with one more byte for each reference", count(gate.MaxThroughBytes) + " bytes"},
 			{"`limit`", "1 to " + count(gate.MaxLimit)},
 			{"`any`", "1 to the number of references in the request, or with `where` to " + count(gate.MaxWants)},
 			{"labels of a resource, and conditions in `where`", count(gate.MaxLabels)},
@@ -47,7 +63,7 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"`ttl`", span(gate.MinTTL) + " to " + span(gate.MaxTTL)},
 			{"`wait`", span(gate.MaxWait)},
 			{"`min_hold`", span(gate.MaxWindow)},
-			{"`hold_for`, `keep_on_failure`", fmt.Sprintf("1 s to %d days", gate.MaxHoldFor/(24*time.Hour))},
+			{"`hold_for`, `keep_on_failure`, a freeze's `for`", fmt.Sprintf("1 s to %d days", gate.MaxHoldFor/(24*time.Hour))},
 			{"`lock_delay`", span(gate.MaxLockDelay)},
 			{"`poll`", span(api.MaxPoll) + "; the default is " + span(api.DefaultPoll)},
 			{"numbers in `done`", count(gate.MaxDone)},
@@ -65,6 +81,7 @@ func TestReferenceOfLimits(t *testing.T) {
 			shared("waiting requests for one name", gate.MaxQueue),
 		}),
 		"\nA cluster stores " + count(gate.MaxResources) + " resources. Beyond that, the answer is `409 too_many_resources`.\n",
+		limitsOfFreezes(),
 		"\n## The search for a place in the queue\n\nA run that holds names and waits for more may have to go ahead " +
 			"of others ([rule 5](../RULES.md#rule-5-order)). Beyond these limits, the answer is `429 overloaded`, too. " +
 			"A lab of 64 devices and 1 000 waiting requests stays within them.\n",

@@ -31,7 +31,7 @@ func NoUser(name string) *api.Problem {
 // Frozen refuses a grant or a keepalive after a restore.
 func Frozen() *api.Problem {
 	return api.NewProblem(api.CodeFrozen,
-		"the cluster was restored, and neither grants locks nor renews sessions yet; "+
+		"the cluster is restored and not yet thawed, so it neither grants locks nor renews sessions; "+
 			"an admin runs `lockctl thaw`, and grants begin when the longest TTL is over")
 }
 
