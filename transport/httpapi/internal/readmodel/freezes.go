@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/fsm/access"
 	"lockd/gate"
 )
 
@@ -45,15 +46,17 @@ func (t *tableReader) freeze(f *gate.FreezeRecord) api.Freeze {
 // standIn describes a freeze as a tree lock, so that a client that knows no freezes shows its reason.
 func (t *tableReader) standIn(f *gate.FreezeRecord) api.Hold {
 	x := t.freeze(f)
+	run := shortened("freeze:"+x.ID, gate.MaxRunBytes-len("…"))
 	return api.Hold{
-		Freeze: true, User: x.User, RunID: "freeze:" + x.ID, Token: f.Window.Token, Mode: api.Exclusive, Scope: api.Tree,
+		Freeze: true, User: x.User, RunID: run, Token: f.Window.Token, Mode: api.Exclusive, Scope: api.Tree,
 		AcquiredAt: x.FrozenAt, HeldMS: x.FrozenMS, Reason: x.Reason, Client: x.Client, EndsAt: x.EndsAt,
 	}
 }
 
 // Conflict describes a reference that an acquire did not get.
 func Conflict(c *gate.Conflict, now time.Time) api.Conflict {
-	t := tableReader{now: now}
+	// The table reports only names that the caller may read. The other rules of the caller are unknown here.
+	t := tableReader{now: now, rules: access.Rules{{Verb: access.Read, Name: c.Name}}}
 	conflict := api.Conflict{Ref: c.Name.Text, Holders: t.holds(c.Holders), Waiting: c.Waiting, Freezes: t.freezes(c.Freezes)}
 	if len(c.Freezes) > 0 {
 		conflict.Holders = slices.Insert(conflict.Holders, 0, t.standIn(&c.Freezes[0]))
@@ -108,20 +111,36 @@ func (t *tableReader) visibleFreezes(prefix, afterRef, afterID string) iter.Seq[
 	}
 }
 
-// newestFreezes returns the freezes for an overview, and how many it has found. A search also finds those above it.
-func (t *tableReader) newestFreezes(q *OverviewQuery) (list []api.Freeze, count int) {
+// addFreezes adds the newest freezes that match q to an overview.
+func (t *tableReader) addFreezes(page *api.Overview, q *OverviewQuery) {
+	found, partial := t.findFreezes(q.Prefix, q)
+	if partial && q.Prefix == "" && q.Search != "" { // the beginning of a name finds its freezes among any number
+		named, _ := t.findFreezes(q.Search, q)
+		found = append(found, named...)
+	}
+	slices.SortFunc(found, func(a, b *gate.FreezeRecord) int { return cmp.Compare(b.Window.Token, a.Window.Token) })
+	found = slices.Compact(found)
+	for _, f := range found[:min(len(found), maxQueued)] {
+		page.Freezes = append(page.Freezes, t.freeze(f))
+	}
+	page.FreezeCount = len(found)
+	page.Partial = page.Partial || partial
+}
+
+// findFreezes searches the first maxSummarized of visibleFreezes. A search also finds the freezes above it.
+func (t *tableReader) findFreezes(prefix string, q *OverviewQuery) (found []*gate.FreezeRecord, partial bool) {
 	matches, above := matcher(q.Search), ancestorsOfQuery(q)
-	var found []*gate.FreezeRecord
-	for f := range t.visibleFreezes(q.Prefix, "", "") {
+	looks := 0
+	for f := range t.visibleFreezes(prefix, "", "") {
+		looks++
+		if looks > maxSummarized {
+			return found, true
+		}
 		if matches(f.Name, gate.Owner{User: f.User, Run: f.ID}, &f.Client, f.Reason) || slices.Contains(above, f.Name.Text) {
 			found = append(found, f)
 		}
 	}
-	slices.SortFunc(found, func(a, b *gate.FreezeRecord) int { return cmp.Compare(b.Window.Token, a.Window.Token) })
-	for _, f := range found[:min(len(found), maxQueued)] {
-		list = append(list, t.freeze(f))
-	}
-	return list, len(found)
+	return found, false
 }
 
 // frozenRefs returns the references of the freezes, each once.
@@ -162,5 +181,9 @@ func mayBeAtWork(h *gate.Hold) bool {
 		return h.Delay > 0
 	}
 	program := Client(h.Client).Name
-	return !h.Session.IsZero() || program == TerraformClient || program == FleetLockClient
+	isOfAdapter := program == TerraformClient || program == FleetLockClient
+	if isOfAdapter && !h.IsKept() { // `lockctl run -- terraform` leaves kept holds with the same name
+		return true
+	}
+	return !h.Session.IsZero()
 }

@@ -19,6 +19,6 @@ const (
 	maxQueued = 50
 	// maxWorkListed is how many holds of each kind the work below a reference shows.
 	maxWorkListed = 20
-	// maxSummarized limits the holds, and the waiting requests, that one overview looks at.
+	// maxSummarized limits the holds, the waiting requests and the freezes that one overview looks at.
 	maxSummarized = 30_000
 )

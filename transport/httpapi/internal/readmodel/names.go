@@ -22,6 +22,7 @@ func (t *tableReader) lock(name gate.Name, after gate.Cursor, most int) api.Lock
 	}
 	if len(l.Freezes) > 0 {
 		state.Freezes = t.freezes(l.Freezes)
+		state.CoveredBy = state.CoveredBy[:min(len(state.CoveredBy), gate.MaxBlockers-1)] // the list has a released bound
 		state.CoveredBy = append(state.CoveredBy, api.NamedHold{Ref: l.Freezes[0].Name.Text, Hold: t.standIn(&l.Freezes[0])})
 	}
 	for i, wait := range t.waiters(l.WaitingAbove) {

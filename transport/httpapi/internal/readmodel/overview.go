@@ -88,7 +88,7 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 			page.Attention = append(page.Attention, t.namedHold(attention[token]))
 		}
 	}
-	page.Freezes, page.FreezeCount = t.newestFreezes(q)
+	t.addFreezes(page, q)
 	t.size = 0
 	for _, row := range rows[min(q.Skip, len(rows)):] {
 		if len(page.Names) == q.Limit || t.isFull() {

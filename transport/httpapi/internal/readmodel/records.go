@@ -31,7 +31,7 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 		User: h.User.Name(), RunID: h.Run, Session: h.Session.String(), Token: h.Token, Mode: api.Mode(h.Mode.String()),
 		AcquiredAt: WallTime(h.At), HeldMS: t.since(h.At), Reason: h.Reason,
 		Client: Client(h.Client), ExpiresInMS: t.leaseLeft(h.Session), Ended: api.End(h.Ended.String()),
-		Attributes: attributes.Describe(h.Attributes), Scope: scopeOf(h.Name, h.Scope),
+		Attributes: t.attributes(h.Attributes), Scope: scopeOf(h.Name, h.Scope),
 	}
 	t.countBytes(hold.RunID, hold.Reason, hold.Through, string(h.AlsoThrough), h.Outer, hold.Client.Name, hold.Client.Host)
 	if h.Keep != nil && h.Run != "" {
@@ -54,6 +54,16 @@ func (t *tableReader) hold(h *gate.Hold) api.Hold {
 	return hold
 }
 
+// attributes leaves out the references in through that the caller may not see. An acquire of several names can go
+// through a reference that covers only one of them.
+func (t *tableReader) attributes(a gate.Attributes) api.Attributes {
+	described := attributes.Describe(a)
+	described.SetThrough(slices.DeleteFunc(described.AllThrough(), func(ref string) bool {
+		return !t.rules.Sees(gate.Name{Kind: gate.Reference, Text: ref}, gate.Tree)
+	}))
+	return described
+}
+
 func (t *tableReader) namedHold(h *gate.Hold) api.NamedHold {
 	named := api.NamedHold{Hold: t.hold(h)}
 	named.Key, named.Ref = keyAndRef(h.Name)
@@ -70,7 +80,7 @@ func (t *tableReader) waiters(waiters []gate.QueuedRequest) []api.Wait {
 			Position: w.Position, WaitedMS: t.since(w.Request.At), Blockers: blockers(w.Blockers),
 			Reason: shortened(w.Request.Reason, maxWaitReasonBytes),
 			Client: Client(w.Request.Client), Limit: w.Request.Limit, Latest: w.Request.Latest,
-			Request: w.Request.Number, Attributes: attributes.Describe(w.Request.Attributes),
+			Request: w.Request.Number, Attributes: t.attributes(w.Request.Attributes),
 			Parked:     t.view.IsParked(w.Request),
 			PromotedBy: operator(w.Request.PromotedBy), Where: w.Request.Select.Conditions(),
 			Scope: scopeOf(w.Request.Wants[0].Name, w.Scope),

@@ -5,7 +5,6 @@ import (
 
 	"lockd/api"
 	"lockd/gate"
-	"lockd/internal/attributes"
 	"lockd/transport/httpapi/internal/problem"
 )
 
@@ -75,7 +74,7 @@ func (t *tableReader) request(r *gate.Request, wants []gate.Want) *api.RunReques
 		Session: r.Session.String(), Position: position,
 		WaitMS: r.Wait.Milliseconds(), WaitedMS: t.since(r.At), Blockers: blockers(t.view.BlockedBy(r)),
 		Reason: r.Reason, Client: Client(r.Client), Limit: r.Limit,
-		Request: r.Number, Attributes: attributes.Describe(r.Attributes), Parked: t.view.IsParked(r),
+		Request: r.Number, Attributes: t.attributes(r.Attributes), Parked: t.view.IsParked(r),
 		PromotedBy: operator(r.PromotedBy), Where: r.Select.Conditions(),
 	}
 	if r.Wants[0].Name.Kind == gate.Key {
