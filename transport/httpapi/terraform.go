@@ -75,8 +75,12 @@ func (h *adapter) lock(x *exchange, r *request) *api.Problem {
 func holderInfo(conflicts []gate.Conflict) lockInfo {
 	if len(conflicts) > 0 && len(conflicts[0].Freezes) > 0 {
 		f := &conflicts[0].Freezes[0]
+		id := "(" + f.Name.Text + " is frozen)"
+		if len(id) > gate.MaxRunBytes {
+			id = "(frozen)"
+		}
 		return lockInfo{
-			ID: "(" + f.Name.Text + " is frozen)", Operation: f.Reason,
+			ID: id, Operation: f.Reason,
 			Who: cmp.Or(f.User.Name(), f.Client.Host), Created: readmodel.WallTime(f.Since),
 		}
 	}
@@ -150,7 +154,8 @@ func (h *adapter) unlockNotHeld(
 func isUnlocked(info *lockInfo, state *api.LockState, endings []api.Ending) bool {
 	if i := slices.IndexFunc(endings, func(e api.Ending) bool { return e.RunID == info.ID }); i >= 0 {
 		// A command that has gone on without its lock must learn of that.
-		return endings[i].End != api.WasBroken || info.isForced()
+		wasTakenAway := endings[i].End == api.WasBroken || endings[i].By != nil
+		return !wasTakenAway || info.isForced()
 	}
 	isFree := state.HolderCount == 0 && len(state.CoveredBy) == 0
 	mayBeForgotten := len(endings) == gate.MaxHistory && !info.isForced()

@@ -1,10 +1,10 @@
 package operation
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -272,17 +272,16 @@ func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 		p.WaitedMS = new(r.Waited.Milliseconds())
 	}
 	p.Withdrawn, p.Repeated, p.Removed = r.Withdrawn, r.Repeated, r.Removed
-	frozen := slices.IndexFunc(r.Conflicts, func(c gate.Conflict) bool { return len(c.Freezes) > 0 })
+	freeze := decisiveFreeze(op, r.Conflicts)
 	switch {
 	case r.Removed:
 		p.Detail = "an operator has taken the request out of the queue: " + r.Reason
 	case r.Withdrawn:
 		p.Detail = "the request has left the queue: its names were released, " +
 			"or it was granted and lost before this node could tell; acquire again if that was not meant"
-	case frozen >= 0:
-		f := &r.Conflicts[frozen].Freezes[0]
+	case freeze != nil:
 		p.Detail = fmt.Sprintf("%s is frozen: %s; try again later, or for a hotfix name it in through or also_through",
-			f.Name.Text, f.Reason)
+			freeze.Name.Text, freeze.Reason)
 	case wasQueued:
 		p.Detail = "the wait is over and the request has left the queue; try again, with a longer wait"
 	case r.Repeated:
@@ -292,6 +291,24 @@ func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 			"to queue for it, or try again later"
 	}
 	return p
+}
+
+// decisiveFreeze returns the freeze that explains a refusal, or nil. A pool can do without its frozen names, so
+// there it is nil if another name is only busy.
+func decisiveFreeze(op *Operation, conflicts []gate.Conflict) (first *gate.FreezeRecord) {
+	acquire, isAcquire := op.Command.Op.(*gate.Acquire)
+	isPool := isAcquire && acquire.Any > 0
+	listed := 0
+	for _, c := range conflicts {
+		listed += len(c.Freezes)
+		switch {
+		case len(c.Freezes) > 0:
+			first = cmp.Or(first, &c.Freezes[0])
+		case isPool && listed < gate.MaxBlockers: // beyond that, a result leaves the freezes out
+			return nil
+		}
+	}
+	return first
 }
 
 // notHeldFor is notHeld with the advice that fits the operation.
