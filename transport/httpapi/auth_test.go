@@ -308,7 +308,7 @@ func TestOnlyAProxyCanSayWhereARequestCameFrom(t *testing.T) {
 	}
 }
 
-func TestAFreezeAboveIsSeenFromItsBeginningToItsEnd(t *testing.T) {
+func TestATreeLockAboveIsSeenFromItsBeginningToItsEnd(t *testing.T) {
 	withClosed(t, func(_ *testing.T, h *harness) {
 		ci, ann := h.user("ci", "read prod/api"), h.user("ann", "admin")
 		events := ci.watch("")

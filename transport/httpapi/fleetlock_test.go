@@ -60,7 +60,7 @@ func TestAMachineKeepsItsSlotWhenItsLimitChanges(t *testing.T) {
 	}
 }
 
-func TestEachGroupHasItsOwnSlotsAndAFreezeStopsAll(t *testing.T) {
+func TestEachGroupHasItsOwnSlotsAndATreeLockStopsAll(t *testing.T) {
 	withNode(t, func(_ *testing.T, h *harness) {
 		for _, action := range []string{"pre-reboot", "steady-state"} {
 			h.fleetLock("prod/reboot/limit/1", action, "default", "a").is(200)

@@ -55,13 +55,19 @@ func withWrappedNode(t *testing.T, wrap func(*cluster.Node) httpapi.Node, test f
 // withConfig lets a test change the configuration of the API.
 func withConfig(t *testing.T, change func(*httpapi.Config), test func(t *testing.T, h *harness)) {
 	t.Helper()
+	withStores(t, emptyStores(), change, test)
+}
+
+// withStores is withConfig for a node that starts from stores.
+func withStores(t *testing.T, stores *raftstore.Stores, change func(*httpapi.Config), test func(*testing.T, *harness)) {
+	t.Helper()
 	c, err := checker()
 	if err != nil {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
 		decoded := new(atomic.Int32)
-		node := startNode(t, countingReader(decoded))
+		node := startNodeFrom(t, stores, countingReader(decoded))
 		config := httpapi.DefaultConfig()
 		config.Node, config.NodeName, config.ClusterID = node, "n1", "c1"
 		config.Hosts = []string{"n1", "example.com"}
@@ -83,13 +89,21 @@ func withConfig(t *testing.T, change func(*httpapi.Config), test func(t *testing
 // memberID is the id of the only member.
 const memberID = "n1-00000001"
 
+func emptyStores() *raftstore.Stores {
+	store := raft.NewInmemStore()
+	return &raftstore.Stores{Log: store, Stable: store, Snapshots: raft.NewInmemSnapshotStore()}
+}
+
 func startNode(t testing.TB, reader cluster.Reader) *cluster.Node {
+	return startNodeFrom(t, emptyStores(), reader)
+}
+
+func startNodeFrom(t testing.TB, stores *raftstore.Stores, reader cluster.Reader) *cluster.Node {
 	config := cluster.DefaultConfig()
 	config.ID, config.ClientURL = memberID, "http://n1.test"
 	config.Voters = []string{memberID}
 	_, config.Transport = raft.NewInmemTransport(memberID)
-	store := raft.NewInmemStore()
-	config.Stores = &raftstore.Stores{Log: store, Stable: store, Snapshots: raft.NewInmemSnapshotStore()}
+	config.Stores = stores
 	config.Reader = reader
 	config.OnFatal = func(err error) { t.Errorf("fatal: %v", err) }
 	node, err := cluster.Start(config)

@@ -15,12 +15,14 @@ import (
 var markerPattern = regexp.MustCompile(`secret-[a-z0-9-]+`)
 
 const (
-	secretKey    = "site/lab/secret-key"
-	secretRef    = "site/lab/secret-ref"
-	secretEnded  = "site/lab/secret-ended"
-	secretGroup  = "site/lab/secret-group"
-	secretDevice = secretGroup + "/secret-device"
-	// openDevice is outside the tree.
+	secretKey     = "site/lab/secret-key"
+	secretRef     = "site/lab/secret-ref"
+	secretEnded   = "site/lab/secret-ended"
+	secretGroup   = "site/lab/secret-group"
+	secretDevice  = secretGroup + "/secret-device"
+	secretStopped = "site/lab/secret-stopped"
+	// openDevice and openFixed are outside the tree.
+	openFixed  = "site/other/fixed"
 	openDevice = "site/other/device"
 
 	andWait = `,"wait":"1h","poll":"0s"`
@@ -42,9 +44,12 @@ func plantSecrets(h *harness) *secrets {
 	s.plantQueue("keys", `"key":"`+secretKey+`"`)
 	s.plantQueue("locks", `"ref":"`+secretRef+`"`)
 	s.plantEndings()
-	s.plantFreeze()
+	s.plantTreeLock()
 	s.plantResources()
-	s.plantAcrossTheBorder(h.user("public", "lock *"))
+	s.plantFreezes()
+	public := h.user("public", "lock *")
+	s.plantHotfixesAcrossTheBorder(public)
+	s.plantAcrossTheBorder(public)
 	return s
 }
 
@@ -108,11 +113,34 @@ func (s *secrets) plantEndings() {
 	s.post(s.owner, "locks/release", "kept", name+`,"run_id":"@","failure":"@-failure"`).is(200)
 }
 
-func (s *secrets) plantFreeze() {
+func (s *secrets) plantTreeLock() {
 	const tree = "site/lab/secret-frozen"
 	s.acquire("locks", "freeze", `"ref":"`+tree+`","scope":"tree","persistent":true`+andWait).is(200)
 	s.acquire("locks", "hotfix", `"ref":"`+tree+`/@-ref","through":"`+tree+`"`).is(200)
 	s.acquire("locks", "tree-waiter", `"ref":"`+tree+`","scope":"tree"`+andWait).is(202)
+}
+
+// plantFreezes leaves a removed freeze, a lifted hold, and two freezes with a nested hotfix and a frozen request.
+func (s *secrets) plantFreezes() {
+	const name = `"ref":"` + secretStopped + `"`
+	s.acquire("locks", "lifted", name+`,"persistent":true`).is(200)
+	s.intervene("locks/break", "lifted", fmt.Sprintf(`%s,"lift":true,"token":%d`, name, s.run("lifted").Holds[0].Token))
+	s.post(s.owner, "freezes/set", "removed", name+`,"id":"@-id","reason":"@-reason"`).is(200)
+	s.post(s.operator, "freezes/remove", "", name).is(200)
+	s.intervene("freezes/set", "stop", name+`,"id":"@-id"`)
+	s.intervene("freezes/set", "stop2", name+`,"id":"@-id"`)
+	s.intervene("freezes/set", "repair", `"ref":"`+secretDevice+`","id":"@-id"`)
+	s.acquire("locks", "stopped", name+andWait).is(202)
+	s.acquire("locks", "nested", `"ref":"`+secretStopped+`/db","scope":"tree","outer_run_id":"@-outer",`+
+		`"through":"`+secretStopped+`","also_through":["`+secretStopped+`/db/@-also"]`).is(200)
+}
+
+// plantHotfixesAcrossTheBorder adds a hold and a request in site/other that go through references in site/lab.
+func (s *secrets) plantHotfixesAcrossTheBorder(public *harness) {
+	const fields = `,"refs":[{"ref":"site/lab/@/@-db"},{"ref":"` + openFixed + `"}],"reason":"why","ttl":"24h",` +
+		`"through":"site/lab/@","also_through":["site/lab/@/@-db"]` + andWait
+	s.post(public, "locks/acquire", "fix", `"run_id":"fix"`+fields).is(200)
+	s.post(public, "locks/acquire", "fix", `"run_id":"next-fix"`+fields).is(202)
 }
 
 // plantResources books a device. Selectors wait for it at each reference above, and one is parked.
@@ -153,17 +181,17 @@ func (s *secrets) takeAway() {
 func (s *secrets) samples() samples {
 	session := []any{s.sessions["locks-holder"]}
 	return samples{
-		"ref":    {secretRef, secretEnded, secretGroup, secretDevice, "site", "site/lab", openDevice},
+		"ref":    {secretRef, secretEnded, secretGroup, secretDevice, secretStopped, "site", "site/lab", openDevice, openFixed},
 		"key":    {secretKey},
 		"prefix": {"site", "site/", "site/lab/", "site/lab/secret-frozen/"},
 		"search": {"secret", "site/lab/secret-frozen/x"},
-		"after":  {"site/lab", "ref:site"},
+		"after":  {"site/lab", "ref:site", "site//"},
 		"where":  {"secret-label=secret-value"},
-		"run_id": {"secret-locks-holder", "secret-keys-promoted", "secret-selector0", "both", "tree"},
+		"run_id": {"secret-locks-holder", "secret-keys-promoted", "secret-selector0", "both", "tree", "next-fix"},
 		"user":   {"secret-owner", "public"},
 		"name":   {"secret-owner"},
 		"id":     session, "ids": session, "session": session,
-		"reason": {"why"}, "failure": {"why"}, "through": {"site"}, "kind": {"broken"},
+		"reason": {"why"}, "failure": {"why"}, "through": {"site"}, "kind": {"broken"}, "outer_run_id": {"secret-nested"},
 
 		"Last-Event-ID": {"1-0"},
 		"ID":            {"secret-locks-holder"}, "Operation": {"plan"}, "Who": {"me"}, "Created": {time.Now()},

@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"lockd/api"
 )
@@ -52,7 +53,7 @@ func TestAWaiterWithoutSeqIsToldOfItsRemovalOnce(t *testing.T) {
 func TestAFailureReachesTheHistoryTheKeptHoldAndTheNextHolder(t *testing.T) {
 	withNode(t, func(t *testing.T, h *harness) {
 		var first, retry, next api.LockAcquired
-		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","ttl":"1h","keep_on_failure":"4h"}`).read(&first)
+		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","ttl":"1h","keep_on_failure":"4s"}`).read(&first)
 		var released api.LockReleased
 		h.post("/v1/locks/release", `{"ref":"a","run_id":"r","failure":"exit code 3"}`).read(&released)
 		var state api.LockState
@@ -63,14 +64,16 @@ func TestAFailureReachesTheHistoryTheKeptHoldAndTheNextHolder(t *testing.T) {
 		}
 		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"next"}`).is(http.StatusConflict)
 
-		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","ttl":"1h","keep_on_failure":"4h"}`).read(&retry)
+		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","ttl":"1h","keep_on_failure":"4s"}`).read(&retry)
 		h.post("/v1/locks/release", `{"ref":"a","run_id":"r","failure":"exit code 1","no_keep":true}`).is(http.StatusOK)
+		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"next"}`).is(http.StatusConflict) // a failed retry lifts nothing
+		time.Sleep(5 * time.Second)
 		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"next"}`).is(http.StatusOK).read(&next)
-		if got := next.Locks[0].PreviousFailure; got == nil || *got != (api.PreviousFailure{RunID: "r", Failure: "exit code 1"}) {
+		if got := next.Locks[0].PreviousFailure; got == nil || *got != (api.PreviousFailure{RunID: "r", Failure: "exit code 3"}) {
 			t.Errorf("the next holder is told %+v", got)
 		}
 		var history api.History
-		if h.get("/v1/history?ref=a").is(http.StatusOK).read(&history); history.Endings[0].Failure != "exit code 1" {
+		if h.get("/v1/history?ref=a").is(http.StatusOK).read(&history); history.Endings[1].Failure != "exit code 1" {
 			t.Errorf("the history is %+v", history)
 		}
 	})
