@@ -1,9 +1,10 @@
-// What needs a person: freezes, locks that were kept after a failure, and the losses of the last hour. It stands
+// What needs a person: freezes, tree locks, kept failures, and the losses of the last hour. It stands
 // above the list, and is short enough for the first screen of a phone.
 
 import { linkToLock, linkToView } from "./address.js";
 import { h } from "./dom.js";
-import { joined, linked, nameText, path, separated, sub, text, timeLeft } from "./format.js";
+import { joined, nameText, number, ownReason, path, separated, sub, text, timeLeft } from "./format.js";
+import { freezeInBrief } from "./freeze.js";
 
 // Beyond maxDescribed of a kind, only the names are shown.
 const maxDescribed = 2;
@@ -12,17 +13,24 @@ const lockLink = (record) => h("a", { href: linkToLock(record) }, path(nameText(
 
 const item = (kind, label, ...children) => h("li", { class: kind, "data-key": label }, h("b", {}, label), h("div", {}, children));
 
-function holds(kind, label, list, describe) {
+function records(kind, label, list, describe, total = list.length) {
   const rest = list.slice(maxDescribed);
-  return list.length > 0 && item(kind, label, list.slice(0, maxDescribed).map((hold) => h("div", {}, lockLink(hold),
-    hold.scope === "tree" && " and all below",
-    sub(joined(describe(hold), hold.user, hold.ends_at ? `${timeLeft(hold.ends_at)} left` : "no end")))),
-  rest.length > 0 && h("div", {}, "Also ", separated(", ", rest.map(lockLink))));
+  return list.length > 0 && item(kind, label, list.slice(0, maxDescribed).map((record) =>
+    h("div", {}, lockLink(record), record.scope === "tree" && " and all below", sub(describe(record)))),
+  rest.length > 0 && h("div", {}, "Also ", separated(", ", rest.map(lockLink)),
+    total > list.length && ` and ${number(total - list.length)} more`));
 }
 
-export const attention = (list = [], losses = []) => [
-  holds("frozen", "Frozen", list.filter((hold) => !hold.failure), (hold) => linked(hold.reason)),
-  holds("failed", "Kept after a failure", list.filter((hold) => hold.failure), (hold) => text(hold.failure)),
+const holdInLine = (hold) =>
+  joined(text(hold.failure), ownReason(hold), hold.user, hold.ends_at ? `${timeLeft(hold.ends_at)} left` : "no end");
+
+// widestFirst keeps a frozen tree ahead of devices that are out of service.
+const widestFirst = (freezes) => [...freezes].sort((a, b) => a.ref.split("/").length - b.ref.split("/").length);
+
+export const attention = ({ attention: holds = [], freezes = [], freeze_count } = {}, losses = []) => [
+  records("frozen", "Frozen", widestFirst(freezes), freezeInBrief, freeze_count),
+  records("locked", "Tree locks", holds.filter((hold) => !hold.failure), holdInLine),
+  records("failed", "Kept after a failure", holds.filter((hold) => hold.failure), holdInLine),
   losses.length > 0 && item("lost", "Lost in the last hour",
     separated(", ", losses.map((loss) => [lockLink(loss), h("span", { class: "sub" }, ` ${loss.end}`)])),
     " ", h("a", { class: "sub", href: linkToView("losses") }, "List all")),

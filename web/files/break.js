@@ -1,11 +1,11 @@
-// The dialogs for the locks of other runs: take a hold or a place in the queue away, or promote a request. Each
-// keeps the token or the request number that it has shown, whatever happens meanwhile, so that it cannot hit
+// The dialogs for the locks of other runs: lift a hold, take it or a place in the queue away, or promote a request.
+// Each keeps the token or the request number that it has shown, whatever happens meanwhile, so that it cannot hit
 // the next one.
 
 import { get, pathOf, send } from "./api.js";
 import { ask, reasonField } from "./dialog.js";
 import { h } from "./dom.js";
-import { count, duration, fact, holder, linked, nameText, path, time } from "./format.js";
+import { count, duration, fact, holder, linked, nameText, ownReason, path, text, time } from "./format.js";
 
 // askToBreak takes the state of the lock, and the summaries of the references below it.
 export async function askToBreak(name, hold, state, below, reason) {
@@ -25,6 +25,24 @@ export async function askToBreak(name, hold, state, below, reason) {
     async act({ reason }) {
       await send("POST", `${pathOf(name)}/break`, { ...name, token: hold.token, reason });
       return `The lock was taken away from ${hold.run_id}.`;
+    },
+  });
+}
+
+// isLiftable excludes the holds under which a job is at work. Those of the two adapters have no session.
+export const isLiftable = ({ session, kept, client }) =>
+  !session && (kept || !["terraform", "fleetlock"].includes(client.name));
+
+export function askToLift(name, hold, reason) {
+  ask({
+    title: ["Release ", path(nameText(name)), " for its owner?"],
+    facts: h("dl", {}, holdInBrief(hold),
+      fact("Then", hold.failure ? "The failure counts as repaired." : "Its owner is not told.", " The history names you.")),
+    fields: reasonField("Your reason, for the history of the lock", true, reason),
+    confirm: "Release it", gone: "This hold has ended meanwhile.",
+    async act({ reason }) {
+      await send("POST", `${pathOf(name)}/break`, { ...name, token: hold.token, reason, lift: true });
+      return `${nameText(name)} was released.`;
     },
   });
 }
@@ -63,9 +81,12 @@ const waitInBrief = (wait) => [
   fact("Waiting for", duration(wait.waited_ms)),
 ];
 
+export const reasonAndFailure = (hold) =>
+  [ownReason(hold) && fact("Reason", ownReason(hold)), hold.failure && fact("Failure", text(hold.failure))];
+
 export const holdInBrief = (hold) => [
   fact("Holder", holder(hold)),
-  hold.reason && fact("Reason", linked(hold.reason)),
+  reasonAndFailure(hold),
   fact("Held for", `${duration(hold.held_ms)}, since `, time(hold.acquired_at)),
 ];
 

@@ -33,11 +33,14 @@ export function ask({ title, facts, fields, confirm, isDangerous, gone, act }) {
   if (document.activeElement.name === "reason") document.activeElement.select();
 }
 
-export function textField(name, label, attributes) {
+function textField(name, label, attributes) {
   const id = `action-${name}`;
   return [h("label", { for: id }, label),
     h("input", { id, name, pattern: ".*\\S.*", autocomplete: "off", required: "", ...attributes })];
 }
+
+export const refField = (value) =>
+  textField("ref", "Reference", { value, autocapitalize: "off", spellcheck: "false", autofocus: !value && "" });
 
 export const reasonField = (label, hasFocus = true, value) =>
   textField("reason", label, { maxlength: 128, autofocus: hasFocus && "", value });

@@ -87,8 +87,15 @@ export function timeLeft(until) {
 // endOf says when a hold with hold_for ends.
 export const endOf = ({ ends_at }) => [`in ${timeLeft(ends_at)}, at `, time(ends_at)];
 
-// brokenBy says who broke a hold, and why.
-export const brokenBy = (by) => [" by ", text(by.user ?? by.address ?? "root"), ": “", linked(by.reason), "”"];
+// brokenBy says who broke or lifted a hold, and why.
+export const brokenBy = (by) => [" by ", text(by.user ?? by.address ?? "root"), by.reason && [": “", linked(by.reason), "”"]];
+
+// ownReason returns the reason of a hold, unless the node has made that from its failure.
+export const ownReason = ({ reason, failure }) => reason !== `kept after a failure: ${failure}` && linked(reason);
+
+// passes names the references that a hotfix goes through.
+export const passes = ({ through, also_through = [] }) =>
+  ["goes through ", separated(", ", [through, ...also_through].map(path))];
 
 export const closedBecause = ({ ended, min_hold_until }) =>
   min_hold_until ? ["its last holder has reserved it until ", time(min_hold_until)]

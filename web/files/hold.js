@@ -3,22 +3,31 @@
 import { linkToLock } from "./address.js";
 import { pathOf, send } from "./api.js";
 import { holdInBrief } from "./break.js";
-import { ask, checkField, choiceField, reasonField, textField } from "./dialog.js";
+import { ask, checkField, choiceField, reasonField, refField } from "./dialog.js";
 import { h } from "./dom.js";
 import { endOf, fact, nameText, path } from "./format.js";
 
 const runPrefix = "page-";
 // The request has a private session that no client renews, so that it keeps its place when the tab closes.
 const wait = "1h", ttl = "61m";
-const ends = [
+
+export const newID = () => runPrefix + crypto.getRandomValues(new BigUint64Array(1))[0].toString(36);
+
+export const endChoices = (ended) => [
   ["30m", "30 minutes"], ["1h", "1 hour"], ["2h", "2 hours"], ["4h", "4 hours"], ["12h", "12 hours"],
-  ["24h", "1 day"], ["72h", "3 days"], ["168h", "7 days"], ["", "Never: until it is released"],
+  ["24h", "1 day"], ["72h", "3 days"], ["168h", "7 days"], ["", `Never: until it is ${ended}`],
 ];
+const ends = endChoices("released");
 
 // hasLevel2 reports whether the cluster takes hold_for, withdraw and the break of a request.
 export const hasLevel2 = (status) => status.level >= 2;
 // hasLevel3 reports whether it takes first, promote and extend.
 export const hasLevel3 = (status) => status.level >= 3;
+// hasLevel4 reports whether it takes freezes and lift.
+export const hasLevel4 = (status) => status.level >= 4;
+
+export const needsLevel4 = ({ level }) => [`Freezes need level 4, and the cluster is at level ${level}. Upgrade all nodes, then run `,
+  h("code", {}, "lockctl upgrade finish"), ". "];
 
 export const mayHoldSomeTree = (access) =>
   Boolean(access?.allow.some((rule) => /^(admin$|(lock|break) (?!key:))/.test(rule)));
@@ -34,16 +43,15 @@ export const mayWithdraw = (request, access) => request.run_id.startsWith(runPre
 export const mayBreakSome = (access) => Boolean(access?.allow.some((rule) => /^(admin$|break (?!key:))/.test(rule)));
 
 export const askToHold = (name, status, access) => askForHold(status, access, {
-  title: "Hold a tree", confirm: "Hold it", names: { scope: "tree" }, end: "2h", isUrgent: true,
+  title: "Take a tree lock", confirm: "Take it", names: { scope: "tree" }, end: "2h", isUrgent: true,
   facts: "No other run gets this reference or one below it. Keys are not covered.",
-  nameField: textField("ref", "Reference",
-    { value: name, autocapitalize: "off", spellcheck: "false", autofocus: !name && "" }),
+  nameField: refField(name),
   isNamed: Boolean(name),
 });
 
 export const askToRepair = (names, status, access) => askForHold(status, access, {
   title: ["Take ", path(names.ref), " out of service"], confirm: "Take it out", names, end: "", isUrgent: true,
-  facts: "No job gets it until somebody brings it back.", reason: "out of service",
+  facts: "No job gets it until it is brought back.", reason: "out of service",
 });
 
 // askToBorrow needs an end: a hold without one would count as out of service.
@@ -54,11 +62,13 @@ export const askToBorrow = (names, status, access) => askForHold(status, access,
 
 function askForHold(status, access, { title, confirm, facts, names, nameField, isNamed = true, reason, end, isUrgent }) {
   // The run id stays while the dialog is open, so that a second try after a lost response gets the same hold.
-  const run_id = runPrefix + crypto.getRandomValues(new BigUint64Array(1))[0].toString(36);
+  const run_id = newID();
   ask({
     title, confirm,
-    facts: h("p", {}, facts, " Present holders finish first: the request waits for them for up to an hour, also if you ",
+    facts: [h("p", {}, facts, " Present holders finish first: the request waits for them for up to an hour, also if you ",
       "close this page."),
+    isUrgent && h("p", { class: "warn" }, "This is a lock, and no freeze. ", hasLevel4(status)
+      ? ["A freeze stands at once, and needs the rule ", h("code", {}, "break"), "."] : needsLevel4(status))],
     fields: [
       nameField, reasonField("Your reason, for those who want the lock", isNamed, reason),
       hasLevel2(status) ? choiceField("end", "It ends by itself after", ends.filter(([time]) => time || isUrgent), end)

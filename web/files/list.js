@@ -4,13 +4,15 @@ import { address, chosenName, link, linkToGroup, linkToLock } from "./address.js
 import { get } from "./api.js";
 import { h } from "./dom.js";
 import {
-  closedBecause, commands, count, details, duration, endOf, joined, linked, nameText, number, path, program, sub,
-  table, time, timeLeft,
+  closedBecause, commands, count, details, duration, endOf, joined, linked, nameText, number, ownReason, path, program,
+  sub, table, text, time, timeLeft,
 } from "./format.js";
+import { freezeInBrief } from "./freeze.js";
 import { useCounts } from "./resources.js";
 
 const pageSize = 100;
 const maxOpen = 16;
+const maxFreezes = 5;
 
 export function orders() {
   const present = address().get("order") ?? "";
@@ -30,12 +32,18 @@ export function readList() {
 export async function list(page) {
   const { search, order, skip } = Object.fromEntries(address());
   if (!page) return h("div", { class: "empty" }, h("h2", {}, "This node does not know the locks yet"));
-  const above = page.above?.map(treeAbove);
-  if (page.total === 0 && !page.partial) return [above, empty(search, Boolean(above))];
+  const above = [search && page.freezes && frozen(page), page.above?.map(treeAbove)];
+  if (page.total === 0 && !page.partial) return [above, empty(search, above.some(Boolean))];
   const rows = order === "tree" ? await branch(page.names, "", search) : page.names.map((name) => row(name, nameText(name)));
   return [above, table("Locks", ["Name", "Held by", "Reason", "For", "Waiting"], ["For", "Waiting"], rows, "locks"),
     pages(page, Number(skip ?? 0))];
 }
+
+// frozen tells of the freezes that match the search, or cover the searched name.
+const frozen = ({ freezes, freeze_count }) => h("div", { class: "notice" },
+  freezes.slice(0, maxFreezes).map((freeze) => h("p", {},
+    h("b", {}, h("a", { href: linkToLock(freeze) }, path(freeze.ref)), " is frozen: "), freezeInBrief(freeze))),
+  freeze_count > maxFreezes && h("p", {}, `And ${number(freeze_count - maxFreezes)} more.`));
 
 // treeAbove tells of a tree lock that covers the searched name, or waits to.
 function treeAbove({ ref, holder, longest }) {
@@ -96,29 +104,32 @@ function branch(names, prefix, search) {
 }
 
 function row(name, label, before) {
-  const { key, ref, holder, longest, pool } = name;
+  const { key, ref, holder, longest, pool, frozen_by } = name;
   const href = !pool || holder ? linkToLock(name) : name.has_resources ? linkToGroup(ref) : link({ search: `${ref}/`, skip: "" });
   const chosen = chosenName();
   const isChosen = chosen?.key === key && chosen?.ref === ref;
+  const isStopped = frozen_by || isTreeLock(holder);
   const waiting = name.waiter_count + (name.waiting_below ?? 0);
   const onclick = ({ target }) => {
     if (!target.closest("a") && getSelection().isCollapsed) location.hash = href;
   };
-  return h("tr", { "data-key": key ? `key ${key}` : `ref ${ref}`, class: isChosen ? "chosen" : isFrozen(holder) && "frozen", onclick },
+  return h("tr", { "data-key": key ? `key ${key}` : `ref ${ref}`, class: isChosen ? "chosen" : isStopped && "stopped", onclick },
     h("th", { scope: "row" }, h("div", { class: "branch" }, before, h("div", {},
       h("a", { class: "name", href, "aria-current": isChosen && "true" }, path(label)),
       sub(joined(key && "key", pool && `a pool of ${number(pool.free + pool.in_use + pool.out_of_service)}`,
         name.limit > 1 && `${name.holder_count} of ${name.limit} slots`,
         holder?.scope === "tree" ? "and all below" : name.below && `${number(name.below)} below`)),
+      frozen_by && h("div", { class: "sub warn" }, "frozen", frozen_by !== ref && [" with ", path(frozen_by)]),
       otherKind(name)))),
     h("td", {}, heldBy(name), pool && h("div", {}, useCounts(pool))),
-    h("td", { title: holder?.reason }, linked(holder?.reason)),
+    h("td", { title: holder?.reason }, holder && ownReason(holder),
+      holder?.failure && h("div", { class: "sub bad" }, "failed: ", text(holder.failure))),
     h("td", { class: "num" }, holder?.run_id && time(holder.acquired_at, duration(holder.held_ms)),
       holder?.ends_at && h("div", { class: "sub whole" }, time(holder.ends_at, `${timeLeft(holder.ends_at)} left`))),
     h("td", { class: waiting ? "num" : "num none" }, waiting ? queue(waiting, longest) : sub(0)));
 }
 
-const isFrozen = (hold) => hold?.scope === "tree" && hold.run_id && !hold.session && !hold.through && !hold.limit;
+const isTreeLock = (hold) => hold?.scope === "tree" && hold.run_id && !hold.session && !hold.through && !hold.limit;
 
 function queue(waiting, longest) {
   return [h("b", { class: "warn" }, number(waiting), h("span", { class: "phone" }, " waiting")),

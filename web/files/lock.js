@@ -2,15 +2,17 @@
 
 import { address, link, linkToGroup, linkToLock } from "./address.js";
 import { get, pathOf } from "./api.js";
-import { askToBreak, askToPromote, askToRemove } from "./break.js";
+import { askToBreak, askToLift, askToPromote, askToRemove, isLiftable, reasonAndFailure } from "./break.js";
 import { h } from "./dom.js";
 import {
-  brokenBy, closedBecause, commands, details, duration, endOf, fact, holder, joined, linked, nameText, number, path,
-  program, sub, text, time,
+  brokenBy, closedBecause, commands, details, duration, endOf, fact, holder, joined, linked, nameText, number, passes,
+  path, program, sub, text, time,
 } from "./format.js";
+import { askToFreeze, askToMoveEnd, askToUnfreeze, freezeFacts, freezeInBrief, withoutStandIn } from "./freeze.js";
 import { graph } from "./graph.js";
 import {
-  askToExtend, askToHold, askToRelease, askToWithdraw, hasLevel2, hasLevel3, mayRelease, mayWithdraw,
+  askToExtend, askToHold, askToRelease, askToWithdraw, hasLevel2, hasLevel3, hasLevel4, mayRelease, mayWithdraw,
+  needsLevel4,
 } from "./hold.js";
 import { queue } from "./queue.js";
 import { useCounts } from "./resources.js";
@@ -32,11 +34,14 @@ export async function lock(name, status, access) {
     name.ref && get("resources", { ref: name.ref, limit: 1, consistency: "stale" }).catch(() => null),
   ]);
   const references = below?.names.filter((other) => other.ref) ?? [];
+  const frozenBelow = below?.freezes?.filter((freeze) => freeze.ref.startsWith(`${state.ref}/`)) ?? [];
   const isTree = state.holders.some((hold) => hold.scope === "tree");
   const holdActions = (hold) => [
     !consistency && mayRelease(hold, access) && button("primary", "Release …", () => askToRelease(name, hold)),
     mayLock && hasLevel3(status) && mayRelease(hold, access) &&
       button("plain", "Move its end …", () => askToExtend(name, hold)),
+    mayBreak && hasLevel4(status) && !mayRelease(hold, access) && isLiftable(hold) &&
+      button("primary", "Release for its owner …", () => askToLift(name, hold)),
     mayBreak && button("danger", "Take it away …", () => askToBreak(name, hold, state, references)),
   ];
   const leaveAction = (wait) => (!consistency && name.ref && mayWithdraw(wait, access)
@@ -46,21 +51,26 @@ export async function lock(name, status, access) {
     mayBreak && hasLevel3(status) && !wait.first && !wait.promoted_by && !wait.through &&
       button("plain", "Let it go first …", () => askToPromote(name, wait))];
   return h("div", { "data-key": JSON.stringify(name) },
-    title(state), sub(summary(state, references.length)),
+    title(state), sub(summary(state, references.length + frozenBelow.length)),
     group?.counts && h("p", {}, h("a", { href: linkToGroup(name.ref) }, group.resources[0].ref === name.ref ? "A resource" : "Its resources"),
       ": ", joined(useCounts(group.counts), group.waiter_count && `${number(group.waiter_count)} waiting`)),
-    isTreeOnly && h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks."),
+    isTreeOnly && h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks and freezes."),
     otherKind,
+    state.freezes?.map((freeze) => freezeNotice(freeze, state, mayBreak)),
     state.holders.map((hold) => holdFacts(hold, holdActions)),
+    state.freezes && !isTreeOnly && await stillRunning(state, consistency),
     lines("Covered by", state.covered_by?.map((hold) => elsewhere(hold, treeHold(hold)))),
     lines("Waiting for a tree above", state.waiting_above?.map((wait) =>
       elsewhere(wait, joined(holder(wait), linked(wait.reason), `for ${duration(wait.waited_ms)}`)))),
     lines(`Waiting: ${number(state.waiter_count)}`, await queue(state, consistency, waitAction)),
     (after || state.next) && h("p", { class: "sub" }, joined(
       after && h("a", { href: link({ after: "" }) }, "Back to the first"), state.next && h("a", { href: link({ after: state.next }) }, "Show the next"))),
-    mayLock && !isTree && h("p", {}, button(false, "Hold it and all below …", () => askToHold(state.ref, status, access))),
+    mayLock && h("p", { class: "actions" },
+      mayBreak && hasLevel4(status) && button(false, state.freezes ? "Add a freeze …" : "Freeze it …", () => askToFreeze(state.ref)),
+      !isTree && !state.freezes && button(false, "Take a tree lock …", () => askToHold(state.ref, status, access))),
     h("p", { class: "sub rights" }, missingRights(state, status, mayLock, mayBreak)),
     !after && await graph(state, consistency),
+    lines("Frozen below", frozenBelow.slice(0, pageSize).map((freeze) => elsewhere(freeze, freezeInBrief(freeze)))),
     lines(isTree ? "It covers" : "In use below", references.map((other) => elsewhere(other, joined(
       other.holder?.run_id && ["held by ", program(other.holder)],
       other.waiter_count && `${number(other.waiter_count)} waiting`)))),
@@ -70,17 +80,43 @@ export async function lock(name, status, access) {
     !isTreeOnly && [h("h3", {}, "In a terminal"), terminal(state)]);
 }
 
-// read falls back to the list of references, which has the tree locks above what the user may read (rule 16).
+// freezeNotice offers no action for a freeze above, because that also stops other names.
+function freezeNotice(freeze, { ref }, mayBreak) {
+  const isHere = freeze.ref === ref;
+  return h("div", { class: "notice freeze", "data-key": `${freeze.ref} ${freeze.id}` },
+    h("dl", {}, fact(h("b", { class: "warn" }, "Frozen"),
+      isHere ? path(ref) : h("a", { href: linkToLock(freeze) }, path(freeze.ref)), " and all below"), freezeFacts(freeze)),
+    isHere && mayBreak && h("div", { class: "actions" },
+      button("primary", "Unfreeze …", () => askToUnfreeze(freeze)), button("plain", "Move its end …", () => askToMoveEnd(freeze))));
+}
+
+async function stillRunning({ ref }, consistency) {
+  const { running, running_count, persistent_count, partial } = await get("work", { ref, consistency });
+  if (running_count === 0 && !partial) {
+    return h("p", {}, h("b", { class: "good" }, "No job runs here."),
+      persistent_count > 0 && ` Holds without a session: ${number(persistent_count)}. Their owners may still be at work.`);
+  }
+  return lines(`Still running: ${partial ? "at least " : ""}${number(running_count)}`, running.map((hold) => elsewhere(hold,
+    hold.run_id ? joined(holder(hold), linked(hold.reason), `for ${duration(hold.held_ms)}`) : ["closed, because ", closedBecause(hold)])));
+}
+
+// read falls back to the lists, which have the tree locks and freezes above what the user may read (rule 16).
 async function read(name, after, consistency) {
   try {
     const [state, { endings }] = await Promise.all([
       get(pathOf(name), { ...name, after, consistency, limit: pageSize }), get("history", { ...name, consistency }),
     ]);
-    return { state, endings };
+    return { state: withoutStandIn(state), endings };
   } catch (error) {
     if (error.code !== "forbidden" || !name.ref) throw error;
-    const { locks: [state] } = await get("locks", { prefix: name.ref, consistency, limit: 1 });
-    if (state?.ref !== name.ref) throw error;
+    const [{ locks: [listed] }, around] = await Promise.all([
+      get("locks", { prefix: name.ref, consistency, limit: 1 }), get("freezes", { ...name, consistency }).catch(() => null),
+    ]);
+    const freezes = around?.freezes.filter((freeze) => freeze.ref === name.ref) ?? [];
+    const isListed = listed?.ref === name.ref;
+    if (!isListed && freezes.length === 0) throw error;
+    const state = isListed ? listed : { ...name, holders: [], waiters: [], holder_count: 0, waiter_count: 0 };
+    if (freezes.length > 0) state.freezes = freezes;
     return { state, endings: [], isTreeOnly: true };
   }
 }
@@ -90,12 +126,12 @@ async function read(name, after, consistency) {
 async function otherKindNotice(name, consistency) {
   const other = name.key ? { ref: name.key } : { key: name.ref };
   const state = await get(pathOf(other), { ...other, consistency, limit: 1 }).catch(() => null);
-  const tree = state?.covered_by?.at(0) ?? state?.waiting_above?.at(0);
+  const tree = state?.freezes?.at(0) ?? state?.covered_by?.at(0) ?? state?.waiting_above?.at(0);
   const isInUse = state?.holder_count > 0 || state?.waiter_count > 0;
   return (isInUse || tree) && h("div", { class: "notice" },
     isInUse && h("p", {}, "The ", h("a", { href: linkToLock(other) }, name.key ? "reference" : "key", " of this name"),
       " is in use, too. A key and a reference do not exclude each other."),
-    tree && h("p", {}, "The tree lock on ", h("a", { href: linkToLock({ ref: tree.ref }) }, path(tree.ref)),
+    tree && h("p", {}, state.freezes ? "The freeze of " : "The tree lock on ", h("a", { href: linkToLock({ ref: tree.ref }) }, path(tree.ref)),
       " does not cover this key. Keys ignore trees: lock the reference instead."));
 }
 
@@ -104,7 +140,9 @@ function missingRights({ key, ref, holder_count, waiter_count }, status, mayLock
   if (!status.leader) return "Without a leader, no lock can be changed.";
   const rule = (verb) => h("code", {}, `${verb} `, path(key ? `key:${key}` : ref));
   return [
-    ref && !mayLock && ["To hold this tree, you need a rule such as ", rule("lock"), ". "],
+    ref && !mayLock && ["For a tree lock, you need a rule such as ", rule("lock"), ". "],
+    ref && !mayBreak && hasLevel4(status) && ["To freeze or unfreeze it, you need ", rule("break"), ". "],
+    ref && mayBreak && !hasLevel4(status) && needsLevel4(status),
     !mayBreak && holder_count + waiter_count > 0 &&
       ["To take it from a holder, or a waiter out of the queue, you need a rule such as ", rule("break"), "."],
     mayBreak && waiter_count > 0 && !hasLevel2(status) &&
@@ -112,9 +150,9 @@ function missingRights({ key, ref, holder_count, waiter_count }, status, mayLock
   ];
 }
 
-function summary({ key, limit, holder_count, waiter_count, covered_by, waiting_above }, inUseBelow) {
+function summary({ key, limit, holder_count, waiter_count, covered_by, waiting_above, freezes }, inUseBelow) {
   const unheld = waiter_count || inUseBelow || covered_by?.length || waiting_above?.length ? "not held itself" : "free";
-  return joined(key ? "key" : "reference", !holder_count && unheld,
+  return joined(key ? "key" : "reference", freezes ? "frozen" : !holder_count && unheld,
     limit > 1 ? `${holder_count} of ${limit} slots taken` : holder_count > 1 && `${number(holder_count)} holders`);
 }
 
@@ -135,11 +173,12 @@ function holdFacts(hold, actions) {
   return h("div", { class: "hold", "data-key": hold.token },
     h("dl", {},
       fact("Holder", holder(hold)),
-      hold.reason && fact("Reason", linked(hold.reason)),
-      hold.through && fact("Hotfix", "passes the freeze of ", path(hold.through)),
+      reasonAndFailure(hold),
+      hold.through && fact("Hotfix", passes(hold)),
+      hold.outer_run_id && fact("Nested in", text(hold.outer_run_id)),
       hold.kept && fact("Kept", h("b", { class: "warn" }, hold.failure ? "its job has failed" : "its job has ended")),
       hold.to_be_kept && fact("Kept", "when its job ends"),
-      isSharedFreeze(hold) && fact("Lets in", "readers, and also jobs and reboots with a limit above 1"),
+      isSharedTreeLock(hold) && fact("Lets in", "readers, and also jobs and reboots with a limit above 1"),
       fact("Since", `${duration(hold.held_ms)} ago, `, time(hold.acquired_at)),
       hold.session && fact("Last heard", lastHeard(hold)),
       hold.ends_at ? fact("Ends", endOf(hold)) : fact("Lease", lease(hold)),
@@ -149,7 +188,7 @@ function holdFacts(hold, actions) {
     h("div", { class: "actions" }, actions(hold)));
 }
 
-const isSharedFreeze = ({ mode, scope, session, limit }) => mode === "shared" && scope === "tree" && !session && !limit;
+const isSharedTreeLock = ({ mode, scope, session, limit }) => mode === "shared" && scope === "tree" && !session && !limit;
 
 // lastHeard marks a holder that has been silent for half its TTL. The clients renew well before that.
 function lastHeard({ last_heard_ms, expires_in_ms }) {
@@ -168,7 +207,7 @@ function ending(ended) {
   const how = { closed: "released with its session", replaced: "got a new token" }[end] ?? end;
   return h("li", {},
     h("div", {}, program(ended),
-      h("div", { class: end === "expired" || by || failure ? "sub warn" : "sub" },
+      h("div", { class: end === "expired" || end === "broken" || failure ? "sub warn" : "sub" },
         `${how} after ${duration(held_ms)}`, by && brokenBy(by), failure && [", failed: ", text(failure)]),
       sub(details(ended, linked(reason)))),
     h("span", { class: "sub" }, time(ended_at)));

@@ -6,7 +6,8 @@ import { attention } from "./attention.js";
 import { cluster, linkToNode, nodesDown, quorum, withoutLeader } from "./cluster.js";
 import { byID, h, update } from "./dom.js";
 import { joined, nameText, path, plainPath, time } from "./format.js";
-import { askToHold, mayHoldSomeTree } from "./hold.js";
+import { askToFreeze } from "./freeze.js";
+import { askToHold, hasLevel4, mayBreakSome, mayHoldSomeTree } from "./hold.js";
 import { list, orders, readList } from "./list.js";
 import { follow } from "./live.js";
 import { lock, title } from "./lock.js";
@@ -82,7 +83,7 @@ function readViews(show) {
   const page = readList(), recent = readRecent();
   return [status, access, name && showLock(), page.then(list).then((view) => show("list", view)),
     recent.then((shown) => show("recent", recentLosses(shown))),
-    Promise.all([page, recent]).then(([names, shown]) => show("attention", !address().has("search") && attention(names?.attention, shown)))];
+    Promise.all([page, recent]).then(([names, shown]) => show("attention", !address().has("search") && attention(names, shown)))];
 }
 
 function showHeader() {
@@ -97,7 +98,9 @@ function showHeader() {
       isLive ? "live" : h("b", { class: "warn" }, "not live")));
   }
   update("user", access && access.user !== "nobody" && [access.user, h("button", { class: "plain", onclick: signOut }, "Sign out")]);
-  byID("hold-tree").hidden = !(status?.leader && mayHoldSomeTree(access));
+  const mayFreeze = status?.leader && hasLevel4(status) && mayBreakSome(access);
+  byID("freeze").hidden = !mayFreeze;
+  byID("hold-tree").hidden = mayFreeze || !(status?.leader && mayHoldSomeTree(access));
   update("banner", notices(isUnreachable).map((notice) => notice && h("p", {}, notice)));
 }
 
@@ -120,7 +123,7 @@ function notices(isUnreachable) {
     status.leader && nodesDown(status),
     status.leader && !quorum(status).canCommit && [h("b", {}, "Commands wait."),
       " Too few nodes can acknowledge them. ", h("code", {}, "lockctl status"), " says why."],
-    status.frozen && [h("b", {}, "The cluster is frozen"), " after a restore, and grants no locks. ",
+    status.frozen && [h("b", {}, "The cluster is restored and not yet thawed."), " It grants no locks. ",
       status.thawing ? "Grants begin when the longest TTL is over." : [h("code", {}, "lockctl thaw"), " says what to do."]],
     status.members.some((member) => member.table === "differs") &&
       [h("b", {}, "The lock tables of the nodes differ. "), h("code", {}, "lockctl status"), " says what to do."],
@@ -194,8 +197,9 @@ byID("login").onsubmit = (event) => {
   signIn({ token: pasted.match(/"token":\s*"([^"]+)"/)?.[1] ?? pasted });
 };
 
-byID("hold-tree").onclick = () =>
-  askToHold(chosenName()?.ref ?? byID("search").value.trim(), state.status, state.access);
+const suggestedRef = () => chosenName()?.ref ?? byID("search").value.trim();
+byID("freeze").onclick = () => askToFreeze(suggestedRef());
+byID("hold-tree").onclick = () => askToHold(suggestedRef(), state.status, state.access);
 // A dialog may have changed something, and the event about it may be late.
 byID("action").onclose = () => state.mustSignIn || refresh();
 

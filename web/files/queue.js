@@ -3,7 +3,7 @@
 import { linkToLock } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
-import { brokenBy, details, duration, joined, linked, number, path, program, separated, sub, text, time } from "./format.js";
+import { brokenBy, details, duration, joined, linked, number, passes, path, program, separated, sub, text, time } from "./format.js";
 
 const maxBlockers = 3;
 // The names of a pool cost a request for each waiter, so only the first maxPools waiters get them.
@@ -20,6 +20,8 @@ export async function queue(state, consistency, action) {
       sub(details(wait, linked(wait.reason), ...wishes(wait))),
       wait.promoted_by && h("div", { class: "sub warn" }, "promoted", brokenBy(wait.promoted_by)),
       wait.any && sub(wait.where ? ["waits for ", selector(wait, "it")] : pool(wait, pools.get(wait))),
+      wait.frozen_by && h("div", { class: "sub warn" },
+        wait.any ? "skips what is frozen: " : "waits for the freeze of ", separated(", ", wait.frozen_by.map(path))),
       wait.parked && h("div", { class: "sub warn" },
         `parked: fewer than ${wait.any} of its names are in service, so others may pass it`),
       sub(joined(behind(wait, known), wait.hidden && "also wants locks that you may not read")),
@@ -31,10 +33,11 @@ export async function queue(state, consistency, action) {
 export const selector = ({ any, where }, name) =>
   [`any ${any} below `, name, where.length > 0 && [" with ", text(where.join(", "))]];
 
-function wishes({ mode, scope, limit, hold_for, first, through }) {
+function wishes(wait) {
+  const { mode, scope, limit, hold_for, first, through } = wait;
   return [limit > 1 ? `limit ${limit}` : scope && mode === "shared" && "shared", scope === "tree" && "all below",
     hold_for && `to hold for ${hold_for.replace(/(?<=[hm])(0m)?0s$/, "")}`,
-    first && "goes first", through && ["passes the freeze of ", path(through)]];
+    first && "goes first", through && passes(wait)];
 }
 
 // poolOf returns the references of a waiter's pool that the user may read. The waiter's user may be gone.

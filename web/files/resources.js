@@ -2,10 +2,11 @@
 
 import { address, chosenName, link, linkToLock } from "./address.js";
 import { get } from "./api.js";
-import { askToBreak } from "./break.js";
+import { askToBreak, askToLift, isLiftable } from "./break.js";
 import { h } from "./dom.js";
-import { commands, duration, joined, linked, number, path, program, sub, table, text, timeLeft } from "./format.js";
-import { askToBorrow, askToRelease, askToRepair, mayBreakSome, mayHoldSomeTree, mayRelease } from "./hold.js";
+import { commands, duration, joined, linked, number, ownReason, path, program, sub, table, text, timeLeft } from "./format.js";
+import { askToFreezeDevice, askToUnfreeze, freezeInBrief } from "./freeze.js";
+import { askToBorrow, askToRelease, askToRepair, hasLevel4, mayBreakSome, mayHoldSomeTree, mayRelease } from "./hold.js";
 import { selector } from "./queue.js";
 
 const pageSize = 100;
@@ -46,31 +47,48 @@ const empty = (filter) => (filter ? h("div", { class: "unmatched" }, h("h2", {},
     h("p", {}, "Add your devices and machines, and jobs can select them by their labels:"),
     commands("lockctl resource set lab/pixel os=android")));
 
-function row({ ref, labels, state, holders }, status, access) {
+function row(resource, status, access) {
+  const { ref, labels, state, holders, freezes = [] } = resource;
   const hold = holders.find((other) => state === "out_of_service" && !other.session) ?? holders[0];
   const onclick = ({ target }) => {
     if (!target.closest("a, button") && getSelection().isCollapsed) location.hash = linkToLock({ ref });
   };
   return h("tr", { "data-key": ref, class: chosenName()?.ref === ref && "chosen", onclick },
     h("th", { scope: "row" }, h("a", { class: "name", href: linkToLock({ ref }) }, path(ref))),
-    h("td", {}, h("b", { class: state }, states[state]), hold && h("div", { class: "sub whole" }, joined(
-      hold.ref !== ref && ["with all of ", path(hold.ref)], hold.run_id ? program(hold) : "closed", linked(hold.reason),
-      hold.ends_at && `${timeLeft(hold.ends_at)} left`))),
+    h("td", {}, h("b", { class: state }, states[state]),
+      freezes.map((freeze) => h("div", { class: "sub whole" },
+        joined(["frozen", freeze.ref !== ref && [" with ", path(freeze.ref)]], freezeInBrief(freeze)))),
+      hold && h("div", { class: "sub whole" }, joined(
+        hold.ref !== ref && ["with all of ", path(hold.ref)], hold.run_id ? program(hold) : "closed", hold.user,
+        ownReason(hold), hold.failure && ["failed: ", text(hold.failure)], hold.ends_at && `${timeLeft(hold.ends_at)} left`))),
     h("td", {}, Object.entries(labels).sort().map(([key, value]) => [h("span", { class: "label" }, text(`${key}=${value}`)), " "])),
-    h("td", { class: "num" }, status.leader && actions({ ref }, state, hold, status, access)));
+    h("td", { class: "num" }, status.leader && actions(resource, hold, status, access)));
 }
 
-function actions(name, state, hold, status, access) {
-  const button = (label, onclick) => h("button", { class: "plain", "data-key": label, onclick }, label);
-  const isOwn = hold?.ref === name.ref && mayRelease(hold, access);
+function actions({ ref, state, freezes = [] }, hold, status, access) {
+  const button = (label, onclick) => onclick && h("button", { class: "plain", "data-key": label, onclick }, label);
+  const name = { ref };
+  const isHere = hold?.ref === ref && hold.run_id && !hold.session;
+  const release = isHere && mayRelease(hold, access) && (() => askToRelease(name, hold));
+  const mayLift = isHere && hasLevel4(status) && mayBreakSome(access) && isLiftable(hold);
+  const lift = mayLift && (() => askToLift(name, hold, "back in service"));
+  const takeOut = mayHoldSomeTree(access) && button("Take out of service", () => askToTakeOut(name, status, access));
   if (state !== "out_of_service") {
-    return mayHoldSomeTree(access) && [
-      isOwn ? button("Give back", () => askToRelease(name, hold)) : button("Borrow", () => askToBorrow(name, status, access)),
-      " ", button("Take out of service", () => askToRepair(name, status, access))];
+    return takeOut && [button("Give back", release) || button("Borrow", () => askToBorrow(name, status, access)),
+      " ", !release && button("Take back", lift), " ", takeOut];
   }
-  const askForOthers = async () => askToBreak(name, hold, await get("locks", name), [], "back in service");
-  return hold.ref === name.ref && (isOwn || mayBreakSome(access)) &&
-    button("Bring back", isOwn ? () => askToRelease(name, hold) : askForOthers);
+  const freeze = freezes.find((other) => other.ref === ref);
+  if (freeze) return mayBreakSome(access) && button("Bring back", () => askToUnfreeze(freeze));
+  if (!isHere) return freezes.length > 0 && takeOut; // a device can break while its whole lab is frozen
+  const takeAway = async () => askToBreak(name, hold, await get("locks", name), [], "back in service");
+  return button("Bring back", release || lift || (mayBreakSome(access) && takeAway));
+}
+
+// askToTakeOut falls back to a hold if the cluster or the user cannot freeze the resource.
+async function askToTakeOut(name, status, access) {
+  const { allowed } = await get("can", { ...name, verb: "break" }).catch(() => ({ allowed: mayBreakSome(access) }));
+  if (allowed && hasLevel4(status)) askToFreezeDevice(name);
+  else askToRepair(name, status, access);
 }
 
 function waiter(wait) {
@@ -78,6 +96,6 @@ function waiter(wait) {
   return h("li", { "data-key": wait.request }, h("span", { class: "sub" }, number(wait.position)),
     h("div", {}, program(wait), sub(joined(
       wait.where ? selector(wait, name) : wait.any ? [`any ${wait.any} of `, name, ` and ${wait.pool_size - 1} more`] : name,
-      linked(wait.reason), wait.first && "goes first", wait.parked && h("span", { class: "warn" }, "parked")))),
+      wait.user, linked(wait.reason), wait.first && "goes first", wait.parked && h("span", { class: "warn" }, "parked")))),
     h("span", { class: "sub" }, duration(wait.waited_ms)));
 }

@@ -5,20 +5,19 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/chromedp/chromedp/kb"
 
 	"lockd/test/real"
 )
 
 // withLab makes a frozen prod, twelve devices of which two are broken, five waiting jobs and three losses.
 func (c *cluster) withLab() {
-	c.post("/v1/locks/acquire", `{"ref":"prod","scope":"tree","run_id":"freeze","hold_for":"3h",`+
-		`"reason":"https://tickets.example.com/INC-7"}`)
+	c.acquire("prod/api", "ci-1", "deploy.sh on runner-3", "deploy v42", "")
+	c.post("/v1/freezes/set", `{"ref":"prod","for":"3h","reason":"https://tickets.example.com/INC-7"}`)
 	for i := range 12 {
 		c.post("/v1/resources/set", `{"ref":"lab/phone-%02d","labels":{"os":%q,"serial":"ZX%[1]d","rack":"%[3]d"}}`,
 			i+1, []string{"android", "ios"}[i%2], i/6+1)
 	}
-	c.post("/v1/locks/acquire", `{"ref":"lab/phone-03","run_id":"repair","reason":"the screen is dead"}`)
+	c.post("/v1/freezes/set", `{"ref":"lab/phone-03","reason":"the screen is dead"}`)
 	c.acquire("lab/phone-08", "ci-9", "ui-tests on runner-9", "main", `,"keep_on_failure":"4h"`)
 	c.post("/v1/locks/release", `{"ref":"lab/phone-08","run_id":"ci-9","failure":"the device is offline"}`)
 	for i := range 15 {
@@ -45,9 +44,9 @@ func TestTheFirstScreenShowsWhatNeedsAPerson(t *testing.T) {
 	b.open(c.link(c.Nodes[0], real.Credentials()))
 	c.Nodes[2].Kill()
 	b.sees("#banner", "^n3 is down")
-	b.sees("#attention", `^Frozen prod and all below https.*INC-7 .* Kept after a failure lab/phone-08 the device is `+
-		`offline .* Lost in the last hour (\S+ expired,? ){3}`)
-	b.sees("#list tbody", `^lab a pool of 12 0 free · 10 in use · 2 out of service 5 first for \d+ s prod and all below`)
+	b.sees("#attention", `^Frozen prod https.*INC-7 .* Kept after a failure lab/phone-08 the device is `+
+		`offline · main .* Lost in the last hour (\S+ expired,? ){3}`)
+	b.sees("#list tbody", `^lab a pool of 12 0 free · 10 in use · 2 out of service 5 first for \d+ s prod/api frozen with prod`)
 	b.look("lab")
 	for _, size := range [][2]int64{{1280, 720}, {375, 667}} {
 		run(b, chromedp.EmulateViewport(size[0], size[1]))
@@ -63,7 +62,7 @@ func TestADeviceIsTakenOutOfServiceBorrowedAndBroughtBack(t *testing.T) {
 	b.sees("#list .name", "^lab$")
 	b.click("#list .name")
 	b.sees(".tiles", "^0 free 10 in use 2 out of service 5 waiting$")
-	b.sees("aside", "^The queue 1 ui-tests on runner-11 any 1 below lab with os=android · PR 4710 .* 5 ui-tests on runner-15")
+	b.sees("aside", "^The queue 1 ui-tests on runner-11 any 1 below lab with os=android · test · PR 4710 .* 5 ui-tests on runner-15")
 	b.look("resources")
 	b.show("view=resources&ref=lab")
 	b.sees("#lock", "Its resources: 0 free.*Who waits for whom")
@@ -76,8 +75,8 @@ func TestADeviceIsTakenOutOfServiceBorrowedAndBroughtBack(t *testing.T) {
 	b.show("view=resources&search=os!=ios+tab")
 	b.sees("#list tbody", "^lab/tablet free note=<b>http://x.example</b> Borrow Take out of service$")
 	for _, step := range [][2]string{
-		{"Take out of service", "out of service .* · out of service note"}, {"Bring back", "free"},
-		{"Borrow", "in use .* borrowed · .* left"}, {"Give back", "free"},
+		{"Take out of service", "out of service frozen · out of service · anna · no end note"}, {"Bring back", "free"},
+		{"Borrow", "in use .* anna · borrowed · .* left"}, {"Give back", "free"},
 	} {
 		b.clickOn(step[0])
 		b.sees("dialog", "lab/tablet")
@@ -88,7 +87,7 @@ func TestADeviceIsTakenOutOfServiceBorrowedAndBroughtBack(t *testing.T) {
 	b.sees("#list tbody", "^lab/phone-03 out of service .* Bring back$")
 	b.clickOn("Bring back")
 	b.sees("dialog", "the screen is dead")
-	b.press(kb.Enter)
+	b.click("#action-confirm")
 	b.sees(".tiles", "^0 free 6 in use 0 out of service 2 waiting$")
 	run(b, chromedp.EmulateViewport(375, 667))
 	b.show("view=resources")

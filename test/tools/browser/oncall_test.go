@@ -54,22 +54,23 @@ func TestASearchBelowATreeLockDoesNotLookFree(t *testing.T) {
 	b.sees("#list", "^A tree lock waits for payments and all below.*ann-laptop.*“audit”.*has no lock of its own")
 	c.release("payments/api", "ci-1")
 	b.sees("#list", "^A tree lock covers payments and all below.*“audit”.* It ends in 2 h 59 min, at")
-	b.look("below-freeze")
+	b.look("below-tree-lock")
 	b.show("ref=payments/refunds")
 	b.sees("main", "payments and all below lockctl on ann-laptop .* 2 h 59 min left.*not held itself Covered by payments")
 	b.click("#list .name")
 	b.sees("#lock", "only its tree locks.*Reason audit.*Ends in 2 h.*a rule such as break payments")
 	b.sees("#lock button", "^$")
-	b.look("freeze-above-rule")
+	b.look("tree-lock-above-rule")
 }
 
 func TestHoldATreeTakeAWaiterOutAndRelease(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	c.acquire("prod/api", "ci-1", "deploy.sh on runner-3", "deploy v42", "")
-	b.open(c.link(c.Nodes[0], c.user("anna", "break prod")))
+	b.open(c.link(c.Nodes[0], c.user("anna", "break prod")) + "&ref=prod")
 	hold := func(ref string) {
-		b.clickOn("Hold a tree")
-		b.sees("dialog", "Hold a tree")
+		b.clickOn("Take a tree lock")
+		b.sees("dialog", "Take a tree lock.* no freeze")
+		b.evaluate(`document.getElementById("action-ref").select()`)
 		b.press(ref + kb.Tab + "incident 7" + kb.Enter)
 	}
 	hold("staging")
@@ -81,10 +82,10 @@ func TestHoldATreeTakeAWaiterOutAndRelease(t *testing.T) {
 	b.clickOn("Stop waiting …")
 	b.sees("dialog", "Stop waiting for prod")
 	b.click("#action-confirm")
-	b.sees("#lock", "^prod Close reference · not held itself Hold it")
+	b.sees("#lock", "^prod Close reference · not held itself Freeze it")
 
-	b.clickOn("Hold it and all below")
-	b.sees("dialog", "Hold a tree")
+	b.clickOn("Take a tree lock")
+	b.sees("dialog", "Take a tree lock")
 	b.press("incident 8" + kb.Enter)
 	b.sees("#lock", "Waiting: 1 .*incident 8")
 	c.release("prod/api", "ci-1")
@@ -104,16 +105,16 @@ func TestHoldATreeTakeAWaiterOutAndRelease(t *testing.T) {
 	b.sees("dialog", "Release prod")
 	b.click("#action-confirm")
 	b.sees("#lock", "Holder deploy.sh on runner-6.*Before lockd-page on .* released")
-	b.sees("#lock .actions", "^Take it away …$")
+	b.sees("#lock .hold .actions", "^Take it away …$")
 }
 
-func TestFreezeFirstPromoteExtendAndReleaseAKeptHold(t *testing.T) {
+func TestLockATreeFirstPromoteExtendAndReleaseAKeptHold(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	c.acquire("prod/api", "ci-1", "deploy.sh on runner-3", "deploy v42", "")
 	c.acquire("prod/api", "ci-2", "deploy.sh on runner-5", "deploy v43", "")
 	c.acquire("prod/api", "ci-3", "deploy.sh on runner-6", "deploy v44", "")
 	b.open(c.link(c.Nodes[0], real.Credentials()) + "&ref=prod")
-	b.clickOn("Hold it and all below")
+	b.clickOn("Take a tree lock")
 	b.sees("dialog", "Go first, so that")
 	b.look("first")
 	b.press("incident 8" + kb.Enter)
@@ -137,7 +138,7 @@ func TestFreezeFirstPromoteExtendAndReleaseAKeptHold(t *testing.T) {
 	c.post("/v1/keys/acquire", `{"key":"db","run_id":"m","keep_on_failure":"4h"}`)
 	c.post("/v1/keys/release", `{"key":"db","run_id":"m","failure":"migrate exited with 1"}`)
 	b.show("key=db")
-	b.sees("#lock", "Kept its job has failed.* Before .* failed: migrate exited with 1")
+	b.sees("#lock", "Failure migrate exited with 1 Kept its job has failed.* Before .* failed: migrate exited with 1")
 	b.look("kept")
 	b.clickOn("Release …")
 	b.sees("dialog", "Release db")

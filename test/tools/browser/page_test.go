@@ -108,7 +108,7 @@ func TestAUserSeesWhatTheRulesAllow(t *testing.T) {
 	b.click("#list tr:last-child .name")
 	b.sees("#lock", `Holder <img.*lockctl why 'prod/<img .*>'\\''\$\(reboot\)'`)
 	b.sees("main button", "^$")
-	b.sees(".rights", "To hold this tree, you need a rule such as lock prod/.* such as break prod/")
+	b.sees(".rights", "For a tree lock, you need a rule such as lock prod/.* such as break prod/")
 	b.look("hostile")
 	b.show("key=devices")
 	b.sees("#lock", "bob has no rule")
@@ -205,7 +205,7 @@ func TestTenThousandHoldsAndAQueueOfTenThousand(t *testing.T) {
 	b.sees("#lock", "Waiting: 10,000 21 worker-7 job")
 }
 
-func TestAFrozenClusterSaysSo(t *testing.T) {
+func TestARestoredClusterSaysSo(t *testing.T) {
 	c, b := newCluster(t), newBrowser(t)
 	c.withThreeLocks()
 	survivor := c.Leader()
@@ -215,8 +215,8 @@ func TestAFrozenClusterSaysSo(t *testing.T) {
 	survivor.Command, survivor.Args = "recover", []string{"--apply"}
 	survivor.Start()
 	b.open(c.link(survivor, real.Credentials()) + "&ref=prod/api")
-	b.sees("body", "The cluster is frozen.*lockctl thaw.*devices.*runner-3.*Take it away")
-	b.look("frozen")
+	b.sees("body", "The cluster is restored and not yet thawed.*lockctl thaw.*devices.*runner-3.*Take it away")
+	b.look("restored")
 	c.post("/v1/thaw", `{"now":true}`)
 	b.sees("#banner, #list .name", "^devices$")
 }

@@ -1,0 +1,132 @@
+package browser
+
+import (
+	"archive/zip"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/chromedp/kb"
+
+	"lockd/test/real"
+)
+
+// signIn changes the user of the browser, and shows the fragment.
+func (b *tab) signIn(c *cluster, name, rule, fragment string) {
+	b.t.Helper()
+	b.open(c.Nodes[0].URL + "/livez") // or the link would only change the fragment
+	b.open(c.link(c.Nodes[0], c.user(name, rule)) + "&" + fragment)
+	b.sees("#user", "^"+name)
+}
+
+// confirm clicks the button with the label, and confirms its dialog once that matches pattern.
+func (b *tab) confirm(label, pattern string) {
+	b.t.Helper()
+	b.clickOn(label)
+	b.sees("dialog", pattern)
+	b.click("#action-confirm")
+	b.sees("dialog", "^$")
+}
+
+func TestOneUserFreezesAndAColleagueExtendsAndUnfreezes(t *testing.T) {
+	c, b := newCluster(t), newBrowser(t)
+	c.acquire("prod/api", "ci-1", "deploy.sh on runner-3", "deploy v42", "")
+	c.acquire("prod/api", "ci-2", "deploy.sh on runner-5", "deploy v43", "")
+	b.signIn(c, "anna", "break prod", "")
+	b.clickOn("Freeze …")
+	b.sees("dialog", "Freeze a tree")
+	b.press("/prod/" + kb.Tab + "moving disks" + kb.Enter)
+	b.sees("#lock", "^prod Close reference · frozen .* moving disks Set by anna .* Still running: 1 prod/api deploy.sh on runner-3")
+	b.sees("#attention", `^Frozen prod moving disks · anna · \d.* left$`)
+	b.look("freeze")
+	c.release("prod/api", "ci-1")
+	b.sees("#lock", "No job runs here")
+
+	b.signIn(c, "dev", "lock prod/*", "search=prod/unused")
+	b.sees("#list", "^prod is frozen: moving disks .* has no lock of its own")
+	b.show("ref=prod/api")
+	b.sees("#lock", "Frozen prod .* No job runs here. Waiting: 1 .* waits for the freeze of prod ") // and no "Covered by"
+	b.look("frozen-waiter")
+	b.show("ref=prod")
+	b.sees("#lock", "only its tree locks and freezes.* moving disks .* unfreeze it, you need break prod")
+	b.sees("#lock button, #freeze", "^$")
+
+	b.signIn(c, "bob", "break *", "key=prod/api")
+	b.sees("#lock", "The freeze of prod does not cover this key")
+	b.show("ref=prod")
+	b.clickOn("Move its end")
+	b.sees("dialog", "Set by anna")
+	b.evaluate(`document.getElementById("action-end").value = "12h"`)
+	b.look("freeze-end")
+	b.click("#action-confirm")
+	b.sees("dialog", "^$")
+	b.sees(".freeze", "^Frozen prod and all below Reason moving disks Set by bob .* Ends in 11 h")
+	b.clickOn("Add a freeze")
+	b.sees("dialog", "Freeze a tree")
+	b.press("weekend" + kb.Enter)
+	b.sees("dialog", "^$")
+	b.sees(".freeze .primary", "^Unfreeze … Unfreeze …$")
+	b.confirm("Unfreeze …", "It stays frozen by 1 other freeze")
+	b.sees(".freeze .primary", "^Unfreeze …$")
+	b.confirm("Unfreeze …", "New work can get it")
+	b.sees("#attention, #list tbody", "^prod/api deploy.sh on runner-5")
+}
+
+func TestLiftingTheHoldsOfAnotherUserIsNoLoss(t *testing.T) {
+	c, b := newCluster(t), newBrowser(t)
+	c.post("/v1/resources/set", `{"ref":"lab/pixel"}`)
+	c.acquire("lab/pixel", "ci-9", "ui-tests on runner-9", "https://ci.example.com/9", `,"keep_on_failure":"4h"`)
+	c.post("/v1/locks/release", `{"ref":"lab/pixel","run_id":"ci-9","failure":"it is offline"}`)
+	b.signIn(c, "anna", "break lab", "view=resources&ref=lab/pixel")
+	b.sees("#list", "test · https://ci.example.com/9 · failed: it is offline")
+	b.sees("#lock", "Reason https://ci.example.com/9 Failure it is offline .* Release for its owner")
+	b.look("lift")
+	b.confirm("Bring back", "The failure counts as repaired")
+	b.sees("#lock", "Before ui-tests on runner-9 released after [^:]* by anna")
+
+	c.post("/v1/locks/acquire", `{"ref":"lab/pixel","run_id":"booking","hold_for":"1h"}`)
+	b.confirm("Take back", "Its owner is not told")
+	b.sees("#lock", "(released after [^:]* by anna.*){2}")
+
+	b.signIn(c, "dev", "lock lab", "view=resources")
+	b.confirm("Take out of service", "no freeze.* needs the rule break")
+	b.sees("#list tbody", "out of service lockd-page .* dev .* Bring back$")
+}
+
+// restoredAtLevel3 starts an open cluster from the backup that release 0.3.0 wrote.
+func restoredAtLevel3(t *testing.T) *cluster {
+	archive, err := zip.OpenReader("../../e2e/testdata/0.3.0.zip")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer archive.Close()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, archive); err != nil {
+		t.Fatal(err)
+	}
+	c := &cluster{real.New(t, binaries, 1), t}
+	c.Nodes[0].Command, c.Nodes[0].Args = "init", []string{"--from", filepath.Join(dir, "backup"), "--trust-clock"}
+	c.StartAll()
+	return c
+}
+
+func TestBelowLevel4ThePageSaysSoAndOffersLocks(t *testing.T) {
+	c, b := restoredAtLevel3(t), newBrowser(t)
+	c.post("/v1/thaw", `{"now":true}`)
+	c.post("/v1/resources/set", `{"ref":"shelf/tablet"}`)
+	b.open(c.Nodes[0].URL + "/#view=resources&group=shelf&ref=shelf")
+	const tooOld = "Freezes need level 4, and the cluster is at level 3.* lockctl upgrade finish"
+	b.sees(".rights", tooOld)
+	b.sees("#banner, .find button", "^Take a tree lock …$")
+	b.confirm("Take out of service", tooOld)
+	b.confirm("Bring back", "Release shelf/tablet")
+	b.clickOn("Take a tree lock")
+	b.sees("dialog", tooOld)
+	b.look("level-3")
+	b.press("audit" + kb.Enter)
+	b.sees("#lock", "Holder lockd-page .* Reason audit")
+	b.show("")
+	b.sees("#attention", "^Tree locks shelf and all below audit")
+	c.post("/v1/upgrade/finish", "{}")
+	b.sees(".find button", "^Freeze …$")
+}

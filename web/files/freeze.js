@@ -1,0 +1,78 @@
+// Freezes: how the views describe them, and the dialogs that add one, move its end and remove it.
+
+import { linkToLock } from "./address.js";
+import { get, send } from "./api.js";
+import { ask, choiceField, reasonField, refField } from "./dialog.js";
+import { h } from "./dom.js";
+import { count, duration, endOf, fact, joined, linked, path, program, text, time, timeLeft } from "./format.js";
+import { endChoices, newID } from "./hold.js";
+
+const author = (freeze) => freeze.user ?? program(freeze);
+
+export const freezeInBrief = (freeze) =>
+  joined(linked(freeze.reason), author(freeze), freeze.ends_at ? `${timeLeft(freeze.ends_at)} left` : "no end");
+
+export const freezeFacts = (freeze) => [
+  fact("Reason", linked(freeze.reason)),
+  fact("Set by", joined(author(freeze), ["id ", text(freeze.id)])),
+  fact("Since", `${duration(freeze.frozen_ms)} ago, `, time(freeze.frozen_at)),
+  fact("Ends", freeze.ends_at ? endOf(freeze) : "when it is removed"),
+];
+
+// withoutStandIn removes the hold that stands for a freeze from the state of a lock. It is meant for older clients.
+export const withoutStandIn = (state) => ({ ...state, covered_by: state.covered_by?.filter((hold) => !hold.freeze) });
+
+export const askToFreeze = (ref) => askToSet({ ref }, {
+  title: "Freeze a tree", confirm: "Freeze it", nameField: refField(ref),
+  facts: h("p", {}, "From now on, no new work gets this reference or one below it. Running work can finish. ",
+    "Keys are not covered."),
+});
+
+export const askToFreezeDevice = ({ ref }) => askToSet({ ref, reason: "out of service" }, {
+  title: ["Take ", path(ref), " out of service"], confirm: "Take it out", end: "",
+  facts: h("p", {}, "This freezes it at once. A running job can finish, and pools skip it until it is brought back."),
+});
+
+export const askToMoveEnd = (freeze) => askToSet(freeze, {
+  title: ["Move the end of this freeze of ", path(freeze.ref)], confirm: "Move it", end: freeze.ends_at ? "2h" : "",
+  facts: [h("dl", {}, freezeFacts(freeze)),
+    h("p", {}, "It gets your name, and the new end even if that is earlier. To leave it as it is, add a freeze instead.")],
+});
+
+function askToSet(freeze, { title, confirm, facts, nameField, end = "2h" }) {
+  // The id stays while the dialog is open, so that a second try after a lost response adds no second freeze.
+  const id = freeze.id ?? newID();
+  ask({
+    title, confirm, facts,
+    fields: [nameField, reasonField("Your reason, for those who wait", Boolean(freeze.ref), freeze.reason),
+      choiceField("end", "From now, it ends by itself after", endChoices("removed"), end)],
+    async act({ ref = freeze.ref, reason, end }) {
+      const answer = await send("POST", "freezes/set", { ref, id, reason, for: end || undefined });
+      if (nameField) location.hash = linkToLock(answer.freeze);
+      return `${ref} is frozen.`;
+    },
+  });
+}
+
+export async function askToUnfreeze(freeze) {
+  const { ref, id } = freeze;
+  const state = await get("locks", { ref }).then(withoutStandIn, () => null);
+  ask({
+    title: ["Remove this freeze of ", path(ref), "?"],
+    facts: h("dl", {}, freezeFacts(freeze), state && fact("Then", afterwards(freeze, state))),
+    confirm: "Unfreeze it", gone: "This freeze has ended meanwhile.",
+    async act() {
+      const { removed } = await send("POST", "freezes/remove", { ref, id });
+      if (removed.length === 0) throw Object.assign(new Error(), { code: "not_held" });
+      return `The freeze of ${ref} was removed.`;
+    },
+  });
+}
+
+// afterwards says what still blocks the reference without this freeze.
+function afterwards({ ref, id }, { freezes = [], holders, covered_by }) {
+  const others = freezes.filter((other) => other.ref !== ref || other.id !== id);
+  if (others.length > 0) return h("b", { class: "warn" }, `It stays frozen by ${count(others.length, "other freeze")}.`);
+  const hold = [...holders, ...covered_by].find((other) => other.run_id);
+  return hold ? ["It is still held by ", joined(program(hold), hold.user), "."] : "New work can get it.";
+}
