@@ -32,8 +32,10 @@ func ThroughFlags(freezes []api.Freeze) string {
 func conflictsText(conflicts []api.Conflict, describe func(api.Conflict) string) string {
 	var reasons []string
 	var freezes []api.Freeze
+	hasBusy := false
 	for _, c := range conflicts {
 		if len(c.Freezes) == 0 {
+			hasBusy = true
 			reasons = append(reasons, describe(c))
 		}
 		for _, f := range c.Freezes {
@@ -44,7 +46,8 @@ func conflictsText(conflicts []api.Conflict, describe func(api.Conflict) string)
 		}
 	}
 	text := render.Joined(reasons, "; ")
-	if len(freezes) > 0 {
+	// If a name is only busy, the request may be for a pool, and must not be sent to a broken device.
+	if len(freezes) > 0 && !hasBusy {
 		text += "\nFor a hotfix, add " + ThroughFlags(freezes)
 	}
 	return text

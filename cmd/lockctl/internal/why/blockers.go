@@ -34,7 +34,7 @@ func Blockers(ctx context.Context, cluster *client.Client, r *api.RunRequest) (t
 	if r.Parked {
 		text += "\n  " + render.Parked(r.Any)
 	}
-	text += frozenText(ctx, cluster, r.FrozenBy)
+	text += frozenText(ctx, cluster, r)
 	for _, blocker := range blockingRuns(r.Blockers)[:min(len(r.BlockedBy), maxBlockers)] {
 		run, err := cluster.RunGet(ctx, blocker.id, client.OfUser(blocker.user), client.Most(locks.MaxRead))
 		if err == nil {

@@ -42,10 +42,10 @@ func (e *Explanation) freezeSteps() (steps []Step) {
 	return steps
 }
 
-// frozenText is the part of Blockers for the freezes on refs.
-func frozenText(ctx context.Context, cluster *client.Client, refs []string) (text string) {
+// frozenText is the part of Blockers for the freezes in the way of r.
+func frozenText(ctx context.Context, cluster *client.Client, r *api.RunRequest) (text string) {
 	var all []api.Freeze
-	for _, ref := range refs[:min(len(refs), maxBlockers)] {
+	for _, ref := range r.FrozenBy[:min(len(r.FrozenBy), maxBlockers)] {
 		if list, err := cluster.FreezeList(ctx, ref); err == nil {
 			all = append(all, slices.DeleteFunc(list.Freezes, func(f api.Freeze) bool { return f.Ref != ref })...)
 		}
@@ -53,7 +53,7 @@ func frozenText(ctx context.Context, cluster *client.Client, refs []string) (tex
 	for _, f := range render.Shown(all) {
 		text += "\n  " + render.Freeze(f)
 	}
-	if len(all) > 0 {
+	if len(all) > 0 && r.Any == 0 { // a pool does better to wait for a device that is not broken
 		text += "\n  for a hotfix, add " + advice.ThroughFlags(all)
 	}
 	return text
