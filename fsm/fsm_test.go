@@ -143,7 +143,7 @@ func TestAnEmptyBatchOnlyMovesTheIndex(t *testing.T) {
 func TestAnUnreadableEntryHaltsTheNodeAndChangesNothing(t *testing.T) {
 	good := AppendCommand(nil, &gate.Command{Op: acquireKey("r", "k")})
 	newer := append([]byte{version + 1}, good[1:]...)
-	unknown := []byte{version, 0xfa, 0x1, 0}
+	unknown := []byte{version, 0xfa, 0x7f, 0} // field 2047
 	for what, test := range map[string]struct {
 		entry  []byte
 		kind   error

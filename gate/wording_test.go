@@ -14,24 +14,7 @@ func commandText(cmd *gate.Command) string {
 	var w lines
 	switch op := cmd.Op.(type) {
 	case *gate.Acquire:
-		w.add("acquire %s %s", op.Run, wantsWords(op.Wants))
-		w.some("limit", op.Limit)
-		w.some("any", op.Any)
-		if op.Select != "" {
-			w.add("where=%s", strings.Join(op.Select.Conditions(), ","))
-		}
-		w.some("hold_for", op.HoldFor)
-		w.some("first", op.First)
-		w.some("through", strings.Join(slices.Collect(op.AllThrough), ","))
-		w.some("outer", op.Outer)
-		w.some("keep_on_failure", op.KeepOnFailure)
-		w.some("extend", op.Extend)
-		w.some("persistent", op.Persistent)
-		w.some("wait", op.Wait)
-		w.some("ttl", op.TTL)
-		w.some("min_hold", op.MinHold)
-		w.some("latest", op.Latest)
-		w.some("resume", op.Resume)
+		w.acquire(op)
 	case *gate.Release:
 		w.add("release %s", op.Run)
 		for _, give := range op.Gives {
@@ -84,6 +67,27 @@ func commandText(cmd *gate.Command) string {
 		w.add("done=%s", strings.Trim(strings.ReplaceAll(fmt.Sprint(cmd.Done), " ", ","), "[]"))
 	}
 	return strings.Join(w, " ")
+}
+
+func (w *lines) acquire(op *gate.Acquire) {
+	w.add("acquire %s %s", op.Run, wantsWords(op.Wants))
+	w.some("limit", op.Limit)
+	w.some("any", op.Any)
+	if op.Select != "" {
+		w.add("where=%s", strings.Join(op.Select.Conditions(), ","))
+	}
+	w.some("hold_for", op.HoldFor)
+	w.some("first", op.First)
+	w.some("through", strings.Join(slices.Collect(op.AllThrough), ","))
+	w.some("outer", op.Outer)
+	w.some("keep_on_failure", op.KeepOnFailure)
+	w.some("extend", op.Extend)
+	w.some("persistent", op.Persistent)
+	w.some("wait", op.Wait)
+	w.some("ttl", op.TTL)
+	w.some("min_hold", op.MinHold)
+	w.some("latest", op.Latest)
+	w.some("resume", op.Resume)
 }
 
 // some writes word=value unless the value is its type's zero.
