@@ -103,6 +103,9 @@ func (s *state) passes(r *Request, h *Hold, wanted Name) bool {
 	if !r.hasThrough() || !r.goesThrough(h.Name.Text) || !mayPassTo(h.Name, wanted, r.Limit) {
 		return false
 	}
+	if h.Name == wanted && h.Limit > 0 { // the name might get more holders than h allows
+		return false
+	}
 	return s.mayPass(r.Caller.User, h) && (h.isTreeLock() || r.isForSession())
 }
 

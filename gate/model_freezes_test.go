@@ -110,7 +110,7 @@ func avoids(r gate.Request, own gate.Hold) bool { return r.Any > 0 && !r.Extend 
 // passes is rule 25 for a hold. The model has one user, who may break all locks.
 func passes(r gate.Request, h gate.Hold, w gate.Want) bool {
 	isIdle := isTreeLock(h) || isJob(r) && isPersistent(h) && (h.Keep != nil || h.HoldFor > 0)
-	isWithin := strings.HasPrefix(w.Name.Text, h.Name.Text+"/") || w.Name == h.Name && r.Limit == 0
+	isWithin := strings.HasPrefix(w.Name.Text, h.Name.Text+"/") || w.Name == h.Name && r.Limit+h.Limit == 0
 	return isIdle && isWithin && slices.Contains(through(r), h.Name.Text)
 }
 
