@@ -26,7 +26,8 @@ func (s *state) isBarred(r *Request, own *Hold) bool {
 		return true
 	}
 	// An overlapping hold without Through was passed by own. A request with a Through of its own must pass it again.
-	isHarmless := func(h *Hold) bool { return h.Through == "" && !r.hasThrough() }
+	// It may have moved to a session before takeoverWaits.
+	isHarmless := func(h *Hold) bool { return h.Through == "" && h.Session.IsZero() && !r.hasThrough() }
 	return !s.blockingHolds(r, own.strength(), isHarmless)
 }
 
