@@ -242,7 +242,11 @@ func (t *Table) replace(own, h *Hold, r *Request) {
 	t.remember(&Ending{Hold: own, End: EndReplaced})
 	t.putHold(h)
 	if moves {
-		t.lossEvent(eventOf(EventMoved, h, h.Reason), own.Session)
+		e := eventOf(EventMoved, h, h.Reason)
+		if passesAgain { // the audit log must show each hotfix
+			e = t.with(e, Details{Attributes: h.Attributes})
+		}
+		t.lossEvent(e, own.Session)
 		t.endIfIdle(own.Session)
 	}
 	if stronger {
