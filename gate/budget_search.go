@@ -8,6 +8,8 @@ import (
 // A searchBudget is the part of a budget that pays for finding places in the queue (order.go). It begins with the
 // price of MaxSearch holds.
 type searchBudget struct {
+	// filter only keeps its memory for availableWithin.
+	filter frozenFilter
 	// table is what the prices are measured on.
 	table *state
 	// prices are those of the level at which the searchBudget was made.
@@ -80,7 +82,7 @@ func newSearchBudget(table *state) searchBudget {
 	if table.has(searchHasFinePrices) {
 		prices = &finePrices
 	}
-	return searchBudget{table, prices, MaxSearch * prices.hold}
+	return searchBudget{table: table, prices: prices, left: MaxSearch * prices.hold}
 }
 
 // searchFor returns what pays for placing r. An operator must be able to stop work behind a long queue, so a
@@ -102,7 +104,7 @@ func (b *budget) isWorthRetrying(r *Request) bool {
 // forSecondPass returns what pays for a search that meets only what the first one has met.
 func (b *searchBudget) forSecondPass() *searchBudget {
 	if b.paysOnce() {
-		return &searchBudget{b.table, b.prices, math.MaxInt}
+		return &searchBudget{table: b.table, prices: b.prices, left: math.MaxInt}
 	}
 	return b
 }

@@ -131,12 +131,16 @@ func (s *state) available(c claim) (wants []Want, inLine bool) {
 
 // grantable returns the wants that a waiting request may be granted now, or nil.
 func (s *state) grantable(r *Request) []Want {
+	return s.grantablePast(r, s.newFrozenFilter(maxSkipped))
+}
+
+func (s *state) grantablePast(r *Request, frozen *frozenFilter) []Want {
 	// Without a task, all requests have been checked against the present policy.
 	if s.tasks.Len() > 0 && !s.mayWait(r) {
 		return nil
 	}
 	c := s.claimOf(r)
-	c.frozen = s.newFrozenFilter(maxSkipped)
+	c.frozen = frozen
 	wants, _ := s.available(c)
 	return wants
 }
@@ -166,7 +170,7 @@ func (s *state) grantableAtOnce(c claim, search *searchBudget) []Want {
 
 // availableWithin is available for a new request, whose search pays for the frozen requests that it skips.
 func (s *state) availableWithin(c claim, search *searchBudget) (wants []Want, inLine bool) {
-	c.frozen = s.newFrozenFilter(search.mostSkipped())
+	c.frozen = search.filter.reuse(s, search.mostSkipped())
 	wants, inLine = s.available(c)
 	search.chargeSkipped(c.frozen)
 	return wants, inLine

@@ -95,10 +95,19 @@ type frozenFilter struct {
 
 // newFrozenFilter returns nil if there can be nothing to skip.
 func (s *state) newFrozenFilter(mostLooks int) *frozenFilter {
+	if s.freezes.isEmpty() {
+		return nil
+	}
+	return new(frozenFilter).reuse(s, mostLooks)
+}
+
+// reuse is newFrozenFilter in the memory of f, so that freezes cost other acquires no allocation.
+func (f *frozenFilter) reuse(s *state, mostLooks int) *frozenFilter {
 	if s.freezes.isEmpty() || s.requestsByNumber.Len() == 0 {
 		return nil
 	}
-	return &frozenFilter{state: s, mostLooks: mostLooks}
+	*f = frozenFilter{state: s, mostLooks: mostLooks}
+	return f
 }
 
 func (f *frozenFilter) spent() int {
@@ -189,9 +198,26 @@ func (t *Table) reconsider(r *Request) bool {
 		return false
 	}
 	t.budget.chargeRequest(r)
+	t.prepaySkipping(r)
 	t.freeWants(r)
 	t.woken.requests = append(t.woken.requests, r.Number)
 	return true
+}
+
+// examine is grantable, and charges for the frozen requests that r skips.
+func (t *Table) examine(r *Request) []Want {
+	frozen := t.woken.candidateFilter.reuse(&t.state, maxSkipped)
+	wants := t.grantablePast(r, frozen)
+	t.budget.chargeSkipped(frozen)
+	return wants
+}
+
+// prepaySkipping charges what examine is going to cost for a new candidate. All candidates are examined in the same
+// entry, so the steps must run out while they are collected.
+func (t *Table) prepaySkipping(r *Request) {
+	if !t.freezes.isEmpty() {
+		t.examine(r)
+	}
 }
 
 // freezesInTheWay returns the first most freezes that keep r from w.

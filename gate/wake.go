@@ -26,6 +26,8 @@ type wakeList struct {
 	service []Want
 	// candidates is empty, and only keeps its memory for grantAll.
 	candidates []*Request
+	// lineFilter and candidateFilter only keep their memory, for lookAtName and examine.
+	lineFilter, candidateFilter frozenFilter
 }
 
 // free notes that the requests for w are worth a look. It releases nothing.
@@ -81,7 +83,7 @@ func (w *wakeList) reset() {
 func (t *Table) grantAll(candidates []*Request) []*Request {
 	candidates = t.collect(candidates)
 	for i := 0; i < len(candidates); i++ {
-		if wants := t.grantable(candidates[i]); wants != nil {
+		if wants := t.examine(candidates[i]); wants != nil {
 			t.grantRequest(candidates[i], wants)
 		}
 		if len(t.woken.freed)+len(t.woken.service) > 0 {
@@ -136,7 +138,7 @@ func (t *Table) lookAt(x Stretch, candidates []*Request) []*Request {
 // lookAtName is lookAt for the name x.From. It moves x.After behind the candidates that it adds.
 func (t *Table) lookAtName(x *Stretch, candidates []*Request) (_ []*Request, isDone bool) {
 	n := Name{x.Name.Kind, x.From}
-	frozen := t.newFrozenFilter(t.budget.mostSkipped())
+	frozen := t.woken.lineFilter.reuse(&t.state, t.budget.mostSkipped())
 	defer t.budget.chargeSkipped(frozen) // last, so that steps are left for the request behind the frozen ones
 	inLine := t.firstInLine(n, x.After, frozen)
 	asksSelectors := t.hasSelectors() && t.resource(n) != nil
@@ -154,7 +156,8 @@ func (t *Table) lookAtName(x *Stretch, candidates []*Request) (_ []*Request, isD
 		}
 		if r.isUnresolved() {
 			t.budget.chargeSelectorCheck()
-			if !t.couldTake(r, n, frozen) {
+			couldTake := t.couldTake(r, n, frozen)
+			if !couldTake && !frozen.isSpent() { // a spent filter cannot tell
 				continue
 			}
 		}
@@ -162,6 +165,9 @@ func (t *Table) lookAtName(x *Stretch, candidates []*Request) (_ []*Request, isD
 			return candidates, false
 		}
 		t.budget.chargeCandidate(r)
+		if len(candidates) > 0 { // a simple hand-off is examined only once
+			t.prepaySkipping(r)
+		}
 		x.After = r.Place
 		candidates = append(candidates, r)
 	}
