@@ -90,3 +90,29 @@ func TestTokensCannotJumpPastTheirLimit(t *testing.T) {
 		t.Error("they did")
 	}
 }
+
+func TestFreezesOutlastARestoreAndCanBeSetBeforeTheThaw(t *testing.T) {
+	old, l := newLog(Config{}), newLog(Config{})
+	old.do(&gate.RaiseLevel{Level: 4})
+	saved := old.do(&gate.SetFreeze{Name: ref("lab"), ID: "f", Reason: "move", For: time.Hour}).Freezes[0]
+	first, err := old.fsm.SuccessorState(gate.Jump, 1)
+	var file bytes.Buffer
+	if err = cmp.Or(err, first.Write(&file), l.fsm.Restore(io.NopCloser(&file))); err != nil {
+		t.Fatal(err)
+	}
+	view := l.fsm.State().View
+	if got := view.FreezesOver(ref("lab"), 2); !slices.Equal(got, []gate.FreezeRecord{saved}) {
+		t.Errorf("%+v is restored as %+v", saved, got)
+	}
+	rest := gate.Timer{Kind: gate.MinHold, ID: saved.Window.Token, After: 59 * time.Minute}
+	if timers := slices.Collect(view.Timers(saved.Since + 60_000)); !slices.Contains(timers, rest) {
+		t.Errorf("the timers are %+v", timers)
+	}
+	l.do(&gate.SetFreeze{Name: ref("prod"), ID: "f", Reason: "restore"})
+	l.do(&gate.Thaw{Now: true})
+	for text, want := range map[string]gate.Code{"lab/a": gate.Occupied, "prod/db": gate.Occupied, "dev": gate.Acquired} {
+		if got := l.do(&gate.Acquire{Run: "r", Wants: []gate.Want{{Name: ref(text)}}}).Code; got != want {
+			t.Errorf("%s: code %d, want %d", text, got, want)
+		}
+	}
+}
