@@ -44,12 +44,14 @@ part of a rotated log, also as .gz or .bz2. The cluster is not asked.
 
 func (a *app) printReport(report *auditlog.Report, overlap, gaps bool) error {
 	summary := fmt.Sprintf("%d changes, %d of them in more than one file", report.Changes, report.Compared)
-	lines := slices.Concat(report.Faults, report.Ends, report.Gaps, []string{summary})
+	lines := slices.Concat(report.Faults, report.Conflicts, report.Ends, report.Gaps, []string{summary})
 	switch err := a.out.PrintLines(report, lines...); {
 	case err != nil:
 		return err
 	case len(report.Faults) > 0:
 		return exit.With(exit.Refused, errors.New("lines were changed, removed or added"))
+	case len(report.Conflicts) > 0:
+		return exit.With(exit.Refused, errors.New("two runs have worked under conflicting locks. Check what they did"))
 	case len(report.Gaps) > 0 && !gaps:
 		return exit.With(exit.Refused, errors.New("lines are missing where a gap is marked. If that node was down or its disk was full, add --gaps"))
 	case len(report.Ends) > 0 && !overlap:

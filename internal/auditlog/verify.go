@@ -27,6 +27,8 @@ type Report struct {
 	Ends []string `json:"ends"`
 	// Gaps are marked as such. A forger can write such a mark, too.
 	Gaps []string `json:"gaps"`
+	// Conflicts are grants that let two runs work on one reference at the same time.
+	Conflicts []string `json:"conflicts,omitzero"`
 }
 
 func note(list *[]string, format string, args ...any) {
@@ -86,8 +88,8 @@ func (c *cursor) scanLine(data []byte, atEOF bool) (advance int, line []byte, er
 	return advance, line, err
 }
 
-// Verify checks the sequence of each file and compares the files line by line, in constant memory.
-// It returns an error if a file cannot be read.
+// Verify checks the sequence of each file, compares the files line by line, and looks for conflicting
+// holds. Its memory grows only with the holds that exist at one time. It returns an error if a file cannot be read.
 func Verify(files []File) (*Report, error) {
 	report, cursors := new(Report), make([]*cursor, len(files))
 	for i, f := range files {
@@ -100,6 +102,7 @@ func Verify(files []File) (*Report, error) {
 		cursors[i].scanner.Split(cursors[i].scanLine)
 		cursors[i].next(report)
 	}
+	var exclusion exclusionChecker
 	// Nodes that stop one after the other see different elections, so those do not count for the ends.
 	var first, last uint64
 	for same := earliest(cursors); len(same) > 0; same = earliest(cursors) {
@@ -108,6 +111,7 @@ func Verify(files []File) (*Report, error) {
 		}
 		first = cmp.Or(first, same[0].record.Seq)
 		report.compare(same)
+		exclusion.check(same[0], report)
 		for _, c := range same {
 			c.next(report)
 		}

@@ -24,6 +24,7 @@ type auditedLog struct {
 	seq   uint64
 	// records are those of the last command.
 	records []auditlog.Record
+	file    bytes.Buffer
 }
 
 // apply returns the kind and the user of each record.
@@ -35,6 +36,9 @@ func (l *auditedLog) apply(cmd *gate.Command) (*gate.Result, string) {
 	for _, r := range l.records {
 		if l.seq++; r.Seq != l.seq {
 			l.t.Errorf("%s has the number %d, want %d", r.Kind, r.Seq, l.seq)
+		}
+		if err := json.NewEncoder(&l.file).Encode(r); err != nil {
+			l.t.Fatal(err)
 		}
 		lines = append(lines, strings.TrimSpace(fmt.Sprint(r.Kind, " ", r.User)))
 	}
@@ -169,4 +173,68 @@ func TestAThawHasLines(t *testing.T) {
 			t.Errorf("%q and %q, want %q", first, second, c.want)
 		}
 	}
+}
+
+var shopTree = gate.Want{Name: gate.Name{Kind: gate.Reference, Text: "shop"}, Scope: gate.Tree}
+
+func byUser(user gate.User, op gate.Op) *gate.Command {
+	return &gate.Command{Caller: gate.Caller{User: user}, Op: op}
+}
+
+func shopJob(run string, a gate.Attributes) *gate.Acquire {
+	return &gate.Acquire{Run: run, Reason: "why", Wants: []gate.Want{shopTree}, TTL: time.Hour, Attributes: a}
+}
+
+// failShop leaves shop kept for the run v42 of Nobody.
+func (l *auditedLog) failShop() {
+	l.apply(byUser(gate.Nobody, shopJob("v42", gate.Attributes{KeepOnFailure: time.Hour})))
+	l.apply(byUser(gate.Nobody, &gate.Release{Run: "v42", Gives: []gate.Give{{Name: shopTree.Name}}, Failure: "exit 1"}))
+}
+
+func (l *auditedLog) wantConflicts(want int) {
+	l.t.Helper()
+	report, err := auditlog.Verify([]auditlog.File{{Name: "n1", Reader: &l.file}})
+	if err != nil || len(report.Conflicts) != want || len(report.Faults) > 0 {
+		l.t.Errorf("want %d conflicts: %+v, %v", want, report, err)
+	}
+}
+
+func TestVerifyFindsTheRetryBesideARepairThatLevel3Allows(t *testing.T) {
+	for level, conflicts := range map[uint32]int{3: 1, 4: 0} {
+		l := &auditedLog{t: t, table: fsm.New(fsm.Config{})}
+		l.apply(byRoot(&gate.RaiseLevel{Level: level}))
+		l.failShop()
+		l.want(byRoot(shopJob("repair", gate.Attributes{Through: "shop"})), "session_opened root, acquired root")
+		l.apply(byUser(gate.Nobody, shopJob("v42", gate.Attributes{})))
+		l.wantConflicts(conflicts)
+	}
+}
+
+func TestLinesSayWhoFrozePassedAndLifted(t *testing.T) {
+	l := &auditedLog{t: t, table: fsm.New(fsm.Config{})}
+	want := func(cmd *gate.Command, kinds string, fields ...string) *gate.Result {
+		t.Helper()
+		result := l.want(cmd, kinds)
+		line, err := json.Marshal(l.records[len(l.records)-1])
+		for _, field := range fields {
+			if err != nil || !strings.Contains(string(line), field) {
+				t.Errorf("%s lacks %s: %v", line, field, err)
+			}
+		}
+		return result
+	}
+	l.apply(byRoot(&gate.RaiseLevel{Level: 4}))
+	l.failShop()
+	freeze := byRoot(&gate.SetFreeze{Name: shopTree.Name, ID: "weekend", Reason: "rest", For: time.Hour})
+	want(freeze, "frozen root", `"freeze_id":"weekend"`, `"hold_for":"1h0m0s"`, `"reason":"rest"`)
+	through := gate.Attributes{Through: "shop", AlsoThrough: "shop/db\n"}
+	want(byUser(gate.Nobody, shopJob("v42", through)), "session_opened nobody, moved nobody", `"through":"shop"`)
+	l.failShop()
+	kept := l.table.Counters().Token
+	want(byRoot(shopJob("repair", through)), "session_opened root, acquired root", `"also_through":["shop/db"]`)
+	want(byRoot(&gate.Break{Name: shopTree.Name, Token: kept, Lift: true}), "released root", `"lifted":true`, `"v42"`)
+	want(byUser(gate.Nobody, &gate.Unfreeze{Name: shopTree.Name}), "unfrozen nobody", `"owner":"root"`, `"weekend"`)
+	end := want(freeze, "frozen root").Freezes[0].Window.Token
+	want(&gate.Command{Op: &gate.Expire{Windows: []uint64{end}}}, "unfrozen", `"owner":"root"`)
+	l.wantConflicts(0)
 }
