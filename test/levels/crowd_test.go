@@ -108,6 +108,9 @@ func (c *crowd) setResource(i int) *gate.SetResource {
 }
 
 func (c *crowd) command() *gate.Command {
+	if c.level >= 4 && c.oneIn(12) {
+		return c.stop()
+	}
 	switch what := c.random.IntN(100); {
 	case what < 55 || len(c.acquires) == 0:
 		c.acquires = append(c.acquires, c.acquire())
@@ -156,13 +159,16 @@ func (c *crowd) acquire() *gate.Command {
 	if op.Persistent = c.oneIn(5); op.Persistent && c.oneIn(3) {
 		op.HoldFor = time.Hour
 	}
+	if c.level >= 4 {
+		c.addPassing(op)
+	}
 	cmd := c.numbered(op)
 	switch c.random.IntN(24) {
 	case 0:
 		op.First = true
 	case 1:
 		if op.Limit == 0 {
-			op.Through = "lab"
+			op.AddThrough("lab")
 		}
 	case 2:
 		op.KeepOnFailure = time.Hour

@@ -38,6 +38,7 @@ var workloads = []workload{
 	{"selectors", 3, crowd{entries: 150, devices: 60, runs: 150, width: 8, pools: 2, selectors: 6}.play},
 	{"large-lab", 3, crowd{entries: 100, devices: 600, runs: 200, width: 4, pools: 1, selectors: 6}.play},
 	{"largest-lab", 3, largestLab},
+	{"deep-freeze", 4, deepFreeze},
 }
 
 func workloadsOf(level uint32) []workload {
