@@ -12,7 +12,7 @@ import (
 
 // checker sees everything that happens. From the events of the log it keeps simple lists of the
 // holds, requests and sessions, and checks against them what nodes do and what clients rely on.
-// rules.go, closed.go, pools.go, stops.go, tasks.go and users.go have the checks of commands.
+// rules.go, closed.go, freezes.go, pools.go, stops.go, tasks.go and users.go have the checks of commands.
 type checker struct {
 	w *world
 	// log has the entries that at least one node has applied, and effects what each must do.
@@ -26,6 +26,7 @@ type checker struct {
 	token    uint64
 	holds    []hold
 	requests []request
+	freezes  []freeze
 	// granting is the request that was granted last.
 	granting request
 	// arrivals counts the requests that were queued or promoted.
@@ -290,8 +291,7 @@ func (k *checker) clientHolds(h *clientHold) {
 			holders, limit = holders+1, lowerLimit(limit, x.limit)
 		}
 		isKey := h.want.Name.Kind == gate.Key
-		// The client of a freeze may not know that it was moved or weakened since.
-		isHotfix := h.through == x.want.Name.Text && x.through == "" || x.through == h.want.Name.Text && h.through == ""
+		isHotfix := h.mayHavePassed(x) || x.mayHavePassed(h)
 		if limit > 0 && holders > limit || !isKey && conflict(x.want, h.want) && !isHotfix {
 			k.w.fail("client exclusion", "%s relies on token %d on %s while %s relies on token %d on %s",
 				h.worker.name(), h.token, wantText(h.want), x.worker.name(), x.token, wantText(x.want))
@@ -386,6 +386,10 @@ func (k *checker) sessionEvent(p *proposal, ev *gate.Event) {
 			s.ttl, s.lockDelay = op.TTL, op.LockDelay
 		case *gate.Acquire:
 			s.ttl, s.private = op.TTL, true
+			if op.Open != nil {
+				s = &sessionRecord{ttl: op.Open.TTL, lockDelay: op.Open.LockDelay}
+				k.w.stats.Reserved++
+			}
 		}
 		k.sessions[number] = s
 		return

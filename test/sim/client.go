@@ -340,22 +340,60 @@ func (c *client) openSession() {
 		op.LockDelay = c.rng.between(0, 2*time.Second)
 	}
 	x := &worker{client: c, number: -1, rng: newRNG(c.rng.uint64())}
+	if c.kind == withSeq && w.params.reserves > 0 && c.rng.chance(w.params.reserves) && !c.home.down {
+		if id, ok := c.home.view().Counters().Reserve(op.Nonce); ok {
+			x.openReserved(id, op)
+			return
+		}
+	}
 	x.call(&gate.Command{Op: op}, func(result *gate.Result, a *attempt) {
-		c.opening = false
 		if result.Code == gate.SessionOpened {
-			c.session = c.newSession(result.Session, op.TTL, a.sent)
-			w.checker.keepaliveAcknowledged(result.Session.Number, w.now-c.toTrue(c.clock()-a.sent))
-			c.session.keepAlive()
-			if c.rng.chance(w.params.ballast) {
-				x.takeBallast()
-			}
+			x.useSession(result.Session, op.TTL, a.sent)
 		}
-		for _, x := range c.workers {
-			if x.needsSession {
-				x.proceed()
-			}
-		}
+		c.finishOpening()
 	})
+}
+
+// openReserved opens a session with a try, and releases what that gets. A repeat of the try renews nothing, so the
+// lease counts from the first copy.
+func (x *worker) openReserved(id gate.SessionID, open *gate.OpenSession) {
+	c, sent := x.client, x.client.clock()
+	x.newRun()
+	x.done = true // it has no further operations
+	op := &gate.Acquire{Run: x.run, Wants: c.randomWants(&x.rng, 2), Open: open}
+	x.addStops(op)
+	x.addPassing(op)
+	x.call(&gate.Command{Session: id, Seq: 1, Op: op}, func(result *gate.Result, _ *attempt) {
+		if result.Code != gate.SessionNotFound {
+			x.useSession(id, open.TTL, sent)
+			c.session.seq, c.session.acked = 1, 1
+		}
+		if result.Code == gate.Acquired {
+			x.acquired(op, result, c.session)
+			x.release(x.holds)
+		}
+		c.finishOpening()
+	})
+}
+
+// useSession gives the client a session that it has asked for at sent.
+func (x *worker) useSession(id gate.SessionID, ttl, sent time.Duration) {
+	c, w := x.client, x.client.w
+	c.session = c.newSession(id, ttl, sent)
+	w.checker.keepaliveAcknowledged(id.Number, w.now-c.toTrue(c.clock()-sent))
+	c.session.keepAlive()
+	if c.rng.chance(w.params.ballast) {
+		x.takeBallast()
+	}
+}
+
+func (c *client) finishOpening() {
+	c.opening = false
+	for _, x := range c.workers {
+		if x.needsSession {
+			x.proceed()
+		}
+	}
 }
 
 // endSession ends a session and restarts the workers that used it. With tell, the client

@@ -16,6 +16,8 @@ type window struct {
 	length time.Duration
 }
 
+func (x window) end() gate.Wall { return x.start + gate.Wall(x.length.Milliseconds()) }
+
 // left returns what a new leader has to wait, by its wall clock.
 func (x window) left(now gate.Wall) time.Duration {
 	passed := time.Duration(now-x.start) * time.Millisecond

@@ -98,6 +98,10 @@ type parameters struct {
 	stops int
 	// selectors is that of an acquire that selects resources, and four times that of an edit of one.
 	selectors int
+	// freezes is that of an edit of a freeze, and passing that of a lift, an outer run and each further through.
+	freezes, passing int
+	// reserves is that of a session that its first acquire opens.
+	reserves int
 	// rotates says that the API token of the user is rotated.
 	rotates bool
 	// checkQuorum makes a leader step down if it does not hear from a majority.
@@ -113,7 +117,7 @@ const (
 	largeDrift = 200_000
 )
 
-func newParameters(r rng) parameters {
+func newParameters(r rng, bug Bug) parameters {
 	p := parameters{
 		nodes:       3,
 		drift:       [...]int64{0, smallDrift, largeDrift, largeDrift}[r.n(4)],
@@ -143,6 +147,12 @@ func newParameters(r rng) parameters {
 	p.refLimit, p.pool = [...]int{0, 400}[r.n(2)], [...]int{0, 400}[r.n(2)]
 	p.stops = [...]int{0, 100, 300}[r.n(3)]
 	p.selectors = [...]int{0, 0, 400}[r.n(3)]
+	if bug != NoBug { // the features below help to detect none, and would change the few seeds that do
+		return p
+	}
+	p.freezes = [...]int{0, 40}[r.n(2)]
+	p.passing = [...]int{0, 250}[r.n(2)]
+	p.reserves = [...]int{0, 500}[r.n(2)]
 	return p
 }
 

@@ -46,6 +46,10 @@ func commandText(cmd *gate.Command) string {
 		fmt.Fprintf(&b, " %+v extend %v", op.Attributes, op.Extend)
 	case *gate.SetResource:
 		fmt.Fprintf(&b, "resource %v %q remove %v", op.Name, op.Labels, op.Remove)
+	case *gate.SetFreeze:
+		fmt.Fprintf(&b, "freeze %v id %s for %v", op.Name, op.ID, op.For)
+	case *gate.Unfreeze:
+		fmt.Fprintf(&b, "unfreeze %v id %q all %v", op.Name, op.ID, op.All)
 	case *gate.Promote:
 		fmt.Fprintf(&b, "promote %v request %d", op.Name, op.Request)
 	case *gate.Release:
@@ -53,7 +57,7 @@ func commandText(cmd *gate.Command) string {
 	case *gate.Downgrade:
 		fmt.Fprintf(&b, "downgrade %s %v #%d to %v %v", op.Run, op.Name, op.Token, op.Mode, op.Scope)
 	case *gate.Break:
-		fmt.Fprintf(&b, "break %v #%d", op.Name, op.Token)
+		fmt.Fprintf(&b, "break %v #%d lift %v", op.Name, op.Token, op.Lift)
 	case *gate.OpenSession:
 		fmt.Fprintf(&b, "open session ttl %v lock delay %v", op.TTL, op.LockDelay)
 	case *gate.CloseSession:
@@ -82,6 +86,7 @@ var codeWords = [...]string{
 	gate.SessionClosed: "session closed", gate.RunReleased: "run released", gate.TermStarted: "term started",
 	gate.Expired: "expired", gate.Unauthenticated: "unauthenticated", gate.Forbidden: "forbidden", gate.Done: "done",
 	gate.Superseded: "superseded", gate.Promoted: "promoted", gate.NoMatch: "no match",
+	gate.FreezeSet: "frozen", gate.Unfrozen: "unfrozen",
 }
 
 func resultText(x *gate.Result) string {

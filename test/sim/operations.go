@@ -16,16 +16,27 @@ type clientHold struct {
 	limit   uint32
 	session *session
 	over    bool
-	// through is the reference whose freeze the hold has passed.
-	through string
+	// attributes are those of the grant.
+	attributes gate.Attributes
 	// asked is the acquire that has returned the hold, or nil after a downgrade.
 	asked *gate.Acquire
+}
+
+// mayHavePassed reports whether h may overlap other as a hotfix. The client of other may not know that its hold was
+// strengthened or has got an end since.
+func (h *clientHold) mayHavePassed(other *clientHold) bool {
+	isPassable := h.session != nil || other.attributes.Through == ""
+	return other.session == nil && isPassable && goesThrough(&h.attributes, other.want.Name)
 }
 
 // operate begins a random operation.
 func (x *worker) operate() {
 	if p := &x.client.w.params; p.selectors > 0 && x.rng.chance(p.selectors/4) {
 		x.editResource()
+		return
+	}
+	if p := &x.client.w.params; p.freezes > 0 && x.rng.chance(p.freezes) {
+		x.editFreeze()
 		return
 	}
 	r := &x.rng
@@ -153,6 +164,7 @@ func (x *worker) acquire(wants []gate.Want, wait time.Duration) {
 	}
 	x.addStops(op)
 	x.addSelector(op)
+	x.addPassing(op)
 	x.sendAcquire(op)
 }
 
@@ -191,7 +203,7 @@ func (x *worker) acquired(op *gate.Acquire, result *gate.Result, s *session) {
 		x.drop(g.Name)
 		h := &clientHold{
 			worker: x, run: x.run, want: gate.Want{Name: g.Name, Mode: g.Mode, Scope: g.Scope},
-			token: g.Token, limit: g.Limit, session: s, asked: op, through: g.Through,
+			token: g.Token, limit: g.Limit, session: s, asked: op, attributes: g.Attributes,
 		}
 		if g.Name.Kind == gate.Key {
 			h.limit = result.Limit
@@ -369,7 +381,9 @@ func (x *worker) breakHold(lock gate.Lock) {
 		if !x.rng.chance(chance) {
 			continue
 		}
-		cmd := &gate.Command{Op: &gate.Break{Name: h.Name, Token: h.Token, Reason: "test"}}
+		passing := x.client.w.params.passing
+		lifts := passing > 0 && x.rng.chance(passing)
+		cmd := &gate.Command{Op: &gate.Break{Name: h.Name, Token: h.Token, Reason: "test", Lift: lifts}}
 		if h.Run != "" && x.rng.chance(100) {
 			cmd.Caller.User, cmd.Op = h.User, &gate.ReleaseRun{Run: h.Run}
 		}

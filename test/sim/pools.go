@@ -81,7 +81,7 @@ func (k *checker) isTaken(x *request, w gate.Want, counts func(*hold) bool) bool
 		case k.isOwn(h, x.run):
 			isHolder = isHolder || h.want.Name == w.Name
 		case !counts(h):
-		case conflict(h.want, w) && !h.isFreeze(x.attributes.Through):
+		case conflict(h.want, w) && !x.passes(h, w):
 			return true
 		case h.want.Name == w.Name:
 			holders, limit = holders+1, lowerLimit(limit, h.limit)
@@ -90,7 +90,7 @@ func (k *checker) isTaken(x *request, w gate.Want, counts func(*hold) bool) bool
 	return !isHolder && limit > 0 && holders >= limit
 }
 
-// isParked reports whether a request for several names of a pool has too few in service, because other runs have
+// isParked reports whether a request for several names of a pool has too few in service, because of freezes or
 // persistent holds. Such a request keeps no name from others.
 func (k *checker) isParked(x *request) bool {
 	if x.any < 2 {
@@ -98,7 +98,7 @@ func (k *checker) isParked(x *request) bool {
 	}
 	inService, counts := 0, func(h *hold) bool { return h.run != "" && h.session == 0 && !h.isLaterBooking(x) }
 	for _, w := range k.strengthened(x) {
-		if k.has(x.run, w) || !k.isTaken(x, w, counts) {
+		if k.reenters(x, w) || !k.isShut(x, w) && !k.isTaken(x, w, counts) {
 			inService++
 		}
 	}

@@ -29,6 +29,9 @@ type hold struct {
 	// kept says that the hold has outlasted its job. keepFor is for how long it is going to.
 	kept    bool
 	keepFor time.Duration
+	// hasFailed says that it is a kept failure, or with a session the retry of one that was to end at failedUntil.
+	hasFailed   bool
+	failedUntil gate.Wall
 }
 
 // request is a queued request as the events report it.
@@ -45,12 +48,15 @@ type request struct {
 	minHold time.Duration
 	// serial is that of the newest API token with which it was sent.
 	serial uint64
-	// holder says that the run held something while it waited.
+	// holder says that the run, or one around it, held something while it waited.
 	holder     bool
 	attributes gate.Attributes
 	rank       rank
 	// lastToken is the highest that was granted before it came.
 	lastToken uint64
+	// isJob says that its holds will belong to a session.
+	isJob     bool
+	outerRuns []string
 }
 
 // requestOf returns the request that an acquire makes. It comes after all that are queued.
@@ -59,8 +65,10 @@ func (k *checker) requestOf(cmd *gate.Command) request {
 	x := request{
 		number: 1 << 63, user: cmd.Caller.User, run: op.Run, session: cmd.Session.Number, wants: op.Wants,
 		limit: op.Limit, any: int(op.Any), latest: op.Latest, minHold: op.MinHold, serial: cmd.Caller.Serial,
-		attributes: op.Attributes, rank: k.rankOf(op), lastToken: k.token,
+		attributes: op.Attributes, lastToken: k.token, isJob: op.TTL > 0 || !cmd.Session.IsZero(),
 	}
+	k.nest(&x)
+	x.rank = k.rankOf(&x)
 	if op.Wants[0].Name.Kind == gate.Key {
 		x.limit = max(x.limit, 1)
 	}
@@ -102,6 +110,9 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 		} else if hasEffect {
 			k.w.fail("deposed leader", "an expiry of term %d has an effect in term %d", op.Term, k.term)
 		}
+	}
+	if o.Result.Code != gate.Unauthenticated {
+		k.freezesEdited(p, o)
 	}
 	k.checkTokens(o)
 	k.checkLatest(p.cmd, o)
@@ -199,6 +210,9 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 		k.holds[i] = h
 		return
 	}
+	if own == nil || own.want != h.want || own.session == 0 {
+		k.checkNewWork(&asked, h.want)
+	}
 	k.assignSlot(&h, own, asked.limit, cmp.Or(resultOf(o, ev.Request), &o.Result))
 	if again := sameToken && *newToken == h.token; !again {
 		if h.token <= k.token {
@@ -219,10 +233,10 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 	if i >= 0 {
 		k.holds = slices.Delete(k.holds, i, i+1)
 	}
-	k.checkExclusion(&h, moved)
+	k.checkExclusion(&h, &asked, moved)
 	k.holds = append(k.holds, h)
 	for i := range k.requests {
-		k.requests[i].holder = k.requests[i].holder || k.requests[i].run == h.run
+		k.requests[i].holder = k.requests[i].holder || k.requests[i].isPartOf(h.run)
 	}
 }
 
@@ -239,19 +253,21 @@ func (k *checker) askedBy(p *proposal, number uint64) request {
 func (k *checker) isOwn(h *hold, run string) bool { return h.run == run && !k.hasExpired(h.session) }
 
 // checkExclusion checks a new hold against all others (rules 1, 2, 7, 10, 20 and 25). A hold that only moved
-// to another session may overlap what it did before: a name that its run has left closed, a freeze or a hotfix.
-func (k *checker) checkExclusion(h *hold, moved bool) {
+// to another session may overlap what it did before: a name that its run has left closed, or a hold that it has passed.
+func (k *checker) checkExclusion(h *hold, asked *request, moved bool) {
 	holders, limit := uint32(1), h.limit
 	for i := range k.holds {
 		other := &k.holds[i]
 		if other.want.Name == h.want.Name {
 			holders, limit = holders+1, lowerLimit(limit, other.limit)
 		}
-		overlapped := other.run == "" || other.run == h.run ||
-			other.Through == h.want.Name.Text || h.Through == other.want.Name.Text
+		overlapped := other.run == "" || other.run == h.run || goesThrough(&h.Attributes, other.want.Name)
 		switch {
-		case !conflict(other.want, h.want), k.isOwn(other, h.run), moved && overlapped:
-		case other.isFreeze(h.Through):
+		case !conflict(other.want, h.want), k.isOwn(other, h.run):
+		case h.session != 0 && other.session != 0 && h.run != other.run:
+			k.w.fail("exclusion", "%s works on %s while %s works on %s", h.run, wantText(h.want), other.run, wantText(other.want))
+		case moved && overlapped:
+		case asked.passes(other, h.want):
 			k.w.stats.Hotfixes++
 		default:
 			k.w.fail("exclusion", "token %d of %s on %s conflicts with token %d of %q on %s",
@@ -312,8 +328,14 @@ func (k *checker) ended(p *proposal, o *gate.Outcome, ev *gate.Event) {
 			k.revoked[h.token] = true
 		}
 	}
-	if h.keepFor = k.keepsFor(p, &h, ev.Kind); h.keepFor > 0 {
-		k.keeping = h
+	if op, ok := p.cmd.Op.(*gate.Break); ok && op.Lift && ev.Kind != gate.EventExpired {
+		k.w.stats.Lifts++
+		if h.session != 0 || ev.Kind != gate.EventReleased {
+			k.w.fail("release", "token %d in session %d is %v by a lift", h.token, h.session, ev.Kind)
+		}
+	}
+	if kept, ok := k.keptAfter(p, h, ev); ok {
+		k.keeping = kept
 		return
 	}
 	k.leaveClosed(h, o, ev.Kind)
@@ -327,7 +349,7 @@ func (k *checker) queued(p *proposal, ev *gate.Event) {
 		return
 	}
 	x := k.requestOf(p.cmd)
-	x.number, x.session, x.wants, x.holder = ev.Request, ev.Session.Number, []gate.Want{w}, k.holdsAny(ev.Run)
+	x.number, x.session, x.wants, x.holder = ev.Request, ev.Session.Number, []gate.Want{w}, k.holdsAny(&x)
 	k.requests = append(k.requests, x)
 	k.arrivals++
 }
@@ -340,8 +362,9 @@ func (k *checker) request(number uint64) *request {
 	return nil
 }
 
-func (k *checker) holdsAny(run string) bool {
-	return slices.ContainsFunc(k.holds, func(h hold) bool { return k.isOwn(&h, run) })
+// holdsAny reports whether the run of the request, or one around it, holds something.
+func (k *checker) holdsAny(x *request) bool {
+	return slices.ContainsFunc(k.holds, func(h hold) bool { return x.isPartOf(h.run) && !k.hasExpired(h.session) })
 }
 
 // left checks a request that ends without a grant. Each of its names has an event. So have the names of a
@@ -378,7 +401,7 @@ func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 		}
 	} else if _, ok := p.cmd.Op.(*gate.Acquire); ok {
 		x = k.requestOf(p.cmd)
-		x.holder = k.holdsAny(x.run)
+		x.holder = k.holdsAny(&x)
 	}
 	if x.run != ev.Run {
 		k.w.fail("order", "%s is granted %v without asking for it", ev.Run, ev.Name)
@@ -429,7 +452,7 @@ func (k *checker) strengthened(x *request) []gate.Want {
 // competes reports whether request x must not take w before request q, unless q is parked. Shared requests compete
 // for a name if one of them has a limit.
 func (k *checker) competes(q, x *request, w gate.Want) bool {
-	return q.run != x.run && slices.ContainsFunc(k.places(q), func(a gate.Want) bool {
+	return q.run != x.run && slices.ContainsFunc(k.unfrozenPlaces(q), func(a gate.Want) bool {
 		return max(q.limit, x.limit) > 1 && a.Name == w.Name || conflict(a, w)
 	})
 }
@@ -465,8 +488,8 @@ func (k *checker) isGrantable(x *request) bool {
 		mayBeAhead := func(q request) bool {
 			return (q.rank.before(x.rank) || q.holder) && k.competes(&q, x, w) && !k.isParked(&q)
 		}
-		if k.has(x.run, w) ||
-			!k.isTaken(x, w, func(*hold) bool { return true }) && !slices.ContainsFunc(k.requests, mayBeAhead) {
+		isOpen := !k.isShut(x, w) && !k.isTaken(x, w, func(*hold) bool { return true })
+		if k.reenters(x, w) || isOpen && !slices.ContainsFunc(k.requests, mayBeAhead) {
 			available++
 		}
 	}

@@ -70,6 +70,7 @@ func TestPromisesAreKeptUnderFaults(t *testing.T) {
 		total.Superseded, total.Windows, total.Rotations, total.EntriesWithTasks, total.LeftOverBroken,
 		total.Slots, total.PoolGrants, total.PoolRepeats, total.ParkedPassed,
 		total.Ends, total.Extensions, total.Promotions, total.Kept, total.Hotfixes, total.Selected,
+		total.FreezesPassed, total.Nested, total.Takeovers, total.Lifts, total.Reserved,
 	}
 	if done >= 100 && slices.Contains(rare, 0) {
 		t.Errorf("the simulation is too tame, one of these never happened: %+v", total)
@@ -177,12 +178,12 @@ func TestBugsOfTheEnvironmentAreDetected(t *testing.T) {
 	}{
 		{"keepalives and reads without a read index", NoReadIndex, 7, []string{"expiry", "client exclusion", "reads"}},
 		{"leadership confirmed from when the response arrives", LeaseFromResponse, 319, []string{"expiry", "client exclusion", "reads"}},
-		{"keepalives acknowledged during an expiry", AckDuringExpiry, 22, []string{"expiry", "client exclusion"}},
+		{"keepalives acknowledged during an expiry", AckDuringExpiry, 67, []string{"expiry", "client exclusion"}},
 		{"reads and keepalives served before the leader is ready", ServeBeforeReady, 49, []string{"expiry", "client exclusion", "reads"}},
 		{"entries committed without a quorum", CommitWithoutQuorum, 1, []string{"log", "replicas differ"}},
 		{"forwarded commands applied twice", ForwardTwice, 1, []string{"copies"}},
-		{"client leases that start with the answer", ClientLeaseFromAnswer, 1042, []string{"client exclusion", "expiry"}},
-		{"a lease margin smaller than the difference of clocks", SmallMargin, 812, []string{"client exclusion"}},
+		{"client leases that start with the answer", ClientLeaseFromAnswer, 1089, []string{"client exclusion", "expiry"}},
+		{"a lease margin smaller than the difference of clocks", SmallMargin, 814, []string{"client exclusion"}},
 		{"storage that ignores tokens", NoFencing, 28, []string{"fencing"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -36,10 +36,14 @@ type Stats struct {
 	// Slots are the grants of a reference's slots after the first. PoolGrants are the grants of pools, and
 	// PoolRepeats those to a run that asked again. ParkedPassed are the grants that passed a parked request.
 	Slots, PoolGrants, PoolRepeats, ParkedPassed int
-	// Ends are the holds whose hold_for was over, and Hotfixes the grants that overlap a freeze.
+	// Ends are the holds whose hold_for was over, and Hotfixes the grants that overlap a hold.
 	Ends, Extensions, Promotions, Kept, Hotfixes int
 	// Selected are the grants to a selector.
 	Selected int
+	// FreezesPassed are the grants below a freeze, Nested those to a nested run, and Takeovers those of a kept failure.
+	FreezesPassed, Nested, Takeovers int
+	// Lifts are the holds that an operator has released, and Reserved the sessions that an acquire has opened.
+	Lifts, Reserved int
 }
 
 // Outcome is the result of a simulation.
@@ -115,7 +119,10 @@ func plan(operations int) []action {
 
 func newWorld(config Config) *world {
 	r := newRNG(config.Seed)
-	w := &world{config: config, params: newParameters(r), trace: config.Trace, rng: newRNG(config.Seed, 1), storage: make(storage)}
+	w := &world{
+		config: config, params: newParameters(r, config.Bug), trace: config.Trace,
+		rng: newRNG(config.Seed, 1), storage: make(storage),
+	}
 	if config.Bug != NoBug { // large sessions, limits on references and pools help to find none of these
 		w.params.ballast, w.params.refLimit, w.params.pool = 0, 0, 0
 	}
@@ -194,7 +201,7 @@ func (w *world) cleanUp() {
 	}
 	empty := func() bool {
 		k := w.checker
-		return len(k.holds)+len(k.requests)+len(k.sessions) == 0 && w.converged()
+		return len(k.holds)+len(k.requests)+len(k.sessions)+len(k.freezes) == 0 && w.converged()
 	}
 	if !w.run(w.now+cleanupTime, empty) {
 		w.fail("liveness", "the table is not empty after %v: %s", cleanupTime, w.unfinished())
@@ -300,4 +307,9 @@ func (s *Stats) Add(o *Stats) {
 	s.Kept += o.Kept
 	s.Hotfixes += o.Hotfixes
 	s.Selected += o.Selected
+	s.FreezesPassed += o.FreezesPassed
+	s.Nested += o.Nested
+	s.Takeovers += o.Takeovers
+	s.Lifts += o.Lifts
+	s.Reserved += o.Reserved
 }

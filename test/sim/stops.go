@@ -14,7 +14,7 @@ func (x *worker) randomEnd() time.Duration {
 	return x.rng.between(time.Millisecond, time.Second).Truncate(time.Millisecond)
 }
 
-// addStops sometimes lets an acquire go first, keep after a failure, end by itself or pass a freeze.
+// addStops sometimes lets an acquire go first, keep after a failure, end by itself or pass a tree lock.
 func (x *worker) addStops(op *gate.Acquire) {
 	r, chance := &x.rng, x.client.w.params.stops
 	if op.Reason, op.First = "test", r.chance(chance/2); r.chance(chance) {
@@ -68,11 +68,15 @@ func (a rank) before(b rank) bool {
 }
 
 // rankOf returns the rank of an acquire that comes now. In the simulation, every user may break locks.
-func (k *checker) rankOf(op *gate.Acquire) rank {
+func (k *checker) rankOf(x *request) rank {
 	r := rank{ordinary, k.arrivals + 1}
-	if op.Through != "" {
+	isUncovered := func(w gate.Want) bool {
+		covers := func(ref string) bool { return freezeOn(ref).meets(gate.Want{Name: w.Name}) }
+		return !slices.ContainsFunc(slices.Collect(x.attributes.AllThrough), covers)
+	}
+	if x.attributes.Through != "" && !slices.ContainsFunc(k.poolOf(x), isUncovered) {
 		r.class = hotfix
-	} else if op.First {
+	} else if x.attributes.First {
 		r.class = goesFirst
 	}
 	return r
@@ -88,10 +92,19 @@ func (k *checker) promoted(number uint64) {
 	k.w.stats.Promotions++
 }
 
-// isFreeze reports whether a hotfix that names through passes the hold.
-func (h *hold) isFreeze(through string) bool {
-	return h.run != "" && h.session == 0 && h.want.Scope == gate.Tree && h.Through == "" && h.limit == 0 &&
-		h.want.Name.Text == through
+// passes reports whether the request may get w beside the hold.
+func (x *request) passes(h *hold, w gate.Want) bool {
+	isItself := h.want.Name == w.Name && x.limit == 0 && h.limit == 0
+	switch {
+	case h.run == "", h.session != 0, !goesThrough(&x.attributes, h.want.Name):
+		return false
+	case !isItself && !isAbove(h.want.Name, w.Name):
+		return false
+	case h.want.Scope == gate.Tree && h.Through == "" && h.limit == 0:
+		return true
+	}
+	isOwnBooking := h.HoldFor > 0 && h.user == x.user
+	return x.isJob && (h.kept || isOwnBooking)
 }
 
 // isLaterBooking reports whether the hold ends by itself and has passed the request (rule 21).
@@ -112,17 +125,30 @@ func (k *checker) setEnd(h *hold, o *gate.Outcome, timer uint64, start gate.Wall
 // carryOver gives h, which replaces own, the attributes and the end that the rules require.
 func (k *checker) carryOver(h, own *hold, asked request, o *gate.Outcome, at gate.Wall) {
 	h.Attributes, h.window, h.kept, h.keepFor = own.Attributes, own.window, own.kept, own.keepFor
+	h.hasFailed, h.failedUntil = own.hasFailed, own.failedUntil
 	if h.token == own.token {
 		return
 	}
-	if h.want != own.want {
-		h.Through = asked.attributes.Through
+	passesAgain := own.session == 0 && asked.attributes.Through != ""
+	if h.want != own.want || passesAgain {
+		h.Through, h.AlsoThrough = asked.attributes.Through, asked.attributes.AlsoThrough
 	}
 	if h.session != own.session {
 		h.KeepOnFailure, h.kept = asked.attributes.KeepOnFailure, false
+		h.Outer = asked.attributes.Outer
 	}
 	if own.session == 0 && (own.window == 0 || own.HoldFor > 0) {
 		k.setEnd(h, o, h.token, at, asked.attributes.HoldFor)
+	}
+	if !own.kept || h.session == 0 {
+		return
+	}
+	if own.hasFailed {
+		k.w.stats.Takeovers++
+		h.failedUntil = k.windows[own.window].end()
+	}
+	if asked.minHold > 0 {
+		k.openWindow(h, o, h.token, at, asked.minHold)
 	}
 }
 
@@ -146,24 +172,39 @@ func (k *checker) extended(p *proposal, o *gate.Outcome, ev *gate.Event) {
 	k.setEnd(h, o, timer, ev.At, length)
 }
 
-// keepsFor returns for how long a hold that ends must be kept, or zero.
-func (k *checker) keepsFor(p *proposal, h *hold, kind gate.EventKind) (length time.Duration) {
+// keptAfter reports whether a hold that ends must be kept, and returns it with its new keepFor and hasFailed.
+func (k *checker) keptAfter(p *proposal, h hold, ev *gate.Event) (_ hold, ok bool) {
+	var length time.Duration
+	kind, isSuccess := ev.Kind, false
 	bySession, hasFailed := kind == gate.EventExpired, kind == gate.EventExpired
 	switch op := p.cmd.Op.(type) {
 	case *gate.Release:
 		if kind == gate.EventReleased {
 			bySession, hasFailed = p.cmd.Session.Number == h.session, op.Failure != "" && !op.NoKeep
+			isSuccess = op.Failure == ""
 		}
 	case *gate.CloseSession:
 		bySession = true
+	default:
+		if kind != gate.EventExpired {
+			return hold{}, false
+		}
+	}
+	isUnrepaired := h.hasFailed && !isSuccess
+	if h.kept {
+		h.failedUntil = k.windows[h.window].end()
 	}
 	switch {
 	case bySession && h.keepFor > 0:
 		length = h.keepFor
 	case hasFailed && h.KeepOnFailure > 0:
 		length = h.KeepOnFailure
+	case isUnrepaired && h.failedUntil == 0:
+		return h, true
+	case isUnrepaired:
+		length = time.Duration(max(1, h.failedUntil-ev.At)) * time.Millisecond
 	default:
-		return 0
+		return hold{}, false
 	}
 	if h.window != 0 && h.HoldFor == 0 {
 		length = max(length, k.windows[h.window].length)
@@ -171,7 +212,9 @@ func (k *checker) keepsFor(p *proposal, h *hold, kind gate.EventKind) (length ti
 	if kind == gate.EventExpired {
 		length = max(length, k.sessions[h.session].lockDelay)
 	}
-	return length
+	h.keepFor = length
+	h.hasFailed = hasFailed || isUnrepaired
+	return h, true
 }
 
 // keep checks the event after the end of a hold that must be kept: the run gets the name again at once.
