@@ -560,6 +560,7 @@ func taskFields(c *coder, x *gate.Task) {
 		text(c, 3, &x.From)
 		message(c, 4, &x.After, placeFields)
 		boolean(c, 5, &x.Pools)
+		boolean(c, 6, &x.Sweep)
 	})
 	integer(c, 5, &x.Recheck)
 	sharedText(c, 6, &x.User)

@@ -36,16 +36,15 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	if op.Resume != 0 {
 		return t.resume(cmd, op, r)
 	}
-	t.budget.search.chargeSelection(r)
-	if t.budget.search.isSpent() {
+	c, isAffordable := t.newClaim(r, &t.budget.search)
+	if !isAffordable {
 		return t.tooCostly(r)
 	}
-	return t.decide(cmd, op, r)
+	return t.decide(cmd, op, r, c)
 }
 
 // decide grants, queues or refuses the request of an acquire.
-func (t *Table) decide(cmd *Command, op *Acquire, r *Request) Result {
-	c := t.claimOf(r)
+func (t *Table) decide(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	waiting := t.requestOf(r.Owner())
 	repeats := waiting != nil && r.mayJoin(waiting)
 	hasSession := !cmd.Session.IsZero() || op.TTL != 0
@@ -390,8 +389,11 @@ func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 	if r == nil {
 		return Result{}, false
 	}
-	c := s.claimOf(r)
 	search := newSearchBudget(s)
+	c, isAffordable := s.newClaim(r, &search)
+	if !isAffordable {
+		return Result{}, false
+	}
 	search.chargeClaim(c)
 	if search.isSpent() || len(c.Wants) < c.needs() || c.held() {
 		return Result{}, false

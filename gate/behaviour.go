@@ -62,4 +62,8 @@ const (
 	keptHoldKeepsReason behaviour = 4
 	// Rule 25: a hotfix also passes kept holds, and the bookings of its user.
 	hotfixPassesIdleHolds behaviour = 4
+	// Rule 26: a selector chooses among a part of a large pool (shortlist.go), and is woken by a sweep (sweep.go).
+	largePoolsAreSampled behaviour = 4
+	// A look at a resource gets its first candidate, even if finding that has used up the steps.
+	lookAlwaysGetsOn behaviour = 4
 )

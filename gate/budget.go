@@ -38,6 +38,8 @@ const (
 	looksPerStep = 16
 	// selectorCheckLooks is the price of checking whether a selector could get one resource.
 	selectorCheckLooks = 8
+	// scannedPerLook is how many resources a sampler can match in one look.
+	scannedPerLook = 4
 	// repliesPerStep is how many stored replies of a session can be copied in one step.
 	repliesPerStep = 128
 	// holdsPerStep is how many of a run's own holds can be passed over in one step.
@@ -75,7 +77,10 @@ func (b *budget) hasSteps() bool { return b.steps > 0 }
 
 // stepsOf returns the price of looking at a waiting request, or of ending it.
 func (b *budget) stepsOf(r *Request) int {
-	steps := len(r.Wants) + b.table.resourcesToScan(r)/looksPerStep
+	steps := len(r.Wants)
+	if !b.table.hasShortlist(r) {
+		steps += b.table.resourcesToScan(r) / looksPerStep
+	}
 	for i, j := range r.Joins {
 		if i > 0 {
 			steps++
@@ -132,6 +137,16 @@ func (b *budget) mostSkipped() int {
 
 func (b *budget) chargeSkipped(f *frozenFilter) { b.spendLooks(f.spent()) }
 
+// chargeShortlist is for making the claim, if that is one of a shortlist.
+func (b *budget) chargeShortlist(c claim) { b.spendLooks(shortlistLooks(c)) }
+
+func shortlistLooks(c claim) int {
+	if !c.isShortlist {
+		return 0
+	}
+	return c.scanned/scannedPerLook + c.tried
+}
+
 // chargeSelectorCheck is for a call of couldTake.
 func (b *budget) chargeSelectorCheck() { b.spendLooks(selectorCheckLooks) }
 
@@ -153,7 +168,7 @@ func (b *budget) mayReview() bool { return b.steps > b.reviewFloor }
 
 // chargeReview is for a call of mustPark on the claim c of r, which took looks.
 func (b *budget) chargeReview(r *Request, c claim, looks int) {
-	b.spendLooks(len(r.Wants) + looks + claimPrice(b.table, c))
+	b.spendLooks(len(r.Wants) + looks + claimPrice(b.table, c) + shortlistLooks(c))
 }
 
 // chargeParking is for parking a request, or bringing it back.
@@ -177,6 +192,13 @@ func (q *quota) mostRecords() int { return q.steps }
 
 // chargeRequest charges the quota alone.
 func (q *quota) chargeRequest(r *Request) { q.steps -= q.budget.stepsOf(r) }
+
+// chargeShortlist is for the shortlist that r needs when its wait is over.
+func (q *quota) chargeShortlist(r *Request) {
+	if table := q.budget.table; table.hasShortlist(r) {
+		q.steps -= shortlistLooks(table.waitingClaim(r, nil)) / looksPerStep
+	}
+}
 
 // limitTo leaves the entry no more steps than q has left.
 func (b *budget) limitTo(q quota) { b.steps = min(b.steps, q.steps) }

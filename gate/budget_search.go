@@ -67,6 +67,11 @@ const (
 	// maxSkipped bounds the looks of a frozenFilter. A search can pay for that many twice, so that an acquire
 	// behind more frozen requests is queued and not refused.
 	maxSkipped = 2 * MaxSearch
+	// maxSmallPool is the most resources below a reference for which selectors always look at them all.
+	maxSmallPool = 8
+	// spareAtOnce is how many more resources than it needs a new request chooses from. A request that has waited
+	// seldom has a choice, and may be one of a crowd, so it looks for spareAfterWaiting.
+	spareAtOnce, spareAfterWaiting = MaxWants - 1, 3
 	// maxPassedFreezes bounds the frozen references that a request passes for one of its names.
 	maxPassedFreezes = MaxListed
 	// maxWorkLooks bounds the holds of a run that decide whether it works below a freeze.
@@ -133,8 +138,11 @@ func (b *searchBudget) spendHolds(holds int) { b.left -= holds * b.prices.hold }
 
 // chargeSelection is for choosing among the resources below a new request. It is free without a selector.
 func (b *searchBudget) chargeSelection(r *Request) {
-	b.spendHolds(b.table.resourcesToScan(r) * selectionPercent / 100)
+	b.spendHolds((b.table.resourcesToScan(r) + r.tried) * selectionPercent / 100)
 }
+
+// mostTries returns how many resources a sampler may try. If it tries more, chargeSelection spends the search.
+func (b *searchBudget) mostTries() int { return (b.left/b.prices.hold + 1) * 100 / selectionPercent }
 
 // chargeClaim is for finding what is in the way of c.
 func (b *searchBudget) chargeClaim(c claim) { b.spendHolds(claimPrice(b.table, c)) }

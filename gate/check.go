@@ -18,7 +18,8 @@ func (t *Table) Check() error {
 		if c.tasks.Len() == 0 && !c.mayWait(r) {
 			c.fail("request %d of %q is not allowed but waits", r.Number, r.Run)
 		}
-		if c.tasks.Len() == 0 && c.grantable(r) != nil {
+		wholePool := c.resolve(r, MaxResources) // so that a wrong shortlist shows
+		if c.tasks.Len() == 0 && c.grantable(wholePool) != nil {
 			c.fail("request %d of %q is grantable but waits", r.Number, r.Run)
 		}
 	}
@@ -215,6 +216,9 @@ func (c *checker) indexes() {
 		{"nested requests", sameItems(now.nested.All, anew.nested.All)},
 		{"freezes by token", sameItems(now.freezes.byToken.All, anew.freezes.byToken.All)},
 		{"freezes by account", sameItems(now.freezes.byAccount.All, anew.freezes.byAccount.All)},
+		{"resources by label", sameItems(now.labelled.tree.All, anew.labelled.tree.All)},
+		{"untaken resources", sameItems(now.untaken.tree.All, anew.untaken.tree.All)},
+		{"privileged selectors", sameItems(now.privileged.All, anew.privileged.All)},
 		{"slots", sameItems(now.slots.All, anew.slots.All)},
 		{"latest requests", sameItems(now.latestRequests.All, anew.latestRequests.All)},
 		{"windows", sameItems(now.windows.All, anew.windows.All)},

@@ -131,16 +131,15 @@ func (s *state) available(c claim) (wants []Want, inLine bool) {
 
 // grantable returns the wants that a waiting request may be granted now, or nil.
 func (s *state) grantable(r *Request) []Want {
-	return s.grantablePast(r, s.newFrozenFilter(maxSkipped))
+	return s.grantableAs(r, s.waitingClaim(r, s.newFrozenFilter(maxSkipped)))
 }
 
-func (s *state) grantablePast(r *Request, frozen *frozenFilter) []Want {
+// grantableAs is grantable for a request whose waitingClaim is c.
+func (s *state) grantableAs(r *Request, c claim) []Want {
 	// Without a task, all requests have been checked against the present policy.
 	if s.tasks.Len() > 0 && !s.mayWait(r) {
 		return nil
 	}
-	c := s.claimOf(r)
-	c.frozen = frozen
 	wants, _ := s.available(c)
 	return wants
 }

@@ -24,3 +24,12 @@ func (t *Table) IsWronglyParked(r *Request) bool {
 	must, _ := t.mustPark(t.claimOf(r))
 	return t.tasks.Len() == 0 && r.Parked != must
 }
+
+// WithLargePools makes every pool count as large, so that small histories use shortlists and sweeps.
+func (t *Table) WithLargePools() *Table {
+	t.smallPool = 0
+	return t
+}
+
+// Copy returns a table with the same records, and the usual limits.
+func (t *Table) Copy() *Table { return rebuild(t.Snapshot()) }

@@ -30,3 +30,11 @@ func (v *View) HoldsMeeting(w Want) iter.Seq[*Hold] {
 	w.Mode = Exclusive
 	return func(yield func(*Hold) bool) { stateIn(v).holds[w.Name.Kind].conflicting(w, yield) }
 }
+
+// firstFreezeAgainst returns the first freeze that keeps r from w, if the reader may read its name.
+func (v *View) firstFreezeAgainst(r *Request, w Want) []FreezeRecord {
+	if list := stateIn(v).freezesInTheWay(r, w, 1); len(list) > 0 && v.mayRead(list[0].Name) {
+		return list
+	}
+	return nil
+}

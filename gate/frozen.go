@@ -198,26 +198,10 @@ func (t *Table) reconsider(r *Request) bool {
 		return false
 	}
 	t.budget.chargeRequest(r)
-	t.prepaySkipping(r)
+	t.prepay(r)
 	t.freeWants(r)
 	t.woken.requests = append(t.woken.requests, r.Number)
 	return true
-}
-
-// examine is grantable, and charges for the frozen requests that r skips.
-func (t *Table) examine(r *Request) []Want {
-	frozen := t.woken.candidateFilter.reuse(&t.state, maxSkipped)
-	wants := t.grantablePast(r, frozen)
-	t.budget.chargeSkipped(frozen)
-	return wants
-}
-
-// prepaySkipping charges what examine is going to cost for a new candidate. All candidates are examined in the same
-// entry, so the steps must run out while they are collected.
-func (t *Table) prepaySkipping(r *Request) {
-	if !t.freezes.isEmpty() {
-		t.examine(r)
-	}
 }
 
 // freezesInTheWay returns the first most freezes that keep r from w.

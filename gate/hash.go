@@ -170,6 +170,9 @@ func hashTask(x *Task) uint64 {
 	if x.Queue.Pools || x.Again {
 		h = h.flag(x.Queue.Pools).flag(x.Again)
 	}
+	if x.Queue.Sweep {
+		h = h.flag(true)
+	}
 	return h.sum()
 }
 

@@ -23,7 +23,9 @@ func (s *state) changeHold(h *Hold, put bool) {
 	}
 	if waiting != nil {
 		s.list(waiting, h.Name)
+		s.updatePrivileged(waiting)
 	}
+	s.updateUntaken(h.Name)
 }
 
 // setSum hashes a new hold, or a copy of an old one. A hold that a table has already keeps

@@ -129,6 +129,9 @@ func (w Selector) Matches(l Labels) bool {
 	return start < 0
 }
 
+// required returns the beginning of the selector, which has the pairs that a resource must have.
+func (w Selector) required() string { return string(w[:strings.Index(string(w), "\n"+negation)+1]) }
+
 // asksAbout reports whether a condition has the key of pair.
 func (w Selector) asksAbout(pair string) bool {
 	key, _, _ := strings.Cut(pair, "=")

@@ -124,6 +124,9 @@ func (l *Loader) Table() (*Table, error) {
 
 func (l *Loader) finish() {
 	l.holds.fill(&l.table.state, l.Together)
+	for x := range l.table.resources.All {
+		l.table.updateUntaken(x.Name)
+	}
 	for _, r := range l.requests {
 		l.table.putRequest(r)
 	}

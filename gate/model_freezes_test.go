@@ -105,7 +105,9 @@ func takesOver(r gate.Request, own gate.Hold) bool {
 	return isPersistent(own) && isJob(r) || isKeptFailure(own) && !r.Extend
 }
 
-func avoids(r gate.Request, own gate.Hold) bool { return r.Any > 0 && !r.Extend && isKeptFailure(own) }
+func avoids(r gate.Request, own gate.Hold) bool {
+	return r.Any > 0 && own.Keep != nil && takesOver(r, own)
+}
 
 // passes is rule 25 for a hold. The model has one user, who may break all locks.
 func passes(r gate.Request, h gate.Hold, w gate.Want) bool {

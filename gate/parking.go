@@ -32,19 +32,25 @@ func (s *state) mustPark(c claim) (must bool, looks int) {
 	if !c.canBeParked() {
 		return false, 0
 	}
-	takesOutOfService := func(h *Hold) bool {
-		looks++
-		return h.takesOutOfService(c.Request)
-	}
 	inService := 0
 	for i := 0; i < len(c.Wants) && inService < c.needs(); i++ {
-		looks++
-		name := s.openingOf(c, i, takesOutOfService, maxServiceLooks)
-		if name.isOpen && !s.isShut(c, i) {
+		isInService, holds := s.isInService(c, i)
+		looks += 1 + holds
+		if isInService {
 			inService++
 		}
 	}
 	return inService < c.needs(), looks
+}
+
+// isInService is about the claim's i-th name. holds counts those that it has looked at.
+func (s *state) isInService(c claim, i int) (_ bool, holds int) {
+	takesOutOfService := func(h *Hold) bool {
+		holds++
+		return h.takesOutOfService(c.Request)
+	}
+	name := s.openingOf(c, i, takesOutOfService, maxServiceLooks)
+	return name.isOpen && !s.isShut(c, i), holds
 }
 
 // noteService notes that a hold begins, changes or ends. If it is persistent, pools may gain or lose a name.
@@ -101,10 +107,7 @@ func (t *Table) reviewImmediately(n Name, scope Scope) {
 		t.dropTask(older)
 	case isDone:
 	case hasOlder: // the requests that it has passed are due again
-		again := *older
-		again.Again = true
-		t.dropTask(older)
-		t.putTask(&again)
+		t.repeatTask(older)
 	default:
 		t.addTask(Task{Queue: rest})
 	}
@@ -113,12 +116,7 @@ func (t *Table) reviewImmediately(n Name, scope Scope) {
 // goOnReviewing does a part of a task that reviewImmediately has left.
 func (t *Table) goOnReviewing(x *Task) {
 	rest, isDone := t.reviewSome(x.Queue)
-	switch {
-	case !isDone:
-		t.addTask(Task{Queue: rest, Again: x.Again})
-	case x.Again:
-		t.addTask(Task{Queue: rest.from(rest.Name.Text)})
-	}
+	t.continueTask(rest, isDone, x.Again)
 }
 
 // reviewSome reviews the requests of a stretch as far as the budget allows, and returns the rest.
@@ -149,7 +147,7 @@ func (t *Table) reviewSome(x Stretch) (rest Stretch, isDone bool) {
 
 // review parks a request or brings it back, if that is due.
 func (t *Table) review(r *Request) {
-	c := t.claimOf(r)
+	c := t.serviceClaim(r)
 	must, looks := t.mustPark(c)
 	t.budget.chargeReview(r, c, looks)
 	if must == r.Parked {

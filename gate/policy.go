@@ -98,7 +98,7 @@ func (t *Table) recheck(from uint64) {
 		}
 		t.budget.chargeRequest(r)
 		if t.mayWait(r) {
-			t.prepaySkipping(r)
+			t.prepay(r)
 			// An earlier policy may have kept it from its grant.
 			t.woken.requests = append(t.woken.requests, r.Number)
 			continue

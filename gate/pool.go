@@ -22,7 +22,7 @@ func (r *Request) narrowed(wants []Want) *Request {
 	part := *r
 	part.Wants = wants
 	part.isResolved = true
-	part.scanned = 0
+	part.scanned, part.tried = 0, 0
 	return &part
 }
 

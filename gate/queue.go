@@ -38,6 +38,10 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	if r.canBeParked() && t.has(laterBookingsStayInService) {
 		r.NextToken = t.counters.Token + 1
 	}
+	if r.canBeParked() && t.hasShortlist(r) {
+		c = t.serviceClaim(r)
+		t.budget.search.chargeSelection(c.Request)
+	}
 	r.Parked, _ = t.mustPark(c)
 	if cmd.Seq != 0 {
 		r.Joins = []Join{{cmd.Session.Number, cmd.Seq}}
@@ -170,7 +174,7 @@ func (t *Table) leave(r *Request, code Code, withdrawn bool) {
 	if r.isUnresolved() && (withdrawn || code == SessionNotFound) {
 		asked = r.narrowed(nil) // hundreds may give up in one entry, and none cares who was in the way
 	}
-	result := t.occupied(t.claimOf(asked))
+	result := t.occupied(t.waitingClaim(asked, nil))
 	result.Session, result.Waited = r.Session, t.since(r.At)
 	result.Withdrawn = withdrawn || code == SessionNotFound
 	answer := result

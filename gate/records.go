@@ -84,6 +84,8 @@ type Request struct {
 	Extend bool
 	// isResolved says that Wants has resources, and not the base of Select (selection.go). It is false in a table.
 	isResolved bool
+	// isShortlist says that those are only some of its pool (shortlist.go).
+	isShortlist bool
 	// NextToken is the lowest token that was not granted yet when the request came. It is zero unless the
 	// request can be parked, and came with laterBookingsStayInService.
 	NextToken uint64
@@ -97,6 +99,8 @@ type Request struct {
 	opensSession bool
 	// scanned counts the resources and holds that resolve has looked at to make this copy. It is zero in a table.
 	scanned int
+	// tried counts those of them whose holds and queue a sampler has looked at.
+	tried int
 }
 
 // Join is one command that waits for a request.
@@ -271,7 +275,7 @@ type Task struct {
 	Queue Stretch
 	// Recheck is the number of the next request to be checked against a new policy, and for being parked.
 	Recheck uint64
-	// Again has a review of pools begin once more when it is done, because the name has changed meanwhile.
+	// Again has a review or a sweep begin once more when it is done, because the name has changed meanwhile.
 	Again bool
 }
 
@@ -285,4 +289,6 @@ type Stretch struct {
 	After Place
 	// Pools selects the requests that can be parked, for a review (parking.go).
 	Pools bool
+	// Sweep grants as it goes (sweep.go).
+	Sweep bool
 }

@@ -33,7 +33,16 @@ func hashResource(x *Resource) uint64 {
 
 func (s *state) putResource(x *Resource) {
 	s.resources.Set(x.Name.Text, x)
+	s.labelled.add(x)
+	s.updateUntaken(x.Name)
 	s.hash += hashResource(x)
+}
+
+func (s *state) dropResource(x *Resource) {
+	s.resources.Delete(x.Name.Text)
+	s.labelled.remove(x)
+	s.untaken.remove(x)
+	s.hash -= hashResource(x)
 }
 
 // resource returns the resource with that name, or nil.
@@ -64,8 +73,7 @@ func (t *Table) setResource(op *SetResource) Result {
 		return Result{Code: TooManyResources}
 	}
 	if old != nil {
-		t.resources.Delete(op.Name.Text)
-		t.hash -= hashResource(old)
+		t.dropResource(old)
 	}
 	if op.Remove {
 		t.note(Note{Kind: "resource_removed", Resource: old})

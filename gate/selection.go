@@ -23,6 +23,8 @@ import (
 //     them, and need not pick this device. Otherwise the request gets nothing, and waits on.
 //  5. After a grant, the table looks at all names below the base, for the requests that stood behind this one.
 //
+// In a large pool, step 4 resolves only a shortlist (shortlist.go), and step 5 is left to a sweep (sweep.go).
+//
 // While a selector waits and is not parked, blockedBySelector keeps later requests from the resources that it matches.
 
 // isUnresolved reports whether the request has a selector, and its want is still the base.
@@ -135,7 +137,7 @@ func (s *state) noMatch(op *Acquire, c claim) Result {
 // blockedBySelector reports whether the selector of another run stands ahead of c, and is in the way of w.
 func (s *state) blockedBySelector(c claim, w Want) bool {
 	first := c.earliestAgainst(w)
-	for l := range s.linesAgainst(&s.selectors, w, c.Limit > 1) {
+	for l := range s.firstLinesAgainst(w, c.Limit > 1, &first, true) {
 		l.scan(first.consider)
 		if first.isBefore(c.Place) {
 			return true
@@ -152,7 +154,7 @@ func (t *Table) selectorsInLine(n Name, after Place, frozen *frozenFilter) (list
 		return nil
 	}
 	first := earliest{frozen: frozen, want: Want{Name: n}, end: atTheEnd}
-	for l := range t.linesAgainst(&t.selectors, Want{Name: n, Mode: Exclusive}, true) {
+	for l := range t.firstLinesAgainst(Want{Name: n, Mode: Exclusive}, true, &first, false) {
 		t.budget.chargeLook()
 		if l.kind == sharedLine {
 			list = l.appendAfter(list, after, t.budget.mostRequests(), first.ignores)
@@ -169,11 +171,19 @@ func (t *Table) selectorsInLine(n Name, after Place, frozen *frozenFilter) (list
 // isOutOfReach reports whether no waiting request can use n: it is held exclusively, and not by a run that waits
 // and could count it towards its pool, nor so that a hotfix could pass. That is nearly always so while requests wait.
 func (s *state) isOutOfReach(n Name) bool {
+	if s.selectorsAreOrdinary() {
+		return s.isTaken(n) || s.freezes.meets(Want{Name: n})
+	}
 	h, isHeld := s.holds[Reference].first(n.Text)
 	if isHeld && h.isPersistent() && s.has(hotfixPassesIdleHolds) {
 		return false
 	}
 	return isHeld && h.Mode == Exclusive && h.Scope == Node && s.requestOf(h.Owner()) == nil
+}
+
+// selectorsAreOrdinary reports whether no waiting selector can get a resource that is taken or frozen.
+func (s *state) selectorsAreOrdinary() bool {
+	return s.has(largePoolsAreSampled) && s.privileged.Len() == 0
 }
 
 // couldTake reports whether nothing keeps an unresolved request from the resource n.
@@ -183,22 +193,26 @@ func (s *state) couldTake(r *Request, n Name, frozen *frozenFilter) bool {
 	if c.has(0) {
 		return true
 	}
-	return !s.blockedByHold(c, 0) && !s.blockedByRequest(c, c.joinedWants[0])
+	return s.isFree(c)
 }
 
 // nextAwaited returns the first reference at or after from at which a request may wait. While any selector waits,
-// each resource is such a reference.
+// each resource that one might get is such a reference.
 func (s *state) nextAwaited(from string) (text string, found bool) {
 	text, found = s.requests[Reference].nextBlocking(from)
 	if !s.hasSelectors() {
 		return text, found
 	}
-	resources := first(1, s.resources.From(from))
-	if len(resources) == 0 {
+	index := &s.labelled
+	if s.selectorsAreOrdinary() {
+		index = &s.untaken
+	}
+	resource, hasResource := index.next(from)
+	switch {
+	case !hasResource:
 		return text, found
+	case !found:
+		return resource, true
 	}
-	if !found {
-		return resources[0].Name.Text, true
-	}
-	return min(text, resources[0].Name.Text), true
+	return min(text, resource), true
 }

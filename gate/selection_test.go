@@ -17,12 +17,14 @@ type farm struct {
 	// granted are the runs that have got a runner after waiting, in order.
 	granted []string
 	longest time.Duration
+	entries int
 }
 
 // farmSelectors return the conditions of the i-th job.
 var farmSelectors = map[string]func(i int) []string{
 	"equal":     func(int) []string { return []string{"os=linux"} },
 	"pinned":    func(i int) []string { return []string{"os=linux", fmt.Sprint("serial=", i)} },
+	"racks":     func(i int) []string { return []string{"os=linux", fmt.Sprint("rack=", i%20)} },
 	"excluding": func(i int) []string { return []string{fmt.Sprint("serial!=", i)} },
 }
 
@@ -75,7 +77,10 @@ func (f *farm) each(count int, want gate.Code, op func(i int) gate.Op) {
 		}
 		pending = append(again, pending[len(entry):]...)
 	}
-	for hasTasks := true; hasTasks; {
+	for hasTasks, last := true, f.entries+1000; hasTasks; {
+		if f.entries > last {
+			f.Fatal("the tasks do not end")
+		}
 		f.apply(&gate.Command{Op: &gate.Expire{}})
 		hasTasks = false
 		for range f.table.Snapshot().AllTasks() {
@@ -87,6 +92,7 @@ func (f *farm) each(count int, want gate.Code, op func(i int) gate.Op) {
 
 func (f *farm) apply(entry ...*gate.Command) []gate.Outcome {
 	began := time.Now()
+	f.entries++
 	outcomes := f.table.ApplyEntry(entry, 1)
 	f.longest = max(f.longest, time.Since(began))
 	for _, out := range outcomes {

@@ -105,9 +105,26 @@ func (l line) appendAfter(list []*Request, after Place, limit int, ignores func(
 // linesAgainst yields the lines of index that conflict with w, or compete with it for room. hasLimit says that a
 // limit applies to w.
 func (s *state) linesAgainst(index *selectorIndex, w Want, hasLimit bool) iter.Seq[line] {
+	return s.searchLines(index, w, hasLimit, func(lineKind) *earliest { return nil })
+}
+
+// firstLinesAgainst is linesAgainst in s.selectors, for a caller that feeds the lines to first. It may leave out lines
+// that stand behind another, but those of the kind sharedLine only with alsoShared.
+func (s *state) firstLinesAgainst(w Want, hasLimit bool, first *earliest, alsoShared bool) iter.Seq[line] {
+	return s.searchLines(&s.selectors, w, hasLimit, func(kind lineKind) *earliest {
+		needsAll := kind == sharedLine && !alsoShared
+		if needsAll || !s.has(largePoolsAreSampled) {
+			return nil
+		}
+		return first
+	})
+}
+
+func (s *state) searchLines(index *selectorIndex, w Want, hasLimit bool, firstOf func(lineKind) *earliest,
+) iter.Seq[line] {
 	return func(yield func(line) bool) {
 		for kind := range lineKinds {
-			search := lineSearch{state: s, kind: kind, tree: &index[kind], name: w.Name, scope: w.Scope}
+			search := lineSearch{state: s, kind: kind, tree: &index[kind], name: w.Name, scope: w.Scope, first: firstOf(kind)}
 			// Two shared wants compete only at the same name, and only if one of them has a limit (rule 7).
 			if kind != exclusiveLine && w.Mode == Shared {
 				if kind == sharedLine && !hasLimit {
@@ -129,6 +146,8 @@ type lineSearch struct {
 	tree  *queueTree
 	name  Name
 	scope Scope
+	// first is nil unless only the earliest request that it does not ignore is of interest.
+	first *earliest
 	// scanned counts the resources below name that were looked at. Beyond maxScanned, each resource counts as a
 	// match: that may keep a request waiting, but lets none pass another.
 	scanned int
@@ -166,6 +185,15 @@ func (q *lineSearch) withPrefix(prefix string, yield func(line) bool) bool {
 			return true
 		}
 		head := heads[0]
+		if alike := prefix + head.Select.required() + negation; q.first != nil && q.scope == Node && from <= alike {
+			if least, ok := q.earliestAlike(alike); ok {
+				if !yield(line{q.kind, q.tree, least.text}) {
+					return false
+				}
+				from = alike + "\xff"
+				continue
+			}
+		}
 		matches := q.state.awaits(head.Request, q.name)
 		if !matches && q.scope == Tree {
 			matches = q.scanBelow(head.Request)
@@ -179,6 +207,14 @@ func (q *lineSearch) withPrefix(prefix string, yield func(line) bool) bool {
 			from = textAfter(head.text)
 		}
 	}
+}
+
+// earliestAlike returns the first request of all lines that begin with alike, and so require the same pairs. If it counts,
+// ok is true, and the other lines need no look. So a crowd of selectors that each exclude another device costs one lookup.
+func (q *lineSearch) earliestAlike(alike string) (least queueEntry, ok bool) {
+	least, _ = q.tree.Least(indexKey{text: alike}, isBelow[queueEntry](alike), func(queueEntry) bool { return false })
+	isTooLate := !least.Place.before(q.first.end)
+	return least, q.state.awaits(least.Request, q.name) && (isTooLate || !q.first.ignores(least))
 }
 
 // scanBelow reports whether r selects a resource below name.

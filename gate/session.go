@@ -206,6 +206,7 @@ func (t *Table) expire(op *Expire) Result {
 				continue
 			}
 			quota.chargeRequest(r)
+			quota.chargeShortlist(r)
 			if wants := t.grantable(r); wants != nil { // a task would have found it
 				t.grantRequest(r, wants)
 			} else {

@@ -27,8 +27,14 @@ type state struct {
 	parkable requestIndex
 	// Each request with a selector is also in one of these two, as its Parked says.
 	selectors, parkedSelectors selectorIndex
+	// privileged has, by number, those of them that might get a resource which is taken or frozen.
+	privileged cowtree.Tree[uint64, *Request]
 
 	resources cowtree.Tree[string, *Resource]
+	// labelled contains all resources, too, and untaken those for which isTaken is false.
+	labelled, untaken labelIndex
+	// smallPool is maxSmallPool except in tests.
+	smallPool int
 	freezes   freezeIndex
 
 	holdsByRun     index[runKey, runEntry, *Hold]
@@ -138,10 +144,10 @@ var (
 		},
 	}
 	taskOfStretch = &cowtree.Order[Stretch, *Task]{
-		// The rank differs if only Tree or Pools does.
-		Rank: func(k Stretch) uint64 { return hashStart.name(k.Name).flag(k.Tree).flag(k.Pools).sum() },
+		// The rank differs if only Tree, Pools or Sweep does.
+		Rank: func(k Stretch) uint64 { return hashStart.name(k.Name).flag(k.Tree).flag(k.Pools).flag(k.Sweep).sum() },
 		Compare: func(x *Task, k Stretch) int {
-			if k.Pools { // a name has one review, wherever that stands
+			if k.Pools || k.Sweep { // a name has one review and one sweep, wherever those stand
 				return compareNames(x.Queue.Name, k.Name)
 			}
 			return cmp.Or(compareNames(x.Queue.Name, k.Name), strings.Compare(x.Queue.From, k.From), x.Queue.After.compare(k.After))
@@ -165,6 +171,10 @@ func newState() state {
 		selectors:         newSelectorIndex(epoch),
 		parkedSelectors:   newSelectorIndex(epoch),
 		resources:         cowtree.New(epoch, resourceOfText),
+		labelled:          newLabelIndex(epoch),
+		untaken:           newLabelIndex(epoch),
+		smallPool:         maxSmallPool,
+		privileged:        cowtree.New(epoch, byNumber),
 		freezes:           newFreezeIndex(epoch),
 		nested:            cowtree.New(epoch, requestsOfOuterRun),
 		slots:             cowtree.New(epoch, bySlot),
@@ -216,6 +226,7 @@ func (s *state) putRequest(r *Request) {
 		s.latestRequests.Set(r, r)
 	}
 	s.listNested(r)
+	s.updatePrivileged(r)
 	s.hash += hashRequest(r)
 }
 
@@ -231,6 +242,9 @@ func (s *state) dropRequest(r *Request) {
 		s.latestRequests.Delete(r)
 	}
 	s.unlistNested(r)
+	if r.isUnresolved() {
+		s.privileged.Delete(r.Number)
+	}
 	s.hash -= hashRequest(r)
 }
 

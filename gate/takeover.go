@@ -32,9 +32,9 @@ func (s *state) isBarred(r *Request, own *Hold) bool {
 }
 
 // avoids reports whether a request for a pool leaves out the name of own, which may be nil, because the run
-// has found it broken (rule 24).
+// has taken it out of service (rule 24).
 func (s *state) avoids(r *Request, own *Hold) bool {
-	return own != nil && r.Any > 0 && own.isKeptFailure() && r.takesOver(own) && s.has(poolsAvoidOwnFailures)
+	return own != nil && r.Any > 0 && own.IsKept() && r.takesOver(own) && s.has(poolsAvoidOwnFailures)
 }
 
 // takeoversAt returns the requests after a place that may wait to take over a hold on n. They need not be first in

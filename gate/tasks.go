@@ -18,6 +18,24 @@ func (t *Table) addTask(x Task) {
 	t.putTask(&x)
 }
 
+// repeatTask has a review or a sweep begin once more when it is done.
+func (t *Table) repeatTask(x *Task) {
+	again := *x
+	again.Again = true
+	t.dropTask(x)
+	t.putTask(&again)
+}
+
+// continueTask leaves the rest of a review or a sweep, or its repetition, for later.
+func (t *Table) continueTask(rest Stretch, isDone, again bool) {
+	switch {
+	case !isDone:
+		t.addTask(Task{Queue: rest, Again: again})
+	case again:
+		t.addTask(Task{Queue: rest.from(rest.Name.Text)})
+	}
+}
+
 // doTasks goes on with the tasks, oldest first, for as many steps as are left.
 func (t *Table) doTasks() {
 	for t.budget.hasSteps() {
@@ -33,6 +51,8 @@ func (t *Table) doTasks() {
 			t.endExpired(x)
 		case x.Queue.Pools:
 			t.goOnReviewing(x)
+		case x.Queue.Sweep:
+			t.goOnSweeping(x)
 		default:
 			t.grantAll(t.lookAt(x.Queue, nil))
 		}

@@ -56,7 +56,7 @@ type Lock struct {
 	Next Cursor
 	// CoveredBy are the tree holds on references above, at most MaxBlockers.
 	CoveredBy []Hold
-	// WaitingAbove are the first requests for trees above, at most MaxBlockers, without their Blockers.
+	// WaitingAbove are the first requests for trees above, at most MaxBlockers. Their Blockers have at most a freeze.
 	WaitingAbove []QueuedRequest
 	// Limit is the lowest of the holders. It is zero for a reference whose holders have none.
 	Limit uint32
@@ -170,6 +170,7 @@ func (v *View) LockAfter(n Name, after Cursor, most int) Lock {
 					mode := s.joined(x.Owner(), want).Mode
 					l.WaitingAbove = append(l.WaitingAbove, QueuedRequest{
 						Request: x.Request, Name: above, Mode: mode, Scope: Tree, Position: position,
+						Blockers: Blockers{FrozenBy: v.firstFreezeAgainst(x.Request, Want{above, mode, Tree})},
 					})
 				}
 				return len(l.WaitingAbove) < MaxBlockers

@@ -95,6 +95,23 @@ func (t *Table) grantAll(candidates []*Request) []*Request {
 	return candidates[:0]
 }
 
+// examine is grantable, and charges for the frozen requests that r skips, and for its shortlist.
+func (t *Table) examine(r *Request) []Want {
+	c := t.waitingClaim(r, t.woken.candidateFilter.reuse(&t.state, maxSkipped))
+	wants := t.grantableAs(r, c)
+	t.budget.chargeSkipped(c.frozen)
+	t.budget.chargeShortlist(c)
+	return wants
+}
+
+// prepay charges what examine is going to cost for a new candidate. All candidates are examined in the same
+// entry, so the steps must run out while they are collected.
+func (t *Table) prepay(r *Request) {
+	if !t.freezes.isEmpty() || t.hasShortlist(r) {
+		t.examine(r)
+	}
+}
+
 // collect adds the requests that t.woken leads to, and returns the candidates in the order of the queue.
 func (t *Table) collect(candidates []*Request) []*Request {
 	t.reviewPools()
@@ -109,6 +126,10 @@ func (t *Table) collect(candidates []*Request) []*Request {
 	for _, w := range t.woken.freed {
 		for text, ok := parent(w.Name.Text); ok && w.Name.Kind == Reference; text, ok = parent(text) {
 			candidates = t.lookAt(Stretch{Name: Name{Reference, text}, From: text}, candidates)
+		}
+		if t.needsSweep(w) {
+			t.sweepLater(w.Name)
+			continue
 		}
 		candidates = t.lookAt(Stretch{Name: w.Name, From: w.Name.Text, Tree: w.Scope == Tree}, candidates)
 	}
@@ -150,6 +171,7 @@ func (t *Table) lookAtName(x *Stretch, candidates []*Request) (_ []*Request, isD
 	}
 	inLine = append(inLine, t.takeoversAt(n, x.After)...)
 	slices.SortStableFunc(inLine, func(a, b *Request) int { return a.Place.compare(b.Place) })
+	mayOverdraw := asksSelectors && t.has(lookAlwaysGetsOn)
 	for _, r := range inLine {
 		if r.mayBeSkippedAt(x.From) && slices.Contains(candidates, r) {
 			continue // a request for a pool is often the first at all its names
@@ -161,12 +183,17 @@ func (t *Table) lookAtName(x *Stretch, candidates []*Request) (_ []*Request, isD
 				continue
 			}
 		}
-		if !t.budget.affordsCandidate(r) {
+		switch {
+		case t.budget.affordsCandidate(r):
+			t.budget.chargeCandidate(r)
+		case mayOverdraw:
+			t.budget.chargeRequest(r)
+		default:
 			return candidates, false
 		}
-		t.budget.chargeCandidate(r)
+		mayOverdraw = false
 		if len(candidates) > 0 { // a simple hand-off is examined only once
-			t.prepaySkipping(r)
+			t.prepay(r)
 		}
 		x.After = r.Place
 		candidates = append(candidates, r)

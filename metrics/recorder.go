@@ -100,7 +100,7 @@ func (r *Recorder) count(o *gate.Outcome) {
 	switch {
 	case o.Result.Code == gate.Acquired && !o.Result.Reentrant && len(o.Events) > 0: // a repeat has no events
 		r.counts.grants++
-	case o.Result.Code == gate.Overloaded:
+	case o.Result.Code == gate.Overloaded && !o.Result.More: // with More, the node sends it again
 		r.counts.overloads++
 	}
 	for i := range o.EndedRequests {

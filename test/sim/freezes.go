@@ -157,10 +157,10 @@ func (k *checker) takenOver(x *request, n gate.Name) *hold {
 	return nil
 }
 
-// isShut reports whether w is frozen for the request, or is a name of its pool on which its run has failed.
+// isShut reports whether w is frozen for the request, or is a name of its pool that its run has kept.
 func (k *checker) isShut(x *request, w gate.Want) bool {
 	if x.any > 0 {
-		if own := k.takenOver(x, w.Name); own != nil && own.hasFailed {
+		if own := k.takenOver(x, w.Name); own != nil && own.kept {
 			return true
 		}
 	}

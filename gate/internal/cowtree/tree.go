@@ -251,10 +251,26 @@ func (t *Tree[K, T]) findLeast(n *node[T]) {
 }
 
 // Count returns the number of items that do not come before from and come before to.
-func (t *Tree[K, T]) Count(from, to K) int { return max(0, t.before(to)-t.before(from)) }
+func (t *Tree[K, T]) Count(from, to K) int { return max(0, t.Before(to)-t.Before(from)) }
 
-// before counts the items that come before the key.
-func (t *Tree[K, T]) before(key K) (count int) {
+// At returns the item that has position items before it. position must be below Len.
+func (t *Tree[K, T]) At(position int) T {
+	n := t.root
+	for n.children != nil {
+		i := 0
+		for ; position > n.children[i].size; i++ {
+			position -= n.children[i].size + 1
+		}
+		if position == n.children[i].size {
+			return n.entries[i].item
+		}
+		n = n.children[i]
+	}
+	return n.entries[position].item
+}
+
+// Before counts the items that come before the key.
+func (t *Tree[K, T]) Before(key K) (count int) {
 	if t.Len() == 0 {
 		return 0
 	}
