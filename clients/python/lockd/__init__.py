@@ -12,11 +12,13 @@ import sys
 from typing import TYPE_CHECKING
 
 from ._errors import Error, Invalid, LockLost, Refused, Unavailable
+from ._refusal import Freeze
 
 __version__ = "0.4.0.dev0"
 
 __all__ = [
-    "AsyncClient", "AsyncLock", "Client", "Error", "Holder", "Invalid", "Lock", "LockLost", "Refused", "Unavailable",
+    "AsyncClient", "AsyncLock", "Client", "Error", "Freeze", "Holder", "Invalid", "Lock", "LockLost", "Refused",
+    "Unavailable",
 ]
 
 if TYPE_CHECKING:

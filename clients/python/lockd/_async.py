@@ -174,7 +174,7 @@ class AsyncClient(_BaseClient[PendingLock]):
     """A client of one cluster, for asyncio. It belongs to no event loop, and a forked process may use it."""
 
     async def holders(self, ref: str) -> list[Holder]:
-        """Returns the runs that hold a reference, and then those that hold a tree above it."""
+        """Returns the runs that hold a reference, then those that hold a tree above it, then its freezes."""
         return await self._holders("ref", ref)
 
     async def key_holders(self, key: str) -> list[Holder]:

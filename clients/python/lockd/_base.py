@@ -46,39 +46,44 @@ class _BaseClient(Generic[L]):
     def lock(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
              reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
              limit: int | None = None, any: int | None = None,
-             first: bool = False, through: str = "", keep_on_failure: float = 0,
-             where: Sequence[str] | None = None) -> L:
+             first: bool = False, through: str | Sequence[str] = "", keep_on_failure: float = 0,
+             where: Sequence[str] | None = None, outer_run_id: str = "") -> L:
         """Locks all references, such as "prod/db", or none. docs/CLIENTS.md describes the options.
 
         limit: how many runs may hold each reference. The lock's `slot` tells them apart.
         any: locks only that many of the references, whichever are free. The lock's `refs` says which.
         where: selects among the resources below the reference, by conditions such as ["os=android", "rack!=3"], or [].
         first: goes ahead of the waiting requests. It needs a reason and the rule break.
-        through: passes the freeze of that reference. It needs a reason, and the rule break unless the freeze is yours.
+        through: passes the freezes, tree locks and kept holds on exactly that reference, or on each of a list, and
+            your bookings. It needs a reason, and the rule break except for your own tree locks and bookings.
+        outer_run_id: a run of yours for which this one does a part of the work. The call passes the freezes that
+            this run would pass, and goes ahead of the requests that wait for its locks.
         keep_on_failure: keeps the lock for that long if an exception leaves its block, or its session expires.
 
         It waits without end, or for `wait`. It raises Refused or Unavailable, and then nothing stays
         locked or queued. That also holds for a cancelled task and the exception of a signal handler.
         """
         return self._acquire(for_refs(refs, shared, tree, limit, any, through, where, wait, reason, run_id, latest,
-                                      min_hold, first, keep_on_failure))
+                                      min_hold, first, keep_on_failure, outer_run_id))
 
     def lock_key(self, key: str, *, limit: int = 1, wait: float | None = None,
                  reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
-                 first: bool = False, keep_on_failure: float = 0) -> L:
+                 first: bool = False, keep_on_failure: float = 0, outer_run_id: str = "") -> L:
         """Locks a key, which up to `limit` runs may hold. It waits and fails like `lock`."""
-        return self._acquire(for_key(key, limit, wait, reason, run_id, latest, min_hold, first, keep_on_failure))
+        return self._acquire(for_key(key, limit, wait, reason, run_id, latest, min_hold, first, keep_on_failure,
+                                     outer_run_id))
 
     def locked(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
                reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
                limit: int | None = None,
-               first: bool = False, through: str = "", keep_on_failure: float = 0) -> Callable[[F], F]:
+               first: bool = False, through: str | Sequence[str] = "", keep_on_failure: float = 0,
+               outer_run_id: str = "") -> Callable[[F], F]:
         """Returns a decorator that holds the lock during each call of a function.
 
         The options are those of `lock`, except `any` and `where`: the function could not tell which references it has.
         """
         request = for_refs(refs, shared, tree, limit, None, through, None, wait, reason, run_id, latest, min_hold,
-                           first, keep_on_failure)
+                           first, keep_on_failure, outer_run_id)
         return lambda function: self._decorate(function, request)
 
     @abstractmethod

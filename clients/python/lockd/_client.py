@@ -97,7 +97,7 @@ class Client(_BaseClient[Lock]):
     """A client of one cluster. Any thread may use it, and so may a forked process."""
 
     def holders(self, ref: str) -> list[Holder]:
-        """Returns the runs that hold a reference, and then those that hold a tree above it."""
+        """Returns the runs that hold a reference, then those that hold a tree above it, then its freezes."""
         return self._holders("ref", ref)
 
     def key_holders(self, key: str) -> list[Holder]:

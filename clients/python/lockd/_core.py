@@ -22,7 +22,7 @@ from ._limits import ATTEMPT, Limit, Overdue, Retry, Slots
 from ._loop import sleep
 from ._options import DAY, Request, Settings, duration
 from ._query import Holder, read, read_holders
-from ._refusal import describe
+from ._refusal import describe, is_too_old_for
 from ._session import Claim, Session
 from ._watch import watch
 from ._worker import CRASHED, LINGER, TICK, calling_thread, settle, worker
@@ -51,6 +51,14 @@ class Ticket:
         self.request, self.thread = request, calling_thread()
         self.claim: Claim | None = None
         self.error: Error | None = None  # the call's own failure, after which there is nothing to give up
+
+    def drop_refused_outer_run(self, error: Error) -> bool:
+        """Leaves the outer run out if the cluster is too old for it, and so has no freezes. Reports whether it did."""
+        is_refused = isinstance(error, Refused) and is_too_old_for("outer_run_id", error.problem)
+        if not is_refused or not self.request.fields.get("outer_run_id"):
+            return False
+        self.request = self.request._replace(fields={**self.request.fields, "outer_run_id": None})
+        return True
 
 
 class Core:
@@ -97,6 +105,9 @@ class Core:
                     return claim
                 except Error as error:
                     ending = self._end(claim)
+                    is_changed = ticket.drop_refused_outer_run(error)
+                    if is_changed:
+                        continue
                     await self._raise_if_final(claim, error, deadline)
                     late_attempts += now() >= deadline
                     if late_attempts > 2:
@@ -144,6 +155,8 @@ class Core:
         states, began = {}, now()
         with suppress(Error):
             for conflict in refusal.problem.get("conflicts", []):
+                if conflict.get("freezes"):
+                    continue
                 if is_tree or not conflict["holders"] or conflict["holders"][0].get("scope") == "tree":
                     limit = Limit(until=lambda: now() > began + 1)
                     states[conflict["ref"]] = await read(self._caller, limit, "/v1/locks", ref=conflict["ref"])

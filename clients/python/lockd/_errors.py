@@ -1,6 +1,6 @@
 from typing import Any
 
-from ._refusal import describe
+from ._refusal import Freeze, describe, parse_freeze
 
 
 class Error(Exception):
@@ -18,6 +18,12 @@ class Refused(Error):
         self.code: str = problem.get("code", "")
         self.removed = bool(problem.get("removed"))
         self._text = ""
+
+    @property
+    def freezes(self) -> list[Freeze]:
+        """The freezes that are in the way of an "occupied" request."""
+        conflicts = self.problem.get("conflicts", [])
+        return list(dict.fromkeys(parse_freeze(each) for conflict in conflicts for each in conflict.get("freezes", [])))
 
     def __str__(self) -> str:
         return f"{self.code}: {self._text or describe(self.problem)}"

@@ -116,8 +116,8 @@ def check_settings(addresses: object, credentials: object, ttl: float, lock_dela
     return Settings(seconds("ttl", ttl, 1, DAY), seconds("lock_delay", lock_delay, 0, MAX_LOCK_DELAY), *limits)
 
 
-def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, any_of: int | None, through: str,
-             where: Sequence[str] | None, *common: Any) -> Request:
+def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, any_of: int | None,
+             through: str | Sequence[str], where: Sequence[str] | None, *common: Any) -> Request:
     if not 1 <= len(refs) <= MAX_REFS:
         refuse("refs", f"1 to {MAX_REFS} names", len(refs))
     strength = {"mode": "shared"} if flag("shared", shared) else {}
@@ -142,7 +142,10 @@ def for_refs(refs: Sequence[str], shared: bool, tree: bool, limit: int | None, a
                       any=1 if any_of is None else count("any", any_of, MAX_REFS))
     elif any_of is not None:
         fields["any"] = count("any", any_of, len(names), " (the number of different references)")
-    if through not in (None, ""):
+    if isinstance(through, (list, tuple)):
+        passed = [name("each of through", ref) for ref in through]
+        fields.update(through=passed[0] if passed else None, also_through=passed[1:])
+    elif through not in (None, ""):
         fields["through"] = text("through", through)
     return new_request("ref", names, fields, *common)
 
@@ -153,7 +156,8 @@ def for_key(key: str, limit: int | None, *common: Any) -> Request:
 
 
 def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait: float | None, reason: str | None,
-                run_id: str | None, latest: bool, min_hold: float, first: bool, keep_on_failure: float) -> Request:
+                run_id: str | None, latest: bool, min_hold: float, first: bool, keep_on_failure: float,
+                outer_run_id: str | None) -> Request:
     """Adds the options that keys and references have in common."""
     if reason not in (None, ""):
         fields["reason"] = text("reason", reason)
@@ -163,6 +167,8 @@ def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait:
         fields["first"] = flag("first", first)
     if keep_on_failure:
         fields["keep_on_failure"] = duration(seconds("keep_on_failure", keep_on_failure, 1, MAX_KEEP))
+    if outer_run_id not in (None, ""):
+        fields["outer_run_id"] = text("outer_run_id", outer_run_id)
     return Request(kind, names, fields, math.inf if wait is None else seconds("wait", wait),
                    "" if run_id in (None, "") else text("run_id", run_id), flag("latest", latest))
 

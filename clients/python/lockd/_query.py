@@ -9,12 +9,12 @@ from urllib.parse import urlencode
 
 from ._calls import Call, Caller
 from ._limits import Limit
-from ._refusal import parse_time
+from ._refusal import Freeze, parse_freeze, parse_time
 
 
 @dataclass(init=False)
 class Holder:
-    """A run that holds a name."""
+    """A run that holds a name, or a freeze that covers it."""
 
     name: str
     """The key or reference. For a tree lock, it may be above the reference in question."""
@@ -30,13 +30,25 @@ class Holder:
     tree: bool
     slot: int
     acquired_at: datetime
+    failure: str
+    """Why the work has failed, if the hold is kept after that."""
+    freeze: Freeze | None
+    """Set if this is a freeze and no hold. `run_id` is then "freeze:" and its id, and `token` is 0."""
 
-    def __init__(self, name: str, hold: dict[str, Any]) -> None:
+    def __init__(self, name: str, hold: dict[str, Any], freeze: Freeze | None = None) -> None:
         client = hold.get("client", {})
         self.name, self.run_id, self.token, self.reason = name, hold["run_id"], hold["token"], hold.get("reason", "")
         self.program, self.host, self.pid = client.get("name", ""), client.get("host", ""), client.get("pid", 0)
         self.user, self.shared, self.tree = hold.get("user", ""), hold["mode"] == "shared", hold.get("scope") == "tree"
         self.slot, self.acquired_at = hold.get("slot", 0), parse_time(hold["acquired_at"])
+        self.failure = hold.get("failure", "") if hold.get("kept") else ""
+        self.freeze = freeze
+
+
+def freeze_as_holder(freeze: dict[str, Any]) -> Holder:
+    hold = {**freeze, "run_id": "freeze:" + freeze["id"], "token": 0, "mode": "exclusive", "scope": "tree",
+            "acquired_at": freeze["frozen_at"]}
+    return Holder(freeze["ref"], hold, parse_freeze(freeze))
 
 
 async def read(caller: Caller, limit: Limit, path: str, **query: str) -> dict[str, Any]:
@@ -54,6 +66,7 @@ async def read_all(caller: Caller, limit: Limit, path: str, items: str, query: d
 
 async def read_holders(caller: Caller, limit: Limit, kind: str, name: str) -> list[Holder]:
     state = await read_all(caller, limit, "/v1/keys" if kind == "key" else "/v1/locks", "holders", {kind: name})
-    holds = [*state["holders"], *state.get("covered_by", [])]
+    holds = [*state["holders"], *(above for above in state.get("covered_by", []) if not above.get("freeze"))]
     # A hold without a run is a lock delay or the rest of a min_hold.
-    return [Holder(hold.get("ref", state[kind]), hold) for hold in holds if hold.get("run_id")]
+    holders = [Holder(hold.get("ref", state[kind]), hold) for hold in holds if hold.get("run_id")]
+    return holders + [freeze_as_holder(freeze) for freeze in state.get("freezes", [])]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any, Mapping
+from typing import Any, Mapping, NamedTuple
 
 ADVICE = {
     "already_waiting": "the run already waits for another lock; wait for that first, or use another run_id",
@@ -22,6 +22,33 @@ def local_time(text: str) -> str:
     return parse_time(text).astimezone().strftime("%Y-%m-%d %H:%M:%S")
 
 
+class Freeze(NamedTuple):
+    """Keeps new work from a reference and from all below it."""
+
+    ref: str
+    id: str
+    """Tells the freezes of one reference apart."""
+    reason: str
+    user: str
+    """Empty in a cluster without users."""
+    frozen_at: datetime
+    ends_at: datetime | None
+    """None if the freeze stays until it is removed."""
+
+
+def parse_freeze(freeze: Mapping[str, Any]) -> Freeze:
+    ends_at = parse_time(freeze["ends_at"]) if "ends_at" in freeze else None
+    return Freeze(freeze["ref"], freeze["id"], freeze["reason"], freeze.get("user", ""),
+                  parse_time(freeze["frozen_at"]), ends_at)
+
+
+def is_too_old_for(field: str, problem: Mapping[str, Any]) -> bool:
+    """Reports whether the node or the cluster lacks a field. Nodes up to version 0.3.0 say so only in the text."""
+    if problem.get("level"):
+        return problem.get("field") == field
+    return str(problem.get("detail")).startswith(f'field "{field}" is unknown')
+
+
 def describe(problem: Mapping[str, Any], states: Mapping[str, Any] | None = None, is_tree: bool = False) -> str:
     """Describes a problem. `states` contains what was read about its references afterwards, to name trees."""
     if problem.get("cycle"):
@@ -30,13 +57,23 @@ def describe(problem: Mapping[str, Any], states: Mapping[str, Any] | None = None
         return ADVICE.get(problem.get("code", ""), str(problem.get("detail")))
     if problem.get("removed"):
         return str(problem.get("detail"))  # only this text contains the operator's reason
-    reasons = [describe_conflict(conflict["ref"], conflict["holders"], (states or {}).get(conflict["ref"], {}), is_tree)
+    reasons = [describe_frozen(conflict["ref"], conflict["freezes"]) if conflict.get("freezes") else
+               describe_conflict(conflict["ref"], conflict["holders"], (states or {}).get(conflict["ref"], {}), is_tree)
                for conflict in problem.get("conflicts", [])]
     if "key" in problem:
         reasons.append(describe_conflict("key " + problem["key"], problem.get("holders", []), {}, False))
     if problem.get("withdrawn"):
         reasons.insert(0, "the request has left the queue, because its run released the name")
     return "; ".join(reasons) or "another run held the lock, or was ahead in the queue"
+
+
+def describe_frozen(ref: str, freezes: list[dict[str, Any]]) -> str:
+    freeze, subject = freezes[0], ref
+    if freeze["ref"] != ref:
+        subject += f" is {'below' if len(freeze['ref']) < len(ref) else 'above'} {freeze['ref']}, which"
+    until = f" until {local_time(freeze['ends_at'])}" if "ends_at" in freeze else ""
+    more = f" (and {len(freezes) - 1} more)" if len(freezes) > 1 else ""
+    return f"{subject} is frozen since {local_time(freeze['frozen_at'])}{until}{origin(freeze)}{more}"
 
 
 def describe_conflict(name: str, holders: list[dict[str, Any]], state: Mapping[str, Any], is_tree: bool) -> str:
@@ -55,7 +92,14 @@ def describe_conflict(name: str, holders: list[dict[str, Any]], state: Mapping[s
     else:
         subject = f"{name}, or a tree above it, is" if hold.get("scope") == "tree" else f"{name} is"
     more = f" (and {len(holders) - 1} more)" if len(holders) > 1 else ""
-    return f"{subject} {describe_hold(hold)}{origin(hold)}{more}"
+    return f"{subject} {describe_hold(hold)}{origin(hold)}{describe_failure(hold)}{more}"
+
+
+def describe_failure(hold: Mapping[str, Any]) -> str:
+    """Returns the failure of a kept hold, unless its reason contains that already."""
+    if not hold.get("kept") or hold.get("reason", "").endswith(hold.get("failure", "")):
+        return ""
+    return f" (kept after a failure: {hold['failure']})"
 
 
 def describe_hold(hold: Mapping[str, Any]) -> str:
@@ -67,7 +111,7 @@ def describe_hold(hold: Mapping[str, Any]) -> str:
 
 
 def origin(entry: Mapping[str, Any]) -> str:
-    """Returns the user, program, host and reason of a hold or a waiting request."""
+    """Returns the user, program, host and reason of a hold, a freeze or a waiting request."""
     client = entry.get("client", {})
     parts = [("user ", entry.get("user")), ("", client.get("name")), ("on ", client.get("host")),
              ("pid ", client.get("pid"))]

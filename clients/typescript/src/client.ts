@@ -5,7 +5,7 @@ import { inForeground, now, waitAtMost } from "./clock.js";
 import { Cluster, duration } from "./cluster.js";
 import { closeIdleConnections } from "./connections.js";
 import { Deadline } from "./deadline.js";
-import { isRefused, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+import { isRefused, isTooOldFor, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
 import { Hold } from "./hold.js";
 import { type Holder, readHolders, statePath } from "./holders.js";
 import type { Json } from "./json.js";
@@ -89,7 +89,7 @@ export class Client {
     });
   }
 
-  /** Returns the runs that hold a reference, and then those that hold a tree above it. */
+  /** Returns the runs that hold a reference, then those that hold a tree above it, then its freezes. */
   holders(ref: string, options: QueryOptions = {}): Promise<Holder[]> {
     return this.#call("holders", options, (signal) => this.#query("ref", ref, signal));
   }
@@ -184,6 +184,7 @@ export class Client {
   async #acquire(names: Json, options: AcquireOptions, signal: AbortSignal): Promise<Lock> {
     const { waitMs = Infinity, reason, runId, latest, minHoldMs, first, keepOnFailureMs } = options;
     const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
+    let outerRunId = options.outerRunId || undefined;
     // A reservation can fail, above all beside many others, and then the call must start again.
     for (let reserve = (!latest && this.#calls.size <= MAX_RESERVING) || undefined; ; reserve = undefined) {
       const session = await Session.open(this.#cluster, { ...this.#newSession, reserve }, deadline, signal);
@@ -199,6 +200,7 @@ export class Client {
           min_hold: duration(minHoldMs),
           first: Boolean(first) || undefined,
           keep_on_failure: duration(keepOnFailureMs),
+          outer_run_id: outerRunId,
         };
         await lock.acquire(fields, waitEnd, deadline, signal);
         return new Lock(lock);
@@ -207,6 +209,10 @@ export class Client {
         if (signal.aborted) await ended;
         if (error instanceof Refused) {
           await waitAtMost(AFTER_REFUSAL_MS, Promise.all([inForeground(ended), this.#explain(error, names)]));
+        }
+        if (outerRunId && isTooOldFor("outer_run_id", error)) { // such a cluster has no freezes
+          outerRunId = undefined;
+          continue;
         }
         const problem = error instanceof Refused ? error.problem : {};
         const hasNoSession = error instanceof LockLost || isRefused(error, "session_not_found");
@@ -232,7 +238,7 @@ export class Client {
       refusal.message = message;
     };
     reword();
-    const conflicts = (refusal.problem.conflicts ?? []) as Json[];
+    const conflicts = ((refusal.problem.conflicts ?? []) as Json[]).filter(({ freezes }) => !freezes?.length);
     const unclear = conflicts.filter(({ holders }) => wantsTree || !holders?.length || holders[0].scope === "tree");
     await Promise.allSettled(unclear.map(async ({ ref }) => {
       const options = { isCommand: false, deadline: new Deadline(0) };

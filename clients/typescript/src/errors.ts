@@ -1,3 +1,4 @@
+import { type Freeze, freezesIn } from "./freezes.js";
 import { describeRefusal } from "./refusals.js";
 
 /** The base of this package's errors. It is thrown itself for wrong settings, and by a closed client. */
@@ -11,12 +12,15 @@ export class Refused extends LockdError {
   readonly code: string;
   /** An operator took the request out of the queue, so the program should not ask again. */
   readonly removed: boolean;
+  /** The freezes that are in the way of an "occupied" request. */
+  readonly freezes: Freeze[];
 
   /** @param problem the whole answer (api/openapi.yaml), with the holders */
   constructor(readonly problem: Record<string, unknown>) {
     super(describeRefusal(problem));
     this.code = String(problem.code);
     this.removed = problem.removed === true;
+    this.freezes = freezesIn(problem);
   }
 }
 
@@ -39,4 +43,11 @@ for (const [name, type] of Object.entries({ LockdError, Refused, Unavailable, Lo
 
 export function isRefused(error: unknown, ...codes: string[]): boolean {
   return error instanceof Refused && codes.includes(error.code);
+}
+
+/** Reports whether the node or the cluster lacks a field. Nodes up to version 0.3.0 say so only in the text. */
+export function isTooOldFor(field: string, error: unknown): boolean {
+  if (!(error instanceof Refused)) return false;
+  const { problem } = error;
+  return problem.level ? problem.field === field : String(problem.detail).startsWith(`field "${field}" is unknown`);
 }

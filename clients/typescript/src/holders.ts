@@ -1,11 +1,12 @@
 // Reads who holds a name.
 import type { CallOptions, Cluster } from "./cluster.js";
+import { type Freeze, freezeOf } from "./freezes.js";
 import type { Json } from "./json.js";
 
 /** The largest page that a node gives. */
 const PAGE_SIZE = 1000;
 
-/** A run that holds a lock. A text that the holder has not given is empty. */
+/** A run that holds a lock, or a freeze that covers it. A text that the holder has not given is empty. */
 export interface Holder {
   /** The key or reference that it holds. For a tree lock, that may lie above the one you asked for. */
   name: string;
@@ -25,6 +26,10 @@ export interface Holder {
   slot: number;
   /** The time of the grant, by the leader's clock. */
   since: Date;
+  /** Why the work has failed, if the hold is kept after that. */
+  failure?: string;
+  /** Is set if this is a freeze and no hold. runId is then "freeze:" and its id, and token is 0. */
+  freeze?: Freeze;
 }
 
 function holderOf(name: string, hold: Json): Holder {
@@ -41,7 +46,13 @@ function holderOf(name: string, hold: Json): Holder {
     tree: hold.scope === "tree",
     slot: hold.slot ?? 0,
     since: new Date(hold.acquired_at),
+    ...(hold.kept && { failure: hold.failure }),
   };
+}
+
+function freezeAsHolder(freeze: Json): Holder {
+  const hold = { ...freeze, run_id: `freeze:${freeze.id}`, token: 0, scope: "tree", acquired_at: freeze.frozen_at };
+  return { ...holderOf(freeze.ref, hold), freeze: freezeOf(freeze) };
 }
 
 /** @internal Returns the path of the first page of a name's state. */
@@ -57,11 +68,12 @@ export async function readHolders(
   const read = async (rest: string): Promise<Json> =>
     (await cluster.call("GET", path + rest, undefined, { ...options, isCommand: false })).body;
   let page = await read("");
-  const [holds, above]: Json[][] = [page.holders, page.covered_by ?? []];
+  const [holds, above, freezes]: Json[][] = [page.holders, page.covered_by ?? [], page.freezes ?? []];
   while (page.next && page.holders.length > 0 && holds.length < page.holder_count) {
     page = await read(`&after=${encodeURIComponent(page.next)}`);
     holds.push(...page.holders);
   }
   // A hold without a run has ended, and only keeps the name closed.
-  return [...holds, ...above].filter((hold) => hold.run_id).map((hold) => holderOf(hold.ref ?? page[kind], hold));
+  const held = [...holds, ...above].filter((hold) => hold.run_id && !hold.freeze);
+  return [...held.map((hold) => holderOf(hold.ref ?? page[kind], hold)), ...freezes.map(freezeAsHolder)];
 }

@@ -10,6 +10,7 @@
  */
 export { Client } from "./client.js";
 export { LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+export type { Freeze } from "./freezes.js";
 export type { Holder } from "./holders.js";
 export type { Lock } from "./lock.js";
 export type { ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";

@@ -33,6 +33,11 @@ export interface AcquireOptions {
   reason?: string;
   /** Makes several locks those of one run, so that the cluster can refuse a deadlock. */
   runId?: string;
+  /**
+   * A run of yours for which this one does a part of the work (rule 28). The call passes the freezes that this run
+   * would pass, and goes ahead of the requests that wait for its locks.
+   */
+  outerRunId?: string;
   /** Lets only the newest request for these names wait (rule 19). */
   latest?: boolean;
   /** Keeps the lock closed for so long after the grant, even if it is released (rule 20). */
@@ -60,8 +65,11 @@ export interface LockOptions extends AcquireOptions {
   any?: number;
   /** Selects among the resources below the reference, by conditions such as ["os=android", "rack!=3"], or []. */
   where?: readonly string[];
-  /** Passes the freeze of this reference (rule 25). It needs a reason, and the rule break unless the freeze is yours. */
-  through?: string;
+  /**
+   * Passes the freezes, tree locks and kept holds on exactly these references, and your bookings (rule 25). It needs
+   * a reason, and the rule break except for your own tree locks and bookings.
+   */
+  through?: string | readonly string[];
 }
 
 export interface KeyOptions extends AcquireOptions {
@@ -90,6 +98,11 @@ const text = (maxBytes: number): Rule => [
   (value) => typeof value === "string" && Buffer.byteLength(value) <= maxBytes && !/\p{Cc}/u.test(value),
 ];
 
+const oneOrSeveral = ([expected, accepts]: Rule): Rule => [
+  `${expected}, or an array of such names`,
+  (value) => (Array.isArray(value) ? [...value].every((each) => isName(each) && accepts(each)) : accepts(value)),
+];
+
 /** Programs pass `shared: flags & READ`. A string is refused, because "false" would count as true. */
 const flag: Rule = ["true or false", (value) => typeof value === "boolean" || Number.isInteger(value)];
 
@@ -115,6 +128,7 @@ const acquire: Rules<AcquireOptions> = {
   waitMs: milliseconds(0),
   reason: text(512),
   runId: text(128),
+  outerRunId: text(128),
   latest: flag,
   minHoldMs: milliseconds(0, DAY_MS),
   first: flag,
@@ -122,7 +136,7 @@ const acquire: Rules<AcquireOptions> = {
 };
 
 const lock: Rules<LockOptions> = {
-  ...acquire, shared: flag, tree: flag, any: count(MAX_REFS), through: text(512),
+  ...acquire, shared: flag, tree: flag, any: count(MAX_REFS), through: oneOrSeveral(text(512)),
   where: ['an array such as ["os=android"]', (value) => Array.isArray(value) && [...value].every(isName)],
   limit: count(MAX_LIMIT, 0), // version 0.1.0 accepted 0, which means no limit
 };
@@ -244,7 +258,9 @@ export function refFields(refs: string | readonly string[], options: LockOptions
   // Limit 1 is a plain lock, which a cluster at level 1 grants, too.
   const limit = options.limit && options.limit > 1 ? options.limit : undefined;
   const [mode, scope] = [options.shared || limit ? "shared" : "exclusive", options.tree ? "tree" : "node"];
-  const [wants, through] = [all.map((ref) => ({ ref, mode, scope })), options.through || undefined];
-  if (!options.where) return { refs: wants, limit, any, through };
-  return { ...wants[0], where: [...options.where], limit, any: any ?? 1, through };
+  const wants = all.map((ref) => ({ ref, mode, scope }));
+  const [through, ...further] = [options.through || []].flat();
+  const passed = { through, also_through: further.length > 0 ? further : undefined };
+  if (!options.where) return { refs: wants, limit, any, ...passed };
+  return { ...wants[0], where: [...options.where], limit, any: any ?? 1, ...passed };
 }

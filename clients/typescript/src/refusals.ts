@@ -18,7 +18,7 @@ const TEXTS = new Map<string, (problem: Json) => string>(Object.entries({
   overloaded: () => "the cluster, or your share of it, has too many locks, waiting requests or sessions",
   unauthenticated: () => "the cluster needs valid credentials; set LOCKD_CREDENTIALS or the option credentials",
   session_not_found: () => "the session has expired or was closed",
-  frozen: () => "the cluster is frozen after a restore, and grants nothing until an admin thaws it",
+  frozen: () => "the cluster was restored, and grants nothing until an admin thaws it",
   no_leader: () => "the node knows no leader",
   outcome_unknown: () => "the node has not learned the outcome in time",
   shutting_down: () => "the node is shutting down",
@@ -32,8 +32,22 @@ function describeHolder(hold: Json): string {
   return hold.reason ? `${who}: ${hold.reason}` : who;
 }
 
+function describeFrozen(ref: string, freezes: Json[]): string {
+  const [freeze] = freezes;
+  const side = freeze.ref.length < ref.length ? "below" : "above";
+  const subject = freeze.ref === ref ? ref : `${ref} is ${side} ${freeze.ref}, which`;
+  const time = `since ${freeze.frozen_at}${freeze.ends_at ? ` until ${freeze.ends_at}` : ""}`.replace(/\.\d+/g, "");
+  const more = freezes.length > 1 ? ` (and ${freezes.length - 1} more)` : "";
+  return `${subject} is frozen ${time}${freeze.user ? `, user ${freeze.user}` : ""}: ${freeze.reason}${more}`;
+}
+
+/** Returns the failure of a kept hold, unless its reason contains that already. */
+function describeFailure({ kept, reason = "", failure = "" }: Json): string {
+  return kept && !reason.endsWith(failure) ? ` (kept after a failure: ${failure})` : "";
+}
+
 function describeHold(hold: Json): string {
-  if (hold.run_id) return `held by ${describeHolder(hold)}`;
+  if (hold.run_id) return `held by ${describeHolder(hold)}${describeFailure(hold)}`;
   if (hold.min_hold_until) return `closed until ${hold.min_hold_until}, for the minHoldMs of its last holder`;
   return "closed for the lock delay of its last holder";
 }
@@ -61,6 +75,7 @@ export function describeRefusal(problem: Json, surroundings: Surroundings = {}):
   if (problem.withdrawn) return "occupied: the request has left the queue, because its run has released the name";
   const conflicts: Json[] = problem.key ? [{ ref: `key ${problem.key}`, holders: problem.holders }] : problem.conflicts;
   if (!conflicts) return `occupied: ${problem.detail}`;
-  const texts = conflicts.map(({ ref, holders }) => describeConflict(ref, holders ?? [], surroundings));
+  const texts = conflicts.map(({ ref, holders, freezes }) =>
+    (freezes?.length ? describeFrozen(ref, freezes) : describeConflict(ref, holders ?? [], surroundings)));
   return `occupied: ${texts.join("; ") || "another run had the lock when it was asked for"}`;
 }

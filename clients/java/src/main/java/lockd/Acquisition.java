@@ -27,11 +27,14 @@ final class Acquisition {
     private final Cancellation closing;
     private final long waitEnd;
     private boolean isOverdue;
+    /** Becomes null if the cluster is too old for it. Such a cluster has no freezes. */
+    private String outerRunId;
 
     Acquisition(Request request, long timeoutMs, Cancellation closing) {
         this.request = request;
         this.closing = closing;
         options = request.options();
+        outerRunId = options.outerRunId;
         deadline = new Deadline(timeoutMs, options.waitMs);
         waitEnd = Clock.now() + options.waitMs;
     }
@@ -54,6 +57,10 @@ final class Acquisition {
                     throw e;
                 }
                 closing.check();
+                if (outerRunId != null && e instanceof RefusedException old && old.isTooOldFor("outer_run_id")) {
+                    outerRunId = null;
+                    continue;
+                }
                 Json problem = e instanceof RefusedException refusal ? refusal.problem() : Json.EMPTY;
                 boolean hasNoSession = e instanceof LockLostException || RefusedException.is(e, "session_not_found");
                 boolean hasWaitedMost = outlastsRequest && RefusedException.is(e, "occupied")
@@ -77,7 +84,7 @@ final class Acquisition {
         Json body = request.fields().with("run_id", hold.runId(), "session", hold.session().id(), "seq", 1,
                 "open", hold.session().toOpen(), "wait", Json.duration(leftMs), "latest", options.latest && leftMs > 0,
                 "reason", options.reason, "min_hold", Json.duration(options.minHoldMs), "first", options.first,
-                "keep_on_failure", Json.duration(options.keepOnFailureMs));
+                "keep_on_failure", Json.duration(options.keepOnFailureMs), "outer_run_id", outerRunId);
         isOverdue = false;
         try {
             Json answer = send(hold, body);
@@ -111,7 +118,8 @@ final class Acquisition {
         Map<String, CompletableFuture<Json>> reads = new HashMap<>();
         for (Json conflict : problem.flag("removed") ? List.<Json>of() : problem.objects("conflicts")) {
             List<Json> holders = conflict.objects("holders");
-            if (options.tree || holders.isEmpty() || holders.get(0).text("scope").equals("tree")) {
+            boolean isUnclear = options.tree || holders.isEmpty() || holders.get(0).text("scope").equals("tree");
+            if (isUnclear && !conflict.has("freezes")) {
                 Call query = Call.query(Holders.path(false, conflict.text("ref")), new Deadline(0));
                 reads.put(conflict.text("ref"), cluster.threads().start(() -> cluster.call(query).body()));
             }

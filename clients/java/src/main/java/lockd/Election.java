@@ -74,7 +74,8 @@ final class Election {
             Optional<Holder> leader;
             try {
                 String name = Request.canonical(Checks.name("ref", ref));
-                leader = client.holders(ref).stream().filter(h -> h.name().equals(name) && !h.isShared()).findFirst();
+                leader = client.holders(ref).stream()
+                        .filter(h -> h.name().equals(name) && !h.isShared() && h.freeze().isEmpty()).findFirst();
             } catch (UnavailableException e) {
                 continue;
             }

@@ -1,8 +1,9 @@
 package lockd;
 
 import java.time.Instant;
+import java.util.Optional;
 
-/** A run that holds a lock. A text that the holder has not given is empty. */
+/** A run that holds a lock, or a freeze that covers it. A text that the holder has not given is empty. */
 public final class Holder {
     private final String name;
     private final Json hold;
@@ -10,6 +11,11 @@ public final class Holder {
     Holder(String name, Json hold) {
         this.name = name;
         this.hold = hold;
+    }
+
+    static Holder ofFreeze(Json freeze) {
+        return new Holder(freeze.text("ref"), freeze.with("freeze", true, "run_id", "freeze:" + freeze.text("id"),
+                "scope", "tree", "acquired_at", freeze.text("frozen_at")));
     }
 
     /** {@return the key or reference that it holds, which for a tree lock may lie above the one you asked for} */
@@ -72,8 +78,18 @@ public final class Holder {
         return Instant.parse(hold.text("acquired_at"));
     }
 
+    /** {@return why the work has failed, if the hold is kept after that} */
+    public String failure() {
+        return hold.flag("kept") ? hold.text("failure") : "";
+    }
+
+    /** {@return the freeze, if this is one and no hold} The run id is then "freeze:" and its id, and the token 0. */
+    public Optional<Freeze> freeze() {
+        return hold.flag("freeze") ? Optional.of(new Freeze(hold)) : Optional.empty();
+    }
+
     @Override
     public String toString() {
-        return name + ", held by run " + runId() + " with token " + token();
+        return freeze().map(Freeze::toString).orElse(name + ", held by run " + runId() + " with token " + token());
     }
 }

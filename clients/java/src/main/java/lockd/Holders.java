@@ -4,6 +4,7 @@ import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** Reads who holds a name. */
 final class Holders {
@@ -33,8 +34,8 @@ final class Holders {
         }
         holds.addAll(first.objects("covered_by"));
         // A hold without a run has ended, and only blocks the name.
-        return holds.stream().filter(hold -> !hold.text("run_id").isEmpty())
-                .map(hold -> new Holder(hold.has("ref") ? hold.text("ref") : first.text(isKey ? "key" : "ref"), hold))
-                .toList();
+        Stream<Holder> runs = holds.stream().filter(hold -> !hold.text("run_id").isEmpty() && !hold.flag("freeze"))
+                .map(hold -> new Holder(hold.has("ref") ? hold.text("ref") : first.text(isKey ? "key" : "ref"), hold));
+        return Stream.concat(runs, first.objects("freezes").stream().map(Holder::ofFreeze)).toList();
     }
 }

@@ -26,6 +26,8 @@ public final class LockOptions {
     final long keepOnFailureMs;
     final boolean first;
     final String through;
+    final List<String> alsoThrough;
+    final String outerRunId;
     final boolean interruptOnLoss;
 
     private LockOptions(Builder from) {
@@ -42,6 +44,8 @@ public final class LockOptions {
         keepOnFailureMs = from.keepOnFailureMs;
         first = from.first;
         through = from.through;
+        alsoThrough = from.alsoThrough;
+        outerRunId = from.outerRunId;
         interruptOnLoss = from.interruptOnLoss;
     }
 
@@ -66,6 +70,8 @@ public final class LockOptions {
         to.keepOnFailureMs = keepOnFailureMs;
         to.first = first;
         to.through = through;
+        to.alsoThrough = alsoThrough;
+        to.outerRunId = outerRunId;
         to.interruptOnLoss = interruptOnLoss;
         return to;
     }
@@ -85,6 +91,8 @@ public final class LockOptions {
         private long keepOnFailureMs;
         private boolean first;
         private String through;
+        private List<String> alsoThrough;
+        private String outerRunId;
         private boolean interruptOnLoss = true;
 
         private Builder() { }
@@ -223,13 +231,42 @@ public final class LockOptions {
         }
 
         /**
-         * Passes a freeze. It needs a reason, and the rule "break" unless the freeze is yours.
+         * Passes the freezes, tree locks and kept holds on a reference, and your bookings. It needs a reason, and the
+         * rule "break" except for your own tree locks and bookings.
          *
-         * @param ref the reference of the freeze
+         * @param ref exactly the reference on which they stand
          * @return this builder
          */
         public Builder through(String ref) {
             through = Checks.text("through", ref, MAX_TEXT_BYTES);
+            alsoThrough = null;
+            return this;
+        }
+
+        /**
+         * Is {@link #through(String)} for several references, as when both "prod" and "prod/db" are frozen.
+         *
+         * @param ref the first reference
+         * @param more at most 15 others
+         * @return this builder
+         */
+        public Builder through(String ref, String... more) {
+            through(Checks.name("each ref of through", ref));
+            if (more.length > 0) {
+                alsoThrough = Arrays.stream(more).map(each -> Checks.name("each ref of through", each)).toList();
+            }
+            return this;
+        }
+
+        /**
+         * Names a run of yours for which this one does a part of the work. The call passes the freezes that this run
+         * would pass, and goes ahead of the requests that wait for its locks.
+         *
+         * @param id at most 128 bytes
+         * @return this builder
+         */
+        public Builder outerRunId(String id) {
+            outerRunId = Checks.text("outerRunId", id, MAX_RUN_BYTES);
             return this;
         }
 

@@ -186,7 +186,7 @@ public final class LockdClient implements AutoCloseable {
     }
 
     /**
-     * {@return the runs that hold a reference, and then those that hold a tree above it}
+     * {@return the runs that hold a reference, then those that hold a tree above it, then its freezes}
      *
      * @param ref a reference, such as "prod/db"
      * @throws InterruptedException if the thread is interrupted

@@ -20,7 +20,7 @@ final class Refusals {
             case "overloaded" -> "the cluster, or your share of it, has too many locks, waiting requests or sessions";
             case "unauthenticated" -> "the cluster needs valid credentials; set LOCKD_CREDENTIALS, or pass them";
             case "session_not_found" -> "the session has expired or was closed";
-            case "frozen" -> "the cluster is frozen after a restore, and grants nothing until an admin thaws it";
+            case "frozen" -> "the cluster was restored, and grants nothing until an admin thaws it";
             case "no_leader" -> "the node knows no leader";
             case "outcome_unknown" -> "the node has not learned the outcome in time";
             case "shutting_down" -> "the node is shutting down";
@@ -38,9 +38,23 @@ final class Refusals {
         } else if (problem.objects("conflicts").isEmpty()) {
             return "another run had the lock when it was asked for";
         }
-        return problem.objects("conflicts").stream().map(conflict -> describeConflict(conflict.text("ref"),
-                conflict.objects("holders"), wantsTree, states.getOrDefault(conflict.text("ref"), Json.EMPTY)))
-                .collect(Collectors.joining("; "));
+        return problem.objects("conflicts").stream().map(conflict -> {
+            String ref = conflict.text("ref");
+            if (!conflict.objects("freezes").isEmpty()) {
+                return describeFrozen(ref, conflict.objects("freezes"));
+            }
+            return describeConflict(ref, conflict.objects("holders"), wantsTree, states.getOrDefault(ref, Json.EMPTY));
+        }).collect(Collectors.joining("; "));
+    }
+
+    private static String describeFrozen(String ref, List<Json> freezes) {
+        Json freeze = freezes.get(0);
+        String frozen = freeze.text("ref");
+        String side = frozen.length() < ref.length() ? " is below " : " is above ";
+        String subject = frozen.equals(ref) ? ref : ref + side + frozen + ", which";
+        String time = (freeze.text("frozen_at") + part(" until ", freeze.text("ends_at"))).replaceAll("\\.\\d+", "");
+        return subject + " is frozen since " + time + part(", user ", freeze.text("user")) + ": "
+                + freeze.text("reason") + (freezes.size() > 1 ? " (and " + (freezes.size() - 1) + " more)" : "");
     }
 
     private static String describeConflict(String name, List<Json> holds, boolean wantsTree, Json state) {
@@ -68,7 +82,9 @@ final class Refusals {
 
     private static String describeHold(Json hold) {
         if (!hold.text("run_id").isEmpty()) {
-            return "held by " + who(hold);
+            boolean lacksFailure = hold.flag("kept") && !hold.text("reason").endsWith(hold.text("failure"));
+            String failure = lacksFailure ? " (kept after a failure: " + hold.text("failure") + ")" : "";
+            return "held by " + who(hold) + failure;
         }
         return hold.has("min_hold_until")
                 ? "blocked until " + hold.text("min_hold_until") + ", for the minHold of its last holder"

@@ -1,5 +1,6 @@
 package lockd;
 
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -32,6 +33,23 @@ public final class RefusedException extends LockdException {
     /** {@return whether an operator took the request out of the queue, so that the program should not ask again} */
     public boolean isRemoved() {
         return isRemoved;
+    }
+
+    /** {@return the freezes that are in the way of an "occupied" request} They are not serialized. */
+    public List<Freeze> freezes() {
+        if (problem == null) {
+            return List.of();
+        }
+        var distinct = new LinkedHashMap<List<String>, Freeze>();
+        problem.objects("conflicts").stream().flatMap(conflict -> conflict.objects("freezes").stream()).map(Freeze::new)
+                .forEach(freeze -> distinct.put(List.of(freeze.ref(), freeze.id()), freeze));
+        return List.copyOf(distinct.values());
+    }
+
+    /** Reports whether the node or the cluster lacks a field. Nodes up to version 0.3.0 say so only in the text. */
+    boolean isTooOldFor(String field) {
+        return problem.has("level") ? problem.text("field").equals(field)
+                : problem.text("detail").startsWith("field \"" + field + "\" is unknown");
     }
 
     Json problem() {

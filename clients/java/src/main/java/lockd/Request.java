@@ -39,7 +39,8 @@ record Request(boolean isKey, List<String> names, Json fields, LockOptions optio
                     "any must not exceed the number of different refs, which is " + names.size());
             fields = Json.of("refs", wants, "any", options.any);
         }
-        return new Request(false, names, fields.with("limit", limit, "through", options.through), options);
+        fields = fields.with("limit", limit, "through", options.through, "also_through", options.alsoThrough);
+        return new Request(false, names, fields, options);
     }
 
     /** Returns the path of an operation, such as "acquire". */
