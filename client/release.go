@@ -20,6 +20,7 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 	uncertain := slices.DeleteFunc(slices.Clone(own), func(h *hold) bool { return !h.uncertain })
 	err := s.cancelOtherGuards(ctx, uncertain)
 	if err == nil && len(own) > 0 {
+		s.repeatLastFailure(ctx, own)
 		err = s.sendRelease(ctx, own)
 	}
 	if errors.Is(err, ErrNotHeld) {
@@ -62,6 +63,44 @@ func (s *session) withoutHeldElsewhere(ctx context.Context, holds []*hold) []*ho
 	return slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool {
 		return mayBeElsewhere(h) && s.findHold(h.name, state) == nil
 	})
+}
+
+// repeatLastFailure makes the release of an abandoned acquire report the failure of its run's last hold again. The
+// acquire may have taken over a kept hold, and a plain release would count as its repair (rule 24).
+func (s *session) repeatLastFailure(ctx context.Context, holds []*hold) {
+	for _, h := range holds {
+		if h.token != 0 || h.ownRun {
+			continue
+		}
+		if failure := s.lastFailure(ctx, h.name); failure != "" {
+			s.mu.Lock()
+			for _, each := range holds {
+				each.failed = api.Failed{Failure: failure, NoKeep: true}
+			}
+			s.mu.Unlock()
+			return
+		}
+	}
+}
+
+// lastFailure returns the failure of the run's last hold on a name, or "" if the cluster reports none.
+func (s *session) lastFailure(ctx context.Context, n holdName) string {
+	ctx, stop := merge(ctx, s.ctx)
+	defer stop()
+	name := api.Name{Ref: n.name}
+	if n.isKey {
+		name = api.Name{Key: n.name}
+	}
+	history, err := s.c.History(ctx, name)
+	if err != nil {
+		return ""
+	}
+	for _, ending := range history.Endings {
+		if ending.RunID == n.run && ending.End != api.WasReplaced { // a takeover replaces the kept hold
+			return ending.Failure
+		}
+	}
+	return ""
 }
 
 // releaseRemaining is called when the cluster has released none of the holds because it

@@ -53,7 +53,7 @@ final class Delivery {
             return false;
         }
         isWithdrawn = true;
-        hold.end(null);
+        hold.endUndelivered();
         return true;
     }
 }

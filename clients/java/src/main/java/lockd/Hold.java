@@ -44,6 +44,7 @@ final class Hold {
     private volatile String failure;
     private volatile boolean isLossAnnounced;
     private volatile boolean isGivingBack;
+    private volatile boolean isUndelivered;
 
     Hold(Cluster cluster, Request request, long timeoutMs, Users users) {
         this.cluster = cluster;
@@ -249,6 +250,17 @@ final class Hold {
         }
     }
 
+    /**
+     * Gives back a grant that the program never got, by closing the session alone. It may have taken over a kept hold,
+     * and a release would count as the repair.
+     */
+    synchronized void endUndelivered() {
+        if (!isEnding) {
+            isUndelivered = true;
+        }
+        end(null);
+    }
+
     private void beginEnd(String given) {
         failure = given;
         try {
@@ -316,7 +328,7 @@ final class Hold {
 
     private void giveBack() throws InterruptedException {
         try {
-            if (!grants.isEmpty()) {
+            if (!grants.isEmpty() && !isUndelivered) {
                 sendRelease(failure);
             }
         } finally {

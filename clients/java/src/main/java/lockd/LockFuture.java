@@ -94,7 +94,7 @@ final class LockFuture extends Stage<HeldLock> {
             return;
         }
         if (future == null) {
-            hold.end(null);
+            hold.endUndelivered();
             Log.warn("releasing the lock of a future that the program has given up: " + hold.names());
         } else if (!future.isAbandoned() || !hold.isHeld()) {
             future.deliverDeferred();
@@ -129,7 +129,7 @@ final class LockFuture extends Stage<HeldLock> {
         }
         boolean isDelivered = complete(lock);
         if (!isDelivered) {
-            hold.end(null);
+            hold.endUndelivered();
         }
         Reference.reachabilityFence(lock); // a stage may work under the lock without referring to it
     }
