@@ -9,6 +9,7 @@ import os
 import sys
 import threading
 from contextlib import suppress
+from operator import methodcaller
 
 from ._fork import inherited
 from ._worker import closed_gate, worker
@@ -19,8 +20,9 @@ gates: list[threading.Lock] = []
 
 def pause() -> None:
     async def stand_still() -> None:
-        stands.release()
-        gate.acquire()
+        # No bytecode runs between the two calls. There, the woken master could take the GIL away, and would fork
+        # while this thread waits to get it back.
+        list(map(methodcaller("__call__"), (stands.release, gate.acquire)))
 
     if os.getpid() == MASTER and worker.is_running:
         stands, gate = closed_gate(), closed_gate()
