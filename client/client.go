@@ -33,6 +33,8 @@ type Client struct {
 	warnedOfMode, warnedOfLevel atomic.Bool
 	// learner is nil if the client must keep to the addresses that it was given.
 	learner *learner
+	// rereader is nil if the client has neither credentials nor a CA file.
+	rereader *rereader
 	// served, on the clock now, is when checkServing last succeeded. checking says that it is under way.
 	served   atomic.Int64
 	checking atomic.Bool
@@ -63,6 +65,7 @@ type Client struct {
 // Once it has none, it closes its sessions and connections if the process makes many more clients.
 // A client that learns no voters (see Config.Addrs) also closes them within three minutes.
 func New(cfg Config) (*Client, error) {
+	ownAddrs := len(cfg.Addrs) > 0
 	cfg, err := cfg.withCredentials()
 	if err != nil {
 		return nil, err
@@ -71,7 +74,7 @@ func New(cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	tlsConfig, err := cfg.tls()
+	tlsConfig, authorities, err := cfg.tls()
 	if err != nil {
 		return nil, err
 	}
@@ -80,6 +83,9 @@ func New(cfg Config) (*Client, error) {
 	}
 	c := newClient(cfg, tlsConfig, newClock())
 	c.process = thisProcess
+	if cfg.Credentials != "" || cfg.CACert != "" {
+		c.rereader = &rereader{ownAddrs: ownAddrs, next: c.now() + rereadEvery, addrs: cfg.Addrs, authorities: authorities}
+	}
 	if mayLearn(cfg.Addrs, tlsConfig) {
 		c.learner = new(learner)
 	}
@@ -106,7 +112,7 @@ func newClient(cfg Config, tlsConfig *tls.Config, now func() time.Duration) *Cli
 	c.wire = wire.New(wire.Config{
 		UserAgent: strings.ReplaceAll(printable(cfg.Name, maxNameBytes), " ", "-"),
 		Token:     cfg.token, TLS: tlsConfig, DialContext: cfg.DialContext,
-		PlainHTTP: cfg.PlainHTTP, OnLoss: c.onLoss, OnLanes: c.nodes.addLanes,
+		PlainHTTP: cfg.PlainHTTP, OnLoss: c.onLoss, OnLanes: c.nodes.addLanes, BeforeHTTP: c.reread,
 	})
 	return c
 }

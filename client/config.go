@@ -24,7 +24,7 @@ import (
 type Config struct {
 	// Credentials is the name of a file that "lockctl user add" has written, or its content. It has
 	// what Addrs, TokenFile and CACert say; each of these wins if it is set. The client uses a new
-	// token as soon as the file has it.
+	// token as soon as the file has it, and a new CA and new addresses within a second.
 	Credentials string
 	// Addrs are the client URLs of all nodes. On the machine of a node,
 	// unix:/run/lockd/lockd.sock is its Unix socket. The default is the local cluster: ports
@@ -39,7 +39,7 @@ type Config struct {
 	// this machine.
 	TokenFile string
 	// CACert (PEM) contains the authorities that must have signed the certificates of
-	// the nodes. The default is those of the system.
+	// the nodes. The default is those of the system. The client follows changes of the file.
 	CACert string
 	// ClientCert and ClientKey (PEM) authenticate the client to a proxy that asks for them. They are read
 	// again for each connection.
@@ -162,16 +162,31 @@ func (c *Config) margin(ttl time.Duration) time.Duration {
 	return min(max(ttl/10, minMargin), maxMargin)
 }
 
-// tls reads the certificate files.
-func (c *Config) tls() (*tls.Config, error) {
-	t := &tls.Config{MinVersion: tls.VersionTLS12}
-	pem := []byte(c.authority)
-	if c.CACert != "" {
-		var err error
-		if pem, err = wire.ReadFile(c.CACert); err != nil {
-			return nil, fmt.Errorf("%w: CA certificates: %w", ErrConfig, err)
-		}
+// authorities reads the PEM text of the CAs to trust. It is empty for those of the system.
+func (c *Config) authorities() ([]byte, error) {
+	if c.CACert == "" {
+		return []byte(c.authority), nil
 	}
+	pem, err := wire.ReadFile(c.CACert)
+	if err != nil {
+		return nil, fmt.Errorf("%w: CA certificates: %w", ErrConfig, err)
+	}
+	return pem, nil
+}
+
+// tls reads the certificate files. It also returns the result of authorities.
+func (c *Config) tls() (*tls.Config, []byte, error) {
+	pem, err := c.authorities()
+	if err != nil {
+		return nil, nil, err
+	}
+	t, err := c.tlsTrusting(pem)
+	return t, pem, err
+}
+
+// tlsTrusting is tls with a result of authorities.
+func (c *Config) tlsTrusting(pem []byte) (*tls.Config, error) {
+	t := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.CACert != "" || c.authority != "" {
 		t.RootCAs = x509.NewCertPool()
 		if !t.RootCAs.AppendCertsFromPEM(pem) {

@@ -37,7 +37,7 @@ func TestFilesMayHaveAnyEncoding(t *testing.T) {
 	certs, keys, tokens := forms(certFile), forms(keyFile), textfiletest.Forms(token+"\n")
 	for form, credentials := range textfiletest.Forms(fmt.Sprintf("{\n\"token\": %q\n}\n", token)) {
 		cert := saved(t, certs[form])
-		if _, err := (&Config{CACert: cert, ClientCert: cert, ClientKey: saved(t, keys[form])}).tls(); err != nil {
+		if _, _, err := (&Config{CACert: cert, ClientCert: cert, ClientKey: saved(t, keys[form])}).tls(); err != nil {
 			t.Errorf("%s: %v", form, err)
 		}
 		for _, c := range []Config{{Credentials: saved(t, credentials)}, {TokenFile: saved(t, tokens[form])}} {

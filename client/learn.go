@@ -31,7 +31,7 @@ type learner struct {
 // Addrs returns the addresses that the client was given, in its configuration or its credentials.
 func (c *Client) Addrs() []string {
 	var urls []string
-	for _, at := range c.nodes.given {
+	for _, at := range c.nodes.givenNodes() {
 		urls = append(urls, at.url)
 	}
 	return urls
@@ -100,13 +100,13 @@ func (c *Client) learnFrom(at *node) {
 		}
 	}
 	others := slices.DeleteFunc(c.Addrs(), func(addr string) bool { return slices.Contains(voters, addr) })
-	isNew := func(addr string) bool { return findNode(c.nodes.given, addr) < 0 }
+	isNew := func(addr string) bool { return findNode(c.nodes.givenNodes(), addr) < 0 }
 	if canonicalURL(got.Self) != at.url || slices.ContainsFunc(voters, isNew) && c.hasProxy(others) {
 		c.nodes.learn(nil)
 		return
 	}
 	c.nodes.learn(voters)
-	reached := len(c.nodes.given) - len(others)
+	reached := len(c.nodes.givenNodes()) - len(others)
 	if len(others) > 0 && 2*reached < len(voters) && !c.learner.told.Swap(true) {
 		c.config.Logger.Info("lockd: the given addresses reach too few voters; update them before the next start",
 			"given", c.Addrs(), "voters", voters)

@@ -32,7 +32,7 @@ func TestAClientLearnsOnlyWhereTheClustersOwnCAProtectsItsToken(t *testing.T) {
 		{"a Unix socket", "https://n1 unix:/run/lockd.sock", own, false},
 		{"a proxy's path", "https://n1 https://proxy/lockd", own, false},
 	} {
-		tls, err := (&Config{authority: c.authority}).tls()
+		tls, _, err := (&Config{authority: c.authority}).tls()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -66,4 +66,19 @@ func TestLearnedNodesComeAfterTheGivenOnesAndReplaceEachOther(t *testing.T) {
 	n.learn([]string{"https://d"})
 	n.answered(order[2], "") // a late answer of a forgotten node
 	want("d", "a")
+}
+
+func TestLearnedNodesAreForgottenOnceAnotherCAIsTrusted(t *testing.T) {
+	given, voters := []string{"https://a"}, []string{"https://a", "https://b"}
+	n := newNodes(given)
+	n.learn(voters)
+	n.setGiven(given, true)
+	if n.count() != 2 {
+		t.Errorf("%d nodes after a key rotation, want 2", n.count())
+	}
+	n.setGiven(given, false)
+	n.learn(voters)
+	if n.count() != 1 {
+		t.Errorf("%d nodes with another CA, want 1", n.count())
+	}
 }

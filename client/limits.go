@@ -83,6 +83,9 @@ const (
 	// 202 at once, as a node does that shuts down.
 	resumePause = 100 * time.Millisecond
 
+	// rereadEvery is the shortest time between two reads of the CA and the addresses from their files.
+	rereadEvery = time.Second
+
 	// learnEvery is the shortest time between two questions for the voters. learnDelay is waited before
 	// each, so that a program that makes one call does not ask at all.
 	learnEvery = 4 * time.Second

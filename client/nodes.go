@@ -15,10 +15,11 @@ import (
 // node that answered last. It avoids nodes that have failed. It turns to a learned node only when
 // the given ones fail.
 type nodes struct {
-	// given are the nodes of the configuration. The slice does not change.
-	given []*node
-
 	mu sync.Mutex
+	// given are the nodes of the configuration. The slice is replaced, and never modified.
+	given []*node
+	// keepsToGiven says that the configuration has changed so that the client must use no learned node.
+	keepsToGiven bool
 	// all has the given nodes, and then the learned ones and the further lanes.
 	all       []*node
 	preferred int // index in all
@@ -48,6 +49,37 @@ func newNodes(urls []string) *nodes {
 	return n
 }
 
+func (n *nodes) givenNodes() []*node {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.given
+}
+
+// setGiven replaces the given nodes. The learned ones stay only if mayLearn is set and the addresses are the same.
+func (n *nodes) setGiven(urls []string, mayLearn bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	given := newNodes(urls).given
+	for i, at := range given {
+		if known := findNode(n.all, at.url); known >= 0 {
+			given[i] = n.all[known]
+		}
+	}
+	n.keepsToGiven = !mayLearn
+	if mayLearn && slices.Equal(given, n.given) {
+		return
+	}
+	all := slices.Clone(given)
+	for _, at := range n.all {
+		if at.route != at.url && findNode(given, at.url) >= 0 {
+			all = append(all, at)
+		}
+	}
+	n.preferred = max(0, slices.Index(all, n.all[n.preferred]))
+	n.given, n.all = given, all
+	n.voters = 0
+}
+
 func (n *nodes) count() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -68,6 +100,9 @@ func (n *nodes) majority() int {
 func (n *nodes) learn(voters []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.keepsToGiven {
+		return
+	}
 	all := slices.Clone(n.given)
 	for _, url := range voters {
 		if findNode(all, url) >= 0 {

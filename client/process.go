@@ -135,7 +135,8 @@ func (p *process) beginDowngrade(n holdName) (unblock func()) {
 }
 
 func (c *Client) sharesNode(other *Client) bool {
-	return slices.ContainsFunc(c.nodes.given, func(at *node) bool { return findNode(other.nodes.given, at.url) >= 0 })
+	others := other.nodes.givenNodes()
+	return slices.ContainsFunc(c.nodes.givenNodes(), func(at *node) bool { return findNode(others, at.url) >= 0 })
 }
 
 // cancelGuardsBefore cancels those guards of the run, in the given sessions, whose holds the next

@@ -59,7 +59,7 @@ func (c *Client) Profile(
 
 // nodeNamed asks all configured addresses at once which node they lead to. That needs no leader.
 func (c *Client) nodeNamed(ctx context.Context, name string) (*node, error) {
-	given := c.nodes.given
+	given := c.nodes.givenNodes()
 	if name == "" && len(given) == 1 {
 		return given[0], nil
 	}

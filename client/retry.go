@@ -118,7 +118,7 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 func (c *Client) warnNoNode(r *call) {
 	now, until := c.now(), c.quietUntil.Load()
 	if int64(now) >= until && c.quietUntil.CompareAndSwap(until, int64(now+warnEvery)) {
-		c.warn("lockd: no node serves; still trying", "path", r.Path, "nodes", c.config.Addrs)
+		c.warn("lockd: no node serves; still trying", "path", r.Path, "nodes", c.Addrs())
 	}
 }
 

@@ -42,7 +42,22 @@ type pool struct {
 	reserved bool
 }
 
+// SetTLS replaces Config.TLS for new connections. Streams and requests in progress go on.
+func (t *Transport) SetTLS(config *tls.Config) {
+	t.mu.Lock()
+	old := t.pools
+	t.pools = make(map[pool]*http.Client)
+	t.config.TLS = config
+	t.mu.Unlock()
+	for _, client := range old {
+		client.CloseIdleConnections()
+	}
+}
+
 func (t *Transport) httpClient(node string, reserved bool) *http.Client {
+	if t.config.BeforeHTTP != nil {
+		t.config.BeforeHTTP()
+	}
 	_, lane := splitLane(node)
 	p := pool{lane, reserved}
 	t.mu.Lock()

@@ -82,6 +82,8 @@ type Config struct {
 	UserAgent string
 	// Token returns the bearer token; "" means none.
 	Token func() (string, error)
+	// BeforeHTTP is called before each request that may need a new connection. It may call SetTLS, and may be nil.
+	BeforeHTTP func()
 	// TLS may be nil.
 	TLS *tls.Config
 	// DialContext makes connections; nil means that of a net.Dialer.

@@ -89,7 +89,7 @@ class Caller:
     """Sends the requests of one client."""
 
     def __init__(self, cluster: Cluster) -> None:
-        self.cluster, self.pool = cluster, Pool(cluster.tls)
+        self.cluster, self.pool = cluster, Pool(cluster)
         self.stream: Stream | None = None
         self._slots, self._polls, self._pausing = Slots(MAX_REQUESTS), 0, 0
         self._tasks: set[asyncio.Task[Any]] = set()
@@ -182,7 +182,8 @@ class Caller:
 
     async def _send(self, call: Call, stream: Stream | None) -> tuple[str, float, dict[str, str], Response | Exception]:
         call.limit.check()
-        address, sent, headers = stream.address if stream else self._pick(call), now(), self.cluster.headers()
+        headers = self.cluster.headers()  # it may change the addresses
+        address, sent = stream.address if stream else self._pick(call), now()
         polls = not stream and bool(call.body and call.body.get("wait")) and self._polls < MAX_POLLS
         body = self._body(call, polls, with_report=not stream)
         pending: asyncio.Future[Any]
@@ -381,7 +382,7 @@ class Caller:
         others, new = [own for own in given if own not in voters], [url for url in voters if url not in given]
         for own in others if new else []:
             is_proxy = is_proxy or bool((got := await self._ask_for_voters(own, PROXY_TIMEOUT)) and got[0])
-        if is_proxy:
+        if is_proxy or not self.cluster.may_learn:  # the CA may have changed meanwhile
             voters = new = []
         self.cluster.set_voters(voters, new)
         if others and 2 * (len(voters) - len(new)) < len(voters) and not self._has_warned:

@@ -20,7 +20,7 @@ from ._text import decode
 LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"]
 AVOID = 10.0  # how long a leader that has failed is asked only after the others
 MAX_LANES = 8
-REREAD = 1.0  # how often the credentials are read while the nodes accept them
+REREAD = 1.0  # how often the credentials and the CA file are read while the nodes accept them
 NODE_URL = re.compile(r"https://([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?", re.ASCII)  # only proxies have paths
 OWN_AUTHORITY = "lockd client authority "  # begins the name of a CA that comes from a cluster key
 BROKEN_TEXT = "the file is cut off or mixes encodings: save it as UTF-8"
@@ -47,9 +47,8 @@ def read_credentials(source: str) -> dict[str, Any]:
     raise Error(f"credentials: {why}; use the file that `lockctl user add` has written, or its content")
 
 
-def trust(ca_file: str) -> ssl.SSLContext:
-    """Returns a context that trusts the certificates in a PEM file, and no others."""
-    raw = Path(ca_file).read_bytes()
+def trust(ca_file: str, raw: bytes) -> ssl.SSLContext:
+    """Returns a context that trusts the certificates in a PEM file, whose content is `raw`, and no others."""
     try:
         text = decode(raw)
     except UnicodeError:
@@ -71,34 +70,68 @@ def without_lane(address: str) -> str:
     return address.partition("#")[0]
 
 
+def check_addresses(listed: str | Sequence[str], has_token: bool) -> list[str]:
+    if isinstance(listed, str):
+        listed = listed.replace(",", " ").split()
+    for address in listed:
+        url = urlsplit(address)
+        if url.scheme not in ("http", "https") or not url.hostname:
+            raise Error(f"the address {address} is not a URL such as https://10.0.0.1:7410")
+        if has_token and url.scheme == "http" and not is_loopback(url.hostname):
+            raise Error(f"everybody on the way to {address} could read the token: use https://")
+    return list(dict.fromkeys(without_lane(address).rstrip("/") for address in listed))
+
+
 class Cluster:
     def __init__(self, addresses: str | Sequence[str] | None, credentials: str | None) -> None:
         self._credentials = credentials or os.getenv("LOCKD_CREDENTIALS")
         found = read_credentials(self._credentials) if self._credentials else {}
         self._token: str = found.get("token", "")
         self._read_at = now()
-        listed = addresses or os.getenv("LOCKD_ADDR", "").strip() or found.get("addresses") or LOCAL_CLUSTER
-        if isinstance(listed, str):
-            listed = listed.replace(",", " ").split()
-        self._failed_at = {without_lane(address).rstrip("/"): -AVOID for address in listed}
-        for address in listed:
-            url = urlsplit(address)
-            if url.scheme not in ("http", "https") or not url.hostname:
-                raise Error(f"the address {address} is not a URL such as https://10.0.0.1:7410")
-            if self._token and url.scheme == "http" and not is_loopback(url.hostname):
-                raise Error(f"everybody on the way to {address} could read the token: use https://")
-        ca_file = os.getenv("LOCKD_CACERT") or None
-        self.tls = trust(ca_file) if ca_file else None
-        if not ca_file and (found.get("ca") or any(urlsplit(address).scheme == "https" for address in listed)):
-            self.tls = ssl.create_default_context(cadata=found.get("ca"))  # slow with the system's authorities
-        self.given = list(self._failed_at)
-        # TLS must keep the token from every host that the cluster's own CA does not vouch for.
-        authorities = self.tls.get_ca_certs() if self.tls and (ca_file or found.get("ca")) else []
-        subjects = [str(ca["subject"]) for ca in authorities]
-        self.may_learn = (bool(subjects) and all(f"'commonName', '{OWN_AUTHORITY}" in name for name in subjects)
-                          and all(NODE_URL.fullmatch(address.lower()) for address in self.given))
+        own = addresses or os.getenv("LOCKD_ADDR", "").strip()
+        self._has_own_addresses = bool(own)
+        self.given = check_addresses(own or found.get("addresses") or LOCAL_CLUSTER, bool(self._token))
+        self._failed_at = dict.fromkeys(self.given, -AVOID)
+        self._ca_file = os.getenv("LOCKD_CACERT", "")
+        self._ca = self._read_ca(found)
+        self.tls = self._trust(self._ca) if self._ca_file or self._ca else None
+        if not self.tls and any(urlsplit(address).scheme == "https" for address in self.given):
+            self.tls = ssl.create_default_context()  # slow with the system's authorities
+        self.may_learn = self._is_safe_to_learn()
         self.voters = 0
         self.leader = ""
+
+    def _read_ca(self, credentials: dict[str, Any]) -> bytes:
+        return Path(self._ca_file).read_bytes() if self._ca_file else (credentials.get("ca") or "").encode()
+
+    def _trust(self, ca: bytes) -> ssl.SSLContext:
+        return trust(self._ca_file, ca) if self._ca_file else ssl.create_default_context(cadata=ca.decode())
+
+    def _is_safe_to_learn(self) -> bool:
+        """TLS must keep the token from every host that the cluster's own CA does not vouch for."""
+        subjects = [str(ca["subject"]) for ca in self.tls.get_ca_certs()] if self.tls and self._ca else []
+        return (bool(subjects) and all(f"'commonName', '{OWN_AUTHORITY}" in name for name in subjects)
+                and all(NODE_URL.fullmatch(address.lower()) for address in self.given))
+
+    def _reread(self) -> None:
+        """Takes the token, the CA and the addresses from the files. If it raises, the last two have not changed."""
+        found = read_credentials(self._credentials) if self._credentials else {}
+        self._token = found.get("token", "")
+        listed = [] if self._has_own_addresses else found.get("addresses") or []
+        given = check_addresses(listed, bool(self._token)) or self.given
+        is_readable = not self._ca_file or os.path.isfile(self._ca_file)  # a pipe could block
+        ca = (self._read_ca(found) if is_readable else None) or self._ca
+        if (given, ca) == (self.given, self._ca):
+            return
+        if ca != self._ca:
+            self.tls = self._trust(ca)
+            self._ca = ca
+        has_moved = given != self.given
+        self.given = given
+        self.may_learn = self._is_safe_to_learn()
+        if has_moved or not self.may_learn:
+            self._failed_at = {url: self._failed_at.get(url, -AVOID) for url in given}
+            self.voters = 0
 
     @property
     def addresses(self) -> list[str]:
@@ -136,10 +169,9 @@ class Cluster:
         self.voters = len(voters)
 
     def headers(self, max_age: float = REREAD) -> dict[str, str]:
-        if not self._credentials:
-            return {}
+        """Returns the headers of a request. It first reads the files again if that is `max_age` ago."""
         if now() - self._read_at >= max_age:
             self._read_at = now()
-            with suppress(Error):  # the file is being replaced
-                self._token = read_credentials(self._credentials)["token"]
-        return {"Authorization": "Bearer " + self._token}
+            with suppress(Error, OSError, ValueError, TypeError, AttributeError):  # a file is missing or damaged
+                self._reread()
+        return {"Authorization": "Bearer " + self._token} if self._credentials else {}

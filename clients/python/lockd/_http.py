@@ -13,7 +13,7 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
-from ._cluster import now
+from ._cluster import Cluster, now
 from ._dial import NEXT_ADDRESS, dial
 from ._fork import forgetters, inherited
 from ._proxy import Proxy, proxy_for
@@ -189,8 +189,8 @@ def close_idle(pool: Pool | None = None) -> None:
 class Pool:
     """The connections of one client. While it has locks, one is set aside, so that keepalives need no new file."""
 
-    def __init__(self, tls: ssl.SSLContext | None) -> None:
-        self._tls = tls
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
         self._needs_reserve = False
         self.reserve: Connection | None = None
 
@@ -214,7 +214,7 @@ class Pool:
     async def open(self, address: str, may_borrow: bool) -> Connection:
         """Returns a new connection. With `may_borrow`, the reserve stands in if the process has no file left."""
         try:
-            return await connect(address, self._tls)
+            return await connect(address, self._cluster.tls)
         except OSError as error:
             if may_borrow and self.reserve and is_out_of_files(error):
                 return self.take(address, True) or await self.open(address, False)

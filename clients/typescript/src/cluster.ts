@@ -1,5 +1,6 @@
 // Gets a request to a node that answers it.
 import { X509Certificate } from "node:crypto";
+import { statSync } from "node:fs";
 import { awake, measureStalls, now, whenDue } from "./clock.js";
 import { isOutOfFiles, type Pool, type StartRequest, startRequest } from "./connections.js";
 import { Deadline, PROBE_EVERY_MS, PROBE_MS } from "./deadline.js";
@@ -29,6 +30,8 @@ const LEARN_EVERY_MS = 4000;
 /** For finding out whether an address is a proxy. */
 const PROXY_TIMEOUT_MS = 1000;
 const MAX_LEARNED = 8;
+/** The shortest time between two reads of the CA and the addresses from their files. */
+const REREAD_MS = 1000;
 /** Only proxies have paths. */
 const NODE_URL = /^https:\/\/([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i;
 /** After these, another node or a later attempt may succeed. */
@@ -70,19 +73,42 @@ function isOwnAuthority(pem: unknown): boolean {
   }
 }
 
+/** Returns pem if it contains certificates, of which none is cut off or damaged. */
+function checkCertificates(pem: string): string {
+  const blocks = pem.match(/-----BEGIN CERTIFICATE-*[^-]*(-----END CERTIFICATE-----)?/g) ?? [pem];
+  blocks.forEach((block) => new X509Certificate(block));
+  return pem;
+}
+
+function checkAddresses(addresses: string[], hasToken: boolean): string[] {
+  for (const address of addresses) {
+    if (!/^https?:\/\//.test(address) || !URL.canParse(address)) {
+      throw new LockdError(`the address ${address} is not a URL such as https://10.0.0.1:7410`);
+    }
+    if (hasToken && address.startsWith("http:") && !isLoopback(new URL(address).hostname)) {
+      throw new LockdError(`everybody on the way to ${address} could read the token: use https://`);
+    }
+  }
+  return [...new Set(addresses.map((address) => address.replace(/\/+$/, "")))];
+}
+
 type Health = "serves" | "leaderless" | "silent";
 
 const clusters = new Map<string, Cluster>();
 
 export class Cluster {
   readonly #credentials?: string;
-  readonly #ca?: string | Buffer;
+  readonly #caFile?: string;
+  /** The addresses do not come from the credentials. */
+  readonly #hasOwnAddresses: boolean;
+  #ca?: string | Buffer;
+  #readAt = monotonic();
   /** The latest probes, by node. Calls share them. */
   readonly #probes = new Map<string, Promise<Health>>();
   #failedAt = new Map<string, number>();
   #token?: string;
   /** The other keys of #failedAt were learned, or are lanes. */
-  readonly #given: string[];
+  #given: string[] = [];
   /** When the client may ask for the voters again, by the clock `now`. */
   #learnAt = Infinity;
   #voters = 0;
@@ -91,7 +117,8 @@ export class Cluster {
   /** Clients with the same configuration share one Cluster, and with it streams and keepalives. */
   static of(addresses: string[] | undefined, credentials: string | undefined): Cluster {
     const fresh = new Cluster(addresses, credentials);
-    const key = JSON.stringify([fresh.#given, fresh.#credentials, fresh.#token, fresh.#ca?.toString()]);
+    const sources = [fresh.#credentials, fresh.#caFile, fresh.#hasOwnAddresses];
+    const key = JSON.stringify([sources, fresh.#given, fresh.#token, fresh.#ca?.toString()]);
     if (!clusters.has(key)) clusters.set(key, fresh);
     if (clusters.size > MAX_CLUSTERS) clusters.delete([...clusters.keys()][0]);
     return clusters.get(key)!;
@@ -104,18 +131,38 @@ export class Cluster {
     this.#token = found.token;
     // A Buffer, because Node would take an empty string for its own authorities.
     this.#ca = LOCKD_CACERT ? Buffer.from(readText(LOCKD_CACERT)) : found.ca;
-    for (const address of [addresses, LOCKD_ADDR?.match(/[^,\s]+/g), found.addresses, LOCAL_CLUSTER].find((list) => list?.length)) {
-      if (!/^https?:\/\//.test(address) || !URL.canParse(address)) {
-        throw new LockdError(`the address ${address} is not a URL such as https://10.0.0.1:7410`);
-      }
-      if (this.#token && address.startsWith("http:") && !isLoopback(new URL(address).hostname)) {
-        throw new LockdError(`everybody on the way to ${address} could read the token: use https://`);
-      }
-      this.#failedAt.set(address.replace(/\/+$/, ""), -AVOID_MS);
-    }
-    this.#given = [...this.#failedAt.keys()];
+    this.#caFile = LOCKD_CACERT;
+    const own = addresses?.length ? addresses : LOCKD_ADDR?.match(/[^,\s]+/g);
+    this.#hasOwnAddresses = Boolean(own);
+    const listed = [own, found.addresses, LOCAL_CLUSTER].find((list) => list?.length);
+    this.#setGiven(checkAddresses(listed, Boolean(this.#token)));
+  }
+
+  /** The learned nodes stay only if the addresses are the same, and the CA still allows them. */
+  #setGiven(given: string[]): void {
     // TLS must keep the token from every host that the cluster's own CA does not vouch for.
-    if (isOwnAuthority(this.#ca) && this.#given.every((url) => NODE_URL.test(url))) this.#learnAt = 0;
+    const mayLearn = isOwnAuthority(this.#ca) && given.every((url) => NODE_URL.test(url));
+    if (!mayLearn || given.join() !== this.#given.join()) {
+      this.#failedAt = new Map(given.map((url) => [url, this.#failedAt.get(url) ?? -AVOID_MS]));
+      this.#voters = 0;
+    }
+    this.#given = given;
+    this.#learnAt = mayLearn ? 0 : Infinity;
+  }
+
+  /** Takes the token from its file, and the CA and the addresses if that is due. It throws for a damaged file. */
+  #reread(): void {
+    const found = this.#credentials ? readCredentials(this.#credentials) : {};
+    this.#token = found.token;
+    if (monotonic() - this.#readAt < REREAD_MS) return;
+    this.#readAt = monotonic();
+    const hasAddresses = !this.#hasOwnAddresses && found.addresses?.length;
+    const given = hasAddresses ? checkAddresses(found.addresses, Boolean(this.#token)) : this.#given;
+    // A pipe could block.
+    const ca = this.#caFile ? statSync(this.#caFile).isFile() && readText(this.#caFile) : found.ca;
+    const hasNewCA = Boolean(ca) && ca !== this.#ca?.toString();
+    if (hasNewCA) this.#ca = checkCertificates(ca);
+    if (hasNewCA || given.join() !== this.#given.join()) this.#setGiven(given);
   }
 
   /** Returns the leader, or else the node whose last failure is the oldest. It avoids the nodes in tried. */
@@ -138,9 +185,9 @@ export class Cluster {
 
   readonly request: StartRequest = (method, url, headers, pool = "commands") => {
     try {
-      if (this.#credentials) this.#token = readCredentials(this.#credentials).token;
+      this.#reread();
     } catch {
-      // The file is being replaced.
+      // A file is missing or damaged, as while it is being replaced.
     }
     if (this.#token) headers = { ...headers, Authorization: `Bearer ${this.#token}` };
     return startRequest(pool, url, { method, headers, ca: this.#ca });
@@ -256,6 +303,7 @@ export class Cluster {
     const others = given.filter((url) => !got.voters.includes(url));
     const suspects = got.isProxy || got.voters.every((url) => given.includes(url)) ? [] : others;
     const answers = await Promise.all(suspects.map((url) => this.#askForVoters(url, PROXY_TIMEOUT_MS)));
+    if (this.#learnAt === Infinity) return; // the CA has changed meanwhile
     const voters = [got, ...answers].some((answer) => answer?.isProxy) ? [] : got.voters;
     const learned = voters.filter((url) => !given.includes(url));
     // pick tries the voters first. The other addresses may be those of machines that are gone.

@@ -39,10 +39,10 @@ final class Cluster {
 
     Cluster(Settings settings) {
         var tls = new Tls(settings);
-        nodes = new Nodes(settings.addresses(), threads);
-        connections = new Connections(settings, tls, threads);
+        nodes = new Nodes(settings.addresses(), Voters.mayLearn(settings.addresses(), tls), threads);
+        connections = new Connections(settings, tls, new Rereader(settings, tls, nodes), threads);
         transport = new Transport(connections, nodes, threads, ticker);
-        voters = new Voters(this, settings.addresses(), tls);
+        voters = new Voters(this);
     }
 
     /** Stops the threads and closes the connections. A release that is still under way fails. */

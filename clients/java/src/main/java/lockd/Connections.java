@@ -28,6 +28,7 @@ final class Connections {
 
     private final Settings settings;
     private final Tls tls;
+    private final Rereader rereader;
     private final Threads threads;
     private final Map<List<Object>, HttpPool> pools = new ConcurrentHashMap<>();
     /** For the nodes to which a proxy applies: that proxy, or null while they are reached directly. */
@@ -44,9 +45,10 @@ final class Connections {
         }
     }
 
-    Connections(Settings settings, Tls tls, Threads threads) {
+    Connections(Settings settings, Tls tls, Rereader rereader, Threads threads) {
         this.settings = settings;
         this.tls = tls;
+        this.rereader = rereader;
         this.threads = threads;
         token = settings.token();
         // Later, the process may be short of descriptors.
@@ -56,6 +58,7 @@ final class Connections {
 
     /** Sends a request. It does not use sendAsync, whose answers pass through the common pool. */
     HttpResponse<String> send(Node node, Call call, Json body) throws IOException, InterruptedException {
+        rereader.refresh();
         Proxy proxy = route(node);
         HttpRequest.Builder request = HttpRequest.newBuilder(node.uri(call.path)).method(call.method,
                 body == null ? BodyPublishers.noBody() : BodyPublishers.ofString(body.toString()));
@@ -70,6 +73,7 @@ final class Connections {
     }
 
     WebSocket openWebSocket(Node node, WebSocket.Listener listener) throws IOException, InterruptedException {
+        rereader.refresh();
         Proxy proxy = route(node);
         HttpPool pool = open(pool(node, false, proxy));
         WebSocket.Builder builder = pool.newWebSocketBuilder();

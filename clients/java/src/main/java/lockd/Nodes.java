@@ -19,7 +19,8 @@ final class Nodes {
     private static final long AVOID_MS = 10_000;
     private static final int MAX_ADDRESSES = 8;
 
-    private final List<Node> given;
+    private volatile List<Node> given;
+    private volatile boolean mayLearn;
     private final Map<Node, Long> failedAt = new ConcurrentSkipListMap<>(Comparator.comparing(Node::toString));
     /** The further addresses of the given names. */
     private final Map<Node, List<Node>> resolved = new HashMap<>();
@@ -29,11 +30,30 @@ final class Nodes {
     private volatile List<Node> all;
     private volatile Node leader = new Node("");
 
-    Nodes(List<String> addresses, Threads threads) {
+    Nodes(List<String> addresses, boolean mayLearn, Threads threads) {
         resolver = new Loop(threads, "resolver", () -> needsResolving, this::resolveAll);
         given = addresses.stream().map(Node::new).toList();
         all = given;
+        this.mayLearn = mayLearn;
         resolve();
+    }
+
+    /** Replaces the given nodes. The learned ones stay only if the addresses are the same, and they are allowed. */
+    synchronized void setGiven(List<String> addresses, boolean allowsLearned) {
+        List<Node> former = given;
+        given = addresses.stream().map(Node::new).toList();
+        mayLearn = allowsLearned;
+        resolved.keySet().retainAll(given);
+        noteVoters(given.equals(former) ? voters : List.of());
+        resolve();
+    }
+
+    List<Node> given() {
+        return given;
+    }
+
+    boolean mayLearn() {
+        return mayLearn;
     }
 
     List<Node> all() {
@@ -67,7 +87,7 @@ final class Nodes {
 
     /** Replaces the learned nodes. The URLs are in lower case. */
     synchronized void noteVoters(List<String> urls) {
-        voters = urls;
+        voters = mayLearn ? urls : List.of();
         arrange();
     }
 

@@ -1,5 +1,6 @@
 package lockd;
 
+import java.io.File;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.net.URI;
@@ -15,8 +16,10 @@ import java.util.stream.Stream;
  *
  * @param credentials the path or the content of the credentials, or empty
  * @param ca the PEM text of the CAs to trust, or null for those of the JVM
+ * @param hasOwnAddresses whether the program or LOCKD_ADDR overrides the addresses in the credentials
  */
-record Settings(List<String> addresses, String credentials, String token, String ca, Map<String, String> environment) {
+record Settings(List<String> addresses, String credentials, String token, String ca, Map<String, String> environment,
+        boolean hasOwnAddresses) {
     private static final List<String> LOCAL_CLUSTER =
             List.of("http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430");
 
@@ -26,15 +29,15 @@ record Settings(List<String> addresses, String credentials, String token, String
                 givenCredentials.isEmpty() ? environment.getOrDefault("LOCKD_CREDENTIALS", "") : givenCredentials;
         Json found = credentials.isEmpty() ? Json.EMPTY : readCredentials(credentials);
         String token = found.text("token");
-        List<String> addresses = Stream
-                .of(given, split(environment.getOrDefault("LOCKD_ADDR", "")), found.texts("addresses"), LOCAL_CLUSTER)
+        List<String> own = given.isEmpty() ? split(environment.getOrDefault("LOCKD_ADDR", "")) : given;
+        List<String> addresses = Stream.of(own, found.texts("addresses"), LOCAL_CLUSTER)
                 .filter(list -> !list.isEmpty()).findFirst().orElseThrow()
                 .stream().map(address -> checkAddress(address, !token.isEmpty())).distinct().toList();
         String ownCa = found.text("ca").isEmpty() ? null : found.text("ca");
         String caFile = environment.getOrDefault("LOCKD_CACERT", "");
         try {
             String ca = caFile.isEmpty() ? ownCa : TextFile.read(caFile);
-            return new Settings(addresses, credentials, token, ca, environment);
+            return new Settings(addresses, credentials, token, ca, environment, !own.isEmpty());
         } catch (IOException e) {
             throw new LockdException("LOCKD_CACERT: " + e.getMessage(), e);
         }
@@ -60,7 +63,7 @@ record Settings(List<String> addresses, String credentials, String token, String
 
     /** Returns all components, as the key of a map. {@link Node#equals} says why. */
     List<Object> key() {
-        return Arrays.asList(addresses, credentials, token, ca, environment);
+        return Arrays.asList(addresses, credentials, token, ca, environment, hasOwnAddresses);
     }
 
     /** Reads the API token again, because it may have been rotated. */
@@ -70,6 +73,20 @@ record Settings(List<String> addresses, String credentials, String token, String
         } catch (LockdException e) {
             return Optional.empty(); // the file is being replaced
         }
+    }
+
+    /** Returns these settings with the CA and the addresses that the files contain now. It throws if one is damaged. */
+    Settings reread() throws IOException {
+        Json found = credentials.isEmpty() ? Json.EMPTY : readCredentials(credentials);
+        List<String> listed = hasOwnAddresses ? List.of()
+                : found.texts("addresses").stream().map(address -> checkAddress(address, true)).distinct().toList();
+        String caFile = environment.getOrDefault("LOCKD_CACERT", "");
+        String pem = found.text("ca");
+        if (!caFile.isEmpty()) {
+            pem = new File(caFile).isFile() ? TextFile.read(caFile) : ""; // a pipe could block
+        }
+        return new Settings(listed.isEmpty() ? addresses : listed, credentials, token, pem.isEmpty() ? ca : pem,
+                environment, hasOwnAddresses);
     }
 
     private static String checkAddress(String address, boolean hasToken) {

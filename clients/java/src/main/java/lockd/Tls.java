@@ -25,15 +25,18 @@ final class Tls {
     private static final Pattern BLOCK = Pattern.compile("-----BEGIN .*?-----END [A-Z0-9 ]+-----", Pattern.DOTALL);
 
     /** Is null if no address needs TLS, whose start is slow. */
-    private final SSLContext context;
-    private boolean trustsOnlyCluster;
+    private volatile SSLContext context;
+    private volatile boolean trustsOnlyCluster;
 
     Tls(Settings settings) {
+        configure(settings, false);
+    }
+
+    /** Sets what new connections trust, unless it throws. {@code isStrict} refuses a CA with a damaged certificate. */
+    void configure(Settings settings, boolean isStrict) {
         try {
-            if (settings.addresses().stream().noneMatch(address -> address.startsWith("https:"))) {
-                context = null;
-            } else {
-                context = settings.ca() == null ? SSLContext.getDefault() : trusting(settings.ca());
+            if (settings.addresses().stream().anyMatch(address -> address.startsWith("https:"))) {
+                context = settings.ca() == null ? SSLContext.getDefault() : trusting(settings.ca(), isStrict);
             }
         } catch (GeneralSecurityException | IOException e) {
             throw new LockdException("the CA of LOCKD_CACERT or of the credentials: " + e.getMessage(), e);
@@ -45,27 +48,31 @@ final class Tls {
         return trustsOnlyCluster;
     }
 
-    private SSLContext trusting(String pem) throws GeneralSecurityException, IOException {
+    private SSLContext trusting(String pem, boolean isStrict) throws GeneralSecurityException, IOException {
         KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
         store.load(null, null);
-        trustsOnlyCluster = true;
+        boolean areAllOwn = true;
         for (var blocks = BLOCK.matcher(pem); blocks.find();) {
             try {
                 var block = new ByteArrayInputStream(blocks.group().getBytes(StandardCharsets.UTF_8));
                 var ca = (X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(block);
                 store.setCertificateEntry("ca" + store.size(), ca);
-                trustsOnlyCluster &= ca.getSubjectX500Principal().getName().startsWith("CN=lockd client authority ");
+                areAllOwn &= ca.getSubjectX500Principal().getName().startsWith("CN=lockd client authority ");
             } catch (CertificateException e) {
-                trustsOnlyCluster = false; // like the other clients, use the rest of the file
+                areAllOwn = false; // like the other clients, use the rest of the file
             }
         }
         if (store.size() == 0) {
             throw new CertificateException("it contains no certificate in PEM form");
         }
+        if (isStrict && store.size() < pem.split("-----BEGIN CERTIFICATE", -1).length - 1) {
+            throw new CertificateException("a certificate is cut off or damaged");
+        }
         var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         trust.init(store);
         SSLContext created = SSLContext.getInstance("TLS");
         created.init(null, trust.getTrustManagers(), null);
+        trustsOnlyCluster = areAllOwn;
         return created;
     }
 

@@ -14,20 +14,23 @@ final class Voters {
     private static final int MAX_LEARNED = 8;
 
     private final Cluster cluster;
-    private final List<String> given;
-    private final AtomicLong learnAt;
+    private final AtomicLong learnAt = new AtomicLong();
     private final AtomicBoolean hasWarned = new AtomicBoolean();
 
-    /** TLS must keep the token from every host that the cluster's own CA does not vouch for. */
-    Voters(Cluster cluster, List<String> addresses, Tls tls) {
+    Voters(Cluster cluster) {
         this.cluster = cluster;
-        given = addresses.stream().map(url -> url.toLowerCase(Locale.ROOT)).toList();
-        boolean learns = tls.trustsOnlyCluster() && given.stream().allMatch(Voters::isNode);
-        learnAt = new AtomicLong(learns ? 0 : Clock.FOREVER);
+    }
+
+    /** TLS must keep the token from every host that the cluster's own CA does not vouch for. */
+    static boolean mayLearn(List<String> addresses, Tls tls) {
+        return tls.trustsOnlyCluster() && addresses.stream().allMatch(Voters::isNode);
     }
 
     /** Asks a node that has just answered, in the background, if that is due. */
     void refresh(Node node) {
+        if (!cluster.nodes().mayLearn()) {
+            return;
+        }
         long due = learnAt.get();
         if (Clock.now() >= due && learnAt.compareAndSet(due, Clock.now() + LEARN_EVERY_MS)) {
             cluster.get(node, "/v1/voters", Attempt.ATTEMPT_MS)
@@ -36,6 +39,7 @@ final class Voters {
     }
 
     private void learn(Node node, Json answer) {
+        List<String> given = cluster.nodes().given().stream().map(own -> own.url().toLowerCase(Locale.ROOT)).toList();
         List<String> named = answer.texts("client_urls").stream().map(url -> url.toLowerCase(Locale.ROOT))
                 .filter(Voters::isNode).distinct().limit(MAX_LEARNED).toList();
         List<String> others = given.stream().filter(url -> !named.contains(url)).toList();
