@@ -27,6 +27,8 @@ type options map[string]any
 //	previous asks Lock for the failure of the last holder: "previous RUN FAILURE"
 //	close    closes Client: "closed"
 //	holders  queries the first of Names: "holders RUN,TOKEN,REASON,PROGRAM,HOST,PID;..."
+//	stops    queries its kept failures and freezes: "stops REASON,FAILURE;REF,ID,REASON,HAS_END;..."
+//	freezes  locks Names, and lists the freezes in the refusal: "freezes REF,ID,REASON,HAS_END;..."
 //	churn    locks and releases with each of Count new clients, and closes none: "released"
 //	exhaust  opens files until that fails: "exhausted"
 //	block    holds the GIL or the event loop for Count seconds: "blocked"

@@ -30,12 +30,12 @@ func (d *driver) wantRefs(lock string, names []any, with options, want string) {
 }
 
 func limitsReferences(x *trial) {
-	freeze, d := x.occupy("prod", client.Tree()), x.console()
+	tree, d := x.occupy("prod", client.Tree()), x.console()
 	try := step{Do: "lock", Options: options{"limit": 2, "wait": 0}}
 	d.do(try).want("refused occupied .*tree.*")
 	d.do(step{Do: "lock", Lock: "first", Options: options{"limit": 2}})
 	x.await(0, 1)
-	x.must(freeze.Release(x.Context()))
+	x.must(tree.Release(x.Context()))
 	d.want("held .*")
 
 	d.wantRefs("second", []any{"prod/web", name}, options{"limit": 2, "run_id": "r"}, "slot 1 of prod/db=1 prod/web=0")
@@ -76,10 +76,11 @@ func locksFromPool(x *trial) {
 	d.wantRefs("again", pool, inRun, "slot 0 of prod/db=0")
 }
 
-// cancelsPoolRequest cancels while the request waits, and while its grant is on the way.
-func cancelsPoolRequest(x *trial) {
-	var withholds atomic.Bool
-	granted := make(chan struct{}, 1)
+// withholdGrants gives the next drivers a proxy. Once withholds is set, it withholds the response to one acquire,
+// and reports that on granted.
+func (x *trial) withholdGrants() (withholds *atomic.Bool, granted chan struct{}) {
+	withholds = new(atomic.Bool)
+	granted = make(chan struct{}, 1)
 	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
 		if !strings.HasSuffix(r.URL.Path, "/acquire") || !withholds.Swap(false) {
 			withoutStream(node, w, r)
@@ -92,6 +93,12 @@ func cancelsPoolRequest(x *trial) {
 		case <-x.Context().Done():
 		}
 	})
+	return withholds, granted
+}
+
+// cancelsPoolRequest cancels while the request waits, and while its grant is on the way.
+func cancelsPoolRequest(x *trial) {
+	withholds, granted := x.withholdGrants()
 	x.occupy("prod/a")
 	d := x.console()
 	d.do(step{Do: "lock", Lock: "kept", Names: []any{"kept"}}).want("held .*") // so that a shared session stays

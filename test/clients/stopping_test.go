@@ -16,8 +16,8 @@ func goesFirstAndThrough(x *trial) {
 	x.must(other.Release(x.Context()))
 	d.want("held .*")
 
-	freeze := api.LockAcquire{Ref: "web", Scope: api.Tree, RunID: "freeze"}
-	_, err := x.admin.LockAcquire(x.Context(), freeze)
+	tree := api.LockAcquire{Ref: "web", Scope: api.Tree, RunID: "tree"}
+	_, err := x.admin.LockAcquire(x.Context(), tree)
 	x.must(err)
 	d.do(step{Do: "lock", Names: []any{"web/shop"}, Options: options{"wait": 0}}).want("refused occupied .*")
 	d.do(step{Do: "lock", Names: []any{"web/shop"}, Options: options{"through": "web", "reason": "INC-7"}}).want("held .*")

@@ -133,7 +133,8 @@ type step struct {
 		Run          string  `json:"run_id"`
 		MinHold      float64 `json:"min_hold"`
 		First        bool
-		Through      string
+		Through      any
+		Outer        string `json:"outer_run_id"`
 		Where        []string
 		Keep         float64 `json:"keep_on_failure"`
 	}
@@ -164,7 +165,15 @@ func (s step) take(ctx context.Context, c *client.Client, number int) (*client.G
 	if o.First {
 		options = append(options, client.First())
 	}
-	options = append(options, client.Through(o.Through), client.KeepOnFailure(seconds(o.Keep)))
+	switch through := o.Through.(type) {
+	case string:
+		options = append(options, client.Through(through))
+	case []any:
+		for _, ref := range through {
+			options = append(options, client.AlsoThrough(ref.(string)))
+		}
+	}
+	options = append(options, client.NestedIn(o.Outer), client.KeepOnFailure(seconds(o.Keep)))
 	if o.Wait != nil {
 		options = append(options, client.Wait(seconds(*o.Wait)))
 	}
@@ -274,6 +283,14 @@ func (c *console) do(ctx context.Context, s step) (string, error) {
 		return "thrown", guard.Fail(ctx, errors.New("no space\n\tleft "+strings.Repeat("é", 300)))
 	case "close":
 		return "closed", own.Close(ctx)
+	case "stops":
+		return stops(ctx, own, s.Names[0])
+	case "freezes":
+		line, err := c.lock(ctx, own, s, 0)
+		if refusal, ok := errors.AsType[*client.Error](err); ok {
+			return "freezes " + strings.Join(show(refusal.Problem.Conflicts[0].Freezes), ";"), nil
+		}
+		return line, err
 	case "holders":
 		return holders(ctx, own, s)
 	}
@@ -372,6 +389,25 @@ func holders(ctx context.Context, c *client.Client, s step) (string, error) {
 	}
 	slices.Sort(found)
 	return "holders " + strings.Join(found, ";"), nil
+}
+
+func show(freezes []api.Freeze) (shown []string) {
+	for _, f := range freezes {
+		shown = append(shown, fmt.Sprintf("%s,%s,%s,%t", f.Ref, f.ID, f.Reason, !f.EndsAt.IsZero()))
+	}
+	return shown
+}
+
+func stops(ctx context.Context, c *client.Client, ref string) (string, error) {
+	state, err := c.LockGet(ctx, ref)
+	if err != nil {
+		return "", err
+	}
+	var found []string
+	for _, h := range state.Holders {
+		found = append(found, h.Reason+","+h.Failure)
+	}
+	return "stops " + strings.Join(append(found, show(state.Freezes)...), ";"), nil
 }
 
 func main() {

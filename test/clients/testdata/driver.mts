@@ -1,7 +1,7 @@
 import { openSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client, type Lock, LockdError, LockLost, Refused, Unavailable } from "lockd";
+import { Client, type Freeze, type Lock, LockdError, LockLost, Refused, Unavailable } from "lockd";
 
 const job = JSON.parse(process.argv[2]);
 const lines = createInterface(process.stdin)[Symbol.asyncIterator]();
@@ -51,7 +51,7 @@ const locks = new Map<string, Lock>();
 const started: Promise<string>[] = [];
 const spellings: Record<string, string> = {
   wait: "waitMs", min_hold: "minHoldMs", ttl: "ttlMs", lock_delay: "lockDelayMs", timeout: "timeoutMs", run_id: "runId",
-  keep_on_failure: "keepOnFailureMs",
+  keep_on_failure: "keepOnFailureMs", outer_run_id: "outerRunId",
 };
 
 /** Translates Python's names and seconds. A name that begins with "=" is passed on as it is. */
@@ -88,6 +88,8 @@ function takeStep(client: Client, step: Step, number: number): Promise<Lock> {
   const options = { ...values(step.Options), signal: step.Do === "lock" ? cancel.signal : undefined };
   return step.Key ? client.lockKey(names[0], options) : client.lock(names, options);
 }
+
+const show = (freeze: Freeze): string => [freeze.ref, freeze.id, freeze.reason, freeze.endsAt !== undefined].join();
 
 /** The steps that console_test.go describes. */
 const steps = {
@@ -143,6 +145,13 @@ const steps = {
     const client: any = clientOf(step);
     const found: any[] = await (step.Key ? client.keyHolders(step.Names[0]) : client.holders(step.Names[0]));
     return "holders " + found.map((h) => [h.runId, h.token, h.reason, h.program, h.host, h.pid].join()).sort().join(";");
+  },
+  async stops(step: Step): Promise<string> {
+    const found = await clientOf(step).holders(step.Names[0]);
+    return "stops " + found.map((h) => (h.freeze ? show(h.freeze) : [h.reason, h.failure].join())).join(";");
+  },
+  async freezes(step: Step): Promise<string> {
+    return steps.lock(step).catch((refusal: Refused) => "freezes " + refusal.freezes.map(show).join(";"));
   },
   async churn(step: Step): Promise<string> {
     for (let number = 0; number < step.Count; number++) {

@@ -75,6 +75,10 @@ def outcome(action: Callable[..., str], *args: object) -> str:
         return f"failed {error}"
 
 
+def show(freeze: lockd.Freeze) -> str:
+    return f"{freeze.ref},{freeze.id},{freeze.reason},{json.dumps(freeze.ends_at is not None)}"
+
+
 class Console:
     """Has a method for each step that console_test.go describes."""
 
@@ -158,6 +162,16 @@ class Console:
         found = (client.key_holders if step["Key"] else client.holders)(step["Names"][0])
         return "holders " + ";".join(sorted(
             f"{h.run_id},{h.token},{h.reason},{h.program},{h.host},{h.pid}" for h in found))
+
+    def stops(self, step: Step) -> str:
+        found = self.client(step).holders(step["Names"][0])
+        return "stops " + ";".join(show(h.freeze) if h.freeze else f"{h.reason},{h.failure}" for h in found)
+
+    def freezes(self, step: Step) -> str:
+        try:
+            return self.lock(step)
+        except lockd.Refused as refusal:
+            return "freezes " + ";".join(map(show, refusal.freezes))
 
     def churn(self, step: Step) -> str:
         for number in range(step["Count"]):

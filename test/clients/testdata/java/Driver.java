@@ -18,6 +18,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.stream.Collectors;
+import lockd.Freeze;
 import lockd.HeldLock;
 import lockd.LockLostException;
 import lockd.LockOptions;
@@ -176,6 +177,16 @@ final class Driver {
                 var found = (Boolean) step.get("Key") ? clientOf(step).keyHolders(name) : clientOf(step).holders(name);
                 return "holders " + found.stream().map(h -> String.join(",", h.runId(), "" + h.token(), h.reason(),
                         h.program(), h.host(), "" + h.pid())).sorted().collect(Collectors.joining(";"));
+            case "stops":
+                return "stops " + clientOf(step).holders(name).stream()
+                        .map(h -> h.freeze().map(Driver::show).orElse(h.reason() + "," + h.failure()))
+                        .collect(Collectors.joining(";"));
+            case "freezes":
+                try {
+                    return lock(step, 0);
+                } catch (RefusedException e) {
+                    return "freezes " + e.freezes().stream().map(Driver::show).collect(Collectors.joining(";"));
+                }
             case "churn":
                 for (int i = 0; i < count(step.get("Count")); i++) {
                     take(client((Map<?, ?>) step.get("Config")), step, i).release();
@@ -186,6 +197,10 @@ final class Driver {
             default:
                 throw new IllegalStateException("unknown step " + step);
         }
+    }
+
+    private static String show(Freeze freeze) {
+        return String.join(",", freeze.ref(), freeze.id(), freeze.reason(), "" + freeze.endsAt().isPresent());
     }
 
     private static String exhaust() {
@@ -265,7 +280,11 @@ final class Driver {
                 case "min_hold" -> builder.minHold(seconds(value));
                 case "keep_on_failure" -> builder.keepOnFailure(seconds(value));
                 case "first" -> builder.first((Boolean) value);
-                case "through" -> builder.through((String) value);
+                case "through" -> {
+                    List<String> refs = value instanceof String ref ? List.of(ref) : texts(value);
+                    builder.through(refs.get(0), refs.stream().skip(1).toArray(String[]::new));
+                }
+                case "outer_run_id" -> builder.outerRunId((String) value);
                 default -> throw new IllegalStateException("unknown option " + name);
             }
         });

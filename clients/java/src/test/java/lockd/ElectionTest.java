@@ -69,6 +69,7 @@ class ElectionTest extends WithNode {
         assertEquals("nobody", events.take());
         HeldLock lock = client.lock(ref, LockOptions.builder().reason("10.0.0.7").build());
         assertEquals("10.0.0.7", events.take());
+        ask("/v1/freezes/set", Json.of("ref", ref, "reason", "a freeze is no leader"));
         lock.close();
         assertEquals("nobody", events.take());
         observer.thread.interrupt();

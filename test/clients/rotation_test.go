@@ -1,0 +1,102 @@
+package clients
+
+import (
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"lockd/api"
+	"lockd/internal/clusterkey"
+	"lockd/test/badnode"
+	"lockd/test/real"
+)
+
+// rereadTime is longer than a client uses its files without reading them again.
+const rereadTime = 1100 * time.Millisecond
+
+// restartWithNewCA restarts a node with a certificate from a new cluster key, and returns the CA.
+func (x *trial) restartWithNewCA(n *real.Node) string {
+	key, err := clusterkey.New(rand.Reader)
+	x.must(err)
+	ca, err := key.ClientAuthority()
+	x.must(err)
+	certificate, err := key.ClientCertificate([]string{"127.0.0.1"}, time.Now())
+	x.must(err)
+	private, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
+	x.must(err)
+	file := filepath.Join(x.TempDir(), "node.pem")
+	x.must(os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...), 0o600))
+
+	transport := &http.Transport{DisableKeepAlives: true}
+	x.HTTP.Transport = real.Authenticate(transport)
+	transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
+	n.Kill()
+	n.Args = append(n.Args, "--tls-cert="+file, "--tls-key="+file)
+	n.Start()
+	x.AwaitReady(n)
+	return string(ca)
+}
+
+// rereadsFiles has one holder with credentials alone, and one with a CA file beside them. They reach a single node
+// through a proxy, so they learn no other, and the test can make them connect again.
+func rereadsFiles(x *trial) {
+	node := x.Followers()[0]
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	x.must(err)
+	proxy := real.NewProxy(x.T, listener, strings.TrimPrefix(node.URL, "https://"))
+	address := "https://" + listener.Addr().String()
+
+	var own api.Credentials
+	x.must(api.Unmarshal([]byte(real.Credentials()), &own))
+	credentials := func(address, ca string) string {
+		text, err := api.Marshal(api.Credentials{Token: own.Token, Addresses: []string{address}, CA: ca})
+		x.must(err)
+		return string(text)
+	}
+	dir := x.TempDir()
+	file, caFile := filepath.Join(dir, "ci.lockd"), filepath.Join(dir, "ca.pem")
+	write := func(credentials, ca string) {
+		x.must(os.WriteFile(file, []byte(credentials), 0o600))
+		x.must(os.WriteFile(caFile, []byte(ca), 0o600))
+	}
+	write(credentials(address, own.CA), own.CA)
+	x.env = append(x.env, "LOCKD_ADDR=", "LOCKD_CREDENTIALS="+file)
+	holders := []*driver{x.console()}
+	x.env = append(x.env, "LOCKD_CACERT="+caFile)
+	holders = append(holders, x.console())
+	all := func(s step, want string) {
+		x.Helper()
+		for _, d := range holders {
+			d.do(s).want(want)
+		}
+	}
+	reconnect := func() {
+		x.Helper()
+		x.idle(rereadTime)
+		proxy.Reset()
+		all(step{Do: "holders"}, "holders .+;.+")
+	}
+	all(step{Do: "lock", Options: options{"shared": true}}, "held .*")
+
+	halfWritten := string(badnode.Authority()) + own.CA[:len(own.CA)/2]
+	write(credentials(address, halfWritten), halfWritten)
+	reconnect()
+	write(credentials("no URL", own.CA), "")
+	x.must(os.Remove(caFile))
+	reconnect()
+	write(credentials(address, own.CA)[:100], "")
+	reconnect()
+
+	ca := x.restartWithNewCA(node)
+	write(credentials(node.URL, own.CA+ca), own.CA+ca)
+	x.must(listener.Close())
+	reconnect()
+	all(step{Do: "release"}, "released")
+}
