@@ -92,8 +92,11 @@ func TestPythonKeepsALockWhileAGreenletRunsAnEventLoop(t *testing.T) {
 import gevent.monkey
 gevent.monkey.patch_all()
 import asyncio, lockd
+async def work():
+    for _ in range(13):
+        await asyncio.sleep(1)  # looks up the running loop, after the client's has had its turn
 with lockd.Client(ttl=12).lock("prod/db") as lock:
-    asyncio.run(asyncio.sleep(13))
+    asyncio.run(work())
     print("valid", lock.token)`}, false)
 	x.start(job{}).want("valid 1")
 }

@@ -45,12 +45,21 @@ class Loop(asyncio.SelectorEventLoop):
                 setattr(self, name, None)
 
 
+def running_loop() -> asyncio.AbstractEventLoop | None:
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None
+
+
 def new_selector() -> selectors.BaseSelector:
     """Returns a selector without epoll or kqueue, whose state a forked process would share with its parent."""
     base = getattr(selectors, "PollSelector", selectors.SelectSelector)  # eventlet may remove it after the import
     pid = os.getpid()
 
     class Selector(base):  # type: ignore[misc, valid-type]
+        programs_loop: asyncio.AbstractEventLoop | None = None  # it was running when this loop last woke
+
         def select(self, timeout: float | None = None) -> Events:
             Loop.rounds += 1
             if "greenlet" in sys.modules:
@@ -62,12 +71,14 @@ def new_selector() -> selectors.BaseSelector:
             # loop, asyncio.run and Django's queries would fail. asyncio exports this hook for event loops.
             # Stopping the loop for each wait is no substitute: it cannot start again while the program's loop runs.
             loop = asyncio.get_running_loop()
-            asyncio._set_running_loop(None)
+            is_still_running = self.programs_loop and self.programs_loop.is_running()
+            asyncio._set_running_loop(self.programs_loop if is_still_running else None)
             try:
                 return list(super().select(timeout))
             finally:
                 while os.getpid() != pid:  # a greenlet survives a fork, and must not work for the parent
                     threading.Event().wait()
+                self.programs_loop = running_loop()
                 asyncio._set_running_loop(loop)
 
     return Selector()
