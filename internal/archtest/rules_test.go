@@ -28,6 +28,7 @@ const (
 	turns      = "internal/turns"
 	clusterid  = "internal/clusterid"
 	clusterkey = "internal/clusterkey"
+	lasterror  = "internal/lasterror"
 	memberid   = "internal/memberid"
 	waitgroup  = "internal/waitgroup"
 	patience   = "internal/patience"
@@ -66,6 +67,7 @@ var layers = map[string]layer{
 	"cluster": {
 		inside: []string{
 			"fsm", "fsm/access", "fsm/membership", "gate", "internal/limiter", applyguard, coalesce, memberid, waitgroup,
+			lasterror,
 		},
 		outside: []string{raft, hclog},
 		never:   []string{"net/http", "log", "log/slog"},
@@ -94,7 +96,7 @@ var layers = map[string]layer{
 	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
 	"transport/peer": {
 		inside: []string{"cluster", "internal/limiter", atomicfile, clusterid, clusterkey, coalesce, memberid, turns,
-			patience, waitgroup},
+			lasterror, patience, waitgroup},
 		outside: []string{raft, hclog, xsys},
 		never:   []string{"net/http", "log", "log/slog"},
 	},
@@ -153,7 +155,8 @@ var layers = map[string]layer{
 		outside: []string{cli, "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
-	ctl + "inventory": {inside: []string{"api", "gate"}, outside: []string{"go.yaml.in/yaml/v4"}, never: []string{"log"}},
+	ctl + "credentials": {inside: []string{"api", atomicfile, textfile}, never: []string{"log"}},
+	ctl + "inventory":   {inside: []string{"api", "gate"}, outside: []string{"go.yaml.in/yaml/v4"}, never: []string{"log"}},
 	ctl + "run": {
 		inside: []string{"api", "client", ctl + "why", ctl + "advice", ctl + "lockenv", ctl + "supervise",
 			ctl + "render", ctl + "locks", ctl + "exit", patience},
@@ -170,7 +173,8 @@ var layers = map[string]layer{
 	},
 	ctl + "health": {inside: []string{"api", "client", ctl + "render", ctl + "exit"}, never: []string{"log"}},
 	ctl + "advice": {
-		inside: []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", tooold}, never: []string{"log"},
+		inside: []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", "fsm/access", tooold},
+		never:  []string{"log"},
 	},
 	ctl + "lockenv": {
 		inside: []string{"api", "client", ctl + "supervise", ctl + "render", ctl + "locks", ctl + "exit"},
@@ -208,7 +212,7 @@ var layers = map[string]layer{
 			"api", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate", "internal/auditlog",
 			"internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
-			"cmd/lockd/internal/host", applyguard, attributes, clusterkey, memberid, socket, textfile},
+			"cmd/lockd/internal/host", applyguard, attributes, clusterkey, lasterror, memberid, socket, textfile},
 		outside: []string{hclog, prom, xsys},
 		never:   []string{"os/exec", "log/slog"},
 	},
@@ -221,7 +225,7 @@ var layers = map[string]layer{
 		never:  []string{"log/slog"},
 	},
 	"cmd/lockd/internal/memory":    {inside: []string{"cluster"}, never: []string{"net", "log/slog"}},
-	"cmd/lockd/internal/logwriter": {never: []string{"net", "log/slog"}},
+	"cmd/lockd/internal/logwriter": {inside: []string{lasterror}, never: []string{"net", "log/slog"}},
 }
 
 // deterministic lists the packages that must give the same result on every replica.

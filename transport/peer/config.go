@@ -62,6 +62,10 @@ type Config struct {
 	// OnRefused is called when another node has refused this one for good: with ErrRemoved, ErrSuperseded
 	// or ErrBelowLevel. It may be called more than once and must not block. It is optional.
 	OnRefused func(error)
+	// Spares reports whether a member of the cluster that this one was restored from may go on for now. It
+	// is then refused with ErrOtherCluster in place of ErrSuperseded. isRunning is false for a member that
+	// is just starting. Spares must not block. It is optional.
+	Spares func(isRunning bool) bool
 	// AdoptAddress is called with an address of this port at which a newcomer has reached it, after the
 	// announced one has failed. It reports whether this node announces that address from now on. It may
 	// wait for the disk. It is optional.
@@ -140,6 +144,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Level == nil {
 		c.Level = func() uint32 { return 0 }
+	}
+	if c.Spares == nil {
+		c.Spares = func(bool) bool { return false }
 	}
 	if c.OnRefused == nil {
 		c.OnRefused = func(error) {}

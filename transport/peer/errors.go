@@ -36,6 +36,8 @@ var (
 	ErrUnreachable = errors.New("unreachable")
 	// ErrOnlyOldConnections: that node still has a connection with the target, which is older than the fault.
 	ErrOnlyOldConnections = errors.New("only old connections work")
+	// ErrStalled: the TCP connection was opened, and the TLS handshake made no progress.
+	ErrStalled = errors.New("the port is open, but the handshake stalled, as with a wrong MTU or a paused process")
 	// ErrNotMet: a node has not made sure yet that the other one is no copy of a member.
 	ErrNotMet = errors.New("members have not met")
 	// ErrNoAddress: this node does not know the address of the member.

@@ -76,9 +76,13 @@ func (p *Peer) learn(cluster string, book []addressbook.Entry) {
 // saveBook writes the address book after each change, so that no handshake waits for the disk.
 func (p *Peer) saveBook() {
 	for isOpen := true; isOpen; {
-		isOpen = chans.Await(p.ctx, p.unsaved)
-		if err := p.config.Book.Save(); err != nil {
+		isOpen = chans.Await(p.ctx, p.unsaved) && p.ctx.Err() == nil
+		err := p.config.Book.Save()
+		p.saving.Set(err)
+		if err != nil {
 			p.config.Logger.Error("cannot keep the members' addresses", "error", err)
+			chans.Sleep(p.ctx, saveRetry)
+			chans.TrySend(p.unsaved, struct{}{})
 		}
 	}
 }

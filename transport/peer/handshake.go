@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"syscall"
 	"time"
 
 	"lockd/internal/chans"
@@ -43,6 +44,8 @@ type hello struct {
 	Cluster string `json:"cluster,omitempty"`
 	// MaxLevel is as in Config.
 	MaxLevel uint32 `json:"max_level,omitempty"`
+	// Running says that the node has finished its start. Versions up to 0.3.0 do not tell.
+	Running bool `json:"running,omitempty"`
 	// Ticket shows that this process is the one that the other node has met.
 	Ticket string              `json:"ticket,omitempty"`
 	Book   []addressbook.Entry `json:"book,omitempty"`
@@ -157,6 +160,7 @@ func within(ctx context.Context, raw net.Conn, handshake func() error) error {
 // exchange is the dialling node's part of the handshake, from TLS on.
 func exchange(ctx context.Context, raw net.Conn, config *tls.Config, h hello) (*tls.Conn, *welcome, error) {
 	conn, w := tls.Client(raw, config), new(welcome)
+	began := time.Now()
 	err := within(ctx, raw, func() error {
 		if err := conn.HandshakeContext(ctx); err != nil {
 			return err
@@ -170,7 +174,16 @@ func exchange(ctx context.Context, raw net.Conn, config *tls.Config, h hello) (*
 		}
 		return w.check(h.Cluster)
 	})
+	if isSilence(err) && !conn.ConnectionState().HandshakeComplete && time.Since(began) >= stalledAfter {
+		err = fmt.Errorf("%w (%w)", ErrStalled, err)
+	}
 	return conn, w, err
+}
+
+// isSilence reports whether one of the two sides has given up waiting for the other.
+func isSilence(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) ||
+		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
 // check returns nil if the accepting node takes the connection and belongs to the cluster.
@@ -274,6 +287,7 @@ func (p *Peer) dialAddress(ctx context.Context, address, id string, h hello) (*m
 		return nil, nil, err
 	}
 	h.Version, h.Cluster, h.MaxLevel = protocolVersion, cmp.Or(h.Cluster, p.config.ClusterID), p.config.MaxLevel
+	h.Running = p.handler.Load() != nil
 	secure, w, err := exchange(ctx, raw, clusterkey.ClientConfig(p.config.Keys, p.config.ID, id), h)
 	if errors.Is(err, ErrRefused) && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrSuperseded) || errors.Is(err, ErrBelowLevel)) {
 		p.config.OnRefused(err)
@@ -296,8 +310,10 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 	timeout := time.AfterFunc(acceptTimeout, func() { cancel(context.DeadlineExceeded) })
 	defer timeout.Stop()
 	config := clusterkey.ServerConfig(p.config.Keys, p.config.ID)
+	seemsMember := false
 	// The answer to a ClientHello takes a key exchange and a signature, and any stranger can ask for it.
-	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+	config.GetConfigForClient = func(offer *tls.ClientHelloInfo) (*tls.Config, error) {
+		seemsMember = isOfferOfMember(offer)
 		p.turns.Yield(from)
 		return nil, nil
 	}
@@ -305,6 +321,9 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 	var conn *memberConn
 	err := within(ctx, raw, func() (err error) {
 		if err := secure.HandshakeContext(ctx); err != nil {
+			if seemsMember && isBadCertificate(err) {
+				p.outsiders.note(Outsider{IP: from})
+			}
 			return err
 		}
 		var expired error // of a newcomer, who is told so
@@ -320,6 +339,9 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 		w := welcome{Version: protocolVersion, Cluster: p.config.ClusterID}
 		if w.Refusal, w.Reason = p.refuse(conn, h, expired); w.Refusal == "" {
 			p.answer(conn, h, &w)
+		}
+		if h.Cluster != "" && h.Cluster != p.config.ClusterID {
+			p.outsiders.noteRefused(Outsider{IP: from, ID: conn.caller.ID}, w.Refusal)
 		}
 		timeout.Reset(acceptTimeout)
 		if err := writeMessage(conn, w); err != nil {
@@ -351,9 +373,7 @@ func (p *Peer) refuse(conn *memberConn, h *hello, expired error) (refusal, reaso
 		return refusedVersion, fmt.Sprintf("%s speaks peer protocol %d, %s speaks %d; run the same release on all nodes",
 			caller.ID, h.Version, self, protocolVersion)
 	case clusterid.Supersedes(p.config.ClusterID, h.Cluster):
-		return refusedSuperseded, fmt.Sprintf("it was restored as %s, to which %s belongs; "+
-			"run `lockd set-aside` here, `lockctl member invite %s` there, "+
-			"and here the `lockd join` that it prints, or only start this node again if it has --initial-cluster", p.config.ClusterID, self, memberid.Name(caller.ID))
+		return p.refusePredecessor(caller.ID, h)
 	case !isSameCluster:
 		return refusedCluster, fmt.Sprintf("%s belongs to cluster %q, %s to %q", caller.ID, h.Cluster, self, p.config.ClusterID)
 	case p.isRemoved(caller.ID):
@@ -369,6 +389,19 @@ func (p *Peer) refuse(conn *memberConn, h *hello, expired error) (refusal, reaso
 		return refusedNotMet, fmt.Sprintf("%s has not made sure yet that %s is no copy", self, caller.ID)
 	}
 	return "", ""
+}
+
+// refusePredecessor is refuse for a member of the cluster that this one was restored from.
+func (p *Peer) refusePredecessor(id string, h *hello) (refusal, reason string) {
+	self := memberid.Name(p.config.ID)
+	if p.config.Spares(h.Running) {
+		return refusedCluster, fmt.Sprintf("%s was restored as cluster %s, which is not thawed. If that was a mistake, "+
+			"stop %[1]s, set its data aside, and run `lockctl member replace %[1]s` here", self, p.config.ClusterID)
+	}
+	return refusedSuperseded, fmt.Sprintf("it was restored as %s, to which %s belongs. If that was a mistake, keep "+
+		"the data here: stop all nodes, and run `lockd recover --jumps 2` here. Otherwise "+
+		"run `lockd set-aside` here, `lockctl member invite %s` there, and here the `lockd join` that it prints, "+
+		"or only start this node again if it has --initial-cluster", p.config.ClusterID, p.config.ID, memberid.Name(id))
 }
 
 // refuseNewcomer is refuse for a node with a valid join token.

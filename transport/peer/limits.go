@@ -32,6 +32,8 @@ const (
 	maxAcceptedFrom = 96
 	// maxRaftPool limits the idle raft connections to each node.
 	maxRaftPool = 3
+	// maxOutsiders limits the callers that Peer.Outsiders lists.
+	maxOutsiders = 16
 	// maxStopped limits the reports that wait in Peer.Stopped.
 	maxStopped = 64
 
@@ -64,6 +66,10 @@ const (
 	// acceptTimeout limits the two round trips up to the hello of an accepted connection, and then
 	// the write of the welcome.
 	acceptTimeout = 2 * time.Second
+	// stalledAfter is how long a handshake must have waited in vain to count as stalled.
+	stalledAfter = acceptTimeout * 3 / 4
+	// outsiderMemory is how long Peer.Outsiders lists a caller. It spans several of its greetings.
+	outsiderMemory = 10 * time.Second
 	// redialAfter is the least time between two dials to the same address.
 	redialAfter = 100 * time.Millisecond
 	// greetEvery is the time between two greetings of a node, and greetRetry the time after
@@ -71,6 +77,8 @@ const (
 	// at once.
 	greetEvery = time.Minute
 	greetRetry = time.Second
+	// saveRetry is the pause after a failed write of the address book.
+	saveRetry = time.Second
 	// forgetEvery is the time between two checks whether a member has left the cluster.
 	forgetEvery = time.Second
 	// lookupEvery is how long the address of a host name is used before it is looked up

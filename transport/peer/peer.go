@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"lockd/internal/chans"
+	"lockd/internal/lasterror"
 	"lockd/internal/limiter"
 	"lockd/internal/turns"
 	"lockd/internal/waitgroup"
@@ -58,6 +59,9 @@ type Peer struct {
 	greetedAt sync.Map
 	// calledFrom has the netip.Addr from which each member has last connected, by id.
 	calledFrom sync.Map
+	outsiders  outsiders
+	// accepting and saving are for Err.
+	accepting, saving lasterror.Value
 
 	// handler is nil until Serve is called.
 	handler atomic.Pointer[Handler]
@@ -105,6 +109,9 @@ func Listen(config Config) (*Peer, error) {
 
 // Addr returns the address on which this node listens.
 func (p *Peer) Addr() string { return p.listener.Addr().String() }
+
+// Err says why the port cannot accept connections or store the members' addresses, or returns nil.
+func (p *Peer) Err() error { return errors.Join(p.accepting.Err(), p.saving.Err()) }
 
 // Trouble says why this node could not reach a member when it last tried, nil if it could.
 func (p *Peer) Trouble(id string) error {
@@ -187,6 +194,7 @@ func (p *Peer) Close() error {
 func (p *Peer) accept() {
 	for {
 		raw, err := p.listener.Accept()
+		p.accepting.Set(err)
 		switch {
 		case err == nil:
 			if !p.running.Go(func() { p.serve(raw) }) {

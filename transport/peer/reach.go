@@ -16,6 +16,8 @@ type dialResult struct {
 	Error string `json:"error,omitempty"`
 	// Connected says that the node still has an older connection with the target.
 	Connected bool `json:"connected,omitempty"`
+	// Stalled says that the error was ErrStalled.
+	Stalled bool `json:"stalled,omitempty"`
 }
 
 // AskToDial has the member at address connect to target, which may be this node. It returns nil if
@@ -36,6 +38,8 @@ func (p *Peer) AskToDial(ctx context.Context, address string, target addressbook
 		return fmt.Errorf("%s dials no other node on request: %w", conn.caller.ID, errors.ErrUnsupported)
 	case w.Dialled.Connected:
 		return fmt.Errorf("%w: %w: %s", ErrUnreachable, ErrOnlyOldConnections, w.Dialled.Error)
+	case w.Dialled.Stalled:
+		return fmt.Errorf("%w: %w", ErrUnreachable, ErrStalled)
 	case w.Dialled.Error != "":
 		return fmt.Errorf("%w: %s", ErrUnreachable, w.Dialled.Error)
 	}
@@ -46,7 +50,7 @@ func (p *Peer) AskToDial(ctx context.Context, address string, target addressbook
 // the address into the book.
 func (p *Peer) dialForCaller(target *addressbook.Entry) *dialResult {
 	if _, _, err := p.greet(p.ctx, target.Address, target.ID, hello{}); err != nil {
-		return &dialResult{Error: err.Error(), Connected: p.IsConnected(target.ID)}
+		return &dialResult{Error: err.Error(), Connected: p.IsConnected(target.ID), Stalled: errors.Is(err, ErrStalled)}
 	}
 	return new(dialResult)
 }
