@@ -92,7 +92,7 @@ type Member struct {
 	Certificate *Validity `json:"certificate,omitzero"`
 }
 
-// An Obstacle makes a new connection fail, while open ones may still work.
+// An Obstacle makes a new connection fail, while open ones may still work, or keeps a node from one of its tasks.
 type Obstacle struct {
 	// Member is the name of the member that has found it.
 	Member string `json:"member"`
@@ -110,6 +110,14 @@ const (
 	ObstacleCertificate = "certificate"
 	// ObstacleKey means that the member's file with the cluster key would fail after a restart.
 	ObstacleKey = "key"
+	// ObstacleConfig means that the member can no longer load its configuration.
+	ObstacleConfig = "config"
+	// ObstacleHost means that the member's next start would fail at a port or a path.
+	ObstacleHost = "host"
+	// ObstacleTask means that the member has stopped doing a task, such as writing its audit log.
+	ObstacleTask = "task"
+	// ObstacleOtherCluster means that members of another cluster take the member for one of theirs.
+	ObstacleOtherCluster = "other_cluster"
 )
 
 // Validity is the time in which clients accept a certificate.

@@ -3188,7 +3188,7 @@ components:
         certificate: {$ref: '#/components/schemas/Validity'}
     Obstacle:
       type: object
-      description: Something that makes a new connection fail, while open ones may still work
+      description: Something that makes a new connection fail, or keeps a node from one of its tasks
       required: [member, kind, text, remedy]
       additionalProperties: false
       properties:
@@ -3196,7 +3196,7 @@ components:
           description: The name of the member that has found it
           type: string
         kind:
-          description: "`network` for a port of another member, `certificate` or `key` for the member's own files"
+          description: "`network` for a port of another member, `certificate`, `key`, `config` or `host` for the member's next start, `task` for work that it has stopped doing, `other_cluster` if members of another cluster call it"
           type: string
         text: {type: string}
         remedy: {type: string}

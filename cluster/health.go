@@ -126,6 +126,9 @@ func (n *Node) WatchWrite(fsyncs int, write func() error) error {
 	return n.replica.WatchWrite(fsyncs, write)
 }
 
+// SnapshotErr says why a snapshot that is due was not taken, or returns nil. It does not block.
+func (n *Node) SnapshotErr() error { return n.replica.SnapshotErr() }
+
 // Memory returns how much memory this node has left.
 func (n *Node) Memory() Memory { return Memory(n.memory.Load()) }
 

@@ -22,7 +22,7 @@ const scanPauses = 100
 const maxGroups = 100
 
 // Gauges is a prometheus.Collector for the present state of a node. All fields but
-// Obstacles are required.
+// Obstacles, Tasks and Outsiders are required.
 type Gauges struct {
 	Node    *cluster.Node
 	Version string
@@ -31,6 +31,10 @@ type Gauges struct {
 	CertificateExpiry func() time.Time
 	// Obstacles counts what would fail a new connection.
 	Obstacles func() int
+	// Tasks reports for each task of the node, by name, whether it fails.
+	Tasks func() map[string]bool
+	// Outsiders counts the members of another cluster that call the node.
+	Outsiders func() int
 
 	mu       sync.Mutex
 	extremes gate.Extremes
@@ -177,10 +181,7 @@ func (g *Gauges) collectNode(to collection, h *cluster.Health) {
 	to.gauge("lockd_snapshot_timestamp_seconds", timestamp(h.SnapshotAt, 0), "When this node took its newest snapshot, or 0. An idle node takes none.")
 	to.gauge("lockd_snapshot_lag_entries", float64(h.SinceSnapshot), "Log entries after the newest snapshot. Worry if it is far above --snapshot-entries: snapshots fail.")
 	to.gauge("lockd_certificate_expiry_timestamp_seconds", timestamp(g.CertificateExpiry(), math.Inf(1)), "When the certificate of --tls-cert expires, or +Inf without one. Worry two weeks before.")
-	if g.Obstacles != nil {
-		to.gauge("lockd_connection_obstacles", float64(g.Obstacles()), "Causes that this node knows for which a new "+
-			"connection would fail. Worry above 0: the next restart may cause an outage. lockctl status names them.")
-	}
+	g.collectObstacles(to)
 	to.gauge("lockd_disk_fsync_seconds", h.Sync.Seconds(),
 		"How long an fsync takes on this node now, also in an idle cluster. Worry from 0.1 s on: commands wait for it.")
 	to.gauge("lockd_disk_stalled_seconds", h.Stalled.Seconds(),
@@ -188,5 +189,22 @@ func (g *Gauges) collectNode(to collection, h *cluster.Health) {
 	if h.Disk != nil {
 		to.gauge("lockd_disk_size_bytes", float64(h.Disk.Total), "The size of the file system with the data directory.")
 		to.gauge("lockd_disk_free_bytes", float64(h.Disk.Free), "The free space of the file system with the data directory. Worry below a tenth: a node with a full disk ends.")
+	}
+}
+
+func (g *Gauges) collectObstacles(to collection) {
+	if g.Obstacles != nil {
+		to.gauge("lockd_connection_obstacles", float64(g.Obstacles()), "Causes that this node knows for which a new "+
+			"connection would fail. Worry above 0: the next restart may cause an outage. lockctl status names them.")
+	}
+	if g.Tasks != nil {
+		for name, fails := range g.Tasks() {
+			to.labelled("lockd_task_failing", prometheus.Labels{"task": name}, oneIf(fails), "1 if the node has "+
+				"stopped doing a task, such as writing its audit log. Worry at 1: lockctl status names the cause.")
+		}
+	}
+	if g.Outsiders != nil {
+		to.gauge("lockd_other_cluster_callers", float64(g.Outsiders()), "Members of another cluster that take this "+
+			"node for one of theirs. Worry above 0: two clusters may grant the same locks.")
 	}
 }

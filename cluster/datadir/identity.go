@@ -32,6 +32,8 @@ type Identity struct {
 	HasLog bool `json:"has_log"`
 	// Unfinished says that a restore or a recovery has not finished. The node must not start.
 	Unfinished bool `json:"unfinished,omitempty"`
+	// FromBackup says that the member has founded its cluster from a backup.
+	FromBackup bool `json:"from_backup,omitempty"`
 	// Superseded says which cluster has taken the place of this one, if any. The node must not start.
 	Superseded string `json:"superseded,omitempty"`
 }

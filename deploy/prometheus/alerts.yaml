@@ -27,6 +27,20 @@ groups:
         annotations:
           summary: New connections would fail, so the next restart may cause an outage.
           runbook_url: docs/ALERTS.md#lockdnewconnectionsfail
+      - alert: LockdTaskFails
+        expr: lockd_task_failing{task!="memory"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A node serves, but has stopped doing one of its tasks.
+          runbook_url: docs/ALERTS.md#lockdtaskfails
+      - alert: LockdTwoClusters
+        expr: lockd_other_cluster_callers > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Two clusters may grant the same locks.
+          runbook_url: docs/ALERTS.md#lockdtwoclusters
       - alert: LockdNoLeader
         # A node whose disk stands still cannot follow a new leader. LockdDiskStalled names that node.
         expr: >-

@@ -91,6 +91,22 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdNewConnectionsFail"}', value: 1}]
+  - name: The audit log is not written
+    interval: 1m
+    input_series:
+      - {series: 'lockd_task_failing{job="lockd",instance="n1",task="audit_log"}', values: '0x5 1x90'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdTaskFails"}', value: 1}]
+  - name: A reinstalled machine has founded a second cluster
+    interval: 1m
+    input_series:
+      - {series: 'lockd_other_cluster_callers{job="lockd",instance="n1"}', values: '0x5 1x90'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdTwoClusters"}', value: 1}]
   - name: A node knows no leader and serves no locks
     interval: 1m
     input_series:

@@ -43,9 +43,14 @@ type Log struct {
 	largest int
 	// failing says that the last write has failed.
 	failing bool
+	// err is the outcome of the last write, which has finished at wroteAt.
+	err     error
+	wroteAt time.Time
 
 	// Only run uses the rest. file is nil while it cannot be opened.
 	file *os.File
+	// misplaced says why file is not the one at Path.
+	misplaced error
 	// unwritten has the lines up to the change encoded. synced is the change in the bookmark.
 	unwritten       bytes.Buffer
 	encoded, synced uint64
@@ -56,7 +61,7 @@ type Log struct {
 func Open(config Config) (*Log, error) {
 	l := &Log{
 		config: config, wake: make(chan struct{}, 1), reopen: make(chan struct{}, 1),
-		stop: make(chan struct{}), stopped: make(chan struct{}),
+		stop: make(chan struct{}), stopped: make(chan struct{}), wroteAt: time.Now(),
 	}
 	last, err := l.open()
 	if err != nil && !errors.Is(err, syscall.ENOSPC) {
@@ -91,7 +96,7 @@ func (l *Log) open() (last Record, err error) {
 	if last, err = trimTail(file); err != nil {
 		return last, errors.Join(err, file.Close())
 	}
-	l.file = file
+	l.file, l.misplaced = file, nil
 	return last, nil
 }
 
@@ -141,6 +146,16 @@ func (l *Log) Append(records []Record) {
 	chans.TrySend(l.wake, struct{}{})
 }
 
+// Err says why records do not get to Path at present, or returns nil. It does not wait for the disk.
+func (l *Log) Err() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.wroteAt) > stalledAfter {
+		return fmt.Errorf("a write to %s hangs", l.config.Path)
+	}
+	return l.err
+}
+
 // Reopen has the Log go on in the file that Path names now, and creates that at once.
 func (l *Log) Reopen() { chans.TrySend(l.reopen, struct{}{}) }
 
@@ -170,6 +185,7 @@ func (l *Log) run() {
 		}
 		l.mu.Lock()
 		l.failing = err != nil
+		l.err, l.wroteAt = errors.Join(err, l.misplaced), time.Now()
 		l.mu.Unlock()
 		if wake = l.wake; err != nil {
 			l.config.Logger.Error("the audit log is not written, and gets a gap if this lasts", "error", err)
@@ -241,6 +257,7 @@ func (l *Log) flush() error {
 // a renamed file is better than none.
 func (l *Log) followPath() error {
 	old := l.file
+	l.misplaced = nil
 	opened, err := old.Stat()
 	if err != nil {
 		return err
@@ -259,6 +276,7 @@ func (l *Log) followPath() error {
 		return errors.Join(err, l.closeFile())
 	}
 	l.config.Logger.Error("the audit log was moved, and continues there: no new file can be opened", "error", err)
+	l.misplaced = fmt.Errorf("it continues in the file that was moved away: %w", err)
 	return nil
 }
 

@@ -17,6 +17,8 @@ const (
 	maxLayers = 4
 	// syncInterval is how often the file is synced, and how often a failed write is tried again.
 	syncInterval = time.Second
+	// stalledAfter is how long a write may hang before Log.Err reports it.
+	stalledAfter = 10 * time.Second
 	// closeTimeout is how long Close waits for a disk that hangs.
 	closeTimeout = 2 * time.Second
 	// maxFindings bounds each list of a Report.

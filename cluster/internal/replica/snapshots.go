@@ -14,6 +14,7 @@ import (
 	"lockd/fsm"
 	"lockd/internal/applyguard"
 	"lockd/internal/chans"
+	"lockd/internal/lasterror"
 
 	"github.com/hashicorp/raft"
 )
@@ -24,6 +25,8 @@ type snapshotTriggers struct {
 	bytes atomic.Uint64
 	// usersIndex is the last entry that has changed the users.
 	usersIndex atomic.Uint64
+	// taking is the outcome of the last snapshot that was due.
+	taking lasterror.Value
 }
 
 // takeSnapshots takes a snapshot whenever Config.SnapshotEntries or Config.SnapshotBytes
@@ -60,8 +63,15 @@ func (r *Replica) takeSnapshots() {
 		if err != nil {
 			r.env.Logger.Warn("snapshot not taken", "error", err)
 		}
+		// Raft refuses a snapshot between a change of members and the next command, which is no fault.
+		if err == nil || r.ConfigurationIndex() <= applied {
+			r.snapshots.taking.Set(err)
+		}
 	}
 }
+
+// SnapshotErr says why a snapshot that is due was not taken, or returns nil.
+func (r *Replica) SnapshotErr() error { return r.snapshots.taking.Err() }
 
 func (r *Replica) takeSnapshot() error {
 	trailing := r.trailingLogs()
