@@ -139,7 +139,7 @@ func TestTheLifeOfAPackage(t *testing.T) {
 	want(t, n2.run("find /etc /usr /var -name 'lockd*' -o -name '*lockctl*'"), "^$")
 
 	n2.run("cd /dist/old; " + n2.install + "; sed -i 's/^#data-dir/data-dir/' /etc/lockd/lockd.yaml")
-	want(t, n2.run("! lockd init"), "the comment on data-dir")
+	want(t, n2.run("! lockd init --force"), "the comment on data-dir")
 	n2.run(`sed -n 's/^#   //p' /etc/lockd/lockd.yaml | systemctl edit --stdin lockd; systemctl start lockd; ` + eventually("lockctl check --serving"))
 	// At boot, the directory is still empty.
 	n2.run(`systemctl stop lockd; mv /srv/lockd /srv/disk; mkdir /srv/lockd; systemctl start lockd || true

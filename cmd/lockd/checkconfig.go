@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"strings"
 	"syscall"
 	"time"
 
@@ -64,6 +66,8 @@ func (p *program) checkConfig(ctx context.Context, n *node) error {
 	if c.Client.URL != "" { // the addresses are resolved
 		for _, err := range host.CheckPorts(c) {
 			switch {
+			case errors.Is(err, syscall.EADDRNOTAVAIL) && len(host.Candidates()) == 0 && n.dir.IsInUse():
+				warnings = append(warnings, err) // rpm runs a package's scripts without the node's network
 			case !errors.Is(err, syscall.EADDRINUSE):
 				problems = append(problems, err)
 			case !n.dir.IsInUse(): // a draft of the file may name another directory than the running node has
@@ -123,4 +127,25 @@ func (p *program) checkAsServiceUser(n *node, hasData bool) error {
 		return fmt.Errorf("%w\nThe service runs as the user %s, who needs access", err, p.service.User)
 	}
 	return nil
+}
+
+// checkBeforeRestart runs check-config for c. That needs a process of its own, because it gives up root.
+func (p *program) checkBeforeRestart(ctx context.Context, c *config.Config) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	check := exec.CommandContext(ctx, self, append([]string{"check-config"}, c.Source.Args...)...)
+	check.Env = p.env
+	_, err = check.Output()
+	failed, hasFailed := errors.AsType[*exec.ExitError](err)
+	if !hasFailed {
+		return err
+	}
+	text := strings.TrimSuffix(strings.TrimSpace(string(failed.Stderr)), "\n"+usageHint)
+	err = fmt.Errorf("%v, because check-config fails:\n%s", service.ErrNotRestarted, text)
+	if failed.ExitCode() == exitUsage {
+		return fmt.Errorf("%w: %w", config.ErrUsage, err)
+	}
+	return err
 }

@@ -87,13 +87,16 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 // then runs that node: as the installed service if there is one, else in this process.
 func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *enroll.Dir) error) *cli.Command {
 	loader := &config.Loader{Installation: p.installation, Setup: true}
-	command.Flags = config.WithBooleanWords(command.Flags)
+	command.Flags = config.WithBooleanWords(append(command.Flags, &cli.BoolFlag{
+		Name: "force", Usage: "go on although a node calls this machine, or answers with another cluster key",
+	}))
 	command.Flags, command.OnUsageError = append(loader.Flags(), command.Flags...), onUsageError
 	command.Action = func(c *cli.Context) error {
 		n, err := p.loadToServe(c, loader)
 		if err != nil {
 			return err
 		}
+		n.dir.Force = c.Bool("force")
 		if err := write(c, n.dir); err != nil {
 			return err
 		}
@@ -108,7 +111,7 @@ func (p *program) initCommand() *cli.Command {
 		Flags: withTokenFlags(&cli.StringFlag{Name: "from", Usage: "begin with the backup in `FILE`"}),
 	}, func(c *cli.Context, dir *enroll.Dir) error {
 		if c.IsSet("from") {
-			return dir.Restore(c.String("from"), tokenOptions(c))
+			return dir.Restore(c.Context, c.String("from"), tokenOptions(c))
 		}
 		return dir.Init(c.Context)
 	})
@@ -175,6 +178,9 @@ func (p *program) restartCommand() *cli.Command {
 			}
 			var checkCertificate func() error
 			if n.config.Source.Installed || c.IsSet("config") { // the node will read that file, too
+				if err := p.checkBeforeRestart(c.Context, n.config); err != nil {
+					return err
+				}
 				checkCertificate = n.checkCertificate
 			}
 			return p.service.Restart(c.Context, n.config, sockets, checkCertificate)

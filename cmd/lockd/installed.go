@@ -14,16 +14,23 @@ import (
 
 // installedConfig returns the configuration that the service loads, without the flags and variables of
 // this process. It returns nil if the installed file is missing or wrong.
-func (p *program) installedConfig() (installed *config.Config) {
-	loader := &config.Loader{Installation: p.installation}
-	app := &cli.App{Flags: loader.Flags(), Writer: io.Discard, Action: func(c *cli.Context) (err error) {
-		installed, err = loader.Load(c, nil)
-		return err
-	}}
-	if err := app.Run([]string{"lockd"}); err != nil || !installed.Source.Installed {
+func (p *program) installedConfig() *config.Config {
+	installed, err := p.loadConfig(nil, nil)
+	if err != nil || !installed.Source.Installed {
 		return nil
 	}
 	return installed
+}
+
+// loadConfig returns the configuration of a lockd that starts now with these flags and variables.
+func (p *program) loadConfig(flags, env []string) (loaded *config.Config, err error) {
+	loader := &config.Loader{Installation: p.installation}
+	app := &cli.App{Flags: loader.Flags(), Writer: io.Discard, HideHelp: true, Action: func(c *cli.Context) (err error) {
+		loaded, err = loader.Load(c, env)
+		return err
+	}}
+	err = app.Run(append([]string{"lockd"}, flags...))
+	return loaded, err
 }
 
 // loadToServe is load for a command that runs a node. A flag keeps lockd from reading the installed file. On

@@ -29,6 +29,8 @@ const (
 	exitLater  = 75
 )
 
+const usageHint = "Try: lockd --help"
+
 func main() {
 	relaxTimers()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -47,7 +49,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // for good: SIGHUP must not kill a node that stops, either
 	p := &program{
-		env: env, stdin: os.Stdin, stdout: stdout, log: log, flushLog: log.Flush,
+		env: env, stdin: os.Stdin, stdout: stdout, log: log, flushLog: log.Flush, logErr: log.Err,
 		hangups: hangups, manager: sdnotify.New(env, os.Getpid()),
 		installation: config.DefaultInstallation(), service: service.Default(stdout),
 	}
@@ -59,7 +61,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 		fmt.Fprintf(log, "lockd: %v\n", err)
 		return exitLater
 	case errors.Is(err, config.ErrUsage):
-		fmt.Fprintf(log, "lockd: %v\nTry: lockd --help\n", err)
+		fmt.Fprintf(log, "lockd: %v\n%s\n", err, usageHint)
 		return exitUsage
 	default:
 		fmt.Fprintf(log, "lockd: %v\n", err)
@@ -76,8 +78,10 @@ type program struct {
 	stdout, log io.Writer
 	// flushLog writes the lines that log has not written yet.
 	flushLog func()
-	hangups  <-chan os.Signal
-	manager  *sdnotify.Notifier
+	// logErr says why log loses lines.
+	logErr  func() error
+	hangups <-chan os.Signal
+	manager *sdnotify.Notifier
 
 	installation config.Installation
 	service      *service.Service

@@ -96,6 +96,8 @@ func (p *program) serve(ctx context.Context, n *node) error {
 	defer stop(nil)
 	process := daemon.Process{
 		Version: version, Log: p.log, Manager: p.manager, Hangups: p.hangups, Certificate: n.certificate,
+		LogErr: p.logErr, Creates: p.service.Creates,
+		NextConfig:     func() (*config.Config, error) { return p.loadConfig(n.config.Source.Args, p.env) },
 		DropPrivileges: func() error { return p.service.DropPrivileges(n.config) },
 	}
 	isManaged := slices.ContainsFunc(p.env, func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })

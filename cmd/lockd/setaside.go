@@ -24,7 +24,7 @@ func (p *program) setAsideCommand() *cli.Command {
 			if installed := p.installedConfigOf(settings.DataDir); installed != nil && settings.ClusterKey == "" {
 				settings = installed
 			}
-			return p.newNode(settings).dir.SetAside()
+			return p.newNode(settings).dir.SetAside(c.Context)
 		},
 	}
 }

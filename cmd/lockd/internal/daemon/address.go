@@ -36,8 +36,13 @@ func (d *daemon) reexec() {
 func (d *daemon) followAddress(ctx context.Context) {
 	old, said := d.config.Peer.Advertise, ""
 	for {
-		if host.IsGone(old) {
+		if !host.IsGone(old) {
+			d.outcomes.address.Set(nil)
+		} else {
 			next, err := d.member.NextAddress(ctx)
+			if d.member.HasChosenAddress() { // a router may forward the address that an operator has chosen
+				d.outcomes.address.Set(err)
+			}
 			switch {
 			case ctx.Err() != nil:
 			case err == nil && d.process.Reexec != nil:

@@ -22,11 +22,10 @@ import (
 // startAPI opens the Unix socket, and prepares the HTTP server for it and for the client port. The node
 // must have started.
 func (d *daemon) startAPI() (err error) {
-	var socketPath string
-	if d.socket, socketPath, err = listenLocal(d.config, d.logger); err != nil {
+	if d.socket, d.socketPath, err = listenLocal(d.config, d.logger); err != nil {
 		return err
 	}
-	if d.api, err = d.newAPI(socketPath); err != nil {
+	if d.api, err = d.newAPI(d.socketPath); err != nil {
 		if d.socket != nil {
 			err = errors.Join(err, d.socket.Close())
 		}
@@ -34,12 +33,12 @@ func (d *daemon) startAPI() (err error) {
 	}
 	d.http = d.api.HTTPServer()
 	d.http.Handler = httpapi.Waiting(memberid.Name(d.member.Identity.ID), d.node.Joining, d.http.Handler)
-	d.listener = d.api.Listener(d.listener)
+	d.listener = d.api.Listener(watchedListener{d.listener, &d.outcomes.clientPort})
 	if d.tls != nil {
 		d.listener = tls.NewListener(d.listener, d.tls)
 	}
 	if d.socket != nil {
-		d.socket = d.api.LocalListener(d.socket)
+		d.socket = d.api.LocalListener(watchedListener{d.socket, &d.outcomes.socket})
 	}
 	return nil
 }
@@ -65,7 +64,7 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		&metrics.Gauges{
 			Node: d.node, Version: process.Version, Clock: time.Now, CertificateExpiry: process.Certificate.expiry,
-			Obstacles: d.trials.count,
+			Obstacles: d.trials.count, Tasks: d.failingTasks, Outsiders: func() int { return len(d.outsiders()) },
 		},
 	)
 	return httpapi.New(server)

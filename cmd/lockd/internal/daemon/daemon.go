@@ -45,12 +45,18 @@ const (
 type Process struct {
 	Version string
 	// Log gets the log lines. It must not block.
-	Log     io.Writer
+	Log io.Writer
+	// LogErr says why Log loses lines. It may be nil.
+	LogErr  func() error
 	Manager *sdnotify.Notifier
 	// Hangups delivers SIGHUP.
 	Hangups <-chan os.Signal
 	// Certificate is that of --tls-cert, or nil.
 	Certificate *Certificate
+	// NextConfig loads the configuration as the next start would.
+	NextConfig func() (*config.Config, error)
+	// Creates reports whether the service manager creates a directory before each start.
+	Creates func(dir string) bool
 	// DropPrivileges is called once, after the member's files are read and before the node starts.
 	DropPrivileges func() error
 	// Restart must cancel the context of Run, and have the process execute lockd again when Run has
@@ -76,6 +82,10 @@ type daemon struct {
 	// isReexecuting is set when the node has called Process.Reexec.
 	isReexecuting atomic.Bool
 	trials        trials
+	outcomes      outcomes
+	// reloadingKeys is held during a reload of the cluster key. keysPending has a token after a failed one.
+	reloadingKeys sync.Mutex
+	keysPending   chan struct{}
 
 	// start sets these.
 	registry *prometheus.Registry
@@ -83,11 +93,14 @@ type daemon struct {
 	checker  *clonecheck.Checker
 	peers    *peer.Peer
 	node     *cluster.Node
+	late     *lateNode
 	api      *httpapi.Server
 	http     *http.Server
 	tls      *tls.Config  // of the client port; nil if it speaks plain HTTP
 	listener net.Listener // for clients
 	socket   net.Listener // for administrators; nil if there is none
+	// socketPath is empty if there is no socket.
+	socketPath string
 	// serving counts the goroutine that serves the socket.
 	serving sync.WaitGroup
 }
@@ -99,7 +112,7 @@ func Run(ctx context.Context, c *config.Config, dir *enroll.Dir, process Process
 	options := &hclog.LoggerOptions{Name: "lockd", Level: c.LogLevel, JSONFormat: c.LogJSON, Output: process.Log}
 	d := &daemon{
 		config: c, process: process, logger: logdedupe.New(options),
-		fatal: make(chan error, 1), halted: make(chan error, 1),
+		fatal: make(chan error, 1), halted: make(chan error, 1), keysPending: make(chan struct{}, 1),
 		memory: memory.Limit(memory.Available(os.DirFS("/")), os.Getenv), trials: trials{wanted: make(chan struct{}, 1)},
 	}
 	defer d.memory.Close()
@@ -194,7 +207,8 @@ func (d *daemon) serve(ctx context.Context) (err error) {
 		"version", d.process.Version)
 	m := &maintenance{
 		Process: &d.process, logger: d.logger, reload: []func() error{d.reloadKeys}, alive: d.node.Alive,
-		loops: []func(context.Context){d.sampleTable, d.runTrials}, processGoesOn: d.isReexecuting.Load,
+		loops: []func(context.Context){d.sampleTable, d.runTrials, d.retryKeys}, processGoesOn: d.isReexecuting.Load,
+		told: &d.outcomes.manager,
 	}
 	if d.audit != nil {
 		m.reload = append(m.reload, func() error { d.audit.Reopen(); return nil })

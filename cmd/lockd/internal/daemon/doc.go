@@ -7,4 +7,5 @@
 // Start reading at Run in daemon.go. node.go starts the peer port and the node, and clients.go the HTTP
 // API. bootstrap.go serves both ports while the nodes in --initial-cluster find each other.
 // maintenance.go handles SIGHUP and the service manager, and audit.go makes the records of --audit-log.
+// obstacles.go, nextstart.go, tasks.go and outsiders.go find what 'lockctl check' warns of.
 package daemon

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"lockd/internal/chans"
+	"lockd/internal/lasterror"
 	"lockd/internal/sdnotify"
 )
 
@@ -25,6 +26,8 @@ type maintenance struct {
 	loops []func(context.Context)
 	// processGoesOn reports whether the process starts another node when this one has stopped. It may be nil.
 	processGoesOn func() bool
+	// told gets the outcome of each message to the service manager. It may be nil.
+	told *lasterror.Value
 }
 
 // start reports that the node serves, and starts the loops. The caller must call stop once, when
@@ -63,6 +66,9 @@ func (m *maintenance) startLoops() (stop func()) {
 
 // tell logs that the service manager could not be told something.
 func (m *maintenance) tell(err error) {
+	if m.told != nil {
+		m.told.Set(err)
+	}
 	if err != nil {
 		m.logger.Warn("the service manager does not listen", "error", err)
 	}

@@ -22,6 +22,7 @@ import (
 // running one. The node closes dirLock.
 func (d *daemon) startNode(ctx context.Context, dirLock io.Closer) (err error) {
 	late := &lateNode{ctx: ctx}
+	d.late = late
 	meetings := watchedStore{clonecheck.File(filepath.Join(d.config.DataDir, datadir.MeetingsFile)), late}
 	d.checker, err = clonecheck.New(clonecheck.Config{ID: d.member.Identity.ID, Store: meetings, OnFatal: d.giveUp})
 	if err != nil {
@@ -50,20 +51,12 @@ func (d *daemon) closePeers() error {
 	return err
 }
 
-// reloadKeys reads the key file again, and closes the connections that used a key which is gone.
-func (d *daemon) reloadKeys() error {
-	err := d.member.Keys.Reload()
-	if err == nil {
-		d.peers.CheckKeys()
-	}
-	return err
-}
-
 func (d *daemon) peerConfig(members peer.Membership) peer.Config {
 	m := d.member
 	port := enroll.PeerConfig(d.config, m.Identity.ID, m.Keys.Current, d.logger)
 	port.ClusterID, port.Book = m.Identity.Cluster, m.Book
 	port.Checker, port.Membership, port.OnRefused = d.checker, members, d.giveUp
+	port.Spares = d.spares
 	if d.process.Reexec != nil {
 		port.AdoptAddress = d.adoptAddress
 	}
@@ -86,7 +79,7 @@ func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {
 	node.JoinNonce, node.KnownMembers = identity.Nonce, d.member.Others
 	node.ClientURL, node.Version = c.Client.URL, d.process.Version
 	node.KeyIDs, node.CertificateValidity = func() []string { return d.member.Keys.Current().IDs() }, d.validity
-	node.Obstacles = d.trials.obstacles
+	node.Obstacles = d.obstacles
 	node.Transport, node.Link = d.peers.RaftTransport(), d.peers
 	node.Reader = cluster.Reader(httpapi.NewReader(node.Clock))
 	node.Timing = node.Timing.Scale(c.TimingMultiplier)

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -52,6 +51,19 @@ func (t *trials) count() int {
 	return len(t.found)
 }
 
+// obstacles is the cluster.Config.Obstacles of the node.
+func (d *daemon) obstacles() (found []cluster.Obstacle, isTrying bool) {
+	if d.late.started.Load() == nil {
+		return nil, true
+	}
+	found, isTrying = d.trials.obstacles()
+	found = slices.Concat(found, d.taskObstacles(), d.outsiderObstacles())
+	for i := range found {
+		found[i].Member = memberid.Name(d.member.Identity.ID)
+	}
+	return found, isTrying
+}
+
 // runTrials makes trials until ctx is done.
 func (d *daemon) runTrials(ctx context.Context) {
 	t := &d.trials
@@ -63,8 +75,11 @@ func (d *daemon) runTrials(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		for i, o := range found {
-			found[i].Member = memberid.Name(d.member.Identity.ID)
+		d.checkTaskFiles()
+		for _, o := range d.outsiderObstacles() {
+			d.logger.Error("there are two clusters", "because", o.Text, "remedy", o.Remedy)
+		}
+		for _, o := range found {
 			d.logger.Warn("new connections would fail", "because", o.Text, "remedy", o.Remedy)
 		}
 		t.mu.Lock()
@@ -93,18 +108,7 @@ func (d *daemon) findObstacles(ctx context.Context) []cluster.Obstacle {
 		trying.Go(func() { found[2*i+1] = d.tryClientPort(ctx, id) })
 	}
 	trying.Wait()
-	var own []cluster.Obstacle
-	if err := d.process.Certificate.Check(d.config.Client.URL); err != nil {
-		own = append(own, cluster.Obstacle{
-			Kind: api.ObstacleCertificate, Text: err.Error(), Remedy: CertificateRemedy,
-		})
-	}
-	if err := d.member.Keys.CheckFile(); err != nil {
-		own = append(own, cluster.Obstacle{
-			Kind: api.ObstacleKey, Text: err.Error(), Remedy: "copy the file from another member",
-		})
-	}
-	return slices.Concat(append(found, own)...)
+	return append(slices.Concat(found...), d.checkNextStart()...)
 }
 
 func (d *daemon) tryPeerPort(ctx context.Context, id string) []cluster.Obstacle {
@@ -155,6 +159,5 @@ func dialClientPort(ctx context.Context, address string) error {
 }
 
 func networkObstacle(remedy, format string, args ...any) []cluster.Obstacle {
-	text := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ")
-	return []cluster.Obstacle{{Kind: api.ObstacleNetwork, Text: text, Remedy: remedy}}
+	return []cluster.Obstacle{newObstacle(api.ObstacleNetwork, fmt.Errorf(format, args...), remedy)}
 }

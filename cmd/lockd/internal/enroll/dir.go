@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +22,8 @@ type Dir struct {
 	// CheckHost returns an error if a node could not start on this machine. Init, Join and Restore call
 	// it before they write, when the addresses are resolved. The caller may set it.
 	CheckHost func() error
+	// Force has Init, Restore and Recover ignore the nodes that only call this machine, or have another key.
+	Force bool
 
 	config           *config.Config
 	stdout           io.Writer
@@ -74,16 +77,15 @@ func (d *Dir) checkNotHalfMoved() error {
 }
 
 // lockUnused is lockIfExists, but returns an error if this node is a member already.
-func (d *Dir) lockUnused() error {
+func (d *Dir) lockUnused(ctx context.Context) error {
 	dir := d.config.DataDir
 	found, err := datadir.ReadIdentity(dir)
 	switch {
 	case err != nil:
 		return err
 	case found != nil && found.HasBegun():
-		return fmt.Errorf("%s has the data of %s, a member of cluster %s: start it with lockd alone, or give "+
-			"another --data-dir. To give that membership up, stop the node and run 'lockd set-aside'",
-			dir, found.ID, found.Cluster)
+		return fmt.Errorf("%s has the data of %s, a member of cluster %s, so nothing was changed. %s",
+			dir, found.ID, found.Cluster, d.takeCensus(ctx, found).advice())
 	case d.isServiceRunning(): // with a directory that was moved away
 		return errors.New("a node still runs on this machine: stop it with 'systemctl stop lockd'")
 	}

@@ -11,6 +11,7 @@
 //	open.go     lockd              reads the files; an empty directory founds a cluster, or follows
 //	                               --initial-cluster
 //
+// guard.go keeps all of them from harming a cluster that still runs.
 // Before join writes anything, reach.go checks the network in both directions. repeat.go has what init
 // and join do on a machine that is a member already. inspect.go serves 'lockd check-config', and
 // setaside.go serves 'lockd set-aside'. If a log entry hits a bug, drop.go tells the operator what recover

@@ -22,7 +22,7 @@ func (d *Dir) Init(ctx context.Context) error {
 	if found, err := datadir.ReadIdentity(d.config.DataDir); err == nil && found != nil && found.HasBegun() {
 		return d.repeatInit(ctx, found)
 	}
-	identity, err := d.prepareFounder(datadir.Identity{Cluster: clusterid.New(), Closed: true})
+	identity, err := d.prepareFounder(ctx, datadir.Identity{Cluster: clusterid.New(), Closed: true})
 	if err != nil {
 		return err
 	}
@@ -36,14 +36,14 @@ func (d *Dir) Init(ctx context.Context) error {
 
 // prepareFounder gives an empty directory an identity like want, with a new id. If a restore was cut
 // short, the identity stays. Init sets Closed, and Restore sets Unfinished.
-func (d *Dir) prepareFounder(want datadir.Identity) (*datadir.Identity, error) {
+func (d *Dir) prepareFounder(ctx context.Context, want datadir.Identity) (*datadir.Identity, error) {
 	c := d.config
 	found, err := datadir.ReadIdentity(c.DataDir)
 	isRepeat := err == nil && found != nil && !found.HasLog && found.Unfinished && want.Unfinished
 	if isRepeat {
 		err = d.lockIfExists()
 	} else {
-		err = d.lockUnused()
+		err = d.lockUnused(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -58,6 +58,9 @@ func (d *Dir) prepareFounder(want datadir.Identity) (*datadir.Identity, error) {
 		}
 	}
 	if err := d.checkSettings(""); err != nil {
+		return nil, err
+	}
+	if err := d.checkNoCluster(ctx); err != nil {
 		return nil, err
 	}
 	if !isRepeat {

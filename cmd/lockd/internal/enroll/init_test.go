@@ -19,7 +19,7 @@ import (
 
 func TestInitPrintsTheLinesForTheOthers(t *testing.T) {
 	c := &config.Config{Name: "n1", DataDir: filepath.Join(t.TempDir(), "data")}
-	c.Peer.Advertise = "10.0.0.1:7411"
+	c.Peer.Advertise, c.Peer.Listen = "10.0.0.1:7411", "127.0.0.1:0"
 	var stdout bytes.Buffer
 	dir := NewDir(c, &stdout, func() bool { return false })
 	if err := dir.Init(t.Context()); err != nil {

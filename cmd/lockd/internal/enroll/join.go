@@ -68,7 +68,7 @@ func (d *Dir) Join(ctx context.Context, address, tokenText string) (*Newcomer, e
 		return nil, fmt.Errorf("%w: the join line is for %s, and --name is %s: leave the name out, "+
 			"or get a line with 'lockctl member invite %[3]s'", config.ErrUsage, name, c.Name)
 	}
-	if err := cmp.Or(host.CheckAdvertised(c), d.lockUnused()); err != nil {
+	if err := cmp.Or(host.CheckAdvertised(c), d.lockUnused(ctx)); err != nil {
 		return nil, err
 	}
 	return d.joinAnew(ctx, address, token)
@@ -241,6 +241,9 @@ func (d *Dir) redeem(
 func explainSilence(name, address string, err error) error {
 	if errors.Is(err, peer.ErrNotServing) {
 		return fmt.Errorf("%w: has its cluster a leader? See 'lockctl status' there", err)
+	}
+	if errors.Is(err, peer.ErrStalled) {
+		return fmt.Errorf("%w. %s Nothing was written", err, mtuRemedy)
 	}
 	return fmt.Errorf("%s cannot reach the member at %s: %s. Does lockd run there, and does the firewall let TCP "+
 		"through? If that member has another address on a common network, put it into the join line, or set "+

@@ -37,8 +37,11 @@ const (
 	buildLeeway = 24 * time.Hour
 	maxDataAge  = 366 * 24 * time.Hour
 	maxBuildAge = 10 * maxDataAge
-	// askTimeout is how long Recover waits for another member, a slow name server included.
+	// askTimeout is how long a command waits for another member, a slow name server included.
 	askTimeout = 6 * time.Second
+	// listenTime is how long a founder listens for the members of an existing cluster. They call a missing
+	// member once a second, or every two seconds while another machine is switched off.
+	listenTime = 2200 * time.Millisecond
 )
 
 // The clock of a restore is between these, even with --trust-clock. The first is before the first release.

@@ -87,6 +87,16 @@ func (m *Member) Others() []string {
 	return ids
 }
 
+func (m *Member) otherAddresses() (addresses []string) {
+	for _, id := range m.Others() {
+		addresses = append(addresses, m.Book.Address(id))
+	}
+	return addresses
+}
+
+// HasChosenAddress reports whether the peer address comes from lockd, and not from the operator.
+func (m *Member) HasChosenAddress() bool { return m.guessed != "" }
+
 // Invite returns the command with which a new machine joins through m as the member id, and the time at
 // which the command expires.
 func (m *Member) Invite(id string) (command string, until time.Time) {
@@ -111,22 +121,40 @@ func readKeyFile(path, cluster string) (*KeyFile, error) {
 func (k *KeyFile) Current() *clusterkey.Keys { return k.current.Load() }
 
 // Reload reads the file again. If it returns an error, the keys stay as they were.
-func (k *KeyFile) Reload() error {
+func (k *KeyFile) Reload() error { return k.ReloadIf(func([]string) error { return nil }) }
+
+// ReloadIf is Reload, unless check returns an error for the ids of the keys in the file.
+func (k *KeyFile) ReloadIf(check func(ids []string) error) error {
 	keys, err := clusterkey.ReadFile(k.path)
-	if err == nil {
-		k.current.Store(keys.WithJoinScope(k.joinScope))
+	if err != nil {
+		return err
 	}
-	return err
+	if err := check(keys.IDs()); err != nil {
+		return err
+	}
+	k.current.Store(keys.WithJoinScope(k.joinScope))
+	return nil
 }
 
-// CheckFile returns an error if the other members would refuse a node that starts with the file as it is now.
-func (k *KeyFile) CheckFile() error {
-	stored, err := clusterkey.ReadFile(k.path)
+// KeysFit reports whether two nodes with these ids of keys accept each other.
+func KeysFit(a, b []string) bool { return slices.Contains(a, b[0]) && slices.Contains(b, a[0]) }
+
+// CheckFile returns an error if the other members would refuse a node that starts with the file at path.
+// check is as in ReloadIf, and is called only for other keys than those in use.
+func (k *KeyFile) CheckFile(path string, check func(ids []string) error) error {
+	stored, err := clusterkey.ReadFile(path)
 	if err != nil {
 		return fmt.Errorf("the next start would fail at the cluster key: %w", err)
 	}
-	if used, next := k.Current().IDs(), stored.IDs(); !slices.Contains(used, next[0]) || !slices.Contains(next, used[0]) {
-		return fmt.Errorf("the next start would leave the cluster: %s has the keys %v, and %v are in use", k.path, next, used)
+	used, next := k.Current().IDs(), stored.IDs()
+	if slices.Equal(used, next) {
+		return nil
+	}
+	if !KeysFit(used, next) {
+		return fmt.Errorf("the next start would leave the cluster: %s has the keys %v, and %v are in use", path, next, used)
+	}
+	if err := check(next); err != nil {
+		return fmt.Errorf("the next start would leave the cluster: %w", err)
 	}
 	return nil
 }

@@ -48,10 +48,15 @@ func (d *Dir) Open(ctx context.Context, decide DecideFunc) (*Member, error) {
 }
 
 // loadMember reads the files of a member that may start. It announces address, unless that is empty.
-func (d *Dir) loadMember(identity *datadir.Identity, address string) (m *Member, err error) {
+func (d *Dir) loadMember(identity *datadir.Identity, address string) (*Member, error) {
 	if err := d.checkMayStart(identity); err != nil {
 		return nil, err
 	}
+	return d.readFiles(identity, address)
+}
+
+// readFiles is loadMember for any member.
+func (d *Dir) readFiles(identity *datadir.Identity, address string) (m *Member, err error) {
 	m = &Member{Identity: identity}
 	if m.Keys, err = readKeyFile(d.config.KeyPath(), identity.Cluster); err != nil {
 		return nil, fmt.Errorf("cluster key: %w", err)
@@ -98,8 +103,9 @@ func (d *Dir) newIdentity(ctx context.Context, last *datadir.Identity, decide De
 	if err := c.ResolveAddresses(""); err != nil {
 		return nil, err
 	}
-	noCluster := fmt.Errorf("%s is empty, so that this machine belongs to no cluster: run 'lockd init' on the first "+
-		"machine and 'lockd join' on the others, or mount the volume that has the data", c.DataDir)
+	noCluster := fmt.Errorf("%s is empty, so that this machine belongs to no cluster: mount the volume that has the "+
+		"data. If they are lost, run 'lockctl member replace NAME' on another member. For a new cluster, "+
+		"run 'lockd init' on the first machine and 'lockd join' on the others", c.DataDir)
 	switch {
 	case c.Source.Installed && len(c.Peer.Founders) <= 1:
 		return nil, noCluster

@@ -19,6 +19,16 @@ import (
 	"lockd/transport/peer/addressbook"
 )
 
+// mtuRemedy follows peer.ErrStalled. The handshake has the first packets of full size.
+const mtuRemedy = "A tunnel or a VPN may drop large packets: test that in both directions with " +
+	"'ping -M do -s 1472 HOST', and lower the MTU of the interfaces to what gets through."
+
+// stalled describes peer.ErrStalled on the way from one member to another.
+func stalled(from, to addressbook.Entry) []string {
+	return []string{fmt.Sprintf("%s connects to %s at %s: %v. %s",
+		memberid.Name(from.ID), memberid.Name(to.ID), to.Address, peer.ErrStalled, mtuRemedy)}
+}
+
 // A reachCheck finds out whether a newcomer and the members can connect to each other, in both
 // directions. The newcomer takes part as a node without a cluster, so its join line stays unused.
 type reachCheck struct {
@@ -166,6 +176,8 @@ func (r *reachCheck) checkOther(ctx context.Context, member addressbook.Entry) f
 		return finding{problems: r.checkWayBack(ctx, member, member.Address)}
 	}
 	switch asked := r.port.AskToDial(ctx, r.contact, member); {
+	case asked == nil && errors.Is(err, peer.ErrStalled):
+		return finding{problems: stalled(r.self, member)}
 	case asked == nil:
 		return finding{problems: []string{fmt.Sprintf("%s cannot reach %s at %s, although the member at %s can: %s. "+
 			"Let TCP through to that port, or give %[2]s another peer-advertise and restart it.",
@@ -196,6 +208,8 @@ func (r *reachCheck) checkWayBack(ctx context.Context, member addressbook.Entry,
 	switch err := r.port.AskToDial(ctx, address, r.self); {
 	case err == nil:
 		return nil
+	case errors.Is(err, peer.ErrUnreachable) && errors.Is(err, peer.ErrStalled):
+		return stalled(member, r.self)
 	case errors.Is(err, peer.ErrUnreachable):
 		problem := fmt.Sprintf("%s cannot reach %s at %s: %v. Let TCP through to that port of this machine, "+
 			"or give the address at which %[1]s reaches it with --peer-advertise HOST:PORT.",

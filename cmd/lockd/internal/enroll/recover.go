@@ -9,21 +9,15 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"syscall"
 	"time"
-
-	"github.com/hashicorp/go-hclog"
 
 	"lockd/cluster"
 	"lockd/cluster/datadir"
 	"lockd/cluster/raftstore"
-	"lockd/cmd/lockd/internal/config"
 	"lockd/fsm"
 	"lockd/internal/applyguard"
 	"lockd/internal/clusterid"
 	"lockd/internal/memberid"
-	"lockd/transport/peer"
 	"lockd/transport/peer/addressbook"
 )
 
@@ -38,20 +32,9 @@ const preferMajority = "If another member still has its data, start both instead
 // ErrOnlyPlan. If a log entry hits a bug, the plan drops the log from that entry on.
 func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, consent Consent) error {
 	dir := d.config.DataDir
-	if err := d.lockIfExists(); errors.Is(err, datadir.ErrInUse) {
-		return fmt.Errorf("the node in %s runs: stop it first, as with 'systemctl stop lockd'", dir)
-	} else if err != nil {
+	identity, err := d.lockSurvivor(ctx, tokens)
+	if err != nil {
 		return err
-	}
-	identity, err := datadir.ReadIdentity(dir)
-	switch {
-	case err != nil:
-		return err
-	case identity == nil || !identity.HasLog:
-		return fmt.Errorf("%s has no log: run this on a member that has its data, "+
-			"or restore a backup with 'lockd init --from FILE'", dir)
-	case identity.Superseded != "" && tokens.jumps() < 2:
-		return fmt.Errorf("%s. If that cluster is lost, too, add --jumps 2", identity.Superseded)
 	}
 	book, err := d.openBook(identity.ID, "")
 	if err != nil {
@@ -63,7 +46,7 @@ func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, consent Consent)
 		return explainReplay(dir, err)
 	}
 	others := d.printPlan(identity, book, table, last)
-	ifAnswered := "start this node, or stop that one if the two are no majority"
+	ifAnswered := "start this node. Stop that one only if most members have lost their data"
 	if dropsTail {
 		d.printTail(tail)
 		ifAnswered = "if 'lockctl status' there shows a leader, do not recover, but start this node with the " +
@@ -71,7 +54,7 @@ func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, consent Consent)
 	} else {
 		fmt.Fprint(d.stdout, preferMajority)
 	}
-	if err := checkAlone(ctx, d.config, identity, book, ifAnswered); err != nil {
+	if err := d.checkOnlySurvivor(ctx, identity, ifAnswered); err != nil {
 		return err
 	}
 	first, err := tokens.successorState(table, last, d.stdout)
@@ -144,44 +127,51 @@ func (d *Dir) printPlan(self *datadir.Identity, book *addressbook.Book, table *f
 	return others
 }
 
-// checkAlone returns an error if another node with the cluster key has a log. It asks as a node without
-// a cluster, which changes nothing there. advice is the next step if a member of the same cluster responds.
-func checkAlone(
-	ctx context.Context, c *config.Config, identity *datadir.Identity, book *addressbook.Book, advice string,
-) error {
-	keys, err := readKeyFile(c.KeyPath(), "")
+// lockSurvivor locks the directory, and returns an error unless it has the log of a stopped member.
+func (d *Dir) lockSurvivor(ctx context.Context, tokens TokenOptions) (*datadir.Identity, error) {
+	dir, locking := d.config.DataDir, d.lockIfExists()
+	isRunning := errors.Is(locking, datadir.ErrInUse)
+	if locking != nil && !isRunning {
+		return nil, locking
+	}
+	identity, err := datadir.ReadIdentity(dir)
+	switch {
+	case err != nil:
+		return nil, err
+	case identity == nil || !identity.HasLog:
+		return nil, fmt.Errorf("%s has no log: %s. If all have, restore a backup with 'lockd init --from FILE'",
+			dir, d.rejoinAdvice())
+	case isRunning:
+		if others := d.takeCensus(ctx, identity); others.isMajority() {
+			return nil, fmt.Errorf("the node in %s runs, and needs no recovery. %s", dir, others.advice())
+		}
+		return nil, fmt.Errorf("the node in %s runs. If 'lockctl status' shows a leader, it needs no recovery. "+
+			"Otherwise stop it first, as with 'systemctl stop lockd'", dir)
+	case identity.Superseded != "" && tokens.jumps() < 2:
+		return nil, fmt.Errorf("%s. If that cluster is lost, too, add --jumps 2", identity.Superseded)
+	}
+	return identity, nil
+}
+
+// checkOnlySurvivor is checkAlone for a member. advice is the next step if one of the same cluster responds.
+func (d *Dir) checkOnlySurvivor(ctx context.Context, identity *datadir.Identity, advice string) error {
+	m, err := d.readFiles(identity, "")
 	if err != nil {
 		return err
 	}
-	port := PeerConfig(c, identity.ID, keys.Current, hclog.NewNullLogger())
-	port.Addr, port.DialTimeout, port.ConnectTimeout = "127.0.0.1:0", askTimeout, askTimeout
-	peers, err := Listen(port, port.Addr)
-	if err != nil {
-		return err
-	}
-	defer peers.Close()
-	addresses := slices.Clone(c.Peer.Contacts)
-	for _, entry := range book.Entries() {
+	addresses := slices.Clone(d.config.Peer.Contacts)
+	for _, entry := range m.Book.Entries() { // its own, too: this directory may be a copy
 		addresses = append(addresses, entry.Address)
 	}
-	refusals := make([]error, len(addresses))
-	var asking sync.WaitGroup
-	for i, address := range addresses {
-		asking.Go(func() {
-			switch g, err := peers.Greet(ctx, address); {
-			case errors.Is(err, peer.ErrRefused):
-				refusals[i] = fmt.Errorf("a member answers, so nothing was changed: %w", err)
-			case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
-				refusals[i] = fmt.Errorf("cannot ask whether a member runs, so nothing was changed: %w", err)
-			case err != nil, g.ClusterID == "" || !g.HasBegun:
-			case clusterid.Supersedes(g.ClusterID, identity.Cluster):
-				refusals[i] = fmt.Errorf("%s at %s has gone on without this node, so nothing was changed: "+
-					"run 'lockd set-aside' for %s, and join it", g.ID, address, c.DataDir)
-			default:
-				refusals[i] = fmt.Errorf("%s answers at %s, so nothing was changed: %s", g.ID, address, advice)
-			}
-		})
+	replies, err := d.greetAll(ctx, identity.ID, m.Keys.Current(), addresses)
+	if err != nil {
+		return err
 	}
-	asking.Wait()
-	return cmp.Or(append(refusals, ctx.Err())...)
+	return d.checkAlone(replies, func(r reply) string {
+		if clusterid.Supersedes(r.ClusterID, identity.Cluster) {
+			return "it was restored, and has gone on without this node. If that was a mistake, stop it. " +
+				m.count(replies).advice()
+		}
+		return advice
+	})
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"sync"
 
 	"lockd/cluster/datadir"
 	"lockd/cmd/lockd/internal/host"
@@ -56,7 +55,8 @@ func (d *Dir) repeatJoin(
 	}
 	isOwnLine := line.ID == identity.ID // the key may have been rotated since
 	if !isOwnLine && !m.Keys.Current().HaveMade(line) {
-		return d.otherClusterError(identity, "the join line is of another cluster, or older than the cluster key")
+		return d.otherClusterError(identity, d.takeCensus(ctx, identity),
+			"the join line is of another cluster, or older than the cluster key")
 	}
 	if isOwnLine {
 		contact = "" // the address may belong to another cluster by now
@@ -64,17 +64,21 @@ func (d *Dir) repeatJoin(
 	if err := d.confirmMember(ctx, m, contact); err != nil {
 		return err
 	}
-	if !isOwnLine {
-		fmt.Fprintf(d.stdout, "The join line for %s was not used here. To join with it in place of the present "+
-			"data, stop the node and run 'lockd set-aside' first.\n", memberid.Name(line.ID))
+	switch name := memberid.Name(line.ID); {
+	case isOwnLine:
+	case name != memberid.Name(identity.ID):
+		fmt.Fprintf(d.stdout, "The join line for %s was not used here: run it on that machine.\n", name)
+	default:
+		fmt.Fprintf(d.stdout, "The join line for %s was not used here. Only if the present data are damaged, "+
+			"stop the node and run 'lockd set-aside' first.\n", name)
 	}
 	return d.runningError()
 }
 
-func (d *Dir) otherClusterError(identity *datadir.Identity, cause string) error {
-	return fmt.Errorf("%s has the data of %s, a member of cluster %s, and %s. Nothing was changed. "+
-		"To give that membership up, stop the node and run 'lockd set-aside'. For a second node, give another "+
-		"--data-dir", d.config.DataDir, memberid.Name(identity.ID), identity.Cluster, cause)
+func (d *Dir) otherClusterError(identity *datadir.Identity, others census, cause string) error {
+	return fmt.Errorf("%s has the data of %s, a member of cluster %s, and %s. Nothing was changed. %s. "+
+		"For a second node, give another --data-dir",
+		d.config.DataDir, memberid.Name(identity.ID), identity.Cluster, cause, others.advice())
 }
 
 // readMember reads the files of a member that may start. It locks the directory unless the node runs.
@@ -129,42 +133,23 @@ func (d *Dir) confirmMember(ctx context.Context, m *Member, contact string) erro
 // askOthers returns how many other members respond. It returns an error if one says that m was removed,
 // or that the cluster has gone on without it, or if the node at contact belongs to another cluster.
 func (d *Dir) askOthers(ctx context.Context, m *Member, contact string) (answers int, err error) {
-	self := m.Identity
-	port, err := d.listenWithoutCluster(self.ID, "127.0.0.1:0", m.Keys.Current())
-	if err != nil {
-		return 0, err
-	}
-	defer port.Close()
-	var addresses []string
-	for _, id := range m.Others() {
-		addresses = append(addresses, m.Book.Address(id))
-	}
+	self, addresses := m.Identity, m.otherAddresses()
 	if contact != "" {
 		addresses = append(addresses, contact)
 	}
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	for _, address := range addresses {
-		asking.Go(func() {
-			g, failure := port.Greet(ctx, address)
-			mu.Lock()
-			defer mu.Unlock()
-			switch {
-			case errors.Is(failure, peer.ErrRemoved):
-				err = fmt.Errorf("this machine is no member any more: %w", failure)
-			case failure != nil || g.ClusterID == "" || g.ID == self.ID:
-			case g.ClusterID == self.Cluster:
-				answers++
-			case clusterid.Supersedes(g.ClusterID, self.Cluster):
-				err = d.otherClusterError(self, "that cluster has gone on without this node, as "+g.ClusterID)
-			case address == contact:
-				err = d.otherClusterError(self, "the join line is of cluster "+g.ClusterID)
-			}
-		})
+	replies, err := d.greetAll(ctx, self.ID, m.Keys.Current(), addresses)
+	others := m.count(replies)
+	for _, r := range replies {
+		switch {
+		case errors.Is(r.err, peer.ErrRemoved):
+			return 0, fmt.Errorf("this machine is no member any more: %w", r.err)
+		case r.ClusterID == "" || r.ClusterID == self.Cluster || r.ID == self.ID:
+		case clusterid.Supersedes(r.ClusterID, self.Cluster):
+			cause := fmt.Sprintf("%s has gone on without this node, as cluster %s", memberid.Name(r.ID), r.ClusterID)
+			return 0, d.otherClusterError(self, others, cause)
+		case r.address == contact:
+			return 0, d.otherClusterError(self, others, "the join line is of cluster "+r.ClusterID)
+		}
 	}
-	asking.Wait()
-	if ctx.Err() != nil {
-		return 0, errInterrupted
-	}
-	return answers, err
+	return len(others.running), err
 }

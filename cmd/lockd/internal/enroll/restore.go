@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -14,8 +15,8 @@ import (
 )
 
 // Restore makes this node the first member of a new, frozen cluster that starts from the backup at path.
-// It reads the whole backup and checks the clock before it writes anything.
-func (d *Dir) Restore(path string, tokens TokenOptions) error {
+// It reads the whole backup, checks the clock and looks for running members before it writes anything.
+func (d *Dir) Restore(ctx context.Context, path string, tokens TokenOptions) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -33,7 +34,8 @@ func (d *Dir) Restore(path string, tokens TokenOptions) error {
 	if err != nil {
 		return err
 	}
-	identity, err := d.prepareFounder(datadir.Identity{Cluster: successorID(info.Cluster, first), Unfinished: true})
+	want := datadir.Identity{Cluster: successorID(info.Cluster, first), Unfinished: true, FromBackup: true}
+	identity, err := d.prepareFounder(ctx, want)
 	if err != nil {
 		return err
 	}
@@ -44,7 +46,7 @@ func (d *Dir) Restore(path string, tokens TokenOptions) error {
 		info.TakenAt.Format(time.RFC3339), info.Holds, info.Users)
 	if d.config.ClusterKey == "" {
 		fmt.Fprintln(d.stdout, "The users' tokens still work, but the cluster has a new authority: "+
-			"see 'lockctl ca' and 'lockctl user rotate'.")
+			"give it to their credentials with 'lockctl user refresh FILE'.")
 	}
 	return d.printRestored(identity, first, usualNames(identity.ID))
 }

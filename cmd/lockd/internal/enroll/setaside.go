@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -23,10 +24,20 @@ var nodeFiles = []string{
 
 // SetAside moves the files of a stopped node into a new folder inside the directory, which then counts
 // as empty. Files that lockd has not made stay, and so do those that the configuration names.
-func (d *Dir) SetAside() error {
+func (d *Dir) SetAside(ctx context.Context) error {
 	dir := d.config.DataDir
+	var others census
+	if identity, _ := datadir.ReadIdentity(dir); identity != nil && identity.HasLog { // a damaged one is moved, too
+		others = d.takeCensus(ctx, identity)
+	}
+	if ctx.Err() != nil {
+		return errInterrupted
+	}
 	err := d.lockOnly()
 	if errors.Is(err, datadir.ErrInUse) || err == nil && d.isServiceRunning() {
+		if others.needsMember() {
+			return fmt.Errorf("the node in %s runs, so nothing was moved. %s", dir, others.advice())
+		}
 		return fmt.Errorf("the node in %s runs, so nothing was moved: stop it first, as with 'systemctl stop lockd'",
 			dir)
 	}
@@ -56,6 +67,11 @@ func (d *Dir) SetAside() error {
 	fmt.Fprintf(d.stdout, "Moved the node's data to %s. Nothing was deleted.\n", folder)
 	if rest := otherFiles(dir); len(rest) > 0 {
 		fmt.Fprintf(d.stdout, "These stay in %s: %s.\n", dir, strings.Join(rest, ", "))
+	}
+	if others.needsMember() {
+		fmt.Fprintf(d.stdout, "WARNING: without these data, the members that run (%s) are no majority. Unless you "+
+			"give that cluster up, undo this and start the node: sudo sh -c 'mv \"%s\"/* \"%s\"'\n",
+			strings.Join(others.running, ", "), folder, dir)
 	}
 	fmt.Fprintln(d.stdout, "This machine can now join or found a cluster. Delete that folder when you are sure.")
 	return nil

@@ -2,10 +2,13 @@ package logwriter
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"sync/atomic"
 	"time"
+
+	"lockd/internal/lasterror"
 )
 
 const (
@@ -21,6 +24,7 @@ type Writer struct {
 	out     io.Writer
 	lines   chan []byte
 	dropped atomic.Int64
+	writing lasterror.Value
 	flushes chan chan struct{}
 	closing chan struct{}
 	closed  chan struct{}
@@ -44,6 +48,14 @@ func (w *Writer) Write(line []byte) (int, error) {
 		w.dropped.Add(1)
 	}
 	return len(line), nil
+}
+
+// Err says why lines get lost at present, or returns nil.
+func (w *Writer) Err() error {
+	if w.dropped.Load() > 0 {
+		return errors.New("no program reads it")
+	}
+	return w.writing.Err()
 }
 
 func (w *Writer) run() {
@@ -83,7 +95,8 @@ func (w *Writer) Flush() {
 }
 
 func (w *Writer) write(line []byte) {
-	_, _ = w.out.Write(line) // an error could only be logged here
+	_, err := w.out.Write(line)
+	w.writing.Set(err)
 	if n := w.dropped.Swap(0); n > 0 {
 		fmt.Fprintf(w.out, "lockd: %d log lines were dropped because nobody read them\n", n)
 	}

@@ -44,11 +44,20 @@ func statusAfterTrials(ctx context.Context, node *client.Client) (*api.Status, e
 }
 
 // findObstacles returns those that a restart of the node asked could turn into an outage. The files of other
-// members do not count, because mending them may need restarts.
-func findObstacles(ctx context.Context, s *api.Status, withCertificate bool) (found []error) {
+// members do not count, because mending them may need restarts. withConfig is false if the caller has read
+// the configuration and the certificate itself, perhaps as a newer version than the node.
+func findObstacles(ctx context.Context, s *api.Status, withConfig bool) (found []error) {
 	for _, o := range s.Obstacles {
-		isOwn := o.Member == s.Node && (o.Kind != api.ObstacleCertificate || withCertificate)
-		if isOwn || o.Kind == api.ObstacleNetwork {
+		counts := o.Member == s.Node
+		switch o.Kind {
+		case api.ObstacleNetwork:
+			counts = true
+		case api.ObstacleCertificate, api.ObstacleConfig:
+			counts = counts && withConfig
+		case api.ObstacleTask, api.ObstacleOtherCluster: // a restart makes them no worse
+			counts = false
+		}
+		if counts {
 			found = append(found, fmt.Errorf("%s reports: %s; %s", o.Member, o.Text, o.Remedy))
 		}
 	}

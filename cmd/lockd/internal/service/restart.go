@@ -34,6 +34,8 @@ const (
 	// through a node that is down.
 	restartMargin = 30 * time.Second
 	restartPoll   = 200 * time.Millisecond
+	// trialAge is longer than a node reuses the result of its last look at its files and ports.
+	trialAge = 1100 * time.Millisecond
 	// maxRestartLag is how many entries a member may be behind and still count.
 	maxRestartLag = 1000
 	// maxRestartContact is how long ago it may have heard from the leader, which sends every 250 ms.
@@ -69,9 +71,19 @@ func (s *Service) Restart(
 		_, _ = node.KeyRelease(ctx, api.KeyRelease{Key: restartKey, RunID: run}) // or it expires
 		_ = node.Close(ctx)
 	}()
+	take := func(ctx context.Context) error {
+		return takeTurn(ctx, node, run, 2*patience+restartMargin, checkCertificate)
+	}
+	freshAt := time.Now().Add(trialAge)
 	var before *api.Activity
 	if err := retry(ctx, s.Stdout, patience, func(ctx context.Context) (err error) {
-		if err := takeTurn(ctx, node, run, 2*patience+restartMargin, checkCertificate); err != nil {
+		mayBeOld := time.Now().Before(freshAt) // the operator may just have changed a file
+		err = take(ctx)
+		if err == nil && mayBeOld {
+			chans.Sleep(ctx, time.Until(freshAt))
+			err = take(ctx)
+		}
+		if err != nil {
 			return err
 		}
 		before, err = node.Activity(ctx)
