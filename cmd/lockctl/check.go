@@ -2,11 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/client"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
 )
@@ -22,7 +25,8 @@ WARNING: a node does not answer or cannot acknowledge the next log entry, for ex
 its disk stands still; a member has no vote, is joining or leaving, or is to be replaced; the
 nodes differ in version, timing, cluster keys or clock; clients cannot use a node; your
 addresses are out of date; an upgrade is not finished; the last backup is too old; or the node
-that was asked has not caught up since it started.
+that was asked has not caught up since it started. Also a node that would not start again, has
+stopped a task such as its audit log, or is called by members of another cluster.
 A cluster of one member is OK, unless you ask for more with --voters.
 Either, by thresholds: how far a node lags behind, how long ago it heard from the leader,
 how much of its disk is free, and how long an fsync, a round trip and the read take. A slow
@@ -51,6 +55,9 @@ UNKNOWN: lockctl has no access, or wrong flags.
 			err := a.request(0, 0, func(ctx context.Context, r *request) error {
 				return report.Check(ctx, r.cluster, a.config)
 			})(c)
+			if a.isUnconfigured && errors.Is(err, client.ErrUnreachable) {
+				err = fmt.Errorf("%w; neither LOCKD_CREDENTIALS nor LOCKD_ADDR is set", err)
+			}
 			return report.Finish(c.Context, a.out, err)
 		},
 	}

@@ -46,7 +46,7 @@ func (a *app) sections(args []string) []cmdline.Section {
 		{Title: "Users and access", Commands: []*cli.Command{
 			a.authorityCommand(),
 			cmdline.Group("user", "who may do what",
-				a.userAdd(), a.userList(), a.userShow(), a.userSet(), a.userRotate(), a.userRemove()),
+				a.userAdd(), a.userList(), a.userShow(), a.userSet(), a.userRefresh(), a.userRotate(), a.userRemove()),
 			a.canCommand(),
 			cmdline.Group("access", "whether the cluster needs tokens", a.accessShow(), a.accessClose()),
 			cmdline.Group("audit", "the record of all changes", a.auditVerify()),

@@ -47,6 +47,8 @@ type app struct {
 
 	// socketDenied says that lockctl would have used the Unix socket of a node, if it were root.
 	socketDenied bool
+	// isUnconfigured says that lockctl has fallen back to the default addresses.
+	isUnconfigured bool
 	// gotInterrupt says that lockctl has got SIGINT.
 	gotInterrupt bool
 	// config is that of the last client that connect has made.
@@ -86,6 +88,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 		fmt.Fprintf(a.out.Stdout, "(exit %d)\n", code)
 	}
 	access := advice.Access{SocketDenied: a.socketDenied, FromCredentials: health.FromCredentials(a.config)}
+	access.Unconfigured = a.isUnconfigured
 	access.SayRemedies(a.out, a.line.String(), err, code)
 	return code
 }
@@ -168,6 +171,7 @@ func (a *app) connect(c *cli.Context, change func(*client.Config)) (*client.Clie
 		}
 	}
 	a.config = config
+	a.isUnconfigured = len(config.Addrs) == 0 && config.Credentials == ""
 	return client.New(config)
 }
 

@@ -105,6 +105,10 @@ damaged. The member stays until the new machine has joined.
 		if err != nil {
 			return err
 		}
+		isWell := func(m api.Member) bool { return m.ID == got.Name && m.IsReady() }
+		if s, err := r.cluster.Status(ctx); err == nil && slices.ContainsFunc(s.Members, isWell) {
+			a.out.Say("warning: %s runs and has its data. If you meant another member, do not use this line", got.Name)
+		}
 		defer a.out.Say("if the new machine has another address, clients need it: in LOCKD_ADDR, or in new credentials")
 		return a.printInvitation(got)
 	})
@@ -162,22 +166,6 @@ func haveLeft(ctx context.Context, cluster *client.Client, names []string) bool 
 			return false
 		}
 	}
-}
-
-func (a *app) authorityCommand() *cli.Command {
-	return a.localCommand(&cli.Command{
-		Name: "ca", Usage: "print the certificates that clients must trust",
-		Description: `They are for --cacert and LOCKD_CACERT, and for the --cacert of curl. Nodes that were started
-with --tls-cert have certificates of another authority.
-
-  sudo lockctl ca > lockd-ca.pem`,
-	}, 0, 0, func(ctx context.Context, r *request) error {
-		text, err := r.cluster.ClientAuthority(ctx)
-		if err == nil {
-			_, err = a.out.Stdout.Write(text)
-		}
-		return err
-	})
 }
 
 // localCommand completes a command that works only through the Unix socket of a node on this machine.

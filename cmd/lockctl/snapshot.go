@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -28,7 +30,7 @@ disk. "lockd init --from FILE" restores it.
 
   sudo lockctl snapshot save /var/backups/lockd.backup`,
 		Action: a.request(1, 1, func(_ context.Context, r *request) error {
-			info, err := saveBackup(r, r.args[0])
+			info, err := a.saveBackup(r, r.args[0])
 			if err != nil {
 				return err
 			}
@@ -42,7 +44,7 @@ disk. "lockd init --from FILE" restores it.
 	}
 }
 
-func saveBackup(r *request, path string) (info backup.Info, err error) {
+func (a *app) saveBackup(r *request, path string) (info backup.Info, err error) {
 	if old, err := os.Lstat(path); path == "-" || err == nil && !old.Mode().IsRegular() {
 		return info, exit.Usagef("%s is not a regular file: name the file for the backup", path)
 	}
@@ -57,7 +59,28 @@ func saveBackup(r *request, path string) (info backup.Info, err error) {
 	if err := cmp.Or(err, file.Sync(), file.Close()); err != nil {
 		return info, err
 	}
+	if err := a.keepOtherBackup(path, info); err != nil {
+		return info, err
+	}
 	return info, cmp.Or(os.Rename(file.Name(), path), atomicfile.SyncDirectory(filepath.Dir(path)))
+}
+
+// keepOtherBackup renames the file at path if it is the backup of an unrelated cluster. A daily job would otherwise
+// replace the only backup with that of an empty cluster, which a reinstalled machine has founded.
+func (a *app) keepOtherBackup(path string, next backup.Info) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+	old, _, err := backup.Read(file)
+	origin, _, _ := strings.Cut(old.Cluster, ".") // a restore keeps this part of the id
+	if err != nil || strings.HasPrefix(next.Cluster, origin) {
+		return nil
+	}
+	kept := path + "." + filepath.Base(origin)
+	a.out.Say("warning: %s is the backup of another cluster, and is kept as %s", path, kept)
+	return os.Rename(path, kept)
 }
 
 func (a *app) snapshotInspect() *cli.Command {
@@ -97,7 +120,10 @@ the sessions from before. Grants begin when the longest of their TTLs is over. F
 "lockctl unfreeze" removes those.
 
   sudo lockctl thaw`,
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still counts on a lease"}},
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still counts on a lease"},
+			&cli.BoolFlag{Name: "force", Usage: "thaw although members of another cluster call this one"},
+		},
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
 			if len(r.args) > 0 {
 				return exit.Usagef("%s is for a whole cluster after a restore. To end a freeze: lockctl unfreeze %s",
@@ -128,9 +154,28 @@ the sessions from before. Grants begin when the longest of their TTLs is over. F
 			}
 			ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // the time to confirm does not count
 			defer cancel()
+			if err := checkNoOtherCluster(ctx, r); err != nil {
+				return err
+			}
 			return a.printChange(r.cluster.Thaw(ctx, api.Thaw{Now: r.Bool("now")}))
 		}),
 	}
+}
+
+// checkNoOtherCluster returns an error while members of the old cluster run, because a thaw stops them for good.
+func checkNoOtherCluster(ctx context.Context, r *request) error {
+	s, err := r.cluster.Status(ctx)
+	if err != nil || r.Bool("force") {
+		return err
+	}
+	for _, o := range s.Obstacles {
+		if o.Kind == api.ObstacleOtherCluster {
+			return exit.With(exit.Refused, fmt.Errorf("not thawed. %s reports: %s; %s. Only to give up the older "+
+				"cluster and its locks, stop its nodes, set their data aside, and thaw again after 10 s",
+				o.Member, o.Text, o.Remedy))
+		}
+	}
+	return nil
 }
 
 func (a *app) upgradeFinish() *cli.Command {

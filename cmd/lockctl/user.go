@@ -15,6 +15,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -45,34 +46,58 @@ func (a *app) userAdd() *cli.Command {
 		Name: "add", Usage: "add a user and write the credentials file", ArgsUsage: "NAME",
 		Description: `A rule is admin, or one of read, lock and break with a pattern: prod (it and all below it),
 prod/* (all below it), key:deploy, key:deploy* or * (everything). The file has all that a
-client needs: put its name or its content into LOCKD_CREDENTIALS.
+client needs: put its name or its content into LOCKD_CREDENTIALS. A repeat with the same
+rules and the same file changes nothing, and succeeds.
 
   sudo lockctl user add ci --allow 'lock prod' --file ci.lockd
   sudo lockctl user add ann --allow 'read *' --allow 'break staging'`,
 		Flags: []cli.Flag{allowFlag(&rules), fileFlag()},
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			a.sayRuleDoubts(rules)
+			if isAdded, err := a.isAdded(ctx, r, rules); isAdded || err != nil {
+				return err
+			}
 			return a.writeCredentials(ctx, r, func() (*api.Credentials, error) { return r.cluster.UserAdd(ctx, r.args[0], rules...) })
 		}),
 	}
 }
 
+func (a *app) sayRuleDoubts(rules []string) {
+	for _, doubt := range advice.RuleDoubts(rules) {
+		a.out.Say("warning: %s", doubt)
+	}
+}
+
+func credentialsPath(r *request) string { return cmp.Or(r.String("file"), r.args[0]+".lockd") }
+
 func (a *app) userRotate() *cli.Command {
 	return &cli.Command{
 		Name: "rotate", Usage: "give a user a new token and write a new credentials file", ArgsUsage: "NAME",
 		Description: `The former token works until the next rotation. Running clients use the new one as soon as
-their file has it. Locks and sessions stay.
+their file has it. Locks and sessions stay. That next rotation needs --force while the user
+has sessions, or while the cluster key is being rotated.
 
   sudo lockctl user rotate ci --file new.lockd`,
-		Flags: []cli.Flag{fileFlag(), &cli.BoolFlag{Name: "now", Usage: "end all earlier tokens at once, also the one in use"}},
+		Flags: []cli.Flag{
+			fileFlag(), &cli.BoolFlag{Name: "now", Usage: "end all earlier tokens at once, also the one in use"},
+			&cli.BoolFlag{Name: "force", Usage: "revoke the former token although clients may still use it"},
+		},
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			return a.writeCredentials(ctx, r, func() (*api.Credentials, error) { return r.cluster.UserRotate(ctx, r.args[0], r.Bool("now")) })
+			return a.writeCredentials(ctx, r, func() (*api.Credentials, error) {
+				if !r.Bool("now") && !r.Bool("force") {
+					if err := a.checkRotation(ctx, r); err != nil {
+						return nil, err
+					}
+				}
+				return r.cluster.UserRotate(ctx, r.args[0], r.Bool("now"))
+			})
 		}),
 	}
 }
 
 // writeCredentials creates the file before it calls issue, so that no token is lost for want of a file.
 func (a *app) writeCredentials(ctx context.Context, r *request, issue func() (*api.Credentials, error)) error {
-	path := cmp.Or(r.String("file"), r.args[0]+".lockd")
+	path := credentialsPath(r)
 	if path == "-" {
 		return a.printCredentials(ctx, r, issue, a.out.Stdout)
 	}
@@ -169,6 +194,7 @@ can release it.
 			if r.Bool("none") != (len(rules) == 0) {
 				return exit.Usagef("%s: give --allow RULE for each rule that the user is to have, or else --none", r.Command.HelpName)
 			}
+			a.sayRuleDoubts(rules)
 			return a.printChange(r.cluster.UserSet(ctx, r.args[0], rules...))
 		}),
 	}

@@ -42,12 +42,18 @@ type Access struct {
 	SocketDenied bool
 	// FromCredentials says that the addresses are those in the credentials.
 	FromCredentials bool
+	// Unconfigured says that no setting names a cluster, and that no socket was found.
+	Unconfigured bool
 }
 
 // SayRemedies says how else commandLine could reach the cluster, if err and its exit code call for that.
 func (a Access) SayRemedies(out *render.Printer, commandLine string, err error, code int) {
-	if a.SocketDenied && Explain(err) != "" && (code == exit.Denied || code == exit.NoQuorum) {
+	lacksAccess := Explain(err) != "" && (code == exit.Denied || code == exit.NoQuorum)
+	if lacksAccess && a.SocketDenied {
 		out.Say("a node runs on this machine. Set LOCKD_CREDENTIALS, or run: sudo %s", commandLine)
+	} else if lacksAccess && a.Unconfigured && !errors.Is(err, client.ErrNoLeader) {
+		out.Say("no cluster is configured, so lockctl has tried this machine. " +
+			"Set LOCKD_CREDENTIALS to the file that an admin makes with \"lockctl user add\"")
 	}
 	switch {
 	case errors.As(err, new(x509.HostnameError)):
@@ -55,11 +61,13 @@ func (a Access) SayRemedies(out *render.Printer, commandLine string, err error, 
 			"\"sudo lockctl check\" on a node says how to mend that for all clients")
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		out.Say("the node's certificate is from an authority that this client does not know. With tls-cert, give " +
-			"its authority in LOCKD_CACERT; after a new cluster key or a restore, get new credentials")
+			"its authority in LOCKD_CACERT; after a new cluster key or a restore, get new credentials " +
+			"(sudo lockctl user refresh FILE)")
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		out.Say("look at the node's certificate, and at the clocks")
 	case a.FromCredentials && errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrNoLeader):
-		out.Say("if members were replaced, the addresses in the credentials are out of date: get new ones")
+		out.Say("if members were replaced, the addresses in the credentials are out of date: get new ones " +
+			"(sudo lockctl user refresh FILE)")
 	}
 }
 

@@ -30,7 +30,7 @@ func UpdateClients(before *api.Status, names []string) string {
 		}
 	}
 	return "clients need the addresses of the members that stay: " + addresses + `
-Credentials keep the addresses of the day on which they were made. Give each user new ones: lockctl user rotate NAME.
+Credentials keep the addresses of the day on which they were made. Update each file: lockctl user refresh FILE.
 Running clients learn the voters by themselves only over TLS with the cluster's own CA, and only until they exit.
 Update load balancers and Prometheus, too.`
 }
@@ -47,7 +47,7 @@ Then run the first of these lines on all members, then the second on all, then t
   ` + round("old.key new.key") + `
   ` + round("new.key old.key") + `
   ` + round("new.key") + `
-Clients trust an authority that comes from this key. Before the second line, give each a new file: lockctl user rotate NAME.
+Clients trust an authority that comes from this key. Before the second line, update the file of each: sudo lockctl user refresh FILE.
 At last delete old.key and new.key everywhere. Without systemd, send each lockd a SIGHUP instead of the reload.`
 }
 

@@ -39,7 +39,7 @@ func tooFewVoters(config client.Config, given, voters []string) (p Problem, foun
 	source, remedy := "LOCKD_ADDR or --addr", "use "+strings.Join(voters, ",")
 	if FromCredentials(config) {
 		source = "the credentials"
-		remedy = "get new ones with `lockctl user rotate NAME`, or set LOCKD_ADDR=" + strings.Join(voters, ",")
+		remedy = "update them with `lockctl user refresh FILE`, or set LOCKD_ADDR=" + strings.Join(voters, ",")
 	}
 	what := fmt.Sprintf("the addresses in %s are out of date: they reach %d of %d voters", source, reached, len(voters))
 	return Problem{levelWarning, what, remedy}, 2*reached < len(voters)

@@ -1,0 +1,193 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/credentials"
+	"lockd/cmd/lockctl/internal/exit"
+)
+
+func (a *app) userRefresh() *cli.Command {
+	return &cli.Command{
+		Name: "refresh", Usage: "write the current addresses and CA into a credentials file", ArgsUsage: "FILE",
+		Description: `The token stays, and nothing changes in the cluster, so you can repeat this. Away from a node,
+FILE itself gives access, and a new CA comes from --cacert: the output of "sudo lockctl ca".
+
+  sudo lockctl user refresh ci.lockd
+  lockctl user refresh ci.lockd --cacert lockd-ca.pem`,
+		Action: a.withArguments(1, 1, func(c *cli.Context, args []string) error {
+			content, err := credentials.ReadFile(args[0])
+			if err != nil {
+				return exit.With(exit.Refused, err)
+			}
+			cluster, err := a.connect(c, func(config *client.Config) {
+				_, noSocket := a.findSocket(c)
+				isRemote := len(config.Addrs) > 0 && !strings.HasPrefix(config.Addrs[0], "unix:")
+				config.Credentials, config.TokenFile = "", ""
+				if noSocket != nil || isRemote {
+					config.Credentials = args[0]
+				}
+			})
+			if err != nil {
+				return err
+			}
+			ctx, cancel := withTimeout(c.Context, c, 0)
+			defer cancel()
+			defer func() { _ = cluster.Close(ctx) }() // it has no session that could fail to end
+			return advice.Refusal(a.out, a.refresh(ctx, cluster, args[0], content))
+		}),
+	}
+}
+
+// refresh rewrites the file at path, which has that content.
+func (a *app) refresh(ctx context.Context, cluster *client.Client, path string, content *api.Credentials) error {
+	if _, err := a.accessWith(ctx, cluster, path); err != nil { // the file may be of another cluster
+		return err
+	}
+	status, err := cluster.Status(ctx)
+	if err != nil {
+		return err
+	}
+	authority := certificatesIn(a.config.CACert)
+	if isSocket := a.config.Credentials == ""; isSocket && authority == "" && credentials.HasClusterCA(content) {
+		own, err := cluster.ClientAuthority(ctx)
+		if err != nil {
+			return err
+		}
+		authority = string(own)
+	}
+	if err := credentials.Update(content, status, authority); err != nil {
+		return exit.With(exit.Refused, err)
+	}
+	if err := credentials.Replace(path, content); err != nil {
+		return err
+	}
+	a.out.Say("refreshed the credentials of %s in %s. The token is the same, and the addresses are %s",
+		content.User, path, strings.Join(content.Addresses, ","))
+	return nil
+}
+
+// accessWith asks cluster whose token the credentials file at path contains.
+func (a *app) accessWith(ctx context.Context, cluster *client.Client, path string) (*api.Access, error) {
+	config := a.config
+	if len(config.Addrs) == 0 {
+		config.Addrs = cluster.Addrs()
+	}
+	config.Credentials, config.TokenFile = path, ""
+	user, err := client.New(config)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = user.Close(ctx) }() // it has no session that could fail to end
+	return user.Access(ctx)
+}
+
+// isAdded reports whether an earlier "user add" has done the same. It returns an error if only the rules differ.
+func (a *app) isAdded(ctx context.Context, r *request, rules []string) (bool, error) {
+	name, path := r.args[0], credentialsPath(r)
+	if content, err := credentials.ReadFile(path); err != nil || content.User != name {
+		return false, nil
+	}
+	switch got, err := a.accessWith(ctx, r.cluster, path); {
+	case exit.Code(ctx, err) == exit.Denied:
+		return false, exit.With(exit.Refused, fmt.Errorf("%s exists, and its token does not work in this cluster. "+
+			"Nothing was changed: name a new file with --file", path))
+	case err != nil || got.User != name:
+		return false, err
+	case !advice.SameRules(got.Allow, rules):
+		return false, exit.With(exit.Refused, fmt.Errorf("%s is a user already, with other rules: %s. Nothing was "+
+			"changed: `lockctl user set %[1]s` changes them", name, cmp.Or(strings.Join(got.Allow, "; "), "none")))
+	}
+	a.out.Say("%s is a user already, with these rules and the credentials in %s. Nothing was changed", name, path)
+	return true, nil
+}
+
+// checkRotation returns an error if a rotation would revoke a former token on which clients probably rely.
+func (a *app) checkRotation(ctx context.Context, r *request) error {
+	user, err := r.cluster.UserGet(ctx, r.args[0])
+	if err != nil || !user.FormerToken {
+		return err
+	}
+	risk, err := rotationRisk(ctx, r.cluster, user.Name)
+	if err != nil {
+		return err
+	}
+	if risk == "" {
+		a.out.Say("warning: the token from before the last rotation of %s stops working", user.Name)
+		return nil
+	}
+	return exit.With(exit.Refused, fmt.Errorf("this would lock out the clients that still have the token from before "+
+		"the last rotation, and %s. Nothing was changed. For a new CA or new addresses, run `lockctl user refresh FILE`. "+
+		"If all clients have the latest token, add --force", risk))
+}
+
+// rotationRisk says why this is a bad time to revoke a token of user, or returns "".
+func rotationRisk(ctx context.Context, cluster *client.Client, user string) (string, error) {
+	status, err := cluster.Status(ctx)
+	if err != nil {
+		return "", err
+	}
+	if slices.ContainsFunc(status.Members, func(m api.Member) bool { return strings.Contains(m.ClusterKeys, ",") }) {
+		return "a rotation of the cluster key is under way", nil
+	}
+	for page := (client.Page{Limit: api.DefaultListed}); ; {
+		got, err := cluster.SessionList(ctx, page)
+		switch {
+		case err != nil:
+			return "", err
+		case slices.ContainsFunc(got.Sessions, func(s api.SessionState) bool { return s.User == user }):
+			return user + " has open sessions", nil
+		case got.Next == "":
+			return "", nil
+		}
+		page.After = got.Next
+	}
+}
+
+func (a *app) authorityCommand() *cli.Command {
+	command := a.localCommand(&cli.Command{
+		Name: "ca", Usage: "print the certificates that clients must trust",
+		Description: `They are for --cacert and LOCKD_CACERT, and for the --cacert of curl. Nodes that were started
+with --tls-cert have certificates of another authority. Away from a node, lockctl prints those
+in your credentials.
+
+Do not add them to the CAs of your browser or your system: with the cluster key, anybody could
+then pose as any web site. docs/PAGE.md has safer ways.
+
+  sudo lockctl ca > lockd-ca.pem`,
+	}, 0, 0, func(ctx context.Context, r *request) error {
+		text, err := r.cluster.ClientAuthority(ctx)
+		if err == nil {
+			_, err = a.out.Stdout.Write(text)
+		}
+		return err
+	})
+	askNode := command.Action
+	command.Action = a.withArguments(0, 0, func(c *cli.Context, _ []string) error {
+		source := cmp.Or(c.String("credentials"), a.env.Get("LOCKD_CREDENTIALS"))
+		if _, err := a.findSocket(c); err == nil || source == "" || c.IsSet("socket") {
+			return askNode(c)
+		}
+		content, err := credentials.Read(source)
+		if err != nil {
+			return exit.With(exit.Usage, err)
+		}
+		if content.CA == "" {
+			return exit.With(exit.Refused, errors.New("the credentials contain no CA: "+
+				"the nodes speak plain HTTP, or have certificates of another authority"))
+		}
+		_, err = fmt.Fprint(a.out.Stdout, content.CA)
+		return err
+	})
+	return command
+}

@@ -1,0 +1,3 @@
+// Package credentials reads a credentials file, and brings its addresses and its CA up to date. It never
+// changes the API token, and its errors never contain it. Start reading at Update.
+package credentials
