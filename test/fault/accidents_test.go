@@ -8,9 +8,11 @@ const threeMembers = `n1,n2,n3$ make install
 	n1,n2,n3? lockctl check | grep 'OK.*3 of 3'
 	n1$ lockctl user add ci --allow 'lock prod' --file ci.lockd`
 
-// A firewall's reload keeps the open connections. "refused" succeeds if its command fails with these words.
-const newConnections = `n1,n2,n3,n4$ refused() { local words=$1 out; shift; ! out=$("$@" 2>&1) && grep -- "$words" <<<"$out" || ! echo "$out"; }
-	n1,n2,n3$ close() { iptables -A INPUT -p tcp --syn --dport $1 -j REJECT; }
+// "refused" succeeds if its command fails with these words.
+const refused = `n1,n2,n3,n4$ refused() { local words=$1 out; shift; ! out=$("$@" 2>&1) && grep -- "$words" <<<"$out" || ! echo "$out"; }`
+
+// A firewall's reload keeps the open connections.
+const newConnections = `n1,n2,n3$ close() { iptables -A INPUT -p tcp --syn --dport $1 -j REJECT; }
 	n3$ close 7411
 	n1,n2,n3? refused 'WARNING.*no new connection gets to n3' lockctl check
 	n1$ lockctl status 2>&1 | grep 'n2 reports: no new connection gets to n3'
@@ -27,7 +29,7 @@ const newConnections = `n1,n2,n3,n4$ refused() { local words=$1 out; shift; ! ou
 
 	n1$ cp /var/lib/lockd/cluster.key kept.key && lockd key >/var/lib/lockd/cluster.key
 	n2? refused 'n1 reports: the next start would leave the cluster' lockctl check
-	n1$ refused 'Waiting.*would leave the cluster' timeout 2 lockd restart
+	n1? refused 'Waiting.*would leave the cluster' timeout 2 lockd restart
 	n1$ cp kept.key /var/lib/lockd/cluster.key
 
 	n2$ openssl req -x509 -newkey ed25519 -nodes -days 3 -subj /CN=n2 -addext subjectAltName=DNS:n2.test -keyout node.key -out node.crt
@@ -74,7 +76,9 @@ func TestOperationsMeetOrdinaryAccidents(t *testing.T) {
 	inMemoryAndParallel(t)
 	needNamespaces(t)
 	s := newSite(t)
-	for _, lines := range []string{threeMembers, newConnections, rootOnAMember, newAddresses, joinBehindAFirewall} {
+	for _, lines := range []string{
+		threeMembers, refused, newConnections, rootOnAMember, newAddresses, joinBehindAFirewall,
+	} {
 		s.run(lines)
 	}
 }

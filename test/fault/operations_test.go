@@ -29,15 +29,11 @@ const layouts = `n1,n3,n5$ mkdir /var/lib/lockd && mount -t tmpfs none /var/lib/
 const tokenRises = `n1$ lockctl thaw --now
 	n4$ lockctl --credentials ci.lockd run prod/x -- printenv LOCKD_FENCE >>tokens && sort -cnu tokens`
 
-// newCredentialsWork gives the client the file that a procedure has made.
-const newCredentialsWork = "n4$ mv ci-new.lockd ci.lockd\n" + tokenRises
-
 // adaptations turns what a person types into what the test runs. The machines have no Go, so the link
 // "checkout" names the program that a build would make. A person who repeats a procedure leaves out the
 // commands that add what exists.
 var adaptations = strings.NewReplacer(
 	"make build", "cp -P --remove-destination checkout bin/lockd",
-	"sudo lockctl user add ci", "lockctl user show ci || sudo lockctl user add ci",
 	"sudo lockctl member invite n4", "lockctl member list | grep -w n4 || sudo lockctl member invite n4",
 	"sudo lockctl member invite n5", "lockctl member list | grep -w n5 || sudo lockctl member invite n5",
 )
@@ -57,7 +53,7 @@ var around = map[string]struct{ before, after string }{
 	"Upgrade": {before: `n1$ ln -sf $NEXT checkout`, after: `n2$ test $(lockctl status | grep -c next-) = 3`},
 	"Rotate the cluster key": {
 		before: `n1$ truncate -s -1 /var/lib/lockd/cluster.key # no last line end`,
-		after:  newCredentialsWork,
+		after:  tokenRises,
 	},
 	"Rotate certificates": {
 		before: `n2$ for x in first node; do openssl req -x509 -newkey ed25519 -nodes -subj /CN=$x -addext subjectAltName=IP:10.0.0.2 -keyout $x.key -out $x.crt; done
@@ -74,7 +70,7 @@ var around = map[string]struct{ before, after string }{
 			n1,n2,n3$ systemctl stop lockd; find $d -mindepth 1 -delete; cp -a /run/image/. $d`,
 		after: tokenRises,
 	},
-	"Restore": {before: `n3$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete`, after: newCredentialsWork},
+	"Restore": {before: `n3$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete`, after: tokenRises},
 }
 
 // machine is a shell in namespaces of its own. All that it has started ends with it.

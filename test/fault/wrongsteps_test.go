@@ -1,0 +1,53 @@
+package fault
+
+import (
+	"testing"
+
+	"lockd/test/real"
+)
+
+// These wrong steps need the installed service, TLS or a network. test/e2e has the others.
+
+const unreadableConfig = `n3$ pid=$(</run/lockd.pid); cp -p /etc/lockd/lockd.yaml good.yaml
+	n3$ (umask 077; rm /etc/lockd/lockd.yaml; cat good.yaml >/etc/lockd/lockd.yaml)
+	n3$ refused 'The service runs as the user lockd' lockd restart && kill -0 $pid
+	n1? refused 'n3 reports: the next start would fail.*permission denied' lockctl check
+	n3$ cp -p good.yaml /etc/lockd/lockd.yaml && lockd restart`
+
+const reinstalledFounder = `n1$ systemctl stop lockd; find /var/lib/lockd -mindepth 1 -delete
+	n1$ refused 'calls this machine.*member replace' lockd init
+	n2$ lockctl member replace n1
+	n1$ sudo lockd join ADDRESS TOKEN
+	n2? lockctl check`
+
+const onALaptop = `n4$ refused LOCKD_CREDENTIALS bin/lockctl list --timeout 1s
+	n4$ LOCKD_CREDENTIALS=ci.lockd bin/lockctl ca >lockd-ca.pem
+	n4$ openssl s_client -connect 10.0.0.1:7410 -CAfile lockd-ca.pem -verify_return_error </dev/null | openssl x509 -noout -fingerprint -sha256
+	n1$ lockd key >second.key
+	n1,n2,n3$ cat second.key >>$(lockd check-config | sed -n 's/^cluster key: *//p') && systemctl reload lockd
+	n1? lockctl ca >lockd-ca.pem && test $(grep -c BEGIN lockd-ca.pem) = 2
+	n4? refused 'would lack the CA' bin/lockctl user refresh ci.lockd
+	n4$ bin/lockctl user refresh ci.lockd --cacert lockd-ca.pem
+	n4$ LOCKD_CREDENTIALS=$(<ci.lockd) bin/lockctl ca | cmp - lockd-ca.pem
+	n1$ lockctl user rotate ci --file second.lockd
+	n1$ refused 'rotation of the cluster key is under way' lockctl user rotate ci --file third.lockd
+	n4$ bin/lockctl --credentials ci.lockd run prod/x -- true`
+
+const smallMTU = `n4$ make install
+	n1$ lockctl member invite n4 | grep -o 'lockd join.*' >line
+	n1$ iptables -A INPUT -s 10.0.0.4 -m length --length 1401:65535 -j DROP
+	n4$ refused 'port is open, but the handshake stalled.*MTU' $(<line)
+	n4$ ip link set eth0 mtu 1400 gso_max_segs 1 && $(<line)`
+
+func TestInstalledNodesRefuseWrongSteps(t *testing.T) {
+	if !real.Long() {
+		t.Skip("only in the long form")
+	}
+	real.NeedTools(t, "operations", "openssl", "setpriv", "useradd")
+	inMemoryAndParallel(t)
+	needNamespaces(t)
+	s := newSite(t)
+	for _, lines := range []string{threeMembers, refused, unreadableConfig, reinstalledFounder, onALaptop, smallMTU} {
+		s.run(lines)
+	}
+}
