@@ -105,6 +105,8 @@ const (
 	// DefaultMost is how many holders, waiting requests or holds a read returns, unless the
 	// option Most says otherwise.
 	DefaultMost = 10_000
+	// windowSize is the capacity of a window. The cluster keeps 1024 responses for a session.
+	windowSize = 900
 	// maxDone bounds how many seqs one command reports as done.
 	maxDone = 1000
 	// maxNameBytes bounds the name and the host of a client.

@@ -104,6 +104,7 @@ func (c *Client) doAfterClose(ctx context.Context, r *call) (*wire.Response, err
 		}
 		if o.overloaded {
 			overloads++
+			r.NoteWait()
 			if failed.cause = r.pause(ctx, max(backoff(overloads), jitter(o.retryAfter))); failed.cause != nil {
 				return nil, failed
 			}

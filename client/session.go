@@ -38,6 +38,7 @@ type session struct {
 	key         sessionKey
 	ttl, margin time.Duration
 	seqs        seqs
+	window      window
 	// opening is what the acquires send to open a session that is only reserved. It is nil once the session is
 	// known to be open.
 	opening atomic.Pointer[api.SessionOpen]
@@ -131,8 +132,8 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 	}
 	s := &session{
 		c: c, id: opened.ID, ttl: time.Duration(opened.TTLMS) * time.Millisecond,
-		reconcileDue: make(chan struct{}, 1),
-		guards:       make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
+		reconcileDue: make(chan struct{}, 1), window: make(window, windowSize),
+		guards: make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
 		pending: make(map[*pendingAcquire]struct{}), blocks: make(map[holdName]acquireBlock),
 	}
 	s.margin = c.config.margin(s.ttl)
@@ -161,6 +162,13 @@ func (s *session) newKeepalive() *call {
 // command sends a command that the cluster applies exactly once, and waits until it is
 // decided. body returns the request with the given seq.
 func command[T any](ctx context.Context, s *session, path string, q queueing, body func(api.Once) any) (*T, error) {
+	ctx, stop := merge(ctx, s.ctx)
+	defer stop()
+	leave, err := s.window.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	once := s.seqs.next()
 	raw, err := encode(body(once))
 	if err != nil {
@@ -177,8 +185,7 @@ func command[T any](ctx context.Context, s *session, path string, q queueing, bo
 	// The cluster may keep too many answers for this session. Report the answers
 	// that have arrived since.
 	r.onOverload = func() { once = s.seqs.renew(once) }
-	ctx, stop := merge(ctx, s.ctx)
-	defer stop()
+	r.OnWait = leave
 	response, err := s.c.doUntilDecided(ctx, r)
 	s.seqs.finish(once, err == nil || isTableRefusal(err))
 	if errors.Is(err, ErrSessionNotFound) {

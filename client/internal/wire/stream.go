@@ -222,6 +222,7 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 			}
 			s.unanswered.Add(-size)
 			size = 0
+			r.NoteWait()
 			queued, pollOver = s.response(&m), time.After(r.Poll)
 		case <-pollOver:
 			s.abandon(id)

@@ -115,6 +115,16 @@ type Request struct {
 	Urgent bool
 	// Reserved makes a request that goes by HTTP use the connections of urgent requests.
 	Reserved bool
+	// OnWait is called, by the goroutine that sends the request, when the request may have begun to
+	// wait for other requests. It may be nil.
+	OnWait func()
+}
+
+// NoteWait calls OnWait, if that is set.
+func (r *Request) NoteWait() {
+	if r.OnWait != nil {
+		r.OnWait()
+	}
 }
 
 // Response is an answer, whatever its status.
@@ -187,6 +197,9 @@ func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response,
 		if response, err := s.do(ctx, r); err != nil || r.Path != votersPath || response.Status != http.StatusNotFound {
 			return response, err
 		}
+	}
+	if r.Poll > 0 { // HTTP reports only after the poll that a request is queued
+		r.NoteWait()
 	}
 	return t.doHTTP(ctx, node, r)
 }
