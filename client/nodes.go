@@ -220,7 +220,7 @@ func (n *nodes) failed(at *node, leader string, retryAfter time.Duration) {
 // follow prefers the leader if it is a given node, or if the client has turned to the learned ones
 // and it is one of them. The client sends its credentials to no other.
 func (n *nodes) follow(leader string) {
-	if leader == "" {
+	if leader == "" || leader == n.all[n.preferred].route {
 		return
 	}
 	if i := findNode(n.all, canonicalURL(leader)); i >= 0 && (i < len(n.given) || n.preferred >= len(n.given)) {

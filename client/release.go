@@ -28,11 +28,13 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 	}
 	s.reconcileOthers(ctx, uncertain) // they may have been granted a name just before the release
 	s.mu.Lock()
-	s.lastUsed = s.c.now()
 	for _, h := range holds {
 		if s.holds[h.name] == h {
 			delete(s.holds, h.name)
 		}
+	}
+	if len(s.holds) == 0 {
+		s.lastUsed = s.c.now()
 	}
 	s.mu.Unlock()
 	for _, h := range holds {

@@ -24,6 +24,8 @@ type call struct {
 	// repeatable says that a second copy does no harm: the request is a read, or the
 	// cluster recognises copies by their seq.
 	repeatable bool
+	// inSession marks a command whose context ends with its session, and so with the client.
+	inSession bool
 	// isCheck marks a POST that only reads.
 	isCheck bool
 	// onOverload is called before the attempt after a 429. It may be nil.
@@ -35,7 +37,7 @@ type call struct {
 	mayBeApplied bool
 	// overdue, unless it is zero, is when an acquire that still waits fails with errOverdue.
 	overdue time.Time
-	// sent is set before each attempt, by the clock of the client.
+	// sent is set before each attempt, by the clock of the client, unless inSession is set.
 	sent time.Duration
 }
 
@@ -53,9 +55,12 @@ func (c *Client) do(ctx context.Context, r *call) (*wire.Response, error) {
 	if n := max(len(r.Path), len(r.Body)); n > api.MaxBodyBytes {
 		return nil, fmt.Errorf("client: %w: the request has %d bytes, at most %d are allowed", ErrTooLarge, n, api.MaxBodyBytes)
 	}
+	defer c.noteConnected()
+	if r.inSession {
+		return c.doAfterClose(ctx, r)
+	}
 	ctx, stop := merge(ctx, c.ctx)
 	defer stop()
-	defer c.noteConnected()
 	return c.doAfterClose(ctx, r)
 }
 
@@ -155,7 +160,10 @@ func (c *Client) attempt(ctx context.Context, at *node, r *call, first bool) (*w
 	if r.attempted && r.onRepeat != nil {
 		r.onRepeat()
 	}
-	r.attempted, r.sent = true, c.now()
+	r.attempted = true
+	if !r.inSession { // reading this clock is a system call
+		r.sent = c.now()
+	}
 	if !r.isCommand() {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()

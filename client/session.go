@@ -22,8 +22,8 @@ type sessionKey struct {
 
 // sessionSlot holds the current session with one key.
 type sessionSlot struct {
-	// opening (capacity 1) is held while session is read or replaced, and while a
-	// session is being opened. Unlike a mutex it lets a caller stop waiting.
+	// opening (capacity 1) is held while a session is being opened.
+	// Unlike a mutex it lets a caller stop waiting.
 	opening chan struct{}
 	// session is written under Client.mu too.
 	session *session
@@ -57,7 +57,7 @@ type session struct {
 	leaseEnd time.Duration
 	// losses is how many holds the cluster has taken from the session so far.
 	losses uint64
-	// These times are on the clock of the client. lastUsed is when an acquire last began or a hold was
+	// These times are on the clock of the client. lastUsed is when an acquire last began or the last hold was
 	// released, and lastAwake when the process was last seen to run.
 	lastUsed, lastAwake time.Duration
 	// pause is how long the process has stood still since the present lease began, and pauseEnd until when.
@@ -77,7 +77,11 @@ func (c *Client) session(ctx context.Context, key sessionKey, reserve bool) (*se
 		slot = &sessionSlot{opening: make(chan struct{}, 1)}
 		c.sessions[key] = slot
 	}
+	current := slot.session
 	c.mu.Unlock()
+	if current != nil && current.isAlive() {
+		return current, nil
+	}
 
 	select {
 	case slot.opening <- struct{}{}:
@@ -175,7 +179,7 @@ func command[T any](ctx context.Context, s *session, path string, q queueing, bo
 		s.seqs.finish(once, false)
 		return nil, err
 	}
-	r := &call{Request: wire.Request{Method: http.MethodPost, Path: path, Body: raw}, repeatable: true}
+	r := &call{Request: wire.Request{Method: http.MethodPost, Path: path, Body: raw}, repeatable: true, inSession: true}
 	r.Poll, r.overdue = min(q.wait, q.poll()), q.overdue
 	r.onRepeat = func() {
 		if raw, err := encode(body(once)); err == nil {
