@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockd/api"
@@ -42,7 +42,7 @@ type guardState struct {
 	ctx             context.Context
 	cancel          context.CancelCauseFunc
 
-	releaseOnce sync.Once
+	releaseBegun atomic.Bool
 	// released is closed when the release is over. Its error is then in err.
 	released chan struct{}
 	err      error
@@ -234,7 +234,14 @@ func (g *Guard) Release(ctx context.Context) error { return g.release(ctx, api.F
 func (g *Guard) release(ctx context.Context, failed api.Failed) error {
 	g.cleanup.Stop()
 	defer runtime.KeepAlive(g)
-	g.state.releaseOnce.Do(func() { g.state.startRelease(context.WithoutCancel(ctx), failed) })
+	if wasBegun := g.state.releaseBegun.Swap(true); !wasBegun {
+		if ctx.Done() == nil { // this call waits to the end, so it needs no goroutine
+			finish := g.state.beginRelease(ctx, failed)
+			finish()
+		} else {
+			g.state.startRelease(context.WithoutCancel(ctx), failed)
+		}
+	}
 	select {
 	case <-g.state.released:
 		return g.state.err
@@ -250,6 +257,13 @@ func (g *Guard) release(ctx context.Context, failed api.Failed) error {
 
 // startRelease releases the lock in the background. ctx must never be done.
 func (g *guardState) startRelease(ctx context.Context, failed api.Failed) {
+	finish := g.beginRelease(ctx, failed)
+	go finish()
+}
+
+// beginRelease cancels the guard. The caller must call finish, which releases the lock in the
+// cluster. ctx must never be done.
+func (g *guardState) beginRelease(ctx context.Context, failed api.Failed) (finish func()) {
 	s := g.s
 	s.isAlive()
 	s.mu.Lock()
@@ -265,7 +279,12 @@ func (g *guardState) startRelease(ctx context.Context, failed api.Failed) {
 		h.failed = failed
 	}
 	s.mu.Unlock()
-	started := s.c.background.Go(func() {
+	if isOpen := s.c.background.Add(); !isOpen {
+		close(g.released) // Close releases everything
+		return func() {}
+	}
+	return func() {
+		defer s.c.background.Done()
 		defer close(g.released)
 		if err := s.release(ctx, unused); err != nil && g.err == nil {
 			g.err = fmt.Errorf("client: release %s: %w", g.names(), err)
@@ -273,9 +292,6 @@ func (g *guardState) startRelease(ctx context.Context, failed api.Failed) {
 		if s.key.call != nil {
 			s.c.retire(s.key)
 		}
-	})
-	if !started {
-		close(g.released) // Close releases everything
 	}
 }
 
