@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -165,7 +166,7 @@ type stream struct {
 	queue  []api.StreamRequest
 	// pending has a channel for the answers to each open request. They are closed
 	// when the stream fails.
-	pending  map[uint64]chan api.StreamMessage
+	pending  map[uint64]chan *api.StreamMessage
 	lastUsed time.Time
 	// lastHeard is when the last message or pong came.
 	lastHeard time.Time
@@ -175,7 +176,7 @@ type stream struct {
 func newStream(ctx context.Context, conn *websocket.Conn, greeting *Response, onLoss func(*api.StreamLoss)) *stream {
 	s := &stream{
 		conn: conn, greeting: greeting, opened: time.Now(), onLoss: onLoss, leader: greeting.Leader,
-		enqueued: make(chan struct{}, 1), pending: make(map[uint64]chan api.StreamMessage),
+		enqueued: make(chan struct{}, 1), pending: make(map[uint64]chan *api.StreamMessage),
 		lastUsed: time.Now(), lastHeard: time.Now(),
 	}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
@@ -218,12 +219,12 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 				return nil, &SendError{Err: context.Cause(s.ctx)}
 			}
 			if m.Status != http.StatusAccepted {
-				return s.response(&m), nil
+				return s.response(m), nil
 			}
 			s.unanswered.Add(-size)
 			size = 0
 			r.NoteWait()
-			queued, pollOver = s.response(&m), time.After(r.Poll)
+			queued, pollOver = s.response(m), time.After(r.Poll)
 		case <-pollOver:
 			s.abandon(id)
 			return queued, nil
@@ -282,14 +283,14 @@ func (s *stream) response(m *api.StreamMessage) *Response {
 	}
 }
 
-func (s *stream) enqueue(r *Request) (uint64, <-chan api.StreamMessage, error) {
+func (s *stream) enqueue(r *Request) (uint64, <-chan *api.StreamMessage, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
 		return 0, nil, context.Cause(s.ctx)
 	}
 	s.lastID++
-	answers := make(chan api.StreamMessage, 2) // a 202 and the outcome
+	answers := make(chan *api.StreamMessage, 2) // a 202 and the outcome
 	s.pending[s.lastID] = answers
 	s.push(api.StreamRequest{ID: s.lastID, Method: r.Method, Path: r.Path, Body: r.Body})
 	return s.lastID, answers, nil
@@ -333,10 +334,10 @@ func (s *stream) writeLoop() {
 
 // batchSize returns how many requests at the front of the queue fit into one message.
 func batchSize(queue []api.StreamRequest) int {
-	bytes := 0
+	size := 0
 	for i := range queue {
-		bytes += len(queue[i].Path) + len(queue[i].Body)
-		if i > 0 && (bytes > maxBatchBytes || i == maxBatchRequests) {
+		size += len(queue[i].Path) + len(queue[i].Body)
+		if i > 0 && (size > maxBatchBytes || i == maxBatchRequests) {
 			return i
 		}
 	}
@@ -354,22 +355,30 @@ func (s *stream) write(batch []api.StreamRequest) error {
 }
 
 func (s *stream) readLoop() {
+	var buffer bytes.Buffer
 	for {
-		if err := s.readMessage(s.ctx); err != nil {
+		if err := s.readMessage(s.ctx, &buffer); err != nil {
 			s.fail(err)
 			return
+		}
+		if buffer.Cap() > maxKeptBytes {
+			buffer = bytes.Buffer{}
 		}
 	}
 }
 
-// readMessage reads one message and hands out its entries.
-func (s *stream) readMessage(ctx context.Context) error {
-	_, message, err := s.conn.Read(ctx)
+// readMessage reads one message into a buffer and hands out its entries.
+func (s *stream) readMessage(ctx context.Context, message *bytes.Buffer) error {
+	_, reader, err := s.conn.Reader(ctx)
 	if err != nil {
 		return err
 	}
+	message.Reset()
+	if _, err := message.ReadFrom(reader); err != nil {
+		return err
+	}
 	var entries []api.StreamMessage
-	if err := api.Unmarshal(message, &entries); err != nil {
+	if err := api.Unmarshal(message.Bytes(), &entries); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -384,7 +393,7 @@ func (s *stream) readMessage(ctx context.Context) error {
 			s.leader = m.Leader.ClientURL
 		case s.pending[m.ID] != nil:
 			select {
-			case s.pending[m.ID] <- *m:
+			case s.pending[m.ID] <- m:
 			default:
 				return fmt.Errorf("request %d has more than one outcome", m.ID)
 			}

@@ -42,6 +42,8 @@ const (
 	// stream. A node accepts twice that.
 	maxBatchBytes    = api.MaxStreamBytes / 2
 	maxBatchRequests = api.MaxStreamInFlight / 2
+	// maxKeptBytes bounds the buffer that a stream keeps between two messages.
+	maxKeptBytes = 512 << 10
 	// writeTimeout bounds the sending of one message.
 	writeTimeout = 5 * time.Second
 	// A stream that was silent for silenceTimeout is pinged, and given up if no
@@ -224,7 +226,7 @@ func (t *Transport) doBoth(ctx context.Context, node string, s *stream, r *Reque
 	select {
 	case m, ok := <-answers:
 		if ok {
-			return s.response(&m), nil
+			return s.response(m), nil
 		}
 	case <-done:
 	}
