@@ -170,6 +170,31 @@ func BenchmarkCycleInSession(b *testing.B) {
 	})
 }
 
+// BenchmarkCycleInBusySession is one acquire and one release in a session that has not yet seen its
+// last replies. A reader takes a version after every 32 cycles.
+func BenchmarkCycleInBusySession(b *testing.B) {
+	for _, unseen := range []uint64{0, 10, 1000} {
+		b.Run(fmt.Sprint(unseen), func(b *testing.B) {
+			t, id := filled(10)
+			acquire := acquireOf(id, 10, Exclusive, Node)
+			pair := []*Command{acquire, releaseOf(acquire)}
+			b.ReportAllocs()
+			for acked := uint64(0); b.Loop(); {
+				if acked%64 == 0 {
+					t.Snapshot()
+				}
+				for _, cmd := range pair {
+					acked++
+					cmd.Acked, cmd.Seq = acked, acked+unseen+1
+					if code := t.Apply(cmd, 0).Result.Code; code != Acquired && code != Released {
+						b.Fatal(code)
+					}
+				}
+			}
+		})
+	}
+}
+
 // BenchmarkCycleOnThreeNodes is what a cycle costs three tables that share a
 // processor, as those of a small cluster on one machine do: what one of them
 // needs, the others have driven out of the caches. 1024 clients have a session

@@ -118,9 +118,10 @@ func (c *checker) records(together Together) {
 		}
 	}
 	for cache := range c.replies.All {
-		for _, r := range cache.replies {
+		c.eachReply(&cache, func(r *Reply) bool {
 			c.reply(&cache, r)
-		}
+			return true
+		})
 	}
 	for h := range c.histories.All {
 		c.history(&h)

@@ -7,7 +7,7 @@ func (v *View) Grows(cmd *Command) bool {
 	s := stateIn(v)
 	if cmd.Seq > 0 {
 		cache, _ := s.replies.Get(cmd.Session.Number)
-		if _, repeated := cache.find(cmd.Seq); repeated {
+		if s.findReply(&cache, cmd.Seq) != nil {
 			return false
 		}
 	}

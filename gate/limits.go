@@ -75,7 +75,7 @@ const (
 	// MaxJoins bounds the commands that wait for the answer of one request.
 	MaxJoins = 8
 	// MaxReplies bounds the numbered commands of one session that wait, together with its
-	// answers. Storing one more copies the list.
+	// answers.
 	MaxReplies = 10_000
 	// MaxHistory bounds the endings that are remembered of one name.
 	MaxHistory = 8

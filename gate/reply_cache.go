@@ -2,7 +2,11 @@ package gate
 
 import (
 	"cmp"
+	"math"
 	"slices"
+	"sort"
+
+	"lockd/gate/internal/cowtree"
 )
 
 // replyCache is what the table remembers of a session's numbered commands, so that a
@@ -10,11 +14,16 @@ import (
 // sent a seq has none.
 type replyCache struct {
 	Acks
-	// replies are those that the client has not seen, by seq. Versions of the table
-	// share the slice: a change makes a new one.
-	replies []*Reply
-	// finished counts the replies that wait for no request.
-	finished int
+	// only is the session's one reply that the client has not seen. If it is nil, such replies are in
+	// state.repliesBySeq. So a session that sends one command at a time never changes that tree.
+	only *Reply
+	// count is the number of replies, and finished that of those that wait for no request.
+	count, finished int
+}
+
+var bySessionAndSeq = &cowtree.Order[sessionKey, *Reply]{
+	Rank:    func(k sessionKey) uint64 { return k.session },
+	Compare: func(r *Reply, k sessionKey) int { return cmp.Compare(r.Seq, k.number) },
 }
 
 // applyOnce carries out a command unless its session has sent it before.
@@ -40,8 +49,8 @@ func (t *Table) applyOnce(cmd *Command) Result {
 		return Result{Code: StaleRequest, Session: cmd.Session}
 	}
 	digest := digest(cmd.Op)
-	if i, found := cache.find(cmd.Seq); found {
-		return t.repeat(cmd, cache.replies[i], digest)
+	if reply := t.findReply(cache, cmd.Seq); reply != nil {
+		return t.repeat(cmd, reply, digest)
 	}
 	if cache.finished >= MaxAnswers {
 		return Result{Code: Overloaded, Session: cmd.Session}
@@ -108,14 +117,34 @@ func (t *Table) settleReply(j Join, request uint64, result *Result) {
 	if cache == nil {
 		return
 	}
-	if i, found := cache.find(j.Seq); found && cache.replies[i].Request == request {
-		t.putReply(cache, &Reply{Session: j.Session, Seq: j.Seq, Digest: cache.replies[i].Digest, Result: result})
+	if reply := t.findReply(cache, j.Seq); reply != nil && reply.Request == request {
+		t.putReply(cache, &Reply{Session: j.Session, Seq: j.Seq, Digest: reply.Digest, Result: result})
 	}
 }
 
-// find returns the place of the seq's reply, and whether there is one.
-func (c *replyCache) find(seq uint64) (int, bool) {
-	return slices.BinarySearchFunc(c.replies, seq, func(r *Reply, seq uint64) int { return cmp.Compare(r.Seq, seq) })
+// findReply returns the seq's reply, or nil.
+func (s *state) findReply(cache *replyCache, seq uint64) *Reply {
+	if cache.only != nil && cache.only.Seq == seq {
+		return cache.only
+	}
+	r, _ := s.repliesBySeq.Get(sessionKey{cache.Session, seq})
+	return r
+}
+
+// eachReply calls yield for the replies of a cache, by seq. It returns false as soon as yield does.
+func (s *state) eachReply(cache *replyCache, yield func(*Reply) bool) bool {
+	if cache.only != nil {
+		return yield(cache.only)
+	}
+	for r := range s.repliesBySeq.From(sessionKey{session: cache.Session}) {
+		if r.Session != cache.Session {
+			break
+		}
+		if !yield(r) {
+			return false
+		}
+	}
+	return true
 }
 
 // seen reports whether the client has said that it saw the seq's reply.
@@ -148,7 +177,7 @@ func (s *state) replyCache(session uint64) *replyCache {
 // repliesOf counts a session's replies, including those that wait for a request.
 func (s *state) repliesOf(session uint64) int {
 	cache, _ := s.replies.Get(session)
-	return len(cache.replies)
+	return cache.count
 }
 
 // putReply adds a reply to a cache, in place of the one with its seq.
@@ -158,20 +187,53 @@ func (s *state) putReply(cache *replyCache, r *Reply) {
 		short.Conflicts, short.Cycle = nil, nil
 		r.Result = &short
 	}
-	i, found := cache.find(r.Seq)
-	next := make([]*Reply, 0, len(cache.replies)+1)
-	next = append(append(next, cache.replies[:i]...), r)
-	if found {
-		s.countReply(cache, cache.replies[i], -1)
-		i++
-	}
-	cache.replies = append(next, cache.replies[i:]...)
+	s.forgetReply(cache, r.Seq)
 	s.countReply(cache, r, 1)
+	if cache.count == 1 {
+		cache.only = r
+		return
+	}
+	if cache.only != nil {
+		s.repliesBySeq.Set(sessionKey{cache.Session, cache.only.Seq}, cache.only)
+		cache.only = nil
+	}
+	s.repliesBySeq.Set(sessionKey{cache.Session, r.Seq}, r)
+}
+
+// forgetReply removes the seq's reply, if there is one.
+func (s *state) forgetReply(cache *replyCache, seq uint64) {
+	if r := s.findReply(cache, seq); r != nil {
+		s.removeReply(cache, r)
+	}
+}
+
+// forgetRepliesUpTo removes the replies to seq and to all lower ones.
+func (s *state) forgetRepliesUpTo(cache *replyCache, seq uint64) {
+	for cache.count > 0 {
+		first := cache.only
+		if first == nil {
+			first, _ = s.repliesBySeq.First(sessionKey{session: cache.Session})
+		}
+		if first.Seq > seq {
+			return
+		}
+		s.removeReply(cache, first)
+	}
+}
+
+func (s *state) removeReply(cache *replyCache, r *Reply) {
+	if r == cache.only {
+		cache.only = nil
+	} else {
+		s.repliesBySeq.Delete(sessionKey{cache.Session, r.Seq})
+	}
+	s.countReply(cache, r, -1)
 }
 
 // countReply adds a reply to the counts and to the hash, or with n = -1 takes it out.
 func (s *state) countReply(cache *replyCache, r *Reply, n int) {
 	s.replyCount += n
+	cache.count += n
 	s.hash += uint64(n) * hashReply(r)
 	if r.Request == 0 {
 		cache.finished += n
@@ -194,15 +256,10 @@ func (t *Table) acknowledge(cache *replyCache, cmd *Command) bool {
 	}
 	t.hash += hashAcks(&acks) - hashAcks(&cache.Acks)
 	cache.Acks = acks
-	var unseen []*Reply
-	for _, r := range cache.replies {
-		if acks.seen(r.Seq) {
-			t.countReply(cache, r, -1)
-		} else {
-			unseen = append(unseen, r)
-		}
+	t.forgetRepliesUpTo(cache, acks.Acked)
+	for _, seq := range cmd.Done {
+		t.forgetReply(cache, seq)
 	}
-	cache.replies = unseen
 	return true
 }
 
@@ -210,9 +267,7 @@ func (t *Table) acknowledge(cache *replyCache, cmd *Command) bool {
 func (s *state) dropReplies(session uint64) {
 	cache, _ := s.replies.Delete(session)
 	s.hash -= hashAcks(&cache.Acks)
-	for _, r := range cache.replies {
-		s.countReply(&cache, r, -1)
-	}
+	s.forgetRepliesUpTo(&cache, math.MaxUint64)
 }
 
 // mergeDone returns the ranges with more seqs, in order and with gaps between.
@@ -220,11 +275,16 @@ func mergeDone(ranges []SeqRange, more []uint64) []SeqRange {
 	if len(more) == 0 {
 		return ranges
 	}
-	all := slices.Clone(ranges)
+	more = slices.Clone(more)
+	slices.Sort(more)
+	all := make([]SeqRange, 0, len(ranges)+len(more))
 	for _, seq := range more {
+		before := sort.Search(len(ranges), func(i int) bool { return ranges[i].From > seq })
+		all = append(all, ranges[:before]...)
 		all = append(all, SeqRange{seq, seq})
+		ranges = ranges[before:]
 	}
-	slices.SortFunc(all, func(a, b SeqRange) int { return cmp.Compare(a.From, b.From) })
+	all = append(all, ranges...)
 	merged := all[:1]
 	for _, r := range all[1:] {
 		last := &merged[len(merged)-1]

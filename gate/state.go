@@ -53,6 +53,8 @@ type state struct {
 	sessions cowtree.Tree[uint64, *Session]
 	replies  cowtree.Tree[uint64, replyCache] // by session
 	usage    cowtree.Tree[usageKey, usage]
+	// repliesBySeq contains all replies but those in replyCache.only.
+	repliesBySeq cowtree.Tree[sessionKey, *Reply]
 
 	histories cowtree.Tree[Name, history]
 	// evictionQueues have the names of all histories, by the order of their newest
@@ -77,7 +79,7 @@ type runKey struct {
 	name Name
 }
 
-// sessionKey is the key of a session's hold or request. Number zero comes first.
+// sessionKey is the key of a session's hold, request or reply. Number zero comes first.
 type sessionKey struct{ session, number uint64 }
 
 // usageKey says whose usage is counted: a name's, an account's, or with both an
@@ -181,6 +183,7 @@ func newState() state {
 		tasksBySession:    cowtree.New(epoch, inOrder),
 		sessions:          cowtree.New(epoch, byID),
 		replies:           cowtree.New(epoch, bySession),
+		repliesBySeq:      cowtree.New(epoch, bySessionAndSeq),
 		usage:             cowtree.New(epoch, usageOrder),
 		histories:         cowtree.New(epoch, historyOfName),
 	}

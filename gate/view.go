@@ -469,10 +469,8 @@ func (v *View) AllAcks() iter.Seq[*Acks] {
 func (v *View) AllReplies() iter.Seq[*Reply] {
 	return func(yield func(*Reply) bool) {
 		for cache := range stateIn(v).replies.All {
-			for _, r := range cache.replies {
-				if !yield(r) {
-					return
-				}
+			if !stateIn(v).eachReply(&cache, yield) {
+				return
 			}
 		}
 	}
