@@ -50,6 +50,8 @@ const (
 
 // Level 4
 const (
+	// Rule 12: each stored reply allows one more gap between the seqs that are done.
+	repliesAllowGaps behaviour = 4
 	// Rule 24: a run takes over its persistent hold only when no hotfix works beside it (takeover.go).
 	takeoverWaits behaviour = 4
 	// Rule 24: a kept hold comes back if its retry does not succeed.

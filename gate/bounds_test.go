@@ -121,11 +121,11 @@ func TestGapsInSeenAnswersAreBounded(t *testing.T) {
 		done = append(done, 10+2*i)
 	}
 	send(1, done, gate.Acquired)
-	send(2, []uint64{5}, gate.Overloaded)
+	send(2, []uint64{5, 7}, gate.Overloaded)
+	send(2, []uint64{7}, gate.Acquired) // the reply to seq 1 allows one more gap
 	send(5, nil, gate.Acquired)
-	send(2, []uint64{11}, gate.Acquired)
-	send(3, []uint64{7}, gate.Acquired)
-	send(4, []uint64{5}, gate.Overloaded)
+	send(3, []uint64{5000, 5002, 5004}, gate.Overloaded)
+	send(3, []uint64{11, 5000, 5002, 5004}, gate.Acquired)
 }
 
 // One request answers a bounded number of numbered commands.

@@ -38,7 +38,7 @@ const (
 	looksPerStep = 16
 	// selectorCheckLooks is the price of checking whether a selector could get one resource.
 	selectorCheckLooks = 8
-	// repliesPerStep is how many stored replies of a session can be copied in one step.
+	// repliesPerStep is how many stored replies of a session add one step to the price of storing another.
 	repliesPerStep = 128
 	// holdsPerStep is how many of a run's own holds can be passed over in one step.
 	holdsPerStep = MaxSearch / MaxSteps

@@ -68,7 +68,7 @@ const (
 	// before the client has acknowledged them.
 	MaxAnswers = 1024
 	// MaxDoneRanges bounds the ranges of sequence numbers above Acked that a session
-	// remembers as done.
+	// remembers as done. From level 4 on, each of its stored replies allows one more.
 	MaxDoneRanges = 1024
 	// MaxDone bounds the sequence numbers that one command names as done.
 	MaxDone = 4096

@@ -169,7 +169,7 @@ func (b *replies) see(acked uint64, done []uint64) bool {
 		next.acked++
 	}
 	maps.DeleteFunc(next.done, func(seq uint64, _ bool) bool { return seq <= next.acked })
-	if len(next.ranges()) > gate.MaxDoneRanges {
+	if len(next.ranges()) > gate.MaxDoneRanges+len(b.kept) {
 		return false
 	}
 	b.acked, b.done = next.acked, next.done

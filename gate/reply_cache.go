@@ -241,7 +241,7 @@ func (s *state) countReply(cache *replyCache, r *Reply, n int) {
 }
 
 // acknowledge notes which replies the client has seen, and forgets them. It returns
-// false, with nothing changed, when the seqs done leave more than MaxDoneRanges gaps.
+// false, with nothing changed, when the seqs done leave too many gaps.
 func (t *Table) acknowledge(cache *replyCache, cmd *Command) bool {
 	if cmd.Acked <= cache.Acked && len(cmd.Done) == 0 {
 		return true
@@ -251,7 +251,7 @@ func (t *Table) acknowledge(cache *replyCache, cmd *Command) bool {
 		acks.Acked = max(acks.Acked, acks.Done[0].To)
 		acks.Done = acks.Done[1:]
 	}
-	if len(acks.Done) > MaxDoneRanges {
+	if limit := t.maxGaps(cache); len(acks.Done) > limit {
 		return false
 	}
 	t.hash += hashAcks(&acks) - hashAcks(&cache.Acks)
@@ -261,6 +261,15 @@ func (t *Table) acknowledge(cache *replyCache, cmd *Command) bool {
 		t.forgetReply(cache, seq)
 	}
 	return true
+}
+
+// maxGaps bounds the gaps between the seqs that are done. Each waiting command leaves one. If those
+// used up the limit, the session could not send the release that they wait for.
+func (s *state) maxGaps(cache *replyCache) int {
+	if s.has(repliesAllowGaps) {
+		return MaxDoneRanges + cache.count
+	}
+	return MaxDoneRanges
 }
 
 // dropReplies forgets a session's exactly-once state.
