@@ -14,6 +14,9 @@ import (
 	"lockd/api"
 )
 
+// queuedPath gets the status 202 from stalledNode.
+const queuedPath = "/v1/keys/queued"
+
 // stalledNode answers all but POSTs over a stream, and everything by HTTP. It passes the path of
 // each POST of the stream to posts. Its stream does not know the voters, as at level 2.
 func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
@@ -34,6 +37,9 @@ func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
 					status := http.StatusOK
 					if request.Path == votersPath {
 						status = http.StatusNotFound
+					}
+					if request.Path == queuedPath {
+						status = http.StatusAccepted
 					}
 					answer, _ := api.Marshal([]api.StreamMessage{{ID: request.ID, Status: status}})
 					err = conn.Write(r.Context(), websocket.MessageText, answer)
@@ -104,4 +110,15 @@ func TestAProbeOfAnOpenStreamNeedsAnAnswer(t *testing.T) {
 		t.Error("a node that stands still passes the probe")
 	}
 	<-posts
+}
+
+func TestAStreamReportsThatARequestIsQueued(t *testing.T) {
+	transport, node := stalledNode(t, nil)
+	for path, want := range map[string]bool{queuedPath: true, "/v1/keys": false} {
+		waits := false
+		r := &Request{Method: http.MethodGet, Path: path, Poll: time.Millisecond, OnWait: func() { waits = true }}
+		if _, err := transport.Do(t.Context(), node, r); err != nil || waits != want {
+			t.Errorf("%s: waits: %v, error: %v", path, waits, err)
+		}
+	}
 }
