@@ -214,6 +214,10 @@ fuzz: ## run every fuzz test for FUZZTIME (30s)
 bench: build ## measure three nodes: cycles, hand-offs, memory, failover
 	cd bench && $(GO) run . -lockd ../bin/lockd $(BENCHFLAGS)
 
+bench-clients: build bench-clients-deps ## compare the clients of all languages with etcd's; writes docs/bench (7 minutes)
+	cd bench/peers && ../../bin/peers/peers -peers etcd -workloads C1,C2,J1 -clients 1,64,1024 -seconds 2 -java-warm-up 10s \
+		-title 'The speed of the clients' -markdown ../../docs/bench/clients.md $(PEERSFLAGS)
+
 bench-peers: build bench-peers-deps ## compare lockd with etcd, ZooKeeper and Redis; writes docs/bench (22 minutes)
 	cd bench/peers && $(GO) run . -markdown ../../docs/bench/peers.md -svg ../../docs/bench/peers.svg $(PEERSFLAGS)
 
@@ -273,8 +277,12 @@ e2e-deps:
 bench-peers-deps: etcd-deps
 	@scripts/install-tools.sh /usr/share/java/zookeeper.jar=zookeeper java=default-jre-headless redis-server=redis-server || \
 		echo "Without them, run: make bench-peers PEERSFLAGS='-peers etcd'"
-	@scripts/install-tools.sh etcdctl=etcd-client /usr/bin/python3=python3 \
-		/usr/lib/python3/dist-packages/redis=python3-redis || echo 'The workloads J1 to J4 need them.'
+	@scripts/install-tools.sh etcdctl=etcd-client /usr/bin/python3=python3 || echo 'The workloads J1, J2 and J4 need them.'
+
+bench-clients-deps: etcd-deps
+	@scripts/install-tools.sh etcdctl=etcd-client /usr/bin/python3=python3 npm=npm javac=default-jdk-headless
+	bench/peers/callers/build.sh
+	cd bench/peers && $(GO) build -o ../../bin/peers/peers .
 
 browser-deps:
 	@scripts/install-tools.sh chromium=chromium

@@ -19,6 +19,8 @@ type quantity struct {
 }
 
 var quantities = map[string]quantity{
+	"C1":  {"cycles/s", "Own locks, cycles a second", false, true},
+	"C2":  {"cycles/s", "One lock handed on, cycles a second", false, true},
 	"W1":  {"cycles/s", "Own locks without a session, cycles a second", false, true},
 	"W1s": {"cycles/s", "Own locks, cycles a second", false, true},
 	"W2":  {"hand-offs/s", "One lock handed on, hand-offs a second", false, true},
@@ -29,7 +31,6 @@ var quantities = map[string]quantity{
 	"W7":  {"gap median ms", "Leader kill gap, ms (less is better)", true, false},
 	"J1":  {"median ms", "One job, ms (less is better)", true, true},
 	"J2":  {"median ms", "Python with one lock, ms (less is better)", true, true},
-	"J3":  {"import ms", "Python client, ms (less is better)", true, true},
 	"J4":  {"cycles/s", "One Python thread, cycles a second", false, true},
 }
 

@@ -113,6 +113,14 @@ func (c *cluster) address(node int) string {
 	return fmt.Sprintf("127.0.0.1:%d", c.port+portsPerNode*node)
 }
 
+// Addresses implements system.Addressed.
+func (c *cluster) Addresses() (urls []string) {
+	for i := range nodes {
+		urls = append(urls, "http://"+c.address(i))
+	}
+	return urls
+}
+
 func (c *cluster) peerAddress(node int) string {
 	return fmt.Sprintf("127.0.0.1:%d", c.port+portsPerNode*node+1)
 }

@@ -28,6 +28,7 @@ type options struct {
 	plan          rounds.Plan
 	timeout       time.Duration
 	markdown, svg string
+	title         string
 	// ours are the names of lockd's drivers, and versions those of all services.
 	ours, versions []string
 }
@@ -41,6 +42,7 @@ type flagValues struct {
 	quick                                  bool
 
 	lockctl, etcdctl, python, pythonPath string
+	callers, libraries                   string
 	fsync                                time.Duration
 }
 
@@ -51,13 +53,13 @@ func parse(ctx context.Context, args []string, stderr io.Writer) (*options, erro
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&w.peers, "peers", "etcd,zookeeper,redis", "comma-separated `services` beside lockd, or none")
-	flags.StringVar(&w.workloads, "workloads", "W1s,W2,W3,W4,W5,W6,W7,J1,J2,J3,J4",
+	flags.StringVar(&w.workloads, "workloads", "W1s,W2,W3,W4,W5,W6,W7",
 		"comma-separated `IDs`; W1 is W1s without sessions")
-	flags.StringVar(&w.clients, "clients", "1,16,64,256,1024", "`numbers` of clients of W1s and W1")
-	flags.IntVar(&w.waiters, "waiters", 64, "clients of W2, W3 and W4")
+	flags.StringVar(&w.clients, "clients", "1,16,64,256,1024", "`numbers` of clients of C1, W1s and W1")
+	flags.IntVar(&w.waiters, "waiters", 64, "clients of C2, W2, W3 and W4")
 	flags.Float64Var(&w.seconds, "seconds", 1.5,
-		"measured time of each setting of W1 to W4 and J1 to J4; the warm-up takes a third of it")
-	flags.DurationVar(&w.javaWarmUp, "java-warm-up", 5*time.Second, "warm-up of each ZooKeeper, in which Java compiles its code")
+		"measured time of each setting of C1, C2, W1 to W4 and the jobs")
+	flags.DurationVar(&w.javaWarmUp, "java-warm-up", 5*time.Second, "warm-up of each Java process, in which it compiles its code")
 	flags.IntVar(&o.plan.Rounds, "repeat", 3, "`rounds`; figures are medians over them")
 	flags.BoolVar(&w.quick, "quick", false, "one short round with fewer settings: under 4 minutes, and figures to match")
 	flags.IntVar(&c.Held, "held", 50_000, "locks of W5, which is in the first round only")
@@ -69,10 +71,13 @@ func parse(ctx context.Context, args []string, stderr io.Writer) (*options, erro
 	flags.StringVar(&w.etcd, "etcd", "../../bin/peers/etcd", "etcd `binary`")
 	flags.StringVar(&w.lockctl, "lockctl", "", "lockctl `binary` (default: the one beside -lockd)")
 	flags.StringVar(&w.etcdctl, "etcdctl", "etcdctl", "etcdctl `binary`")
-	flags.StringVar(&w.python, "python", "/usr/bin/python3", "`interpreter` of J2 to J4, version 3.11 or later")
+	flags.StringVar(&w.python, "python", "/usr/bin/python3", "`interpreter` of C1, J2 and J4, version 3.11 or later")
 	flags.StringVar(&w.pythonPath, "python-path", "../../clients/python", "`directory` that contains the package lockd")
+	flags.StringVar(&w.callers, "callers", "../../build/.callers", "`directory` with the programs of C1 and C2")
+	flags.StringVar(&w.libraries, "libraries", "", "comma-separated `names` of the rows of C1 and C2 (default: all)")
 	flags.DurationVar(&w.fsync, "fsync", 40*time.Millisecond, "`delay` of the slow disk of J1, J2 and J4; 0 omits it")
 	flags.StringVar(&o.markdown, "markdown", "", "`file` for the tables, beside standard output")
+	flags.StringVar(&o.title, "title", "The limits of the servers", "`heading` of that file")
 	flags.StringVar(&o.svg, "svg", "", "`file` for the chart")
 	flags.DurationVar(&o.timeout, "timeout", 40*time.Minute, "stop after this `time`")
 	flags.StringVar(&o.plan.Dir, "dir", os.TempDir(), "`directory` for the files, on the disk to be measured")
@@ -134,10 +139,7 @@ func (o *options) validate(ctx context.Context, w *flagValues) error {
 		return err
 	}
 	w.lockctl = cmp.Or(w.lockctl, filepath.Join(filepath.Dir(w.lockd), "lockctl"))
-	c.Python, c.PythonPath, c.Modules = w.python, w.pythonPath, []string{"lockd"}
-	if slices.Contains(strings.Split(w.peers, ","), "redis") {
-		c.Modules = append(c.Modules, "redis")
-	}
+	c.Python, c.PythonPath = w.python, w.pythonPath
 	chosen, err := workload.Choose(strings.Split(w.workloads, ","))
 	if err != nil {
 		return fmt.Errorf("-workloads %s: %w", w.workloads, err)
@@ -193,7 +195,7 @@ func numbers(text string) (list []int, err error) {
 
 func usage(flags *flag.FlagSet, stderr io.Writer) {
 	fmt.Fprintln(stderr, "usage: peers [flags]\n\nWorkloads:")
-	for _, w := range append(workload.All(), workload.Jobs()...) {
+	for _, w := range slices.Concat(workload.Callers(), workload.All(), workload.Jobs()) {
 		fmt.Fprintf(stderr, "  %-4s %s\n", w.ID, w.Title)
 	}
 	fmt.Fprintln(stderr, "\nFlags:")

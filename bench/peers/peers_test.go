@@ -20,6 +20,7 @@ func TestWrongUsageIsSaid(t *testing.T) {
 		{"-timeout 0", "more than 0"},
 		{"-fsync -1s", "0 to 1s"},
 		{"-peers none -workloads J1 -lockctl /dev/null/lockctl", "-lockctl"},
+		{"-peers none -workloads C1 -callers /dev/null/callers", "make bench-clients-deps"},
 		{"W1", "flags only"},
 	} {
 		var stderr strings.Builder
@@ -35,7 +36,7 @@ func TestWrongUsageIsSaid(t *testing.T) {
 func TestJobsRunOnBothDisks(t *testing.T) {
 	var out, progress strings.Builder
 	code := run(t.Context(), []string{
-		"-peers=etcd,redis", "-workloads=J1,J2,J3,J4", "-repeat=1", "-seconds=0.1", "-fsync=5ms", "-dir=" + t.TempDir(),
+		"-peers=etcd", "-workloads=J1,J2,J4", "-repeat=1", "-seconds=0.1", "-fsync=5ms", "-dir=" + t.TempDir(),
 	}, &out, &progress)
 	if code == exitUsage {
 		t.Skipf("run 'make bench-peers-test' at the top of the tree: %s", progress.String())
@@ -46,7 +47,7 @@ func TestJobsRunOnBothDisks(t *testing.T) {
 	for _, part := range []string{
 		"| fast disk | median ms |", "| fsync of 5 ms | cycles/s |",
 		"| 3 | 2 |", // etcdctl grants a lease, puts a key and revokes the lease
-		"| lockd : etcd |", "| lockd : redis |", "| lockd : http.client |",
+		"| lockd : etcd |", "| lockd : http.client |",
 	} {
 		if !strings.Contains(out.String(), part) {
 			t.Errorf("no %q in\n%s", part, out.String())
@@ -69,7 +70,7 @@ func TestARunWritesTablesAndAChart(t *testing.T) {
 	if code != exitOK {
 		t.Fatalf("exit code %d\n%s", code, progress.String())
 	}
-	for path, part := range map[string]string{markdown: "| lockd stream |", svg: "<rect"} {
+	for path, part := range map[string]string{markdown: "| lockd stream limit |", svg: "<rect"} {
 		if text, err := os.ReadFile(path); err != nil || !strings.Contains(string(text), part) {
 			t.Errorf("%s: %v, %s", path, err, text)
 		}

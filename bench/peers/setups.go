@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -18,7 +20,12 @@ import (
 	"lockd/bench/workload"
 )
 
-const versionTimeout = 10 * time.Second
+const (
+	versionTimeout = 10 * time.Second
+	// programWarmUp is the warm-up of a workload.Program. Node.js needs nodeWarmUp to compile its code.
+	programWarmUp = 500 * time.Millisecond
+	nodeWarmUp    = 2 * time.Second
+)
 
 // etcdConnections is the number of etcd clients that all callers share. One, as etcd's documentation recommends, was as fast
 // as more and used less CPU.
@@ -31,7 +38,7 @@ type checker interface {
 }
 
 // setup is a way to run and use a service. workloads lists those that it takes part in; nil means all but
-// workload.Jobs.
+// workload.Jobs and workload.Callers.
 type setup struct {
 	driver    checker
 	ours      bool
@@ -43,7 +50,7 @@ func (c setup) includes(workload string) bool {
 	switch {
 	case slices.Contains([]string{"W8", "W10", "W11", "W1-stream"}, workload):
 		return false
-	case strings.HasPrefix(workload, "J"):
+	case strings.HasPrefix(workload, "J"), strings.HasPrefix(workload, "C"):
 		return slices.Contains(c.workloads, workload)
 	case workload == "W1":
 		workload = "W1s"
@@ -55,8 +62,8 @@ func (c setup) includes(workload string) bool {
 // if a chosen workload needs them.
 func setups(w *flagValues, chosen []workload.Workload) ([]setup, error) {
 	all := []setup{
-		{lockd.Driver{Path: w.lockd, Label: "lockd"}, true, "lockd", nil},
-		{lockd.Driver{Path: w.lockd, Label: "lockd stream", Stream: true}, true, "lockd", []string{"W1s", "W2", "W3", "W4"}},
+		{lockd.Driver{Path: w.lockd, Label: "lockd HTTP limit"}, true, "lockd", nil},
+		{lockd.Driver{Path: w.lockd, Label: "lockd stream limit", Stream: true}, true, "lockd", []string{"W1s", "W2", "W3", "W4"}},
 		{etcd.Driver{Path: w.etcd, Connections: etcdConnections}, false, "etcd", nil},
 		{etcd.Driver{Path: w.etcd, Connections: etcdConnections, Bare: true}, false, "etcd", []string{"W3"}},
 		{zookeeper.Driver{WarmUp: w.javaWarmUp}, false, "zookeeper", nil},
@@ -64,7 +71,7 @@ func setups(w *flagValues, chosen []workload.Workload) ([]setup, error) {
 		{redis.Driver{}, false, "redis", []string{"W1s", "W2", "W3", "W4", "W5", "W6"}},
 		{redis.Driver{Pipelined: true}, false, "redis", []string{"W1s"}},
 	}
-	all = append(all, jobSetups(w)...)
+	all = slices.Concat(all, jobSetups(w), programSetups(w))
 	families := []string{"lockd"}
 	if w.peers != "none" {
 		for name := range strings.SplitSeq(w.peers, ",") {
@@ -88,13 +95,55 @@ func setups(w *flagValues, chosen []workload.Workload) ([]setup, error) {
 // jobSetups returns the setups of workload.Jobs: on the real disk, and with the delay of -fsync.
 func jobSetups(w *flagValues) (all []setup) {
 	for _, fsync := range slices.Compact([]time.Duration{0, w.fsync}) {
-		ours := []string{"J1", "J2", "J4"}
-		if fsync == 0 {
-			ours = append(ours, "J3")
-		}
 		all = append(all,
-			setup{lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, Fsync: fsync}, true, "lockd", ours},
+			setup{lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, Fsync: fsync}, true, "lockd", []string{"J1", "J2", "J4"}},
 			setup{etcd.InstalledDriver{Path: w.etcd, Etcdctl: w.etcdctl, Fsync: fsync}, false, "etcd", []string{"J1"}})
+	}
+	return all
+}
+
+// program is a workload.Program that checks whether it is built.
+type program struct {
+	workload.Program
+	server checker
+	dir    string
+}
+
+func (p program) Check() error {
+	if _, err := os.Stat(p.dir); err != nil {
+		return fmt.Errorf("%w: run 'make bench-clients-deps' in the repository, or set -callers", err)
+	}
+	return p.server.Check()
+}
+
+// programSetups returns the setups of workload.Callers that -libraries selects. etcd runs between the
+// two other programs in Go, because a machine's speed drifts.
+func programSetups(w *flagValues) (all []setup) {
+	servers := map[string]checker{
+		"lockd": lockd.Driver{Path: w.lockd},
+		"etcd":  etcd.Driver{Path: w.etcd, Connections: etcdConnections},
+	}
+	file := func(name string) string { return filepath.Join(w.callers, name) }
+	own, both := []string{"C1"}, []string{"C1", "C2"}
+	for _, row := range []struct {
+		label, family      string
+		warmUp             time.Duration
+		workloads, command []string
+	}{
+		{"Go", "lockd", programWarmUp, both, []string{file("callers"), "lockd"}},
+		{"etcd", "etcd", programWarmUp, both, []string{file("callers"), "etcd"}},
+		{"net/http", "lockd", programWarmUp, own, []string{file("callers"), "http"}},
+		{"Python threads", "lockd", programWarmUp, own, []string{w.python, file("callers.py"), "threads"}},
+		{"Python asyncio", "lockd", programWarmUp, own, []string{w.python, file("callers.py"), "asyncio"}},
+		{"TypeScript", "lockd", nodeWarmUp, own, []string{"node", file("callers.mjs")}},
+		{"Java", "lockd", w.javaWarmUp, own, []string{"java", "-cp", file("classes"), "Callers"}},
+	} {
+		if w.libraries != "" && !slices.Contains(strings.Split(w.libraries, ","), row.label) {
+			continue
+		}
+		server := servers[row.family]
+		p := workload.Program{Driver: server, Label: row.label, Command: row.command, WarmUp: row.warmUp}
+		all = append(all, setup{program{p, server, w.callers}, row.family == "lockd", row.family, row.workloads})
 	}
 	return all
 }
@@ -119,6 +168,8 @@ func versions(ctx context.Context, w *flagValues) []string {
 	}{
 		{"lockd", w.lockd, []string{"--version"}},
 		{"lockd", w.python, []string{"--version"}},
+		{"lockd", "node", []string{"--print", "'Node.js ' + process.version"}},
+		{"lockd", "java", []string{"--version"}},
 		{"etcd", w.etcd, []string{"--version"}},
 		{"etcd", w.etcdctl, []string{"version"}},
 		{"zookeeper", "dpkg-query", []string{"--show", "zookeeper"}},

@@ -16,8 +16,11 @@ const tick = 10 * time.Millisecond
 var errFormat = errors.New("not in the form that proc(5) describes")
 
 // CPU returns the CPU time of the process, in steps of 10 ms.
-func (p *Process) CPU() (time.Duration, error) {
-	path := fmt.Sprintf("/proc/%d/stat", p.PID())
+func (p *Process) CPU() (time.Duration, error) { return CPU(p.PID()) }
+
+// CPU is Process.CPU for any process.
+func CPU(pid int) (time.Duration, error) {
+	path := fmt.Sprintf("/proc/%d/stat", pid)
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return 0, err

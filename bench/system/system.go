@@ -117,6 +117,12 @@ func (r *Retries) Add(other Retries) {
 	r.Disconnected += other.Disconnected
 }
 
+// An Addressed is a Service that other programs can use without credentials.
+type Addressed interface {
+	// Addresses returns the client URLs of the nodes.
+	Addresses() []string
+}
+
 // A Snapshotter is a Service whose nodes write snapshots that can be observed.
 type Snapshotter interface {
 	// Snapshots returns the number of snapshots that a node has begun, and whether it is writing

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -21,7 +20,6 @@ func Jobs() []Workload {
 	return []Workload{
 		{"J1", "one job, with TLS and a user: `lockctl run a -- true` and `etcdctl lock a true`", asJob(commandJob)},
 		{"J2", "a Python program starts, takes one lock and exits, with TLS and a user", asJob(pythonJob)},
-		{"J3", "Python imports the client", asJob(pythonImport)},
 		{"J4", "one Python thread acquires and releases a lock, with TLS and a user", asJob(pythonCycles)},
 	}
 }
@@ -60,7 +58,7 @@ func (b jobBench) fifo() string { return filepath.Join(b.Dir, "started") }
 // measureJob reports the time of the command line quick and the log entries of the command line
 // waiting. Both take one lock, and waiting reads b.fifo while it holds the lock.
 func (b jobBench) measureJob(ctx context.Context, quick, waiting []string) error {
-	medians, err := b.timePrograms(ctx, quick)
+	median, err := b.timeProgram(ctx, quick)
 	if err != nil {
 		return err
 	}
@@ -72,19 +70,18 @@ func (b jobBench) measureJob(ctx context.Context, quick, waiting []string) error
 		return err
 	}
 	b.line(b.disk(),
-		report.Of("median ms", measure.Median, medians[0]),
+		report.Of("median ms", measure.Median, median),
 		report.Of("log entries", measure.Median, float64(total)),
 		report.Of("entries before the work starts", measure.Median, float64(before)))
 	return nil
 }
 
-// run runs a program to its exit and returns its standard output. The program gets none of the
-// caller's variables but PATH, so that no proxy or other cluster interferes.
+// run runs a program to its exit and returns its standard output.
 func (b jobBench) run(ctx context.Context, line []string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.Duration+programTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
-	cmd.Env = append(b.service.Environment(), "PATH="+os.Getenv("PATH"), "HOME="+b.Dir, "PYTHONPATH="+b.PythonPath)
+	cmd.Env = b.environment(b.service.Environment()...)
 	var stderr strings.Builder
 	cmd.Stderr, cmd.WaitDelay = &stderr, time.Second
 	output, err := cmd.Output()
@@ -94,24 +91,19 @@ func (b jobBench) run(ctx context.Context, line []string) (string, error) {
 	return string(output), nil
 }
 
-// timePrograms runs the command lines in turns, for Duration and at least minRuns times. It returns
-// the median time of each in milliseconds. The first turn fills caches and does not count.
-func (b jobBench) timePrograms(ctx context.Context, lines ...[]string) (medians []float64, err error) {
-	times := make([][]float64, len(lines))
-	for end := time.Now().Add(b.Duration); len(times[0]) <= minRuns || time.Now().Before(end); {
-		for i, line := range lines {
-			begun := time.Now()
-			if _, err := b.run(ctx, line); err != nil {
-				return nil, err
-			}
-			times[i] = append(times[i], milliseconds(time.Since(begun)))
-			if err := sleep(ctx, b.service.FsyncDelay()); err != nil { // the slowest node finishes its fsync
-				return nil, err
-			}
+// timeProgram runs a command line for Duration and at least minRuns times. It returns the median
+// time in milliseconds. The first run fills caches and does not count.
+func (b jobBench) timeProgram(ctx context.Context, line []string) (float64, error) {
+	var times []float64
+	for end := time.Now().Add(b.Duration); len(times) <= minRuns || time.Now().Before(end); {
+		begun := time.Now()
+		if _, err := b.run(ctx, line); err != nil {
+			return 0, err
+		}
+		times = append(times, milliseconds(time.Since(begun)))
+		if err := sleep(ctx, b.service.FsyncDelay()); err != nil { // the slowest node finishes its fsync
+			return 0, err
 		}
 	}
-	for _, all := range times {
-		medians = append(medians, measure.Median.Of(all[1:]))
-	}
-	return medians, nil
+	return measure.Median.Of(times[1:]), nil
 }

@@ -46,6 +46,11 @@ const (
 	// outrunTimeout limits the time for which W11 pauses a follower.
 	outrunTimeout = 5 * time.Minute
 
+	// warmUpCallers is the number of callers during Program.WarmUp. The callers of each setting
+	// first run for connectTime, in which they open their connections.
+	warmUpCallers = 64
+	connectTime   = 200 * time.Millisecond
+
 	// minRuns is the least number of runs of a program whose median time is reported.
 	minRuns = 5
 	// programTimeout limits a run of a program, and each wait while its log entries are counted.

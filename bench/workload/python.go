@@ -40,25 +40,6 @@ func pythonJob(ctx context.Context, b jobBench) error {
 	return b.measureJob(ctx, b.python(oneLock), b.python(oneLock, b.fifo()))
 }
 
-// pythonImport is J3: it times a Python that imports one of Config.Modules, and one that does nothing.
-func pythonImport(ctx context.Context, b jobBench) error {
-	lines := [][]string{b.python("pass")}
-	for _, module := range b.Modules {
-		lines = append(lines, b.python("import "+module))
-	}
-	medians, err := b.timePrograms(ctx, lines...)
-	if err != nil {
-		return err
-	}
-	for i, module := range b.Modules {
-		b.lineOf(module, "import",
-			report.Of("import ms", measure.Median, medians[i+1]-medians[0]),
-			report.Of("start-up ms", measure.Median, medians[0]),
-			report.Of("together ms", measure.Median, medians[i+1]))
-	}
-	return nil
-}
-
 // pythonCycles is J4: it compares lockd's client with the same two requests over http.client.
 func pythonCycles(ctx context.Context, b jobBench) error {
 	output, err := b.run(ctx, b.python(cyclesProgram, fmt.Sprint(b.WarmUp.Seconds()), fmt.Sprint(b.Duration.Seconds())))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +23,7 @@ type Workload struct {
 	run   func(ctx context.Context, b *bench) error
 }
 
-// All returns the workloads that use a system.Client. Jobs returns the others.
+// All returns the workloads that use a system.Client. Jobs and Callers return the others.
 func All() []Workload {
 	return []Workload{
 		{"W1", "own locks: each client acquires and releases a lock of its own, without a session", ownLocks(0)},
@@ -46,7 +47,7 @@ func Choose(ids []string) ([]Workload, error) {
 	var chosen []Workload
 	for _, id := range ids {
 		found := false
-		for _, w := range append(All(), Jobs()...) {
+		for _, w := range slices.Concat(All(), Jobs(), Callers()) {
 			if strings.EqualFold(w.ID, id) {
 				chosen, found = append(chosen, w), true
 			}
@@ -60,11 +61,11 @@ func Choose(ids []string) ([]Workload, error) {
 
 // Config has the sizes of the workloads.
 type Config struct {
-	// Clients are the numbers of clients of W1, W3 and W4.
+	// Clients are the numbers of clients of C1, W1, W3 and W4.
 	Clients []int
 	// InFlight are those of W1-stream.
 	InFlight []int
-	// Waiters are those of W2.
+	// Waiters are those of C2 and W2.
 	Waiters []int
 	// WarmUp precedes each Duration in which W1 to W4 are measured.
 	WarmUp, Duration time.Duration
@@ -81,10 +82,8 @@ type Config struct {
 	SessionTTL, Renew time.Duration
 	// Through are the nodes that the clients use.
 	Through Through
-	// Python is the interpreter of J2 to J4, and PythonPath the directory that contains lockd's package.
+	// Python is the interpreter of J2 and J4, and PythonPath the directory that contains lockd's package.
 	Python, PythonPath string
-	// Modules are the Python modules that J3 imports.
-	Modules []string
 }
 
 // Through selects nodes.

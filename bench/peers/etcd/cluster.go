@@ -198,6 +198,9 @@ func (c *cluster) Dial(ctx context.Context, caller system.ClientOptions) (system
 	return u, nil
 }
 
+// Addresses implements system.Addressed.
+func (c *cluster) Addresses() []string { return c.control.Endpoints() }
+
 // Close kills the processes: members that all end the orderly way wait for each
 // other to take over.
 func (c *cluster) Close() error {
