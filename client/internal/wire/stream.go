@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+	"github.com/go-json-experiment/json"
 
 	"lockd/api"
 	"lockd/internal/chans"
@@ -314,6 +315,7 @@ func (s *stream) push(r api.StreamRequest) {
 }
 
 func (s *stream) writeLoop() {
+	var buffer bytes.Buffer
 	for chans.Await(s.ctx, s.enqueued) {
 		// Let runnable callers enqueue their requests, so that they join this message.
 		runtime.Gosched()
@@ -323,7 +325,7 @@ func (s *stream) writeLoop() {
 		s.mu.Unlock()
 		for len(queue) > 0 {
 			n := batchSize(queue)
-			if err := s.write(queue[:n]); err != nil {
+			if err := s.write(queue[:n], &buffer); err != nil {
 				s.fail(err)
 				return
 			}
@@ -344,14 +346,15 @@ func batchSize(queue []api.StreamRequest) int {
 	return len(queue)
 }
 
-func (s *stream) write(batch []api.StreamRequest) error {
-	message, err := api.Marshal(batch)
-	if err != nil {
+// write encodes one message into a buffer and sends it.
+func (s *stream) write(batch []api.StreamRequest, message *bytes.Buffer) error {
+	message.Reset()
+	if err := json.MarshalWrite(message, batch); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, writeTimeout)
 	defer cancel()
-	return s.conn.Write(ctx, websocket.MessageText, message)
+	return s.conn.Write(ctx, websocket.MessageText, message.Bytes())
 }
 
 func (s *stream) readLoop() {

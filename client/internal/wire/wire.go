@@ -42,7 +42,7 @@ const (
 	// stream. A node accepts twice that.
 	maxBatchBytes    = api.MaxStreamBytes / 2
 	maxBatchRequests = api.MaxStreamInFlight / 2
-	// maxKeptBytes bounds the buffer that a stream keeps between two messages.
+	// maxKeptBytes bounds the read buffer that a stream keeps between two messages.
 	maxKeptBytes = 512 << 10
 	// writeTimeout bounds the sending of one message.
 	writeTimeout = 5 * time.Second
