@@ -7,6 +7,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.LongAdder;
 import lockd.HeldLock;
 import lockd.LockLostException;
+import lockd.LockOptions;
 import lockd.LockdClient;
 
 /** Takes locks from many threads. See doc.go. */
@@ -18,7 +19,7 @@ final class Callers {
 
     public static void main(String[] args) throws InterruptedException, ExecutionException {
         try (var client = LockdClient.builder().ttl(TTL).build(); var input = new Scanner(System.in)) {
-            HeldLock witness = client.lock("witness");
+            HeldLock witness = client.lock("witness", LockOptions.builder().interruptOnLoss(false).build());
             while (input.hasNextInt()) {
                 new Callers().run(client, witness, input.nextInt(), input.nextInt(), input.nextInt());
             }

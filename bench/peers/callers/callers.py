@@ -34,7 +34,8 @@ def run_threads(client: lockd.Client, witness: lockd.Lock, callers: int, locks: 
     def call(name: str) -> Counter[str]:
         count: Counter[str] = Counter()
         start.wait()
-        while time.monotonic() < began + millis / 1000:
+        end = time.monotonic() + millis / 1000  # thousands of threads take seconds to wake up
+        while time.monotonic() < end:
             try:
                 with client.lock(name):
                     pass
