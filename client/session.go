@@ -22,8 +22,8 @@ type sessionKey struct {
 
 // sessionSlot holds the current session with one key.
 type sessionSlot struct {
-	// opening (capacity 1) is held while session is read or replaced, and while a
-	// session is being opened. Unlike a mutex it lets a caller stop waiting.
+	// opening (capacity 1) is held while a session is being opened.
+	// Unlike a mutex it lets a caller stop waiting.
 	opening chan struct{}
 	// session is written under Client.mu too.
 	session *session
@@ -38,6 +38,7 @@ type session struct {
 	key         sessionKey
 	ttl, margin time.Duration
 	seqs        seqs
+	window      window
 	// opening is what the acquires send to open a session that is only reserved. It is nil once the session is
 	// known to be open.
 	opening atomic.Pointer[api.SessionOpen]
@@ -56,7 +57,7 @@ type session struct {
 	leaseEnd time.Duration
 	// losses is how many holds the cluster has taken from the session so far.
 	losses uint64
-	// These times are on the clock of the client. lastUsed is when an acquire last began or a hold was
+	// These times are on the clock of the client. lastUsed is when an acquire last began or the last hold was
 	// released, and lastAwake when the process was last seen to run.
 	lastUsed, lastAwake time.Duration
 	// pause is how long the process has stood still since the present lease began, and pauseEnd until when.
@@ -76,7 +77,11 @@ func (c *Client) session(ctx context.Context, key sessionKey, reserve bool) (*se
 		slot = &sessionSlot{opening: make(chan struct{}, 1)}
 		c.sessions[key] = slot
 	}
+	current := slot.session
 	c.mu.Unlock()
+	if current != nil && current.isAlive() {
+		return current, nil
+	}
 
 	select {
 	case slot.opening <- struct{}{}:
@@ -131,8 +136,8 @@ func (c *Client) openSession(ctx context.Context, ttl time.Duration, reserve boo
 	}
 	s := &session{
 		c: c, id: opened.ID, ttl: time.Duration(opened.TTLMS) * time.Millisecond,
-		reconcileDue: make(chan struct{}, 1),
-		guards:       make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
+		reconcileDue: make(chan struct{}, 1), window: make(window, windowSize),
+		guards: make(map[*guardState]struct{}), holds: make(map[holdName]*hold),
 		pending: make(map[*pendingAcquire]struct{}), blocks: make(map[holdName]acquireBlock),
 	}
 	s.margin = c.config.margin(s.ttl)
@@ -161,13 +166,20 @@ func (s *session) newKeepalive() *call {
 // command sends a command that the cluster applies exactly once, and waits until it is
 // decided. body returns the request with the given seq.
 func command[T any](ctx context.Context, s *session, path string, q queueing, body func(api.Once) any) (*T, error) {
+	ctx, stop := merge(ctx, s.ctx)
+	defer stop()
+	leave, err := s.window.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	once := s.seqs.next()
 	raw, err := encode(body(once))
 	if err != nil {
 		s.seqs.finish(once, false)
 		return nil, err
 	}
-	r := &call{Request: wire.Request{Method: http.MethodPost, Path: path, Body: raw}, repeatable: true}
+	r := &call{Request: wire.Request{Method: http.MethodPost, Path: path, Body: raw}, repeatable: true, inSession: true}
 	r.Poll, r.overdue = min(q.wait, q.poll()), q.overdue
 	r.onRepeat = func() {
 		if raw, err := encode(body(once)); err == nil {
@@ -177,8 +189,7 @@ func command[T any](ctx context.Context, s *session, path string, q queueing, bo
 	// The cluster may keep too many answers for this session. Report the answers
 	// that have arrived since.
 	r.onOverload = func() { once = s.seqs.renew(once) }
-	ctx, stop := merge(ctx, s.ctx)
-	defer stop()
+	r.OnWait = leave
 	response, err := s.c.doUntilDecided(ctx, r)
 	s.seqs.finish(once, err == nil || isTableRefusal(err))
 	if errors.Is(err, ErrSessionNotFound) {

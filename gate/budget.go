@@ -40,7 +40,7 @@ const (
 	selectorCheckLooks = 8
 	// scannedPerLook is how many resources a sampler can match in one look.
 	scannedPerLook = 4
-	// repliesPerStep is how many stored replies of a session can be copied in one step.
+	// repliesPerStep is how many stored replies of a session add one step to the price of storing another.
 	repliesPerStep = 128
 	// holdsPerStep is how many of a run's own holds can be passed over in one step.
 	holdsPerStep = MaxSearch / MaxSteps

@@ -68,14 +68,14 @@ const (
 	// before the client has acknowledged them.
 	MaxAnswers = 1024
 	// MaxDoneRanges bounds the ranges of sequence numbers above Acked that a session
-	// remembers as done.
+	// remembers as done. From level 4 on, each of its stored replies allows one more.
 	MaxDoneRanges = 1024
 	// MaxDone bounds the sequence numbers that one command names as done.
 	MaxDone = 4096
 	// MaxJoins bounds the commands that wait for the answer of one request.
 	MaxJoins = 8
 	// MaxReplies bounds the numbered commands of one session that wait, together with its
-	// answers. Storing one more copies the list.
+	// answers.
 	MaxReplies = 10_000
 	// MaxHistory bounds the endings that are remembered of one name.
 	MaxHistory = 8

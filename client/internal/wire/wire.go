@@ -42,6 +42,8 @@ const (
 	// stream. A node accepts twice that.
 	maxBatchBytes    = api.MaxStreamBytes / 2
 	maxBatchRequests = api.MaxStreamInFlight / 2
+	// maxKeptBytes bounds the read buffer that a stream keeps between two messages.
+	maxKeptBytes = 512 << 10
 	// writeTimeout bounds the sending of one message.
 	writeTimeout = 5 * time.Second
 	// A stream that was silent for silenceTimeout is pinged, and given up if no
@@ -115,6 +117,16 @@ type Request struct {
 	Urgent bool
 	// Reserved makes a request that goes by HTTP use the connections of urgent requests.
 	Reserved bool
+	// OnWait is called, by the goroutine that sends the request, when the request may have begun to
+	// wait for other requests. It may be nil.
+	OnWait func()
+}
+
+// NoteWait calls OnWait, if that is set.
+func (r *Request) NoteWait() {
+	if r.OnWait != nil {
+		r.OnWait()
+	}
 }
 
 // Response is an answer, whatever its status.
@@ -188,6 +200,9 @@ func (t *Transport) Do(ctx context.Context, node string, r *Request) (*Response,
 			return response, err
 		}
 	}
+	if r.Poll > 0 { // HTTP reports only after the poll that a request is queued
+		r.NoteWait()
+	}
 	return t.doHTTP(ctx, node, r)
 }
 
@@ -211,7 +226,7 @@ func (t *Transport) doBoth(ctx context.Context, node string, s *stream, r *Reque
 	select {
 	case m, ok := <-answers:
 		if ok {
-			return s.response(&m), nil
+			return s.response(m), nil
 		}
 	case <-done:
 	}
