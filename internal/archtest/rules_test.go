@@ -146,7 +146,7 @@ var layers = map[string]layer{
 	},
 	"cmd/lockctl": {
 		inside: []string{"internal/buildinfo", "api", "client", "internal/auditlog",
-			atomicfile, backup, patience, socket, textfile},
+			atomicfile, backup, patience, socket, textfile, tooold},
 		outside: []string{cli, "github.com/mattn/go-runewidth", "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
@@ -173,8 +173,9 @@ var layers = map[string]layer{
 	},
 	ctl + "health": {inside: []string{"api", "client", ctl + "render", ctl + "exit"}, never: []string{"log"}},
 	ctl + "advice": {
-		inside: []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", "fsm/access", tooold},
-		never:  []string{"log"},
+		outside: []string{"github.com/xrash/smetrics"},
+		inside:  []string{"api", "client", ctl + "render", ctl + "locks", ctl + "exit", "fsm/access", tooold},
+		never:   []string{"log"},
 	},
 	ctl + "lockenv": {
 		inside: []string{"api", "client", ctl + "supervise", ctl + "render", ctl + "locks", ctl + "exit"},
