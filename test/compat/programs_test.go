@@ -31,7 +31,8 @@ const (
 var (
 	commandsSection = regexp.MustCompile(`(?s)\nCOMMANDS:\n.*?(\n\n[A-Z]|$)`)
 	commandEntry    = regexp.MustCompile(`(?m)^ {3,5}([a-z][\w-]*(?:, [\w-]+)*)(?:  |$)`)
-	optionsSection  = regexp.MustCompile(`(?s)\n(GLOBAL )?OPTIONS:\n.*`)
+	optionsSection  = regexp.MustCompile(`(?s)\n((GLOBAL )?OPTIONS:\n|[A-Z][^a-z\n]*:\n {3}-).*`)
+	description     = regexp.MustCompile(`\nDESCRIPTION:\n(( .*)?\n)*`)
 	flagEntry       = regexp.MustCompile(`(?m)^ {3}(-\S+(?: \S+)*)`)
 	flagName        = regexp.MustCompile(`(?:^|, )(--?[\w-]+)( \w)?`)
 	knownKeys       = regexp.MustCompile(`the keys are (.*)`)
@@ -90,6 +91,7 @@ func commandLines(t *testing.T, binaries real.Binaries) (names []string) {
 
 // flagsIn returns the flags in a help text. "=" follows a flag that takes a value.
 func flagsIn(help string) (flags []string) {
+	help = description.ReplaceAllString(help, "\n")
 	for _, entry := range flagEntry.FindAllStringSubmatch(optionsSection.FindString(help), -1) {
 		for _, flag := range flagName.FindAllStringSubmatch(entry[1], -1) {
 			if flag[2] != "" {
