@@ -95,6 +95,10 @@ func TestReleasedClientsSeeAFreezeAsATreeLock(t *testing.T) {
 			}
 		}
 		h.post("/v1/terraform/lock?ref="+top, `{"ID":"a"}`).is(423)
+		h.get("/v1/locks/" + top).is(200).read(&state)
+		if own := state.CoveredBy[len(state.CoveredBy)-1]; !own.Freeze || own.Mode != api.Shared {
+			t.Errorf("an observer would take the freeze for a leader: %+v", own)
+		}
 	})
 }
 

@@ -23,7 +23,11 @@ func (t *tableReader) lock(name gate.Name, after gate.Cursor, most int) api.Lock
 	if len(l.Freezes) > 0 {
 		state.Freezes = t.freezes(l.Freezes)
 		state.CoveredBy = state.CoveredBy[:min(len(state.CoveredBy), gate.MaxBlockers-1)] // the list has a released bound
-		state.CoveredBy = append(state.CoveredBy, api.NamedHold{Ref: l.Freezes[0].Name.Text, Hold: t.standIn(&l.Freezes[0])})
+		standIn := api.NamedHold{Ref: l.Freezes[0].Name.Text, Hold: t.standIn(&l.Freezes[0])}
+		if standIn.Ref == name.Text { // Java 0.3.0 takes an exclusive hold of the name for its leader
+			standIn.Mode = api.Shared
+		}
+		state.CoveredBy = append(state.CoveredBy, standIn)
 	}
 	for i, wait := range t.waiters(l.WaitingAbove) {
 		ref := l.WaitingAbove[i].Name.Text
