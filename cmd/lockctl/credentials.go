@@ -118,40 +118,18 @@ func (a *app) checkRotation(ctx context.Context, r *request) error {
 	if err != nil || !user.FormerToken {
 		return err
 	}
-	risk, err := rotationRisk(ctx, r.cluster, user.Name)
+	status, err := r.cluster.Status(ctx)
 	if err != nil {
 		return err
 	}
-	if risk == "" {
+	if !slices.ContainsFunc(status.Members, func(m api.Member) bool { return strings.Contains(m.ClusterKeys, ",") }) {
 		a.out.Say("warning: the token from before the last rotation of %s stops working", user.Name)
 		return nil
 	}
-	return exit.With(exit.Refused, fmt.Errorf("this would lock out the clients that still have the token from before "+
-		"the last rotation, and %s. Nothing was changed. For a new CA or new addresses, run `lockctl user refresh FILE`. "+
-		"If all clients have the latest token, add --force", risk))
-}
-
-// rotationRisk says why this is a bad time to revoke a token of user, or returns "".
-func rotationRisk(ctx context.Context, cluster *client.Client, user string) (string, error) {
-	status, err := cluster.Status(ctx)
-	if err != nil {
-		return "", err
-	}
-	if slices.ContainsFunc(status.Members, func(m api.Member) bool { return strings.Contains(m.ClusterKeys, ",") }) {
-		return "a rotation of the cluster key is under way", nil
-	}
-	for page := (client.Page{Limit: api.DefaultListed}); ; {
-		got, err := cluster.SessionList(ctx, page)
-		switch {
-		case err != nil:
-			return "", err
-		case slices.ContainsFunc(got.Sessions, func(s api.SessionState) bool { return s.User == user }):
-			return user + " has open sessions", nil
-		case got.Next == "":
-			return "", nil
-		}
-		page.After = got.Next
-	}
+	return exit.With(exit.Refused, errors.New("this would lock out the clients that still have the token from before "+
+		"the last rotation, and a rotation of the cluster key is under way. Nothing was changed. "+
+		"For a new CA or new addresses, run `lockctl user refresh FILE`. "+
+		"If all clients have the latest token, add --force"))
 }
 
 func (a *app) authorityCommand() *cli.Command {

@@ -74,8 +74,8 @@ func (a *app) userRotate() *cli.Command {
 	return &cli.Command{
 		Name: "rotate", Usage: "give a user a new token and write a new credentials file", ArgsUsage: "NAME",
 		Description: `The former token works until the next rotation. Running clients use the new one as soon as
-their file has it. Locks and sessions stay. That next rotation needs --force while the user
-has sessions, or while the cluster key is being rotated.
+their file has it. Locks and sessions stay. That next rotation needs --force while the
+cluster key is being rotated.
 
   sudo lockctl user rotate ci --file new.lockd`,
 		Flags: []cli.Flag{

@@ -123,12 +123,11 @@ var wrongSteps = []struct {
 		s.lockctl(s.n1, 1, "other rules", "user", "add", "ci", "--allow=admin", "--file", file)
 		s.lockctl(s.n1, 0, "", "session", "open", "--ttl=1h", "--credentials", file)
 		s.lockctl(s.n1, 0, "", "user", "rotate", "ci", "--file=-")
-		s.lockctl(s.n1, 1, "user refresh", "user", "rotate", "ci", "--file=-")
 		for range 2 {
 			s.lockctl(s.n1, 0, s.n1.URL, "user", "refresh", file)
 		}
 		s.lockctl(s.n1, 0, "", "list", "--credentials", file)
-		s.lockctl(s.n1, 0, "", "user", "rotate", "ci", "--file=-", "--force")
+		s.lockctl(s.n1, 0, "stops working", "user", "rotate", "ci", "--file=-")
 		s.lockctl(s.n1, 77, "", "user", "refresh", file)
 	}},
 	{name: "restart with a broken file, interrupted, and twice", isLong: true, steps: func(s *scene) {
