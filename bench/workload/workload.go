@@ -84,6 +84,8 @@ type Config struct {
 	Through Through
 	// Python is the interpreter of J2 and J4, and PythonPath the directory that contains lockd's package.
 	Python, PythonPath string
+	// Deprecated: no workload reads Modules.
+	Modules []string
 }
 
 // Through selects nodes.
