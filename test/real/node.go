@@ -185,6 +185,9 @@ func (n *Node) Signal(s syscall.Signal) {
 	if err := n.cmd.Process.Signal(s); err != nil {
 		n.tb.Fatalf("%v to %s: %v", s, n.Name, err)
 	}
+	if s == syscall.SIGSTOP {
+		awaitPause(n.cmd.Process.Pid)
+	}
 }
 
 // Kill kills the process with SIGKILL and waits until it has ended.
