@@ -1,7 +1,8 @@
 package api
 
 // Attributes are fields of a LockAcquire that come back, as they were sent, in its waiting request, its
-// grants and its holds. Any and HoldFor need level 2, AlsoThrough and OuterRunID level 4, the others level 3.
+// grants and its holds. Any and HoldFor need level 2, AlsoThrough, OuterRunID and UntilSuccess level 4, the
+// others level 3.
 type Attributes struct {
 	// Any makes the references a pool. The run gets that many of them, and the answer says which.
 	Any uint32 `json:"any,omitzero"`
@@ -22,6 +23,8 @@ type Attributes struct {
 	// OuterRunID is the run of the same user for which this one does a part of the work. The request passes the
 	// freezes that this run would pass, and goes ahead of the requests that wait for its holds.
 	OuterRunID string `json:"outer_run_id,omitzero"`
+	// UntilSuccess leaves the window of MinHold only after a success. It needs MinHold, and a hold in a session.
+	UntilSuccess bool `json:"until_success,omitzero"`
 }
 
 // AllThrough returns Through and AlsoThrough as one list.
@@ -52,6 +55,9 @@ type Failed struct {
 	Failure string `json:"failure,omitzero"`
 	// NoKeep ends the holds in spite of their KeepOnFailure.
 	NoKeep bool `json:"no_keep,omitzero"`
+	// Unfinished says that the job was cancelled or never began, so that it counts neither as a success nor as a
+	// failure in a row (rule 29). A Failure beside it has all its other effects. It needs level 4.
+	Unfinished bool `json:"unfinished,omitzero"`
 }
 
 // MaxFailureBytes bounds Failed.Failure.

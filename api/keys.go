@@ -32,8 +32,9 @@ type KeyAcquire struct {
 	KeepOnFailure Duration `json:"keep_on_failure,omitzero"`
 	// Open opens Session first, if that is only reserved. It needs Seq and level 3.
 	Open *SessionOpen `json:"open,omitzero"`
-	// OuterRunID is as in Attributes.
-	OuterRunID string `json:"outer_run_id,omitzero"`
+	// OuterRunID and UntilSuccess are as in Attributes.
+	OuterRunID   string `json:"outer_run_id,omitzero"`
+	UntilSuccess bool   `json:"until_success,omitzero"`
 }
 
 // KeyAcquired is the 200 answer to KeyAcquire.

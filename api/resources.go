@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // Labels describe a resource. All who may read its reference see them.
 type Labels map[string]string
 
@@ -8,6 +10,12 @@ type Labels map[string]string
 type ResourceSet struct {
 	Ref    string `json:"ref"`
 	Labels Labels `json:"labels,omitzero"`
+	// Merge keeps the stored labels that Labels does not name, except those in Unset. These two and Expect need
+	// level 4.
+	Merge bool     `json:"merge,omitzero"`
+	Unset []string `json:"unset,omitzero"`
+	// Expect makes the resource overdue after that long without a success. Zero removes that, and nil leaves it.
+	Expect *Duration `json:"expect,omitzero"`
 }
 
 // ResourceChanged is the answer to ResourceSet.
@@ -36,6 +44,23 @@ type Resource struct {
 	Holders []NamedHold `json:"holders"`
 	// Freezes are the first on it and above it.
 	Freezes []Freeze `json:"freezes,omitzero"`
+	TrackRecord
+}
+
+// TrackRecord says how the jobs on a resource have ended (rule 29). It is zero below level 4.
+type TrackRecord struct {
+	// SucceededAt is the end of the last success, if there was one.
+	SucceededAt time.Time `json:"succeeded_at,omitzero"`
+	// Failures counts the failures since then, and LastFailure is the text of the last. Failing says that they are
+	// three or more.
+	Failures    uint32 `json:"failures,omitzero"`
+	LastFailure string `json:"last_failure,omitzero"`
+	Failing     bool   `json:"failing,omitzero"`
+	// Expect is the longest time that may pass without a success. It is over at DueAt, and the resource is then
+	// Overdue.
+	Expect  Duration  `json:"expect,omitzero"`
+	DueAt   time.Time `json:"due_at,omitzero"`
+	Overdue bool      `json:"overdue,omitzero"`
 }
 
 // UseCounts count resources by their state.

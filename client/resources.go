@@ -33,6 +33,11 @@ func (c *Client) ResourceSet(ctx context.Context, ref string, labels api.Labels)
 	return post[api.ResourceChanged](ctx, c, "/v1/resources/set", api.ResourceSet{Ref: ref, Labels: labels}, true, 0)
 }
 
+// ResourceUpdate is ResourceSet with all fields of the request.
+func (c *Client) ResourceUpdate(ctx context.Context, change api.ResourceSet) (*api.ResourceChanged, error) {
+	return post[api.ResourceChanged](ctx, c, "/v1/resources/set", change, true, 0)
+}
+
 // ResourceRemove removes a resource. Its holds stay.
 func (c *Client) ResourceRemove(ctx context.Context, ref string) (*api.ResourceChanged, error) {
 	return post[api.ResourceChanged](ctx, c, "/v1/resources/remove", api.ResourceSet{Ref: ref}, true, 0)
