@@ -708,8 +708,8 @@ paths:
       operationId: history
       summary: Show how the last grants of a name ended
       description: |
-        Send exactly one of `key` and `ref`. The answer has the last eight endings, the newest first. The cluster remembers
-        16 384 names whose last holder ended well and 16 384 whose last holder ended badly. Other names have no endings.
+        Send exactly one of `key` and `ref`. The answer has the last eight endings, the newest first. `GET /v1/timeline`
+        goes further back. Below level 4, the cluster remembers only 16 384 names whose last holder ended well, and as many others.
       parameters:
         - {name: key, in: query, description: The key, schema: {type: string, minLength: 1, maxLength: 512}}
         - {name: ref, in: query, description: The reference, schema: {type: string, minLength: 1}}
@@ -724,6 +724,37 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/timeline:
+    get:
+      tags: [locks]
+      operationId: timeline
+      summary: Show the long history of a name or a tree
+      description: |
+        The holds, waits and freezes of a key, a reference or a tree, with the freezes and tree locks above it (rule 30).
+        A tree has only what you may read. Needs level 4.
+      parameters:
+        - {name: key, in: query, description: The key, schema: {type: string, minLength: 1, maxLength: 512}}
+        - {name: ref, in: query, description: The reference, schema: {type: string, minLength: 1}}
+        - {name: scope, in: query, description: 'tree adds the references below ref, or without ref all', schema: {$ref: '#/components/schemas/Scope'}}
+        - {name: since, in: query, description: Leaves out what ended before this time, schema: {$ref: '#/components/schemas/Time'}}
+        - {name: until, in: query, description: Leaves out what was asked for after this time, schema: {$ref: '#/components/schemas/Time'}}
+        - $ref: '#/components/parameters/After'
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        "200":
+          description: A page of the history.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Timeline'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/LeaderTooOld'}
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -2194,7 +2225,7 @@ components:
         end: {type: string, enum: [expired, broken]}
     Attributes:
       type: object
-      description: Fields of an acquire of references that come back in its request, grants and holds. any and hold_for need level 2, also_through and outer_run_id level 4, the others level 3
+      description: Fields of an acquire of references that come back in its request, grants and holds. any and hold_for need level 2, also_through, outer_run_id and until_success level 4, the others level 3
       properties:
         any: {type: integer, minimum: 1, maximum: 64, description: 'Makes the references a pool, of which the run gets this many'}
         hold_for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. A persistent hold ends by itself this long after its grant. Not with min_hold'}
@@ -2203,7 +2234,9 @@ components:
         through: {$ref: '#/components/schemas/Reference', description: 'The request passes the freezes, tree locks and kept holds on this reference, and your bookings there (rule 25). Needs a reason, and the rule break except for your own tree locks and bookings'}
         also_through: {type: array, maxItems: 15, items: {$ref: '#/components/schemas/Reference'}, description: 'Further references like through, which it needs. In a hold, the two also contain what it has inherited. Reads leave out a reference that covers nothing that you may read'}
         outer_run_id: {$ref: '#/components/schemas/OuterRunId'}
+        until_success: {$ref: '#/components/schemas/UntilSuccess'}
     OuterRunId: {type: string, maxLength: 128, description: 'Your run for which this one does a part of the work (rule 28). The request passes the freezes that the outer run would pass, and goes ahead of the requests that wait for its holds. Needs level 4'}
+    UntilSuccess: {type: boolean, description: 'Only a success (rule 29) leaves the name blocked for the rest of min_hold. Needs min_hold, a hold in a session, and level 4'}
     First: {type: boolean, description: 'The request goes ahead of all ordinary ones. Needs the rule break, a reason and level 3'}
     KeepOnFailure: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. If the hold is released with a failure or its session expires, the run keeps it for this long, with a new token. Needs level 3'}
     Failure: {type: string, minLength: 1, maxLength: 256, description: Why the work under the hold has failed}
@@ -2214,6 +2247,7 @@ components:
       properties:
         failure: {$ref: '#/components/schemas/Failure'}
         no_keep: {type: boolean, description: The hold ends in spite of its keep_on_failure}
+        unfinished: {type: boolean, description: 'The job was cancelled or never began, so it is neither a success nor a failure in a row (rule 29). Needs level 4'}
     PreviousFailure:
       type: object
       description: The last holder, if its work has failed
@@ -2244,6 +2278,9 @@ components:
       properties:
         ref: {$ref: '#/components/schemas/Reference'}
         labels: {$ref: '#/components/schemas/Labels'}
+        merge: {type: boolean, description: The stored labels that labels does not name stay. Needs level 4}
+        unset: {type: array, maxItems: 16, items: {type: string, maxLength: 63}, description: The labels to remove. Needs merge}
+        expect: {$ref: '#/components/schemas/Duration', description: 'From 1s to 9600h. The resource is overdue after this long without a success. 0s removes that. If it is absent, the stored one stays. Needs level 4'}
     ResourceChanged:
       type: object
       required: [changed]
@@ -2260,6 +2297,13 @@ components:
         state: {$ref: '#/components/schemas/Use'}
         holders: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: The first holds on it and on the trees above it}
         freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: The first freezes on it and above it}
+        succeeded_at: {$ref: '#/components/schemas/Time', description: The end of its last success (rule 29)}
+        failures: {type: integer, format: int64, minimum: 1, description: The failures since then}
+        last_failure: {$ref: '#/components/schemas/Failure'}
+        failing: {type: boolean, description: Three or more jobs have failed in a row}
+        expect: {$ref: '#/components/schemas/Duration', description: The longest time that may pass without a success}
+        due_at: {$ref: '#/components/schemas/Time', description: When that time is over}
+        overdue: {type: boolean, description: due_at has passed}
     ResourceList:
       type: object
       description: Only the first page has the counts and the queue, and only if they are not zero
@@ -2462,6 +2506,7 @@ components:
         first: {$ref: '#/components/schemas/First'}
         keep_on_failure: {$ref: '#/components/schemas/KeepOnFailure'}
         outer_run_id: {$ref: '#/components/schemas/OuterRunId'}
+        until_success: {$ref: '#/components/schemas/UntilSuccess'}
     KeyAcquired:
       type: object
       required: [result, key, run_id, token, reentrant, acquired_at, limit, slot]
@@ -2733,6 +2778,42 @@ components:
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
         endings: {type: array, maxItems: 8, items: {$ref: '#/components/schemas/Ending'}}
+    Timeline:
+      type: object
+      required: [spans, complete_since, now]
+      additionalProperties: false
+      properties:
+        spans: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'What has ended, the last to end first'}
+        ongoing: {type: array, items: {$ref: '#/components/schemas/TimelineSpan'}, description: 'The freezes, holds and waiting requests of this moment. Only on the first page'}
+        more_ongoing: {type: boolean, description: Some of those were left out}
+        complete_since: {$ref: '#/components/schemas/Time', description: All that has ended after this time was kept. A later page may have a later time}
+        now: {$ref: '#/components/schemas/Time', description: The clock of the node that answers}
+        next: {type: string, description: The parameter after of the next page. Absent on the last page}
+    TimelineSpan:
+      type: object
+      description: A time in which a key or a reference was held, waited for or frozen
+      required: [kind, mode, started_at, waited_ms, held_ms]
+      additionalProperties: false
+      properties:
+        key: {$ref: '#/components/schemas/KeyName'}
+        ref: {$ref: '#/components/schemas/Reference'}
+        kind: {type: string, enum: [job, hold, kept, wait, freeze], description: 'job: a hold in a session. hold: a persistent one. kept: one that has outlasted its job. wait: a request without a grant'}
+        user: {$ref: '#/components/schemas/Owner'}
+        run_id: {$ref: '#/components/schemas/RunId'}
+        freeze_id: {$ref: '#/components/schemas/FreezeId'}
+        token: {$ref: '#/components/schemas/Token'}
+        mode: {$ref: '#/components/schemas/Mode'}
+        scope: {$ref: '#/components/schemas/Scope'}
+        reason: {$ref: '#/components/schemas/Reason'}
+        client: {$ref: '#/components/schemas/ClientInfo'}
+        started_at: {$ref: '#/components/schemas/Time', description: 'The grant, the arrival of a wait, or the beginning of a freeze'}
+        ended_at: {$ref: '#/components/schemas/Time', description: Absent while it goes on}
+        waited_ms: {$ref: '#/components/schemas/Milliseconds', description: 'The time in the queue before the grant, or the length of a wait'}
+        held_ms: {$ref: '#/components/schemas/Milliseconds', description: The length of a hold or a freeze}
+        end: {type: string, enum: [released, closed, expired, broken, replaced], description: 'As in Ending. Absent for a wait. A freeze was released by a person, or has expired'}
+        verdict: {type: string, enum: [success, failure], description: Absent if it is neither (rule 29)}
+        failure: {$ref: '#/components/schemas/Failure'}
+        by: {$ref: '#/components/schemas/BrokenBy'}
     Ending:
       type: object
       description: |

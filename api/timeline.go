@@ -71,6 +71,6 @@ type Span struct {
 	End     End     `json:"end,omitzero"`
 	Verdict Verdict `json:"verdict,omitzero"`
 	Failure string  `json:"failure,omitzero"`
-	// By says who broke or lifted a hold, or removed a freeze.
+	// By says who broke or lifted a hold, or removed a request or a freeze.
 	By *BrokenBy `json:"by,omitzero"`
 }

@@ -159,6 +159,10 @@ func operationField(c *coder, x *gate.Op) {
 	operation(c, 30, x, func(c *coder, x *gate.SetResource) {
 		resourceFields(c, &x.Resource)
 		boolean(c, 3, &x.Remove)
+		boolean(c, 4, &x.Merge)
+		text(c, 5, &x.Unset)
+		boolean(c, 6, &x.SetsExpect)
+		integer(c, 7, &x.Expect)
 	})
 	operation(c, 31, x, setFreezeFields)
 	operation(c, 32, x, unfreezeFields)
@@ -221,6 +225,7 @@ func attributesFields(c *coder, x *gate.Attributes) {
 	text(c, 6, &x.Select)
 	text(c, 7, &x.AlsoThrough)
 	text(c, 8, &x.Outer)
+	boolean(c, 9, &x.UntilSuccess)
 }
 
 func setFreezeFields(c *coder, x *gate.SetFreeze) {
@@ -259,6 +264,7 @@ func releaseFields(c *coder, x *gate.Release) {
 	text(c, 4, &x.Failure)
 	boolean(c, 5, &x.NoKeep)
 	boolean(c, 6, &x.Close)
+	boolean(c, 7, &x.Unfinished)
 	c.require(len(x.Gives) > 0, "names")
 }
 
@@ -423,6 +429,7 @@ func holdFields(c *coder, x *gate.Hold) {
 	message(c, 17, &x.Attributes, attributesFields)
 	pointer(c, 18, &x.Keep, keepFields)
 	pointer(c, 19, &x.Unrepaired, unrepairedFields)
+	integer(c, 20, &x.Waited)
 }
 
 func unrepairedFields(c *coder, x *gate.Unrepaired) {
@@ -484,6 +491,24 @@ func countersFields(c *coder, x *gate.Counters) {
 	integer(c, 11, &x.Freeze.Wait)
 	boolean(c, 12, &x.Freeze.Thawing)
 	integer(c, 13, &x.Fence)
+	integer(c, 14, &x.HistorySince)
+}
+
+func trackRecordFields(c *coder, x *gate.TrackRecord) {
+	requiredName(c, 1, &x.Name)
+	integer(c, 2, &x.Expect)
+	integer(c, 3, &x.ExpectedSince)
+	integer(c, 4, &x.SucceededAt)
+	integer(c, 5, &x.Failures)
+	text(c, 6, &x.LastFailure)
+}
+
+func spanChunkFields(c *coder, x *gate.SpanChunk) {
+	text(c, 1, &x.Tree)
+	text(c, 2, &x.Branch)
+	integer(c, 3, &x.CutAt)
+	integer(c, 4, &x.Capacity)
+	text(c, 5, &x.Data)
 }
 
 func sessionFields(c *coder, x *gate.Session) {

@@ -41,6 +41,8 @@ const (
 	removalRecord  byte = 12
 	resourceRecord byte = 13
 	freezeRecord   byte = 14
+	trackRecord    byte = 15
+	spansRecord    byte = 16
 )
 
 const (
@@ -96,6 +98,7 @@ func (s *snapshot) write(to io.Writer) error {
 	writeRecords(&w, userRecord, users.All(), userFields)
 	writeRecords(&w, sessionRecord, view.AllSessions(), sessionFields)
 	writeRecords(&w, resourceRecord, view.Resources(""), resourceFields)
+	writeRecords(&w, trackRecord, view.AllTrackRecords(), trackRecordFields)
 	writeRecords(&w, freezeRecord, view.AllFreezes(), freezeFields)
 	writeRecords(&w, taskRecord, view.AllTasks(), taskFields)
 	writeRecords(&w, acksRecord, view.AllAcks(), acksFields)
@@ -106,6 +109,7 @@ func (s *snapshot) write(to io.Writer) error {
 	writeRecords(&w, endingRecord, view.AllEndings(), endingFields)
 	writeRecords(&w, breakRecord, view.AllBreaks(), endingFields)
 	writeRecords(&w, breakRecord, view.AllExpiries(), endingFields)
+	writeRecords(&w, spansRecord, view.AllSpanChunks(), spanChunkFields)
 	writeRecord(&w, endRecord, &struct{}{}, func(*coder, *struct{}) {})
 	w.flush()
 	w.coder.buf = binary.LittleEndian.AppendUint32(w.coder.buf, sum.Sum32())

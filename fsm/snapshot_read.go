@@ -146,6 +146,10 @@ func (r *snapshotReader) decode(kind byte, record []byte) (any, error) {
 		return decodeRecord(r, record, sessionFields)
 	case resourceRecord:
 		return decodeRecord(r, record, resourceFields)
+	case trackRecord:
+		return decodeRecord(r, record, trackRecordFields)
+	case spansRecord:
+		return decodeRecord(r, record, spanChunkFields)
 	case freezeRecord:
 		return decodeRecord(r, record, freezeFields)
 	case taskRecord:
@@ -196,6 +200,10 @@ func (l *snapshotLoader) load(record decodedRecord) {
 		l.table.Session(x)
 	case *gate.Resource:
 		l.table.Resource(x)
+	case *gate.TrackRecord:
+		l.table.TrackRecord(x)
+	case *gate.SpanChunk:
+		l.table.SpanChunk(x)
 	case *gate.FreezeRecord:
 		l.table.Freeze(x)
 	case *gate.Task:

@@ -185,6 +185,7 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 		return h
 	}
 	h.First = r.goesFirst()
+	h.Waited = t.waited(r)
 	if h.Limit > 1 {
 		h.Slot = t.freeSlot(h.Name)
 	}
@@ -199,6 +200,14 @@ func (t *Table) grantOne(r *Request, w Want, own *Hold) *Hold {
 	return h
 }
 
+// waited returns Hold.Waited for a request that is granted now.
+func (t *Table) waited(r *Request) time.Duration {
+	if r.Number == 0 || !t.has(spansAreArchived) {
+		return 0
+	}
+	return t.since(r.At)
+}
+
 // openWindow gives a hold with a new token a window that begins now.
 func (t *Table) openWindow(h *Hold, length time.Duration) {
 	h.Window = &Window{Token: h.Token, Run: h.Run, Start: t.now, Length: length}
@@ -208,8 +217,10 @@ func (t *Table) openWindow(h *Hold, length time.Duration) {
 // replace puts h, which a request has moved or strengthened, in the place of own.
 func (t *Table) replace(own, h *Hold, r *Request) {
 	stronger, moves := own.strength() != h.strength(), h.Session != own.Session
-	if stronger {
+	beginsJob := moves && own.Session.IsZero() && t.has(spansAreArchived)
+	if stronger || beginsJob {
 		h.At = t.now
+		h.Waited = t.waited(r)
 	}
 	passesAgain := r.hasThrough() && r.takesOver(own) && t.has(takeoverWaits)
 	if stronger || passesAgain {
@@ -219,6 +230,7 @@ func (t *Table) replace(own, h *Hold, r *Request) {
 	if moves {
 		h.KeepOnFailure = r.KeepOnFailure
 		h.Outer = r.Outer
+		h.UntilSuccess = r.UntilSuccess
 	}
 	switch hasMinHold := h.Window != nil && h.HoldFor == 0; {
 	case moves && own.Session.IsZero(): // a client with a lease must not lose its lock unawares
@@ -238,7 +250,7 @@ func (t *Table) replace(own, h *Hold, r *Request) {
 	t.noteService(h)
 	t.noteService(own)
 	t.dropHold(own)
-	t.remember(&Ending{Hold: own, End: EndReplaced})
+	t.remember(&Ending{Hold: own, End: EndReplaced}, 0)
 	t.putHold(h)
 	if moves {
 		e := eventOf(EventMoved, h, h.Reason)

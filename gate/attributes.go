@@ -10,7 +10,7 @@ import (
 // Attributes travel as one value from an acquire to its request, to each new hold, and back in the
 // grant. A new field of an acquire belongs here. Each needs a level (Command.Needs), and all but Outer must
 // be equal in an acquire that joins a request. Asking again leaves those of a hold as they are. A key can
-// have only First, KeepOnFailure and Outer.
+// have only First, KeepOnFailure, Outer and UntilSuccess.
 type Attributes struct {
 	// Any makes the names of the acquire a pool, of which it wants that many (rule 21). Zero means all.
 	Any uint32
@@ -28,6 +28,8 @@ type Attributes struct {
 	AlsoThrough List
 	// Outer is the run of the same user in which this one is nested (rule 28).
 	Outer string
+	// UntilSuccess leaves the window of MinHold only after a success (rule 20).
+	UntilSuccess bool
 }
 
 // attributes leaves the hash of a record as it is at the lowest level that has its attributes.
@@ -44,6 +46,9 @@ func (h hasher) attributes(a Attributes) hasher {
 	}
 	if a.AlsoThrough != "" || a.Outer != "" {
 		h = h.word(4).text(string(a.AlsoThrough)).text(a.Outer)
+	}
+	if a.UntilSuccess {
+		h = h.word(20)
 	}
 	return h
 }
@@ -68,6 +73,8 @@ func (op *Acquire) validateAttributes(session SessionID) error {
 		return fmt.Errorf("any %d of %d names", op.Any, len(op.Wants))
 	case (op.HoldFor != 0 || op.Extend) && (op.MinHold != 0 || inSession):
 		return errors.New("an end for a hold with a window or a session")
+	case op.UntilSuccess && (op.MinHold == 0 || !inSession):
+		return errors.New("until success without a window or a session")
 	case (op.First || op.Through != "") && op.Reason == "":
 		return errors.New("first or through without a reason")
 	}

@@ -234,6 +234,7 @@ func (c *checker) indexes() {
 		{"tasks", sameItems(now.tasks.All, anew.tasks.All)},
 		{"tasks by stretch", sameItems(now.tasksByStretch.All, anew.tasksByStretch.All)},
 		{"tasks by session", sameItems(now.tasksBySession.All, anew.tasksBySession.All)},
+		{"long history", now.spans.Hash() == anew.spans.Hash()},
 		{"hash", now.hash == anew.hash},
 	} {
 		if !x.same {

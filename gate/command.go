@@ -135,6 +135,8 @@ type Release struct {
 	NoKeep  bool
 	// Close closes Command.Session if the release succeeds and leaves it without holds and requests.
 	Close bool
+	// Unfinished says that the work was cancelled or never began, so that it gets no verdict (rule 29).
+	Unfinished bool
 }
 
 // Downgrade weakens a hold to Mode and Scope. The hold keeps its token. KeepMode and

@@ -116,7 +116,7 @@ func (t *Table) unfreeze(op *Unfreeze) Result {
 		return Result{Code: SeveralFreezes, Freezes: found}
 	}
 	for i := range found {
-		t.endFreeze(&found[i])
+		t.endFreeze(&found[i], EndReleased)
 	}
 	return Result{Code: Unfrozen, Freezes: found}
 }
@@ -125,12 +125,13 @@ func (t *Table) unfreeze(op *Unfreeze) Result {
 func (t *Table) expireFreeze(token uint64) bool {
 	f, found := t.freezes.byToken.Get(token)
 	if found {
-		t.endFreeze(f)
+		t.endFreeze(f, EndExpired)
 	}
 	return found
 }
 
-func (t *Table) endFreeze(f *FreezeRecord) {
+func (t *Table) endFreeze(f *FreezeRecord, end End) {
+	t.archiveFreeze(f, end)
 	t.dropFreeze(f)
 	t.timer(MinHold, f.Window.Token, 0)
 	t.freezeEvent(EventUnfrozen, f, Details{})

@@ -19,6 +19,14 @@ func (h hasher) word(x uint64) hasher {
 	return h ^ h>>32
 }
 
+// unlessZero is word for a field that a later level has added.
+func (h hasher) unlessZero(x uint64) hasher {
+	if x == 0 {
+		return h
+	}
+	return h.word(x)
+}
+
 func (h hasher) flag(set bool) hasher {
 	if set {
 		return h.word(1)
@@ -100,7 +108,8 @@ func hashName(n Name) uint64 { return hashStart.name(n).sum() }
 func hashHold(x *Hold) uint64 {
 	return hashStart.word(1).want(x.strength()).word(uint64(x.Ended)<<32 | uint64(x.Limit)).text(string(x.User)).text(x.Run).id(x.Session).
 		word(x.Token).word(uint64(x.At)).text(x.Reason).client(x.Client).word(x.Request).word(uint64(x.Delay)).
-		word(uint64(x.Slot)).window(x.Window).attributes(x.Attributes).keep(x.Keep).unrepaired(x.Unrepaired).sum()
+		word(uint64(x.Slot)).window(x.Window).attributes(x.Attributes).keep(x.Keep).unrepaired(x.Unrepaired).
+		unlessZero(uint64(x.Waited)).sum()
 }
 
 func hashRequest(r *Request) uint64 {
@@ -176,15 +185,12 @@ func hashTask(x *Task) uint64 {
 	return h.sum()
 }
 
-func (s *state) stateHash() uint64 { return s.hash + hashCounters(&s.counters) }
+func (s *state) stateHash() uint64 { return s.hash + s.spans.Hash() + hashCounters(&s.counters) }
 
 func hashCounters(c *Counters) uint64 {
 	h := hashStart.word(7).word(c.Token).word(c.Number).word(c.Ahead).word(c.Ending).word(c.Restart).word(c.Term).
 		text(c.Leader).text(c.ClientURL).word(uint64(c.Upgrades)).word(uint64(c.BackupAt)).word(uint64(c.Freeze.Wait)).flag(c.Freeze.Thawing)
-	if c.Fence != 0 {
-		h = h.word(c.Fence)
-	}
-	return h.sum()
+	return h.unlessZero(c.Fence).unlessZero(uint64(c.HistorySince)).sum()
 }
 
 // digest tells apart two commands with the same seq (rule 12). It leaves out what
@@ -218,6 +224,9 @@ func digest(op Op) uint64 {
 		if op.Failure != "" || op.NoKeep || op.Close {
 			h = h.text(op.Failure).flag(op.NoKeep).flag(op.Close)
 		}
+		if op.Unfinished {
+			h = h.word(29)
+		}
 	case *Downgrade:
 		h = h.word(3).text(op.Run).want(Want{op.Name, op.Mode, op.Scope}).word(op.Token).
 			flag(op.KeepMode).flag(op.KeepScope)
@@ -237,6 +246,9 @@ func digest(op Op) uint64 {
 		h = h.word(7).name(op.Name).word(op.Request).text(op.Reason).client(anywhere(op.Client))
 	case *SetResource:
 		h = h.word(hashResource(&op.Resource)).flag(op.Remove)
+		if op.Merge || op.Unset != "" || op.SetsExpect || op.Expect != 0 {
+			h = h.flag(op.Merge).text(string(op.Unset)).flag(op.SetsExpect).word(uint64(op.Expect))
+		}
 	case *ReleaseRun:
 		h = h.word(5).text(op.Run)
 	case *CloseSession:

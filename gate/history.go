@@ -51,10 +51,11 @@ func (h *history) evictionQueue() int {
 // that went longest without an ending if there are more than MaxHistories. Those
 // of names whose last holder ended badly are counted apart, so that the next
 // holder is told however many others end well in between.
-func (t *Table) remember(e *Ending) {
+func (t *Table) remember(e *Ending, verdict Verdict) {
 	t.counters.Ending++
 	e.Order, e.EndedAt = t.counters.Ending, t.now
 	t.putEnding(e)
+	t.archiveHold(e, verdict)
 	isListedExpiry := e.End == EndExpired && t.has(expiriesAreListed)
 	if e.End == EndBroken || isListedExpiry {
 		t.putBreak(e)
@@ -117,11 +118,15 @@ func (s *state) previous(n Name) *Ending {
 }
 
 // History returns how the last holds on n ended, the newest first, at most
-// MaxHistory.
+// MaxHistory. Those that only the long history knows have only the fields of a Span, and no Order.
 func (v *View) History(n Name) []*Ending {
-	h, _ := stateIn(v).histories.Get(n)
+	s := stateIn(v)
+	h, _ := s.histories.Get(n)
 	list := slices.Clone(h.endings)
 	slices.Reverse(list)
+	if mayBeForgotten := s.histories.Len() >= MaxHistories; mayBeForgotten && len(list) < MaxHistory {
+		list = s.withArchivedEndings(n, list)
+	}
 	return list[:min(len(list), MaxHistory)]
 }
 

@@ -3,6 +3,7 @@ package gate
 import (
 	"cmp"
 	"encoding/binary"
+	"time"
 
 	"lockd/gate/internal/cowtree"
 	"lockd/gate/internal/packed"
@@ -23,7 +24,7 @@ var holdCodec = &packed.Codec[Hold]{Fits: (*Hold).isPlain, Pack: packHold, Unpac
 func (h *Hold) isPlain() bool {
 	return h.Limit <= 1 && *h == Hold{
 		Name: h.Name, Mode: h.Mode, Scope: h.Scope, Limit: h.Limit, User: h.User, Run: h.Run, Session: h.Session,
-		Token: h.Token, At: h.At, Reason: h.Reason, Client: h.Client, Request: h.Request, sum: h.sum,
+		Token: h.Token, At: h.At, Reason: h.Reason, Client: h.Client, Request: h.Request, Waited: h.Waited, sum: h.sum,
 	}
 }
 
@@ -38,6 +39,7 @@ func packHold(w *packed.Writer, h *Hold) {
 	w.Number(uint64(h.At))
 	w.SharedText(h.Reason)
 	w.Number(h.Request)
+	w.Number(uint64(h.Waited))
 	if h.Client == nil {
 		w.Number(0)
 		return
@@ -54,6 +56,7 @@ func unpackHold(r packed.Reader, h *Hold) {
 	h.Name.Text, h.Token, h.Run, h.User = r.Text(), r.Number(), r.Text(), User(r.Text())
 	h.Session = SessionID{r.Number(), r.Number()}
 	h.At, h.Reason, h.Request = Wall(r.Number()), r.Text(), r.Number()
+	h.Waited = time.Duration(r.Number())
 	if pid := r.Number(); pid == 0 {
 		h.Client = nil
 	} else {

@@ -46,8 +46,8 @@ func (s *state) unrepairedOf(h *Hold) *Unrepaired {
 type jobEnd struct {
 	// failure is empty unless it counts for KeepOnFailure.
 	failure string
-	// isSuccess says that the hold was released without any failure.
-	isSuccess bool
+	// repairs says that a success or a person ends the hold.
+	repairs bool
 	// bySession says that the hold's session ends it, or ends.
 	bySession bool
 }
@@ -55,7 +55,7 @@ type jobEnd struct {
 // keepAfter returns what is to stay of a hold that ends, or nil.
 func (t *Table) keepAfter(h *Hold, job jobEnd) *Keep {
 	var earlier Unrepaired
-	if u := t.unrepairedOf(h); u != nil && !job.isSuccess {
+	if u := t.unrepairedOf(h); u != nil && !job.repairs {
 		earlier = *u
 	}
 	switch {
@@ -71,7 +71,7 @@ func (t *Table) keepAfter(h *Hold, job jobEnd) *Keep {
 
 // keepAfterRelease is keepAfter for a release that was sent in session, which may be zero.
 func (t *Table) keepAfterRelease(h *Hold, op *Release, session SessionID) *Keep {
-	job := jobEnd{isSuccess: op.Failure == "", bySession: session == h.Session}
+	job := jobEnd{repairs: op.Failure == "" && !op.Unfinished, bySession: session == h.Session}
 	if !op.NoKeep {
 		job.failure = op.Failure
 	}
@@ -109,6 +109,7 @@ func (t *Table) keep(ended *Hold, keep *Keep, delay time.Duration) {
 	h.Session, h.Request, h.Token, h.At = SessionID{}, 0, t.nextToken(), t.now
 	h.Keep, h.Reason = keep, keep.Reason
 	h.Unrepaired = nil
+	h.Waited = 0
 	length := keep.For
 	if length > 0 && h.Window != nil && h.HoldFor == 0 {
 		length = max(length, h.Window.Length)

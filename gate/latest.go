@@ -24,7 +24,7 @@ func (t *Table) supersede(newest *Request) {
 		return
 	}
 	t.budget.chargeRequest(old)
-	t.dequeue(old)
+	t.dequeue(old, nil)
 	result := Result{Code: Superseded, Run: old.Run, SupersededBy: newest.Run}
 	t.settle(old, result, result)
 	if old.Session != newest.Session {

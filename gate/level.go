@@ -35,10 +35,19 @@ func (c *Command) Needs() (level uint32, feature string) {
 	case *Promote:
 		return 3, "promote"
 	case *SetResource:
+		if op.SetsExpect {
+			return 4, "expect"
+		}
+		if op.Merge {
+			return 4, "merge"
+		}
 		return 3, "resources"
 	case *Acquire:
 		return op.needs()
 	case *Release:
+		if op.Unfinished {
+			return 4, "unfinished"
+		}
 		if op.Failure != "" || op.NoKeep {
 			return 3, "failure"
 		}
@@ -61,6 +70,8 @@ func (c *Command) Needs() (level uint32, feature string) {
 
 func (op *Acquire) needs() (level uint32, feature string) {
 	switch {
+	case op.UntilSuccess:
+		return 4, "until_success"
 	case op.Outer != "":
 		return 4, "outer_run_id"
 	case op.AlsoThrough != "":

@@ -1,6 +1,10 @@
 package gate
 
-import "time"
+import (
+	"time"
+
+	"lockd/gate/internal/archive"
+)
 
 // The limits of the lock table. Replicas with different limits would differ, so a
 // change needs a new level. The prices of work are in budget.go and budget_search.go.
@@ -83,6 +87,14 @@ const (
 	// well, and separately those whose last holder ended badly. The name that went
 	// longest without an ending is forgotten first.
 	MaxHistories = 16_384
+	// MaxSpanBytes bounds the memory of the long history, and MaxSpanBytesOfTree the part of one tree.
+	MaxSpanBytes, MaxSpanBytesOfTree = archive.MaxBytes, archive.MaxTreeBytes
+	// maxOngoingLooks bounds the records that View.OngoingSpans looks at.
+	maxOngoingLooks = 30_000
+	// FailingAfter is the number of failures in a row from which a resource is failing.
+	FailingAfter = 3
+	// MaxExpect bounds the time in which a success is expected. It leaves room for a yearly job.
+	MaxExpect = 400 * 24 * time.Hour
 	// MaxBreaks bounds the broken holds that the table remembers, over all names.
 	MaxBreaks = 4096
 	// MaxExpiries bounds the expired holds that it remembers in the same way.

@@ -141,6 +141,12 @@ func rebuild(v *View) *Table {
 	for x := range v.Resources("") {
 		l.Resource(x)
 	}
+	for x := range v.AllTrackRecords() {
+		l.TrackRecord(x)
+	}
+	for x := range v.AllSpanChunks() {
+		l.SpanChunk(x)
+	}
 	for x := range v.AllFreezes() {
 		l.Freeze(x)
 	}

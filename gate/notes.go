@@ -1,5 +1,7 @@
 package gate
 
+import "time"
+
 // A Note is a change for the audit log that has no event, because subscribers could do nothing with it.
 // The table makes notes only with changesGetNotes: they take numbers in the audit logs of all nodes.
 type Note struct {
@@ -17,6 +19,8 @@ type Note struct {
 	Reason string
 	// Resource is as it was set, or as it was before its removal.
 	Resource *Resource
+	// Expect is that of a resource that was set.
+	Expect time.Duration
 }
 
 // NoteTransfer records that leadership went to a member on request. It changes nothing in the table. Only

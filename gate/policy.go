@@ -103,7 +103,7 @@ func (t *Table) recheck(from uint64) {
 			t.woken.requests = append(t.woken.requests, r.Number)
 			continue
 		}
-		t.dequeue(r)
+		t.dequeue(r, nil)
 		// A repeat gets past Accepts only with a valid token, so it is told Forbidden.
 		reply := Result{Code: Forbidden, Run: r.Run, Withdrawn: true}
 		reply.Missing, reply.NeedsBreak = t.forbidden(r.Caller.User, r.guarded(r.Wants), r.First)

@@ -165,7 +165,7 @@ func (t *Table) grantRequest(r *Request, wants []Want) Result {
 // Commands of other, living sessions that joined it are then told that it was
 // withdrawn.
 func (t *Table) leave(r *Request, code Code, withdrawn bool) {
-	t.dequeue(r)
+	t.dequeue(r, nil)
 	if code == SessionNotFound && len(r.Joins) == 0 {
 		t.settle(r, Result{Code: code, Run: r.Run, Session: r.Session, Waited: t.since(r.At)}, Result{})
 		return
@@ -185,8 +185,9 @@ func (t *Table) leave(r *Request, code Code, withdrawn bool) {
 	t.endIfIdle(r.Session)
 }
 
-// dequeue takes a request out of the queue without a grant.
-func (t *Table) dequeue(r *Request) {
+// dequeue takes a request out of the queue without a grant. by is nil unless an operator removes it.
+func (t *Table) dequeue(r *Request, by *Breaker) {
+	t.archiveWait(r, by)
 	t.freeWants(r)
 	t.dropRequest(r)
 	t.requestEvent(EventLeft, r)

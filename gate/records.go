@@ -29,6 +29,8 @@ type Hold struct {
 	// Request is the number of the request that was granted as this hold, or
 	// zero if the acquire did not wait.
 	Request uint64
+	// Waited is how long the run waited before At; for display. It is zero below level 4.
+	Waited time.Duration
 	// Delay is the whole duration of a lock delay.
 	Delay time.Duration
 	// Window is nil if the hold has none, or if it is over.
@@ -260,6 +262,8 @@ type Counters struct {
 	// BackupAt is the time of the last NoteBackup, or zero.
 	BackupAt Wall
 	Freeze   Freeze
+	// HistorySince is when the long history began, or began again after a restore.
+	HistorySince Wall
 }
 
 // Task is work that would have taken one command too long. Later commands go on with it.

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"iter"
 	"time"
 )
@@ -15,7 +16,9 @@ func (t *Table) release(session SessionID, op *Release) Result {
 	for _, g := range result.Grants {
 		if h := t.liveHoldOf(Owner{t.caller.User, op.Run}, g.Name); h != nil && h.Token == g.Token {
 			keep := t.keepAfterRelease(h, op, session)
-			t.endHold(h, holdEnd{end: EndReleased, failure: op.Failure, keep: keep, loser: t.loser(h, session)})
+			t.endHold(h, holdEnd{
+				end: EndReleased, release: op, failure: op.Failure, keep: keep, loser: t.loser(h, session),
+			})
 			result.Kept = result.Kept || keep != nil
 		}
 	}
@@ -164,6 +167,8 @@ func (t *Table) loser(h *Hold, released SessionID) SessionID {
 // holdEnd says how a hold ends.
 type holdEnd struct {
 	end End
+	// release is nil unless a Release ends the hold.
+	release *Release
 	// delay is zero unless the hold ends badly (rule 10).
 	delay time.Duration
 	// by is nil unless the hold is broken or lifted.
@@ -176,9 +181,11 @@ type holdEnd struct {
 }
 
 func (t *Table) endHold(h *Hold, how holdEnd) {
-	if how.end == EndClosed && h.Unrepaired != nil { // the next retry must still be told
-		how.failure = h.Unrepaired.Failure
+	isUnfinished := how.end == EndClosed || how.release != nil && how.release.Unfinished
+	if u := t.unrepairedOf(h); u != nil && isUnfinished { // the next retry must still be told
+		how.failure = cmp.Or(how.failure, u.Failure)
 	}
+	verdict := how.verdict(h)
 	t.freeHold(h)
 	t.dropHold(h)
 	e := eventOf(endEvents[how.end], h, "")
@@ -188,7 +195,9 @@ func (t *Table) endHold(h *Hold, how holdEnd) {
 	}
 	isLifted := how.by != nil && how.end == EndReleased
 	t.lossEvent(t.with(e, Details{Failure: how.failure, Lifted: isLifted}), how.loser)
-	t.remember(&Ending{Hold: h, End: how.end, By: how.by, Failure: how.failure})
+	t.remember(&Ending{Hold: h, End: how.end, By: how.by, Failure: how.failure}, verdict)
+	t.track(h.Name, verdict, how.failure)
+	h = t.withEarnedWindow(h, verdict)
 	if how.keep != nil {
 		t.keep(h, how.keep, how.delay)
 	} else {

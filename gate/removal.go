@@ -16,9 +16,9 @@ func (t *Table) remove(op *Break) Result {
 	}
 	t.budget.chargeRequest(r)
 	t.note(Note{Kind: "request_removed", Request: r, Reason: op.Reason})
-	t.dequeue(r)
 	removed := *r
 	removed.RemovedBy = &Breaker{Reason: op.Reason, Caller: t.caller, Client: op.Client}
+	t.dequeue(r, removed.RemovedBy)
 	result, session := t.removedResult(&removed), t.session(r.Session)
 	remembers := len(r.Joins) == 0 && session != nil && t.has(removalsAreRemembered)
 	if remembers {

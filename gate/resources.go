@@ -1,9 +1,12 @@
 package gate
 
 import (
+	"cmp"
+	"errors"
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"lockd/gate/internal/cowtree"
 )
@@ -18,9 +21,29 @@ type Resource struct {
 type SetResource struct {
 	Resource
 	Remove bool
+	// Merge keeps the stored labels that Labels does not name, except those in Unset.
+	Merge bool
+	Unset List
+	// SetsExpect makes Expect that of the resource's track record.
+	SetsExpect bool
+	Expect     time.Duration
 }
 
 func (*SetResource) isOp() {}
+
+func (op *SetResource) validate() error {
+	switch {
+	case op.Name.Kind != Reference:
+		return errors.New("a key as a resource")
+	case op.Remove && (op.Merge || op.SetsExpect):
+		return errors.New("a removal with a change")
+	case op.Unset != "" && !op.Merge, len(op.Unset) > MaxLabels*(MaxKeyBytes+1):
+		return errors.New("labels to unset without a merge, or too many")
+	case op.Expect != 0 && !op.SetsExpect:
+		return errors.New("an expectation that is not to be set")
+	}
+	return cmp.Or(op.Name.validate(), op.Labels.validate(), validateDuration("expectation", op.Expect, 0, MaxExpect))
+}
 
 var resourceOfText = &cowtree.Order[string, *Resource]{
 	Rank:    rankOfString,
@@ -67,24 +90,51 @@ func (t *Table) setResource(op *SetResource) Result {
 	switch {
 	case !t.policy.MayBreak(t.caller.User, op.Name):
 		return Result{Code: Forbidden, Missing: []Name{op.Name}}
-	case op.Remove && old == nil, !op.Remove && old != nil && *old == op.Resource:
+	case op.Remove && old == nil:
 		return Result{Code: Done}
+	case op.Remove:
+		t.setTrackRecord(TrackRecord{Name: op.Name})
+		t.note(Note{Kind: "resource_removed", Resource: old})
+		t.replaceResource(old, nil)
+		return Result{Code: Done, Count: 1}
 	case old == nil && t.resources.Len() >= MaxResources:
 		return Result{Code: TooManyResources}
 	}
+
+	x := new(op.Resource)
+	if op.Merge && old != nil {
+		labels, ok := old.Labels.merged(op.Labels, op.Unset)
+		if !ok {
+			return Result{Code: LabelsDoNotFit}
+		}
+		x.Labels = labels
+	}
+	changesLabels := old == nil || *old != *x
+	changesExpect := op.SetsExpect && op.Expect != t.trackRecord(op.Name).Expect
+	if !changesLabels && !changesExpect {
+		return Result{Code: Done}
+	}
+	if changesExpect {
+		t.expect(op.Name, op.Expect)
+	}
+	t.note(Note{Kind: "resource_set", Resource: x, Expect: t.trackRecord(op.Name).Expect})
+	if changesLabels {
+		t.replaceResource(old, x)
+	}
+	return Result{Code: Done, Count: 1}
+}
+
+// replaceResource puts x in the place of old. One of the two may be nil.
+func (t *Table) replaceResource(old, x *Resource) {
 	if old != nil {
 		t.dropResource(old)
 	}
-	if op.Remove {
-		t.note(Note{Kind: "resource_removed", Resource: old})
-	} else {
-		t.putResource(new(op.Resource))
-		t.note(Note{Kind: "resource_set", Resource: &op.Resource})
+	if x != nil {
+		t.putResource(x)
 	}
 	if t.hasSelectors() {
-		t.changePools(op.Name)
+		t.changePools(cmp.Or(x, old).Name)
 	}
-	return Result{Code: Done, Count: 1}
 }
 
 // changePools notes that a name may have joined or left the pools of waiting requests. Those may now wait for

@@ -99,6 +99,9 @@ func (t *Table) administer(op Op) Result {
 	case *RaiseLevel:
 		if op.Level > t.counters.Level() {
 			t.counters.Upgrades = op.Level - 1
+			if t.counters.HistorySince == 0 {
+				t.beginHistory()
+			}
 			t.raiseFence(t.counters.Number)
 			t.note(Note{Kind: "level_raised", Level: op.Level})
 		}
@@ -115,6 +118,7 @@ func (t *Table) thaw(op *Thaw) Result {
 			result.Count++
 		}
 		freeze.Thawing = true
+		t.beginHistory()
 		t.note(Note{Kind: "thaw_started"})
 		t.timer(LockDelay, wholeTable, freeze.Wait)
 	}

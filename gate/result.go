@@ -73,6 +73,8 @@ const (
 	SeveralFreezes Code = 31
 	// TooManyFreezes: MaxFreezes, its share or MaxFreezesOfName is reached; nothing changed.
 	TooManyFreezes Code = 32
+	// LabelsDoNotFit: a merge would leave more than MaxLabels, or two that are the same variable; nothing changed.
+	LabelsDoNotFit Code = 33
 )
 
 // Result is the answer to one command. Which fields are set depends on Code.

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"strings"
 
+	"lockd/gate/internal/archive"
 	"lockd/gate/internal/cowtree"
 	"lockd/gate/internal/packed"
 )
@@ -30,7 +31,8 @@ type state struct {
 	// privileged has, by number, those of them that might get a resource which is taken or frozen.
 	privileged cowtree.Tree[uint64, *Request]
 
-	resources cowtree.Tree[string, *Resource]
+	resources    cowtree.Tree[string, *Resource]
+	trackRecords cowtree.Tree[string, *TrackRecord]
 	// labelled contains all resources, too, and untaken those for which isTaken is false.
 	labelled, untaken labelIndex
 	// smallPool is maxSmallPool except in tests.
@@ -70,6 +72,8 @@ type state struct {
 	breaks cowtree.Tree[uint64, *Ending]
 	// expiries are the last MaxExpiries endings of expired holds, by order. Level 1 has none.
 	expiries cowtree.Tree[uint64, *Ending]
+	// spans is the long history. It has a hash of its own.
+	spans archive.Archive
 
 	// holdCount, replyCount and endingCount count the records.
 	holdCount, replyCount, endingCount int
@@ -172,6 +176,8 @@ func newState() state {
 		parkable:          newConflictIndex(epoch, requestsOfName),
 		selectors:         newSelectorIndex(epoch),
 		parkedSelectors:   newSelectorIndex(epoch),
+		spans:             archive.New(epoch),
+		trackRecords:      cowtree.New(epoch, trackRecordOfText),
 		resources:         cowtree.New(epoch, resourceOfText),
 		labelled:          newLabelIndex(epoch),
 		untaken:           newLabelIndex(epoch),

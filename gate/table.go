@@ -20,6 +20,8 @@ type Table struct {
 	caller Caller
 	// byClient says that caller is a client, which may be the zero Caller, and not the leader.
 	byClient bool
+	// spanBuffer is reused to encode each span.
+	spanBuffer []byte
 }
 
 // New returns an empty table.

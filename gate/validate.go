@@ -88,10 +88,7 @@ func (c *Command) validateOp() error {
 	case *Unfreeze:
 		return op.validate()
 	case *SetResource:
-		if op.Name.Kind != Reference {
-			return errors.New("a key as a resource")
-		}
-		return cmp.Or(op.Name.validate(), op.Labels.validate())
+		return op.validate()
 	case *OpenSession:
 		return op.validate()
 	case *CloseSession, *Thaw, *NoteBackup:

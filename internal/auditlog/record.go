@@ -66,6 +66,8 @@ type Record struct {
 	Lifted   bool   `json:"lifted,omitzero"`
 	// Labels are those of a resource, as KEY=VALUE.
 	Labels []string `json:"labels,omitzero"`
+	// Expect is the time in which a resource that was set expects a success.
+	Expect api.Duration `json:"expect,omitzero"`
 
 	// Name is the user who was changed. Now says that a rotation has ended the former token.
 	Name   string   `json:"name,omitzero"`

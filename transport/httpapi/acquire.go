@@ -45,6 +45,10 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	case op.Latest && (op.Wait == 0 || f.session == "" || f.once.Seq == 0):
 		r.refuseField("latest",
 			"needs wait, session and seq, so that a repeat cannot come back as the newest; send all three")
+	case op.UntilSuccess && op.MinHold == 0:
+		r.refuseField("until_success", "needs min_hold; send the time for which a success blocks the name")
+	case op.UntilSuccess && (f.persistent || op.TTL == 0 && f.session == ""):
+		r.refuseField("until_success", "is not for persistent holds, which are never a success; send session or ttl")
 	case op.TTL != 0 && f.session != "":
 		r.refuseField("ttl",
 			"cannot be combined with session; send ttl to open a session for this lock alone, or the id of a session")
@@ -75,6 +79,7 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 func (r *request) setAttributes(op *gate.Acquire, b *api.LockAcquire) {
 	op.Attributes, op.Extend = gate.Attributes{
 		Any: b.Any, HoldFor: time.Duration(b.HoldFor), First: b.First, KeepOnFailure: time.Duration(b.KeepOnFailure),
+		UntilSuccess: b.UntilSuccess,
 	}, b.Extend
 	checkRange(r, "any", op.Any, 1, api.MaxRefs)
 	r.setSelector(op, b)
@@ -137,5 +142,6 @@ func (r *request) release(kind gate.Kind, op *gate.Release, f api.Failed, closes
 		r.refuseField("close", "needs session; send the id of the session to be closed")
 	}
 	op.Failure, op.NoKeep, op.Close = f.Failure, f.NoKeep, closes
+	op.Unfinished = f.Unfinished
 	return r.command(kind, op, session, once)
 }

@@ -17,6 +17,7 @@ func acquireKey(r *request) operation.Operation {
 	r.read(&b)
 	op := &gate.Acquire{Wants: []gate.Want{{Name: r.key("key", b.Key)}}, Limit: b.Limit}
 	op.First, op.KeepOnFailure = b.First, time.Duration(b.KeepOnFailure)
+	op.UntilSuccess = b.UntilSuccess
 	checkRange(r, "limit", b.Limit, 1, gate.MaxLimit)
 	return r.acquire(gate.Key, op, acquireFields{
 		b.RunID, b.OuterRunID, b.Session, b.Reason, b.TTL, b.Wait, b.MinHold, b.Poll, b.Persistent, b.Latest, &b.Once, b.Open,
@@ -142,13 +143,18 @@ func listLosses(r *request) operation.Operation {
 
 func (r *request) listEndings(q readmodel.Query) operation.Operation {
 	q.Text, q.Limit = r.nameParam("prefix"), r.pageSize()
-	if after := r.params.Get("after"); after != "" {
-		var err error
-		if q.Number, err = strconv.ParseUint(after, 10, 64); err != nil {
-			r.refuseField("after", "is not a place in this list; send next of the page before")
-		}
-	}
+	q.Number = r.afterNumber()
 	return r.ask(q)
+}
+
+// afterNumber returns the place in a list whose entries are numbered, or zero for its beginning.
+func (r *request) afterNumber() uint64 {
+	after := r.params.Get("after")
+	number, err := strconv.ParseUint(after, 10, 64)
+	if after != "" && err != nil {
+		r.refuseField("after", "is not a place in this list; send next of the page before")
+	}
+	return number
 }
 
 func checkToken(r *request) operation.Operation {

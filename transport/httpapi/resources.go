@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"cmp"
+	"fmt"
+	"time"
 
 	"lockd/api"
 	"lockd/gate"
@@ -22,7 +24,35 @@ func (r *request) changeResource(remove bool) operation.Operation {
 		r.refuseField("labels", "cannot be stored: "+err.Error())
 	}
 	op := &gate.SetResource{Resource: gate.Resource{Name: r.ref("ref", b.Ref), Labels: labels}, Remove: remove}
+	r.setMerge(op, &b)
+	if b.Expect != nil {
+		op.SetsExpect, op.Expect = true, time.Duration(*b.Expect)
+		checkRange(r, "expect", op.Expect, time.Second, gate.MaxExpect)
+		if remove {
+			r.refuseField("expect", "is not for a removal; set the resource with an expect of 0s")
+		}
+	}
 	return r.command(gate.Reference, op, "", new(api.Once))
+}
+
+func (r *request) setMerge(op *gate.SetResource, b *api.ResourceSet) {
+	switch {
+	case b.Merge && op.Remove:
+		r.refuseField("merge", "is not for a removal; set the resource with merge and unset")
+	case len(b.Unset) > 0 && !b.Merge:
+		r.refuseField("unset", "needs merge; without it, all labels are replaced")
+	case len(b.Unset) > gate.MaxLabels:
+		r.refuseField("unset", fmt.Sprintf("has more than %d entries; send fewer", gate.MaxLabels))
+		return
+	}
+	op.Merge = b.Merge
+	for _, key := range b.Unset {
+		r.checkText("unset", key, gate.MaxKeyBytes)
+		if _, isSet := b.Labels[key]; isSet {
+			r.refuseField("unset", fmt.Sprintf("names %q, and so does labels; send it in one of the two", key))
+		}
+		op.Unset = op.Unset.With(key)
+	}
 }
 
 func (r *request) selector(conditions []string) gate.Selector {

@@ -80,6 +80,7 @@ func noteRecord(n *gate.Note) auditlog.Record {
 	}
 	if x := n.Resource; x != nil {
 		r.Ref, r.Labels = x.Name.Text, slices.Collect(x.Labels.Pairs())
+		r.Expect = api.Duration(n.Expect)
 	}
 	return r
 }

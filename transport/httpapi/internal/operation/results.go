@@ -168,6 +168,9 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 	case gate.TooManyResources:
 		return api.NewProblem(api.CodeTooManyResources, fmt.Sprintf(
 			"the cluster stores at most %d resources; nothing was changed, so remove some first", gate.MaxResources))
+	case gate.LabelsDoNotFit:
+		return problem.BadField("labels", fmt.Sprintf("do not fit beside the stored ones: they would be more than %d, "+
+			"or two would be the same variable; nothing was changed, so remove some first", gate.MaxLabels))
 	case gate.SeveralFreezes:
 		return e.severalFreezes(r)
 	case gate.TooManyFreezes:

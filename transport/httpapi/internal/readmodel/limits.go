@@ -19,6 +19,8 @@ const (
 	maxQueued = 50
 	// maxWorkListed is how many holds of each kind the work below a reference shows.
 	maxWorkListed = 20
+	// maxOngoing is how many spans that go on a timeline shows.
+	maxOngoing = 500
 	// maxSummarized limits the holds, the waiting requests and the freezes that one overview looks at.
 	maxSummarized = 30_000
 )

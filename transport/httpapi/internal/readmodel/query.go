@@ -31,6 +31,7 @@ const (
 	OpResources  Op = "resources"
 	OpFreezes    Op = "freezes"
 	OpWork       Op = "work"
+	OpTimeline   Op = "timeline"
 )
 
 // Query is a read of the lock table. Op decides which other fields count. Nodes send it to the
@@ -59,12 +60,17 @@ type Query struct {
 	// Number is a fencing token, or the number of a session with that Nonce.
 	Number uint64 `json:"number,omitzero"`
 	Nonce  uint64 `json:"nonce,omitzero"`
+	// Scope, Since and Until are those of a gate.SpanQuery.
+	Scope gate.Scope `json:"scope,omitzero"`
+	Since gate.Wall  `json:"since,omitzero"`
+	Until gate.Wall  `json:"until,omitzero"`
 }
 
-// IsList reports whether the response contains a list that can fill a page.
+// IsList reports whether the response contains a list that can fill a page, or may need a long search.
 func (q *Query) IsList() bool {
 	switch q.Op {
-	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpLosses, OpUsers, OpResources, OpFreezes, OpWork:
+	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpLosses, OpUsers, OpResources, OpFreezes, OpWork,
+		OpHistory, OpTimeline:
 		return true
 	}
 	return false
@@ -79,7 +85,8 @@ func (q *Query) check(users *access.Registry) *api.Problem {
 		return nil
 	case q.NeedsAdmin:
 		return problem.CheckRule(users, q.Caller, access.Admin, gate.Name{})
-	case q.Op == OpName || q.Op == OpHistory || q.Op == OpCheck || q.Op == OpWork:
+	case q.Op == OpName || q.Op == OpHistory || q.Op == OpCheck || q.Op == OpWork,
+		q.Op == OpTimeline && q.Scope == gate.Node:
 		return problem.CheckRule(users, q.Caller, access.Read, q.name())
 	}
 	return problem.CheckCaller(users, q.Caller)
@@ -151,6 +158,8 @@ func (t *tableReader) answer(q *Query) any {
 		return t.locks(q)
 	case OpHistory:
 		return t.history(name)
+	case OpTimeline:
+		return t.timeline(q)
 	case OpCheck:
 		valid, current := t.view.Valid(name, q.Number)
 		return api.Checked{Valid: valid, Current: current, Highest: t.view.Counters().Token}

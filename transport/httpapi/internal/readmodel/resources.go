@@ -39,7 +39,8 @@ func (t *tableReader) resources(q *Query) (page api.ResourceList) {
 				resource.Holders = append(resource.Holders, t.namedHold(h))
 			}
 			resource.Freezes = t.freezes(t.view.FreezesOver(x.Name, partSize))
-			t.countBytes(x.Name.Text, string(x.Labels))
+			resource.TrackRecord = t.trackRecord(x.Name)
+			t.countBytes(x.Name.Text, string(x.Labels), resource.LastFailure)
 			page.Resources = append(page.Resources, resource)
 		}
 	}
@@ -48,6 +49,21 @@ func (t *tableReader) resources(q *Query) (page api.ResourceList) {
 		page.Counts, page.WaiterCount, page.Waiters = useCounts(counts), len(queue), t.oneQueue(queue)
 	}
 	return page
+}
+
+func (t *tableReader) trackRecord(name gate.Name) api.TrackRecord {
+	x := t.view.TrackRecord(name)
+	record := api.TrackRecord{
+		Failures: x.Failures, LastFailure: x.LastFailure, Failing: x.IsFailing(),
+		Expect: api.Duration(x.Expect), Overdue: x.IsOverdue(gate.Wall(t.now.UnixMilli())),
+	}
+	if x.SucceededAt != 0 {
+		record.SucceededAt = WallTime(x.SucceededAt)
+	}
+	if x.Expect != 0 {
+		record.DueAt = WallTime(x.DueAt())
+	}
+	return record
 }
 
 // oneQueue describes the first requests, each at the first of its names that the caller may read.

@@ -1,0 +1,83 @@
+package readmodel
+
+import (
+	"fmt"
+	"strconv"
+
+	"lockd/api"
+	"lockd/gate"
+)
+
+var (
+	spanKinds = map[gate.SpanKind]api.SpanKind{
+		gate.SpanJob: api.SpanJob, gate.SpanKept: api.SpanKept, gate.SpanHold: api.SpanHold,
+		gate.SpanWait: api.SpanWait, gate.SpanFreeze: api.SpanFreeze,
+	}
+	verdicts = map[gate.Verdict]api.Verdict{gate.Succeeded: api.VerdictSuccess, gate.Failed: api.VerdictFailure}
+)
+
+// timeline returns an api.Timeline or an *api.Problem.
+func (t *tableReader) timeline(q *Query) any {
+	now := gate.Wall(t.now.UnixMilli())
+	ask := gate.SpanQuery{
+		Name: q.name(), Scope: q.Scope, Since: q.Since, Until: q.Until, Before: q.Number, Reader: q.Caller.User,
+		Most: q.Limit + 1,
+	}
+	completeSince, ok := t.view.SpansCompleteSince(ask, now)
+	if !ok {
+		p := api.NewProblem(api.CodeInvalidRequest, fmt.Sprintf("the long history needs level 4, and the cluster is at "+
+			"level %d; upgrade all nodes, then run `lockctl upgrade finish`", t.view.Counters().Level()))
+		p.Level = 4
+		return p
+	}
+	page := api.Timeline{CompleteSince: WallTime(completeSince), Now: WallTime(now)}
+	if q.Number == 0 {
+		page.Ongoing, page.MoreOngoing = t.ongoing(ask)
+	}
+	spans := t.view.Spans(ask)
+	for i := range spans {
+		if i == q.Limit || i > 0 && t.isFull() {
+			page.Next = strconv.FormatUint(spans[i-1].Order, 10)
+			break
+		}
+		page.Spans = append(page.Spans, t.span(&spans[i]))
+	}
+	return page
+}
+
+func (t *tableReader) ongoing(ask gate.SpanQuery) (list []api.Span, more bool) {
+	ask.Most = maxOngoing
+	spans, more := t.view.OngoingSpans(ask)
+	for i := range spans {
+		if t.isFull() {
+			return list, true
+		}
+		list = append(list, t.span(&spans[i]))
+	}
+	return list, more
+}
+
+func (t *tableReader) span(x *gate.Span) api.Span {
+	t.countBytes(x.Name.Text, x.Run, x.Reason, x.Failure, x.Client.Name, x.Client.Host)
+	if x.By != nil {
+		t.countBytes(x.By.Reason, x.By.Client.Name, x.By.Client.Host)
+	}
+	span := api.Span{
+		Kind: spanKinds[x.Kind], User: x.User.Name(), RunID: x.Run, Token: x.Token, Mode: api.Mode(x.Mode.String()),
+		Scope: scopeOf(x.Name, x.Scope), Reason: x.Reason, Client: clientOrNil(Client(&x.Client)),
+		StartedAt: WallTime(x.At), WaitedMS: x.Waited.Milliseconds(), HeldMS: t.since(x.At),
+		End: api.End(x.End.String()), Verdict: verdicts[x.Verdict], Failure: x.Failure, By: operator(x.By),
+	}
+	span.Key, span.Ref = keyAndRef(x.Name)
+	if x.Order != 0 {
+		span.EndedAt = WallTime(x.EndedAt)
+		span.HeldMS = max(0, int64(x.EndedAt-x.At))
+	}
+	switch x.Kind {
+	case gate.SpanWait:
+		span.WaitedMS, span.HeldMS = span.HeldMS, 0
+	case gate.SpanFreeze:
+		span.FreezeID, span.RunID = span.RunID, ""
+	}
+	return span
+}
