@@ -240,6 +240,9 @@ func randomOpOfLevel4(random *rand.Rand, run string, hold *gate.Hold) gate.Op {
 	case what < 7:
 		op.Wants, op.Limit, op.Reason = []gate.Want{{Name: ref("a/b")}}, 0, "INC-7"
 		op.Through, op.AlsoThrough = "a", "a/b\n"
+	case what == 7:
+		op.Wants, op.Limit, op.Any = []gate.Want{{Name: ref("a")}}, 0, 1
+		op.Select = "\nos~=a\n!\n"
 	default:
 		op.Outer = hold.Run
 	}

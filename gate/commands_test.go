@@ -301,7 +301,11 @@ func (g *generator) freezing() *gate.Command {
 func (g *generator) pairs(signs ...string) (pairs []string) {
 	for _, key := range []string{"os", "os2"} {
 		if g.chance(45) {
-			pairs = append(pairs, key+signs[g.n(len(signs))]+[]string{"x", "xy"}[g.n(2)])
+			sign, values := signs[g.n(len(signs))], []string{"x", "xy", "x", "xy", "xy x", "w,xy"}
+			if sign == "~=" {
+				values = values[:2]
+			}
+			pairs = append(pairs, key+sign+values[g.n(len(values))])
 		}
 	}
 	return pairs
@@ -310,7 +314,7 @@ func (g *generator) pairs(signs ...string) (pairs []string) {
 func (g *generator) selecting(a *gate.Acquire) {
 	base := gate.Name{Kind: gate.Reference, Text: []string{"a", "a", "a", "a/b"}[g.n(4)]}
 	a.Wants, a.Any = []gate.Want{{Name: base, Mode: a.Wants[0].Mode}}, uint32(1+g.n(3)/2)
-	a.Select = selectorOf(g.pairs("=", "!=")...)
+	a.Select = selectorOf(g.pairs("=", "!=", "~=")...)
 }
 
 func (g *generator) promote() *gate.Command {

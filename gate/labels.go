@@ -16,7 +16,7 @@ import (
 type Labels string
 
 // A Selector is the pairs that a resource must have, the line "!", and the pairs that it must not have, all in the
-// form of Labels.
+// form of Labels. The first part also contains the conditions on words (words.go).
 type Selector string
 
 const negation = "!"
@@ -83,31 +83,46 @@ func (l Labels) All(yield func(key, value string) bool) {
 // Pairs yields each label as KEY=VALUE.
 func (l Labels) Pairs() iter.Seq[string] { return splitLines(string(l)) }
 
-// ParseSelector takes conditions such as "os=android" and "rack!=3", or none.
+// ParseSelector takes conditions such as "os=android", "rack!=3" and "ports~=usb", or none.
 func ParseSelector(conditions []string) (Selector, error) {
 	if len(conditions) > MaxLabels {
 		return "", fmt.Errorf("%d conditions, and at most %d are allowed", len(conditions), MaxLabels)
 	}
 	var required, forbidden []string
 	for _, condition := range conditions {
-		key, value, found := strings.Cut(condition, "=")
-		if !found {
-			return "", fmt.Errorf("the condition %q is neither LABEL=VALUE nor LABEL!=VALUE", condition)
-		}
-		list := &required
-		key, found = strings.CutSuffix(key, negation)
-		if found {
-			list = &forbidden
-		}
-		pair, err := parsePair(key, value)
-		if err != nil {
+		line, isNegated, err := parseCondition(condition)
+		switch {
+		case err != nil:
 			return "", err
+		case isNegated:
+			forbidden = append(forbidden, line)
+		default:
+			required = append(required, line)
 		}
-		*list = append(*list, pair)
 	}
 	slices.Sort(required)
 	slices.Sort(forbidden)
 	return Selector(joinLines(slices.Compact(slices.Concat(required, []string{negation}, forbidden)))), nil
+}
+
+// parseCondition returns the line that a condition has in a Selector.
+func parseCondition(condition string) (line string, isNegated bool, err error) {
+	left, value, found := strings.Cut(condition, "=")
+	key := strings.TrimRight(left, negation+wordMark)
+	sign := left[len(key):]
+	if !found || len(sign) > 1 {
+		return "", false, fmt.Errorf("the condition %q is neither LABEL=VALUE nor LABEL!=VALUE nor LABEL~=WORD",
+			condition)
+	}
+	pair, err := parsePair(key, value)
+	if err != nil || sign != wordMark {
+		return pair, sign == negation, err
+	}
+	if strings.ContainsAny(value, wordSeparators) {
+		return "", false, fmt.Errorf("the condition %q contains a space or a comma; write a condition for each word",
+			condition)
+	}
+	return wordCondition(key, pair[len(key)+1:]), false, nil
 }
 
 // Conditions undoes ParseSelector. It returns nil only for the empty Selector.
@@ -135,7 +150,7 @@ func (w Selector) required() string { return string(w[:strings.Index(string(w), 
 // asksAbout reports whether a condition has the key of pair.
 func (w Selector) asksAbout(pair string) bool {
 	key, _, _ := strings.Cut(pair, "=")
-	return strings.Contains(string(w), "\n"+key+"=")
+	return strings.Contains(string(w), "\n"+key+"=") || strings.Contains(string(w), "\n"+wordCondition(key, ""))
 }
 
 // unmet returns where the first condition begins that the labels do not meet, or -1, and if it requires a pair.
@@ -145,7 +160,7 @@ func (w Selector) unmet(l Labels) (start int, isRequired bool) {
 		end := start + 1 + strings.IndexByte(string(w[start+1:]), '\n')
 		if w[start+1:end] == negation {
 			isRequired = false
-		} else if strings.Contains(string(l), string(w[start:end+1])) != isRequired {
+		} else if l.contain(string(w[start:end+1])) != isRequired {
 			return start, isRequired
 		}
 		start = end
@@ -161,12 +176,21 @@ func (w Selector) nextFor(l Labels) string {
 		return string(w) + "\x00"
 	}
 	keyEnd := start + strings.IndexByte(string(w[start:]), '=')
-	if _, rest, found := strings.Cut(string(l), string(w[start:keyEnd+1])); found {
-		if own := string(w[:keyEnd+1]) + rest[:strings.IndexByte(rest, '\n')+1]; own > string(w) {
-			return own
+	next := string(w[:keyEnd]) + string('='+1)
+	consider := func(value string) {
+		if own := string(w[:keyEnd+1]) + value + "\n"; own > string(w) {
+			next = min(next, own)
 		}
 	}
-	return string(w[:keyEnd]) + string('='+1)
+	key, isWord := strings.CutSuffix(string(w[start+1:keyEnd]), wordMark)
+	if value := l.valueOf(key); isWord {
+		for word := range wordsOf(value) {
+			consider(word)
+		}
+	} else if value != "" {
+		consider(value)
+	}
+	return next
 }
 
 func (l Labels) validate() error {

@@ -78,6 +78,8 @@ func (op *Acquire) needs() (level uint32, feature string) {
 		return 4, "also_through"
 	case op.Through != "" && slices.ContainsFunc(op.Wants, func(w Want) bool { return !op.MayPassTo(w.Name) }):
 		return 4, "through"
+	case op.Select.AsksForWords():
+		return 4, "where"
 	case op.Select != "":
 		return 3, "where"
 	case op.First:

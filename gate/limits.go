@@ -28,6 +28,9 @@ const (
 	// MaxLabels bounds the labels of a resource and the conditions of a selector, MaxKeyBytes the name of a
 	// label, and MaxValueBytes its value.
 	MaxLabels, MaxKeyBytes, MaxValueBytes = 16, 63, 256
+	// maxIndexedWords bounds the words of one resource in a labelIndex, which each grant and release updates.
+	// Selectors find further words by a scan.
+	maxIndexedWords = 32
 	// MaxValues bounds the values that the refusal of a selector lists.
 	MaxValues = 32
 	// MaxFreezes bounds the freezes of the cluster, of which an account may set one in Share. MaxFreezesOfName

@@ -30,6 +30,9 @@ func (m *model) matching(r gate.Request) []gate.Want {
 		labels := maps.Collect(m.resources[name.Text].All)
 		if !slices.ContainsFunc(r.Select.Conditions(), func(condition string) bool {
 			key, value, _ := strings.Cut(condition, "=")
+			if key, isWord := strings.CutSuffix(key, "~"); isWord {
+				return !strings.Contains(" "+strings.ReplaceAll(labels[key], ",", " ")+" ", " "+value+" ")
+			}
 			key, isNegated := strings.CutSuffix(key, "!")
 			return (labels[key] == value) == isNegated
 		}) {
@@ -67,7 +70,7 @@ func (m *model) noMatch(r gate.Request) gate.Result {
 	for _, name := range m.below(r.Wants[0].Name) {
 		for key, value := range m.resources[name.Text].All {
 			isNamed := slices.ContainsFunc(r.Select.Conditions(), func(c string) bool {
-				return strings.HasPrefix(c, key+"=") || strings.HasPrefix(c, key+"!=")
+				return strings.HasPrefix(c, key+"=") || strings.HasPrefix(c, key+"!=") || strings.HasPrefix(c, key+"~=")
 			})
 			pairs[isNamed] = append(pairs[isNamed], key+"="+value)
 		}

@@ -25,6 +25,7 @@ var farmSelectors = map[string]func(i int) []string{
 	"equal":     func(int) []string { return []string{"os=linux"} },
 	"pinned":    func(i int) []string { return []string{"os=linux", fmt.Sprint("serial=", i)} },
 	"racks":     func(i int) []string { return []string{"os=linux", fmt.Sprint("rack=", i%20)} },
+	"words":     func(i int) []string { return []string{"tags~=linux", fmt.Sprint("tags~=n", i)} },
 	"excluding": func(i int) []string { return []string{fmt.Sprint("serial!=", i)} },
 }
 
@@ -46,7 +47,8 @@ func newFarm(tb testing.TB, size int) *farm {
 }
 
 func (f *farm) add(i int) gate.Op {
-	labels := labelsOf("os=linux", "arch=arm64", fmt.Sprint("rack=", i%20), fmt.Sprint("serial=", i))
+	labels := labelsOf("os=linux", "arch=arm64", fmt.Sprint("rack=", i%20), fmt.Sprint("serial=", i),
+		fmt.Sprint("tags=usb linux n", i))
 	return &gate.SetResource{Resource: gate.Resource{Name: runner(i), Labels: labels}}
 }
 
@@ -148,7 +150,9 @@ func TestLabelsAndConditionsAreChecked(t *testing.T) {
 			t.Errorf("%q are taken as %q", labels, parsed)
 		}
 	}
-	for _, condition := range []string{"os", "os=", "=a", "!", "os!!=a", "os=a\n!"} {
+	for _, condition := range []string{
+		"os", "os=", "=a", "!", "os!!=a", "os=a\n!", "os~=", "~=a", "os!~=a", "os~=a b", "os~=a,b",
+	} {
 		if parsed, err := gate.ParseSelector([]string{condition}); err == nil {
 			t.Errorf("%q is taken as %q", condition, parsed)
 		}

@@ -256,7 +256,9 @@ func runWord(run string) string {
 	return run
 }
 
-func pairsText(l gate.Labels) string { return strings.Join(strings.Fields(string(l)), ",") }
+func pairsText(l gate.Labels) string {
+	return strings.Join(strings.Fields(strings.ReplaceAll(string(l), " ", "+")), ",")
+}
 
 func labelsOf(pairs ...string) gate.Labels {
 	labels := make(map[string]string)
@@ -279,4 +281,7 @@ func selectorOf(conditions ...string) gate.Selector {
 	return selector
 }
 
-func commaList(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
+// commaList splits a list of a scenario, in whose items "+" stands for a space.
+func commaList(text string) []string {
+	return strings.FieldsFunc(strings.ReplaceAll(text, "+", " "), func(r rune) bool { return r == ',' })
+}

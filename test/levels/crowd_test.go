@@ -192,6 +192,9 @@ func (c *crowd) chooseNames(op *gate.Acquire) {
 	case what < c.selectors && c.level >= 3:
 		op.Wants, op.Any = []gate.Want{{Name: c.group()}}, 1+c.random.Uint32N(3)
 		op.Select, _ = gate.ParseSelector([]string{fmt.Sprint(pick(c.log, "os=", "os!=", "model="), c.random.IntN(3))})
+		if c.level >= 4 && c.oneIn(4) {
+			op.Select, _ = gate.ParseSelector([]string{fmt.Sprint("os~=", c.random.IntN(3))})
+		}
 		return
 	case what >= 10-c.pools && c.level >= 2:
 		op.Any = 1 + c.random.Uint32N(3)
