@@ -45,6 +45,7 @@ type LockAcquire struct {
 	Extend bool `json:"extend,omitzero"`
 	// Where, unless it is nil, asks for Any of the resources below Ref that meet all these conditions, such as
 	// "os=android" and "rack!=3". Any then defaults to 1. Where needs level 3.
+	// "ports~=usb" matches one of the words of a value, which spaces or commas separate, and needs level 4.
 	Where []string `json:"where,omitzero"`
 	// Open opens Session first, if that is only reserved. It needs Seq and level 3.
 	Open *SessionOpen `json:"open,omitzero"`

@@ -554,7 +554,7 @@ paths:
       summary: List resources with their labels and states, and those who wait for them
       parameters:
         - {name: ref, in: query, description: Only this resource and those below it, schema: {type: string}}
-        - {name: where, in: query, description: 'A condition such as `os=android` or `rack!=3`. It may be repeated', schema: {type: string, pattern: '='}}
+        - {name: where, in: query, description: 'A condition such as `os=android`, `rack!=3` or `ports~=usb`. It may be repeated', schema: {type: string, pattern: '='}}
         - {name: state, in: query, description: It does not change the counts, schema: {$ref: '#/components/schemas/Use'}}
         - {name: search, in: query, description: 'Only resources with this text in the name or a label, in upper or lower case', schema: {type: string, maxLength: 512}}
         - $ref: '#/components/parameters/After'
@@ -2261,7 +2261,7 @@ components:
       description: 'A key begins with a letter, and has at most 63 of a-z, 0-9, `_`, `-` and `.`. A value has 1 to 256 bytes, and no control character'
       maxProperties: 16
       additionalProperties: {type: string, minLength: 1, maxLength: 256}
-    Where: {type: array, maxItems: 16, items: {type: string, pattern: '='}, description: 'Conditions LABEL=VALUE and LABEL!=VALUE, or none. They select among the resources below the reference'}
+    Where: {type: array, maxItems: 16, items: {type: string, pattern: '='}, description: 'Conditions LABEL=VALUE, LABEL!=VALUE and LABEL~=WORD, or none. They select among the resources below the reference. `~=` matches one of the words of a value, which spaces or commas separate, and needs level 4'}
     Use: {type: string, enum: [free, in_use, out_of_service]}
     UseCounts:
       type: object

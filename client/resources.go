@@ -9,6 +9,7 @@ import (
 
 // Where makes the call lock one of the resources below its reference, or with Any several, whichever meet all
 // conditions and are free first. A condition is "LABEL=VALUE" or "LABEL!=VALUE". Without one, every resource will do.
+// From level 4, "LABEL~=WORD" matches one of the words of a value, which spaces or commas separate.
 // Guard.Refs and Guard.Labels say what was granted. If too few match, the call fails with ErrNoMatch.
 //
 // The call has a session of its own, so it takes the lock over from other guards of its run. It needs level 3.

@@ -172,9 +172,9 @@ func selectsResources(x *trial) {
 	d.wantRefs("again", lab, options{"where": []string{}, "run_id": "r"}, "slot 0 of lab/a=0")
 	d.do(step{Do: "check", Lock: "named"}).want("lost.*")
 
-	d.do(step{Do: "lock", Lock: "next", Names: lab, Options: options{"where": []string{"os=android"}}})
+	d.do(step{Do: "lock", Lock: "next", Names: lab, Options: options{"where": []string{"os~=android"}}})
 	awaitLab(3, 1)
-	_, err := x.admin.ResourceSet(x.Context(), "lab/d", api.Labels{"os": "android", "serial": "new"})
+	_, err := x.admin.ResourceSet(x.Context(), "lab/d", api.Labels{"os": "linux android", "serial": "new"})
 	x.must(err)
 	d.want("held .*")
 	d.do(step{Do: "labels", Lock: "next"}).want("new new")

@@ -50,6 +50,7 @@ func TestResourcesAreListedInPagesWithOneQueueAndAPoolIsOneRow(t *testing.T) {
 		}
 		for query, want := range map[string]string{
 			"ref=lab&after=lab/1": "lab/2", "state=free": "lab-b/x", "where=n!=0&where=n!=2&ref=lab": "lab/1", "search=N=0": "lab/0",
+			"where=n~=1&ref=lab": "lab/1",
 		} {
 			if got := h.resources(query); len(got.Resources) != 1 || got.Resources[0].Ref != want || got.Next != "" {
 				t.Errorf("%s finds %+v, want %s", query, got, want)

@@ -19,7 +19,7 @@ export const useCounts = (counts) => joined(...Object.entries(states).map(([stat
 
 export async function resources(status, access) {
   const { group, state, older, search = "" } = Object.fromEntries(address());
-  const words = search.split(/\s+/), isCondition = (word) => /^[a-z][a-z0-9_.-]*!?=./.test(word);
+  const words = search.split(/\s+/), isCondition = (word) => /^[a-z][a-z0-9_.-]*[!~]?=./.test(word);
   const read = (after) => get("resources", {
     ref: group, state, after, where: words.filter(isCondition), search: words.filter((word) => !isCondition(word)).join(" "),
     limit: pageSize, consistency: "stale",

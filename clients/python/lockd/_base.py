@@ -53,6 +53,7 @@ class _BaseClient(Generic[L]):
         limit: how many runs may hold each reference. The lock's `slot` tells them apart.
         any: locks only that many of the references, whichever are free. The lock's `refs` says which.
         where: selects among the resources below the reference, by conditions such as ["os=android", "rack!=3"], or [].
+            "ports~=usb" matches one word of a value.
         first: goes ahead of the waiting requests. It needs a reason and the rule break.
         through: passes the freezes, tree locks and kept holds on exactly that reference, or on each of a list, and
             your bookings. It needs a reason, and the rule break except for your own tree locks and bookings.

@@ -63,7 +63,10 @@ export interface LockOptions extends AcquireOptions {
   limit?: number;
   /** Locks only that many of the references, whichever are free. Lock.refs says which. */
   any?: number;
-  /** Selects among the resources below the reference, by conditions such as ["os=android", "rack!=3"], or []. */
+  /**
+   * Selects among the resources below the reference, by conditions such as ["os=android", "rack!=3"], or [].
+   * "ports~=usb" matches one word of a value.
+   */
   where?: readonly string[];
   /**
    * Passes the freezes, tree locks and kept holds on exactly these references, and your bookings (rule 25). It needs

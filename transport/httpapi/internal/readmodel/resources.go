@@ -8,6 +8,10 @@ import (
 	"lockd/gate"
 )
 
+// OpResourcesByWord is OpResources with a condition LABEL~=WORD. An older leader refuses it. Under the other name
+// it would take the condition for a label, and return an empty list.
+const OpResourcesByWord Op = "resources_by_word"
+
 func useCounts(n gate.UseCounts) api.UseCounts {
 	return api.UseCounts{Free: n[gate.Free], InUse: n[gate.InUse], OutOfService: n[gate.OutOfService]}
 }

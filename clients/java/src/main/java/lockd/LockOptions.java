@@ -178,7 +178,8 @@ public final class LockOptions {
         /**
          * Selects one of the resources below the reference by its labels, or as many as {@link #any} says.
          *
-         * @param conditions such as "os=android" and "rack!=3"; without any, all resources match
+         * @param conditions such as "os=android", "rack!=3", and "ports~=usb" for one word of a value;
+         *     without any, all resources match
          * @return this builder
          */
         public Builder where(String... conditions) {
