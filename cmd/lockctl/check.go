@@ -33,9 +33,15 @@ how much of its disk is free, and how long an fsync, a round trip and the read t
 fsync is only a warning while a majority is faster than --fsync-critical.
 UNKNOWN: lockctl has no access, or wrong flags.
 
+With --overdue it checks the resources at and below REF in place of the nodes. CRITICAL: one has
+had no success for longer than its "lockctl resource set --expect", or the cluster does not
+answer. WARNING: one has failed three times in a row. UNKNOWN: none has an --expect.
+
   lockctl check
+  lockctl check --overdue jobs
   lockctl check --disk-warning 30 --disk-critical 15 --timeout 8s`,
 		Flags: append([]cli.Flag{
+			&cli.StringSliceFlag{Name: "overdue", Usage: "check that the jobs at and below `REF` succeed in time"},
 			&cli.BoolFlag{Name: "serving", Usage: "for a container's health check: " +
 				"exit with 0 if the node has caught up and a read that needs a quorum succeeds, else with 1"},
 			&cli.DurationFlag{Name: "backup-age", DefaultText: "any", Usage: "the last backup is older than `DURATION`"},
@@ -50,17 +56,41 @@ UNKNOWN: lockctl has no access, or wrong flags.
 			},
 		}, thresholdFlags()...),
 		OnUsageError: func(_ *cli.Context, err error, _ bool) error { return exit.With(health.ExitUnknown, err) },
-		Action: func(c *cli.Context) error {
-			report := health.NewReport(readThresholds(c), c.Bool("serving"))
-			err := a.request(0, 0, func(ctx context.Context, r *request) error {
-				return report.Check(ctx, r.cluster, a.config)
-			})(c)
-			if a.isUnconfigured && errors.Is(err, client.ErrUnreachable) {
-				err = fmt.Errorf("%w; neither LOCKD_CREDENTIALS nor LOCKD_ADDR is set", err)
-			}
-			return report.Finish(c.Context, a.out, err)
-		},
+		Action:       a.check,
 	}
+}
+
+func (a *app) check(c *cli.Context) error {
+	if c.IsSet("overdue") {
+		return a.checkOverdue(c)
+	}
+	report := health.NewReport(readThresholds(c), c.Bool("serving"))
+	err := a.request(0, 0, func(ctx context.Context, r *request) error {
+		return report.Check(ctx, r.cluster, a.config)
+	})(c)
+	return report.Finish(c.Context, a.out, a.explainUnreachable(err))
+}
+
+func (a *app) checkOverdue(c *cli.Context) error {
+	var report health.OverdueReport
+	err := a.request(0, 0, func(ctx context.Context, r *request) error {
+		refs := c.StringSlice("overdue")
+		if slices.Contains(refs, "") {
+			return errors.New("--overdue needs a reference")
+		}
+		if c.Bool("serving") || readThresholds(c) != health.DefaultThresholds {
+			return errors.New("--overdue checks only resources; give the flags for the cluster to another check")
+		}
+		return report.Check(ctx, r.cluster, refs)
+	})(c)
+	return report.Finish(c.Context, a.out, a.explainUnreachable(err))
+}
+
+func (a *app) explainUnreachable(err error) error {
+	if a.isUnconfigured && errors.Is(err, client.ErrUnreachable) {
+		return fmt.Errorf("%w; neither LOCKD_CREDENTIALS nor LOCKD_ADDR is set", err)
+	}
+	return err
 }
 
 func thresholdFlags() []cli.Flag {

@@ -3,24 +3,20 @@ package health
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
 	"lockd/api"
 	"lockd/client"
-	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/render"
 )
 
 // Report is the JSON form of "check".
 type Report struct {
-	State    string   `json:"state"`
-	Exit     int      `json:"exit"`
-	Problems []string `json:"problems"`
-	Leader   string   `json:"leader,omitempty"`
-	Term     uint64   `json:"term,omitempty"`
-	Voters   int      `json:"voters"`
+	Verdict
+	Leader string `json:"leader,omitempty"`
+	Term   uint64 `json:"term,omitempty"`
+	Voters int    `json:"voters"`
 	// Healthy counts the voters that can acknowledge the next log entry.
 	Healthy int `json:"healthy"`
 	// DiskFree is the smallest of all nodes. The other figures of nodes are the largest.
@@ -32,7 +28,6 @@ type Report struct {
 	RoundTripMS int64  `json:"round_trip_ms"`
 	StalledMS   int64  `json:"stalled_ms"`
 
-	level      level
 	catchingUp bool
 	limits     Thresholds
 	serving    bool
@@ -40,7 +35,7 @@ type Report struct {
 
 // NewReport returns an empty report. With serving, its exit code says only whether the node serves.
 func NewReport(limits Thresholds, serving bool) *Report {
-	return &Report{Problems: []string{}, DiskFree: 100, limits: limits, serving: serving}
+	return &Report{DiskFree: 100, limits: limits, serving: serving}
 }
 
 // Check fills the report. config is that of cluster. Pass the error on to Finish.
@@ -58,34 +53,18 @@ func (h *Report) Check(ctx context.Context, cluster *client.Client, config clien
 // Finish prints the report, and returns an error with its exit code unless that is 0. failure, if not
 // nil, is why Check has failed or was not called.
 func (h *Report) Finish(ctx context.Context, out *render.Printer, failure error) error {
-	if failure != nil {
-		p := Problem{level: levelUnknown, what: failure.Error()}
-		if exit.Code(ctx, failure) == exit.NoQuorum {
-			p.level = levelCritical
-		}
-		h.add(p)
-	}
-	h.State, h.Exit = h.level.String(), int(h.level)
+	h.conclude(ctx, failure)
 	if h.serving {
 		h.Exit = 0
 		if failure != nil || h.catchingUp {
 			h.Exit = 1
 		}
 	}
-	if err := h.print(out); err != nil || h.Exit == 0 {
-		return err
+	text := strings.Join(h.Problems, "; ")
+	if text == "" {
+		text = fmt.Sprintf("leader %s in term %d, %d of %d voters healthy", h.Leader, h.Term, h.Healthy, h.Voters)
 	}
-	return exit.Silent(h.Exit)
-}
-
-// add keeps the worst level. What is critical stays so if something else is unknown.
-func (h *Report) add(problems ...Problem) {
-	for _, p := range problems {
-		h.Problems = append(h.Problems, p.what)
-		if h.level != levelCritical {
-			h.level = max(h.level, p.level)
-		}
-	}
+	return h.print(out, h, text, h.figures())
 }
 
 // measure judges the status, and then reads something that needs a quorum.
@@ -117,21 +96,8 @@ func (h *Report) measure(ctx context.Context, cluster *client.Client, s *api.Sta
 	return nil
 }
 
-// print writes one line in the format of Nagios plugins. Behind the bar comes
-// what Nagios calls performance data.
-func (h *Report) print(out *render.Printer) error {
-	text := render.Printable(strings.Join(h.Problems, "; "))
-	if text == "" {
-		text = fmt.Sprintf("leader %s in term %d, %d of %d voters healthy", h.Leader, h.Term, h.Healthy, h.Voters)
-	}
-	switch out.Format {
-	case render.FormatJSON:
-		return out.PrintJSON(h)
-	case render.FormatPlain:
-		_, err := fmt.Fprintf(out.Stdout, "%s\t%s\n", h.level, text)
-		return err
-	}
-	line := "LOCKD " + out.Screen.Paint(render.Colours[strings.ToLower(h.level.String())], h.level.String()) + ": " + strings.ReplaceAll(text, "|", "/")
+// figures returns the performance data for Verdict.print.
+func (h *Report) figures() (line string) {
 	if limits := h.limits; h.Leader != "" {
 		line += fmt.Sprintf(" | read=%dms;%d;%d healthy=%d;;;0;%d lag=%d;%d;%d contact=%dms;%d;%d disk_free=%d%%;%d:;%d:",
 			h.ReadMS, limits.Read.Warning, limits.Read.Critical, h.Healthy, h.Voters, h.Lag, limits.Lag.Warning, limits.Lag.Critical,
@@ -140,6 +106,5 @@ func (h *Report) print(out *render.Printer) error {
 			h.FsyncMS, limits.Fsync.Warning, limits.Fsync.Critical,
 			h.RoundTripMS, limits.RoundTrip.Warning, limits.RoundTrip.Critical, h.StalledMS)
 	}
-	_, err := io.WriteString(out.Stdout, line+"\n")
-	return err
+	return line
 }

@@ -1,0 +1,97 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+const (
+	// trackRecordLevel is the level from which a cluster records successes.
+	trackRecordLevel = 4
+	// maxProblemsInLine keeps the line below the 1 KiB or so that some monitoring agents pass on.
+	maxProblemsInLine = 5
+)
+
+// OverdueReport is the JSON form of "check --overdue". The zero value is ready for use.
+type OverdueReport struct {
+	Verdict
+	// Expected counts the resources that have an expectation.
+	Expected int `json:"expected"`
+	Overdue  int `json:"overdue"`
+	Failing  int `json:"failing"`
+}
+
+// Check judges the resources at and below refs. Pass the error on to Finish.
+func (h *OverdueReport) Check(ctx context.Context, cluster *client.Client, refs []string) error {
+	var overdue, failing []Problem
+	seen := make(map[string]bool)
+	for _, ref := range refs {
+		resources, err := h.read(ctx, cluster, ref)
+		if err != nil {
+			return err
+		}
+		for _, x := range resources {
+			if seen[x.Ref] {
+				continue
+			}
+			seen[x.Ref] = true
+			if x.Expect != 0 {
+				h.Expected++
+			}
+			if x.Overdue {
+				overdue = append(overdue, Problem{level: levelCritical, what: fmt.Sprintf(
+					"%s is overdue since %s (last success: %s)",
+					x.Ref, render.Time(x.DueAt), cmp.Or(render.Time(x.SucceededAt), "never"))})
+			}
+			if x.Failing {
+				failing = append(failing, Problem{level: levelWarning, what: fmt.Sprintf(
+					"%s has failed %d times in a row (%.80s)", x.Ref, x.Failures, x.LastFailure)})
+			}
+		}
+	}
+	h.Overdue, h.Failing = len(overdue), len(failing)
+	h.add(slices.Concat(overdue, failing)...)
+	return nil
+}
+
+// read returns the resources at and below ref. It adds a problem if none of them can become overdue.
+func (h *OverdueReport) read(ctx context.Context, cluster *client.Client, ref string) ([]api.Resource, error) {
+	tooOld := errors.New("the cluster is too old for --overdue; upgrade all nodes, then run `lockctl upgrade finish`")
+	list, err := cluster.ResourceList(ctx, ref, nil)
+	switch {
+	case errors.Is(err, client.ErrNotFound):
+		return nil, tooOld
+	case err != nil:
+		return nil, err
+	case slices.ContainsFunc(list.Resources, func(x api.Resource) bool { return x.Expect != 0 }):
+		return list.Resources, nil
+	}
+	if s, err := cluster.Status(ctx); err == nil && !s.CatchingUp && s.Level < trackRecordLevel {
+		return nil, tooOld
+	}
+	h.add(Problem{level: levelUnknown, what: "no success is expected at or below " + render.Name(ref) +
+		", as far as you may read; set that with `lockctl resource set REF --expect DURATION`"})
+	return list.Resources, nil
+}
+
+// Finish is like Report.Finish.
+func (h *OverdueReport) Finish(ctx context.Context, out *render.Printer, failure error) error {
+	h.conclude(ctx, failure)
+	text := strings.Join(h.Problems[:min(len(h.Problems), maxProblemsInLine)], "; ")
+	if more := len(h.Problems) - maxProblemsInLine; more > 0 {
+		text += fmt.Sprintf("; and %d more", more)
+	}
+	figures := ""
+	if failure == nil {
+		figures = fmt.Sprintf(" | expected=%d overdue=%d;;0 failing=%d;0", h.Expected, h.Overdue, h.Failing)
+	}
+	return h.print(out, h, cmp.Or(text, fmt.Sprintf("0 of %d overdue", h.Expected)), figures)
+}
