@@ -90,18 +90,6 @@ func acquireFlags() []acquireFlag {
 	}
 }
 
-func whereFlag(purpose string) cli.Flag {
-	return &cli.StringSliceFlag{Name: "where", Usage: purpose + " `CONDITION`: LABEL=VALUE or LABEL!=VALUE"}
-}
-
-// whereOf returns the conditions of an acquire, or nil if it does not select.
-func whereOf(c *cli.Context) []string {
-	if !c.IsSet("where") && !c.Bool("select") {
-		return nil
-	}
-	return append([]string{}, c.StringSlice("where")...)
-}
-
 // flagsOf returns the acquireFlags of a command, followed by its own flags. The flags whose names are
 // among the words of first move to the front of the help, in that order.
 func flagsOf(command acquirers, first string, own ...cli.Flag) (flags []cli.Flag) {
@@ -211,10 +199,19 @@ func checkThrough(c *cli.Context, refs []string) error {
 
 // sendAcquire sends ask, nested in the run that this process runs under.
 func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire) (*api.LockAcquired, error) {
-	return nestedIn(a.env.OuterRun(ask.RunID), func(outer string) (*api.LockAcquired, error) {
+	got, err := nestedIn(a.env.OuterRun(ask.RunID), func(outer string) (*api.LockAcquired, error) {
 		ask.OuterRunID = outer
 		return r.cluster.LockAcquire(ctx, ask)
 	})
+	if err != nil {
+		return got, err
+	}
+	for _, l := range got.Locks {
+		if l.Labels != nil {
+			advice.SayIfNearlyExcluded(a.out, l.Ref, *l.Labels, ask.Where)
+		}
+	}
+	return got, nil
 }
 
 // nestedIn calls acquire with the outer run, and without it if the cluster is too old for that.

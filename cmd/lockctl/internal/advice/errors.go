@@ -128,6 +128,9 @@ func RefusalText(err error) string {
 // refusedFlag returns the flag that an older node does not know, or that a newer one refuses until
 // the upgrade is finished. It returns "" for other problems.
 func refusedFlag(p *api.Problem) string {
+	if lacksWordConditions(p) {
+		return WordCondition
+	}
 	switch field := cmp.Or(tooold.FieldAboveLevel(p), tooold.UnknownField(p)); field {
 	case "also_through":
 		return "a second --through"

@@ -68,8 +68,12 @@ func (l *Line) Run(ctx context.Context, root *cli.App, args []string) error {
 // checkCommandLine runs before every command, and before the groups above it.
 func (l *Line) checkCommandLine(c *cli.Context) error {
 	err := checkValues(c)
-	if !slices.Contains(render.Formats, l.Out.Format) {
-		err = fmt.Errorf("--output %q: choose %s", l.Out.Format, strings.Join(render.Formats, ", "))
+	formats := render.Formats
+	if l.name == "lockctl resource list" {
+		formats = append(slices.Clip(formats), render.FormatCSV)
+	}
+	if !slices.Contains(formats, l.Out.Format) {
+		err = fmt.Errorf("--output %q: choose %s", l.Out.Format, strings.Join(formats, ", "))
 	}
 	if err != nil {
 		return c.Command.OnUsageError(c, err, false)

@@ -1,104 +1,186 @@
 package inventory
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"lockd/api"
 	"lockd/gate"
 )
 
-// An entry is a resource as it is written. Its name is among the pairs.
+// Options say how to read a file.
+type Options struct {
+	// File is its name. The extension tells the format.
+	File string
+	// Below, unless it is empty, is put before the names that are not below it.
+	Below string
+	// Columns are the only columns to read, or nil for all.
+	Columns Columns
+}
+
+// A Warning is about a line that was skipped, or may not mean what was read.
+type Warning struct {
+	Line int
+	Text string
+}
+
+// An entry is a resource as it is written.
 type entry struct {
-	line  int
-	pairs [][2]string
+	line int
+	// name is empty if it is among the fields.
+	name   string
+	fields []field
 }
 
-// keyOf returns the label for a heading such as "Serial Number".
-func keyOf(heading string) string { return strings.ToLower(strings.Join(strings.Fields(heading), "_")) }
-
-// nameAmong returns the place of the heading that stands for the reference, or -1.
-func nameAmong(headings []string) int {
-	for _, word := range []string{"ref", "reference", "resource", "name"} {
-		if i := slices.IndexFunc(headings, func(h string) bool { return keyOf(h) == word }); i >= 0 {
-			return i
-		}
-	}
-	return -1
+// A field is a cell of a table with its heading, or a pair of a YAML mapping.
+type field struct {
+	heading, value string
+	// err says why the field cannot be a label. It does not count if Columns leave the field out.
+	err error
 }
 
-// Parse returns the labels of each reference in a text. Names that are not below the reference below are put there.
-func Parse(text []byte, below string) (map[string]api.Labels, error) {
-	plain := bytes.Split(text, []byte("\n"))
-	for i, line := range plain {
-		if !utf8.Valid(line) {
-			return nil, fmt.Errorf("line %d is not UTF-8; save the file as UTF-8", i+1)
-		} else if bytes.HasPrefix(line, []byte("```")) { // copied from Markdown
-			plain[i] = nil
-		}
+// A resource is an entry that has passed all checks.
+type resource struct {
+	line int
+	// name is ref as it is written.
+	name, ref string
+	labels    api.Labels
+}
+
+// A parser reads one file.
+type parser struct {
+	Options
+	warnings []Warning
+}
+
+func (p *parser) warn(line int, format string, args ...any) {
+	p.warnings = append(p.warnings, Warning{line, fmt.Sprintf(format, args...)})
+}
+
+// Parse returns the labels of each reference in a text. The warnings are sorted by line, and may explain an error.
+func Parse(text []byte, options Options) (map[string]api.Labels, []Warning, error) {
+	p := &parser{Options: options}
+	resources, err := p.resources(string(text))
+	p.warnOfOutliers(resources)
+	slices.SortStableFunc(p.warnings, func(a, b Warning) int { return a.Line - b.Line })
+	labels := make(map[string]api.Labels)
+	for _, x := range resources {
+		labels[x.ref] = x.labels
 	}
-	text = bytes.Join(plain, []byte("\n"))
-	entries, isTable, err := parseCSV(string(text))
-	if !isTable {
-		entries, err = parseYAML(text)
+	return labels, slices.Compact(p.warnings), err
+}
+
+func (p *parser) resources(text string) (resources []resource, err error) {
+	entries, err := p.entries(text)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil && len(entries) == 0 {
-		err = errors.New("it lists no resource")
+	if len(entries) == 0 {
+		return nil, errors.New("it lists no resource")
 	}
-	resources, lines := make(map[string]api.Labels), make(map[string]int)
+	headings := headingsOf(entries...)
+	if err := p.Columns.check(headings); err != nil {
+		return nil, err
+	}
+	if len(p.Columns) == 1 && p.Columns.nameHeading() != "" && len(headings) > 1 {
+		p.warn(entries[0].line, "no labels are read, because --columns lists only the name")
+	}
+	seen := make(map[string]resource)
 	for _, e := range entries {
-		ref, labels, wrong := e.resource(below)
-		if old, found := resources[ref]; wrong == nil && found && !maps.Equal(old, labels) {
-			wrong = fmt.Errorf("%s has other labels in line %d", ref, lines[ref])
+		x, err := p.resource(e)
+		switch old, isRepeat := seen[x.ref]; {
+		case err != nil:
+			return nil, fmt.Errorf("line %d: %w", e.line, err)
+		case !isRepeat:
+			seen[x.ref] = x
+			resources = append(resources, x)
+		case maps.Equal(old.labels, x.labels):
+			p.warn(e.line, "skipped %q, which repeats line %d", x.name, old.line)
+		default:
+			return nil, fmt.Errorf("line %d: %s has other labels in line %d; rename one, "+
+				"or choose a column of unique names with --columns name=HEADING,...", e.line, x.ref, old.line)
 		}
-		if wrong != nil {
-			return nil, fmt.Errorf("line %d: %w", e.line, wrong)
-		}
-		resources[ref], lines[ref] = labels, e.line
 	}
-	if len(resources) > gate.MaxResources {
-		err = fmt.Errorf("it lists %d resources, and a cluster stores at most %d", len(resources), gate.MaxResources)
+	if n := len(resources); n > gate.MaxResources {
+		return nil, fmt.Errorf("it lists %d resources, and a cluster stores at most %d", n, gate.MaxResources)
 	}
-	return resources, err
+	return resources, nil
 }
 
-func (e entry) resource(below string) (ref string, labels api.Labels, err error) {
-	var headings []string
-	for _, pair := range e.pairs {
-		headings = append(headings, pair[0])
-	}
-	at, labels := nameAmong(headings), make(api.Labels)
-	for i, pair := range e.pairs {
-		switch key, value := keyOf(pair[0]), strings.TrimSpace(pair[1]); {
-		case i == at:
-			ref = value
-		case value == "":
-		case key == "":
-			return "", nil, fmt.Errorf("%q is in a column without a heading", value)
-		case labels[key] != "":
-			return "", nil, fmt.Errorf("the label %s is there twice", key)
-		default:
-			labels[key] = value
+func (p *parser) resource(e entry) (x resource, err error) {
+	x = resource{line: e.line, name: e.name}
+	at := -1
+	if e.name == "" || p.Columns.nameHeading() != "" {
+		at = p.Columns.findName(e.headings())
+		if at < 0 {
+			return x, p.noName(e)
+		}
+		if x.name = e.fields[at].value; x.name == "" {
+			return x, fmt.Errorf("the resource has no ref or name; fill in %q, or delete the row", e.fields[at].heading)
 		}
 	}
-	if ref == "" {
-		return "", nil, errors.New("the resource has no ref or name")
-	} else if slices.Contains([]string{"total", "totals", "sum", "grand_total"}, keyOf(ref)) {
-		return "", nil, fmt.Errorf("%q looks like a sum; delete the row, or write the whole reference", ref)
+	if x.ref, err = p.reference(x.name); err != nil {
+		return x, err
 	}
-	if below != "" && !strings.HasPrefix(ref, below+"/") {
-		ref = below + "/" + ref
+	fields := p.Columns.choose(e, at)
+	for _, f := range fields {
+		if f.err != nil {
+			return x, f.err
+		}
 	}
-	name, err := gate.ParseReference(ref)
-	if err == nil && gate.GroupOf(name) == "" {
-		err = fmt.Errorf("no job could select %q; write it as lab/%[1]s, or add --below lab", ref)
+	if x.labels, err = labelsOf(fields); err != nil {
+		return x, fmt.Errorf("%w; correct that, or choose and rename the columns, as with %s", err, e.usableColumns(at))
 	}
-	parsed, wrong := gate.ParseLabels(labels)
-	return name.Text, maps.Collect(parsed.All), cmp.Or(err, wrong)
+	return x, nil
+}
+
+// noName refuses an entry without a field for the name.
+func (p *parser) noName(e entry) error {
+	advice := "write it as `- {name: pixel, os: android}`"
+	at := slices.Index(e.headings(), likelyName(e.headings()))
+	if at >= 0 && e.fields[at].value != "" {
+		advice += ", or add " + e.usableColumns(at)
+	}
+	return fmt.Errorf("the resource has no %s; %s", cmp.Or(p.Columns.nameHeading(), "ref or name"), advice)
+}
+
+// sumRow matches the name in the last row of a report.
+var sumRow = regexp.MustCompile(`(?i)^((grand|sub)[ _]*)?(totals?|sum)(:.*| \(.*)?$`)
+
+// reference returns the canonical reference for a name. A slash before the name says that it needs no group.
+func (p *parser) reference(name string) (string, error) {
+	if sumRow.MatchString(name) {
+		return "", fmt.Errorf("%q looks like a sum; delete the row, or write the whole reference", name)
+	}
+	text := name
+	if p.Below != "" && !strings.HasPrefix(name, p.Below+"/") && name != "/"+p.Below {
+		text = p.Below + "/" + name
+	}
+	ref, err := gate.ParseReference(text)
+	if err == nil && gate.GroupOf(ref) == "" && !strings.HasPrefix(text, "/") {
+		err = fmt.Errorf("no job could select %q; write it as lab/%[1]s, or add --below lab", name)
+	}
+	return ref.Text, err
+}
+
+func labelsOf(fields []field) (api.Labels, error) {
+	labels := make(api.Labels)
+	for _, f := range fields {
+		switch key := keyOf(f.heading); {
+		case f.value == "":
+		case key == "":
+			return nil, fmt.Errorf("%q is in a column without a heading", f.value)
+		case labels[key] != "":
+			return nil, fmt.Errorf("the label %s is there twice", key)
+		default:
+			labels[key] = f.value
+		}
+	}
+	parsed, err := gate.ParseLabels(labels)
+	return maps.Collect(parsed.All), err
 }

@@ -17,7 +17,7 @@ func TestFilesAsPeopleSaveThemGiveTheSameResources(t *testing.T) {
 		"base: &base {os: no}\nresources:\n- name: a\n  labels: {<<: *base, serial: 007}\n---\n- {ref: b, os: '=1+2, x'}\n---\n",
 		`{"resources": [{"ref": "a", "labels": {"os": "no", "serial": "007"}}, {"ref": "b", "os": "=1+2, x"}]}`,
 	} {
-		if got, err := Parse([]byte(text), "lab"); fmt.Sprint(got) != want || err != nil {
+		if got, _, err := Parse([]byte(text), Options{Below: "lab"}); fmt.Sprint(got) != want || err != nil {
 			t.Errorf("%q gives %v, %v", text, got, err)
 		}
 	}
@@ -34,12 +34,10 @@ func TestAWrongFileIsRefusedWithItsLine(t *testing.T) {
 		"ref,os,OS\nlab/a,x,y\n":           "line 2: the label os is there twice",
 		"ref,os\nlab/a,\"x\nlab/b,y\n":     "line 2",
 		"ref,os\nlab/a,caf\xe9\n":          "line 2 is not UTF-8",
-		"ref,size (GB)\nlab/a,1\n":         `line 2: the label "size_(gb)"`,
-		"lab/a:\n  os: [x, y]\n":           "line 2: the label os needs one value",
 		"lab/a: {os: x}\nlab/a: {os: y}\n": "line 2",
 		"lab/a: android\n":                 "line 1: write the labels as KEY: VALUE",
 	} {
-		if _, err := Parse([]byte(text), ""); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := Parse([]byte(text), Options{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q gives %v, want %q", text, err, want)
 		}
 	}

@@ -20,6 +20,9 @@ const (
 // Formats lists those values.
 var Formats = []string{FormatTable, FormatJSON, FormatPlain}
 
+// FormatCSV is a further value for "resource list".
+const FormatCSV = "csv"
+
 // A Printer writes answers to Stdout, and everything else to Stderr.
 type Printer struct {
 	Stdout, Stderr io.Writer

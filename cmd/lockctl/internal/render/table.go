@@ -92,6 +92,7 @@ func (s Screen) Paint(colour, text string) string {
 var Colours = map[string]string{
 	"leader": Green, "candidate": Yellow, "down": Red, "shutdown": Red,
 	"free": Green, "acquired": Green, "alive": Green, "ok": Green, "warning": Yellow, "unknown": Yellow, "critical": Red,
+	"overdue": Red, "failing": Red, "overdue,failing": Red,
 	"joining": Yellow, "leaving": Yellow, "waits": Yellow, "queued": Yellow, "covers": Yellow, "delayed": Yellow,
 	"moved": Yellow, "replaced": Yellow, "in_use": Yellow, "out_of_service": Red,
 	"expired": Red, "broken": Red, "gone": Red, "session_expired": Red, "frozen": Yellow, "unfrozen": Green,

@@ -131,6 +131,9 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	x.status.PreviousFailure = x.previousFailure()
 	advice.SayPrevious(x.Out, strings.Join(names, " or "),
 		api.Grant{Previous: x.guard.Previous(), PreviousFailure: x.guard.PreviousFailure()})
+	for _, name := range names {
+		advice.SayIfNearlyExcluded(x.Out, name, x.guard.LabelsOf(name), x.Where)
+	}
 	x.detail("run %s holds %s with token %s", x.RunID, strings.Join(names, ", "), render.Joined(tokens, ", "))
 	return x.runLocked(ctx, process)
 }
@@ -255,7 +258,7 @@ func (x *execution) processConfig() supervise.Config {
 	for _, name := range names {
 		labels = append(labels, x.guard.LabelsOf(name))
 	}
-	variables = append(variables, x.Env.LabelVariables(labels, x.Selects)...)
+	variables = append(variables, x.Env.LabelVariables(labels, x.Where != nil)...)
 	config := supervise.Config{
 		Path: x.Path, Args: x.Command, Env: x.Env.With(variables),
 		Policy: x.Policy, Say: x.Out.Say, Holds: "the lock", Verbose: x.Verbose || x.Out.ErrScreen.Width > 0,

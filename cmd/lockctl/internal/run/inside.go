@@ -14,7 +14,7 @@ import (
 // enterOuterLock is for "run" inside another one. If an outer run holds what CMD needs, CMD
 // takes the place of lockctl with --inside, and cannot start without. For a pool, the other references may do.
 func (x *execution) enterOuterLock(ctx context.Context) error {
-	if x.Selects {
+	if x.Where != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.Timeout)

@@ -33,8 +33,8 @@ type Options struct {
 	Wait, TTL, Timeout, MaxHold                                time.Duration
 	WaitForever, Inside, ContinueWhenLost, Verbose, WithParent bool
 	ExitCodeIfOccupied                                         int
-	// Selects says that ClientOptions select resources below the one name.
-	Selects bool
+	// Where is nil unless ClientOptions select resources below the one name, with these conditions.
+	Where []string
 	// KeepOnFailure is also among ClientOptions. KeepOn is empty if every failure counts for it.
 	KeepOnFailure time.Duration
 	KeepOn        []int

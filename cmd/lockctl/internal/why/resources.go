@@ -36,15 +36,31 @@ func (e *Explanation) isGroup() bool {
 	return e.Resources != nil && e.Resources.Resources[0].Ref != e.Name && len(e.Holders)+len(e.CoveredBy)+len(e.Freezes) == 0
 }
 
-// Counts says how many resources are in which state.
+// Counts says how many resources are in which state, and how many are overdue or failing.
 func Counts(list *api.ResourceList) string {
 	n := list.Counts
-	return fmt.Sprintf("%d free, %d in use, %d out of service; %d waiting", n.Free, n.InUse, n.OutOfService, list.WaiterCount)
+	text := fmt.Sprintf("%d free, %d in use, %d out of service; %d waiting",
+		n.Free, n.InUse, n.OutOfService, list.WaiterCount)
+	overdue, failing := 0, 0
+	for _, x := range list.Resources {
+		if x.Overdue {
+			overdue++
+		}
+		if x.Failing {
+			failing++
+		}
+	}
+	if overdue+failing > 0 {
+		text += fmt.Sprintf("; %d overdue, %d failing", overdue, failing)
+	}
+	return text
 }
 
 // ResourceTable has a row for each resource.
 func ResourceTable(resources []api.Resource) *render.Table {
-	t := &render.Table{Columns: []string{"NAME", "STATE", "LABELS", "RUN", "CLIENT", "REASON", "USER"}}
+	t := &render.Table{Columns: []string{
+		"NAME", "STATE", "LABELS", "RUN", "CLIENT", "REASON", "USER", "PROBLEM", "SUCCEEDED", "FAILURES", "EXPECT",
+	}}
 	for _, x := range resources {
 		run, h := "", api.NamedHold{}
 		if len(x.Holders) > 0 {
@@ -58,7 +74,15 @@ func ResourceTable(resources []api.Resource) *render.Table {
 				h.User, h.Client = f.User, f.Client
 			}
 		}
-		t.Add(x.Ref, x.State, render.Labels(x.Labels), run, render.Client(h.Client), reason, h.User)
+		succeeded, failures := render.Time(x.SucceededAt), ""
+		if x.Failures > 0 {
+			failures = fmt.Sprint(x.Failures)
+		}
+		if x.Failures > 0 || x.Expect != 0 {
+			succeeded = cmp.Or(succeeded, "never")
+		}
+		t.Add(x.Ref, x.State, render.Labels(x.Labels), run, render.Client(h.Client), reason, h.User,
+			render.Problem(x.TrackRecord), succeeded, failures, render.Expect(x.Expect))
 	}
 	return t
 }

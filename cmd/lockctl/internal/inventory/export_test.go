@@ -1,0 +1,50 @@
+package inventory
+
+import (
+	"encoding/csv"
+	"maps"
+	"strings"
+	"testing"
+
+	"lockd/api"
+	"lockd/gate"
+)
+
+var (
+	fragileValues = []string{
+		"=1+2", "+49 30", "-x", "@SUM(1)", " =1", "007", "1.10", "1,5", "12E3", "356938035643809", "3-4", "MAR1",
+		"2024-01-02", "2024-01-02T03:04:05Z", "1:30 pm", "true", "50%", "$5", "(1)", "#N/A", "'a", "'007", "a ",
+	}
+	plainValues = []string{"android", "14", "iPhone15,2", `6" x`, "a;=1", "R58", "it's", "ref"}
+)
+
+func TestOnlyWhatASpreadsheetWouldChangeIsMarked(t *testing.T) {
+	for mark, values := range map[string][]string{"'": fragileValues, "": plainValues} {
+		for _, value := range values {
+			text := CSV([]api.Resource{{Ref: "=lab/a", Labels: api.Labels{"k": value}}}, "")
+			rows, err := csv.NewReader(strings.NewReader(text)).ReadAll()
+			if err != nil || rows[1][0] != "'=lab/a" || rows[1][1] != mark+value {
+				t.Errorf("%q is written as %q: %v", value, text, err)
+			}
+		}
+	}
+}
+
+func FuzzAnExportIsReadAsItWas(f *testing.F) {
+	for _, value := range append(plainValues, fragileValues...) {
+		f.Add(value)
+	}
+	f.Fuzz(func(t *testing.T, value string) {
+		parsed, err := gate.ParseLabels(api.Labels{"k": value, "name": value, "ref": value})
+		name, wrong := gate.ParseReference(value + "/" + value)
+		if err != nil || wrong != nil {
+			t.Skip()
+		}
+		want := map[string]api.Labels{name.Text: maps.Collect(parsed.All), "total": {}}
+		text := CSV([]api.Resource{{Ref: name.Text, Labels: want[name.Text]}, {Ref: "total"}}, "")
+		got, _, err := Parse([]byte(strings.TrimPrefix(text, "\ufeff")), Options{File: "a.csv"})
+		if !maps.EqualFunc(got, want, maps.Equal) {
+			t.Errorf("%q gives %q, %v", text, got, err)
+		}
+	})
+}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	"path"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/api"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/inventory"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/internal/textfile"
+)
+
+func (a *app) resourceApply() *cli.Command {
+	return &cli.Command{
+		Name: "apply", Usage: "make the resources what a YAML or CSV file says", ArgsUsage: "FILE",
+		Description: `A CSV file has a column ref or name, and one for each label. A YAML file lists such entries, or
+maps each reference to its labels. The extension tells the format. Each resource gets exactly
+the labels of the file, and keeps its --expect, its last success and its failures.
+
+lockctl checks the whole file first, and warns of each row that it skips or that does not look
+like the others. It prints each change. If it is interrupted, run it again.
+
+  lockctl resource apply lab.csv --below lab --prune --dry-run
+  lockctl resource apply export.csv --below lab --columns name=Hostname,os`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "below", Usage: "put the names of the file below `REF`"},
+			&cli.StringSliceFlag{Name: "columns",
+				Usage: "read only the columns in `LIST`: HEADING, LABEL=HEADING, or name=HEADING for the names"},
+			&cli.BoolFlag{Name: "prune",
+				Usage: "remove the other resources of the file's groups, or those below --below"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "only show what would change"},
+		},
+		Action: a.request(1, 1, a.applyResources),
+	}
+}
+
+func (a *app) applyResources(_ context.Context, r *request) error {
+	below := ""
+	if r.IsSet("below") {
+		below = locks.Clean(r.String("below"))
+	}
+	wanted, err := a.readInventory(r, below)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // a pipe may have taken long
+	defer cancel()
+	stored, err := storedResources(ctx, r, below)
+	if err != nil {
+		return err
+	}
+	others := unlistedResources(stored, wanted, below)
+	if r.Bool("prune") {
+		for _, ref := range others {
+			wanted[ref] = nil
+		}
+	} else if len(others) > 0 {
+		a.out.Say("resources that are not in the file, and stay without --prune: %d", len(others))
+	}
+	return a.changeResources(r, stored, wanted)
+}
+
+func (a *app) readInventory(r *request, below string) (wanted map[string]api.Labels, err error) {
+	options := inventory.Options{File: r.args[0], Below: below}
+	if options.File == "-" {
+		options.File = "/dev/stdin"
+	}
+	if r.IsSet("columns") {
+		if options.Columns, err = inventory.ParseColumns(r.StringSlice("columns")...); err != nil {
+			return nil, exit.Usagef("--columns: %v", err)
+		}
+	}
+	text, err := textfile.ReadFile(options.File)
+	if err != nil {
+		return nil, exit.With(exit.Usage, err)
+	}
+	wanted, warnings, err := inventory.Parse(text, options)
+	for _, w := range warnings {
+		a.out.Say("warning: %s: line %d: %s", r.args[0], w.Line, w.Text)
+	}
+	if err != nil {
+		return nil, exit.Usagef("%s: %v\nNothing was changed.", r.args[0], err)
+	}
+	return wanted, nil
+}
+
+// unlistedResources returns what --prune removes.
+func unlistedResources(stored map[string]api.Resource, wanted map[string]api.Labels, below string) (refs []string) {
+	groups := make(map[string]bool)
+	for ref := range wanted {
+		groups[path.Dir(ref)] = true
+	}
+	delete(groups, ".") // the top level is no group
+	for ref := range stored {
+		isCovered := below != "" || groups[path.Dir(ref)]
+		if isCovered && wanted[ref] == nil && ref != below {
+			refs = append(refs, ref)
+		}
+	}
+	return refs
+}

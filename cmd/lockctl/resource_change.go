@@ -1,0 +1,112 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"lockd/api"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// resourceChange is the JSON form of a change. Before is nil for a new resource, and After for one that is removed.
+type resourceChange struct {
+	Ref    string     `json:"ref"`
+	Before api.Labels `json:"before,omitzero"`
+	After  api.Labels `json:"after,omitzero"`
+	// Expect is nil if it stays.
+	Expect *api.Duration `json:"expect,omitzero"`
+}
+
+// kind returns the word for the column CHANGE, or "" if nothing changes.
+func (c resourceChange) kind() string {
+	switch {
+	case c.Before == nil:
+		return "add"
+	case c.After == nil:
+		return "remove"
+	case maps.Equal(c.Before, c.After) && c.Expect == nil:
+		return ""
+	}
+	return "change"
+}
+
+// storedResources returns the resources at and below a reference.
+func storedResources(ctx context.Context, r *request, ref string) (map[string]api.Resource, error) {
+	list, err := resourcesAt(ctx, r, ref)
+	if err != nil {
+		return nil, err
+	}
+	stored := make(map[string]api.Resource)
+	for _, x := range list.Resources {
+		stored[x.Ref] = x
+	}
+	return stored, nil
+}
+
+// changeResources gives resources their wanted labels, or for nil removes them.
+func (a *app) changeResources(r *request, stored map[string]api.Resource, wanted map[string]api.Labels) error {
+	var changes []resourceChange
+	var added, removed []api.Resource
+	for _, ref := range slices.Sorted(maps.Keys(wanted)) {
+		change := resourceChange{Ref: ref, Before: stored[ref].Labels, After: wanted[ref]}
+		switch change.kind() {
+		case "":
+			continue
+		case "add":
+			added = append(added, api.Resource{Ref: ref, Labels: change.After})
+		case "remove":
+			removed = append(removed, stored[ref])
+		}
+		changes = append(changes, change)
+	}
+	for _, x := range removed {
+		advice.SayWhatRemovalLoses(a.out, x, added)
+	}
+	if r.Bool("dry-run") {
+		return a.printChanges(r, changes, nil)
+	}
+	for i, change := range changes {
+		if err := sendChange(r, change); err != nil {
+			return a.printChanges(r, changes[:i], err)
+		}
+	}
+	return a.printChanges(r, changes, nil)
+}
+
+func sendChange(r *request, change resourceChange) (err error) {
+	ctx, cancel := withTimeout(r.Context.Context, r.Context, 0)
+	defer cancel()
+	if change.After == nil {
+		_, err = r.cluster.ResourceRemove(ctx, change.Ref)
+	} else {
+		_, err = r.cluster.ResourceSet(ctx, change.Ref, change.After)
+	}
+	return err
+}
+
+// printChanges prints what was done before failure, which may be nil, and returns failure.
+func (a *app) printChanges(r *request, done []resourceChange, failure error) error {
+	if len(done) == 0 && a.out.Format != render.FormatJSON {
+		if failure == nil {
+			a.out.Say("nothing to change")
+		}
+		return failure
+	}
+	t := &render.Table{Columns: []string{"CHANGE", "NAME", "LABELS", "BEFORE", "EXPECT"}}
+	for _, c := range done {
+		expect := ""
+		if c.Expect != nil {
+			expect = cmp.Or(render.Expect(*c.Expect), "none")
+		}
+		t.Add(c.kind(), c.Ref, render.Labels(c.After), render.Labels(c.Before), expect)
+	}
+	err := a.out.Print(append([]resourceChange{}, done...), t)
+	if len(done) > 0 && r.Bool("dry-run") {
+		a.out.Say("nothing was changed, because of --dry-run")
+	}
+	return errors.Join(err, failure)
+}
