@@ -156,7 +156,9 @@ var layers = map[string]layer{
 		never:   []string{"log"},
 	},
 	ctl + "credentials": {inside: []string{"api", atomicfile, textfile}, never: []string{"log"}},
-	ctl + "inventory":   {inside: []string{"api", "gate"}, outside: []string{"go.yaml.in/yaml/v4"}, never: []string{"log"}},
+	ctl + "inventory": {
+		inside: []string{"api", "gate", textfile}, outside: []string{"go.yaml.in/yaml/v4"}, never: []string{"log"},
+	},
 	ctl + "run": {
 		inside: []string{"api", "client", ctl + "why", ctl + "advice", ctl + "lockenv", ctl + "supervise",
 			ctl + "render", ctl + "locks", ctl + "exit", patience},

@@ -189,7 +189,7 @@ func suggestColumns(name string, headings []string) string {
 	var items []string
 	for i, heading := range headings {
 		switch key := keyOf(heading); {
-		case heading == name, !hasText(key), slices.Contains(items, key):
+		case heading == name, !hasText(key), secretKey.MatchString(key), slices.Contains(items, key):
 		case validKey.MatchString(key) && len(key) <= gate.MaxKeyBytes && !slices.Contains(nameKeys, key):
 			items = append(items, key)
 		default:

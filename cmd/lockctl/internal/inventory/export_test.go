@@ -37,7 +37,9 @@ func FuzzAnExportIsReadAsItWas(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value string) {
 		parsed, err := gate.ParseLabels(api.Labels{"k": value, "name": value, "ref": value})
 		name, wrong := gate.ParseReference(value + "/" + value)
-		if err != nil || wrong != nil {
+		// Such a cell cannot be told from a 'quoted' one with padding, which keeps its apostrophes.
+		isAmbiguous := strings.HasSuffix(strings.TrimSpace(value), "'") && !strings.HasSuffix(value, "'")
+		if err != nil || wrong != nil || isAmbiguous {
 			t.Skip()
 		}
 		want := map[string]api.Labels{name.Text: maps.Collect(parsed.All), "total": {}}

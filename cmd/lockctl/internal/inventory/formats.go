@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"lockd/internal/textfile"
 )
 
 // yamlStart matches a text whose first line, after comments, looks like YAML or JSON.
@@ -40,9 +42,10 @@ func (p *parser) entries(text string) ([]entry, error) {
 	}
 	switch {
 	case isYAML && yamlErr != nil:
-		return nil, yamlErr
+		return nil, textfile.Explain(p.File, []byte(text), yamlErr)
 	case isYAML:
-		return p.readYAML(documents)
+		entries, err := p.readYAML(documents)
+		return entries, textfile.Explain(p.File, []byte(text), err)
 	case tableErr != nil:
 		return nil, tableErr
 	}

@@ -182,8 +182,8 @@ func (y *yamlReader) checkNoGroup(e yamlEntry, hasValue map[string]bool, uses ma
 	}
 	mayBeGroup := e.name != "" && !isWholeReference(e.name)
 	if mayBeGroup && all(isMember) {
-		return fmt.Errorf("line %d: %q looks like a group; rename it to `resources`, or write a line such as "+
-			"`%[2]s/%s: {os: android}` for each resource, or `%[2]s: {}` if it is one", e.line, e.name, e.pairs[0].key)
+		return fmt.Errorf("line %d: %q looks like a group; %s, at the top or directly below `resources:`, "+
+			"or write `%[2]s: {}` if it is a resource", e.line, e.name, shapeAdvice)
 	}
 	if y.Columns != nil { // the user has said what the labels are
 		return nil
