@@ -47,7 +47,8 @@ func resourcesAt(ctx context.Context, r *request, ref string) (*api.ResourceList
 		if strings.Contains(r.String("where"), "~=") {
 			feature = advice.WordCondition
 		}
-		err = exit.Usagef("the cluster is too old for %s; upgrade all nodes, then run `lockctl upgrade finish`", feature)
+		err = exit.Usagef("the cluster is too old for %s; upgrade all nodes, then run `lockctl upgrade finish`",
+			feature)
 	}
 	return list, err
 }

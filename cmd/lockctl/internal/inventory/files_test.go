@@ -66,7 +66,9 @@ func TestOddFilesAreReadWarnedOfOrRefused(t *testing.T) {
 }
 
 func FuzzARefusalNamesNoGoType(f *testing.F) {
-	for _, text := range []string{"a: &x {<<: *x}", "- [a]\n- {name: [b]}", "a: {b: 1, b: 2}", "x\n#,name\n#1,\"a\"\n"} {
+	for _, text := range []string{
+		"a: &x {<<: *x}", "- [a]\n- {name: [b]}", "a: {b: 1, b: 2}", "x\n#,name\n#1,\"a\"\n",
+	} {
 		f.Add(text)
 	}
 	goType := regexp.MustCompile(`yaml\.Node|map\[|interface|%!`)
