@@ -27,7 +27,9 @@ func (r *request) changeResource(remove bool) operation.Operation {
 	r.setMerge(op, &b)
 	if b.Expect != nil {
 		op.SetsExpect, op.Expect = true, time.Duration(*b.Expect)
-		checkRange(r, "expect", op.Expect, time.Second, gate.MaxExpect)
+		if op.Expect != 0 {
+			checkRange(r, "expect", op.Expect, time.Second, gate.MaxExpect)
+		}
 		if remove {
 			r.refuseField("expect", "is not for a removal; set the resource with an expect of 0s")
 		}
