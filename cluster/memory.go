@@ -6,6 +6,8 @@ import (
 
 	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/router"
+	"lockd/fsm/access"
+	"lockd/gate"
 	"lockd/internal/chans"
 )
 
@@ -31,6 +33,7 @@ func (n *Node) watchMemory() {
 		if !chans.Await(n.env.Running, tick) {
 			return
 		}
+		n.trimHistory()
 		memory := n.config.Memory()
 		n.memory.Store(int32(memory))
 		if memory == MemoryEnough {
@@ -43,4 +46,18 @@ func (n *Node) watchMemory() {
 		_, _ = router.ReportShortage.AskOnce(ctx, n.router, n.router.Leader(), shortage)
 		cancel()
 	}
+}
+
+// trimHistory keeps the long history within Config.HistoryBytes. No release frees its memory, so on a small node it
+// would otherwise have all acquires refused for good.
+func (n *Node) trimHistory() {
+	most := n.config.HistoryBytes
+	if view, _ := n.replica.View(); most == 0 || view.SpanBytes() <= most {
+		return
+	}
+	ctx, cancel := context.WithTimeout(n.env.Running, memoryCheck)
+	defer cancel()
+	trim := &gate.TrimSpans{Bytes: uint32(most - most/8)} // so that it is seldom needed
+	// After a failure, the next look tries again.
+	_, _ = n.Do(ctx, &gate.Command{Caller: gate.Caller{User: access.Root}, Op: trim})
 }

@@ -49,6 +49,7 @@ func anyOperation() *rapid.Generator[gate.Op] {
 		generated[gate.OpenSession](), generated[gate.CloseSession](), generated[gate.ReleaseRun](),
 		generated[gate.StartTerm](), generated[gate.Expire](), generated[gate.Thaw](), generated[gate.NoteBackup](), generated[gate.RaiseLevel](),
 		generated[gate.NoteTransfer](), generated[gate.Promote](), generated[gate.SetResource](),
+		generated[gate.TrimSpans](),
 		generated[gate.SetFreeze](), generated[gate.Unfreeze](),
 	)
 }
@@ -184,10 +185,16 @@ func TestEncodingsOfLevel4EqualTheGoldenFiles(t *testing.T) {
 	attributes := gate.Attributes{Through: "prod", AlsoThrough: "prod/db\n", Outer: "deploy"}
 	wants, client := []gate.Want{{Name: ref("prod/db")}}, gate.Client{Name: "page"}
 	for name, op := range map[string]gate.Op{
-		"acquire":  &gate.Acquire{Run: "run-1", Wants: wants, Attributes: attributes},
-		"lift":     &gate.Break{Name: ref("lab/a"), Token: 7, Lift: true},
-		"freeze":   &gate.SetFreeze{Name: ref("prod"), ID: "weekend", Reason: "rest", For: time.Hour, Client: client},
-		"unfreeze": &gate.Unfreeze{Name: ref("prod"), ID: "weekend", All: true},
+		"acquire":       &gate.Acquire{Run: "run-1", Wants: wants, Attributes: attributes},
+		"until_success": &gate.Acquire{Run: "run-1", Wants: wants, Attributes: gate.Attributes{UntilSuccess: true}},
+		"unfinished":    &gate.Release{Run: "run-1", Gives: []gate.Give{{Name: ref("lab/a")}}, Unfinished: true},
+		"resource": &gate.SetResource{
+			Resource: gate.Resource{Name: ref("lab/a")}, Merge: true, Unset: "os\n", SetsExpect: true, Expect: time.Hour,
+		},
+		"trim_spans": &gate.TrimSpans{Bytes: 4096},
+		"lift":       &gate.Break{Name: ref("lab/a"), Token: 7, Lift: true},
+		"freeze":     &gate.SetFreeze{Name: ref("prod"), ID: "weekend", Reason: "rest", For: time.Hour, Client: client},
+		"unfreeze":   &gate.Unfreeze{Name: ref("prod"), ID: "weekend", All: true},
 	} {
 		checkGolden(t, "level4_command_"+name, AppendCommand(nil, &gate.Command{Op: op}))
 	}
@@ -199,6 +206,14 @@ func TestEncodingsOfLevel4EqualTheGoldenFiles(t *testing.T) {
 	checkGolden(t, "level4_result", AppendResult(nil, &gate.Result{Freezes: freezes, Conflicts: []gate.Conflict{conflict}}))
 	request := &gate.Request{Wants: wants, Nesting: gate.Nesting{Runs: "deploy\n", Through: "prod\n"}}
 	checkGolden(t, "level4_request", encode(nil, request, requestFields))
+	checkGolden(t, "level4_hold", encode(nil, &gate.Hold{Name: ref("lab/a"), Waited: time.Second}, holdFields))
+	checkGolden(t, "level4_counters", encode(nil, &gate.Counters{HistorySince: 5}, countersFields))
+	track := &gate.TrackRecord{
+		Name: ref("lab/a"), Expect: time.Hour, ExpectedSince: 5, SucceededAt: 6, Failures: 2, LastFailure: "exit 3",
+	}
+	checkGolden(t, "level4_track_record", encode(nil, track, trackRecordFields))
+	chunk := &gate.SpanChunk{Tree: "lab", Branch: "a", CutAt: 5, Capacity: 512, Data: "data", LastOrder: 7}
+	checkGolden(t, "level4_span_chunk", encode(nil, chunk, spanChunkFields))
 }
 
 // checkGolden lets -update write a file only if it is missing.

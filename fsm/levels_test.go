@@ -230,7 +230,16 @@ func randomOpOfLevel3(random *rand.Rand, view *gate.View, run string, hold *gate
 func randomOpOfLevel4(random *rand.Rand, run string, hold *gate.Hold) gate.Op {
 	name, id := ref(pick(random, "a", "a/b", "d")), pick(random, "x", "y")
 	op := randomAcquire(random, run)
-	switch what := random.IntN(10); {
+	switch what := random.IntN(14); {
+	case what == 10:
+		return &gate.Release{Run: hold.Run, Gives: []gate.Give{{Name: hold.Name}}, Unfinished: true}
+	case what == 11:
+		return &gate.SetResource{
+			Resource: gate.Resource{Name: name, Labels: "\nrack=1\n"}, Merge: true, Unset: pick[gate.List](random, "", "os\n"),
+			SetsExpect: true, Expect: pick(random, 0, time.Hour),
+		}
+	case what > 11:
+		op.MinHold, op.UntilSuccess = time.Minute, !op.Persistent
 	case what == 0:
 		return &gate.SetFreeze{Name: name, ID: id, Reason: "stop", For: pick(random, 0, time.Hour)}
 	case what < 4:

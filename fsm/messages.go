@@ -166,6 +166,7 @@ func operationField(c *coder, x *gate.Op) {
 	})
 	operation(c, 31, x, setFreezeFields)
 	operation(c, 32, x, unfreezeFields)
+	operation(c, 33, x, func(c *coder, x *gate.TrimSpans) { integer(c, 1, &x.Bytes) })
 	c.requireOperation(before, *x != nil)
 }
 
@@ -509,6 +510,7 @@ func spanChunkFields(c *coder, x *gate.SpanChunk) {
 	integer(c, 3, &x.CutAt)
 	integer(c, 4, &x.Capacity)
 	text(c, 5, &x.Data)
+	integer(c, 6, &x.LastOrder)
 }
 
 func sessionFields(c *coder, x *gate.Session) {

@@ -91,6 +91,15 @@ func (g *generator) make() *gate.Command {
 		if !op.Remove {
 			op.Labels = labelsOf(g.pairs("=")...)
 		}
+		if !op.Remove && g.chance(30) {
+			op.Merge = true
+			for key := range labelsOf(g.pairs("=")...).All {
+				op.Unset = op.Unset.With(key)
+			}
+		}
+		if !op.Remove && g.chance(30) {
+			op.SetsExpect, op.Expect = true, time.Duration(g.n(3))*time.Hour
+		}
 		return &gate.Command{Op: op}
 	case g.hasFreezes && g.chance(9):
 		return g.freezing()
@@ -205,6 +214,7 @@ func (g *generator) acquire() *gate.Command {
 	a.Persistent = g.chance(15)
 	if g.chance(15) {
 		a.MinHold = time.Duration(1+g.n(200)) * time.Millisecond
+		a.UntilSuccess = g.chance(40)
 	}
 	g.stopping(a)
 	if g.hasLab && a.Wants[0].Name.Kind == gate.Reference && !a.Extend && g.chance(50) {
@@ -225,6 +235,7 @@ func (g *generator) acquire() *gate.Command {
 		a.HoldFor = time.Hour
 	}
 	a.Persistent = a.Persistent || a.HoldFor > 0 || a.Extend
+	a.UntilSuccess = a.UntilSuccess && a.MinHold > 0 && !a.Persistent
 	if g.chance(20) {
 		a.TTL, a.Nonce = 10*time.Second, g.fresh()
 		if g.chance(70) {
@@ -233,6 +244,7 @@ func (g *generator) acquire() *gate.Command {
 		return &gate.Command{Op: a}
 	}
 	cmd := g.in(a, 15)
+	a.UntilSuccess = a.UntilSuccess && !cmd.Session.IsZero()
 	if !cmd.Session.IsZero() && g.chance(75) {
 		a.Wait = time.Duration(20+g.n(2)) * time.Second
 		a.Latest = cmd.Seq != 0 && g.chance(50)
@@ -344,7 +356,7 @@ func (g *generator) references(a *gate.Acquire) {
 }
 
 func (g *generator) release() *gate.Command {
-	op := &gate.Release{Run: g.run(), Withdraw: g.chance(10)}
+	op := &gate.Release{Run: g.run(), Withdraw: g.chance(10), Unfinished: g.chance(15)}
 	if g.chance(35) {
 		op.Failure, op.NoKeep = g.word("exit"), g.chance(20)
 	}

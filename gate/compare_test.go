@@ -240,7 +240,7 @@ func (p *pair) compareStates() error {
 			return differ("run "+run, got, want)
 		}
 	}
-	return errors.Join(p.compareValid(v), p.compareLists(v))
+	return errors.Join(p.compareValid(v), p.compareLists(v), p.compareSpans(v))
 }
 
 // jobsOverlap is rule 1 as its users need it. It knows no exception, so the table and the model cannot share a
@@ -368,6 +368,12 @@ func (p *pair) reload() error {
 	}
 	for x := range v.Resources("") {
 		l.Resource(x)
+	}
+	for x := range v.AllTrackRecords() {
+		l.TrackRecord(x)
+	}
+	for x := range v.AllSpanChunks() {
+		l.SpanChunk(x)
 	}
 	for f := range v.AllFreezes() {
 		l.Freeze(f)

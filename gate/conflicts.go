@@ -184,12 +184,15 @@ func (x *conflictIndex[E, T]) conflicting(w Want, yield func(T) bool) bool {
 	return x.conflictingBelow(w, yield)
 }
 
-// nonBlockingIn calls yield for the items that conflicting leaves out at the names that w covers, until it
-// returns false.
+// nonBlockingIn calls yield for the items that overlap w and that conflicting leaves out, until it returns
+// false.
 func (x *conflictIndex[E, T]) nonBlockingIn(w Want, yield func(T) bool) {
 	for s := range x.trees[nonBlocking] {
 		tree := &x.trees[nonBlocking][s]
 		if !scanText(tree, w.Name.Text, yield) {
+			return
+		}
+		if Scope(s) == Tree && !scanAncestors(tree, w.Name.Text, yield) {
 			return
 		}
 		if w.Scope == Tree && !scanPrefix(tree, w.Name.Text+"/", yield) {

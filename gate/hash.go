@@ -190,7 +190,11 @@ func (s *state) stateHash() uint64 { return s.hash + s.spans.Hash() + hashCounte
 func hashCounters(c *Counters) uint64 {
 	h := hashStart.word(7).word(c.Token).word(c.Number).word(c.Ahead).word(c.Ending).word(c.Restart).word(c.Term).
 		text(c.Leader).text(c.ClientURL).word(uint64(c.Upgrades)).word(uint64(c.BackupAt)).word(uint64(c.Freeze.Wait)).flag(c.Freeze.Thawing)
-	return h.unlessZero(c.Fence).unlessZero(uint64(c.HistorySince)).sum()
+	h = h.unlessZero(c.Fence)
+	if c.HistorySince != 0 {
+		h = h.word(30).word(uint64(c.HistorySince))
+	}
+	return h.sum()
 }
 
 // digest tells apart two commands with the same seq (rule 12). It leaves out what

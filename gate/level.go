@@ -32,6 +32,8 @@ func (c *Command) Needs() (level uint32, feature string) {
 		return uint32(changesGetNotes), "the record of a transfer"
 	case *SetFreeze, *Unfreeze:
 		return 4, "freezes"
+	case *TrimSpans:
+		return uint32(spansAreArchived), "the long history"
 	case *Promote:
 		return 3, "promote"
 	case *SetResource:

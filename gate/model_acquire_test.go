@@ -196,7 +196,7 @@ func (m *model) grant(r gate.Request) gate.Result {
 func (m *model) grantWaiting(r gate.Request, wants []gate.Want) gate.Result {
 	others := r
 	others.Wants = slices.DeleteFunc(slices.Clone(r.Wants), func(w gate.Want) bool { return slices.Contains(wants, w) })
-	m.leave(others)
+	m.dequeue(others)
 	result := m.grant(only(m.pooled(r), wants))
 	result.Waited = m.since(r.At)
 	m.answer(r, result, nil)
@@ -242,7 +242,7 @@ func (m *model) take(r gate.Request, full gate.Want, old gate.Hold, moved bool) 
 	m.counters.Token++
 	h := gate.Hold{
 		Name: full.Name, Mode: full.Mode, Scope: full.Scope, Run: r.Run, Session: r.Session, Token: m.counters.Token,
-		At: m.now, Reason: r.Reason, Client: r.Client, Limit: r.Limit, Request: r.Number,
+		At: m.now, Reason: r.Reason, Client: r.Client, Limit: r.Limit, Request: r.Number, Waited: m.since(r.At),
 	}
 	var loser gate.Session
 	if r.Persistent {
@@ -259,8 +259,8 @@ func (m *model) take(r gate.Request, full gate.Want, old gate.Hold, moved bool) 
 		m.carryOver(&h, old, r, moved)
 		m.removeHold(old)
 		m.remember(old, gate.EndReplaced, nil, "")
-		if strength(old) == full {
-			h.At = old.At
+		if beginsJob := moved && old.Session.IsZero(); strength(old) == full && !beginsJob {
+			h.At, h.Waited = old.At, old.Waited
 		}
 		if r.Session.IsZero() || r.Persistent {
 			h.Session = old.Session

@@ -42,7 +42,12 @@ func (m *model) release(session gate.SessionID, op *gate.Release) gate.Result {
 		}
 		m.takeAway(h, session)
 		m.failure = op.Failure
-		m.keep = m.keepOf(h, op.Failure, !op.NoKeep, !session.IsZero() && session == h.Session, op.Failure == "")
+		bySession := !session.IsZero() && session == h.Session
+		m.keep = m.keepOf(h, op.Failure, !op.NoKeep, bySession, op.Failure == "" && !op.Unfinished)
+		m.verdict = m.verdictOf(h, op, session)
+		if u := unrepaired(h); u != nil && op.Unfinished && op.Failure == "" {
+			m.failure = u.Failure
+		}
 		result.Kept = result.Kept || m.keep != nil
 		m.endHold(h, gate.EndReleased, nil)
 	}
@@ -173,7 +178,15 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 		m.timer(gate.LockDelay, h.Token, 0)
 		return
 	}
+	if end == gate.EndExpired && getsVerdict(h) {
+		m.verdict = gate.Failed
+	}
 	m.remember(h, end, by, failure)
+	m.track(h.Name, failure)
+	if h.UntilSuccess && !h.Session.IsZero() && m.verdict != gate.Succeeded {
+		h.Window = nil
+	}
+	m.verdict = 0
 	if bad(end) {
 		h.Delay = s.LockDelay
 	}
@@ -209,6 +222,12 @@ func (m *model) over(r gate.Request, ahead []gate.Request) gate.Result {
 
 // leave takes a request out of the queue, and returns those that were ahead of it.
 func (m *model) leave(r gate.Request) []gate.Request {
+	m.archive(0, "", spansOfRequest(r)...)
+	return m.dequeue(r)
+}
+
+// dequeue is leave for a request that may have been granted.
+func (m *model) dequeue(r gate.Request) []gate.Request {
 	ahead := slices.Clone(m.ahead(r))
 	m.requests = slices.DeleteFunc(m.requests, func(x gate.Request) bool { return x.Number == r.Number })
 	for _, w := range r.Wants {
@@ -268,7 +287,8 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 		}
 	}
 	for _, token := range op.Windows {
-		result.Count += uint32(len(m.endFreezes(func(f gate.FreezeRecord) bool { return f.Window.Token == token })))
+		isOver := func(f gate.FreezeRecord) bool { return f.Window.Token == token }
+		result.Count += uint32(len(m.endFreezes(gate.EndExpired, isOver)))
 		for _, h := range slices.Clone(m.holds) {
 			if h.HoldFor > 0 && h.Window.Token == token {
 				m.failure = cmp.Or(h.Keep, &gate.Keep{}).Failure

@@ -33,13 +33,14 @@ func (m *model) unfreeze(op *gate.Unfreeze) gate.Result {
 	if meant := those(m.freezes, isMeant); len(meant) > 1 && !op.All {
 		return gate.Result{Code: gate.SeveralFreezes, Freezes: meant}
 	}
-	return gate.Result{Code: gate.Unfrozen, Freezes: m.endFreezes(isMeant)}
+	return gate.Result{Code: gate.Unfrozen, Freezes: m.endFreezes(gate.EndReleased, isMeant)}
 }
 
-func (m *model) endFreezes(ends func(gate.FreezeRecord) bool) []gate.FreezeRecord {
+func (m *model) endFreezes(end gate.End, ends func(gate.FreezeRecord) bool) []gate.FreezeRecord {
 	ended := those(m.freezes, ends)
 	m.freezes = slices.DeleteFunc(m.freezes, ends)
 	for _, f := range ended {
+		m.archive(end, "", spanOfFreeze(f))
 		m.event(gate.Event{Kind: gate.EventUnfrozen, Name: f.Name, Scope: gate.Tree, Reason: f.Reason})
 	}
 	return ended

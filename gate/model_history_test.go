@@ -24,6 +24,7 @@ func (m *model) lastEnding(name gate.Name) (last gate.Ending, known bool) {
 // holder's whatever came after it. It forgets no name: TestRememberedNamesAreBounded
 // looks at that.
 func (m *model) remember(h gate.Hold, end gate.End, by *gate.Breaker, failure string) {
+	m.archive(end, failure, spanOfHold(h))
 	m.counters.Ending++
 	all := append(m.endings[h.Name], gate.Ending{
 		Hold: &h, End: end, Order: m.counters.Ending, EndedAt: m.now, By: by, Failure: failure,

@@ -84,11 +84,12 @@ func (m *model) noMatch(r gate.Request) gate.Result {
 
 func (m *model) setResource(op *gate.SetResource) gate.Result {
 	before := maps.Clone(m.resources)
-	if m.resources[op.Name.Text] = op.Labels; op.Remove {
+	if m.resources[op.Name.Text] = m.labelsAfter(op); op.Remove {
 		delete(m.resources, op.Name.Text)
 	}
+	changed := m.expect(op)
 	if maps.Equal(before, m.resources) {
-		return gate.Result{Code: gate.Done}
+		return gate.Result{Code: gate.Done, Count: changed}
 	}
 	for _, h := range m.holds {
 		r, waits := m.waiting(h.Run)

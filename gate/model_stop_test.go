@@ -96,6 +96,7 @@ func (m *model) carryOver(h *gate.Hold, old gate.Hold, r gate.Request, moved boo
 	}
 	if moved {
 		h.KeepOnFailure, h.Outer = r.KeepOnFailure, r.Outer
+		h.UntilSuccess = r.UntilSuccess
 	}
 	switch {
 	case !old.Session.IsZero():
@@ -167,6 +168,7 @@ func (m *model) keepOn(h gate.Hold, keep *gate.Keep) {
 	m.counters.Token++
 	h.Session, h.Request, h.Delay, h.Token, h.At = gate.SessionID{}, 0, 0, m.counters.Token, m.now
 	h.Keep, h.Reason, h.Unrepaired = keep, keep.Reason, nil
+	h.Waited = 0
 	m.endAfter(&h, length)
 	m.putHold(h)
 	m.event(gate.Event{

@@ -25,6 +25,8 @@ type model struct {
 	// resources are the labels of each reference.
 	resources map[string]gate.Labels
 	freezes   []gate.FreezeRecord // by reference and id
+	tracks    map[gate.Name]gate.TrackRecord
+	spans     []gate.Span
 
 	// Of the command being applied:
 	now gate.Wall
@@ -33,6 +35,7 @@ type model struct {
 	loser   gate.Session
 	failure string
 	keep    *gate.Keep
+	verdict gate.Verdict
 }
 
 // replies is what one session remembers for rule 12.
@@ -53,6 +56,7 @@ type kept struct {
 func newModel() *model {
 	return &model{
 		replies: map[uint64]*replies{}, endings: map[gate.Name][]gate.Ending{}, resources: map[string]gate.Labels{},
+		tracks: map[gate.Name]gate.TrackRecord{},
 	}
 }
 

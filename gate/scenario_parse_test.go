@@ -85,6 +85,7 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 	case "release", "withdraw":
 		op := &gate.Release{Run: p.plain[0], Withdraw: verb == "withdraw", Failure: p.options["failure"]}
 		_, op.NoKeep = p.options["no_keep"]
+		_, op.Unfinished = p.options["unfinished"]
 		_, op.Close = p.options["close"]
 		p.cmd.Op = op
 		for _, word := range p.plain[1:] {
@@ -173,6 +174,7 @@ func (s *scenario) parseAcquire(p *parsed) error {
 	_, op.Persistent = p.options["persistent"]
 	_, op.Latest = p.options["latest"]
 	_, op.First = p.options["first"]
+	_, op.UntilSuccess = p.options["until_success"]
 	_, op.Extend = p.options["extend"]
 	op.Outer = p.options["outer"]
 	for _, ref := range commaList(p.options["through"]) {

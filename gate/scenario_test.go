@@ -24,17 +24,17 @@ import (
 //	acquire RUN NAME... [limit=N] [any=N] [latest=yes] [min_hold=10s | hold_for=1h] [wait=20s]
 //		[session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
 //		[persistent=yes] [first=yes] [through=NAME,NAME] [keep_on_failure=4h] [extend=yes] [where=K=V,K!=V]
-//		[outer=RUN]
+//		[outer=RUN] [until_success=yes]
 //	freeze NAME [id=ID] [for=1h]           unfreeze NAME [id=ID | all=yes]
 //	resource NAME [labels=K=V,K=V | remove=yes]
-//	release RUN NAME[@TOKEN]... [failure=WORD] [no_keep=yes] [close=yes] [session=S ...]
+//	release RUN NAME[@TOKEN]... [failure=WORD] [no_keep=yes] [unfinished=yes] [close=yes] [session=S ...]
 //	acquire ... session=S reserved=NUMBER open=yes, where NUMBER is that of a new S
 //	promote NAME request=RUN
 //	downgrade RUN NAME [token=N]           break NAME@TOKEN [lift=yes] | break NAME request=RUN
 //	release-run RUN                        term N
 //	expire [term=N] SESSION... #REQUEST... @DELAY... ~WINDOW...
 //	show NAME                              check NAME@TOKEN
-//	history NAME
+//	history NAME                           record NAME
 //
 // NAME is a reference, with ":shared" and ":tree" behind it unless it is meant
 // exclusive and for the node alone, or key=KEY. A token stands behind "@". A
@@ -111,7 +111,7 @@ func newScenario() *scenario {
 // step runs one step on the table and the model, and writes what came of it.
 func (s *scenario) step(text string) (string, error) {
 	words := strings.Fields(text)
-	if len(words) > 1 && slices.Contains([]string{"show", "check", "history"}, words[0]) {
+	if len(words) > 1 && slices.Contains([]string{"show", "check", "history", "record"}, words[0]) {
 		return s.look(words[0], words[1])
 	}
 	p, err := s.parse(words)
@@ -189,6 +189,9 @@ func (s *scenario) look(command, word string) (string, error) {
 	case "check":
 		valid, current := v.Valid(name, token)
 		return fmt.Sprintf("valid=%t current=%v", valid, current), nil
+	case "record":
+		x := v.TrackRecord(name)
+		return fmt.Sprintf("succeeded=%t failures=%d", x.SucceededAt != 0, x.Failures), nil
 	case "history":
 		return historySeen(v.History(name)), nil
 	}

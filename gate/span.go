@@ -125,6 +125,11 @@ func (t *Table) archiveSpan(x *Span) {
 	t.spans.Add(x.Name.Text, x.Name.Kind == Key, int64(t.now), t.spanBuffer)
 }
 
+// TrimSpans shortens the long history to at most Bytes, for a node with little memory. Only admins may send it.
+type TrimSpans struct{ Bytes uint32 }
+
+func (*TrimSpans) isOp() {}
+
 // beginHistory notes that spans which have ended before now may be missing.
 func (t *Table) beginHistory() {
 	if t.has(spansAreArchived) {

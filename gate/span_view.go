@@ -135,6 +135,11 @@ func (x *Span) ending() *Ending {
 	return &Ending{Hold: h, End: x.End, EndedAt: x.EndedAt, By: x.By, Failure: x.Failure}
 }
 
+// SpanBytes returns the memory that the long history uses.
+//
+//go:noinline
+func (v *View) SpanBytes() int { return stateIn(v).spans.Bytes() }
+
 // AllSpanChunks yields the long history for Loader.SpanChunk.
 //
 //go:noinline

@@ -22,9 +22,12 @@ func commandText(cmd *gate.Command) string {
 		}
 		w.some("failure", op.Failure)
 		w.some("no_keep", op.NoKeep)
+		w.some("unfinished", op.Unfinished)
 	case *gate.SetResource:
 		w.add("resource %s labels=%s", op.Name, pairsText(op.Labels))
 		w.some("remove", op.Remove)
+		w.some("merge", op.Merge)
+		w.some("expect", op.Expect)
 	case *gate.SetFreeze:
 		w.add("freeze %s id=%s", op.Name, op.ID)
 		w.some("for", op.For)
@@ -80,6 +83,7 @@ func (w *lines) acquire(op *gate.Acquire) {
 	w.some("first", op.First)
 	w.some("through", strings.Join(slices.Collect(op.AllThrough), ","))
 	w.some("outer", op.Outer)
+	w.some("until_success", op.UntilSuccess)
 	w.some("keep_on_failure", op.KeepOnFailure)
 	w.some("extend", op.Extend)
 	w.some("persistent", op.Persistent)

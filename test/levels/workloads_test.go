@@ -39,6 +39,7 @@ var workloads = []workload{
 	{"large-lab", 3, crowd{entries: 100, devices: 600, runs: 200, width: 4, pools: 1, selectors: 6}.play},
 	{"largest-lab", 3, largestLab},
 	{"deep-freeze", 4, deepFreeze},
+	{"long-history", 4, longHistory},
 }
 
 func workloadsOf(level uint32) []workload {

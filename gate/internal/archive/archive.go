@@ -130,16 +130,21 @@ func (a *Archive) count(b *branch, bytes int) {
 
 // makeRoom drops chunks until a tree can take that many more bytes.
 func (a *Archive) makeRoom(name string, bytes int) {
-	for {
-		t, _ := a.trees.Get(name)
-		switch {
-		case t.bytes+bytes > MaxTreeBytes:
-			a.dropOldest(a.largestBranch(name))
-		case a.bytes+bytes > MaxBytes:
-			a.dropOldest(a.largestBranch(a.largestTree()))
-		default:
-			return
-		}
+	for a.bytesOf(name)+bytes > MaxTreeBytes {
+		a.dropOldest(a.largestBranch(name))
+	}
+	a.Trim(MaxBytes - bytes)
+}
+
+func (a *Archive) bytesOf(name string) int {
+	t, _ := a.trees.Get(name)
+	return t.bytes
+}
+
+// Trim drops chunks until at most that many bytes are left. bytes must not be negative.
+func (a *Archive) Trim(bytes int) {
+	for a.bytes > bytes {
+		a.dropOldest(a.largestBranch(a.largestTree()))
 	}
 }
 
@@ -169,7 +174,7 @@ func (a *Archive) dropOldest(b *branch) {
 		oldest = *b.full[0]
 		b.full = slices.Clone(b.full[1:]) // the old array would keep the chunk alive
 	} else {
-		oldest, b.open = b.open, chunk{}
+		oldest, b.open = b.open, chunk{lastOrder: b.open.lastOrder}
 	}
 	a.hash -= uint64(oldest.checksum)
 	a.count(b, -cap(oldest.data))

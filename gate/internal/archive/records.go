@@ -11,13 +11,15 @@ type Record struct {
 	CutAt        int64
 	Capacity     uint32
 	Data         string
+	// LastOrder is that of the last entry in Data, or of the last that the branch has lost.
+	LastOrder uint64
 }
 
 // Records yields all that Load needs to make the archive again.
 func (a *Archive) Records(yield func(Record) bool) {
 	for b := range a.branches.All {
 		for _, c := range b.chunks() {
-			if !yield(Record{b.Tree, b.Branch, b.cutAt, uint32(cap(c.data)), string(c.data)}) {
+			if !yield(Record{b.Tree, b.Branch, b.cutAt, uint32(cap(c.data)), string(c.data), c.lastOrder}) {
 				return
 			}
 		}
@@ -47,9 +49,10 @@ func (a *Archive) Load(r Record) error {
 	if reader.isDamaged {
 		return fmt.Errorf("the entry after %d is damaged", c.lastOrder)
 	}
+	c.lastOrder = max(c.lastOrder, r.LastOrder)
 	c.checksum = crc32.Checksum(c.data, castagnoli)
 	a.appendChunk(b, c)
 	a.cut(b, r.CutAt)
-	a.lastOrder = max(a.lastOrder, c.lastOrder) // the newest entry is never dropped
+	a.lastOrder = max(a.lastOrder, c.lastOrder)
 	return nil
 }

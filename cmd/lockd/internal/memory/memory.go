@@ -22,6 +22,8 @@ const (
 	// refuses them to clients that have many. A small node needs the difference for what
 	// such a client adds before the leader knows.
 	shortPercent, fullPercent = 30, 40
+	// historyDivisor gives the long history one part in that many of the memory.
+	historyDivisor = 16
 	// heapPercent is the share that Go's heap may grow to. The rest is for the kernel's
 	// part: connections and files.
 	heapPercent = 80
@@ -65,6 +67,9 @@ func (m *Watcher) Close() { close(m.closed) }
 
 // LimitBytes returns how much memory the process may use.
 func (m *Watcher) LimitBytes() uint64 { return m.limit }
+
+// HistoryBytes returns cluster.Config.HistoryBytes.
+func (m *Watcher) HistoryBytes() int { return int(min(m.limit/historyDivisor, math.MaxInt32)) }
 
 // Left implements cluster.Config.Memory. Only one goroutine may call it.
 func (m *Watcher) Left() cluster.Memory {
