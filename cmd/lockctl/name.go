@@ -136,47 +136,6 @@ func (a *app) pageCommand(k locks.Kind) *cli.Command {
 	return c
 }
 
-func (a *app) historyCommand() *cli.Command {
-	return &cli.Command{
-		Name: "history", Usage: "show how the last holds of a name ended, or who has broken locks", ArgsUsage: "NAME | --breaks [PREFIX]",
-		Description: `The newest comes first: released, closed (with its session), expired, broken (by whom
-and why) or replaced (by a new token of the same run). The cluster remembers the last
-8 for each of the names that were used most recently, and the last 4096 breaks of all names.
-"lockctl losses" lists the expiries and breaks of all names.
-
-  lockctl history prod/db
-  lockctl history --key deploy -o plain | cut -f1,2
-  lockctl history --breaks prod/`,
-		Flags: []cli.Flag{
-			keyFlag(), staleFlag(),
-			&cli.BoolFlag{Name: "breaks", Usage: "show the breaks of all keys and references that begin with PREFIX"},
-		},
-		BashComplete: a.complete(completeKind),
-		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
-			if r.Bool("breaks") {
-				got, err := r.cluster.Breaks(ctx, client.Page{Prefix: strings.Join(r.args, ""), Limit: maxLines}, readOptions(r.Context)...)
-				return show(a, breaksTable)(got, err)
-			}
-			if _, err := a.line.Arguments(r.Context, 1, 1); err != nil {
-				return err
-			}
-			defer a.hintKinds(ctx, r, kindOf(r.Context))()
-			name := api.Name{Ref: r.args[0]}
-			if kindOf(r.Context) == locks.Key {
-				name = api.Name{Key: r.args[0]}
-			}
-			got, err := r.cluster.History(ctx, name, readOptions(r.Context)...)
-			if err != nil {
-				return err
-			}
-			if len(got.Endings) == 0 {
-				a.out.Say("the cluster remembers no hold of %s", render.Name(r.args[0]))
-			}
-			return a.out.Print(got, historyTable(got))
-		}),
-	}
-}
-
 // hintKinds is advice.StartKindHints for a command whose arguments are names of kind k.
 func (a *app) hintKinds(ctx context.Context, r *request, k locks.Kind) (wait func()) {
 	return advice.StartKindHints(ctx, r.cluster, advice.Subject{

@@ -101,7 +101,9 @@ func TestReferenceOfLimits(t *testing.T) {
 		"\n## What the cluster remembers\n\nIt forgets the oldest first.\n",
 		Table([][]string{
 			{"what", "how many"},
-			{"ended holds of one name", count(gate.MaxHistory)},
+			{"MiB of [long history](../lockctl/history.md#how-far-back-it-goes)", count(gate.MaxSpanBytes >> 20)},
+			{"MiB of that for one tree", count(gate.MaxSpanBytesOfTree >> 20)},
+			{"ended holds of one name, apart from the long history", count(gate.MaxHistory)},
 			{"names whose last hold was released", count(gate.MaxHistories)},
 			{"names whose last hold expired or was broken", count(gate.MaxHistories)},
 			{"breaks", count(gate.MaxBreaks)},

@@ -65,6 +65,8 @@ var columns = []column{
 	{header: "KEYS", optional: true},
 	{header: "CLOCK", optional: true},
 	{header: "WHY", optional: true, shrink: 1},
+	{header: "DETAIL", optional: true, shrink: 2},
+	{header: "WHO", shrink: 4},
 	{header: "PEERS", shrink: 2},
 	{header: "SESSION", shrink: 4},
 	{header: "CLIENTS", shrink: 5},
