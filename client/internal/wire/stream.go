@@ -167,7 +167,7 @@ type stream struct {
 	queue  []api.StreamRequest
 	// pending has a channel for the answers to each open request. They are closed
 	// when the stream fails.
-	pending  map[uint64]chan *api.StreamMessage
+	pending  map[uint64]chan *Response
 	lastUsed time.Time
 	// lastHeard is when the last message or pong came.
 	lastHeard time.Time
@@ -177,7 +177,7 @@ type stream struct {
 func newStream(ctx context.Context, conn *websocket.Conn, greeting *Response, onLoss func(*api.StreamLoss)) *stream {
 	s := &stream{
 		conn: conn, greeting: greeting, opened: time.Now(), onLoss: onLoss, leader: greeting.Leader,
-		enqueued: make(chan struct{}, 1), pending: make(map[uint64]chan *api.StreamMessage),
+		enqueued: make(chan struct{}, 1), pending: make(map[uint64]chan *Response),
 		lastUsed: time.Now(), lastHeard: time.Now(),
 	}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
@@ -215,17 +215,17 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 	var pollOver <-chan time.Time
 	for {
 		select {
-		case m, ok := <-answers:
+		case response, ok := <-answers:
 			if !ok {
 				return nil, &SendError{Err: context.Cause(s.ctx)}
 			}
-			if m.Status != http.StatusAccepted {
-				return s.response(m), nil
+			if response.Status != http.StatusAccepted {
+				return response, nil
 			}
 			s.unanswered.Add(-size)
 			size = 0
 			r.NoteWait()
-			queued, pollOver = s.response(m), time.After(r.Poll)
+			queued, pollOver = response, time.After(r.Poll)
 		case <-pollOver:
 			s.abandon(id)
 			return queued, nil
@@ -271,12 +271,18 @@ func (s *stream) ping(ctx context.Context) (*Response, error) {
 	s.mu.Lock()
 	s.lastHeard = time.Now()
 	s.mu.Unlock()
-	return s.response(&api.StreamMessage{Status: http.StatusOK}), nil
+	return s.probeResponse(), nil
 }
 
-func (s *stream) response(m *api.StreamMessage) *Response {
+// probeResponse returns the response to a probe that has succeeded.
+func (s *stream) probeResponse() *Response {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.response(&api.StreamMessage{Status: http.StatusOK})
+}
+
+// response converts m. The caller must hold s.mu.
+func (s *stream) response(m *api.StreamMessage) *Response {
 	return &Response{
 		Status: m.Status, Body: m.Body, Node: s.greeting.Node, Leader: s.leader, RequestID: s.greeting.RequestID,
 		RetryAfter: min(time.Duration(m.RetryAfterMS)*time.Millisecond, maxRetryAfter),
@@ -284,14 +290,14 @@ func (s *stream) response(m *api.StreamMessage) *Response {
 	}
 }
 
-func (s *stream) enqueue(r *Request) (uint64, <-chan *api.StreamMessage, error) {
+func (s *stream) enqueue(r *Request) (uint64, <-chan *Response, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
 		return 0, nil, context.Cause(s.ctx)
 	}
 	s.lastID++
-	answers := make(chan *api.StreamMessage, 2) // a 202 and the outcome
+	answers := make(chan *Response, 2) // a 202 and the outcome
 	s.pending[s.lastID] = answers
 	s.push(api.StreamRequest{ID: s.lastID, Method: r.Method, Path: r.Path, Body: r.Body})
 	return s.lastID, answers, nil
@@ -321,7 +327,7 @@ func (s *stream) writeLoop() {
 		runtime.Gosched()
 		s.mu.Lock()
 		queue := s.queue
-		s.queue = nil
+		s.queue = make([]api.StreamRequest, 0, min(len(queue), maxBatchRequests)) // the same callers will return
 		s.mu.Unlock()
 		for len(queue) > 0 {
 			n := batchSize(queue)
@@ -357,38 +363,44 @@ func (s *stream) write(batch []api.StreamRequest, message *bytes.Buffer) error {
 	return s.conn.Write(ctx, websocket.MessageText, message.Bytes())
 }
 
+// readBuffer is the memory that readLoop reuses for each message.
+type readBuffer struct {
+	message bytes.Buffer
+	entries []api.StreamMessage
+}
+
 func (s *stream) readLoop() {
-	var buffer bytes.Buffer
+	var buffer readBuffer
 	for {
 		if err := s.readMessage(s.ctx, &buffer); err != nil {
 			s.fail(err)
 			return
 		}
-		if buffer.Cap() > maxKeptBytes {
-			buffer = bytes.Buffer{}
+		if buffer.message.Cap() > maxKeptBytes {
+			buffer = readBuffer{}
 		}
 	}
 }
 
 // readMessage reads one message into a buffer and hands out its entries.
-func (s *stream) readMessage(ctx context.Context, message *bytes.Buffer) error {
+func (s *stream) readMessage(ctx context.Context, buffer *readBuffer) error {
 	_, reader, err := s.conn.Reader(ctx)
 	if err != nil {
 		return err
 	}
-	message.Reset()
-	if _, err := message.ReadFrom(reader); err != nil {
+	buffer.message.Reset()
+	if _, err := buffer.message.ReadFrom(reader); err != nil {
 		return err
 	}
-	var entries []api.StreamMessage
-	if err := api.Unmarshal(message.Bytes(), &entries); err != nil {
+	if err := api.Unmarshal(buffer.message.Bytes(), &buffer.entries); err != nil {
 		return err
 	}
+	defer clear(buffer.entries) // the callers own the bodies
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lastHeard = time.Now()
-	for i := range entries {
-		m := &entries[i]
+	for i := range buffer.entries {
+		m := &buffer.entries[i]
 		switch {
 		case m.Lost != nil:
 			s.onLoss(m.Lost)
@@ -396,7 +408,7 @@ func (s *stream) readMessage(ctx context.Context, message *bytes.Buffer) error {
 			s.leader = m.Leader.ClientURL
 		case s.pending[m.ID] != nil:
 			select {
-			case s.pending[m.ID] <- m:
+			case s.pending[m.ID] <- s.response(m):
 			default:
 				return fmt.Errorf("request %d has more than one outcome", m.ID)
 			}

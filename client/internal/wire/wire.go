@@ -224,9 +224,9 @@ func (t *Transport) doBoth(ctx context.Context, node string, s *stream, r *Reque
 		done = nil // the stream has answered while HTTP hung
 	}
 	select {
-	case m, ok := <-answers:
+	case streamed, ok := <-answers:
 		if ok {
-			return s.response(m), nil
+			return streamed, nil
 		}
 	case <-done:
 	}
@@ -240,7 +240,7 @@ func (t *Transport) Probe(ctx context.Context, node string, urgent bool) (*Respo
 	case s == nil:
 		return t.doHTTP(ctx, node, &Request{Method: http.MethodGet, Path: "/livez", Urgent: urgent})
 	case s.opened.After(asked): // the node has just answered
-		return s.response(&api.StreamMessage{Status: http.StatusOK}), nil
+		return s.probeResponse(), nil
 	default:
 		return s.ping(ctx)
 	}
