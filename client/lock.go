@@ -276,7 +276,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 	}
 	if r.isKey {
 		granted, err := command[api.KeyAcquired](ctx, s, "/v1/keys/acquire", q, func(once api.Once) any {
-			return api.KeyAcquire{
+			return &api.KeyAcquire{
 				Key: r.key, RunID: r.run, Session: s.id, Limit: r.limit,
 				Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 				Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
@@ -297,7 +297,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 			Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold), Open: s.opening.Load(),
 		}
 		ask.OuterRunID = r.outer
-		return ask.Selecting(r.where)
+		return new(ask.Selecting(r.where))
 	})
 	if err != nil {
 		return acquired{}, err

@@ -149,11 +149,11 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
 		for _, h := range holds {
 			r.Refs = append(r.Refs, api.LockGive{Ref: h.name.name, Token: token(h)})
 		}
-		return r
+		return &r
 	}
 	if first.name.isKey {
 		path, body = "/v1/keys/release", func(once api.Once) any {
-			return api.KeyRelease{
+			return &api.KeyRelease{
 				Key: first.name.name, RunID: first.name.run, Token: token(first), Session: s.id, Once: once,
 				Failed: failed, Close: closes,
 			}

@@ -290,7 +290,7 @@ func decode[T any](response *wire.Response) (*T, error) {
 	return value, nil
 }
 
-// encode returns the JSON of a request.
+// encode returns the JSON of a request. The json package copies a body that is not a pointer.
 func encode(body any) ([]byte, error) {
 	raw, err := api.Marshal(body)
 	if err != nil { // such as text that is not UTF-8
