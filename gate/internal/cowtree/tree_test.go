@@ -181,6 +181,33 @@ func TestATreeCountsTheItemsBetweenTwoKeys(t *testing.T) {
 	}
 }
 
+func TestAtFindsEachItemByItsPositionInATreeAndInItsSnapshot(t *testing.T) {
+	for _, order := range []*Order[int, int]{byNumber, byHundreds, wide} {
+		for _, size := range []int{1, order.maxItems(), order.maxItems() + 1, 20_000} {
+			epoch := new(Epoch)
+			tree := New(epoch, order)
+			for _, item := range rand.New(rand.NewPCG(3, 8)).Perm(size) {
+				tree.Set(item, item)
+			}
+			snapshot := tree
+			epoch.Advance()
+			for odd := 1; odd < size; odd += 2 {
+				tree.Delete(odd)
+			}
+			for position := range size {
+				if got := snapshot.At(position); got != position {
+					t.Fatalf("all items below %d: At(%d) = %d", size, position, got)
+				}
+			}
+			for position := range (size + 1) / 2 {
+				if got := tree.At(position); got != 2*position {
+					t.Fatalf("even items below %d: At(%d) = %d", size, position, got)
+				}
+			}
+		}
+	}
+}
+
 func TestAnUpdateChangesTheTreeAndNoSnapshot(t *testing.T) {
 	epoch := new(Epoch)
 	tree := New(epoch, &Order[int, [2]int]{Rank: func(key int) uint64 { return uint64(key) }})
