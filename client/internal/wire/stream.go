@@ -116,13 +116,23 @@ func (t *Transport) open(node string, slot *streamSlot) {
 // streams.
 var errNoStream = errors.New("the node takes no streams")
 
+// refusesStreams reports whether the response to a failed handshake, which may be nil, is a reason to
+// use HTTP for a while. A node that starts or stops will take streams as soon as it serves again.
+func refusesStreams(response *http.Response) bool {
+	if response == nil {
+		return false
+	}
+	fromNode := response.Header.Get(api.HeaderNode) != ""
+	return !fromNode || response.StatusCode != http.StatusServiceUnavailable
+}
+
 // openStream opens a stream and tries it out: some proxies accept a WebSocket and deliver its
 // messages late or never.
 func (t *Transport) openStream(ctx context.Context, node string) (*stream, error) {
 	options := &websocket.DialOptions{HTTPClient: t.httpClient(node, false), HTTPHeader: t.header()}
 	conn, response, err := websocket.Dial(ctx, httpURL(node)+"/v1/stream", options)
 	if err != nil {
-		if response != nil || ctx.Err() != nil {
+		if refusesStreams(response) || ctx.Err() != nil {
 			return nil, errNoStream
 		}
 		return nil, err

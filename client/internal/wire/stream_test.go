@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,7 +21,7 @@ const queuedPath = "/v1/keys/queued"
 // stalledNode answers all but POSTs over a stream, and everything by HTTP. It passes the path of
 // each POST of the stream to posts. Its stream does not know the voters, as at level 2.
 func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	transport, node := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(api.HeaderNode, "n1")
 		if r.URL.Path != "/v1/stream" {
 			return
@@ -46,13 +47,46 @@ func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
 				}
 			}
 		}
-	}))
+	})
+	for transport.stream(t.Context(), node) == nil {
+	}
+	return transport, node
+}
+
+// serve returns a new transport and the URL of a server with that handler.
+func serve(t *testing.T, handler http.HandlerFunc) (*Transport, string) {
+	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	transport := New(Config{Token: func() (string, error) { return "", nil }})
 	t.Cleanup(transport.Close)
-	for transport.stream(t.Context(), server.URL) == nil {
-	}
 	return transport, server.URL
+}
+
+func TestOnlyAnUnavailableNodeIsAskedForAStreamAgainAtOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		node       string
+		status     int
+		handshakes int32
+	}{
+		"a node that starts":           {"n1", http.StatusServiceUnavailable, 2},
+		"a node with too many streams": {"n1", http.StatusTooManyRequests, 1},
+		"a proxy that strips upgrades": {"n1", http.StatusUpgradeRequired, 1},
+		"a proxy that refuses them":    {"", http.StatusServiceUnavailable, 1},
+	} {
+		var handshakes atomic.Int32
+		transport, node := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			handshakes.Add(1)
+			w.Header().Set(api.HeaderNode, c.node)
+			w.WriteHeader(c.status)
+		})
+		for range 2 {
+			transport.stream(t.Context(), node)
+			transport.background.Wait()
+		}
+		if got := handshakes.Load(); got != c.handshakes {
+			t.Errorf("%s: %d handshakes, want %d", name, got, c.handshakes)
+		}
+	}
 }
 
 func TestACommandStaysOnAStreamThatAnswersProbes(t *testing.T) {
