@@ -42,7 +42,7 @@ func stalledNode(t *testing.T, posts chan<- string) (*Transport, string) {
 					if request.Path == queuedPath {
 						status = http.StatusAccepted
 					}
-					answer, _ := api.Marshal([]api.StreamMessage{{ID: request.ID, Status: status}})
+					answer, _ := api.Marshal([]api.StreamMessage{{ID: request.ID, Status: status, Body: request.Body}})
 					err = conn.Write(r.Context(), websocket.MessageText, answer)
 				}
 			}
@@ -85,6 +85,26 @@ func TestOnlyAnUnavailableNodeIsAskedForAStreamAgainAtOnce(t *testing.T) {
 		}
 		if got := handshakes.Load(); got != c.handshakes {
 			t.Errorf("%s: %d handshakes, want %d", name, got, c.handshakes)
+		}
+	}
+}
+
+func TestTheNextMessageOfAStreamLeavesAResponseAlone(t *testing.T) {
+	transport, node := stalledNode(t, nil)
+	bodies := []string{`"first"`, `"other"`, ""}
+	var responses []*Response
+	for _, body := range bodies {
+		r := &Request{Method: http.MethodGet, Path: "/v1/keys"}
+		r.Body = append(r.Body, body...)
+		response, err := transport.Do(t.Context(), node, r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		responses = append(responses, response)
+	}
+	for i, want := range bodies {
+		if got := string(responses[i].Body); got != want {
+			t.Errorf("response %d is %q, want %q", i, got, want)
 		}
 	}
 }
