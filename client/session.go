@@ -166,7 +166,7 @@ func (s *session) newKeepalive() *call {
 // command sends a command that the cluster applies exactly once, and waits until it is
 // decided. body returns the request with the given seq.
 func command[T any](ctx context.Context, s *session, path string, q queueing, body func(api.Once) any) (*T, error) {
-	ctx, stop := s.commandContext(ctx)
+	ctx, stop := merge(ctx, s.ctx)
 	defer stop()
 	leave, err := s.window.enter(ctx)
 	if err != nil {
@@ -202,29 +202,6 @@ func command[T any](ctx context.Context, s *session, path string, q queueing, bo
 		return nil, err
 	}
 	return decode[T](response)
-}
-
-// commandContext is like merge(ctx, s.ctx), but stop need not cancel the result. That saves most of
-// the cost if ctx is never done, as in every release.
-func (s *session) commandContext(ctx context.Context) (_ context.Context, stop func()) {
-	if ctx.Done() == nil {
-		return withValues{s.ctx, ctx}, func() {}
-	}
-	return merge(ctx, s.ctx)
-}
-
-// withValues adds the values of another context to Context.
-type withValues struct {
-	context.Context
-	values context.Context
-}
-
-// Value asks Context first, because context.Cause looks up the cause as a value.
-func (c withValues) Value(key any) any {
-	if value := c.Context.Value(key); value != nil {
-		return value
-	}
-	return c.values.Value(key)
 }
 
 // isTableRefusal reports whether err is a refusal by the lock table itself. A copy of

@@ -335,22 +335,3 @@ func TestAnIdleSessionIsClosedAndTheNextLockOpensAnother(t *testing.T) {
 		mustRelease(t, mustLock(t, c, "a", Latest()))
 	})
 }
-
-func TestTheContextOfACommandKeepsItsValuesAndIsDoneWithTheSession(t *testing.T) {
-	type key struct{}
-	cancellable := context.WithValue(t.Context(), key{}, "value")
-	for _, caller := range []context.Context{cancellable, context.WithoutCancel(cancellable)} {
-		s := new(session)
-		s.ctx, s.cancel = context.WithCancelCause(context.Background())
-		ctx, stop := s.commandContext(caller)
-		if got := ctx.Value(key{}); got != "value" || ctx.Err() != nil {
-			t.Errorf("%v: value %v, error %v", caller, got, ctx.Err())
-		}
-		s.cancel(ErrLeaseExpired)
-		<-ctx.Done()
-		if cause := context.Cause(ctx); !errors.Is(cause, ErrLeaseExpired) {
-			t.Errorf("%v: the cause is %v", caller, cause)
-		}
-		stop()
-	}
-}
