@@ -12,7 +12,7 @@ import (
 )
 
 // A package that can see the types of the lock table's trees compiles 10 MB of their code again, which
-// takes seconds. gate.View and fsm.FSM hide these types.
+// takes seconds. gate.View and fsm.FSM hide these types. Package archive, a part of gate, has two trees of its own.
 func TestOnlyGateAndFSMCompileTheTrees(t *testing.T) {
 	list := exec.Command("go", "list", "-deps", "-f", "{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}", "./cmd/...")
 	list.Dir = moduleRoot
@@ -36,7 +36,7 @@ func TestOnlyGateAndFSMCompileTheTrees(t *testing.T) {
 			found = append(found, path.Base(name))
 		}
 	}
-	if want := []string{"gate", "fsm"}; !slices.Equal(found, want) {
+	if want := []string{"archive", "gate", "fsm"}; !slices.Equal(found, want) {
 		t.Errorf("%q compile the trees, want %q: look for an inlined method of gate.View", found, want)
 	}
 }

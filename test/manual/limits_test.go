@@ -99,17 +99,21 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"requests of a stream that wait for a lock", count(api.MaxStreamWaiting)},
 		}),
 		"\n## What the cluster remembers\n\nIt forgets the oldest first.\n",
-		Table([][]string{
-			{"what", "how many"},
-			{"MiB of [long history](../lockctl/history.md#how-far-back-it-goes)", count(gate.MaxSpanBytes >> 20)},
-			{"MiB of that for one tree", count(gate.MaxSpanBytesOfTree >> 20)},
-			{"ended holds of one name, apart from the long history", count(gate.MaxHistory)},
-			{"names whose last hold was released", count(gate.MaxHistories)},
-			{"names whose last hold expired or was broken", count(gate.MaxHistories)},
-			{"breaks", count(gate.MaxBreaks)},
-			{"expired holds", count(gate.MaxExpiries)},
-			{"removed requests whose callers have not been told", count(gate.MaxRemovals)},
-		}),
+		rememberedTable(),
 	}
 	Check(t, "limits.md", strings.Join(sections, ""))
+}
+
+func rememberedTable() string {
+	return Table([][]string{
+		{"what", "how many"},
+		{"MiB of [long history](../lockctl/history.md#how-far-back-it-goes)", count(gate.MaxSpanBytes >> 20)},
+		{"MiB of that for one tree", count(gate.MaxSpanBytesOfTree >> 20)},
+		{"ended holds of one name, apart from the long history", count(gate.MaxHistory)},
+		{"names whose last hold was released", count(gate.MaxHistories)},
+		{"names whose last hold expired or was broken", count(gate.MaxHistories)},
+		{"breaks", count(gate.MaxBreaks)},
+		{"expired holds", count(gate.MaxExpiries)},
+		{"removed requests whose callers have not been told", count(gate.MaxRemovals)},
+	})
 }

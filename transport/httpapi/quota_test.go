@@ -152,7 +152,7 @@ func TestOneClientHasOnlySoManyReadsAndKeepalivesInProgress(t *testing.T) {
 		defer k.conn.CloseNow()
 		ids := strings.Repeat(`"s1-0000000000000001",`, 999) + `"s1-0000000000000001"`
 		for id := 1; id <= 200; id++ {
-			k.send(fmt.Sprintf(`[{"id":%d,"method":"GET","path":"/v1/history?key=k"}]`, id))
+			k.send(fmt.Sprintf(`[{"id":%d,"path":"/v1/check","body":{"key":"k","token":1}}]`, id))
 		}
 		for id := 201; id <= 208; id++ {
 			k.send(fmt.Sprintf(`[{"id":%d,"path":"/v1/sessions/keepalive","body":{"ids":[%s]}}]`, id, ids))

@@ -111,7 +111,7 @@ func TestAResourceIsOverdueUntilAJobSucceeds(t *testing.T) {
 		set(`"labels":{"a":"3","a-b":"1"}`).shows(`"changed":false`)
 		for _, fields := range []string{`"ttl":"1h"`, `"min_hold":"1h"`, `"min_hold":"1h","ttl":"1h","persistent":true`} {
 			ann.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","until_success":true,`+fields+`}`).
-				is(400).shows(`"field":"until_success"`)
+				is(400).shows(`field \"until_success\"`)
 		}
 	})
 }
