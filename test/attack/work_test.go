@@ -190,7 +190,7 @@ func renewedWaiters(a *attacker) string {
 		})
 	}
 	a.strike()
-	wait(a.ctx, 40*time.Second) // the renewals go on all that time; in a shorter one, one slow fsync would be the p99
+	wait(a.ctx, 30*time.Second) // the renewals go on all that time; in a shorter one, one slow fsync would be the p99
 	return ""
 }
 
