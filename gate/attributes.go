@@ -18,6 +18,8 @@ type Attributes struct {
 	HoldFor time.Duration
 	// First puts the request ahead of all ordinary ones (rule 23).
 	First bool
+	// UntilSuccess leaves the window of MinHold only after a success (rule 20).
+	UntilSuccess bool
 	// KeepOnFailure is how long the hold stays if its work fails or its session expires (rule 24).
 	KeepOnFailure time.Duration
 	// Through is a reference on which the request passes what stops work (rule 25).
@@ -28,8 +30,6 @@ type Attributes struct {
 	AlsoThrough List
 	// Outer is the run of the same user in which this one is nested (rule 28).
 	Outer string
-	// UntilSuccess leaves the window of MinHold only after a success (rule 20).
-	UntilSuccess bool
 }
 
 // attributes leaves the hash of a record as it is at the lowest level that has its attributes.
