@@ -20,7 +20,8 @@ func (a *app) checkCommand() *cli.Command {
 		Description: `The exit codes are those of Nagios plugins: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
 
 CRITICAL: no node answers, there is no leader, no majority can acknowledge the next log
-entry, a read that needs a quorum fails, no certificate is valid, or the cluster is frozen.
+entry, a read that needs a quorum fails, no certificate is valid, or the cluster is restored
+and not yet thawed.
 WARNING: a node does not answer or cannot acknowledge the next log entry, for example because
 its disk stands still; a member has no vote, is joining or leaving, or is to be replaced; the
 nodes differ in version, timing, cluster keys or clock; clients cannot use a node; your

@@ -163,9 +163,9 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 		add(levelWarning, "until then you can go back to the old build", "the cluster is still at level %d: when all nodes are upgraded, run `lockctl upgrade finish`", s.Level)
 	}
 	if s.Thawing {
-		add(levelCritical, "grants begin when the longest TTL is over", "the cluster is still frozen")
+		add(levelCritical, "grants begin when the longest TTL is over", "the cluster is still thawing")
 	} else if s.Frozen {
-		add(levelCritical, "run: lockctl thaw", "the cluster is frozen after a restore")
+		add(levelCritical, "run: lockctl thaw", "the cluster is restored and not yet thawed")
 	}
 	if age := time.Since(s.BackupAt); limits.Backup > 0 && s.BackupAt.IsZero() {
 		add(levelWarning, "run: lockctl snapshot save FILE", "there is no backup")

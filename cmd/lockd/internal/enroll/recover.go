@@ -116,7 +116,7 @@ func (d *Dir) printPlan(self *datadir.Identity, book *addressbook.Book, table *f
 	}
 	size := state.View.Size()
 	fmt.Fprintf(d.stdout, `The plan for cluster %s:
-  stays:        %s, as the only member of a new cluster, which is frozen until 'lockctl thaw'
+  stays:        %s, as the only member of a new cluster, which grants nothing until 'lockctl thaw'
   must join:    %s
   kept:         the log up to index %d (term %d%s), with %d holds and %d sessions
   dropped:      %d waiting requests, and the answers kept for repeats

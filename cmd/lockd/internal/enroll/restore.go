@@ -61,7 +61,8 @@ func (d *Dir) printRestored(identity *datadir.Identity, first fsm.State, others 
 	if err := d.printJoinLines(identity, others); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(d.stdout, `The cluster is frozen. Its next token is %d. When the others have joined, run:
+	_, err := fmt.Fprintf(d.stdout, `The cluster is restored and not yet thawed. Its next token is %d.
+When the others have joined, run:
 
   sudo lockctl thaw
   sudo lockctl snapshot save FILE
