@@ -399,7 +399,9 @@ func (p *Peer) refusePredecessor(id string, h *hello) (refusal, reason string) {
 			"stop %[1]s, set its data aside, and run `lockctl member replace %[1]s` here", self, p.config.ClusterID)
 	}
 	return refusedSuperseded, fmt.Sprintf("it was restored as %s, to which %s belongs. If that was a mistake, keep "+
-		"the data here: stop all nodes, and run `lockd recover --jumps 2` here. Otherwise "+
+		"the data here, and stop the restored node. If the old cluster still has a leader, replace both members "+
+		"there. If not, stop all nodes, and run `lockd recover --jumps 2` on the old member with the newest data. "+
+		"If it was no mistake, "+
 		"run `lockd set-aside` here, `lockctl member invite %s` there, and here the `lockd join` that it prints, "+
 		"or only start this node again if it has --initial-cluster", p.config.ClusterID, p.config.ID, memberid.Name(id))
 }

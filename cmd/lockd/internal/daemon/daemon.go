@@ -83,6 +83,8 @@ type daemon struct {
 	isReexecuting atomic.Bool
 	trials        trials
 	outcomes      outcomes
+	// oldClusterRan is set once a running member of the cluster from before a recovery has called.
+	oldClusterRan atomic.Bool
 	// reloadingKeys is held during a reload of the cluster key. keysPending has a token after a failed one.
 	reloadingKeys sync.Mutex
 	keysPending   chan struct{}

@@ -12,10 +12,14 @@ import (
 // the old cluster can do no harm, and the restore may be the mistake.
 //
 // A backup is older than the data of any member. A recovery has the newest data that the operator could find, so
-// it spares only members that were running all along.
+// it spares members that start only after a running one has called. The old cluster is then not dead, and its
+// majority may need them.
 func (d *daemon) spares(isRunning bool) bool {
 	identity := d.member.Identity
-	if !identity.FromBackup && !isRunning {
+	if isRunning {
+		d.oldClusterRan.Store(true)
+	}
+	if !identity.FromBackup && !d.oldClusterRan.Load() {
 		return false
 	}
 	if node := d.late.started.Load(); node != nil {
