@@ -25,6 +25,9 @@ import (
 // forceAdvice follows a refusal that rests on a node which has not shown a log under the cluster key.
 const forceAdvice = "If that node has nothing to do with these locks, add --force"
 
+// setAsideFirst precedes rejoinAdvice if the directory contains a restore or a recovery that was a mistake.
+const setAsideFirst = "run 'lockd set-aside' here, then "
+
 // A reply is the outcome of a greeting. The Greeting is zero if err is not nil.
 type reply struct {
 	peer.Greeting
@@ -80,8 +83,9 @@ func (d *Dir) checkAlone(replies []reply, advice func(reply) string) error {
 }
 
 // checkNoCluster returns an error if this machine, which has no data, belongs to a cluster that still runs.
-// It asks the members that the configuration lists, and listens for members that miss this one.
-func (d *Dir) checkNoCluster(ctx context.Context) error {
+// It asks the members that the configuration lists, and listens for members that miss this one. advice is
+// the next step in that case.
+func (d *Dir) checkNoCluster(ctx context.Context, advice string) error {
 	c := d.config
 	id, idErr := memberid.New(c.Name, rand.Reader)
 	keys, err := clusterkey.ReadFile(c.KeyPath())
@@ -97,7 +101,7 @@ func (d *Dir) checkNoCluster(ctx context.Context) error {
 	}
 	defer port.Close()
 	replies, err := d.greetAll(ctx, id, keys, c.Peer.Contacts)
-	if err := cmp.Or(err, d.checkAlone(replies, func(reply) string { return d.rejoinAdvice() })); err != nil {
+	if err := cmp.Or(err, d.checkAlone(replies, func(reply) string { return advice })); err != nil {
 		return err
 	}
 	if canBeCalled := !strings.HasSuffix(c.Peer.Listen, ":0"); canBeCalled && !d.Force {
@@ -106,7 +110,7 @@ func (d *Dir) checkNoCluster(ctx context.Context) error {
 		}
 		if callers := port.Outsiders(); len(callers) > 0 {
 			return fmt.Errorf("%s calls this machine as a member of its cluster. A second cluster would grant the "+
-				"same locks, so nothing was changed: %s. %s", callers[len(callers)-1], d.rejoinAdvice(), forceAdvice)
+				"same locks, so nothing was changed: %s. %s", callers[len(callers)-1], advice, forceAdvice)
 		}
 	}
 	for _, r := range replies {

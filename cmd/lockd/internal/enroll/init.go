@@ -60,7 +60,11 @@ func (d *Dir) prepareFounder(ctx context.Context, want datadir.Identity) (*datad
 	if err := d.checkSettings(""); err != nil {
 		return nil, err
 	}
-	if err := d.checkNoCluster(ctx); err != nil {
+	advice := d.rejoinAdvice()
+	if isRepeat {
+		advice = setAsideFirst + advice
+	}
+	if err := d.checkNoCluster(ctx, advice); err != nil {
 		return nil, err
 	}
 	if !isRepeat {

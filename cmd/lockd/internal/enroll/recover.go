@@ -172,6 +172,10 @@ func (d *Dir) checkOnlySurvivor(ctx context.Context, identity *datadir.Identity,
 			return "it was restored, and has gone on without this node. If that was a mistake, stop it. " +
 				m.count(replies).advice()
 		}
+		if clusterid.Supersedes(identity.Cluster, r.ClusterID) {
+			return "it belongs to the cluster that this node has left. If 'lockctl status' there shows no leader, " +
+				"stop it. Otherwise " + setAsideFirst + d.rejoinAdvice()
+		}
 		return advice
 	})
 }

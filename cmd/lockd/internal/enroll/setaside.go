@@ -56,6 +56,7 @@ func (d *Dir) SetAside(ctx context.Context) error {
 	for _, name := range nodeFiles {
 		names = append(names, name+".new", name) // atomicfile may have been cut short
 	}
+	isResumed := setaside.IsUnfinished(dir) // the census may have lacked the key or the addresses
 	folder, err := setaside.Move(dir, slices.DeleteFunc(names, d.isConfigured), time.Now())
 	switch {
 	case err != nil:
@@ -68,10 +69,14 @@ func (d *Dir) SetAside(ctx context.Context) error {
 	if rest := otherFiles(dir); len(rest) > 0 {
 		fmt.Fprintf(d.stdout, "These stay in %s: %s.\n", dir, strings.Join(rest, ", "))
 	}
-	if others.needsMember() {
+	undo := fmt.Sprintf(`undo this and start the node: sudo sh -c 'mv "%s"/* "%s"'`, folder, dir)
+	switch {
+	case others.needsMember():
 		fmt.Fprintf(d.stdout, "WARNING: without these data, the members that run (%s) are no majority. Unless you "+
-			"give that cluster up, undo this and start the node: sudo sh -c 'mv \"%s\"/* \"%s\"'\n",
-			strings.Join(others.running, ", "), folder, dir)
+			"give that cluster up, %s\n", strings.Join(others.running, ", "), undo)
+	case isResumed && len(others.running) == 0:
+		fmt.Fprintf(d.stdout, "WARNING: after the interruption, lockd cannot tell whether the other members need "+
+			"these data. If 'lockctl status' there shows no leader and you want to keep that cluster, %s\n", undo)
 	}
 	fmt.Fprintln(d.stdout, "This machine can now join or found a cluster. Delete that folder when you are sure.")
 	return nil
