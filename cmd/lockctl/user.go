@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -83,14 +84,23 @@ cluster key is being rotated.
 			&cli.BoolFlag{Name: "force", Usage: "revoke the former token although clients may still use it"},
 		},
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			return a.writeCredentials(ctx, r, func() (*api.Credentials, error) {
+			mayHaveRotated := false
+			err := a.writeCredentials(ctx, r, func() (*api.Credentials, error) {
 				if !r.Bool("now") && !r.Bool("force") {
 					if err := a.checkRotation(ctx, r); err != nil {
 						return nil, err
 					}
 				}
-				return r.cluster.UserRotate(ctx, r.args[0], r.Bool("now"))
+				issued, err := r.cluster.UserRotate(ctx, r.args[0], r.Bool("now"))
+				mayHaveRotated = err == nil || errors.Is(err, client.ErrOutcomeUnknown)
+				return issued, err
 			})
+			if err != nil && mayHaveRotated && !r.Bool("now") {
+				a.out.Say("warning: the new token is lost. The one in use still works, but if this rotation was "+
+					"applied, another rotation would revoke it at once. Repeat it only while no job of %s runs",
+					r.args[0])
+			}
+			return err
 		}),
 	}
 }
