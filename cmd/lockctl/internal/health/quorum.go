@@ -89,6 +89,11 @@ func noLeader(s *api.Status) error {
 			text += "; " + stalledText(m)
 		}
 	}
+	for _, o := range s.Obstacles {
+		if o.Kind == api.ObstacleTask { // it may be the cause, as with a lost address
+			text += "; " + o.Member + " reports: " + o.Text
+		}
+	}
 	if s.CatchingUp {
 		text += "; " + CatchingUp(s).what
 	}
