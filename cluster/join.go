@@ -70,6 +70,13 @@ func (n *Node) explainNoLeader(ctx context.Context, members []raft.Server) strin
 			withLog = append(withLog, string(member.ID))
 		}
 	}
+	for _, id := range withLog {
+		contact := reports[raft.ServerID(id)].ContactMS
+		if contact != nil && *contact < n.env.Timing.Overdue().Milliseconds() {
+			return memberid.Display(id) + " follows a leader that this node does not reach: " +
+				"check the firewalls, and --name and --peer-advertise here"
+		}
+	}
 	if len(withLog) == 0 {
 		return "no member with the cluster's log answers: start those that have it. " +
 			"If they run, check the firewalls, and --peer-advertise here and there"
