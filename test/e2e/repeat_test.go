@@ -23,9 +23,8 @@ import (
 // It checks the exit code and the output, which it returns.
 func beside(t *testing.T, n *real.Node, code int, words string, command ...string) string {
 	t.Helper()
-	flags := []string{
-		"--data-dir=" + n.Dir, "--listen=" + strings.TrimPrefix(n.URL, "http://"), "--peer-listen=" + n.PeerAddr,
-	}
+	_, address, _ := strings.Cut(n.URL, "://")
+	flags := []string{"--data-dir=" + n.Dir, "--listen=" + address, "--peer-listen=" + n.PeerAddr}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binaries.Lockd(), slices.Concat(command[:1], flags, command[1:])...)

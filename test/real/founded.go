@@ -5,8 +5,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
+
+	"lockd/api"
+	"lockd/internal/clusterkey"
 )
 
 var joinLine = regexp.MustCompile(`sudo lockd join (\S+ \S+)\n`)
@@ -43,4 +48,18 @@ func (c *Cluster) AddUser(name, rule string) string {
 		c.tb.Fatalf("user add: %v\n%s", err, out)
 	}
 	return file
+}
+
+// ReloadKeys writes keys to the key file in the node's directory, and waits until the node uses them.
+func (n *Node) ReloadKeys(keys *clusterkey.Keys) {
+	n.tb.Helper()
+	if err := keys.WriteFile(filepath.Join(n.Dir, "cluster.key")); err != nil {
+		n.tb.Fatal(err)
+	}
+	n.Signal(syscall.SIGHUP)
+	usesThem := func(m api.Member) bool { return m.ID == n.Name && m.ClusterKeys == strings.Join(keys.IDs(), ",") }
+	n.cluster.Await(readyTimeout, n.Name+" has reloaded its keys", func() bool {
+		status, err := n.Status()
+		return err == nil && slices.ContainsFunc(status.Members, usesThem)
+	})
 }
