@@ -39,15 +39,46 @@ const smallMTU = `n4$ make install
 	n4$ refused 'port is open, but the handshake stalled.*MTU' $(<line)
 	n4$ ip link set eth0 mtu 1400 gso_max_segs 1 && $(<line)`
 
+const lostAddress = `n3$ metrics() { curl -s --unix-socket /run/lockd/lockd.sock localhost/metrics; }
+	n3$ ip -4 addr flush dev eth0
+	n3? metrics | grep 'task_failing{task="address"} 1'
+	n3? refused 'n3 reports: its machine has lost the address' lockctl check
+	n3$ ip addr add 10.0.0.3/24 dev eth0
+	n3? metrics | grep 'task_failing{task="address"} 0' && lockctl check`
+
+// jobsOnACutFollower runs three jobs on n3: through its socket, through its port, where the job learns the
+// other nodes, and with all addresses. The last two have shorter TTLs, so they would lose their locks first.
+const jobsOnACutFollower = `n1? lockctl leader transfer n1; lockctl check | grep 'OK: leader n1'
+	n3$ job() { lockctl run "$@" -- sh -c 'echo >>held; until test -e finish; do sleep 0.1; done' &>>jobs.log; }
+	n3$ job prod/a --ttl 25s --addr unix:/run/lockd/lockd.sock & socket=$!
+	n3$ job prod/b --ttl 20s --credentials ci.lockd --addr https://10.0.0.3:7410 & port=$!
+	n3$ job prod/c --ttl 20s --credentials ci.lockd & all=$!
+	n3? test $(wc -l <held) = 3
+	n3$ for port_of in --sport --dport; do iptables -A INPUT -s 10.0.0.1 -p tcp $port_of 7411 -j DROP; done
+	n3? ! kill -0 $socket
+	n3$ touch finish; cat jobs.log; for pid in $socket $port $all; do wait $pid; printf '%d ' $?; done; echo exits
+79 0 0 exits
+	n2$ lockctl run --wait 1m prod/a -- true`
+
 func TestInstalledNodesRefuseWrongSteps(t *testing.T) {
+	runOnThreeMembers(t, unreadableConfig, reinstalledFounder, onALaptop, smallMTU)
+}
+
+func TestALostAddressIsAWarningAndAMetric(t *testing.T) { runOnThreeMembers(t, lostAddress) }
+
+func TestAHolderThatUsesOnlyACutFollowerLosesItsLock(t *testing.T) {
+	runOnThreeMembers(t, jobsOnACutFollower)
+}
+
+func runOnThreeMembers(t *testing.T, scripts ...string) {
 	if !real.Long() {
 		t.Skip("only in the long form")
 	}
-	real.NeedTools(t, "operations", "openssl", "setpriv", "useradd")
+	real.NeedTools(t, "operations", "curl", "openssl", "setpriv", "useradd")
 	inMemoryAndParallel(t)
 	needNamespaces(t)
 	s := newSite(t)
-	for _, lines := range []string{threeMembers, refused, unreadableConfig, reinstalledFounder, onALaptop, smallMTU} {
+	for _, lines := range append([]string{threeMembers, refused}, scripts...) {
 		s.run(lines)
 	}
 }
