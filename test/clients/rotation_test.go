@@ -7,7 +7,9 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -99,4 +101,51 @@ func rereadsFiles(x *trial) {
 	x.must(listener.Close())
 	reconnect()
 	all(step{Do: "release"}, "released")
+}
+
+// outlivesKeyRotation follows "Rotate the cluster key" in OPERATIONS.md, and then restarts each node.
+func outlivesKeyRotation(x *trial) {
+	old, err := clusterkey.ReadFile(filepath.Join(filepath.Dir(x.Nodes[0].Dir), "cluster.key"))
+	x.must(err)
+	next, err := clusterkey.New(rand.Reader)
+	x.must(err)
+	ca, err := next.ClientAuthority()
+	x.must(err)
+	transport := &http.Transport{DisableKeepAlives: true}
+	x.HTTP.Transport = real.Authenticate(transport)
+	transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
+	for _, n := range x.Nodes {
+		n.Kill()
+		key := filepath.Join(n.Dir, "cluster.key")
+		x.must(old.WriteFile(key))
+		// A node derives its certificate from the key only beyond loopback, and counts this spelling as such.
+		port := strings.TrimPrefix(n.URL, "https://127.0.0.1")
+		n.Args = []string{"--cluster-key=" + key, "--listen=LOCALHOST" + port, "--advertise=" + n.URL}
+	}
+	x.StartAll()
+	file := x.AddUser("ci", "lock prod")
+	x.env = append(x.env, "LOCKD_ADDR=", "LOCKD_CREDENTIALS="+file)
+	holder := x.console()
+	holder.do(step{Do: "lock"}).want("held .*")
+
+	round := func(texts ...[]byte) {
+		keys, err := clusterkey.Parse(slices.Concat(texts...))
+		x.must(err)
+		for _, n := range x.Nodes {
+			n.ReloadKeys(keys)
+		}
+	}
+	round(old.Text(), next.Text())
+	refresh := exec.Command(binaries.Lockctl(), "user", "refresh", file, "--addr=unix:"+x.Leader().Socket())
+	refresh.Stderr = x.Output()
+	x.must(refresh.Run())
+	x.idle(rereadTime)
+	round(next.Text(), old.Text())
+	round(next.Text())
+	for _, n := range x.Nodes {
+		n.Stop()
+		x.StartAll()
+		holder.do(step{Do: "holders"}).want("holders .+")
+	}
+	holder.do(step{Do: "release"}).want("released")
 }
