@@ -2,11 +2,15 @@ package e2e
 
 import (
 	"crypto/tls"
+	"fmt"
+	"maps"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -53,23 +57,29 @@ func TestAStoppedTaskIsAWarningAndAMetric(t *testing.T) {
 	for _, x := range stoppedTasks {
 		t.Run(x.task, func(t *testing.T) {
 			t.Parallel()
-			c := real.New(t, binaries, 3)
-			s := &scene{T: t, c: c, n1: c.Nodes[0], n2: c.Nodes[1]}
+			c := real.New(t, binaries, 1)
+			s := &scene{T: t, c: c, n1: c.Nodes[0]}
 			mend := x.provoke(s)
-			s.awaitWarning(s.n2, x.words)
-			awaitMetrics(c, s.n1, `task_failing.task="`+x.task+`". 1`)
+			s.awaitTask(x.task, x.words, true)
 			mend()
-			s.awaitTaskWorks(x.task, x.words)
+			s.awaitTask(x.task, x.words, false)
 		})
 	}
 }
 
-func (s *scene) awaitTaskWorks(task, warning string) {
-	s.c.Await(time.Minute, task+" works again", func() bool {
-		out, _ := newTool(s, s.c).command("check", "--addr=unix:"+s.n2.Socket()).Output() // it may warn of the disk
-		return strings.Contains(string(out), "LOCKD") && !strings.Contains(string(out), warning)
+// awaitTask waits until check and the metric both say whether a task of n1 fails.
+func (s *scene) awaitTask(task, warning string, fails bool) {
+	s.Helper()
+	address := s.n1.URL
+	if strings.HasPrefix(address, "https:") {
+		address = "unix:" + s.n1.Socket()
+	}
+	s.c.Await(time.Minute, fmt.Sprintf("check says %q: %t", warning, fails), func() bool {
+		out, err := newTool(s, s.c).command("check", "--addr", address).Output()
+		warns := err != nil && strings.Contains(string(out), warning)
+		return warns == fails
 	})
-	awaitMetrics(s.c, s.n1, `task_failing.task="`+task+`". 0`)
+	awaitMetrics(s.c, s.n1, `task_failing.task="`+task+`". `+map[bool]string{false: "0", true: "1"}[fails])
 }
 
 // startWith starts the cluster, with further flags for n1.
@@ -107,7 +117,7 @@ func loseServiceManager(s *scene) func() {
 
 func blockSnapshots(s *scene) func() {
 	mend := s.exhaustFiles("--snapshot-interval=100ms")
-	s.lockctl(s.n2, 0, "", "user", "add", "ci", "--allow=lock a", "--file=-") // makes a snapshot due
+	newTool(s, s.c).run(0, "user", "add", "ci", "--allow=lock a", "--file=-") // makes a snapshot due
 	return mend
 }
 
@@ -138,28 +148,62 @@ func (s *scene) blockPort(address string) func() {
 	return mend
 }
 
-// exhaustFiles is startWith, and then lets n1 open no more files. Its open connections go on working.
+// exhaustFiles is startWith, and then lets n1 open no more files. It must be the only member: one with
+// peers exits within seconds, because it cannot record its meetings.
 func (s *scene) exhaustFiles(flags ...string) (mend func()) {
 	s.startWith(flags...)
-	s.c.AwaitEqualTables(time.Minute, s.c.Nodes...)
-	s.c.Await(time.Minute, "n2 has a connection over which it asks n1", func() bool {
-		status, err := s.n2.Status()
-		return err == nil && !slices.ContainsFunc(status.Members, func(m api.Member) bool { return !m.IsReady() })
-	})
+	s.keepOneConnection()
 	var limit unix.Rlimit
 	s.must(unix.Prlimit(s.n1.PID(), unix.RLIMIT_NOFILE, nil, &limit))
 	s.must(unix.Prlimit(s.n1.PID(), unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}, nil))
 	return func() { s.must(unix.Prlimit(s.n1.PID(), unix.RLIMIT_NOFILE, &limit, nil)) }
 }
 
+// keepOneConnection puts a proxy before n1, which sends all requests over a connection that it opens now.
+func (s *scene) keepOneConnection() {
+	target, err := url.Parse(s.n1.URL)
+	s.must(err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.Transport = &http.Transport{MaxConnsPerHost: 1}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		response := httptest.NewRecorder() // a caller that gives up must not close the connection
+		proxy.ServeHTTP(response, r.WithContext(s.Context()))
+		maps.Copy(w.Header(), response.Header())
+		w.WriteHeader(response.Code)
+		_, _ = response.Body.WriteTo(w)
+	}))
+	s.Cleanup(server.Close)
+	s.n1.URL = server.URL
+	s.c.AwaitReady(s.n1)
+}
+
+// fillTable acquires locks whose names alone take that many bytes.
+func (s *scene) fillTable(bytes int) {
+	const names, length = 64, 500
+	for i := range bytes / (names * length) {
+		ask := api.LockAcquire{RunID: fmt.Sprint("filler-", i)}
+		for j := range names {
+			ask.Refs = append(ask.Refs, api.LockWant{Ref: fmt.Sprintf("%0*d", length, i*names+j)})
+		}
+		s.c.Await(time.Minute, "the table grows", func() bool {
+			status, _ := post(s.T, s.c, s.n1, "/v1/locks/acquire", ask)
+			return status == http.StatusOK
+		})
+	}
+}
+
 func TestOneFollowerThatIsShortOfMemoryStopsAllAcquires(t *testing.T) {
+	if !real.Long() {
+		t.Skip("only in the long form")
+	}
 	t.Parallel()
 	s := newScene(t, false)
 	k := newCaller(t, s.c).only(s.n2)
 	session := k.openSession(time.Hour)
+	s.fillTable(40 << 20)
 	s.n1.Kill()
 	s.lockctl(s.n2, 0, "", "key", "acquire", "released", "--run-id=r") // so another node leads
-	s.n1.Prefix = []string{"env", "GOMEMLIMIT=1MiB"}
+	s.n1.Prefix = []string{"env", "GOMEMLIMIT=100MiB"}
 	s.c.StartAll()
 	s.awaitWarning(s.n2, "n1 reports: acquires are refused")
 	awaitMetrics(s.c, s.n1, `task_failing.task="memory". 1`)
@@ -179,5 +223,5 @@ func TestOneFollowerThatIsShortOfMemoryStopsAllAcquires(t *testing.T) {
 	s.lockctl(s.n2, 0, "", "key", "acquire", "without-n1", "--run-id=r")
 	s.n1.Prefix = nil
 	s.c.StartAll()
-	s.awaitTaskWorks("memory", "acquires are refused")
+	s.awaitTask("memory", "acquires are refused", false)
 }

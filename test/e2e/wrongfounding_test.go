@@ -75,7 +75,7 @@ func firstStartKilled(s *scene) {
 	s.lockctl(s.n1, 0, "", "member", "replace", "n3")
 }
 
-// startAsAnother gives n3 the name and the address of n1, so it cannot reach that leader.
+// startAsAnother gives n3 the name and the address of n1. It reaches that leader only in some runs.
 func startAsAnother(s *scene) {
 	s.lockctl(s.n1, 0, "", "leader", "transfer", "n1")
 	s.n3.Kill()
@@ -84,7 +84,9 @@ func startAsAnother(s *scene) {
 	s.loseDisk(s.n3)
 	s.n3.Args = asFounder
 	s.n3.Start()
-	s.c.Await(time.Minute, "n3 gives advice", func() bool { return s.n3.Said("--name and --peer-advertise here") })
+	s.c.Await(time.Minute, "n3 gives advice", func() bool {
+		return s.n3.Said("--name and --peer-advertise here") || s.n3.Said("n1 is a member already")
+	})
 	s.replace(s.n3)
 }
 
