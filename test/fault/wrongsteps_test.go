@@ -61,10 +61,8 @@ const jobsOnACutFollower = `n1? lockctl leader transfer n1; lockctl check | grep
 	n2$ lockctl run --wait 1m prod/a -- true`
 
 func TestInstalledNodesRefuseWrongSteps(t *testing.T) {
-	runOnThreeMembers(t, unreadableConfig, reinstalledFounder, onALaptop, smallMTU)
+	runOnThreeMembers(t, unreadableConfig, reinstalledFounder, lostAddress, onALaptop, smallMTU)
 }
-
-func TestALostAddressIsAWarningAndAMetric(t *testing.T) { runOnThreeMembers(t, lostAddress) }
 
 func TestAHolderThatUsesOnlyACutFollowerLosesItsLock(t *testing.T) {
 	runOnThreeMembers(t, jobsOnACutFollower)
