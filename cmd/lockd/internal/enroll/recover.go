@@ -116,7 +116,7 @@ func (d *Dir) printPlan(self *datadir.Identity, book *addressbook.Book, table *f
 	}
 	size := state.View.Size()
 	fmt.Fprintf(d.stdout, `The plan for cluster %s:
-  stays:        %s, as the only member of a new cluster, which is frozen until 'lockctl thaw'
+  stays:        %s, as the only member of a new cluster, which grants nothing until 'lockctl thaw'
   must join:    %s
   kept:         the log up to index %d (term %d%s), with %d holds and %d sessions
   dropped:      %d waiting requests, and the answers kept for repeats
@@ -171,6 +171,10 @@ func (d *Dir) checkOnlySurvivor(ctx context.Context, identity *datadir.Identity,
 		if clusterid.Supersedes(r.ClusterID, identity.Cluster) {
 			return "it was restored, and has gone on without this node. If that was a mistake, stop it. " +
 				m.count(replies).advice()
+		}
+		if clusterid.Supersedes(identity.Cluster, r.ClusterID) {
+			return "it belongs to the cluster that this node has left. If 'lockctl status' there shows no leader, " +
+				"stop it. Otherwise " + setAsideFirst + d.rejoinAdvice()
 		}
 		return advice
 	})
