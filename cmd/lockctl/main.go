@@ -106,7 +106,7 @@ func (a *app) root(args ...string) *cli.App {
 		HideHelpCommand:           true,
 		ExitErrHandler:            func(*cli.Context, error) {},
 		EnableBashCompletion:      true,
-		DisableSliceFlagSeparator: true, // a label may have a comma
+		DisableSliceFlagSeparator: true, // a name may have a comma
 		BashComplete:              a.complete(nil),
 	}
 	a.line.Prepare(root, a.sections(args), a.commonFlags)

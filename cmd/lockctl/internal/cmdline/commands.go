@@ -88,6 +88,9 @@ func (l *Line) prepare(parent string, commands []*cli.Command, flags func() []cl
 		c.HideHelpCommand = true // else "help" could not be an argument
 		c.CustomHelpTemplate = cmp.Or(c.CustomHelpTemplate, cli.SubcommandHelpTemplate) + help
 		for i, f := range c.Flags {
+			if _, isList := f.(*cli.StringSliceFlag); isList {
+				continue // package cli would not tell a wrapped one to leave commas alone
+			}
 			named := &namedFlag{describedFlag: f.(describedFlag)}
 			if c.Flags[i] = named; slices.Contains([]string{"false", "0", "0s"}, named.GetDefaultText()) {
 				c.Flags[i] = optionalFlag{named}
