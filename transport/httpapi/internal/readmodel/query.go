@@ -70,8 +70,7 @@ type Query struct {
 func (q *Query) IsList() bool {
 	switch q.Op {
 	case OpName, OpNames, OpRun, OpSessions, OpBreaks, OpLosses, OpUsers, OpResources, OpResourcesByWord,
-		OpFreezes, OpWork,
-		OpHistory, OpTimeline:
+		OpFreezes, OpWork, OpHistory, OpTimeline:
 		return true
 	}
 	return false
