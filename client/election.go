@@ -20,6 +20,9 @@ import (
 // Campaign returns the result of lead if lead returns while it has the lock. Otherwise it returns an
 // error of Lock, such as the one of ctx or ErrForbidden. Reason tells observers who leads.
 // Candidates must not share a run.
+//
+// A term is a success (rule 29) only if lead returns nil before its context is done. To report a failure,
+// lead calls Guard.Fail.
 func (c *Client) Campaign(
 	ctx context.Context, ref string, lead func(context.Context, *Guard) error, opts ...Option,
 ) error {
@@ -46,10 +49,11 @@ func (c *Client) Campaign(
 func (c *Client) serveTerm(
 	ctx context.Context, guard *Guard, lead func(context.Context, *Guard) error,
 ) (lost bool, err error) {
+	release := guard.Abandon
 	defer func() {
 		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 		defer cancel()
-		_ = guard.Release(cleanup) // it continues in the background
+		_ = release(cleanup) // it continues in the background
 		if errors.Is(guard.Err(), ErrClosed) {
 			c.awaitClosed(cleanup) // the program may exit next
 		}
@@ -64,6 +68,9 @@ func (c *Client) serveTerm(
 	term, stop := merge(guard.Context(), ctx)
 	defer stop()
 	err = lead(term, guard)
+	if err == nil && ctx.Err() == nil {
+		release = guard.Release
+	}
 	if cause := guard.Err(); errors.Is(cause, ErrClosed) {
 		return false, cause
 	}

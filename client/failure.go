@@ -12,16 +12,40 @@ import (
 
 // Fail is Release for work that has failed with cause. The history of the lock and its next holder get
 // the text of cause, so it must contain no secret. A lock with KeepOnFailure is kept. With a nil cause, Fail
-// is Release, so that a function can defer it:
+// is Release.
 //
-//	defer func() { err = errors.Join(err, guard.Fail(ctx, err)) }()
+// If cause is context.Canceled, or ctx was cancelled, the failure does not count among a resource's failures in a
+// row. An exceeded deadline does.
 //
 // If other guards share the hold, the last one decides. A cluster below level 3 only releases the lock.
 func (g *Guard) Fail(ctx context.Context, cause error) error {
 	if cause == nil {
 		return g.Release(ctx)
 	}
-	return g.release(ctx, api.Failed{Failure: failureText(cause), NoKeep: errors.As(cause, new(notKept))})
+	return g.release(ctx, api.Failed{
+		Failure:    failureText(cause),
+		NoKeep:     errors.As(cause, new(notKept)),
+		Unfinished: errors.Is(cause, context.Canceled) || errors.Is(ctx.Err(), context.Canceled),
+	})
+}
+
+// Abandon is Release for work that has neither succeeded nor failed (rule 29). After Release or Fail it changes
+// nothing. Defer it, so that an early return or a panic is no success:
+//
+//	defer guard.Abandon(cleanup)
+//	err = work(ctx)
+//	return errors.Join(err, guard.Fail(cleanup, err))
+//
+// A cluster below level 4 only releases the lock.
+func (g *Guard) Abandon(ctx context.Context) error { return g.release(ctx, unfinished) }
+
+// unfinished is the outcome of a hold until a guard reports another.
+var unfinished = api.Failed{Unfinished: true}
+
+// isPlainRetry reports whether the guard follows a failure of its own run, without UntilSuccess. Programs written
+// for version 0.3.0 rely on its Release to lift that failure, whatever the context.
+func (g *guardState) isPlainRetry() bool {
+	return !g.untilSuccess && g.previousFailure != nil && g.previousFailure.RunID == g.run
 }
 
 // WithoutKeeping marks a cause for Guard.Fail, which then releases the lock in spite of KeepOnFailure. It is

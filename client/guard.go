@@ -39,6 +39,7 @@ type guardState struct {
 	needs           []strength
 	previous        *api.Previous
 	previousFailure *api.PreviousFailure
+	untilSuccess    bool
 	ctx             context.Context
 	cancel          context.CancelCauseFunc
 
@@ -87,6 +88,7 @@ func (r *lockRequest) need(grant api.LockGrant) strength {
 // must not have ended.
 func (s *session) newGuard(ctx context.Context, r *lockRequest, granted acquired) *Guard {
 	g := &guardState{s: s, run: r.run, isKey: r.isKey, released: make(chan struct{})}
+	g.untilSuccess = r.attributes.UntilSuccess
 	g.ctx, g.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	for _, grant := range granted.locks {
 		h := s.hold(holdName{run: r.run, isKey: r.isKey, name: grant.Ref})
@@ -229,7 +231,12 @@ func (g *Guard) Lease() time.Duration { return g.state.s.leaseLeft() + g.state.s
 //
 // If ctx is done first, Release returns its error, and the client continues to release the
 // lock in the background. Later calls wait for the same outcome.
-func (g *Guard) Release(ctx context.Context) error { return g.release(ctx, api.Failed{}) }
+//
+// Release reports a success (rule 29), unless the lock was lost or ctx is already done. A deferred
+// Release cannot see an error or a panic: where the outcome matters, use Fail and Abandon.
+func (g *Guard) Release(ctx context.Context) error {
+	return g.release(ctx, api.Failed{Unfinished: ctx.Err() != nil && !g.state.isPlainRetry()})
+}
 
 func (g *Guard) release(ctx context.Context, failed api.Failed) error {
 	g.cleanup.Stop()
@@ -268,15 +275,16 @@ func (g *guardState) beginRelease(ctx context.Context, failed api.Failed) (finis
 	s.isAlive()
 	s.mu.Lock()
 	g.err = context.Cause(g.ctx)
+	if g.err != nil {
+		failed.Unfinished = true // the loss has stopped the work
+	}
 	g.cancel(ErrReleased)
 	delete(s.guards, g)
 	var unused []*hold
 	for _, h := range g.holds {
 		h.guards--
-		unused = append(unused, s.takeUnused(h)...)
-	}
-	for _, h := range unused {
 		h.failed = failed
+		unused = append(unused, s.takeUnused(h)...)
 	}
 	s.mu.Unlock()
 	if isOpen := s.c.background.Add(); !isOpen {

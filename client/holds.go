@@ -54,7 +54,7 @@ type hold struct {
 	presumedLost bool
 	// releasing says that the hold has no users left and is being released.
 	releasing bool
-	// failed is what the release says of the work.
+	// failed is the outcome that the last guard has reported, or unfinished.
 	failed api.Failed
 	// queued says that an abandoned request for the reference may still wait in the queue.
 	queued bool
@@ -160,7 +160,7 @@ func (s *session) hold(n holdName) *hold {
 	// A hold that is being released can only be met if the client and the cluster
 	// spell a name differently.
 	if h == nil || h.releasing {
-		h = &hold{name: n}
+		h = &hold{name: n, failed: unfinished}
 		s.holds[n] = h
 	}
 	return h
@@ -221,6 +221,7 @@ func (s *session) cancelGuards(h *hold) {
 func (s *session) replace(h *hold) *hold {
 	next := *h
 	next.token, next.guards, next.presumedLost = 0, 0, false
+	next.failed = unfinished
 	s.holds[h.name] = &next
 	return &next
 }

@@ -216,7 +216,7 @@ func (s *session) confirm(ctx context.Context, r *lockRequest, guard *Guard, may
 		return guard, nil
 	}
 	guard.cleanup.Stop()
-	guard.state.startRelease(context.WithoutCancel(ctx), api.Failed{})
+	guard.state.startRelease(context.WithoutCancel(ctx), unfinished)
 	switch {
 	case !errors.Is(cause, ErrTaken):
 		return nil, errSessionOver
@@ -281,7 +281,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 				Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
 				Latest: r.latest && wait > 0, MinHold: api.Duration(r.minHold),
 				First: r.attributes.First, KeepOnFailure: r.attributes.KeepOnFailure, Open: s.opening.Load(),
-				OuterRunID: r.outer,
+				OuterRunID: r.outer, UntilSuccess: r.attributes.UntilSuccess,
 			}
 		})
 		if err != nil {

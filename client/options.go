@@ -102,6 +102,12 @@ func Latest() Option { return func(r *lockRequest) { r.latest = true } }
 // d is at most 24 hours.
 func MinHold(d time.Duration) Option { return func(r *lockRequest) { r.minHold = d } }
 
+// UntilSuccess applies MinHold only after a success, so that the next attempt runs after a failure, a cancellation
+// or a crash. The work may then run more than once. Guard.Abandon shows how to report its outcome.
+//
+// It needs MinHold and level 4. An older cluster refuses it with ErrInvalidRequest.
+func UntilSuccess() Option { return func(r *lockRequest) { r.attributes.UntilSuccess = true } }
+
 // TTL uses a session with that TTL in place of Config.TTL. All locks of a client with
 // the same TTL share one session.
 func TTL(d time.Duration) Option { return func(r *lockRequest) { r.ttl = d } }
@@ -126,7 +132,7 @@ type lockRequest struct {
 	ttl     time.Duration
 	latest  bool
 	minHold time.Duration
-	// attributes are sent as they are. A key has only First and KeepOnFailure.
+	// attributes are sent as they are. A key has only First, KeepOnFailure and UntilSuccess.
 	attributes api.Attributes
 	// alsoThrough goes into attributes once all options are known.
 	alsoThrough []string
@@ -183,6 +189,8 @@ func (r *lockRequest) validate(lockDelay time.Duration) error {
 		return invalid("the wait is %v; it must be from 0s to %v", r.wait, maxWait)
 	case r.minHold < 0 || r.minHold > maxMinHold:
 		return invalid("the min hold is %v; it must be from 0s to %v", r.minHold, maxMinHold)
+	case r.attributes.UntilSuccess && r.minHold == 0:
+		return invalid("UntilSuccess needs MinHold, the time for which a success blocks the name")
 	case r.ttl < minTTL || r.ttl > maxTTL:
 		return invalid("the ttl is %v; it must be from %v to %v", r.ttl, minTTL, maxTTL)
 	case lockDelay > maxLockDelay:

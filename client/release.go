@@ -20,8 +20,7 @@ func (s *session) release(ctx context.Context, holds []*hold) error {
 	uncertain := slices.DeleteFunc(slices.Clone(own), func(h *hold) bool { return !h.uncertain })
 	err := s.cancelOtherGuards(ctx, uncertain)
 	if err == nil && len(own) > 0 {
-		s.repeatLastFailure(ctx, own)
-		err = s.sendRelease(ctx, own)
+		err = s.sendRelease(ctx, own, commonOutcome(own))
 	}
 	if errors.Is(err, ErrNotHeld) {
 		err = s.releaseRemaining(ctx, own, err)
@@ -67,42 +66,15 @@ func (s *session) withoutHeldElsewhere(ctx context.Context, holds []*hold) []*ho
 	})
 }
 
-// repeatLastFailure makes the release of an abandoned acquire report the failure of its run's last hold again. The
-// acquire may have taken over a kept hold, and a plain release would count as its repair (rule 24).
-func (s *session) repeatLastFailure(ctx context.Context, holds []*hold) {
-	for _, h := range holds {
-		if h.token != 0 || h.ownRun {
-			continue
-		}
-		if failure := s.lastFailure(ctx, h.name); failure != "" {
-			s.mu.Lock()
-			for _, each := range holds {
-				each.failed = api.Failed{Failure: failure, NoKeep: true}
-			}
-			s.mu.Unlock()
-			return
+// commonOutcome returns what one release can report for all holds. They differ if an abandoned acquire has outlasted
+// the guard of one of its names.
+func commonOutcome(holds []*hold) api.Failed {
+	for _, h := range holds[1:] {
+		if h.failed != holds[0].failed {
+			return unfinished
 		}
 	}
-}
-
-// lastFailure returns the failure of the run's last hold on a name, or "" if the cluster reports none.
-func (s *session) lastFailure(ctx context.Context, n holdName) string {
-	ctx, stop := merge(ctx, s.ctx)
-	defer stop()
-	name := api.Name{Ref: n.name}
-	if n.isKey {
-		name = api.Name{Key: n.name}
-	}
-	history, err := s.c.History(ctx, name)
-	if err != nil {
-		return ""
-	}
-	for _, ending := range history.Endings {
-		if ending.RunID == n.run && ending.End != api.WasReplaced { // a takeover replaces the kept hold
-			return ending.Failure
-		}
-	}
-	return ""
+	return holds[0].failed
 }
 
 // releaseRemaining is called when the cluster has released none of the holds because it
@@ -124,7 +96,9 @@ func (s *session) releaseRemaining(ctx context.Context, holds []*hold, notHeld e
 			continue // as for most references of a pool whose acquire was given up
 		}
 		one := holds[i : i+1]
-		err := s.sendRelease(ctx, one)
+		outcome := h.failed
+		outcome.Unfinished = true // the work has lost a part of its lock
+		err := s.sendRelease(ctx, one, outcome)
 		if errors.Is(err, ErrNotHeld) {
 			err = s.releaseRemaining(ctx, one, err)
 		}
@@ -133,7 +107,7 @@ func (s *session) releaseRemaining(ctx context.Context, holds []*hold, notHeld e
 	return failed
 }
 
-func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
+func (s *session) sendRelease(ctx context.Context, holds []*hold, failed api.Failed) error {
 	// A release names the token, so that it does not end what another process has
 	// acquired for the same run.
 	token := func(h *hold) uint64 {
@@ -142,7 +116,7 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
 		}
 		return h.token
 	}
-	first, failed := holds[0], holds[0].failed
+	first := holds[0]
 	closes := s.beginClosing(holds)
 	path, body := "/v1/locks/release", func(once api.Once) any {
 		r := api.LockRelease{RunID: first.name.run, Session: s.id, Once: once, Failed: failed, Close: closes}
@@ -160,6 +134,10 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold) error {
 		}
 	}
 	_, err := command[struct{}](ctx, s, path, queueing{}, body)
+	if failed.Unfinished && errors.Is(err, ErrInvalidRequest) { // the cluster is below level 4
+		failed.Unfinished = false
+		_, err = command[struct{}](ctx, s, path, queueing{}, body)
+	}
 	if failed.Failure != "" && errors.Is(err, ErrInvalidRequest) { // the cluster is below level 3
 		failed = api.Failed{}
 		_, err = command[struct{}](ctx, s, path, queueing{}, body)

@@ -2,6 +2,7 @@ package sdk
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"iter"
 	"testing"
@@ -95,5 +96,28 @@ func TestCloseLeavesTheLockToALeaderThatStillWorks(t *testing.T) {
 	}
 	if _, err := rival.Lock(ctx, "closed-leader"); err != nil {
 		t.Errorf("after the leader has returned, a rival gets %v", err)
+	}
+}
+
+func TestOnlyATermThatEndsWellIsASuccess(t *testing.T) {
+	ctx, c, ref := within(t), connect(t), "term-"+rand.Text()
+	campaign := func(ctx context.Context, lead func() error) error {
+		return c.Campaign(ctx, ref, func(context.Context, *client.Guard) error { return lead() },
+			client.NoWait(), client.MinHold(time.Hour), client.UntilSuccess())
+	}
+	failure := errors.New("the work failed")
+	if err := campaign(ctx, func() error { return failure }); err != failure {
+		t.Fatalf("a term that fails: %v", err)
+	}
+	stopped, stop := context.WithCancel(ctx)
+	defer stop()
+	if err := campaign(stopped, func() error { stop(); return nil }); err != nil {
+		t.Fatalf("after a failed term: %v", err)
+	}
+	if err := campaign(ctx, func() error { return nil }); err != nil {
+		t.Fatalf("after a cancelled term: %v", err)
+	}
+	if _, err := c.TryLock(ctx, ref); !errors.Is(err, client.ErrOccupied) {
+		t.Errorf("after a success: %v", err)
 	}
 }
