@@ -67,6 +67,8 @@ func acquireFlags() []acquireFlag {
 		{inRun | inKey | inLock, &cli.DurationFlag{Name: "min-hold",
 			Usage: "let the cluster keep the lock closed until `DURATION` after the grant, " +
 				"even if the hold ends sooner"}},
+		{inRun, &cli.BoolFlag{Name: "until-success",
+			Usage: "apply --min-hold only if CMD succeeds, so that the next attempt runs after a failure or a crash"}},
 		{inAll, &cli.StringFlag{Name: "reason", Usage: "`TEXT` for people who ask why it is held"}},
 		{inAll, &cli.UintFlag{Name: "limit", DefaultText: "1", Usage: "let `N` runs hold it while this one does"}},
 		{inRun | inHold | inLock, &cli.UintFlag{Name: "any", DefaultText: "all",
@@ -236,6 +238,7 @@ func clientOptions(c *cli.Context) (options []client.Option) {
 	}
 	addIf(c.Bool("latest"), client.Latest())
 	addIf(c.IsSet("min-hold"), client.MinHold(c.Duration("min-hold")))
+	addIf(c.Bool("until-success"), client.UntilSuccess())
 	addIf(c.IsSet("reason"), client.Reason(reasonOf(c)))
 	addIf(c.IsSet("limit"), client.Limit(limitOf(c)))
 	addIf(c.IsSet("any"), client.Any(attributesOf(c).Any))

@@ -29,7 +29,7 @@ var runFlagGroups = []cmdline.FlagGroup{
 	{Title: "COMMON OPTIONS", Names: "nonblock wait reason conflict-exit-code"},
 	{Title: "WHAT TO LOCK", Names: "shared exclusive tree limit any where select key flock inside"},
 	{Title: "THE QUEUE", Names: "latest first through"},
-	{Title: "HOW LONG THE LOCK LASTS", Names: "ttl min-hold keep-on-failure keep-on run-id wait-all"},
+	{Title: "HOW LONG THE LOCK LASTS", Names: "ttl min-hold until-success keep-on-failure keep-on run-id wait-all"},
 	{Title: "STOPPING CMD", Names: "max-hold with-parent on-lost signal kill-after kill-mode"},
 	{Title: "OUTPUT", Names: "status-file verbose"},
 }
@@ -51,6 +51,9 @@ out of service.
 If CMD fails, "lockctl history" and the next holder are told: its CMD finds the text in
 LOCKD_PREVIOUS_FAILURE. With --keep-on-failure the lock stays held instead, until a retry
 with the same --run-id succeeds, somebody releases it, or the time is over.
+
+CMD succeeds if it exits with 0 and was not cancelled. With --until-success, only a success
+blocks the name for --min-hold, so CMD must be safe to repeat.
 
 If the lock is lost, CMD and all that it has started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
@@ -188,6 +191,8 @@ func checkRunFlags(c *cli.Context, o *run.Options) error {
 		return exit.Usagef("--ttl %v: choose at least 1s", o.TTL)
 	case c.IsSet("max-hold") && o.MaxHold == 0:
 		return exit.Usagef("--max-hold must be longer than 0")
+	case c.Bool("until-success") && minHold == 0:
+		return exit.Usagef("--until-success needs --min-hold DURATION, the time for which a success blocks the name")
 	case shared && minHold > 0:
 		return exit.Usagef("--min-hold keeps only exclusive locks closed: leave out --shared")
 	case c.Bool("latest") && !o.WaitForever && o.Wait == 0:

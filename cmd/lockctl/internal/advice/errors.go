@@ -133,7 +133,7 @@ func refusedFlag(p *api.Problem) string {
 		return "a second --through"
 	case "lift":
 		return "--user"
-	case "first", "through", "extend", "keep_on_failure":
+	case "first", "through", "extend", "keep_on_failure", "until_success":
 		return "--" + strings.ReplaceAll(field, "_", "-")
 	}
 	return ""

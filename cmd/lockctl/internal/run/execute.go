@@ -208,7 +208,9 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 		x.Out.Say("%s was ended by SIGKILL: %v", x.Command[0], errOverdue)
 		return exit.Silent(exit.Lost)
 	case parentEnded:
-		x.release(ctx, x.failure(exit.Code(ctx, errParentEnded), "was ended with lockctl's parent"))
+		f := x.failure(exit.Code(ctx, errParentEnded), "was ended with lockctl's parent")
+		f.cancelled = true
+		x.release(ctx, f)
 		return errParentEnded
 	case maxHoldOver:
 		x.status.State = stateMaxHold
@@ -229,7 +231,11 @@ func (x *execution) releaseAfter(ctx context.Context, outcome supervise.Outcome)
 		x.abandon(ctx)
 		return nil
 	}
-	if !x.release(ctx, x.failure(code, fmt.Sprint("exited with ", code))) {
+	f := x.failure(code, fmt.Sprint("exited with ", code))
+	if f != nil {
+		f.cancelled = outcome.Cancelled
+	}
+	if !x.release(ctx, f) {
 		return exit.Silent(exit.Lost)
 	}
 	if code != 0 {

@@ -21,7 +21,14 @@ type failure struct {
 	text string
 	// counts says that --keep-on does not rule out keeping the lock.
 	counts bool
+	// cancelled says that CMD was stopped from outside, which is not the fault of the resource (rule 29).
+	cancelled bool
 }
+
+func (f *failure) Error() string { return f.text }
+
+// Is tells Guard.Fail of a cancellation.
+func (f *failure) Is(target error) bool { return f.cancelled && target == context.Canceled }
 
 // failure returns the failure for lockctl's exit code, or nil for 0. A lost lock counts, as an expiry does.
 func (x *execution) failure(code int, what string) *failure {
@@ -29,7 +36,7 @@ func (x *execution) failure(code int, what string) *failure {
 		return nil
 	}
 	counts := len(x.KeepOn) == 0 || slices.Contains(x.KeepOn, code) || x.guard.Err() != nil
-	return &failure{filepath.Base(x.Command[0]) + " " + what, counts}
+	return &failure{text: filepath.Base(x.Command[0]) + " " + what, counts: counts}
 }
 
 // cause returns the argument of Guard.Fail. f may be nil.
@@ -38,9 +45,9 @@ func (f *failure) cause() error {
 	case f == nil:
 		return nil
 	case f.counts:
-		return errors.New(f.text)
+		return f
 	}
-	return client.WithoutKeeping(errors.New(f.text))
+	return client.WithoutKeeping(f)
 }
 
 // previousFailure returns the value of LOCKD_PREVIOUS_FAILURE.
@@ -102,8 +109,8 @@ func (x *execution) sayIfKeptAgain(ctx context.Context, names []string) bool {
 	return false
 }
 
-// abandon gives up the lock of a CMD that has neither failed nor succeeded, by closing the session. A release
-// would count as a success, and lift a kept failure.
+// abandon gives up the lock of a CMD that has neither failed nor succeeded, by closing the session. That works
+// at every level.
 func (x *execution) abandon(ctx context.Context) {
 	ctx, cancel := forCleanup(ctx, maxReleaseTime)
 	defer cancel()
