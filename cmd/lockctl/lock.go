@@ -123,7 +123,8 @@ func (a *app) lockRelease() *cli.Command {
 		Name: "release", Usage: "give references back, or leave their queues; all of them or none", ArgsUsage: "[REF...]",
 		Description: `Without arguments lockctl releases the locks that "lockctl lock acquire --export" has put
 into the environment, with exactly these tokens. Exit code 1 says that one of them was
-lost before.
+lost before. The release reports a success, so a script that has failed should close its
+session instead, as "lockctl keepalive" does when the script exits.
 
   lockctl lock release || echo "the lock was lost on the way"
   lockctl lock release prod/db prod/api --run-id "$BUILD_ID"`,
@@ -146,9 +147,23 @@ lost before.
 					return err
 				}
 			}
-			return a.releaseLocks(ctx, r, map[string][]api.LockGive{run: refs}, func(string) {})
+			return a.releaseLocks(ctx, r, map[string][]api.LockGive{run: refs}, a.releaseAsScript)
 		}),
 	}
+}
+
+// releaseAsScript names the session that --export has set for the run. The cluster counts a success only for a
+// release through the hold's own session (rule 29).
+func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
+	if ask.RunID == a.env.Get(lockenv.Run) {
+		ask.Session = a.env.Get(lockenv.Session)
+	}
+	got, err := r.cluster.LockRelease(ctx, ask)
+	if errors.Is(err, client.ErrSessionNotFound) { // the run may hold them elsewhere, or else the refusal says more
+		ask.Session = ""
+		return r.cluster.LockRelease(ctx, ask)
+	}
+	return got, err
 }
 
 // exportedLocks reads the variables that "lock acquire --export" has set.
@@ -206,15 +221,15 @@ func (a *app) lockDowngrade() *cli.Command {
 }
 
 // releaseLocks releases the references of each run, all of them or none. If that fails for one run,
-// the error says what has happened to each reference. released is called for each run that succeeds.
-func (a *app) releaseLocks(ctx context.Context, r *request, runs map[string][]api.LockGive, released func(run string),
+// the error says what has happened to each reference. send releases those of one run.
+func (a *app) releaseLocks(ctx context.Context, r *request, runs map[string][]api.LockGive,
+	send func(context.Context, *request, api.LockRelease) (*api.LockReleased, error),
 ) error {
 	var failed []error
 	var bad, good []string
 	for _, run := range slices.Sorted(maps.Keys(runs)) {
-		got, err := r.cluster.LockRelease(ctx, api.LockRelease{RunID: run, Refs: runs[run]})
+		got, err := send(ctx, r, api.LockRelease{RunID: run, Refs: runs[run]})
 		if err == nil {
-			released(run)
 			for _, ref := range got.Refs {
 				good = append(good, render.Name(ref)+" was released")
 			}

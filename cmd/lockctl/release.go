@@ -49,14 +49,32 @@ func (a *app) release(ctx context.Context, r *request) error {
 		}
 		runs[run] = append(runs[run], api.LockGive{Ref: ref})
 	}
-	return a.releaseLocks(ctx, r, runs, func(run string) {
-		if !slices.Contains(own, run) {
-			return
-		}
-		if state, err := r.cluster.RunGet(ctx, run); err == nil && len(state.Holds) == 0 {
-			a.forgetRun(run)
-		}
-	})
+	return a.releaseLocks(ctx, r, runs, a.releaseAsPerson)
+}
+
+// releaseAsPerson reports no success, and forgets a run of "hold" that holds nothing more.
+func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
+	ask.Unfinished = r.IsSet("run-id") && releasesJob(ctx, r.cluster, ask)
+	got, err := r.cluster.LockRelease(ctx, ask)
+	if ask.Unfinished && errors.Is(err, client.ErrInvalidRequest) { // the cluster is below level 4
+		ask.Unfinished = false
+		got, err = r.cluster.LockRelease(ctx, ask)
+	}
+	if err != nil || !slices.Contains(a.rememberedRuns(), ask.RunID) {
+		return got, err
+	}
+	if state, err := r.cluster.RunGet(ctx, ask.RunID); err == nil && len(state.Holds) == 0 {
+		a.forgetRun(ask.RunID)
+	}
+	return got, nil
+}
+
+// releasesJob reports whether one of the holds is in a session. If that is private, the cluster would take a plain
+// release for the job's success (rule 29).
+func releasesJob(ctx context.Context, cluster *client.Client, ask api.LockRelease) bool {
+	holds, _ := holdsOfRun(ctx, cluster, ask.RunID) // the release reports an outage
+	isInSession := func(give api.LockGive) bool { return holds[locks.Clean(give.Ref)].Session != "" }
+	return slices.ContainsFunc(ask.Refs, isInSession)
 }
 
 // holderAmong returns the run in own that holds ref, or else a run whose hold on it was kept. If there is
