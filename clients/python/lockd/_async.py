@@ -9,7 +9,7 @@ import math
 import sys
 from typing import TYPE_CHECKING, Any, Coroutine, Generator, NoReturn, cast
 
-from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
+from ._base import ABANDONED, DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._core import Core, Ticket
 from ._errors import Error
 from ._loop import wake
@@ -45,16 +45,23 @@ class AsyncLock(_BaseLock):
             self._claim.listeners.discard(listener)
 
     async def release(self) -> None:
-        """Releases the lock. It raises LockLost if the lock was not held until now."""
+        """Releases the lock after a success. It raises LockLost if the lock was not held until now."""
+        await self._release(None)
+
+    async def fail(self, why: str | BaseException) -> None:
+        """Is `release` for work that has failed. An `async with` statement does this for an exception."""
+        await self._release(why)
+
+    async def abandon(self) -> None:
+        """Is `release` for work that has neither succeeded nor failed."""
+        await self._release(ABANDONED)
+
+    async def _release(self, outcome: object) -> None:
+        self._note_outcome(outcome)
         if self._task is asyncio.current_task():
             self._task = None  # the block goes on without the lock by its own choice
         await self._end(False)
         self._raise_if_lost()
-
-    async def fail(self, why: str | BaseException) -> None:
-        """Is `release` for work that has failed. An `async with` statement does this for an exception."""
-        self._note_failure(why)
-        await self.release()
 
     async def __aenter__(self) -> AsyncLock:
         self._enter_once(object())
@@ -75,7 +82,10 @@ class AsyncLock(_BaseLock):
         is_own_cancel = self._has_cancelled and isinstance(error, asyncio.CancelledError)
         if sys.version_info >= (3, 11) and self._has_cancelled and task:
             is_own_cancel &= task.uncancel() <= self._earlier_cancels  # else another cancellation goes on
-        self._note_failure(error)
+        seems_cancelled = False
+        if sys.version_info >= (3, 11) and task:
+            seems_cancelled = task.cancelling() > self._earlier_cancels  # the block may have swallowed the exception
+        self._note_outcome(error, seems_cancelled)
         await self._end(kind is not None, waits=kind is not GeneratorExit)
         if is_own_cancel:
             raise self._claim.loss()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import weakref
 from abc import abstractmethod
@@ -20,6 +21,7 @@ L = TypeVar("L")
 F = TypeVar("F", bound=Callable[..., Any])
 
 DECORATOR_ADVICE = "a lock is not a decorator: use @client.locked(...)"
+ABANDONED = object()  # the outcome of `abandon`
 
 guard_forks()
 
@@ -47,7 +49,7 @@ class _BaseClient(Generic[L]):
              reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
              limit: int | None = None, any: int | None = None,
              first: bool = False, through: str | Sequence[str] = "", keep_on_failure: float = 0,
-             where: Sequence[str] | None = None, outer_run_id: str = "") -> L:
+             where: Sequence[str] | None = None, outer_run_id: str = "", until_success: bool = False) -> L:
         """Locks all references, such as "prod/db", or none. docs/CLIENTS.md describes the options.
 
         limit: how many runs may hold each reference. The lock's `slot` tells them apart.
@@ -59,31 +61,33 @@ class _BaseClient(Generic[L]):
         outer_run_id: a run of yours for which this one does a part of the work. The call passes the freezes that
             this run would pass, and goes ahead of the requests that wait for its locks.
         keep_on_failure: keeps the lock for that long if an exception leaves its block, or its session expires.
+        until_success: applies min_hold only after a success, so the work must be safe to repeat.
 
         It waits without end, or for `wait`. It raises Refused or Unavailable, and then nothing stays
         locked or queued. That also holds for a cancelled task and the exception of a signal handler.
         """
         return self._acquire(for_refs(refs, shared, tree, limit, any, through, where, wait, reason, run_id, latest,
-                                      min_hold, first, keep_on_failure, outer_run_id))
+                                      min_hold, first, keep_on_failure, outer_run_id, until_success))
 
     def lock_key(self, key: str, *, limit: int = 1, wait: float | None = None,
                  reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
-                 first: bool = False, keep_on_failure: float = 0, outer_run_id: str = "") -> L:
+                 first: bool = False, keep_on_failure: float = 0, outer_run_id: str = "",
+                 until_success: bool = False) -> L:
         """Locks a key, which up to `limit` runs may hold. It waits and fails like `lock`."""
         return self._acquire(for_key(key, limit, wait, reason, run_id, latest, min_hold, first, keep_on_failure,
-                                     outer_run_id))
+                                     outer_run_id, until_success))
 
     def locked(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
                reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
                limit: int | None = None,
                first: bool = False, through: str | Sequence[str] = "", keep_on_failure: float = 0,
-               outer_run_id: str = "") -> Callable[[F], F]:
+               outer_run_id: str = "", until_success: bool = False) -> Callable[[F], F]:
         """Returns a decorator that holds the lock during each call of a function.
 
         The options are those of `lock`, except `any` and `where`: the function could not tell which references it has.
         """
         request = for_refs(refs, shared, tree, limit, None, through, None, wait, reason, run_id, latest, min_hold,
-                           first, keep_on_failure, outer_run_id)
+                           first, keep_on_failure, outer_run_id, until_success)
         return lambda function: self._decorate(function, request)
 
     @abstractmethod
@@ -160,11 +164,25 @@ class _BaseLock:
             raise Error("this lock is in use by another block; call client.lock() for each block")
         self._claim.is_entered = True
 
-    def _note_failure(self, error: object) -> None:
-        """Has the release tell of an exception or a text, unless the release has begun."""
-        if error is not None and not self._claim.is_released:
-            self._claim.failure = "failed"  # a signal handler may raise in the next line
-            self._claim.failure = failure_of(error)
+    def _note_outcome(self, error: object, seems_cancelled: bool = False) -> None:
+        """Has the release report an exception or a text, or a success for None, unless the release has begun."""
+        claim = self._claim
+        if claim.is_released or error is ABANDONED:
+            return
+        if error is not None:
+            claim.failure = "failed"  # a signal handler may raise in the next line
+            claim.failure = failure_of(error)
+        if claim.failure:
+            claim.is_finished = not isinstance(error, (KeyboardInterrupt, asyncio.CancelledError))
+        elif error is not None or seems_cancelled:  # sys.exit(0) is also how a handler of SIGTERM stops the work
+            claim.is_finished = self._is_plain_retry()
+        else:
+            claim.is_finished = True
+
+    def _is_plain_retry(self) -> bool:
+        """Programs written for version 0.3.0 rely on a retry without a failure to lift the kept hold."""
+        is_retry = (self.previous_failure or {}).get("run_id") == self.run_id
+        return is_retry and "until_success" not in self._claim.request.fields
 
     def _begin_release(self) -> bool:
         """Marks the lock as released, and reports whether the worker has anything to do."""

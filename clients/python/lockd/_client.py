@@ -7,7 +7,7 @@ import inspect
 import math
 from typing import TYPE_CHECKING, Any, Generator, NoReturn, cast
 
-from ._base import DECORATOR_ADVICE, F, _BaseClient, _BaseLock
+from ._base import ABANDONED, DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._cluster import now
 from ._core import Ticket
 from ._options import Request, name
@@ -35,13 +35,16 @@ class Lock(_BaseLock):
             self._claim.listeners.discard(gate.release)
 
     def release(self) -> None:
-        """Releases the lock. It raises LockLost if the lock was not held until now."""
+        """Releases the lock after a success. It raises LockLost if the lock was not held until now."""
         self.__exit__(None, None, None)
 
     def fail(self, why: str | BaseException) -> None:
         """Is `release` for work that has failed. A `with` statement does this for an exception."""
-        self._note_failure(why)
-        self.release()
+        self.__exit__(None, why, None)
+
+    def abandon(self) -> None:
+        """Is `release` for work that has neither succeeded nor failed."""
+        self.__exit__(None, ABANDONED, None)
 
     def __enter__(self) -> Lock:
         block: list[None] = []  # a call of object() would give a signal handler its turn before the try
@@ -56,7 +59,7 @@ class Lock(_BaseLock):
 
     def __exit__(self, kind: object, error: object, traceback: object) -> None:
         try:
-            self._note_failure(error)
+            self._note_outcome(error)
             self._end(kind is not None)
         except BaseException:  # a signal handler may have raised before the release was handed over
             self._end(True, waits=False)
@@ -145,14 +148,16 @@ class Client(_BaseClient[Lock]):
 
         @functools.wraps(function)
         def call_locked(*args: Any, **kwargs: Any) -> Any:
-            with self._acquire(request):
+            with self._acquire(request) as lock:
                 result = function(*args, **kwargs)
-            if inspect.iscoroutine(result):
-                result.close()
-                raise TypeError("the function returned a coroutine, which would run without the lock")
-            body = getattr(result, "gen", result) if wraps_generator else None
-            if inspect.isgenerator(body) or inspect.isasyncgen(body):
-                raise TypeError(GENERATOR_ADVICE)
+                if inspect.iscoroutine(result):
+                    result.close()
+                    lock.abandon()
+                    raise TypeError("the function returned a coroutine, which would run without the lock")
+                body = getattr(result, "gen", result) if wraps_generator else None
+                if inspect.isgenerator(body) or inspect.isasyncgen(body):
+                    lock.abandon()
+                    raise TypeError(GENERATOR_ADVICE)
             return result
 
         return cast(F, call_locked)

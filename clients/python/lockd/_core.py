@@ -104,7 +104,6 @@ class Core:
                     await self._attempt(claim, deadline, reserve)
                     return claim
                 except Error as error:
-                    claim.is_abandoned = True
                     ending = self._end(claim)
                     is_changed = ticket.drop_refused_outer_run(error)
                     if is_changed:
@@ -269,7 +268,6 @@ class Core:
     async def give_up(self, ticket: Ticket) -> None:
         """Undoes a call of `lock`, however far it has come."""
         if (claim := ticket.claim) and self.life is worker.life:
-            claim.is_abandoned = True
             claim.limit.abort(Error("the call was interrupted"))
             await settle(self._end(claim, True), timeout=WITHDRAW_WAIT)
 

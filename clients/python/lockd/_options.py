@@ -157,12 +157,16 @@ def for_key(key: str, limit: int | None, *common: Any) -> Request:
 
 def new_request(kind: str, names: tuple[str, ...], fields: dict[str, Any], wait: float | None, reason: str | None,
                 run_id: str | None, latest: bool, min_hold: float, first: bool, keep_on_failure: float,
-                outer_run_id: str | None) -> Request:
+                outer_run_id: str | None, until_success: bool) -> Request:
     """Adds the options that keys and references have in common."""
     if reason not in (None, ""):
         fields["reason"] = text("reason", reason)
     if min_hold != 0:
         fields["min_hold"] = duration(seconds("min_hold", min_hold, 0, DAY))
+    if until_success:
+        fields["until_success"] = flag("until_success", until_success)
+        if min_hold == 0:
+            refuse("min_hold", "above 0 with until_success", min_hold)
     if first:
         fields["first"] = flag("first", first)
     if keep_on_failure:
@@ -186,7 +190,7 @@ def message_of(error: object) -> str:
 
 
 def failure_of(error: object) -> str:
-    """Returns what the cluster is told of an exception or a text. It is empty if the work is done."""
+    """Returns what the cluster is told of an exception or a text. It is empty if that is no failure."""
     if error is None or isinstance(error, GeneratorExit) or isinstance(error, SystemExit) and not error.code:
         return ""
     words = [type(error).__name__] if isinstance(error, BaseException) else []

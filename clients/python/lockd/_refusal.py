@@ -51,6 +51,8 @@ def is_too_old_for(field: str, problem: Mapping[str, Any]) -> bool:
 
 def describe(problem: Mapping[str, Any], states: Mapping[str, Any] | None = None, is_tree: bool = False) -> str:
     """Describes a problem. `states` contains what was read about its references afterwards, to name trees."""
+    if is_too_old_for("until_success", problem):
+        return "the cluster is too old for until_success; upgrade all nodes, then run `lockctl upgrade finish`"
     if problem.get("cycle"):
         return "waiting would close a cycle: " + " -> ".join(problem["cycle"])
     if problem.get("code") != "occupied":

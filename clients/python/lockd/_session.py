@@ -17,7 +17,7 @@ from ._errors import Error, LockLost, Refused
 from ._limits import ATTEMPT, Limit, Retry
 from ._loop import sleep
 from ._options import Request, Settings, duration
-from ._query import read, read_all
+from ._query import read_all
 from ._seqs import Seqs
 from ._worker import settle, warn, worker
 
@@ -38,7 +38,7 @@ class Claim:
     previous: dict[str, str] | None = None
     previous_failure: dict[str, str] | None = None
     failure = ""  # of the work, for the release
-    is_abandoned = False  # the program never got the lock
+    is_finished = False  # the program has reported a success or a failure, and was not cancelled
     is_in_doubt = False  # the grant may be out of date when it arrives
     why_lost = ""
     is_released = False
@@ -366,27 +366,13 @@ class Session:
             await settle(spare.close())
         return await self._names_to_withdraw(claim)
 
-    async def _last_failure(self, claim: Claim, names: list[str]) -> str:
-        """Returns the failure of the run's last hold on one of the names, if the cluster reports one."""
-        with suppress(Error):
-            for name in names:
-                history = await read(self.caller, self._cleanup_limit(), "/v1/history", **{claim.request.kind: name})
-                own = [ending for ending in history["endings"]  # a takeover replaces the kept hold
-                       if ending["run_id"] == claim.run_id and ending["end"] != "replaced"]
-                if own and own[0].get("failure"):
-                    return str(own[0]["failure"])
-        return ""
-
     async def _give_back(self, claim: Claim, holds: Collection[tuple[str, int]]) -> bool:
         """Sends a release for as long as the session lives. It returns false if the run lacks one of the holds."""
         gives = [{claim.request.kind: name, "token": token} if token else {claim.request.kind: name}
                  for name, token in holds]
         body: dict[str, Any] = gives[0] if len(gives) == 1 else {"refs": gives}
         body["run_id"], body["failure"] = claim.run_id, claim.failure
-        if claim.is_abandoned and claim.request.run_id and not claim.failure:
-            # The acquire may have taken over a kept hold, and a plain release would count as its repair (rule 24).
-            body["failure"] = await self._last_failure(claim, [name for name, token in holds if token != NO_TOKEN])
-            body["no_keep"] = bool(body["failure"])
+        body["unfinished"] = not claim.is_finished or bool(claim.why_lost)
         gives_up = claim.abandoned_seq()
         limit, failure = self._cleanup_limit(), None
         while not self._has_expired():
@@ -395,7 +381,10 @@ class Session:
                                         is_cleanup=True))
                 return True
             except Error as error:
-                if isinstance(error, Refused) and error.code == "invalid_request" and body.pop("failure", ""):
+                is_invalid = isinstance(error, Refused) and error.code == "invalid_request"
+                if is_invalid and body.pop("unfinished", False):
+                    continue  # the cluster is below level 4
+                if is_invalid and body.pop("failure", ""):
                     continue  # the cluster is below level 3
                 if isinstance(error, Refused) and error.problem.get("status") in (400, 404, 409):
                     return False
