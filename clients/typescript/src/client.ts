@@ -77,7 +77,7 @@ export class Client {
       await lock.fail(error).catch(() => {}); // the error of the work says more than a loss
       throw error;
     }
-    await lock.release();
+    await lock.finishBlock();
     return result;
   }
 
@@ -166,7 +166,8 @@ export class Client {
     try {
       return await this.#acquire(fields, options, signal);
     } catch (error) {
-      const needsMore = fields.any || fields.through || options.first || options.keepOnFailureMs;
+      const needsMore = fields.any || fields.through || options.first || options.keepOnFailureMs ||
+        options.untilSuccess;
       if (!fields.limit || needsMore || !isRefused(error, "invalid_request")) throw error;
     }
     // That refusal has no code of its own. Only the next answer shows whether the limit was its cause.
@@ -198,11 +199,13 @@ export class Client {
           wait: duration(Math.min(left, DAY_MS)),
           latest: (latest && left > 0) || undefined,
           min_hold: duration(minHoldMs),
+          until_success: Boolean(options.untilSuccess) || undefined,
           first: Boolean(first) || undefined,
           keep_on_failure: duration(keepOnFailureMs),
           outer_run_id: outerRunId,
         };
         await lock.acquire(fields, waitEnd, deadline, signal);
+        lock.callerSignal = options.signal;
         return new Lock(lock);
       } catch (error) {
         const ended = lock.end(); // in an outage, it goes on in the background

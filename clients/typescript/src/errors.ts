@@ -1,5 +1,5 @@
 import { type Freeze, freezesIn } from "./freezes.js";
-import { describeRefusal } from "./refusals.js";
+import { describeRefusal, lacksField } from "./refusals.js";
 
 /** The base of this package's errors. It is thrown itself for wrong settings, and by a closed client. */
 export class LockdError extends Error {
@@ -45,9 +45,7 @@ export function isRefused(error: unknown, ...codes: string[]): boolean {
   return error instanceof Refused && codes.includes(error.code);
 }
 
-/** Reports whether the node or the cluster lacks a field. Nodes up to version 0.3.0 say so only in the text. */
+/** Reports whether the node or the cluster lacks a field. */
 export function isTooOldFor(field: string, error: unknown): boolean {
-  if (!(error instanceof Refused)) return false;
-  const { problem } = error;
-  return problem.level ? problem.field === field : String(problem.detail).startsWith(`field "${field}" is unknown`);
+  return error instanceof Refused && lacksField(error.problem, field);
 }

@@ -30,6 +30,11 @@ function failureText(error: unknown): string {
   return new TextDecoder().decode(bytes.subarray(0, written)) || "failed";
 }
 
+/** Node.js wraps the reason of a signal in an AbortError, also that of AbortSignal.timeout. */
+const isTimeout = (error?: Error): boolean => [error?.name, (error?.cause as Error)?.name].includes("TimeoutError");
+
+const isAbort = (error?: Error): boolean => error?.name === "AbortError" && !isTimeout(error);
+
 /** A request and what it was granted. The program sees it through a Lock, which describes the members. */
 export class Hold {
   readonly runId: string;
@@ -40,6 +45,8 @@ export class Hold {
   readonly labelsOf = new Map<string, Record<string, string>>();
   previous?: { run_id: string; end: string };
   previousFailure?: { run_id: string; failure: string };
+  /** The signal in the options of the call. */
+  callerSignal?: AbortSignal;
 
   readonly #cluster: Cluster;
   /** It is renewed beyond #work if one of several names is broken, and during the release. */
@@ -53,7 +60,10 @@ export class Hold {
   #unwatch?: () => void;
   #loss?: LockLost;
   #failure?: string;
+  /** The program has reported a success or a failure, and was not cancelled. */
+  #isFinished = false;
   #keepsOnFailure = false;
+  #isUntilSuccess = false;
   #ended?: Promise<void>;
   #block?: Promise<void>;
   #onBlockLeft?: () => void;
@@ -88,15 +98,39 @@ export class Hold {
     return this.#work.signal;
   }
 
-  async release(): Promise<void> {
+  release(): Promise<void> {
+    if (!this.#ended) this.#isFinished = true;
+    return this.endOrThrow();
+  }
+
+  /** Is end, but rejects if the lock was lost. */
+  async endOrThrow(): Promise<void> {
     this.#session.hasLease();
     await this.end();
     if (this.#loss) throw this.#loss;
   }
 
   fail(error: unknown): Promise<void> {
-    if (!this.#ended) this.#failure = failureText(error);
-    return this.release();
+    this.#noteFailure(error);
+    return this.endOrThrow();
+  }
+
+  #noteFailure(error: unknown): void {
+    if (this.#ended) return;
+    this.#failure = failureText(error);
+    this.#isFinished = !isAbort(error as Error) && !this.#isCancelled;
+  }
+
+  /** Notes that a block has returned, which it may have done early because it was cancelled. */
+  noteReturn(): void {
+    // Programs written for version 0.3.0 rely on such a retry to lift the kept hold, whatever its signal does.
+    const isPlainRetry = !this.#isUntilSuccess && this.previousFailure?.run_id === this.runId;
+    if (!this.#ended) this.#isFinished = !this.#isCancelled || isPlainRetry;
+  }
+
+  /** A timeout does not count, because it may be meant for the waiting alone. */
+  get #isCancelled(): boolean {
+    return Boolean(this.callerSignal?.aborted) && !isTimeout(this.callerSignal?.reason);
   }
 
   /** Notes that a block works under the lock, and will release it. */
@@ -124,7 +158,8 @@ export class Hold {
   /** Notes the end of a block, which cannot tell whether it has failed. */
   leaveBlock(): void {
     this.#session.hasLease();
-    if (this.#keepsOnFailure && !this.#ended) this.#failure = "its block ended without lock.release()";
+    if (this.#keepsOnFailure || this.#isUntilSuccess) this.#noteFailure("its block ended without lock.release()");
+    else this.noteReturn();
   }
 
   get loss(): LockLost | undefined {
@@ -157,6 +192,7 @@ export class Hold {
       this.signal.throwIfAborted();
       if (this.#claim.isContested) cancel.throwIfAborted();
       this.#keepsOnFailure = Boolean(fields.keep_on_failure);
+      this.#isUntilSuccess = Boolean(fields.until_success);
       this.#hold(answer);
     } catch (error) {
       const isFinal = !isOverdue && error instanceof Refused && FINAL_CODES.includes(error.code) &&
@@ -236,13 +272,15 @@ export class Hold {
       const names = gives.length === 1 ? gives[0] : { refs: gives };
       const body = { ...names, run_id: this.runId, session: this.#session.id, seq: 3 };
       const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
-      const send = (body: Json) => this.#cluster.call("POST", this.#path + "/release", body, options);
+      const path = this.#path + "/release";
+      const send = (failure?: string, unfinished?: true): Promise<unknown> =>
+        this.#cluster.call("POST", path, { ...body, failure, unfinished }, options).catch((error) => {
+          if (unfinished && isRefused(error, "invalid_request")) return send(failure); // the cluster is below level 4
+          if (failure && isRefused(error, "invalid_request")) return send(); // it is below level 3
+          throw error;
+        });
       const failure = this.#failure ?? (this.#keepsOnFailure && this.#loss ? failureText(this.#loss) : undefined);
-      const sending = send({ ...body, failure }).catch((error) => {
-        if (failure && isRefused(error, "invalid_request")) return send(body); // the cluster is below level 3
-        throw error;
-      });
-      await inForeground(sending)
+      await inForeground(send(failure, this.#isFinished && !this.#loss ? undefined : true))
         .catch((error) => (isRefused(error, "not_held", "session_not_found") ? this.#noteLoss() : unlessRefused(error)))
         .finally(() => this.#session.stopRenewing());
       onProgress();

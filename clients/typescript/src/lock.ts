@@ -69,7 +69,7 @@ export class Lock {
     signal.throwIfAborted();
   }
 
-  /** Releases the lock. It rejects with LockLost if the lock was not held until now. */
+  /** Releases the lock after a success. It rejects with LockLost if the lock was not held until now. */
   release(): Promise<void> {
     return this.#hold.release();
   }
@@ -80,6 +80,17 @@ export class Lock {
    */
   fail(error: unknown): Promise<void> {
     return this.#hold.fail(error);
+  }
+
+  /** Is release for work that has neither succeeded nor failed. */
+  abandon(): Promise<void> {
+    return this.#hold.endOrThrow();
+  }
+
+  /** @internal */
+  finishBlock(): Promise<void> {
+    this.#hold.noteReturn();
+    return this.#hold.endOrThrow();
   }
 
   /** @internal */
@@ -126,6 +137,6 @@ export class Lock {
 
   #dispose(): Promise<void> {
     this.#hold.leaveBlock();
-    return this.#hasThrown ? this.end() : this.release();
+    return this.#hasThrown ? this.end() : this.#hold.endOrThrow();
   }
 }

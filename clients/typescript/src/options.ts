@@ -27,7 +27,7 @@ export interface ClientOptions {
 export interface AcquireOptions {
   /** Limits the waiting; 0 only tries. The default is no limit. In an outage, the call fails 3 s later. */
   waitMs?: number;
-  /** Ends the waiting. It has no effect once the lock is held. */
+  /** Ends the waiting. It releases no lock, but a block that it has cancelled is no success (rule 29). */
   signal?: AbortSignal;
   /** Is shown to users who ask who holds the lock. */
   reason?: string;
@@ -42,6 +42,11 @@ export interface AcquireOptions {
   latest?: boolean;
   /** Keeps the lock closed for so long after the grant, even if it is released (rule 20). */
   minHoldMs?: number;
+  /**
+   * Applies minHoldMs only after a success (rule 29), so the work must be safe to repeat. As with keepOnFailureMs,
+   * a block of `await using` counts as failed unless it calls release.
+   */
+  untilSuccess?: boolean;
   /** Goes ahead of the waiting requests (rule 23). It needs a reason and the rule break. */
   first?: boolean;
   /**
@@ -131,6 +136,7 @@ const acquire: Rules<AcquireOptions> = {
   outerRunId: text(128),
   latest: flag,
   minHoldMs: milliseconds(0, DAY_MS),
+  untilSuccess: flag,
   first: flag,
   keepOnFailureMs: milliseconds(1000, 365 * DAY_MS),
 };
@@ -231,6 +237,8 @@ export function checkOptions(call: Call, given: unknown): void {
     const found = option === "credentials" ? typeof value : show(value);
     if (!accepts(value)) refuse(`${option} must be ${expected}, not ${found}`);
   }
+  const { untilSuccess, minHoldMs } = given as AcquireOptions;
+  if (untilSuccess && !minHoldMs) refuse("untilSuccess needs minHoldMs, the time for which a success blocks the name");
 }
 
 export function checkName(parameter: string, name: unknown): void {

@@ -9,12 +9,20 @@ export interface Surroundings {
   states?: Map<string, Json>;
 }
 
+/** Reports whether the node or the cluster lacks a field. Nodes up to version 0.3.0 say so only in the text. */
+export function lacksField(problem: Json, field: string): boolean {
+  return problem.level ? problem.field === field : String(problem.detail).startsWith(`field "${field}" is unknown`);
+}
+
 const TEXTS = new Map<string, (problem: Json) => string>(Object.entries({
   deadlock: (p: Json) => `waiting would close a cycle of runs${p.cycle ? `: ${p.cycle.join(" -> ")}` : ""}`,
   already_waiting: () => "the run already waits for another lock; await that first, or use another runId",
   limit_mismatch: (p: Json) => (p.limit
     ? `the run holds the name with limit ${p.limit} and cannot lower it; release it first`
     : "the run shares the reference without a limit, and cannot add one; release it first"),
+  invalid_request: (p: Json) => (lacksField(p, "until_success")
+    ? "the cluster is too old for untilSuccess; upgrade all nodes, then run `lockctl upgrade finish`"
+    : p.detail),
   overloaded: () => "the cluster, or your share of it, has too many locks, waiting requests or sessions",
   unauthenticated: () => "the cluster needs valid credentials; set LOCKD_CREDENTIALS or the option credentials",
   session_not_found: () => "the session has expired or was closed",
