@@ -84,7 +84,8 @@ final class Acquisition {
         Json body = request.fields().with("run_id", hold.runId(), "session", hold.session().id(), "seq", 1,
                 "open", hold.session().toOpen(), "wait", Json.duration(leftMs), "latest", options.latest && leftMs > 0,
                 "reason", options.reason, "min_hold", Json.duration(options.minHoldMs), "first", options.first,
-                "keep_on_failure", Json.duration(options.keepOnFailureMs), "outer_run_id", outerRunId);
+                "keep_on_failure", Json.duration(options.keepOnFailureMs), "outer_run_id", outerRunId,
+                "until_success", options.untilSuccess);
         isOverdue = false;
         try {
             Json answer = send(hold, body);

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -128,31 +129,63 @@ public final class HeldLock implements AutoCloseable {
      *     exception replaces that interrupt.
      */
     public void release() {
-        hold.release(null);
+        hold.release(null, true);
+    }
+
+    /** Is {@link #release} for work that has neither succeeded nor failed. */
+    public void abandon() {
+        hold.release(null, false);
     }
 
     /**
      * Is {@link #release} for work that has failed. A lock with {@link LockOptions.Builder#keepOnFailure} is kept.
+     * An interrupt or a cancellation does not count among the failures in a row of a resource.
      *
      * @param error the history of the lock and its next holder get its text, so it must contain no secret
      */
     public void fail(Throwable error) {
         Objects.requireNonNull(error);
         String text = FAILED;
+        boolean isCancelled = Thread.currentThread().isInterrupted();
         try {
             text = error.toString();
+            isCancelled |= isCancellation(error) || isCancellation(error.getCause());
         } finally {
-            hold.release(text);
+            hold.release(text, !isCancelled);
         }
+    }
+
+    private static boolean isCancellation(Throwable error) {
+        return error instanceof InterruptedException || error instanceof CancellationException;
     }
 
     /**
      * Is {@link #release}. It cannot see an exception that leaves the block, so a lock with
-     * {@link LockOptions.Builder#keepOnFailure} counts as failed unless the block has called release.
+     * {@link LockOptions.Builder#keepOnFailure} or {@link LockOptions.Builder#untilSuccess} counts as failed unless
+     * the block has called release. The block of an interrupted thread is no success.
      */
     @Override
     public void close() {
-        hold.release(hold.request().options().keepOnFailureMs > 0 ? NOT_RELEASED : null);
+        LockOptions options = hold.request().options();
+        leaveBlock(options.keepOnFailureMs > 0 || options.untilSuccess ? NOT_RELEASED : null);
+    }
+
+    /** Is the last unlock of a view, which cannot see an exception either. */
+    void unlock() {
+        leaveBlock(hold.request().options().untilSuccess ? NOT_RELEASED : null);
+    }
+
+    /** An interrupted block may have returned before its work was done. */
+    private void leaveBlock(String failure) {
+        boolean isInterrupted = Thread.currentThread().isInterrupted();
+        boolean liftsAnyway = isInterrupted && failure == null && isPlainRetry();
+        hold.release(failure, !isInterrupted || liftsAnyway);
+    }
+
+    /** Programs written for version 0.3.0 rely on a retry without a failure to lift the kept hold. */
+    private boolean isPlainRetry() {
+        boolean isRetry = previousFailure().filter(last -> last.runId().equals(runId())).isPresent();
+        return isRetry && !hold.request().options().untilSuccess;
     }
 
     @Override
@@ -178,7 +211,7 @@ public final class HeldLock implements AutoCloseable {
             }
             throw e;
         }
-        release();
+        leaveBlock(null);
         return result;
     }
 

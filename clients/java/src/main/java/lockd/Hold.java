@@ -42,6 +42,9 @@ final class Hold {
     private boolean hasInterrupted;
     /** Why the work has failed, or null. It is final once isEnding is set. */
     private volatile String failure;
+    /** The program has reported a success or a failure, and was not cancelled. It is final like failure. */
+    private volatile boolean isFinished;
+    private boolean isCancelled;
     private volatile boolean isLossAnnounced;
     private volatile boolean isGivingBack;
     private volatile boolean isUndelivered;
@@ -221,9 +224,19 @@ final class Hold {
         isLossAnnounced = true;
     }
 
+    /** Makes a later release report neither a success nor a failure. */
+    synchronized void noteCancelled() {
+        isCancelled = true;
+    }
+
     /** Gives the lock back, and throws if it was lost. That exception replaces an interrupt that is still pending. */
-    void release(String failure) {
-        end(failure);
+    void release(String failure, boolean hasFinished) {
+        synchronized (this) {
+            if (!isEnding) {
+                isFinished = hasFinished && !isCancelled;
+            }
+            end(failure);
+        }
         awaitEnd();
         synchronized (this) {
             if (hasInterrupted && holder == Thread.currentThread()) {
@@ -329,7 +342,7 @@ final class Hold {
     private void giveBack() throws InterruptedException {
         try {
             if (!grants.isEmpty() && !isUndelivered) {
-                sendRelease(failure);
+                sendRelease(failure, !isFinished || isLost());
             }
         } finally {
             session.stopRenewing();
@@ -338,16 +351,19 @@ final class Hold {
                 new Deadline(Deadline.MAX_STALL_MS)));
     }
 
-    private void sendRelease(String failure) throws InterruptedException {
+    private void sendRelease(String failure, boolean isUnfinished) throws InterruptedException {
         String field = request.nameField();
         List<Json> gives = grants.stream().map(g -> Json.of(field, g.text(field), "token", g.number("token"))).toList();
         Json body = (gives.size() == 1 ? gives.get(0) : Json.of("refs", gives)).with("run_id", runId,
-                "session", session.id(), "seq", RELEASE_SEQ, "failure", failure == null ? null : oneLine(failure));
+                "session", session.id(), "seq", RELEASE_SEQ, "failure", failure == null ? null : oneLine(failure),
+                "unfinished", isUnfinished);
         try {
             send(Call.command(request.path("release"), body, new Deadline(timeoutMs)));
         } catch (RefusedException e) {
-            if (failure != null && RefusedException.is(e, "invalid_request")) { // the cluster is below level 3
-                sendRelease(null);
+            if (isUnfinished && RefusedException.is(e, "invalid_request")) { // the cluster is below level 4
+                sendRelease(failure, false);
+            } else if (failure != null && RefusedException.is(e, "invalid_request")) { // the cluster is below level 3
+                sendRelease(null, false);
             } else if (RefusedException.is(e, "not_held", "session_not_found")) {
                 noteLoss(Session.GONE, false);
             }

@@ -23,6 +23,7 @@ public final class LockOptions {
     final List<String> where;
     final boolean latest;
     final long minHoldMs;
+    final boolean untilSuccess;
     final long keepOnFailureMs;
     final boolean first;
     final String through;
@@ -41,6 +42,7 @@ public final class LockOptions {
         where = from.where;
         latest = from.latest;
         minHoldMs = from.minHoldMs;
+        untilSuccess = from.untilSuccess;
         keepOnFailureMs = from.keepOnFailureMs;
         first = from.first;
         through = from.through;
@@ -67,6 +69,7 @@ public final class LockOptions {
         to.where = where;
         to.latest = latest;
         to.minHoldMs = minHoldMs;
+        to.untilSuccess = untilSuccess;
         to.keepOnFailureMs = keepOnFailureMs;
         to.first = first;
         to.through = through;
@@ -88,6 +91,7 @@ public final class LockOptions {
         private List<String> where;
         private boolean latest;
         private long minHoldMs;
+        private boolean untilSuccess;
         private long keepOnFailureMs;
         private boolean first;
         private String through;
@@ -209,6 +213,18 @@ public final class LockOptions {
         }
 
         /**
+         * Applies {@link #minHold} only after a success, so the work must be safe to repeat. See
+         * {@link HeldLock#close}.
+         *
+         * @param isUntilSuccess false by default
+         * @return this builder
+         */
+        public Builder untilSuccess(boolean isUntilSuccess) {
+            untilSuccess = isUntilSuccess;
+            return this;
+        }
+
+        /**
          * Keeps the lock after {@link HeldLock#fail}, or after its session has expired. See {@link HeldLock#close}.
          *
          * @param time 1 second to 365 days
@@ -281,9 +297,11 @@ public final class LockOptions {
             return this;
         }
 
-        /** {@return the options} It throws IllegalArgumentException for a shared lock with a limit of 1. */
+        /** {@return the options} It throws IllegalArgumentException if they contradict each other. */
         public LockOptions build() {
             Checks.require(!shared || limit == null || limit > 1, "a shared lock cannot have a limit of 1");
+            Checks.require(!untilSuccess || minHoldMs > 0,
+                    "untilSuccess needs minHold, the time for which a success blocks the name");
             return new LockOptions(this);
         }
     }

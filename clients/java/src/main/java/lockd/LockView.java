@@ -63,7 +63,8 @@ public final class LockView implements Lock {
 
     /**
      * The last unlock is {@link HeldLock#release}, so it throws {@link LockLostException} after a loss. To report a
-     * failure, call {@code held().fail(error)} first.
+     * failure, call {@code held().fail(error)} first. With {@link LockOptions.Builder#untilSuccess}, the work counts
+     * as failed unless it has called {@code held().release()}.
      */
     @Override
     public void unlock() {

@@ -17,6 +17,9 @@ final class Refusals {
             case "limit_mismatch" -> problem.number("limit") > 0
                     ? "the run holds the name with limit " + problem.number("limit") + "; release it to lower that"
                     : "the run shares the reference without a limit, and cannot add one; release it first";
+            case "invalid_request" -> RefusedException.isTooOldFor(problem, "until_success")
+                    ? "the cluster is too old for untilSuccess; upgrade all nodes, then run `lockctl upgrade finish`"
+                    : problem.text("detail");
             case "overloaded" -> "the cluster, or your share of it, has too many locks, waiting requests or sessions";
             case "unauthenticated" -> "the cluster needs valid credentials; set LOCKD_CREDENTIALS, or pass them";
             case "session_not_found" -> "the session has expired or was closed";

@@ -48,6 +48,10 @@ public final class RefusedException extends LockdException {
 
     /** Reports whether the node or the cluster lacks a field. Nodes up to version 0.3.0 say so only in the text. */
     boolean isTooOldFor(String field) {
+        return isTooOldFor(problem, field);
+    }
+
+    static boolean isTooOldFor(Json problem, String field) {
         return problem.has("level") ? problem.text("field").equals(field)
                 : problem.text("detail").startsWith("field \"" + field + "\" is unknown");
     }
