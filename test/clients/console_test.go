@@ -24,6 +24,8 @@ type options map[string]any
 //	enter    runs a block under Lock, which prints "inside" first: "released"
 //	release  releases Lock: "released"
 //	fail     runs a block under a new lock, which fails with a long text of several lines: "thrown"
+//	abandon  gives Lock back without a result: "released"
+//	work     runs a block under a new lock, which ends as End says: "ended"
 //	previous asks Lock for the failure of the last holder: "previous RUN FAILURE"
 //	close    closes Client: "closed"
 //	holders  queries the first of Names: "holders RUN,TOKEN,REASON,PROGRAM,HOST,PID;..."
@@ -46,6 +48,9 @@ type step struct {
 	Key     bool
 	Options options
 	Count   int
+	// End is "return", "cancel" for a block that fails with its cancellation, "trap" for one that then stops without
+	// an error, or "timeout".
+	End string
 }
 
 // anyError matches the errors that a client raises on purpose.

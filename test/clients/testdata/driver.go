@@ -120,6 +120,7 @@ type step struct {
 	Names            []string
 	Key              bool
 	Count            int
+	End              string
 	Config           struct {
 		TTL       float64
 		LockDelay float64 `json:"lock_delay"`
@@ -137,6 +138,7 @@ type step struct {
 		Outer        string `json:"outer_run_id"`
 		Where        []string
 		Keep         float64 `json:"keep_on_failure"`
+		UntilSuccess bool    `json:"until_success"`
 	}
 }
 
@@ -161,6 +163,9 @@ func (s step) take(ctx context.Context, c *client.Client, number int) (*client.G
 	}
 	if o.Tree {
 		options = append(options, client.Tree())
+	}
+	if o.UntilSuccess {
+		options = append(options, client.UntilSuccess())
 	}
 	if o.First {
 		options = append(options, client.First())
@@ -242,7 +247,7 @@ func (c *console) run(ctx context.Context) {
 
 func (c *console) do(ctx context.Context, s step) (string, error) {
 	switch s.Do {
-	case "check", "refs", "labels", "enter", "release", "previous":
+	case "check", "refs", "labels", "enter", "release", "abandon", "previous":
 		guard, _ := c.guards.Load(s.Lock)
 		return useGuard(ctx, guard.(*client.Guard), s.Do)
 	case "join":
@@ -281,6 +286,8 @@ func (c *console) do(ctx context.Context, s step) (string, error) {
 			return "", err
 		}
 		return "thrown", guard.Fail(ctx, errors.New("no space\n\tleft "+strings.Repeat("é", 300)))
+	case "work":
+		return "ended", s.work(ctx, own)
 	case "close":
 		return "closed", own.Close(ctx)
 	case "stops":
@@ -295,6 +302,21 @@ func (c *console) do(ctx context.Context, s step) (string, error) {
 		return holders(ctx, own, s)
 	}
 	panic("unknown step " + s.Do)
+}
+
+func (s step) work(ctx context.Context, c *client.Client) error {
+	guard, err := s.take(ctx, c, 0)
+	if err != nil {
+		return err
+	}
+	defer guard.Abandon(ctx)
+	if s.End == "trap" {
+		cancelled, cancel := context.WithCancel(ctx)
+		cancel()
+		_ = guard.Release(cancelled) // Abandon waits for it
+		return nil
+	}
+	return guard.Fail(ctx, map[string]error{"cancel": context.Canceled, "timeout": context.DeadlineExceeded}[s.End])
 }
 
 func (c *console) lock(ctx context.Context, own *client.Client, s step, number int) (string, error) {
@@ -321,6 +343,8 @@ func (c *console) join() string {
 
 func useGuard(ctx context.Context, guard *client.Guard, do string) (string, error) {
 	switch do {
+	case "abandon":
+		return "released", guard.Abandon(ctx)
 	case "previous":
 		return "previous " + guard.PreviousFailure().RunID + " " + guard.PreviousFailure().Failure, nil
 	case "check":

@@ -44,6 +44,7 @@ interface Step {
   Count: number;
   Config: object;
   Options: object;
+  End: string;
 }
 
 const clients = new Map<string, Client>();
@@ -51,7 +52,7 @@ const locks = new Map<string, Lock>();
 const started: Promise<string>[] = [];
 const spellings: Record<string, string> = {
   wait: "waitMs", min_hold: "minHoldMs", ttl: "ttlMs", lock_delay: "lockDelayMs", timeout: "timeoutMs", run_id: "runId",
-  keep_on_failure: "keepOnFailureMs", outer_run_id: "outerRunId",
+  keep_on_failure: "keepOnFailureMs", outer_run_id: "outerRunId", until_success: "untilSuccess",
 };
 
 /** Translates Python's names and seconds. A name that begins with "=" is passed on as it is. */
@@ -132,6 +133,21 @@ const steps = {
       if (error !== failure) throw error;
       return "thrown";
     });
+  },
+  async abandon(step: Step): Promise<string> {
+    await locks.get(step.Lock)!.abandon();
+    return "released";
+  },
+  async work(step: Step): Promise<string> {
+    const signal = step.End === "trap" ? cancel.signal : undefined;
+    await clientOf(step).withLock(step.Names, { ...values(step.Options), signal }, async () => {
+      if (step.End === "trap") cancel.abort();
+      if (step.End === "cancel") await sleep(60_000, null, { signal: AbortSignal.abort() });
+      if (step.End === "timeout") await sleep(60_000, null, { signal: AbortSignal.timeout(1) });
+    }).catch((error) => {
+      if (error.name !== "AbortError") throw error;
+    });
+    return "ended";
   },
   async previous(step: Step): Promise<string> {
     const { run_id, failure } = locks.get(step.Lock)!.previousFailure!;

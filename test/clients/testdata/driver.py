@@ -6,6 +6,7 @@ import threading
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from typing import Any, Callable
 
 import lockd
@@ -149,6 +150,17 @@ class Console:
                 raise OSError("no space\n\tleft " + "é" * 300)
         except OSError:
             return "thrown"
+
+    def abandon(self, step: Step) -> str:
+        self.locks[step["Lock"]].abandon()
+        return "released"
+
+    def work(self, step: Step) -> str:
+        errors = {"cancel": KeyboardInterrupt, "trap": SystemExit, "timeout": TimeoutError}
+        with suppress(*errors.values()), self.take(self.client(step), step, 0):
+            if step["End"] in errors:
+                raise errors[step["End"]]
+        return "ended"
 
     def previous(self, step: Step) -> str:
         return "previous {run_id} {failure}".format_map(self.locks[step["Lock"]].previous_failure or {})

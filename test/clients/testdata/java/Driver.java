@@ -17,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 import lockd.Freeze;
 import lockd.HeldLock;
@@ -158,9 +159,33 @@ final class Driver {
                 lock.release();
                 yield "released";
             }
+            case "abandon" -> {
+                lock.abandon();
+                yield "released";
+            }
+            case "work" -> workUntilEnd(step);
             case "previous" -> lock.previousFailure().map(p -> "previous " + p.runId() + " " + p.cause()).orElse("-");
             default -> runClientStep(step);
         };
+    }
+
+    private static String workUntilEnd(Map<?, ?> step) throws Exception {
+        LockOptions options = options((Map<?, ?>) step.get("Options")).build();
+        try {
+            return clientOf(step).withLock(texts(step.get("Names")).get(0), options, lock -> {
+                switch ((String) step.get("End")) {
+                    case "cancel" -> throw new InterruptedException();
+                    case "timeout" -> throw new TimeoutException();
+                    case "trap" -> Thread.currentThread().interrupt();
+                    default -> lock.check();
+                }
+                return "ended";
+            });
+        } catch (InterruptedException | TimeoutException e) {
+            return "ended";
+        } finally {
+            Thread.interrupted();
+        }
     }
 
     private static String runClientStep(Map<?, ?> step) throws Exception {
@@ -279,6 +304,7 @@ final class Driver {
                 case "latest" -> builder.latest((Boolean) value);
                 case "min_hold" -> builder.minHold(seconds(value));
                 case "keep_on_failure" -> builder.keepOnFailure(seconds(value));
+                case "until_success" -> builder.untilSuccess((Boolean) value);
                 case "first" -> builder.first((Boolean) value);
                 case "through" -> {
                     List<String> refs = value instanceof String ref ? List.of(ref) : texts(value);

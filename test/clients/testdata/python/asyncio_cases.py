@@ -222,4 +222,31 @@ def test_a_client_outlives_event_loops() -> None:
     assert done == [1, 2] and sessions() == 0
 
 
+async def test_a_cancelled_task_is_neither_a_success_nor_a_failure() -> None:
+    client, begun = lockd.AsyncClient(ttl=TTL), asyncio.Event()
+    ask("/v1/resources/set", {"ref": "x"})
+
+    async def job(swallows: bool) -> None:
+        async with client.lock("x", wait=0, min_hold=3600, until_success=True):
+            begun.set()
+            try:
+                await asyncio.sleep(PATIENCE)
+            except asyncio.CancelledError:
+                if not swallows:
+                    raise
+
+    for swallows in False, sys.version_info >= (3, 11):
+        begun.clear()
+        task = asyncio.create_task(job(swallows))
+        await begun.wait()
+        task.cancel()
+        await asyncio.wait([task])
+        await until("x", 0, 0)
+    await (await client.lock("x")).abandon()
+    assert not {"succeeded_at", "failures"} & set(ask("/v1/resources")["resources"][0])
+    await work_under(client, "x", [])
+    await (await client.lock("x")).fail("no space")
+    assert {"succeeded_at", "failures"} <= set(ask("/v1/resources")["resources"][0])
+
+
 run(globals())

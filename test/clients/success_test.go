@@ -1,0 +1,150 @@
+package clients
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"lockd/api"
+	"lockd/test/real"
+)
+
+var untilSuccess = options{"min_hold": 3600, "until_success": true, "wait": 0}
+
+// track stores name as a resource, so that the cluster records how its jobs end.
+func (x *trial) track() {
+	_, err := x.admin.ResourceSet(x.Context(), name, nil)
+	x.must(err)
+}
+
+// wantRecord waits until no run holds name, and checks its record.
+func (x *trial) wantRecord(hasSucceeded bool, failures uint32) {
+	x.Helper()
+	var r api.Resource
+	x.Await(patience, "the job has ended", func() bool {
+		list, err := x.admin.ResourceList(x.Context(), name, nil)
+		x.must(err)
+		r = list.Resources[0]
+		return len(r.Holders) == 0 || r.Holders[0].RunID == ""
+	})
+	if r.SucceededAt.IsZero() == hasSucceeded || r.Failures != failures {
+		x.Fatalf("the record is %+v, want a success: %t, and %d failures", r.TrackRecord, hasSucceeded, failures)
+	}
+}
+
+func reportsOutcomes(x *trial) {
+	x.track()
+	d := x.console()
+	d.do(step{Do: "lock", Options: options{"until_success": true}}).want("(?i)(refused|invalid) .*min_?hold.*")
+	for _, o := range []options{nil, untilSuccess} {
+		d.do(step{Do: "work", End: "cancel", Options: o}).want("ended")
+		d.do(step{Do: "work", End: "trap", Options: o}).want("ended")
+		d.do(step{Do: "lock", Options: o}).want("held .*")
+		d.do(step{Do: "abandon"}).want("released")
+		x.wantRecord(false, 0)
+	}
+	d.do(step{Do: "fail", Options: untilSuccess}).want("thrown")
+	d.do(step{Do: "work", End: "timeout", Options: untilSuccess}).want("ended")
+	x.wantRecord(false, 2)
+	if x.language == "TypeScript" || x.language == "Java" { // their blocks cannot see an exception
+		d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
+		d.do(step{Do: "enter"}).want("inside")
+		d.want("released")
+		x.wantRecord(false, 3)
+	}
+	d.do(step{Do: "work", End: "return", Options: untilSuccess}).want("ended")
+	x.wantRecord(true, 0)
+	d.do(step{Do: "lock", Options: untilSuccess}).want("refused occupied .*")
+
+	key := step{Do: "lock", Key: true, Options: untilSuccess}
+	d.do(key).want("held .*")
+	d.do(step{Do: "abandon"}).want("released")
+	d.do(key).want("held .*")
+	d.do(step{Do: "release"}).want("released")
+	d.do(key).want("refused occupied .*")
+}
+
+func reportsNoOutcomeOfItsOwn(x *trial) {
+	x.track()
+	withholds, granted := x.withholdGrants()
+	d := x.console()
+	d.do(step{Do: "lock", Lock: "other", Names: []any{"other"}}).want("held .*") // so that a shared session stays
+
+	withholds.Store(true)
+	d.do(step{Do: "lock"})
+	fromProxy(x, granted)
+	d.signal(os.Interrupt)
+	d.want("cancelled")
+	x.wantRecord(false, 0)
+
+	d.do(step{Do: "lock", Names: []any{name, "broken"}, Options: untilSuccess}).want("held .*")
+	state, err := x.admin.LockGet(x.Context(), "broken")
+	x.must(err)
+	_, err = x.admin.LockBreak(x.Context(), api.LockBreak{Ref: "broken", Token: state.Holders[0].Token, Reason: "test"})
+	x.must(err)
+	d.do(step{Do: "release"}).want("lost .*")
+	x.wantRecord(false, 0)
+
+	d.do(step{Do: "lock", Client: "closed", Options: untilSuccess}).want("held .*")
+	d.do(step{Do: "close", Client: "closed"}).want("closed")
+	x.wantRecord(false, 0)
+
+	d.do(step{Do: "lock", Options: untilSuccess}).want("held .*")
+	x.must(d.in.Close())
+	d.want("exit")
+	x.wantRecord(false, 0)
+	x.await(0, 0)
+}
+
+// A client can only guess that a block without an error was cancelled.
+func liftsFailureAsBefore(x *trial) {
+	d := x.console()
+	d.do(step{Do: "work", End: "cancel", Options: options{"run_id": "v42", "keep_on_failure": 600}}).want("ended")
+	strict := options{"run_id": "v42", "min_hold": 3600, "until_success": true}
+	d.do(step{Do: "work", End: "trap", Options: strict}).want("ended")
+	if h := x.await(1, 0).Holders[0]; !h.Kept {
+		x.Fatalf("after a cancelled retry, the holder is %+v", h)
+	}
+	d.do(step{Do: "work", End: "trap", Options: options{"run_id": "v42"}}).want("ended")
+	x.await(0, 0)
+}
+
+// Each release serves first with its own program, and then with today's at the same level.
+func TestAllClientsReleaseUnfinishedWorkBelowLevel4(t *testing.T) {
+	needDrivers(t)
+	t.Parallel()
+	for _, release := range real.Releases[1:3] { // without and with the field "failure"
+		dir := t.TempDir()
+		program := filepath.Join(dir, "lockd")
+		build := exec.Command("go", "build", "-C", release.Source(t), "-o", program, "./cmd/lockd")
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		x := &trial{T: t, Cluster: real.Start(t, real.Binaries(dir), 1)}
+		releasesUnfinishedWork(x, release.Version, release.Level)
+		x.Nodes[0].Stop()
+		x.must(os.Remove(program))
+		x.must(os.Symlink(filepath.Join(string(binaries), "lockd"), program))
+		x.StartAll()
+		releasesUnfinishedWork(x, fmt.Sprint("level ", release.Level), release.Level)
+	}
+}
+
+func releasesUnfinishedWork(old *trial, title string, level uint32) {
+	env := []string{"PYTHONPATH=site", "LOCKD_ADDR=" + old.URLs()}
+	for _, language := range languages {
+		old.T.Run(title+"/"+language.name, func(t *testing.T) {
+			d := (&trial{T: t, Cluster: old.Cluster, command: language.command, env: env}).console()
+			d.do(step{Do: "lock", Options: untilSuccess}).want("(?i)refused invalid_request .*until_?success.*upgrade.*")
+			d.do(step{Do: "work", End: "cancel", Options: options{"run_id": "one"}}).want("ended")
+			d.do(step{Do: "lock"}).want("held .*")
+			if level == 3 {
+				d.do(step{Do: "previous"}).want("previous one .*")
+			}
+			d.do(step{Do: "abandon"}).want("released")
+			d.do(step{Do: "work", End: "return"}).want("ended")
+		})
+	}
+}
