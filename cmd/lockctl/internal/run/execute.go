@@ -230,6 +230,10 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 // releaseAfter releases the lock of a CMD that lockctl has not stopped itself, and returns lockctl's exit code.
 func (x *execution) releaseAfter(ctx context.Context, outcome supervise.Outcome) error {
 	code := outcome.ExitCode()
+	// Without a witness, as on macOS, the supervisor may have finished before it heard of the signal.
+	if got, ok := errors.AsType[exit.Interrupted](context.Cause(ctx)); ok && got.Signal != syscall.SIGHUP {
+		outcome.Cancelled = true
+	}
 	if code == exit.OK && outcome.Cancelled && x.guard.Err() == nil {
 		x.abandon(ctx)
 		return nil

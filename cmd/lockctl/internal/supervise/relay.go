@@ -110,6 +110,14 @@ func (r *relay) isIdle() bool {
 	return !slices.ContainsFunc(r.pending, func(s sighting) bool { return s.signal == 0 || asksToEnd(s.signal) })
 }
 
+// awaitsPong reports whether the witness has yet to report the last ping, and still has time for that.
+func (r *relay) awaitsPong() bool {
+	if r.witness == nil || r.pongs >= r.pings || len(r.pending) == 0 {
+		return false
+	}
+	return timeUntil(r.pending[0].at+groupDelay) > 0
+}
+
 // parentHasRun is called for each heartbeat.
 func (r *relay) parentHasRun() {
 	for s, left := range r.echoes {

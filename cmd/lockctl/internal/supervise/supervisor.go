@@ -157,7 +157,8 @@ func (s *supervisor) act() {
 	s.checkTime()
 	s.tree.track()
 	s.deliverAll(s.relay.takeDue())
-	if s.tree.command == 0 && s.relay.isIdle() {
+	awaitsWitness := s.state == deciding && s.isEmpty
+	if s.tree.command == 0 && s.relay.isIdle() && !awaitsWitness {
 		s.handle(s.verdict())
 	}
 	switch s.state {
@@ -187,11 +188,25 @@ func (s *supervisor) checkRest() {
 	s.isEmpty = s.statuses == nil && (adopts || s.tree.isEmpty())
 	switch {
 	case !s.isEmpty:
+	case s.state == deciding:
+		s.finishAfterWitness()
 	case s.state == waiting && !wasEmpty: // a signal to the group may have killed the rest
 		s.relay.awaitStragglers()
 	case s.state != waiting, s.relay.isIdle():
 		s.handle(nothingLeft)
 	}
+}
+
+// finishAfterWitness finishes a job whose command has left nothing. A signal to the group may have made it exit, and
+// the witness reports that signal before the ping. Waiting for complete sightings would delay every release.
+func (s *supervisor) finishAfterWitness() {
+	if s.relay.awaitsPong() {
+		return
+	}
+	for _, seen := range s.relay.takeAll() {
+		s.noteMeaning(seen)
+	}
+	s.handle(nothingLeft)
 }
 
 func (s *supervisor) checkTime() {
