@@ -69,12 +69,21 @@ func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelea
 	return got, nil
 }
 
-// releasesJob reports whether one of the holds is in a session. If that is private, the cluster would take a plain
-// release for the job's success (rule 29).
+// releasesJob reports whether one of the holds is in a private session, so that the cluster would take a plain release
+// for its job's success (rule 29). It is false beside a kept hold, which only a plain release lifts.
 func releasesJob(ctx context.Context, cluster *client.Client, ask api.LockRelease) bool {
 	holds, _ := holdsOfRun(ctx, cluster, ask.RunID) // the release reports an outage
-	isInSession := func(give api.LockGive) bool { return holds[locks.Clean(give.Ref)].Session != "" }
-	return slices.ContainsFunc(ask.Refs, isInSession)
+	isJob := false
+	for _, give := range ask.Refs {
+		switch h := holds[locks.Clean(give.Ref)]; {
+		case h.Kept:
+			return false
+		case h.Session != "" && !isJob:
+			session, err := cluster.SessionGet(ctx, h.Session)
+			isJob = err != nil || session.Private
+		}
+	}
+	return isJob
 }
 
 // holderAmong returns the run in own that holds ref, or else a run whose hold on it was kept. If there is
