@@ -49,14 +49,41 @@ func (a *app) release(ctx context.Context, r *request) error {
 		}
 		runs[run] = append(runs[run], api.LockGive{Ref: ref})
 	}
-	return a.releaseLocks(ctx, r, runs, func(run string) {
-		if !slices.Contains(own, run) {
-			return
+	return a.releaseLocks(ctx, r, runs, a.releaseAsPerson)
+}
+
+// releaseAsPerson reports no success, and forgets a run of "hold" that holds nothing more.
+func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
+	ask.Unfinished = r.IsSet("run-id") && releasesJob(ctx, r.cluster, ask)
+	got, err := r.cluster.LockRelease(ctx, ask)
+	if ask.Unfinished && errors.Is(err, client.ErrInvalidRequest) { // the cluster is below level 4
+		ask.Unfinished = false
+		got, err = r.cluster.LockRelease(ctx, ask)
+	}
+	if err != nil || !slices.Contains(a.rememberedRuns(), ask.RunID) {
+		return got, err
+	}
+	if state, err := r.cluster.RunGet(ctx, ask.RunID); err == nil && len(state.Holds) == 0 {
+		a.forgetRun(ask.RunID)
+	}
+	return got, nil
+}
+
+// releasesJob reports whether one of the holds is in a private session, so that the cluster would take a plain release
+// for its job's success (rule 29). It is false beside a kept hold, which only a plain release lifts.
+func releasesJob(ctx context.Context, cluster *client.Client, ask api.LockRelease) bool {
+	holds, _ := holdsOfRun(ctx, cluster, ask.RunID) // the release reports an outage
+	isJob := false
+	for _, give := range ask.Refs {
+		switch h := holds[locks.Clean(give.Ref)]; {
+		case h.Kept:
+			return false
+		case h.Session != "" && !isJob:
+			session, err := cluster.SessionGet(ctx, h.Session)
+			isJob = err != nil || session.Private
 		}
-		if state, err := r.cluster.RunGet(ctx, run); err == nil && len(state.Holds) == 0 {
-			a.forgetRun(run)
-		}
-	})
+	}
+	return isJob
 }
 
 // holderAmong returns the run in own that holds ref, or else a run whose hold on it was kept. If there is

@@ -211,7 +211,9 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 		x.Out.Say("%s was ended by SIGKILL: %v", x.Command[0], errOverdue)
 		return exit.Silent(exit.Lost)
 	case parentEnded:
-		x.release(ctx, x.failure(exit.Code(ctx, errParentEnded), "was ended with lockctl's parent"))
+		f := x.failure(exit.Code(ctx, errParentEnded), "was ended with lockctl's parent")
+		f.cancelled = true
+		x.release(ctx, f)
 		return errParentEnded
 	case maxHoldOver:
 		x.status.State = stateMaxHold
@@ -228,11 +230,19 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 // releaseAfter releases the lock of a CMD that lockctl has not stopped itself, and returns lockctl's exit code.
 func (x *execution) releaseAfter(ctx context.Context, outcome supervise.Outcome) error {
 	code := outcome.ExitCode()
+	// Without a witness, as on macOS, the supervisor may have finished before it heard of the signal.
+	if got, ok := errors.AsType[exit.Interrupted](context.Cause(ctx)); ok && got.Signal != syscall.SIGHUP {
+		outcome.Cancelled = true
+	}
 	if code == exit.OK && outcome.Cancelled && x.guard.Err() == nil {
 		x.abandon(ctx)
 		return nil
 	}
-	if !x.release(ctx, x.failure(code, fmt.Sprint("exited with ", code))) {
+	f := x.failure(code, fmt.Sprint("exited with ", code))
+	if f != nil {
+		f.cancelled = outcome.Cancelled
+	}
+	if !x.release(ctx, f) {
 		return exit.Silent(exit.Lost)
 	}
 	if code != 0 {
