@@ -45,7 +45,9 @@ var unfinished = api.Failed{Unfinished: true}
 // isPlainRetry reports whether the guard follows a failure of its own run, without UntilSuccess. Programs written
 // for version 0.3.0 rely on its Release to lift that failure, whatever the context.
 func (g *guardState) isPlainRetry() bool {
-	return !g.untilSuccess && g.previousFailure != nil && g.previousFailure.RunID == g.run
+	hasFailed := g.previousFailure != nil && g.previousFailure.RunID == g.run
+	hasCrashed := g.previous != nil && g.previous.RunID == g.run
+	return !g.untilSuccess && (hasFailed || hasCrashed)
 }
 
 // WithoutKeeping marks a cause for Guard.Fail, which then releases the lock in spite of KeepOnFailure. It is

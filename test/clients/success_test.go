@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"lockd/api"
 	"lockd/test/real"
@@ -108,6 +109,14 @@ func liftsFailureAsBefore(x *trial) {
 		x.Fatalf("after a cancelled retry, the holder is %+v", h)
 	}
 	d.do(step{Do: "work", End: "trap", Options: options{"run_id": "v42"}}).want("ended")
+	x.await(0, 0)
+
+	crashed := api.LockAcquire{Ref: name, RunID: "v43", TTL: api.Duration(time.Second)}
+	crashed.KeepOnFailure = api.Duration(time.Hour)
+	_, err := x.admin.LockAcquire(x.Context(), crashed)
+	x.must(err)
+	x.Await(patience, "the hold is kept", func() bool { return x.await(1, 0).Holders[0].Kept })
+	d.do(step{Do: "work", End: "trap", Options: options{"run_id": "v43"}}).want("ended")
 	x.await(0, 0)
 }
 

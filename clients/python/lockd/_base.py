@@ -182,7 +182,7 @@ class _BaseLock:
 
     def _is_plain_retry(self) -> bool:
         """Programs written for version 0.3.0 rely on a retry without a failure to lift the kept hold."""
-        is_retry = (self.previous_failure or {}).get("run_id") == self.run_id
+        is_retry = (self.previous_failure or self.previous or {}).get("run_id") == self.run_id
         return is_retry and "until_success" not in self._claim.request.fields
 
     def _begin_release(self) -> bool:

@@ -124,7 +124,7 @@ export class Hold {
   /** Notes that a block has returned, which it may have done early because it was cancelled. */
   noteReturn(): void {
     // Programs written for version 0.3.0 rely on such a retry to lift the kept hold, whatever its signal does.
-    const isPlainRetry = !this.#isUntilSuccess && this.previousFailure?.run_id === this.runId;
+    const isPlainRetry = !this.#isUntilSuccess && (this.previousFailure ?? this.previous)?.run_id === this.runId;
     if (!this.#ended) this.#isFinished = !this.#isCancelled || isPlainRetry;
   }
 

@@ -184,7 +184,7 @@ public final class HeldLock implements AutoCloseable {
 
     /** Programs written for version 0.3.0 rely on a retry without a failure to lift the kept hold. */
     private boolean isPlainRetry() {
-        boolean isRetry = previousFailure().filter(last -> last.runId().equals(runId())).isPresent();
+        boolean isRetry = previousFailure().or(this::previous).filter(last -> last.runId().equals(runId())).isPresent();
         return isRetry && !hold.request().options().untilSuccess;
     }
 
