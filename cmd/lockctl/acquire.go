@@ -191,7 +191,7 @@ func checkThrough(c *cli.Context, refs []string) error {
 		case through == "":
 			return exit.Usagef("--through needs the reference that is frozen, such as --through prod")
 		case reasonOf(c) == "":
-			return exit.Usagef("--through needs --reason TEXT, for those who have stopped the work")
+			return exit.Usagef("--through needs --reason TEXT, for the user who has stopped the work")
 		case !slices.ContainsFunc(locks.Distinct(refs), matters):
 			return exit.Usagef("--through %s: %s is not below it", render.Name(through), render.Name(refs[0]))
 		}

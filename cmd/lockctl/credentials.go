@@ -139,7 +139,7 @@ func (a *app) authorityCommand() *cli.Command {
 with --tls-cert have certificates of another authority. Away from a node, lockctl prints those
 in your credentials.
 
-Do not add them to the CAs of your browser or your system: with the cluster key, anybody could
+Do not add them to the CAs of your browser or your system: a thief of the cluster key could
 then pose as any web site. docs/PAGE.md has safer ways.
 
   sudo lockctl ca > lockd-ca.pem`,

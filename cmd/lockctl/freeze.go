@@ -34,7 +34,7 @@ You need the rule break, and everybody who has it can remove your freeze.
   lockctl freeze prod --reason weekend --id weekend --for 64h
   lockctl freeze lab/pixel --reason "swollen battery"`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "reason", Usage: "`TEXT` for those who wait (required)"},
+			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that waiting jobs show (required)"},
 			&cli.DurationFlag{Name: "for", DefaultText: "until it is removed",
 				Usage: "let the cluster remove it after `DURATION`, such as 2h or 3d"},
 			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"},
@@ -49,7 +49,7 @@ You need the rule break, and everybody who has it can remove your freeze.
 func (a *app) freeze(ctx context.Context, r *request) error {
 	deadline := time.Now().Add(r.Duration("wait"))
 	if reasonOf(r.Context) == "" {
-		return exit.Usagef("%s: add --reason TEXT, for those who wait", r.Command.HelpName)
+		return exit.Usagef("%s: add --reason TEXT, which waiting jobs show", r.Command.HelpName)
 	}
 	if err := errors.Join(checkEnds(r.Context), checkFreezeID(r)); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
@@ -138,7 +138,7 @@ func (a *app) othersWork(ctx context.Context, cluster *client.Client, ref string
 
 func (a *app) unfreezeCommand() *cli.Command {
 	return &cli.Command{
-		Name: "unfreeze", Usage: "remove a freeze, whoever has set it", ArgsUsage: "REF",
+		Name: "unfreeze", Usage: "remove a freeze, also another user's", ArgsUsage: "REF",
 		Description: `If several freezes stand on REF, lockctl lists them, and wants --id or --all. It then says
 what still blocks the name. If it has removed nothing, and REF or a name below it stays frozen,
 the exit code is 1. You need the rule break.

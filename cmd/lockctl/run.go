@@ -50,7 +50,7 @@ out of service.
 
 If CMD fails, "lockctl history" and the next holder are told: its CMD finds the text in
 LOCKD_PREVIOUS_FAILURE. With --keep-on-failure the lock stays held instead, until a retry
-with the same --run-id succeeds, somebody releases it, or the time is over.
+with the same --run-id succeeds, a person releases it, or the time is over.
 
 CMD succeeds if it exits with 0 and was not cancelled. With --until-success, only a success
 blocks the name for --min-hold, so CMD must be safe to repeat.

@@ -19,7 +19,7 @@ func setFreeze(r *request) operation.Operation {
 		op.ID = strings.ToLower(rand.Text()[:8])
 	}
 	if op.Reason == "" {
-		r.refuseField("reason", "is missing; say why, for those who wait")
+		r.refuseField("reason", "is missing; say why, for the waiting jobs")
 	}
 	r.checkText("reason", op.Reason, gate.MaxReasonBytes)
 	checkRange(r, "for", op.For, time.Second, gate.MaxHoldFor)
@@ -40,7 +40,7 @@ func removeFreeze(r *request) operation.Operation {
 	return r.command(gate.Reference, op, "", new(api.Once))
 }
 
-// freezeID refuses an id that was sent empty, as by an unset variable: it would remove somebody else's freeze.
+// freezeID refuses an id that was sent empty, as by an unset variable: it would remove another user's freeze.
 func (r *request) freezeID(id string) string {
 	if r.has("id") {
 		r.checkName("id", id, gate.CheckRun(id))

@@ -103,7 +103,7 @@ func (p *parser) resources(text string) (resources []resource, err error) {
 			p.warn(e.line, "skipped %q, which repeats line %d", x.name, old.line)
 		default:
 			return nil, fmt.Errorf("line %d: %s has other labels in line %d; rename one, "+
-				"or choose a column of unique names with --columns name=HEADING,...", e.line, x.ref, old.line)
+				"or choose a column of unique names with --columns name=HEADING", e.line, x.ref, old.line)
 		}
 	}
 	if n := len(resources); n > gate.MaxResources {
