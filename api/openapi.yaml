@@ -3068,9 +3068,33 @@ components:
         attention: {type: array, items: {$ref: '#/components/schemas/NamedHold'}, description: 'The first 50 tree locks and kept failures among the names, the newest first'}
         freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: 'The newest 50 freezes that match, or are above `prefix` or `search`'}
         freeze_count: {type: integer, minimum: 1, description: How many such freezes were found}
+        overdue:
+          type: array
+          items: {$ref: '#/components/schemas/NamedTrackRecord'}
+          description: The first 10 overdue resources whose names match, the longest overdue first
+        overdue_count: {type: integer, minimum: 1, description: How many such resources were found}
+        failing:
+          type: array
+          items: {$ref: '#/components/schemas/NamedTrackRecord'}
+          description: The first 10 failing resources whose names match, the most failures first
+        failing_count: {type: integer, minimum: 1, description: How many such resources were found}
         total: {type: integer, minimum: 0, description: 'How many names were found, on all pages'}
         partial: {type: boolean, description: 'There were too many records to look at all'}
         staleness_ms: {type: integer, format: int64, minimum: 0, description: 'How old the table may be. Absent if the node cannot know'}
+    NamedTrackRecord:
+      type: object
+      description: How the jobs on a resource have ended. The fields are as in Resource
+      required: [ref]
+      additionalProperties: false
+      properties:
+        ref: {$ref: '#/components/schemas/Reference'}
+        succeeded_at: {$ref: '#/components/schemas/Time'}
+        failures: {type: integer, format: int64, minimum: 1}
+        last_failure: {$ref: '#/components/schemas/Failure'}
+        failing: {type: boolean}
+        expect: {$ref: '#/components/schemas/Duration'}
+        due_at: {$ref: '#/components/schemas/Time'}
+        overdue: {type: boolean}
     Summary:
       type: object
       required: [holder_count, waiter_count]

@@ -28,12 +28,24 @@ type Overview struct {
 	// Freezes are the newest of FreezeCount freezes among the names and above them.
 	Freezes     []Freeze `json:"freezes,omitzero"`
 	FreezeCount int      `json:"freeze_count,omitzero"`
+	// Overdue are the first ten of OverdueCount overdue resources whose names match, the longest overdue first.
+	Overdue      []NamedTrackRecord `json:"overdue,omitzero"`
+	OverdueCount int                `json:"overdue_count,omitzero"`
+	// Failing are the first ten of FailingCount failing resources whose names match, the most failures first.
+	Failing      []NamedTrackRecord `json:"failing,omitzero"`
+	FailingCount int                `json:"failing_count,omitzero"`
 	// Total counts the names that were found, on all pages.
 	Total int `json:"total"`
 	// Partial says that there were too many holds or requests to look at. A prefix narrows the search.
 	Partial bool `json:"partial,omitzero"`
 	// StalenessMS is how old the table may be. It is absent if the node cannot know.
 	StalenessMS *int64 `json:"staleness_ms,omitzero"`
+}
+
+// NamedTrackRecord is the track record of the resource Ref.
+type NamedTrackRecord struct {
+	Ref string `json:"ref"`
+	TrackRecord
 }
 
 // Summary is one name in an Overview.

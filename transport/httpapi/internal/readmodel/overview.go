@@ -89,6 +89,7 @@ func (t *tableReader) overview(q *OverviewQuery) *api.Overview {
 		}
 	}
 	t.addFreezes(page, q)
+	t.addTroubledResources(page, q)
 	t.size = 0
 	for _, row := range rows[min(q.Skip, len(rows)):] {
 		if len(page.Names) == q.Limit || t.isFull() {
