@@ -1,10 +1,8 @@
 package metrics
 
 import (
-	"maps"
 	"math"
 	"runtime"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -17,9 +15,6 @@ import (
 
 // scanPauses is how many times as long as it took a scan of the lock table stays in use.
 const scanPauses = 100
-
-// maxGroups bounds the groups of resources that have series of their own.
-const maxGroups = 100
 
 // Gauges is a prometheus.Collector for the present state of a node. All fields but
 // Obstacles, Tasks and Outsiders are required.
@@ -90,7 +85,7 @@ func (g *Gauges) collectTable(to collection) {
 	}
 	size := view.Size()
 	extremes, groups := g.scan(view)
-	collectResources(to, groups)
+	collectResources(to, countResources(view, groups, gate.Wall(g.Clock().UnixMilli())))
 	age := func(at gate.Wall) float64 {
 		return oneIf(at != 0) * max(0, g.Clock().Sub(time.UnixMilli(int64(at))).Seconds())
 	}
@@ -107,24 +102,6 @@ func (g *Gauges) collectTable(to collection) {
 	to.gauge("lockd_table_oldest_request_seconds", age(extremes.OldestRequest), "The longest present wait. Worry if it is above an hour: a holder may be stuck.")
 	to.gauge("lockd_table_sessions", float64(size.Sessions), "Live sessions. Worry if it grows steadily: a client leaks them.")
 	to.gauge("lockd_table_answers", float64(size.Replies), "Answers kept for repeats. Worry if it grows steadily: a client sends seq without acked.")
-}
-
-func collectResources(to collection, groups map[string]gate.UseCounts) {
-	for use, state := range [...]string{gate.Free: "free", gate.InUse: "in_use", gate.OutOfService: "out_of_service"} {
-		counts := map[string]int{"": 0}
-		for _, group := range slices.Sorted(maps.Keys(groups)) {
-			if len(counts) > maxGroups {
-				counts[""] += groups[group][use]
-			} else {
-				counts[group] = groups[group][use]
-			}
-		}
-		for group, count := range counts {
-			to.labelled("lockd_resources", prometheus.Labels{"group": group, "state": state}, float64(count),
-				"Resources that are free, in_use or out_of_service, by the reference above them. "+
-					"The empty group has those without one, and those beyond the first 100 groups.")
-		}
-	}
 }
 
 // scan returns the extremes and the resources of the table. Those of a million holds may be some seconds old.

@@ -203,3 +203,18 @@ groups:
         annotations:
           summary: The cluster is restored and not yet thawed, so it grants no locks.
           runbook_url: docs/ALERTS.md#lockdfrozen
+      # These two ignore a node without a leader, which misses the successes.
+      - alert: LockdJobOverdue
+        expr: max by (job, group) (lockd_resources_overdue and on (job, instance) lockd_has_leader == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A job has had no success for longer than expected.
+          runbook_url: docs/ALERTS.md#lockdjoboverdue
+      - alert: LockdResourceFailing
+        expr: max by (job, group) (lockd_resources_failing and on (job, instance) lockd_has_leader == 1) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Three or more jobs in a row have failed on a resource.
+          runbook_url: docs/ALERTS.md#lockdresourcefailing

@@ -387,3 +387,20 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdFrozen"}', value: 1}]
+  - name: A job is overdue and a device keeps failing. Others recover soon, or look bad only to a node that is cut off
+    interval: 1m
+    input_series:
+      - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x95'}
+      - {series: 'lockd_resources_overdue{job="lockd",instance="n1",group="jobs"}', values: '0x10 1x85'}
+      - {series: 'lockd_resources_failing{job="lockd",instance="n1",group="lab"}', values: '0x10 2x85'}
+      - {series: 'lockd_resources_overdue{job="lockd",instance="n1",group="ci"}', values: '0x10 1x3 0x80'}
+      - {series: 'lockd_resources_failing{job="lockd",instance="n1",group="ci"}', values: '0x10 1x10 0x75'}
+      - {series: 'lockd_has_leader{job="lockd",instance="n2"}', values: '0x95'}
+      - {series: 'lockd_resources_overdue{job="lockd",instance="n2",group="ci"}', values: '1x95'}
+      - {series: 'lockd_resources_failing{job="lockd",instance="n2",group="ci"}', values: '1x95'}
+    promql_expr_test:
+      - expr: group by (alertname, group) (count_over_time(ALERTS{alertstate="firing",group!=""}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdJobOverdue",group="jobs"}', value: 1}
+          - {labels: '{alertname="LockdResourceFailing",group="lab"}', value: 1}

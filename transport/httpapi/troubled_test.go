@@ -1,0 +1,82 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"lockd/api"
+)
+
+// finishJobs runs a job on ref for each failure. An empty failure is a success.
+func (h *harness) finishJobs(ref string, failures ...string) {
+	h.t.Helper()
+	for _, failure := range failures {
+		var grant api.LockAcquired
+		h.post("/v1/locks/acquire", fmt.Sprintf(`{"ref":%q,"run_id":"job","ttl":"1m"}`, ref)).is(200).read(&grant)
+		if failure != "" {
+			failure = fmt.Sprintf(`,"failure":%q`, failure)
+		}
+		release := fmt.Sprintf(`{"ref":%q,"run_id":"job","session":%q%s}`, ref, grant.Session, failure)
+		h.post("/v1/locks/release", release).is(200)
+	}
+}
+
+func (h *harness) hasTroubled(query, want string) {
+	h.t.Helper()
+	var page api.Overview
+	h.get("/v1/overview?" + query).is(200).read(&page)
+	refs := func(records []api.NamedTrackRecord) (list []string) {
+		for _, record := range records {
+			list = append(list, record.Ref)
+		}
+		return list
+	}
+	if got := fmt.Sprint(page.OverdueCount, refs(page.Overdue), page.FailingCount, refs(page.Failing)); got != want {
+		h.t.Errorf("overdue and failing with %q: %s, want %s", query, got, want)
+	}
+}
+
+func TestTheOverviewAndTheMetricsShowOverdueAndFailingResources(t *testing.T) {
+	withGauges(t, func(_ *testing.T, h *harness) {
+		ops, ann := h.user("ops", "admin"), h.user("ann", "read lab/a")
+		ops.post("/v1/resources/set", `{"ref":"jobs/a","expect":"20s"}`).is(200)
+		ops.post("/v1/resources/set", `{"ref":"jobs/b","expect":"10s"}`).is(200)
+		ops.post("/v1/resources/set", `{"ref":"lab/a"}`).is(200)
+		ops.post("/v1/resources/set", `{"ref":"lab/b"}`).is(200)
+		ops.finishJobs("lab/a", "x", "x")
+		ops.hasTroubled("", "0 [] 0 []")
+		ops.finishJobs("lab/a", "x")
+		ops.finishJobs("lab/b", "x", "x", "x", "x")
+		ops.get("/metrics").shows(`_overdue{group="jobs"} 0`, `_failing{group="lab"} 2`)
+
+		time.Sleep(21 * time.Second)
+		ops.get("/metrics").shows(`_overdue{group="jobs"} 2`, `_overdue{group="lab"} 0`)
+		ops.hasTroubled("", "2 [jobs/b jobs/a] 2 [lab/b lab/a]")
+		ops.hasTroubled("prefix=jobs/", "2 [jobs/b jobs/a] 0 []")
+		ops.hasTroubled("search=/B", "1 [jobs/b] 1 [lab/b]")
+		ann.hasTroubled("", "0 [] 1 [lab/a]")
+
+		ops.finishJobs("jobs/b", "")
+		ops.post("/v1/resources/remove", `{"ref":"lab/b"}`).is(200)
+		ops.hasTroubled("", "1 [jobs/a] 1 [lab/a]")
+		ops.get("/metrics").shows(`_overdue{group="jobs"} 1`, `_failing{group="lab"} 1`)
+	})
+}
+
+func TestManyOverdueResourcesAreCountedInABoundedResponse(t *testing.T) {
+	withGauges(t, func(t *testing.T, h *harness) {
+		ops := h.user("ops", "admin")
+		for i := range 130 {
+			ops.post("/v1/resources/set", fmt.Sprintf(`{"ref":"%d/j","expect":"1s"}`, 100+i)).is(200)
+		}
+		time.Sleep(2 * time.Second)
+		ops.hasTroubled("", "130 [100/j 101/j 102/j 103/j 104/j 105/j 106/j 107/j 108/j 109/j] 0 []")
+		metrics := ops.get("/metrics")
+		metrics.shows(`_overdue{group=""} 30`)
+		if series := strings.Count(string(metrics.body), "\nlockd_resources_overdue{"); series != 101 {
+			t.Errorf("%d series, want 101", series)
+		}
+	})
+}
