@@ -1,0 +1,77 @@
+// Sorts spans into lanes and computes their figures. A range has from and to, and its history is complete after
+// knownFrom. Figures count only that known time.
+
+export const isHold = ({ kind }) => kind !== "wait" && kind !== "freeze";
+export const hasFailed = ({ verdict }) => verdict === "failure";
+
+// union merges the pairs of a beginning and an end that overlap, and sorts them.
+export function union(intervals) {
+  const merged = [];
+  for (const [from, to] of intervals.toSorted((a, b) => a[0] - b[0])) {
+    const last = merged.at(-1);
+    if (last && from <= last[1]) last[1] = Math.max(last[1], to);
+    else merged.push([from, to]);
+  }
+  return merged;
+}
+
+// lanesOf returns a map with a lane for each resource, and for each name that has a span in the range.
+export function lanesOf(spans, resources, { from, to }) {
+  const lanes = new Map(resources.map((resource) => [resource.ref, { name: resource.ref, resource, spans: [] }]));
+  for (const span of spans) {
+    if (span.stop < from || span.arrival > to) continue;
+    if (!lanes.has(span.name)) lanes.set(span.name, { name: span.name, spans: [] });
+    lanes.get(span.name).spans.push(span);
+  }
+  return lanes;
+}
+
+// withFreezesAbove returns the spans of a lane and the freezes that cover it, the earliest first.
+export function withFreezesAbove({ name, spans }, lanes) {
+  const above = [...name.matchAll(/\//g)].flatMap(({ index }) => lanes.get(name.slice(0, index))?.spans ?? []);
+  return [...spans, ...above.filter((span) => span.kind === "freeze")].sort((a, b) => a.start - b.start);
+}
+
+function shareInUse({ spans }, { knownFrom, to }) {
+  const held = spans.filter(isHold).map(({ start, stop }) => [Math.max(start, knownFrom), Math.min(stop, to)]);
+  return union(held.filter(([a, b]) => a < b)).reduce((sum, [a, b]) => sum + b - a, 0) / (to - knownFrom);
+}
+
+// requestsOf returns one span for each request. A request for several names has a span in each of their lanes.
+function requestsOf(lanes, counts = ({ kind }) => kind !== "freeze" && kind !== "kept") {
+  const spans = lanes.flatMap((lane) => lane.spans).filter(counts);
+  return [...new Map(spans.map((span) => [`${span.user} ${span.run_id} ${span.arrival}`, span])).values()];
+}
+
+// figures describes one lane or several. A figure that nothing is known of is undefined.
+export function figures(lanes, range) {
+  const isKnown = (at) => at >= range.knownFrom && at <= range.to;
+  const requests = requestsOf(lanes).filter((span) => isKnown(span.start));
+  const waits = requests.filter(isHold).map((span) => span.waited_ms).sort((a, b) => a - b);
+  const quantile = (q) => waits[Math.ceil(q * waits.length) - 1];
+  // The lane of a pool or tree itself is no capacity, and would lower the mean.
+  const members = lanes.filter((lane) => lane.resource || lane.spans.some((s) => isHold(s) && s.scope !== "tree"));
+  const counted = members.length > 0 ? members : lanes.filter((lane) => lane.spans.some(isHold));
+  const hasShare = counted.length > 0 && range.knownFrom < range.to;
+  return {
+    share: hasShare ? counted.reduce((sum, lane) => sum + shareInUse(lane, range), 0) / counted.length : undefined,
+    names: counted.length, typicalWait: quantile(0.5), longWait: quantile(0.9), grants: waits.length,
+    unserved: requests.filter((span) => span.kind === "wait" && span.ended_at).length,
+    failures: requestsOf(lanes, (span) => hasFailed(span) && isKnown(span.stop)).length,
+  };
+}
+
+// queueLengths divides the range into columns, and returns for each the most requests that waited at once.
+export function queueLengths(lanes, { from, to }, columns) {
+  const changes = requestsOf(lanes).filter(({ arrival, start }) => arrival < start && start > from)
+    .flatMap(({ arrival, start }) => [[arrival, 1], [start, -1]]).sort((a, b) => a[0] - b[0] || a[1] - b[1]);
+  let length = 0, next = 0;
+  return Array.from({ length: columns }, (_, column) => {
+    let most = length;
+    for (; changes[next]?.[0] < from + ((column + 1) * (to - from)) / columns; next++) {
+      length += changes[next][1];
+      most = Math.max(most, length);
+    }
+    return most;
+  });
+}
