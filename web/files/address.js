@@ -3,6 +3,8 @@
 //   view=cluster           the cluster in place of the locks
 //   view=losses, older     the expiries and breaks in place of the list, and a page of them
 //   view=resources         the resources in place of the list; group, state and older narrow them
+//   view=timeline          the timeline in place of the list
+//   of or ofkey            its tree or key; range and until choose its time
 //   search, order, skip    the list
 //   open                   an open branch of the tree; it may be repeated
 //   key or ref, after      the chosen lock, and a page of its queue
@@ -19,7 +21,11 @@ export function link(changes) {
   return `#${next}`.replaceAll("%2F", "/");
 }
 
-export const linkToView = (view) => link({ view, older: "", group: "", state: "" });
+export const linkToView = (view) =>
+  link({ view, older: "", group: "", state: "", skip: "", of: "", ofkey: "", until: "" });
+
+export const linkToTimeline = ({ key, ref }, search) =>
+  link({ view: "timeline", of: ref, ofkey: key, search, skip: "", key: "", ref: "" });
 
 export const linkToGroup = (group) => link({ view: "resources", group, state: "", older: "", key: "", ref: "" });
 

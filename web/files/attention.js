@@ -1,10 +1,11 @@
-// What needs a person: freezes, tree locks, kept failures, and the losses of the last hour. It stands
-// above the list, and is short enough for the first screen of a phone.
+// What needs a person: overdue jobs, failing devices, freezes, tree locks, kept failures, and the losses of
+// the last hour. It stands above the list, and is short enough for the first screen of a phone.
 
 import { linkToLock, linkToView } from "./address.js";
 import { h } from "./dom.js";
 import { joined, nameText, number, ownReason, path, separated, sub, text, timeLeft } from "./format.js";
 import { freezeInBrief } from "./freeze.js";
+import { failuresInBrief, successInBrief } from "./record.js";
 
 // Beyond maxDescribed of a kind, only the names are shown.
 const maxDescribed = 2;
@@ -27,7 +28,13 @@ const holdInLine = (hold) =>
 // widestFirst keeps a frozen tree ahead of devices that are out of service.
 const widestFirst = (freezes) => [...freezes].sort((a, b) => a.ref.split("/").length - b.ref.split("/").length);
 
-export const attention = ({ attention: holds = [], freezes = [], freeze_count } = {}, losses = []) => [
+export const troubledResources = ({ overdue = [], overdue_count, failing = [], failing_count }) => [
+  records("failed", "Overdue", overdue, successInBrief, overdue_count),
+  records("failed", "Keeps failing", failing, failuresInBrief, failing_count),
+];
+
+export const attention = ({ attention: holds = [], freezes = [], freeze_count, ...rest } = {}, losses = []) => [
+  troubledResources(rest),
   records("frozen", "Frozen", widestFirst(freezes), freezeInBrief, freeze_count),
   records("locked", "Tree locks", holds.filter((hold) => !hold.failure), holdInLine),
   records("failed", "Kept after a failure", holds.filter((hold) => hold.failure), holdInLine),

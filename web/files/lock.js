@@ -1,6 +1,6 @@
 // One lock: who holds it, who is next, how the last holds ended, and what to do.
 
-import { address, link, linkToGroup, linkToLock } from "./address.js";
+import { address, link, linkToGroup, linkToLock, linkToTimeline } from "./address.js";
 import { get, pathOf } from "./api.js";
 import { askToBreak, askToLift, askToPromote, askToRemove, isLiftable, reasonAndFailure } from "./break.js";
 import { h } from "./dom.js";
@@ -15,6 +15,7 @@ import {
   needsLevel4,
 } from "./hold.js";
 import { queue } from "./queue.js";
+import { trackRecord } from "./record.js";
 import { useCounts } from "./resources.js";
 
 const pageSize = 20;
@@ -51,9 +52,11 @@ export async function lock(name, status, access) {
     mayBreak && hasLevel3(status) && !wait.first && !wait.promoted_by && !wait.through &&
       button("plain", "Let it go first …", () => askToPromote(name, wait))];
   return h("div", { "data-key": JSON.stringify(name) },
-    title(state), sub(summary(state, references.length + frozenBelow.length)),
+    title(state), h("div", { class: "title" }, sub(summary(state, references.length + frozenBelow.length)),
+      hasLevel4(status) && h("a", { href: linkToTimeline(state) }, "Timeline")),
     group?.counts && h("p", {}, h("a", { href: linkToGroup(name.ref) }, group.resources[0].ref === name.ref ? "A resource" : "Its resources"),
       ": ", joined(useCounts(group.counts), group.waiter_count && `${number(group.waiter_count)} waiting`)),
+    group?.counts && group.resources[0].ref === name.ref && trackRecord(group.resources[0]),
     isTreeOnly && h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks and freezes."),
     otherKind,
     state.freezes?.map((freeze) => freezeNotice(freeze, state, mayBreak)),

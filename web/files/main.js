@@ -2,7 +2,7 @@
 
 import { address, chosenName, link, linkToLock, linkToView } from "./address.js";
 import { get, send } from "./api.js";
-import { attention } from "./attention.js";
+import { attention, troubledResources } from "./attention.js";
 import { cluster, linkToNode, nodesDown, quorum, withoutLeader } from "./cluster.js";
 import { byID, h, update } from "./dom.js";
 import { joined, nameText, path, plainPath, time } from "./format.js";
@@ -14,11 +14,13 @@ import { lock, title } from "./lock.js";
 import { losses, readRecent, recentLosses } from "./losses.js";
 import { resources } from "./resources.js";
 
-// The page reads again after busyMS if there were events, and after idleMS without: a failed node
-// and a renewed lease make none.
+// The page reads again after busyMS if there were events, and after idleMS without: a failed node,
+// a renewed lease and a job that becomes overdue make none.
 const busyMS = 1000, idleMS = 3000, typingMS = 150;
 
-const views = new Map([["", "Locks"], ["resources", "Resources"], ["losses", "Lost"], ["cluster", "Cluster"]]);
+const views = new Map([
+  ["", "Locks"], ["resources", "Resources"], ["timeline", "Timeline"], ["losses", "Lost"], ["cluster", "Cluster"],
+]);
 
 const state = {
   status: null, access: null, mustSignIn: false,
@@ -74,17 +76,31 @@ function readViews(show) {
       return [title(name), h("p", {}, path(error.message))];
     }));
   };
-  const other = new Map([["losses", losses], ["resources", () => whenKnown().then(() => resources(state.status, state.access))]])
-    .get(address().get("view"));
+  const other = new Map([
+    ["losses", losses], ["resources", () => whenKnown().then(() => resources(state.status, state.access))],
+    ["timeline", () => whenKnown().then(() => timeline((view) => show("list", view)))],
+  ]).get(address().get("view"));
   if (other) {
-    for (const id of ["attention", "recent"]) show(id, false);
-    return [status, access, name && showLock(), other().then((view) => show("list", view))];
+    show("recent", false);
+    return [status, access, name && showLock(), other().then((view) => show("list", view)),
+      aboveResources().then((view) => show("attention", view))];
   }
   const page = readList(), recent = readRecent();
   return [status, access, name && showLock(), page.then(list).then((view) => show("list", view)),
     recent.then((shown) => show("recent", recentLosses(shown))),
     Promise.all([page, recent]).then(([names, shown]) => show("attention", !address().has("search") && attention(names, shown)))];
 }
+
+// aboveResources names the overdue and failing resources, which may be on any page of their list.
+async function aboveResources() {
+  const { view, group, search } = Object.fromEntries(address());
+  if (view !== "resources" || search) return false;
+  return troubledResources(await get("overview", { prefix: group && `${group}/`, limit: 1 }));
+}
+
+// timeline loads its code on first use. A browser may remember a failed import until the page is loaded again.
+const timeline = (show) => import("./timeline.js").then((code) => code.timeline(state.status, state.access, show),
+  () => h("p", {}, "The timeline could not be loaded. Reload the page."));
 
 function showHeader() {
   const { status, access, failure } = state;
@@ -144,7 +160,8 @@ async function navigate() {
   update("views", [...views].map(([id, label]) =>
     h("a", { href: linkToView(id), "aria-current": id === view && "page" }, label)));
   update("orders", view === "" && orders());
-  const find = view === "resources" ? "Filter by name or label, such as os=android" : "Find a name, program, host or reason";
+  const find = ["resources", "timeline"].includes(view)
+    ? "Filter by name or label, such as os=android" : "Find a name, program, host or reason";
   Object.assign(byID("search"), { placeholder: find, ariaLabel: find });
   const search = address().get("search") ?? "";
   if (byID("search").value.trim() !== search) byID("search").value = search;

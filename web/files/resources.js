@@ -1,6 +1,6 @@
 // The resources: which are free, in use or out of service, and their one queue. They come from the node's own table.
 
-import { address, chosenName, link, linkToLock } from "./address.js";
+import { address, chosenName, link, linkToLock, linkToTimeline } from "./address.js";
 import { get } from "./api.js";
 import { askToBreak, askToLift, isLiftable } from "./break.js";
 import { h } from "./dom.js";
@@ -8,6 +8,7 @@ import { commands, duration, joined, linked, number, ownReason, path, program, s
 import { askToFreezeDevice, askToUnfreeze, freezeInBrief } from "./freeze.js";
 import { askToBorrow, askToRelease, askToRepair, hasLevel4, mayBreakSome, mayHoldSomeTree, mayRelease } from "./hold.js";
 import { selector } from "./queue.js";
+import { trackRecord } from "./record.js";
 
 const pageSize = 100;
 
@@ -17,12 +18,17 @@ const states = { free: "free", in_use: "in use", out_of_service: "out of service
 export const useCounts = (counts) => joined(...Object.entries(states).map(([state, label]) =>
   (counts[state] > 0 || state === "free") && h("span", { class: counts[state] > 0 && state }, `${number(counts[state])} ${label}`)));
 
+// parseFilter divides a search into conditions on labels and other words.
+export function parseFilter(search) {
+  const all = search.split(/\s+/).filter(Boolean), isCondition = (word) => /^[a-z][a-z0-9_.-]*!?=./.test(word);
+  return { where: all.filter(isCondition), words: all.filter((word) => !isCondition(word)) };
+}
+
 export async function resources(status, access) {
   const { group, state, older, search = "" } = Object.fromEntries(address());
-  const words = search.split(/\s+/), isCondition = (word) => /^[a-z][a-z0-9_.-]*!?=./.test(word);
+  const { where, words } = parseFilter(search);
   const read = (after) => get("resources", {
-    ref: group, state, after, where: words.filter(isCondition), search: words.filter((word) => !isCondition(word)).join(" "),
-    limit: pageSize, consistency: "stale",
+    ref: group, state, after, where, search: words.join(" "), limit: pageSize, consistency: "stale",
   });
   const [first, later] = await Promise.all([read(), older && read(older)]), page = later || first;
   if (!first.counts && !first.waiters) return empty(search || group);
@@ -30,7 +36,9 @@ export async function resources(status, access) {
     h("a", { class: id, href: link({ state: id === state ? "" : id, older: "" }), "aria-current": id === state && "true" },
       h("b", {}, number(first.counts?.[id] ?? 0)), " ", label));
   return [
-    group && h("p", {}, "Below ", h("b", {}, path(group)), " · ", h("a", { href: link({ group: "", older: "" }) }, "Show all")),
+    group && h("p", {}, joined(["Below ", h("b", {}, path(group))],
+      h("a", { href: linkToTimeline({ ref: group }, where.join(" ")) }, "Timeline"),
+      h("a", { href: link({ group: "", older: "" }) }, "Show all"))),
     h("div", { class: "tiles" }, tiles, h("span", {}, h("b", {}, number(first.waiter_count ?? 0)), " waiting")),
     h("div", { class: "lab" },
       h("div", {}, table("Resources", ["Name", "State", "Labels", "Action"], ["Action"],
@@ -55,7 +63,7 @@ function row(resource, status, access) {
   };
   return h("tr", { "data-key": ref, class: chosenName()?.ref === ref && "chosen", onclick },
     h("th", { scope: "row" }, h("a", { class: "name", href: linkToLock({ ref }) }, path(ref))),
-    h("td", {}, h("b", { class: state }, states[state]),
+    h("td", {}, h("b", { class: state }, states[state]), trackRecord(resource),
       freezes.map((freeze) => h("div", { class: "sub whole" },
         joined(["frozen", freeze.ref !== ref && [" with ", path(freeze.ref)]], freezeInBrief(freeze)))),
       hold && h("div", { class: "sub whole" }, joined(

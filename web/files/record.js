@@ -1,0 +1,24 @@
+// The track record of a resource in words. The node judges whether it is overdue or failing.
+
+import { h } from "./dom.js";
+import { count, duration, joined, text, time } from "./format.js";
+
+const ago = (at) => time(at, `${duration(Math.max(0, Date.now() - Date.parse(at)))} ago`);
+
+// withoutZeros makes "26h" of "26h0m0s".
+const withoutZeros = (length) => length.replace("m0s", "m").replace(/h0m$/, "h");
+
+export const successInBrief = ({ succeeded_at, expect }) =>
+  joined(succeeded_at ? ["last success ", ago(succeeded_at)] : "no success yet",
+    expect && `expected every ${withoutZeros(expect)}`);
+
+export const failuresInBrief = ({ failures, last_failure }) =>
+  joined(`${count(failures, "failure")} in a row`, text(last_failure));
+
+const line = (alarm, words) =>
+  h("div", { class: "sub whole" }, joined(alarm && h("b", { class: "bad" }, `▲ ${alarm}`), words));
+
+export const trackRecord = (resource) => [
+  resource.expect && line(resource.overdue && "overdue", successInBrief(resource)),
+  resource.failures && line(resource.failing && "failing", failuresInBrief(resource)),
+];
