@@ -125,6 +125,8 @@ func TestBelowLevel4ThePageSaysSoAndOffersLocks(t *testing.T) {
 	b.look("level-3")
 	b.press("audit" + kb.Enter)
 	b.sees("#lock", "Holder lockd-page .* Reason audit")
+	b.show("view=timeline")
+	b.sees("#timeline", "The timeline needs level 4, and the cluster is at level 3.* lockctl upgrade finish")
 	b.show("")
 	b.sees("#attention", "^Tree locks shelf and all below audit")
 	c.post("/v1/upgrade/finish", "{}")

@@ -228,10 +228,21 @@ func (b *tab) look(name string) {
 		if wide := b.evaluate(`[...document.querySelectorAll("html, section, dialog")].filter(e => e.scrollWidth > e.clientWidth)`); wide != "" {
 			b.t.Errorf("%s, %s: too wide: %s", name, screen.name, wide)
 		}
-		if folder := os.Getenv("LOCKD_SCREENSHOTS"); folder != "" {
-			if err := os.WriteFile(filepath.Join(folder, name+"-"+screen.name+".png"), run(b, chromedp.CaptureScreenshot()), 0o644); err != nil {
-				b.t.Fatal(err)
-			}
-		}
+		b.screenshot(name + "-" + screen.name)
+	}
+	call(b, emulation.SetEmulatedVisionDeficiency, emulation.SetEmulatedVisionDeficiencyParams{Type: "achromatopsia"})
+	b.screenshot(name + "-grey")
+	call(b, emulation.SetEmulatedVisionDeficiency, emulation.SetEmulatedVisionDeficiencyParams{Type: "none"})
+}
+
+func (b *tab) screenshot(name string) {
+	b.t.Helper()
+	folder := os.Getenv("LOCKD_SCREENSHOTS")
+	if folder == "" {
+		return
+	}
+	picture := run(b, chromedp.CaptureScreenshot())
+	if err := os.WriteFile(filepath.Join(folder, name+".png"), picture, 0o644); err != nil {
+		b.t.Fatal(err)
 	}
 }

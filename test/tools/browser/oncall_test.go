@@ -82,7 +82,7 @@ func TestHoldATreeTakeAWaiterOutAndRelease(t *testing.T) {
 	b.clickOn("Stop waiting …")
 	b.sees("dialog", "Stop waiting for prod")
 	b.click("#action-confirm")
-	b.sees("#lock", "^prod Close reference · not held itself Freeze it")
+	b.sees("#lock", "^prod Close reference · not held itself Timeline Freeze it")
 
 	b.clickOn("Take a tree lock")
 	b.sees("dialog", "Take a tree lock")
@@ -155,7 +155,7 @@ func TestThePageShowsSlotsPoolsAndBothKindsOfAName(t *testing.T) {
 	c.post("/v1/locks/acquire", `{"refs":[{"ref":"lab/galaxy"},{"ref":"lab/pixel"}],"any":2,"run_id":"ui",`+
 		`"session":%q,"wait":"1h","poll":"0s"}`, c.session("pytest on runner-9", "10m"))
 	b.open(c.link(c.Nodes[0], real.Credentials()) + "&ref=shop")
-	b.sees("#lock", "1 of 2 slots taken The key of this name is in use, too.* Slot 0, with a limit of 2")
+	b.sees("#lock", "1 of 2 slots taken Timeline The key of this name is in use, too.* Slot 0, with a limit of 2")
 	b.sees(`[data-key="ref shop"]`, "1 of 2 slots also in use as a key")
 	b.sees(`[data-key="key lab/galaxy/usb"]`, "ignores the tree lock on lab/galaxy")
 	b.show("key=lab/galaxy/usb")
