@@ -63,12 +63,14 @@ function row(resource, status, access) {
   };
   return h("tr", { "data-key": ref, class: chosenName()?.ref === ref && "chosen", onclick },
     h("th", { scope: "row" }, h("a", { class: "name", href: linkToLock({ ref }) }, path(ref))),
-    h("td", {}, h("b", { class: state }, states[state]), trackRecord(resource),
+    h("td", {}, h("b", { class: state }, states[state]),
       freezes.map((freeze) => h("div", { class: "sub whole" },
         joined(["frozen", freeze.ref !== ref && [" with ", path(freeze.ref)]], freezeInBrief(freeze)))),
       hold && h("div", { class: "sub whole" }, joined(
         hold.ref !== ref && ["with all of ", path(hold.ref)], hold.run_id ? program(hold) : "closed", hold.user,
-        ownReason(hold), hold.failure && ["failed: ", text(hold.failure)], hold.ends_at && `${timeLeft(hold.ends_at)} left`))),
+        ownReason(hold), hold.failure && ["failed: ", text(hold.failure)],
+        hold.ends_at && `${timeLeft(hold.ends_at)} left`)),
+      trackRecord(resource)),
     h("td", {}, Object.entries(labels).sort().map(([key, value]) => [h("span", { class: "label" }, text(`${key}=${value}`)), " "])),
     h("td", { class: "num" }, status.leader && actions(resource, hold, status, access)));
 }
