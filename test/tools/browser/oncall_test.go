@@ -56,7 +56,8 @@ func TestASearchBelowATreeLockDoesNotLookFree(t *testing.T) {
 	b.sees("#list", "^A tree lock covers payments and all below.*“audit”.* It ends in 2 h 59 min, at")
 	b.look("below-tree-lock")
 	b.show("ref=payments/refunds")
-	b.sees("main", "payments and all below lockctl on ann-laptop .* 2 h 59 min left.*not held itself Covered by payments")
+	b.sees("main", "payments and all below lockctl on ann-laptop .* 2 h 59 min left.*"+
+		"not held itself Timeline Covered by payments")
 	b.click("#list .name")
 	b.sees("#lock", "only its tree locks.*Reason audit.*Ends in 2 h.*a rule such as break payments")
 	b.sees("#lock button", "^$")

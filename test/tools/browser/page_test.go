@@ -51,7 +51,7 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	b.sees("main", "devices.*Take it away")
 	b.look("three")
 
-	b.press(kb.Tab + kb.Tab + kb.Enter)
+	b.press(kb.Tab + kb.Tab + kb.Tab + kb.Enter)
 	b.sees("dialog", "Holder deploy.sh on runner-3.* Held for .* is told .* Next deploy.sh on runner-5")
 	b.look("break")
 	c.Leader().Kill()
