@@ -199,11 +199,13 @@ func TestEncodingsOfLevel4EqualTheGoldenFiles(t *testing.T) {
 		checkGolden(t, "level4_command_"+name, AppendCommand(nil, &gate.Command{Op: op}))
 	}
 	freezes := []gate.FreezeRecord{{
-		Name: ref("prod"), ID: "weekend", Since: 5, User: "kim#2", Client: client, Reason: "rest", Window: gate.Window{Token: 9},
+		Name: ref("prod"), ID: "weekend", Since: 5, User: "kim#2", Client: client, Reason: "rest",
+		Window: gate.Window{Token: 9},
 	}}
 	retry := gate.Hold{Name: ref("lab/a"), Unrepaired: &gate.Unrepaired{Reason: "build 7", Failure: "exit 3", Until: 6}}
 	conflict := gate.Conflict{Name: ref("prod/db"), Holders: []gate.Hold{retry}, Freezes: freezes}
-	checkGolden(t, "level4_result", AppendResult(nil, &gate.Result{Freezes: freezes, Conflicts: []gate.Conflict{conflict}}))
+	checkGolden(t, "level4_result",
+		AppendResult(nil, &gate.Result{Freezes: freezes, Conflicts: []gate.Conflict{conflict}}))
 	request := &gate.Request{Wants: wants, Nesting: gate.Nesting{Runs: "deploy\n", Through: "prod\n"}}
 	checkGolden(t, "level4_request", encode(nil, request, requestFields))
 	checkGolden(t, "level4_hold", encode(nil, &gate.Hold{Name: ref("lab/a"), Waited: time.Second}, holdFields))

@@ -243,7 +243,8 @@ func randomOpOfLevel4(random *rand.Rand, run string, hold *gate.Hold) gate.Op {
 	case what == 0:
 		return &gate.SetFreeze{Name: name, ID: id, Reason: "stop", For: pick(random, 0, time.Hour)}
 	case what < 4:
-		return pick(random, &gate.Unfreeze{Name: name}, &gate.Unfreeze{Name: name, ID: id}, &gate.Unfreeze{Name: name, All: true})
+		return pick(random, &gate.Unfreeze{Name: name}, &gate.Unfreeze{Name: name, ID: id},
+			&gate.Unfreeze{Name: name, All: true})
 	case what == 4:
 		return &gate.Break{Name: hold.Name, Token: hold.Token, Lift: true}
 	case what < 7:

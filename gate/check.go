@@ -185,7 +185,8 @@ func (c *checker) reply(cache *replyCache, r *Reply) {
 func (c *checker) history(h *history) {
 	last := uint64(0)
 	for _, e := range h.endings {
-		if e.Name != h.name || e.Order <= last || e.Order > c.counters.Ending || e.By != nil && e.End != EndBroken && e.End != EndReleased {
+		hasStrayOperator := e.By != nil && e.End != EndBroken && e.End != EndReleased
+		if e.Name != h.name || e.Order <= last || e.Order > c.counters.Ending || hasStrayOperator {
 			c.fail("%v: ending %d is out of place", h.name, e.Order)
 		}
 		last = e.Order

@@ -48,7 +48,8 @@ func universeNames() []gate.Name {
 }
 
 func newGenerator(s source, m *model) *generator {
-	return &generator{source: s, model: m, queuedAs: map[gate.Op]uint64{}, seqs: map[uint64]uint64{}, hasLab: s.n(2) == 1, hasFreezes: s.n(3) > 0}
+	return &generator{source: s, model: m, queuedAs: map[gate.Op]uint64{}, seqs: map[uint64]uint64{},
+		hasLab: s.n(2) == 1, hasFreezes: s.n(3) > 0}
 }
 
 func (g *generator) chance(percent int) bool { return g.n(100) < percent }

@@ -12,8 +12,9 @@ import (
 
 // farmStops are the commands that stop a farm, and let it go on.
 var farmStops = map[string][2]gate.Op{
-	"tree-lock": {&gate.Acquire{Run: "ops", Wants: []gate.Want{{Name: farmRoot, Scope: gate.Tree}}}, &gate.ReleaseRun{Run: "ops"}},
-	"freeze":    {&gate.SetFreeze{Name: farmRoot, ID: "f", Reason: "x"}, &gate.Unfreeze{Name: farmRoot}},
+	"tree-lock": {&gate.Acquire{Run: "ops", Wants: []gate.Want{{Name: farmRoot, Scope: gate.Tree}}},
+		&gate.ReleaseRun{Run: "ops"}},
+	"freeze": {&gate.SetFreeze{Name: farmRoot, ID: "f", Reason: "x"}, &gate.Unfreeze{Name: farmRoot}},
 }
 
 // crowds return the acquire of the i-th job, apart from its run and its wait.

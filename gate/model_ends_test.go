@@ -126,7 +126,8 @@ func (m *model) breakHold(op *gate.Break) gate.Result {
 			s.Lost++
 			m.loser = *s
 		}
-		m.endHold(h, map[bool]gate.End{false: gate.EndBroken, true: gate.EndReleased}[op.Lift], &gate.Breaker{Reason: op.Reason, Client: op.Client})
+		m.endHold(h, map[bool]gate.End{false: gate.EndBroken, true: gate.EndReleased}[op.Lift],
+			&gate.Breaker{Reason: op.Reason, Client: op.Client})
 		if h.Run == "" {
 			h.Run = h.Window.Run
 			m.counters.Ending++ // in the list of breaks

@@ -87,7 +87,9 @@ func (m *model) has(r gate.Request, w gate.Want) bool {
 	if !holds || strength(own) != m.full(r.Run, w, r.Limit) {
 		return false
 	}
-	hotfixes := those(m.holdsInTheWay(r, []gate.Want{w}), func(h gate.Hold) bool { return h.Through != "" || through(r) != nil })
+	hotfixes := those(m.holdsInTheWay(r, []gate.Want{w}), func(h gate.Hold) bool {
+		return h.Through != "" || through(r) != nil
+	})
 	return !takesOver(r, own) || hotfixes == nil && !avoids(r, own) && m.freezesAgainst(r, strength(own)) == nil
 }
 
@@ -119,7 +121,9 @@ func passes(r gate.Request, h gate.Hold, w gate.Want) bool {
 
 func isHotfix(r gate.Request) bool {
 	return !slices.ContainsFunc(r.Wants, func(w gate.Want) bool {
-		return !slices.ContainsFunc(through(r), func(ref string) bool { return covers(reference(ref), gate.Tree, w.Name, gate.Node) })
+		return !slices.ContainsFunc(through(r), func(ref string) bool {
+			return covers(reference(ref), gate.Tree, w.Name, gate.Node)
+		})
 	})
 }
 

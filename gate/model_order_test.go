@@ -17,9 +17,10 @@ func (m *model) turnOf(own gate.Request) uint64 {
 	turn := uint64(math.MaxUint64)
 	for _, r := range m.requests {
 		for _, h := range m.holds {
-			if slices.Contains(family(own), h.Run) && r.Run != h.Run && slices.ContainsFunc(m.matching(r), func(w gate.Want) bool {
-				return conflict(m.standing(r, w), strength(h)) || w.Name == h.Name && m.competes(r, w.Name)
-			}) {
+			if slices.Contains(family(own), h.Run) && r.Run != h.Run &&
+				slices.ContainsFunc(m.matching(r), func(w gate.Want) bool {
+					return conflict(m.standing(r, w), strength(h)) || w.Name == h.Name && m.competes(r, w.Name)
+				}) {
 				turn = min(turn, r.Place.Turn)
 			}
 		}

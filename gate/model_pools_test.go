@@ -24,7 +24,8 @@ func (m *model) had(r gate.Request) (wants []gate.Want) {
 	for _, inSession := range []bool{true, false} {
 		for _, h := range m.holds {
 			for _, w := range r.Wants {
-				if h.Run == r.Run && strength(h) == m.full(r.Run, w, r.Limit) && m.has(r, w) && (h.Session == session) == inSession {
+				if h.Run == r.Run && strength(h) == m.full(r.Run, w, r.Limit) && m.has(r, w) &&
+					(h.Session == session) == inSession {
 					wants = append(wants, w)
 				}
 			}
@@ -55,7 +56,8 @@ func (m *model) obtainable(r gate.Request, ahead []gate.Request) (granted gate.R
 		return r, false
 	}
 	free := slices.DeleteFunc(lacking, func(w gate.Want) bool {
-		return !m.isOpen(r, w, m.holds) || m.isShut(r, w) || len(m.requestsInTheWay(r.Run, []gate.Want{w}, r.Limit, ahead)) > 0
+		return !m.isOpen(r, w, m.holds) || m.isShut(r, w) ||
+			len(m.requestsInTheWay(r.Run, []gate.Want{w}, r.Limit, ahead)) > 0
 	})
 	first := int(m.counters.Token % uint64(len(r.Wants)))
 	turns := slices.Concat(r.Wants[first:], r.Wants[:first])

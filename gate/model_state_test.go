@@ -60,7 +60,9 @@ func shownMode(w gate.Want, limit uint32) gate.Mode {
 // blockedBy lists the runs in the way of a request, sorted: holders, and those ahead.
 func (m *model) blockedBy(r gate.Request) []string {
 	var runs []string
-	lacking := slices.DeleteFunc(m.lacking(r), func(w gate.Want) bool { return m.freezesAgainst(r, m.full(r.Run, w, r.Limit)) != nil })
+	lacking := slices.DeleteFunc(m.lacking(r), func(w gate.Want) bool {
+		return m.freezesAgainst(r, m.full(r.Run, w, r.Limit)) != nil
+	})
 	for _, earlier := range m.requestsInTheWay(r.Run, lacking, r.Limit, m.ahead(r)) {
 		runs = append(runs, earlier.Run)
 	}

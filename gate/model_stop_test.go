@@ -142,7 +142,9 @@ func (m *model) keepOf(h gate.Hold, failure string, counts, bySession, succeeded
 		}
 	}
 	if h.Keep != nil && bySession {
-		return &gate.Keep{For: h.Keep.For, Reason: h.Keep.Reason, Failure: cmp.Or(failure, cmp.Or(again, new(gate.Keep)).Failure)}
+		return &gate.Keep{
+			For: h.Keep.For, Reason: h.Keep.Reason, Failure: cmp.Or(failure, cmp.Or(again, new(gate.Keep)).Failure),
+		}
 	}
 	if h.KeepOnFailure > 0 && failure != "" {
 		return &gate.Keep{For: h.KeepOnFailure, Reason: cmp.Or(h.Reason, "kept after a failure: "+failure), Failure: failure}

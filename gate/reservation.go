@@ -8,7 +8,8 @@ package gate
 // Reserve returns an id for a session that an Acquire with Open may open. The table does not know of the
 // reservation. ok is false if the table could not open the session.
 func (c Counters) Reserve(nonce uint64) (id SessionID, ok bool) {
-	return SessionID{max(c.Number, c.Fence) + 1 + nonce%reservedNumbers, nonce}, c.has(sessionsCanBeReserved) && !c.IsFrozen()
+	number := max(c.Number, c.Fence) + 1 + nonce%reservedNumbers
+	return SessionID{number, nonce}, c.has(sessionsCanBeReserved) && !c.IsFrozen()
 }
 
 // isReservable reports whether a session with that number may still be opened.

@@ -100,7 +100,9 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 		return p.parseDowngrade()
 	case "break":
 		name, token, err := parseName(p.plain[0])
-		p.cmd.Op = &gate.Break{Name: name, Token: token, Request: s.request(p.options["request"]), Reason: "stuck", Lift: p.options["lift"] != ""}
+		p.cmd.Op = &gate.Break{
+			Name: name, Token: token, Request: s.request(p.options["request"]), Reason: "stuck", Lift: p.options["lift"] != "",
+		}
 		return err
 	case "promote":
 		name, _, err := parseName(p.plain[0])

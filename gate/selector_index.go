@@ -209,8 +209,9 @@ func (q *lineSearch) withPrefix(prefix string, yield func(line) bool) bool {
 	}
 }
 
-// earliestAlike returns the first request of all lines that begin with alike, and so require the same pairs. If it counts,
-// ok is true, and the other lines need no look. So a crowd of selectors that each exclude another device costs one lookup.
+// earliestAlike returns the first request of all lines that begin with alike, and so require the same pairs.
+// If it counts, ok is true, and the other lines need no look. So a crowd of selectors that each exclude another
+// device costs one lookup.
 func (q *lineSearch) earliestAlike(alike string) (least queueEntry, ok bool) {
 	least, _ = q.tree.Least(indexKey{text: alike}, isBelow[queueEntry](alike), func(queueEntry) bool { return false })
 	isTooLate := !least.Place.before(q.first.end)

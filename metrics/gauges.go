@@ -91,12 +91,14 @@ func (g *Gauges) collectTable(to collection) {
 	}
 	to.gauge("lockd_table_highest_token", float64(view.Counters().Token), "The highest token granted.")
 	to.gauge("lockd_backup_timestamp_seconds", float64(view.Counters().BackupAt/1000), "When the last backup was saved, or 0. Worry if it is older than you can afford to lose.")
-	to.gauge("lockd_frozen", oneIf(view.Counters().IsFrozen()), "1 while the cluster is restored and not yet thawed, until grants begin. Worry if no one is about to run lockctl thaw.")
+	to.gauge("lockd_frozen", oneIf(view.Counters().IsFrozen()), "1 while the cluster is restored and not yet thawed, "+
+		"until grants begin. Worry if no one is about to run lockctl thaw.")
 	to.gauge("lockd_table_holds", float64(size.Holds), "Holds, lock delays included. Worry if it grows steadily: a client does not release.")
 	to.gauge("lockd_table_persistent_holds", float64(extremes.Persistent), "Holds without a session. Worry if you expect none: they stay when their owner dies.")
 	to.gauge("lockd_table_oldest_hold_seconds", age(extremes.OldestHold), "The age of the oldest hold. Worry if it is above that of your longest job.")
 	to.gauge("lockd_table_freezes", float64(extremes.Freezes), "Freezes that stand. lockctl freezes lists them.")
-	to.gauge("lockd_table_oldest_freeze_seconds", age(extremes.OldestFreeze), "The age of the oldest freeze. Worry if it is above your longest planned stop: it may be forgotten.")
+	to.gauge("lockd_table_oldest_freeze_seconds", age(extremes.OldestFreeze),
+		"The age of the oldest freeze. Worry if it is above your longest planned stop: it may be forgotten.")
 	to.gauge("lockd_table_requests", float64(size.Requests), "Waiting requests.")
 	to.gauge("lockd_table_longest_queue", float64(extremes.LongestQueue), "The most requests that wait at one name. Worry if it nears 1000, the limit for one client.")
 	to.gauge("lockd_table_oldest_request_seconds", age(extremes.OldestRequest), "The longest present wait. Worry if it is above an hour: a holder may be stuck.")

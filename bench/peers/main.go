@@ -68,7 +68,8 @@ func (o *options) write(found *report.Report, stdout io.Writer) error {
 	if err := compare.Chart(&chart, found, o.ours); err != nil {
 		return err
 	}
-	title := "# " + o.title + "\n\n[PERFORMANCE.md](../PERFORMANCE.md) says what is measured, and which command writes this page.\n\n"
+	title := "# " + o.title + "\n\n[PERFORMANCE.md](../PERFORMANCE.md) says what is measured, " +
+		"and which command writes this page.\n\n"
 	if o.svg != "" {
 		title += fmt.Sprintf("![chart](%s)\n\n", filepath.Base(o.svg))
 	}

@@ -59,7 +59,8 @@ func parse(ctx context.Context, args []string, stderr io.Writer) (*options, erro
 	flags.IntVar(&w.waiters, "waiters", 64, "clients of C2, W2, W3 and W4")
 	flags.Float64Var(&w.seconds, "seconds", 1.5,
 		"measured time of each setting of C1, C2, W1 to W4 and the jobs")
-	flags.DurationVar(&w.javaWarmUp, "java-warm-up", 5*time.Second, "warm-up of each Java process, in which it compiles its code")
+	flags.DurationVar(&w.javaWarmUp, "java-warm-up", 5*time.Second,
+		"warm-up of each Java process, in which it compiles its code")
 	flags.IntVar(&o.plan.Rounds, "repeat", 3, "`rounds`; figures are medians over them")
 	flags.BoolVar(&w.quick, "quick", false, "one short round with fewer settings: under 4 minutes, and figures to match")
 	flags.IntVar(&c.Held, "held", 50_000, "locks of W5, which is in the first round only")

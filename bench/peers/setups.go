@@ -63,7 +63,8 @@ func (c setup) includes(workload string) bool {
 func setups(w *flagValues, chosen []workload.Workload) ([]setup, error) {
 	all := []setup{
 		{lockd.Driver{Path: w.lockd, Label: "lockd HTTP limit"}, true, "lockd", nil},
-		{lockd.Driver{Path: w.lockd, Label: "lockd stream limit", Stream: true}, true, "lockd", []string{"W1s", "W2", "W3", "W4"}},
+		{lockd.Driver{Path: w.lockd, Label: "lockd stream limit", Stream: true}, true, "lockd",
+			[]string{"W1s", "W2", "W3", "W4"}},
 		{etcd.Driver{Path: w.etcd, Connections: etcdConnections}, false, "etcd", nil},
 		{etcd.Driver{Path: w.etcd, Connections: etcdConnections, Bare: true}, false, "etcd", []string{"W3"}},
 		{zookeeper.Driver{WarmUp: w.javaWarmUp}, false, "zookeeper", nil},
@@ -96,7 +97,9 @@ func setups(w *flagValues, chosen []workload.Workload) ([]setup, error) {
 func jobSetups(w *flagValues) (all []setup) {
 	for _, fsync := range slices.Compact([]time.Duration{0, w.fsync}) {
 		all = append(all,
-			setup{lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, Fsync: fsync}, true, "lockd", []string{"J1", "J2", "J4"}},
+			setup{
+				lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, Fsync: fsync}, true, "lockd", []string{"J1", "J2", "J4"},
+			},
 			setup{etcd.InstalledDriver{Path: w.etcd, Etcdctl: w.etcdctl, Fsync: fsync}, false, "etcd", []string{"J1"}})
 	}
 	return all

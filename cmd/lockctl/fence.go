@@ -21,7 +21,8 @@ const fenceExample = `lockctl run prod/shop -- sh -c 'exec ssh -S none web1 lock
 
 func (a *app) fenceCommand() *cli.Command {
 	return &cli.Command{
-		Name: "fence", Usage: "on the target of a job, let only the newest holder work", ArgsUsage: "NAME TOKEN -- CMD [ARG...]",
+		Name: "fence", Usage: "on the target of a job, let only the newest holder work",
+		ArgsUsage: "NAME TOKEN -- CMD [ARG...]",
 		Description: `"lockctl run" cannot stop a command on another machine. Start it there with "lockctl fence",
 which needs no credentials and no network. It keeps the highest fencing token of each NAME on
 disk. CMD finds NAME and TOKEN in LOCKD_REF and LOCKD_FENCE.
@@ -41,7 +42,9 @@ can write to.
   lockctl fence --reset prod/shop  # after a cluster was newly founded`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "slot", Usage: "the holder's slot `N`, if the lock has a limit"},
-			&cli.StringFlag{Name: "dir", DefaultText: "~/.local/state/lockd/fence", Usage: "keep the tokens in `DIR` (LOCKD_FENCE_DIR)"},
+			&cli.StringFlag{
+				Name: "dir", DefaultText: "~/.local/state/lockd/fence", Usage: "keep the tokens in `DIR` (LOCKD_FENCE_DIR)",
+			},
 			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, DefaultText: "no limit",
 				Usage: "exit with 75 if an older command has not stopped after `DURATION`"},
 			waitAllFlag(), signalFlag(), killAfterFlag(supervise.DefaultKillAfter.String()), killModeFlag(),
@@ -100,7 +103,8 @@ func claimOf(c *cli.Context) (name string, claim fence.Claim, err error) {
 	if c.IsSet("slot") { // it comes first, because an empty one swallows NAME
 		slot, err := strconv.Atoi(c.String("slot"))
 		if err != nil || slot < 0 || slot > fence.MaxSlot {
-			return "", claim, exit.Usagef("--slot %q: write the value of $LOCKD_SLOT, a number from 0 to %d", c.String("slot"), fence.MaxSlot)
+			return "", claim, exit.Usagef("--slot %q: write the value of $LOCKD_SLOT, a number from 0 to %d", c.String("slot"),
+				fence.MaxSlot)
 		}
 		claim.Slot = &slot
 	}
@@ -110,14 +114,17 @@ func claimOf(c *cli.Context) (name string, claim fence.Claim, err error) {
 		return "", claim, exit.Usagef("NAME or TOKEN is empty. A shell may have expanded $LOCKD_FENCE before "+
 			"\"lockctl run\" had set it. Use single quotes:\n  %s", fenceExample)
 	case c.NArg() > 2:
-		return "", claim, exit.Usagef("expected NAME and TOKEN, got %q. Over ssh, a NAME with spaces needs a second pair of quotes",
-			c.Args().Slice())
+		return "", claim,
+			exit.Usagef("expected NAME and TOKEN, got %q. Over ssh, a NAME with spaces needs a second pair of quotes",
+				c.Args().Slice())
 	case strings.Contains(name+token, "\n"):
-		return "", claim, exit.Usagef("NAME or TOKEN has several lines, because the run holds several references. Pass one line of each")
+		return "", claim, exit.Usagef("NAME or TOKEN has several lines, because the run holds several references. " +
+			"Pass one line of each")
 	}
 	claim.Token, err = strconv.ParseUint(token, 10, 64)
 	if err != nil || claim.Token == 0 || claim.Token > fence.MaxToken {
-		return "", claim, exit.Usagef("TOKEN %q: write the value of $LOCKD_FENCE, a number from 1 to %d", token, uint64(fence.MaxToken))
+		return "", claim, exit.Usagef("TOKEN %q: write the value of $LOCKD_FENCE, a number from 1 to %d", token,
+			uint64(fence.MaxToken))
 	}
 	return name, claim, nil
 }

@@ -19,7 +19,9 @@ import (
 // liftFlags are those with which a release lifts another user's hold.
 func liftFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "user", Usage: "release the kept or other persistent hold of user `NAME`; needs the rule break"},
+		&cli.StringFlag{
+			Name: "user", Usage: "release the kept or other persistent hold of user `NAME`; needs the rule break",
+		},
 		&cli.StringFlag{Name: "reason", Usage: "with --user, `TEXT` for the history"},
 	}
 }
@@ -85,5 +87,6 @@ func findLiftable(ctx context.Context, r *request, k locks.Kind, name string) (a
 	case len(n.Holders) > 0:
 		why = fmt.Sprintf("the user %s has no such hold, and %s", render.Name(user), render.Conflict("it", n.Holders))
 	}
-	return api.Hold{}, exit.With(exit.Refused, fmt.Errorf("%s: %s was not released: %s", api.CodeNotHeld, render.Name(n.Name), why))
+	return api.Hold{}, exit.With(exit.Refused,
+		fmt.Errorf("%s: %s was not released: %s", api.CodeNotHeld, render.Name(n.Name), why))
 }

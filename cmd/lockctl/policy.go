@@ -20,7 +20,9 @@ func waitAllFlag() cli.Flag {
 }
 
 func signalFlag() cli.Flag {
-	return &cli.StringFlag{Name: "signal", Aliases: []string{"s"}, Value: "TERM", Usage: "end CMD with `SIGNAL` before KILL"}
+	return &cli.StringFlag{
+		Name: "signal", Aliases: []string{"s"}, Value: "TERM", Usage: "end CMD with `SIGNAL` before KILL",
+	}
 }
 
 func killAfterFlag(defaultText string) cli.Flag {
@@ -49,7 +51,8 @@ func policyOf(c *cli.Context, killAfter time.Duration) (supervise.Policy, error)
 		if c.Command.Name == "run" { // -s means that to flock(1)
 			hint = ". To share the lock, write --shared"
 		}
-		return policy, exit.Usagef("%s: --signal %q: choose a name such as TERM, or a number%s", command, c.String("signal"), hint)
+		return policy, exit.Usagef("%s: --signal %q: choose a name such as TERM, or a number%s", command,
+			c.String("signal"), hint)
 	case killAfter > supervise.MaxKillAfter:
 		return policy, exit.Usagef("%s: --kill-after %v: choose at most %v", command, killAfter, supervise.MaxKillAfter)
 	case !policy.Mixed && mode != "all" && mode != "control-group":

@@ -61,7 +61,8 @@ type Record struct {
 	Extended bool   `json:"extended,omitzero"`
 	Kept     bool   `json:"kept,omitzero"`
 	Failure  string `json:"failure,omitzero"`
-	// FreezeID is that of a freeze. Lifted says that User has released the hold in the place of its run. Both need level 4.
+	// FreezeID is that of a freeze. Lifted says that User has released the hold in the place of its run. Both
+	// need level 4.
 	FreezeID string `json:"freeze_id,omitzero"`
 	Lifted   bool   `json:"lifted,omitzero"`
 	// Labels are those of a resource, as KEY=VALUE.

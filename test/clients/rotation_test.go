@@ -33,8 +33,9 @@ func (x *trial) restartWithNewCA(n *real.Node) string {
 	private, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
 	x.must(err)
 	file := filepath.Join(x.TempDir(), "node.pem")
-	x.must(os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...), 0o600))
+	x.must(os.WriteFile(file,
+		append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]}),
+			pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...), 0o600))
 
 	transport := &http.Transport{DisableKeepAlives: true}
 	x.HTTP.Transport = real.Authenticate(transport)

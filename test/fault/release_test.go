@@ -27,7 +27,8 @@ const (
 // buildRelease builds the release's lockd and returns its path.
 func buildRelease(t *testing.T, r real.Release) string {
 	dir := r.Source(t)
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-X main.version="+r.Version, "-o", "bin/", "./cmd/lockd")
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-X main.version="+r.Version, "-o", "bin/",
+		"./cmd/lockd")
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v: %s", err, out)

@@ -35,7 +35,8 @@ func (s *scene) unfreezeAfterHotfix(shape shape) {
 
 // operate runs lockctl as a random user.
 func (s *scene) operate(args ...string) {
-	args = append(args, "--addr", s.cluster.URLs(), "--credentials", pick(s.random, s.users), "--timeout", patience.String())
+	args = append(args, "--addr", s.cluster.URLs(), "--credentials", pick(s.random, s.users), "--timeout",
+		patience.String())
 	if out, err := exec.Command(binaries.Lockctl(), args...).CombinedOutput(); err != nil {
 		s.t.Fatalf("lockctl %v: %v\n%s", args, err, out)
 	}

@@ -32,7 +32,8 @@ var shapes = []shape{
 	{"set-e", `--wait-all -- sh -ec '$WORK & false'`, 1, false},
 	{"daemon", `--wait-all -- setsid -f $WORK`, 1, false},
 	{"nested", `-- ` + nested + ` -- sh -c '$WORK; true'`, 1, false},
-	{"nested-twice", `-- sh -c '` + nested + ` -- ` + nested + `/2 -- sh -c "setsid $WORK & $WORK; wait"; true'`, 2, false},
+	{"nested-twice", `-- sh -c '` + nested + ` -- ` + nested + `/2 -- sh -c "setsid $WORK & $WORK; wait"; true'`, 2,
+		false},
 	{"ssh", `-- sh -c 'exec ssh web1 ` + fenced + `'`, 1, true},
 	{"ssh-terminal", `-- sh -c 'exec ssh -tt web1 ` + fenced + `'`, 1, true},
 	{"ssh-shared", `-- sh -c 'exec ssh -S $MASTER web1 ` + fenced + `'`, 1, true},
@@ -52,7 +53,8 @@ type fault struct {
 }
 
 var faults = []fault{
-	{name: "none", hit: func(j *job) { j.scene.check(os.WriteFile(j.scene.journal+".finish", nil, 0o644)) }, isGentle: true},
+	{name: "none", hit: func(j *job) { j.scene.check(os.WriteFile(j.scene.journal+".finish", nil, 0o644)) },
+		isGentle: true},
 	{name: "TERM", hit: toLockctl(syscall.SIGTERM), isGentle: true},
 	{name: "TERM-group", hit: toGroup(syscall.SIGTERM), isGentle: true},
 	{name: "INT-group", hit: toGroup(syscall.SIGINT), isGentle: true},

@@ -92,7 +92,9 @@ func (s *scene) startWaiters(isRemote bool) (waiting []*job) {
 		waiting = append(waiting, s.start(fmt.Sprint(lock[0], i), brief, arguments))
 	}
 	for _, j := range waiting {
-		real.Await(s.t, patience, j.name+" waits", func() bool { return j.hasExited() || strings.Contains(j.output(), "queue") })
+		real.Await(s.t, patience, j.name+" waits", func() bool {
+			return j.hasExited() || strings.Contains(j.output(), "queue")
+		})
 	}
 	return waiting
 }

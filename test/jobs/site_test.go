@@ -39,7 +39,9 @@ func newSite(t *testing.T) *site {
 	t.Cleanup(func() { <-exited })
 	real.Await(t, patience, "the ssh master listens", func() bool { return exists(dir + "/master") })
 
-	s := &site{cluster: real.Found(t, binaries), env: []string{"PATH=" + sshd.Bin + ":" + path, "MASTER=" + dir + "/master"}}
+	s := &site{
+		cluster: real.Found(t, binaries), env: []string{"PATH=" + sshd.Bin + ":" + path, "MASTER=" + dir + "/master"},
+	}
 	for _, name := range []string{"ci", "cron", "ops"} {
 		s.users = append(s.users, s.cluster.AddUser(name, "break jobs"))
 	}

@@ -17,7 +17,8 @@ import (
 
 var (
 	pin   = flag.Bool("pin", false, "write testdata with the code of each release")
-	seeds = flag.Uint64("seeds", 0, "with -pin, also compare this build with the releases in that many other logs of each kind")
+	seeds = flag.Uint64("seeds", 0,
+		"with -pin, also compare this build with the releases in that many other logs of each kind")
 )
 
 func pinnedFile(r real.Release) string { return fmt.Sprintf("testdata/%s.txt", r.Version) }

@@ -56,7 +56,8 @@ func (l *log) openSession() gate.SessionID {
 func (l *log) addUser() {
 	op := &access.AddUser{Name: fmt.Sprint("u", len(l.entries))}
 	copy(op.Token[:], op.Name)
-	l.append(fsm.Batch{Access: fsm.AppendAccessCommand(nil, &access.Command{Caller: gate.Caller{User: access.Root}, Op: op})})
+	l.append(fsm.Batch{Access: fsm.AppendAccessCommand(nil,
+		&access.Command{Caller: gate.Caller{User: access.Root}, Op: op})})
 }
 
 // holdAll gives run a persistent hold on each of wants.

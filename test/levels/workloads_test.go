@@ -50,7 +50,8 @@ func (w workload) write(t *testing.T, level uint32, seed uint64) *log {
 	if w.name == upgrade {
 		level--
 	}
-	l := &log{Replica: NewReplica(fmt.Sprint(w.name, "-", seed)), t: t, level: level, random: rand.New(rand.NewPCG(seed, uint64(level)))}
+	l := &log{Replica: NewReplica(fmt.Sprint(w.name, "-", seed)), t: t, level: level,
+		random: rand.New(rand.NewPCG(seed, uint64(level)))}
 	l.do(&gate.StartTerm{Term: 1, Leader: "n1"})
 	l.do(&gate.RaiseLevel{Level: level})
 	w.play(l)
@@ -115,7 +116,9 @@ func largestLab(l *log) {
 	}
 	l.entry(commands...)
 	selecting := func(run string, conditions ...string) *gate.Command {
-		op := &gate.Acquire{Run: run, Wants: []gate.Want{{Name: ref("lab")}}, Wait: time.Minute, Attributes: gate.Attributes{Any: 1}}
+		op := &gate.Acquire{
+			Run: run, Wants: []gate.Want{{Name: ref("lab")}}, Wait: time.Minute, Attributes: gate.Attributes{Any: 1},
+		}
 		op.Select, _ = gate.ParseSelector(conditions)
 		return &gate.Command{Session: session, Op: op}
 	}

@@ -25,7 +25,8 @@ var fencedTargets = []fencedTarget{
 	{"Ansible", startAnsible, ansibleTerms, cancelledPlaybook},
 	{"A file", func(*testing.T) []step { return nil }, fileTerms, nil},
 	{"PostgreSQL", startPostgreSQL, sqlTerms, slices.Concat(repeatedTokens, pausedInATransaction, cancelledStatements)},
-	{"MariaDB", startMariaDB, sqlTerms, slices.Concat(repeatedTokens, pausedInATransaction, namesThatDifferInCase, schemaChange)},
+	{"MariaDB", startMariaDB, sqlTerms,
+		slices.Concat(repeatedTokens, pausedInATransaction, namesThatDifferInCase, schemaChange)},
 	{"SQLite", startSQLite, sqlTerms, slices.Concat(repeatedTokens, withoutBail)},
 }
 

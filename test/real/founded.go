@@ -43,7 +43,8 @@ func Found(tb testing.TB, binaries Binaries) *Cluster {
 func (c *Cluster) AddUser(name, rule string) string {
 	c.tb.Helper()
 	file := filepath.Join(c.tb.TempDir(), name+".lockd")
-	add := exec.Command(c.binaries.Lockctl(), "--addr", "unix:"+c.Leader().Socket(), "user", "add", name, "--allow", rule, "--file", file)
+	add := exec.Command(c.binaries.Lockctl(), "--addr", "unix:"+c.Leader().Socket(), "user", "add", name, "--allow",
+		rule, "--file", file)
 	if out, err := add.CombinedOutput(); err != nil {
 		c.tb.Fatalf("user add: %v\n%s", err, out)
 	}

@@ -265,7 +265,8 @@ func (k *checker) checkExclusion(h *hold, asked *request, moved bool) {
 		switch {
 		case !conflict(other.want, h.want), k.isOwn(other, h.run):
 		case h.session != 0 && other.session != 0 && h.run != other.run:
-			k.w.fail("exclusion", "%s works on %s while %s works on %s", h.run, wantText(h.want), other.run, wantText(other.want))
+			k.w.fail("exclusion", "%s works on %s while %s works on %s", h.run, wantText(h.want), other.run,
+				wantText(other.want))
 		case moved && overlapped:
 		case asked.passes(other, h.want):
 			k.w.stats.Hotfixes++

@@ -110,9 +110,11 @@ var badBodies = []struct{ path, body, field string }{
 	{"/v1/locks/acquire", `{"run_id":"r","ref":"a/b","through":"","reason":"x"}`, "through"},
 	{"/v1/locks/acquire", `{"run_id":"r","ref":"ab/c","through":"a","reason":"x"}`, "through"},
 	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","reason":"x","also_through":["a"]}`, "through"},
-	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","reason":"x","through":"a","also_through":["a","b"]}`, "also_through[1]"},
+	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","reason":"x","through":"a","also_through":["a","b"]}`,
+		"also_through[1]"},
 	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","reason":"x","through":"a","also_through":[""]}`, "also_through[0]"},
-	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","reason":"x","through":"a","also_through":[` + strings.Repeat(`"a",`, 15) + `"a"]}`, "also_through"},
+	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","reason":"x","through":"a","also_through":[` +
+		strings.Repeat(`"a",`, 15) + `"a"]}`, "also_through"},
 	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","reason":"x","outer_run_id":"a\n"}`, "outer_run_id"},
 	{"/v1/locks/acquire", `{"run_id":"r","refs":[],"through":"a","reason":"x"}`, "refs"},
 	{"/v1/keys/acquire", `{"run_id":"r","key":"a","outer_run_id":"` + strings.Repeat("r", 129) + `"}`, "outer_run_id"},

@@ -26,7 +26,8 @@ func (h *harness) lift(ref string) *answer {
 	h.t.Helper()
 	var state api.LockState
 	h.get("/v1/locks/" + ref).is(200).read(&state)
-	return h.post("/v1/locks/break", fmt.Sprintf(`{"ref":%q,"token":%d,"reason":"","lift":true}`, ref, state.Holders[0].Token))
+	return h.post("/v1/locks/break",
+		fmt.Sprintf(`{"ref":%q,"token":%d,"reason":"","lift":true}`, ref, state.Holders[0].Token))
 }
 
 func wantFreezes(t *testing.T, what string, freezes []api.Freeze, want string) {

@@ -46,7 +46,8 @@ func TestAPermittedReaderSeesEveryMarker(t *testing.T) {
 	if len(planted) > 0 {
 		t.Errorf("no response shows %s", planted)
 	}
-	for _, source := range []string{"GET /v1/locks", "stream: GET /v1/locks", "GET /v1/events", "live events", "GET /metrics"} {
+	for _, source := range []string{"GET /v1/locks", "stream: GET /v1/locks", "GET /v1/timeline", "GET /v1/events",
+		"live events", "GET /metrics"} {
 		if seen[source] == nil {
 			t.Errorf("%s shows no marker", source)
 		}
@@ -160,7 +161,8 @@ func (s *markerSearch) overHTTP(route string, p probe) (status int) {
 // overStream also searches the notices that precede the response.
 func (s *markerSearch) overStream(route string, p probe) (status int) {
 	s.lastID++
-	s.stream.send(fmt.Sprintf(`[{"id":%d,"method":%q,"path":%q,"body":%s}]`, s.lastID, p.method, p.path, cmp.Or(p.body, "{}")))
+	s.stream.send(fmt.Sprintf(`[{"id":%d,"method":%q,"path":%q,"body":%s}]`, s.lastID, p.method, p.path,
+		cmp.Or(p.body, "{}")))
 	for {
 		m := s.stream.next()
 		if m.ID == s.lastID {

@@ -72,7 +72,8 @@ func (s *secrets) acquire(kind, run, fields string) *answer {
 	if s.sessions[run] == "" {
 		s.open(run, "24h")
 	}
-	return s.post(s.owner, kind+"/acquire", run, fields+`,"run_id":"@","reason":"@-reason","session":"`+s.sessions[run]+`"`)
+	return s.post(s.owner, kind+"/acquire", run,
+		fields+`,"run_id":"@","reason":"@-reason","session":"`+s.sessions[run]+`"`)
 }
 
 func (s *secrets) run(run string) (state api.RunState) {
@@ -82,7 +83,8 @@ func (s *secrets) run(run string) (state api.RunState) {
 
 // intervene breaks or promotes.
 func (s *secrets) intervene(path, run, fields string) {
-	s.post(s.operator, path, run+"-by", fields+`,"reason":"@-reason","client":{"name":"@-program","host":"@-host"}`).is(200)
+	s.post(s.operator, path, run+"-by",
+		fields+`,"reason":"@-reason","client":{"name":"@-program","host":"@-host"}`).is(200)
 }
 
 // plantQueue gives a name a failure in its history, a holder, and requests of each rank.
@@ -167,7 +169,8 @@ func (s *secrets) plantAcrossTheBorder(public *harness) {
 	s.acquire("locks", "above", `"ref":"site"`).is(200)
 	s.acquire("locks", "above-waiter", `"ref":"site"`+andWait).is(202)
 	s.post(public, "locks/acquire", "both", `"run_id":"both","refs":[{"ref":"site/lab/@"},{"ref":"site/other"}]`).is(200)
-	s.post(public, "locks/acquire", "", `"run_id":"both","refs":[{"ref":"`+secretRef+`"},{"ref":"`+openDevice+`"}]`+waits).is(202)
+	s.post(public, "locks/acquire", "",
+		`"run_id":"both","refs":[{"ref":"`+secretRef+`"},{"ref":"`+openDevice+`"}]`+waits).is(202)
 	s.post(public, "locks/acquire", "", `"run_id":"tree","ref":"site","scope":"tree"`+waits).is(202)
 }
 
@@ -181,7 +184,8 @@ func (s *secrets) takeAway() {
 func (s *secrets) samples() samples {
 	session := []any{s.sessions["locks-holder"]}
 	return samples{
-		"ref":    {secretRef, secretEnded, secretGroup, secretDevice, secretStopped, "site", "site/lab", openDevice, openFixed},
+		"ref": {secretRef, secretEnded, secretGroup, secretDevice, secretStopped, "site", "site/lab", openDevice,
+			openFixed},
 		"key":    {secretKey},
 		"prefix": {"site", "site/", "site/lab/", "site/lab/secret-frozen/"},
 		"search": {"secret", "site/lab/secret-frozen/x"},

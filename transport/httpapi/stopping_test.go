@@ -69,7 +69,8 @@ func TestAFailureReachesTheHistoryTheKeptHoldAndTheNextHolder(t *testing.T) {
 		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"next"}`).is(http.StatusConflict) // a failed retry lifts nothing
 		time.Sleep(5 * time.Second)
 		h.post("/v1/locks/acquire", `{"ref":"a","run_id":"next"}`).is(http.StatusOK).read(&next)
-		if got := next.Locks[0].PreviousFailure; got == nil || *got != (api.PreviousFailure{RunID: "r", Failure: "exit code 3"}) {
+		if got := next.Locks[0].PreviousFailure; got == nil ||
+			*got != (api.PreviousFailure{RunID: "r", Failure: "exit code 3"}) {
 			t.Errorf("the next holder is told %+v", got)
 		}
 		var history api.History

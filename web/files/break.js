@@ -37,7 +37,8 @@ export function askToLift(name, hold, reason) {
   ask({
     title: ["Release ", path(nameText(name)), " for its owner?"],
     facts: h("dl", {}, holdInBrief(hold),
-      fact("Then", hold.failure ? "The failure counts as repaired." : "Its owner is not told.", " The history names you.")),
+      fact("Then", hold.failure ? "The failure counts as repaired." : "Its owner is not told.",
+        " The history names you.")),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
     confirm: "Release it", gone: "This hold has ended meanwhile.",
     async act({ reason }) {

@@ -88,7 +88,8 @@ export function timeLeft(until) {
 export const endOf = ({ ends_at }) => [`in ${timeLeft(ends_at)}, at `, time(ends_at)];
 
 // brokenBy says who broke or lifted a hold, and why.
-export const brokenBy = (by) => [" by ", text(by.user ?? by.address ?? "root"), by.reason && [": “", linked(by.reason), "”"]];
+export const brokenBy = (by) =>
+  [" by ", text(by.user ?? by.address ?? "root"), by.reason && [": “", linked(by.reason), "”"]];
 
 // ownReason returns the reason of a hold, unless the node has made that from its failure.
 export const ownReason = ({ reason, failure }) => reason !== `kept after a failure: ${failure}` && linked(reason);

@@ -36,7 +36,8 @@ export const askToFreezeDevice = ({ ref }) => askToSet({ ref, reason: "out of se
 export const askToMoveEnd = (freeze) => askToSet(freeze, {
   title: ["Move the end of this freeze of ", path(freeze.ref)], confirm: "Move it", end: freeze.ends_at ? "2h" : "",
   facts: [h("dl", {}, freezeFacts(freeze)),
-    h("p", {}, "It gets your name, and the new end even if that is earlier. To leave it as it is, add a freeze instead.")],
+    h("p", {},
+      "It gets your name, and the new end even if that is earlier. To leave it as it is, add a freeze instead.")],
 });
 
 function askToSet(freeze, { title, confirm, facts, nameField, end = "2h" }) {
@@ -44,7 +45,7 @@ function askToSet(freeze, { title, confirm, facts, nameField, end = "2h" }) {
   const id = freeze.id ?? newID();
   ask({
     title, confirm, facts,
-    fields: [nameField, reasonField("Your reason, for those who wait", Boolean(freeze.ref), freeze.reason),
+    fields: [nameField, reasonField("Your reason, for the waiting jobs", Boolean(freeze.ref), freeze.reason),
       choiceField("end", "From now, it ends by itself after", endChoices("removed"), end)],
     async act({ ref = freeze.ref, reason, end }) {
       const answer = await send("POST", "freezes/set", { ref, id, reason, for: end || undefined });
@@ -72,7 +73,9 @@ export async function askToUnfreeze(freeze) {
 // afterwards says what still blocks the reference without this freeze.
 function afterwards({ ref, id }, { freezes = [], holders, covered_by }) {
   const others = freezes.filter((other) => other.ref !== ref || other.id !== id);
-  if (others.length > 0) return h("b", { class: "warn" }, `It stays frozen by ${count(others.length, "other freeze")}.`);
+  if (others.length > 0) {
+    return h("b", { class: "warn" }, `It stays frozen by ${count(others.length, "other freeze")}.`);
+  }
   const hold = [...holders, ...covered_by].find((other) => other.run_id);
   return hold ? ["It is still held by ", joined(program(hold), hold.user), "."] : "New work can get it.";
 }

@@ -26,7 +26,8 @@ export const hasLevel3 = (status) => status.level >= 3;
 // hasLevel4 reports whether it takes freezes and lift.
 export const hasLevel4 = (status) => status.level >= 4;
 
-export const needsLevel4 = ({ level }) => [`Freezes need level 4, and the cluster is at level ${level}. Upgrade all nodes, then run `,
+export const needsLevel4 = ({ level }) => [
+  `Freezes need level 4, and the cluster is at level ${level}. Upgrade all nodes, then run `,
   h("code", {}, "lockctl upgrade finish"), ". "];
 
 export const mayHoldSomeTree = (access) =>
@@ -65,7 +66,8 @@ function askForHold(status, access, { title, confirm, facts, names, nameField, i
   const run_id = newID();
   ask({
     title, confirm,
-    facts: [h("p", {}, facts, " Present holders finish first: the request waits for them for up to an hour, also if you ",
+    facts: [h("p", {}, facts,
+      " Present holders finish first: the request waits for them for up to an hour, also if you ",
       "close this page."),
     isUrgent && h("p", { class: "warn" }, "This is a lock, and no freeze. ", hasLevel4(status)
       ? ["A freeze stands at once, and needs the rule ", h("code", {}, "break"), "."] : needsLevel4(status))],

@@ -113,7 +113,8 @@ function row(name, label, before) {
   const onclick = ({ target }) => {
     if (!target.closest("a") && getSelection().isCollapsed) location.hash = href;
   };
-  return h("tr", { "data-key": key ? `key ${key}` : `ref ${ref}`, class: isChosen ? "chosen" : isStopped && "stopped", onclick },
+  return h("tr",
+    { "data-key": key ? `key ${key}` : `ref ${ref}`, class: isChosen ? "chosen" : isStopped && "stopped", onclick },
     h("th", { scope: "row" }, h("div", { class: "branch" }, before, h("div", {},
       h("a", { class: "name", href, "aria-current": isChosen && "true" }, path(label)),
       sub(joined(key && "key", pool && `a pool of ${number(pool.free + pool.in_use + pool.out_of_service)}`,

@@ -57,7 +57,8 @@ export async function lock(name, status, access) {
     group?.counts && h("p", {}, h("a", { href: linkToGroup(name.ref) }, group.resources[0].ref === name.ref ? "A resource" : "Its resources"),
       ": ", joined(useCounts(group.counts), group.waiter_count && `${number(group.waiter_count)} waiting`)),
     group?.counts && group.resources[0].ref === name.ref && trackRecord(group.resources[0]),
-    isTreeOnly && h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks and freezes."),
+    isTreeOnly &&
+      h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks and freezes."),
     otherKind,
     state.freezes?.map((freeze) => freezeNotice(freeze, state, mayBreak)),
     state.holders.map((hold) => holdFacts(hold, holdActions)),
@@ -69,7 +70,8 @@ export async function lock(name, status, access) {
     (after || state.next) && h("p", { class: "sub" }, joined(
       after && h("a", { href: link({ after: "" }) }, "Back to the first"), state.next && h("a", { href: link({ after: state.next }) }, "Show the next"))),
     mayLock && h("p", { class: "actions" },
-      mayBreak && hasLevel4(status) && button(false, state.freezes ? "Add a freeze …" : "Freeze it …", () => askToFreeze(state.ref)),
+      mayBreak && hasLevel4(status) &&
+        button(false, state.freezes ? "Add a freeze …" : "Freeze it …", () => askToFreeze(state.ref)),
       !isTree && !state.freezes && button(false, "Take a tree lock …", () => askToHold(state.ref, status, access))),
     h("p", { class: "sub rights" }, missingRights(state, status, mayLock, mayBreak)),
     !after && await graph(state, consistency),
@@ -88,19 +90,24 @@ function freezeNotice(freeze, { ref }, mayBreak) {
   const isHere = freeze.ref === ref;
   return h("div", { class: "notice freeze", "data-key": `${freeze.ref} ${freeze.id}` },
     h("dl", {}, fact(h("b", { class: "warn" }, "Frozen"),
-      isHere ? path(ref) : h("a", { href: linkToLock(freeze) }, path(freeze.ref)), " and all below"), freezeFacts(freeze)),
+      isHere ? path(ref) : h("a", { href: linkToLock(freeze) }, path(freeze.ref)), " and all below"),
+        freezeFacts(freeze)),
     isHere && mayBreak && h("div", { class: "actions" },
-      button("primary", "Unfreeze …", () => askToUnfreeze(freeze)), button("plain", "Move its end …", () => askToMoveEnd(freeze))));
+      button("primary", "Unfreeze …", () => askToUnfreeze(freeze)),
+      button("plain", "Move its end …", () => askToMoveEnd(freeze))));
 }
 
 async function stillRunning({ ref }, consistency) {
   const { running, running_count, persistent_count, partial } = await get("work", { ref, consistency });
   if (running_count === 0 && !partial) {
     return h("p", {}, h("b", { class: "good" }, "No job runs here."),
-      persistent_count > 0 && ` Holds without a session: ${number(persistent_count)}. Their owners may still be at work.`);
+      persistent_count > 0 &&
+        ` Holds without a session: ${number(persistent_count)}. Their owners may still be at work.`);
   }
-  return lines(`Still running: ${partial ? "at least " : ""}${number(running_count)}`, running.map((hold) => elsewhere(hold,
-    hold.run_id ? joined(holder(hold), linked(hold.reason), `for ${duration(hold.held_ms)}`) : ["closed, because ", closedBecause(hold)])));
+  return lines(`Still running: ${partial ? "at least " : ""}${number(running_count)}`,
+    running.map((hold) => elsewhere(hold,
+      hold.run_id ? joined(holder(hold), linked(hold.reason), `for ${duration(hold.held_ms)}`)
+        : ["closed, because ", closedBecause(hold)])));
 }
 
 // read falls back to the lists, which have the tree locks and freezes above what the user may read (rule 16).
@@ -113,7 +120,8 @@ async function read(name, after, consistency) {
   } catch (error) {
     if (error.code !== "forbidden" || !name.ref) throw error;
     const [{ locks: [listed] }, around] = await Promise.all([
-      get("locks", { prefix: name.ref, consistency, limit: 1 }), get("freezes", { ...name, consistency }).catch(() => null),
+      get("locks", { prefix: name.ref, consistency, limit: 1 }),
+      get("freezes", { ...name, consistency }).catch(() => null),
     ]);
     const freezes = around?.freezes.filter((freeze) => freeze.ref === name.ref) ?? [];
     const isListed = listed?.ref === name.ref;
@@ -134,7 +142,8 @@ async function otherKindNotice(name, consistency) {
   return (isInUse || tree) && h("div", { class: "notice" },
     isInUse && h("p", {}, "The ", h("a", { href: linkToLock(other) }, name.key ? "reference" : "key", " of this name"),
       " is in use, too. A key and a reference do not exclude each other."),
-    tree && h("p", {}, state.freezes ? "The freeze of " : "The tree lock on ", h("a", { href: linkToLock({ ref: tree.ref }) }, path(tree.ref)),
+    tree && h("p", {}, state.freezes ? "The freeze of " : "The tree lock on ",
+      h("a", { href: linkToLock({ ref: tree.ref }) }, path(tree.ref)),
       " does not cover this key. Keys ignore trees: lock the reference instead."));
 }
 
@@ -191,7 +200,8 @@ function holdFacts(hold, actions) {
     h("div", { class: "actions" }, actions(hold)));
 }
 
-const isSharedTreeLock = ({ mode, scope, session, limit }) => mode === "shared" && scope === "tree" && !session && !limit;
+const isSharedTreeLock = ({ mode, scope, session, limit }) =>
+  mode === "shared" && scope === "tree" && !session && !limit;
 
 // lastHeard marks a holder that has been silent for half its TTL. The clients renew well before that.
 function lastHeard({ last_heard_ms, expires_in_ms }) {

@@ -3,7 +3,9 @@
 import { linkToLock } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
-import { brokenBy, details, duration, joined, linked, number, passes, path, program, separated, sub, text, time } from "./format.js";
+import {
+  brokenBy, details, duration, joined, linked, number, passes, path, program, separated, sub, text, time,
+} from "./format.js";
 
 const maxBlockers = 3;
 // The names of a pool cost a request for each waiter, so only the first maxPools waiters get them.

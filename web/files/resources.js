@@ -4,9 +4,13 @@ import { address, chosenName, link, linkToLock, linkToTimeline } from "./address
 import { get } from "./api.js";
 import { askToBreak, askToLift, isLiftable } from "./break.js";
 import { h } from "./dom.js";
-import { commands, duration, joined, linked, number, ownReason, path, program, sub, table, text, timeLeft } from "./format.js";
+import {
+  commands, duration, joined, linked, number, ownReason, path, program, sub, table, text, timeLeft,
+} from "./format.js";
 import { askToFreezeDevice, askToUnfreeze, freezeInBrief } from "./freeze.js";
-import { askToBorrow, askToRelease, askToRepair, hasLevel4, mayBreakSome, mayHoldSomeTree, mayRelease } from "./hold.js";
+import {
+  askToBorrow, askToRelease, askToRepair, hasLevel4, mayBreakSome, mayHoldSomeTree, mayRelease,
+} from "./hold.js";
 import { selector } from "./queue.js";
 import { trackRecord } from "./record.js";
 
@@ -106,6 +110,7 @@ function waiter(wait) {
   return h("li", { "data-key": wait.request }, h("span", { class: "sub" }, number(wait.position)),
     h("div", {}, program(wait), sub(joined(
       wait.where ? selector(wait, name) : wait.any ? [`any ${wait.any} of `, name, ` and ${wait.pool_size - 1} more`] : name,
-      wait.user, linked(wait.reason), wait.first && "goes first", wait.parked && h("span", { class: "warn" }, "parked")))),
+      wait.user, linked(wait.reason), wait.first && "goes first",
+      wait.parked && h("span", { class: "warn" }, "parked")))),
     h("span", { class: "sub" }, duration(wait.waited_ms)));
 }

@@ -36,7 +36,8 @@ func TestOneUserFreezesAndAColleagueExtendsAndUnfreezes(t *testing.T) {
 	b.clickOn("Freeze …")
 	b.sees("dialog", "Freeze a tree")
 	b.press("/prod/" + kb.Tab + "moving disks" + kb.Enter)
-	b.sees("#lock", "^prod Close reference · frozen .* moving disks Set by anna .* Still running: 1 prod/api deploy.sh on runner-3")
+	b.sees("#lock",
+		"^prod Close reference · frozen .* moving disks Set by anna .* Still running: 1 prod/api deploy.sh on runner-3")
 	b.sees("#attention", `^Frozen prod moving disks · anna · \d.* left$`)
 	b.look("freeze")
 	c.release("prod/api", "ci-1")

@@ -24,7 +24,9 @@ func ThroughFlags(freezes []api.Freeze) string {
 	for _, f := range freezes {
 		refs = append(refs, f.Ref)
 	}
-	return render.JoinFunc(locks.Distinct(refs), " ", func(ref string) string { return "--through " + render.Pasteable(ref) })
+	return render.JoinFunc(locks.Distinct(refs), " ", func(ref string) string {
+		return "--through " + render.Pasteable(ref)
+	})
 }
 
 // conflictsText describes the freezes in the way of a refused acquire, each once, and with describe the conflicts
@@ -80,8 +82,9 @@ func NotUnfrozen(err error) error {
 		return exit.Usagef("%s. \"lockctl release\" ends a tree lock", tooOldForFreezes)
 	case ok && refused.Problem.Code == api.CodeSeveralFreezes:
 		freezes := refused.Problem.Freezes
-		return &explainedError{err, fmt.Sprintf("%d freezes stand there, and none was removed. Choose one with --id, or add --all:%s",
-			len(freezes), freezeLines(freezes))}
+		return &explainedError{err,
+			fmt.Sprintf("%d freezes stand there, and none was removed. Choose one with --id, or add --all:%s",
+				len(freezes), freezeLines(freezes))}
 	}
 	return err
 }

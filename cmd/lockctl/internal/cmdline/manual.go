@@ -16,7 +16,8 @@ func WriteManual(root *cli.App, version, dir string) error {
 		return err
 	}
 	for _, page := range DocumentedCommands(root) {
-		if err := os.WriteFile(filepath.Join(dir, PageName(page)+".1"), []byte(manualPage(page, version)), 0o644); err != nil {
+		path := filepath.Join(dir, PageName(page)+".1")
+		if err := os.WriteFile(path, []byte(manualPage(page, version)), 0o644); err != nil {
 			return err
 		}
 	}

@@ -32,7 +32,8 @@ func TestUpdateLeavesNoMemberOutOfReach(t *testing.T) {
 	if Update(c, s, "") == nil {
 		t.Error("the CA of n1 is missing, and there is no error")
 	}
-	if err := Update(c, s, ca); err != nil || c.CA != ca || !slices.Equal(c.Addresses, []string{"https://n1", "https://n2"}) {
+	if err := Update(c, s, ca); err != nil || c.CA != ca ||
+		!slices.Equal(c.Addresses, []string{"https://n1", "https://n2"}) {
 		t.Errorf("%+v, %v", c, err)
 	}
 }

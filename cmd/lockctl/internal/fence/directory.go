@@ -57,7 +57,8 @@ func openDirectory(path string) (*directory, error) {
 		return nil, err
 	}
 	if info.Mode()&allMayWrite != 0 {
-		return nil, fmt.Errorf("every account can write to %s, and so could stop your jobs. Give it to a group, with mode 2770", path)
+		return nil, fmt.Errorf("every account can write to %s, and so could stop your jobs. "+
+			"Give it to a group, with mode 2770", path)
 	}
 	for _, way := range []string{path, resolved} {
 		if err := checkParents(way); err != nil {

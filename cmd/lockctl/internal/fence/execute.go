@@ -45,7 +45,8 @@ func (f *Fence) Execute(ctx context.Context, claim Claim, command supervise.Conf
 		return f.explain(err)
 	}
 	defer f.store.close()
-	leave, err := f.enter(ctx, job{Claim: claim, Program: filepath.Base(command.Args[0]), PID: os.Getpid(), UID: os.Getuid()})
+	leave, err := f.enter(ctx,
+		job{Claim: claim, Program: filepath.Base(command.Args[0]), PID: os.Getpid(), UID: os.Getuid()})
 	if err != nil {
 		return f.explain(err)
 	}
@@ -80,7 +81,8 @@ func (f *Fence) enter(ctx context.Context, j job) (leave func(), err error) {
 	}
 	if highest := seen.highestFor(j.Claim); highest > j.Token {
 		return nil, exit.With(exit.Lost, fmt.Errorf("token %d of %s is refused, because this machine has seen token %d: "+
-			"another run has had the lock since.\nOnly if the cluster was newly founded, so that its tokens began at 1 again, run here: %s",
+			"another run has had the lock since.\n"+
+			"Only if the cluster was newly founded, so that its tokens began at 1 again, run here: %s",
 			j.Token, render.Name(f.Name), highest, f.resetCommand()))
 	}
 	seen.raise(j.Claim)
@@ -217,7 +219,8 @@ func (f *Fence) lock(ctx context.Context) error {
 func (f *Fence) isWaitOver() bool { return !f.WaitUntil.IsZero() && time.Now().After(f.WaitUntil) }
 
 func (f *Fence) occupied(jobs []job) error {
-	return exit.With(exit.Occupied, fmt.Errorf("occupied: this still runs under %s: %s", render.Name(f.Name), render.Joined(jobs, ", ")))
+	return exit.With(exit.Occupied,
+		fmt.Errorf("occupied: this still runs under %s: %s", render.Name(f.Name), render.Joined(jobs, ", ")))
 }
 
 func (f *Fence) resetCommand() string {
@@ -228,7 +231,8 @@ func (f *Fence) resetCommand() string {
 func (f *Fence) explain(err error) error {
 	switch {
 	case errors.Is(err, errDamaged):
-		return fmt.Errorf("%w, so the highest token is unknown. When no older job can come any more, run: %s", err, f.resetCommand())
+		return fmt.Errorf("%w, so the highest token is unknown. When no older job can come any more, run: %s", err,
+			f.resetCommand())
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("this account cannot use %s: %w. Accounts share a fence if their group can write to the "+
 			"directory (mode 2770) and to its files", f.Dir, err)

@@ -113,7 +113,8 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	defer file.Close() // nil is allowed, and nothing was written
 	subject := advice.Subject{Kind: x.Kind, Names: x.Names, Tree: x.Want.Scope == api.Tree, Timeout: x.Timeout}
 	waitForHints := advice.StartKindHints(ctx, x.cluster, subject, x.sayWaiting)
-	process, err := supervise.Prepare(supervise.Files(x.Stdin, x.Out.Stdout, x.Out.Stderr), file) // while the hints make the connection
+	// The supervisor starts while the hints make the connection.
+	process, err := supervise.Prepare(supervise.Files(x.Stdin, x.Out.Stdout, x.Out.Stderr), file)
 	if err == nil {
 		defer process.Close()
 		x.guard, err = x.acquire(ctx)

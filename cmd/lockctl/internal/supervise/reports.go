@@ -36,7 +36,8 @@ func (p *Process) handle(r report) {
 		}
 	case reportDetached:
 		if code != 0 {
-			say("%s exited with %d, and these still run: %s. The next job may start beside them. To wait for them, add --wait-all",
+			say("%s exited with %d, and these still run: %s. The next job may start beside them. "+
+				"To wait for them, add --wait-all",
 				program, code, r.Processes)
 		}
 		close(p.done)

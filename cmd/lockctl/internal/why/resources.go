@@ -33,7 +33,8 @@ func (e *Explanation) findBelow(ctx context.Context, r reader) error {
 
 // isGroup reports whether the name is of interest for the resources below it, and not held itself.
 func (e *Explanation) isGroup() bool {
-	return e.Resources != nil && e.Resources.Resources[0].Ref != e.Name && len(e.Holders)+len(e.CoveredBy)+len(e.Freezes) == 0
+	return e.Resources != nil && e.Resources.Resources[0].Ref != e.Name &&
+		len(e.Holders)+len(e.CoveredBy)+len(e.Freezes) == 0
 }
 
 // Counts says how many resources are in which state, and how many are overdue or failing.
@@ -97,7 +98,8 @@ func Resources(list *api.ResourceList, most int, on render.Screen) (text string)
 	}
 	queue := &render.Table{Columns: []string{"QUEUE", "RUN", "WANTS", "WAITS", "CLIENT", "REQUEST", "USER"}}
 	for _, w := range render.Shown(list.Waiters) {
-		queue.Add(w.Position, w.RunID, cmp.Or(render.Pool(w.Wait), w.Ref), render.Span(w.WaitedMS), render.Client(w.Client), w.Request, w.User)
+		queue.Add(w.Position, w.RunID, cmp.Or(render.Pool(w.Wait), w.Ref), render.Span(w.WaitedMS), render.Client(w.Client),
+			w.Request, w.User)
 	}
 	if len(list.Waiters) > 0 {
 		text += "\n" + strings.Join(on.Lines(queue), "") + moreText(list.WaiterCount)

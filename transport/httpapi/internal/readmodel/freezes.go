@@ -12,7 +12,8 @@ import (
 	"lockd/gate"
 )
 
-// The names of the clients in the holds that the adapters take. Those holds are persistent, and yet jobs run under them.
+// The names of the clients in the holds that the adapters take. Those holds are persistent, and yet jobs run
+// under them.
 const (
 	TerraformClient = "terraform"
 	FleetLockClient = "fleetlock"
@@ -57,7 +58,9 @@ func (t *tableReader) standIn(f *gate.FreezeRecord) api.Hold {
 func Conflict(c *gate.Conflict, now time.Time) api.Conflict {
 	// The table reports only names that the caller may read. The other rules of the caller are unknown here.
 	t := tableReader{now: now, rules: access.Rules{{Verb: access.Read, Name: c.Name}}}
-	conflict := api.Conflict{Ref: c.Name.Text, Holders: t.holds(c.Holders), Waiting: c.Waiting, Freezes: t.freezes(c.Freezes)}
+	conflict := api.Conflict{
+		Ref: c.Name.Text, Holders: t.holds(c.Holders), Waiting: c.Waiting, Freezes: t.freezes(c.Freezes),
+	}
 	if len(c.Freezes) > 0 {
 		conflict.Holders = slices.Insert(conflict.Holders, 0, t.standIn(&c.Freezes[0]))
 	}
