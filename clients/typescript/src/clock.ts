@@ -7,6 +7,8 @@ import { clearTimeout, monotonic, setImmediate, setInterval, setTimeout } from "
 const SAMPLE_MS = 100;
 /** Timeouts leave room for shorter stalls, so a busy process does not stretch them. */
 const LONG_STALL_MS = 500;
+/** The resolution of uptime. */
+const UPTIME_STEP_MS = 10;
 /** Node.js fires a longer timer at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
@@ -19,7 +21,8 @@ export function now(): number {
   const time = monotonic();
   // uptime opens a file. That is slow, and without a free descriptor it rounds down to seconds. The date shows
   // a suspension at once, unless a test has frozen it.
-  if (process.platform === "linux" && (Date.now() !== readAt.date || time > readAt.time + SAMPLE_MS)) {
+  const hasDateMoved = Math.abs(Date.now() - readAt.date) >= UPTIME_STEP_MS;
+  if (process.platform === "linux" && (hasDateMoved || time > readAt.time + SAMPLE_MS)) {
     readAt = { date: Date.now(), time };
     offset = Math.max(offset, uptime() * 1000 - monotonic());
   }

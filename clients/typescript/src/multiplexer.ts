@@ -3,11 +3,13 @@ import type { Socket } from "node:net";
 import { awake } from "./clock.js";
 import type { Json } from "./json.js";
 import { CLOSE, frame, frames, PING, TEXT, TICK_MS } from "./stream.js";
-import { clearTimeout, setInterval, setTimeout } from "./timers.js";
+import { clearTimeout, setImmediate, setInterval, setTimeout } from "./timers.js";
 
 const PING_EVERY_MS = 1000;
 /** A stream that is silent for that long is closed. */
 const SILENCE_MS = 5000;
+/** A message of that many characters takes no further request. With the longest one, it is still below 256 KiB. */
+const FULL_MESSAGE_LENGTH = 16 << 10;
 
 export interface Answer {
   status: number;
@@ -20,6 +22,8 @@ export class Multiplexer {
   /** The receivers of answers, by id. They get undefined if the stream fails. */
   readonly #pending = new Map<number, (answer?: Answer) => void>();
   #lastId = 0;
+  /** The entries of the next message, with commas between them. */
+  #outbox = "";
   /** Resolves when the stream has closed, with true if it has failed. */
   readonly closed: Promise<boolean>;
 
@@ -51,14 +55,25 @@ export class Multiplexer {
     });
   }
 
+  /** The entries of one turn of the event loop share a message, and so a write and usually a log entry. */
   #write(entry: Json): void {
-    if (!this.#socket.destroyed) this.#socket.write(frame(TEXT, JSON.stringify([entry])));
+    if (this.#outbox) this.#outbox += ",";
+    else setImmediate(() => this.#flush());
+    this.#outbox += JSON.stringify(entry);
+    if (this.#outbox.length >= FULL_MESSAGE_LENGTH) this.#flush();
+  }
+
+  #flush(): void {
+    if (this.#outbox && !this.#socket.destroyed) this.#socket.write(frame(TEXT, `[${this.#outbox}]`));
+    this.#outbox = "";
   }
 
   async #receive(): Promise<boolean> {
     let [heard, pinged, isUnused] = [awake(), awake(), false];
+    let lastIdAtTick = 0;
     const ticker = setInterval(() => {
-      isUnused = this.#pending.size === 0;
+      isUnused = this.#pending.size === 0 && this.#lastId === lastIdAtTick;
+      lastIdAtTick = this.#lastId;
       if (isUnused || awake() - heard > SILENCE_MS) {
         this.#socket.destroy();
       } else if (awake() - pinged > PING_EVERY_MS) {

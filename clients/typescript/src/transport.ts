@@ -29,6 +29,8 @@ export class Transport {
   readonly #start: StartRequest;
   /** By node. An entry resolves to undefined while the node offers no stream. */
   readonly #streams = new Map<string, Promise<Multiplexer | undefined>>();
+  /** The nodes whose streams are open. */
+  readonly #streaming = new Set<string>();
   #commands = 0;
   /** The leader's URL according to the last answer. */
   leader = "";
@@ -47,7 +49,9 @@ export class Transport {
   async #route(address: string, request: Request, signal: AbortSignal): Promise<Answer> {
     const { method, path, body, pool, pollMs = 0 } = request;
     if (pool !== "commands") return this.#overHTTP(address, request, signal);
-    if (this.#commands < MAX_COMMANDS || JSON.stringify(body ?? {}).length > MAX_STREAM_BODY_LENGTH) {
+    // An open stream costs far less than HTTP. One request at a time stays with HTTP, which names the leader.
+    const maxCommands = this.#streaming.has(address) ? 1 : MAX_COMMANDS;
+    if (this.#commands < maxCommands || JSON.stringify(body ?? {}).length > MAX_STREAM_BODY_LENGTH) {
       this.#commands++;
       return this.#overHTTP(address, request, signal).finally(() => this.#commands--);
     }
@@ -60,12 +64,14 @@ export class Transport {
 
   #streamTo(address: string): Promise<Multiplexer | undefined> {
     const forget = (hasFailed: boolean): undefined => {
+      this.#streaming.delete(address);
       if (!hasFailed) return void this.#streams.delete(address);
       this.#streams.set(address, Promise.resolve(undefined));
       setTimeout(() => forget(false), NO_STREAM_MS).unref();
     };
     const stream = this.#streams.get(address) ?? open(this.#start, address).then((socket) => {
       const opened = new Multiplexer(socket);
+      this.#streaming.add(address);
       void opened.closed.then(forget);
       return opened;
     }, () => forget(true));
