@@ -5,7 +5,6 @@ import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
 
 /** An immutable JSON object. A field that is absent or of another type reads as empty, 0 or false. */
 record Json(Map<String, Object> fields) {
@@ -74,15 +73,23 @@ record Json(Map<String, Object> fields) {
         return elements(JsonReader.read(text), Json.class);
     }
 
-    private static String write(Object value) {
-        if (value instanceof List<?> array) {
-            return array.stream().map(Json::write).collect(Collectors.joining(",", "[", "]"));
+    private static void write(Object value, StringBuilder out) {
+        if (value instanceof String text) {
+            quote(text, out);
+        } else if (value instanceof List<?> array) {
+            out.append('[');
+            for (int i = 0; i < array.size(); i++) {
+                out.append(i == 0 ? "" : ",");
+                write(array.get(i), out);
+            }
+            out.append(']');
+        } else {
+            out.append(value);
         }
-        return value instanceof String text ? quote(text) : String.valueOf(value);
     }
 
-    private static String quote(String text) {
-        var quoted = new StringBuilder("\"");
+    private static void quote(String text, StringBuilder quoted) {
+        quoted.append('"');
         for (char c : text.toCharArray()) {
             if (c < ' ') {
                 quoted.append("\\u").append(HexFormat.of().toHexDigits(c));
@@ -92,12 +99,18 @@ record Json(Map<String, Object> fields) {
                 quoted.append(c);
             }
         }
-        return quoted.append('"').toString();
+        quoted.append('"');
     }
 
     @Override
     public String toString() {
-        return fields.entrySet().stream().map(field -> quote(field.getKey()) + ":" + write(field.getValue()))
-                .collect(Collectors.joining(",", "{", "}"));
+        var out = new StringBuilder("{");
+        for (var field : fields.entrySet()) {
+            out.append(out.length() == 1 ? "" : ",");
+            quote(field.getKey(), out);
+            out.append(':');
+            write(field.getValue(), out);
+        }
+        return out.append('}').toString();
     }
 }

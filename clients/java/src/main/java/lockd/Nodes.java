@@ -68,12 +68,15 @@ final class Nodes {
 
     /** Returns the leader, or else the node whose last failure is the oldest. It avoids those in {@code tried}. */
     Node pick(Set<Node> tried) {
+        Node named = leader;
+        boolean isUsable = !tried.contains(named) && Clock.now() - failedAt(named) >= AVOID_MS;
+        if (isUsable && given.contains(named)) {
+            return named;
+        }
         Node best = all.stream().min(Comparator.<Node, Boolean>comparing(tried::contains).thenComparing(this::failedAt))
                 .orElseThrow();
-        Node named = leader;
         // A learned leader is followed only after the given nodes have failed.
-        boolean follows = given.contains(named) || all.contains(named) && !given.contains(best);
-        return follows && !tried.contains(named) && Clock.now() - failedAt(named) >= AVOID_MS ? named : best;
+        return isUsable && all.contains(named) && !given.contains(best) ? named : best;
     }
 
     void noteLeader(String url) {

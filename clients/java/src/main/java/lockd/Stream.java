@@ -4,9 +4,13 @@ import java.io.IOException;
 import java.net.http.WebSocket;
 import java.nio.ByteBuffer;
 import java.util.Map;
+import java.util.Queue;
+import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -16,12 +20,16 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
     private static final long PING_EVERY_MS = 1000;
     /** A stream that is silent for that long is closed. */
     private static final long SILENCE_MS = 5000;
+    /** A message of that many characters takes no further request. With the longest one, it is still below 256 KiB. */
+    private static final int FULL_MESSAGE_LENGTH = 16 << 10;
 
     private final Threads threads;
     private final Ticker ticker;
     private final Consumer<String> onLoss;
     private final Map<Long, Pending> pending = new ConcurrentHashMap<>();
     private final AtomicLong lastId = new AtomicLong();
+    private final Queue<String> outbox = new ConcurrentLinkedQueue<>();
+    private final AtomicBoolean isFlushScheduled = new AtomicBoolean();
     private final StringBuilder message = new StringBuilder();
     /** Completes when the stream has closed, exceptionally if it has failed. */
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
@@ -29,6 +37,7 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
     private CompletableFuture<WebSocket> written;
     private volatile long heardAt;
     private volatile boolean closesWhenIdle;
+    private long lastIdAtTick;
 
     private record Pending(CompletableFuture<Json> answer, long pollMs) { }
 
@@ -84,7 +93,9 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
     }
 
     private void tick() {
-        if (closesWhenIdle && pending.isEmpty()) {
+        boolean isIdle = pending.isEmpty() && lastId.get() == lastIdAtTick;
+        lastIdAtTick = lastId.get();
+        if (closesWhenIdle && isIdle) {
             close();
         } else if (Clock.awake() - heardAt > SILENCE_MS) {
             fail(closed);
@@ -95,7 +106,36 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
     }
 
     private void write(Json request) {
-        write(socket -> socket.sendText("[" + request + "]", true));
+        outbox.add(request.toString());
+        scheduleFlush();
+    }
+
+    private void scheduleFlush() {
+        boolean wasScheduled = isFlushScheduled.getAndSet(true);
+        try {
+            if (!wasScheduled) {
+                write(this::flush);
+            }
+        } catch (OutOfMemoryError e) {
+            isFlushScheduled.set(false);
+            throw e;
+        }
+    }
+
+    /** Sends the requests that are ready in one message, so that they share a write and usually a log entry. */
+    private CompletableFuture<WebSocket> flush(WebSocket socket) {
+        isFlushScheduled.set(false);
+        if (outbox.isEmpty()) {
+            return CompletableFuture.completedFuture(socket);
+        }
+        var batch = new StringJoiner(",", "[", "]");
+        while (!outbox.isEmpty() && batch.length() < FULL_MESSAGE_LENGTH) {
+            batch.add(outbox.remove());
+        }
+        if (!outbox.isEmpty()) {
+            scheduleFlush();
+        }
+        return socket.sendText(batch.toString(), true);
     }
 
     private synchronized void write(Function<WebSocket, CompletableFuture<WebSocket>> send) {

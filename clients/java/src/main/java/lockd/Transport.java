@@ -13,7 +13,7 @@ import java.util.function.Consumer;
 
 /** Sends one request to one node: over a connection of its own, or over a stream if there are many. */
 final class Transport {
-    /** How many commands and queries get a connection each. */
+    /** How many commands and queries get a connection each, until a stream is open. */
     private static final int MAX_CONNECTIONS = 32;
     /** A longer body could make the node close a stream, which others share. */
     private static final int MAX_STREAM_BODY_LENGTH = 64 << 10;
@@ -46,7 +46,7 @@ final class Transport {
     /** Returns the body of the answer, or RefusedException. Cancelling the future gives the request up. */
     CompletableFuture<Json> send(Node node, Call call, Long pollMs) {
         boolean isUrgent = call.kind == Call.Kind.PROBE || call.kind == Call.Kind.KEEPALIVE;
-        boolean isCounted = !isUrgent && free.tryAcquire();
+        boolean isCounted = !isUrgent && !prefersStream(node) && free.tryAcquire();
         if (isUrgent || isCounted || String.valueOf(call.body).length() > MAX_STREAM_BODY_LENGTH) {
             return sendAlone(node, call, pollMs, isCounted ? 1 : 0);
         }
@@ -59,6 +59,16 @@ final class Transport {
             }
         });
         return answer;
+    }
+
+    /** An open stream costs far less than HTTP. One request at a time stays with HTTP, which names the leader. */
+    private boolean prefersStream(Node node) {
+        CompletableFuture<Stream> opening = streams.get(node);
+        return opening != null && isOpen(opening) && free.availablePermits() < MAX_CONNECTIONS;
+    }
+
+    private static boolean isOpen(CompletableFuture<Stream> opening) {
+        return opening.isDone() && !opening.isCompletedExceptionally() && !opening.join().isClosed();
     }
 
     private CompletableFuture<Json> sendAlone(Node node, Call call, Long pollMs, int permits) {
@@ -118,8 +128,7 @@ final class Transport {
 
     /** With a full heap, a future may never complete, or may not run its dependents. */
     private void forgetUnlessOpen(Node node, CompletableFuture<Stream> opening) {
-        boolean isOpen = opening.handle((stream, error) -> stream != null && !stream.isClosed()).getNow(false);
-        if (isOpen) {
+        if (isOpen(opening)) {
             ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(node, opening));
         } else {
             streams.remove(node, opening);
