@@ -48,7 +48,7 @@ final class Loop {
     private void run() {
         // Work may arrive between the last look at it and the reset of isRunning.
         for (boolean isClaimed = true; isClaimed; isClaimed = claim()) {
-            while (isNeeded()) {
+            do { // even if the work is gone: without the pause of a step, each short lock would start a thread
                 try {
                     step.run();
                 } catch (Throwable e) { // with a full heap, the JVM may fail to load any narrower class
@@ -56,7 +56,7 @@ final class Loop {
                         Threads.backOff();
                     }
                 }
-            }
+            } while (isNeeded());
             isRunning.set(false);
         }
     }
