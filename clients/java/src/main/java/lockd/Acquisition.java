@@ -4,6 +4,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /** One call that takes a lock. It starts again with a new Hold if it loses its session while it waits. */
@@ -25,14 +27,16 @@ final class Acquisition {
     private final LockOptions options;
     private final Deadline deadline;
     private final Cancellation closing;
+    private final Semaphore openings;
     private final long waitEnd;
     private boolean isOverdue;
     /** Becomes null if the cluster is too old for it. Such a cluster has no freezes. */
     private String outerRunId;
 
-    Acquisition(Request request, long timeoutMs, Cancellation closing) {
+    Acquisition(Request request, long timeoutMs, Cancellation closing, Semaphore openings) {
         this.request = request;
         this.closing = closing;
+        this.openings = openings;
         options = request.options();
         outerRunId = options.outerRunId;
         deadline = new Deadline(timeoutMs, options.waitMs);
@@ -47,7 +51,7 @@ final class Acquisition {
             Hold hold = holds.get();
             boolean outlastsRequest = waitEnd - Clock.now() > Clock.DAY_MS;
             try {
-                hold.open(newSession.with("reserve", reserves), deadline);
+                open(hold, newSession.with("reserve", reserves));
                 acquire(hold);
                 return hold;
             } catch (InterruptedException | RuntimeException | Error e) {
@@ -76,6 +80,21 @@ final class Acquisition {
                 }
             }
             closing.sleep(RESTART_MS);
+        }
+    }
+
+    /**
+     * Opens the session when it is this call's turn. Thousands of threads that start at once would take the processors
+     * from keepalives and releases. A call that runs short of time goes out of turn, so that it keeps its time limit.
+     */
+    private void open(Hold hold, Json settings) throws InterruptedException {
+        boolean hasTurn = openings.tryAcquire(deadline.spareMs() / 2, TimeUnit.MILLISECONDS);
+        try {
+            hold.open(settings, deadline);
+        } finally {
+            if (hasTurn) {
+                openings.release();
+            }
         }
     }
 

@@ -44,6 +44,11 @@ final class Deadline {
         }
     }
 
+    /** Returns how long the call could pause and still have the time for a failover. It may be negative. */
+    long spareMs() {
+        return end(0) - GRACE_MS - Clock.awake();
+    }
+
     boolean allowsRetry() {
         return Clock.awake() < end(0);
     }
