@@ -33,6 +33,7 @@ Work = Callable[[], Coroutine[Any, Any, T]]
 TICK = 0.1
 LINGER = 1.0  # how long an unused thread or session waits for the next call
 BATCH = 64  # how many jobs start before keepalives get their turn
+WAKE_BATCH = 8  # how many blocked callers wake in one round of the loop
 LOOK = 1.0  # how often a caller looks whether the thread still runs
 CRASHED = "lockd's own thread has failed"
 
@@ -82,6 +83,19 @@ class Lookout:
         return None
 
 
+class AsyncLookout(Lookout):
+    """Looks from a timer. A closure that set its own timer would leave each call to the garbage collector."""
+
+    def watch(self, done: asyncio.Future[None]) -> None:
+        self.timer = done.get_loop().call_later(LOOK, self._review, done)
+
+    def _review(self, done: asyncio.Future[None]) -> None:
+        if not (stuck := self.look()):
+            self.watch(done)
+        elif not done.done():
+            done.set_exception(stuck)
+
+
 class Worker:
     def __init__(self) -> None:
         self.on_exit: list[Callable[[], None]] = []
@@ -97,10 +111,12 @@ class Worker:
         self._own_threads: set[int] = set()  # several while one exits and the next starts
         self._posting: list[Job[Any]] = []  # started jobs whose callers may still use the bell
         self._bell: socket.socket | None = None
+        self._is_rung = False  # the thread will look at the inbox, with its next tick at the latest
         self._tasks: set[asyncio.Task[Any]] = set()
         self._jobs: set[Job[Any]] = set()  # those that have started and not finished
         self._last_jobs: list[Job[Any]] = []
         self._deliveries: dict[asyncio.AbstractEventLoop, list[Callable[[], None]]] = {}
+        self._gates: deque[threading.Lock] = deque()  # of the callers whose results are ready
         self._failure: BaseException | None = None  # crashes the thread at its next tick
         self._clock = now(), 0.0  # the last tick, and the sum of the stalls before it
 
@@ -109,35 +125,28 @@ class Worker:
         if why := self._why_no_waiting():
             raise Error(why)
         done = closed_gate()
-        job = Job(work, done.release, is_last)
+        job = Job(work, lambda: self._wake_caller(done), is_last)
         self._post(job)
-        if not done.acquire(timeout=TICK):
+        if self._bell:
+            wait_at(done, Lookout(wait, timeout))
+        elif not done.acquire(timeout=TICK):
             self._start_thread()  # the caller may be a finalizer that holds up the thread that is starting
             wait_at(done, Lookout(wait, timeout))
         return job.result()
 
     async def run_async(self, work: Work[T], wait: float, timeout: float, is_last: bool = False) -> T:
         """Is `run` for a caller with an event loop of its own."""
-        timer: asyncio.TimerHandle
-
-        def look() -> None:
-            nonlocal timer
-            if not (stuck := lookout.look()):
-                timer = loop.call_later(LOOK, look)
-            elif not done.done():
-                done.set_exception(stuck)
-
         if why := self._why_no_waiting():
             raise Error(why)
-        loop, lookout = asyncio.get_running_loop(), Lookout(wait, timeout)
+        loop, lookout = asyncio.get_running_loop(), AsyncLookout(wait, timeout)
         done: asyncio.Future[None] = loop.create_future()
         job = Job(work, lambda: self.deliver(loop, lambda: wake(done)), is_last)
         self._post(job)
-        timer = loop.call_later(LOOK, look)
+        lookout.watch(done)
         try:
             await done
         finally:
-            timer.cancel()
+            lookout.timer.cancel()
         return job.result()
 
     def start(self, work: Work[Any]) -> None:
@@ -173,6 +182,9 @@ class Worker:
         with job.posting:
             self._inbox.append(job)
             if bell := self._bell:
+                if self._is_rung:  # ringing gives up the GIL, for which a thousand callers may then wait
+                    return
+                self._is_rung = True
                 try:
                     bell.send(b"\0")
                 except BlockingIOError:  # it has been rung often enough
@@ -214,6 +226,24 @@ class Worker:
         """Is the callback of a task without which calls would hang."""
         if not task.cancelled() and task.exception():
             self._failure = task.exception()
+
+    def _wake_caller(self, gate: threading.Lock) -> None:
+        """Wakes few threads at a time. Hundreds would crowd this thread, and so the keepalives, away from the GIL."""
+        self._gates.append(gate)
+        if len(self._gates) == 1:
+            self._open_gates_soon()
+
+    def _open_gates_soon(self) -> None:
+        if self._bell:
+            asyncio.get_running_loop().call_soon(self._open_gates, WAKE_BATCH)
+        else:
+            self._open_gates(len(self._gates))
+
+    def _open_gates(self, most: int) -> None:
+        for _ in range(min(len(self._gates), most)):
+            self._gates.popleft().release()
+        if self._gates:
+            self._open_gates_soon()
 
     def deliver(self, loop: asyncio.AbstractEventLoop, callback: Callable[[], None]) -> None:
         """Calls `callback` in a caller's loop. It wakes the loop once for many, because that gives up the GIL."""
@@ -273,6 +303,7 @@ class Worker:
             finally:
                 self._bell = None
                 self._flush()
+                self._open_gates_soon()
 
     def _crash(self, loop: Loop, error: BaseException) -> None:
         """Gives up all sessions, because the exception may have come between any two steps."""
@@ -302,6 +333,7 @@ class Worker:
 
         def start_jobs() -> None:
             nonlocal busy_at
+            self._is_rung = False
             for _ in range(min(len(self._inbox), BATCH)):
                 self._start(self._inbox.popleft())
             if self._tasks:
