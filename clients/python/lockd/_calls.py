@@ -8,7 +8,7 @@ import ssl
 from contextlib import suppress
 from dataclasses import dataclass
 from operator import itemgetter
-from typing import Any, Callable, Coroutine, NamedTuple, TypeVar
+from typing import Any, Callable, Coroutine, NamedTuple, TypeVar, Union
 
 from ._cluster import NODE_URL, Cluster, now, without_lane
 from ._dial import count_lanes
@@ -23,6 +23,7 @@ from ._wire import Reading
 from ._worker import TICK, warn, worker
 
 T = TypeVar("T")
+Result = tuple[str, float, dict[str, str], Union[Response, Exception]]  # of an attempt: node, start, headers, outcome
 
 COMMAND = 30.0  # for a node that answers probes to answer a command; it gives up after 25 s
 PROBE = 0.5  # how late a response is before its node is probed
@@ -31,6 +32,10 @@ POLL = 5.0  # how long a node may hold back its answer to a waiting request
 FIRST_POLL = 0.2  # the same, until the request is known to be queued
 MAX_REQUESTS = 40  # connections in use, without keepalives and probes
 MAX_POLLS = 16  # how many of these may wait for a lock
+BUSY = 16  # with that many calls under way, commands share the stream, which costs less than a request for each
+MAX_STREAMED = 256  # commands on the stream that are neither queued nor decided
+MAX_STREAMED_LENGTH = 16 << 10  # a longer body could make the node close the stream
+REPORT_EVERY = 16  # one of that many commands on the stream says which responses the cluster may forget
 POLLS_PER_SECOND = 200  # for the other waiting requests together, if there is no stream
 LEARN_EVERY = 4.0  # the shortest time between two questions for the voters
 PROXY_TIMEOUT = 1.0  # for finding out whether an address is a proxy
@@ -85,6 +90,11 @@ class Health:
         return self.knew_leader < self.asked and time - self.asked < 2 * ATTEMPT
 
 
+def confirm_report(call: Call, body: dict[str, Any] | None, response: Response) -> None:
+    if call.seqs and body and "done" in body and response.status in (200, 202, 409):
+        call.seqs.confirm(body)
+
+
 class Caller:
     """Sends the requests of one client."""
 
@@ -92,6 +102,7 @@ class Caller:
         self.cluster, self.pool = cluster, Pool(cluster)
         self.stream: Stream | None = None
         self._slots, self._polls, self._pausing = Slots(MAX_REQUESTS), 0, 0
+        self._stream_slots = Slots(MAX_STREAMED)
         self._tasks: set[asyncio.Task[Any]] = set()
         self._waiting: dict[Limit, tuple[float, Attempt | None]] = {}  # and since when
         self._watcher: asyncio.Task[None] | None = None
@@ -168,7 +179,38 @@ class Caller:
     def _open_stream_for(self, limit: Limit) -> Stream | None:
         return self.stream if limit.queued_at is not None and self.stream and self.stream.is_open else None
 
-    async def _attempt(self, call: Call) -> tuple[str, float, dict[str, str], Response | Exception]:
+    @property
+    def is_busy(self) -> bool:
+        return len(self._waiting) >= BUSY
+
+    def _stream_for_command(self, call: Call) -> Stream | None:
+        """Returns the stream if the first attempt at a command should use it."""
+        stream = self.stream
+        if not stream or not stream.is_open or not self.is_busy or self.cluster.is_avoided(stream.address):
+            return None
+        is_first = not call.failures and call.limit.queued_at is None
+        is_plain = call.seqs and not call.gives_up and len(ascii(call.body)) <= MAX_STREAMED_LENGTH
+        return stream if is_first and is_plain else None
+
+    async def _stream_command(self, call: Call, stream: Stream) -> Result | None:
+        """Returns None if the stream closes before the command is sent. A queued request takes no slot."""
+        def leave() -> None:
+            while slots:
+                self._stream_slots.leave(slots.pop())
+
+        slots = [self._stream_slots.ask(call.is_cleanup)]
+        try:
+            if slots[0]:
+                await self.wait(slots[0], call.limit)
+            return await self._send(call, stream, leave) if stream.is_open else None
+        finally:
+            leave()
+
+    async def _attempt(self, call: Call) -> Result:
+        if stream := self._stream_for_command(call):
+            result = await self._stream_command(call, stream)
+            if result:
+                return result
         if not call.is_keepalive and not self._open_stream_for(call.limit):
             slot = self._slots.ask(call.is_cleanup)
             try:
@@ -180,15 +222,23 @@ class Caller:
                 self._slots.leave(slot)
         return await self._send(call, self._open_stream_for(call.limit))
 
-    async def _send(self, call: Call, stream: Stream | None) -> tuple[str, float, dict[str, str], Response | Exception]:
+    async def _send(self, call: Call, stream: Stream | None, on_queued: Callable[[], None] | None = None) -> Result:
+        """`on_queued` is set for the first attempt at a command on the stream."""
+        def note_queued(response: Response) -> None:
+            if on_queued:
+                on_queued()
+                confirm_report(call, body, response)
+                self._note_service(call, address, sent, response)
+
         call.limit.check()
-        headers = self.cluster.headers()  # it may change the addresses
+        headers = stream.headers if stream else self.cluster.headers()  # the latter may change the addresses
         address, sent = stream.address if stream else self._pick(call), now()
         polls = not stream and bool(call.body and call.body.get("wait")) and self._polls < MAX_POLLS
-        body = self._body(call, polls, with_report=not stream)
+        is_report_due = bool(on_queued and call.body and call.body["seq"] % REPORT_EVERY == 0)
+        body = self._body(call, polls, with_report=not stream or is_report_due)
         pending: asyncio.Future[Any]
         if stream:
-            pending = stream.send(call.method, call.path, body)
+            pending = stream.send(call.method, call.path, body, note_queued)
         else:
             pending = self._exchange(address, call, headers, body)
         patience = call.patience * (1 if call.failures < len(self.cluster.addresses) or stream else 2)
@@ -210,8 +260,8 @@ class Caller:
             code = outcome.body.get("code") if outcome.status >= 300 else ""
             if code in RETRY_CODES or code == "forbidden" and "user" not in outcome.body:  # or a wrong Host
                 outcome = Refused(outcome.body)
-            elif call.seqs and body and "done" in body and outcome.status in (200, 202, 409):
-                call.seqs.confirm(body)
+            else:
+                confirm_report(call, body, outcome)
         if stream and isinstance(outcome, Exception) and getattr(outcome, "code", "") != "overloaded":
             stream.close()
         return address, sent, headers, outcome
@@ -314,7 +364,7 @@ class Caller:
     async def _watch(self) -> None:
         """Enforces the limits of all waiting calls. A timer for each would cost too much with thousands."""
         while self._waiting:
-            await sleep(min(TICK + len(self._waiting) / 20_000, PROBE))
+            await sleep(min(TICK + len(self._waiting) / 5000, PROBE))
             time, late = worker.awake(), set()
             for limit, (since, attempt) in self._waiting.items():
                 if not attempt:  # it waits for other calls

@@ -1,4 +1,5 @@
-"""A stream (docs/STREAM.md). It reports lost locks between two keepalives, and carries waiting requests.
+"""A stream (docs/STREAM.md). It reports lost locks between two keepalives, and carries waiting requests
+and the commands of a busy client.
 
 No lease depends on the stream. Without one, the next keepalive reports the loss, and requests poll.
 """
@@ -11,7 +12,7 @@ import json
 import os
 from typing import Any, Callable
 
-from ._http import FAILURES, Connection, Response, checked_size
+from ._http import FAILURES, Connection, Response, checked_size, encode_json
 from ._wire import Reading
 from ._worker import worker
 
@@ -33,12 +34,15 @@ class Stream:
     def __init__(self, connection: Connection, on_loss: Callable[[dict[str, Any]], None]) -> None:
         self.address, self._connection, self._on_loss = connection.address, connection, on_loss
         self.is_open = True
+        self.headers: dict[str, str] = {}  # of the handshake; they apply to all requests
         self.heard = worker.awake()
         self._last_id = 0
         self._unanswered: dict[int, asyncio.Future[Response]] = {}
+        self._on_queued: dict[int, Callable[[Response], None]] = {}
         self._outbox: list[bytes] = []
 
     async def greet(self, headers: dict[str, str]) -> None:
+        self.headers = headers
         await self._connection.read(self._greet(headers))
 
     def _greet(self, headers: dict[str, str]) -> Reading[None]:
@@ -49,9 +53,11 @@ class Stream:
             raise ConnectionError(f"status {status} instead of a stream")
         yield from self._read_message()  # hello
 
-    def send(self, method: str, path: str, body: dict[str, Any] | None = None) -> asyncio.Future[Response]:
+    def send(self, method: str, path: str, body: dict[str, Any] | None = None,
+             on_queued: Callable[[Response], None] | None = None) -> asyncio.Future[Response]:
         """Returns the final response to a request. Cancelling the future gives up the response."""
         def forget(future: asyncio.Future[Response]) -> None:
+            self._on_queued.pop(number, None)
             if self._unanswered.pop(number, None):
                 self._queue({"id": number, "cancel": True})
             elif not future.cancelled():
@@ -60,6 +66,8 @@ class Stream:
         number = self._last_id = self._last_id + 1
         future = self._unanswered[number] = asyncio.get_running_loop().create_future()
         future.add_done_callback(forget)
+        if on_queued:
+            self._on_queued[number] = on_queued
         self._queue({"id": number, "method": method, "path": path, **({"body": body} if body else {})})
         return future
 
@@ -80,6 +88,11 @@ class Stream:
                     future = self._unanswered.pop(entry["id"], None)
                     if future and not future.done():
                         future.set_result(Response(entry["status"], entry["body"]))
+                elif entry.get("id") in self._on_queued and not self._is_over(entry["id"]):
+                    self._on_queued.pop(entry["id"])(Response(202, entry["body"]))
+
+    def _is_over(self, number: int) -> bool:
+        return number not in self._unanswered or self._unanswered[number].done()
 
     def close(self) -> None:
         self.is_open = False
@@ -91,7 +104,7 @@ class Stream:
     def _queue(self, request: dict[str, Any]) -> None:
         if not self._outbox:
             asyncio.get_running_loop().call_soon(self._flush)
-        self._outbox.append(json.dumps(request).encode())
+        self._outbox.append(encode_json(request).encode())
 
     def _flush(self) -> None:
         requests, self._outbox = self._outbox, []

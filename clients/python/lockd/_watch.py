@@ -26,7 +26,8 @@ async def watch(caller: Caller, sessions: Callable[[], list[Session]]) -> None:
     pause, due = TICK, now()
     while before := {claim for session in sessions() for claim in session.claims}:  # short locks need no stream
         await sleep(TICK)
-        if now() >= due and any(session.id and session.claims & before for session in sessions()):
+        is_wanted = any(session.id and (caller.is_busy or session.claims & before) for session in sessions())
+        if is_wanted and now() >= due:
             began = now()
             with suppress(asyncio.TimeoutError, *FAILURES):
                 await use_stream(caller, sessions)
