@@ -158,7 +158,7 @@ final class Connections {
             return present;
         }
         var created = new HttpPool(HttpClient.newBuilder()
-                .version(HttpClient.Version.HTTP_1_1).executor(threads)
+                .version(HttpClient.Version.HTTP_1_1).executor(pool.isForKeepalives ? threads.forKeepalives() : threads)
                 .sslContext(tls.contextFor(pool.name)).sslParameters(new SSLParameters())
                 .proxy(pool.proxy == null ? HttpClient.Builder.NO_PROXY : ProxySelector.of(pool.proxy))
                 .build());

@@ -30,6 +30,7 @@ final class Threads implements Executor {
     private static final long MAX_POLL_MS = 50;
 
     private final SynchronousQueue<Runnable> idleWorkers = new SynchronousQueue<>();
+    private final SynchronousQueue<Runnable> idleKeepaliveWorkers = new SynchronousQueue<>();
     private final Queue<Thread> running = new ConcurrentLinkedQueue<>();
     private volatile boolean isStopped;
 
@@ -62,19 +63,28 @@ final class Threads implements Executor {
      */
     @Override
     public void execute(Runnable task) {
-        boolean isTaken = idleWorkers.offer(task);
+        execute(task, idleWorkers);
+    }
+
+    /** Has idle threads of its own. A crowd uses up the others, and the JVM starts new ones one after the other. */
+    Executor forKeepalives() {
+        return task -> execute(task, idleKeepaliveWorkers);
+    }
+
+    private void execute(Runnable task, SynchronousQueue<Runnable> idle) {
+        boolean isTaken = idle.offer(task);
         if (!isTaken) {
-            create("worker", () -> work(task)).start();
+            create("worker", () -> work(task, idle)).start();
         }
     }
 
-    private void work(Runnable first) {
+    private void work(Runnable first, SynchronousQueue<Runnable> idle) {
         try {
             Runnable task = first;
             while (task != null) {
                 task.run();
                 Thread.interrupted(); // it was meant for that task
-                task = isStopped ? null : idleWorkers.poll(IDLE_MS, TimeUnit.MILLISECONDS);
+                task = isStopped ? null : idle.poll(IDLE_MS, TimeUnit.MILLISECONDS);
             }
         } catch (InterruptedException | OutOfMemoryError e) {
             // The next task gets another thread.

@@ -7,6 +7,7 @@ import java.nio.channels.UnresolvedAddressException;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
@@ -73,7 +74,8 @@ final class Transport {
 
     private CompletableFuture<Json> sendAlone(Node node, Call call, Long pollMs, int permits) {
         try {
-            CompletableFuture<Json> answer = threads.start(() -> overHttp(node, call, pollMs));
+            Executor executor = call.kind == Call.Kind.KEEPALIVE ? threads.forKeepalives() : threads;
+            var answer = Threads.complete(new CompletableFuture<Json>(), executor, () -> overHttp(node, call, pollMs));
             answer.whenComplete((body, error) -> free.release(permits));
             return answer;
         } catch (OutOfMemoryError e) {
