@@ -118,6 +118,7 @@ public final class LockdClient implements AutoCloseable {
      * <p>The request leaves the queue when the future, or all stages that were made from it, are cancelled or time out.
      * After a timeout of get, it waits on until you cancel it. If you drop the future instead, garbage collection
      * releases its lock. It never releases the lock of a completed future. A function that gets the lock must do that.
+     * If you have neither the future nor its lock any longer, call {@link #abandon}.
      *
      * @param refs 1 to 64 references
      * @param options how to lock them
@@ -126,6 +127,24 @@ public final class LockdClient implements AutoCloseable {
         Request request = Request.forRefs(refs, options);
         var users = new Users(null);
         return LockFuture.start(users, () -> acquire(request, users));
+    }
+
+    /**
+     * Gives back the locks that this client holds for a run, without their lock objects. Use it for a future that was
+     * dropped behind anyOf or another future's thenCompose. The locks count as lost, and it does not wait for work
+     * under them. Requests that still wait stay in the queue.
+     *
+     * @param runId from {@link LockOptions.Builder#runId} or {@link #holders}
+     * @return whether the client had a lock of that run
+     */
+    public boolean abandon(String runId) {
+        Checks.name("runId", runId);
+        List<Hold> own = holds.stream()
+                .filter(hold -> hold.runId().equals(runId) && !hold.grants().isEmpty() && !hold.isEnding()).toList();
+        own.forEach(hold -> hold.lose("this process has abandoned its run"));
+        own.forEach(Hold::endUndelivered);
+        Hold.awaitEnds(own);
+        return !own.isEmpty();
     }
 
     /**

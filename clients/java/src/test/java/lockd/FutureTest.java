@@ -143,6 +143,24 @@ class FutureTest extends WithNode {
     }
 
     @Test
+    void lockOfADroppedFutureCanBeAbandonedByItsRun() throws Exception {
+        HeldLock first = client.lock(ref);
+        CompletableFuture.anyOf(CompletableFuture.completedFuture(0), request()).join();
+        CompletableFuture.completedFuture(0).thenCompose(zero -> request()).cancel(true);
+        first.close();
+        HeldLock kept = request().get();
+        awaitState("3 hold, 0 wait");
+        for (Holder holder : client.holders(ref)) {
+            await(() -> holder.runId().equals(kept.runId()) || client.abandon(holder.runId()));
+        }
+        awaitState("1 hold, 0 wait");
+        kept.check();
+        assertTrue(client.abandon(kept.runId()));
+        assertThrows(LockLostException.class, kept::close);
+        assertFalse(client.abandon(kept.runId()));
+    }
+
+    @Test
     void loserOfAnyOfCanBeGivenUpBeforeAndAfterItsGrant() throws Exception {
         HeldLock first = client.lock(ref);
         Use giveUp = future -> {
