@@ -84,21 +84,18 @@ except lockd.Unavailable:
 	}
 }
 
-// With gevent, the event loops of the client and of the program share a thread.
+// With green threads, the event loops of the client and of the program share a thread.
 func TestPythonKeepsALockWhileAGreenletRunsAnEventLoop(t *testing.T) {
 	needDrivers(t)
 	t.Parallel()
-	x := newTrial(t, []string{"/usr/bin/python3", "-uc", `
-import gevent.monkey
-gevent.monkey.patch_all()
-import asyncio, lockd
-async def work():
-    for _ in range(13):
-        await asyncio.sleep(1)  # looks up the running loop, after the client's has had its turn
-with lockd.Client(ttl=12).lock("prod/db") as lock:
-    asyncio.run(work())
-    print("valid", lock.token)`}, false)
-	x.start(job{}).want("valid 1")
+	for _, library := range []string{"gevent", "eventlet"} {
+		t.Run(library, func(t *testing.T) {
+			t.Parallel()
+			program := filepath.Join(real.Root(), "test/clients/testdata/python/green_program.py")
+			x := newTrial(t, []string{"/usr/bin/python3", "-uB", program, library}, false)
+			x.start(job{}).want("valid 1")
+		})
+	}
 }
 
 // The proxy delivers an acquire only after the client has given it up and cleaned up. An older

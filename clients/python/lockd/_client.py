@@ -25,14 +25,15 @@ class Lock(_BaseLock):
     def sleep(self, seconds: float = math.inf) -> None:
         """Is time.sleep, but raises LockLost as soon as the lock is lost or released."""
         deadline, gate = now() + seconds, closed_gate()
-        self._claim.listeners.add(gate.release)
+        listener = functools.partial(worker.helper.outside, gate.release)
+        self._claim.listeners.add(listener)
         try:
             self.check()
             while (left := deadline - now()) > 0:
                 gate.acquire(timeout=min(left, CLOCK_TICK))
                 self.check()
         finally:
-            self._claim.listeners.discard(gate.release)
+            self._claim.listeners.discard(listener)
 
     def release(self) -> None:
         """Releases the lock. It raises LockLost if the lock was not held until now."""

@@ -9,9 +9,9 @@ from __future__ import annotations
 import asyncio
 import os
 import selectors
-import sys
 import threading
-from typing import Any, TypeVar
+from contextlib import contextmanager
+from typing import Any, Callable, Coroutine, Iterator, TypeVar
 
 from ._cluster import now
 from ._garbage import leave_weak_sets
@@ -26,8 +26,21 @@ class Loop(asyncio.SelectorEventLoop):
     __del__: Any = tuple
 
     def __init__(self) -> None:
-        super().__init__(new_selector())
+        self.selector = new_selector()
+        super().__init__(self.selector)
         self.set_debug(False)
+
+    def run_in_turns(self, work: Coroutine[Any, Any, None], take_turn: Callable[[Loop], None]) -> None:
+        """Is run_until_complete, but the loop stops for each wait. `take_turn` calls run_forever. See _green.py."""
+        pid, task = os.getpid(), self.create_task(work)
+        task.add_done_callback(lambda _: self.stop())
+        self.selector.stop_loop = self.stop
+        while not task.done():
+            with only_in_process(pid):
+                self.selector.wait()
+            with only_in_process(pid):
+                take_turn(self)
+        task.result()
 
     def time(self) -> float:
         return now()
@@ -45,6 +58,16 @@ class Loop(asyncio.SelectorEventLoop):
                 setattr(self, name, None)
 
 
+@contextmanager
+def only_in_process(pid: int) -> Iterator[None]:
+    """Blocks for ever after the statement if the process has forked. A greenlet survives that, unlike a thread."""
+    try:
+        yield
+    finally:
+        while os.getpid() != pid:
+            threading.Event().wait()
+
+
 def running_loop() -> asyncio.AbstractEventLoop | None:
     try:
         return asyncio.get_running_loop()
@@ -52,34 +75,27 @@ def running_loop() -> asyncio.AbstractEventLoop | None:
         return None
 
 
-def new_selector() -> selectors.BaseSelector:
+def new_selector() -> Any:
     """Returns a selector without epoll or kqueue, whose state a forked process would share with its parent."""
     base = getattr(selectors, "PollSelector", selectors.SelectSelector)  # eventlet may remove it after the import
-    pid = os.getpid()
 
     class Selector(base):  # type: ignore[misc, valid-type]
-        programs_loop: asyncio.AbstractEventLoop | None = None  # it was running when this loop last woke
+        stop_loop: Callable[[], None] | None = None  # if it is set, `select` leaves the waiting to `wait`
+        timeout: float | None = 0
+        events: Events | None = None  # what `wait` has found
 
         def select(self, timeout: float | None = None) -> Events:
             Loop.rounds += 1
-            if "greenlet" in sys.modules:
-                return self.select_among_greenlets(timeout)
-            return list(super().select(timeout))
-
-        def select_among_greenlets(self, timeout: float | None) -> Events:
-            # With gevent or eventlet, the program's own code runs in this thread meanwhile. If it saw a running
-            # loop, asyncio.run and Django's queries would fail. asyncio exports this hook for event loops.
-            # Stopping the loop for each wait is no substitute: it cannot start again while the program's loop runs.
-            loop = asyncio.get_running_loop()
-            is_still_running = self.programs_loop and self.programs_loop.is_running()
-            asyncio._set_running_loop(self.programs_loop if is_still_running else None)
-            try:
+            if not self.stop_loop:
                 return list(super().select(timeout))
-            finally:
-                while os.getpid() != pid:  # a greenlet survives a fork, and must not work for the parent
-                    threading.Event().wait()
-                self.programs_loop = running_loop()
-                asyncio._set_running_loop(loop)
+            events, self.events = self.events, None
+            if events is None:
+                self.timeout = timeout
+                self.stop_loop()
+            return events or []
+
+        def wait(self) -> None:
+            self.events = list(super().select(self.timeout))
 
     return Selector()
 

@@ -25,7 +25,8 @@ from ._cluster import now
 from ._errors import Error, Unavailable
 from ._fork import forgetters, inherited, notice_fork
 from ._garbage import leave_weak_sets
-from ._loop import Loop, sleep, wake
+from ._green import Helper, has_green_threads
+from ._loop import Loop, running_loop, sleep, wake
 
 T = TypeVar("T")
 Work = Callable[[], Coroutine[Any, Any, T]]
@@ -35,6 +36,7 @@ LINGER = 1.0  # how long an unused thread or session waits for the next call
 BATCH = 64  # how many jobs start before keepalives get their turn
 WAKE_BATCH = 8  # how many blocked callers wake in one round of the loop
 LOOK = 1.0  # how often a caller looks whether the thread still runs
+LOOKS_PER_SECOND = 50  # of all callers together, unless their time limits need more
 CRASHED = "lockd's own thread has failed"
 
 
@@ -74,6 +76,13 @@ class Lookout:
         self._wait_end, self._timeout = now() + wait, timeout
         self._looked, self._rounds, self._still = now(), Loop.rounds, 0.0
 
+    def pause(self) -> float:
+        """Returns the time until the next look. Each takes the GIL from the thread, so a crowd looks less often."""
+        if self._still:
+            return LOOK
+        left = min(self._wait_end - self._looked, self._timeout)
+        return max(LOOK, min(worker.job_count / LOOKS_PER_SECOND, left / 4))
+
     def look(self) -> Stuck | None:
         time = now()
         self._still = self._still + min(time - self._looked, LOOK) if self._rounds == Loop.rounds else 0
@@ -87,7 +96,7 @@ class AsyncLookout(Lookout):
     """Looks from a timer. A closure that set its own timer would leave each call to the garbage collector."""
 
     def watch(self, done: asyncio.Future[None]) -> None:
-        self.timer = done.get_loop().call_later(LOOK, self._review, done)
+        self.timer = done.get_loop().call_later(self.pause(), self._review, done)
 
     def _review(self, done: asyncio.Future[None]) -> None:
         if not (stuck := self.look()):
@@ -105,6 +114,7 @@ class Worker:
     def reset(self) -> None:
         """Forgets the thread, as a forked process must."""
         self.life = object()  # another one after a fork or a crash, which end all that the thread has worked on
+        self.helper = Helper()
         self._inbox: deque[Job[Any]] = deque()
         self._running = threading.Lock()  # only the thread takes it
         self._has_begun = [True]  # empty while a new thread has not yet looked at the inbox
@@ -203,6 +213,10 @@ class Worker:
     def is_running(self) -> bool:
         return self._running.locked()
 
+    @property
+    def job_count(self) -> int:
+        return len(self._jobs) + len(self._inbox)
+
     def stalled(self) -> float:
         """Returns for how long in total the thread could not run: the GIL, SIGSTOP, a suspended machine."""
         tick, before = self._clock
@@ -241,7 +255,7 @@ class Worker:
 
     def _open_gates(self, most: int) -> None:
         for _ in range(min(len(self._gates), most)):
-            self._gates.popleft().release()
+            self.helper.outside(self._gates.popleft().release)
         if self._gates:
             self._open_gates_soon()
 
@@ -264,10 +278,16 @@ class Worker:
                 loop.call_soon_threadsafe(call_all, callbacks)
 
     def _main(self, has_begun: list[bool]) -> None:
-        self._own_threads.add(threading.get_ident())
-        has_begun.append(True)
-        try:
+        def begin() -> None:
+            has_begun.append(True)
             self._empty_inbox()
+
+        self._as_own_thread(begin)
+
+    def _as_own_thread(self, function: Callable[[], None]) -> None:
+        self._own_threads.add(threading.get_ident())
+        try:
+            function()
         finally:
             self._own_threads.discard(threading.get_ident())
 
@@ -289,14 +309,17 @@ class Worker:
 
     def _run_loop(self) -> None:
         bell, ear = socket.socketpair()
-        with bell, ear, closing(Loop()) as loop:
+        with bell, ear, closing(self.helper), closing(Loop()) as loop:
             bell.setblocking(False)
             ear.setblocking(False)
             self._clock = now(), self._clock[1]
             self._failure = None
             self._bell = bell
             try:
-                loop.run_until_complete(self._serve(ear))
+                if has_green_threads():
+                    loop.run_in_turns(self._serve(ear), self._take_turn)
+                else:
+                    loop.run_until_complete(self._serve(ear))
             except BaseException as error:
                 self._crash(loop, error)
                 raise
@@ -304,6 +327,12 @@ class Worker:
                 self._bell = None
                 self._flush()
                 self._open_gates_soon()
+
+    def _take_turn(self, loop: Loop) -> None:
+        if running_loop():
+            self.helper.call(lambda: self._as_own_thread(loop.run_forever))
+        else:
+            loop.run_forever()
 
     def _crash(self, loop: Loop, error: BaseException) -> None:
         """Gives up all sessions, because the exception may have come between any two steps."""
@@ -407,18 +436,22 @@ def closed_gate() -> threading.Lock:
 
 def wait_at(gate: threading.Lock, lookout: Lookout | None = None) -> None:
     # The main thread must wake up to run the handler of a signal that another thread has received.
-    timeout = TICK if threading.get_ident() == threading.main_thread().ident else LOOK
-    while not gate.acquire(timeout=timeout):
+    is_main = threading.get_ident() == threading.main_thread().ident
+    pause = lookout.pause if lookout else lambda: LOOK
+    while not gate.acquire(timeout=TICK if is_main else pause()):
         if stuck := lookout and lookout.look():
             raise stuck
 
 
 def detach(function: Callable[[], None], name: str) -> None:
     """Calls `function` in a new thread, or in this one if Python starts no more threads."""
-    try:
-        _thread.start_new_thread(call_in_named_thread, (function, name))  # Thread.start would wait for the thread
-    except RuntimeError:
-        function()
+    def start() -> None:
+        try:
+            _thread.start_new_thread(call_in_named_thread, (function, name))  # Thread.start would wait for the thread
+        except RuntimeError:
+            function()
+
+    worker.helper.outside(start)
 
 
 def call_in_named_thread(function: Callable[[], None], name: str) -> None:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import threading
 import warnings
+from pathlib import Path
 
 import lockd
 from support import TTL, break_lock, counts, eventually, raises, run
@@ -23,6 +25,11 @@ def await_break(lock: lockd.Lock) -> None:
     with raises(lockd.LockLost), lock:
         lock.sleep(TTL / 4)
         raise AssertionError("the break went unnoticed")
+
+
+def test_the_client_names_nothing_private_of_asyncio() -> None:
+    for file in Path(lockd.__file__).parent.glob("*.py"):
+        assert not re.search(r"\b(asyncio|selectors|loop)(\.\w+)*\._[a-z]", file.read_text()), file
 
 
 def test_nest_asyncio_before_the_first_lock() -> None:
