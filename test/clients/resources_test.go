@@ -2,7 +2,9 @@ package clients
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -26,6 +28,39 @@ func keepsLockInCrowd(x *trial) {
 	d.do(step{Do: "check", Lock: "kept"}).want("valid .*")
 	d.do(step{Do: "release", Lock: "kept"}).want("released")
 	x.awaitLocks("busy")
+}
+
+// streamsCrowd has more requests wait than any client lets start at a time. Other acquires and a release
+// must pass them.
+func streamsCrowd(x *trial) {
+	const waiters, burst = 300, 20
+	var overHTTP atomic.Int32
+	x.useProxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/keys/acquire") {
+			overHTTP.Add(1)
+		}
+		node.ServeHTTP(w, r)
+	})
+	d := x.console()
+	d.do(step{Do: "lock", Lock: "writer"}).want("held .*")
+	d.do(step{Do: "start", Count: waiters, Lock: "#", Options: options{"shared": true}}).want("started")
+	x.Await(patience, "all requests wait", func() bool {
+		state, err := x.admin.LockGet(x.Context(), name, client.Most(1))
+		return err == nil && state.WaiterCount == waiters
+	})
+	keyHolders := 0
+	x.Await(patience, "an acquire uses the stream", func() bool {
+		d.do(step{Do: "start", Count: burst, Lock: fmt.Sprint(keyHolders, "-#"), Key: true,
+			Options: options{"limit": 1000}}).want("started")
+		keyHolders += burst
+		x.Await(patience, "the burst is served", func() bool {
+			state, err := x.admin.KeyGet(x.Context(), name, client.Most(1))
+			return err == nil && state.HolderCount == keyHolders
+		})
+		return int(overHTTP.Load()) < keyHolders
+	})
+	d.do(step{Do: "release", Lock: "writer"}).want("released")
+	d.do(step{Do: "join"}).want(fmt.Sprint("held=", waiters+keyHolders))
 }
 
 // keepsLockWithoutFiles lets a waiting request take each idle connection while no new one can be opened.

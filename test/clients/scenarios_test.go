@@ -75,6 +75,7 @@ var scenarios = []struct {
 	{name: "leaves a silent node while it waits", run: leavesSilentNode},
 	{name: "refuses wrong values by name", run: checksValues},
 	{name: "keeps a lock beside a crowd of waiters", run: keepsLockInCrowd},
+	{name: "serves a crowd over a stream, beside waiting requests", run: streamsCrowd},
 	{name: "keeps a lock when files run out", run: keepsLockWithoutFiles},
 	{name: "says whether this process was too late", run: blamesTheRightSide},
 	{name: "explains a refusal", run: explainsRefusals},
