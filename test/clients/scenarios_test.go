@@ -48,7 +48,8 @@ var scenarios = []struct {
 	{name: "reports a cut network before the lock is free", run: stopsInTime},
 	{name: "knows of the loss after a pause", run: noticesPause},
 	{name: "keeps lock and place when leaders die or hang", run: survivesLeaders},
-	{name: "threads exclude each other while leaders die", run: excludesUnderKills},
+	{name: "threads exclude each other while leaders die", run: func(x *trial) { excludesUnderKills(x, 4) }},
+	{name: "a crowd takes turns while leaders die", run: func(x *trial) { excludesUnderKills(x, 48) }},
 	{name: "repeats a command exactly once", run: repeatsOnce},
 	{name: "follows the leader", run: followsLeader},
 	{name: "passes over bad nodes", run: passesBadNodes},
@@ -237,8 +238,8 @@ func survivesLeaders(x *trial) {
 }
 
 // excludesUnderKills wants every token once and in order: a gap would be a grant that no worker got.
-func excludesUnderKills(x *trial) {
-	d := x.start(job{Workers: 4})
+func excludesUnderKills(x *trial, workers int) {
+	d := x.start(job{Workers: workers})
 	for token := 1; ; token++ {
 		switch line := d.next(); {
 		case line == "released":
