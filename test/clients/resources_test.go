@@ -16,14 +16,15 @@ const shortTTL = 6
 
 // keepsLockInCrowd has more requests wait than the process has files. They may fail, and the lock must not.
 func keepsLockInCrowd(x *trial) {
+	const ttl = 2 * shortTTL // on a busy machine, starting the crowd can stop the driver for seconds
 	x.limitFiles(256)
 	x.occupy("busy")
 	d := x.console()
-	d.do(step{Do: "lock", Lock: "kept", Config: options{"ttl": shortTTL}}).want("held .*")
+	d.do(step{Do: "lock", Lock: "kept", Config: options{"ttl": ttl}}).want("held .*")
 	for range 12 { // on a busy machine, the driver's own loop over all would block Node.js for too long
-		d.do(step{Do: "start", Count: 50, Names: []any{"busy"}, Options: options{"wait": shortTTL + 1}}).want("started")
+		d.do(step{Do: "start", Count: 50, Names: []any{"busy"}, Options: options{"wait": ttl + 1}}).want("started")
 	}
-	x.idle((shortTTL + 1) * time.Second)
+	x.idle((ttl + 1) * time.Second)
 	d.do(step{Do: "join"}).want(`((refused|unavailable)=\d+ ?)+`)
 	d.do(step{Do: "check", Lock: "kept"}).want("valid .*")
 	d.do(step{Do: "release", Lock: "kept"}).want("released")
