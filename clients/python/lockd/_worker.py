@@ -25,7 +25,8 @@ from ._cluster import now
 from ._errors import Error, Unavailable
 from ._fork import forgetters, inherited, notice_fork
 from ._garbage import leave_weak_sets
-from ._loop import Loop, sleep, wake
+from ._green import Helper, has_green_threads
+from ._loop import Loop, running_loop, sleep, wake
 
 T = TypeVar("T")
 Work = Callable[[], Coroutine[Any, Any, T]]
@@ -33,7 +34,9 @@ Work = Callable[[], Coroutine[Any, Any, T]]
 TICK = 0.1
 LINGER = 1.0  # how long an unused thread or session waits for the next call
 BATCH = 64  # how many jobs start before keepalives get their turn
+WAKE_BATCH = 8  # how many blocked callers wake in one round of the loop
 LOOK = 1.0  # how often a caller looks whether the thread still runs
+LOOKS_PER_SECOND = 50  # of all callers together, unless their time limits need more
 CRASHED = "lockd's own thread has failed"
 
 
@@ -73,6 +76,13 @@ class Lookout:
         self._wait_end, self._timeout = now() + wait, timeout
         self._looked, self._rounds, self._still = now(), Loop.rounds, 0.0
 
+    def pause(self) -> float:
+        """Returns the time until the next look. Each takes the GIL from the thread, so a crowd looks less often."""
+        if self._still:
+            return LOOK
+        left = min(self._wait_end - self._looked, self._timeout)
+        return max(LOOK, min(worker.job_count / LOOKS_PER_SECOND, left / 4))
+
     def look(self) -> Stuck | None:
         time = now()
         self._still = self._still + min(time - self._looked, LOOK) if self._rounds == Loop.rounds else 0
@@ -80,6 +90,19 @@ class Lookout:
         if self._still > 2.5 * LOOK and (self._still >= self._timeout or time >= self._wait_end + 3 * LOOK):
             return Stuck(f"lockd's own thread has not run for {self._still:.0f} s")
         return None
+
+
+class AsyncLookout(Lookout):
+    """Looks from a timer. A closure that set its own timer would leave each call to the garbage collector."""
+
+    def watch(self, done: asyncio.Future[None]) -> None:
+        self.timer = done.get_loop().call_later(self.pause(), self._review, done)
+
+    def _review(self, done: asyncio.Future[None]) -> None:
+        if not (stuck := self.look()):
+            self.watch(done)
+        elif not done.done():
+            done.set_exception(stuck)
 
 
 class Worker:
@@ -91,16 +114,19 @@ class Worker:
     def reset(self) -> None:
         """Forgets the thread, as a forked process must."""
         self.life = object()  # another one after a fork or a crash, which end all that the thread has worked on
+        self.helper = Helper()
         self._inbox: deque[Job[Any]] = deque()
         self._running = threading.Lock()  # only the thread takes it
         self._has_begun = [True]  # empty while a new thread has not yet looked at the inbox
         self._own_threads: set[int] = set()  # several while one exits and the next starts
         self._posting: list[Job[Any]] = []  # started jobs whose callers may still use the bell
         self._bell: socket.socket | None = None
+        self._is_rung = False  # the thread will look at the inbox, with its next tick at the latest
         self._tasks: set[asyncio.Task[Any]] = set()
         self._jobs: set[Job[Any]] = set()  # those that have started and not finished
         self._last_jobs: list[Job[Any]] = []
         self._deliveries: dict[asyncio.AbstractEventLoop, list[Callable[[], None]]] = {}
+        self._gates: deque[threading.Lock] = deque()  # of the callers whose results are ready
         self._failure: BaseException | None = None  # crashes the thread at its next tick
         self._clock = now(), 0.0  # the last tick, and the sum of the stalls before it
 
@@ -109,35 +135,28 @@ class Worker:
         if why := self._why_no_waiting():
             raise Error(why)
         done = closed_gate()
-        job = Job(work, done.release, is_last)
+        job = Job(work, lambda: self._wake_caller(done), is_last)
         self._post(job)
-        if not done.acquire(timeout=TICK):
+        if self._bell:
+            wait_at(done, Lookout(wait, timeout))
+        elif not done.acquire(timeout=TICK):
             self._start_thread()  # the caller may be a finalizer that holds up the thread that is starting
             wait_at(done, Lookout(wait, timeout))
         return job.result()
 
     async def run_async(self, work: Work[T], wait: float, timeout: float, is_last: bool = False) -> T:
         """Is `run` for a caller with an event loop of its own."""
-        timer: asyncio.TimerHandle
-
-        def look() -> None:
-            nonlocal timer
-            if not (stuck := lookout.look()):
-                timer = loop.call_later(LOOK, look)
-            elif not done.done():
-                done.set_exception(stuck)
-
         if why := self._why_no_waiting():
             raise Error(why)
-        loop, lookout = asyncio.get_running_loop(), Lookout(wait, timeout)
+        loop, lookout = asyncio.get_running_loop(), AsyncLookout(wait, timeout)
         done: asyncio.Future[None] = loop.create_future()
         job = Job(work, lambda: self.deliver(loop, lambda: wake(done)), is_last)
         self._post(job)
-        timer = loop.call_later(LOOK, look)
+        lookout.watch(done)
         try:
             await done
         finally:
-            timer.cancel()
+            lookout.timer.cancel()
         return job.result()
 
     def start(self, work: Work[Any]) -> None:
@@ -173,6 +192,9 @@ class Worker:
         with job.posting:
             self._inbox.append(job)
             if bell := self._bell:
+                if self._is_rung:  # ringing gives up the GIL, for which a thousand callers may then wait
+                    return
+                self._is_rung = True
                 try:
                     bell.send(b"\0")
                 except BlockingIOError:  # it has been rung often enough
@@ -190,6 +212,10 @@ class Worker:
     @property
     def is_running(self) -> bool:
         return self._running.locked()
+
+    @property
+    def job_count(self) -> int:
+        return len(self._jobs) + len(self._inbox)
 
     def stalled(self) -> float:
         """Returns for how long in total the thread could not run: the GIL, SIGSTOP, a suspended machine."""
@@ -215,6 +241,24 @@ class Worker:
         if not task.cancelled() and task.exception():
             self._failure = task.exception()
 
+    def _wake_caller(self, gate: threading.Lock) -> None:
+        """Wakes few threads at a time. Hundreds would crowd this thread, and so the keepalives, away from the GIL."""
+        self._gates.append(gate)
+        if len(self._gates) == 1:
+            self._open_gates_soon()
+
+    def _open_gates_soon(self) -> None:
+        if self._bell:
+            asyncio.get_running_loop().call_soon(self._open_gates, WAKE_BATCH)
+        else:
+            self._open_gates(len(self._gates))
+
+    def _open_gates(self, most: int) -> None:
+        for _ in range(min(len(self._gates), most)):
+            self.helper.outside(self._gates.popleft().release)
+        if self._gates:
+            self._open_gates_soon()
+
     def deliver(self, loop: asyncio.AbstractEventLoop, callback: Callable[[], None]) -> None:
         """Calls `callback` in a caller's loop. It wakes the loop once for many, because that gives up the GIL."""
         self._deliveries.setdefault(loop, []).append(callback)
@@ -234,10 +278,16 @@ class Worker:
                 loop.call_soon_threadsafe(call_all, callbacks)
 
     def _main(self, has_begun: list[bool]) -> None:
-        self._own_threads.add(threading.get_ident())
-        has_begun.append(True)
-        try:
+        def begin() -> None:
+            has_begun.append(True)
             self._empty_inbox()
+
+        self._as_own_thread(begin)
+
+    def _as_own_thread(self, function: Callable[[], None]) -> None:
+        self._own_threads.add(threading.get_ident())
+        try:
+            function()
         finally:
             self._own_threads.discard(threading.get_ident())
 
@@ -259,20 +309,30 @@ class Worker:
 
     def _run_loop(self) -> None:
         bell, ear = socket.socketpair()
-        with bell, ear, closing(Loop()) as loop:
+        with bell, ear, closing(self.helper), closing(Loop()) as loop:
             bell.setblocking(False)
             ear.setblocking(False)
             self._clock = now(), self._clock[1]
             self._failure = None
             self._bell = bell
             try:
-                loop.run_until_complete(self._serve(ear))
+                if has_green_threads():
+                    loop.run_in_turns(self._serve(ear), self._take_turn)
+                else:
+                    loop.run_until_complete(self._serve(ear))
             except BaseException as error:
                 self._crash(loop, error)
                 raise
             finally:
                 self._bell = None
                 self._flush()
+                self._open_gates_soon()
+
+    def _take_turn(self, loop: Loop) -> None:
+        if running_loop():
+            self.helper.call(lambda: self._as_own_thread(loop.run_forever))
+        else:
+            loop.run_forever()
 
     def _crash(self, loop: Loop, error: BaseException) -> None:
         """Gives up all sessions, because the exception may have come between any two steps."""
@@ -302,6 +362,7 @@ class Worker:
 
         def start_jobs() -> None:
             nonlocal busy_at
+            self._is_rung = False
             for _ in range(min(len(self._inbox), BATCH)):
                 self._start(self._inbox.popleft())
             if self._tasks:
@@ -375,18 +436,22 @@ def closed_gate() -> threading.Lock:
 
 def wait_at(gate: threading.Lock, lookout: Lookout | None = None) -> None:
     # The main thread must wake up to run the handler of a signal that another thread has received.
-    timeout = TICK if threading.get_ident() == threading.main_thread().ident else LOOK
-    while not gate.acquire(timeout=timeout):
+    is_main = threading.get_ident() == threading.main_thread().ident
+    pause = lookout.pause if lookout else lambda: LOOK
+    while not gate.acquire(timeout=TICK if is_main else pause()):
         if stuck := lookout and lookout.look():
             raise stuck
 
 
 def detach(function: Callable[[], None], name: str) -> None:
     """Calls `function` in a new thread, or in this one if Python starts no more threads."""
-    try:
-        _thread.start_new_thread(call_in_named_thread, (function, name))  # Thread.start would wait for the thread
-    except RuntimeError:
-        function()
+    def start() -> None:
+        try:
+            _thread.start_new_thread(call_in_named_thread, (function, name))  # Thread.start would wait for the thread
+        except RuntimeError:
+            function()
+
+    worker.helper.outside(start)
 
 
 def call_in_named_thread(function: Callable[[], None], name: str) -> None:

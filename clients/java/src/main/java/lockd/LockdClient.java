@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
@@ -32,6 +33,8 @@ import java.util.function.Consumer;
 public final class LockdClient implements AutoCloseable {
     /** A call that has more others beside it opens its session with a log entry of its own. */
     private static final int MAX_RESERVING = 4;
+    /** How many calls open their sessions at a time. A call that waits for its lock does not count. */
+    private static final int MAX_OPENING = 64;
 
     private final Clusters.Shared shared;
     private final Cluster cluster;
@@ -41,6 +44,7 @@ public final class LockdClient implements AutoCloseable {
     /** The locks from their request to the end of their release. */
     private final Set<Hold> holds = ConcurrentHashMap.newKeySet();
     private final AtomicInteger acquiring = new AtomicInteger();
+    private final Semaphore openings = new Semaphore(MAX_OPENING, true);
     private final Cancellation closing = new Cancellation();
     private final ViewLocks viewLocks = new ViewLocks();
     private boolean isClosed;
@@ -114,6 +118,7 @@ public final class LockdClient implements AutoCloseable {
      * <p>The request leaves the queue when the future, or all stages that were made from it, are cancelled or time out.
      * After a timeout of get, it waits on until you cancel it. If you drop the future instead, garbage collection
      * releases its lock. It never releases the lock of a completed future. A function that gets the lock must do that.
+     * If you have neither the future nor its lock any longer, call {@link #abandon}.
      *
      * @param refs 1 to 64 references
      * @param options how to lock them
@@ -122,6 +127,24 @@ public final class LockdClient implements AutoCloseable {
         Request request = Request.forRefs(refs, options);
         var users = new Users(null);
         return LockFuture.start(users, () -> acquire(request, users));
+    }
+
+    /**
+     * Gives back the locks that this client holds for a run, without their lock objects. Use it for a future that was
+     * dropped behind anyOf or another future's thenCompose. The locks count as lost, and it does not wait for work
+     * under them. Requests that still wait stay in the queue.
+     *
+     * @param runId from {@link LockOptions.Builder#runId} or {@link #holders}
+     * @return whether the client had a lock of that run
+     */
+    public boolean abandon(String runId) {
+        Checks.name("runId", runId);
+        List<Hold> own = holds.stream()
+                .filter(hold -> hold.runId().equals(runId) && !hold.grants().isEmpty() && !hold.isEnding()).toList();
+        own.forEach(hold -> hold.lose("this process has abandoned its run"));
+        own.forEach(Hold::endUndelivered);
+        Hold.awaitEnds(own);
+        return !own.isEmpty();
     }
 
     /**
@@ -232,7 +255,8 @@ public final class LockdClient implements AutoCloseable {
     Hold acquire(Request request, Users users) throws InterruptedException {
         try {
             boolean mayReserve = acquiring.incrementAndGet() <= MAX_RESERVING; // many reservations would collide
-            return new Acquisition(request, timeoutMs, closing).run(() -> add(request, users), newSession, mayReserve);
+            var acquisition = new Acquisition(request, timeoutMs, closing, openings);
+            return acquisition.run(() -> add(request, users), newSession, mayReserve);
         } finally {
             acquiring.decrementAndGet();
         }
