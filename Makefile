@@ -133,7 +133,7 @@ clients: http-deps java-deps ## run the same scenarios against the clients for G
 		uwsgi_python3=uwsgi-plugin-python3 $(foreach p,gevent eventlet freezegun pytest,/usr/lib/python3/dist-packages/$p=python3-$p) \
 		/usr/lib/python3/dist-packages/nest_asyncio.py=python3-nest-asyncio
 	test/clients/install.sh "$(CURDIR)/build/clients"
-	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -parallel 4
+	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -parallel 4 -timeout 40m
 	$(TEST) -run FromAGitURL ./test/sdk
 
 java: java-deps ## build the Java client with Maven from Debian's packages, and run its JUnit tests

@@ -110,6 +110,7 @@ var badBodies = []struct{ path, body, field string }{
 	{"/v1/locks/acquire", `{"run_id":"r","ref":"a/b","through":"","reason":"x"}`, "through"},
 	{"/v1/locks/acquire", `{"run_id":"r","ref":"ab/c","through":"a","reason":"x"}`, "through"},
 	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","reason":"x","also_through":["a"]}`, "through"},
+	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","ttl":null}`, "ttl"},
 	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","reason":"x","through":"a","also_through":["a","b"]}`,
 		"also_through[1]"},
 	{"/v1/locks/acquire", `{"run_id":"r","ref":"a","reason":"x","through":"a","also_through":[""]}`, "also_through[0]"},
