@@ -20,6 +20,9 @@ import (
 // lastEndings is how many endings of a name "history" shows without one of longHistoryFlags.
 const lastEndings = 8
 
+// wideTerminal is the width from which all columns of the long history fit.
+const wideTerminal = 120
+
 var longHistoryFlags = []string{"since", "until", "tree", "max", "after"}
 
 func (a *app) historyCommand() *cli.Command {
@@ -111,8 +114,7 @@ func (a *app) longHistory(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	table := render.SpansTable(slices.Concat(got.Ongoing, got.Spans), a.out.Format != render.FormatTable)
-	if err := a.out.Print(got, table); err != nil {
+	if err := a.out.Print(got, a.spansTable(slices.Concat(got.Ongoing, got.Spans))); err != nil {
 		return err
 	}
 	if len(got.Spans) == 0 && q.Ref != "" && !q.Tree {
@@ -128,6 +130,14 @@ func (a *app) longHistory(ctx context.Context, r *request) error {
 	}
 	a.sayMore(got.Next)
 	return nil
+}
+
+func (a *app) spansTable(spans []api.Span) *render.Table {
+	forScripts, width := a.out.Format != render.FormatTable, a.out.Screen.Width
+	if !forScripts && width > 0 && width < wideTerminal {
+		return render.NarrowSpansTable(spans)
+	}
+	return render.SpansTable(spans, forScripts)
 }
 
 func timelineQuery(r *request, now time.Time) (q client.TimelineQuery, err error) {

@@ -31,6 +31,22 @@ func SpansTable(spans []api.Span, forScripts bool) *Table {
 	return t
 }
 
+// NarrowSpansTable is SpansTable for a terminal that has room only for when, what, who and why.
+func NarrowSpansTable(spans []api.Span) *Table {
+	t := &Table{Columns: []string{"STARTED", "NAME", "WHAT", "FOR", "END", "WHO", "REASON"}}
+	for _, x := range spans {
+		length := x.HeldMS
+		if x.Kind == api.SpanWait {
+			length = x.WaitedMS
+		}
+		t.Add(x.StartedAt.Local().Format("Jan 02 15:04"), x.Key+x.Ref, x.Kind, Span(length), spanEnd(x),
+			cmp.Or(x.User, hostOf(x.Client)), cmp.Or(x.Reason, spanDetail(x)))
+	}
+	return t
+}
+
+func hostOf(c *api.Client) string { return cmp.Or(c, new(api.Client)).Host }
+
 func spanKind(x api.Span) string {
 	kind := string(x.Kind)
 	if x.Mode == api.Shared {
@@ -65,7 +81,7 @@ func spanDetail(x api.Span) string {
 	if x.By == nil {
 		return x.Failure
 	}
-	text := "by " + cmp.Or(x.By.User, OptionalClient(x.By.Client, api.UserNobody))
+	text := "by " + cmp.Or(x.By.User, hostOf(x.By.Client), api.UserNobody)
 	if x.By.Reason != "" {
 		text += ": " + x.By.Reason
 	}
