@@ -734,7 +734,7 @@ paths:
       summary: Show the long history of a name or a tree
       description: |
         The holds, waits and freezes of a key, a reference or a tree, with the freezes and tree locks above it (rule 30).
-        A tree has only what you may read. Needs level 4.
+        A tree has only what you may read. A page before the last may be short or empty. Needs level 4.
       parameters:
         - {name: key, in: query, description: The key, schema: {type: string, minLength: 1, maxLength: 512}}
         - {name: ref, in: query, description: The reference, schema: {type: string, minLength: 1}}
@@ -2810,7 +2810,7 @@ components:
         ended_at: {$ref: '#/components/schemas/Time', description: Absent while it goes on}
         waited_ms: {$ref: '#/components/schemas/Milliseconds', description: 'The time in the queue before the grant, or the length of a wait'}
         held_ms: {$ref: '#/components/schemas/Milliseconds', description: The length of a hold or a freeze}
-        end: {type: string, enum: [released, closed, expired, broken, replaced], description: 'As in Ending. Absent for a wait. A freeze was released by a person, or has expired'}
+        end: {type: string, enum: [released, closed, expired, broken, replaced], description: 'As in Ending. Absent for a wait. A freeze was released by a person, was replaced, or has expired'}
         verdict: {type: string, enum: [success, failure], description: Absent if it is neither (rule 29)}
         failure: {$ref: '#/components/schemas/Failure'}
         by: {$ref: '#/components/schemas/BrokenBy'}

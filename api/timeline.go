@@ -16,7 +16,7 @@ type Timeline struct {
 	CompleteSince time.Time `json:"complete_since"`
 	// Now is the clock of the node that answers.
 	Now time.Time `json:"now"`
-	// Next is the parameter after of the next page. It is absent on the last page.
+	// Next is the parameter after of the next page. It is absent on the last page. Others may be empty, too.
 	Next string `json:"next,omitzero"`
 }
 
@@ -67,7 +67,7 @@ type Span struct {
 	// length of any other span.
 	WaitedMS int64 `json:"waited_ms"`
 	HeldMS   int64 `json:"held_ms"`
-	// End is absent for a SpanWait. A freeze was released by a person, or has expired.
+	// End is absent for a SpanWait. A freeze was released by a person, was replaced, or has expired.
 	End     End     `json:"end,omitzero"`
 	Verdict Verdict `json:"verdict,omitzero"`
 	Failure string  `json:"failure,omitzero"`

@@ -79,8 +79,8 @@ type Config struct {
 	Clock func() time.Time
 	// Memory says whether this node may soon run out of memory.
 	Memory func() Memory
-	// HistoryBytes, unless it is zero, is the memory that this node has for the long history. Beyond it, the node
-	// has the whole cluster forget the oldest part.
+	// HistoryBytes, unless it is zero, is the memory that this node has for each of three things: recent events, the
+	// last endings of names, and the long history. For the last two, it has the whole cluster forget the oldest.
 	HistoryBytes int
 	// OnApply, if it is not nil, is told what each log entry did, also when a restarted node applies
 	// the entry again. It must not block.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -22,14 +23,15 @@ func TestTheSmallestMemberBoundsTheLongHistory(t *testing.T) {
 			do(t, leader, release("run-1", name), gate.Released)
 		}
 		cycle("nightly")
-		for range 400 {
-			cycle(strings.Repeat("busy", 120))
+		for i := range 400 {
+			cycle(fmt.Sprint(strings.Repeat("busy", 120), i))
 		}
 		time.Sleep(8 * memoryCheck)
 		for _, n := range c.nodes {
 			view, _ := n.replica.View()
-			if quiet := view.Spans(gate.SpanQuery{Name: key("nightly"), Most: 9}); view.SpanBytes() > most || len(quiet) != 1 {
-				t.Errorf("%s has %d bytes, and of the quiet key %v", n.config.ID, view.SpanBytes(), quiet)
+			bytes, names := view.HistorySize()
+			if quiet := view.History(key("nightly")); bytes > most || names > most/bytesOfLastEndings || len(quiet) != 1 {
+				t.Errorf("%s has %d bytes, %d names, and of the quiet key %v", n.config.ID, bytes, names, quiet)
 			}
 		}
 	})

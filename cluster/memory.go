@@ -48,16 +48,22 @@ func (n *Node) watchMemory() {
 	}
 }
 
-// trimHistory keeps the long history within Config.HistoryBytes. No release frees its memory, so on a small node it
-// would otherwise have all acquires refused for good.
+// bytesOfLastEndings is about what the last endings of one name take.
+const bytesOfLastEndings = 4 << 10
+
+// trimHistory keeps each of the table's histories within Config.HistoryBytes. No release frees their memory, so on a
+// small node they would otherwise have all acquires refused for good.
 func (n *Node) trimHistory() {
+	view, _ := n.replica.View()
+	bytes, names := view.HistorySize()
 	most := n.config.HistoryBytes
-	if view, _ := n.replica.View(); most == 0 || view.SpanBytes() <= most {
+	if most == 0 || max(bytes, names*bytesOfLastEndings) <= most {
 		return
 	}
 	ctx, cancel := context.WithTimeout(n.env.Running, memoryCheck)
 	defer cancel()
-	trim := &gate.TrimSpans{Bytes: uint32(most - most/8)} // so that it is seldom needed
+	target := uint32(most - most/8) // so that it is seldom needed
+	trim := &gate.TrimHistory{Bytes: target, Names: target / bytesOfLastEndings}
 	// After a failure, the next look tries again.
 	_, _ = n.Do(ctx, &gate.Command{Caller: gate.Caller{User: access.Root}, Op: trim})
 }

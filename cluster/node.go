@@ -62,6 +62,9 @@ func Start(config Config) (*Node, error) {
 		return nil, err
 	}
 	n := newNode(config)
+	if config.HistoryBytes > 0 {
+		n.events.log.Shrink(config.HistoryBytes)
+	}
 	err := n.replica.Start(replica.Config{
 		Storage: raftstore.Config{
 			Dir: config.DataDir, Lock: config.DataDirLock, Stores: config.Stores, Node: config.ID,

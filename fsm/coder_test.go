@@ -49,7 +49,7 @@ func anyOperation() *rapid.Generator[gate.Op] {
 		generated[gate.OpenSession](), generated[gate.CloseSession](), generated[gate.ReleaseRun](),
 		generated[gate.StartTerm](), generated[gate.Expire](), generated[gate.Thaw](), generated[gate.NoteBackup](), generated[gate.RaiseLevel](),
 		generated[gate.NoteTransfer](), generated[gate.Promote](), generated[gate.SetResource](),
-		generated[gate.TrimSpans](),
+		generated[gate.TrimHistory](),
 		generated[gate.SetFreeze](), generated[gate.Unfreeze](),
 	)
 }
@@ -191,10 +191,10 @@ func TestEncodingsOfLevel4EqualTheGoldenFiles(t *testing.T) {
 		"resource": &gate.SetResource{
 			Resource: gate.Resource{Name: ref("lab/a")}, Merge: true, Unset: "os\n", SetsExpect: true, Expect: time.Hour,
 		},
-		"trim_spans": &gate.TrimSpans{Bytes: 4096},
-		"lift":       &gate.Break{Name: ref("lab/a"), Token: 7, Lift: true},
-		"freeze":     &gate.SetFreeze{Name: ref("prod"), ID: "weekend", Reason: "rest", For: time.Hour, Client: client},
-		"unfreeze":   &gate.Unfreeze{Name: ref("prod"), ID: "weekend", All: true},
+		"trim_history": &gate.TrimHistory{Bytes: 4096, Names: 8},
+		"lift":         &gate.Break{Name: ref("lab/a"), Token: 7, Lift: true},
+		"freeze":       &gate.SetFreeze{Name: ref("prod"), ID: "weekend", Reason: "rest", For: time.Hour, Client: client},
+		"unfreeze":     &gate.Unfreeze{Name: ref("prod"), ID: "weekend", All: true},
 	} {
 		checkGolden(t, "level4_command_"+name, AppendCommand(nil, &gate.Command{Op: op}))
 	}

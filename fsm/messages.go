@@ -166,7 +166,10 @@ func operationField(c *coder, x *gate.Op) {
 	})
 	operation(c, 31, x, setFreezeFields)
 	operation(c, 32, x, unfreezeFields)
-	operation(c, 33, x, func(c *coder, x *gate.TrimSpans) { integer(c, 1, &x.Bytes) })
+	operation(c, 33, x, func(c *coder, x *gate.TrimHistory) {
+		integer(c, 1, &x.Bytes)
+		integer(c, 2, &x.Names)
+	})
 	c.requireOperation(before, *x != nil)
 }
 

@@ -217,7 +217,7 @@ func (t *Table) openWindow(h *Hold, length time.Duration) {
 // replace puts h, which a request has moved or strengthened, in the place of own.
 func (t *Table) replace(own, h *Hold, r *Request) {
 	stronger, moves := own.strength() != h.strength(), h.Session != own.Session
-	beginsJob := moves && own.Session.IsZero() && t.has(spansAreArchived)
+	beginsJob := moves && t.has(spansAreArchived)
 	if stronger || beginsJob {
 		h.At = t.now
 		h.Waited = t.waited(r)
@@ -237,7 +237,8 @@ func (t *Table) replace(own, h *Hold, r *Request) {
 		h.Keep = nil
 		h.Unrepaired = t.unrepairedOf(own)
 		t.setEnd(h, 0, 0)
-		if own.IsKept() && h.Window == nil && r.MinHold > 0 && t.has(retryOpensWindow) {
+		wantsWindow := own.IsKept() || r.UntilSuccess
+		if wantsWindow && h.Window == nil && r.MinHold > 0 && t.has(retryOpensWindow) {
 			t.openWindow(h, r.MinHold)
 		}
 	case h.Session.IsZero() && !hasMinHold && !r.Extend && t.has(strengtheningMovesEnd):

@@ -69,7 +69,7 @@ const (
 	// Rule 29: a resource has a track record.
 	jobsAreTracked behaviour = 4
 	// Rule 30: the table keeps the long history. For its sake, a hold knows how long it was waited for, and a
-	// takeover sets the time of the grant anew.
+	// move sets the time of the grant anew.
 	spansAreArchived behaviour = 4
 	// A look at a resource gets its first candidate, even if finding that has used up the steps.
 	lookAlwaysGetsOn behaviour = 4

@@ -116,6 +116,7 @@ func (t *Table) breakWindow(h *Hold, by *Breaker) Result {
 	former := *h
 	former.Run = h.Window.Run
 	former.setSum()
+	t.archiveBrokenWindow(&former, by)
 	t.counters.Ending++
 	t.putBreak(&Ending{Hold: &former, End: EndBroken, Order: t.counters.Ending, EndedAt: t.now, By: by})
 	return Result{Code: Broken, Run: former.Run, Grants: []Grant{grantOf(h)}}

@@ -87,6 +87,7 @@ func (t *Table) setFreeze(op *SetFreeze) Result {
 	switch {
 	case replaces:
 		f.Since = old.Since
+		t.archiveFreeze(old, EndReplaced)
 		t.timer(MinHold, old.Window.Token, 0)
 		t.dropFreeze(old)
 	case t.freezes.isFullFor(f):

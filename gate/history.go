@@ -124,7 +124,7 @@ func (v *View) History(n Name) []*Ending {
 	h, _ := s.histories.Get(n)
 	list := slices.Clone(h.endings)
 	slices.Reverse(list)
-	if mayBeForgotten := s.histories.Len() >= MaxHistories; mayBeForgotten && len(list) < MaxHistory {
+	if len(list) < MaxHistory {
 		list = s.withArchivedEndings(n, list)
 	}
 	return list[:min(len(list), MaxHistory)]

@@ -32,7 +32,7 @@ func (c *Command) Needs() (level uint32, feature string) {
 		return uint32(changesGetNotes), "the record of a transfer"
 	case *SetFreeze, *Unfreeze:
 		return 4, "freezes"
-	case *TrimSpans:
+	case *TrimHistory:
 		return uint32(spansAreArchived), "the long history"
 	case *Promote:
 		return 3, "promote"

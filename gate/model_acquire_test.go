@@ -259,7 +259,7 @@ func (m *model) take(r gate.Request, full gate.Want, old gate.Hold, moved bool) 
 		m.carryOver(&h, old, r, moved)
 		m.removeHold(old)
 		m.remember(old, gate.EndReplaced, nil, "")
-		if beginsJob := moved && old.Session.IsZero(); strength(old) == full && !beginsJob {
+		if strength(old) == full && !moved {
 			h.At, h.Waited = old.At, old.Waited
 		}
 		if r.Session.IsZero() || r.Persistent {

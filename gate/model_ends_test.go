@@ -93,6 +93,9 @@ func (m *model) downgrade(op *gate.Downgrade) gate.Result {
 	}
 	wasTreeLock := isTreeLock(h)
 	if h.Mode != mode || h.Scope != scope {
+		stronger := spanOfHold(h)
+		stronger.Token = 0
+		m.archive(gate.EndReplaced, "", stronger)
 		h.Mode, h.Scope = mode, scope
 		m.putHold(h)
 		m.event(gate.Event{
@@ -130,6 +133,9 @@ func (m *model) breakHold(op *gate.Break) gate.Result {
 			&gate.Breaker{Reason: op.Reason, Client: op.Client})
 		if h.Run == "" {
 			h.Run = h.Window.Run
+			window := spanOfHold(h)
+			window.Kind, window.Token = gate.SpanKept, 0
+			m.archive(gate.EndBroken, "", window)
 			m.counters.Ending++ // in the list of breaks
 		}
 		return gate.Result{
@@ -179,7 +185,7 @@ func (m *model) endHold(h gate.Hold, end gate.End, by *gate.Breaker) {
 		m.timer(gate.LockDelay, h.Token, 0)
 		return
 	}
-	if end == gate.EndExpired && getsVerdict(h) {
+	if end == gate.EndExpired && m.getsVerdict(h) {
 		m.verdict = gate.Failed
 	}
 	m.remember(h, end, by, failure)

@@ -9,6 +9,11 @@ import (
 )
 
 func (m *model) setFreeze(op *gate.SetFreeze) gate.Result {
+	for _, old := range m.freezes {
+		if old.Name == op.Name && old.ID == op.ID {
+			m.archive(gate.EndReplaced, "", spanOfFreeze(old))
+		}
+	}
 	m.counters.Token++
 	f := gate.FreezeRecord{
 		Name: op.Name, ID: op.ID, Since: m.now, Client: op.Client, Reason: op.Reason,

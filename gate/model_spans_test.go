@@ -12,7 +12,7 @@ import (
 
 // verdictOf is rule 29 for a release that names a session, or the zero one.
 func (m *model) verdictOf(h gate.Hold, op *gate.Release, named gate.SessionID) gate.Verdict {
-	if op.Unfinished || !getsVerdict(h) {
+	if op.Unfinished || !m.getsVerdict(h) {
 		return 0
 	}
 	if op.Failure != "" {
@@ -24,8 +24,10 @@ func (m *model) verdictOf(h gate.Hold, op *gate.Release, named gate.SessionID) g
 	return 0
 }
 
-func getsVerdict(h gate.Hold) bool {
-	return !h.Session.IsZero() && (h.Mode != gate.Shared || h.Limit != 0)
+func (m *model) getsVerdict(h gate.Hold) bool {
+	kept := those(m.holds, func(x gate.Hold) bool { return x.Name == h.Name && isKeptFailure(x) })
+	isRepair := h.Through != "" && kept != nil
+	return !h.Session.IsZero() && (h.Mode != gate.Shared || h.Limit != 0) && !isRepair
 }
 
 func (m *model) track(name gate.Name, failure string) {
@@ -90,7 +92,9 @@ func spansOfRequest(r gate.Request) (spans []gate.Span) {
 }
 
 func spanOfFreeze(f gate.FreezeRecord) gate.Span {
-	return gate.Span{Want: f.Covers(), Kind: gate.SpanFreeze, Run: f.ID, Reason: f.Reason, Client: f.Client, At: f.Since}
+	return gate.Span{
+		Want: f.Covers(), Kind: gate.SpanFreeze, Run: f.ID, Reason: f.Reason, Client: f.Client, At: f.Window.Start,
+	}
 }
 
 // archive is rule 30 with endless memory.
@@ -148,8 +152,9 @@ func (p *pair) compareSpans(v *gate.View) error {
 		isAbove := x.Scope == gate.Tree && strings.HasPrefix(q.Name.Text, x.Name.Text+"/")
 		return x.Name.Kind == q.Name.Kind && (x.Name == q.Name || isBelow || isAbove)
 	})
+	ended, _ := v.Spans(q)
 	ongoing, _ := v.OngoingSpans(q)
-	if got, want := spansText(append(ongoing, v.Spans(q)...)), spansText(want); got != want {
+	if got, want := spansText(append(ongoing, ended...)), spansText(want); got != want {
 		return differ(fmt.Sprint("spans of ", q.Name, " ", q.Scope), got, want)
 	}
 	return nil

@@ -103,7 +103,7 @@ func (m *model) carryOver(h *gate.Hold, old gate.Hold, r gate.Request, moved boo
 	case moved:
 		h.Keep, h.Unrepaired = nil, unrepaired(old)
 		m.endAfter(h, 0)
-		if old.Keep != nil && h.Window == nil && r.MinHold > 0 {
+		if (old.Keep != nil || r.UntilSuccess) && h.Window == nil && r.MinHold > 0 {
 			h.Window = &gate.Window{Token: h.Token, Run: h.Run, Start: m.now, Length: r.MinHold}
 			m.timer(gate.MinHold, h.Token, r.MinHold)
 		}

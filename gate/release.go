@@ -104,6 +104,7 @@ func (t *Table) downgrade(op *Downgrade) Result {
 		return Result{Code: NotWeaker, Run: op.Run}
 	}
 	if weaker != *h {
+		t.archiveDowngrade(h)
 		t.freeHold(h)
 		t.dropHold(h)
 		t.putHold(&weaker)
@@ -185,7 +186,7 @@ func (t *Table) endHold(h *Hold, how holdEnd) {
 	if u := t.unrepairedOf(h); u != nil && isUnfinished { // the next retry must still be told
 		how.failure = cmp.Or(how.failure, u.Failure)
 	}
-	verdict := how.verdict(h)
+	verdict := t.verdictOf(h, &how)
 	t.freeHold(h)
 	t.dropHold(h)
 	e := eventOf(endEvents[how.end], h, "")

@@ -96,8 +96,8 @@ func (t *Table) administer(op Op) Result {
 		t.note(Note{Kind: "backup_saved"})
 	case *NoteTransfer:
 		t.note(Note{Kind: "leader_transferred", Member: op.To})
-	case *TrimSpans:
-		t.spans.Trim(int(min(op.Bytes, MaxSpanBytes)))
+	case *TrimHistory:
+		t.trimHistory(op)
 	case *RaiseLevel:
 		if op.Level > t.counters.Level() {
 			t.counters.Upgrades = op.Level - 1

@@ -26,15 +26,12 @@ const (
 	SpanFreeze SpanKind = 5
 )
 
-// IsHold reports whether a run held the name.
-func (k SpanKind) IsHold() bool { return k <= SpanHold }
-
 // A Span is a time in which a name was held, waited for or frozen.
 type Span struct {
 	Want
 	Kind SpanKind
 	User User
-	// Run is the id of a freeze, too. Only a hold has a Token.
+	// Run is the id of a freeze, too. Token is zero unless the span is a whole hold.
 	Run    string
 	Token  uint64
 	Reason string
@@ -86,7 +83,7 @@ func (r *Request) span(w Want) Span {
 func (f *FreezeRecord) span() Span {
 	return Span{
 		Want: f.Covers(), Kind: SpanFreeze, User: f.User, Run: f.ID, Reason: f.Reason,
-		Client: withoutAddress(&f.Client), At: f.Since,
+		Client: withoutAddress(&f.Client), At: f.Window.Start,
 	}
 }
 
@@ -94,6 +91,21 @@ func (t *Table) archiveHold(e *Ending, verdict Verdict) {
 	x := e.span()
 	x.End, x.By = e.End, e.By
 	x.Verdict, x.Failure = verdict, e.Failure
+	t.archiveSpan(&x)
+}
+
+// archiveDowngrade records a hold as it was before it got weaker. Its token goes on.
+func (t *Table) archiveDowngrade(h *Hold) {
+	x := h.span()
+	x.Token, x.End = 0, EndReplaced
+	t.archiveSpan(&x)
+}
+
+// archiveBrokenWindow records that an operator has opened the name of a hold that has ended before.
+func (t *Table) archiveBrokenWindow(h *Hold, by *Breaker) {
+	x := h.span()
+	x.Kind, x.Token = SpanKept, 0
+	x.End, x.By = EndBroken, by
 	t.archiveSpan(&x)
 }
 
@@ -125,10 +137,18 @@ func (t *Table) archiveSpan(x *Span) {
 	t.spans.Add(x.Name.Text, x.Name.Kind == Key, int64(t.now), t.spanBuffer)
 }
 
-// TrimSpans shortens the long history to at most Bytes, for a node with little memory. Only admins may send it.
-type TrimSpans struct{ Bytes uint32 }
+// TrimHistory shortens both histories for a node with little memory, until View.HistorySize returns at most Bytes
+// and Names. Only admins may send it.
+type TrimHistory struct{ Bytes, Names uint32 }
 
-func (*TrimSpans) isOp() {}
+func (*TrimHistory) isOp() {}
+
+func (t *Table) trimHistory(op *TrimHistory) {
+	t.spans.Trim(int(min(op.Bytes, MaxSpanBytes)))
+	for t.evictionQueues[endedWell].Len() > int(min(op.Names, MaxHistories)) {
+		t.dropOldestHistory(endedWell)
+	}
+}
 
 // beginHistory notes that spans which have ended before now may be missing.
 func (t *Table) beginHistory() {
@@ -169,16 +189,16 @@ func readSpanHead(kind Kind, e archive.Entry) (Span, archive.Reader) {
 	r := archive.Reader{Rest: e.Body}
 	small, length := r.Number(), Wall(r.Number())
 	waited := time.Duration(r.Number()) * time.Millisecond
+	token := r.Number()
 	return Span{
 		Want: Want{Name: Name{kind, string(e.Name)}, Mode: Mode(small >> 3 & 1), Scope: Scope(small >> 4 & 1)},
 		Kind: SpanKind(small & 7), End: End(small >> 5 & 7), Verdict: Verdict(small >> 8 & 3),
-		Order: e.Order, At: Wall(e.At) - length, EndedAt: Wall(e.At), Waited: waited,
+		Order: e.Order, At: Wall(e.At) - length, EndedAt: Wall(e.At), Waited: waited, Token: token,
 	}, r
 }
 
 func readSpan(kind Kind, e archive.Entry) Span {
 	x, r := readSpanHead(kind, e)
-	x.Token = r.Number()
 	x.User = User(r.Text())
 	x.Run = r.Text()
 	x.Reason = r.Text()

@@ -14,6 +14,15 @@ func cycleAt(t *Table, session SessionID, op *Acquire, now Wall) {
 	t.ApplyEntry([]*Command{acquire, releaseOf(acquire)}, now)
 }
 
+func countSpans(v *View, q SpanQuery) (count int) {
+	for more := true; more; more = q.Before != 0 {
+		var page []Span
+		page, q.Before = v.Spans(q)
+		count += len(page)
+	}
+	return count
+}
+
 // In the short form, the services lock fewer names with longer reasons, which fill as much memory.
 func TestAMonthOfDeploysOutlastsBusyServices(t *testing.T) {
 	const deploys = 100 * 20 * 30
@@ -39,8 +48,8 @@ func TestAMonthOfDeploysOutlastsBusyServices(t *testing.T) {
 	}
 	v := rebuild(l.Snapshot()).Snapshot()
 	q := SpanQuery{Name: ref("prod"), Scope: Tree, Most: 2 * deploys}
-	if since, _ := v.SpansCompleteSince(q, 0); since != 1 || len(v.Spans(q)) != deploys {
-		t.Errorf("%d deploys, complete since %d", len(v.Spans(q)), since)
+	if since, _ := v.SpansCompleteSince(q, 0); since != 1 || countSpans(v, q) != deploys {
+		t.Errorf("%d deploys, complete since %d", countSpans(v, q), since)
 	}
 	if since, _ := v.SpansCompleteSince(SpanQuery{Name: ref("orders"), Scope: Tree}, 0); since == 1 {
 		t.Error("the busy tree claims to be complete")
@@ -57,8 +66,8 @@ func TestTheLongHistoryIsCompleteSinceItsLevelOrTheThaw(t *testing.T) {
 	want := func(spans int, since Wall, ok bool) {
 		t.Helper()
 		v := l.Snapshot()
-		if gotSince, gotOK := v.SpansCompleteSince(q, 99); gotSince != since || gotOK != ok || len(v.Spans(q)) != spans {
-			t.Fatalf("%d spans since %d, %t", len(v.Spans(q)), gotSince, gotOK)
+		if gotSince, gotOK := v.SpansCompleteSince(q, 99); gotSince != since || gotOK != ok || countSpans(v, q) != spans {
+			t.Fatalf("%d spans since %d, %t", countSpans(v, q), gotSince, gotOK)
 		}
 	}
 	cycleAt(l.Table, l.session, take("r", 0, "a"), 2)
@@ -66,12 +75,17 @@ func TestTheLongHistoryIsCompleteSinceItsLevelOrTheThaw(t *testing.T) {
 	l.Apply(&Command{Op: &RaiseLevel{Level: 4}}, 5)
 	cycleAt(l.Table, l.session, take("r", 0, "a"), 6)
 	want(1, 5, true)
+	l.apply(&SetResource{Resource: Resource{Name: ref("backup")}}, Done)
+	l.apply(take("r", 0, "backup"), Acquired)
 	if err := l.JumpAndFreeze(Jump); err != nil {
 		t.Fatal(err)
 	}
 	want(1, 99, true)
 	l.Apply(&Command{Op: &Thaw{Now: true}}, 50)
 	want(1, 50, true)
+	if x := l.trackRecord(ref("backup")); x.Failures != 0 {
+		t.Errorf("the job that took the backup has the record %+v", x)
+	}
 }
 
 func TestWhatConcernsSuccessNeedsLevel4(t *testing.T) {

@@ -40,22 +40,24 @@ func (q *SpanQuery) wants(x *Span, policy Policy) bool {
 	return policy.Sees(q.Reader, x.Want)
 }
 
-// Spans returns the spans that have ended, the newest first.
+// Spans returns the spans that have ended, the newest first. next is Before for the rest, or zero if there is none.
+// A long search stops early, even if it has found nothing yet.
 //
 //go:noinline
-func (v *View) Spans(q SpanQuery) (spans []Span) {
+func (v *View) Spans(q SpanQuery) (spans []Span, next uint64) {
 	s := stateIn(v)
 	accept := func(e archive.Entry) bool {
 		x, _ := readSpanHead(q.Name.Kind, e)
 		return q.wants(&x, s.policy)
 	}
-	for _, e := range s.spans.Search(archive.Query{
+	entries, next := s.spans.Search(archive.Query{
 		Selection: q.selection(), Before: cmp.Or(q.Before, math.MaxUint64), Since: int64(q.Since), Most: q.Most,
 		Accept: accept,
-	}) {
+	})
+	for _, e := range entries {
 		spans = append(spans, readSpan(q.Name.Kind, e))
 	}
-	return spans
+	return spans, next
 }
 
 // SpansCompleteSince returns the time after which Spans lacks nothing of the query's names. That is now for a
@@ -111,14 +113,15 @@ func (v *View) OngoingSpans(q SpanQuery) (spans []Span, more bool) {
 
 // withArchivedEndings fills up the endings of a name, which are the newest first, from the long history.
 func (s *state) withArchivedEndings(n Name, endings []*Ending) []*Ending {
-	isHold := func(e archive.Entry) bool {
+	isEnding := func(e archive.Entry) bool {
 		x, _ := readSpanHead(n.Kind, e)
-		return x.Kind.IsHold()
+		return x.Token != 0
 	}
-	for _, e := range s.spans.Search(archive.Query{
+	entries, _ := s.spans.Search(archive.Query{
 		Selection: archive.Selection{Name: n.Text, IsKey: n.Kind == Key}, Before: math.MaxUint64, Most: MaxHistory,
-		Accept: isHold,
-	}) {
+		Accept: isEnding,
+	})
+	for _, e := range entries {
 		x := readSpan(n.Kind, e)
 		if !slices.ContainsFunc(endings, func(known *Ending) bool { return known.Token == x.Token }) {
 			endings = append(endings, x.ending())
@@ -135,10 +138,17 @@ func (x *Span) ending() *Ending {
 	return &Ending{Hold: h, End: x.End, EndedAt: x.EndedAt, By: x.By, Failure: x.Failure}
 }
 
-// SpanBytes returns the memory that the long history uses.
+// HistorySize returns what TrimHistory can shorten: the memory of the long history, and the names whose last
+// endings are kept although they ended well. Both are zero below its level.
 //
 //go:noinline
-func (v *View) SpanBytes() int { return stateIn(v).spans.Bytes() }
+func (v *View) HistorySize() (bytes, names int) {
+	s := stateIn(v)
+	if !s.has(spansAreArchived) {
+		return 0, 0
+	}
+	return s.spans.Bytes(), s.evictionQueues[endedWell].Len()
+}
 
 // AllSpanChunks yields the long history for Loader.SpanChunk.
 //

@@ -85,7 +85,7 @@ func (t *Table) do(cmd *Command) Result {
 		return t.closeSession(cmd.Session)
 	case *ReleaseRun:
 		return t.releaseRun(op)
-	case *Thaw, *NoteBackup, *NoteTransfer, *RaiseLevel, *TrimSpans:
+	case *Thaw, *NoteBackup, *NoteTransfer, *RaiseLevel, *TrimHistory:
 		return t.administer(op)
 	case *StartTerm:
 		return t.startTerm(op)

@@ -91,7 +91,7 @@ func (c *Command) validateOp() error {
 		return op.validate()
 	case *OpenSession:
 		return op.validate()
-	case *CloseSession, *Thaw, *NoteBackup, *TrimSpans:
+	case *CloseSession, *Thaw, *NoteBackup, *TrimHistory:
 		return nil
 	case *NoteTransfer:
 		return validateText("member", op.To, MaxClientBytes)

@@ -1,5 +1,7 @@
 package gate
 
+import "slices"
+
 // A Verdict says whether a job has done its work (rule 29). It is zero for a hold that is neither a success nor
 // a failure. This file is the only place that judges that.
 type Verdict uint8
@@ -13,9 +15,18 @@ const (
 // isJob reports whether the hold can have a verdict. A reader that succeeds has not done the work of its name.
 func (h *Hold) isJob() bool { return !h.Session.IsZero() && (h.Mode == Exclusive || h.Limit > 0) }
 
-func (how *holdEnd) verdict(h *Hold) Verdict {
+// worksBesideFailure reports whether h has passed a failure that is kept on its own name. That is a person's look or
+// repair, and not the name's work.
+func (s *state) worksBesideFailure(h *Hold) bool {
+	isKeptHere := func(other *Hold) bool { return other.Name == h.Name && other.isKeptFailure() }
+	return h.Through != "" && slices.ContainsFunc(s.holdsCovering(h.Name), isKeptHere)
+}
+
+func (s *state) verdictOf(h *Hold, how *holdEnd) Verdict {
 	switch {
-	case !h.isJob():
+	case !h.isJob(), s.worksBesideFailure(h):
+		return 0
+	case how.end == EndExpired && s.counters.IsFrozen(): // a thaw cannot know how the jobs of a backup have ended
 		return 0
 	case how.end == EndExpired:
 		return Failed

@@ -29,11 +29,15 @@ func longHistory(l *log) {
 	failure := gate.Release{Failure: strings.Repeat("f", gate.MaxFailureBytes)}
 	const bytesOfCycle = gate.MaxWants * (gate.MaxReasonBytes + gate.MaxFailureBytes)
 	for i := range gate.MaxSpanBytes / bytesOfCycle {
-		cycle(&gate.Acquire{Wants: below(fmt.Sprint("busy", i*bytesOfCycle/gate.MaxSpanBytesOfTree), gate.MaxWants)}, failure)
+		tree := fmt.Sprintf("busy%c", 'a'+i*bytesOfCycle/gate.MaxSpanBytesOfTree)
+		cycle(&gate.Acquire{Wants: below(tree, gate.MaxWants)}, failure)
 	}
 	for i := range 300 {
-		cycle(&gate.Acquire{Wants: below(fmt.Sprint("tree", i), 1)}, gate.Release{})
-		cycle(&gate.Acquire{Wants: below(fmt.Sprintf("jobs/%c%c", 'a'+i/26, 'a'+i%26), 1)}, gate.Release{})
+		word := fmt.Sprintf("%c%c", 'a'+i/26, 'a'+i%26)
+		long := strings.Repeat(word, 15)[:1+i%30]
+		for _, base := range []string{word, "jobs/" + word, fmt.Sprint("tenant-", i), "ids/" + long + "1"} {
+			cycle(&gate.Acquire{Wants: below(base, 1)}, gate.Release{})
+		}
 	}
-	l.do(&gate.TrimSpans{Bytes: 1 << 20})
+	l.do(&gate.TrimHistory{Bytes: 1 << 20, Names: 100})
 }

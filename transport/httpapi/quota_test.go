@@ -131,7 +131,7 @@ type slowReadNode struct {
 }
 
 func (n slowReadNode) Read(ctx context.Context, query []byte) ([]byte, uint64, error) {
-	if !strings.Contains(string(query), "history") {
+	if !strings.Contains(string(query), "check") {
 		return n.Node.Read(ctx, query)
 	}
 	n.reads.Add(1)

@@ -52,6 +52,8 @@ type Log struct {
 	// next is the place of the next event in the ring, kept the number of events before it,
 	// and bytes the size of their texts.
 	next, kept, bytes int
+	// shrunkBy says by how many powers of two the log is smaller than Kept and BytesKept.
+	shrunkBy int
 	// floor is the last event that is not in the ring any more.
 	floor EventID
 	// last is the latest event, or floor.
@@ -60,6 +62,19 @@ type Log struct {
 }
 
 const eventsPerBlock = 1024
+
+// fullBytes is about the memory of a full log, with its texts.
+const fullBytes = 2 * BytesKept
+
+// Shrink lowers both limits, so that the log takes about that many bytes at most. Call it before all other methods.
+func (l *Log) Shrink(bytes int) {
+	for fullBytes>>l.shrunkBy > bytes && l.size() > eventsPerBlock {
+		l.shrunkBy++
+	}
+}
+
+// size returns the number of places in the ring.
+func (l *Log) size() int { return Kept >> l.shrunkBy }
 
 // Subscription is a reader's position in a Log. It belongs to one goroutine and
 // needs no Close.
@@ -141,7 +156,7 @@ func (l *Log) read(after EventID, kinds kindSet) (events []Event, last EventID, 
 
 // at returns the i-th oldest event.
 func (l *Log) at(i int) *Event {
-	place := (l.next - l.kept + i + Kept) % Kept
+	place := (l.next - l.kept + i + l.size()) % l.size()
 	return &l.ring[place/eventsPerBlock][place%eventsPerBlock]
 }
 
@@ -163,7 +178,7 @@ func (l *Log) Publish(a *fsm.Applied) {
 
 func (l *Log) add(e Event) {
 	l.bytes += textBytes(&e)
-	for l.kept == Kept || l.kept > 0 && l.bytes > BytesKept {
+	for l.kept == l.size() || l.kept > 0 && l.bytes > BytesKept>>l.shrunkBy {
 		oldest := l.at(0)
 		l.bytes -= textBytes(oldest)
 		l.floor = oldest.ID
@@ -176,7 +191,7 @@ func (l *Log) add(e Event) {
 		*block = new([eventsPerBlock]Event)
 	}
 	(*block)[l.next%eventsPerBlock] = e
-	l.next = (l.next + 1) % Kept
+	l.next = (l.next + 1) % l.size()
 	l.last = e.ID
 }
 

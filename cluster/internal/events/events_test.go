@@ -16,6 +16,21 @@ func entry(index uint64, events int) *fsm.Applied {
 	return &fsm.Applied{Index: index, Outcomes: []gate.Outcome{{Events: make([]gate.Event, events)}}}
 }
 
+func TestAShrunkLogKeepsFewerEvents(t *testing.T) {
+	var l Log
+	l.Shrink(fullBytes / 8)
+	for i := range uint64(Kept) {
+		l.Publish(entry(i+1, 1))
+	}
+	const lastDropped = Kept - Kept/8
+	if _, err := l.Subscribe(EventID{lastDropped - 1, 1}); !errors.Is(err, ErrTooOld) {
+		t.Errorf("a dropped event: %v", err)
+	}
+	if got, _, err := l.read(EventID{lastDropped, 1}, 0); err != nil || got[0].ID.Index != lastDropped+1 {
+		t.Errorf("the oldest events: %v, %v", got, err)
+	}
+}
+
 func TestASubscriptionCanBeLimitedToSomeKinds(t *testing.T) {
 	var l Log
 	some, err := l.Subscribe(EventID{}, gate.EventBroken, gate.EventMoved)

@@ -14,10 +14,11 @@ import (
 // ordersOf reads a selection in pages.
 func ordersOf(a *Archive, s Selection) (orders []uint64) {
 	q := Query{Selection: s, Before: math.MaxUint64, Most: 700, Accept: func(Entry) bool { return true }}
-	for page := a.Search(q); len(page) > 0; page = a.Search(q) {
+	for q.Before != 0 {
+		var page []Entry
+		page, q.Before = a.Search(q)
 		for _, e := range page {
 			orders = append(orders, e.Order)
-			q.Before = e.Order
 		}
 	}
 	return orders
@@ -35,17 +36,18 @@ func reloaded(t *testing.T, a *Archive) *Archive {
 
 func randomName(random *rand.Rand) Selection {
 	word := fmt.Sprintf("%c%c", 'a'+random.IntN(26), 'a'+random.IntN(8))
+	top := []string{word, word + "x", word + "1", fmt.Sprint("t", random.IntN(200))}[random.IntN(4)]
 	switch random.IntN(8) {
 	case 0:
-		return Selection{Name: "t1/" + word, IsKey: true}
+		return Selection{Name: "t/" + word, IsKey: true}
 	case 1:
-		return Selection{Name: fmt.Sprint("t", random.IntN(2*MaxTrees))}
+		return Selection{Name: top}
 	case 2:
-		return Selection{Name: fmt.Sprint("t", random.IntN(2*MaxTrees), "/", word)}
+		return Selection{Name: top + "/" + word}
 	case 3, 4:
-		return Selection{Name: fmt.Sprint("t1/", word, "/", random.IntN(3))}
+		return Selection{Name: fmt.Sprint("t/", word, "/", random.IntN(3))}
 	}
-	return Selection{Name: fmt.Sprint("t", random.IntN(5), "/", word)}
+	return Selection{Name: []string{"t", "u", "v1", "w", "x"}[random.IntN(5)] + "/" + word}
 }
 
 func TestAllAfterTheCutIsFoundBeyondEveryLimit(t *testing.T) {
@@ -60,11 +62,11 @@ func TestAllAfterTheCutIsFoundBeyondEveryLimit(t *testing.T) {
 		if i == 40_000 {
 			twin = reloaded(t, twin)
 		}
-		if busy, _ := a.trees.Get("t1"); a.Bytes() > MaxBytes || busy.bytes > MaxTreeBytes || a.Hash() != twin.Hash() {
+		if busy, _ := a.trees.Get("t"); a.Bytes() > MaxBytes || busy.bytes > MaxTreeBytes || a.Hash() != twin.Hash() {
 			t.Fatalf("entry %d: %d bytes, %d in one tree, hashes %x and %x", i, a.Bytes(), busy.bytes, a.Hash(), twin.Hash())
 		}
 	}
-	selections := []Selection{{Below: true}, {Name: "t1", Below: true, Above: true}}
+	selections := []Selection{{Below: true}, {Name: "t", Below: true, Above: true}}
 	if a.CutAt(selections[0]) == 0 || a.Bytes() < MaxBytes*9/10 || a.trees.Len() > MaxTrees+2 {
 		t.Fatalf("cut at %d, with %d bytes in %d trees", a.CutAt(selections[0]), a.Bytes(), a.trees.Len())
 	}
@@ -86,6 +88,21 @@ func TestAllAfterTheCutIsFoundBeyondEveryLimit(t *testing.T) {
 		got := slices.DeleteFunc(ordersOf(&a, s), func(order uint64) bool { return order <= cut })
 		if !slices.Equal(got, want) {
 			t.Errorf("%+v: %d entries after %d, want %d", s, len(got), cut, len(want))
+		}
+	}
+}
+
+func TestNamesWithIDsLeaveRoomForOthers(t *testing.T) {
+	for _, format := range []string{"tenant-%d/lock", "%016x/lock", "prod/%016x", "prod/order-%d", "%016x", "prod%d/a"} {
+		random, a, body := rand.New(rand.NewPCG(1, 2)), New(new(cowtree.Epoch)), make([]byte, 4000)
+		for i := range 20_000 {
+			a.Add(fmt.Sprintf(format, random.Uint64()), false, 1, body)
+			if i > 10_000 {
+				a.Add("prod/shop", false, 1, body[:200])
+			}
+		}
+		if a.CutAt(Selection{Name: "prod/shop"}) != 0 {
+			t.Errorf("%s has displaced the deploys", format)
 		}
 	}
 }

@@ -9,4 +9,8 @@ const (
 	minChunkBytes, maxChunkBytes = 512, 16 << 10
 	// maxWordBytes bounds the name of a branch.
 	maxWordBytes = 24
+	// An id has at least minHexID hexadecimal digits, or minOtherID letters and digits.
+	minHexID, minOtherID = 7, 16
+	// maxSearchBytes bounds the chunks that one search reads, beside the one of each branch in which it begins.
+	maxSearchBytes = 4 << 20
 )

@@ -31,10 +31,14 @@ func (a *Archive) branchesFor(s Selection) (found []branch) {
 		return slices.DeleteFunc(slices.Collect(a.branches.All), func(b branch) bool { return b.Tree == keysTree })
 	}
 	top, _, _ := strings.Cut(s.Name, "/")
-	if s.Below && s.Name == top {
+	var places []Place
+	switch isWholeTree := s.Below && s.Name == top; {
+	case isWholeTree && isNumbered(top):
+		places = append(places, a.placeOf(top+"/", false))
+	case isWholeTree:
 		found = slices.Collect(a.branchesOf(top))
 	}
-	places := []Place{a.placeOf(s.Name, s.IsKey)}
+	places = append(places, a.placeOf(s.Name, s.IsKey))
 	if s.Above { // the references between the top and the name are in the name's branch
 		places = append(places, a.placeOf(top, false))
 	}
@@ -66,20 +70,27 @@ type Query struct {
 	Most int
 }
 
-// Search returns the entries that q asks for, the newest first. At worst it reads all chunks of their branches.
-func (a *Archive) Search(q Query) (found []Entry) {
-	// floor is the order that an entry must exceed, once enough were found.
+// Search returns entries that q asks for, the newest first. next is Before for the rest, or zero if there is none.
+// A long search stops early, even if it has found nothing yet.
+func (a *Archive) Search(q Query) (found []Entry, next uint64) {
+	// floor is the highest order that is left to the next search.
 	var floor uint64
 	trim := func() {
+		found = slices.DeleteFunc(found, func(e Entry) bool { return e.Order <= floor })
 		slices.SortFunc(found, func(a, b Entry) int { return cmp.Compare(b.Order, a.Order) })
-		if len(found) >= q.Most {
+		if len(found) > q.Most {
+			floor = found[q.Most].Order
 			found = found[:q.Most]
-			floor = found[q.Most-1].Order
 		}
 	}
+	bytesRead := 0
 	for _, c := range a.newestChunks(q) {
-		if c.lastOrder <= floor {
+		if c.lastOrder <= floor || bytesRead >= maxSearchBytes {
+			floor = max(floor, c.lastOrder)
 			break
+		}
+		if c.lastOrder < q.Before { // the others are free, so that each search gets on
+			bytesRead += len(c.data)
 		}
 		for e := range entries(&Reader{Rest: c.data}) {
 			if e.Order >= q.Before {
@@ -89,12 +100,15 @@ func (a *Archive) Search(q Query) (found []Entry) {
 				found = append(found, e)
 			}
 		}
-		if len(found) >= 2*q.Most {
+		if len(found) > 2*q.Most {
 			trim()
 		}
 	}
 	trim()
-	return found
+	if floor == 0 {
+		return found, 0
+	}
+	return found, floor + 1
 }
 
 // newestChunks returns the chunks that may contain entries for q, by their last entries, the newest first.

@@ -22,7 +22,7 @@ const (
 	// refuses them to clients that have many. A small node needs the difference for what
 	// such a client adds before the leader knows.
 	shortPercent, fullPercent = 30, 40
-	// historyDivisor gives the long history one part in that many of the memory.
+	// historyDivisor gives each kind of history one part in that many of the memory.
 	historyDivisor = 16
 	// heapPercent is the share that Go's heap may grow to. The rest is for the kernel's
 	// part: connections and files.

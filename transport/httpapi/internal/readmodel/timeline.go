@@ -21,7 +21,7 @@ func (t *tableReader) timeline(q *Query) any {
 	now := gate.Wall(t.now.UnixMilli())
 	ask := gate.SpanQuery{
 		Name: q.name(), Scope: q.Scope, Since: q.Since, Until: q.Until, Before: q.Number, Reader: q.Caller.User,
-		Most: q.Limit + 1,
+		Most: q.Limit,
 	}
 	completeSince, ok := t.view.SpansCompleteSince(ask, now)
 	if !ok {
@@ -34,13 +34,16 @@ func (t *tableReader) timeline(q *Query) any {
 	if q.Number == 0 {
 		page.Ongoing, page.MoreOngoing = t.ongoing(ask)
 	}
-	spans := t.view.Spans(ask)
+	spans, next := t.view.Spans(ask)
 	for i := range spans {
-		if i == q.Limit || i > 0 && t.isFull() {
-			page.Next = strconv.FormatUint(spans[i-1].Order, 10)
+		if i > 0 && t.isFull() {
+			next = spans[i-1].Order
 			break
 		}
 		page.Spans = append(page.Spans, t.span(&spans[i]))
+	}
+	if next != 0 {
+		page.Next = strconv.FormatUint(next, 10)
 	}
 	return page
 }
