@@ -33,6 +33,9 @@ func leading(text string, isWanted func(rune) bool) string {
 
 // beginsWithID reports whether a text seems to begin with a hash, a UUID or another random id.
 func beginsWithID(text string) bool {
+	if len(text) < minHexID {
+		return false
+	}
 	run := leading(text, func(r rune) bool { return isLetter(r) || isDigit(r) })
 	isHex := len(run) >= minHexID && strings.Trim(run, "0123456789abcdefABCDEF") == ""
 	isLong := len(run) >= minOtherID && strings.ContainsFunc(run, isDigit)
