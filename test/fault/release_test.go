@@ -129,7 +129,7 @@ func (u *upgraded) expectQuietIdleSpell() {
 var reads = []string{
 	"keys", "keys/k", "locks", "locks/a", "history?ref=a", "breaks", "losses", "runs", "runs/r", "sessions", "sessions/s",
 	"access", "can?action=lock&ref=a", "users", "users/root", "status", "voters", "leader", "members", "overview", "activity",
-	"freezes", "work?ref=a",
+	"freezes", "work?ref=a", "timeline?ref=a",
 }
 
 // expectOldLevelServes calls one node, with the lockctl of this build, before the upgrade is finished.
@@ -153,6 +153,8 @@ func (u *upgraded) expectOldLevelServes(n *real.Node, level uint32) {
 	}
 	lockctl(64, "too old for freezes", "freeze old --reason x")
 	lockctl(64, "too old for freezes", "unfreeze old")
+	lockctl(64, "upgrade finish", "history old/ --since 1d")
+	lockctl(64, "too old for --until-success", "run --min-hold 1h --until-success old/a -- true")
 	if level >= 3 {
 		return
 	}
