@@ -104,13 +104,13 @@ func (t *Table) downgrade(op *Downgrade) Result {
 		return Result{Code: NotWeaker, Run: op.Run}
 	}
 	if weaker != *h {
-		t.archiveDowngrade(h)
 		t.freeHold(h)
 		t.dropHold(h)
 		t.putHold(&weaker)
 		e := eventOf(EventAcquired, &weaker, h.Reason)
 		e.FormerScope = h.Scope
 		t.event(e)
+		t.archiveDowngrade(h)
 	}
 	if r := t.requestOf(h.Owner()); r != nil && h.isTreeLock() && !weaker.isTreeLock() && t.has(queueFollowsTreeLocks) {
 		t.lineUpAgain(r) // a hotfix for the reference itself must wait for the hold now

@@ -95,8 +95,12 @@ func TestAllAfterTheCutIsFoundBeyondEveryLimit(t *testing.T) {
 func TestNamesWithIDsLeaveRoomForOthers(t *testing.T) {
 	for _, format := range []string{"tenant-%d/lock", "%016x/lock", "prod/%016x", "prod/order-%d", "%016x", "prod%d/a"} {
 		random, a, body := rand.New(rand.NewPCG(1, 2)), New(new(cowtree.Epoch)), make([]byte, 4000)
+		var ids [MaxTrees - 50]uint64
+		for i := range ids {
+			ids[i] = random.Uint64()
+		}
 		for i := range 20_000 {
-			a.Add(fmt.Sprintf(format, random.Uint64()), false, 1, body)
+			a.Add(fmt.Sprintf(format, ids[i%len(ids)]), false, 1, body)
 			if i > 10_000 {
 				a.Add("prod/shop", false, 1, body[:200])
 			}
