@@ -93,7 +93,10 @@ func TestPythonKeepsALockWhileAGreenletRunsAnEventLoop(t *testing.T) {
 			t.Parallel()
 			program := filepath.Join(real.Root(), "test/clients/testdata/python/green_program.py")
 			x := newTrial(t, []string{"/usr/bin/python3", "-uB", program, library}, false)
-			x.start(job{}).want("valid 1")
+			d := x.start(job{})
+			for _, line := range []string{"held", "locked", "waited", "valid 1"} {
+				d.want(line)
+			}
 		})
 	}
 }

@@ -30,8 +30,11 @@ async def outlast_the_ttl() -> None:
 
 
 with lockd.Client(ttl=TTL) as first, first.lock("prod/db") as lock:
+    print("held")
     asyncio.run(lock_in_all_ways())
+    print("locked")
     asyncio.run(outlast_the_ttl())
+    print("waited")
     token = lock.token
 asyncio.run(lock_in_all_ways())  # the client's loop starts while this one runs
 print("valid", token)
