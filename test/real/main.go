@@ -18,6 +18,9 @@ func BuildAndRun(m *testing.M, binaries *Binaries, race bool) int {
 			signal.Notify(make(chan os.Signal, 1), s)
 		}
 	}
+	for _, name := range []string{"LOCKD_ADDR", "LOCKD_CREDENTIALS"} {
+		_ = os.Unsetenv(name) // they would lead the tests' lockctl to the developer's own cluster
+	}
 	var err error
 	if *binaries, err = Build(race); err != nil {
 		fmt.Fprintln(os.Stderr, err)
