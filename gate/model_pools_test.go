@@ -18,7 +18,7 @@ func only(r gate.Request, wants []gate.Want) gate.Request {
 // had lists the wants that the run holds already, in the order in which a pool prefers them.
 func (m *model) had(r gate.Request) (wants []gate.Want) {
 	session := r.Session
-	if r.Persistent {
+	if r.Persistent || session == sessionToCome { // without a session yet, it prefers persistent holds
 		session = gate.SessionID{}
 	}
 	for _, inSession := range []bool{true, false} {
