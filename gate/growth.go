@@ -15,7 +15,7 @@ func (v *View) Grows(cmd *Command) bool {
 	case *OpenSession:
 		return true
 	case *Acquire:
-		return op.Resume == 0 && (cmd.Seq > 0 || !s.renews(cmd, op))
+		return op.Resume == 0 && (cmd.Seq > 0 || !s.renews(cmd, op) || s.triesForMore(cmd, op))
 	case *Release:
 		result, _ := s.releasable(cmd.Caller.User, op)
 		return cmd.Seq > 0 && result.Code != Released
@@ -32,6 +32,17 @@ func (v *View) Grows(cmd *Command) bool {
 		return cmd.Seq > 0
 	}
 	return false
+}
+
+// triesForMore reports whether an acquire that renews is a try for what its run only waits for. That joins no
+// request, and may be granted beside it: as a persistent hold, it need not wait as a takeover does.
+func (s *state) triesForMore(cmd *Command, op *Acquire) bool {
+	hasSession := !cmd.Session.IsZero() || op.TTL != 0
+	if op.Wait > 0 && hasSession {
+		return false
+	}
+	r, _ := s.newRequest(cmd, op)
+	return !s.claimOf(r).held()
 }
 
 // renews reports whether the run of an acquire has all that it asks for, or waits for it

@@ -77,3 +77,15 @@ func TestATakeoverWaitsForARetryThatBeganAtLevel3(t *testing.T) {
 	l.apply(&RaiseLevel{Level: 4}, Done)
 	l.apply(take("repair", 0, "shop/db"), Occupied)
 }
+
+func TestATryBesideItsRunsWaitingTakeoverCountsAsGrowth(t *testing.T) {
+	l := atLevel(t, MaxLevel)
+	l.Apply(&Command{Op: take("r", 0, "a")}, 1)
+	l.apply(freezeOf("a", "f"), FreezeSet)
+	l.apply(take("r", MaxWait, "a", "b"), Queued)
+	try := &Command{Op: take("r", 0, "a", "b")}
+	grows := l.Snapshot().Grows(try)
+	if code := l.Apply(try, 1).Result.Code; code != Acquired || !grows {
+		t.Errorf("code %d, and counted as growth: %t", code, grows)
+	}
+}
