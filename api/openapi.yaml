@@ -2797,7 +2797,7 @@ components:
       properties:
         key: {$ref: '#/components/schemas/KeyName'}
         ref: {$ref: '#/components/schemas/Reference'}
-        kind: {type: string, enum: [job, hold, kept, wait, freeze], description: 'job: a hold in a session. hold: a persistent one. kept: one that has outlasted its job. wait: a request without a grant'}
+        kind: {type: string, enum: [job, hold, kept, wait, freeze], description: 'job: a hold in a session. hold: a persistent one. kept: one that has outlasted its job, or a min_hold that was broken. wait: a request without a grant'}
         user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         freeze_id: {$ref: '#/components/schemas/FreezeId'}

@@ -28,7 +28,7 @@ const (
 	SpanJob SpanKind = "job"
 	// SpanHold is a persistent hold, such as a person's.
 	SpanHold SpanKind = "hold"
-	// SpanKept is a hold that has outlasted its job.
+	// SpanKept is a hold that has outlasted its job, or a window of MinHold that was broken.
 	SpanKept SpanKind = "kept"
 	// SpanWait is a request that still waits, or has left the queue without a grant.
 	SpanWait SpanKind = "wait"
@@ -50,7 +50,7 @@ type Span struct {
 	Name
 	Kind SpanKind `json:"kind"`
 	User string   `json:"user,omitzero"`
-	// A freeze has FreezeID in place of RunID. Only holds have a Token.
+	// A freeze has FreezeID in place of RunID. Only a whole hold has a Token, not its part before a downgrade.
 	RunID    string `json:"run_id,omitzero"`
 	FreezeID string `json:"freeze_id,omitzero"`
 	Token    uint64 `json:"token,omitzero"`

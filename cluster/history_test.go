@@ -30,7 +30,8 @@ func TestTheSmallestMemberBoundsTheLongHistory(t *testing.T) {
 		for _, n := range c.nodes {
 			view, _ := n.replica.View()
 			bytes, names := view.HistorySize()
-			if quiet := view.History(key("nightly")); bytes > most || names > most/bytesOfLastEndings || len(quiet) != 1 {
+			quiet := view.History(key("nightly"))
+			if bytes > most || names > most/bytesOfLastEndings || len(quiet) != 1 {
 				t.Errorf("%s has %d bytes, %d names, and of the quiet key %v", n.config.ID, bytes, names, quiet)
 			}
 		}

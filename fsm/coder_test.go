@@ -189,12 +189,15 @@ func TestEncodingsOfLevel4EqualTheGoldenFiles(t *testing.T) {
 		"until_success": &gate.Acquire{Run: "run-1", Wants: wants, Attributes: gate.Attributes{UntilSuccess: true}},
 		"unfinished":    &gate.Release{Run: "run-1", Gives: []gate.Give{{Name: ref("lab/a")}}, Unfinished: true},
 		"resource": &gate.SetResource{
-			Resource: gate.Resource{Name: ref("lab/a")}, Merge: true, Unset: "os\n", SetsExpect: true, Expect: time.Hour,
+			Resource: gate.Resource{Name: ref("lab/a")}, Merge: true, Unset: "os\n",
+			SetsExpect: true, Expect: time.Hour,
 		},
 		"trim_history": &gate.TrimHistory{Bytes: 4096, Names: 8},
 		"lift":         &gate.Break{Name: ref("lab/a"), Token: 7, Lift: true},
-		"freeze":       &gate.SetFreeze{Name: ref("prod"), ID: "weekend", Reason: "rest", For: time.Hour, Client: client},
-		"unfreeze":     &gate.Unfreeze{Name: ref("prod"), ID: "weekend", All: true},
+		"freeze": &gate.SetFreeze{
+			Name: ref("prod"), ID: "weekend", Reason: "rest", For: time.Hour, Client: client,
+		},
+		"unfreeze": &gate.Unfreeze{Name: ref("prod"), ID: "weekend", All: true},
 	} {
 		checkGolden(t, "level4_command_"+name, AppendCommand(nil, &gate.Command{Op: op}))
 	}

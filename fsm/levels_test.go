@@ -235,7 +235,8 @@ func randomOpOfLevel4(random *rand.Rand, run string, hold *gate.Hold) gate.Op {
 		return &gate.Release{Run: hold.Run, Gives: []gate.Give{{Name: hold.Name}}, Unfinished: true}
 	case what == 11:
 		return &gate.SetResource{
-			Resource: gate.Resource{Name: name, Labels: "\nrack=1\n"}, Merge: true, Unset: pick[gate.List](random, "", "os\n"),
+			Resource: gate.Resource{Name: name, Labels: "\nrack=1\n"},
+			Merge:    true, Unset: pick[gate.List](random, "", "os\n"),
 			SetsExpect: true, Expect: pick(random, 0, time.Hour),
 		}
 	case what > 11:

@@ -101,7 +101,8 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 	case "break":
 		name, token, err := parseName(p.plain[0])
 		p.cmd.Op = &gate.Break{
-			Name: name, Token: token, Request: s.request(p.options["request"]), Reason: "stuck", Lift: p.options["lift"] != "",
+			Name: name, Token: token, Request: s.request(p.options["request"]), Reason: "stuck",
+			Lift: p.options["lift"] != "",
 		}
 		return err
 	case "promote":

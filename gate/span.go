@@ -205,7 +205,9 @@ func readSpan(kind Kind, e archive.Entry) Span {
 	x.Failure = r.Text()
 	x.Client = readClient(&r)
 	if len(r.Rest) > 0 {
-		x.By = &Breaker{Reason: r.Text(), Caller: Caller{User: User(r.Text()), Address: r.Text()}, Client: readClient(&r)}
+		x.By = &Breaker{Reason: r.Text()}
+		x.By.Caller = Caller{User: User(r.Text()), Address: r.Text()}
+		x.By.Client = readClient(&r)
 	}
 	return x
 }

@@ -55,7 +55,8 @@ func TestAMonthOfDeploysOutlastsBusyServices(t *testing.T) {
 		t.Error("the busy tree claims to be complete")
 	}
 	cycleAt(l.Table, ci, take("again", 0, "jobs/backup"), 3)
-	if got := l.Snapshot().History(ref("jobs/backup")); len(got) != 2 || got[0].Run != "again" || got[1].Run != "nightly" {
+	got := l.Snapshot().History(ref("jobs/backup"))
+	if len(got) != 2 || got[0].Run != "again" || got[1].Run != "nightly" {
 		t.Errorf("the nightly job has the history %v", got)
 	}
 	t.Logf("%d bytes, of which the deploys have %d", l.spans.Bytes(), l.spans.Bytes()-2*MaxSpanBytesOfTree)
@@ -66,7 +67,8 @@ func TestTheLongHistoryIsCompleteSinceItsLevelOrTheThaw(t *testing.T) {
 	want := func(spans int, since Wall, ok bool) {
 		t.Helper()
 		v := l.Snapshot()
-		if gotSince, gotOK := v.SpansCompleteSince(q, 99); gotSince != since || gotOK != ok || countSpans(v, q) != spans {
+		gotSince, gotOK := v.SpansCompleteSince(q, 99)
+		if gotSince != since || gotOK != ok || countSpans(v, q) != spans {
 			t.Fatalf("%d spans since %d, %t", countSpans(v, q), gotSince, gotOK)
 		}
 	}
@@ -112,7 +114,8 @@ func BenchmarkLongHistory(b *testing.B) {
 				t.Apply(&Command{Op: &RaiseLevel{Level: uint32(3 + i)}}, 1)
 				var acquires, releases []*Command
 				for n := range batch {
-					acquires = append(acquires, &Command{Session: id, Op: take(fmt.Sprintf("%026d", n), 0, fmt.Sprint("shop/", n))})
+					op := take(fmt.Sprintf("%026d", n), 0, fmt.Sprint("shop/", n))
+					acquires = append(acquires, &Command{Session: id, Op: op})
 					releases = append(releases, releaseOf(acquires[n]))
 				}
 				turns[i] = func() {

@@ -98,7 +98,8 @@ func jobSetups(w *flagValues) (all []setup) {
 	for _, fsync := range slices.Compact([]time.Duration{0, w.fsync}) {
 		all = append(all,
 			setup{
-				lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, Fsync: fsync}, true, "lockd", []string{"J1", "J2", "J4"},
+				lockd.InstalledDriver{Path: w.lockd, Lockctl: w.lockctl, Fsync: fsync},
+				true, "lockd", []string{"J1", "J2", "J4"},
 			},
 			setup{etcd.InstalledDriver{Path: w.etcd, Etcdctl: w.etcdctl, Fsync: fsync}, false, "etcd", []string{"J1"}})
 	}

@@ -43,7 +43,8 @@ can write to.
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "slot", Usage: "the holder's slot `N`, if the lock has a limit"},
 			&cli.StringFlag{
-				Name: "dir", DefaultText: "~/.local/state/lockd/fence", Usage: "keep the tokens in `DIR` (LOCKD_FENCE_DIR)",
+				Name: "dir", DefaultText: "~/.local/state/lockd/fence",
+				Usage: "keep the tokens in `DIR` (LOCKD_FENCE_DIR)",
 			},
 			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"}, DefaultText: "no limit",
 				Usage: "exit with 75 if an older command has not stopped after `DURATION`"},
@@ -103,8 +104,8 @@ func claimOf(c *cli.Context) (name string, claim fence.Claim, err error) {
 	if c.IsSet("slot") { // it comes first, because an empty one swallows NAME
 		slot, err := strconv.Atoi(c.String("slot"))
 		if err != nil || slot < 0 || slot > fence.MaxSlot {
-			return "", claim, exit.Usagef("--slot %q: write the value of $LOCKD_SLOT, a number from 0 to %d", c.String("slot"),
-				fence.MaxSlot)
+			return "", claim, exit.Usagef("--slot %q: write the value of $LOCKD_SLOT, a number from 0 to %d",
+				c.String("slot"), fence.MaxSlot)
 		}
 		claim.Slot = &slot
 	}

@@ -146,7 +146,8 @@ func releasesUnfinishedWork(old *trial, title string, level uint32) {
 	for _, language := range languages {
 		old.T.Run(title+"/"+language.name, func(t *testing.T) {
 			d := (&trial{T: t, Cluster: old.Cluster, command: language.command, env: env}).console()
-			d.do(step{Do: "lock", Options: untilSuccess}).want("(?i)refused invalid_request .*until_?success.*upgrade.*")
+			d.do(step{Do: "lock", Options: untilSuccess}).
+				want("(?i)refused invalid_request .*until_?success.*upgrade.*")
 			d.do(step{Do: "work", End: "cancel", Options: options{"run_id": "one"}}).want("ended")
 			d.do(step{Do: "lock"}).want("held .*")
 			if level == 3 {

@@ -194,7 +194,7 @@ func (s *scene) fillTable(bytes int) {
 
 func TestOneFollowerThatIsShortOfMemoryStopsAllAcquires(t *testing.T) {
 	if !real.Long() {
-		t.Skip("only in the long form")
+		t.Skip("takes long: run 'make e2e LENGTH=long'")
 	}
 	t.Parallel()
 	s := newScene(t, false)

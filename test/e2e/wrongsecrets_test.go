@@ -108,7 +108,7 @@ func rotateInterrupted(s *scene) {
 func rotateToFullDisk(s *scene) {
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {
-		s.Skip(err)
+		s.Skip("needs /dev/full: run it on Linux: ", err)
 	}
 	defer full.Close()
 	file, out := s.addUser(), new(strings.Builder)

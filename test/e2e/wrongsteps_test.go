@@ -153,7 +153,7 @@ func (a attempt) name() string {
 // run checks that the cluster is whole after the steps, has a lock that is newer than its backup, and grants others.
 func (a attempt) run(t *testing.T) {
 	if a.isLong && !real.Long() {
-		t.Skip("only in the long form")
+		t.Skip("takes long: run 'make e2e LENGTH=long'")
 	}
 	t.Parallel()
 	s := newScene(t, a.isJoined)

@@ -14,6 +14,7 @@ func (s *Server) lockRoutes() []route {
 	page := []string{"after", "limit", "consistency"}
 	keys := []string{"key", "prefix", "after", "limit", "consistency"}
 	locks := []string{"ref", "prefix", "after", "limit", "consistency"}
+	spans := append([]string{"key", "ref", "scope", "since", "until"}, page...)
 	adapt := &adapter{s.executor}
 	return []route{
 		{"POST /v1/keys/acquire", mayLock, acquireKey, nil, nil},
@@ -40,7 +41,7 @@ func (s *Server) lockRoutes() []route {
 		{"POST /v1/fleetlock/{base...}/v1/pre-reboot", mayLock, nil, adapt.preReboot, nil},
 		{"POST /v1/fleetlock/{base...}/v1/steady-state", owner, nil, adapt.steadyState, nil},
 		{"GET /v1/history", mayRead, getHistory, nil, []string{"key", "ref", "consistency"}},
-		{"GET /v1/timeline", mayRead, getTimeline, nil, append([]string{"key", "ref", "scope", "since", "until"}, page...)},
+		{"GET /v1/timeline", mayRead, getTimeline, nil, spans},
 		{"GET /v1/breaks", mayRead, listBreaks, nil, []string{"prefix", "after", "limit", "consistency"}},
 		{"GET /v1/losses", mayRead, listLosses, nil, []string{"search", "prefix", "after", "limit", "consistency"}},
 		{"POST /v1/check", mayRead, checkToken, nil, read},

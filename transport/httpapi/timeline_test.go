@@ -62,8 +62,8 @@ func TestATimelineShowsWhatItsReaderMaySee(t *testing.T) {
 		ann.wantSpans("key=prod/db")
 		ci.get("/v1/timeline?ref=prod/db").shows(`"by":{"user":"ann"`, `"freeze_id":"a"`, `"failure":"exit 1"`)
 		for _, query := range []string{
-			"", "key=a&scope=tree", "key=a&ref=a", "ref=&scope=tree", "ref=a&since=7d", "ref=a&after=x", "ref=a&scope=all",
-			"ref=a&until=1999-01-01T00:00:00Z&since=" + middle,
+			"", "key=a&scope=tree", "key=a&ref=a", "ref=&scope=tree", "ref=a&since=7d", "ref=a&after=x",
+			"ref=a&scope=all", "ref=a&until=1999-01-01T00:00:00Z&since=" + middle,
 		} {
 			ann.get("/v1/timeline?" + query).problem(api.CodeInvalidRequest)
 		}
@@ -109,7 +109,9 @@ func TestAResourceIsOverdueUntilAJobSucceeds(t *testing.T) {
 			set(fields).problem(api.CodeInvalidRequest)
 		}
 		set(`"labels":{"a":"3","a-b":"1"}`).shows(`"changed":false`)
-		for _, fields := range []string{`"ttl":"1h"`, `"min_hold":"1h"`, `"min_hold":"1h","ttl":"1h","persistent":true`} {
+		for _, fields := range []string{
+			`"ttl":"1h"`, `"min_hold":"1h"`, `"min_hold":"1h","ttl":"1h","persistent":true`,
+		} {
 			ann.post("/v1/locks/acquire", `{"ref":"a","run_id":"r","until_success":true,`+fields+`}`).
 				is(400).shows(`field \"until_success\"`)
 		}

@@ -63,7 +63,8 @@ func TestAllAfterTheCutIsFoundBeyondEveryLimit(t *testing.T) {
 			twin = reloaded(t, twin)
 		}
 		if busy, _ := a.trees.Get("t"); a.Bytes() > MaxBytes || busy.bytes > MaxTreeBytes || a.Hash() != twin.Hash() {
-			t.Fatalf("entry %d: %d bytes, %d in one tree, hashes %x and %x", i, a.Bytes(), busy.bytes, a.Hash(), twin.Hash())
+			t.Fatalf("entry %d: %d bytes, %d in one tree, hashes %x and %x",
+				i, a.Bytes(), busy.bytes, a.Hash(), twin.Hash())
 		}
 	}
 	selections := []Selection{{Below: true}, {Name: "t", Below: true, Above: true}}
@@ -93,7 +94,8 @@ func TestAllAfterTheCutIsFoundBeyondEveryLimit(t *testing.T) {
 }
 
 func TestNamesWithIDsLeaveRoomForOthers(t *testing.T) {
-	for _, format := range []string{"tenant-%d/lock", "%016x/lock", "prod/%016x", "prod/order-%d", "%016x", "prod%d/a"} {
+	formats := []string{"tenant-%d/lock", "%016x/lock", "prod/%016x", "prod/order-%d", "%016x", "prod%d/a"}
+	for _, format := range formats {
 		random, a, body := rand.New(rand.NewPCG(1, 2)), New(new(cowtree.Epoch)), make([]byte, 4000)
 		var ids [MaxTrees - 50]uint64
 		for i := range ids {

@@ -64,7 +64,8 @@ func TestADeviceIsTakenOutOfServiceBorrowedAndBroughtBack(t *testing.T) {
 	b.click("#list .name")
 	b.sees(".tiles", "^0 free 10 in use 2 out of service 5 waiting$")
 	b.sees("aside",
-		"^The queue 1 ui-tests on runner-11 any 1 below lab with os=android · test · PR 4710 .* 5 ui-tests on runner-15")
+		"^The queue 1 ui-tests on runner-11 any 1 below lab with os=android · test · PR 4710 "+
+			".* 5 ui-tests on runner-15")
 	b.look("resources")
 	b.show("view=resources&ref=lab")
 	b.sees("#lock", "Its resources: 0 free.*Who waits for whom")

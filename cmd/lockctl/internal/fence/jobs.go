@@ -34,8 +34,8 @@ func (j job) String() string {
 		account = u.Username
 	}
 	if errors.Is(syscall.Kill(j.PID, 0), syscall.ESRCH) {
-		return fmt.Sprintf("what is left of %s with token %d (user %s, processes that have %s open)", j.Program, j.Token,
-			account, j.path)
+		return fmt.Sprintf("the children of %s with token %d (user %s, processes that have %s open)",
+			j.Program, j.Token, account, j.path)
 	}
 	return fmt.Sprintf("%s with token %d (user %s, below pid %d)", j.Program, j.Token, account, j.PID)
 }

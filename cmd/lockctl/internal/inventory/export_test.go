@@ -40,7 +40,7 @@ func FuzzAnExportIsReadAsItWas(f *testing.F) {
 		// Such a cell cannot be told from a 'quoted' one with padding, which keeps its apostrophes.
 		isAmbiguous := strings.HasSuffix(strings.TrimSpace(value), "'") && !strings.HasSuffix(value, "'")
 		if err != nil || wrong != nil || isAmbiguous {
-			t.Skip()
+			t.Skip("the value is no valid label or name, or is ambiguous in CSV")
 		}
 		want := map[string]api.Labels{name.Text: maps.Collect(parsed.All), "total": {}}
 		text := CSV([]api.Resource{{Ref: name.Text, Labels: want[name.Text]}, {Ref: "total"}}, "")

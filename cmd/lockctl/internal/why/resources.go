@@ -98,8 +98,8 @@ func Resources(list *api.ResourceList, most int, on render.Screen) (text string)
 	}
 	queue := &render.Table{Columns: []string{"QUEUE", "RUN", "WANTS", "WAITS", "CLIENT", "REQUEST", "USER"}}
 	for _, w := range render.Shown(list.Waiters) {
-		queue.Add(w.Position, w.RunID, cmp.Or(render.Pool(w.Wait), w.Ref), render.Span(w.WaitedMS), render.Client(w.Client),
-			w.Request, w.User)
+		queue.Add(w.Position, w.RunID, cmp.Or(render.Pool(w.Wait), w.Ref), render.Span(w.WaitedMS),
+			render.Client(w.Client), w.Request, w.User)
 	}
 	if len(list.Waiters) > 0 {
 		text += "\n" + strings.Join(on.Lines(queue), "") + moreText(list.WaiterCount)

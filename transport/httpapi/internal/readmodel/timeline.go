@@ -25,8 +25,10 @@ func (t *tableReader) timeline(q *Query) any {
 	}
 	completeSince, ok := t.view.SpansCompleteSince(ask, now)
 	if !ok {
-		p := api.NewProblem(api.CodeInvalidRequest, fmt.Sprintf("the long history needs level 4, and the cluster is at "+
-			"level %d; upgrade all nodes, then run `lockctl upgrade finish`", t.view.Counters().Level()))
+		p := api.NewProblem(api.CodeInvalidRequest, fmt.Sprintf(
+			"the long history needs level 4, and the cluster is at "+
+				"level %d; upgrade all nodes, then run `lockctl upgrade finish`",
+			t.view.Counters().Level()))
 		p.Level = 4
 		return p
 	}
