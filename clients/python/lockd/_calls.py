@@ -160,12 +160,13 @@ class Caller:
         waker = asyncio.get_running_loop().create_future()
         future.add_done_callback(on_done)
         try:
-            await self._wait_or_end(waker, limit, attempt)
+            await self.wait_or_end(waker, limit, attempt)
         finally:
             future.remove_done_callback(on_done)
 
-    async def _wait_or_end(self, future: asyncio.Future[Any], limit: Limit, attempt: Attempt | None) -> None:
+    async def wait_or_end(self, future: asyncio.Future[Any], limit: Limit, attempt: Attempt | None = None) -> None:
         """Is `wait` for a future that nobody else needs. If the waiting ends first, its result is None."""
+        limit.check()
         limit.waker, self._waiting[limit] = future, (worker.awake(), attempt)
         if not self._watcher or self._watcher.done():
             self._watcher = self.spawn(self._watch())
@@ -194,17 +195,13 @@ class Caller:
 
     async def _stream_command(self, call: Call, stream: Stream) -> Result | None:
         """Returns None if the stream closes before the command is sent. A queued request takes no slot."""
-        def leave() -> None:
-            while slots:
-                self._stream_slots.leave(slots.pop())
-
-        slots = [self._stream_slots.ask(call.is_cleanup)]
+        slot = self._stream_slots.ask(call.is_cleanup)
         try:
-            if slots[0]:
-                await self.wait(slots[0], call.limit)
-            return await self._send(call, stream, leave) if stream.is_open else None
+            if slot.turn:
+                await self.wait_or_end(slot.turn, call.limit)
+            return await self._send(call, stream, slot.leave) if stream.is_open else None
         finally:
-            leave()
+            slot.leave()
 
     async def _attempt(self, call: Call) -> Result:
         if stream := self._stream_for_command(call):
@@ -214,12 +211,12 @@ class Caller:
         if not call.is_keepalive and not self._open_stream_for(call.limit):
             slot = self._slots.ask(call.is_cleanup)
             try:
-                if slot:
-                    await self.wait(slot, call.limit)
-                if not slot or not self._open_stream_for(call.limit):
+                if slot.turn:
+                    await self.wait_or_end(slot.turn, call.limit)
+                if not slot.turn or not self._open_stream_for(call.limit):
                     return await self._send(call, None)
             finally:
-                self._slots.leave(slot)
+                slot.leave()
         return await self._send(call, self._open_stream_for(call.limit))
 
     async def _send(self, call: Call, stream: Stream | None, on_queued: Callable[[], None] | None = None) -> Result:
@@ -245,10 +242,10 @@ class Caller:
         attempt = Attempt(address, patience, call.method != "GET" and not call.is_keepalive, bool(stream))
         self._polls += polls
         try:
-            if stream or isinstance(pending, asyncio.Task):  # these must learn of the end by `cancel`
+            if isinstance(pending, asyncio.Task):  # it must learn of the end by `cancel`
                 await self.wait(pending, call.limit, attempt)
             else:
-                await self._wait_or_end(pending, call.limit, attempt)
+                await self.wait_or_end(pending, call.limit, attempt)
             is_answered = pending.done() and not pending.cancelled()  # `close` cancels
             outcome: Response | Exception = is_answered and pending.result() or TimeoutError("timed out")
         except FAILURES as error:

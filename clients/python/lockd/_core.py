@@ -18,7 +18,7 @@ from ._cluster import Cluster, now
 from ._errors import Error, Refused, Unavailable
 from ._fork import forgetters, inherited, notice_fork
 from ._http import close_idle
-from ._limits import ATTEMPT, Limit, Overdue, Retry, Slots
+from ._limits import ATTEMPT, Limit, Overdue, Retry, Slot, Slots
 from ._loop import sleep
 from ._options import DAY, Request, Settings, duration
 from ._query import Holder, read, read_holders
@@ -163,45 +163,46 @@ class Core:
         refusal._text = describe(refusal.problem, states, is_tree)
 
     async def _attempt(self, claim: Claim, deadline: float, reserve: bool) -> None:
-        def leave_start() -> None:
-            while slots:
-                self._starting.leave(slots.pop())
+        # The clean-up of an earlier claim would undo this one.
+        while claim.request.run_id and (ending := self._rival_ending(claim)):
+            await self._caller.wait(ending, claim.limit)
+        slot = self._starting.ask()
+        try:
+            if slot.turn:
+                await self._caller.wait_or_end(slot.turn, claim.limit)
+            claim.limit.check()
+            session = self._join_session(claim, reserve)
+            answer = await self._ask(claim, session, deadline, slot)
+        finally:
+            slot.leave()
+        await self._accept(claim, session, answer)
 
+    def _rival_ending(self, claim: Claim) -> asyncio.Task[None] | None:
+        return next((rival.ending for rival in rivals(claim) if rival.ending and self._is_peer(rival)), None)
+
+    async def _ask(self, claim: Claim, session: Session, deadline: float, slot: Slot) -> dict[str, Any]:
         def on_queued() -> None:
             session.to_open = None
-            leave_start()
+            slot.leave()
 
-        request, limit, slots = claim.request, claim.limit, []
+        request, limit = claim.request, claim.limit
+        session.acquires += 1
         try:
-            # The clean-up of an earlier claim would undo this one.
-            while request.run_id and (
-                    endings := [rival.ending for rival in rivals(claim) if rival.ending and self._is_peer(rival)]):
-                await self._caller.wait(endings[0], limit)
-            slots.append(self._starting.ask())
-            if slots[0]:
-                await self._caller.wait(slots[0], limit)
-            limit.check()
-            session = self._join_session(claim, reserve)
-            session.acquires += 1
-            try:
-                if not session.opening.done():
-                    await self._caller.wait(session.opening, limit)
-                if failure := session.opening.result():
-                    raise failure
-                left = deadline - now()
-                body = {**request.fields, "run_id": claim.run_id, "wait": duration(min(left, DAY)),
-                        "latest": request.latest and left > 0, "open": session.to_open}
-                claim.call = Call("POST", request.path + "/acquire", limit, body, on_queued=on_queued)
-                answer = await session.command(claim.call)
-            except Refused as refusal:
-                if refusal.problem.get("status") in (400, 409, 413) or "user" in refusal.problem:
-                    claim.call = None  # no copy can be granted
-                raise
-            finally:
-                session.acquires -= 1
+            if not session.opening.done():
+                await self._caller.wait(session.opening, limit)
+            if failure := session.opening.result():
+                raise failure
+            left = deadline - now()
+            body = {**request.fields, "run_id": claim.run_id, "wait": duration(min(left, DAY)),
+                    "latest": request.latest and left > 0, "open": session.to_open}
+            claim.call = Call("POST", request.path + "/acquire", limit, body, on_queued=on_queued)
+            return await session.command(claim.call)
+        except Refused as refusal:
+            if refusal.problem.get("status") in (400, 409, 413) or "user" in refusal.problem:
+                claim.call = None  # no copy can be granted
+            raise
         finally:
-            leave_start()
-        await self._accept(claim, session, answer)
+            session.acquires -= 1
 
     async def _accept(self, claim: Claim, session: Session, answer: dict[str, Any]) -> None:
         if answer.get("session") != session.id:  # the run has repeated the request from another session
@@ -284,7 +285,7 @@ class Core:
     async def _clean_up(self, claim: Claim, closes_session: bool) -> None:
         if not (session := claim.session):
             return
-        if session.acquires:
+        if session.acquires and not claim.tokens:
             await sleep(0)  # an aborted acquire finishes its seq first
         try:
             if claim.call and not claim.tokens and any(rival.tokens for rival in rivals(claim)):

@@ -84,21 +84,38 @@ class Slots:
 
     def __init__(self, count: int) -> None:
         self._free = count
-        self._queues: tuple[deque[asyncio.Future[None]], ...] = deque(), deque()
+        self._queues: tuple[deque[Slot], ...] = deque(), deque()
 
-    def ask(self, goes_first: bool = False) -> asyncio.Future[None] | None:
-        """Takes a slot, or returns a future that is done when the caller has one. `leave` must get the result."""
+    def ask(self, goes_first: bool = False) -> Slot:
+        """Takes a slot, or queues for one. The caller must leave it in either case."""
+        slot = Slot(self)
         if self._free:
             self._free -= 1
-            return None
-        slot: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._queues[not goes_first].append(slot)
+            slot.is_taken = True
+        else:
+            slot.turn = asyncio.get_running_loop().create_future()
+            self._queues[not goes_first].append(slot)
         return slot
 
-    def leave(self, slot: asyncio.Future[None] | None) -> None:
-        if slot and slot.cancel():
-            return
+    def pass_on(self) -> None:
         while queue := self._queues[0] or self._queues[1]:
-            if not (slot := queue.popleft()).done():
-                return slot.set_result(None)
+            slot = queue.popleft()
+            if slot.turn and not slot.turn.done():
+                slot.is_taken = True
+                return slot.turn.set_result(None)
         self._free += 1
+
+
+class Slot:
+    def __init__(self, slots: Slots) -> None:
+        self._slots = slots
+        self.is_taken = False
+        self.turn: asyncio.Future[None] | None = None  # if the caller must wait; ending it gives up the place
+
+    def leave(self) -> None:
+        """Frees the slot or the place in the queue. It may be repeated."""
+        if self.is_taken:
+            self.is_taken = False
+            self._slots.pass_on()
+        elif self.turn:
+            self.turn.cancel()

@@ -55,7 +55,7 @@ class Stream:
 
     def send(self, method: str, path: str, body: dict[str, Any] | None = None,
              on_queued: Callable[[Response], None] | None = None) -> asyncio.Future[Response]:
-        """Returns the final response to a request. Cancelling the future gives up the response."""
+        """Returns the final response to a request. Ending the future gives up the response."""
         def forget(future: asyncio.Future[Response]) -> None:
             self._on_queued.pop(number, None)
             if self._unanswered.pop(number, None):

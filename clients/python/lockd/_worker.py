@@ -41,12 +41,16 @@ CRASHED = "lockd's own thread has failed"
 
 
 class Job(Generic[T]):
-    """Work for the thread. The thread calls `notify` once `result` is ready."""
+    """Work for the thread.
+
+    Each of a crowd's objects lives long enough to burden the garbage collector. So jobs have methods and no closures,
+    which take an object for each variable.
+    """
 
     _value: T
 
-    def __init__(self, work: Work[T], notify: Callable[[], None], is_last: bool = False) -> None:
-        self.work, self.notify = work, notify
+    def __init__(self, work: Work[T], is_last: bool = False) -> None:
+        self.work = work
         self.is_last = is_last  # an idle thread exits before it calls `notify`
         self.error: BaseException | None = None
         self.is_done = False
@@ -63,6 +67,33 @@ class Job(Generic[T]):
         if self.error or not self.is_done:
             raise self.error or Unavailable(CRASHED)
         return self._value
+
+    def finish(self, task: asyncio.Task[None]) -> None:
+        worker.finish(self, task)
+
+    def notify(self) -> None:
+        """Tells the caller, if one waits, that `result` is ready. The thread calls it."""
+
+
+class BlockingJob(Job[T]):
+    def __init__(self, work: Work[T], is_last: bool) -> None:
+        super().__init__(work, is_last)
+        self.gate = closed_gate()
+
+    def notify(self) -> None:
+        worker.wake_caller(self.gate)
+
+
+class AsyncJob(Job[T]):
+    def __init__(self, work: Work[T], is_last: bool) -> None:
+        super().__init__(work, is_last)
+        self.done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+
+    def notify(self) -> None:
+        worker.deliver(self.done.get_loop(), self._wake)
+
+    def _wake(self) -> None:
+        wake(self.done)
 
 
 class Stuck(Unavailable):
@@ -134,27 +165,24 @@ class Worker:
         """Runs `work` in the thread and waits for it. An interrupt ends only the waiting, and so does Stuck."""
         if why := self._why_no_waiting():
             raise Error(why)
-        done = closed_gate()
-        job = Job(work, lambda: self._wake_caller(done), is_last)
+        job = BlockingJob(work, is_last)
         self._post(job)
         if self._bell:
-            wait_at(done, Lookout(wait, timeout))
-        elif not done.acquire(timeout=TICK):
+            wait_at(job.gate, Lookout(wait, timeout))
+        elif not job.gate.acquire(timeout=TICK):
             self._start_thread()  # the caller may be a finalizer that holds up the thread that is starting
-            wait_at(done, Lookout(wait, timeout))
+            wait_at(job.gate, Lookout(wait, timeout))
         return job.result()
 
     async def run_async(self, work: Work[T], wait: float, timeout: float, is_last: bool = False) -> T:
         """Is `run` for a caller with an event loop of its own."""
         if why := self._why_no_waiting():
             raise Error(why)
-        loop, lookout = asyncio.get_running_loop(), AsyncLookout(wait, timeout)
-        done: asyncio.Future[None] = loop.create_future()
-        job = Job(work, lambda: self.deliver(loop, lambda: wake(done)), is_last)
+        job, lookout = AsyncJob(work, is_last), AsyncLookout(wait, timeout)
         self._post(job)
-        lookout.watch(done)
+        lookout.watch(job.done)
         try:
-            await done
+            await job.done
         finally:
             lookout.timer.cancel()
         return job.result()
@@ -162,7 +190,7 @@ class Worker:
     def start(self, work: Work[Any]) -> None:
         """Is `run` without the waiting. It does nothing once Python has stopped its threads."""
         if not sys.is_finalizing():
-            self._post(Job(work, lambda: None))
+            self._post(Job(work))
 
     def clean_up(self, work: Work[None], is_last: bool = False) -> None:
         """Is `run`, or `start` in a finalizer that cannot wait."""
@@ -241,7 +269,7 @@ class Worker:
         if not task.cancelled() and task.exception():
             self._failure = task.exception()
 
-    def _wake_caller(self, gate: threading.Lock) -> None:
+    def wake_caller(self, gate: threading.Lock) -> None:
         """Wakes few threads at a time. Hundreds would crowd this thread, and so the keepalives, away from the GIL."""
         self._gates.append(gate)
         if len(self._gates) == 1:
@@ -399,20 +427,20 @@ class Worker:
         return not self._bell
 
     def _start(self, job: Job[Any]) -> None:
-        def finish(_: object) -> None:
-            self._tasks.discard(task)
-            self._jobs.discard(job)
-            if job.is_last:
-                self._last_jobs.append(job)
-                wake(self._woken)
-            else:
-                job.notify()
-
         self._jobs.add(job)
         self._posting.append(job)
         task = asyncio.get_running_loop().create_task(job.run())
         self._tasks.add(task)
-        task.add_done_callback(finish)
+        task.add_done_callback(job.finish)
+
+    def finish(self, job: Job[Any], task: asyncio.Task[None]) -> None:
+        self._tasks.discard(task)
+        self._jobs.discard(job)
+        if job.is_last:
+            self._last_jobs.append(job)
+            wake(self._woken)
+        else:
+            job.notify()
 
 
 async def settle(*tasks: asyncio.Task[Any], timeout: float | None = None) -> None:

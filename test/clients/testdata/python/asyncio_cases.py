@@ -203,6 +203,19 @@ async def test_thousands_wait_with_few_files() -> None:
     assert len(set(done)) == 2100
 
 
+async def test_a_crowd_goes_on_when_most_of_it_is_cancelled() -> None:
+    client = lockd.AsyncClient(ttl=20)
+    async with client.lock("kept"):
+        for _ in range(3):
+            tasks = [asyncio.create_task(work_under(client, f"x/{i}", [])) for i in range(1000)]
+            await asyncio.sleep(0)
+            for task in reversed(tasks[:900]):  # the last ones still wait inside the client
+                task.cancel()
+            await asyncio.wait_for(asyncio.gather(*tasks[900:]), PATIENCE)
+            await asyncio.wait(tasks)
+        await asyncio.to_thread(eventually, lambda: len(ask("/v1/locks")["locks"]) == 1)
+
+
 async def test_many_locks_share_a_session_and_a_thread() -> None:
     client = lockd.AsyncClient(ttl=TTL)
     locks = await asyncio.gather(*(client.lock(f"x/{i}", run_id="j" * (i % 2)) for i in range(1500)))
