@@ -47,9 +47,10 @@ func peerNoise(a *attacker) string {
 	return ""
 }
 
-// largeLog writes 60 MB in commands that leave nothing in the table, and waits for snapshots.
+// largeLog writes 60 MB in commands that leave nothing in the table but their history, and waits for snapshots.
 func largeLog(a *attacker) string {
 	const most = 16 << 20
+	const mostHistory = 2 * 16 << 20 // that of one tree, in two snapshots
 	s := a.stream(0)
 	a.strike()
 	s.send(2000, func(i int) request {
@@ -63,10 +64,11 @@ func largeLog(a *attacker) string {
 	wait(a.ctx, 10*time.Second)
 	var largest int64
 	for _, n := range a.nodes {
-		largest = max(largest, folderSize(n.Dir))
+		history := min(folderSize(filepath.Join(n.Dir, "snapshots")), mostHistory)
+		largest = max(largest, folderSize(n.Dir)-history)
 	}
 	if largest > most {
-		return fmt.Sprintf("an empty table takes %d MB on disk, with snapshots after 1 MB", largest>>20)
+		return fmt.Sprintf("an empty table takes %d MB on disk beside its history, with snapshots after 1 MB", largest>>20)
 	}
 	return ""
 }
