@@ -4,8 +4,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /** One call that takes a lock. It starts again with a new Hold if it loses its session while it waits. */
@@ -27,13 +25,13 @@ final class Acquisition {
     private final LockOptions options;
     private final Deadline deadline;
     private final Cancellation closing;
-    private final Semaphore openings;
+    private final Openings openings;
     private final long waitEnd;
     private boolean isOverdue;
     /** Becomes null if the cluster is too old for it. Such a cluster has no freezes. */
     private String outerRunId;
 
-    Acquisition(Request request, long timeoutMs, Cancellation closing, Semaphore openings) {
+    Acquisition(Request request, long timeoutMs, Cancellation closing, Openings openings) {
         this.request = request;
         this.closing = closing;
         this.openings = openings;
@@ -51,7 +49,8 @@ final class Acquisition {
             Hold hold = holds.get();
             boolean outlastsRequest = waitEnd - Clock.now() > Clock.DAY_MS;
             try {
-                open(hold, newSession.with("reserve", reserves));
+                Json settings = newSession.with("reserve", reserves);
+                openings.inTurn(deadline, () -> hold.open(settings, deadline));
                 acquire(hold);
                 return hold;
             } catch (InterruptedException | RuntimeException | Error e) {
@@ -80,21 +79,6 @@ final class Acquisition {
                 }
             }
             closing.sleep(RESTART_MS);
-        }
-    }
-
-    /**
-     * Opens the session when it is this call's turn. Thousands of threads that start at once would take the processors
-     * from keepalives and releases. A call that runs short of time goes out of turn, so that it keeps its time limit.
-     */
-    private void open(Hold hold, Json settings) throws InterruptedException {
-        boolean hasTurn = openings.tryAcquire(deadline.spareMs() / 2, TimeUnit.MILLISECONDS);
-        try {
-            hold.open(settings, deadline);
-        } finally {
-            if (hasTurn) {
-                openings.release();
-            }
         }
     }
 

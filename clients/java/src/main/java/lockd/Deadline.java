@@ -33,6 +33,13 @@ final class Deadline {
         graceEnd = Math.max(graceEnd, servedAt + GRACE_MS);
     }
 
+    /** Records when a node served a call for which this one has waited. It reports whether that leaves more time. */
+    synchronized boolean noteOthersServed(long time) {
+        long before = end(0);
+        servedAt = Math.max(servedAt, time);
+        return end(0) > before;
+    }
+
     /** Records that a probe has found a leader. {@code isQueued} says that no answer is due yet. */
     synchronized void noteLeader(boolean isQueued) {
         long time = Clock.awake();

@@ -10,7 +10,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
@@ -33,8 +32,6 @@ import java.util.function.Consumer;
 public final class LockdClient implements AutoCloseable {
     /** A call that has more others beside it opens its session with a log entry of its own. */
     private static final int MAX_RESERVING = 4;
-    /** How many calls open their sessions at a time. A call that waits for its lock does not count. */
-    private static final int MAX_OPENING = 64;
 
     private final Clusters.Shared shared;
     private final Cluster cluster;
@@ -44,7 +41,7 @@ public final class LockdClient implements AutoCloseable {
     /** The locks from their request to the end of their release. */
     private final Set<Hold> holds = ConcurrentHashMap.newKeySet();
     private final AtomicInteger acquiring = new AtomicInteger();
-    private final Semaphore openings = new Semaphore(MAX_OPENING, true);
+    private final Openings openings = new Openings();
     private final Cancellation closing = new Cancellation();
     private final ViewLocks viewLocks = new ViewLocks();
     private boolean isClosed;
