@@ -395,6 +395,7 @@ func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 			return // another name of a request that was checked already
 		}
 		x, k.granting = *q, *q
+		x.rank = k.rankAtGrant(q, p.cmd, &o.Result, ev.Token)
 		defer k.removeRequest(x.number)
 		// The grant of names that a run holds already has no event.
 		for i := 0; i < len(o.EndedRequests) && o.EndedRequests[i].Request != x.number; i++ {

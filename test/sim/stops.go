@@ -82,6 +82,19 @@ func (k *checker) rankOf(x *request) rank {
 	return r
 }
 
+// rankAtGrant returns the rank with which a waiting request gets a token. Its repeat is granted if a new request would
+// be (rule 6). That one is a hotfix if the selected resources that it does not go through are gone by now.
+func (k *checker) rankAtGrant(x *request, cmd *gate.Command, result *gate.Result, token uint64) rank {
+	op, isAcquire := cmd.Op.(*gate.Acquire)
+	isAnswer := slices.ContainsFunc(result.Grants, func(g gate.Grant) bool { return g.Token == token })
+	if isAcquire && op.Resume == 0 && isAnswer {
+		if anew := k.requestOf(cmd).rank; anew.before(x.rank) {
+			return anew
+		}
+	}
+	return x.rank
+}
+
 // promoted notes that an operator has promoted a request.
 func (k *checker) promoted(number uint64) {
 	x := k.request(number)
