@@ -68,7 +68,8 @@ func largeLog(a *attacker) string {
 		largest = max(largest, folderSize(n.Dir)-history)
 	}
 	if largest > most {
-		return fmt.Sprintf("an empty table takes %d MB on disk beside its history, with snapshots after 1 MB", largest>>20)
+		return fmt.Sprintf("an empty table takes %d MB on disk beside its history, with snapshots after 1 MB",
+			largest>>20)
 	}
 	return ""
 }

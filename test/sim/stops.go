@@ -83,7 +83,7 @@ func (k *checker) rankOf(x *request) rank {
 }
 
 // rankAtGrant returns the rank with which a waiting request gets a token. Its repeat is granted if a new request would
-// be (rule 6). That one is a hotfix if the selected resources that it does not go through are gone by now.
+// be (rule 6). The ranks can differ: once a resource is removed, the same selector may count as a hotfix.
 func (k *checker) rankAtGrant(x *request, cmd *gate.Command, result *gate.Result, token uint64) rank {
 	op, isAcquire := cmd.Op.(*gate.Acquire)
 	isAnswer := slices.ContainsFunc(result.Grants, func(g gate.Grant) bool { return g.Token == token })

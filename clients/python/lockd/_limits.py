@@ -107,6 +107,8 @@ class Slots:
 
 
 class Slot:
+    """One caller's permit from Slots, or its place in the queue for one."""
+
     def __init__(self, slots: Slots) -> None:
         self._slots = slots
         self.is_taken = False

@@ -43,8 +43,8 @@ CRASHED = "lockd's own thread has failed"
 class Job(Generic[T]):
     """Work for the thread.
 
-    Each of a crowd's objects lives long enough to burden the garbage collector. So jobs have methods and no closures,
-    which take an object for each variable.
+    Jobs use methods, because a closure takes an object for each variable. With many callers, those objects would live
+    long enough to slow down the garbage collector.
     """
 
     _value: T

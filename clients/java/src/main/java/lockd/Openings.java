@@ -31,8 +31,8 @@ final class Openings {
     }
 
     /**
-     * Returns false if the call must go out of turn to keep its time limit. A line that moves is no outage, however
-     * long it is.
+     * Returns false if the call must go out of turn to keep its time limit. While others get their sessions, its
+     * timeout starts again and it returns to the end of the queue. A finite wait does not start again.
      */
     private boolean awaitTurn(Deadline deadline) throws InterruptedException {
         while (true) {
