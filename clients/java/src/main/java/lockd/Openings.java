@@ -1,6 +1,8 @@
 package lockd;
 
-import java.util.concurrent.Semaphore;
+import java.util.LinkedHashSet;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -10,7 +12,9 @@ import java.util.concurrent.TimeUnit;
 final class Openings {
     static final int AT_ONCE = 64;
 
-    private final Semaphore turns = new Semaphore(AT_ONCE, true);
+    /** The oldest call is first. In a Semaphore, a call would lose its place whenever it checks its deadline. */
+    private final Set<CountDownLatch> queue = new LinkedHashSet<>();
+    private int freeTurns = AT_ONCE;
     /** When a session was last opened, by Clock.awake. */
     private volatile long servedAt = -Clock.FOREVER;
 
@@ -19,28 +23,51 @@ final class Openings {
     }
 
     void inTurn(Deadline deadline, Opening opening) throws InterruptedException {
-        boolean hasTurn = awaitTurn(deadline);
+        CountDownLatch turn = enter();
         try {
+            await(turn, deadline);
             opening.run();
             servedAt = Clock.awake();
         } finally {
-            if (hasTurn) {
-                turns.release();
-            }
+            leave(turn);
         }
     }
 
     /**
-     * Returns false if the call must go out of turn to keep its time limit. While others get their sessions, its
-     * timeout starts again and it returns to the end of the queue. A finite wait does not start again.
+     * Returns early if the call must go out of turn to keep its time limit. While others get their sessions, its
+     * timeout starts again. A finite wait does not.
      */
-    private boolean awaitTurn(Deadline deadline) throws InterruptedException {
+    private void await(CountDownLatch turn, Deadline deadline) throws InterruptedException {
         while (true) {
-            boolean hasTurn = turns.tryAcquire(deadline.spareMs() / 2, TimeUnit.MILLISECONDS);
+            boolean hasTurn = turn.await(deadline.spareMs() / 2, TimeUnit.MILLISECONDS);
             boolean hasMoreTime = deadline.noteOthersServed(servedAt);
             if (hasTurn || !hasMoreTime || deadline.spareMs() <= 0) {
-                return hasTurn;
+                return;
             }
+        }
+    }
+
+    private synchronized CountDownLatch enter() {
+        CountDownLatch turn = new CountDownLatch(1);
+        queue.add(turn);
+        admitNext();
+        return turn;
+    }
+
+    private synchronized void leave(CountDownLatch turn) {
+        boolean wasQueued = queue.remove(turn);
+        if (!wasQueued) {
+            freeTurns++;
+            admitNext();
+        }
+    }
+
+    private void admitNext() {
+        if (freeTurns > 0 && !queue.isEmpty()) {
+            CountDownLatch next = queue.iterator().next();
+            queue.remove(next);
+            freeTurns--;
+            next.countDown();
         }
     }
 }
