@@ -75,7 +75,7 @@ func (t *Table) decide(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	case wants == nil:
 		return t.enqueue(cmd, op, r, c)
 	case joins && t.has(repeatGrantsRequest):
-		return t.joinAndGrant(cmd, op, waiting, wants)
+		return t.joinAndGrant(cmd, op, r, waiting, wants)
 	}
 	if c.hasChoice() { // rule 21
 		c = t.claimOf(r.narrowed(wants))

@@ -36,6 +36,7 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 			return joined
 		}
 		own, _ = m.waiting(a.Run)
+		own.Outer, own.Nesting = request.Outer, request.Nesting
 		return m.grantWaiting(own, granted.Wants)
 	}
 	if ok {

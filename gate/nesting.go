@@ -47,6 +47,19 @@ func (n *Nesting) inheritThrough(r *Request, outer *Hold) {
 	}
 }
 
+// nestLike replaces a request that is about to be granted with one that is nested as its repeat is. The repeat may
+// have passed a freeze or a hold with what it inherits, and the new holds must say so.
+func (s *state) nestLike(waiting, repeat *Request) *Request {
+	if waiting.Outer == repeat.Outer && waiting.Nesting == repeat.Nesting {
+		return waiting
+	}
+	r := *waiting
+	r.Outer, r.Nesting = repeat.Outer, repeat.Nesting
+	s.dropRequest(waiting)
+	s.putRequest(&r)
+	return &r
+}
+
 // runAndOuterRuns yields the run of the request, and then those around it.
 func (r *Request) runAndOuterRuns(yield func(Owner) bool) {
 	if !yield(r.Owner()) {

@@ -111,11 +111,11 @@ func (t *Table) rejoin(cmd *Command, op *Acquire, old *Request) Result {
 // joinAndGrant answers a copy of the acquire that queued the request, if the copy need not wait (rule 6).
 // If the copy took the names for itself, the request would be granted next. That would move the holds
 // to the request's session, and revoke the fencing tokens that the copy has just got.
-func (t *Table) joinAndGrant(cmd *Command, op *Acquire, waiting *Request, wants []Want) Result {
+func (t *Table) joinAndGrant(cmd *Command, op *Acquire, repeat, waiting *Request, wants []Want) Result {
 	if result := t.rejoin(cmd, op, waiting); result.Code != Queued {
 		return result
 	}
-	return t.grantRequest(t.request(waiting.Number), wants)
+	return t.grantRequest(t.nestLike(t.request(waiting.Number), repeat), wants)
 }
 
 func (t *Table) queuedResult(r *Request) Result {

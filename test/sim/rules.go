@@ -193,6 +193,7 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 		want: gate.Want{Name: ev.Name, Mode: ev.Mode, Scope: ev.Scope}, user: ev.User, run: ev.Run,
 		session: ev.Session.Number, token: ev.Token,
 	}
+	k.noteGrantedRepeat(p.cmd, &o.Result, ev)
 	asked := k.askedBy(p, ev.Request)
 	var own *hold
 	i := slices.IndexFunc(k.holds, func(x hold) bool { return x.run == h.run && x.want.Name == h.want.Name })
@@ -203,6 +204,9 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 		}
 	} else if h.Attributes = asked.attributes; asked.minHold+h.HoldFor > 0 {
 		k.openWindow(&h, o, h.token, ev.At, asked.minHold+h.HoldFor)
+	}
+	if own == nil {
+		k.checkInherited(&h, ev)
 	}
 	sameToken := i >= 0 && k.holds[i].token == h.token
 	if op, ok := p.cmd.Op.(*gate.Downgrade); ok && op.Run == h.run && op.Name == ev.Name && sameToken {
@@ -395,7 +399,6 @@ func (k *checker) checkOrder(p *proposal, o *gate.Outcome, ev *gate.Event) {
 			return // another name of a request that was checked already
 		}
 		x, k.granting = *q, *q
-		x.rank = k.rankAtGrant(q, p.cmd, &o.Result, ev.Token)
 		defer k.removeRequest(x.number)
 		// The grant of names that a run holds already has no event.
 		for i := 0; i < len(o.EndedRequests) && o.EndedRequests[i].Request != x.number; i++ {

@@ -82,17 +82,37 @@ func (k *checker) rankOf(x *request) rank {
 	return r
 }
 
-// rankAtGrant returns the rank with which a waiting request gets a token. Its repeat is granted if a new request would
-// be (rule 6). The ranks can differ: once a resource is removed, the same selector may count as a hotfix.
-func (k *checker) rankAtGrant(x *request, cmd *gate.Command, result *gate.Result, token uint64) rank {
+// noteGrantedRepeat updates a waiting request that gets its tokens because its repeat need not wait (rule 6). It is
+// then nested as the repeat is (rule 28). The ranks can differ, too: once a resource is removed, the same selector
+// may count as a hotfix.
+func (k *checker) noteGrantedRepeat(cmd *gate.Command, result *gate.Result, ev *gate.Event) {
 	op, isAcquire := cmd.Op.(*gate.Acquire)
-	isAnswer := slices.ContainsFunc(result.Grants, func(g gate.Grant) bool { return g.Token == token })
-	if isAcquire && op.Resume == 0 && isAnswer {
-		if anew := k.requestOf(cmd).rank; anew.before(x.rank) {
-			return anew
-		}
+	isAnswer := slices.ContainsFunc(result.Grants, func(g gate.Grant) bool { return g.Token == ev.Token })
+	x := k.request(ev.Request)
+	if !isAcquire || op.Resume != 0 || !isAnswer || x == nil {
+		return
 	}
-	return x.rank
+	repeat := k.requestOf(cmd)
+	repeat.attributes.First = x.attributes.First // it may have been promoted
+	x.attributes, x.outerRuns = repeat.attributes, repeat.outerRuns
+	x.holder = x.holder || k.holdsAny(x)
+	if repeat.rank.before(x.rank) {
+		x.rank = repeat.rank
+	}
+}
+
+// checkInherited checks that the event of a new hold has the outer run and the through that the rules give it.
+// The audit log shows a hotfix by these.
+func (k *checker) checkInherited(h *hold, ev *gate.Event) {
+	var told gate.Attributes
+	if ev.Details != nil {
+		told = ev.Details.Attributes
+	}
+	got, want := slices.Sorted(told.AllThrough), slices.Sorted(h.AllThrough)
+	if told.Outer != h.Outer || !slices.Equal(got, want) {
+		k.w.fail("nesting", "token %d of %s is inside %q and goes through %v, instead of %q and %v",
+			h.token, h.run, told.Outer, got, h.Outer, want)
+	}
 }
 
 // promoted notes that an operator has promoted a request.
