@@ -63,6 +63,8 @@ func (t *Table) decide(cmd *Command, op *Acquire, r *Request, c claim) Result {
 		return t.tooCostly(r)
 	case c.held(): // rule 3
 		return t.take(op, c)
+	case joins && r.Persistent != waiting.Persistent && t.has(unlikeRepeatOnlyJoins):
+		return t.enqueue(cmd, op, r, c)
 	}
 
 	search := t.budget.searchFor(r)

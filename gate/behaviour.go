@@ -50,6 +50,9 @@ const (
 
 // Level 4
 const (
+	// Rule 6: a repeat that differs in Persistent does not have its waiting request granted. The two may pass and
+	// take over different holds.
+	unlikeRepeatOnlyJoins behaviour = 4
 	// Rule 12: each stored reply allows one more gap between the seqs that are done.
 	repliesAllowGaps behaviour = 4
 	// Rule 24: a run takes over its persistent hold only when no hotfix works beside it (takeover.go).

@@ -55,11 +55,24 @@ func (h *mixedHistory) acquire() *Acquire {
 	return op
 }
 
+// repeat returns an acquire that joins a waiting request, but may differ from it in all that rule 6 allows.
+func (h *mixedHistory) repeat(r *Request) *Acquire {
+	op := &Acquire{
+		Run: r.Run, Wants: r.Wants, Limit: r.Limit, Attributes: r.Attributes, Extend: r.Extend,
+		Reason: "again", TTL: time.Hour, Wait: oneOf(h, 0, time.Hour, time.Hour), Persistent: h.oneIn(2),
+	}
+	op.Outer = oneOf(h, "", r.Outer, h.run())
+	return op
+}
+
 // command returns a valid command.
 func (h *mixedHistory) command() *Command {
 	cmd := &Command{Caller: Caller{User: oneOf[User](h, Nobody, "a/b", "ci")}, Op: h.acquire()}
 	hold := oneOf(h, slices.Collect(h.holds[Reference].all)...)
-	switch what := h.random.IntN(10); {
+	waiting := oneOf(h, slices.Collect(h.requestsByNumber.All)...)
+	switch what := h.random.IntN(12); {
+	case what >= 10 && waiting != nil:
+		cmd.Caller.User, cmd.Op = waiting.Caller.User, h.repeat(waiting)
 	case what < 2:
 		cmd.Caller.User = Nobody
 		cmd.Op = oneOf[Op](h, freezeOf(h.name().Text, "f"), &Unfreeze{Name: h.name()}, &Unfreeze{Name: h.name()},

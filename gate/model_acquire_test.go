@@ -32,7 +32,7 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 		granted, ok = m.obtainable(request, m.requests[:m.frontOf(min(m.turnOf(request), m.nextTurn(request)))])
 	}
 	if ok && repeats && len(m.lacking(granted)) > 0 {
-		if joined := m.join(own, session, seq, a); joined.Code != gate.Queued {
+		if joined := m.join(own, session, seq, a); joined.Code != gate.Queued || own.Persistent != a.Persistent {
 			return joined
 		}
 		own, _ = m.waiting(a.Run)
