@@ -62,6 +62,8 @@ type checker struct {
 	// replacedBy has the token that replaced another one.
 	revoked    map[uint64]bool
 	replacedBy map[uint64]uint64
+	// treeLocks has the tokens that were granted as persistent tree locks, and not as hotfixes.
+	treeLocks map[uint64]bool
 }
 
 // effect is what an entry must do on every node.
@@ -79,6 +81,7 @@ func newChecker(w *world) *checker {
 		windows: make(map[uint64]window), poolGrants: make(map[string][]gate.Grant),
 		resources: make(map[string]string),
 		runOf:     make(map[uint64]string), revoked: make(map[uint64]bool), replacedBy: make(map[uint64]uint64),
+		treeLocks: make(map[uint64]bool),
 	}
 }
 
@@ -291,7 +294,7 @@ func (k *checker) clientHolds(h *clientHold) {
 			holders, limit = holders+1, lowerLimit(limit, x.limit)
 		}
 		isKey := h.want.Name.Kind == gate.Key
-		isHotfix := h.mayHavePassed(x) || x.mayHavePassed(h)
+		isHotfix := k.mayHavePassed(h, x) || k.mayHavePassed(x, h)
 		if limit > 0 && holders > limit || !isKey && conflict(x.want, h.want) && !isHotfix {
 			k.w.fail("client exclusion", "%s relies on token %d on %s while %s relies on token %d on %s",
 				h.worker.name(), h.token, wantText(h.want), x.worker.name(), x.token, wantText(x.want))

@@ -24,8 +24,11 @@ type clientHold struct {
 
 // mayHavePassed reports whether h may overlap other as a hotfix. The client of other may not know that its hold was
 // strengthened or has got an end since.
-func (h *clientHold) mayHavePassed(other *clientHold) bool {
+func (k *checker) mayHavePassed(h, other *clientHold) bool {
 	isPassable := h.session != nil || other.attributes.Through == ""
+	for token := other.token; token != 0; token = k.replacedBy[token] {
+		isPassable = isPassable || k.treeLocks[token]
+	}
 	return other.session == nil && isPassable && goesThrough(&h.attributes, other.want.Name)
 }
 

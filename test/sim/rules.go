@@ -230,6 +230,7 @@ func (k *checker) granted(p *proposal, o *gate.Outcome, ev *gate.Event, newToken
 	}
 	k.token, *newToken = max(k.token, h.token), h.token
 	k.runOf[h.token] = h.run
+	k.treeLocks[h.token] = h.session == 0 && h.want.Scope == gate.Tree && h.Through == "" && h.limit == 0
 	if h.session != 0 && (k.sessions[h.session] == nil || k.hasExpired(h.session)) {
 		k.w.fail("session", "%v is granted to %s in session %d, which does not exist", ev.Name, h.run, h.session)
 	}
