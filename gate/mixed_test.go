@@ -47,6 +47,10 @@ func (h *mixedHistory) acquire() *Acquire {
 		op.HoldFor = oneOf(h, 0, time.Hour)
 		op.Extend = h.oneIn(4)
 	}
+	if op.HoldFor == 0 && h.oneIn(5) {
+		op.MinHold, op.UntilSuccess = time.Minute, h.oneIn(2)
+	}
+	op.First = h.oneIn(8)
 	for range oneOf(h, 0, 1, 3) {
 		if text := h.name().Text; op.ThroughMatters(text, op.Wants) {
 			op.AddThrough(text)
@@ -58,7 +62,7 @@ func (h *mixedHistory) acquire() *Acquire {
 // repeat returns an acquire that joins a waiting request, but may differ from it in all that rule 6 allows.
 func (h *mixedHistory) repeat(r *Request) *Acquire {
 	op := &Acquire{
-		Run: r.Run, Wants: r.Wants, Limit: r.Limit, Attributes: r.Attributes, Extend: r.Extend,
+		Run: r.Run, Wants: r.Wants, Limit: r.Limit, Attributes: r.Attributes, Extend: r.Extend, MinHold: r.MinHold,
 		Reason: "again", TTL: time.Hour, Wait: oneOf(h, 0, time.Hour, time.Hour), Persistent: h.oneIn(2),
 	}
 	op.Outer = oneOf(h, "", r.Outer, h.run())
@@ -70,7 +74,11 @@ func (h *mixedHistory) command() *Command {
 	cmd := &Command{Caller: Caller{User: oneOf[User](h, Nobody, "a/b", "ci")}, Op: h.acquire()}
 	hold := oneOf(h, slices.Collect(h.holds[Reference].all)...)
 	waiting := oneOf(h, slices.Collect(h.requestsByNumber.All)...)
-	switch what := h.random.IntN(12); {
+	switch what := h.random.IntN(15); {
+	case what == 14 && waiting != nil:
+		cmd.Caller.User, cmd.Op = Nobody, h.disturbRequest(waiting)
+	case what >= 12 && hold != nil:
+		cmd.Caller.User, cmd.Op = Nobody, h.disturbHold(hold)
 	case what >= 10 && waiting != nil:
 		cmd.Caller.User, cmd.Op = waiting.Caller.User, h.repeat(waiting)
 	case what < 2:
@@ -84,13 +92,53 @@ func (h *mixedHistory) command() *Command {
 			&Acquire{Run: hold.Run, Wants: []Want{hold.strength()}, TTL: time.Hour, Wait: time.Hour})
 		if h.oneIn(6) {
 			cmd.Op = &Expire{Sessions: []uint64{hold.Session.Number}, Seen: h.counters.Restart}
-			return cmd
 		}
+	}
+	if _, isOfLeader := cmd.Op.(*Expire); isOfLeader {
+		return cmd
+	}
+	if op, ok := cmd.Op.(*Acquire); ok {
+		h.varySession(cmd, op)
 	}
 	if cmd.Validate() != nil {
 		return h.command()
 	}
 	return cmd
+}
+
+// disturbHold returns what an operator or a timer does to a hold.
+func (h *mixedHistory) disturbHold(x *Hold) Op {
+	if h.oneIn(2) {
+		return &Break{Name: x.Name, Token: x.Token, Reason: "test", Lift: h.oneIn(2)}
+	}
+	if x.Window != nil {
+		return &Expire{Windows: []uint64{x.Window.Token}}
+	}
+	return &Expire{Delays: []uint64{x.Token}}
+}
+
+// disturbRequest is disturbHold for a waiting request.
+func (h *mixedHistory) disturbRequest(r *Request) Op {
+	return oneOf[Op](h, &Expire{Requests: []uint64{r.Number}},
+		&Promote{Name: r.Wants[0].Name, Request: r.Number, Reason: "test"},
+		&Break{Name: r.Wants[0].Name, Request: r.Number, Reason: "test"})
+}
+
+// varySession sometimes sends an acquire without a session, or in one that runs share. It may open or close one instead.
+func (h *mixedHistory) varySession(cmd *Command, op *Acquire) {
+	isUnfit := func(x *Session) bool { return x.Private || x.User != cmd.Caller.User }
+	shared := oneOf(h, slices.DeleteFunc(slices.Collect(h.sessions.All), isUnfit)...)
+	switch {
+	case h.oneIn(2):
+	case h.oneIn(5):
+		op.TTL, op.Wait = 0, 0
+	case shared == nil:
+		cmd.Op = &OpenSession{TTL: time.Hour, LockDelay: oneOf(h, 0, time.Second)}
+	case h.oneIn(10):
+		cmd.Session, cmd.Op = shared.ID, &CloseSession{}
+	default:
+		cmd.Session, op.TTL = shared.ID, 0
+	}
 }
 
 // step applies one entry and its tasks, and checks the table.
@@ -127,7 +175,7 @@ func (h *mixedHistory) String() string {
 		fmt.Fprintf(&b, "%q sends %T %v\n", cmd.Caller.User, cmd.Op, cmd.Op)
 	}
 	for x := range h.holds[Reference].all {
-		fmt.Fprintln(&b, x.Owner(), "holds", x.strength(), x.Token, x.Limit, x.Session.Number, x.Attributes, x.Keep)
+		fmt.Fprintln(&b, x.Owner(), "holds", x.strength(), x.Token, x.Limit, x.Session.Number, x.Attributes, x.Keep, x.Window)
 	}
 	for r := range h.requestsByNumber.All {
 		fmt.Fprintln(&b, r.Owner(), "wants", r.Wants, r.Place, r.Limit, r.Persistent, r.Attributes, r.Nesting)
@@ -139,7 +187,7 @@ func (h *mixedHistory) String() string {
 }
 
 func TestNoRequestIsForgottenAmongUsersWithFewSteps(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range uint64(400) {
 		h := &mixedHistory{Table: atLevel(t, MaxLevel).Table, random: rand.New(rand.NewPCG(seed, 4))}
 		h.WithSteps(oneOf(h, 4, 10, MaxSteps)).SetPolicy(breaking{}, 1)
 		for range 100 {
