@@ -90,6 +90,9 @@ func (k *checker) copyApplied(cmd *gate.Command, o *gate.Outcome) {
 	number := o.Result.Request
 	if o.Result.Code == gate.Acquired && len(o.EndedRequests) > 0 && o.EndedRequests[0].Result.Run == o.Result.Run {
 		number = o.EndedRequests[0].Request
+		if !isGranted(o, number) { // a task has ended it
+			return
+		}
 	} else if o.Result.Code != gate.Queued {
 		return
 	}
