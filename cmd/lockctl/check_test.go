@@ -30,7 +30,6 @@ func TestNothingIsGreenWhileTheNodeCatchesUp(t *testing.T) {
 	t.Cleanup(node.Close)
 	for line, want := range map[string]int{"status": 0, "check": 1, "check --serving": 1} {
 		t.Run(line, func(t *testing.T) {
-			t.Parallel()
 			var said strings.Builder
 			a := testApp(&said)
 			code := a.run(t.Context(), strings.Fields("lockctl --timeout 30s --addr "+node.URL+" "+line))
