@@ -26,7 +26,7 @@ type sample struct {
 	nextToken uint64
 }
 
-var samples = []sample{{"0.1.0", 1, 4}, {"0.2.0", 2, 18}, {"0.3.0", 3, 36}}
+var samples = []sample{{"0.1.0", 1, 4}, {"0.2.0", 2, 18}, {"0.3.0", 3, 36}, {"0.4.0", 4, 52}}
 
 // forEachSample runs test with a cluster of one that is not started, and the folder of an unpacked sample.
 func forEachSample(t *testing.T, test func(t *testing.T, s sample, c *real.Cluster, dir string)) {
@@ -78,6 +78,34 @@ func (s sample) checkState(t *testing.T, k *caller) {
 		checkLevel3(t, k, "log")
 	} else {
 		checkLevel3IsRefused(t, k)
+	}
+	if s.level >= 4 {
+		checkLevel4(t, k, "snapshot4")
+		checkLevel4(t, k, "log4")
+	}
+}
+
+// checkLevel4 checks what the function fill4 of make-sample.sh has stored below base.
+func checkLevel4(t *testing.T, k *caller, base string) {
+	t.Helper()
+	resources := read[api.ResourceList](k.get("/v1/resources?ref=" + base)).Resources
+	if len(resources) != 1 || !resources[0].Overdue || resources[0].SucceededAt.IsZero() || resources[0].Failures != 1 {
+		t.Errorf("the resources below %s are now %+v", base, resources)
+	}
+	var spans []string
+	timeline := read[api.Timeline](k.get("/v1/timeline?scope=tree&ref=" + base))
+	for _, x := range append(timeline.Ongoing, timeline.Spans...) {
+		spans = append(spans, fmt.Sprint(x.Kind, strings.TrimPrefix(x.Ref, base), ":", x.FreezeID, x.Verdict))
+	}
+	const want = "freeze:a freeze/shop:b job/db: job/shop: freeze:over job/backup: job/backup:failure job/backup:success"
+	if got := strings.Join(spans, " "); got != want {
+		t.Errorf("the history of %s is now %q, want %q", base, got, want)
+	}
+	if got := k.lock(base + "/shop").Holders; len(got) != 1 || len(got[0].AllThrough()) != 2 {
+		t.Errorf("the hotfix is now %+v", got)
+	}
+	if got := k.lock(base + "/db").Holders; len(got) != 1 || got[0].OuterRunID != base+"-fix" {
+		t.Errorf("the nested run is now %+v", got)
 	}
 }
 

@@ -76,7 +76,6 @@ func deepFreeze(l *log) {
 	}
 }
 
-// The newest level has no pinned digests before its release, so only this test writes its logs.
 func TestLogsOfTheNewestLevelUseFreezes(t *testing.T) {
 	for _, w := range workloadsOf(gate.MaxLevel) {
 		if w.name != "few-names" && w.name != "deep-freeze" {

@@ -17,6 +17,7 @@ var Releases = []Release{
 	{"0.1.0", "a169c87ab5abdee6eb420a4f62ba6b8dc72fa604", 1},
 	{"0.2.0", "2e71aff86958011ff9ad4c8e1e0b0ec82fc4ec89", 2},
 	{"0.3.0", "7e8d6878740217e298d62cf57b6deaa172e19eb9", 3},
+	{"0.4.0", "25902569b6f47e8d80989aff27b2bf900db7a093", 4},
 }
 
 // Source returns a temporary directory with the release's files. It skips the test if git lacks the commit.

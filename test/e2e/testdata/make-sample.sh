@@ -65,6 +65,25 @@ fill3() {
 	post locks/acquire '{"ref":"'"$1"'/reserved","run_id":"job","session":"'"$session"'","seq":1,"open":{"ttl":"24h"}}'
 }
 
+# fill4 stores what level 4 adds, below the reference $1.
+fill4() {
+	local job='"ref":"'"$1"'/backup","run_id":"backup"'
+	post resources/set '{"ref":"'"$1"'/backup","labels":{"tags":"disk tape"},"merge":true,"expect":"1s"}'
+	post locks/acquire '{'"$job"',"ttl":"24h"}'
+	post locks/release '{'"$job"'}'
+	post locks/acquire '{'"$job"',"ttl":"24h","min_hold":"12h","until_success":true}'
+	post locks/release '{'"$job"',"failure":"exited with 5"}'
+	post locks/acquire '{"ref":"'"$1"'","where":["tags~=tape"],"run_id":"backup","ttl":"24h"}'
+	post locks/release '{'"$job"',"unfinished":true}'
+	post freezes/set '{"ref":"'"$1"'","id":"over","reason":"weekend"}'
+	post freezes/remove '{"ref":"'"$1"'"}'
+	post freezes/set '{"ref":"'"$1"'","id":"a","reason":"INC-8"}'
+	post freezes/set '{"ref":"'"$1"'/shop","id":"b","reason":"INC-9"}'
+	local through='"through":"'"$1"'","also_through":["'"$1"'/shop"],"reason":"INC-8"'
+	post locks/acquire '{"ref":"'"$1"'/shop","run_id":"'"$1"'-fix","ttl":"24h",'"$through"'}'
+	post locks/acquire '{"ref":"'"$1"'/db","run_id":"'"$1"'-inner","outer_run_id":"'"$1"'-fix","ttl":"24h"}'
+}
+
 cat >lockd.yaml <<EOF
 name: n1
 data-dir: data
@@ -89,12 +108,14 @@ eventually grep -q 'This machine is n2' n2.log
 stop "$n2"
 fill snapshot
 fill3 snapshot
+fill4 snapshot4
 sleep 2 # for the snapshot
 stop "$n1"
 
 start
 fill log
 fill3 log
+fill4 log4
 post locks/acquire '{"ref":"late","run_id":"fourth"}'
 admin snapshot save backup
 eventually grep -q backup_saved audit.jsonl
