@@ -93,6 +93,9 @@ func checksValues(x *trial) {
 		}
 	}
 	refuses(step{}, refused+"(ref|name)")
+	if x.language == "TypeScript" {
+		refuses(step{Names: []any{"d"}, Options: options{"=wait": 0}}, invalid+"waitMs")
+	}
 	if x.language != "Go" && !isJava {
 		refuses(step{Names: []any{5}}, invalid+"(ref|name)")
 		refuses(step{Names: []any{[]string{"a", "b"}}, Key: true}, invalid+"(key|name)")
@@ -102,9 +105,6 @@ func checksValues(x *trial) {
 	}
 	if !refusesLimit0 {
 		d.do(step{Do: "lock", Names: []any{"unlimited"}, Options: options{"limit": 0}}).want("held .*")
-	}
-	if x.language == "TypeScript" {
-		refuses(step{Names: []any{"d"}, Options: options{"=wait": 0}}, invalid+"waitMs")
 	}
 	// The ends of each range are legal, and so is a wait beyond the server's 24 hours.
 	d.do(step{Do: "lock", Key: true, Client: "ends", Config: options{"ttl": 86_400, "lock_delay": 60},
