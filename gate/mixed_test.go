@@ -124,7 +124,8 @@ func (h *mixedHistory) disturbRequest(r *Request) Op {
 		&Break{Name: r.Wants[0].Name, Request: r.Number, Reason: "test"})
 }
 
-// varySession sometimes sends an acquire without a session, or in one that runs share. It may open or close one instead.
+// varySession sometimes sends an acquire without a session, or in a shared one.
+// It may replace the acquire with a command that opens or closes a session.
 func (h *mixedHistory) varySession(cmd *Command, op *Acquire) {
 	isUnfit := func(x *Session) bool { return x.Private || x.User != cmd.Caller.User }
 	shared := oneOf(h, slices.DeleteFunc(slices.Collect(h.sessions.All), isUnfit)...)
@@ -175,7 +176,8 @@ func (h *mixedHistory) String() string {
 		fmt.Fprintf(&b, "%q sends %T %v\n", cmd.Caller.User, cmd.Op, cmd.Op)
 	}
 	for x := range h.holds[Reference].all {
-		fmt.Fprintln(&b, x.Owner(), "holds", x.strength(), x.Token, x.Limit, x.Session.Number, x.Attributes, x.Keep, x.Window)
+		fmt.Fprintln(&b, x.Owner(), "holds", x.strength(), x.Token, x.Limit, x.Session.Number,
+			x.Attributes, x.Keep, x.Window)
 	}
 	for r := range h.requestsByNumber.All {
 		fmt.Fprintln(&b, r.Owner(), "wants", r.Wants, r.Place, r.Limit, r.Persistent, r.Attributes, r.Nesting)

@@ -97,7 +97,8 @@ func checkLevel4(t *testing.T, k *caller, base string) {
 	for _, x := range append(timeline.Ongoing, timeline.Spans...) {
 		spans = append(spans, fmt.Sprint(x.Kind, strings.TrimPrefix(x.Ref, base), ":", x.FreezeID, x.Verdict))
 	}
-	const want = "freeze:a freeze/shop:b job/db: job/shop: freeze:over job/backup: job/backup:failure job/backup:success"
+	const want = "freeze:a freeze/shop:b job/db: job/shop: " +
+		"freeze:over job/backup: job/backup:failure job/backup:success"
 	if got := strings.Join(spans, " "); got != want {
 		t.Errorf("the history of %s is now %q, want %q", base, got, want)
 	}
