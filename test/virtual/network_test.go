@@ -3,6 +3,7 @@ package virtual
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,6 +24,8 @@ type network struct {
 	cuts  map[[2]string]bool
 	// walled has the nodes whose firewall drops what comes to their port. Their own connections work.
 	walled map[string]bool
+	// muted has the nodes whose requests for votes and pre-votes are lost.
+	muted []string
 	// doubling is the probability that a message of raft arrives a second time.
 	doubling float64
 	// loss is the probability that a message is lost; least and most bound its delay.
@@ -200,6 +203,19 @@ func (w *network) wall(name string) {
 	}
 }
 
+// mute keeps these nodes, and no others, from winning an election.
+func (w *network) mute(names ...string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.muted = names
+}
+
+func (w *network) isMuted(name string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Contains(w.muted, name)
+}
+
 func (w *network) isWalled(name string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -242,7 +258,7 @@ func (w *network) heal() {
 	w.healed = make(chan struct{})
 	clear(w.cuts)
 	clear(w.walled)
-	w.late, w.doubling = nil, 0
+	w.late, w.muted, w.doubling = nil, nil, 0
 	w.loss, w.least, w.most = 0, usualLeast, usualMost
 }
 

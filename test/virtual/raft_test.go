@@ -70,6 +70,10 @@ func call[R any](t *raftTransport, to raft.ServerAddress, command any, reader io
 	defer stop()
 	answers := make(chan raft.RPCResponse, 1)
 	delay, lost := w.nextDelay()
+	switch command.(type) {
+	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest:
+		lost = lost || w.isMuted(t.port.name)
+	}
 	delay += w.pauseLeft(t.port.name, memberid.Name(string(to)))
 	if later, isDoubled := w.nextCopy(); isDoubled && reader == nil {
 		time.AfterFunc(delay+later, func() {

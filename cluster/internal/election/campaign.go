@@ -22,11 +22,10 @@ const (
 	yieldPart = 10
 	// checksPerTimeout is how often a candidate looks at its campaign.
 	checksPerTimeout = 5
-	// A campaign waits patientTimeouts for voters that still write. After a refusal the vote may be
-	// split, and it waits for contestedTimeouts and for contestedSyncs of its own disk.
-	patientTimeouts, contestedTimeouts, contestedSyncs = 16, 2, 8
-	// maxDoublings is how often failed campaigns double those times.
-	maxDoublings = 3
+	// A campaign waits patientTimeouts for voters that still write. Failed campaigns double that, maxDoublings times.
+	patientTimeouts, maxDoublings = 16, 3
+	// A candidate that a voter has refused insists on its campaign for contestedSyncs of its own disk.
+	contestedSyncs = 8
 )
 
 // Config is what a Campaigner needs. All fields are required.
@@ -57,6 +56,8 @@ type Campaigner struct {
 	header  raft.RPCHeader
 	asking  sync.WaitGroup
 	started time.Time
+	// voting has a token when raft has asked for a vote.
+	voting chan struct{}
 
 	mu sync.Mutex
 	// abortPoll ends the poll in progress; nil if there is none.
@@ -81,25 +82,17 @@ type round struct {
 	granted bool
 }
 
-// campaign is this node's latest candidacy.
-type campaign struct {
-	term  uint64
-	began time.Time
-	// unanswered counts the requests for votes whose response raft does not have yet.
-	unanswered int
-	refused    bool
-}
-
 // NewCampaigner returns a Campaigner. Run must be running for raft to win an election.
 func NewCampaigner(config Config) *Campaigner {
 	self := []byte(config.Self)
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}
-	return &Campaigner{config: config, header: header, started: time.Now()}
+	return &Campaigner{config: config, header: header, started: time.Now(), voting: make(chan struct{}, 1)}
 }
 
 // Run stands for election whenever this node and a majority have no leader, until ctx ends.
 func (c *Campaigner) Run(ctx context.Context) {
 	defer c.asking.Wait()
+	c.asking.Go(func() { c.prolongCampaigns(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -125,8 +118,6 @@ func (c *Campaigner) step(ctx context.Context) time.Duration {
 	switch {
 	case role == raft.Leader:
 		return c.config.Timeout
-	case role == raft.Candidate && c.prolong():
-		return check
 	case state.Trusts():
 		return time.Until(state.Until)
 	case !c.mayStand() || !c.config.Deliver(&raft.AppendEntriesRequest{RPCHeader: c.header}): // raft ignores term 0
@@ -151,12 +142,17 @@ func (c *Campaigner) mayStand() bool {
 		return false
 	}
 	c.mu.Lock()
-	isPreVoting := c.round != nil && c.round.request.Term > c.config.Raft.CurrentTerm()
+	mayBeginAgain := c.isPreVoting() || c.campaign.refused && c.campaign.term == c.config.Raft.CurrentTerm()
 	hasSuccessor := time.Since(c.handedOver) < c.config.Timeout
 	c.mu.Unlock()
 	role := c.config.Raft.State()
-	return !hasSuccessor && (role == raft.Follower || role == raft.Candidate && isPreVoting) &&
+	return !hasSuccessor && (role == raft.Follower || role == raft.Candidate && mayBeginAgain) &&
 		(slices.Contains(c.config.Voters(), c.config.Self) || c.mayBeNeeded())
+}
+
+// isPreVoting reports whether raft, if it is a candidate, waits for a poll and counts no votes. The caller holds mu.
+func (c *Campaigner) isPreVoting() bool {
+	return c.round != nil && c.round.request.Term > c.config.Raft.CurrentTerm()
 }
 
 // isReached reports whether a leader, or a member in search of one, has lately called this node.
@@ -185,6 +181,12 @@ func (c *Campaigner) HandingOver() {
 // stand has raft ask for votes.
 func (c *Campaigner) stand(term uint64, lost raft.ServerID) {
 	c.config.Logger.Info("a majority has no leader: standing for election", "term", term, "last", lost)
+	c.mu.Lock()
+	isPreVoting := c.isPreVoting()
+	c.mu.Unlock()
+	if c.config.Raft.State() == raft.Candidate && !isPreVoting {
+		c.adoptTerm(term) // only a later term ends raft's count at once, so the new campaign has the one after it
+	}
 	if c.config.Raft.State() == raft.Follower {
 		c.config.Deliver(&raft.TimeoutNowRequest{RPCHeader: c.header})
 		return
@@ -218,63 +220,4 @@ func (c *Campaigner) AwaitPoll(ctx context.Context, request *raft.RequestPreVote
 	}
 	c.config.Detector.wake()
 	return chans.Await(ctx, r.decided) && r.granted
-}
-
-// Asking records that raft asks a voter for its vote in term. The caller calls answered when it no
-// longer waits for that voter. It may call it again, if a voter that it could not reach answers after all.
-func (c *Campaigner) Asking(term uint64) (answered func(refused bool)) {
-	c.mu.Lock()
-	if term > c.campaign.term {
-		c.campaign = campaign{term: term, began: time.Now()}
-		c.failures++
-	}
-	if term == c.campaign.term {
-		c.campaign.unanswered++
-	}
-	c.mu.Unlock()
-	c.config.Detector.Electing(c.config.Self, term)
-	c.config.Detector.wake()
-	waits := true
-	return func(refused bool) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if term != c.campaign.term {
-			return
-		}
-		if waits {
-			waits = false
-			c.campaign.unanswered--
-		}
-		c.campaign.refused = c.campaign.refused || refused
-	}
-}
-
-// IsStanding reports whether raft still counts votes in term.
-func (c *Campaigner) IsStanding(term uint64) bool {
-	c.mu.Lock()
-	hasGivenUp := c.round != nil && c.round.request.Term > term
-	c.mu.Unlock()
-	return !hasGivenUp && c.config.Raft.CurrentTerm() == term && c.config.Raft.State() == raft.Candidate
-}
-
-// prolong restarts raft's election timer if votes are still to come, and reports whether it has.
-func (c *Campaigner) prolong() bool {
-	c.mu.Lock()
-	now, doublings := c.campaign, min(max(0, c.failures-1), maxDoublings)
-	c.mu.Unlock()
-	limit := patientTimeouts * c.config.Timeout
-	if sync, _ := c.config.Disk(); now.refused {
-		limit = contestedTimeouts*c.config.Timeout + contestedSyncs*sync
-	}
-	state := c.config.Detector.State()
-	hasLost := now.term != c.config.Raft.CurrentTerm() || state.Term >= now.term && !state.IsCandidate
-	if hasLost || now.unanswered == 0 || time.Since(now.began) >= limit<<doublings {
-		return false
-	}
-	c.config.Detector.Electing(c.config.Self, now.term)
-	// Raft looks at its configuration when the heartbeat timeout has fallen, and restarts the timer if
-	// the election timeout is another one.
-	c.config.Reload(func(r *raft.ReloadableConfig) { r.HeartbeatTimeout++; r.ElectionTimeout++ })
-	c.config.Reload(func(r *raft.ReloadableConfig) { r.HeartbeatTimeout-- })
-	return true
 }

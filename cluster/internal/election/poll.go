@@ -51,15 +51,8 @@ func (c *Campaigner) poll(ctx context.Context, term uint64) bool {
 // ask returns true when the voter has granted its pre-vote. It calls abort if the poll has lost its purpose.
 func (c *Campaigner) ask(ctx context.Context, voter raft.ServerID, term uint64, abort func()) bool {
 	for pause := c.config.Timeout / firstPause; ; pause = min(2*pause, c.config.Timeout/lastPause) {
-		request := &raft.RequestPreVoteRequest{RPCHeader: c.header, Term: term}
-		request.LastLogIndex, request.LastLogTerm = c.config.LastEntry() // under a doubted leader it may grow
-		var response raft.RequestPreVoteResponse
-		switch err := c.config.PreVote(voter, request, &response); {
-		case err != nil:
-			c.config.Logger.Debug("no pre-vote", "voter", voter, "error", err)
-		case response.Term > term:
-			c.adoptTerm(response.Term)
-		case response.Granted:
+		// A voter that writes its vote would answer both at once, and this node give up a campaign that it has won.
+		if !c.awaitsVote(voter) && c.askOnce(voter, term) {
 			return true
 		}
 		if !chans.Sleep(ctx, pause) {
@@ -70,6 +63,21 @@ func (c *Campaigner) ask(ctx context.Context, voter raft.ServerID, term uint64, 
 			return false
 		}
 	}
+}
+
+func (c *Campaigner) askOnce(voter raft.ServerID, term uint64) (granted bool) {
+	request := &raft.RequestPreVoteRequest{RPCHeader: c.header, Term: term}
+	request.LastLogIndex, request.LastLogTerm = c.config.LastEntry() // under a doubted leader it may grow
+	var response raft.RequestPreVoteResponse
+	switch err := c.config.PreVote(voter, request, &response); {
+	case err != nil:
+		c.config.Logger.Debug("no pre-vote", "voter", voter, "error", err)
+	case response.Term > term:
+		c.adoptTerm(response.Term)
+	default:
+		return response.Granted
+	}
+	return false
 }
 
 // adoptTerm tells raft of a later term. It takes the term from a request for votes, and refuses the vote

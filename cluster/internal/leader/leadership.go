@@ -27,15 +27,15 @@ type Leadership struct {
 	// former is what was left of the timers when this node last stopped leading.
 	former        atomic.Pointer[remainingTimers]
 	continuations atomic.Uint64
+	// handedOver is when this node last stepped down because of a slow disk. Only Begin and StepDown use it.
+	handedOver time.Time
 }
 
 // New returns a Leadership, and has server respond to what other leaders ask of this node.
 func New(e *env.Env, r *replica.Replica, server *rpc.Server, config Config) *Leadership {
 	l := &Leadership{env: e, replica: r, config: config}
 	askTimers.Handle(server, l.remaining)
-	probeDisk.Handle(server, func(_ context.Context, limit time.Duration) (rpc.None, error) {
-		return rpc.None{}, r.ProbeDisk(limit)
-	})
+	probeDisk.Handle(server, l.answerProbe)
 	return l
 }
 
@@ -86,8 +86,10 @@ func (l *Leadership) Begin(number uint64) *Term {
 		Self: e.ID, Voters: r.Voters, Clock: e.Clock, Heartbeat: r.SendHeartbeats, Lost: t.leading.Done(),
 	})
 	l.current.Store(t)
+	// This node, too, counts as heard when it begins or stops leading.
+	hadNoSuccessor := !l.handedOver.IsZero() && !r.Contact().Heard.After(l.handedOver)
 	r.BeganLeading(number)
-	t.Go(t.watchDisk)
+	t.Go(func() { t.watchDisk(hadNoSuccessor) })
 	t.Go(t.readIndex.Run)
 	t.Go(func() { l.lead(t) })
 	return t
@@ -103,6 +105,9 @@ func (l *Leadership) StepDown(t *Term) {
 		l.replica.WasCurrentAt(t.ConfirmedUntil())
 	}
 	l.replica.StoppedLeading(t.number)
+	if t.handsOver.Load() {
+		l.handedOver = time.Now()
+	}
 	l.current.CompareAndSwap(t, nil)
 	l.replica.AnnounceLeader()
 	t.waits.Close()

@@ -17,8 +17,8 @@ const (
 	// without it are handOverFactor times as fast.
 	handOverAfter  = 1500 * time.Millisecond
 	handOverFactor = 3
-	// One that was elected with a slow disk first leads for minTermSyncs of its fsyncs, so that commands
-	// succeed even if each successor fails.
+	// One that is elected again before any successor first leads for minTermSyncs of its fsyncs, so that
+	// commands succeed even if each successor fails.
 	minTermSyncs = 8
 	// restingCheck is the time between two looks at members that all vote and follow.
 	restingCheck = time.Second

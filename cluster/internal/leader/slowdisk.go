@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"lockd/cluster/internal/env"
 	"lockd/cluster/internal/rpc"
 	"lockd/internal/chans"
 	"lockd/internal/coalesce"
@@ -23,7 +24,8 @@ import (
 // stand still for one machine a moment before the others. A leader that stepped down then would have
 // no successor, and no keepalive would be answered until the stall is over.
 
-// probeDisk asks a member whether an fsync takes less than some time. If not, the error is ErrOverloaded.
+// probeDisk asks a member whether it could take over, with an fsync of less than some time. If not, the error is
+// ErrOverloaded.
 var probeDisk = rpc.Method[time.Duration, rpc.None]{
 	Kind: rpc.KindDiskProbe,
 	Request: rpc.Codec[time.Duration]{
@@ -33,24 +35,44 @@ var probeDisk = rpc.Method[time.Duration, rpc.None]{
 	Response: rpc.NoContent,
 }
 
-// watchDisk hands over when that helps, until the term is over.
-func (t *Term) watchDisk() {
+// answerProbe responds to probeDisk. A member that lacks a majority without the leader would only end its term.
+func (l *Leadership) answerProbe(ctx context.Context, limit time.Duration) (rpc.None, error) {
+	leader := l.replica.Contact().Member
+	voters := slices.DeleteFunc(slices.Clone(l.replica.Servers()), func(s raft.Server) bool {
+		return s.Suffrage != raft.Voter || s.ID == leader
+	})
+	reached := l.config.Peers.AskAll(ctx, voters, rpc.KindStatus, nil)
+	if 2*(1+len(reached)) <= len(l.replica.Voters()) {
+		return rpc.None{}, env.ErrOverloaded
+	}
+	return rpc.None{}, l.replica.ProbeDisk(limit)
+}
+
+// watchDisk hands over when that helps, until the term is over. hadNoSuccessor says that no member has led
+// since this node's last hand-over.
+func (t *Term) watchDisk(hadNoSuccessor bool) {
 	for chans.Await(t.leading, coalesce.Next(t.env.Timing.Lease/5)) {
 		own := t.slowSync()
-		if own == 0 || t.replica.Contact().Term > t.number {
+		if own == 0 || t.replica.Contact().Term > t.number || hadNoSuccessor && t.isYoung() {
 			continue
 		}
 		if to := t.fasterVoter(own / handOverFactor); to != "" && t.slowSync() > 0 {
+			t.handsOver.Store(true)
 			t.handOver(to)
 		}
 	}
 }
 
+// isYoung reports whether the term has begun on a slow disk, less than minTermSyncs of its fsyncs ago.
+func (t *Term) isYoung() bool {
+	disk := t.replica.Disk()
+	return t.env.Clock().Sub(t.progress.began) < min(disk.SlowFor, minTermSyncs*disk.Sync)
+}
+
 // slowSync returns the time of an fsync if the disk has been slow for handOverAfter, else zero.
 func (t *Term) slowSync() time.Duration {
 	disk := t.replica.Disk()
-	if age := t.env.Clock().Sub(t.progress.began); disk.SlowFor < handOverAfter ||
-		age < min(disk.SlowFor, minTermSyncs*disk.Sync) {
+	if disk.SlowFor < handOverAfter {
 		return 0
 	}
 	// On a node that is short of processors, a goroutine that comes back from a fast disk waits as long

@@ -47,6 +47,8 @@ type Term struct {
 	resign  context.CancelFunc
 	// ready is set once the table contains every entry of earlier terms.
 	ready atomic.Bool
+	// handsOver is set once a slow disk has made this node ask another to lead.
+	handsOver atomic.Bool
 	// mayTransfer is closed once the timers have run for minTermTime from where the last leader's stopped.
 	mayTransfer chan struct{}
 	// surveyed is closed once each member that is alive has answered.

@@ -178,7 +178,7 @@ func (t *Transport) RequestVote(id raft.ServerID, addr raft.ServerAddress, args 
 	resp *raft.RequestVoteResponse,
 ) error {
 	<-t.ready
-	answered := t.campaigner.Asking(args.Term)
+	answered := t.campaigner.Asking(id, args.Term)
 	// Raft asks some voters before it votes for itself. Its next turn comes after that.
 	if err := t.Ping(t.env.Running); err != nil {
 		answered(false)

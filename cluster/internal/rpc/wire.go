@@ -37,7 +37,7 @@ const (
 	KindProposeTagged byte = 12
 	// KindFence asks the leader of a term to refuse a node's commands up to a tag.
 	KindFence byte = 13
-	// KindDiskProbe asks a member whether an fsync takes less than some time. StatusOK says that it does.
+	// KindDiskProbe asks a member whether it could lead, with an fsync of less than some time. StatusOK says yes.
 	KindDiskProbe byte = 14
 	// KindReads carries several queries. The response may lack the answers to the last ones.
 	KindReads byte = 15
