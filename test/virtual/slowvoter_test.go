@@ -16,8 +16,18 @@ import (
 
 // besideSlowVoter runs a test on three voters. The disk of n2 becomes slow as it begins.
 func besideSlowVoter(t *testing.T, leader string, sync time.Duration, test func(w *world)) {
-	patient := func(config *cluster.Config) { config.Timing.StuckWrite = cluster.DefaultTiming().StuckWrite }
-	inWorld(t, patient, func(w *world) {
+	amongVoters(t, 3, leader, sync, test)
+}
+
+// amongVoters is besideSlowVoter for any number of voters.
+func amongVoters(t *testing.T, voters int, leader string, sync time.Duration, test func(w *world)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, 1, logs())
+		w.timing.StuckWrite = cluster.DefaultTiming().StuckWrite
+		for len(w.founders) < voters {
+			w.founders = append(w.founders, w.addMachine())
+		}
+		w.startAll()
 		w.awaitVoters()
 		w.lead(leader)
 		w.sleep(3 * time.Second)
@@ -25,6 +35,8 @@ func besideSlowVoter(t *testing.T, leader string, sync time.Duration, test func(
 		w.slow("n2", sync-time.Millisecond, sync)
 		test(w)
 		w.recover("the slow disk")
+		w.finishClients()
+		w.stopAll()
 	})
 }
 
@@ -32,8 +44,18 @@ func (w *world) serves(node string, limit time.Duration) bool {
 	return w.send(node, http.MethodDelete, "/v1/runs/nobody", nil, limit).ok()
 }
 
-func (w *world) termOf(node string) uint64 {
-	return w.process(node).node.Status(context.Background()).Term
+func (w *world) statusOf(node string) cluster.Status {
+	return w.process(node).node.Status(context.Background())
+}
+
+func (w *world) termOf(node string) uint64 { return w.statusOf(node).Term }
+
+// connect mends the links between node and the others, in both directions.
+func (w *world) connect(node string, others ...string) {
+	for _, other := range others {
+		w.network.mend(node, other)
+		w.network.mend(other, node)
+	}
 }
 
 // expect waits until something is so.
@@ -46,20 +68,20 @@ func (w *world) expect(what string, within time.Duration, isSo func() bool) {
 }
 
 // standWithoutTheLeader cuts n1 off with the longest log, and returns the term for which the candidate stands.
-func (w *world) standWithoutTheLeader(candidate, voter string) uint64 {
+func (w *world) standWithoutTheLeader(candidate string, voters ...string) uint64 {
 	before := w.termOf(candidate)
-	w.network.mute("n1", voter)
+	w.network.mute(append(voters, "n1")...)
 	w.isolate("n1")
 	w.serves("n1", 2*time.Second)
 	w.expect("a campaign begins", progressTime, func() bool { return w.termOf(candidate) > before })
 	return w.termOf(candidate)
 }
 
-// pollInVain delivers a request for a pre-vote in a term that is long over.
-func (w *world) pollInVain(from, to string) {
+// poll delivers one request for a pre-vote, and drops the response.
+func (w *world) poll(from, to string, term uint64) {
 	id := []byte(w.id(from))
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: id, Addr: id}
-	request := &raft.RequestPreVoteRequest{RPCHeader: header, Term: 1}
+	request := &raft.RequestPreVoteRequest{RPCHeader: header, Term: term}
 	w.process(from).port.raft.hand(w.id(to), raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)}, w.over)
 }
 
@@ -90,7 +112,7 @@ func TestARefusedCandidateWinsByASlowVoteIfNobodyElseCan(t *testing.T) {
 			w.network.heal()
 			w.network.mute("n1", "n2")
 			w.expect("a command succeeds", progressTime+progressSyncs*sync, func() bool {
-				w.pollInVain("n1", "n3") // a node that nobody calls is in no hurry to stand
+				w.poll("n1", "n3", 1) // a node that gets no calls is in no hurry to stand
 				return w.serves("n3", time.Second)
 			})
 			if now := w.termOf("n3"); now != term {
@@ -126,28 +148,47 @@ func TestASlowLeaderServesAlthoughEachSuccessorFails(t *testing.T) {
 
 // n4 and n5 reach only the leader, so every majority needs its disk.
 func TestASlowLeaderStaysIfTheOthersLackAMajority(t *testing.T) {
-	const sync = 800 * time.Millisecond
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 1, 1, logs())
-		w.founders = append(w.founders, w.addMachine(), w.addMachine())
-		w.startAll()
-		w.awaitVoters()
-		w.lead("n2")
-		w.sleep(3 * time.Second)
-		w.setHealthy(false)
+	amongVoters(t, 5, "n2", 800*time.Millisecond, func(w *world) {
 		for _, name := range []string{"n4", "n5"} {
 			w.isolate(name)
-			w.network.mend(name, "n2")
-			w.network.mend("n2", name)
+			w.connect(name, "n2")
 		}
-		w.slow("n2", sync-time.Millisecond, sync)
 		for term, i := w.termOf("n2"), 0; i < 20 && !w.isOver(); i++ {
 			if !w.serves("n3", progressTime) || w.termOf("n2") != term {
 				w.violated("n2 has not served command %d in its term", i)
 			}
 		}
-		w.recover("the slow disk")
-		w.finishClients()
-		w.stopAll()
 	})
+}
+
+// n1 returns with entries that no other member has. It votes only for a successor with an entry of a later term.
+func TestTheSuccessorOfANewSlowLeaderWinsItsElection(t *testing.T) {
+	amongVoters(t, 5, "n1", 1200*time.Millisecond, func(w *world) {
+		w.isolate("n3")
+		w.slow("n1", 10*time.Millisecond, 11*time.Millisecond) // the leader chooses the fastest
+		term := w.standWithoutTheLeader("n2", "n4", "n5")
+		w.connect("n1", "n2", "n4", "n5")
+		w.expect("n2 wins", progressTime, func() bool { return w.statusOf("n2").Role == "leader" })
+		w.network.mute()
+		w.expect("a command is fast", progressTime, func() bool { return w.serves("n4", 500*time.Millisecond) })
+		if now := w.termOf("n4"); now != term+1 {
+			w.violated("n2 stood in term %d, and %s leads in term %d", term, w.leader(), now)
+		}
+	})
+}
+
+// n1 has been polling for the term in which n3 has voted for n2. It learns of that term from the poll of n3.
+func TestAMemberThatReturnsSkipsATermThatOthersHaveUsed(t *testing.T) {
+	const sync = 800 * time.Millisecond
+	for phase := time.Duration(0); phase < 2500*time.Millisecond; phase += 300 * time.Millisecond {
+		besideSlowVoter(t, "n1", 8*time.Second, func(w *world) {
+			w.slow("n1", sync-time.Millisecond, sync)
+			term := w.standWithoutTheLeader("n2", "n3")
+			w.sleep(2*time.Second + phase)
+			w.connect("n1", "n3")
+			w.poll("n3", "n1", term+1)
+			w.network.mute("n2", "n3")
+			w.expect("n1 stands for a later term", 6*time.Second, func() bool { return w.termOf("n3") > term })
+		})
+	}
 }

@@ -36,7 +36,7 @@ func (c *Campaigner) poll(ctx context.Context, term uint64) bool {
 			return false
 		}
 	}
-	if !c.mayStand() || c.config.Raft.CurrentTerm() >= term {
+	if !c.mayStand() || c.isUsed(term) {
 		return false
 	}
 	c.mu.Lock()
@@ -58,11 +58,16 @@ func (c *Campaigner) ask(ctx context.Context, voter raft.ServerID, term uint64, 
 		if !chans.Sleep(ctx, pause) {
 			return false
 		}
-		if !c.mayStand() || c.config.Raft.CurrentTerm() >= term {
+		if !c.mayStand() || c.isUsed(term) {
 			abort()
 			return false
 		}
 	}
+}
+
+// isUsed reports whether this node has reached term, or a member that polls for a later one has.
+func (c *Campaigner) isUsed(term uint64) bool {
+	return c.config.Raft.CurrentTerm() >= term || c.config.Detector.State().askedFor > term
 }
 
 func (c *Campaigner) askOnce(voter raft.ServerID, term uint64) (granted bool) {

@@ -32,6 +32,8 @@ type Progress struct {
 	Matched uint64
 	// current is when it last accepted a message that left out no committed entry. Heartbeats do not count.
 	current time.Time
+	// hasEntryOfTerm is set once its log contains an entry of this leader's term.
+	hasEntryOfTerm bool
 }
 
 // accepted records that member has accepted a request that was sent at that time.
@@ -47,8 +49,17 @@ func (t *progress) accepted(request *raft.AppendEntriesRequest, member raft.Serv
 		if m.Matched = request.PrevLogEntry + uint64(len(request.Entries)); m.Matched >= request.LeaderCommitIndex {
 			m.current = now
 		}
+		m.hasEntryOfTerm = m.hasEntryOfTerm || lastTermOf(request) == request.Term
 	}
 	t.members[member] = m
+}
+
+// lastTermOf returns the term of the last entry that a member has once it has accepted request.
+func lastTermOf(request *raft.AppendEntriesRequest) uint64 {
+	if n := len(request.Entries); n > 0 {
+		return request.Entries[n-1].Term
+	}
+	return request.PrevLogTerm
 }
 
 // of returns the progress of member.

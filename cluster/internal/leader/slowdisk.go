@@ -126,6 +126,11 @@ func (t *Term) isFaster(ctx context.Context, id raft.ServerID, limit time.Durati
 	if !t.progress.works(id) {
 		return false
 	}
+	// Without an entry of this term, a successor may be refused by a voter with more entries of an earlier one.
+	// A disk that hangs will not write that entry.
+	if _, stalled := t.replica.DiskTimes(); stalled == 0 && !t.progress.of(id).hasEntryOfTerm {
+		return false
+	}
 	_, err := probeDisk.Call(ctx, t.config.Peers, id, limit)
 	if errors.Is(err, rpc.ErrUnsupported) {
 		// A build of level 1 cannot tell. It exits if its disk hangs, so it is better than a disk that does.
