@@ -262,14 +262,7 @@ func (r *round) breakBy(kind int, name string) {
 		r.begins("the disk of %s hangs", name)
 		r.stall(name)
 	case 5:
-		long := time.Duration(1+r.rng.IntN(20)) * time.Second
-		r.begins("an fsync of %s takes %v", name, long)
-		r.slow(name, long/2, long)
-		if long/2 < handOverFactor*r.sync {
-			r.mu.Lock()
-			r.leaderSync = max(r.leaderSync, min(long, handOverFactor*r.sync))
-			r.mu.Unlock()
-		}
+		r.slowDown(name, time.Duration(1+r.rng.IntN(20))*time.Second)
 	case 6:
 		r.begins("a firewall closes the port of %s", name)
 		r.network.wall(name)
@@ -282,6 +275,16 @@ func (r *round) breakBy(kind int, name string) {
 		r.running.Go(func() { r.flapLinks(name, rng) })
 	default:
 		r.begins("cuts %v", r.cutSome(name, r.rng))
+	}
+}
+
+func (r *round) slowDown(name string, long time.Duration) {
+	r.begins("an fsync of %s takes %v", name, long)
+	r.slow(name, long/2, long)
+	if long/2 < handOverFactor*r.sync {
+		r.mu.Lock()
+		r.leaderSync = max(r.leaderSync, min(long, handOverFactor*r.sync))
+		r.mu.Unlock()
 	}
 }
 

@@ -7,12 +7,21 @@ import (
 )
 
 func TestAMajorityServesWhenItsLastMemberReturns(t *testing.T) {
-	runSeeds(t, 1, (*round).runWithReturn)
+	runSeeds(t, 1, func(r *round) time.Duration { return r.runWithReturn(r.breakWithoutQuorum) })
+}
+
+// These disks are too slow for the promise, and fast enough to take part in an election.
+func TestAMajorityServesWhenItReturnsBesideSlowDisks(t *testing.T) {
+	runSeeds(t, 1, func(r *round) time.Duration {
+		return r.runWithReturn(func(name string) {
+			r.slowDown(name, time.Duration(800+r.rng.IntN(4000))*time.Millisecond)
+		})
+	})
 }
 
 // runWithReturn is run for a majority of which one member is cut off at first, mostly the leader. The promise
 // counts from its return, while the faults of the others last.
-func (r *round) runWithReturn() time.Duration {
+func (r *round) runWithReturn(breakOther func(name string)) time.Duration {
 	if r.isOver() {
 		return 0
 	}
@@ -31,13 +40,10 @@ func (r *round) runWithReturn() time.Duration {
 		r.running.Go(func() { r.sendCommands(i) })
 	}
 	for _, name := range r.others {
-		r.breakWithoutQuorum(name)
+		breakOther(name)
 	}
 	r.sleep(time.Duration(500+r.rng.IntN(12_000)) * time.Millisecond)
-	for _, other := range r.followers(away) {
-		r.network.mend(away, other)
-		r.network.mend(other, away)
-	}
+	r.connect(away, r.followers(away)...)
 	r.begins("none, but %s is back", away)
 	r.running.Go(r.watch)
 	return r.finish()
