@@ -45,8 +45,7 @@ var around = map[string]struct{ before, after string }{
 	"Add machines":      {after: `n5? lockctl status 2>&1 | grep '5 of 5 voters'`},
 	"Replace a machine": {before: `n3$ systemctl stop lockd`},
 	"Move to new addresses": {
-		before: `n3$ ip -4 addr flush dev eth0 && ip addr add 10.0.0.13/24 dev eth0
-			n3$ printf '# a last line without an end' >>/etc/lockd/lockd.yaml`,
+		before: `n3$ ip -4 addr flush dev eth0 && ip addr add 10.0.0.13/24 dev eth0`,
 		after: `n1$ lockctl member list | grep 10.0.0.13:7411
 			n3$ test $(grep -c ^peer-advertise /etc/lockd/lockd.yaml) = 1`,
 	},
@@ -194,13 +193,22 @@ func (s *site) follow(i instruction) {
 	}
 }
 
+// settingBlock matches a block that shows one setting, below a comment that names its file and machine.
+var settingBlock = regexp.MustCompile(`^# (?P<file>\S+) on (?P<machine>n\d)\n(?P<line>(?P<key>[\w-]+): .*)\n$`)
+
+// editAsCommand turns a settingBlock into a line with a prompt, which does what a person does in an editor.
+// It returns other blocks as they are.
+func editAsCommand(block string) string {
+	return settingBlock.ReplaceAllString(block, `${machine}$$ sed -i '/^${key} *:/d' ${file} && echo '${line}' >>${file}`)
+}
+
 // runSection runs a procedure, and checks that the cluster is whole afterwards. The page shows what
 // the procedure prints the first time.
 func (s *site) runSection(title, section string) {
 	s.run(around[title].before)
 	began := time.Now()
 	for _, block := range real.Blocks(section) {
-		for _, i := range s.parse(block.Text) {
+		for _, i := range s.parse(editAsCommand(block.Text)) {
 			if s.followed[title] && !i.polls {
 				i.shown = anyLines
 			}
