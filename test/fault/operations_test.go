@@ -199,7 +199,8 @@ var settingBlock = regexp.MustCompile(`^# (?P<file>\S+) on (?P<machine>n\d)\n(?P
 // editAsCommand turns a settingBlock into a line with a prompt, which does what a person does in an editor.
 // It returns other blocks as they are.
 func editAsCommand(block string) string {
-	return settingBlock.ReplaceAllString(block, `${machine}$$ sed -i '/^${key} *:/d' ${file} && echo '${line}' >>${file}`)
+	const command = `${machine}$$ sed -i '/^${key} *:/d' ${file} && echo '${line}' >>${file}`
+	return settingBlock.ReplaceAllString(block, command)
 }
 
 // runSection runs a procedure, and checks that the cluster is whole afterwards. The page shows what
