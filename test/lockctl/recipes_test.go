@@ -29,7 +29,7 @@ unit() { $(sed -n "s/%H/$(hostname)/; s/^ExecStart=//p" *.service); }
 var recipes = map[string]struct{ needs, check string }{
 	"terraform.md": {"tofu", `lockctl history infra/network -o json | grep -q '"user": "ci"' || echo no user`},
 	"reboot.md": {"curl", `
-		echo reboot | diff - ran
+		printf 'enable reboot-done.service\nreboot\n' | diff - ran
 		lockctl run -n -E 0 shop/reboot -- echo too early
 		unit >/dev/null; lockctl run -n shop/reboot -- true
 		unit 2>/dev/null; grep -q SuccessExitStatus=$? *.service || echo the unit fails`},
