@@ -55,12 +55,15 @@ func (a *app) sections(args []string) []cmdline.Section {
 	}
 }
 
+// flagGroups holds the groups of each command that has a cmdline.GroupedHelp, for the manual.
+var flagGroups = map[string][]cmdline.FlagGroup{"lockctl run": runFlagGroups}
+
 func (a *app) manCommand() *cli.Command {
 	return &cli.Command{
 		Name: "man", Usage: "write the manual pages", ArgsUsage: "DIR", Hidden: true,
 		Description: "  lockctl man build/man/man1",
 		Action: a.withArguments(1, 1, func(c *cli.Context, args []string) error {
-			return cmdline.WriteManual(c.App, version, args[0])
+			return cmdline.WriteManual(c.App, flagGroups, version, args[0])
 		}),
 	}
 }

@@ -113,12 +113,16 @@ func TestEveryCommandHasAnExampleThatIsRight(t *testing.T) {
 	}
 }
 
-// A flag that several commands describe in the same words stands once, in the last section.
+// A flag that several commands describe in the same words stands once, in the last section. A command
+// with groups of flags lists all of its own.
 func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 	all := cmdline.DocumentedCommands(testApp(io.Discard).root())
 	const heading = "Flags:"
 	uses := make(map[string]int)
 	for _, c := range all {
+		if flagGroups[c.HelpName] != nil {
+			continue
+		}
 		_, flags, _ := strings.Cut(markdown(c, heading), heading+"\n\n")
 		for line := range strings.Lines(flags) {
 			uses[line]++
@@ -133,6 +137,12 @@ func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 	page += strings.Join(links, ",\n") + "\n"
 	common := make(map[string]string) // by name, so that a name has one meaning there
 	for i, c := range all {
+		summary := strings.ToUpper(c.Usage[:1]) + c.Usage[1:] + "."
+		page += "\n## " + cmdline.PageName(c) + "\n\n" + summary + "\n"
+		if groups := flagGroups[c.HelpName]; groups != nil {
+			page += "\n" + groupedMarkdown(c, groups)
+			continue
+		}
 		text, flags, _ := strings.Cut(markdown(c, heading), heading+"\n\n")
 		var own string
 		var shared []string
@@ -154,8 +164,7 @@ func TestTheCommandReferenceIsWhatHelpSays(t *testing.T) {
 		if strings.TrimPrefix(strings.TrimSpace(text), "sudo ") == strings.TrimSpace(synopsis) {
 			synopsis = "" // the example says the same
 		}
-		summary := strings.ToUpper(c.Usage[:1]) + c.Usage[1:] + "."
-		for _, part := range []string{"## " + cmdline.PageName(c), summary, synopsis, text, own} {
+		for _, part := range []string{synopsis, text, own} {
 			if part = strings.Trim(part, "\n"); part != "" {
 				page += "\n" + part + "\n"
 			}
@@ -174,7 +183,7 @@ func TestManualPagesKeepWhatRoffWouldTakeForItsOwn(t *testing.T) {
 		Name: "tool", Usage: "do it", Description: ".so is text,\n'and' so is \\n.\n\n  tool --now",
 		Flags: []cli.Flag{&cli.StringFlag{Name: "in", Usage: ".env or another `FILE`"}},
 	}
-	if err := cmdline.WriteManual(app, "1.0", dir); err != nil {
+	if err := cmdline.WriteManual(app, nil, "1.0", dir); err != nil {
 		t.Fatal(err)
 	}
 	page, err := os.ReadFile(filepath.Join(dir, "tool.1"))
@@ -239,5 +248,42 @@ func TestTheHelpListsEachCommandOnceBelowAHeading(t *testing.T) {
 				t.Errorf("%q lists %s %d times", args, c.Name, n)
 			}
 		}
+	}
+}
+
+func TestTheHelpOfRunBeginsWithTheCommonUseAndGroupsItsFlags(t *testing.T) {
+	var help strings.Builder
+	testApp(&help).run(t.Context(), []string{"lockctl", "run", "--help"})
+	wantInOrder(t, help.String(),
+		"lockctl run prod/db -- ./migrate.sh",
+		"\nCOMMON OPTIONS:\n   --nonblock", "\n   --wait ", "\n   --reason ",
+		"\nWHAT TO LOCK:\n   --shared", "\nTHE QUEUE:\n", "\nHOW LONG THE LOCK LASTS:\n",
+		"\nSTOPPING CMD:\n", "\nOUTPUT:\n", "\nDESCRIPTION:\n")
+}
+
+func TestTheManualPageOfRunHasTheOrderOfItsHelp(t *testing.T) {
+	dir := t.TempDir()
+	if code := testApp(io.Discard).run(t.Context(), []string{"lockctl", "man", dir}); code != 0 {
+		t.Fatalf("exit code %d", code)
+	}
+	page, err := os.ReadFile(filepath.Join(dir, "lockctl-run.1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantInOrder(t, string(page),
+		`lockctl run prod/db \-\- ./migrate.sh`,
+		"\n.SS COMMON OPTIONS\n", `\fB\-\-reason `, "\n.SS WHAT TO LOCK\n", "\n.SS OUTPUT\n", "\n.SH DESCRIPTION\n")
+}
+
+// wantInOrder checks that text contains the parts, one after the other.
+func wantInOrder(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	rest := text
+	for _, part := range parts {
+		_, after, found := strings.Cut(rest, part)
+		if !found {
+			t.Fatalf("%q is missing or too early:\n%s", part, text)
+		}
+		rest = after
 	}
 }

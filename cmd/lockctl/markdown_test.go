@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/render"
 )
 
@@ -13,27 +14,56 @@ import (
 func markdown(c *cli.Command, heading string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "    %s\n\n", strings.TrimSpace(c.HelpName+" [flags] "+c.ArgsUsage))
-	b.WriteString(strings.ReplaceAll(indentExamples(c.Description), "<", "\\<") + "\n\n")
+	b.WriteString(markdownDescription(c) + "\n\n")
 	if len(c.VisibleFlags()) > 0 {
 		b.WriteString(heading + "\n\n")
 	}
 	for _, f := range c.VisibleFlags() {
-		documented, ok := f.(cli.DocGenerationFlag)
-		if !ok {
-			continue
-		}
-		names := render.JoinFunc(f.Names(), ", ", func(n string) string {
-			return "**" + strings.Repeat("-", min(2, len(n))) + n + "**"
-		})
-		usage, value := documented.GetUsage(), ""
-		if _, rest, found := strings.Cut(usage, "`"); found {
-			value, _, _ = strings.Cut(rest, "`")
-			value = " *" + value + "*"
-			usage = strings.ReplaceAll(usage, "`", "")
-		}
-		fmt.Fprintf(&b, "- %s%s: %s%s\n", names, value, usage, defaultText(documented))
+		b.WriteString(markdownFlag(f))
 	}
 	return b.String()
+}
+
+// groupedMarkdown describes a command with groups of flags in the order of its help: the common use, each
+// flag in its group, and then the long description.
+func groupedMarkdown(c *cli.Command, groups []cmdline.FlagGroup) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "    %s %s\n\n", c.HelpName, c.ArgsUsage)
+	for line := range strings.SplitSeq(cmdline.CommonUse(c), "\n") {
+		fmt.Fprintf(&b, "    %s\n", line)
+	}
+	for _, f := range c.VisibleFlags() {
+		if title := cmdline.TitleAbove(f, groups); title != "" {
+			fmt.Fprintf(&b, "\n### %s\n\n", title)
+		}
+		if f != cli.HelpFlag {
+			b.WriteString(markdownFlag(f))
+		}
+	}
+	fmt.Fprintf(&b, "\n### DESCRIPTION\n\n%s\n", markdownDescription(c))
+	return b.String()
+}
+
+func markdownDescription(c *cli.Command) string {
+	return strings.ReplaceAll(indentExamples(c.Description), "<", "\\<")
+}
+
+// markdownFlag returns the line that describes f in a list.
+func markdownFlag(f cli.Flag) string {
+	documented, ok := f.(cli.DocGenerationFlag)
+	if !ok {
+		return ""
+	}
+	names := render.JoinFunc(f.Names(), ", ", func(n string) string {
+		return "**" + strings.Repeat("-", min(2, len(n))) + n + "**"
+	})
+	usage, value := documented.GetUsage(), ""
+	if _, rest, found := strings.Cut(usage, "`"); found {
+		value, _, _ = strings.Cut(rest, "`")
+		value = " *" + value + "*"
+		usage = strings.ReplaceAll(usage, "`", "")
+	}
+	return fmt.Sprintf("- %s%s: %s%s\n", names, value, usage, defaultText(documented))
 }
 
 func defaultText(f cli.DocGenerationFlag) string {

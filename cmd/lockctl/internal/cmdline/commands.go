@@ -55,13 +55,28 @@ func addSections(root *cli.App, sections []Section) {
 // A FlagGroup is a part of a long list of flags. Names are their names, separated by spaces.
 type FlagGroup struct{ Title, Names string }
 
+// firstName returns the name of the flag above which the title of g stands.
+func (g FlagGroup) firstName() string {
+	first, _, _ := strings.Cut(g.Names, " ")
+	return first
+}
+
+// TitleAbove returns the title of the group that begins with f, or "" if none does.
+func TitleAbove(f cli.Flag, groups []FlagGroup) string {
+	for _, g := range groups {
+		if g.firstName() == f.Names()[0] {
+			return g.Title
+		}
+	}
+	return ""
+}
+
 // GroupedHelp returns the CustomHelpTemplate of a command whose flags are in the order of groups. It puts the
 // usage and the flags before the long description.
 func GroupedHelp(groups []FlagGroup) string {
 	titles := ""
 	for _, g := range groups {
-		first, _, _ := strings.Cut(g.Names, " ")
-		titles += fmt.Sprintf("{{if eq (index .Names 0) %q}}\n%s:\n{{end}}", first, g.Title)
+		titles += fmt.Sprintf("{{if eq (index .Names 0) %q}}\n%s:\n{{end}}", g.firstName(), g.Title)
 	}
 	return `NAME:
    {{template "helpNameTemplate" .}}

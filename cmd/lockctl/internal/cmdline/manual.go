@@ -11,13 +11,15 @@ import (
 )
 
 // WriteManual writes a manual page for each of DocumentedCommands into dir, which it creates.
-func WriteManual(root *cli.App, version, dir string) error {
+// groups holds the flag groups of the commands that have a GroupedHelp, by their HelpName.
+func WriteManual(root *cli.App, groups map[string][]FlagGroup, version, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	for _, page := range DocumentedCommands(root) {
 		path := filepath.Join(dir, PageName(page)+".1")
-		if err := os.WriteFile(path, []byte(manualPage(page, version)), 0o644); err != nil {
+		text := manualPage(page, groups[page.HelpName], version)
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			return err
 		}
 	}
@@ -49,12 +51,33 @@ func PageName(c *cli.Command) string { return strings.ReplaceAll(c.HelpName, " "
 
 // manualPage says in roff what --help says. The library that urfave/cli has for this compiles regular
 // expressions at every start, a twentieth of "lockctl run". The tag urfave_cli_no_docs leaves it out.
-func manualPage(c *cli.Command, version string) string {
-	escape := strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`).Replace
+func manualPage(c *cli.Command, groups []FlagGroup, version string) string {
+	header := fmt.Sprintf(".TH %s 1 \"\" \"lockd %s\"\n.nr HY 0\n.nh\n.SH NAME\n%s \\- %s\n",
+		strings.ToUpper(PageName(c)), version, PageName(c), escapeRoff(c.Usage))
+	if len(groups) > 0 {
+		return header + synopsisSection(c) + optionsSection(c, groups) + descriptionSection(c)
+	}
+	return header + synopsisSection(c) + descriptionSection(c) + optionsSection(c, nil)
+}
+
+// CommonUse returns the examples that follow the synopsis in the UsageText of c, or "" if there are none.
+func CommonUse(c *cli.Command) string {
+	_, examples, _ := strings.Cut(c.UsageText, "\n\n")
+	return examples
+}
+
+func synopsisSection(c *cli.Command) string {
+	section := fmt.Sprintf(".SH SYNOPSIS\n\\fB%s\\fP [flags] %s\n", c.HelpName, escapeRoff(c.ArgsUsage))
+	if examples := CommonUse(c); examples != "" {
+		section += fmt.Sprintf(".PP\n.EX\n%s\n.EE\n", escapeRoff(examples))
+	}
+	return section
+}
+
+func descriptionSection(c *cli.Command) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, ".TH %s 1 \"\" \"lockd %s\"\n.nr HY 0\n.nh\n.SH NAME\n%s \\- %s\n.SH SYNOPSIS\n\\fB%s\\fP [flags] %s\n.SH DESCRIPTION\n",
-		strings.ToUpper(PageName(c)), version, PageName(c), escape(c.Usage), c.HelpName, escape(c.ArgsUsage))
-	for line := range strings.SplitSeq(escape(cmp.Or(c.Description, c.Usage)), "\n") {
+	b.WriteString(".SH DESCRIPTION\n")
+	for line := range strings.SplitSeq(escapeRoff(cmp.Or(c.Description, c.Usage)), "\n") {
 		switch {
 		case line == "":
 			b.WriteString(".PP\n")
@@ -64,10 +87,22 @@ func manualPage(c *cli.Command, version string) string {
 			fmt.Fprintf(&b, "\\&%s\n", line)
 		}
 	}
+	return b.String()
+}
+
+func optionsSection(c *cli.Command, groups []FlagGroup) string {
+	var b strings.Builder
 	b.WriteString(".SH OPTIONS\n")
 	for _, f := range c.VisibleFlags() {
-		names, usage, _ := strings.Cut(escape(f.String()), "\t")
+		if title := TitleAbove(f, groups); title != "" {
+			fmt.Fprintf(&b, ".SS %s\n", escapeRoff(title))
+		}
+		names, usage, _ := strings.Cut(escapeRoff(f.String()), "\t")
 		fmt.Fprintf(&b, ".TP\n\\fB%s\\fP\n\\&%s\n", names, usage)
 	}
 	return b.String()
+}
+
+func escapeRoff(text string) string {
+	return strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`).Replace(text)
 }
