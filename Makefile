@@ -174,7 +174,7 @@ disk: disk-deps ## run every disk fault, and 40 power cuts of all nodes (root)
 	$(SUITE) $(call by_length,-v -timeout 30m) ./test/disk
 
 slow: ## print what slow disks, stalls, pauses and long links cost, beside etcd (root, 20 minutes; ROW=fsync-2s: one row)
-	@$(MAKE) -s fault-deps || echo 'The rows that freeze a disk will be skipped.'
+	@$(MAKE) -s fault-deps || echo 'The rows that pause a disk will be skipped.'
 	@$(call by_length,$(MAKE) -s etcd-deps || echo 'The rows of etcd will be skipped.')
 	$(SUITE) $(call by_length,-v -timeout 1h,-parallel 8) $(if $(ROW),-run 'TestRows/$(ROW)') ./test/slow
 

@@ -29,8 +29,8 @@ func (f *FSM) SuccessorState(jump uint64, now gate.Wall) (State, error) {
 }
 
 // SuccessorStateAbove returns the first state of a cluster that takes the place of this one (rule 17). It
-// has no members, and its table is frozen. All counters and the index are raised to floor, and then by
-// jump. The FSM must not belong to a node, and is of no use afterwards.
+// has no members, and its table is restored and not yet thawed. All counters and the index are raised to
+// floor, and then by jump. The FSM must not belong to a node, and is of no use afterwards.
 func (f *FSM) SuccessorStateAbove(floor, jump uint64, now gate.Wall) (State, error) {
 	raised := func(counter uint64) uint64 { return max(counter, floor) + jump }
 	header := f.Users().Header()

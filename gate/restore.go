@@ -8,8 +8,8 @@ import (
 )
 
 // A table from a backup, or from the survivor of a lost majority, may lack the last changes (rule 17).
-// Its counters jump past all that the lost cluster can have given out, and it is frozen: it grants
-// nothing, opens no session and lets none expire, until an admin has thawed it.
+// Its counters jump past all that the lost cluster can have given out. It is then restored and not yet
+// thawed: it grants nothing, opens no session and lets none expire, until an admin has thawed it.
 
 // Jump is the unit of lockd's --jumps, and the room that a restore leaves below MaxToken. A cluster
 // needs 127 days to count that far at 100 000 grants a second.
@@ -21,7 +21,7 @@ const usualLease = 15 * time.Second
 // wholeTable stands for the token in the timer of a thaw, which is a lock delay on all names.
 const wholeTable = 0
 
-// Freeze is zero unless the table is frozen.
+// Freeze is zero unless the table is restored and not yet thawed, or still thawing.
 type Freeze struct {
 	// Wait is the longest TTL with its lock delay at the time of the restore.
 	Wait time.Duration
@@ -32,8 +32,9 @@ type Freeze struct {
 // IsFrozen reports whether the table grants nothing.
 func (c Counters) IsFrozen() bool { return c.Freeze.Wait > 0 }
 
-// Thaw ends all sessions of a frozen table as if they had expired. Grants begin after Freeze.Wait, or
-// with Now at once. It changes nothing in a table that is not frozen. Only admins may send it.
+// Thaw ends all sessions of a table that is restored and not yet thawed, as if they had expired. Grants
+// begin after Freeze.Wait, or with Now at once. It changes nothing in a table that already grants. Only
+// admins may send it.
 type Thaw struct{ Now bool }
 
 // NoteBackup records that a backup is safely stored. Only admins may send it.
@@ -55,9 +56,9 @@ func (t *Table) RaiseCounters(floor uint64) {
 	}
 }
 
-// JumpAndFreeze makes the table that of a new cluster. It adds jump to the counters, freezes the table, and
-// drops the waiting requests and the stored answers. It is no command: call it before the table is
-// replicated.
+// JumpAndFreeze makes the table that of a new cluster. It adds jump to the counters, marks the table as
+// restored and not yet thawed, and drops the waiting requests and the stored answers. It is no command:
+// call it before the table is replicated.
 func (t *Table) JumpAndFreeze(jump uint64) error {
 	c := &t.counters
 	if max(jump, c.Token) >= MaxToken || c.Token+jump+Jump > MaxToken {

@@ -27,9 +27,10 @@ var ErrOnlyPlan = errors.New("nothing was changed")
 const preferMajority = "If another member still has its data, start both instead: a majority loses nothing. " +
 	"Among fewer, recover the\none with the highest term, and then index.\n\n"
 
-// Recover makes this stopped member the first of a new, frozen cluster that starts from the member's own
-// data. It prints the plan, and refuses if another member responds. Without consent.Apply it then returns
-// ErrOnlyPlan. If a log entry hits a bug, the plan drops the log from that entry on.
+// Recover makes this stopped member the first of a new cluster, which is restored from the member's own
+// data and not yet thawed. It prints the plan, and refuses if another member responds. Without
+// consent.Apply it then returns ErrOnlyPlan. If a log entry hits a bug, the plan drops the log from that
+// entry on.
 func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, consent Consent) error {
 	dir := d.config.DataDir
 	identity, err := d.lockSurvivor(ctx, tokens)

@@ -15,7 +15,7 @@ import (
 
 // rehearse applies to a copy of first what the new cluster will do without any client. Dropping an entry does
 // not help against a bug in that work. rehearse returns an error if the cluster could not start. It only warns
-// of a later panic, because the operator of a frozen cluster can still break the holds that cause it.
+// of a later panic, because the operator can still break the holds that cause it before the thaw.
 func (d *Dir) rehearse(first fsm.State) error {
 	var snapshot bytes.Buffer
 	if err := first.Write(&snapshot); err != nil {

@@ -14,8 +14,9 @@ import (
 	"lockd/internal/clusterid"
 )
 
-// Restore makes this node the first member of a new, frozen cluster that starts from the backup at path.
-// It reads the whole backup, checks the clock and looks for running members before it writes anything.
+// Restore makes this node the first member of a new cluster, which is restored from the backup at path and
+// not yet thawed. It reads the whole backup, checks the clock and looks for running members before it
+// writes anything.
 func (d *Dir) Restore(ctx context.Context, path string, tokens TokenOptions) error {
 	file, err := os.Open(path)
 	if err != nil {
