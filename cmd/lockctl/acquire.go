@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -19,7 +18,6 @@ import (
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
-	"lockd/internal/tooold"
 )
 
 // acquirers is a set of the commands that acquire locks.
@@ -219,7 +217,7 @@ func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire) 
 // nestedIn calls acquire with the outer run, and without it if the cluster is too old for that.
 func nestedIn[T any](outer string, acquire func(outer string) (T, error)) (T, error) {
 	got, err := acquire(outer)
-	if refused, ok := errors.AsType[*client.Error](err); ok && tooold.Lacks(&refused.Problem, "outer_run_id") {
+	if isTooOldFor(err, "outer_run_id") {
 		return acquire("")
 	}
 	return got, err
@@ -303,14 +301,17 @@ func checkPool(c *cli.Context, refs []string) error {
 const maxReasonBytes = 512
 
 // reasonOf returns --reason as one line that fits. A commit message must not stop a job.
-func reasonOf(c *cli.Context) string {
-	text := strings.ToValidUTF8(c.String("reason"), "?")
+func reasonOf(c *cli.Context) string { return oneLine(c.String("reason"), maxReasonBytes) }
+
+// oneLine returns text without control characters, in at most maxBytes.
+func oneLine(text string, maxBytes int) string {
+	text = strings.ToValidUTF8(text, "?")
 	if strings.ContainsFunc(text, unicode.IsControl) {
 		text = strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
 	}
-	if len(text) > maxReasonBytes {
+	if len(text) > maxBytes {
 		const more = "..."
-		text = strings.ToValidUTF8(text[:maxReasonBytes-len(more)], "") + more
+		text = strings.ToValidUTF8(text[:maxBytes-len(more)], "") + more
 	}
 	return text
 }

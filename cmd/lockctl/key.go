@@ -55,9 +55,12 @@ func (a *app) keyRelease() *cli.Command {
 	return &cli.Command{
 		Name: "release", Usage: "give a key back, or leave its queue", ArgsUsage: "KEY",
 		Description:  `  lockctl key release deploy --run-id "$BUILD_ID"`,
-		Flags:        append([]cli.Flag{runFlag(), tokenFlag()}, liftFlags()...),
+		Flags:        append([]cli.Flag{runFlag(), tokenFlag(), failureFlag()}, liftFlags()...),
 		BashComplete: a.complete(completeNames(locks.Key)),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			if r.IsSet("user") && r.IsSet("failure") {
+				return exit.Usagef("%s: choose --user or --failure, not both", r.Command.HelpName)
+			}
 			if r.IsSet("user") {
 				return a.lift(ctx, r, locks.Key)
 			}
@@ -65,7 +68,8 @@ func (a *app) keyRelease() *cli.Command {
 			if err != nil {
 				return err
 			}
-			got, err := r.cluster.KeyRelease(ctx, api.KeyRelease{Key: r.args[0], RunID: run, Token: r.Uint64("token")})
+			ask := api.KeyRelease{Key: r.args[0], RunID: run, Token: r.Uint64("token"), Failed: outcomeOf(r.Context)}
+			got, err := sendKeyRelease(ctx, r.cluster, ask)
 			return show(a, keyReleasedTable)(got, err)
 		}),
 	}

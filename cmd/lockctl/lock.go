@@ -123,12 +123,12 @@ func (a *app) lockRelease() *cli.Command {
 		Name: "release", Usage: "give references back, or leave their queues; all of them or none", ArgsUsage: "[REF...]",
 		Description: `Without arguments lockctl releases the locks that "lockctl lock acquire --export" has put
 into the environment, with exactly these tokens. Exit code 1 says that one of them was
-lost before. The release reports a success, so a script that has failed should close its
-session instead, as "lockctl keepalive" does when the script exits.
+lost before. The release records a success. In a clean-up after an error, add --failure.
 
   lockctl lock release || echo "the lock was lost on the way"
-  lockctl lock release prod/db prod/api --run-id "$BUILD_ID"`,
-		Flags:        []cli.Flag{runFlag(), tokenFlag()},
+  lockctl lock release prod/db prod/api --run-id "$BUILD_ID"
+  lockctl lock release prod/db --run-id "$BUILD_ID" --failure "the migration failed"`,
+		Flags:        []cli.Flag{runFlag(), tokenFlag(), failureFlag()},
 		BashComplete: a.complete(completeNames(locks.Reference)),
 		Action: a.request(0, api.MaxRefs, func(ctx context.Context, r *request) error {
 			run, err := a.holdingRun(r.Context)
@@ -158,10 +158,11 @@ func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelea
 	if ask.RunID == a.env.Get(lockenv.Run) {
 		ask.Session = a.env.Get(lockenv.Session)
 	}
-	got, err := r.cluster.LockRelease(ctx, ask)
+	ask.Failed = outcomeOf(r.Context)
+	got, err := sendRelease(ctx, r.cluster, ask)
 	if errors.Is(err, client.ErrSessionNotFound) { // the run may hold them elsewhere, or else the refusal says more
 		ask.Session = ""
-		return r.cluster.LockRelease(ctx, ask)
+		return sendRelease(ctx, r.cluster, ask)
 	}
 	return got, err
 }

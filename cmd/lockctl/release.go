@@ -55,11 +55,7 @@ func (a *app) release(ctx context.Context, r *request) error {
 // releaseAsPerson reports no success, and forgets a run of "hold" that holds nothing more.
 func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
 	ask.Unfinished = r.IsSet("run-id") && releasesJob(ctx, r.cluster, ask)
-	got, err := r.cluster.LockRelease(ctx, ask)
-	if ask.Unfinished && errors.Is(err, client.ErrInvalidRequest) { // the cluster is below level 4
-		ask.Unfinished = false
-		got, err = r.cluster.LockRelease(ctx, ask)
-	}
+	got, err := sendRelease(ctx, r.cluster, ask)
 	if err != nil || !slices.Contains(a.rememberedRuns(), ask.RunID) {
 		return got, err
 	}
