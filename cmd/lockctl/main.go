@@ -67,8 +67,8 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer, env lockenv.Env) *app {
 func (a *app) run(ctx context.Context, args []string) int {
 	if len(args) > 1 && args[1] == supervise.SupervisorCommand { // it needs no tree of commands, which is slow to build
 		err := supervise.RunSupervisor(args[2:])
-		if err != nil {
-			a.out.Say("%v", err)
+		if text := advice.Explain(err); text != "" {
+			a.out.Say("%s", text)
 		}
 		return exit.Code(ctx, err)
 	}

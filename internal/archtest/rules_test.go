@@ -191,8 +191,10 @@ var layers = map[string]layer{
 	ctl + "locks": {
 		inside: []string{"api", "client"}, outside: []string{"golang.org/x/text/unicode/norm"}, never: []string{"log"},
 	},
-	ctl + "exit":      {inside: []string{"api", "client"}, outside: []string{xsys}, never: []string{"log"}},
-	ctl + "supervise": {outside: []string{"golang.org/x/term", xsys}, never: []string{"log"}},
+	ctl + "supervise": {
+		inside: []string{ctl + "exit"}, outside: []string{"golang.org/x/term", xsys}, never: []string{"log"},
+	},
+	ctl + "exit": {inside: []string{"api", "client"}, outside: []string{xsys}, never: []string{"log"}},
 	"cmd/lockd": {
 		inside:  []string{"internal/buildinfo", "internal/sdnotify", "cluster/datadir", clusterkey, memberid, textfile},
 		outside: []string{cli},

@@ -56,16 +56,16 @@ func (f *Fence) Execute(ctx context.Context, claim Claim, command supervise.Conf
 		return err
 	}
 	defer process.Close()
-	if err := f.awaitOlderJobs(ctx, claim); err != nil {
+	if err := f.awaitOlderJobs(process.WhileWaiting(ctx), claim); err != nil {
 		return f.explain(err)
 	}
 	switch err := process.Start(ctx, command); {
 	case err == nil:
 		return f.watch(caller, claim, process, command.Args[0])
-	case ctx.Err() != nil, errors.Is(err, supervise.ErrSupervisor):
-		return err
-	default:
+	case supervise.IsCommandError(err):
 		return advice.CannotStart(err)
+	default:
+		return err
 	}
 }
 

@@ -117,7 +117,7 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	process, err := supervise.Prepare(supervise.Files(x.Stdin, x.Out.Stdout, x.Out.Stderr), file)
 	if err == nil {
 		defer process.Close()
-		x.guard, err = x.acquire(ctx)
+		x.guard, err = x.acquire(process.WhileWaiting(ctx))
 	}
 	x.grantedAt = time.Now()
 	if waitForHints(); err != nil {
@@ -179,10 +179,10 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 	}
 	if err != nil {
 		x.abandon(ctx)
-		if ctx.Err() != nil || errors.Is(err, supervise.ErrSupervisor) {
-			return err
+		if supervise.IsCommandError(err) {
+			return advice.CannotStart(err)
 		}
-		return advice.CannotStart(err)
+		return err
 	}
 	x.status.PID = process.PID()
 	if err := x.status.write(); err != nil {

@@ -23,6 +23,9 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	defer cancel()
 	// Unlike the question for the leader, this one takes the stream that the lock will use.
 	if _, err := x.cluster.RunGet(leader, "probe", client.Most(1)); err != nil {
+		if errors.As(context.Cause(ctx), new(exit.Interrupted)) {
+			return nil, context.Cause(ctx)
+		}
 		return nil, err
 	}
 	options := append(slices.Clone(x.ClientOptions), client.OwnSession(), client.NestedIn(x.Env.OuterRun(x.RunID)))

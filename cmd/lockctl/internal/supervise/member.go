@@ -46,9 +46,14 @@ func (p process) forward(s syscall.Signal) error {
 }
 
 // handles reports whether p is known to have a handler for s.
-func (p process) handles(s syscall.Signal) bool {
-	caught, _ := strconv.ParseUint(statusOf(p.pid, "SigCgt"), 16, 64)
-	return caught>>(s-1)&1 == 1
+func (p process) handles(s syscall.Signal) bool { return p.hasInMask("SigCgt", s) }
+
+// hasPending reports whether s is known to be queued for p.
+func (p process) hasPending(s syscall.Signal) bool { return p.hasInMask("ShdPnd", s) }
+
+func (p process) hasInMask(field string, s syscall.Signal) bool {
+	mask, _ := strconv.ParseUint(statusOf(p.pid, field), 16, 64)
+	return mask>>(s-1)&1 == 1
 }
 
 // mayIgnore reports whether p ignores s, or the system does not tell.

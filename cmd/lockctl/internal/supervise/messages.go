@@ -46,6 +46,8 @@ const (
 	orderStop
 	// orderAbort stops all processes at once, and kills them after Within at the latest.
 	orderAbort
+	// orderProbed is the response to reportProbe.
+	orderProbed
 )
 
 // report is every later message from the supervisor.
@@ -74,6 +76,8 @@ const (
 	reportSurvivors
 	// reportFinished says that no process is left.
 	reportFinished
+	// reportProbe asks the parent to forward the signals that it has got so far.
+	reportProbe
 )
 
 // A link carries messages between the parent and the supervisor. It uses gob, because JSON would

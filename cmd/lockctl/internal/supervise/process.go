@@ -1,6 +1,7 @@
 package supervise
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"lockd/cmd/lockctl/internal/exit"
 	"lockd/internal/chans"
 )
 
@@ -30,6 +32,9 @@ type Process struct {
 	// supervisorEnded is closed when the supervisor has ended, childless when this
 	// process has no child.
 	supervisorEnded, childless chan struct{}
+	// cancelled is done when a signal has made the supervisor exit. Its cause has the exit code.
+	cancelled context.Context
+	cancel    context.CancelCauseFunc
 
 	closing atomic.Bool
 	// aborted says that Abort was called.
@@ -37,6 +42,8 @@ type Process struct {
 
 	signals  chan os.Signal
 	prepared sync.WaitGroup
+	// probes receives a value for each reportProbe.
+	probes chan struct{}
 
 	// outcome is that of the last report. It is set before done is closed.
 	outcome atomic.Pointer[Outcome]
@@ -47,12 +54,16 @@ type Process struct {
 	survivors string
 }
 
-// ErrSupervisor is in the error of Prepare or Start if the second process could not start. Other
-// errors are the command's.
+// ErrSupervisor is in the error of Prepare or Start if the second process could not start.
 var ErrSupervisor = errors.New("the supervisor process could not start")
 
 // ErrNoTimeLeft is the error of Start if the deadline was over before the command could start.
 var ErrNoTimeLeft = errors.New("no time is left for the command")
+
+// IsCommandError reports whether Start has failed because the command cannot be executed.
+func IsCommandError(err error) bool {
+	return errors.As(err, new(*os.PathError)) && !errors.Is(err, ErrSupervisor)
+}
 
 // Files returns the argument of Prepare for three streams. The command gets no stream that is not a file.
 func Files(stdin io.Reader, stdout, stderr io.Writer) (files [3]*os.File) {
@@ -67,10 +78,11 @@ func Files(stdin io.Reader, stdout, stderr io.Writer) (files [3]*os.File) {
 // open until the command has ended, even if this process is killed, or nil. The command does not get it.
 func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 	p := &Process{
-		files: files, signals: make(chan os.Signal, 64), stuck: make(chan struct{}),
+		files: files, signals: make(chan os.Signal, 64), probes: make(chan struct{}, 1), stuck: make(chan struct{}),
 		supervisorEnded: make(chan struct{}), childless: make(chan struct{}),
 		done: make(chan struct{}), finished: make(chan struct{}),
 	}
+	p.cancelled, p.cancel = context.WithCancelCause(context.Background())
 	var err error
 	if p.socket, err = p.startSupervisor(keep); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSupervisor, err)
@@ -78,6 +90,25 @@ func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 	p.link = newLink(p.socket)
 	p.prepared.Go(func() { signal.Notify(p.signals, forwarded()...) }) // it is slow; Start drops those that come too early
 	return p, nil
+}
+
+// WhileWaiting returns the context in which to wait before Start. A signal to the supervisor cancels it, too.
+func (p *Process) WhileWaiting(ctx context.Context) context.Context {
+	return alsoUntil(ctx, p.cancelled)
+}
+
+// alsoUntil returns a child of ctx that is also cancelled with other, and then has the same cause.
+func alsoUntil(ctx, other context.Context) context.Context {
+	ctx, cancel := context.WithCancelCause(ctx)
+	context.AfterFunc(other, func() { cancel(context.Cause(other)) })
+	return ctx
+}
+
+// noteSupervisorStatus cancels p.cancelled if the supervisor has died of a signal, or has exited with its code.
+func (p *Process) noteSupervisorStatus(status syscall.WaitStatus) {
+	if code := (Outcome{Status: status}).ExitCode(); code > exit.Signal {
+		p.cancel(exit.With(code, exit.Interrupted{Signal: syscall.Signal(code - exit.Signal)}))
+	}
 }
 
 // Start starts the command. From now on signals go to the command. If ctx is done before that, Start returns its
@@ -126,11 +157,16 @@ func (p *Process) startSupervisor(keep *os.File) (*os.File, error) {
 	}
 	adoptOrphans() // those of a supervisor that was killed
 	go func() {
-		_, _ = p.supervisor.Wait() // how it ended does not matter, and reap may know it first
+		if state, err := p.supervisor.Wait(); err == nil { // or else reap was first
+			p.noteSupervisorStatus(state.Sys().(syscall.WaitStatus))
+		}
 		close(p.supervisorEnded)
 	}()
 	go func() {
 		reap(func(c childStatus) {
+			if c.pid == p.supervisor.Pid && c.hasExited() {
+				p.noteSupervisorStatus(c.status)
+			}
 			// A stopped supervisor would neither report the command's end nor enforce the deadline.
 			if c.pid == p.supervisor.Pid && c.stopSignal() == syscall.SIGSTOP {
 				_ = p.supervisor.Signal(syscall.SIGCONT) // it may have ended
@@ -150,7 +186,8 @@ func (p *Process) launch() error {
 	switch {
 	case err != nil:
 		p.killOrphans(newTree(0, 0)) // the command may have started
-		return fmt.Errorf("%w: %w", ErrSupervisor, err)
+		<-p.supervisorEnded
+		return cmp.Or(context.Cause(p.cancelled), fmt.Errorf("%w: %w", ErrSupervisor, err))
 	case command.Late:
 		return ErrNoTimeLeft
 	case command.PID == 0:
@@ -225,16 +262,25 @@ func (p *Process) sendOrders() {
 	for {
 		select {
 		case s := <-p.signals:
-			if s == syscall.SIGCONT {
-				_ = p.supervisor.Signal(s) // it may have been stopped together with this process
+			p.forward(s.(syscall.Signal))
+		case <-p.probes:
+			for _, s := range takeSignals(p.signals) {
+				p.forward(s)
 			}
-			p.link.send(order{Kind: orderForward, Signal: s.(syscall.Signal)})
+			p.link.send(order{Kind: orderProbed})
 		case <-ticker.C:
 			p.sendHeartbeat()
 		case <-p.supervisorEnded:
 			return
 		}
 	}
+}
+
+func (p *Process) forward(s syscall.Signal) {
+	if s == syscall.SIGCONT {
+		_ = p.supervisor.Signal(s) // it may have been stopped together with this process
+	}
+	p.link.send(order{Kind: orderForward, Signal: s})
 }
 
 func (p *Process) sendHeartbeat() { p.link.send(order{Kind: orderHeartbeat, Deadline: p.deadline()}) }

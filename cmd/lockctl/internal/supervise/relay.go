@@ -30,7 +30,13 @@ type sighting struct {
 	// at is the uptime of the first report, and ping the number of the ping that was sent then.
 	at   time.Duration
 	ping int
+	// isProbed says that the parent has been asked whether it got the signal, too.
+	isProbed bool
 }
+
+// isDoubtful reports whether only the witness has reported a TERM. Either the parent is slow to report a signal to
+// the group, or a CI runner has signalled the witness alone and now waits for its exit.
+func (s sighting) isDoubtful() bool { return s.signal == syscall.SIGTERM && s.by == atWitness }
 
 // reachedAll reports whether the signal was sent to all processes, as systemd does.
 func (s sighting) reachedAll() bool { return s.by.has(atParent | atSupervisor) }
@@ -64,15 +70,7 @@ func newRelay() *relay {
 func (r *relay) listen() { signal.Notify(r.own, r.forwarded...) }
 
 // takeOwn returns the signals that this process has got and not yet noted.
-func (r *relay) takeOwn() (taken []syscall.Signal) {
-	idle := make(chan os.Signal, 1)
-	signal.Notify(idle, syscall.SIGCONT)
-	signal.Stop(idle) // this waits until all signals that have arrived are in their channels
-	for len(r.own) > 0 {
-		taken = append(taken, (<-r.own).(syscall.Signal))
-	}
-	return taken
-}
+func (r *relay) takeOwn() []syscall.Signal { return takeSignals(r.own) }
 
 // note records that one recipient has got s.
 func (r *relay) note(s syscall.Signal, by recipients) {
@@ -99,7 +97,7 @@ func (r *relay) add(s syscall.Signal, by recipients) {
 		r.pings++
 		_ = syscall.Kill(r.witness.pid, ping) // it reports lower numbers first
 	}
-	r.pending = append(r.pending, sighting{s, by, uptime(), r.pings})
+	r.pending = append(r.pending, sighting{signal: s, by: by, at: uptime(), ping: r.pings})
 }
 
 // awaitStragglers keeps the relay busy until each signal that was sent before now has been reported.
@@ -125,6 +123,15 @@ func (r *relay) parentHasRun() {
 	}
 }
 
+// parentHasAnswered is called when the parent has reported all its signals after a probe.
+func (r *relay) parentHasAnswered() {
+	for i, s := range r.pending {
+		if s.isProbed && s.isDoubtful() {
+			r.pending[i].by = atSupervisor // the job has not got it, so it is forwarded like that
+		}
+	}
+}
+
 // pause returns the time until the next sighting is complete.
 func (r *relay) pause() time.Duration {
 	if len(r.pending) == 0 {
@@ -133,15 +140,22 @@ func (r *relay) pause() time.Duration {
 	next := r.pending[0]
 	isWitnessLate := r.witness != nil && r.pongs < next.ping
 	isParentLate := next.by == atSupervisor|atWitness
-	if isWitnessLate || isParentLate {
+	awaitsAnswer := next.isProbed && next.isDoubtful()
+	if isWitnessLate || isParentLate || awaitsAnswer {
 		return timeUntil(next.at + groupDelay)
 	}
 	return timeUntil(next.at + broadcastDelay)
 }
 
-// takeDue removes the sightings that are complete, and returns those that the job must hear of.
-func (r *relay) takeDue() (due []sighting) {
+// takeDue removes the sightings that are complete, and returns those that the job must hear of. It first calls
+// probe for a doubtful one.
+func (r *relay) takeDue(probe func()) (due []sighting) {
 	for r.pause() <= 0 {
+		if next := &r.pending[0]; next.isDoubtful() && !next.isProbed {
+			next.isProbed = true
+			probe()
+			continue
+		}
 		due = r.moveFirst(due)
 	}
 	return due

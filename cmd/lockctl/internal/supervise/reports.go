@@ -3,6 +3,8 @@ package supervise
 import (
 	"syscall"
 	"time"
+
+	"lockd/internal/chans"
 )
 
 // receiveReports handles the supervisor's reports until no process is left or the supervisor has exited.
@@ -48,6 +50,8 @@ func (p *Process) handle(r report) {
 			say("killed what had not stopped within %v: %s. For a longer clean-up, raise --kill-after",
 				p.config.KillAfter, r.Processes)
 		}
+	case reportProbe:
+		chans.TrySend(p.probes, struct{}{})
 	case reportSurvivors:
 		p.noteSurvivors(r.Processes)
 	case reportFinished:

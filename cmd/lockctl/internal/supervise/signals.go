@@ -30,6 +30,17 @@ func Survive(signals ...os.Signal) {
 	signal.Notify(make(chan os.Signal, 1), slices.DeleteFunc(signals, signal.Ignored)...)
 }
 
+// takeSignals empties a channel of signal.Notify, including the signals that are still on their way to it.
+func takeSignals(signals <-chan os.Signal) (taken []syscall.Signal) {
+	idle := make(chan os.Signal, 1)
+	signal.Notify(idle, syscall.SIGCONT)
+	signal.Stop(idle) // this waits until all signals that have arrived are in their channels
+	for len(signals) > 0 {
+		taken = append(taken, (<-signals).(syscall.Signal))
+	}
+	return taken
+}
+
 func asksToEnd(s syscall.Signal) bool {
 	return s == syscall.SIGTERM || s == syscall.SIGINT || s == syscall.SIGHUP || s == syscall.SIGQUIT
 }

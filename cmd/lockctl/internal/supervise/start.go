@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
+
+	"lockd/cmd/lockctl/internal/exit"
 )
 
 // SupervisorCommand is the first argument with which this package starts its own program
@@ -22,7 +24,8 @@ const (
 
 // RunSupervisor is the supervisor process. The arguments are the numbers of its open
 // files: the socket to its parent first, then the files that it keeps open until it exits.
-// It returns when its parent has closed the socket and no process of the job is left.
+// It returns when its parent has closed the socket and no process of the job is left. If a signal cancels the job
+// before the command starts, the error has that signal's exit code, which the parent reads.
 func RunSupervisor(args []string) error {
 	var files []int
 	for _, arg := range args {
@@ -41,8 +44,8 @@ func RunSupervisor(args []string) error {
 	s.relay.listen()
 	adoptOrphans()
 	setName(supervisorName)
-	if ok := s.awaitLaunch(); !ok {
-		return nil
+	if ok, err := s.awaitLaunch(); !ok {
+		return err
 	}
 	if err := s.start(); err != nil {
 		errno, _ := errors.AsType[syscall.Errno](err) // else it is 0
@@ -55,9 +58,35 @@ func RunSupervisor(args []string) error {
 	return nil
 }
 
-// awaitLaunch reads launches until one has time left. On a busy machine this process may take longer
+// awaitLaunch reports whether the command may start. CI runners signal one process at a time and wait for its exit,
+// so the parent may not hear of a cancellation for seconds.
+func (s *supervisor) awaitLaunch() (bool, error) {
+	received := make(chan bool, 1)
+	go func() { received <- s.receiveLaunch() }()
+	for {
+		select {
+		case ok := <-received:
+			err := cancellationBy(s.relay.takeOwn()...)
+			return ok && err == nil, err
+		case got := <-s.relay.own:
+			if err := cancellationBy(got.(syscall.Signal)); err != nil {
+				return false, err
+			}
+		}
+	}
+}
+
+// cancellationBy returns nil unless one of signals cancels a job that has not started.
+func cancellationBy(signals ...syscall.Signal) error {
+	if i := slices.IndexFunc(signals, asksToEnd); i >= 0 {
+		return exit.Silent(exit.Signal + int(signals[i]))
+	}
+	return nil
+}
+
+// receiveLaunch reads launches until one has time left. On a busy machine this process may take longer
 // to start than a lease lasts. It returns false if the parent has exited.
-func (s *supervisor) awaitLaunch() bool {
+func (s *supervisor) receiveLaunch() bool {
 	for {
 		var err error
 		if s.launch, err = receive[launch](s.parent); err != nil {
@@ -77,7 +106,6 @@ func (s *supervisor) start() error {
 	attributes := commandAttributes()
 	attributes.Setpgid = s.terminal == nil && !hasProc() // nothing else would find all its processes
 	publishEnvironment(s.Env)
-	s.relay.takeOwn() // the command has missed these, so they are left to the parent
 	pid, err := syscall.ForkExec(s.Path, s.Args, &syscall.ProcAttr{Env: s.Env, Files: []uintptr{0, 1, 2}, Sys: attributes})
 	if err != nil {
 		return err
@@ -105,6 +133,8 @@ func (s *supervisor) noteEarlySignals() {
 	for _, early := range s.relay.takeOwn() {
 		if slices.ContainsFunc(s.processes(), func(p process) bool { return p.handles(early) }) {
 			s.relay.note(early, atWitness)
+		} else if asksToEnd(early) { // the parent may not have it
+			s.deliver(sighting{signal: early, by: atSupervisor})
 		}
 	}
 }

@@ -122,6 +122,8 @@ func (s *supervisor) obey(o order) {
 		s.relay.parentHasRun()
 	case orderForward:
 		s.relay.note(o.Signal, atParent)
+	case orderProbed:
+		s.relay.parentHasAnswered()
 	case orderStop:
 		s.relay.awaitStragglers() // a signal to the group may be the reason for the order
 		s.handle(stopOrdered)
@@ -156,7 +158,7 @@ func (s *supervisor) act() {
 	s.checkRest()
 	s.checkTime()
 	s.tree.track()
-	s.deliverAll(s.relay.takeDue())
+	s.deliverAll(s.relay.takeDue(s.probeParent))
 	awaitsWitness := s.state == deciding && s.isEmpty
 	if s.tree.command == 0 && s.relay.isIdle() && !awaitsWitness {
 		s.handle(s.verdict())
@@ -166,6 +168,13 @@ func (s *supervisor) act() {
 		s.askToStop()
 	case killing:
 		s.killAgain()
+	}
+}
+
+// probeParent asks whether the parent got a TERM, unless the kernel has yet to deliver one.
+func (s *supervisor) probeParent() {
+	if parent := (process{pid: os.Getppid()}); !parent.hasPending(syscall.SIGTERM) {
+		s.report(reportProbe, "")
 	}
 }
 
