@@ -35,10 +35,9 @@ type Fence struct {
 // It stops the command when a higher token comes or the caller goes away.
 func (f *Fence) Execute(ctx context.Context, claim Claim, command supervise.Config, files [3]*os.File) error {
 	supervise.Survive(syscall.SIGPIPE) // the job must still be stopped when its caller has gone
-	caller, stop := supervise.WithCaller(context.Background(), errCallerGone, files[1], files[2])
+	caller, ctx, stop := supervise.WatchCaller(ctx, errCallerGone, files[1], files[2])
 	defer stop()
-	ctx, cancel := context.WithCancelCause(ctx)
-	context.AfterFunc(caller, func() { cancel(context.Cause(caller)) })
+	command.Caller = caller
 
 	var err error
 	if f.store, err = openStore(f.Dir, f.Name); err != nil {
@@ -61,7 +60,7 @@ func (f *Fence) Execute(ctx context.Context, claim Claim, command supervise.Conf
 	}
 	switch err := process.Start(ctx, command); {
 	case err == nil:
-		return f.watch(caller, claim, process, command.Args[0])
+		return f.watch(claim, process, command)
 	case supervise.IsCommandError(err):
 		return advice.CannotStart(err)
 	default:
@@ -94,7 +93,8 @@ func (f *Fence) enter(ctx context.Context, j job) (leave func(), err error) {
 
 // awaitOlderJobs returns nil when no job is left that must not run beside claim.
 func (f *Fence) awaitOlderJobs(ctx context.Context, claim Claim) error {
-	var saidAt time.Time
+	var sayAt time.Time
+	pause := noticeDelay // it grows, so that an early reminder names what has outlived the stop signal
 	for {
 		others, err := f.jobsAgainst(ctx, claim)
 		if err != nil {
@@ -107,8 +107,9 @@ func (f *Fence) awaitOlderJobs(ctx context.Context, claim Claim) error {
 		if len(others) == 0 {
 			return nil
 		}
-		if time.Since(saidAt) >= reminderInterval {
-			saidAt = time.Now()
+		if time.Now().After(sayAt) {
+			sayAt = time.Now().Add(pause)
+			pause = min(2*pause, reminderInterval)
 			for _, j := range others {
 				j.wake()
 			}
@@ -143,19 +144,29 @@ func (f *Fence) higherToken(claim Claim) uint64 {
 }
 
 // watch returns when the job is over.
-func (f *Fence) watch(caller context.Context, claim Claim, process *supervise.Process, program string) error {
+func (f *Fence) watch(claim Claim, process *supervise.Process, command supervise.Config) error {
+	program := command.Args[0]
+	stopForCaller := func() error {
+		<-process.Stop()
+		return fmt.Errorf("%s was stopped: %w", program, errCallerGone)
+	}
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-process.Done():
+			if process.Rest() != "" && command.Caller.Check() != nil { // it may have died of its closed output
+				return stopForCaller()
+			}
+			if !isFence(command.Args) { // the inner fence has named the same processes
+				f.sayRest(process)
+			}
 			if code := process.Outcome().ExitCode(); code != exit.OK {
 				return exit.Silent(code)
 			}
 			return nil
-		case <-caller.Done():
-			<-process.Stop()
-			return fmt.Errorf("%s was stopped: %w", program, errCallerGone)
+		case <-command.Caller.Gone():
+			return stopForCaller()
 		case <-ticker.C:
 			if higher := f.higherToken(claim); higher != 0 {
 				<-process.Stop()
@@ -163,6 +174,19 @@ func (f *Fence) watch(caller context.Context, claim Claim, process *supervise.Pr
 					program, higher, render.Name(f.Name), claim.Token))
 			}
 		}
+	}
+}
+
+func isFence(args []string) bool {
+	return len(args) > 1 && filepath.Base(args[0]) == "lockctl" && args[1] == "fence"
+}
+
+// sayRest names the processes that a command has left. After a success, that warns of what a cancellation would do.
+func (f *Fence) sayRest(process *supervise.Process) {
+	process.SayRestOfFailure()
+	if process.Outcome().ExitCode() == exit.OK && process.Rest() != "" {
+		f.Out.Say("warning: the command left %s running. A job that is cancelled or loses its lock is stopped with "+
+			"its daemons, so start them through a service manager such as systemd", process.Rest())
 	}
 }
 

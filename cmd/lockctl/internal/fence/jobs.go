@@ -1,6 +1,7 @@
 package fence
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"lockd/cmd/lockctl/internal/supervise"
 )
 
 // job is the content of a job's file. It has no arguments, which may be secret.
@@ -33,11 +36,15 @@ func (j job) String() string {
 	if u, err := user.LookupId(account); err == nil {
 		account = u.Username
 	}
+	processes := supervise.DescribeJob(j.PID, j.path)
 	if errors.Is(syscall.Kill(j.PID, 0), syscall.ESRCH) {
-		return fmt.Sprintf("the children of %s with token %d (user %s, processes that have %s open)",
-			j.Program, j.Token, account, j.path)
+		return fmt.Sprintf("the children of %s with token %d (user %s): %s",
+			j.Program, j.Token, account, cmp.Or(processes, "processes that have "+j.path+" open"))
 	}
-	return fmt.Sprintf("%s with token %d (user %s, below pid %d)", j.Program, j.Token, account, j.PID)
+	if processes != "" {
+		return fmt.Sprintf("%s of the job with token %d (user %s)", processes, j.Token, account)
+	}
+	return fmt.Sprintf("%s or its children with token %d (user %s, below pid %d)", j.Program, j.Token, account, j.PID)
 }
 
 // wake continues the job's lockctl, which cannot notice a higher token while it is paused.

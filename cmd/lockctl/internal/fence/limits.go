@@ -11,6 +11,6 @@ const (
 	pollInterval = 50 * time.Millisecond
 	// noticeDelay is how long a job waits for the lock of the files before it says so.
 	noticeDelay = 2 * time.Second
-	// reminderInterval is how often a job says again what it waits for.
+	// reminderInterval is the longest pause before a job says again what it waits for.
 	reminderInterval = 30 * time.Second
 )

@@ -41,8 +41,8 @@ type execution struct {
 	cluster   *client.Client
 	guard     *client.Guard
 	grantedAt time.Time
-	// parentEnded is nil without --with-parent.
-	parentEnded <-chan struct{}
+	// parent is nil without --with-parent.
+	parent *supervise.Caller
 	// mustExpire says that a failure may not have reached the cluster. Closing the session would then
 	// release a lock that is to be kept, and its expiry keeps it.
 	mustExpire bool
@@ -61,7 +61,7 @@ func Execute(ctx context.Context, host Host, o *Options) error {
 	}
 	if o.WithParent {
 		var stop func()
-		ctx, stop = x.bindToParent(ctx)
+		x.parent, ctx, stop = supervise.WatchCaller(ctx, errParentEnded, x.sshOutput())
 		defer stop()
 	}
 	err := x.lockAndRun(ctx)
@@ -76,17 +76,13 @@ func Execute(ctx context.Context, host Host, o *Options) error {
 	return errors.Join(err, x.status.write())
 }
 
-// bindToParent returns a context that also ends with the process that started lockctl.
-func (x *execution) bindToParent(ctx context.Context) (context.Context, func()) {
+// sshOutput returns stdout if it leads to sshd, and else nil. "| head" closes a pipe, too.
+func (x *execution) sshOutput() *os.File {
 	output, _ := x.Out.Stdout.(*os.File)
-	if !supervise.LeadsToSSH(output) { // "| head" closes a pipe, too
-		output = nil
+	if !supervise.LeadsToSSH(output) {
+		return nil
 	}
-	caller, stop := supervise.WithCaller(context.Background(), errParentEnded, output)
-	x.parentEnded = caller.Done()
-	ctx, cancel := context.WithCancelCause(ctx)
-	context.AfterFunc(caller, func() { cancel(context.Cause(caller)) })
-	return ctx, stop
+	return output
 }
 
 func (x *execution) lockAndRun(ctx context.Context) error {
@@ -271,7 +267,7 @@ func (x *execution) processConfig() supervise.Config {
 	}
 	variables = append(variables, x.Env.LabelVariables(labels, x.Where != nil)...)
 	config := supervise.Config{
-		Path: x.Path, Args: x.Command, Env: x.Env.With(variables),
+		Path: x.Path, Args: x.Command, Env: x.Env.With(variables), Caller: x.parent,
 		Policy: x.Policy, Say: x.Out.Say, Holds: "the lock", Verbose: x.Verbose || x.Out.ErrScreen.Width > 0,
 	}
 	if !x.ContinueWhenLost {
@@ -307,10 +303,13 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 			if process.Outcome().Overdue {
 				return commandOverdue
 			}
+			if process.Rest() != "" && x.parent.Check() != nil { // CMD may have died of its closed output
+				return parentEnded
+			}
 			return commandEnded
 		case <-maxHold:
 			return maxHoldOver
-		case <-x.parentEnded:
+		case <-x.parent.Gone():
 			return parentEnded
 		case <-lost:
 			if !x.ContinueWhenLost {
@@ -326,6 +325,7 @@ func (x *execution) awaitEnd(process *supervise.Process) endReason {
 func (x *execution) stop(process *supervise.Process, why endReason) (survivors string) {
 	switch why {
 	case commandEnded:
+		process.SayRestOfFailure()
 		return ""
 	case lockLost:
 		return process.Abort(x.killAfterLoss())

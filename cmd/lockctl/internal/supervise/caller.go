@@ -13,24 +13,51 @@ import (
 	"lockd/internal/chans"
 )
 
-// WithCaller returns a context that is cancelled with cause when the caller of this program has gone: when
-// the parent process has exited, or one of outputs has lost its reader. Only the latter happens to a
-// command on a shared ssh connection, whose sshd lives on. An output may be nil.
-func WithCaller(ctx context.Context, cause error, outputs ...*os.File) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	parent := os.Getppid()
-	look := func() {
-		if os.Getppid() != parent || slices.ContainsFunc(outputs, hasHungUp) {
-			cancel(cause)
-		}
-	}
-	look()
+// A Caller is what has started this program. It has gone when the parent process has exited, or an output has lost its
+// reader. Only the latter happens to a command on a shared ssh connection, whose sshd lives on. A nil Caller never goes.
+type Caller struct {
+	parent  int
+	outputs []*os.File
+	cause   error
+	gone    chan struct{}
+}
+
+// WatchCaller polls for the caller until stop is called. Once it has gone, watched is cancelled with cause. An output
+// may be nil.
+func WatchCaller(ctx context.Context, cause error, outputs ...*os.File,
+) (c *Caller, watched context.Context, stop func()) {
+	c = &Caller{parent: os.Getppid(), outputs: outputs, cause: cause, gone: make(chan struct{})}
+	watched, cancel := context.WithCancelCause(ctx)
+	polling, stop := context.WithCancel(context.Background()) // a job may outlive the signal that cancels ctx
 	go func() {
-		for chans.Sleep(ctx, callerInterval) {
-			look()
+		for c.Check() == nil {
+			if !chans.Sleep(polling, callerInterval) {
+				return
+			}
 		}
+		cancel(cause)
+		close(c.gone)
 	}()
-	return ctx, func() { cancel(nil) }
+	return c, watched, stop
+}
+
+// Check returns the cause if the caller has gone. Unlike Gone, it is never late.
+func (c *Caller) Check() error {
+	if c == nil {
+		return nil
+	}
+	if os.Getppid() != c.parent || slices.ContainsFunc(c.outputs, hasHungUp) {
+		return c.cause
+	}
+	return nil
+}
+
+// Gone is closed when a poll finds that the caller has gone.
+func (c *Caller) Gone() <-chan struct{} {
+	if c == nil {
+		return nil
+	}
+	return c.gone
 }
 
 // LeadsToSSH reports whether stdout is the one that sshd gave to this session. stdout may be nil.

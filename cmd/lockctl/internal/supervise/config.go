@@ -14,6 +14,8 @@ type Config struct {
 	// TimeLeft returns how long the job may still run before it must get SIGKILL. If it is nil, the job
 	// has no deadline.
 	TimeLeft func() time.Duration
+	// Caller must still be there when the command starts. It may be nil.
+	Caller *Caller
 	// Say tells the user what is killed, what goes on and what the job waits for.
 	Say func(format string, args ...any)
 	// Holds is what keeps the next job waiting, such as "the lock", for those messages.

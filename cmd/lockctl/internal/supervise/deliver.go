@@ -66,20 +66,6 @@ func (s *supervisor) deliver(seen sighting) {
 	}
 }
 
-// noteMeaning records what a signal means for the processes that the command will leave.
-func (s *supervisor) noteMeaning(seen sighting) {
-	isHangUp := seen.reachedGroup() || hasHungUp(s.terminal)
-	switch {
-	case seen.signal == syscall.SIGHUP && !isHangUp:
-		s.gotReload = s.gotReload || s.state != waiting
-	case asksToEnd(seen.signal):
-		s.outcome.Cancelled = true
-		if s.state == waiting && s.outcome.ExitCode() == 0 { // the job has not succeeded, although its command has
-			s.outcome.Status = syscall.WaitStatus(seen.signal)
-		}
-	}
-}
-
 // commandGroup returns the command's process group, which it may have changed.
 func (s *supervisor) commandGroup(all []process) int {
 	if i := slices.IndexFunc(all, func(p process) bool { return p.pid == s.tree.command }); i >= 0 {
@@ -98,9 +84,11 @@ func (s *supervisor) countsUntil(p process, signal syscall.Signal) time.Duration
 	case signal == syscall.SIGHUP: // a server only reloads, so it needs the stop signal before SIGKILL
 		return uptime() + s.Policy.KillAfter/2
 	}
-	// An interactive program goes on after INT, so it counts only for a stop that begins soon.
-	return uptime() + 2*s.Policy.KillAfter
+	return s.interruptCountsUntil()
 }
+
+// interruptCountsUntil limits an INT or QUIT to a stop that begins soon, because an interactive program continues.
+func (s *supervisor) interruptCountsUntil() time.Duration { return uptime() + 2*s.Policy.KillAfter }
 
 // withoutNestedJobs leaves out other supervisors and all below them. The parent of such a supervisor
 // stays in the list, and passes each signal on.

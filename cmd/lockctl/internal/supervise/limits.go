@@ -21,7 +21,7 @@ const (
 	broadcastDelay = 100 * time.Millisecond
 	// groupDelay is how far apart the witness and this program may report a signal to the process group.
 	groupDelay = time.Second
-	// callerInterval is how often WithCaller looks for the caller.
+	// callerInterval is how often a Caller is checked.
 	callerInterval = 200 * time.Millisecond
 	// killTimeout is how long processes may take to end after SIGKILL, such as one in
 	// the middle of a write to a dead file server.

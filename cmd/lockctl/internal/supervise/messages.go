@@ -70,6 +70,8 @@ const (
 	reportWaiting
 	// reportDetached names the processes that may go on after the job.
 	reportDetached
+	// reportStopping names the processes that a cancelled command has left.
+	reportStopping
 	// reportKilled names the processes that got SIGKILL.
 	reportKilled
 	// reportSurvivors names processes that SIGKILL does not stop.

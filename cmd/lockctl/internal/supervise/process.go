@@ -47,6 +47,8 @@ type Process struct {
 
 	// outcome is that of the last report. It is set before done is closed.
 	outcome atomic.Pointer[Outcome]
+	// rest is set before done is closed, too.
+	rest string
 	// done is closed when the job is detached or finished, and finished when no process is left.
 	done, finished chan struct{}
 	// stuck is closed after survivors was set, which names the processes that SIGKILL does not stop.
@@ -94,13 +96,8 @@ func Prepare(files [3]*os.File, keep *os.File) (*Process, error) {
 
 // WhileWaiting returns the context in which to wait before Start. A signal to the supervisor cancels it, too.
 func (p *Process) WhileWaiting(ctx context.Context) context.Context {
-	return alsoUntil(ctx, p.cancelled)
-}
-
-// alsoUntil returns a child of ctx that is also cancelled with other, and then has the same cause.
-func alsoUntil(ctx, other context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(ctx)
-	context.AfterFunc(other, func() { cancel(context.Cause(other)) })
+	context.AfterFunc(p.cancelled, func() { cancel(context.Cause(p.cancelled)) })
 	return ctx
 }
 
@@ -111,8 +108,8 @@ func (p *Process) noteSupervisorStatus(status syscall.WaitStatus) {
 	}
 }
 
-// Start starts the command. From now on signals go to the command. If ctx is done before that, Start returns its
-// cause.
+// Start starts the command. From now on signals go to the command. If ctx is done before that, or the caller has
+// gone, Start returns the cause.
 func (p *Process) Start(ctx context.Context, config Config) error {
 	p.config = config
 	p.prepared.Wait()
@@ -121,7 +118,7 @@ func (p *Process) Start(ctx context.Context, config Config) error {
 			chans.TrySend(p.signals, s)
 		}
 	}
-	if err := context.Cause(ctx); err != nil {
+	if err := cmp.Or(context.Cause(ctx), config.Caller.Check()); err != nil {
 		return err
 	}
 	p.restoreTerminal = saveTerminal(p.files[0], p.files[1])

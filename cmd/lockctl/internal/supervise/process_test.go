@@ -38,7 +38,7 @@ func shellConfig(t *testing.T, script string) Config {
 		Path: path, Args: []string{"sh", "-c", script}, Env: os.Environ(),
 		Policy: Policy{StopSignal: syscall.SIGTERM, KillAfter: time.Minute},
 		Say: func(format string, args ...any) {
-			if !strings.HasPrefix(format, "killed") && !strings.Contains(format, "still run") {
+			if !strings.HasPrefix(format, "killed") && !strings.Contains(format, "was cancelled") {
 				t.Errorf(format, args...)
 			}
 		},

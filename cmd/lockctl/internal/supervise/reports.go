@@ -36,12 +36,10 @@ func (p *Process) handle(r report) {
 		if code != 0 || p.config.Verbose {
 			say("%s exited with %d. lockctl keeps %s until these have exited: %s", program, code, p.config.Holds, r.Processes)
 		}
+	case reportStopping:
+		say("%s was cancelled, so lockctl stops what it has left: %s", program, r.Processes)
 	case reportDetached:
-		if code != 0 {
-			say("%s exited with %d, and these still run: %s. The next job may start beside them. "+
-				"To wait for them, add --wait-all",
-				program, code, r.Processes)
-		}
+		p.rest = r.Processes
 		close(p.done)
 	case reportKilled:
 		if r.Outcome.Overdue || p.aborted.Load() {
@@ -59,6 +57,20 @@ func (p *Process) handle(r report) {
 		if !isClosed(p.done) {
 			close(p.done)
 		}
+	}
+}
+
+// Rest waits until the job is over, and names the processes that were allowed to stay. It returns "" if there are none.
+func (p *Process) Rest() string {
+	<-p.done
+	return p.rest
+}
+
+// SayRestOfFailure names the Rest of a command that has failed. It is for a caller that does not stop them.
+func (p *Process) SayRestOfFailure() {
+	if code := p.Outcome().ExitCode(); code != 0 && p.rest != "" {
+		p.config.Say("%s exited with %d, and these still run: %s. The next job may start beside them. "+
+			"To wait for them, add --wait-all", p.config.Args[0], code, p.rest)
 	}
 }
 

@@ -43,6 +43,7 @@ func RunSupervisor(args []string) error {
 	Survive(syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGPIPE)
 	s.relay.listen()
 	adoptOrphans()
+	runtime.LockOSThread() // the command ends with this thread: see commandAttributes
 	setName(supervisorName)
 	if ok, err := s.awaitLaunch(); !ok {
 		return err
@@ -101,7 +102,6 @@ func (s *supervisor) receiveLaunch() bool {
 
 // start starts the command and the witness, and leaves the caller's process group.
 func (s *supervisor) start() error {
-	runtime.LockOSThread() // the command ends with this thread: see commandAttributes
 	s.terminal, _ = os.Open("/dev/tty")
 	attributes := commandAttributes()
 	attributes.Setpgid = s.terminal == nil && !hasProc() // nothing else would find all its processes

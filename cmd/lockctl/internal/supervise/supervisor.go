@@ -25,18 +25,17 @@ type supervisor struct {
 	terminal    *os.File
 	callerGroup int
 
-	tree   *tree
-	relay  *relay
-	asked  stopRequests
-	killer killer
+	tree    *tree
+	relay   *relay
+	asked   stopRequests
+	history signalHistory
+	killer  killer
 
 	// state changes only in handle.
 	state   state
 	outcome Outcome
 	// isEmpty says that no process is left.
 	isEmpty bool
-	// gotReload says that the job got a HUP that was no hang-up.
-	gotReload bool
 	// isAborted says that the job has lost its right to run, so nothing delays the stop signal.
 	isAborted bool
 	// killAt is when a stop turns to SIGKILL, or 0 before a stop.
@@ -49,6 +48,7 @@ func newSupervisor(parent link) *supervisor {
 	return &supervisor{
 		parent: parent, orders: make(chan order), statuses: make(chan childStatus), callerGroup: syscall.Getpgrp(),
 		relay: newRelay(), asked: make(stopRequests), state: running,
+		history: signalHistory{interrupted: make(stopRequests)},
 	}
 }
 
@@ -97,6 +97,9 @@ func (s *supervisor) handle(e event) {
 		s.relay.dismissWitness()
 		s.report(reportDetached, describe(s.processes()))
 	case stopping:
+		if e == jobCancelled && !s.isEmpty {
+			s.report(reportStopping, describe(s.processes()))
+		}
 		s.killWithin(groupDelay + s.Policy.KillAfter) // even if a stream of signals holds askToStop up
 	case killing:
 		s.relay.dismissWitness()
@@ -176,18 +179,6 @@ func (s *supervisor) probeParent() {
 	if parent := (process{pid: os.Getppid()}); !parent.hasPending(syscall.SIGTERM) {
 		s.report(reportProbe, "")
 	}
-}
-
-// verdict says what the processes are that the command has left.
-func (s *supervisor) verdict() event {
-	failedAfterHUP := s.gotReload && s.outcome.ExitCode() != 0
-	switch {
-	case s.outcome.Cancelled, failedAfterHUP, s.outcome.Status.Signaled():
-		return jobCancelled
-	case s.Policy.WaitAll:
-		return restIsWork
-	}
-	return restMayStay
 }
 
 // checkRest finishes a job that has no process left.

@@ -45,7 +45,10 @@ func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) } 
 
 // setName sets the name that ps and top show, which has at most 15 bytes. It would be "exe"
 // otherwise.
-func setName(name string) { _ = os.WriteFile("/proc/self/comm", []byte(name), 0) }
+func setName(name string) {
+	_ = os.WriteFile("/proc/self/comm", []byte(name), 0)
+	_ = os.WriteFile("/proc/thread-self/comm", []byte(name), 0) // the witness inherits this one
+}
 
 // publishEnvironment keeps the command's environment where LostVariable finds it, until this process ends.
 func publishEnvironment(env []string) {
