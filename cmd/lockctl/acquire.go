@@ -198,10 +198,21 @@ func checkThrough(c *cli.Context, refs []string) error {
 }
 
 // sendAcquire sends ask, nested in the run that this process runs under.
-func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire) (*api.LockAcquired, error) {
-	got, err := nestedIn(a.env.OuterRun(ask.RunID), func(outer string) (*api.LockAcquired, error) {
-		ask.OuterRunID = outer
-		return r.cluster.LockAcquire(ctx, ask)
+func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire, isNewRun bool,
+) (got *api.LockAcquired, err error) {
+	q := &acquisition{request: r, run: ask.RunID, isNewRun: isNewRun}
+	err = q.send(ctx, func(ctx context.Context) (granted []api.Name, err error) {
+		got, err = nestedIn(a.env.OuterRun(ask.RunID), func(outer string) (*api.LockAcquired, error) {
+			ask.OuterRunID = outer
+			return r.cluster.LockAcquire(ctx, ask)
+		})
+		if err != nil {
+			return nil, err
+		}
+		for _, l := range got.Locks {
+			granted = append(granted, api.Name{Ref: l.Ref})
+		}
+		return granted, nil
 	})
 	if err != nil {
 		return got, err
@@ -212,6 +223,19 @@ func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire) 
 		}
 	}
 	return got, nil
+}
+
+// sendKeyAcquire is sendAcquire for a key.
+func (a *app) sendKeyAcquire(ctx context.Context, r *request, ask api.KeyAcquire) (got *api.KeyAcquired, err error) {
+	q := &acquisition{request: r, run: ask.RunID}
+	err = q.send(ctx, func(ctx context.Context) (granted []api.Name, err error) {
+		got, err = nestedIn(a.env.OuterRun(ask.RunID), func(outer string) (*api.KeyAcquired, error) {
+			ask.OuterRunID = outer
+			return r.cluster.KeyAcquire(ctx, ask)
+		})
+		return []api.Name{{Key: ask.Key}}, err
+	})
+	return got, err
 }
 
 // nestedIn calls acquire with the outer run, and without it if the cluster is too old for that.

@@ -101,13 +101,9 @@ func (a *app) acquirePersistent(ctx context.Context, r *request, ask api.LockAcq
 			return why.HoldNotice(ctx, r.cluster, ask.RunID)
 		})
 	}
-	got, err := a.sendAcquire(ctx, r, ask)
+	got, err := a.sendAcquire(ctx, r, ask, isNewRun)
 	stopNotices()
-	cause, interrupted := errors.AsType[exit.Interrupted](context.Cause(ctx))
-	switch {
-	case interrupted && err != nil && withdraw(ctx, r, ask.RunID, isNewRun):
-		return nil, cause
-	case ask.Extend:
+	if ask.Extend {
 		return got, err
 	}
 	return got, advice.MayHoldReferences(err, ask, isNewRun, "release")
@@ -187,26 +183,4 @@ func (a *app) outlastJob(ctx context.Context, r *request, ask api.LockAcquire) (
 	}
 	a.out.Say("run %s goes on with this lock, and it stays held when the job ends", ask.RunID)
 	return got, nil
-}
-
-// withdraw ends the request of a "hold" that was interrupted, which could otherwise be granted later, for
-// good. It reports whether nothing of the request is left.
-func withdraw(ctx context.Context, r *request, run string, isNewRun bool) bool {
-	ctx, cancel := withTimeout(context.WithoutCancel(ctx), r.Context, 0)
-	defer cancel()
-	state, err := r.cluster.RunGet(ctx, run, client.Most(1))
-	if err != nil || state.Request == nil {
-		return false // it was granted, or is still on its way
-	}
-	if isNewRun {
-		_, err = r.cluster.RunRelease(ctx, run)
-		return err == nil
-	}
-	// The run may hold other locks. The session is the request's own, and is gone after a grant.
-	session, err := r.cluster.SessionGet(ctx, state.Request.Session)
-	if err != nil || !session.Private || session.Holds > 0 {
-		return false
-	}
-	_, err = r.cluster.SessionClose(ctx, session.ID)
-	return err == nil
 }

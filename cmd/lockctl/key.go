@@ -37,11 +37,7 @@ func (a *app) keyAcquire() *cli.Command {
 			if _, err := a.avoidOuterLocks(ctx, r, run, locks.Key); err != nil {
 				return err
 			}
-			ask := keyRequest(r.Context, r.args[0])
-			got, err := nestedIn(a.env.OuterRun(run), func(outer string) (*api.KeyAcquired, error) {
-				ask.OuterRunID = outer
-				return r.cluster.KeyAcquire(ctx, ask)
-			})
+			got, err := a.sendKeyAcquire(ctx, r, keyRequest(r.Context, r.args[0]))
 			if err != nil {
 				return advice.MayBeHeld(err, "key", "release", r.args[0], "--run-id", run)
 			}

@@ -63,7 +63,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 		return err
 	}
 	ask = ask.Selecting(ask.Where)
-	got, err := a.sendAcquire(ctx, r, ask)
+	got, err := a.sendAcquire(ctx, r, ask, r.String("run-id") == "")
 	if err != nil {
 		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
 	}

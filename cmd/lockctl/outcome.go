@@ -14,6 +14,9 @@ import (
 
 // A script reports the outcome of its work when it releases its lock (rule 29).
 
+// unfinished is the outcome of work that never began.
+var unfinished = api.Failed{Unfinished: true}
+
 func failureFlag() cli.Flag {
 	return &cli.StringFlag{Name: "failure", Usage: "record a failure, with `TEXT` for the history and the next holder"}
 }

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/internal/chans"
+)
+
+// withdrawInterval is how often an interrupted acquire looks for its request, which may still be on its way.
+const withdrawInterval = 100 * time.Millisecond
+
+// An acquisition is one acquire of "hold", "lock acquire" or "key acquire". Its request and its holds outlive lockctl
+// (rule 9), so lockctl must take them back after a signal.
+type acquisition struct {
+	*request
+	run string
+	// isNewRun says that the run holds nothing else.
+	isNewRun bool
+	// heldBefore has the run's earlier holds, which must stay. It is nil if they are unknown.
+	heldBefore *api.RunState
+}
+
+// send calls acquire, which returns the granted names. After a signal it returns an exit.Interrupted if nothing of the
+// acquire is left, and else client.ErrOutcomeUnknown.
+func (q *acquisition) send(ctx context.Context, acquire func(context.Context) ([]api.Name, error)) error {
+	// The call outlasts a signal, because only its response tells whether the request was granted first.
+	call, cancel := withTimeout(context.WithoutCancel(ctx), q.Context, q.Duration("wait"))
+	defer cancel()
+	if err := q.readEarlierHolds(ctx); err != nil {
+		return err
+	}
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	signalled, withdrawn := q.Context.Context, make(chan struct{})
+	stop := context.AfterFunc(signalled, func() {
+		defer close(withdrawn)
+		q.withdrawDuring(call)
+		cancel()
+	})
+	granted, err := acquire(call)
+	if stop() {
+		return err
+	}
+	cancel()
+	<-withdrawn
+	cause := context.Cause(signalled)
+	isLeft := errors.Is(err, client.ErrOutcomeUnknown)
+	if err == nil {
+		isLeft = !q.giveBack(ctx, granted)
+	}
+	if isLeft {
+		return fmt.Errorf("%s: %w", cause.Error(), client.ErrOutcomeUnknown)
+	}
+	return cause
+}
+
+// readEarlierHolds sets heldBefore. A try is too short to be worth that read.
+func (q *acquisition) readEarlierHolds(ctx context.Context) (err error) {
+	switch {
+	case q.isNewRun:
+		q.heldBefore = new(api.RunState)
+	case q.Duration("wait") > 0:
+		q.heldBefore, err = q.cluster.RunGet(ctx, q.run, client.Most(math.MaxInt))
+	}
+	return err
+}
+
+// withdrawDuring takes the run's request out of the queue until call is done, or for --timeout.
+func (q *acquisition) withdrawDuring(call context.Context) {
+	ctx, cancel := withTimeout(call, q.Context, 0)
+	defer cancel()
+	for {
+		if q.Duration("wait") > 0 {
+			_ = q.withdraw(ctx) // the response to the call shows what has happened
+		}
+		if !chans.Sleep(ctx, withdrawInterval) {
+			return
+		}
+	}
+}
+
+func (q *acquisition) withdraw(ctx context.Context) error {
+	state, err := q.cluster.RunGet(ctx, q.run, client.Most(1))
+	if err != nil || state.Request == nil {
+		return err
+	}
+	waiting := state.Request
+	if waiting.Key != "" {
+		return q.releaseKey(ctx, waiting.Key)
+	}
+	ask := api.LockRelease{RunID: q.run, Withdraw: true}
+	for _, want := range waiting.Refs {
+		ask.Refs = append(ask.Refs, api.LockGive{Ref: want.Ref})
+	}
+	_, err = q.cluster.LockRelease(ctx, ask)
+	if !isTooOldFor(err, "withdraw") {
+		return err
+	}
+	session, err := q.cluster.SessionGet(ctx, waiting.Session)
+	if err == nil && session.Private && session.Holds == 0 {
+		_, err = q.cluster.SessionClose(ctx, session.ID)
+	}
+	return err
+}
+
+// giveBack releases the granted names that the run did not hold before, and reports whether they are free.
+func (q *acquisition) giveBack(ctx context.Context, granted []api.Name) bool {
+	if q.heldBefore == nil {
+		return false
+	}
+	ctx, cancel := withTimeout(context.WithoutCancel(ctx), q.Context, 0)
+	defer cancel()
+	ask := api.LockRelease{RunID: q.run, Session: q.String("session"), Failed: unfinished}
+	var err error
+	for _, name := range granted {
+		isOfName := func(h api.NamedHold) bool { return h.Key == name.Key && h.Ref == name.Ref }
+		switch {
+		case slices.ContainsFunc(q.heldBefore.Holds, isOfName):
+		case name.Key != "":
+			err = q.releaseKey(ctx, name.Key)
+		default:
+			ask.Refs = append(ask.Refs, api.LockGive{Ref: name.Ref})
+		}
+	}
+	if len(ask.Refs) > 0 {
+		_, err = sendRelease(ctx, q.cluster, ask)
+	}
+	return err == nil || errors.Is(err, client.ErrNotHeld)
+}
+
+// releaseKey withdraws the request for key, or releases it if it has just been granted.
+func (q *acquisition) releaseKey(ctx context.Context, key string) error {
+	ask := api.KeyRelease{Key: key, RunID: q.run, Session: q.String("session"), Failed: unfinished}
+	_, err := sendKeyRelease(ctx, q.cluster, ask)
+	return err
+}
