@@ -200,9 +200,13 @@ func checkThrough(c *cli.Context, refs []string) error {
 // sendAcquire sends ask, nested in the run that this process runs under.
 func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire, isNewRun bool,
 ) (got *api.LockAcquired, err error) {
+	outer, err := a.env.OuterRun(ctx, r.cluster, ask.RunID)
+	if err != nil {
+		return nil, err
+	}
 	q := &acquisition{request: r, run: ask.RunID, isNewRun: isNewRun}
 	err = q.send(ctx, func(ctx context.Context) (granted []api.Name, err error) {
-		got, err = nestedIn(a.env.OuterRun(ask.RunID), func(outer string) (*api.LockAcquired, error) {
+		got, err = nestedIn(outer, func(outer string) (*api.LockAcquired, error) {
 			ask.OuterRunID = outer
 			return r.cluster.LockAcquire(ctx, ask)
 		})
@@ -227,9 +231,13 @@ func (a *app) sendAcquire(ctx context.Context, r *request, ask api.LockAcquire, 
 
 // sendKeyAcquire is sendAcquire for a key.
 func (a *app) sendKeyAcquire(ctx context.Context, r *request, ask api.KeyAcquire) (got *api.KeyAcquired, err error) {
+	outer, err := a.env.OuterRun(ctx, r.cluster, ask.RunID)
+	if err != nil {
+		return nil, err
+	}
 	q := &acquisition{request: r, run: ask.RunID}
 	err = q.send(ctx, func(ctx context.Context) (granted []api.Name, err error) {
-		got, err = nestedIn(a.env.OuterRun(ask.RunID), func(outer string) (*api.KeyAcquired, error) {
+		got, err = nestedIn(outer, func(outer string) (*api.KeyAcquired, error) {
 			ask.OuterRunID = outer
 			return r.cluster.KeyAcquire(ctx, ask)
 		})

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,19 +20,15 @@ import (
 // acquire waits for the lock. Without --wait it fails early if the cluster does not answer:
 // the wait itself has no end.
 func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
-	leader, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.Timeout)
-	defer cancel()
-	// Unlike the question for the leader, this one takes the stream that the lock will use.
-	if _, err := x.cluster.RunGet(leader, "probe", client.Most(1)); err != nil {
-		if errors.As(context.Cause(ctx), new(exit.Interrupted)) {
-			return nil, context.Cause(ctx)
-		}
-		return nil, err
+	outer, err := x.reachCluster(ctx)
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
 	}
-	options := append(slices.Clone(x.ClientOptions), client.OwnSession(), client.NestedIn(x.Env.OuterRun(x.RunID)))
+	options := append(slices.Clone(x.ClientOptions), client.OwnSession(), client.NestedIn(outer))
 	if !x.waitUntil.IsZero() {
 		wait := max(time.Until(x.waitUntil), 0)
 		options = append(options, client.Wait(wait))
+		var cancel context.CancelFunc
 		ctx, cancel = x.WithTimeout(ctx, wait)
 		defer cancel()
 	}
@@ -54,6 +51,17 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 		return nil, context.Cause(ctx) // the end of the session withdraws the request
 	}
 	return guard, err
+}
+
+// reachCluster waits for a leader, and returns the run in which this one is nested.
+func (x *execution) reachCluster(ctx context.Context) (outer string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(x.waitUntil), 0)+x.Timeout)
+	defer cancel()
+	// Unlike the question for the leader, this one takes the stream that the lock will use.
+	if _, err := x.cluster.RunGet(ctx, "probe", client.Most(1)); err != nil {
+		return "", err
+	}
+	return x.Env.OuterRun(ctx, x.cluster, x.RunID)
 }
 
 func (x *execution) lockNames(ctx context.Context, options []client.Option) (*client.Guard, error) {
