@@ -65,7 +65,11 @@ func (a *app) keyRelease() *cli.Command {
 				return err
 			}
 			ask := api.KeyRelease{Key: r.args[0], RunID: run, Token: r.Uint64("token"), Failed: outcomeOf(r.Context)}
+			say := a.checkOutcome(ctx, r, advice.Release{Kind: locks.Key, Names: r.args, Run: run})
 			got, err := sendKeyRelease(ctx, r.cluster, ask)
+			if err == nil {
+				say(got.Kept)
+			}
 			return show(a, keyReleasedTable)(got, err)
 		}),
 	}

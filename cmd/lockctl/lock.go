@@ -159,10 +159,18 @@ func (a *app) releaseAsScript(ctx context.Context, r *request, ask api.LockRelea
 		ask.Session = a.env.Get(lockenv.Session)
 	}
 	ask.Failed = outcomeOf(r.Context)
+	release := advice.Release{Kind: locks.Reference, Run: ask.RunID, NamesSession: ask.Session != ""}
+	for _, give := range ask.Refs {
+		release.Names = append(release.Names, give.Ref)
+	}
+	say := a.checkOutcome(ctx, r, release)
 	got, err := sendRelease(ctx, r.cluster, ask)
 	if errors.Is(err, client.ErrSessionNotFound) { // the run may hold them elsewhere, or else the refusal says more
 		ask.Session = ""
-		return sendRelease(ctx, r.cluster, ask)
+		got, err = sendRelease(ctx, r.cluster, ask)
+	}
+	if err == nil {
+		say(got.Kept)
 	}
 	return got, err
 }

@@ -9,6 +9,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/internal/tooold"
 )
 
@@ -59,4 +60,26 @@ func sendKeyRelease(ctx context.Context, cluster *client.Client, ask api.KeyRele
 		ask.Failed = outcome
 		return cluster.KeyRelease(ctx, ask)
 	})
+}
+
+// checkOutcome must be called before a release. Afterwards, say explains an effect that the script does not expect.
+func (a *app) checkOutcome(ctx context.Context, r *request, release advice.Release) (say func(isKept bool)) {
+	var notes []string
+	if !r.IsSet("failure") {
+		notes = release.Notes(ctx, r.cluster)
+	}
+	return func(isKept bool) {
+		for _, note := range notes {
+			a.out.Say("%s", note)
+		}
+		if isKept {
+			a.out.Say("the lock stays kept. This releases it: %s",
+				advice.ReleaseCommand(release.Kind, release.Run, release.Names...))
+		}
+	}
+}
+
+// sayNoOutcome is for the other commands that release the locks of a job.
+func (a *app) sayNoOutcome(what string) {
+	a.out.Say("%s", advice.NoSuccess(what, `only "lock release" and "key release" report one`))
 }

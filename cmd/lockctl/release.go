@@ -56,6 +56,9 @@ func (a *app) release(ctx context.Context, r *request) error {
 func (a *app) releaseAsPerson(ctx context.Context, r *request, ask api.LockRelease) (*api.LockReleased, error) {
 	ask.Unfinished = r.IsSet("run-id") && releasesJob(ctx, r.cluster, ask)
 	got, err := sendRelease(ctx, r.cluster, ask)
+	if err == nil && ask.Unfinished {
+		a.sayNoOutcome("run " + ask.RunID)
+	}
 	if err != nil || !slices.Contains(a.rememberedRuns(), ask.RunID) {
 		return got, err
 	}

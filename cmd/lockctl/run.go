@@ -102,7 +102,7 @@ func (a *app) runCommand() *cli.Command {
 			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs", Usage: "end CMD after `DURATION`, and exit with 124"},
 			&cli.BoolFlag{Name: "with-parent", Usage: "end CMD when the process that started lockctl ends, such as the shell of a CI job, or sshd"},
 			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` happens to CMD when the lock is lost: stop or continue"},
-			waitAllFlag(), signalFlag(), killAfterFlag("5s, or a quarter of a shorter ttl"), killModeFlag(),
+			waitAllFlag(), signalFlag(), killAfterFlag("3.75s, a quarter of --ttl; at most 5s"), killModeFlag(),
 			&cli.StringFlag{Name: "status-file", Usage: "write what happens to `FILE`, as JSON"},
 			&cli.BoolFlag{Name: "verbose", Usage: "say on stderr when the lock is granted and when CMD ends"},
 		),
@@ -139,7 +139,7 @@ func (a *app) runOptions(c *cli.Context) (*run.Options, error) {
 		ContinueWhenLost: c.String("on-lost") == "continue",
 		StatusFile:       c.String("status-file"), Verbose: c.Bool("verbose"),
 		KeepOnFailure: c.Duration("keep-on-failure"), KeepOn: parseExitCodes(c.String("keep-on")),
-		Where: whereOf(c),
+		Where: whereOf(c), IsHotfix: c.IsSet("through"),
 	}
 	var err error
 	if o.Policy, err = policyOf(c, run.DefaultKillAfter(o.TTL)); err != nil {

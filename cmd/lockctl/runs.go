@@ -34,10 +34,16 @@ func (a *app) runsShow() *cli.Command {
 func (a *app) runsRelease() *cli.Command {
 	return &cli.Command{
 		Name: "release", Usage: "release all that a run of yours holds, and end its waiting", ArgsUsage: "RUN",
-		Description:  `  lockctl runs release "$BUILD_ID"`,
+		Description: `It records neither a success nor a failure.
+
+  lockctl runs release "$BUILD_ID"`,
 		BashComplete: a.complete(completeRuns),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			return show(a, releasedTable("RUN", r.args[0]))(r.cluster.RunRelease(ctx, r.args[0]))
+			got, err := r.cluster.RunRelease(ctx, r.args[0])
+			if err == nil && got.Released > 0 {
+				a.sayNoOutcome("run " + r.args[0])
+			}
+			return show(a, releasedTable("RUN", r.args[0]))(got, err)
 		}),
 	}
 }

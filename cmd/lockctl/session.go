@@ -57,7 +57,11 @@ func (a *app) sessionClose() *cli.Command {
 		Description:  `  lockctl session close "$SESSION"`,
 		BashComplete: a.complete(completeSessions),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
-			return show(a, releasedTable("SESSION", r.args[0]))(r.cluster.SessionClose(ctx, r.args[0]))
+			got, err := r.cluster.SessionClose(ctx, r.args[0])
+			if err == nil && got.Released > 0 {
+				a.sayNoOutcome("session " + r.args[0])
+			}
+			return show(a, releasedTable("SESSION", r.args[0]))(got, err)
 		}),
 	}
 }

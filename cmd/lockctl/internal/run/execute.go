@@ -233,6 +233,7 @@ func (x *execution) releaseAfter(ctx context.Context, outcome supervise.Outcome)
 	}
 	if code == exit.OK && outcome.Cancelled && x.guard.Err() == nil {
 		x.abandon(ctx)
+		x.Out.Say("%s", advice.NoSuccess(x.Command[0], "the job was interrupted by a signal before it exited with 0"))
 		return nil
 	}
 	f := x.failure(code, fmt.Sprint("exited with ", code))

@@ -35,6 +35,8 @@ type Options struct {
 	ExitCodeIfOccupied                                         int
 	// Where is nil unless ClientOptions select resources below the one name, with these conditions.
 	Where []string
+	// IsHotfix says that ClientOptions contain --through.
+	IsHotfix bool
 	// KeepOnFailure is also among ClientOptions. KeepOn is empty if every failure counts for it.
 	KeepOnFailure time.Duration
 	KeepOn        []int

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
@@ -66,6 +67,10 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 	ctx, cancel := forCleanup(ctx, maxReleaseTime)
 	defer cancel()
 	names, _ := x.grants()
+	var notes []string
+	if f == nil && x.mayMissSuccess(names) {
+		notes = advice.Release{Kind: x.Kind, Names: names, Run: x.RunID, NamesSession: true}.Notes(ctx, x.cluster)
+	}
 	err := x.guard.Fail(ctx, f.cause())
 	switch {
 	case errors.Is(err, client.ErrLost):
@@ -75,6 +80,9 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 	case err != nil:
 		x.mustExpire = x.KeepOnFailure > 0 && f != nil && f.counts
 		x.Out.Say("%v", fmt.Errorf("the lock could not be released and stays until its lease ends: %w", err))
+		if f == nil {
+			x.Out.Say("%s has succeeded, but possibly no success is recorded, so the job may run again", x.Command[0])
+		}
 	case x.KeepOnFailure > 0 && f != nil && f.counts:
 		x.status.Kept = true
 		x.Out.Say("%s, so %s is kept for %v. A retry with --run-id %s takes it over, and this releases it: %s",
@@ -82,6 +90,9 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 			advice.ReleaseCommand(x.Kind, x.RunID, names...))
 	case f == nil:
 		x.status.released()
+		for _, note := range notes {
+			x.Out.Say("%s", note)
+		}
 	default:
 		x.status.Kept = x.sayIfKeptAgain(ctx, names)
 		if !x.status.Kept {
@@ -89,6 +100,14 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 		}
 	}
 	return true
+}
+
+// mayMissSuccess spares ordinary jobs the reads of advice.Release.Notes.
+func (x *execution) mayMissSuccess(names []string) bool {
+	isResource := func(name string) bool { return x.guard.LabelsOf(name) != nil }
+	readsResource := x.Want.Mode == api.Shared && slices.ContainsFunc(names, isResource)
+	mayInheritThrough := len(x.Env.OuterRuns()) > 0
+	return readsResource || x.IsHotfix || mayInheritThrough
 }
 
 // sayIfKeptAgain reports whether CMD was a retry, so that an earlier failure still keeps one of the names.

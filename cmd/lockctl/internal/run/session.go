@@ -14,6 +14,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/lockenv"
 	"lockd/cmd/lockctl/internal/render"
@@ -49,7 +50,7 @@ func (k *Keeper) Keep(ctx context.Context, first *api.SessionKept, sent time.Tim
 		if closed == nil && HasEnded(k.Owner) {
 			// The keepalives go on, or the session would expire while the disks stand still.
 			closed = make(chan error, 1)
-			go func() { closed <- closeKeptSession(ctx, k.Cluster, k.Session, ttl) }()
+			go func() { closed <- k.closeSession(ctx, ttl) }()
 		}
 		now := time.Now()
 		if elapsed(sent, now) < pause {
@@ -100,18 +101,21 @@ func (k *Keeper) ExplainEnd(ctx context.Context) error {
 	return nil
 }
 
-// closeKeptSession closes the session. It repeats a command whose outcome is unknown, because a
+// closeSession closes the session. It repeats a command whose outcome is unknown, because a
 // session ends only once.
-func closeKeptSession(ctx context.Context, cluster *client.Client, session string, ttl time.Duration) error {
+func (k *Keeper) closeSession(ctx context.Context, ttl time.Duration) error {
 	ctx, cancel := patience.WithTimeout(ctx, max(ttl, DefaultTimeout), DefaultTimeout, max(ttl, maxReleaseTime))
 	defer cancel()
 	for {
-		_, err := cluster.SessionClose(ctx, session)
+		closed, err := k.Cluster.SessionClose(ctx, k.Session)
 		switch {
+		case err == nil && closed.Released > 0:
+			k.Out.Say("%s", advice.NoSuccess("session "+k.Session, `the script exited without "lockctl lock release"`))
+			return nil
 		case err == nil, errors.Is(err, client.ErrSessionNotFound):
 			return nil
 		case ctx.Err() != nil, !errors.Is(err, client.ErrOutcomeUnknown):
-			return fmt.Errorf("session %s could not be closed, so its locks stay until it expires: %w", session, err)
+			return fmt.Errorf("session %s could not be closed, so its locks stay until it expires: %w", k.Session, err)
 		}
 	}
 }

@@ -42,6 +42,10 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 		if refused.Problem.Removed && x.ExitCodeIfOccupied == exit.OK { // an operator has stopped this work
 			return nil, exit.With(exit.Occupied, errors.New(text))
 		}
+		if refused.Problem.Code == api.CodeSuperseded && x.ExitCodeIfOccupied == exit.OK {
+			x.Out.Say("warning: %s did not run, but -E 0 makes this job look successful. "+
+				"The newer job may still fail or be cancelled, so do not use -E 0 with --latest", x.Command[0])
+		}
 		return nil, exit.With(x.ExitCodeIfOccupied, errors.New(text))
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, exit.Usagef("%s", advice.RefusalText(err))

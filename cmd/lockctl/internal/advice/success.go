@@ -1,0 +1,93 @@
+package advice
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// maxSuccessCheck is how long a release may wait for Release.Notes.
+const maxSuccessCheck = 2 * time.Second
+
+// NoSuccess explains an exit code of 0 that "check --overdue" and --until-success do not count (rule 29).
+func NoSuccess(what, because string) string {
+	return "no success is recorded for " + what + ", because " + because
+}
+
+// A Release is one that is meant to report a success.
+type Release struct {
+	Kind  locks.Kind
+	Names []string
+	Run   string
+	// NamesSession says that the release is sent in the session of the holds.
+	NamesSession bool
+}
+
+// Notes returns a NoSuccess for each name that will not get its success. Call it before the release. It leaves out
+// what it cannot read.
+func (r Release) Notes(ctx context.Context, cluster *client.Client) (notes []string) {
+	ctx, cancel := context.WithTimeout(ctx, maxSuccessCheck)
+	defer cancel()
+	state, err := cluster.RunGet(ctx, r.Run, client.Most(locks.MaxRead))
+	if err != nil {
+		return nil
+	}
+	names := r.Names
+	if r.Kind == locks.Reference {
+		names = locks.Distinct(names)
+	}
+	for _, h := range state.Holds {
+		kind, name := locks.Split(api.Name{Key: h.Key, Ref: h.Ref})
+		if kind != r.Kind || !slices.Contains(names, name) {
+			continue
+		}
+		if because := r.obstacle(ctx, cluster, h); because != "" {
+			notes = append(notes, NoSuccess(render.Name(name), because))
+		}
+	}
+	return notes
+}
+
+// obstacle returns why the release of h is not a success, or "". Readers and persistent holds are not jobs, so they
+// are only worth a note where a success is expected.
+func (r Release) obstacle(ctx context.Context, cluster *client.Client, h api.NamedHold) string {
+	isReader := h.Mode == api.Shared && h.Limit == 0
+	isJob := h.Session != "" && !isReader
+	switch {
+	case !isJob && !expectsSuccess(ctx, cluster, h.Ref):
+		return ""
+	case isReader:
+		return "a --shared lock is not a job"
+	case !isJob:
+		return "a lock without --ttl is not a job"
+	case h.Through != "" && hasKeptFailure(ctx, cluster, h.Ref):
+		return "this job ran with --through, and the earlier failure is still kept"
+	case !r.NamesSession && isSharedSession(ctx, cluster, h.Session):
+		return "it was released from outside its session"
+	}
+	return ""
+}
+
+func expectsSuccess(ctx context.Context, cluster *client.Client, ref string) bool {
+	if ref == "" {
+		return false
+	}
+	list, err := cluster.ResourceList(ctx, ref, nil)
+	expects := func(r api.Resource) bool { return r.Ref == ref && r.Expect != 0 }
+	return err == nil && slices.ContainsFunc(list.Resources, expects)
+}
+
+func hasKeptFailure(ctx context.Context, cluster *client.Client, ref string) bool {
+	state, err := cluster.LockGet(ctx, ref, client.Most(locks.MaxRead))
+	return err == nil && slices.ContainsFunc(state.Holders, func(h api.Hold) bool { return h.Kept && h.Failure != "" })
+}
+
+func isSharedSession(ctx context.Context, cluster *client.Client, id string) bool {
+	session, err := cluster.SessionGet(ctx, id)
+	return err == nil && !session.Private
+}
