@@ -68,7 +68,7 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 	defer cancel()
 	names, _ := x.grants()
 	var notes []string
-	if f == nil && x.mayMissSuccess(names) {
+	if f == nil && x.mayMissSuccess() {
 		notes = advice.Release{Kind: x.Kind, Names: names, Run: x.RunID, NamesSession: true}.Notes(ctx, x.cluster)
 	}
 	err := x.guard.Fail(ctx, f.cause())
@@ -103,11 +103,9 @@ func (x *execution) release(ctx context.Context, f *failure) bool {
 }
 
 // mayMissSuccess spares ordinary jobs the reads of advice.Release.Notes.
-func (x *execution) mayMissSuccess(names []string) bool {
-	isResource := func(name string) bool { return x.guard.LabelsOf(name) != nil }
-	readsResource := x.Want.Mode == api.Shared && slices.ContainsFunc(names, isResource)
+func (x *execution) mayMissSuccess() bool {
 	mayInheritThrough := len(x.Env.OuterRuns()) > 0
-	return readsResource || x.IsHotfix || mayInheritThrough
+	return x.Want.Mode == api.Shared || x.IsHotfix || mayInheritThrough
 }
 
 // sayIfKeptAgain reports whether CMD was a retry, so that an earlier failure still keeps one of the names.
