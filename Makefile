@@ -319,7 +319,7 @@ java-deps:
 		$(foreach p,compiler resources jar,$(MAVEN_PLUGINS)/maven-$p-plugin=libmaven-$p-plugin-java)
 
 lockctl-deps:
-	@scripts/install-tools.sh jq=jq tmux=tmux less=less man=man-db zsh=zsh fish=fish ps=procps script=bsdutils setcap=libcap2-bin
+	@scripts/install-tools.sh jq=jq tmux=tmux less=less man=man-db zsh=zsh fish=fish tcsh=tcsh ps=procps script=bsdutils setcap=libcap2-bin
 
 metrics-deps:
 	@scripts/install-tools.sh promtool=prometheus
@@ -328,4 +328,4 @@ metrics-deps:
 ssh-deps:
 	@if [ ! -e /usr/sbin/sshd ] && [ -w /etc/debian_version ]; then mkdir -p /etc/ssh && touch /etc/ssh/sshd_not_to_be_run && \
 		echo 'Installing sshd. Its service stays off until you remove /etc/ssh/sshd_not_to_be_run.'; fi
-	@scripts/install-tools.sh ssh=openssh-client /usr/sbin/sshd=openssh-server
+	@scripts/install-tools.sh ssh=openssh-client /usr/sbin/sshd=openssh-server rsync=rsync

@@ -14,6 +14,7 @@
 //	cmdline    reads the command line and notices likely mistakes
 //	run        holds a lock while a process runs; supervise stops that process in time
 //	fence      lets only the highest fencing token work on a machine
+//	ssh        puts a fence around the remote line of ssh
 //	why        explains who is in the way
 //	health     judges the cluster, for "status" and "check"
 //	advice     says what to do after an error; exit decides its exit code

@@ -17,7 +17,7 @@ import (
 	"lockd/cmd/lockctl/internal/supervise"
 )
 
-const fenceExample = `lockctl run prod/shop -- sh -c 'exec ssh -S none web1 lockctl fence "$LOCKD_REF" "$LOCKD_FENCE" -- ./deploy.sh'`
+const fenceExample = `lockctl run prod/shop -- sh -c 'exec lockctl fence "$LOCKD_REF" "$LOCKD_FENCE" -- ./write.sh'`
 
 func (a *app) fenceCommand() *cli.Command {
 	return &cli.Command{
@@ -25,7 +25,8 @@ func (a *app) fenceCommand() *cli.Command {
 		ArgsUsage: "NAME TOKEN -- CMD [ARG...]",
 		Description: `"lockctl run" cannot stop a command on another machine. Start it there with "lockctl fence",
 which needs no credentials and no network. It keeps the highest fencing token of each NAME on
-disk. CMD finds NAME and TOKEN in LOCKD_REF and LOCKD_FENCE.
+disk. CMD finds NAME and TOKEN in LOCKD_REF and LOCKD_FENCE. Over ssh, use "lockctl ssh",
+which calls this command for you.
 
 A lower TOKEN exits with 79. A higher one stops the older commands, waits until they are gone,
 and then starts CMD. The older ones exit with 79. Commands with the same TOKEN run together.
@@ -80,7 +81,10 @@ func (a *app) executeFenced(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("lockctl fence: %w", err)
 	}
-	variables := []string{lockenv.Ref + "=" + name, fmt.Sprint(lockenv.Token, "=", claim.Token)}
+	variables := []string{
+		lockenv.Ref + "=" + name, fmt.Sprint(lockenv.Token, "=", claim.Token),
+		a.env.LocksVariable(lockenv.Lock{Name: name, Token: claim.Token, Slot: claim.Slot}),
+	}
 	if claim.Slot != nil {
 		variables = append(variables, fmt.Sprint(lockenv.Slot, "=", *claim.Slot))
 	}
@@ -113,10 +117,11 @@ func claimOf(c *cli.Context) (name string, claim fence.Claim, err error) {
 	switch {
 	case name == "" || token == "": // ssh drops an empty argument
 		return "", claim, exit.Usagef("NAME or TOKEN is empty. A shell may have expanded $LOCKD_FENCE before "+
-			"\"lockctl run\" had set it. Use single quotes:\n  %s", fenceExample)
+			"\"lockctl run\" had set it. Use single quotes:\n  %s\nOver ssh, use:\n  %s",
+			fenceExample, sshExample)
 	case c.NArg() > 2:
 		return "", claim,
-			exit.Usagef("expected NAME and TOKEN, got %q. Over ssh, a NAME with spaces needs a second pair of quotes",
+			exit.Usagef("expected NAME and TOKEN, got %q. Over ssh, use \"lockctl ssh\", which quotes them",
 				c.Args().Slice())
 	case strings.Contains(name+token, "\n"):
 		return "", claim, exit.Usagef("NAME or TOKEN has several lines, because the run holds several references. " +

@@ -14,7 +14,7 @@ func (a *app) sections(args []string) []cmdline.Section {
 	}
 	return []cmdline.Section{
 		{Title: "Take locks", Commands: []*cli.Command{
-			a.runCommand(), a.fenceCommand(), a.holdCommand(), a.releaseCommand(), a.resourceCommand(),
+			a.runCommand(), a.sshCommand(), a.fenceCommand(), a.holdCommand(), a.releaseCommand(), a.resourceCommand(),
 		}},
 		{Title: "Stop work", Commands: []*cli.Command{
 			a.freezeCommand(), a.unfreezeCommand(), a.freezesCommand(), a.breakCommand(), a.promoteCommand(),

@@ -72,8 +72,11 @@ func (a *app) run(ctx context.Context, args []string) int {
 		}
 		return exit.Code(ctx, err)
 	}
-	ctx, stop := exit.Interruptible(ctx)
-	defer stop()
+	if len(args) < 2 || args[1] != "ssh" { // a signal that is caught just before an exec would be lost
+		var stop func()
+		ctx, stop = exit.Interruptible(ctx)
+		defer stop()
+	}
 	err := a.line.Run(ctx, a.root(args...), args)
 	if text := advice.Explain(err); text != "" {
 		a.out.Say("%s", text)

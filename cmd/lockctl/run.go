@@ -68,7 +68,7 @@ may take --kill-after. After a loss it takes the default, unless --ttl is over t
 
 lockctl cannot stop processes of another user: for a job that needs root, run "sudo lockctl
 run", not "lockctl run REF -- sudo". Nor can it stop what a service does for CMD, as with
-docker exec, systemd-run or ssh. For work on another machine, see "lockctl fence".
+docker exec, systemd-run or ssh. For work on another machine, use "lockctl ssh".
 
 If a REF looks like a program, or like the rest of a --reason without quotes, lockctl says on
 stderr what it locks. At a terminal it asks first.

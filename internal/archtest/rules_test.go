@@ -170,6 +170,7 @@ var layers = map[string]layer{
 		outside: []string{xsys},
 		never:   []string{"log", "net"},
 	},
+	ctl + "ssh": {inside: []string{ctl + "lockenv", ctl + "render", ctl + "exit"}, never: []string{"log", "net"}},
 	ctl + "why": {
 		inside: []string{"api", "client", ctl + "advice", ctl + "render", ctl + "locks"}, never: []string{"log"},
 	},

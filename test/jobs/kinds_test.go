@@ -37,6 +37,11 @@ var shapes = []shape{
 	{"ssh", `-- sh -c 'exec ssh web1 ` + fenced + `'`, 1, true},
 	{"ssh-terminal", `-- sh -c 'exec ssh -tt web1 ` + fenced + `'`, 1, true},
 	{"ssh-shared", `-- sh -c 'exec ssh -S $MASTER web1 ` + fenced + `'`, 1, true},
+	{"lockctl-ssh", `-- lockctl ssh --kill-after $FENCE_KILL_AFTER web1 "cd / && $WORK; true"`, 1, true},
+	{"lockctl-ssh-nested", `-- ` + nested + ` -- lockctl ssh --kill-after $FENCE_KILL_AFTER web1 $WORK`, 1, true},
+	// The script dies of SIGPIPE as soon as its caller has gone.
+	{"lockctl-ssh-printing", `-- lockctl ssh --kill-after $FENCE_KILL_AFTER web1 ` +
+		`"set -e; $WORK & while kill -0 \$!; do /bin/echo -n .; sleep 0.01; done"`, 1, true},
 	// As behind a dead link, only the next token tells this job that its caller has gone.
 	{"ssh-unaware", `-- sh -c 'exec ssh web1 ` + fenced + ` ">/dev/null 2>&1; true"'`, 1, true},
 }

@@ -13,11 +13,16 @@ import (
 const (
 	fileTerms = `ref=prod/shop write='sh write.sh' refusal='is refused'; stored() { cat version; }`
 	web1Terms = `ref=prod/shop; stored() { cat $web1/version; }; deploying() { test -e /proc/$(cat $web1/pid); }; `
-	sshTerms  = web1Terms + `write='bash fenced-ssh.sh web1 deploy.sh' refusal='is refused'`
+	sshTerms  = web1Terms + `write='lockctl ssh web1 deploy.sh' refusal='is refused'`
 	// Pipelining saves connections, and hides from the target that the caller has gone.
 	ansibleTerms = web1Terms + `write='sh play.sh' refusal='"rc": 79'
 		echo 'export ANSIBLE_PIPELINING=1 ANSIBLE_SSH_ARGS=-C; exec ansible-playbook -i web1, -e version=$1 deploy.yml' >play.sh`
 )
+
+func startRsync(t *testing.T) []step {
+	needProgram(t, "rsync")
+	return startWeb1(t)
+}
 
 func startAnsible(t *testing.T) []step {
 	needProgram(t, "ansible-playbook")
@@ -31,10 +36,11 @@ var cancelledOverSSH = shellCheck(`
 	lockctl run plain -- ssh web1 deploy.sh 71 2>log
 	touch $web1/finish; await 'stored | grep 70'
 	share_connections; ssh web1 true
-	for flags in '-S none' '-S none -tt' '' -tt; do
-		sed "s/-S none/$flags/" fenced-ssh.sh >variant.sh
-		slowly lockctl run cancelled -- bash variant.sh web1 deploy.sh 72; kill $!; wait
+	for flags in '' -tt; do
+		slowly lockctl run cancelled -- lockctl ssh $flags web1 'cd / && deploy.sh 72; true'; kill $!; wait
 		await '! deploying'
+		slowly lockctl run cancelled -- sh -c "exec ssh $flags"' web1 lockctl fence cancelled $LOCKD_FENCE -- deploy.sh 73'
+		kill $!; wait; await '! deploying'
 	done
 	stored`, "70")
 
@@ -47,12 +53,11 @@ var replacedOverSSH = shellCheck(`
 
 var quotedOverSSH = shellCheck(`
 	name='a "b" $HOME'"'s"
-	lockctl run "$name" -- bash fenced-ssh.sh web1 sh -c 'echo "$LOCKD_REF, $0"' "$name" 2>log
+	lockctl run "$name" -- lockctl ssh web1 'echo "$LOCKD_REF,"' "${name@Q}" 2>log
 	lockctl run early -- ssh web1 lockctl fence early "$LOCKD_FENCE" -- true 2>log; echo $?`,
 	`a "b" $HOME's, a "b" $HOME's`+"\n64")
 
 var slotsOverSSH = shellCheck(`
-	sed -i 's/lockctl fence/& --slot "$LOCKD_SLOT"/' fenced-ssh.sh
 	slowly lockctl run --limit 2 builds -- $write 90
 	lockctl run --limit 2 builds -- $write 91; stored
 	ssh web1 lockctl fence builds 1000 -- true 2>log; wait $!; echo $?`, "91\n79")
@@ -89,7 +94,7 @@ func checkAccounts(t *testing.T, recipe []step) []step {
 }
 
 func checkReset(_ *testing.T, recipe []step) []step {
-	const job = `lockctl run prod/shop -- sh -c 'ssh web1 lockctl fence prod/shop $LOCKD_FENCE -- true' 2>log; echo $?`
+	const job = `lockctl run prod/shop -- lockctl ssh web1 true 2>log; echo $?`
 	oldCluster := shellSteps("ssh web1 lockctl fence prod/shop 500 -- true")
 	return slices.Concat(oldCluster, shellCheck(job, "79"), recipe, shellCheck(job, "0"))
 }

@@ -21,7 +21,7 @@ type fencedTarget struct {
 }
 
 var fencedTargets = []fencedTarget{
-	{"ssh", startWeb1, sshTerms, slices.Concat(cancelledOverSSH, replacedOverSSH, quotedOverSSH, slotsOverSSH)},
+	{"ssh", startRsync, sshTerms, slices.Concat(cancelledOverSSH, replacedOverSSH, quotedOverSSH, slotsOverSSH)},
 	{"Ansible", startAnsible, ansibleTerms, cancelledPlaybook},
 	{"A file", func(*testing.T) []step { return nil }, fileTerms, nil},
 	{"PostgreSQL", startPostgreSQL, sqlTerms, slices.Concat(repeatedTokens, pausedInATransaction, cancelledStatements)},

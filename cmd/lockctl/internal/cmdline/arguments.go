@@ -58,6 +58,28 @@ func arrange(root *cli.App, args []string, dashes bool) (command, others []strin
 	return append(command, flags...), others
 }
 
+// startOfSSHArguments returns where the arguments of ssh begin, or -1 if args name another command than "ssh". They
+// follow lockctl's long flags, since ssh has none of that kind.
+func startOfSSHArguments(root *cli.App, args []string) int {
+	skipFlags := func(at int, known []cli.Flag, prefix string) int {
+		for at < len(args) && args[at] != "--" {
+			if !strings.HasPrefix(args[at], prefix) && args[at] != "-h" {
+				break
+			}
+			if TakesValue(known, args[at]) {
+				at++
+			}
+			at++
+		}
+		return min(at, len(args))
+	}
+	at := skipFlags(1, root.Flags, "-")
+	if at == len(args) || args[at] != "ssh" {
+		return -1
+	}
+	return skipFlags(at+1, root.Command("ssh").Flags, "--")
+}
+
 // splitShort splits one-letter flags that are written together, as getopt(3) allows: "-nE0"
 // means "-n -E 0". It returns nil for every other word.
 func splitShort(known []cli.Flag, word string) (split []string) {

@@ -19,7 +19,7 @@ type Line struct {
 	// Stdin has the answers to questions.
 	Stdin io.Reader
 	Out   *render.Printer
-	// Args are all arguments, AfterDashes those that follow "--". Run sets both.
+	// Args are all arguments, AfterDashes those that follow "--" or belong to ssh. Run sets both.
 	Args, AfterDashes []string
 
 	// name is the HelpName of the command, and command its words and flags as arrange returns them.
@@ -46,7 +46,9 @@ func (l *Line) Run(ctx context.Context, root *cli.App, args []string) error {
 		command, others := arrange(root, args[:last], true)
 		return root.RunContext(ctx, slices.Concat(command, others, []string{"--generate-bash-completion"}))
 	}
-	if at := slices.Index(args, "--"); at >= 0 {
+	if at := startOfSSHArguments(root, args); at >= 0 {
+		args, l.AfterDashes = args[:at], args[at:]
+	} else if at := slices.Index(args, "--"); at >= 0 {
 		args, l.AfterDashes = args[:at], args[at+1:]
 	}
 	command, others := arrange(root, usualWords(args), l.AfterDashes != nil)

@@ -91,6 +91,9 @@ func findMistake(command *cli.Command, args []string) *mistake {
 	if isRun && dashes < 0 {
 		return nil // "run" refuses that
 	}
+	if command.HelpName == "lockctl ssh" {
+		return nil // its arguments are not lockctl's
+	}
 	takesNames := !strings.HasPrefix(command.HelpName, "lockctl session ")
 	for i := range operands {
 		if m := unquotedText(args, operands, i, takesNames); m != nil {

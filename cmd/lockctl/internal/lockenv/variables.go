@@ -24,7 +24,9 @@ const (
 	OuterRuns = "LOCKD_OUTER_RUNS"
 	// OuterTokens has the fencing tokens of their locks, one in each line.
 	OuterTokens = "LOCKD_OUTER_FENCES"
-	Session     = "LOCKD_SESSION"
+	// OuterLocks has a Lock for each name of each "lockctl run" and "lockctl fence" around a command.
+	OuterLocks = "LOCKD_OUTER_LOCKS"
+	Session    = "LOCKD_SESSION"
 	// Label is followed by the key of a label. Those variables are of the innermost lock on resources.
 	Label = "LOCKD_LABEL_"
 	// PreviousFailure says how the last holder has failed, or that it expired or was broken. It is empty if not.

@@ -263,9 +263,16 @@ func (x *execution) processConfig() supervise.Config {
 		variables = append(variables, lockenv.SlotVariable(names, x.guard.Slots()))
 	}
 	var labels []api.Labels
-	for _, name := range names {
+	var held []lockenv.Lock
+	for i, name := range names {
 		labels = append(labels, x.guard.LabelsOf(name))
+		l := lockenv.Lock{Run: x.guard.Run(), Name: name, Token: tokens[i], IsReader: x.Want.Mode == api.Shared}
+		if x.Limit > 1 { // an exclusive holder must replace those of all slots
+			l.Slot = new(x.guard.Slots()[name])
+		}
+		held = append(held, l)
 	}
+	variables = append(variables, x.Env.LocksVariable(held...))
 	variables = append(variables, x.Env.LabelVariables(labels, x.Where != nil)...)
 	config := supervise.Config{
 		Path: x.Path, Args: x.Command, Env: x.Env.With(variables), Caller: x.parent,

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -85,18 +83,8 @@ func (k *Keeper) ExplainEnd(ctx context.Context) error {
 		k.Out.Say("session %s has ended, and holds no locks any more", k.Session)
 		return nil
 	}
-	tokens := strings.Split(k.Env.Get(lockenv.Token), "\n")
-	for ref := range strings.SplitSeq(k.Env.Get(lockenv.Ref), "\n") {
-		history, err := k.Cluster.History(ctx, api.Name{Ref: ref})
-		if err != nil {
-			continue
-		}
-		for _, e := range history.Endings {
-			if e.End != api.WasReleased && e.End != api.WasReplaced && slices.Contains(tokens, fmt.Sprint(e.Token)) {
-				return exit.With(exit.Lost, fmt.Errorf("session %s has ended, and %s is lost: %s", k.Session,
-					render.Name(ref), e.End))
-			}
-		}
+	if err := k.Env.CheckNotLost(ctx, k.Cluster); err != nil {
+		return fmt.Errorf("session %s has ended, and %w", k.Session, err)
 	}
 	return nil
 }

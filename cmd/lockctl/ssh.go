@@ -1,0 +1,98 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"strings"
+	"sync"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
+
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/ssh"
+	"lockd/cmd/lockctl/internal/supervise"
+)
+
+const sshExample = `lockctl run prod/shop -- lockctl ssh web1 'cd app && ./deploy.sh'`
+
+func (a *app) sshCommand() *cli.Command {
+	return &cli.Command{
+		Name: "ssh", Usage: "run a command on another machine, under the lock of this job",
+		ArgsUsage: "[SSH-OPTION...] HOST CMD [ARG...]",
+		Description: `Use it in place of ssh inside "lockctl run". The whole remote line runs in the account's shell
+under "lockctl fence", so HOST needs lockctl. The line is stopped when the job is cancelled, and
+before the next holder's line starts on HOST. So are the daemons that it has started: leave those
+to a service manager.
+
+It runs the system's ssh, on a connection of its own. Input, output and exit code are those of
+ssh, or 79 if HOST has seen a newer holder. Every lock around the job is fenced, including those
+of outer runs, except --shared ones. Outside a lock it runs nothing.
+
+The flags below are for the fence on HOST, and go before ssh's arguments.
+
+  ` + sshExample + `
+  lockctl run prod/shop -- rsync -a -e 'lockctl ssh' build/ web1:app/
+  lockctl ssh --dir /var/lib/lockd-fence -p 2222 ci@web1 ./deploy.sh  # in a script under a lock`,
+		Flags: []cli.Flag{ // the one-letter flags belong to ssh
+			&cli.StringFlag{Name: "dir", DefaultText: "~/.local/state/lockd/fence", Usage: "keep the tokens in `DIR`"},
+			waitAllFlag(),
+			&cli.DurationFlag{Name: "kill-after", Value: supervise.DefaultKillAfter,
+				Usage: "when the fence stops CMD, send KILL `DURATION` after TERM"},
+		},
+		Action: func(c *cli.Context) error { return fmt.Errorf("lockctl ssh: %w", a.execSSH(c)) },
+	}
+}
+
+// execSSH replaces this process with ssh, so it returns only an error.
+func (a *app) execSSH(c *cli.Context) error {
+	call, err := ssh.Parse(a.line.AfterDashes)
+	if err != nil {
+		return err
+	}
+	flags, err := a.remoteFenceFlags(c)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := withTimeout(c.Context, c, 0)
+	defer cancel()
+	held, err := a.env.EnclosingLocks(ctx, sync.OnceValues(func() (*client.Client, error) { return a.connect(c, nil) }))
+	if err != nil {
+		return err
+	}
+	if len(held) == 0 {
+		return exit.Usagef("nothing was run, because this command is not under a lock. Start it like this:\n  %s",
+			sshExample)
+	}
+	args, err := call.Fenced(held, flags)
+	if err != nil {
+		return err
+	}
+	path, err := exec.LookPath("ssh")
+	if err != nil {
+		return advice.CannotStart(err)
+	}
+	if err := context.Cause(c.Context); err != nil {
+		return err
+	}
+	return advice.CannotStart(syscall.Exec(path, append([]string{"ssh"}, args...), a.env))
+}
+
+func (a *app) remoteFenceFlags(c *cli.Context) (flags []string, err error) {
+	switch {
+	case c.IsSet("dir"): // sshd starts the command in the home directory
+		flags = append(flags, "--dir="+strings.TrimPrefix(c.String("dir"), "~/"))
+	case a.env.Get("LOCKD_FENCE_DIR") != "":
+		return nil, exit.Usagef("LOCKD_FENCE_DIR applies only to this machine. " +
+			"Name the directory on the target with --dir, or unset the variable")
+	}
+	for _, name := range []string{"wait-all", "kill-after"} {
+		if c.IsSet(name) {
+			flags = append(flags, fmt.Sprintf("--%s=%v", name, c.Value(name)))
+		}
+	}
+	return flags, nil
+}
