@@ -11,4 +11,6 @@
 // The long form plays each shape with each fault (kinds_test.go). The short form plays as many as fit into a
 // minute. The flag -seed decides their order, the waiting jobs, the users and the nodes to kill, but not the
 // timing. LOCKCTL_BINARY tries another lockctl.
+//
+// ci_test.go runs the manual's CI recipes, and cancels them as each runner does (runners_test.go).
 package jobs

@@ -33,13 +33,15 @@ func (s *scene) unfreezeAfterHotfix(shape shape) {
 	s.operate("unfreeze", fmt.Sprintf("jobs/%d/app", s.number), "--id", "name")
 }
 
-// operate runs lockctl as a random user.
-func (s *scene) operate(args ...string) {
+// operate runs lockctl as a random user, and returns its output.
+func (s *scene) operate(args ...string) string {
 	args = append(args, "--addr", s.cluster.URLs(), "--credentials", pick(s.random, s.users), "--timeout",
 		patience.String())
-	if out, err := exec.Command(binaries.Lockctl(), args...).CombinedOutput(); err != nil {
+	out, err := exec.Command(binaries.Lockctl(), args...).CombinedOutput()
+	if err != nil {
 		s.t.Fatalf("lockctl %v: %v\n%s", args, err, out)
 	}
+	return string(out)
 }
 
 func (s *scene) noteFreeze() {

@@ -25,7 +25,12 @@ type job struct {
 
 // start runs "lockctl run ARGUMENTS" as a random user.
 func (s *scene) start(name, manner, arguments string) *job {
-	j := &job{scene: s, name: name, cmd: exec.Command("setsid", "sh", "-c", "exec lockctl run "+arguments)}
+	return s.startLine(name, manner, "exec lockctl run "+arguments)
+}
+
+// startLine is start for any line of the shell.
+func (s *scene) startLine(name, manner, line string) *job {
+	j := &job{scene: s, name: name, cmd: exec.Command("setsid", "sh", "-c", line)}
 	var urls []string
 	for _, n := range s.cluster.Nodes {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -52,7 +57,7 @@ func (s *scene) start(name, manner, arguments string) *job {
 		j.signalGroup(syscall.SIGKILL)
 		<-j.exited
 		if s.t.Failed() {
-			s.t.Logf("%s: lockctl run %s: %v\n%s", name, arguments, j.cmd.ProcessState, j.output())
+			s.t.Logf("%s: %s: %v\n%s", name, line, j.cmd.ProcessState, j.output())
 		}
 	})
 	return j
