@@ -3,8 +3,10 @@ package supervise
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -14,8 +16,10 @@ import (
 )
 
 // A Caller is what has started this program. It has gone when the parent process has exited, or an output has lost its
-// reader. Only the latter happens to a command on a shared ssh connection, whose sshd lives on. A nil Caller never goes.
+// reader. Only the latter happens to a command on a shared ssh connection, whose sshd lives on.
+// A nil Caller never goes.
 type Caller struct {
+	// parent is 0 if only the outputs count.
 	parent  int
 	outputs []*os.File
 	cause   error
@@ -26,7 +30,16 @@ type Caller struct {
 // may be nil.
 func WatchCaller(ctx context.Context, cause error, outputs ...*os.File,
 ) (c *Caller, watched context.Context, stop func()) {
-	c = &Caller{parent: os.Getppid(), outputs: outputs, cause: cause, gone: make(chan struct{})}
+	return watch(ctx, &Caller{parent: os.Getppid(), outputs: outputs, cause: cause})
+}
+
+// WatchReader is WatchCaller for a program that may outlive its parent.
+func WatchReader(ctx context.Context, cause error, output *os.File) (c *Caller, watched context.Context, stop func()) {
+	return watch(ctx, &Caller{outputs: []*os.File{output}, cause: cause})
+}
+
+func watch(ctx context.Context, c *Caller) (*Caller, context.Context, func()) {
+	c.gone = make(chan struct{})
 	watched, cancel := context.WithCancelCause(ctx)
 	polling, stop := context.WithCancel(context.Background()) // a job may outlive the signal that cancels ctx
 	go func() {
@@ -35,7 +48,7 @@ func WatchCaller(ctx context.Context, cause error, outputs ...*os.File,
 				return
 			}
 		}
-		cancel(cause)
+		cancel(c.cause)
 		close(c.gone)
 	}()
 	return c, watched, stop
@@ -46,7 +59,8 @@ func (c *Caller) Check() error {
 	if c == nil {
 		return nil
 	}
-	if os.Getppid() != c.parent || slices.ContainsFunc(c.outputs, hasHungUp) {
+	isOrphan := c.parent != 0 && os.Getppid() != c.parent
+	if isOrphan || slices.ContainsFunc(c.outputs, hasHungUp) {
 		return c.cause
 	}
 	return nil
@@ -86,6 +100,19 @@ func hasHungUp(file *os.File) bool {
 		_, _ = unix.Poll(polled, 0) // after an error, no event is set
 	})
 	return polled[0].Revents&(unix.POLLERR|unix.POLLHUP) != 0
+}
+
+// drainClosedPipes becomes the reader of stdout and stderr if they have lost theirs, until this process exits. A shell
+// prints "Terminated" before it runs its trap, and would die of SIGPIPE. It does nothing without /proc.
+func drainClosedPipes() {
+	for path, output := range map[string]*os.File{"/proc/self/fd/1": os.Stdout, "/proc/self/fd/2": os.Stderr} {
+		if target, _ := os.Readlink(path); !strings.HasPrefix(target, "pipe:") || !hasHungUp(output) {
+			continue
+		}
+		if reader, err := os.Open(path); err == nil {
+			go func() { _, _ = io.Copy(io.Discard, reader) }()
+		}
+	}
 }
 
 // saveTerminal returns a function that restores the terminal's present settings. It does nothing in a pipeline,

@@ -168,6 +168,7 @@ func (s *supervisor) act() {
 	}
 	switch s.state {
 	case stopping:
+		drainClosedPipes()
 		s.askToStop()
 	case killing:
 		s.killAgain()
