@@ -64,10 +64,8 @@ func sendKeyRelease(ctx context.Context, cluster *client.Client, ask api.KeyRele
 
 // checkOutcome must be called before a release. Afterwards, say explains an effect that the script does not expect.
 func (a *app) checkOutcome(ctx context.Context, r *request, release advice.Release) (say func(isKept bool)) {
-	var notes []string
-	if !r.IsSet("failure") {
-		notes = release.Notes(ctx, r.cluster)
-	}
+	release.IsFailure = r.IsSet("failure")
+	notes := release.Notes(ctx, r.cluster)
 	return func(isKept bool) {
 		for _, note := range notes {
 			a.out.Say("%s", note)

@@ -1,20 +1,28 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"slices"
+	"syscall"
 	"time"
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/supervise"
 	"lockd/internal/chans"
 )
 
 // withdrawInterval is how often an interrupted acquire looks for its request, which may still be on its way.
 const withdrawInterval = 100 * time.Millisecond
+
+var errReaderGone = exit.With(exit.Signal+int(syscall.SIGHUP),
+	errors.New("the request was cancelled, because the caller of lockctl no longer reads its output"))
 
 // An acquisition is one acquire of "hold", "lock acquire" or "key acquire". Its request and its holds outlive lockctl
 // (rule 9), so lockctl must take them back after a signal.
@@ -27,7 +35,7 @@ type acquisition struct {
 	heldBefore *api.RunState
 }
 
-// send calls acquire, which returns the granted names. After a signal it returns an exit.Interrupted if nothing of the
+// send calls acquire, which returns the granted names. If it is interrupted, it returns the cause if nothing of the
 // acquire is left, and else client.ErrOutcomeUnknown.
 func (q *acquisition) send(ctx context.Context, acquire func(context.Context) ([]api.Name, error)) error {
 	// The call outlasts a signal, because only its response tells whether the request was granted first.
@@ -39,19 +47,23 @@ func (q *acquisition) send(ctx context.Context, acquire func(context.Context) ([
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	signalled, withdrawn := q.Context.Context, make(chan struct{})
-	stop := context.AfterFunc(signalled, func() {
+	reader, interrupted, stopWatching := supervise.WatchReader(q.Context.Context, errReaderGone, q.awaitedOutput())
+	defer stopWatching()
+	withdrawn := make(chan struct{})
+	stop := context.AfterFunc(interrupted, func() {
 		defer close(withdrawn)
 		q.withdrawDuring(call)
 		cancel()
 	})
 	granted, err := acquire(call)
-	if stop() {
+	cancel()
+	if isWithdrawing := !stop(); isWithdrawing {
+		<-withdrawn
+	}
+	cause := cmp.Or(context.Cause(interrupted), reader.Check())
+	if cause == nil {
 		return err
 	}
-	cancel()
-	<-withdrawn
-	cause := context.Cause(signalled)
 	isLeft := errors.Is(err, client.ErrOutcomeUnknown)
 	if err == nil {
 		isLeft = !q.giveBack(ctx, granted)
@@ -60,6 +72,16 @@ func (q *acquisition) send(ctx context.Context, acquire func(context.Context) ([
 		return fmt.Errorf("%s: %w", cause.Error(), client.ErrOutcomeUnknown)
 	}
 	return cause
+}
+
+// awaitedOutput returns stdout if a script waits there for its lock, and else nil. A CI runner may signal only the
+// shell. "hold" is for people, and does not depend on its caller.
+func (q *acquisition) awaitedOutput() *os.File {
+	if q.Duration("wait") == 0 || q.Command.Name == "hold" {
+		return nil
+	}
+	output, _ := q.App.Writer.(*os.File)
+	return output
 }
 
 // readEarlierHolds sets heldBefore. A try is too short to be worth that read.

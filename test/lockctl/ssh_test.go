@@ -50,6 +50,12 @@ var sshChecks = map[string][]step{
 64
 79`),
 
+	"a clean-up that prints": shellCheck(`
+		line='trap "seq 99999; seq 99999 >&2 && touch ~/cleaned" TERM; deploy.sh 1; true'
+		slowly lockctl run a b -- lockctl ssh --kill-after 1m web1 "$line"; kill $!; wait
+		await '! test -e /proc/$(cat $web1/pid)'
+		lockctl run a -- lockctl ssh web1 'test -e ~/cleaned' 2>next; echo $?; grep -c 'ssh exited' next`, "0\n1"),
+
 	"one warning of a daemon": shellCheck(`
 		lockctl run a b -- lockctl ssh web1 'sleep 60 >/dev/null 2>&1 & echo $!' >pid && kill $(cat pid)`,
 		"lockctl: warning: the command left … service manager …"),

@@ -19,16 +19,17 @@ func NoSuccess(what, because string) string {
 	return "no success is recorded for " + what + ", because " + because
 }
 
-// A Release is one that is meant to report a success.
+// A Release is one that is meant to report a success, or with IsFailure a failure.
 type Release struct {
 	Kind  locks.Kind
 	Names []string
 	Run   string
 	// NamesSession says that the release is sent in the session of the holds.
 	NamesSession bool
+	IsFailure    bool
 }
 
-// Notes returns a NoSuccess for each name that will not get its success. Call it before the release. It leaves out
+// Notes returns a note for each name whose outcome will not count. Call it before the release. It leaves out
 // what it cannot read.
 func (r Release) Notes(ctx context.Context, cluster *client.Client) (notes []string) {
 	ctx, cancel := context.WithTimeout(ctx, maxSuccessCheck)
@@ -46,20 +47,24 @@ func (r Release) Notes(ctx context.Context, cluster *client.Client) (notes []str
 		if kind != r.Kind || !slices.Contains(names, name) {
 			continue
 		}
-		if because := r.obstacle(ctx, cluster, h); because != "" {
+		switch because := r.obstacle(ctx, cluster, h); {
+		case because == "":
+		case r.IsFailure:
+			notes = append(notes, "the failure of "+render.Name(name)+" is only noted in the history, because "+because)
+		default:
 			notes = append(notes, NoSuccess(render.Name(name), because))
 		}
 	}
 	return notes
 }
 
-// obstacle returns why the release of h is not a success, or "". Readers and persistent holds are not jobs, so they
+// obstacle returns why the release of h does not count, or "". Readers and persistent holds are not jobs, so they
 // are only worth a note where a success is expected.
 func (r Release) obstacle(ctx context.Context, cluster *client.Client, h api.NamedHold) string {
 	isReader := h.Mode == api.Shared && h.Limit == 0
 	isJob := h.Session != "" && !isReader
 	switch {
-	case !isJob && !expectsSuccess(ctx, cluster, h.Ref):
+	case h.Kept, !isJob && !expectsSuccess(ctx, cluster, h.Ref):
 		return ""
 	case isReader:
 		return "a --shared lock is not a job"
@@ -67,7 +72,7 @@ func (r Release) obstacle(ctx context.Context, cluster *client.Client, h api.Nam
 		return "a lock without --ttl is not a job"
 	case h.Through != "" && hasKeptFailure(ctx, cluster, h.Ref):
 		return "this job ran with --through, and the earlier failure is still kept"
-	case !r.NamesSession && isSharedSession(ctx, cluster, h.Session):
+	case !r.NamesSession && !r.IsFailure && isSharedSession(ctx, cluster, h.Session):
 		return "it was released from outside its session"
 	}
 	return ""

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -89,7 +88,7 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	go x.Env.OuterRuns() // it reads the environments of all processes above, once
 	var err error
 	x.cluster, err = x.Connect(func(config *client.Config) {
-		config.Name = filepath.Base(x.Command[0]) // others see who works under the lock
+		config.Name = x.program() // others see who works under the lock
 		config.TTL = x.TTL
 		config.Margin = min(x.killAfterLoss()+x.killMargin(), x.TTL/2)
 		config.PlainHTTP = false

@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"io"
+	"path/filepath"
 	"time"
 
 	"lockd/api"
@@ -54,6 +55,15 @@ type Host struct {
 	WithTimeout func(ctx context.Context, wait time.Duration) (context.Context, context.CancelFunc)
 	// AfterRelease is for work that no waiter should pay for. It is called only if the lock was granted.
 	AfterRelease func(context.Context, *client.Client)
+}
+
+// program names CMD for other users.
+func (o *Options) program() string {
+	name := filepath.Base(o.Command[0])
+	if name == "lockctl" && len(o.Command) > 1 && o.Command[1] == "ssh" {
+		return "ssh"
+	}
+	return name
 }
 
 // killMargin is how long before the end of the lease KILL is sent.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -37,7 +36,7 @@ func (x *execution) failure(code int, what string) *failure {
 		return nil
 	}
 	counts := len(x.KeepOn) == 0 || slices.Contains(x.KeepOn, code) || x.guard.Err() != nil
-	return &failure{text: filepath.Base(x.Command[0]) + " " + what, counts: counts}
+	return &failure{text: x.program() + " " + what, counts: counts}
 }
 
 // cause returns the argument of Guard.Fail. f may be nil.
