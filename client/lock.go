@@ -156,10 +156,14 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 	if context.Cause(s.ctx) == errIdle { // it was closed just before beginAcquire
 		return c.acquireOnce(ctx, r, wait, key)
 	}
+	r.seq = 0
 	granted, err := s.sendAcquire(ctx, r, wait)
 	uncertain := err != nil && mayBeGranted(err)
 	if errors.Is(err, errOverdue) {
 		granted, err = s.sendAcquire(ctx, r, 0) // the answer to a try says who is in the way
+	}
+	if uncertain && err != nil && r.seq != 0 {
+		s.seqs.abandon(r.run, r.seq)
 	}
 	s.isAlive() // the answer may have waited in a buffer while this process was paused
 
@@ -195,6 +199,7 @@ func (c *Client) acquireOnce(ctx context.Context, r *lockRequest, wait time.Dura
 // numbered command does this, by what it acknowledges, so it sends a release that releases nothing.
 func (s *session) refuseLateCopies(ctx context.Context, run string) {
 	once := s.seqs.next()
+	once.Done = append(once.Done, s.seqs.abandonedBy(run)...)
 	raw, err := encode(api.KeyRelease{Key: run, RunID: run, Token: noToken, Session: s.id, Once: once})
 	if err == nil {
 		release := wire.Request{Method: http.MethodPost, Path: "/v1/keys/release", Body: raw}
@@ -276,6 +281,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 	}
 	if r.isKey {
 		granted, err := command[api.KeyAcquired](ctx, s, "/v1/keys/acquire", q, func(once api.Once) any {
+			r.seq = once.Seq
 			return &api.KeyAcquire{
 				Key: r.key, RunID: r.run, Session: s.id, Limit: r.limit,
 				Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,
@@ -291,6 +297,7 @@ func (s *session) sendAcquireOnce(ctx context.Context, r *lockRequest, wait time
 		return acquired{locks: []api.LockGrant{grant}, session: granted.Session}, nil
 	}
 	granted, err := command[api.LockAcquired](ctx, s, "/v1/locks/acquire", q, func(once api.Once) any {
+		r.seq = once.Seq
 		ask := api.LockAcquire{
 			Refs: r.refs, RunID: r.run, Session: s.id, Limit: r.limit, Attributes: r.attributes,
 			Wait: api.Duration(wait), Poll: new(api.Duration(q.poll())), Reason: r.reason, Once: once,

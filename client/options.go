@@ -118,6 +118,9 @@ type Ref = api.LockWant
 
 // lockRequest says what one call of Lock, LockAll or AcquireKey asks for.
 type lockRequest struct {
+	// seq is that of the last command that was sent for the call in its present session, or 0.
+	seq uint64
+
 	// ownSession is set by OwnSession. reserve says that the present attempt may reserve its session.
 	ownSession, reserve bool
 	isKey               bool

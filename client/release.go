@@ -133,19 +133,33 @@ func (s *session) sendRelease(ctx context.Context, holds []*hold, failed api.Fai
 			}
 		}
 	}
-	_, err := command[struct{}](ctx, s, path, queueing{}, body)
+	err := s.undo(ctx, first.name.run, path, body)
 	if failed.Unfinished && errors.Is(err, ErrInvalidRequest) { // the cluster is below level 4
 		failed.Unfinished = false
-		_, err = command[struct{}](ctx, s, path, queueing{}, body)
+		err = s.undo(ctx, first.name.run, path, body)
 	}
 	if failed.Failure != "" && errors.Is(err, ErrInvalidRequest) { // the cluster is below level 3
 		failed = api.Failed{}
-		_, err = command[struct{}](ctx, s, path, queueing{}, body)
+		err = s.undo(ctx, first.name.run, path, body)
 	}
 	if closes && err == nil {
 		s.end(errIdle)
 	}
 	s.closing.Store(false)
+	return err
+}
+
+// undo sends a release or a withdrawal of run. The same command makes the cluster refuse the run's abandoned acquires.
+func (s *session) undo(ctx context.Context, run, path string, body func(api.Once) any) error {
+	abandoned := s.seqs.abandonedBy(run)
+	_, err := command[struct{}](ctx, s, path, queueing{}, func(once api.Once) any {
+		once.Done = append(slices.Clip(once.Done), abandoned...)
+		return body(once)
+	})
+	isApplied := err == nil || isTableRefusal(err)
+	if isApplied && len(abandoned) > 0 {
+		s.seqs.forget(run, abandoned)
+	}
 	return err
 }
 
@@ -190,7 +204,7 @@ func (s *session) withdrawInBackground(n holdName) {
 // withdraw takes the run's request for a reference out of the queue, if it is there. A cluster at
 // level 1 refuses that.
 func (s *session) withdraw(ctx context.Context, n holdName) error {
-	_, err := command[struct{}](ctx, s, "/v1/locks/release", queueing{}, func(once api.Once) any {
+	err := s.undo(ctx, n.run, "/v1/locks/release", func(once api.Once) any {
 		return api.LockRelease{Ref: n.name, RunID: n.run, Session: s.id, Withdraw: true, Once: once}
 	})
 	if errors.Is(err, ErrNotHeld) {

@@ -18,6 +18,9 @@ type seqs struct {
 	// done has the seqs that were answered and that no command reports yet. Only one command
 	// reports each: a thousand commands with the same long list would delay the keepalives.
 	done []uint64
+	// abandoned has the seqs of the acquires that were given up without a response, by run. The command that takes
+	// such a seq from done may be late, too, so the run's releases also report it.
+	abandoned map[string][]uint64
 }
 
 // next returns the seq of a new command and what to report with it.
@@ -62,4 +65,34 @@ func (s *seqs) finish(once api.Once, applied bool) {
 		s.done = append(s.done, once.Done...)
 	}
 	s.done = append(s.done, once.Seq)
+}
+
+// abandon records that an acquire of run may still arrive. It keeps the latest maxDone for each run.
+func (s *seqs) abandon(run string, seq uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.abandoned == nil {
+		s.abandoned = make(map[string][]uint64)
+	}
+	all := append(s.abandoned[run], seq)
+	s.abandoned[run] = all[max(0, len(all)-maxDone):]
+}
+
+// abandonedBy returns the seqs that a release of run must report.
+func (s *seqs) abandonedBy(run string) []uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.abandoned[run])
+}
+
+// forget undoes abandon for seqs that the cluster now refuses.
+func (s *seqs) forget(run string, reported []uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	rest := slices.DeleteFunc(s.abandoned[run], func(seq uint64) bool { return slices.Contains(reported, seq) })
+	if len(rest) == 0 {
+		delete(s.abandoned, run)
+	} else {
+		s.abandoned[run] = rest
+	}
 }
