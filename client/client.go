@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/client/internal/testnodes"
 	"lockd/client/internal/wire"
 	"lockd/internal/waitgroup"
 )
@@ -31,6 +33,9 @@ type Client struct {
 	quietUntil atomic.Int64
 	// warnedOfMode and warnedOfLevel say that the client has logged why it ignores a limit.
 	warnedOfMode, warnedOfLevel atomic.Bool
+	// mayBypassTest says that the addresses come from the environment or are the defaults, and that the client has
+	// not yet warned of using them during a test.
+	mayBypassTest atomic.Bool
 	// learner is nil if the client must keep to the addresses that it was given.
 	learner *learner
 	// rereader is nil if the client has neither credentials nor a CA file.
@@ -48,8 +53,8 @@ type Client struct {
 	cancel context.CancelCauseFunc
 	// background counts the goroutines that Close waits for.
 	background waitgroup.Group
-	// leaders counts the functions of Campaign that are running.
-	leaders   waitgroup.Group
+	// blocks counts the functions of WithLock and Campaign that are running.
+	blocks    waitgroup.Group
 	closeOnce sync.Once
 	// closed is closed when Close has finished, which may be after it has returned.
 	closed chan struct{}
@@ -83,6 +88,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	c := newClient(cfg, tlsConfig, newClock())
 	c.process = thisProcess
+	c.mayBypassTest.Store(!ownAddrs || slices.Equal(cfg.Addrs, ConfigFromEnv().Addrs))
 	if cfg.Credentials != "" || cfg.CACert != "" {
 		c.rereader = &rereader{ownAddrs: ownAddrs, next: c.now() + rereadEvery, addrs: cfg.Addrs, authorities: authorities}
 	}
@@ -125,6 +131,17 @@ func (c *Client) newRunID() string {
 // warn logs in the background, so that a slow logger delays no keepalive.
 func (c *Client) warn(message string, args ...any) {
 	c.background.Go(func() { c.config.Logger.Warn(message, args...) })
+}
+
+// warnIfBypassingTest logs once that a test with a node of its own changes another cluster.
+func (c *Client) warnIfBypassingTest() {
+	if !c.mayBypassTest.Load() || !testnodes.AreBypassedBy(c.config.Addrs) {
+		return
+	}
+	if isFirst := c.mayBypassTest.Swap(false); isFirst {
+		c.config.Logger.Warn("lockd: a test node is running, but this client uses another cluster; "+
+			"pass node.Client() to the code under test", "nodes", c.config.Addrs)
+	}
 }
 
 // openSessions returns the sessions that have not ended.

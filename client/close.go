@@ -11,8 +11,8 @@ import (
 // guards end with ErrClosed. Release the guards first: otherwise others may get the
 // locks while this process still works under them.
 //
-// If a Campaign leads, the locks stay until its function returns, for 60 s at most. Close waits up
-// to 2 s for that, because the function may be its caller, and then finishes in the background.
+// While a function of WithLock or Campaign runs, the locks stay until it returns, for 60 s at most. Close waits
+// up to 2 s for that, because the function may be its caller, and then finishes in the background.
 //
 // If the cluster does not answer before ctx is done or the TTL is over, Close returns
 // an error, and the locks are released when their session expires. It waits up to 30 s beyond
@@ -34,14 +34,14 @@ func (c *Client) close(ctx context.Context) error {
 	stopRenewing := renewAfterClose(open)
 	wait, cancel := context.WithTimeout(ctx, closeWait)
 	defer cancel()
-	if err := c.leaders.Wait(wait); err == nil {
+	if err := c.blocks.Wait(wait); err == nil {
 		stopRenewing()
 		return c.finishClose(ctx, open)
 	}
 	go func() {
 		grace, cancel := context.WithTimeout(context.Background(), closeGrace-closeWait)
 		defer cancel()
-		_ = c.leaders.Wait(grace)
+		_ = c.blocks.Wait(grace)
 		stopRenewing()
 		_ = c.finishClose(context.Background(), open) // otherwise the sessions expire
 	}()

@@ -2,12 +2,12 @@
 //
 //	c, err := client.Default() // the cluster that LOCKD_ADDR names
 //	…
-//	guard, err := c.Lock(ctx, "reports/daily")
-//	if err != nil {
-//		return err
-//	}
-//	defer guard.Release(context.Background())
-//	return build(guard.Context(), guard.Token())
+//	return c.WithLock(ctx, "reports/daily", func(ctx context.Context, guard *client.Guard) error {
+//		return build(ctx, guard.Token())
+//	})
+//
+// [Client.WithLock] records an error or a panic as a failure. [Client.Lock] returns a guard, for a lock that
+// outlives a function.
 //
 // # What a guard promises
 //

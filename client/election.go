@@ -61,10 +61,10 @@ func (c *Client) serveTerm(
 	if ctx.Err() != nil {
 		return false, ended(ctx)
 	}
-	if ok := c.leaders.Add(); !ok {
+	if ok := c.blocks.Add(); !ok {
 		return false, ErrClosed
 	}
-	defer c.leaders.Done()
+	defer c.blocks.Done()
 	term, stop := merge(guard.Context(), ctx)
 	defer stop()
 	err = lead(term, guard)

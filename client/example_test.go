@@ -15,6 +15,22 @@ import (
 	"lockd/client"
 )
 
+// Only one process at a time makes the backup. The next one learns whether it has failed.
+func Example() {
+	c, err := client.Default()
+	if err != nil {
+		log.Fatal(err)
+	}
+	err = c.WithLock(context.Background(), "jobs/backup", func(ctx context.Context, guard *client.Guard) error {
+		fmt.Println("holding", guard.Refs())
+		return ctx.Err() // the context is done if the lock is lost
+	})
+	fmt.Println(err)
+	// Output:
+	// holding [jobs/backup]
+	// <nil>
+}
+
 // Only one process at a time builds the report.
 func ExampleClient_Lock() {
 	ctx := context.Background()

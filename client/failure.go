@@ -22,11 +22,15 @@ func (g *Guard) Fail(ctx context.Context, cause error) error {
 	if cause == nil {
 		return g.Release(ctx)
 	}
-	return g.release(ctx, api.Failed{
+	return g.release(ctx, failureOf(ctx, cause))
+}
+
+func failureOf(ctx context.Context, cause error) api.Failed {
+	return api.Failed{
 		Failure:    failureText(cause),
 		NoKeep:     errors.As(cause, new(notKept)),
 		Unfinished: errors.Is(cause, context.Canceled) || errors.Is(ctx.Err(), context.Canceled),
-	})
+	}
 }
 
 // Abandon is Release for work that has neither succeeded nor failed (rule 29). After Release or Fail it changes

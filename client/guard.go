@@ -233,7 +233,7 @@ func (g *Guard) Lease() time.Duration { return g.state.s.leaseLeft() + g.state.s
 // lock in the background. Later calls wait for the same outcome.
 //
 // Release reports a success (rule 29), unless the lock was lost or ctx is already done. A deferred
-// Release cannot see an error or a panic: where the outcome matters, use Fail and Abandon.
+// Release cannot see an error or a panic: where the outcome matters, use WithLock, or Fail and Abandon.
 func (g *Guard) Release(ctx context.Context) error {
 	return g.release(ctx, api.Failed{Unfinished: ctx.Err() != nil && !g.state.isPlainRetry()})
 }
@@ -288,6 +288,7 @@ func (g *guardState) beginRelease(ctx context.Context, failed api.Failed) (finis
 	}
 	s.mu.Unlock()
 	if isOpen := s.c.background.Add(); !isOpen {
+		g.err = cmp.Or(g.err, error(ErrClosed))
 		close(g.released) // Close releases everything
 		return func() {}
 	}

@@ -46,7 +46,7 @@ const (
 
 	// campaignPause is waited before a candidate campaigns again.
 	campaignPause = 250 * time.Millisecond
-	// closeWait is how long Close waits for the leader of a Campaign, and closeGrace how long that keeps its lock.
+	// closeWait is how long Close waits for WithLock and Campaign, and closeGrace how long they keep their locks.
 	closeWait  = 2 * time.Second
 	closeGrace = time.Minute
 	// observePoll is how often an observer reads without an event, because its node may be cut off.

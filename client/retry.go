@@ -55,6 +55,9 @@ func (c *Client) do(ctx context.Context, r *call) (*wire.Response, error) {
 	if n := max(len(r.Path), len(r.Body)); n > api.MaxBodyBytes {
 		return nil, fmt.Errorf("client: %w: the request has %d bytes, at most %d are allowed", ErrTooLarge, n, api.MaxBodyBytes)
 	}
+	if r.isCommand() {
+		c.warnIfBypassingTest()
+	}
 	defer c.noteConnected()
 	if r.inSession {
 		return c.doAfterClose(ctx, r)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"lockd/client"
+	"lockd/client/internal/testnodes"
 )
 
 const (
@@ -31,7 +32,8 @@ type Node struct {
 	ended chan struct{}
 }
 
-// Start returns an empty node that is ready, on a free port.
+// Start returns an empty node that is ready, on a free port. client.Default does not use the node, and logs a
+// warning if it takes a lock during the test.
 func Start(tb testing.TB) *Node {
 	tb.Helper()
 	dir, err := os.MkdirTemp("", "lockd") // that of tb can be too long for a socket
@@ -54,6 +56,7 @@ func Start(tb testing.TB) *Node {
 		close(n.ended)
 	}()
 	tb.Cleanup(n.Stop)
+	tb.Cleanup(testnodes.Add(n.URL))
 	if !n.awaitReady() {
 		n.Stop()
 		tb.Fatalf("the node has not started:\n%s", &log)

@@ -1,0 +1,107 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+)
+
+// A block is what the function of WithLock can act on.
+type block struct {
+	t      *testing.T
+	ctx    context.Context
+	cancel func()
+	guard  *client.Guard
+	// own is the client of the block.
+	own, other *client.Client
+}
+
+func (b block) loseLock() error {
+	_, err := b.other.LockBreak(b.t.Context(), api.LockBreak{Ref: "a", Token: b.guard.Token(), Reason: "test"})
+	<-b.ctx.Done()
+	return err
+}
+
+// closeAndWork works for longer than the TTL after the close.
+func (b block) closeAndWork(result error) error {
+	check(b.t, b.own.Close(b.t.Context()))
+	<-b.ctx.Done()
+	time.Sleep(30 * time.Second)
+	if _, err := b.other.TryLock(b.t.Context(), "a"); !errors.Is(err, client.ErrOccupied) {
+		b.t.Errorf("while the block works, a rival gets %v", err)
+	}
+	return result
+}
+
+var errWork = errors.New("disk full")
+
+var blockOutcomes = map[string]struct {
+	work    func(block) error
+	returns error
+	panics  any
+	record  string
+}{
+	"nil":    {func(block) error { return nil }, nil, nil, "succeeded true, failures 0"},
+	"error":  {func(block) error { return errWork }, errWork, nil, "succeeded false, failures 1, kept: disk full"},
+	"panic":  {func(block) error { panic(7) }, nil, 7, "succeeded false, failures 1, kept: panic: 7"},
+	"lost":   {block.loseLock, client.ErrLost, nil, "succeeded false, failures 0"},
+	"closed": {func(b block) error { return b.closeAndWork(nil) }, client.ErrClosed, nil, "succeeded false, failures 0"},
+	"closed with an error": {func(b block) error { return b.closeAndWork(errWork) }, errWork, nil,
+		"succeeded false, failures 0, kept: disk full"},
+	"Goexit": {func(block) error { runtime.Goexit(); return nil }, nil, nil,
+		"succeeded false, failures 1, kept: the goroutine exited before the work was done"},
+	"cancelled": {func(b block) error { b.cancel(); return nil }, nil, nil, "succeeded false, failures 0"},
+	"cancelled with an error": {func(b block) error { b.cancel(); return b.ctx.Err() }, context.Canceled, nil,
+		"succeeded false, failures 0, kept: context canceled"},
+}
+
+func TestWithLockRecordsWhatItsFunctionDid(t *testing.T) {
+	for name, want := range blockOutcomes {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t)
+				defer w.close()
+				own, _ := w.client("A")
+				other, _ := w.client("B")
+				_, err := other.ResourceSet(t.Context(), "a", nil)
+				check(t, err)
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				var panicked any
+				var calling sync.WaitGroup
+				calling.Go(func() {
+					defer func() { panicked = recover() }()
+					err = own.WithLock(ctx, "a", func(ctx context.Context, guard *client.Guard) error {
+						return want.work(block{t, ctx, cancel, guard, own, other})
+					}, client.KeepOnFailure(time.Hour), client.TTL(5*time.Second))
+				})
+				calling.Wait()
+				if !errors.Is(err, want.returns) || panicked != want.panics {
+					t.Errorf("WithLock returned %v, and panicked with %v", err, panicked)
+				}
+				if got := recordOf(t, other); got != want.record {
+					t.Errorf("got %q, want %q", got, want.record)
+				}
+			})
+		})
+	}
+}
+
+func recordOf(t *testing.T, c *client.Client) string {
+	list, err := c.ResourceList(t.Context(), "a", nil)
+	check(t, err)
+	r := list.Resources[0]
+	record := fmt.Sprintf("succeeded %v, failures %d", !r.SucceededAt.IsZero(), r.Failures)
+	for _, h := range r.Holders {
+		record += ", kept: " + h.Failure
+	}
+	return record
+}

@@ -1,0 +1,110 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"lockd/api"
+)
+
+// errGoexit is the failure of a function that has neither returned nor panicked.
+var errGoexit = errors.New("the goroutine exited before the work was done")
+
+// WithLock locks ref like Lock, calls work, and releases the lock with the outcome of work (rule 29). An error or a
+// panic is a failure. Its text reaches the history and the next holder, so it must contain no secret. Returning nil is
+// a success, unless the context of work is done by then.
+//
+// That context is done when ctx is, when the lock is lost and when the client is closed; work must then return soon.
+// Close leaves the lock held until it has.
+//
+// WithLock returns the error of Lock, or else that of work joined with that of the release, such as ErrLost.
+// A panic continues after the release.
+func (c *Client) WithLock(
+	ctx context.Context, ref string, work func(context.Context, *Guard) error, opts ...Option,
+) (err error) {
+	if work == nil {
+		return invalid("WithLock needs a function")
+	}
+	guard, err := c.Lock(ctx, ref, opts...)
+	if err != nil {
+		return err
+	}
+	if ok := c.blocks.Add(); !ok {
+		_ = guard.Abandon(ctx) // Close releases the lock
+		return ErrClosed
+	}
+	cause := errGoexit
+	defer func() {
+		panicked := recover()
+		if panicked != nil {
+			cause = fmt.Errorf("panic: %v", panicked)
+		}
+		if released := c.leaveBlock(ctx, guard, cause); released != nil && !errors.Is(err, released) {
+			err = errors.Join(err, released)
+		}
+		if panicked != nil {
+			panic(panicked)
+		}
+	}()
+	if ctx.Err() != nil {
+		cause = nil // work that never began has not failed
+		return ended(ctx)
+	}
+	working, stop := merge(ctx, guard.Context())
+	defer stop()
+	cause = work(working, guard)
+	return cause
+}
+
+// leaveBlock releases the guard of WithLock. It waits for the cluster even if ctx is done, for requestTimeout, because
+// the program may exit next.
+func (c *Client) leaveBlock(ctx context.Context, guard *Guard, cause error) error {
+	cleanup, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(requestTimeout, cancel) })
+	defer stop()
+	outcome := api.Failed{Unfinished: ctx.Err() != nil}
+	if cause != nil {
+		outcome = failureOf(ctx, cause)
+	}
+	err := guard.release(cleanup, outcome)
+	if !errors.Is(err, ErrClosed) {
+		c.blocks.Done()
+		return err
+	}
+	closing, cancel := context.WithTimeout(cleanup, requestTimeout)
+	defer cancel()
+	if cause != nil {
+		guard.state.failAfterClose(closing, outcome)
+	}
+	c.blocks.Done()
+	c.awaitClosed(closing)
+	return err
+}
+
+// failAfterClose reports a failure although the client is closed. Closing the session alone would not keep a lock with
+// KeepOnFailure. The tokens make the release safe to repeat.
+func (g *guardState) failAfterClose(ctx context.Context, outcome api.Failed) {
+	ask := api.LockRelease{RunID: g.run, Session: g.s.id, Failed: outcome}
+	g.s.mu.Lock()
+	for _, h := range g.holds {
+		if h.guards == 0 {
+			ask.Refs = append(ask.Refs, api.LockGive{Ref: h.name.name, Token: h.token})
+		}
+	}
+	g.s.mu.Unlock()
+	if len(ask.Refs) == 0 {
+		return
+	}
+	for _, ask.Unfinished = range []bool{true, false} { // a cluster below level 4 refuses the first
+		r, err := newPost("/v1/locks/release", &ask)
+		if err == nil {
+			_, err = g.s.c.doAfterClose(ctx, r)
+		}
+		if !errors.Is(err, ErrInvalidRequest) {
+			return
+		}
+	}
+}
