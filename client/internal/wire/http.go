@@ -31,6 +31,7 @@ func New(config Config) *Transport {
 		routes:  make(map[string]*route),
 		pools:   make(map[pool]*http.Client),
 	}
+	t.token.Store(new(cachedToken))
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
 	return t
 }
@@ -45,11 +46,15 @@ type pool struct {
 // SetTLS replaces Config.TLS for new connections. Streams and requests in progress go on.
 func (t *Transport) SetTLS(config *tls.Config) {
 	t.mu.Lock()
-	old := t.pools
-	t.pools = make(map[pool]*http.Client)
+	defer t.mu.Unlock()
+	t.closeIdleConnections()
+	clear(t.pools)
 	t.config.TLS = config
-	t.mu.Unlock()
-	for _, client := range old {
+}
+
+// closeIdleConnections makes the next HTTP requests connect anew. The caller must hold t.mu.
+func (t *Transport) closeIdleConnections() {
+	for _, client := range t.pools {
 		client.CloseIdleConnections()
 	}
 }
@@ -111,26 +116,33 @@ func (t *Transport) doHTTP(ctx context.Context, node string, r *Request) (*Respo
 }
 
 func (t *Transport) openHTTP(ctx context.Context, node string, r *Request) (*Response, io.ReadCloser, error) {
-	var connected atomic.Bool
+	var connected, wasReused atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+		GotConn: func(info httptrace.GotConnInfo) {
+			connected.Store(true)
+			wasReused.Store(info.Reused)
+		},
 	})
 	request, err := http.NewRequestWithContext(ctx, r.Method, httpURL(node)+r.Path, bytes.NewReader(r.Body))
 	if err != nil {
 		return nil, nil, &SendError{Err: err, NotSent: true, Permanent: true}
 	}
-	request.Header = t.header()
+	request.Header = t.header(t.readToken())
 	if len(r.Body) > 0 {
 		request.Header.Set("Content-Type", api.ContentJSON)
 	}
 	if r.LastEventID != "" {
 		request.Header.Set("Last-Event-ID", r.LastEventID)
 	}
-	response, err := t.httpClient(node, r.Urgent || r.Reserved).Do(request)
+	pool := t.httpClient(node, r.Urgent || r.Reserved)
+	response, err := pool.Do(request)
 	if refused, ok := errors.AsType[*tunnelError](err); ok {
 		return &Response{Status: refused.status, Proxy: proxyOf(request)}, http.NoBody, nil
 	}
 	if err != nil {
+		if wasReused.Load() && ctxError(ctx) == context.DeadlineExceeded {
+			pool.CloseIdleConnections() // they may be silent, too
+		}
 		return nil, nil, &SendError{Err: explain(err, request), NotSent: !connected.Load(), Permanent: isPermanent(err)}
 	}
 	answer := readHeader(response.StatusCode, response.Header)
@@ -138,15 +150,11 @@ func (t *Transport) openHTTP(ctx context.Context, node string, r *Request) (*Res
 	return answer, response.Body, nil
 }
 
-// header returns what every request says about the client. A token file that cannot be
-// read, for example because it is being replaced, leaves the last token in use.
-func (t *Transport) header() http.Header {
+// header returns what every request says about the client.
+func (t *Transport) header(token string) http.Header {
 	h := http.Header{"User-Agent": {t.config.UserAgent}}
-	if token, err := t.config.Token(); err == nil {
-		t.token.Store(&token)
-	}
-	if token := t.token.Load(); token != nil && *token != "" {
-		h.Set("Authorization", "Bearer "+*token)
+	if token != "" {
+		h.Set("Authorization", "Bearer "+token)
 	}
 	return h
 }

@@ -53,16 +53,23 @@ func (t *Transport) stream(ctx context.Context, node string) *stream {
 	if t.config.PlainHTTP {
 		return nil
 	}
+	token := t.recentToken()
 	t.mu.Lock()
 	slot := t.streams[node]
 	if slot == nil {
 		slot = &streamSlot{}
 		t.streams[node] = slot
 	}
+	if slot.stream != nil && slot.stream.token != token {
+		slot.stream = nil // its waiting requests move to the next stream with their next poll
+	}
 	if slot.opened == nil {
 		if s := slot.usable(); s != nil || time.Now().Before(slot.httpUntil) || t.ctx.Err() != nil {
 			t.mu.Unlock()
 			return s
+		}
+		if slot.stream != nil && errors.Is(context.Cause(slot.stream.ctx), errSilent) {
+			t.closeIdleConnections() // they may be silent, too
 		}
 		slot.opened, slot.patience = make(chan struct{}), time.Now().Add(streamPatience)
 		t.background.Go(func() { t.open(node, slot) })
@@ -81,13 +88,13 @@ func (t *Transport) stream(ctx context.Context, node string) *stream {
 }
 
 // usable returns the stream if it is open and has always answered in time. If a stream
-// delivered nothing or too late, the slot turns to HTTP. The caller must hold Transport.mu.
+// answers pings but delivers too late, the slot turns to HTTP. The caller must hold Transport.mu.
 func (slot *streamSlot) usable() *stream {
 	s := slot.stream
 	switch {
 	case s == nil:
 		return nil
-	case s.late.Load(), errors.Is(context.Cause(s.ctx), errSilent):
+	case s.late.Load():
 		slot.stream = nil // it ends by itself when its requests are answered
 		slot.httpUntil = time.Now().Add(streamRetryInterval)
 		return nil
@@ -129,7 +136,8 @@ func refusesStreams(response *http.Response) bool {
 // openStream opens a stream and tries it out: some proxies accept a WebSocket and deliver its
 // messages late or never.
 func (t *Transport) openStream(ctx context.Context, node string) (*stream, error) {
-	options := &websocket.DialOptions{HTTPClient: t.httpClient(node, false), HTTPHeader: t.header()}
+	token := t.readToken()
+	options := &websocket.DialOptions{HTTPClient: t.httpClient(node, false), HTTPHeader: t.header(token)}
 	conn, response, err := websocket.Dial(ctx, httpURL(node)+"/v1/stream", options)
 	if err != nil {
 		if refusesStreams(response) || ctx.Err() != nil {
@@ -139,6 +147,7 @@ func (t *Transport) openStream(ctx context.Context, node string) (*stream, error
 	}
 	conn.SetReadLimit(maxResponseBytes)
 	s := newStream(t.ctx, conn, readHeader(response.StatusCode, response.Header), t.config.OnLoss)
+	s.token = token
 	t.background.Go(s.readLoop)
 	t.background.Go(s.writeLoop)
 	t.background.Go(s.heartbeatLoop)
@@ -157,6 +166,8 @@ func (t *Transport) openStream(ctx context.Context, node string) (*stream, error
 type stream struct {
 	conn   *websocket.Conn
 	onLoss func(*api.StreamLoss)
+	// token is the API token with which the node judges all requests of the stream.
+	token string
 	// greeting has the fields that all responses of the stream share.
 	greeting *Response
 	opened   time.Time // before the first request
@@ -243,10 +254,23 @@ func (s *stream) do(ctx context.Context, r *Request) (*Response, error) {
 			s.abandon(id)
 			err := ctxError(ctx)
 			if queued == nil && errors.Is(err, context.DeadlineExceeded) && time.Since(began) > streamPatience {
-				s.late.Store(true)
+				s.noteTimeout(began)
 			}
 			return nil, &SendError{Err: err}
 		}
+	}
+}
+
+// noteTimeout handles a request that has had no response since began. If nothing else has arrived either, not even a
+// pong, the connection is at fault, and a new stream may work.
+func (s *stream) noteTimeout(began time.Time) {
+	s.mu.Lock()
+	isSilent := s.lastHeard.Before(began) && time.Since(began) > pongTimeout
+	s.mu.Unlock()
+	if isSilent {
+		s.fail(errSilent)
+	} else {
+		s.late.Store(true)
 	}
 }
 

@@ -5,9 +5,35 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"lockd/internal/textfile"
 )
+
+// cachedToken is the result of Config.Token at some time.
+type cachedToken struct {
+	text   string
+	readAt time.Time
+}
+
+// readToken returns the present token. A file that cannot be read, for example because it is being replaced, leaves
+// the last token in use.
+func (t *Transport) readToken() string {
+	text, err := t.config.Token()
+	if err != nil {
+		text = t.token.Load().text
+	}
+	t.token.Store(&cachedToken{text, time.Now()})
+	return text
+}
+
+// recentToken is readToken, but reads at most once in maxTokenAge.
+func (t *Transport) recentToken() string {
+	if last := t.token.Load(); time.Since(last.readAt) < maxTokenAge {
+		return last.text
+	}
+	return t.readToken()
+}
 
 // ReadFile returns the content of a settings file: a token, a certificate or a key. A pipe
 // could block forever, and cannot be read again for the next connection, so ReadFile refuses

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"sync"
@@ -37,6 +36,8 @@ const (
 	maxRetryAfter = 30 * time.Second
 	// maxTokenBytes bounds a token. A node accepts 16 KiB of headers.
 	maxTokenBytes = 12 << 10
+	// maxTokenAge is how long a stream is used before its token is compared with the file again.
+	maxTokenAge = time.Second
 
 	// maxBatchBytes and maxBatchRequests bound one message that is sent over a
 	// stream. A node accepts twice that.
@@ -166,7 +167,7 @@ type Transport struct {
 	config Config
 	hosts  hosts
 	// token is the last token that could be read.
-	token atomic.Pointer[string]
+	token atomic.Pointer[cachedToken]
 
 	// ctx ends with Close. All streams end with it.
 	ctx    context.Context
@@ -270,12 +271,9 @@ func (t *Transport) CloseIdle() {
 			streams = append(streams, slot.stream)
 		}
 	}
-	pools := maps.Clone(t.pools)
+	t.closeIdleConnections()
 	t.mu.Unlock()
 	for _, s := range streams {
 		s.closeIfIdle()
-	}
-	for _, client := range pools {
-		client.CloseIdleConnections()
 	}
 }
