@@ -84,7 +84,8 @@ func readSteps(t *testing.T, page string) []step {
 		case "console":
 			all = append(all, readConsole(t, b)...)
 		case "crontab":
-			b.Text = regexp.MustCompile(`(?m)^(\S+ +){5}`).ReplaceAllString(b.Text, "")
+			// This leaves only the commands. packaging/cron_test.go gives the whole block to cron.
+			b.Text = regexp.MustCompile(`(?m)^(\w+=.*|(\S+ +){5})`).ReplaceAllString(b.Text, "")
 			all = append(all, step{Block: b})
 		case "yaml", "ini", "hcl", "toml", "groovy", "bash":
 			b.Text = fmt.Sprintf("cat >%s <<'EOF'\n%s\nEOF", filepath.Base(strings.Fields(b.Text)[1]), b.Text)
