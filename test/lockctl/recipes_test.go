@@ -21,7 +21,7 @@ chmod +x * && PATH=$PWD:$PATH && test "$(command -v systemctl)" = $PWD/systemctl
 lockctl user add ci --allow 'lock *' --file credentials >/dev/null 2>&1
 export LOCKD_TOKEN=$(grep -o 'lockd_[A-Za-z0-9_-]*' credentials) LC_ALL=C.UTF-8
 unset TF_CLI_CONFIG_FILE
-unit() { $(sed -n "s/%H/$(hostname)/; s/^ExecStart=//p" *.service); }
+unit() { $(sed -n "s/^ExecStart=//p" *.service); }
 `
 
 // recipes has the program that each page needs, and what runs its files in place of a CI system or
@@ -31,12 +31,11 @@ var recipes = map[string]struct{ needs, check string }{
 	"reboot.md": {"curl", `
 		printf 'enable reboot-done.service\nreboot\n' | diff - ran
 		lockctl run -n -E 0 shop/reboot -- echo too early
-		unit >/dev/null; lockctl run -n shop/reboot -- true
-		unit 2>/dev/null; grep -q SuccessExitStatus=$? *.service || echo the unit fails`},
+		tail -2 reboot-done.sh | sh >/dev/null; lockctl run -n shop/reboot -- true`},
 	"handover.md": {"", `
-		printf '\ndeploys/shop\n' | diff - ran
-		lockctl run -n deploys/shop -- true
-		lockctl history deploys/shop -o plain | grep -q replaced || echo the lock was free in between`},
+		printf '\nprod/shop\n' | diff - ran
+		lockctl run -n prod/shop -- true 2>log || cat log
+		lockctl history prod/shop -o plain | grep -q replaced || echo the lock was free in between`},
 	"leader.md": {"", `
 		unit 2>>log & unit 2>>log &
 		until grep -sq waiting log; do sleep 0.1; done

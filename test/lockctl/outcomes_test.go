@@ -1,0 +1,90 @@
+package lockctl
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"lockd/test/real"
+)
+
+// outcomeHelpers are shell functions. "judge REF CMD" prints whether CMD has succeeded, which programs it
+// has run, and what the cluster has recorded. The program that $FAIL names fails.
+const outcomeHelpers = `
+for name in migrate deploy; do printf '#!/bin/sh\necho %s >>ran; test "$FAIL" != %s\n' $name $name >$name.sh; done
+judge() {
+	: >ran
+	lockctl resource set $1 --expect 1h >/dev/null
+	if "${@:2}" </dev/null >>log 2>&1; then result=green; else result=red; fi
+	echo $result $(cat ran) $(lockctl resource list -o json |
+		jq -r '.resources[] | "\(.state) succeeded=\(has("succeeded_at")) failures=\(.failures // 0)"')
+	lockctl resource remove $1 &>/dev/null
+}`
+
+// saveAs returns a step that writes the first visible step that contains text to a file.
+func saveAs(t *testing.T, file string, page []step, text string) []step {
+	i := slices.IndexFunc(page, func(s step) bool { return s.Language != "hidden" && strings.Contains(s.Text, text) })
+	if i < 0 {
+		t.Fatalf("no step contains %q", text)
+	}
+	return shellSteps(fmt.Sprintf("cat >%s <<'EOF'\n%sEOF", file, page[i].Text))
+}
+
+// pipelines runs the jobs of handover.md. The arguments of "pipeline" are a job in the middle.
+const pipelines = `
+pipeline() {
+	export PIPELINE_ID=shop-$((++number))
+	sh first && "$@" && sh last
+	local status=$?
+	sh clean-up
+	return $status
+}
+judge prod/shop pipeline true
+FAIL=migrate judge prod/shop pipeline true
+judge prod/shop pipeline false
+FAIL=deploy judge prod/shop pipeline true
+judge prod/shop pipeline lockctl freeze prod --reason weekend; lockctl unfreeze prod &>/dev/null
+sed -i 's/--ttl 30m/--ttl 5s/' first
+judge prod/shop pipeline await 'lockctl losses | grep expired'`
+
+func TestTheRecipesWorkWhenAPipelineFails(t *testing.T) {
+	page := readSteps(t, filepath.Join(real.Root(), "docs/recipes/handover.md"))
+	runSteps(t, real.Start(t, binaries, 1), slices.Concat(shellSteps(recipeSetUp+outcomeHelpers),
+		saveAs(t, "first", page, "migrate.sh"), saveAs(t, "last", page, "deploy.sh"),
+		saveAs(t, "clean-up", page, "lock release"),
+		shellCheck(pipelines, `
+green migrate deploy free succeeded=true failures=0
+red migrate free succeeded=false failures=1
+red migrate free succeeded=false failures=1
+red migrate deploy free succeeded=false failures=1
+green migrate deploy out_of_service succeeded=true failures=0
+red migrate free succeeded=false failures=1`)))
+}
+
+const plays = `
+echo '[{hosts: localhost, gather_facts: false, tasks: [command: ./deploy.sh]}]' >site.yml
+play() { ansible-playbook -i localhost, -c local -e lockd=$LOCKD_ADDR $1; }
+judge prod/shop sh whole
+FAIL=deploy judge prod/shop sh whole
+for playbook in migrate.yml http.yml; do
+	judge migration play $playbook
+	FAIL=migrate judge migration play $playbook
+done`
+
+func TestTheRecipesWorkWhenAPlayFails(t *testing.T) {
+	needProgram(t, "ansible-playbook")
+	page := readSteps(t, filepath.Join(real.Root(), "docs/recipes/ansible.md"))
+	whole := saveAs(t, "whole", page, "site.yml")
+	playbooks := slices.DeleteFunc(page, func(s step) bool { return s.Language != "yaml" })
+	setUp := shellSteps(recipeSetUp + outcomeHelpers +
+		"\nexport ANSIBLE_REMOTE_TMP=$PWD/tmp ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
+	runSteps(t, real.Start(t, binaries, 1), slices.Concat(setUp, whole, playbooks, shellCheck(plays, `
+green deploy free succeeded=true failures=0
+red deploy free succeeded=false failures=1
+green migrate free succeeded=true failures=0
+red migrate free succeeded=false failures=1
+green migrate free succeeded=true failures=0
+red migrate free succeeded=false failures=1`)))
+}
