@@ -35,7 +35,7 @@ by_length = $(if $(filter long,$(LENGTH)),$1,$2)
 $(if $(filter short long,$(LENGTH)),,$(error LENGTH is "$(LENGTH)": choose short or long))
 
 .DEFAULT_GOAL := help
-# Every target with a plain name is a command. Files, such as build/.debian, have a slash.
+# Every target with a plain name is a command.
 .PHONY: $(shell sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' $(MAKEFILE_LIST))
 
 # "##@" begins a group of the help, and "##" describes a target in it. "##+" begins a group whose
@@ -143,16 +143,9 @@ java: java-deps ## build the Java client with Maven from Debian's packages, and 
 	cd clients/java && PATH="$(CURDIR)/build/java:$$PATH" MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -B -o \
 		-Dmaven.repo.local=/usr/share/maven-repo -Dmaven.compiler.failOnWarning -Dlockd.required package
 
-packages: fault-deps dist-deps build/.debian ## test the release, the packages under systemd, the image and the manifests (root)
+packages: fault-deps dist-deps debian-deps ## test the release, the packages, the image, the manifests, and the manual's crontabs and units (root)
 	@scripts/install-tools.sh systemd-nspawn=systemd-container curl=curl pgrep=procps
-	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(TEST)
-
-# debootstrap would choose cron for logrotate, and then fail to order the packages.
-build/.debian:
-	@scripts/install-tools.sh debootstrap=debootstrap
-	rm -rf --one-file-system $@.new && mkdir -p build
-	debootstrap --variant=minbase --include=systemd,systemd-sysv,rpm,passwd,logrotate --exclude=cron,cron-daemon-common trixie $@.new >/dev/null
-	mv $@.new $@
+	cd packaging && LOCKD_DEBIAN="$(CURDIR)/build/.debian" $(TEST) -parallel 6
 
 bench-test: ## test the benchmark program itself
 	cd bench && $(TEST) $$($(GO) list -e -find ./... | grep -v /bench/peers)
@@ -293,6 +286,21 @@ compat-deps: java-deps
 database-deps:
 	@scripts/install-tools.sh $(firstword $(wildcard /usr/lib/postgresql/*/bin/initdb) initdb)=postgresql setpriv=util-linux \
 		/usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core sqlite3=sqlite3
+
+# build/.debian is the system that "make packages" boots. It is built again when these lines change.
+# debootstrap fails to order the packages of cron, so apt installs it afterwards.
+DEBOOTSTRAP = --variant=minbase --include=systemd,systemd-sysv,rpm,passwd,logrotate --exclude=cron,cron-daemon-common trixie
+DEBIAN_TOOLS = cron curl dbus jq libfaketime make procps
+DEBIAN_STAMP = build/.debian/.built-$(firstword $(shell echo $(DEBOOTSTRAP) $(DEBIAN_TOOLS) | cksum))
+debian-deps: $(DEBIAN_STAMP)
+$(DEBIAN_STAMP):
+	@scripts/install-tools.sh debootstrap=debootstrap
+	rm -rf --one-file-system $(@D) && mkdir -p build
+	debootstrap $(DEBOOTSTRAP) $(@D) >/dev/null
+	DEBIAN_FRONTEND=noninteractive chroot $(@D) apt-get install -qq -y -o Dpkg::Use-Pty=0 \
+		--no-install-recommends $(DEBIAN_TOOLS) >/dev/null
+	chroot $(@D) apt-get clean
+	touch $@
 
 disk-deps:
 	@scripts/install-tools.sh strace=strace mkfs.ext4=e2fsprogs e2fsck=e2fsprogs findmnt=util-linux fusermount3=fuse3

@@ -51,9 +51,10 @@ func start(t *testing.T, command ...string) (pid int, stop func()) {
 	return cmd.Process.Pid, stop
 }
 
-// eventually is a script that repeats a command for up to a minute.
+// eventually is a script that repeats a command for up to two minutes.
 func eventually(command string) string {
-	return `until out=$(exec 2>&1; ` + command + `); do ((SECONDS < 60)) || { echo "$out"; exit 1; }; sleep 0.2; done; echo "$out"`
+	return `until out=$(exec 2>&1; ` + command + `); do ` +
+		`((SECONDS < 120)) || { echo "$out"; exit 1; }; sleep 0.2; done; echo "$out"`
 }
 
 // machine is a fresh Debian with a running systemd, and with the packages in /dist.
@@ -63,6 +64,11 @@ type machine struct {
 	init string
 	// install is a command that installs the package in the current folder.
 	install string
+	// path is the PATH of the scripts that the test runs on it.
+	path string
+	// nspawn is the command that boots it.
+	nspawn   []string
+	powerOff func()
 }
 
 func boot(t *testing.T, host, packages string) *machine {
@@ -77,21 +83,40 @@ func boot(t *testing.T, host, packages string) *machine {
 	t.Cleanup(func() {
 		sh(t, eventually(`for g in $1; do [ ! -d $g ] || find $g -depth -type d -delete || exit; done`), groups)
 	})
-	pid, _ := start(t, "sh", "-ec", `for group in $1; do echo $$ >$group/cgroup.procs; done
-		SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 exec systemd-nspawn -q --boot -D "$2" --network-namespace-path=/run/netns/$3 --register=no --keep-unit --link-journal=no`,
-		"-", groups, root, host)
-	m := &machine{t: t, init: sh(t, eventually(`pgrep -x -P $1 systemd`), strconv.Itoa(pid)), install: "dpkg -i *.deb"}
-	m.run(eventually(`systemctl is-active multi-user.target`))
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(m.run("journalctl -u lockd -n 30"))
-		}
-	})
+	m := &machine{t: t, install: "dpkg -i *.deb", path: "/usr/sbin:/usr/bin"}
+	m.nspawn = []string{"sh", "-ec", nspawn, "-", groups, root, host}
+	m.powerOn()
 	return m
 }
 
+const nspawn = `for group in $1; do echo $$ >$group/cgroup.procs; done
+	export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
+	exec systemd-nspawn -q --boot -D "$2" --network-namespace-path=/run/netns/$3 \
+		--register=no --keep-unit --link-journal=no`
+
+func (m *machine) powerOn() {
+	pid, stop := start(m.t, m.nspawn...)
+	systemd := sh(m.t, eventually(`pgrep -x -P $1 systemd`), strconv.Itoa(pid))
+	m.init, m.powerOff = systemd, stop
+	m.run(eventually(`systemctl is-active multi-user.target`))
+	m.t.Cleanup(func() {
+		if m.t.Failed() && m.init == systemd {
+			m.t.Log(m.run("journalctl -n 60"))
+		}
+	})
+}
+
+// reboot runs a script that must reboot the machine, and returns when the machine is up again.
+func (m *machine) reboot(script string) {
+	out, err := m.command(script).CombinedOutput()
+	m.t.Logf("%s: %v\n%s", script, err, out) // the shutdown may kill the script
+	sh(m.t, eventually(`test ! -e /proc/$1`), m.init)
+	m.powerOff()
+	m.powerOn()
+}
+
 func (m *machine) command(script string) *exec.Cmd {
-	return exec.Command("nsenter", "-a", "-t", m.init, "env", "-i", "PATH=/usr/sbin:/usr/bin", "bash", "-ec", script)
+	return exec.Command("nsenter", "-a", "-t", m.init, "env", "-i", "PATH="+m.path, "bash", "-ec", script)
 }
 
 func (m *machine) run(script string) string {
