@@ -78,7 +78,7 @@ Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you contin
 
   lockctl run prod/db -- ./migrate.sh
   lockctl run -n --reason nightly jobs/backup -- backup --full || exit
-  lockctl run -n --min-hold 5m jobs/report -- ./report.sh  # from cron, on every machine
+  lockctl run -n -E 0 --min-hold 5m jobs/report -- ./report.sh  # from cron, on every machine
   lockctl run --keep-on-failure 4h prod/db -- ./migrate.sh
   lockctl run --through prod --reason INC-7 prod/shop -- ./hotfix.sh
   lockctl run --limit 3 build-slots -- make all

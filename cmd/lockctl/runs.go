@@ -2,10 +2,14 @@ package main
 
 import (
 	"context"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
+	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/locks"
 )
 
 func (a *app) runsShow() *cli.Command {
@@ -39,11 +43,20 @@ func (a *app) runsRelease() *cli.Command {
   lockctl runs release "$BUILD_ID"`,
 		BashComplete: a.complete(completeRuns),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
+			hadJob := holdsInSession(ctx, r.cluster, r.args[0])
 			got, err := r.cluster.RunRelease(ctx, r.args[0])
-			if err == nil && got.Released > 0 {
+			if err == nil && hadJob {
 				a.sayNoOutcome("run " + r.args[0])
 			}
 			return show(a, releasedTable("RUN", r.args[0]))(got, err)
 		}),
 	}
+}
+
+// holdsInSession reports whether run is known to hold a lock in a session, as a job does.
+func holdsInSession(ctx context.Context, cluster *client.Client, run string) bool {
+	ctx, cancel := context.WithTimeout(ctx, advice.MaxOutcomeCheck) // the release reports an outage
+	defer cancel()
+	state, err := cluster.RunGet(ctx, run, client.Most(locks.MaxRead))
+	return err == nil && slices.ContainsFunc(state.Holds, func(h api.NamedHold) bool { return h.Session != "" })
 }

@@ -11,8 +11,8 @@ import (
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// maxSuccessCheck is how long a release may wait for Release.Notes.
-const maxSuccessCheck = 2 * time.Second
+// MaxOutcomeCheck is how long a release may wait for the reads that only explain its outcome.
+const MaxOutcomeCheck = 2 * time.Second
 
 // NoSuccess explains an exit code of 0 that "check --overdue" and --until-success do not count (rule 29).
 func NoSuccess(what, because string) string {
@@ -32,7 +32,7 @@ type Release struct {
 // Notes returns a note for each name whose outcome will not count. Call it before the release. It leaves out
 // what it cannot read.
 func (r Release) Notes(ctx context.Context, cluster *client.Client) (notes []string) {
-	ctx, cancel := context.WithTimeout(ctx, maxSuccessCheck)
+	ctx, cancel := context.WithTimeout(ctx, MaxOutcomeCheck)
 	defer cancel()
 	state, err := cluster.RunGet(ctx, r.Run, client.Most(locks.MaxRead))
 	if err != nil {
