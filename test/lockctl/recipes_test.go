@@ -45,20 +45,24 @@ var recipes = map[string]struct{ needs, check string }{
 // ciSystems is like recipes, for the files in docs/lockctl/deploys.md.
 var ciSystems = map[string]struct{ needs, check string }{
 	"GitLab": {"", `
-		lockctl lock acquire deploys/shop --run-id first >/dev/null
-		for push in $(seq 9); do (sh -c "$(sed -n 's/^ *- //p' .gitlab-ci.yml)" 2>>log || echo failed) & done
+		lockctl lock acquire prod/shop --run-id first >/dev/null
+		for push in $(seq 9); do (sh -c "$(sed -n 's/^ *- //p' .gitlab-ci.yml)" 2>>log; echo $? >>codes) & done
 		until test "$(grep -sc superseded log)" = 8; do sleep 0.1; done
-		lockctl lock release deploys/shop --run-id first >/dev/null; wait
-		echo deploys/shop | diff - ran`},
+		lockctl lock release prod/shop --run-id first >/dev/null; wait
+		test $(grep -cx "$(sed -n 's/ *exit_codes: //p' .gitlab-ci.yml)" codes),$(grep -cx 0 codes) = 8,1 || cat codes
+		echo prod/shop | diff - ran`},
 	"GitHub": {"", `
-		sed '1,/run: |/d' deploy.yml >step.sh; export SECRET=$(cat credentials) RUNNER_TEMP=$PWD
+		sed '1,/run: |/d; /- if:/,$d' deploy.yml >step.sh; export SECRET=$(cat credentials) RUNNER_TEMP=$PWD
+		cancels() (gh() { echo "$@"; false; }; eval "$(sed '1,/- if:/d' deploy.yml | sed '1,/run: |/d')")
 		step='env --default-signal=INT -u LOCKD_ADDR -u LOCKD_TOKEN bash -e step.sh'
-		lockctl lock acquire deploys/shop --run-id first >/dev/null
+		lockctl lock acquire prod/shop --run-id first >/dev/null
+		mkdir older; RUNNER_TEMP=older $step 2>older/log & older=$!; await 'grep waiting older/log'
 		$step 2>log & await 'grep waiting log'; kill -INT $! # as the runner cancels a step
-		await 'lockctl list deploys/shop -o plain | cut -f4 | grep -x 0'
-		lockctl lock release deploys/shop --run-id first >/dev/null; wait
-		$step 2>log || cat log
-		echo deploys/shop | diff - ran`},
+		wait $older; RUNNER_TEMP=older cancels | grep -q 'run cancel' || echo the run that gave up is not cancelled
+		await 'lockctl list prod/shop -o plain | cut -f4 | grep -x 0'
+		lockctl lock release prod/shop --run-id first >/dev/null; wait
+		cancels; $step 2>log || cat log
+		echo prod/shop | diff - ran`},
 	"Jenkins": {"pgrep", jenkinsCheck},
 }
 
@@ -83,7 +87,7 @@ var recipesWithTargets = map[string]func(t *testing.T, page string){
 // jenkinsCheck runs the sh step of the Jenkinsfile. abort signals the processes of a step as Jenkins's
 // ProcessTree.killRecursively does: children first, each once, with one deadline for all to exit.
 const jenkinsCheck = `
-	sed -n "s/^ *sh '\(.*\)'$/\1/p" Jenkinsfile >script.sh
+	sed -n "s/^ *script: '\(.*\)'$/\1/p" Jenkinsfile >script.sh
 	export LOCKD_CREDENTIALS=$PWD/credentials BUILD_URL=https://ci.example.com/job/shop/7/
 	build() { rm -f started; env -u LOCKD_ADDR -u LOCKD_TOKEN sh -xe script.sh >log 2>&1 & step=$!; }
 	tree() { for child in $(pgrep -P $1); do tree $child; done; echo $1; }
@@ -95,15 +99,15 @@ const jenkinsCheck = `
 		done
 		wait $step
 	} 2>/dev/null
-	next() { lockctl run --wait 10s deploys/shop -- "$@" 2>next.log || echo "after an abort: $* fails: $(cat next.log)"; }
+	next() { lockctl run --wait 10s prod/shop -- "$@" 2>next.log || echo "after an abort: $* fails: $(cat next.log)"; }
 
 	build; wait $step || cat log
-	lockctl history deploys/shop -o json | grep -q $BUILD_URL || echo no link to the build
-	lockctl lock acquire deploys/shop --run-id first >/dev/null
+	lockctl history prod/shop -o json | grep -q $BUILD_URL || echo no link to the build
+	lockctl lock acquire prod/shop --run-id first >/dev/null
 	build; await 'grep waiting log'; abort
-	await 'lockctl list deploys/shop -o plain | cut -f4 | grep -x 0'
-	lockctl lock release deploys/shop --run-id first >/dev/null
-	echo deploys/shop | diff - ran
+	await 'lockctl list prod/shop -o plain | cut -f4 | grep -x 0'
+	lockctl lock release prod/shop --run-id first >/dev/null
+	echo prod/shop | diff - ran
 
 	printf '%s\n' '#!/bin/sh' 'clean() { trap "" TERM; sleep 1; touch cleaned; exit 1; }' \
 		'trap clean TERM; touch started; for i in $(seq 60); do sleep 1; done' >deploy.sh
