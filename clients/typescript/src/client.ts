@@ -14,6 +14,7 @@ import { checkName, checkOptions, DAY_MS, refFields, warnOnce } from "./options.
 import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
 import { describeRefusal } from "./refusals.js";
 import { hasSessions, Session } from "./session.js";
+import { forwardAbort } from "./signals.js";
 import { TICK_MS } from "./stream.js";
 import { sleep } from "./timers.js";
 
@@ -137,7 +138,12 @@ export class Client {
     const run = async () => {
       if (this.#closed) throw new LockdError("the client is closed");
       checkOptions(name, options);
-      return work(options.signal ? AbortSignal.any([options.signal, cancel.signal]) : cancel.signal);
+      const stopForwarding = options.signal ? forwardAbort(options.signal, cancel) : undefined;
+      try {
+        return await work(cancel.signal);
+      } finally {
+        stopForwarding?.();
+      }
     };
     const running = run();
     this.#calls.set(cancel, running);

@@ -35,6 +35,13 @@ const isTimeout = (error?: Error): boolean => [error?.name, (error?.cause as Err
 
 const isAbort = (error?: Error): boolean => error?.name === "AbortError" && !isTimeout(error);
 
+/** A hold must leave it on release: the stack trace of its LockLost refers to the Lock, so neither could be freed. */
+const dropped = new FinalizationRegistry<Hold>((hold) => {
+  if (hold.signal.aborted) return;
+  const warning = "a lock was garbage collected and not released; it stays held until its client is closed";
+  process.emitWarning(`lockd: ${warning}: ${[...hold.tokens.keys()].join(", ")}`);
+});
+
 /** A request and what it was granted. The program sees it through a Lock, which describes the members. */
 export class Hold {
   readonly runId: string;
@@ -96,6 +103,11 @@ export class Hold {
   get signal(): AbortSignal {
     this.#session.hasLease();
     return this.#work.signal;
+  }
+
+  /** Warns if lock is garbage collected while it is held. */
+  warnIfDropped(lock: object): void {
+    if (!this.#ended) dropped.register(lock, this, this);
   }
 
   release(): Promise<void> {
@@ -243,6 +255,7 @@ export class Hold {
         });
       }).then(() => this.#onEnd(this));
       if (this.tokens.size > 0) void inForeground(this.#ended);
+      dropped.unregister(this);
       this.#unwatch?.();
       this.#onBlockLeft?.();
       this.#work.abort(new LockLost("the lock was released"));

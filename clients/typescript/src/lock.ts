@@ -11,12 +11,6 @@ const isCompiledUsing = (stack = "") => /\b(__addDisposableResource|__using)\b/.
 
 const USING_ADVICE = 'a release must be awaited: write "await using lock = await client.lock(...)"';
 
-const dropped = new FinalizationRegistry<Hold>((hold) => {
-  if (hold.signal.aborted) return;
-  const names = [...hold.tokens.keys()].join(", ");
-  process.emitWarning(`lockd: a lock was garbage collected and not released; it stays held until its client is closed: ${names}`);
-});
-
 /** A lock that Client has acquired. Declare it with `await using`, or call release. */
 export class Lock {
   readonly runId: string;
@@ -48,7 +42,7 @@ export class Lock {
     [this.slot, this.previous, this.previousFailure] = [hold.slot, hold.previous, hold.previousFailure];
     this.labelsOf = hold.labelsOf;
     [this.labels] = hold.labelsOf.values();
-    dropped.register(this, hold);
+    hold.warnIfDropped(this);
   }
 
   /** Aborts, with LockLost as its reason, when the lock is lost or released. Pass it to the work. */
