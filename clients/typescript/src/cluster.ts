@@ -1,6 +1,7 @@
 // Gets a request to a node that answers it.
 import { X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
+import { Attempt, type Request } from "./attempt.js";
 import { awake, measureStalls, now, whenDue } from "./clock.js";
 import { isOutOfFiles, type Pool, type StartRequest, startRequest } from "./connections.js";
 import { Deadline, PROBE_EVERY_MS, PROBE_MS } from "./deadline.js";
@@ -10,9 +11,10 @@ import { lanesOf, withoutLane } from "./lanes.js";
 import { ATTEMPT_MS } from "./limits.js";
 import { pace } from "./pacing.js";
 import { isLoopback } from "./proxy.js";
+import type { Stream } from "./stream.js";
 import { readText } from "./text.js";
 import { clearTimeout, monotonic, setTimeout, sleepInBackground } from "./timers.js";
-import { type Request, Transport } from "./transport.js";
+import { Transport } from "./transport.js";
 
 const LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"];
 /** For a node that answers probes to answer a command. It gives up after 25 s. */
@@ -183,7 +185,7 @@ export class Cluster {
     return [...this.#failedAt.keys()];
   }
 
-  readonly request: StartRequest = (method, url, headers, pool = "commands") => {
+  readonly #request: StartRequest = (method, url, headers, pool = "commands") => {
     try {
       this.#reread();
     } catch {
@@ -193,7 +195,12 @@ export class Cluster {
     return startRequest(pool, url, { method, headers, ca: this.#ca });
   };
 
-  readonly #transport = new Transport(this.request);
+  readonly #transport = new Transport(this.#request);
+
+  /** Opens a stream that carries no other caller's requests. */
+  openStream(address: string): Promise<Stream> {
+    return this.#transport.openStream(address);
+  }
 
   /** Sends the same request to one node after the other. `sent` is a moment before the attempt that was answered. */
   async call(
@@ -257,7 +264,7 @@ export class Cluster {
     address: string, request: Request, timeoutMs: number, deadline: Deadline, options: CallOptions,
   ): Promise<Json> {
     const { signal, isCommand = true, onProgress } = options;
-    const attempt = new AbortController();
+    const attempt = new Attempt(address, request);
     const abort = () => attempt.abort(new Error("no answer"));
     const answerDue = awake() + (request.pollMs ?? 0);
     let [end, isOver, othersServe] = [awake() + timeoutMs, false, false];
@@ -285,7 +292,7 @@ export class Cluster {
     const stopTimer = whenDue(() => Math.min(end, deadline.cutOff()), abort);
     signal?.addEventListener("abort", abort);
     try {
-      return await this.#transport.send(address, request, attempt.signal);
+      return await this.#transport.send(attempt);
     } finally {
       isOver = true;
       clearTimeout(prober);

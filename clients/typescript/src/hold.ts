@@ -8,8 +8,8 @@ import type { Json } from "./json.js";
 import { recall } from "./recall.js";
 import { addClaim, canonical, type Claim, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
 import { closeSession, type Session } from "./session.js";
-import { watchLock } from "./stream.js";
 import { clearTimeout, setTimeout, sleep } from "./timers.js";
+import { watchLock } from "./watch.js";
 
 /** If no node works on a release for that long, it goes on in the background. */
 const RELEASE_WAIT_MS = 5000;

@@ -1,126 +1,148 @@
-// Learns of lost locks between two keepalives, from a stream (docs/STREAM.md).
-// No lease depends on the stream. Without one, the next keepalive reports the loss.
-import { randomBytes } from "node:crypto";
+// A stream to one node (docs/STREAM.md). It carries many requests, and the node's reports of losses.
 import type { Socket } from "node:net";
-import { now } from "./clock.js";
-import type { StartRequest } from "./connections.js";
-import { ATTEMPT_MS, MAX_BATCH } from "./limits.js";
-import { clearTimeout, setInterval, setTimeout, sleepInBackground } from "./timers.js";
+import type { Answer, Attempt } from "./attempt.js";
+import { awake } from "./clock.js";
+import type { Json } from "./json.js";
+import { ATTEMPT_MS } from "./limits.js";
+import { clearTimeout, setImmediate, setInterval, setTimeout } from "./timers.js";
+import { frame, MessageReader, Opcode } from "./websocket.js";
 
-export const [TEXT, CLOSE, PING] = [1, 8, 9]; // opcodes of RFC 6455
-/** How soon a new lock is watched. */
+/** How soon a new lock is watched, and an unused stream is closed. */
 export const TICK_MS = 100;
+/** A stream that is silent for that long gets a ping, and ATTEMPT_MS to respond. */
+const PING_AFTER_MS = 1000;
+/** A message of that many characters takes no further request. With the longest one, it is still below 256 KiB. */
+const FULL_MESSAGE_LENGTH = 16 << 10;
 
-export function frame(opcode: number, text: string): Buffer {
-  const [mask, payload] = [randomBytes(4), Buffer.from(text)];
-  const { length } = payload;
-  const lengthBytes = length < 126 ? 0 : length < 1 << 16 ? 2 : 8;
-  const head = Buffer.alloc(2 + lengthBytes);
-  head.set([0x80 | opcode, 0x80 | { 0: length, 2: 126, 8: 127 }[lengthBytes]]);
-  if (lengthBytes === 2) head.writeUInt16BE(length, 2);
-  if (lengthBytes === 8) head.writeBigUInt64BE(BigInt(length), 2);
-  return Buffer.concat([head, mask, payload.map((byte, i) => byte ^ mask[i % 4])]);
+export type CloseReason = "unused" | "silent" | "failed";
+
+interface Pending {
+  attempt: Attempt;
+  /** It is set once the node has responded "queued". */
+  poll?: NodeJS.Timeout;
 }
 
-export async function* frames(stream: Socket): AsyncGenerator<[opcode: number, text: string]> {
-  let received = Buffer.alloc(0);
-  for await (const more of stream) {
-    received = Buffer.concat([received, more]);
-    while (received.length >= 2) {
-      const start = { 126: 4, 127: 10 }[received[1]] ?? 2;
-      const end = start + (start === 2 ? received[1] : received.subarray(2, start).reduce((length, byte) => length * 256 + byte, 0));
-      if (received.length < end) break;
-      yield [received[0] & 0x0f, received.toString("utf8", start, end)];
-      received = received.subarray(end);
-    }
-  }
-}
+/** It closes when no request is left, unless onLoss is set. */
+export class Stream {
+  /** The leader's URL according to the node. */
+  leader = "";
+  /** Is called with each session that has lost something, if it was opened or kept alive over this stream. */
+  onLoss?: (session: string) => void;
+  readonly closed: Promise<CloseReason>;
 
-export async function open(start: StartRequest, address: string): Promise<Socket> {
-  const request = start("GET", address + "/v1/stream", {
-    Connection: "Upgrade", Upgrade: "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": randomBytes(16).toString("base64"),
-  });
-  const timer = setTimeout(() => request.destroy(), ATTEMPT_MS).unref();
-  return new Promise<Socket>((resolve, reject) => {
-    request.on("upgrade", (_, stream, head) => {
-      stream.unshift(head);
-      resolve(stream.on("error", reject).unref());
+  readonly #socket: Socket;
+  readonly #reader = new MessageReader();
+  readonly #pending = new Map<number, Pending>();
+  readonly #ticker = setInterval(() => this.#tick(), TICK_MS).unref();
+  #onClosed!: (reason: CloseReason) => void;
+  #lastId = 0;
+  #lastIdAtTick = 0;
+  #heardAt = awake();
+  /** It is set while nothing has arrived since a ping. */
+  #pingedAt?: number;
+  /** The entries of the next message, with commas between them. */
+  #outbox = "";
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+    this.closed = new Promise((resolve) => {
+      this.#onClosed = resolve;
     });
-    request.on("response", (response) => response.destroy()).on("error", reject).on("close", reject).end();
-  }).finally(() => clearTimeout(timer));
-}
+    socket.on("data", (chunk: Buffer) => this.#receive(chunk));
+    socket.on("end", () => this.close("failed"));
+    socket.on("close", () => this.close("failed"));
+  }
 
-/** What it takes to open a stream to a cluster. */
-interface Cluster {
-  readonly request: StartRequest;
-  /** Returns the address of the node to ask. */
-  pick(): string;
-}
+  get isOpen(): boolean {
+    return !this.#socket.destroyed;
+  }
 
-/** Calls onLoss with each of sessions that has lost something, until none is left or the stream fails. */
-async function watch(cluster: Cluster, sessions: () => Set<string>, onLoss: (session: string) => void): Promise<void> {
-  const stream = await open(cluster.request, cluster.pick());
-  const unanswered = new Set<number>();
-  let [watched, heard, pinged, lastId] = [new Set<string>(), now(), now(), 0];
-  const ticker = setInterval(() => {
-    const wanted = sessions();
-    if (wanted.size === 0 || now() - heard > 2 * ATTEMPT_MS) return stream.destroy();
-    const added = [...wanted].filter((session) => !watched.has(session));
-    while (added.length > 0) { // the node watches what was kept alive over the stream
-      unanswered.add(++lastId);
-      const body = { ids: added.splice(0, MAX_BATCH) };
-      stream.write(frame(TEXT, JSON.stringify([{ id: lastId, path: "/v1/sessions/keepalive", body }])));
+  /** Settles attempt. Like a node over HTTP, it holds back the answer "queued" for the request's pollMs. */
+  send(attempt: Attempt): void {
+    if (!this.isOpen) attempt.abort(new Error("the stream has closed"));
+    if (attempt.isAborted) return;
+    const { method, path, body } = attempt.request;
+    const id = ++this.#lastId;
+    this.#pending.set(id, { attempt });
+    attempt.onAbort = () => this.#cancel(id);
+    this.#write({ id, method, path, body });
+  }
+
+  /** The pending requests fail, and their callers repeat them. */
+  close(reason: CloseReason): void {
+    clearTimeout(this.#ticker);
+    this.#socket.destroy();
+    this.#onClosed(reason);
+    for (const { attempt } of this.#pending.values()) attempt.abort(new Error("the stream has closed"));
+  }
+
+  /** Gives up the response. The request keeps its place in the queue. */
+  #cancel(id: number): void {
+    const poll = this.#pending.get(id)?.poll;
+    this.#pending.delete(id);
+    clearTimeout(poll);
+    if (poll) this.#write({ id, cancel: true });
+  }
+
+  /** The entries of one turn of the event loop share a message, and so a write and usually a log entry. */
+  #write(entry: Json): void {
+    if (this.#outbox) this.#outbox += ",";
+    else setImmediate(() => this.#flush());
+    this.#outbox += JSON.stringify(entry);
+    if (this.#outbox.length >= FULL_MESSAGE_LENGTH) this.#flush();
+  }
+
+  #flush(): void {
+    if (this.#outbox) this.#writeFrame(Opcode.Text, Buffer.from(`[${this.#outbox}]`));
+    this.#outbox = "";
+  }
+
+  #writeFrame(opcode: Opcode, payload: Buffer): void {
+    if (this.isOpen) this.#socket.write(frame(opcode, payload));
+  }
+
+  #tick(): void {
+    const isUsed = this.onLoss || this.#pending.size > 0 || this.#lastId > this.#lastIdAtTick;
+    this.#lastIdAtTick = this.#lastId;
+    if (!isUsed) {
+      this.close("unused");
+    } else if (this.#pingedAt !== undefined) {
+      if (awake() - this.#pingedAt > ATTEMPT_MS) this.close("silent");
+    } else if (awake() - this.#heardAt > PING_AFTER_MS) {
+      this.#pingedAt = awake();
+      this.#writeFrame(Opcode.Ping, Buffer.alloc(0));
     }
-    watched = wanted;
-    if (now() - pinged > ATTEMPT_MS) {
-      stream.write(frame(PING, ""));
-      pinged = now();
-    }
-  }, TICK_MS).unref();
-  try {
-    for await (const [opcode, text] of frames(stream)) {
-      heard = now();
-      if (opcode === CLOSE) return;
-      for (const entry of opcode === TEXT ? JSON.parse(text) : []) {
-        if (entry.lost) onLoss(entry.lost.session);
-        if (!unanswered.delete(entry.id)) continue;
-        if (entry.status !== 200) return;
-        for (const session of entry.body.gone ?? []) onLoss(session);
-        for (const kept of entry.body.alive ?? []) if (kept.lost) onLoss(kept.id);
+  }
+
+  #receive(chunk: Buffer): void {
+    this.#heardAt = awake();
+    this.#pingedAt = undefined;
+    try {
+      for (const [opcode, payload] of this.#reader.read(chunk)) {
+        if (opcode === Opcode.Close) return this.close("failed");
+        if (opcode === Opcode.Ping) this.#writeFrame(Opcode.Pong, payload);
+        if (opcode === Opcode.Text) JSON.parse(payload.toString()).forEach((entry: Json) => this.#dispatch(entry));
       }
+    } catch {
+      this.close("failed"); // the message is malformed
     }
-  } finally {
-    clearTimeout(ticker);
   }
-}
 
-interface Held {
-  lose(): void;
-  end(): Promise<void>;
-}
-
-/** The locks that the process holds, by cluster and session. */
-const held = new Map<Cluster, Map<string, Held>>();
-
-const releaseAll = () => held.forEach((locks) => locks.forEach((lock) => lock.end()));
-
-/** Tells lock of a loss, and ends it if the process runs out of work. The returned function stops both. */
-export function watchLock(cluster: Cluster, session: string, lock: Held): () => void {
-  const locks = held.get(cluster) ?? new Map<string, Held>();
-  locks.set(session, lock);
-  if (!held.has(cluster)) void watchAll(cluster, locks);
-  return () => locks.delete(session);
-}
-
-async function watchAll(cluster: Cluster, locks: Map<string, Held>): Promise<void> {
-  if (held.set(cluster, locks).size === 1) process.on("beforeExit", releaseAll);
-  for (let pause = TICK_MS; ; ) { // short locks need no stream
-    await sleepInBackground(pause);
-    if (locks.size === 0) break;
-    const began = now();
-    await watch(cluster, () => new Set(locks.keys()), (session) => locks.get(session)?.lose()).catch(() => {});
-    pause = now() - began > 1000 || locks.size === 0 ? TICK_MS : Math.min(2 * pause, ATTEMPT_MS);
+  #dispatch(entry: Json): void {
+    if (entry.leader) this.leader = entry.leader.client_url ?? "";
+    if (entry.lost) this.onLoss?.(entry.lost.session);
+    const pending = this.#pending.get(entry.id);
+    if (!pending) return;
+    const { attempt } = pending;
+    if (entry.status === 202) {
+      pending.poll ??= setTimeout(() => {
+        this.#cancel(entry.id);
+        attempt.resolve(entry as Answer);
+      }, attempt.request.pollMs ?? 0).unref();
+    } else {
+      clearTimeout(pending.poll);
+      this.#pending.delete(entry.id);
+      attempt.resolve(entry as Answer);
+    }
   }
-  held.delete(cluster);
-  if (held.size === 0) process.off("beforeExit", releaseAll);
 }

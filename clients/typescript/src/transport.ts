@@ -1,12 +1,12 @@
 // Sends one request to one node.
 import type http from "node:http";
-import { unlessAborted } from "./clock.js";
-import { freeSpareFile, isOutOfFiles, MAX_COMMANDS, type Pool, type StartRequest } from "./connections.js";
+import type { Answer, Attempt, Request } from "./attempt.js";
+import { freeSpareFile, isOutOfFiles, MAX_COMMANDS, type StartRequest } from "./connections.js";
 import { Refused } from "./errors.js";
 import type { Json } from "./json.js";
-import { type Answer, Multiplexer } from "./multiplexer.js";
-import { open } from "./stream.js";
+import { Stream } from "./stream.js";
 import { setTimeout, sleepInBackground } from "./timers.js";
+import { handshake } from "./websocket.js";
 
 const MAX_ANSWER_LENGTH = 8 << 20;
 /** A longer body could make the node close a stream, which others share. */
@@ -16,21 +16,17 @@ const NO_STREAM_MS = 5000;
 /** How often a waiting request asks again if it gets neither a connection of its own nor a stream. */
 const ASK_EVERY_MS = 1000;
 
-export interface Request {
-  method: string;
-  path: string;
-  body?: Json;
-  pool: Pool;
-  /** How long the node may hold back its answer to a waiting acquire. */
-  pollMs?: number;
+/** A node's stream for commands. */
+interface StreamSlot {
+  /** It resolves when the handshake has succeeded or failed. */
+  ready: Promise<void>;
+  stream?: Stream;
 }
 
 export class Transport {
   readonly #start: StartRequest;
-  /** By node. An entry resolves to undefined while the node offers no stream. */
-  readonly #streams = new Map<string, Promise<Multiplexer | undefined>>();
-  /** The nodes whose streams are open. */
-  readonly #streaming = new Set<string>();
+  /** By node. After a failure, the slot stays empty for NO_STREAM_MS. */
+  readonly #slots = new Map<string, StreamSlot>();
   #commands = 0;
   /** The leader's URL according to the last answer. */
   leader = "";
@@ -40,63 +36,70 @@ export class Transport {
   }
 
   /** Returns the body of the answer. It rejects with Refused if that is a problem. */
-  async send(address: string, request: Request, signal: AbortSignal): Promise<Json> {
-    const { status, body } = await unlessAborted(this.#route(address, request, signal), signal);
+  async send(attempt: Attempt): Promise<Json> {
+    this.#route(attempt).catch((error) => attempt.abort(error));
+    const { status, body } = await attempt.answer;
     if (status >= 300) throw new Refused(body);
     return body;
   }
 
-  async #route(address: string, request: Request, signal: AbortSignal): Promise<Answer> {
-    const { method, path, body, pool, pollMs = 0 } = request;
-    if (pool !== "commands") return this.#overHTTP(address, request, signal);
-    // An open stream costs far less than HTTP. One request at a time stays with HTTP, which names the leader.
-    const maxCommands = this.#streaming.has(address) ? 1 : MAX_COMMANDS;
-    if (this.#commands < maxCommands || JSON.stringify(body ?? {}).length > MAX_STREAM_BODY_LENGTH) {
+  async openStream(address: string): Promise<Stream> {
+    return new Stream(await handshake(this.#start, address));
+  }
+
+  async #route(attempt: Attempt): Promise<void> {
+    const { address, request } = attempt;
+    if (request.pool !== "commands") return attempt.resolve(await this.#overHTTP(attempt, request));
+    const wantsStream = this.#slots.get(address)?.stream || this.#commands >= MAX_COMMANDS;
+    if (!wantsStream || JSON.stringify(request.body ?? {}).length > MAX_STREAM_BODY_LENGTH) {
       this.#commands++;
-      return this.#overHTTP(address, request, signal).finally(() => this.#commands--);
+      return attempt.resolve(await this.#overHTTP(attempt, request).finally(() => this.#commands--));
     }
-    const stream = await this.#streamTo(address);
-    if (stream) return stream.send({ method, path, body }, pollMs, signal);
-    const answer = await this.#overHTTP(address, { ...request, pool: "queue", pollMs: request.pollMs && 0 }, signal);
-    if (answer.status === 202) await sleepInBackground(Math.min(pollMs, ASK_EVERY_MS));
-    return answer;
+    const slot = this.#slots.get(address) ?? this.#openSlot(address);
+    if (!slot.stream) await slot.ready;
+    if (slot.stream) {
+      this.leader = slot.stream.leader || this.leader;
+      return slot.stream.send(attempt);
+    }
+    const answer = await this.#overHTTP(attempt, { ...request, pool: "queue", pollMs: request.pollMs && 0 });
+    if (answer.status === 202) await sleepInBackground(Math.min(request.pollMs ?? 0, ASK_EVERY_MS));
+    attempt.resolve(answer);
   }
 
-  #streamTo(address: string): Promise<Multiplexer | undefined> {
-    const forget = (hasFailed: boolean): undefined => {
-      this.#streaming.delete(address);
-      if (!hasFailed) return void this.#streams.delete(address);
-      this.#streams.set(address, Promise.resolve(undefined));
-      setTimeout(() => forget(false), NO_STREAM_MS).unref();
+  #openSlot(address: string): StreamSlot {
+    const remove = (): void => {
+      if (this.#slots.get(address) === slot) this.#slots.delete(address);
     };
-    const stream = this.#streams.get(address) ?? open(this.#start, address).then((socket) => {
-      const opened = new Multiplexer(socket);
-      this.#streaming.add(address);
-      void opened.closed.then(forget);
-      return opened;
-    }, () => forget(true));
-    this.#streams.set(address, stream);
-    return stream;
+    const suspend = (): void => {
+      slot.stream = undefined;
+      setTimeout(remove, NO_STREAM_MS).unref();
+    };
+    const fill = (stream: Stream): void => {
+      slot.stream = stream;
+      void stream.closed.then((reason) => (reason === "unused" ? remove() : suspend()));
+    };
+    const slot: StreamSlot = { ready: this.openStream(address).then(fill, suspend) };
+    this.#slots.set(address, slot);
+    return slot;
   }
 
-  async #overHTTP(address: string, request: Request, signal: AbortSignal): Promise<Answer> {
-    signal.throwIfAborted();
+  async #overHTTP(attempt: Attempt, request: Request): Promise<Answer> {
+    if (attempt.isAborted) return attempt.answer;
     const { method, path, body, pool, pollMs } = request;
     const data = JSON.stringify(pollMs === undefined ? body : { ...body, poll: `${Math.ceil(pollMs)}ms` });
-    const outgoing = this.#start(method, address + path, { "Content-Type": "application/json" }, pool);
-    const abort = (): void => void outgoing.destroy(new Error("no answer"));
-    signal.addEventListener("abort", abort);
+    const outgoing = this.#start(method, attempt.address + path, { "Content-Type": "application/json" }, pool);
+    attempt.onAbort = () => outgoing.destroy(new Error("no answer"));
     try {
       return await this.#read(await new Promise<http.IncomingMessage>((resolve, reject) => {
         outgoing.on("response", resolve).on("error", reject).end(data);
       }));
     } catch (error) {
       if (pool === "keepalives" && isOutOfFiles(error) && freeSpareFile()) {
-        return this.#overHTTP(address, request, signal);
+        return await this.#overHTTP(attempt, request);
       }
       throw error;
     } finally {
-      signal.removeEventListener("abort", abort);
+      attempt.onAbort = undefined;
     }
   }
 
