@@ -34,6 +34,8 @@ const PROXY_TIMEOUT_MS = 1000;
 const MAX_LEARNED = 8;
 /** The shortest time between two reads of the CA and the addresses from their files. */
 const REREAD_MS = 1000;
+/** The same for the API token, unless a node has refused it. */
+const REREAD_TOKEN_MS = 100;
 /** Only proxies have paths. */
 const NODE_URL = /^https:\/\/([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i;
 /** After these, another node or a later attempt may succeed. */
@@ -109,6 +111,7 @@ export class Cluster {
   readonly #probes = new Map<string, Promise<Health>>();
   #failedAt = new Map<string, number>();
   #token?: string;
+  #tokenReadAt = monotonic();
   /** The other keys of #failedAt were learned, or are lanes. */
   #given: string[] = [];
   /** When the client may ask for the voters again, by the clock `now`. */
@@ -152,6 +155,19 @@ export class Cluster {
     this.#learnAt = mayLearn ? 0 : Infinity;
   }
 
+  /** Rereads the files if the API token was read maxAgeMs ago or earlier. */
+  #refresh(maxAgeMs = REREAD_TOKEN_MS): void {
+    if (monotonic() - this.#tokenReadAt < maxAgeMs) return;
+    this.#tokenReadAt = monotonic();
+    const former = this.#token;
+    try {
+      this.#reread();
+    } catch {
+      // A file is missing or damaged, as while it is being replaced.
+    }
+    if (this.#token !== former) this.#transport.retireToken();
+  }
+
   /** Takes the token from its file, and the CA and the addresses if that is due. It throws for a damaged file. */
   #reread(): void {
     const found = this.#credentials ? readCredentials(this.#credentials) : {};
@@ -186,11 +202,6 @@ export class Cluster {
   }
 
   readonly #request: StartRequest = (method, url, headers, pool = "commands") => {
-    try {
-      this.#reread();
-    } catch {
-      // A file is missing or damaged, as while it is being replaced.
-    }
     if (this.#token) headers = { ...headers, Authorization: `Bearer ${this.#token}` };
     return startRequest(pool, url, { method, headers, ca: this.#ca });
   };
@@ -199,6 +210,7 @@ export class Cluster {
 
   /** Opens a stream that carries no other caller's requests. */
   openStream(address: string): Promise<Stream> {
+    this.#refresh();
     return this.#transport.openStream(address);
   }
 
@@ -224,6 +236,8 @@ export class Cluster {
     for (let attempts = 1; ; attempts++) {
       if (isPaced) await pace();
       signal?.throwIfAborted();
+      this.#refresh();
+      const token = this.#token;
       const address = this.pick(tried);
       let nodes = this.#failedAt.size;
       const sent = now();
@@ -238,6 +252,13 @@ export class Cluster {
         return { body: answer, sent };
       } catch (error) {
         signal?.throwIfAborted();
+        const isTokenRefused = isRefused(error, "unauthenticated");
+        if (isTokenRefused) this.#refresh(0);
+        const mayNeedNewToken = isTokenRefused || !(error instanceof Refused);
+        if (mayNeedNewToken && token !== this.#token && deadline.allowsRetry()) {
+          failures.clear();
+          continue;
+        }
         failures.set(address, error as Error);
         nodes = this.#nodes().length;
         if (error instanceof Refused) {
@@ -346,6 +367,7 @@ export class Cluster {
   }
 
   #get(address: string, path: string, timeoutMs: number): Promise<Json> {
+    this.#refresh(); // while all calls wait, their probes notice a new token
     const request: Request = { method: "GET", path, pool: "probes" };
     return this.#attempt(address, request, timeoutMs, new Deadline(), { isCommand: false });
   }

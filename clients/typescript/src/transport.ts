@@ -27,6 +27,8 @@ export class Transport {
   readonly #start: StartRequest;
   /** By node. After a failure, the slot stays empty for NO_STREAM_MS. */
   readonly #slots = new Map<string, StreamSlot>();
+  /** The attempts that may be waiting in a queue. */
+  readonly #waiting = new Set<Attempt>();
   #commands = 0;
   /** The leader's URL according to the last answer. */
   leader = "";
@@ -38,9 +40,23 @@ export class Transport {
   /** Returns the body of the answer. It rejects with Refused if that is a problem. */
   async send(attempt: Attempt): Promise<Json> {
     this.#route(attempt).catch((error) => attempt.abort(error));
-    const { status, body } = await attempt.answer;
-    if (status >= 300) throw new Refused(body);
-    return body;
+    if (attempt.request.pollMs !== undefined) this.#waiting.add(attempt);
+    try {
+      const { status, body } = await attempt.answer;
+      if (status >= 300) throw new Refused(body);
+      return body;
+    } finally {
+      this.#waiting.delete(attempt);
+    }
+  }
+
+  /**
+   * Streams and waiting requests last only as long as their API token (rule 16). So the waiting requests are
+   * repeated, and the present streams get no further request, which closes them after their last response.
+   */
+  retireToken(): void {
+    this.#slots.clear();
+    for (const attempt of this.#waiting) attempt.abort(new Error("the credentials have changed"));
   }
 
   async openStream(address: string): Promise<Stream> {
