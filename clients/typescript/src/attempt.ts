@@ -1,4 +1,5 @@
 // One try of one request at one node.
+import type { Socket } from "node:net";
 import { awake } from "./clock.js";
 import type { Pool } from "./connections.js";
 import type { Json } from "./json.js";
@@ -25,6 +26,8 @@ export class Attempt {
   resolve!: (answer: Answer) => void;
   /** Frees the connection, or the request's entry in a stream. */
   onAbort?: () => void;
+  /** The connection, once the request has one of its own. */
+  socket?: Socket;
   isAborted = false;
   #reject!: (error: unknown) => void;
 

@@ -17,8 +17,6 @@ import { clearTimeout, monotonic, setTimeout, sleepInBackground } from "./timers
 import { Transport } from "./transport.js";
 
 const LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"];
-/** For a node that answers probes to answer a command. It gives up after 25 s. */
-const COMMAND_MS = 30_000;
 /** How long a node may hold back its answer to a waiting request. */
 const POLL_MS = 5000;
 /** How long calls share the result of a probe. */
@@ -287,8 +285,8 @@ export class Cluster {
     const { signal, isCommand = true, onProgress } = options;
     const attempt = new Attempt(address, request);
     const abort = () => attempt.abort(new Error("no answer"));
-    const answerDue = awake() + (request.pollMs ?? 0);
-    let [end, isOver, othersServe] = [awake() + timeoutMs, false, false];
+    const answerDue = attempt.startedAt + (request.pollMs ?? 0);
+    let [end, isOver, othersServe] = [attempt.startedAt + timeoutMs, false, false];
     const noteLeader = () => deadline.noteLeader(awake() < answerDue);
     const probe = async () => {
       const found = await this.#probe(address);
@@ -305,12 +303,15 @@ export class Cluster {
       }
       if (isOver) return;
       if (found === "serves" || (found === "leaderless" && !othersServe)) {
-        end = Math.max(end, Math.min(awake() + ATTEMPT_MS, answerDue + ATTEMPT_MS + COMMAND_MS));
+        end = Math.max(end, Math.min(awake() + ATTEMPT_MS, this.#transport.silence.waitLimit(attempt)));
       }
       prober?.refresh();
     };
     const prober = isCommand ? setTimeout(probe, PROBE_EVERY_MS).unref() : undefined;
-    const stopTimer = whenDue(() => Math.min(end, deadline.cutOff()), abort);
+    const stopTimer = whenDue(() => Math.min(end, deadline.cutOff()), () => {
+      if (awake() >= end) this.#transport.silence.noteTimeout(attempt);
+      abort();
+    });
     signal?.addEventListener("abort", abort);
     try {
       return await this.#transport.send(attempt);

@@ -2,6 +2,7 @@
 import { closeSync, openSync } from "node:fs";
 import http from "node:http";
 import https from "node:https";
+import type { Socket } from "node:net";
 import { devNull } from "node:os";
 import { laneOf, lookup, withoutLane } from "./lanes.js";
 import { type Proxy, proxyFor, useTunnels } from "./proxy.js";
@@ -16,7 +17,7 @@ const IDLE_MS = 60_000;
 const [DIRECT_MS, TRIAL_MS] = [250, 5000];
 
 /** Requests of one pool never wait for those of another. "queue" stands in for a missing stream. */
-export type Pool = "keepalives" | "probes" | "commands" | "queue";
+export type Pool = "keepalives" | "probes" | "commands" | "queue" | "streams";
 
 export type StartRequest =
   (method: string, url: string, headers: Record<string, string>, pool?: Pool) => http.ClientRequest;
@@ -99,10 +100,12 @@ function send(pool: Pool, url: string, options: https.RequestOptions, proxy?: Pr
   return protocol.request(target, { ...options, ...way }).on("socket", (socket) => socket.unref());
 }
 
-export function closeIdleConnections(): void {
-  for (const agent of agents.values()) {
+export function closeIdleConnections(matches: (socket: Socket, pool: Pool) => boolean = () => true): void {
+  for (const [key, agent] of agents) {
+    const [pool] = JSON.parse(key);
     for (const socket of Object.values(agent.freeSockets).flat()) {
-      socket?.destroy().emit("agentRemove"); // or the agent could hand it out before its "close" event
+      if (!socket || !matches(socket, pool)) continue;
+      socket.destroy().emit("agentRemove"); // or the agent could hand it out before its "close" event
     }
   }
 }

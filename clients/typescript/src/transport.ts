@@ -1,9 +1,12 @@
 // Sends one request to one node.
 import type http from "node:http";
 import type { Answer, Attempt, Request } from "./attempt.js";
+import { awake } from "./clock.js";
 import { freeSpareFile, isOutOfFiles, MAX_COMMANDS, type StartRequest } from "./connections.js";
 import { Refused } from "./errors.js";
 import type { Json } from "./json.js";
+import { ATTEMPT_MS } from "./limits.js";
+import { SilenceDetector } from "./silence.js";
 import { Stream } from "./stream.js";
 import { setTimeout, sleepInBackground } from "./timers.js";
 import { handshake } from "./websocket.js";
@@ -24,6 +27,7 @@ interface StreamSlot {
 }
 
 export class Transport {
+  readonly silence = new SilenceDetector();
   readonly #start: StartRequest;
   /** By node. After a failure, the slot stays empty for NO_STREAM_MS. */
   readonly #slots = new Map<string, StreamSlot>();
@@ -60,7 +64,11 @@ export class Transport {
   }
 
   async openStream(address: string): Promise<Stream> {
-    return new Stream(await handshake(this.#start, address));
+    const stream = new Stream(await handshake(this.#start, address));
+    void stream.closed.then((reason) => {
+      if (reason === "silent") this.silence.noteSilence(address, awake() - ATTEMPT_MS);
+    });
+    return stream;
   }
 
   async #route(attempt: Attempt): Promise<void> {
@@ -105,10 +113,15 @@ export class Transport {
     const data = JSON.stringify(pollMs === undefined ? body : { ...body, poll: `${Math.ceil(pollMs)}ms` });
     const outgoing = this.#start(method, attempt.address + path, { "Content-Type": "application/json" }, pool);
     attempt.onAbort = () => outgoing.destroy(new Error("no answer"));
+    outgoing.on("socket", (socket) => {
+      attempt.socket = socket;
+    });
     try {
-      return await this.#read(await new Promise<http.IncomingMessage>((resolve, reject) => {
+      const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
         outgoing.on("response", resolve).on("error", reject).end(data);
-      }));
+      });
+      this.silence.noteResponse(attempt, response.socket);
+      return await this.#read(response);
     } catch (error) {
       if (pool === "keepalives" && isOutOfFiles(error) && freeSpareFile()) {
         return await this.#overHTTP(attempt, request);

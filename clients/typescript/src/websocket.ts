@@ -22,7 +22,7 @@ export async function handshake(start: StartRequest, address: string): Promise<S
     Upgrade: "websocket",
     "Sec-WebSocket-Version": "13",
     "Sec-WebSocket-Key": randomBytes(16).toString("base64"),
-  });
+  }, "streams");
   const timer = setTimeout(() => request.destroy(), ATTEMPT_MS).unref();
   return new Promise<Socket>((resolve, reject) => {
     request.on("upgrade", (_, stream, head) => {
