@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { basename } from "node:path";
 import { inForeground, now, waitAtMost } from "./clock.js";
-import { Cluster, duration } from "./cluster.js";
+import { type Cluster, duration } from "./cluster.js";
 import { closeIdleConnections } from "./connections.js";
 import { Deadline } from "./deadline.js";
 import { isRefused, isTooOldFor, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
@@ -12,6 +12,7 @@ import type { Json } from "./json.js";
 import { Lock } from "./lock.js";
 import { checkName, checkOptions, DAY_MS, refFields, warnOnce } from "./options.js";
 import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
+import { clusterChooser } from "./redirect.js";
 import { describeRefusal } from "./refusals.js";
 import { hasSessions, Session } from "./session.js";
 import { forwardAbort } from "./signals.js";
@@ -37,7 +38,7 @@ const printable = (text: string) => [...text.replace(/\p{C}/gu, "")].slice(0, 64
  * that is never closed leaks nothing.
  */
 export class Client {
-  readonly #cluster: Cluster;
+  readonly #chooseCluster: () => Cluster;
   readonly #newSession: Json;
   readonly #timeoutMs?: number;
   /** The locks from their request to the end of their release. */
@@ -49,7 +50,7 @@ export class Client {
   /** Throws Refused for a bad option, and LockdError for bad addresses or credentials. */
   constructor(options: ClientOptions = {}) {
     checkOptions("new Client", options);
-    this.#cluster = Cluster.of(options.addresses, options.credentials);
+    this.#chooseCluster = clusterChooser(options);
     this.#timeoutMs = options.timeoutMs ?? undefined;
     const client = { name: printable(basename(process.argv[1] ?? "node")), host: printable(hostname()), pid: process.pid };
     this.#newSession = { ttl: duration(options.ttlMs ?? 15_000), lock_delay: duration(options.lockDelayMs), client };
@@ -86,7 +87,7 @@ export class Client {
   lockKey(key: string, options: KeyOptions = {}): Promise<Lock> {
     return this.#call("lockKey", options, (signal) => {
       checkName("key", key);
-      return this.#acquire({ key, limit: options.limit ?? undefined }, options, signal);
+      return this.#acquire(this.#chooseCluster(), { key, limit: options.limit ?? undefined }, options, signal);
     });
   }
 
@@ -162,15 +163,16 @@ export class Client {
 
   #query(kind: "ref" | "key", name: string, signal: AbortSignal): Promise<Holder[]> {
     checkName(kind, name);
-    return readHolders(this.#cluster, kind, name, { signal, deadline: new Deadline(this.#timeoutMs) });
+    return readHolders(this.#chooseCluster(), kind, name, { signal, deadline: new Deadline(this.#timeoutMs) });
   }
 
   /** Version 0.1.0 ignored a limit on references. Programs that pass one must keep working at level 1. */
   async #acquireRefs(refs: string | string[], options: LockOptions, signal: AbortSignal): Promise<Lock> {
+    const cluster = this.#chooseCluster();
     const fields = refFields(refs, options);
     const withoutLimit = refFields(refs, { shared: options.shared, tree: options.tree });
     try {
-      return await this.#acquire(fields, options, signal);
+      return await this.#acquire(cluster, fields, options, signal);
     } catch (error) {
       const needsMore = fields.any || fields.through || options.first || options.keepOnFailureMs ||
         options.untilSuccess;
@@ -179,7 +181,7 @@ export class Client {
     // That refusal has no code of its own. Only the next answer shows whether the limit was its cause.
     const warn = () => warnOnce("level", LIMIT_IGNORED);
     try {
-      const lock = await this.#acquire(withoutLimit, options, signal);
+      const lock = await this.#acquire(cluster, withoutLimit, options, signal);
       warn();
       return lock;
     } catch (error) {
@@ -188,13 +190,13 @@ export class Client {
     }
   }
 
-  async #acquire(names: Json, options: AcquireOptions, signal: AbortSignal): Promise<Lock> {
+  async #acquire(cluster: Cluster, names: Json, options: AcquireOptions, signal: AbortSignal): Promise<Lock> {
     const { waitMs = Infinity, reason, runId, latest, minHoldMs, first, keepOnFailureMs } = options;
     const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
     let outerRunId = options.outerRunId || undefined;
     // A reservation can fail, above all beside many others, and then the call must start again.
     for (let reserve = (!latest && this.#calls.size <= MAX_RESERVING) || undefined; ; reserve = undefined) {
-      const session = await Session.open(this.#cluster, { ...this.#newSession, reserve }, deadline, signal);
+      const session = await Session.open(cluster, { ...this.#newSession, reserve }, deadline, signal);
       const run = runId || `node-${randomBytes(10).toString("hex")}`;
       const lock = new Hold(session, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
       this.#locks.add(lock);
@@ -217,7 +219,7 @@ export class Client {
         const ended = lock.end(); // in an outage, it goes on in the background
         if (signal.aborted) await ended;
         if (error instanceof Refused) {
-          await waitAtMost(AFTER_REFUSAL_MS, Promise.all([inForeground(ended), this.#explain(error, names)]));
+          await waitAtMost(AFTER_REFUSAL_MS, Promise.all([inForeground(ended), this.#explain(cluster, error, names)]));
         }
         if (outerRunId && isTooOldFor("outer_run_id", error)) { // such a cluster has no freezes
           outerRunId = undefined;
@@ -237,7 +239,7 @@ export class Client {
   }
 
   /** Adds to the message of a refusal which tree or request is in the way. The refusal does not name them. */
-  async #explain(refusal: Refused, names: Json): Promise<void> {
+  async #explain(cluster: Cluster, refusal: Refused, names: Json): Promise<void> {
     if (refusal.removed) return;
     const wantsTree = names.refs?.[0].scope === "tree";
     const states = new Map<string, Json>();
@@ -251,7 +253,7 @@ export class Client {
     const unclear = conflicts.filter(({ holders }) => wantsTree || !holders?.length || holders[0].scope === "tree");
     await Promise.allSettled(unclear.map(async ({ ref }) => {
       const options = { isCommand: false, deadline: new Deadline(0) };
-      states.set(ref, (await this.#cluster.call("GET", statePath("ref", ref), undefined, options)).body);
+      states.set(ref, (await cluster.call("GET", statePath("ref", ref), undefined, options)).body);
     }));
     reword();
   }

@@ -118,17 +118,17 @@ export class Cluster {
   #hasWarned = false;
 
   /** Clients with the same configuration share one Cluster, and with it streams and keepalives. */
-  static of(addresses: string[] | undefined, credentials: string | undefined): Cluster {
-    const fresh = new Cluster(addresses, credentials);
-    const sources = [fresh.#credentials, fresh.#caFile, fresh.#hasOwnAddresses];
+  static of(addresses: string[] | undefined, credentials: string | undefined, env: NodeJS.ProcessEnv): Cluster {
+    const fresh = new Cluster(addresses, credentials, env);
+    const sources = [fresh.#credentials || "", fresh.#caFile || "", fresh.#hasOwnAddresses];
     const key = JSON.stringify([sources, fresh.#given, fresh.#token, fresh.#ca?.toString()]);
     if (!clusters.has(key)) clusters.set(key, fresh);
     if (clusters.size > MAX_CLUSTERS) clusters.delete([...clusters.keys()][0]);
     return clusters.get(key)!;
   }
 
-  private constructor(addresses: string[] | undefined, credentials: string | undefined) {
-    const { LOCKD_ADDR, LOCKD_CACERT, LOCKD_CREDENTIALS } = process.env;
+  private constructor(addresses: string[] | undefined, credentials: string | undefined, env: NodeJS.ProcessEnv) {
+    const { LOCKD_ADDR, LOCKD_CACERT, LOCKD_CREDENTIALS } = env;
     this.#credentials = credentials || LOCKD_CREDENTIALS;
     const found = this.#credentials ? readCredentials(this.#credentials) : {};
     this.#token = found.token;

@@ -6,6 +6,7 @@ import { get } from "node:http";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { LockdError } from "./errors.js";
+import { testNodes } from "./redirect.js";
 import { monotonic, sleep } from "./timers.js";
 
 const START_MS = 30_000;
@@ -34,7 +35,10 @@ function isReady(url: string): Promise<boolean> {
   });
 }
 
-/** Runs an empty node on a free port. Until it is stopped, new clients and child processes use it. */
+/**
+ * Runs an empty node on a free port. Until it is stopped, new clients and child processes use it. So do the new calls
+ * of an older client, unless that was given addresses or credentials.
+ */
 export async function startTestNode(program = "lockd"): Promise<TestNode> {
   const [[listen, peer], folder] = [await freeAddresses(), mkdtempSync(`${tmpdir()}/lockd`)];
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("LOCKD_")));
@@ -48,6 +52,7 @@ export async function startTestNode(program = "lockd"): Promise<TestNode> {
     .then(() => (hasEnded = true));
   process.on("exit", kill);
   const stop = async () => {
+    testNodes.delete(url);
     for (const name of process.env.LOCKD_ADDR === url ? Object.keys(variables) : []) {
       if (before[name] === undefined) delete process.env[name];
       else process.env[name] = before[name];
@@ -63,5 +68,6 @@ export async function startTestNode(program = "lockd"): Promise<TestNode> {
     throw new LockdError(`the node has not started: ${log}`);
   }
   Object.assign(process.env, variables);
+  testNodes.add(url);
   return { url, stop, [Symbol.asyncDispose]: stop };
 }
