@@ -1,11 +1,11 @@
 // Each lock has a session of its own. Closing it ends the hold, the waiting request and any late copy of it.
-import { inspect } from "node:util";
 import { inForeground, now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { Deadline } from "./deadline.js";
 import { isRefused, LockLost, Refused, Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { recall } from "./recall.js";
+import { failureText, sendRelease } from "./release.js";
 import { addClaim, canonical, type Claim, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
 import { closeSession, type Session } from "./session.js";
 import { clearTimeout, setTimeout, sleep } from "./timers.js";
@@ -20,14 +20,14 @@ const FINAL_CODES = [
   "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "no_match", "invalid_request", "forbidden",
 ];
 
-const MAX_FAILURE_BYTES = 256;
+/** clients/DESIGN.md has the table of phases and events. */
+type Phase = "waiting" | "held" | "releasing" | "done";
 
-/** Returns a text that the cluster accepts as a failure. */
-function failureText(error: unknown): string {
-  const text = typeof error === "string" ? error : error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
-  const bytes = new Uint8Array(MAX_FAILURE_BYTES);
-  const { written } = new TextEncoder().encodeInto(text.replace(/[\p{Cc}\s]+/gu, " ").trim(), bytes);
-  return new TextDecoder().decode(bytes.subarray(0, written)) || "failed";
+/** It is decided once, when the release begins. */
+interface Outcome {
+  kind: "success" | "failure" | "cancelled" | "never delivered";
+  /** The text of the program's error. */
+  failure?: string;
 }
 
 /** Node.js wraps the reason of a signal in an AbortError, also that of AbortSignal.timeout. */
@@ -65,13 +65,13 @@ export class Hold {
   readonly #names: Json;
   readonly #onEnd: (hold: Hold) => void;
   #unwatch?: () => void;
+  #phase: Phase = "waiting";
+  /** A loss is never undone, and rules out a success. */
   #loss?: LockLost;
-  #failure?: string;
-  /** The program has reported a success or a failure, and was not cancelled. */
-  #isFinished = false;
-  #keepsOnFailure = false;
-  #isUntilSuccess = false;
-  #ended?: Promise<void>;
+  /** The fields of the acquire, other than its names. */
+  #fields: Json = {};
+  /** It resolves when the phase is "done", or earlier if the release continues in the background. */
+  #ended = Promise.resolve();
   #block?: Promise<void>;
   #onBlockLeft?: () => void;
 
@@ -107,37 +107,43 @@ export class Hold {
 
   /** Warns if lock is garbage collected while it is held. */
   warnIfDropped(lock: object): void {
-    if (!this.#ended) dropped.register(lock, this, this);
+    if (this.#phase === "held") dropped.register(lock, this, this);
   }
 
   release(): Promise<void> {
-    if (!this.#ended) this.#isFinished = true;
-    return this.endOrThrow();
-  }
-
-  /** Is end, but rejects if the lock was lost. */
-  async endOrThrow(): Promise<void> {
-    this.#session.hasLease();
-    await this.end();
-    if (this.#loss) throw this.#loss;
+    return this.endOrThrow({ kind: "success" });
   }
 
   fail(error: unknown): Promise<void> {
-    this.#noteFailure(error);
-    return this.endOrThrow();
+    return this.endOrThrow(this.#outcomeOfError(error));
   }
 
-  #noteFailure(error: unknown): void {
-    if (this.#ended) return;
-    this.#failure = failureText(error);
-    this.#isFinished = !isAbort(error as Error) && !this.#isCancelled;
+  /** Is release for a block that has returned. */
+  finishBlock(): Promise<void> {
+    return this.endOrThrow(this.#outcomeOfReturn());
   }
 
-  /** Notes that a block has returned, which it may have done early because it was cancelled. */
-  noteReturn(): void {
+  /** Is end, but rejects if the lock was lost. */
+  async endOrThrow(outcome?: Outcome): Promise<void> {
+    this.#session.hasLease();
+    await this.end(outcome);
+    if (this.#loss) throw this.#loss;
+  }
+
+  #outcomeOfError(error: unknown): Outcome {
+    const isCancelled = isAbort(error as Error) || this.#isCancelled;
+    return { kind: isCancelled ? "cancelled" : "failure", failure: failureText(error) };
+  }
+
+  /** A block may have returned early because it was cancelled. */
+  #outcomeOfReturn(): Outcome {
     // Programs written for version 0.3.0 rely on such a retry to lift the kept hold, whatever its signal does.
-    const isPlainRetry = !this.#isUntilSuccess && (this.previousFailure ?? this.previous)?.run_id === this.runId;
-    if (!this.#ended) this.#isFinished = !this.#isCancelled || isPlainRetry;
+    const isPlainRetry = !this.#fields.until_success && (this.previousFailure ?? this.previous)?.run_id === this.runId;
+    return { kind: this.#isCancelled && !isPlainRetry ? "cancelled" : "success" };
+  }
+
+  get #hasReleaseBegun(): boolean {
+    return this.#phase === "releasing" || this.#phase === "done";
   }
 
   /** A timeout does not count, because it may be meant for the waiting alone. */
@@ -154,7 +160,7 @@ export class Hold {
 
   /** It is set while a block runs, and resolves when the release begins. */
   get runningBlock(): Promise<void> | undefined {
-    return this.#ended ? undefined : this.#block;
+    return this.#phase === "held" ? this.#block : undefined;
   }
 
   /** Is end, but gives a running block up to graceMs to finish. */
@@ -167,11 +173,12 @@ export class Hold {
     }
   }
 
-  /** Notes the end of a block, which cannot tell whether it has failed. */
-  leaveBlock(): void {
+  /** Is end for a block that cannot tell whether it has failed. */
+  leaveBlock(): Promise<void> {
     this.#session.hasLease();
-    if (this.#keepsOnFailure || this.#isUntilSuccess) this.#noteFailure("its block ended without lock.release()");
-    else this.noteReturn();
+    const needsRelease = this.#fields.keep_on_failure || this.#fields.until_success;
+    if (needsRelease) return this.end(this.#outcomeOfError("its block ended without lock.release()"));
+    return this.end(this.#outcomeOfReturn());
   }
 
   get loss(): LockLost | undefined {
@@ -203,8 +210,7 @@ export class Hold {
       else await settleGrant(this.#claim);
       this.signal.throwIfAborted();
       if (this.#claim.isContested) cancel.throwIfAborted();
-      this.#keepsOnFailure = Boolean(fields.keep_on_failure);
-      this.#isUntilSuccess = Boolean(fields.until_success);
+      this.#fields = fields;
       this.#hold(answer);
     } catch (error) {
       const isFinal = !isOverdue && error instanceof Refused && FINAL_CODES.includes(error.code) &&
@@ -217,6 +223,7 @@ export class Hold {
   }
 
   #hold(answer: Json): void {
+    this.#phase = "held";
     for (const grant of answer.locks ?? [answer]) {
       this.tokens.set(grant.ref ?? grant.key, grant.token);
       this.slots.set(grant.ref ?? grant.key, grant.slot ?? 0);
@@ -232,7 +239,7 @@ export class Hold {
   /** It does nothing once the release has begun, whose answer tells whether the lock was held. */
   lose(why?: string): void {
     this.#session.hasLease(); // a pause of this process is the better explanation
-    if (!this.#ended) this.#noteLoss(why);
+    if (!this.#hasReleaseBegun) this.#noteLoss(why);
   }
 
   #noteLoss(why = "it was broken or taken over, or its session has ended"): void {
@@ -240,26 +247,27 @@ export class Hold {
     this.#work.abort(this.#loss);
   }
 
-  /** Only the release of a held lock keeps the process alive. */
-  end(): Promise<void> {
-    if (!this.#ended) {
-      const warn = (error: Error) => process.emitWarning(`lockd: run ${this.runId} has not released its lock, which will expire: ${error.message}`);
-      this.#ended = new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, RELEASE_WAIT_MS).unref();
-        // A caller whose acquire has failed or was aborted does not wait longer.
-        const onProgress = () => void (this.tokens.size > 0 && timer.refresh());
-        this.#claim.ended = this.#giveBack(onProgress).catch(warn).then(() => {
-          clearTimeout(timer);
-          removeClaim(this.#claim);
-          resolve();
-        });
-      }).then(() => this.#onEnd(this));
-      if (this.tokens.size > 0) void inForeground(this.#ended);
-      dropped.unregister(this);
-      this.#unwatch?.();
-      this.#onBlockLeft?.();
-      this.#work.abort(new LockLost("the lock was released"));
-    }
+  /** Begins the release, unless it has begun. Only the release of a held lock keeps the process alive. */
+  end(outcome: Outcome = { kind: "cancelled" }): Promise<void> {
+    if (this.#hasReleaseBegun) return this.#ended;
+    const wasHeld = this.#phase === "held";
+    this.#phase = "releasing";
+    this.#ended = new Promise<void>((resolve) => {
+      const timer = setTimeout(resolve, RELEASE_WAIT_MS);
+      if (!wasHeld) timer.unref();
+      // A caller whose acquire has failed or was aborted does not wait longer.
+      const onProgress = wasHeld ? () => void timer.refresh() : undefined;
+      this.#claim.ended = this.#giveBack(wasHeld ? outcome : { kind: "never delivered" }, onProgress).then(() => {
+        this.#phase = "done";
+        clearTimeout(timer);
+        removeClaim(this.#claim);
+        resolve();
+      });
+    }).then(() => this.#onEnd(this));
+    dropped.unregister(this);
+    this.#unwatch?.();
+    this.#onBlockLeft?.();
+    this.#work.abort(new LockLost("the lock was released"));
     return this.#ended;
   }
 
@@ -276,29 +284,37 @@ export class Hold {
     }
   }
 
-  async #giveBack(onProgress: () => void): Promise<void> {
-    const unlessRefused = (error: unknown) => {
-      if (!(error instanceof Refused)) throw error;
-    };
-    const gives = [...this.tokens].map(([name, token]) => ({ [this.#path === "/v1/keys" ? "key" : "ref"]: name, token }));
-    if (gives.length > 0) {
-      const names = gives.length === 1 ? gives[0] : { refs: gives };
-      const body = { ...names, run_id: this.runId, session: this.#session.id, seq: 3 };
-      const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
-      const path = this.#path + "/release";
-      const send = (failure?: string, unfinished?: true): Promise<unknown> =>
-        this.#cluster.call("POST", path, { ...body, failure, unfinished }, options).catch((error) => {
-          if (unfinished && isRefused(error, "invalid_request")) return send(failure); // the cluster is below level 4
-          if (failure && isRefused(error, "invalid_request")) return send(); // it is below level 3
-          throw error;
-        });
-      const failure = this.#failure ?? (this.#keepsOnFailure && this.#loss ? failureText(this.#loss) : undefined);
-      await inForeground(send(failure, this.#isFinished && !this.#loss ? undefined : true))
-        .catch((error) => (isRefused(error, "not_held", "session_not_found") ? this.#noteLoss() : unlessRefused(error)))
-        .finally(() => this.#session.stopRenewing());
-      onProgress();
+  /** Releases the lock and closes its session. It never rejects. */
+  async #giveBack(outcome: Outcome, onProgress?: () => void): Promise<void> {
+    try {
+      if (outcome.kind !== "never delivered") {
+        const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
+        const body = this.#releaseBody(outcome);
+        const result = await inForeground(sendRelease(this.#cluster, this.#path + "/release", body, options));
+        if (result.isLost) this.#noteLoss();
+        onProgress?.();
+      }
+      this.#session.stopRenewing();
+      await closeSession(this.#cluster, this.#session.id, onProgress);
+    } catch (error) {
+      if (error instanceof Refused) return;
+      const { message } = error as Error;
+      process.emitWarning(`lockd: run ${this.runId} has not released its lock, which will expire: ${message}`);
+    } finally {
+      this.#session.stopRenewing();
     }
-    this.#session.stopRenewing();
-    await closeSession(this.#cluster, this.#session.id, onProgress).catch(unlessRefused);
+  }
+
+  #releaseBody({ kind, failure }: Outcome): Json {
+    const gives = [...this.tokens].map(([ref, token]) => ("key" in this.#names ? { key: ref, token } : { ref, token }));
+    if (this.#loss && this.#fields.keep_on_failure) failure ??= failureText(this.#loss);
+    return {
+      run_id: this.runId,
+      session: this.#session.id,
+      seq: 3,
+      failure,
+      unfinished: kind === "cancelled" || this.#loss ? true : undefined,
+      ...(gives.length === 1 ? gives[0] : { refs: gives }),
+    };
   }
 }

@@ -83,8 +83,7 @@ export class Lock {
 
   /** @internal */
   finishBlock(): Promise<void> {
-    this.#hold.noteReturn();
-    return this.#hold.endOrThrow();
+    return this.#hold.finishBlock();
   }
 
   /** @internal */
@@ -107,8 +106,7 @@ export class Lock {
       throw new TypeError(USING_ADVICE);
     }
     return () => {
-      this.#hold.leaveBlock();
-      void this.end();
+      void this.#hold.leaveBlock();
       process.emitWarning(`lockd: ${USING_ADVICE}`);
       if (this.#hold.loss && !this.#hasThrown) throw this.#hold.loss;
     };
@@ -130,7 +128,7 @@ export class Lock {
   }
 
   #dispose(): Promise<void> {
-    this.#hold.leaveBlock();
-    return this.#hasThrown ? this.end() : this.#hold.endOrThrow();
+    const ended = this.#hold.leaveBlock();
+    return this.#hasThrown ? ended : this.#hold.endOrThrow();
   }
 }
