@@ -50,6 +50,8 @@ export interface CallOptions {
   isCommand?: boolean;
   /** Is called while that node knows a leader. */
   onProgress?: () => void;
+  /** Is called after each failed attempt that the cluster may have applied. */
+  onUnknownOutcome?: () => void;
 }
 
 export const duration = (ms = 0): string | undefined => (ms > 0 ? `${Math.ceil(ms)}ms` : undefined);
@@ -92,6 +94,11 @@ function checkAddresses(addresses: string[], hasToken: boolean): string[] {
     }
   }
   return [...new Set(addresses.map((address) => address.replace(/\/+$/, "")))];
+}
+
+function mayBeApplied(failure: unknown): boolean {
+  if (failure instanceof Refused) return failure.problem.applied === "unknown";
+  return (failure as NodeJS.ErrnoException).code !== "ECONNREFUSED";
 }
 
 type Health = "serves" | "leaderless" | "silent";
@@ -250,6 +257,7 @@ export class Cluster {
         return { body: answer, sent };
       } catch (error) {
         signal?.throwIfAborted();
+        if (mayBeApplied(error)) options.onUnknownOutcome?.();
         const isTokenRefused = isRefused(error, "unauthenticated");
         if (isTokenRefused) this.#refresh(0);
         const mayNeedNewToken = isTokenRefused || !(error instanceof Refused);

@@ -292,6 +292,7 @@ export class Hold {
         const body = this.#releaseBody(outcome);
         const result = await inForeground(sendRelease(this.#cluster, this.#path + "/release", body, options));
         if (result.isLost) this.#noteLoss();
+        if (result.isSessionGone) return;
         onProgress?.();
       }
       this.#session.stopRenewing();
@@ -312,6 +313,7 @@ export class Hold {
       run_id: this.runId,
       session: this.#session.id,
       seq: 3,
+      close: true,
       failure,
       unfinished: kind === "cancelled" || this.#loss ? true : undefined,
       ...(gives.length === 1 ? gives[0] : { refs: gives }),

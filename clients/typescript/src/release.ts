@@ -1,7 +1,7 @@
 // Tells the cluster how the work under a lock has turned out.
 import { inspect } from "node:util";
 import type { CallOptions, Cluster } from "./cluster.js";
-import { isRefused, Refused } from "./errors.js";
+import { Refused } from "./errors.js";
 import type { Json } from "./json.js";
 
 const MAX_FAILURE_BYTES = 256;
@@ -18,15 +18,21 @@ export function failureText(error: unknown): string {
 /** Sends a release, without the fields of body that the cluster is too old for. It rejects if no node serves. */
 export async function sendRelease(
   cluster: Cluster, path: string, body: Json, options: CallOptions,
-): Promise<{ isLost: boolean }> {
+): Promise<{ isLost: boolean; isSessionGone: boolean }> {
+  let mayHaveClosed = false;
+  const onUnknownOutcome = (): void => {
+    if (body.close) mayHaveClosed = true;
+  };
   for (;;) {
     try {
-      await cluster.call("POST", path, body, options);
-      return { isLost: false };
+      await cluster.call("POST", path, body, { onUnknownOutcome, ...options });
+      return { isLost: false, isSessionGone: Boolean(body.close) };
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
+      // The stored response to an earlier attempt is gone with the session that it has closed (rule 8).
+      if (error.code === "session_not_found") return { isLost: !mayHaveClosed, isSessionGone: true };
       const older = error.code === "invalid_request" && forLowerLevel(body);
-      if (!older) return { isLost: isRefused(error, "not_held", "session_not_found") };
+      if (!older) return { isLost: error.code === "not_held", isSessionGone: false };
       body = older;
     }
   }
@@ -35,6 +41,6 @@ export async function sendRelease(
 /** Returns body without its newest fields, or undefined if level 1 knows them all. */
 function forLowerLevel(body: Json): Json | undefined {
   if (body.unfinished) return { ...body, unfinished: undefined }; // needs level 4
-  if (body.failure) return { ...body, failure: undefined }; // needs level 3
+  if (body.failure || body.close) return { ...body, failure: undefined, close: undefined }; // need level 3
   return undefined;
 }
