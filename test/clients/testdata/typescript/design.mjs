@@ -1,0 +1,170 @@
+// Checks the client against clients/DESIGN.md. It runs the case that the first argument names, and prints "ok".
+// LOCKD_ADDR is one node, and LOCKD_CREDENTIALS contains the credentials of its admin.
+import assert from "node:assert/strict";
+import { getEventListeners, once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client, LockLost, startTestNode, Unavailable } from "lockd";
+import { fragmentMessages, hasPong, isStream, startRelay } from "./relay.mjs";
+
+const { LOCKD_ADDR: NODE, LOCKD_CREDENTIALS: ADMIN, SCRATCH_FILE } = process.env;
+const LONG = { ttlMs: 300_000 };
+/** More calls than get a connection each. */
+const CROWD = 40;
+
+/** @type {(method: string, path: string, body?: object) => Promise<any>} */
+async function asAdmin(method, path, body) {
+  const headers = { Authorization: `Bearer ${JSON.parse(ADMIN).token}`, "Content-Type": "application/json" };
+  const response = await fetch(NODE + path, { method, headers, body: JSON.stringify(body) });
+  const text = await response.text();
+  assert(response.ok, text);
+  return JSON.parse(text);
+}
+
+/** @type {(isDone: () => unknown) => Promise<void>} */
+async function until(isDone) {
+  while (!(await isDone())) await sleep(20);
+}
+
+/** @type {<T>(count: number, call: (i: number) => Promise<T>) => Promise<T[]>} */
+const times = (count, call) => Promise.all(Array.from({ length: count }, (_, i) => call(i)));
+
+/** @type {(count: number) => Promise<void>} */
+const untilWaiting = (count) => until(async () => (await asAdmin("GET", "/v1/locks?ref=a")).waiter_count === count);
+
+/** @type {(onLink?: (link: import("./relay.mjs").Link) => void, options?: object) => Promise<any>} */
+async function relayedClient(onLink, options) {
+  const { url, links } = await startRelay(NODE, onLink);
+  return { client: new Client({ ...LONG, addresses: [url], ...options }), links };
+}
+
+/** A client that takes silence for a slow disk waits 30 s, and so fails with this option. */
+const IMPATIENT = { timeoutMs: 25_000 };
+
+/** @type {Record<string, () => Promise<void>>} */
+const cases = {
+  async freesLocks() {
+    const [client, { signal }] = [new Client(LONG), new AbortController()];
+    process.on("warning", assert.ifError);
+    const ways = [(l) => l.release(), (l) => l.fail(new Error()), (l) => l.abandon(), (l) => l[Symbol.asyncDispose]()];
+    const weak = await times(CROWD, async (i) => {
+      const lock = await client.lock(`a/${i}`, { signal });
+      const parts = [lock, lock.tokens, lock.signal].map((part) => new WeakRef(part));
+      await ways[i % ways.length](lock);
+      return parts;
+    });
+    await until(() => {
+      globalThis.gc();
+      return weak.flat().every((part) => !part.deref());
+    });
+    assert.deepEqual(getEventListeners(signal, "abort"), []);
+    await client.close();
+  },
+
+  async rotatesTwice() {
+    const rotate = async (now) => {
+      const { token } = await asAdmin("POST", "/v1/users/ci/rotate", { now });
+      writeFileSync(SCRATCH_FILE, JSON.stringify({ token }));
+      return token;
+    };
+    await rotate(false);
+    const { client, links } = await relayedClient(undefined, { credentials: SCRATCH_FILE });
+    const gate = await client.lock("a");
+    const waiting = times(CROWD, () => client.lock("a", { shared: true }));
+    await untilWaiting(CROWD);
+    for (let round = 0; round < 2; round++) {
+      const token = await rotate(false);
+      await until(() => {
+        const responses = links.filter(({ sent }) => sent.includes(token)).map(({ received }) => received).join();
+        const sessions = [...responses.matchAll(/"queued".*?"session":"(.*?)"/g)].map(([, session]) => session);
+        return new Set(sessions).size === CROWD;
+      });
+    }
+    await gate.release();
+    const locks = await waiting;
+    await rotate(true);
+    await Promise.all(locks.map((lock) => lock.release()));
+    assert.deepEqual(await client.holders("a"), []);
+  },
+
+  async silentIdleConnections() {
+    const { client, links } = await relayedClient(undefined, IMPATIENT);
+    await times(20, () => client.holders("a"));
+    for (const link of links) link.isSilent = true;
+    await (await client.lock("a")).release();
+    assert.equal(links.filter(({ isSilent, sent }) => isSilent && sent.includes("POST")).length, 1);
+  },
+
+  async silentWhileWaiting() {
+    const { client, links } = await relayedClient(undefined, IMPATIENT);
+    const gate = await new Client(LONG).lock("a");
+    const waiting = times(CROWD, () => client.lock("a", { shared: true }));
+    await untilWaiting(CROWD);
+    for (const link of links) link.isSilent = true;
+    await gate.release();
+    await waiting;
+  },
+
+  async fragmentsAndPings() {
+    const { client, links } = await relayedClient(fragmentMessages);
+    const gate = await client.lock("a", { reason: "✓".repeat(100) });
+    await until(() => links.some(hasPong));
+    await until(async () => {
+      for (const [holder] of await times(CROWD, () => client.holders("a"))) assert.match(holder.reason, /^✓{100}$/);
+      return links.some((link) => hasPong(link) && link.received.includes('"holders"'));
+    });
+    const lost = once(gate.signal, "abort");
+    await asAdmin("POST", "/v1/locks/break", { ref: "a", token: gate.token, reason: "test" });
+    await lost;
+  },
+
+  async closesWithTheRelease() {
+    const { client, links } = await relayedClient();
+    const sessions = async () => (await asAdmin("GET", "/v1/sessions")).sessions;
+    await (await client.lock(["a", "b"])).release();
+    await (await client.lockKey("k", { minHoldMs: 60_000 })).abandon();
+    await (await client.lock("c", { keepOnFailureMs: 60_000 })).fail("bad");
+    assert(!links.some(({ sent }) => sent.includes("DELETE")));
+    assert.deepEqual(await sessions(), []);
+
+    const halfBroken = await client.lock(["a", "b"]);
+    await asAdmin("POST", "/v1/locks/break", { ref: "a", token: halfBroken.tokens.get("a"), reason: "test" });
+    await assert.rejects(halfBroken.release(), LockLost);
+    assert.deepEqual(await sessions(), []);
+  },
+
+  async releaseFindsNoSession() {
+    const { client } = await relayedClient((link) => {
+      link.deliver = (chunk) => (isStream(link) ? link.client.destroy() : link.client.write(chunk));
+    });
+    const lock = await client.lock("a");
+    const { holders } = await asAdmin("GET", "/v1/locks?ref=a");
+    await asAdmin("DELETE", `/v1/sessions/${holders[0].session}`);
+    await assert.rejects(lock.release(), LockLost);
+  },
+
+  async usesTheTestNode() {
+    const plain = [new Client(LONG), new (createRequire(import.meta.url)("lockd").Client)(LONG)];
+    const explicit = [new Client({ addresses: [NODE] }), new Client({ credentials: ADMIN })];
+    const seenBy = (clients) => Promise.all(clients.map(async (client) => (await client.holders("a"))[0]?.reason));
+    const real = await plain[0].lock("a", { reason: "real" });
+    const outer = await startTestNode();
+    const inside = new Client(LONG);
+    const impatient = new Client({ timeoutMs: 0 });
+    await plain[0].lock("a", { reason: "test", waitMs: 0 });
+    assert.deepEqual(await seenBy([...plain, inside, ...explicit]), ["test", "test", "test", "real", "real"]);
+    const inner = await startTestNode();
+    assert.deepEqual(await seenBy([...plain, inside]), [undefined, undefined, "test"]);
+    await inner.stop();
+    assert.deepEqual(await seenBy(plain), ["test", "test"]);
+    await outer.stop();
+    assert.deepEqual(await seenBy(plain), ["real", "real"]);
+    await assert.rejects(impatient.holders("a"), Unavailable);
+    await real.release();
+  },
+};
+
+await cases[process.argv[2]]();
+console.log("ok");
+process.exit(0);
