@@ -170,7 +170,7 @@ export class Client {
   async #acquireRefs(refs: string | string[], options: LockOptions, signal: AbortSignal): Promise<Lock> {
     const cluster = this.#chooseCluster();
     const fields = refFields(refs, options);
-    const withoutLimit = refFields(refs, { shared: options.shared, tree: options.tree });
+    const withoutLimit = fields.limit && refFields(refs, { shared: options.shared, tree: options.tree });
     try {
       return await this.#acquire(cluster, fields, options, signal);
     } catch (error) {
@@ -234,7 +234,7 @@ export class Client {
           throw new Unavailable(`the request has lost its session: ${(error as Error).message}`, { cause: error });
         }
       }
-      await sleep(TICK_MS);
+      if (!session.toOpen) await sleep(TICK_MS); // a failed reservation is no sign of trouble
     }
   }
 

@@ -237,8 +237,8 @@ export function checkOptions(call: Call, given: unknown): void {
       continue;
     }
     const [expected, accepts] = rules[option];
-    const found = option === "credentials" ? typeof value : show(value);
-    if (!accepts(value)) refuse(`${option} must be ${expected}, not ${found}`);
+    if (accepts(value)) continue;
+    refuse(`${option} must be ${expected}, not ${option === "credentials" ? typeof value : show(value)}`);
   }
   const { untilSuccess, minHoldMs } = given as AcquireOptions;
   if (untilSuccess && !minHoldMs) refuse("untilSuccess needs minHoldMs, the time for which a success blocks the name");

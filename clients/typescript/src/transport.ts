@@ -16,6 +16,9 @@ const MAX_ANSWER_LENGTH = 8 << 20;
 const MAX_STREAM_BODY_LENGTH = 64 << 10;
 /** How long a node whose stream has failed is not asked for another. */
 const NO_STREAM_MS = 5000;
+/** That many commands within BUSY_MS open a stream, over which a command costs far less than over HTTP. */
+const BUSY_COMMANDS = 32;
+const BUSY_MS = 1000;
 /** How often a waiting request asks again if it gets neither a connection of its own nor a stream. */
 const ASK_EVERY_MS = 1000;
 
@@ -33,7 +36,9 @@ export class Transport {
   readonly #slots = new Map<string, StreamSlot>();
   /** The attempts that may be waiting in a queue. */
   readonly #waiting = new Set<Attempt>();
+  /** How many commands are using a connection of their own. */
   #commands = 0;
+  #recent = { since: -Infinity, commands: 0 };
   /** The leader's URL according to the last answer. */
   leader = "";
 
@@ -76,6 +81,7 @@ export class Transport {
     if (request.pool !== "commands") return attempt.resolve(await this.#overHTTP(attempt, request));
     const wantsStream = this.#slots.get(address)?.stream || this.#commands >= MAX_COMMANDS;
     if (!wantsStream || JSON.stringify(request.body ?? {}).length > MAX_STREAM_BODY_LENGTH) {
+      this.#openStreamIfBusy(attempt);
       this.#commands++;
       return attempt.resolve(await this.#overHTTP(attempt, request).finally(() => this.#commands--));
     }
@@ -88,6 +94,12 @@ export class Transport {
     const answer = await this.#overHTTP(attempt, { ...request, pool: "queue", pollMs: request.pollMs && 0 });
     if (answer.status === 202) await sleepInBackground(Math.min(request.pollMs ?? 0, ASK_EVERY_MS));
     attempt.resolve(answer);
+  }
+
+  #openStreamIfBusy({ address, startedAt }: Attempt): void {
+    if (startedAt - this.#recent.since > BUSY_MS) this.#recent = { since: startedAt, commands: 0 };
+    this.#recent.commands++;
+    if (this.#recent.commands >= BUSY_COMMANDS && !this.#slots.has(address)) this.#openSlot(address);
   }
 
   #openSlot(address: string): StreamSlot {
