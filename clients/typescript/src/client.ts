@@ -1,6 +1,7 @@
-import { randomBytes } from "node:crypto";
+import { randomInt } from "node:crypto";
 import { hostname } from "node:os";
 import { basename } from "node:path";
+import { Cancellation, forwardAbort } from "./cancellation.js";
 import { inForeground, now, waitAtMost } from "./clock.js";
 import { type Cluster, duration } from "./cluster.js";
 import { closeIdleConnections } from "./connections.js";
@@ -15,7 +16,6 @@ import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, Quer
 import { clusterChooser } from "./redirect.js";
 import { describeRefusal } from "./refusals.js";
 import { hasSessions, Session } from "./session.js";
-import { forwardAbort } from "./signals.js";
 import { TICK_MS } from "./stream.js";
 import { sleep } from "./timers.js";
 
@@ -31,6 +31,14 @@ const CLOSE_GRACE_MS = 60_000;
 const LIMIT_IGNORED = "the limit is ignored, because the cluster has no limits on references yet; " +
   "upgrade all nodes, then run `lockctl upgrade finish`";
 
+/** Returns 80 random bits. Unlike randomBytes, randomInt draws from a buffer. */
+function newRunId(): string {
+  const bits = Buffer.allocUnsafe(10);
+  bits.writeUIntBE(randomInt(2 ** 40), 0, 5);
+  bits.writeUIntBE(randomInt(2 ** 40), 5, 5);
+  return `node-${bits.toString("hex")}`;
+}
+
 const printable = (text: string) => [...text.replace(/\p{C}/gu, "")].slice(0, 64).join("");
 
 /**
@@ -44,7 +52,7 @@ export class Client {
   /** The locks from their request to the end of their release. */
   readonly #locks = new Set<Hold>();
   /** The calls that are under way, with the means to cancel them. */
-  readonly #calls = new Map<AbortController, Promise<unknown>>();
+  readonly #calls = new Map<Cancellation, Promise<unknown>>();
   #closed?: Promise<void>;
 
   /** Throws Refused for a bad option, and LockdError for bad addresses or credentials. */
@@ -134,14 +142,14 @@ export class Client {
   }
 
   /** Runs work with a signal that aborts with options.signal, and when the client is closed. */
-  #call<T>(name: Call, options: QueryOptions, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const cancel = new AbortController();
+  #call<T>(name: Call, options: QueryOptions, work: (signal: Cancellation) => Promise<T>): Promise<T> {
+    const cancel = new Cancellation();
     const run = async () => {
       if (this.#closed) throw new LockdError("the client is closed");
       checkOptions(name, options);
       const stopForwarding = options.signal ? forwardAbort(options.signal, cancel) : undefined;
       try {
-        return await work(cancel.signal);
+        return await work(cancel);
       } finally {
         stopForwarding?.();
       }
@@ -161,13 +169,13 @@ export class Client {
     return Object.setPrototypeOf(result, new Proxy(Object.create(Object.getPrototypeOf(result)), { get }));
   }
 
-  #query(kind: "ref" | "key", name: string, signal: AbortSignal): Promise<Holder[]> {
+  #query(kind: "ref" | "key", name: string, signal: Cancellation): Promise<Holder[]> {
     checkName(kind, name);
     return readHolders(this.#chooseCluster(), kind, name, { signal, deadline: new Deadline(this.#timeoutMs) });
   }
 
   /** Version 0.1.0 ignored a limit on references. Programs that pass one must keep working at level 1. */
-  async #acquireRefs(refs: string | string[], options: LockOptions, signal: AbortSignal): Promise<Lock> {
+  async #acquireRefs(refs: string | string[], options: LockOptions, signal: Cancellation): Promise<Lock> {
     const cluster = this.#chooseCluster();
     const fields = refFields(refs, options);
     const withoutLimit = fields.limit && refFields(refs, { shared: options.shared, tree: options.tree });
@@ -190,14 +198,14 @@ export class Client {
     }
   }
 
-  async #acquire(cluster: Cluster, names: Json, options: AcquireOptions, signal: AbortSignal): Promise<Lock> {
+  async #acquire(cluster: Cluster, names: Json, options: AcquireOptions, signal: Cancellation): Promise<Lock> {
     const { waitMs = Infinity, reason, runId, latest, minHoldMs, first, keepOnFailureMs } = options;
     const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
     let outerRunId = options.outerRunId || undefined;
     // A reservation can fail, above all beside many others, and then the call must start again.
     for (let reserve = (!latest && this.#calls.size <= MAX_RESERVING) || undefined; ; reserve = undefined) {
-      const session = await Session.open(cluster, { ...this.#newSession, reserve }, deadline, signal);
-      const run = runId || `node-${randomBytes(10).toString("hex")}`;
+      const session = await Session.open(cluster, { reserve, ...this.#newSession }, deadline, signal);
+      const run = runId || newRunId();
       const lock = new Hold(session, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
       this.#locks.add(lock);
       const left = waitEnd - now();

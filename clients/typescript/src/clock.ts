@@ -103,13 +103,3 @@ export function waitAtMost(timeoutMs: number, work: Promise<unknown>): Promise<v
     work.then(finish, finish);
   });
 }
-
-/** Settles like work, or rejects with the reason of signal. The work goes on in that case. */
-export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort);
-    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
-}

@@ -2,6 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
 import { Attempt, type Request } from "./attempt.js";
+import type { Cancellation } from "./cancellation.js";
 import { awake, measureStalls, now, whenDue } from "./clock.js";
 import { isOutOfFiles, type Pool, type StartRequest, startRequest } from "./connections.js";
 import { Deadline, PROBE_EVERY_MS, PROBE_MS } from "./deadline.js";
@@ -44,7 +45,7 @@ export interface CallOptions {
   pool?: Pool;
   /** For an acquire that waits: until when, by the clock `now`, the node may hold back "queued". */
   pollUntil?: number;
-  signal?: AbortSignal;
+  signal?: Cancellation;
   attemptMs?: number;
   /** A command waits for disks, and so would a copy. It therefore stays with a node that answers probes. */
   isCommand?: boolean;
@@ -250,7 +251,7 @@ export class Cluster {
       const pollMs = pollUntil && (attempts > 1 ? 0 : Math.max(Math.min(pollUntil - sent, POLL_MS), 0));
       try {
         const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
-        const answer = await this.#attempt(address, { ...request, pollMs }, timeoutMs, deadline, options);
+        const answer = await this.#attempt(address, { pollMs, ...request }, timeoutMs, deadline, options);
         deadline.noteAnswer();
         if (now() >= this.#learnAt) void this.#learnFrom(address);
         if (isPaced) await pace(); // a stream delivers many answers at once
@@ -320,14 +321,14 @@ export class Cluster {
       if (awake() >= end) this.#transport.silence.noteTimeout(attempt);
       abort();
     });
-    signal?.addEventListener("abort", abort);
+    const stopListening = signal?.onAbort(abort);
     try {
       return await this.#transport.send(attempt);
     } finally {
       isOver = true;
       clearTimeout(prober);
       stopTimer();
-      signal?.removeEventListener("abort", abort);
+      stopListening?.();
     }
   }
 

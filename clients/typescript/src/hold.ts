@@ -1,4 +1,5 @@
 // Each lock has a session of its own. Closing it ends the hold, the waiting request and any late copy of it.
+import { Cancellation } from "./cancellation.js";
 import { inForeground, now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { Deadline } from "./deadline.js";
@@ -37,7 +38,7 @@ const isAbort = (error?: Error): boolean => error?.name === "AbortError" && !isT
 
 /** A hold must leave it on release: the stack trace of its LockLost refers to the Lock, so neither could be freed. */
 const dropped = new FinalizationRegistry<Hold>((hold) => {
-  if (hold.signal.aborted) return;
+  if (hold.stopError) return;
   const warning = "a lock was garbage collected and not released; it stays held until its client is closed";
   process.emitWarning(`lockd: ${warning}: ${[...hold.tokens.keys()].join(", ")}`);
 });
@@ -56,10 +57,14 @@ export class Hold {
   callerSignal?: AbortSignal;
 
   readonly #cluster: Cluster;
-  /** It is renewed beyond #work if one of several names is broken, and during the release. */
+  /** It is renewed after a loss if one of several names is broken, and during the release. */
   readonly #session: Session;
   readonly #timeoutMs?: number;
-  readonly #work = new AbortController();
+  /** It aborts with the loss, or without a reason when the release begins. */
+  readonly #stopped = new Cancellation();
+  /** These are costly, so they are created only if the program asks for them. */
+  #signal?: AbortSignal;
+  #stopError?: LockLost;
   readonly #claim: Claim;
   readonly #path: string;
   readonly #names: Json;
@@ -100,9 +105,22 @@ export class Hold {
     addClaim(this.#claim);
   }
 
+  /** It is set once the lock is lost or released. */
+  get stopError(): LockLost | undefined {
+    this.#session.hasLease();
+    if (!this.#stopped.aborted) return undefined;
+    this.#stopError ??= (this.#stopped.reason as LockLost | undefined) ?? new LockLost("the lock was released");
+    return this.#stopError;
+  }
+
   get signal(): AbortSignal {
     this.#session.hasLease();
-    return this.#work.signal;
+    if (!this.#signal) {
+      const controller = new AbortController();
+      this.#signal = controller.signal;
+      this.#stopped.onAbort(() => controller.abort(this.stopError));
+    }
+    return this.#signal;
   }
 
   /** Warns if lock is garbage collected while it is held. */
@@ -186,11 +204,14 @@ export class Hold {
   }
 
   /** waitEnd is the end of the request's wait by the clock `now`. After a failure, call `end`. */
-  async acquire(fields: Json, waitEnd: number, deadline: Deadline, cancel: AbortSignal): Promise<void> {
-    const signal = AbortSignal.any([cancel, this.signal]);
+  async acquire(fields: Json, waitEnd: number, deadline: Deadline, cancel: Cancellation): Promise<void> {
+    const signal = new Cancellation();
+    cancel.onAbort((reason) => signal.abort(reason));
+    this.#stopped.onAbort((loss) => signal.abort(loss));
+    this.#session.hasLease();
     signal.throwIfAborted();
     const { id: session, toOpen: open } = this.#session;
-    const body: Json = { ...this.#names, ...fields, run_id: this.runId, session, open, seq: 1 };
+    const body: Json = { run_id: this.runId, session, open, seq: 1, ...this.#names, ...fields };
     const pollUntil = fields.wait ? waitEnd + WAIT_SLACK_MS : undefined;
     const send = async (body: Json, pollUntil?: number) =>
       (await this.#cluster.call("POST", this.#path + "/acquire", body, { signal, deadline, pollUntil })).body;
@@ -208,7 +229,7 @@ export class Hold {
       if (body.any) narrowClaim(this.#claim, answer.locks.map(({ ref }: Json) => `ref ${ref}`));
       if (answer.session !== this.#session.id) this.lose();
       else await settleGrant(this.#claim);
-      this.signal.throwIfAborted();
+      if (this.stopError) throw this.stopError;
       if (this.#claim.isContested) cancel.throwIfAborted();
       this.#fields = fields;
       this.#hold(answer);
@@ -216,7 +237,7 @@ export class Hold {
       const isFinal = !isOverdue && error instanceof Refused && FINAL_CODES.includes(error.code) &&
         (error.removed || !error.problem.withdrawn);
       // After an outage, a recall would only make the call miss its time limit.
-      const tryRecall = async () => !(error instanceof Unavailable) && recall(this.#cluster, body, this.signal);
+      const tryRecall = async () => !(error instanceof Unavailable) && recall(this.#cluster, body, this.#stopped);
       if (!isFinal) await settleAbandonment(this.#claim, tryRecall);
       throw error;
     }
@@ -244,7 +265,7 @@ export class Hold {
 
   #noteLoss(why = "it was broken or taken over, or its session has ended"): void {
     this.#loss ??= new LockLost(`${[...this.tokens.keys()].join(", ") || "the place in the queue"} is lost: ${why}`);
-    this.#work.abort(this.#loss);
+    this.#stopped.abort(this.#loss);
   }
 
   /** Begins the release, unless it has begun. Only the release of a held lock keeps the process alive. */
@@ -267,15 +288,15 @@ export class Hold {
     dropped.unregister(this);
     this.#unwatch?.();
     this.#onBlockLeft?.();
-    this.#work.abort(new LockLost("the lock was released"));
+    this.#stopped.abort(undefined);
     return this.#ended;
   }
 
   async #askAbout(session: string, timeoutMs: number): Promise<Json | undefined> {
-    const cancel = new AbortController();
-    const timer = setTimeout(() => cancel.abort(), timeoutMs);
+    const cancel = new Cancellation();
+    const timer = setTimeout(() => cancel.abort(new Error("no answer")), timeoutMs);
     try {
-      const options = { signal: cancel.signal, isCommand: false };
+      const options = { signal: cancel, isCommand: false };
       return (await this.#cluster.call("POST", `/v1/sessions/${session}/keepalive`, undefined, options)).body;
     } catch (error) {
       if (!isRefused(error, "session_not_found", "forbidden")) throw error;

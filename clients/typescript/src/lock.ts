@@ -58,9 +58,10 @@ export class Lock {
 
   /** Throws LockLost unless the lock is held. It reads the clock, so it is right even while the event loop is blocked. */
   check(): void {
-    const { signal } = this;
-    this.#hasThrown ||= signal.aborted;
-    signal.throwIfAborted();
+    const error = this.#hold.stopError;
+    if (!error) return;
+    this.#hasThrown = true;
+    throw error;
   }
 
   /** Releases the lock after a success. It rejects with LockLost if the lock was not held until now. */
@@ -121,7 +122,7 @@ export class Lock {
 
   /** Keeps a block from running under a lock that is gone, or that another block will release. */
   #enter(): void {
-    if (this.signal.aborted) void this.end(); // no block will do it
+    if (this.#hold.stopError) void this.end(); // no block will do it
     this.check();
     if (this.#isEntered) throw new LockdError("another block is using this lock; call client.lock for each block");
     this.#isEntered = true;

@@ -1,4 +1,5 @@
 // Ends an acquire whose outcome is unknown, without releasing what its run holds.
+import { Cancellation } from "./cancellation.js";
 import type { Cluster } from "./cluster.js";
 import { isRefused } from "./errors.js";
 import type { Json } from "./json.js";
@@ -15,10 +16,10 @@ const LAST_SEQ = 3;
  * Reports whether the cluster can no longer grant `acquire`, which is the body of a request. The cluster
  * may have granted it already. A waiting request cannot be recalled at level 1, or if it is for a key.
  */
-export async function recall(cluster: Cluster, acquire: Json, cancel: AbortSignal): Promise<boolean> {
-  const timeout = new AbortController();
-  const timer = setTimeout(() => timeout.abort(), RECALL_MS);
-  const signal = AbortSignal.any([cancel, timeout.signal]);
+export async function recall(cluster: Cluster, acquire: Json, cancel: Cancellation): Promise<boolean> {
+  const signal = new Cancellation();
+  const timer = setTimeout(() => signal.abort(new Error("no answer")), RECALL_MS);
+  const stopListening = cancel.onAbort((reason) => signal.abort(reason));
   const { run_id, session, key, refs, ref = refs?.[0].ref } = acquire;
   const release = async (fields: Json): Promise<void> => {
     const [path, name] = ref ? ["/v1/locks/release", { ref }] : ["/v1/keys/release", { key }];
@@ -40,5 +41,6 @@ export async function recall(cluster: Cluster, acquire: Json, cancel: AbortSigna
     return isRefused(error, "session_not_found");
   } finally {
     clearTimeout(timer);
+    stopListening();
   }
 }

@@ -1,5 +1,6 @@
 // Opens sessions and renews them. Each lock has a session of its own, and one request renews many.
-import { measureStalls, now, stalled, unlessAborted, waitAtMost, whenDue } from "./clock.js";
+import { Cancellation, unlessAborted } from "./cancellation.js";
+import { measureStalls, now, stalled, waitAtMost, whenDue } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { freeSpareFile, reserveFiles } from "./connections.js";
 import { Deadline, MAX_STALL_MS } from "./deadline.js";
@@ -39,7 +40,7 @@ export class Session {
   }
 
   /** If the session is slow to open, its lease begins with a keepalive. Nothing relies on the lease yet. */
-  static async open(cluster: Cluster, settings: Json, deadline: Deadline, signal: AbortSignal): Promise<Session> {
+  static async open(cluster: Cluster, settings: Json, deadline: Deadline, signal: Cancellation): Promise<Session> {
     for (;;) {
       signal.throwIfAborted();
       const opening = cluster.call("POST", "/v1/sessions", settings, { deadline });
@@ -132,7 +133,7 @@ class Keeper {
   readonly sessions = new Set<Session>();
   readonly #cluster: Cluster;
   readonly #ttlMs: number;
-  readonly #stopped = new AbortController();
+  readonly #stopped = new Cancellation();
   readonly #stopMeasuring = measureStalls();
   readonly #ticker: NodeJS.Timeout;
   /** No keepalive starts before this time. */
@@ -154,7 +155,7 @@ class Keeper {
   remove(session: Session): void {
     if (!this.sessions.delete(session) || this.sessions.size > 0) return;
     clearTimeout(this.#ticker);
-    this.#stopped.abort();
+    this.#stopped.abort("no session is left");
     this.#stopMeasuring();
     keepers.delete(this);
     while (keepers.size === 0 && freeSpareFile());
@@ -175,7 +176,7 @@ class Keeper {
     this.#nextAt = Infinity;
     const all = [...this.sessions];
     const attemptMs = Math.min(this.#ttlMs / 4, ATTEMPT_MS);
-    const options = { signal: this.#stopped.signal, attemptMs, isCommand: false, pool: "keepalives" } as const;
+    const options = { signal: this.#stopped, attemptMs, isCommand: false, pool: "keepalives" } as const;
     try {
       while (all.length > 0) {
         const batch = all.splice(0, MAX_BATCH);
