@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { getEventListeners, once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { request } from "node:http";
 import { createRequire } from "node:module";
+import { text as readAll } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LockLost, startTestNode, Unavailable } from "lockd";
 import { fragmentMessages, hasPong, isStream, startRelay } from "./relay.mjs";
@@ -16,22 +18,32 @@ const CROWD = 40;
 /** @type {(method: string, path: string, body?: object) => Promise<any>} */
 async function asAdmin(method, path, body) {
   const headers = { Authorization: `Bearer ${JSON.parse(ADMIN).token}`, "Content-Type": "application/json" };
-  const response = await fetch(NODE + path, { method, headers, body: JSON.stringify(body) });
-  const text = await response.text();
-  assert(response.ok, text);
+  const [response] = await once(request(NODE + path, { method, headers }).end(JSON.stringify(body)), "response");
+  const text = await readAll(response);
+  assert(response.statusCode < 300, text);
   return JSON.parse(text);
 }
 
-/** @type {(isDone: () => unknown) => Promise<void>} */
+/**
+ * Polls sparingly. The relay shares the event loop, and would be slow to accept connections on a busy machine.
+ * @type {(isDone: () => unknown) => Promise<void>}
+ */
 async function until(isDone) {
-  while (!(await isDone())) await sleep(20);
+  for (let pauseMs = 10; !(await isDone()); pauseMs = Math.min(2 * pauseMs, 500)) await sleep(pauseMs);
 }
 
 /** @type {<T>(count: number, call: (i: number) => Promise<T>) => Promise<T[]>} */
 const times = (count, call) => Promise.all(Array.from({ length: count }, (_, i) => call(i)));
 
-/** @type {(count: number) => Promise<void>} */
-const untilWaiting = (count) => until(async () => (await asAdmin("GET", "/v1/locks?ref=a")).waiter_count === count);
+/** @type {(client: Client) => Promise<Promise<import("lockd").Lock>[]>} */
+async function queueCrowd(client) {
+  const calls = [];
+  while (calls.length < CROWD) {
+    for (let i = 0; i < 4; i++) calls.push(client.lock("a", { shared: true }));
+    await until(async () => (await asAdmin("GET", "/v1/locks?ref=a")).waiter_count === calls.length);
+  }
+  return calls;
+}
 
 /** @type {(onLink?: (link: import("./relay.mjs").Link) => void, options?: object) => Promise<any>} */
 async function relayedClient(onLink, options) {
@@ -71,8 +83,7 @@ const cases = {
     await rotate(false);
     const { client, links } = await relayedClient(undefined, { credentials: SCRATCH_FILE });
     const gate = await client.lock("a");
-    const waiting = times(CROWD, () => client.lock("a", { shared: true }));
-    await untilWaiting(CROWD);
+    const waiting = Promise.all(await queueCrowd(client));
     for (let round = 0; round < 2; round++) {
       const token = await rotate(false);
       await until(() => {
@@ -99,8 +110,7 @@ const cases = {
   async silentWhileWaiting() {
     const { client, links } = await relayedClient(undefined, IMPATIENT);
     const gate = await new Client(LONG).lock("a");
-    const waiting = times(CROWD, () => client.lock("a", { shared: true }));
-    await untilWaiting(CROWD);
+    const waiting = Promise.all(await queueCrowd(client));
     for (const link of links) link.isSilent = true;
     await gate.release();
     await waiting;
