@@ -1,8 +1,9 @@
-import { randomBytes } from "node:crypto";
+import { randomInt } from "node:crypto";
 import { hostname } from "node:os";
 import { basename } from "node:path";
+import { Cancellation, forwardAbort } from "./cancellation.js";
 import { inForeground, now, waitAtMost } from "./clock.js";
-import { Cluster, duration } from "./cluster.js";
+import { type Cluster, duration } from "./cluster.js";
 import { closeIdleConnections } from "./connections.js";
 import { Deadline } from "./deadline.js";
 import { isRefused, isTooOldFor, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
@@ -12,6 +13,7 @@ import type { Json } from "./json.js";
 import { Lock } from "./lock.js";
 import { checkName, checkOptions, DAY_MS, refFields, warnOnce } from "./options.js";
 import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
+import { clusterChooser } from "./redirect.js";
 import { describeRefusal } from "./refusals.js";
 import { hasSessions, Session } from "./session.js";
 import { TICK_MS } from "./stream.js";
@@ -29,6 +31,14 @@ const CLOSE_GRACE_MS = 60_000;
 const LIMIT_IGNORED = "the limit is ignored, because the cluster has no limits on references yet; " +
   "upgrade all nodes, then run `lockctl upgrade finish`";
 
+/** Returns 80 random bits. Unlike randomBytes, randomInt draws from a buffer. */
+function newRunId(): string {
+  const bits = Buffer.allocUnsafe(10);
+  bits.writeUIntBE(randomInt(2 ** 40), 0, 5);
+  bits.writeUIntBE(randomInt(2 ** 40), 5, 5);
+  return `node-${bits.toString("hex")}`;
+}
+
 const printable = (text: string) => [...text.replace(/\p{C}/gu, "")].slice(0, 64).join("");
 
 /**
@@ -36,19 +46,19 @@ const printable = (text: string) => [...text.replace(/\p{C}/gu, "")].slice(0, 64
  * that is never closed leaks nothing.
  */
 export class Client {
-  readonly #cluster: Cluster;
+  readonly #chooseCluster: () => Cluster;
   readonly #newSession: Json;
   readonly #timeoutMs?: number;
   /** The locks from their request to the end of their release. */
   readonly #locks = new Set<Hold>();
   /** The calls that are under way, with the means to cancel them. */
-  readonly #calls = new Map<AbortController, Promise<unknown>>();
+  readonly #calls = new Map<Cancellation, Promise<unknown>>();
   #closed?: Promise<void>;
 
   /** Throws Refused for a bad option, and LockdError for bad addresses or credentials. */
   constructor(options: ClientOptions = {}) {
     checkOptions("new Client", options);
-    this.#cluster = Cluster.of(options.addresses, options.credentials);
+    this.#chooseCluster = clusterChooser(options);
     this.#timeoutMs = options.timeoutMs ?? undefined;
     const client = { name: printable(basename(process.argv[1] ?? "node")), host: printable(hostname()), pid: process.pid };
     this.#newSession = { ttl: duration(options.ttlMs ?? 15_000), lock_delay: duration(options.lockDelayMs), client };
@@ -85,7 +95,7 @@ export class Client {
   lockKey(key: string, options: KeyOptions = {}): Promise<Lock> {
     return this.#call("lockKey", options, (signal) => {
       checkName("key", key);
-      return this.#acquire({ key, limit: options.limit ?? undefined }, options, signal);
+      return this.#acquire(this.#chooseCluster(), { key, limit: options.limit ?? undefined }, options, signal);
     });
   }
 
@@ -132,12 +142,17 @@ export class Client {
   }
 
   /** Runs work with a signal that aborts with options.signal, and when the client is closed. */
-  #call<T>(name: Call, options: QueryOptions, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const cancel = new AbortController();
+  #call<T>(name: Call, options: QueryOptions, work: (signal: Cancellation) => Promise<T>): Promise<T> {
+    const cancel = new Cancellation();
     const run = async () => {
       if (this.#closed) throw new LockdError("the client is closed");
       checkOptions(name, options);
-      return work(options.signal ? AbortSignal.any([options.signal, cancel.signal]) : cancel.signal);
+      const stopForwarding = options.signal ? forwardAbort(options.signal, cancel) : undefined;
+      try {
+        return await work(cancel);
+      } finally {
+        stopForwarding?.();
+      }
     };
     const running = run();
     this.#calls.set(cancel, running);
@@ -154,17 +169,18 @@ export class Client {
     return Object.setPrototypeOf(result, new Proxy(Object.create(Object.getPrototypeOf(result)), { get }));
   }
 
-  #query(kind: "ref" | "key", name: string, signal: AbortSignal): Promise<Holder[]> {
+  #query(kind: "ref" | "key", name: string, signal: Cancellation): Promise<Holder[]> {
     checkName(kind, name);
-    return readHolders(this.#cluster, kind, name, { signal, deadline: new Deadline(this.#timeoutMs) });
+    return readHolders(this.#chooseCluster(), kind, name, { signal, deadline: new Deadline(this.#timeoutMs) });
   }
 
   /** Version 0.1.0 ignored a limit on references. Programs that pass one must keep working at level 1. */
-  async #acquireRefs(refs: string | string[], options: LockOptions, signal: AbortSignal): Promise<Lock> {
+  async #acquireRefs(refs: string | string[], options: LockOptions, signal: Cancellation): Promise<Lock> {
+    const cluster = this.#chooseCluster();
     const fields = refFields(refs, options);
-    const withoutLimit = refFields(refs, { shared: options.shared, tree: options.tree });
+    const withoutLimit = fields.limit && refFields(refs, { shared: options.shared, tree: options.tree });
     try {
-      return await this.#acquire(fields, options, signal);
+      return await this.#acquire(cluster, fields, options, signal);
     } catch (error) {
       const needsMore = fields.any || fields.through || options.first || options.keepOnFailureMs ||
         options.untilSuccess;
@@ -173,7 +189,7 @@ export class Client {
     // That refusal has no code of its own. Only the next answer shows whether the limit was its cause.
     const warn = () => warnOnce("level", LIMIT_IGNORED);
     try {
-      const lock = await this.#acquire(withoutLimit, options, signal);
+      const lock = await this.#acquire(cluster, withoutLimit, options, signal);
       warn();
       return lock;
     } catch (error) {
@@ -182,14 +198,14 @@ export class Client {
     }
   }
 
-  async #acquire(names: Json, options: AcquireOptions, signal: AbortSignal): Promise<Lock> {
+  async #acquire(cluster: Cluster, names: Json, options: AcquireOptions, signal: Cancellation): Promise<Lock> {
     const { waitMs = Infinity, reason, runId, latest, minHoldMs, first, keepOnFailureMs } = options;
     const [waitEnd, deadline] = [now() + waitMs, new Deadline(this.#timeoutMs, waitMs)];
     let outerRunId = options.outerRunId || undefined;
     // A reservation can fail, above all beside many others, and then the call must start again.
     for (let reserve = (!latest && this.#calls.size <= MAX_RESERVING) || undefined; ; reserve = undefined) {
-      const session = await Session.open(this.#cluster, { ...this.#newSession, reserve }, deadline, signal);
-      const run = runId || `node-${randomBytes(10).toString("hex")}`;
+      const session = await Session.open(cluster, { reserve, ...this.#newSession }, deadline, signal);
+      const run = runId || newRunId();
       const lock = new Hold(session, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
       this.#locks.add(lock);
       const left = waitEnd - now();
@@ -211,7 +227,7 @@ export class Client {
         const ended = lock.end(); // in an outage, it goes on in the background
         if (signal.aborted) await ended;
         if (error instanceof Refused) {
-          await waitAtMost(AFTER_REFUSAL_MS, Promise.all([inForeground(ended), this.#explain(error, names)]));
+          await waitAtMost(AFTER_REFUSAL_MS, Promise.all([inForeground(ended), this.#explain(cluster, error, names)]));
         }
         if (outerRunId && isTooOldFor("outer_run_id", error)) { // such a cluster has no freezes
           outerRunId = undefined;
@@ -226,12 +242,12 @@ export class Client {
           throw new Unavailable(`the request has lost its session: ${(error as Error).message}`, { cause: error });
         }
       }
-      await sleep(TICK_MS);
+      if (!session.toOpen) await sleep(TICK_MS); // a failed reservation is no sign of trouble
     }
   }
 
   /** Adds to the message of a refusal which tree or request is in the way. The refusal does not name them. */
-  async #explain(refusal: Refused, names: Json): Promise<void> {
+  async #explain(cluster: Cluster, refusal: Refused, names: Json): Promise<void> {
     if (refusal.removed) return;
     const wantsTree = names.refs?.[0].scope === "tree";
     const states = new Map<string, Json>();
@@ -245,7 +261,7 @@ export class Client {
     const unclear = conflicts.filter(({ holders }) => wantsTree || !holders?.length || holders[0].scope === "tree");
     await Promise.allSettled(unclear.map(async ({ ref }) => {
       const options = { isCommand: false, deadline: new Deadline(0) };
-      states.set(ref, (await this.#cluster.call("GET", statePath("ref", ref), undefined, options)).body);
+      states.set(ref, (await cluster.call("GET", statePath("ref", ref), undefined, options)).body);
     }));
     reword();
   }

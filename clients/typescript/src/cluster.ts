@@ -1,6 +1,8 @@
 // Gets a request to a node that answers it.
 import { X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
+import { Attempt, type Request } from "./attempt.js";
+import type { Cancellation } from "./cancellation.js";
 import { awake, measureStalls, now, whenDue } from "./clock.js";
 import { isOutOfFiles, type Pool, type StartRequest, startRequest } from "./connections.js";
 import { Deadline, PROBE_EVERY_MS, PROBE_MS } from "./deadline.js";
@@ -10,13 +12,12 @@ import { lanesOf, withoutLane } from "./lanes.js";
 import { ATTEMPT_MS } from "./limits.js";
 import { pace } from "./pacing.js";
 import { isLoopback } from "./proxy.js";
+import type { Stream } from "./stream.js";
 import { readText } from "./text.js";
 import { clearTimeout, monotonic, setTimeout, sleepInBackground } from "./timers.js";
-import { type Request, Transport } from "./transport.js";
+import { Transport } from "./transport.js";
 
 const LOCAL_CLUSTER = ["http://127.0.0.1:7410", "http://127.0.0.1:7420", "http://127.0.0.1:7430"];
-/** For a node that answers probes to answer a command. It gives up after 25 s. */
-const COMMAND_MS = 30_000;
 /** How long a node may hold back its answer to a waiting request. */
 const POLL_MS = 5000;
 /** How long calls share the result of a probe. */
@@ -32,6 +33,8 @@ const PROXY_TIMEOUT_MS = 1000;
 const MAX_LEARNED = 8;
 /** The shortest time between two reads of the CA and the addresses from their files. */
 const REREAD_MS = 1000;
+/** The same for the API token, unless a node has refused it. */
+const REREAD_TOKEN_MS = 100;
 /** Only proxies have paths. */
 const NODE_URL = /^https:\/\/([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i;
 /** After these, another node or a later attempt may succeed. */
@@ -42,12 +45,14 @@ export interface CallOptions {
   pool?: Pool;
   /** For an acquire that waits: until when, by the clock `now`, the node may hold back "queued". */
   pollUntil?: number;
-  signal?: AbortSignal;
+  signal?: Cancellation;
   attemptMs?: number;
   /** A command waits for disks, and so would a copy. It therefore stays with a node that answers probes. */
   isCommand?: boolean;
   /** Is called while that node knows a leader. */
   onProgress?: () => void;
+  /** Is called after each failed attempt that the cluster may have applied. */
+  onUnknownOutcome?: () => void;
 }
 
 export const duration = (ms = 0): string | undefined => (ms > 0 ? `${Math.ceil(ms)}ms` : undefined);
@@ -92,6 +97,11 @@ function checkAddresses(addresses: string[], hasToken: boolean): string[] {
   return [...new Set(addresses.map((address) => address.replace(/\/+$/, "")))];
 }
 
+function mayBeApplied(failure: unknown): boolean {
+  if (failure instanceof Refused) return failure.problem.applied === "unknown";
+  return (failure as NodeJS.ErrnoException).code !== "ECONNREFUSED";
+}
+
 type Health = "serves" | "leaderless" | "silent";
 
 const clusters = new Map<string, Cluster>();
@@ -107,6 +117,7 @@ export class Cluster {
   readonly #probes = new Map<string, Promise<Health>>();
   #failedAt = new Map<string, number>();
   #token?: string;
+  #tokenReadAt = monotonic();
   /** The other keys of #failedAt were learned, or are lanes. */
   #given: string[] = [];
   /** When the client may ask for the voters again, by the clock `now`. */
@@ -115,17 +126,17 @@ export class Cluster {
   #hasWarned = false;
 
   /** Clients with the same configuration share one Cluster, and with it streams and keepalives. */
-  static of(addresses: string[] | undefined, credentials: string | undefined): Cluster {
-    const fresh = new Cluster(addresses, credentials);
-    const sources = [fresh.#credentials, fresh.#caFile, fresh.#hasOwnAddresses];
+  static of(addresses: string[] | undefined, credentials: string | undefined, env: NodeJS.ProcessEnv): Cluster {
+    const fresh = new Cluster(addresses, credentials, env);
+    const sources = [fresh.#credentials || "", fresh.#caFile || "", fresh.#hasOwnAddresses];
     const key = JSON.stringify([sources, fresh.#given, fresh.#token, fresh.#ca?.toString()]);
     if (!clusters.has(key)) clusters.set(key, fresh);
     if (clusters.size > MAX_CLUSTERS) clusters.delete([...clusters.keys()][0]);
     return clusters.get(key)!;
   }
 
-  private constructor(addresses: string[] | undefined, credentials: string | undefined) {
-    const { LOCKD_ADDR, LOCKD_CACERT, LOCKD_CREDENTIALS } = process.env;
+  private constructor(addresses: string[] | undefined, credentials: string | undefined, env: NodeJS.ProcessEnv) {
+    const { LOCKD_ADDR, LOCKD_CACERT, LOCKD_CREDENTIALS } = env;
     this.#credentials = credentials || LOCKD_CREDENTIALS;
     const found = this.#credentials ? readCredentials(this.#credentials) : {};
     this.#token = found.token;
@@ -148,6 +159,19 @@ export class Cluster {
     }
     this.#given = given;
     this.#learnAt = mayLearn ? 0 : Infinity;
+  }
+
+  /** Rereads the files if the API token was read maxAgeMs ago or earlier. */
+  #refresh(maxAgeMs = REREAD_TOKEN_MS): void {
+    if (monotonic() - this.#tokenReadAt < maxAgeMs) return;
+    this.#tokenReadAt = monotonic();
+    const former = this.#token;
+    try {
+      this.#reread();
+    } catch {
+      // A file is missing or damaged, as while it is being replaced.
+    }
+    if (this.#token !== former) this.#transport.retireToken();
   }
 
   /** Takes the token from its file, and the CA and the addresses if that is due. It throws for a damaged file. */
@@ -183,17 +207,18 @@ export class Cluster {
     return [...this.#failedAt.keys()];
   }
 
-  readonly request: StartRequest = (method, url, headers, pool = "commands") => {
-    try {
-      this.#reread();
-    } catch {
-      // A file is missing or damaged, as while it is being replaced.
-    }
+  readonly #request: StartRequest = (method, url, headers, pool = "commands") => {
     if (this.#token) headers = { ...headers, Authorization: `Bearer ${this.#token}` };
     return startRequest(pool, url, { method, headers, ca: this.#ca });
   };
 
-  readonly #transport = new Transport(this.request);
+  readonly #transport = new Transport(this.#request);
+
+  /** Opens a stream that carries no other caller's requests. */
+  openStream(address: string): Promise<Stream> {
+    this.#refresh();
+    return this.#transport.openStream(address);
+  }
 
   /** Sends the same request to one node after the other. `sent` is a moment before the attempt that was answered. */
   async call(
@@ -217,6 +242,8 @@ export class Cluster {
     for (let attempts = 1; ; attempts++) {
       if (isPaced) await pace();
       signal?.throwIfAborted();
+      this.#refresh();
+      const token = this.#token;
       const address = this.pick(tried);
       let nodes = this.#failedAt.size;
       const sent = now();
@@ -224,13 +251,21 @@ export class Cluster {
       const pollMs = pollUntil && (attempts > 1 ? 0 : Math.max(Math.min(pollUntil - sent, POLL_MS), 0));
       try {
         const timeoutMs = attemptMs * (attempts > nodes ? 2 : 1);
-        const answer = await this.#attempt(address, { ...request, pollMs }, timeoutMs, deadline, options);
+        const answer = await this.#attempt(address, { pollMs, ...request }, timeoutMs, deadline, options);
         deadline.noteAnswer();
         if (now() >= this.#learnAt) void this.#learnFrom(address);
         if (isPaced) await pace(); // a stream delivers many answers at once
         return { body: answer, sent };
       } catch (error) {
         signal?.throwIfAborted();
+        if (mayBeApplied(error)) options.onUnknownOutcome?.();
+        const isTokenRefused = isRefused(error, "unauthenticated");
+        if (isTokenRefused) this.#refresh(0);
+        const mayNeedNewToken = isTokenRefused || !(error instanceof Refused);
+        if (mayNeedNewToken && token !== this.#token && deadline.allowsRetry()) {
+          failures.clear();
+          continue;
+        }
         failures.set(address, error as Error);
         nodes = this.#nodes().length;
         if (error instanceof Refused) {
@@ -257,10 +292,10 @@ export class Cluster {
     address: string, request: Request, timeoutMs: number, deadline: Deadline, options: CallOptions,
   ): Promise<Json> {
     const { signal, isCommand = true, onProgress } = options;
-    const attempt = new AbortController();
+    const attempt = new Attempt(address, request);
     const abort = () => attempt.abort(new Error("no answer"));
-    const answerDue = awake() + (request.pollMs ?? 0);
-    let [end, isOver, othersServe] = [awake() + timeoutMs, false, false];
+    const answerDue = attempt.startedAt + (request.pollMs ?? 0);
+    let [end, isOver, othersServe] = [attempt.startedAt + timeoutMs, false, false];
     const noteLeader = () => deadline.noteLeader(awake() < answerDue);
     const probe = async () => {
       const found = await this.#probe(address);
@@ -277,20 +312,23 @@ export class Cluster {
       }
       if (isOver) return;
       if (found === "serves" || (found === "leaderless" && !othersServe)) {
-        end = Math.max(end, Math.min(awake() + ATTEMPT_MS, answerDue + ATTEMPT_MS + COMMAND_MS));
+        end = Math.max(end, Math.min(awake() + ATTEMPT_MS, this.#transport.silence.waitLimit(attempt)));
       }
       prober?.refresh();
     };
     const prober = isCommand ? setTimeout(probe, PROBE_EVERY_MS).unref() : undefined;
-    const stopTimer = whenDue(() => Math.min(end, deadline.cutOff()), abort);
-    signal?.addEventListener("abort", abort);
+    const stopTimer = whenDue(() => Math.min(end, deadline.cutOff()), () => {
+      if (awake() >= end) this.#transport.silence.noteTimeout(attempt);
+      abort();
+    });
+    const stopListening = signal?.onAbort(abort);
     try {
-      return await this.#transport.send(address, request, attempt.signal);
+      return await this.#transport.send(attempt);
     } finally {
       isOver = true;
       clearTimeout(prober);
       stopTimer();
-      signal?.removeEventListener("abort", abort);
+      stopListening?.();
     }
   }
 
@@ -339,6 +377,7 @@ export class Cluster {
   }
 
   #get(address: string, path: string, timeoutMs: number): Promise<Json> {
+    this.#refresh(); // while all calls wait, their probes notice a new token
     const request: Request = { method: "GET", path, pool: "probes" };
     return this.#attempt(address, request, timeoutMs, new Deadline(), { isCommand: false });
   }

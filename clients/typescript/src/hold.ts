@@ -1,15 +1,16 @@
 // Each lock has a session of its own. Closing it ends the hold, the waiting request and any late copy of it.
-import { inspect } from "node:util";
+import { Cancellation } from "./cancellation.js";
 import { inForeground, now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { Deadline } from "./deadline.js";
 import { isRefused, LockLost, Refused, Unavailable } from "./errors.js";
 import type { Json } from "./json.js";
 import { recall } from "./recall.js";
+import { failureText, sendRelease } from "./release.js";
 import { addClaim, canonical, type Claim, narrowClaim, removeClaim, settleAbandonment, settleGrant } from "./runs.js";
 import { closeSession, type Session } from "./session.js";
-import { watchLock } from "./stream.js";
 import { clearTimeout, setTimeout, sleep } from "./timers.js";
+import { watchLock } from "./watch.js";
 
 /** If no node works on a release for that long, it goes on in the background. */
 const RELEASE_WAIT_MS = 5000;
@@ -20,20 +21,27 @@ const FINAL_CODES = [
   "occupied", "deadlock", "already_waiting", "limit_mismatch", "superseded", "no_match", "invalid_request", "forbidden",
 ];
 
-const MAX_FAILURE_BYTES = 256;
+/** clients/DESIGN.md has the table of phases and events. */
+type Phase = "waiting" | "held" | "releasing" | "done";
 
-/** Returns a text that the cluster accepts as a failure. */
-function failureText(error: unknown): string {
-  const text = typeof error === "string" ? error : error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
-  const bytes = new Uint8Array(MAX_FAILURE_BYTES);
-  const { written } = new TextEncoder().encodeInto(text.replace(/[\p{Cc}\s]+/gu, " ").trim(), bytes);
-  return new TextDecoder().decode(bytes.subarray(0, written)) || "failed";
+/** It is decided once, when the release begins. */
+interface Outcome {
+  kind: "success" | "failure" | "cancelled" | "never delivered";
+  /** The text of the program's error. */
+  failure?: string;
 }
 
 /** Node.js wraps the reason of a signal in an AbortError, also that of AbortSignal.timeout. */
 const isTimeout = (error?: Error): boolean => [error?.name, (error?.cause as Error)?.name].includes("TimeoutError");
 
 const isAbort = (error?: Error): boolean => error?.name === "AbortError" && !isTimeout(error);
+
+/** A hold must leave it on release: the stack trace of its LockLost refers to the Lock, so neither could be freed. */
+const dropped = new FinalizationRegistry<Hold>((hold) => {
+  if (hold.stopError) return;
+  const warning = "a lock was garbage collected and not released; it stays held until its client is closed";
+  process.emitWarning(`lockd: ${warning}: ${[...hold.tokens.keys()].join(", ")}`);
+});
 
 /** A request and what it was granted. The program sees it through a Lock, which describes the members. */
 export class Hold {
@@ -49,22 +57,26 @@ export class Hold {
   callerSignal?: AbortSignal;
 
   readonly #cluster: Cluster;
-  /** It is renewed beyond #work if one of several names is broken, and during the release. */
+  /** It is renewed after a loss if one of several names is broken, and during the release. */
   readonly #session: Session;
   readonly #timeoutMs?: number;
-  readonly #work = new AbortController();
+  /** It aborts with the loss, or without a reason when the release begins. */
+  readonly #stopped = new Cancellation();
+  /** These are costly, so they are created only if the program asks for them. */
+  #signal?: AbortSignal;
+  #stopError?: LockLost;
   readonly #claim: Claim;
   readonly #path: string;
   readonly #names: Json;
   readonly #onEnd: (hold: Hold) => void;
   #unwatch?: () => void;
+  #phase: Phase = "waiting";
+  /** A loss is never undone, and rules out a success. */
   #loss?: LockLost;
-  #failure?: string;
-  /** The program has reported a success or a failure, and was not cancelled. */
-  #isFinished = false;
-  #keepsOnFailure = false;
-  #isUntilSuccess = false;
-  #ended?: Promise<void>;
+  /** The fields of the acquire, other than its names. */
+  #fields: Json = {};
+  /** It resolves when the phase is "done", or earlier if the release continues in the background. */
+  #ended = Promise.resolve();
   #block?: Promise<void>;
   #onBlockLeft?: () => void;
 
@@ -93,39 +105,63 @@ export class Hold {
     addClaim(this.#claim);
   }
 
+  /** It is set once the lock is lost or released. */
+  get stopError(): LockLost | undefined {
+    this.#session.hasLease();
+    if (!this.#stopped.aborted) return undefined;
+    this.#stopError ??= (this.#stopped.reason as LockLost | undefined) ?? new LockLost("the lock was released");
+    return this.#stopError;
+  }
+
   get signal(): AbortSignal {
     this.#session.hasLease();
-    return this.#work.signal;
+    if (!this.#signal) {
+      const controller = new AbortController();
+      this.#signal = controller.signal;
+      this.#stopped.onAbort(() => controller.abort(this.stopError));
+    }
+    return this.#signal;
+  }
+
+  /** Warns if lock is garbage collected while it is held. */
+  warnIfDropped(lock: object): void {
+    if (this.#phase === "held") dropped.register(lock, this, this);
   }
 
   release(): Promise<void> {
-    if (!this.#ended) this.#isFinished = true;
-    return this.endOrThrow();
-  }
-
-  /** Is end, but rejects if the lock was lost. */
-  async endOrThrow(): Promise<void> {
-    this.#session.hasLease();
-    await this.end();
-    if (this.#loss) throw this.#loss;
+    return this.endOrThrow({ kind: "success" });
   }
 
   fail(error: unknown): Promise<void> {
-    this.#noteFailure(error);
-    return this.endOrThrow();
+    return this.endOrThrow(this.#outcomeOfError(error));
   }
 
-  #noteFailure(error: unknown): void {
-    if (this.#ended) return;
-    this.#failure = failureText(error);
-    this.#isFinished = !isAbort(error as Error) && !this.#isCancelled;
+  /** Is release for a block that has returned. */
+  finishBlock(): Promise<void> {
+    return this.endOrThrow(this.#outcomeOfReturn());
   }
 
-  /** Notes that a block has returned, which it may have done early because it was cancelled. */
-  noteReturn(): void {
+  /** Is end, but rejects if the lock was lost. */
+  async endOrThrow(outcome?: Outcome): Promise<void> {
+    this.#session.hasLease();
+    await this.end(outcome);
+    if (this.#loss) throw this.#loss;
+  }
+
+  #outcomeOfError(error: unknown): Outcome {
+    const isCancelled = isAbort(error as Error) || this.#isCancelled;
+    return { kind: isCancelled ? "cancelled" : "failure", failure: failureText(error) };
+  }
+
+  /** A block may have returned early because it was cancelled. */
+  #outcomeOfReturn(): Outcome {
     // Programs written for version 0.3.0 rely on such a retry to lift the kept hold, whatever its signal does.
-    const isPlainRetry = !this.#isUntilSuccess && (this.previousFailure ?? this.previous)?.run_id === this.runId;
-    if (!this.#ended) this.#isFinished = !this.#isCancelled || isPlainRetry;
+    const isPlainRetry = !this.#fields.until_success && (this.previousFailure ?? this.previous)?.run_id === this.runId;
+    return { kind: this.#isCancelled && !isPlainRetry ? "cancelled" : "success" };
+  }
+
+  get #hasReleaseBegun(): boolean {
+    return this.#phase === "releasing" || this.#phase === "done";
   }
 
   /** A timeout does not count, because it may be meant for the waiting alone. */
@@ -142,7 +178,7 @@ export class Hold {
 
   /** It is set while a block runs, and resolves when the release begins. */
   get runningBlock(): Promise<void> | undefined {
-    return this.#ended ? undefined : this.#block;
+    return this.#phase === "held" ? this.#block : undefined;
   }
 
   /** Is end, but gives a running block up to graceMs to finish. */
@@ -155,11 +191,12 @@ export class Hold {
     }
   }
 
-  /** Notes the end of a block, which cannot tell whether it has failed. */
-  leaveBlock(): void {
+  /** Is end for a block that cannot tell whether it has failed. */
+  leaveBlock(): Promise<void> {
     this.#session.hasLease();
-    if (this.#keepsOnFailure || this.#isUntilSuccess) this.#noteFailure("its block ended without lock.release()");
-    else this.noteReturn();
+    const needsRelease = this.#fields.keep_on_failure || this.#fields.until_success;
+    if (needsRelease) return this.end(this.#outcomeOfError("its block ended without lock.release()"));
+    return this.end(this.#outcomeOfReturn());
   }
 
   get loss(): LockLost | undefined {
@@ -167,11 +204,14 @@ export class Hold {
   }
 
   /** waitEnd is the end of the request's wait by the clock `now`. After a failure, call `end`. */
-  async acquire(fields: Json, waitEnd: number, deadline: Deadline, cancel: AbortSignal): Promise<void> {
-    const signal = AbortSignal.any([cancel, this.signal]);
+  async acquire(fields: Json, waitEnd: number, deadline: Deadline, cancel: Cancellation): Promise<void> {
+    const signal = new Cancellation();
+    cancel.onAbort((reason) => signal.abort(reason));
+    this.#stopped.onAbort((loss) => signal.abort(loss));
+    this.#session.hasLease();
     signal.throwIfAborted();
     const { id: session, toOpen: open } = this.#session;
-    const body: Json = { ...this.#names, ...fields, run_id: this.runId, session, open, seq: 1 };
+    const body: Json = { run_id: this.runId, session, open, seq: 1, ...this.#names, ...fields };
     const pollUntil = fields.wait ? waitEnd + WAIT_SLACK_MS : undefined;
     const send = async (body: Json, pollUntil?: number) =>
       (await this.#cluster.call("POST", this.#path + "/acquire", body, { signal, deadline, pollUntil })).body;
@@ -189,22 +229,22 @@ export class Hold {
       if (body.any) narrowClaim(this.#claim, answer.locks.map(({ ref }: Json) => `ref ${ref}`));
       if (answer.session !== this.#session.id) this.lose();
       else await settleGrant(this.#claim);
-      this.signal.throwIfAborted();
+      if (this.stopError) throw this.stopError;
       if (this.#claim.isContested) cancel.throwIfAborted();
-      this.#keepsOnFailure = Boolean(fields.keep_on_failure);
-      this.#isUntilSuccess = Boolean(fields.until_success);
+      this.#fields = fields;
       this.#hold(answer);
     } catch (error) {
       const isFinal = !isOverdue && error instanceof Refused && FINAL_CODES.includes(error.code) &&
         (error.removed || !error.problem.withdrawn);
       // After an outage, a recall would only make the call miss its time limit.
-      const tryRecall = async () => !(error instanceof Unavailable) && recall(this.#cluster, body, this.signal);
+      const tryRecall = async () => !(error instanceof Unavailable) && recall(this.#cluster, body, this.#stopped);
       if (!isFinal) await settleAbandonment(this.#claim, tryRecall);
       throw error;
     }
   }
 
   #hold(answer: Json): void {
+    this.#phase = "held";
     for (const grant of answer.locks ?? [answer]) {
       this.tokens.set(grant.ref ?? grant.key, grant.token);
       this.slots.set(grant.ref ?? grant.key, grant.slot ?? 0);
@@ -220,41 +260,43 @@ export class Hold {
   /** It does nothing once the release has begun, whose answer tells whether the lock was held. */
   lose(why?: string): void {
     this.#session.hasLease(); // a pause of this process is the better explanation
-    if (!this.#ended) this.#noteLoss(why);
+    if (!this.#hasReleaseBegun) this.#noteLoss(why);
   }
 
   #noteLoss(why = "it was broken or taken over, or its session has ended"): void {
     this.#loss ??= new LockLost(`${[...this.tokens.keys()].join(", ") || "the place in the queue"} is lost: ${why}`);
-    this.#work.abort(this.#loss);
+    this.#stopped.abort(this.#loss);
   }
 
-  /** Only the release of a held lock keeps the process alive. */
-  end(): Promise<void> {
-    if (!this.#ended) {
-      const warn = (error: Error) => process.emitWarning(`lockd: run ${this.runId} has not released its lock, which will expire: ${error.message}`);
-      this.#ended = new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, RELEASE_WAIT_MS).unref();
-        // A caller whose acquire has failed or was aborted does not wait longer.
-        const onProgress = () => void (this.tokens.size > 0 && timer.refresh());
-        this.#claim.ended = this.#giveBack(onProgress).catch(warn).then(() => {
-          clearTimeout(timer);
-          removeClaim(this.#claim);
-          resolve();
-        });
-      }).then(() => this.#onEnd(this));
-      if (this.tokens.size > 0) void inForeground(this.#ended);
-      this.#unwatch?.();
-      this.#onBlockLeft?.();
-      this.#work.abort(new LockLost("the lock was released"));
-    }
+  /** Begins the release, unless it has begun. Only the release of a held lock keeps the process alive. */
+  end(outcome: Outcome = { kind: "cancelled" }): Promise<void> {
+    if (this.#hasReleaseBegun) return this.#ended;
+    const wasHeld = this.#phase === "held";
+    this.#phase = "releasing";
+    this.#ended = new Promise<void>((resolve) => {
+      const timer = setTimeout(resolve, RELEASE_WAIT_MS);
+      if (!wasHeld) timer.unref();
+      // A caller whose acquire has failed or was aborted does not wait longer.
+      const onProgress = wasHeld ? () => void timer.refresh() : undefined;
+      this.#claim.ended = this.#giveBack(wasHeld ? outcome : { kind: "never delivered" }, onProgress).then(() => {
+        this.#phase = "done";
+        clearTimeout(timer);
+        removeClaim(this.#claim);
+        resolve();
+      });
+    }).then(() => this.#onEnd(this));
+    dropped.unregister(this);
+    this.#unwatch?.();
+    this.#onBlockLeft?.();
+    this.#stopped.abort(undefined);
     return this.#ended;
   }
 
   async #askAbout(session: string, timeoutMs: number): Promise<Json | undefined> {
-    const cancel = new AbortController();
-    const timer = setTimeout(() => cancel.abort(), timeoutMs);
+    const cancel = new Cancellation();
+    const timer = setTimeout(() => cancel.abort(new Error("no answer")), timeoutMs);
     try {
-      const options = { signal: cancel.signal, isCommand: false };
+      const options = { signal: cancel, isCommand: false };
       return (await this.#cluster.call("POST", `/v1/sessions/${session}/keepalive`, undefined, options)).body;
     } catch (error) {
       if (!isRefused(error, "session_not_found", "forbidden")) throw error;
@@ -263,29 +305,39 @@ export class Hold {
     }
   }
 
-  async #giveBack(onProgress: () => void): Promise<void> {
-    const unlessRefused = (error: unknown) => {
-      if (!(error instanceof Refused)) throw error;
-    };
-    const gives = [...this.tokens].map(([name, token]) => ({ [this.#path === "/v1/keys" ? "key" : "ref"]: name, token }));
-    if (gives.length > 0) {
-      const names = gives.length === 1 ? gives[0] : { refs: gives };
-      const body = { ...names, run_id: this.runId, session: this.#session.id, seq: 3 };
-      const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
-      const path = this.#path + "/release";
-      const send = (failure?: string, unfinished?: true): Promise<unknown> =>
-        this.#cluster.call("POST", path, { ...body, failure, unfinished }, options).catch((error) => {
-          if (unfinished && isRefused(error, "invalid_request")) return send(failure); // the cluster is below level 4
-          if (failure && isRefused(error, "invalid_request")) return send(); // it is below level 3
-          throw error;
-        });
-      const failure = this.#failure ?? (this.#keepsOnFailure && this.#loss ? failureText(this.#loss) : undefined);
-      await inForeground(send(failure, this.#isFinished && !this.#loss ? undefined : true))
-        .catch((error) => (isRefused(error, "not_held", "session_not_found") ? this.#noteLoss() : unlessRefused(error)))
-        .finally(() => this.#session.stopRenewing());
-      onProgress();
+  /** Releases the lock and closes its session. It never rejects. */
+  async #giveBack(outcome: Outcome, onProgress?: () => void): Promise<void> {
+    try {
+      if (outcome.kind !== "never delivered") {
+        const options = { onProgress, deadline: new Deadline(this.#timeoutMs) };
+        const body = this.#releaseBody(outcome);
+        const result = await inForeground(sendRelease(this.#cluster, this.#path + "/release", body, options));
+        if (result.isLost) this.#noteLoss();
+        if (result.isSessionGone) return;
+        onProgress?.();
+      }
+      this.#session.stopRenewing();
+      await closeSession(this.#cluster, this.#session.id, onProgress);
+    } catch (error) {
+      if (error instanceof Refused) return;
+      const { message } = error as Error;
+      process.emitWarning(`lockd: run ${this.runId} has not released its lock, which will expire: ${message}`);
+    } finally {
+      this.#session.stopRenewing();
     }
-    this.#session.stopRenewing();
-    await closeSession(this.#cluster, this.#session.id, onProgress).catch(unlessRefused);
+  }
+
+  #releaseBody({ kind, failure }: Outcome): Json {
+    const gives = [...this.tokens].map(([ref, token]) => ("key" in this.#names ? { key: ref, token } : { ref, token }));
+    if (this.#loss && this.#fields.keep_on_failure) failure ??= failureText(this.#loss);
+    return {
+      run_id: this.runId,
+      session: this.#session.id,
+      seq: 3,
+      close: true,
+      failure,
+      unfinished: kind === "cancelled" || this.#loss ? true : undefined,
+      ...(gives.length === 1 ? gives[0] : { refs: gives }),
+    };
   }
 }

@@ -11,12 +11,6 @@ const isCompiledUsing = (stack = "") => /\b(__addDisposableResource|__using)\b/.
 
 const USING_ADVICE = 'a release must be awaited: write "await using lock = await client.lock(...)"';
 
-const dropped = new FinalizationRegistry<Hold>((hold) => {
-  if (hold.signal.aborted) return;
-  const names = [...hold.tokens.keys()].join(", ");
-  process.emitWarning(`lockd: a lock was garbage collected and not released; it stays held until its client is closed: ${names}`);
-});
-
 /** A lock that Client has acquired. Declare it with `await using`, or call release. */
 export class Lock {
   readonly runId: string;
@@ -48,7 +42,7 @@ export class Lock {
     [this.slot, this.previous, this.previousFailure] = [hold.slot, hold.previous, hold.previousFailure];
     this.labelsOf = hold.labelsOf;
     [this.labels] = hold.labelsOf.values();
-    dropped.register(this, hold);
+    hold.warnIfDropped(this);
   }
 
   /** Aborts, with LockLost as its reason, when the lock is lost or released. Pass it to the work. */
@@ -64,9 +58,10 @@ export class Lock {
 
   /** Throws LockLost unless the lock is held. It reads the clock, so it is right even while the event loop is blocked. */
   check(): void {
-    const { signal } = this;
-    this.#hasThrown ||= signal.aborted;
-    signal.throwIfAborted();
+    const error = this.#hold.stopError;
+    if (!error) return;
+    this.#hasThrown = true;
+    throw error;
   }
 
   /** Releases the lock after a success. It rejects with LockLost if the lock was not held until now. */
@@ -89,8 +84,7 @@ export class Lock {
 
   /** @internal */
   finishBlock(): Promise<void> {
-    this.#hold.noteReturn();
-    return this.#hold.endOrThrow();
+    return this.#hold.finishBlock();
   }
 
   /** @internal */
@@ -113,8 +107,7 @@ export class Lock {
       throw new TypeError(USING_ADVICE);
     }
     return () => {
-      this.#hold.leaveBlock();
-      void this.end();
+      void this.#hold.leaveBlock();
       process.emitWarning(`lockd: ${USING_ADVICE}`);
       if (this.#hold.loss && !this.#hasThrown) throw this.#hold.loss;
     };
@@ -129,14 +122,14 @@ export class Lock {
 
   /** Keeps a block from running under a lock that is gone, or that another block will release. */
   #enter(): void {
-    if (this.signal.aborted) void this.end(); // no block will do it
+    if (this.#hold.stopError) void this.end(); // no block will do it
     this.check();
     if (this.#isEntered) throw new LockdError("another block is using this lock; call client.lock for each block");
     this.#isEntered = true;
   }
 
   #dispose(): Promise<void> {
-    this.#hold.leaveBlock();
-    return this.#hasThrown ? this.end() : this.#hold.endOrThrow();
+    const ended = this.#hold.leaveBlock();
+    return this.#hasThrown ? ended : this.#hold.endOrThrow();
   }
 }
