@@ -17,11 +17,17 @@ final class Attempt {
     /** What a probe has found. */
     enum Health { SERVES, LEADERLESS, SILENT }
 
+    /** The request belongs to an earlier {@link Connections#generation}, and must be repeated. Its node is well. */
+    static final class OutdatedException extends IOException {
+        private static final long serialVersionUID = 1;
+    }
+
     private final Cluster cluster;
     private final Node node;
     private final Call call;
     private final Long pollMs;
     private final long answerDue;
+    private final long generation;
     private long end;
     private volatile boolean othersServe;
 
@@ -31,6 +37,7 @@ final class Attempt {
         this.node = node;
         this.call = call;
         this.pollMs = pollMs;
+        generation = cluster.connections().generation();
         answerDue = Clock.awake() + (pollMs == null ? 0 : pollMs);
         end = Clock.awake() + timeoutMs;
     }
@@ -49,6 +56,10 @@ final class Attempt {
             return answer.get();
         } catch (ExecutionException e) {
             if (e.getCause() instanceof RefusedException refusal) {
+                if (RefusedException.is(refusal, "unauthenticated") && call.kind != Call.Kind.PROBE) {
+                    cluster.connections().rereadToken();
+                    checkGeneration();
+                }
                 throw new RefusedException(refusal.problem()); // with the caller's stack
             }
             throw e.getCause() instanceof IOException failure ? failure : new IOException(e.getCause());
@@ -75,7 +86,7 @@ final class Attempt {
         return Math.min(end, call.deadline.cutOff());
     }
 
-    private void note(Health health) {
+    private void note(Health health) throws OutdatedException {
         if (health == Health.SERVES) {
             noteLeader();
             call.onProgress.run();
@@ -84,7 +95,14 @@ final class Attempt {
                     .forEach(probe -> probe.thenAccept(this::noteOther));
         }
         if (health == Health.SERVES || health == Health.LEADERLESS && !othersServe) {
+            checkGeneration();
             end = Math.max(end, Math.min(Clock.awake(), answerDue + COMMAND_MS) + ATTEMPT_MS);
+        }
+    }
+
+    private void checkGeneration() throws OutdatedException {
+        if (generation != cluster.connections().generation()) {
+            throw new OutdatedException();
         }
     }
 

@@ -77,6 +77,10 @@ final class Cluster {
         return nodes;
     }
 
+    Connections connections() {
+        return connections;
+    }
+
     Transport transport() {
         return transport;
     }
@@ -106,6 +110,8 @@ final class Cluster {
                 call.deadline.noteAnswer();
                 voters.refresh(node);
                 return new Answer(body, sent);
+            } catch (Attempt.OutdatedException e) {
+                continue;
             } catch (IOException | RefusedException e) {
                 // An attempt that the deadline has cut short says less than the one before it.
                 if (e instanceof RefusedException || Clock.awake() < call.deadline.cutOff()) {

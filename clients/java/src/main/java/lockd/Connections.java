@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
 import javax.net.ssl.SSLParameters;
 
 /** Reaches a node, directly or through a proxy, and signs each request in. */
@@ -34,6 +35,7 @@ final class Connections {
     /** For the nodes to which a proxy applies: that proxy, or null while they are reached directly. */
     private final Map<Node, CompletableFuture<Proxy>> routes = new ConcurrentHashMap<>();
     private final Map<Node, String> proxyFailures = new ConcurrentHashMap<>();
+    private final AtomicLong generation = new AtomicLong();
     private volatile String token;
     private boolean isClosed;
 
@@ -81,6 +83,19 @@ final class Connections {
         URI url = URI.create(node.uri("/v1/stream").toString().replaceFirst("^http", "ws"));
         builder.connectTimeout(Duration.ofMillis(Attempt.ATTEMPT_MS));
         return pool.openWebSocket(node, () -> builder.buildAsync(url, listener));
+    }
+
+    /** Returns a number that grows when the API token changes. Streams and waiting requests must then be replaced. */
+    long generation() {
+        return generation.get();
+    }
+
+    void rereadToken() {
+        String current = settings.currentToken().orElse(token);
+        if (!current.equals(token)) {
+            token = current;
+            generation.incrementAndGet();
+        }
     }
 
     /** Closes all connections, and waits for up to {@code ms} for their threads. Later requests fail. */
@@ -133,7 +148,7 @@ final class Connections {
     private Map<String, String> headers(Proxy proxy, boolean signsIn) {
         var headers = new HashMap<String, String>();
         if (signsIn && !token.isEmpty()) {
-            settings.currentToken().ifPresent(current -> token = current);
+            rereadToken();
             headers.put("Authorization", "Bearer " + token);
         }
         if (proxy != null && proxy.authorization() != null) {

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.net.http.HttpResponse;
 import java.nio.channels.UnresolvedAddressException;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -29,7 +30,8 @@ final class Transport {
     private final Ticker ticker;
     private final Semaphore free = new Semaphore(MAX_CONNECTIONS);
     private final ExecutorService withoutStream;
-    private final Map<Node, CompletableFuture<Stream>> streams = new ConcurrentHashMap<>();
+    /** By {@link #streamKey}. */
+    private final Map<List<Object>, CompletableFuture<Stream>> streams = new ConcurrentHashMap<>();
 
     Transport(Connections connections, Nodes nodes, Threads threads, Ticker ticker) {
         this.connections = connections;
@@ -64,7 +66,7 @@ final class Transport {
 
     /** An open stream costs far less than HTTP. One request at a time stays with HTTP, which names the leader. */
     private boolean prefersStream(Node node) {
-        CompletableFuture<Stream> opening = streams.get(node);
+        CompletableFuture<Stream> opening = streams.get(streamKey(node));
         return opening != null && isOpen(opening) && free.availablePermits() < MAX_CONNECTIONS;
     }
 
@@ -105,35 +107,41 @@ final class Transport {
         return error instanceof ConnectException ? "cannot connect" : error.toString();
     }
 
+    /** A stream of an earlier generation gets no further request, and so closes after its last response. */
+    private List<Object> streamKey(Node node) {
+        return List.of(node, connections.generation());
+    }
+
     private CompletableFuture<Stream> sharedStream(Node node) {
-        CompletableFuture<Stream> present = streams.get(node);
+        List<Object> key = streamKey(node);
+        CompletableFuture<Stream> present = streams.get(key);
         if (present != null) {
             return present;
         }
         var opening = new CompletableFuture<Stream>();
-        ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(node, opening));
-        present = streams.putIfAbsent(node, opening);
+        ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(key, opening));
+        present = streams.putIfAbsent(key, opening);
         if (present != null) {
             return present;
         }
         opening.thenCompose(Stream::closeWhenIdle).whenComplete((closed, error) -> {
             if (error == null) {
-                streams.remove(node, opening);
+                streams.remove(key, opening);
             } else {
                 CompletableFuture<Stream> failed = CompletableFuture.failedFuture(error);
-                ticker.after(NO_STREAM_MS, () -> streams.remove(node, failed));
-                streams.replace(node, opening, failed);
+                ticker.after(NO_STREAM_MS, () -> streams.remove(key, failed));
+                streams.replace(key, opening, failed);
             }
         });
         return Threads.complete(opening, threads, () -> openStream(node, session -> { }));
     }
 
     /** With a full heap, a future may never complete, or may not run its dependents. */
-    private void forgetUnlessOpen(Node node, CompletableFuture<Stream> opening) {
+    private void forgetUnlessOpen(List<Object> key, CompletableFuture<Stream> opening) {
         if (isOpen(opening)) {
-            ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(node, opening));
+            ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(key, opening));
         } else {
-            streams.remove(node, opening);
+            streams.remove(key, opening);
         }
     }
 

@@ -38,8 +38,9 @@ final class Watcher {
             return;
         }
         long began = Clock.now();
+        long generation = cluster.connections().generation();
         try (Stream stream = cluster.transport().openStream(cluster.nodes().pick(Set.of()), this::lose)) {
-            watch(stream);
+            watch(stream, generation);
         } catch (IOException | RuntimeException | InternalError e) {
             // No lease depends on the stream.
         }
@@ -48,9 +49,9 @@ final class Watcher {
     }
 
     /** The node watches the sessions that were kept alive over the stream. */
-    private void watch(Stream stream) throws InterruptedException {
+    private void watch(Stream stream, long generation) throws InterruptedException {
         Set<String> watched = Set.of();
-        while (!stream.isClosed() && !sessions.isEmpty()) {
+        while (!stream.isClosed() && !sessions.isEmpty() && generation == cluster.connections().generation()) {
             Set<String> known = watched;
             watched = Set.copyOf(sessions.keySet());
             List<String> added = watched.stream().filter(id -> !known.contains(id)).toList();
