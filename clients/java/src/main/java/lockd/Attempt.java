@@ -28,6 +28,7 @@ final class Attempt {
     private final Long pollMs;
     private final long answerDue;
     private final long generation;
+    private final long sentAt = System.nanoTime();
     private long end;
     private volatile boolean othersServe;
 
@@ -74,6 +75,9 @@ final class Attempt {
         long until = Clock.awake() + ms;
         while (!call.cancellation.await(work, Math.min(until, limit()) - Clock.awake())) {
             if (Clock.awake() >= limit()) {
+                if (Clock.awake() >= end) { // an attempt that its deadline has cut short proves nothing
+                    cluster.connections().noteSilence(node, call.kind, sentAt);
+                }
                 throw new IOException("no answer" + cluster.transport().proxyFailure(node));
             } else if (Clock.awake() >= until) {
                 return false;

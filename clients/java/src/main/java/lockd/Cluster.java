@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.security.cert.CertificateException;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -17,6 +18,8 @@ final class Cluster {
     private static final long POLL_MS = 5000;
     /** How long calls share the result of a probe. */
     private static final long PROBE_SHARED_MS = 200;
+    /** How often a node in use gets a probe that only keeps a connection open. */
+    private static final long PREPARE_PROBES_MS = 10_000;
     /** How long each step of closing waits for the threads. A lookup of a name ignores interrupts. */
     private static final long CLOSE_MS = 2000;
     /** After these, another node or a later attempt may succeed. */
@@ -33,6 +36,8 @@ final class Cluster {
     private final Voters voters;
     private final Watcher watcher = new Watcher(this);
     private final Map<Node, CompletableFuture<Attempt.Health>> probes = new ConcurrentHashMap<>();
+    /** The pairs of a node and a generation for which {@link #prepareProbes} is not due. */
+    private final Set<List<Object>> prepared = ConcurrentHashMap.newKeySet();
 
     /** The body of an answer, and a time by Clock.now just before the attempt that got it. */
     record Answer(Json body, long sent) { }
@@ -40,7 +45,7 @@ final class Cluster {
     Cluster(Settings settings) {
         var tls = new Tls(settings);
         nodes = new Nodes(settings.addresses(), Voters.mayLearn(settings.addresses(), tls), threads);
-        connections = new Connections(settings, tls, new Rereader(settings, tls, nodes), threads);
+        connections = new Connections(settings, tls, new Rereader(settings, tls, nodes), threads, ticker);
         transport = new Transport(connections, nodes, threads, ticker);
         voters = new Voters(this);
     }
@@ -109,6 +114,9 @@ final class Cluster {
                 Json body = new Attempt(this, node, call, pollMs, call.attemptMs * (attempts > count ? 2 : 1)).run();
                 call.deadline.noteAnswer();
                 voters.refresh(node);
+                if (call.kind != Call.Kind.KEEPALIVE) {
+                    prepareProbes(node);
+                }
                 return new Answer(body, sent);
             } catch (Attempt.OutdatedException e) {
                 continue;
@@ -165,6 +173,19 @@ final class Cluster {
             ticker.after(Attempt.ATTEMPT_MS, forget); // with a full heap, the stage above may fail
             return probe;
         });
+    }
+
+    /**
+     * Opens the connection for probes in advance, so that it falls silent together with the others. A probe over a new
+     * connection would succeed, and a command on a silent one would pass for a slow disk.
+     */
+    private void prepareProbes(Node node) {
+        List<Object> key = List.of(node, connections.generation());
+        boolean isDue = prepared.add(key);
+        if (isDue) {
+            ticker.after(PREPARE_PROBES_MS, () -> prepared.remove(key));
+            get(node, "/v1/leader", Attempt.ATTEMPT_MS);
+        }
     }
 
     private static Attempt.Health health(Throwable error) {

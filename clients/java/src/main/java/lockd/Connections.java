@@ -2,24 +2,19 @@ package lockd;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.ProxySelector;
 import java.net.Socket;
 import java.net.URI;
-import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.WebSocket;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
-import javax.net.ssl.SSLParameters;
 
 /** Reaches a node, directly or through a proxy, and signs each request in. */
 final class Connections {
@@ -28,34 +23,21 @@ final class Connections {
     private static final Duration TRIAL = Duration.ofSeconds(5);
 
     private final Settings settings;
-    private final Tls tls;
     private final Rereader rereader;
     private final Threads threads;
-    private final Map<List<Object>, HttpPool> pools = new ConcurrentHashMap<>();
+    private final HttpPools pools;
     /** For the nodes to which a proxy applies: that proxy, or null while they are reached directly. */
     private final Map<Node, CompletableFuture<Proxy>> routes = new ConcurrentHashMap<>();
     private final Map<Node, String> proxyFailures = new ConcurrentHashMap<>();
     private final AtomicLong generation = new AtomicLong();
     private volatile String token;
-    private boolean isClosed;
 
-    /** Each pool is an HttpClient. {@code name} is the host whose certificate an IP address must show. */
-    private record Pool(boolean isForKeepalives, String name, InetSocketAddress proxy) {
-        /** {@link Node#equals} says why a record is no key. */
-        List<Object> key() {
-            return Arrays.asList(isForKeepalives, name, proxy);
-        }
-    }
-
-    Connections(Settings settings, Tls tls, Rereader rereader, Threads threads) {
+    Connections(Settings settings, Tls tls, Rereader rereader, Threads threads, Ticker ticker) {
         this.settings = settings;
-        this.tls = tls;
         this.rereader = rereader;
         this.threads = threads;
         token = settings.token();
-        // Later, the process may be short of descriptors.
-        open(new Pool(false, null, null));
-        open(new Pool(true, null, null));
+        pools = new HttpPools(tls, threads, ticker);
     }
 
     /** Sends a request. It does not use sendAsync, whose answers pass through the common pool. */
@@ -67,7 +49,7 @@ final class Connections {
         headers(proxy, true).forEach(request::header);
         request.header("Content-Type", "application/json");
         try {
-            return open(pool(node, call.kind == Call.Kind.KEEPALIVE, proxy)).send(request.build());
+            return pools.get(node, call.kind, proxy).send(node, request.build());
         } catch (IOException | InterruptedException e) {
             routes.remove(node);
             throw e;
@@ -77,7 +59,7 @@ final class Connections {
     WebSocket openWebSocket(Node node, WebSocket.Listener listener) throws IOException, InterruptedException {
         rereader.refresh();
         Proxy proxy = route(node);
-        HttpPool pool = open(pool(node, false, proxy));
+        HttpPool pool = pools.get(node, Call.Kind.COMMAND, proxy);
         WebSocket.Builder builder = pool.newWebSocketBuilder();
         headers(proxy, true).forEach(builder::header);
         URI url = URI.create(node.uri("/v1/stream").toString().replaceFirst("^http", "ws"));
@@ -85,9 +67,20 @@ final class Connections {
         return pool.openWebSocket(node, () -> builder.buildAsync(url, listener));
     }
 
-    /** Returns a number that grows when the API token changes. Streams and waiting requests must then be replaced. */
+    /**
+     * Returns a number that grows when the API token changes, or the connections are distrusted. Streams and waiting
+     * requests must then be replaced.
+     */
     long generation() {
         return generation.get();
+    }
+
+    /** Records that {@code node} has not responded to a request from {@code sentAt}, by System.nanoTime. */
+    void noteSilence(Node node, Call.Kind kind, long sentAt) {
+        boolean hasDistrusted = pools.distrust(node, kind, sentAt);
+        if (hasDistrusted && kind != Call.Kind.KEEPALIVE) {
+            generation.incrementAndGet();
+        }
     }
 
     void rereadToken() {
@@ -100,12 +93,7 @@ final class Connections {
 
     /** Closes all connections, and waits for up to {@code ms} for their threads. Later requests fail. */
     void close(long ms) {
-        synchronized (this) {
-            isClosed = true;
-        }
-        pools.values().forEach(HttpPool::close);
-        Threads.poll(() -> pools.values().stream().allMatch(HttpPool::isDead), ms);
-        pools.clear(); // for as long as an HttpClient is reachable, the JDK keeps our class loader
+        pools.close(ms);
     }
 
     /** Returns the end of an error message that says why the proxy was of no use, or an empty string. */
@@ -135,7 +123,7 @@ final class Connections {
             HttpRequest.Builder request = HttpRequest.newBuilder(url).timeout(TRIAL);
             headers(proxy, false).forEach(request::header);
             try {
-                AnswerReader.check(open(pool(node, false, proxy)).send(request.build()));
+                AnswerReader.check(pools.get(node, Call.Kind.QUERY, proxy).send(node, request.build()));
                 proxyFailures.remove(node);
                 return proxy;
             } catch (IOException e) {
@@ -155,32 +143,5 @@ final class Connections {
             headers.put("Proxy-Authorization", proxy.authorization());
         }
         return headers;
-    }
-
-    private static Pool pool(Node node, boolean isForKeepalives, Proxy proxy) {
-        boolean needsName = node.ip() != null && node.url().startsWith("https:");
-        return new Pool(isForKeepalives, needsName ? URI.create(node.url()).getHost() : null,
-                proxy == null ? null : proxy.address());
-    }
-
-    /** Creates a pool at its first use, and again if it has died, as it does when the heap is full. */
-    private synchronized HttpPool open(Pool pool) {
-        if (isClosed) {
-            throw LockdClient.closed();
-        }
-        HttpPool present = pools.get(pool.key());
-        if (present != null && !present.isDead()) {
-            return present;
-        }
-        var created = new HttpPool(HttpClient.newBuilder()
-                .version(HttpClient.Version.HTTP_1_1).executor(pool.isForKeepalives ? threads.forKeepalives() : threads)
-                .sslContext(tls.contextFor(pool.name)).sslParameters(new SSLParameters())
-                .proxy(pool.proxy == null ? HttpClient.Builder.NO_PROXY : ProxySelector.of(pool.proxy))
-                .build());
-        pools.put(pool.key(), created);
-        if (present != null) {
-            present.close();
-        }
-        return created;
     }
 }

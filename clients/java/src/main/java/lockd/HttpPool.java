@@ -7,6 +7,7 @@ import java.net.http.HttpResponse;
 import java.net.http.WebSocket;
 import java.util.Arrays;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -26,23 +27,43 @@ final class HttpPool {
     private final Set<Node> overdue = ConcurrentHashMap.newKeySet();
     /** The threads that wait for a response. It guards itself. */
     private final Set<Thread> senders = new HashSet<>();
+    /** When each node first responded, by System.nanoTime. From then on, the pool may have idle connections to it. */
+    private final Map<Node, Long> reachedAt = new ConcurrentHashMap<>();
+    private volatile boolean isDistrusted;
 
     HttpPool(HttpClient client) {
         this.client = client;
         selector = HAS_SHUTDOWN ? null : findSelector(client);
     }
 
-    HttpResponse<String> send(HttpRequest request) throws IOException, InterruptedException {
+    HttpResponse<String> send(Node node, HttpRequest request) throws IOException, InterruptedException {
         try {
             synchronized (senders) {
                 senders.add(Thread.currentThread());
             }
-            return client.send(request, AnswerReader::new);
+            HttpResponse<String> response = client.send(request, AnswerReader::new);
+            reachedAt.putIfAbsent(node, System.nanoTime());
+            return response;
         } finally {
             synchronized (senders) {
                 senders.remove(Thread.currentThread());
             }
         }
+    }
+
+    /** Reports whether {@code node} had responded by {@code time}, which is from System.nanoTime. */
+    boolean hadReached(Node node, long time) {
+        Long first = reachedAt.get(node);
+        return first != null && first - time <= 0;
+    }
+
+    /** Marks the pool for replacement. An HttpClient has no method that drops its idle connections. */
+    void distrust() {
+        isDistrusted = true;
+    }
+
+    boolean isDistrusted() {
+        return isDistrusted;
     }
 
     WebSocket.Builder newWebSocketBuilder() {
