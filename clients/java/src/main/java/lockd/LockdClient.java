@@ -233,6 +233,9 @@ public final class LockdClient implements AutoCloseable {
      * still work stays held until that thread releases it or exits. This method waits for that, also after an
      * interrupt, for up to {@link Builder#closeTimeout}. Inside {@link #withLock} or {@link #campaign}, the caller's
      * own lock stays until its function returns. If no node works on a release for 5 s, the lock is left to expire.
+     *
+     * <p>It does not wait for a thread that only fetched a lock: one that never called {@link HeldLock#token} or
+     * {@link HeldLock#check}, if the caller was the last to do so.
      */
     @Override
     public void close() {

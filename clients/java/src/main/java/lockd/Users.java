@@ -4,10 +4,13 @@ package lockd;
 final class Users {
     /** The thread that acquired the lock, or first read it from its future. */
     private volatile Thread owner;
-    /** The thread that checked the lock last. The owner may have handed it on. */
+    /** The thread that last checked the lock, or waited for its future. The owner may have handed it on. */
     private volatile Thread latest;
     /** The thread whose function the client runs under the lock. The client releases the lock when that returns. */
     private volatile Thread scope;
+    /** The thread that checked the lock last. */
+    private volatile Thread checker;
+    private volatile boolean hasOwnerChecked;
     private volatile boolean isPassedOn;
     private volatile boolean isUsed;
 
@@ -24,11 +27,16 @@ final class Users {
         if (owner == null) {
             owner = Thread.currentThread();
         }
-        noteCheck();
+        latest = Thread.currentThread();
+        isUsed = true;
     }
 
     /** Records that the current thread works under the lock. */
     void noteCheck() {
+        if (owner == Thread.currentThread()) {
+            hasOwnerChecked = true;
+        }
+        checker = Thread.currentThread();
         latest = Thread.currentThread();
         isUsed = true;
     }
@@ -68,7 +76,10 @@ final class Users {
     /** Reports whether a thread other than the current one may work under the lock. */
     boolean mayWorkElsewhere() {
         boolean isWithStage = isPassedOn && latest != Thread.currentThread();
-        return isWithStage || isOther(owner) || isOther(latest) || isOther(scope);
+        // A thread of a pool stays alive after it has fetched the lock for another thread.
+        boolean isHandedOver = checker == Thread.currentThread() && !hasOwnerChecked;
+        boolean isWithOwner = isOther(owner) && !isHandedOver;
+        return isWithStage || isWithOwner || isOther(latest) || isOther(scope);
     }
 
     private static boolean isOther(Thread thread) {

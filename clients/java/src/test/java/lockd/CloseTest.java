@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Test;
 
 class CloseTest extends WithNode {
@@ -31,9 +32,17 @@ class CloseTest extends WithNode {
     }
 
     private void assertCloseWaitsFor(Callable<?> holder) throws Exception {
+        assertCloseWaitsFor(holder, () -> { });
+    }
+
+    private void assertCloseWaitsFor(Callable<?> holder, Runnable beforeClose) throws Exception {
         new Background<>(holder);
         HeldLock lock = working.get();
-        var closing = close(client);
+        var closing = new Background<>(() -> {
+            beforeClose.run();
+            client.close();
+            return null;
+        });
         assertTrue(lock.lost().get().getMessage().endsWith("its client was closed"));
         try (var rival = node.client().build()) {
             LockOptions briefly = LockOptions.builder().maxWait(Duration.ofMillis(300)).build();
@@ -71,6 +80,44 @@ class CloseTest extends WithNode {
         HeldLock lock = new Background<>(() -> client.lock(ref)).get();
         assertCloseWaitsFor(() -> {
             lock.token();
+            return work(lock);
+        });
+    }
+
+    @Test
+    void lockThatAPoolFetchedForTheClosingThreadIsReleasedAtOnce() throws Exception {
+        var pool = Executors.newSingleThreadExecutor();
+        try {
+            pool.submit(() -> client.lock(ref)).get().token();
+            pool.submit(() -> client.lockAsync(List.of("fetched"), TRY).get()).get().check();
+            client.close();
+        } finally {
+            pool.shutdown();
+        }
+        try (var next = node.client().build(); var lock = next.lock(List.of(ref, "fetched"), TRY)) {
+            assertTrue(lock.previousFailure().isEmpty());
+        }
+    }
+
+    @Test
+    void lockThatBothThreadsUseStays() throws Exception {
+        assertCloseWaitsFor(() -> {
+            HeldLock lock = client.lock(ref);
+            lock.token();
+            return work(lock);
+        }, () -> working.join().token());
+    }
+
+    @Test
+    void blockKeepsALockThatTheClosingThreadUses() throws Exception {
+        assertCloseWaitsFor(() -> client.withLock(ref, TRY, this::work), () -> working.join().token());
+    }
+
+    @Test
+    void lockStaysForItsThreadAfterAHelperHasUsedIt() throws Exception {
+        assertCloseWaitsFor(() -> {
+            HeldLock lock = client.lock(ref);
+            new Background<>(lock::token).thread.join();
             return work(lock);
         });
     }
