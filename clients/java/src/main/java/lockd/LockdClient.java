@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
@@ -44,10 +45,16 @@ public final class LockdClient implements AutoCloseable {
     private final Openings openings = new Openings();
     private final Cancellation closing = new Cancellation();
     private final ViewLocks viewLocks = new ViewLocks();
+    /** The program has not chosen the cluster, by addresses or by credentials. */
+    private final boolean isFromEnvironment;
+    private final AtomicBoolean hasWarnedOfTestNode = new AtomicBoolean();
     private boolean isClosed;
 
     private LockdClient(Builder from) {
-        shared = Clusters.join(Settings.read(from.addresses, from.credentials, from.environment));
+        Settings settings = Settings.read(from.addresses, from.credentials, from.environment);
+        boolean followsGivenCredentials = !from.credentials.isEmpty() && !settings.hasOwnAddresses();
+        isFromEnvironment = from.addresses.isEmpty() && !followsGivenCredentials;
+        shared = Clusters.join(settings);
         cluster = shared.cluster;
         newSession = Json.of("ttl", Json.duration(from.ttlMs), "lock_delay", Json.duration(from.lockDelayMs),
                 "client", Program.IDENTITY);
@@ -212,6 +219,7 @@ public final class LockdClient implements AutoCloseable {
      * @throws InterruptedException if the thread is interrupted
      */
     public List<Holder> holders(String ref) throws InterruptedException {
+        warnOfTestNode();
         return Holders.read(cluster, false, Checks.name("ref", ref), new Deadline(timeoutMs), closing);
     }
 
@@ -222,6 +230,7 @@ public final class LockdClient implements AutoCloseable {
      * @throws InterruptedException if the thread is interrupted
      */
     public List<Holder> keyHolders(String key) throws InterruptedException {
+        warnOfTestNode();
         return Holders.read(cluster, true, Checks.name("key", key), new Deadline(timeoutMs), closing);
     }
 
@@ -253,12 +262,25 @@ public final class LockdClient implements AutoCloseable {
     }
 
     Hold acquire(Request request, Users users) throws InterruptedException {
+        warnOfTestNode();
         try {
             boolean mayReserve = acquiring.incrementAndGet() <= MAX_RESERVING; // many reservations would collide
             var acquisition = new Acquisition(request, timeoutMs, closing, openings);
             return acquisition.run(() -> add(request, users), newSession, mayReserve);
         } finally {
             acquiring.decrementAndGet();
+        }
+    }
+
+    /** A test that reaches the real cluster takes real locks, and counts as the success of a real job. */
+    private void warnOfTestNode() {
+        if (!isFromEnvironment || !TestNode.isAnyRunning()) {
+            return;
+        }
+        boolean hasWarned = hasWarnedOfTestNode.getAndSet(true);
+        if (!hasWarned) {
+            Log.warn("a TestNode is running, but this client is configured from the environment and uses "
+                    + cluster.nodes().given() + "; in a test, build the client with node.client()");
         }
     }
 

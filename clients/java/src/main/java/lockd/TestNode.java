@@ -10,11 +10,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
-/** A real, empty node on a free port, for the tests of a program. */
+/**
+ * A real, empty node on a free port, for the tests of a program. A client that finds its cluster through the
+ * environment does not use this node, and logs one warning if it is used while the node runs.
+ */
 public final class TestNode implements AutoCloseable {
     private static final long START_MS = 30_000;
     private static final int READY_MS = 1000;
+    private static final Set<TestNode> RUNNING = ConcurrentHashMap.newKeySet();
 
     private final Path folder;
     private final String url;
@@ -54,6 +60,7 @@ public final class TestNode implements AutoCloseable {
                     throw new IOException("the node has not started: " + Files.readString(node.folder.resolve("log")));
                 }
             }
+            RUNNING.add(node);
             return node;
         } catch (IOException | InterruptedException e) {
             node.close();
@@ -78,7 +85,12 @@ public final class TestNode implements AutoCloseable {
         Runtime.getRuntime().removeShutdownHook(atExit);
     }
 
+    static boolean isAnyRunning() {
+        return !RUNNING.isEmpty();
+    }
+
     private void stop() {
+        RUNNING.remove(this);
         process.destroyForcibly();
         Threads.poll(() -> !process.isAlive(), Clock.FOREVER);
         delete();
