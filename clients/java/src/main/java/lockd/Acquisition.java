@@ -54,7 +54,7 @@ final class Acquisition {
                 acquire(hold);
                 return hold;
             } catch (InterruptedException | RuntimeException | Error e) {
-                hold.end(null); // in an outage, it goes on in the background
+                hold.cancel(); // in an outage, it goes on in the background
                 if (e instanceof InterruptedException) {
                     hold.awaitEnd();
                     throw e;

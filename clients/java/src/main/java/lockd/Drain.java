@@ -14,7 +14,7 @@ final class Drain {
         List<Hold> holds = all.stream().filter(hold -> !isCallers(hold)).toList();
         Threads.poll(() -> releaseUnused(holds), timeoutMs);
         for (Hold hold : unreleased(holds)) {
-            hold.end(OVERDUE);
+            hold.end(Outcome.CANCELLED, OVERDUE);
             Log.warn("releasing " + hold.names() + ": " + OVERDUE);
         }
         Hold.awaitEnds(holds);
@@ -30,7 +30,7 @@ final class Drain {
         for (Hold hold : unreleased(holds)) {
             boolean protectsWork = hold.session().isRenewed() && hold.users().mayWorkElsewhere();
             if (!protectsWork) {
-                hold.end(null);
+                hold.cancel();
             }
         }
         return unreleased(holds).isEmpty();

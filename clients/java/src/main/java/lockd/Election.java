@@ -54,7 +54,7 @@ final class Election {
             leader.join();
             return term;
         } catch (InterruptedException e) {
-            hold.noteCancelled(); // lead may swallow the interrupt
+            hold.noteCallerInterrupted(); // lead may swallow the interrupt
             leader.interrupt();
             Threads.awaitUninterruptibly(term, Clock.FOREVER);
             throw e;

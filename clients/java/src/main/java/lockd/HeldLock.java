@@ -27,7 +27,7 @@ public final class HeldLock implements AutoCloseable {
         try {
             new DropWatch(this, hold).schedule();
         } catch (OutOfMemoryError e) {
-            hold.end(null);
+            hold.cancel();
             throw e;
         }
     }
@@ -129,12 +129,12 @@ public final class HeldLock implements AutoCloseable {
      *     exception replaces that interrupt.
      */
     public void release() {
-        hold.release(null, true);
+        hold.release(Outcome.SUCCESS, null);
     }
 
     /** Is {@link #release} for work that has neither succeeded nor failed. */
     public void abandon() {
-        hold.release(null, false);
+        hold.release(Outcome.CANCELLED, null);
     }
 
     /**
@@ -151,7 +151,7 @@ public final class HeldLock implements AutoCloseable {
             text = error.toString();
             isCancelled |= isCancellation(error) || isCancellation(error.getCause());
         } finally {
-            hold.release(text, !isCancelled);
+            hold.release(isCancelled ? Outcome.CANCELLED : Outcome.FAILURE, text);
         }
     }
 
@@ -179,7 +179,11 @@ public final class HeldLock implements AutoCloseable {
     private void leaveBlock(String failure) {
         boolean isInterrupted = Thread.currentThread().isInterrupted();
         boolean liftsAnyway = isInterrupted && failure == null && isPlainRetry();
-        hold.release(failure, !isInterrupted || liftsAnyway);
+        if (isInterrupted && !liftsAnyway) {
+            hold.release(Outcome.CANCELLED, failure);
+        } else {
+            hold.release(failure == null ? Outcome.SUCCESS : Outcome.FAILURE, failure);
+        }
     }
 
     /** Programs written for version 0.3.0 rely on a retry without a failure to lift the kept hold. */

@@ -1,9 +1,5 @@
 package lockd;
 
-import java.nio.ByteBuffer;
-import java.nio.CharBuffer;
-import java.nio.charset.CodingErrorAction;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
@@ -12,48 +8,55 @@ import java.util.stream.Collectors;
 
 /**
  * A request and what it was granted, until it is given back. Each hold has a session of its own. Closing that ends the
- * hold, the waiting request and any late copy of it.
+ * hold, the waiting request and any late copy of it. clients/DESIGN.md has the table of its phases.
  */
 final class Hold {
-    /** The acquire has seq 1, and a try that follows it has 2. */
-    static final int RELEASE_SEQ = 3;
     /** If no node works on a release for that long, it goes on in the background. */
     private static final long RELEASE_WAIT_MS = 5000;
-    private static final int MAX_FAILURE_BYTES = 256;
     private static final long REVIEW_MS = 500;
+
+    /** The phases in their order. A hold only moves back if its release runs out of memory. */
+    private enum Phase {
+        WAITING,
+        /** The grant has arrived. The other locks of the run learn of it before the program does. */
+        GRANTED,
+        HELD,
+        /** The outcome is decided, but no thread sends it yet. */
+        RELEASE_PENDING,
+        RELEASING,
+        DONE;
+
+        boolean isBefore(Phase other) {
+            return compareTo(other) < 0;
+        }
+    }
 
     private final Cluster cluster;
     private final Request request;
-    private final long timeoutMs;
     private final String runId;
     private final Users users;
     private final Cancellation cancellation = new Cancellation();
-    private final CompletableFuture<LockLostException> lost = new CompletableFuture<>();
+    private final Loss loss = new Loss(cancellation);
+    private final Release release;
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     /** The thread that a loss interrupts, or null. */
     private volatile Thread holder;
     private volatile Session session;
-    private volatile boolean isGranted;
-    /** Is empty until the program has the lock. */
+    /** Is empty until the phase is HELD. */
     private volatile List<Json> grants = List.of();
-    private volatile String loss;
-    private volatile boolean isEnding;
-    private volatile long progressAt;
-    private boolean hasInterrupted;
-    /** Why the work has failed, or null. It is final once isEnding is set. */
+    /** Changes only under the monitor. */
+    private volatile Phase phase = Phase.WAITING;
+    /** Is decided on entering RELEASE_PENDING. Its first value loads the class, which a full heap would prevent. */
+    private volatile Outcome outcome = Outcome.NEVER_DELIVERED;
+    /** The error of the work, or null. It is decided with the outcome. */
     private volatile String failure;
-    /** The program has reported a success or a failure, and was not cancelled. It is final like failure. */
-    private volatile boolean isFinished;
-    private boolean isCancelled;
-    private volatile boolean isLossAnnounced;
-    private volatile boolean isGivingBack;
-    private volatile boolean isUndelivered;
+    private boolean isCallerInterrupted;
 
     Hold(Cluster cluster, Request request, long timeoutMs, Users users) {
         this.cluster = cluster;
         this.request = request;
-        this.timeoutMs = timeoutMs;
         this.users = users;
+        release = new Release(this, timeoutMs);
         holder = users.owner();
         runId = request.options().runId != null ? request.options().runId : "java-" + UUID.randomUUID();
     }
@@ -92,7 +95,7 @@ final class Hold {
     }
 
     CompletableFuture<LockLostException> lost() {
-        return lost;
+        return loss.future();
     }
 
     /** Completes when the session is closed, or left to expire. */
@@ -100,12 +103,14 @@ final class Hold {
         return ended;
     }
 
+    /** Reports whether the grant has arrived, and the release has not begun. */
     boolean isGranted() {
-        return isGranted;
+        Phase current = phase;
+        return current == Phase.GRANTED || current == Phase.HELD;
     }
 
     boolean isEnding() {
-        return isEnding;
+        return !phase.isBefore(Phase.RELEASE_PENDING);
     }
 
     void open(Json settings, Deadline deadline) throws InterruptedException {
@@ -123,13 +128,11 @@ final class Hold {
         if (session != null && session.isLost()) {
             lose(Session.GONE);
         }
-        if (loss != null && !isLossAnnounced) {
-            announceLoss();
+        loss.announce();
+        if (phase == Phase.RELEASE_PENDING) {
+            startRelease();
         }
-        if (isEnding && !isGivingBack) {
-            end(failure);
-        }
-        boolean isSettled = isLossAnnounced && session != null && !session.isRenewed() && !isEnding;
+        boolean isSettled = loss.isAnnounced() && session != null && !session.isRenewed() && !isEnding();
         if (!isSettled) {
             cluster.ticker().after(REVIEW_MS, this::review);
         }
@@ -143,7 +146,7 @@ final class Hold {
             Runs.claim(this, granted.stream().map(grant -> grant.text("ref")).toList());
         }
         if (answer.text("session").equals(session.id())) {
-            isGranted = true;
+            noteGrant();
             Runs.settleGrant(this);
         } else {
             lose(Session.GONE);
@@ -152,7 +155,14 @@ final class Hold {
         synchronized (this) {
             check();
             grants = granted;
+            phase = Phase.HELD;
             cluster.watcher().add(session);
+        }
+    }
+
+    private synchronized void noteGrant() {
+        if (phase == Phase.WAITING) {
+            phase = Phase.GRANTED;
         }
     }
 
@@ -164,7 +174,7 @@ final class Hold {
 
     /** Reports whether the lock was lost before, or during, its release. */
     boolean isLost() {
-        return loss != null;
+        return loss.message() != null;
     }
 
     /** Reads the clock, and reports whether the lock is neither lost nor released. */
@@ -172,12 +182,12 @@ final class Hold {
         if (session.isLost()) {
             lose(Session.GONE);
         }
-        return loss == null && !isEnding;
+        return !isLost() && !isEnding();
     }
 
     void check() {
         if (!isHeld()) {
-            throw new LockLostException(Objects.requireNonNullElse(loss, "the lock was released"));
+            throw new LockLostException(Objects.requireNonNullElse(loss.message(), "the lock was released"));
         }
     }
 
@@ -187,110 +197,100 @@ final class Hold {
 
     /** It does nothing once the release has begun, whose answer tells whether the lock was held. */
     void lose(String why) {
-        if (loss == null && !isEnding) { // threads that keep checking a lost lock stay away from the monitor
+        if (!isLost() && !isEnding()) { // threads that keep checking a lost lock stay away from the monitor
             loseOnce(why);
         }
     }
 
     private synchronized void loseOnce(String why) {
-        if (loss != null || isEnding) {
+        if (isLost() || isEnding()) {
             return;
         }
         // A thread that locks the name again in the same run expects to lose this lock.
         boolean isExpected = holder == Thread.currentThread() || Runs.rivals(this).stream()
-                .anyMatch(rival -> rival.holder == holder && rival.grants.isEmpty() && !rival.isEnding);
+                .anyMatch(rival -> rival.holder == holder && rival.phase.isBefore(Phase.HELD));
+        boolean interrupts = request.options().interruptOnLoss && phase == Phase.HELD && !isExpected;
         // A pause of this process is the better explanation.
-        noteLoss(session == null ? why : Objects.requireNonNullElse(session.expiry(), why),
-                request.options().interruptOnLoss && !grants.isEmpty() && !isExpected);
+        String cause = session == null ? why : Objects.requireNonNullElse(session.expiry(), why);
+        loss.record(phase == Phase.HELD ? names() : "the place in the queue", cause, interrupts ? holder : null);
     }
 
-    private synchronized void noteLoss(String why, boolean interrupts) {
-        if (loss != null) {
-            return;
-        }
-        loss = (grants.isEmpty() ? "the place in the queue" : names()) + " is lost: " + why;
-        if (interrupts && holder != null && !holder.isInterrupted()) {
-            hasInterrupted = true;
-            holder.interrupt();
-        }
-        announceLoss();
+    /** Records that the cluster has refused the release, because the lock was not held. */
+    synchronized void noteNotHeld() {
+        loss.record(names(), Session.GONE, null);
     }
 
-    private void announceLoss() {
-        cancellation.cancel(() -> new LockLostException(loss));
-        // The program's callbacks may block, or close the client.
-        var cause = new LockLostException(loss);
-        Threads.daemon("lost", () -> lost.complete(cause)).start();
-        isLossAnnounced = true;
-    }
-
-    /** Makes a later release report neither a success nor a failure. */
-    synchronized void noteCancelled() {
-        isCancelled = true;
+    /** Makes a later release count as cancelled, even if the work ignores the interrupt. */
+    synchronized void noteCallerInterrupted() {
+        isCallerInterrupted = true;
     }
 
     /** Gives the lock back, and throws if it was lost. That exception replaces an interrupt that is still pending. */
-    void release(String failure, boolean hasFinished) {
-        synchronized (this) {
-            if (!isEnding) {
-                isFinished = hasFinished && !isCancelled;
-            }
-            end(failure);
-        }
+    void release(Outcome reported, String error) {
+        end(reported, error);
         awaitEnd();
         synchronized (this) {
-            if (hasInterrupted && holder == Thread.currentThread()) {
-                hasInterrupted = false;
-                Thread.interrupted();
-            }
+            loss.clearInterrupt();
         }
-        if (loss != null) {
-            throw new LockLostException(loss);
+        if (isLost()) {
+            throw new LockLostException(loss.message());
         }
     }
 
-    /** Begins to give everything back. {@code failure} says why the work has failed, or is null. */
-    synchronized void end(String failure) {
-        if (!isEnding) {
-            beginEnd(failure);
+    /** Begins to give everything back, with neither a success nor a failure. */
+    void cancel() {
+        end(Outcome.CANCELLED, null);
+    }
+
+    /** Begins to give back a grant that the program never got. */
+    void endUndelivered() {
+        end(Outcome.NEVER_DELIVERED, null);
+    }
+
+    /** Begins to give everything back. The first call decides the outcome. {@code error} may be null. */
+    synchronized void end(Outcome reported, String error) {
+        if (!isEnding()) {
+            try {
+                decideOutcome(reported, error);
+                release.noteProgress();
+            } finally {
+                phase = Phase.RELEASE_PENDING; // with a full heap, review does the rest
+            }
+        }
+        startRelease();
+    }
+
+    private void decideOutcome(Outcome reported, String error) {
+        if (phase != Phase.HELD || reported == Outcome.NEVER_DELIVERED) {
+            outcome = Outcome.NEVER_DELIVERED;
+            return;
+        }
+        outcome = isCallerInterrupted || isLost() ? Outcome.CANCELLED : reported;
+        failure = error;
+        if (!isHeld()) { // this reads the clock, which may run out of memory, so it comes last
+            outcome = Outcome.CANCELLED;
+            failure = request.options().keepOnFailureMs > 0 ? loss.message() : error;
+        }
+    }
+
+    private synchronized void startRelease() {
+        if (phase != Phase.RELEASE_PENDING) {
+            return;
         }
         if (session == null) {
             ended.complete(null);
-        } else if (!isGivingBack) {
-            cluster.watcher().remove(session);
-            cluster.threads().execute(this::finish);
-            isGivingBack = true;
+            phase = Phase.DONE;
+            return;
         }
-    }
-
-    /**
-     * Gives back a grant that the program never got, by closing the session alone. It may have taken over a kept hold,
-     * and a release would count as the repair.
-     */
-    synchronized void endUndelivered() {
-        if (!isEnding) {
-            isUndelivered = true;
-        }
-        end(null);
-    }
-
-    private void beginEnd(String given) {
-        failure = given;
-        try {
-            boolean isLost = session != null && !isHeld();
-            if (isLost && request.options().keepOnFailureMs > 0) {
-                failure = loss;
-            }
-            progressAt = Clock.now();
-        } finally {
-            isEnding = true; // with a full heap, review does the rest
-        }
+        cluster.watcher().remove(session);
+        cluster.threads().execute(this::finish);
+        phase = Phase.RELEASING;
     }
 
     private void finish() {
         try {
             try {
-                giveBackOrWarn();
+                release.run(outcome, failure);
             } catch (LinkageError e) {
                 // A server has stopped the class loader of the application. The session expires.
             }
@@ -298,19 +298,8 @@ final class Hold {
             ended.complete(null);
         } finally {
             synchronized (this) {
-                isGivingBack = ended.isDone();
+                phase = ended.isDone() ? Phase.DONE : Phase.RELEASE_PENDING;
             }
-        }
-    }
-
-    private void giveBackOrWarn() {
-        try {
-            giveBack();
-        } catch (RefusedException e) {
-            // The session is gone.
-        } catch (InterruptedException | RuntimeException e) {
-            String why = cluster.threads().isStopped() ? "no node served before the client was closed" : e.getMessage();
-            Log.warn("run " + runId + " has not released its lock, which will expire: " + why);
         }
     }
 
@@ -318,7 +307,7 @@ final class Hold {
     static void abortAll(List<Hold> holds, String why) {
         holds.forEach(hold -> hold.lose(why));
         // A call that is under way ends its own hold, after it has warned the other locks of its run.
-        holds.stream().filter(hold -> !hold.grants.isEmpty()).forEach(hold -> hold.end(null));
+        holds.stream().filter(hold -> !hold.phase.isBefore(Phase.HELD)).forEach(Hold::cancel);
         awaitEnds(holds);
     }
 
@@ -335,54 +324,7 @@ final class Hold {
     private void awaitEnd(long began) {
         long leftMs;
         do {
-            leftMs = (isEnding ? progressAt : began) + RELEASE_WAIT_MS - Clock.now();
+            leftMs = (isEnding() ? release.progressAt() : began) + RELEASE_WAIT_MS - Clock.now();
         } while (leftMs > 0 && !Threads.awaitUninterruptibly(ended, leftMs));
-    }
-
-    private void giveBack() throws InterruptedException {
-        try {
-            if (!grants.isEmpty() && !isUndelivered) {
-                sendRelease(failure, !isFinished || isLost());
-            }
-        } finally {
-            session.stopRenewing();
-        }
-        send(new Call(Call.Kind.COMMAND, "DELETE", "/v1/sessions/" + session.id(), null,
-                new Deadline(Deadline.MAX_STALL_MS)));
-    }
-
-    private void sendRelease(String failure, boolean isUnfinished) throws InterruptedException {
-        String field = request.nameField();
-        List<Json> gives = grants.stream().map(g -> Json.of(field, g.text(field), "token", g.number("token"))).toList();
-        Json body = (gives.size() == 1 ? gives.get(0) : Json.of("refs", gives)).with("run_id", runId,
-                "session", session.id(), "seq", RELEASE_SEQ, "failure", failure == null ? null : oneLine(failure),
-                "unfinished", isUnfinished);
-        try {
-            send(Call.command(request.path("release"), body, new Deadline(timeoutMs)));
-        } catch (RefusedException e) {
-            if (isUnfinished && RefusedException.is(e, "invalid_request")) { // the cluster is below level 4
-                sendRelease(failure, false);
-            } else if (failure != null && RefusedException.is(e, "invalid_request")) { // the cluster is below level 3
-                sendRelease(null, false);
-            } else if (RefusedException.is(e, "not_held", "session_not_found")) {
-                noteLoss(Session.GONE, false);
-            }
-        }
-    }
-
-    private void send(Call call) throws InterruptedException {
-        if (!grants.isEmpty() || isLost()) { // closing the client loses a request, and must wait for its withdrawal
-            call.onProgress = () -> progressAt = Clock.now();
-        }
-        call.onProgress.run();
-        cluster.call(call);
-    }
-
-    /** Returns a text that the cluster accepts as a failure. */
-    private static String oneLine(String failure) {
-        ByteBuffer bytes = ByteBuffer.allocate(MAX_FAILURE_BYTES);
-        StandardCharsets.UTF_8.newEncoder().onMalformedInput(CodingErrorAction.REPLACE)
-                .encode(CharBuffer.wrap(failure.replaceAll("(?U)[\\p{Cc}\\s]+", " ").strip()), bytes, true);
-        return bytes.position() == 0 ? "failed" : StandardCharsets.UTF_8.decode(bytes.flip()).toString();
     }
 }

@@ -296,7 +296,7 @@ public final class LockdClient implements AutoCloseable {
             hold.ended().thenRun(() -> holds.remove(hold));
             cluster.exit().add(hold);
         } catch (OutOfMemoryError e) {
-            hold.end(null);
+            hold.cancel();
             throw e;
         }
         return hold;

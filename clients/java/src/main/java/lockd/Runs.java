@@ -57,7 +57,7 @@ final class Runs {
     }
 
     private static List<Hold> holdersBeside(Hold hold) {
-        return rivals(hold).stream().filter(rival -> rival.isGranted() && !rival.isEnding()).toList();
+        return rivals(hold).stream().filter(Hold::isGranted).toList();
     }
 
     /** Marks the locks as lost that the grant of {@code hold} has replaced, or hold if it was replaced itself. */
