@@ -25,6 +25,8 @@ final class Call {
     SpareFiles spares = new SpareFiles();
     /** Runs while the node of a late command knows a leader. */
     Runnable onProgress = () -> { };
+    /** Runs before each attempt. */
+    Runnable onSend = () -> { };
 
     Call(Kind kind, String method, String path, Json body, Deadline deadline) {
         this.kind = kind;

@@ -110,6 +110,7 @@ final class Cluster {
             if (call.pollUntil != null) { // after a failure, a prompt "queued" shows that the outage is over
                 pollMs = attempts > 1 ? 0 : Math.max(Math.min(call.pollUntil - sent, POLL_MS), 0);
             }
+            call.onSend.run();
             try {
                 Json body = new Attempt(this, node, call, pollMs, call.attemptMs * (attempts > count ? 2 : 1)).run();
                 call.deadline.noteAnswer();

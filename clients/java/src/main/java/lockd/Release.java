@@ -15,6 +15,8 @@ final class Release {
     private final Hold hold;
     private final long timeoutMs;
     private volatile long progressAt;
+    /** How many copies of the release the cluster may have applied. One thread at a time sends them. */
+    private int copies;
 
     Release(Hold hold, long timeoutMs) {
         this.hold = hold;
@@ -44,15 +46,18 @@ final class Release {
     }
 
     private void giveBack(Outcome outcome, String failure) throws InterruptedException {
+        boolean isSessionGone = false;
         try {
             if (outcome != Outcome.NEVER_DELIVERED) {
-                sendRelease(body(outcome, failure));
+                isSessionGone = sendRelease(body(outcome, failure));
             }
         } finally {
             hold.session().stopRenewing();
         }
-        send(new Call(Call.Kind.COMMAND, "DELETE", "/v1/sessions/" + hold.session().id(), null,
-                new Deadline(Deadline.MAX_STALL_MS)));
+        if (!isSessionGone) {
+            send(new Call(Call.Kind.COMMAND, "DELETE", "/v1/sessions/" + hold.session().id(), null,
+                    new Deadline(Deadline.MAX_STALL_MS)));
+        }
     }
 
     private Json body(Outcome outcome, String failure) {
@@ -60,23 +65,38 @@ final class Release {
         List<Json> gives = hold.grants().stream()
                 .map(grant -> Json.of(field, grant.text(field), "token", grant.number("token"))).toList();
         Json names = gives.size() == 1 ? gives.get(0) : Json.of("refs", gives);
-        return names.with("run_id", hold.runId(), "session", hold.session().id(), "seq", SEQ,
+        return names.with("run_id", hold.runId(), "session", hold.session().id(), "seq", SEQ, "close", true,
                 "failure", failure == null ? null : oneLine(failure), "unfinished", outcome == Outcome.CANCELLED);
     }
 
-    private void sendRelease(Json body) throws InterruptedException {
+    /** Reports whether the session is gone, too. */
+    private boolean sendRelease(Json body) throws InterruptedException {
+        Call call = Call.command(hold.request().path("release"), body, new Deadline(timeoutMs));
+        call.onSend = () -> copies++;
         try {
-            send(Call.command(hold.request().path("release"), body, new Deadline(timeoutMs)));
+            send(call);
+            return body.has("close");
         } catch (RefusedException e) {
+            copies--;
             boolean isInvalid = RefusedException.is(e, "invalid_request");
             if (isInvalid && body.has("unfinished")) { // the cluster is below level 4
-                sendRelease(body.with("unfinished", null));
-            } else if (isInvalid && body.has("failure")) { // the cluster is below level 3
-                sendRelease(body.with("failure", null));
-            } else if (RefusedException.is(e, "not_held", "session_not_found")) {
+                return sendRelease(body.with("unfinished", null));
+            }
+            if (isInvalid && body.has("close")) { // the cluster is below level 3
+                return sendRelease(body.with("failure", null, "close", null));
+            }
+            boolean isSessionGone = RefusedException.is(e, "session_not_found");
+            boolean isLost = isSessionGone ? !isClosedByCopy(body) : RefusedException.is(e, "not_held");
+            if (isLost) {
                 hold.noteNotHeld();
             }
+            return isSessionGone;
         }
+    }
+
+    /** Reports whether an earlier copy explains why the session is gone. After the lease, it may have expired. */
+    private boolean isClosedByCopy(Json body) {
+        return body.has("close") && copies > 0 && hold.session().expiry() == null;
     }
 
     private void send(Call call) throws InterruptedException {
