@@ -16,6 +16,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/test/badnode"
 	"lockd/test/real"
 )
 
@@ -173,6 +174,31 @@ func TestJavaReplacesSilentConnections(t *testing.T) {
 				serveCrowd()
 			}
 		})
+	}
+}
+
+// The proxy delivers a few messages over each stream, and then only answers pings.
+func TestJavaGivesABusyCallerAStreamAndLeavesItIfItStalls(t *testing.T) {
+	x := javaTrial(t, false)
+	var overHTTP atomic.Int32
+	counter := badnode.Proxy(func(node http.Handler, w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/locks" {
+			overHTTP.Add(1)
+		}
+		node.ServeHTTP(w, r)
+	})(t, x.Leader().URL)
+	const delivered = 10
+	x.env = append(x.env, "LOCKD_ADDR="+badnode.BadWebSocket(t, counter, delivered, 0, nil))
+	d := x.console()
+	var queries int32
+	x.Await(3*patience, "a query uses the stream", func() bool {
+		d.do(step{Do: "holders", Config: options{"timeout": 28}}).want("holders.*")
+		queries++
+		return overHTTP.Load() < queries
+	})
+	for range delivered {
+		d.do(step{Do: "lock"}).want("held .*")
+		d.do(step{Do: "release"}).want("released")
 	}
 }
 

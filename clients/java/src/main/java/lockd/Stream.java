@@ -2,7 +2,6 @@ package lockd;
 
 import java.io.IOException;
 import java.net.http.WebSocket;
-import java.nio.ByteBuffer;
 import java.util.Map;
 import java.util.Queue;
 import java.util.StringJoiner;
@@ -17,7 +16,9 @@ import java.util.function.Function;
 
 /** A WebSocket to one node (docs/STREAM.md). It carries many requests at once, and reports losses. */
 final class Stream implements WebSocket.Listener, AutoCloseable {
-    private static final long PING_EVERY_MS = 1000;
+    private static final long PROBE_EVERY_MS = 1000;
+    /** A proxy may answer pings itself, so the probe is a request. Nodes answer it without their leader. */
+    private static final String PROBE_PATH = "/v1/runs?run_id=probe&consistency=stale";
     /** A stream that is silent for that long is closed. */
     private static final long SILENCE_MS = 5000;
     /** A message of that many characters takes no further request. With the longest one, it is still below 256 KiB. */
@@ -54,7 +55,7 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
             socket.abort();
             pending.values().forEach(request -> fail(request.answer));
         });
-        ticker.after(PING_EVERY_MS, this::tick);
+        ticker.after(PROBE_EVERY_MS, this::tick);
     }
 
     /** Completes {@code answer}. Like a node over HTTP, it holds back the answer "queued" for {@code pollMs}. */
@@ -94,14 +95,14 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
 
     private void tick() {
         boolean isIdle = pending.isEmpty() && lastId.get() == lastIdAtTick;
-        lastIdAtTick = lastId.get();
         if (closesWhenIdle && isIdle) {
             close();
         } else if (Clock.awake() - heardAt > SILENCE_MS) {
             fail(closed);
         } else if (!isClosed()) {
-            write(socket -> socket.sendPing(ByteBuffer.allocate(0)));
-            ticker.after(PING_EVERY_MS, this::tick);
+            lastIdAtTick = lastId.incrementAndGet();
+            write(Json.of("id", lastIdAtTick, "method", "GET", "path", PROBE_PATH));
+            ticker.after(PROBE_EVERY_MS, this::tick);
         }
     }
 
@@ -178,13 +179,6 @@ final class Stream implements WebSocket.Listener, AutoCloseable {
         } catch (IOException e) {
             fail(closed);
         }
-        return null;
-    }
-
-    @Override
-    public CompletionStage<?> onPong(WebSocket socket, ByteBuffer data) {
-        heardAt = Clock.awake();
-        socket.request(1);
         return null;
     }
 

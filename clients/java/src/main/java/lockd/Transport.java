@@ -11,12 +11,16 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /** Sends one request to one node: over a connection of its own, or over a stream if there are many. */
 final class Transport {
     /** How many commands and queries get a connection each, until a stream is open. */
     private static final int MAX_CONNECTIONS = 32;
+    /** So many requests without a pause open a stream, even if they come from one caller. */
+    private static final int LONG_SERIES = 32;
+    private static final long HTTP_PAUSE_MS = 500;
     /** A longer body could make the node close a stream, which others share. */
     private static final int MAX_STREAM_BODY_LENGTH = 64 << 10;
     /** How long a node whose stream has failed is not asked for another. */
@@ -32,6 +36,8 @@ final class Transport {
     private final ExecutorService withoutStream;
     /** By {@link #streamKey}. */
     private final Map<List<Object>, CompletableFuture<Stream>> streams = new ConcurrentHashMap<>();
+    private final AtomicLong seriesLength = new AtomicLong();
+    private volatile long lastHttpAt;
 
     Transport(Connections connections, Nodes nodes, Threads threads, Ticker ticker) {
         this.connections = connections;
@@ -49,7 +55,11 @@ final class Transport {
     /** Returns the body of the answer, or RefusedException. Cancelling the future gives the request up. */
     CompletableFuture<Json> send(Node node, Call call, Long pollMs) {
         boolean isUrgent = call.kind == Call.Kind.PROBE || call.kind == Call.Kind.KEEPALIVE;
-        boolean isCounted = !isUrgent && !prefersStream(node) && free.tryAcquire();
+        boolean prefersHttp = !isUrgent && !prefersStream(node);
+        if (prefersHttp) {
+            noteHttp(node);
+        }
+        boolean isCounted = prefersHttp && free.tryAcquire();
         if (isUrgent || isCounted || String.valueOf(call.body).length() > MAX_STREAM_BODY_LENGTH) {
             return sendAlone(node, call, pollMs, isCounted ? 1 : 0);
         }
@@ -64,10 +74,24 @@ final class Transport {
         return answer;
     }
 
-    /** An open stream costs far less than HTTP. One request at a time stays with HTTP, which names the leader. */
+    /** An open stream costs far less than HTTP. An occasional request stays with HTTP, which names the leader. */
     private boolean prefersStream(Node node) {
         CompletableFuture<Stream> opening = streams.get(streamKey(node));
-        return opening != null && isOpen(opening) && free.availablePermits() < MAX_CONNECTIONS;
+        boolean isHttpDue = free.availablePermits() == MAX_CONNECTIONS && Clock.now() - lastHttpAt >= HTTP_PAUSE_MS;
+        return opening != null && isOpen(opening) && !isHttpDue;
+    }
+
+    /** Counts a request over HTTP. After a long series, it opens a stream in the background. */
+    private void noteHttp(Node node) {
+        long now = Clock.now();
+        if (now - lastHttpAt >= HTTP_PAUSE_MS) {
+            seriesLength.set(0);
+        }
+        lastHttpAt = now;
+        long length = seriesLength.incrementAndGet();
+        if (length >= LONG_SERIES) {
+            sharedStream(node);
+        }
     }
 
     private static boolean isOpen(CompletableFuture<Stream> opening) {
