@@ -22,6 +22,9 @@ class ExitTest extends WithNode {
         HeldLock lock = client.lock(args[1]);
         if (args[2].equals("exit")) {
             System.exit(0);
+        } else if (args[2].equals("throw")) {
+            client.lock(args[1] + "/kept", LockOptions.builder().keepOnFailure(LONG_TTL).build());
+            throw new IllegalStateException("uncaught");
         } else if (args[2].equals("work")) {
             System.out.println("working");
             lock.lost().join();
@@ -49,6 +52,13 @@ class ExitTest extends WithNode {
     void systemExitReleasesTheLockOfItsCaller() throws Exception {
         assertEquals(0, start("exit").waitFor());
         assertHolders(0);
+    }
+
+    @Test
+    void uncaughtExceptionKeepsALockWithKeepOnFailure() throws Exception {
+        assertEquals(1, start("throw").waitFor());
+        assertHolders(0);
+        assertEquals(1, client.holders(ref + "/kept").size());
     }
 
     @Test
