@@ -75,7 +75,8 @@ final class Attempt {
         long until = Clock.awake() + ms;
         while (!call.cancellation.await(work, Math.min(until, limit()) - Clock.awake())) {
             if (Clock.awake() >= limit()) {
-                if (Clock.awake() >= end) { // an attempt that its deadline has cut short proves nothing
+                // An attempt that its deadline has cut short proves nothing.
+                if (call.reportsSilence && Clock.awake() >= end) {
                     cluster.connections().noteSilence(node, call.kind, sentAt);
                 }
                 throw new IOException("no answer" + cluster.transport().proxyFailure(node));

@@ -21,6 +21,8 @@ final class Call {
     long attemptMs = Attempt.ATTEMPT_MS;
     /** For an acquire that waits: until when, by Clock.now, the node may hold back the answer "queued". */
     Long pollUntil;
+    /** Whether a timeout makes the client distrust its other connections. */
+    boolean reportsSilence = true;
     /** The descriptors that the call may use if the process has no others. */
     SpareFiles spares = new SpareFiles();
     /** Runs while the node of a late command knows a leader. */

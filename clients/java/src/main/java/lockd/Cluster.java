@@ -16,6 +16,7 @@ import java.util.stream.Collectors;
 final class Cluster {
     /** How long a node may hold back its answer to a waiting request. */
     private static final long POLL_MS = 5000;
+    private static final String PROBE_PATH = "/v1/leader";
     /** How long calls share the result of a probe. */
     private static final long PROBE_SHARED_MS = 200;
     /** How often a node in use gets a probe that only keeps a connection open. */
@@ -168,7 +169,7 @@ final class Cluster {
     CompletableFuture<Attempt.Health> probe(Node node) {
         return probes.computeIfAbsent(node, key -> {
             CompletableFuture<Attempt.Health> probe =
-                    get(node, "/v1/leader", Attempt.PROBE_MS).handle((body, error) -> health(error));
+                    get(node, PROBE_PATH, Attempt.PROBE_MS).handle((body, error) -> health(error));
             Runnable forget = () -> probes.remove(node, probe);
             probe.thenRun(() -> ticker.after(PROBE_SHARED_MS, forget));
             ticker.after(Attempt.ATTEMPT_MS, forget); // with a full heap, the stage above may fail
@@ -185,7 +186,7 @@ final class Cluster {
         boolean isDue = prepared.add(key);
         if (isDue) {
             ticker.after(PREPARE_PROBES_MS, () -> prepared.remove(key));
-            get(node, "/v1/leader", Attempt.ATTEMPT_MS);
+            get(node, PROBE_PATH, PREPARE_PROBES_MS); // a busy JVM needs seconds for a handshake
         }
     }
 
@@ -199,6 +200,7 @@ final class Cluster {
     /** Asks one node once. A failure does not count against the node. */
     CompletableFuture<Json> get(Node node, String path, long timeoutMs) {
         var call = new Call(Call.Kind.PROBE, "GET", path, null, new Deadline(Deadline.DEFAULT));
+        call.reportsSilence = path.equals(PROBE_PATH);
         return threads.start(new Attempt(this, node, call, null, timeoutMs)::run);
     }
 }
