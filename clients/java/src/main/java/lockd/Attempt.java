@@ -17,11 +17,18 @@ final class Attempt {
     /** What a probe has found. */
     enum Health { SERVES, LEADERLESS, SILENT }
 
+    /** The request belongs to an earlier {@link Connections#generation}, and must be repeated. Its node is well. */
+    static final class OutdatedException extends IOException {
+        private static final long serialVersionUID = 1;
+    }
+
     private final Cluster cluster;
     private final Node node;
     private final Call call;
     private final Long pollMs;
     private final long answerDue;
+    private final long generation;
+    private final long sentAt = System.nanoTime();
     private long end;
     private volatile boolean othersServe;
 
@@ -31,6 +38,7 @@ final class Attempt {
         this.node = node;
         this.call = call;
         this.pollMs = pollMs;
+        generation = cluster.connections().generation();
         answerDue = Clock.awake() + (pollMs == null ? 0 : pollMs);
         end = Clock.awake() + timeoutMs;
     }
@@ -49,6 +57,10 @@ final class Attempt {
             return answer.get();
         } catch (ExecutionException e) {
             if (e.getCause() instanceof RefusedException refusal) {
+                if (RefusedException.is(refusal, "unauthenticated") && call.kind != Call.Kind.PROBE) {
+                    cluster.connections().rereadToken();
+                    checkGeneration();
+                }
                 throw new RefusedException(refusal.problem()); // with the caller's stack
             }
             throw e.getCause() instanceof IOException failure ? failure : new IOException(e.getCause());
@@ -63,6 +75,10 @@ final class Attempt {
         long until = Clock.awake() + ms;
         while (!call.cancellation.await(work, Math.min(until, limit()) - Clock.awake())) {
             if (Clock.awake() >= limit()) {
+                // An attempt that its deadline has cut short proves nothing.
+                if (call.reportsSilence && Clock.awake() >= end) {
+                    cluster.connections().noteSilence(node, call.kind, sentAt);
+                }
                 throw new IOException("no answer" + cluster.transport().proxyFailure(node));
             } else if (Clock.awake() >= until) {
                 return false;
@@ -75,7 +91,7 @@ final class Attempt {
         return Math.min(end, call.deadline.cutOff());
     }
 
-    private void note(Health health) {
+    private void note(Health health) throws OutdatedException {
         if (health == Health.SERVES) {
             noteLeader();
             call.onProgress.run();
@@ -84,7 +100,14 @@ final class Attempt {
                     .forEach(probe -> probe.thenAccept(this::noteOther));
         }
         if (health == Health.SERVES || health == Health.LEADERLESS && !othersServe) {
+            checkGeneration();
             end = Math.max(end, Math.min(Clock.awake(), answerDue + COMMAND_MS) + ATTEMPT_MS);
+        }
+    }
+
+    private void checkGeneration() throws OutdatedException {
+        if (generation != cluster.connections().generation()) {
+            throw new OutdatedException();
         }
     }
 

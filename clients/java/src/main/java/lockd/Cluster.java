@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.security.cert.CertificateException;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -15,8 +16,11 @@ import java.util.stream.Collectors;
 final class Cluster {
     /** How long a node may hold back its answer to a waiting request. */
     private static final long POLL_MS = 5000;
+    private static final String PROBE_PATH = "/v1/leader";
     /** How long calls share the result of a probe. */
     private static final long PROBE_SHARED_MS = 200;
+    /** How often a node in use gets a probe that only keeps a connection open. */
+    private static final long PREPARE_PROBES_MS = 10_000;
     /** How long each step of closing waits for the threads. A lookup of a name ignores interrupts. */
     private static final long CLOSE_MS = 2000;
     /** After these, another node or a later attempt may succeed. */
@@ -33,6 +37,8 @@ final class Cluster {
     private final Voters voters;
     private final Watcher watcher = new Watcher(this);
     private final Map<Node, CompletableFuture<Attempt.Health>> probes = new ConcurrentHashMap<>();
+    /** The pairs of a node and a generation for which {@link #prepareProbes} is not due. */
+    private final Set<List<Object>> prepared = ConcurrentHashMap.newKeySet();
 
     /** The body of an answer, and a time by Clock.now just before the attempt that got it. */
     record Answer(Json body, long sent) { }
@@ -40,7 +46,7 @@ final class Cluster {
     Cluster(Settings settings) {
         var tls = new Tls(settings);
         nodes = new Nodes(settings.addresses(), Voters.mayLearn(settings.addresses(), tls), threads);
-        connections = new Connections(settings, tls, new Rereader(settings, tls, nodes), threads);
+        connections = new Connections(settings, tls, new Rereader(settings, tls, nodes), threads, ticker);
         transport = new Transport(connections, nodes, threads, ticker);
         voters = new Voters(this);
     }
@@ -77,6 +83,10 @@ final class Cluster {
         return nodes;
     }
 
+    Connections connections() {
+        return connections;
+    }
+
     Transport transport() {
         return transport;
     }
@@ -101,11 +111,17 @@ final class Cluster {
             if (call.pollUntil != null) { // after a failure, a prompt "queued" shows that the outage is over
                 pollMs = attempts > 1 ? 0 : Math.max(Math.min(call.pollUntil - sent, POLL_MS), 0);
             }
+            call.onSend.run();
             try {
                 Json body = new Attempt(this, node, call, pollMs, call.attemptMs * (attempts > count ? 2 : 1)).run();
                 call.deadline.noteAnswer();
                 voters.refresh(node);
+                if (call.kind != Call.Kind.KEEPALIVE) {
+                    prepareProbes(node);
+                }
                 return new Answer(body, sent);
+            } catch (Attempt.OutdatedException e) {
+                continue;
             } catch (IOException | RefusedException e) {
                 // An attempt that the deadline has cut short says less than the one before it.
                 if (e instanceof RefusedException || Clock.awake() < call.deadline.cutOff()) {
@@ -153,12 +169,25 @@ final class Cluster {
     CompletableFuture<Attempt.Health> probe(Node node) {
         return probes.computeIfAbsent(node, key -> {
             CompletableFuture<Attempt.Health> probe =
-                    get(node, "/v1/leader", Attempt.PROBE_MS).handle((body, error) -> health(error));
+                    get(node, PROBE_PATH, Attempt.PROBE_MS).handle((body, error) -> health(error));
             Runnable forget = () -> probes.remove(node, probe);
             probe.thenRun(() -> ticker.after(PROBE_SHARED_MS, forget));
             ticker.after(Attempt.ATTEMPT_MS, forget); // with a full heap, the stage above may fail
             return probe;
         });
+    }
+
+    /**
+     * Opens the connection for probes in advance, so that it falls silent together with the others. A probe over a new
+     * connection would succeed, and a command on a silent one would pass for a slow disk.
+     */
+    private void prepareProbes(Node node) {
+        List<Object> key = List.of(node, connections.generation());
+        boolean isDue = prepared.add(key);
+        if (isDue) {
+            ticker.after(PREPARE_PROBES_MS, () -> prepared.remove(key));
+            get(node, PROBE_PATH, PREPARE_PROBES_MS); // a busy JVM needs seconds for a handshake
+        }
     }
 
     private static Attempt.Health health(Throwable error) {
@@ -171,6 +200,7 @@ final class Cluster {
     /** Asks one node once. A failure does not count against the node. */
     CompletableFuture<Json> get(Node node, String path, long timeoutMs) {
         var call = new Call(Call.Kind.PROBE, "GET", path, null, new Deadline(Deadline.DEFAULT));
+        call.reportsSilence = path.equals(PROBE_PATH);
         return threads.start(new Attempt(this, node, call, null, timeoutMs)::run);
     }
 }

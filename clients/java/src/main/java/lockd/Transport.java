@@ -4,18 +4,23 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.net.http.HttpResponse;
 import java.nio.channels.UnresolvedAddressException;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /** Sends one request to one node: over a connection of its own, or over a stream if there are many. */
 final class Transport {
     /** How many commands and queries get a connection each, until a stream is open. */
     private static final int MAX_CONNECTIONS = 32;
+    /** So many requests without a pause open a stream, even if they come from one caller. */
+    private static final int LONG_SERIES = 32;
+    private static final long HTTP_PAUSE_MS = 500;
     /** A longer body could make the node close a stream, which others share. */
     private static final int MAX_STREAM_BODY_LENGTH = 64 << 10;
     /** How long a node whose stream has failed is not asked for another. */
@@ -29,7 +34,10 @@ final class Transport {
     private final Ticker ticker;
     private final Semaphore free = new Semaphore(MAX_CONNECTIONS);
     private final ExecutorService withoutStream;
-    private final Map<Node, CompletableFuture<Stream>> streams = new ConcurrentHashMap<>();
+    /** By {@link #streamKey}. */
+    private final Map<List<Object>, CompletableFuture<Stream>> streams = new ConcurrentHashMap<>();
+    private final AtomicLong seriesLength = new AtomicLong();
+    private volatile long lastHttpAt;
 
     Transport(Connections connections, Nodes nodes, Threads threads, Ticker ticker) {
         this.connections = connections;
@@ -47,7 +55,11 @@ final class Transport {
     /** Returns the body of the answer, or RefusedException. Cancelling the future gives the request up. */
     CompletableFuture<Json> send(Node node, Call call, Long pollMs) {
         boolean isUrgent = call.kind == Call.Kind.PROBE || call.kind == Call.Kind.KEEPALIVE;
-        boolean isCounted = !isUrgent && !prefersStream(node) && free.tryAcquire();
+        boolean prefersHttp = !isUrgent && !prefersStream(node);
+        if (prefersHttp) {
+            noteHttp(node);
+        }
+        boolean isCounted = prefersHttp && free.tryAcquire();
         if (isUrgent || isCounted || String.valueOf(call.body).length() > MAX_STREAM_BODY_LENGTH) {
             return sendAlone(node, call, pollMs, isCounted ? 1 : 0);
         }
@@ -62,10 +74,24 @@ final class Transport {
         return answer;
     }
 
-    /** An open stream costs far less than HTTP. One request at a time stays with HTTP, which names the leader. */
+    /** An open stream costs far less than HTTP. An occasional request stays with HTTP, which names the leader. */
     private boolean prefersStream(Node node) {
-        CompletableFuture<Stream> opening = streams.get(node);
-        return opening != null && isOpen(opening) && free.availablePermits() < MAX_CONNECTIONS;
+        CompletableFuture<Stream> opening = streams.get(streamKey(node));
+        boolean isHttpDue = free.availablePermits() == MAX_CONNECTIONS && Clock.now() - lastHttpAt >= HTTP_PAUSE_MS;
+        return opening != null && isOpen(opening) && !isHttpDue;
+    }
+
+    /** Counts a request over HTTP. After a long series, it opens a stream in the background. */
+    private void noteHttp(Node node) {
+        long now = Clock.now();
+        if (now - lastHttpAt >= HTTP_PAUSE_MS) {
+            seriesLength.set(0);
+        }
+        lastHttpAt = now;
+        long length = seriesLength.incrementAndGet();
+        if (length >= LONG_SERIES) {
+            sharedStream(node);
+        }
     }
 
     private static boolean isOpen(CompletableFuture<Stream> opening) {
@@ -105,35 +131,41 @@ final class Transport {
         return error instanceof ConnectException ? "cannot connect" : error.toString();
     }
 
+    /** A stream of an earlier generation gets no further request, and so closes after its last response. */
+    private List<Object> streamKey(Node node) {
+        return List.of(node, connections.generation());
+    }
+
     private CompletableFuture<Stream> sharedStream(Node node) {
-        CompletableFuture<Stream> present = streams.get(node);
+        List<Object> key = streamKey(node);
+        CompletableFuture<Stream> present = streams.get(key);
         if (present != null) {
             return present;
         }
         var opening = new CompletableFuture<Stream>();
-        ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(node, opening));
-        present = streams.putIfAbsent(node, opening);
+        ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(key, opening));
+        present = streams.putIfAbsent(key, opening);
         if (present != null) {
             return present;
         }
         opening.thenCompose(Stream::closeWhenIdle).whenComplete((closed, error) -> {
             if (error == null) {
-                streams.remove(node, opening);
+                streams.remove(key, opening);
             } else {
                 CompletableFuture<Stream> failed = CompletableFuture.failedFuture(error);
-                ticker.after(NO_STREAM_MS, () -> streams.remove(node, failed));
-                streams.replace(node, opening, failed);
+                ticker.after(NO_STREAM_MS, () -> streams.remove(key, failed));
+                streams.replace(key, opening, failed);
             }
         });
         return Threads.complete(opening, threads, () -> openStream(node, session -> { }));
     }
 
     /** With a full heap, a future may never complete, or may not run its dependents. */
-    private void forgetUnlessOpen(Node node, CompletableFuture<Stream> opening) {
+    private void forgetUnlessOpen(List<Object> key, CompletableFuture<Stream> opening) {
         if (isOpen(opening)) {
-            ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(node, opening));
+            ticker.after(NO_STREAM_MS, () -> forgetUnlessOpen(key, opening));
         } else {
-            streams.remove(node, opening);
+            streams.remove(key, opening);
         }
     }
 

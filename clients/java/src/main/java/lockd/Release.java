@@ -1,0 +1,118 @@
+package lockd;
+
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.CodingErrorAction;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+
+/** Sends the outcome of a {@link Hold} to the cluster, and closes its session. */
+final class Release {
+    /** The acquire has seq 1, and a try that follows it has 2. */
+    static final int SEQ = 3;
+    private static final int MAX_FAILURE_BYTES = 256;
+
+    private final Hold hold;
+    private final long timeoutMs;
+    private volatile long progressAt;
+    /** How many copies of the release the cluster may have applied. One thread at a time sends them. */
+    private int copies;
+
+    Release(Hold hold, long timeoutMs) {
+        this.hold = hold;
+        this.timeoutMs = timeoutMs;
+    }
+
+    /** Returns when the release began, or a node last worked on it, by Clock.now. */
+    long progressAt() {
+        return progressAt;
+    }
+
+    void noteProgress() {
+        progressAt = Clock.now();
+    }
+
+    /** Returns when the session is closed, or left to expire. Call it again if it runs out of memory. */
+    void run(Outcome outcome, String failure) {
+        try {
+            giveBack(outcome, failure);
+        } catch (RefusedException e) {
+            // The session is gone.
+        } catch (InterruptedException | RuntimeException e) {
+            boolean isClosed = hold.cluster().threads().isStopped();
+            String why = isClosed ? "no node served before the client was closed" : e.getMessage();
+            Log.warn("run " + hold.runId() + " has not released its lock, which will expire: " + why);
+        }
+    }
+
+    private void giveBack(Outcome outcome, String failure) throws InterruptedException {
+        boolean isSessionGone = false;
+        try {
+            if (outcome != Outcome.NEVER_DELIVERED) {
+                isSessionGone = sendRelease(body(outcome, failure));
+            }
+        } finally {
+            hold.session().stopRenewing();
+        }
+        if (!isSessionGone) {
+            send(new Call(Call.Kind.COMMAND, "DELETE", "/v1/sessions/" + hold.session().id(), null,
+                    new Deadline(Deadline.MAX_STALL_MS)));
+        }
+    }
+
+    private Json body(Outcome outcome, String failure) {
+        String field = hold.request().nameField();
+        List<Json> gives = hold.grants().stream()
+                .map(grant -> Json.of(field, grant.text(field), "token", grant.number("token"))).toList();
+        Json names = gives.size() == 1 ? gives.get(0) : Json.of("refs", gives);
+        return names.with("run_id", hold.runId(), "session", hold.session().id(), "seq", SEQ, "close", true,
+                "failure", failure == null ? null : oneLine(failure), "unfinished", outcome == Outcome.CANCELLED);
+    }
+
+    /** Reports whether the session is gone, too. */
+    private boolean sendRelease(Json body) throws InterruptedException {
+        Call call = Call.command(hold.request().path("release"), body, new Deadline(timeoutMs));
+        call.onSend = () -> copies++;
+        try {
+            send(call);
+            return body.has("close");
+        } catch (RefusedException e) {
+            copies--;
+            boolean isInvalid = RefusedException.is(e, "invalid_request");
+            if (isInvalid && body.has("unfinished")) { // the cluster is below level 4
+                return sendRelease(body.with("unfinished", null));
+            }
+            if (isInvalid && body.has("close")) { // the cluster is below level 3
+                return sendRelease(body.with("failure", null, "close", null));
+            }
+            boolean isSessionGone = RefusedException.is(e, "session_not_found");
+            boolean isLost = isSessionGone ? !isClosedByCopy(body) : RefusedException.is(e, "not_held");
+            if (isLost) {
+                hold.noteNotHeld();
+            }
+            return isSessionGone;
+        }
+    }
+
+    /** Reports whether an earlier copy explains why the session is gone. After the lease, it may have expired. */
+    private boolean isClosedByCopy(Json body) {
+        return body.has("close") && copies > 0 && hold.session().expiry() == null;
+    }
+
+    private void send(Call call) throws InterruptedException {
+        // Closing the client loses a request, and must wait for its withdrawal.
+        if (!hold.grants().isEmpty() || hold.isLost()) {
+            call.onProgress = this::noteProgress;
+        }
+        call.onProgress.run();
+        hold.cluster().call(call);
+    }
+
+    /** Returns a text that the cluster accepts as a failure. */
+    private static String oneLine(String failure) {
+        ByteBuffer bytes = ByteBuffer.allocate(MAX_FAILURE_BYTES);
+        StandardCharsets.UTF_8.newEncoder().onMalformedInput(CodingErrorAction.REPLACE)
+                .encode(CharBuffer.wrap(failure.replaceAll("(?U)[\\p{Cc}\\s]+", " ").strip()), bytes, true);
+        return bytes.position() == 0 ? "failed" : StandardCharsets.UTF_8.decode(bytes.flip()).toString();
+    }
+}
