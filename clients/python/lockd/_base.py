@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import weakref
 from abc import abstractmethod
@@ -12,7 +11,8 @@ from ._cluster import Cluster
 from ._core import CLOSED, Core
 from ._errors import Error, LockLost
 from ._fork import notice_fork
-from ._options import Request, check_settings, failure_of, for_key, for_refs
+from ._options import Request, check_settings, for_key, for_refs
+from ._outcome import CANCELLED, SUCCESS, UNKNOWN_ERROR, Outcome, outcome_of
 from ._session import Claim
 from ._uwsgi import guard_forks
 from ._worker import out_of_signals_reach, worker
@@ -167,18 +167,20 @@ class _BaseLock:
 
     def _note_outcome(self, error: object, seems_cancelled: bool = False) -> None:
         """Has the release report an exception or a text, or a success for None, unless the release has begun."""
-        claim = self._claim
-        if claim.is_released or error is ABANDONED:
-            return
-        if error is not None:
-            claim.failure = "failed"  # a signal handler may raise in the next line
-            claim.failure = failure_of(error)
-        if claim.failure:
-            claim.is_finished = not isinstance(error, (KeyboardInterrupt, asyncio.CancelledError))
-        elif error is not None or seems_cancelled:  # sys.exit(0) is also how a handler of SIGTERM stops the work
-            claim.is_finished = self._is_plain_retry()
-        else:
-            claim.is_finished = True
+        outcome = CANCELLED if error is None or error is ABANDONED else UNKNOWN_ERROR
+        try:
+            self._claim.why_not_held()  # notices a lease that ended before the release
+            outcome = self._outcome_of(error, seems_cancelled)
+        finally:  # a signal handler may have raised, and a call of `begin_release` would give it another turn
+            self._claim.outcome = self._claim.outcome or outcome
+
+    def _outcome_of(self, error: object, seems_cancelled: bool) -> Outcome:
+        if error is ABANDONED:
+            return CANCELLED
+        if error is None and not seems_cancelled:
+            return SUCCESS
+        outcome = outcome_of(error)
+        return SUCCESS if outcome is CANCELLED and self._is_plain_retry() else outcome
 
     def _is_plain_retry(self) -> bool:
         """Programs written for version 0.3.0 rely on a retry without a failure to lift the kept hold."""
@@ -190,7 +192,7 @@ class _BaseLock:
         if not self._is_own:
             return False
         self._claim.why_not_held()  # notices a lease that ended before the release
-        self._claim.is_released = True
+        self._claim.begin_release(CANCELLED)
         return not (self._claim.ending and self._claim.ending.done())
 
     def _raise_if_lost(self) -> None:

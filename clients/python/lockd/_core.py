@@ -21,6 +21,7 @@ from ._http import close_idle
 from ._limits import ATTEMPT, Limit, Overdue, Retry, Slot, Slots
 from ._loop import sleep
 from ._options import DAY, Request, Settings, duration
+from ._outcome import CANCELLED
 from ._query import Holder, read, read_holders
 from ._refusal import describe, is_too_old_for
 from ._session import Claim, Session
@@ -277,7 +278,7 @@ class Core:
 
     def _end(self, claim: Claim, closes_session: bool = False) -> asyncio.Task[None]:
         if not claim.ending:
-            claim.is_released = True
+            claim.begin_release(CANCELLED)
             claim.notify()
             claim.ending = worker.spawn(self._clean_up(claim, closes_session))
         return claim.ending
@@ -374,7 +375,7 @@ class Core:
             claim.lose(CLIENT_CLOSED)  # from now on, no block can begin
         running = {claim for claim in self._claims if claim.has_running_block()}
         for session in self._sessions:
-            if not session.claims & running:
+            if not session.claims & running and not has_outcomes_to_report(session):
                 self._close_session(session, CLIENT_CLOSED)
         for claim in self._claims - running:
             self._end(claim)
@@ -397,10 +398,10 @@ class Core:
         working = {claim for claim in session.claims if claim.tokens and not claim.is_released
                    and claim.thread.daemon and claim.thread.is_alive()}
         for claim in session.claims - working:
-            claim.is_released = True
+            claim.begin_release(CANCELLED)
             if not claim.tokens:
                 claim.limit.abort(Exiting())
-        if not working:
+        if not working and not has_outcomes_to_report(session):
             return [self._close_session(session)]
         return [self._end(claim) for claim in session.claims - working]
 
@@ -418,6 +419,10 @@ async def await_blocks(watched: list[Claim], timeout: float) -> None:
     deadline = now() + timeout
     while any(claim.has_running_block() for claim in watched) and now() < deadline:
         await sleep(TICK / 5)
+
+
+def has_outcomes_to_report(session: Session) -> bool:
+    return any(claim.has_outcome_to_report() for claim in session.claims)
 
 
 def rivals(claim: Claim) -> list[Claim]:

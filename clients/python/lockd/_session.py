@@ -17,6 +17,7 @@ from ._errors import Error, LockLost, Refused
 from ._limits import ATTEMPT, Limit, Retry
 from ._loop import sleep
 from ._options import Request, Settings, duration
+from ._outcome import CANCELLED, Outcome
 from ._query import read_all
 from ._seqs import Seqs
 from ._worker import settle, warn, worker
@@ -31,17 +32,19 @@ def printable(text: str) -> str:
 
 
 class Claim:
-    """One attempt to acquire, and the holds that result from it. Any thread may call `why_not_held`."""
+    """One attempt to acquire, and the holds that result from it.
+
+    It is waiting until it has `tokens`, held until it has an `outcome`, and releasing until `ending` is done.
+    Any thread may call `why_not_held` and `begin_release`.
+    """
 
     session: Session | None = None
     call: Call | None = None  # the acquire, from when it is sent until it is refused
     previous: dict[str, str] | None = None
     previous_failure: dict[str, str] | None = None
-    failure = ""  # of the work, for the release
-    is_finished = False  # the program has reported a success or a failure, and was not cancelled
+    outcome: Outcome | None = None
     is_in_doubt = False  # the grant may be out of date when it arrives
     why_lost = ""
-    is_released = False
     is_entered = False  # by a `with` statement
     owner: Callable[[], object] | None = None  # a weak reference to the program's lock object
     ending: asyncio.Task[None] | None = None
@@ -54,6 +57,18 @@ class Claim:
         self.slots: dict[str, int] = {}
         self.labels: dict[str, dict[str, str]] = {}
         self.listeners: set[Callable[[], None]] = set()  # the worker calls each once, after a loss or a release
+
+    @property
+    def is_released(self) -> bool:
+        return self.outcome is not None
+
+    def begin_release(self, outcome: Outcome) -> None:
+        """Marks the claim as released. The first outcome counts."""
+        self.outcome = self.outcome or outcome
+
+    def has_outcome_to_report(self) -> bool:
+        """Reports whether closing the session, in place of a release, would drop a success or a failure."""
+        return self.outcome not in (None, CANCELLED)
 
     def why_not_held(self) -> str:
         if not self.is_released and self.session and (why := self.session.why_over()):
@@ -371,8 +386,9 @@ class Session:
         gives = [{claim.request.kind: name, "token": token} if token else {claim.request.kind: name}
                  for name, token in holds]
         body: dict[str, Any] = gives[0] if len(gives) == 1 else {"refs": gives}
-        body["run_id"], body["failure"] = claim.run_id, claim.failure
-        body["unfinished"] = not claim.is_finished or bool(claim.why_lost)
+        outcome = claim.outcome or CANCELLED
+        body["run_id"], body["failure"] = claim.run_id, outcome.failure
+        body["unfinished"] = not outcome.is_finished or bool(claim.why_lost)
         gives_up = claim.abandoned_seq()
         limit, failure = self._cleanup_limit(), None
         while not self._has_expired():
