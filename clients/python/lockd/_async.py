@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Coroutine, Generator, NoReturn, cast
 
 from ._base import ABANDONED, DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._core import Core, Ticket
+from ._crash import Crash
 from ._errors import Error
 from ._loop import wake
 from ._options import Request, name
@@ -201,7 +202,7 @@ class AsyncClient(_BaseClient[PendingLock]):
         A running `async with` block keeps its lock until it is left, for 60 s at most. `close` waits up to 2 s.
         """
         self._is_closed = True
-        await worker.clean_up_async(self._core().close, is_last=True)
+        await worker.clean_up_async(functools.partial(self._core().close, Crash()), is_last=True)
 
     async def __aenter__(self) -> AsyncClient:
         self._open_core()

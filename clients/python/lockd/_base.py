@@ -9,6 +9,7 @@ from typing import Any, Callable, Generic, Sequence, TypeVar
 
 from ._cluster import Cluster
 from ._core import CLOSED, Core
+from ._crash import CrashWatch
 from ._errors import Error, LockLost
 from ._fork import notice_fork
 from ._options import Request, check_settings, for_key, for_refs
@@ -62,6 +63,7 @@ class _BaseClient(Generic[L]):
         outer_run_id: a run of yours for which this one does a part of the work. The call passes the freezes that
             this run would pass, and goes ahead of the requests that wait for its locks.
         keep_on_failure: keeps the lock for that long if an exception leaves its block, or its session expires.
+            Without a block, an exception counts if it stops the program or the thread, or closes the client.
         until_success: applies min_hold only after a success, so the work must be safe to repeat.
 
         It waits without end, or for `wait`. It raises Refused or Unavailable, and then nothing stays
@@ -136,6 +138,8 @@ class _BaseLock:
         self.previous, self.previous_failure = claim.previous, claim.previous_failure
         self._core, self._claim = core, claim
         self._block: dict[None, object] = {}  # the one block that this lock serves
+        if "keep_on_failure" in claim.request.fields:
+            claim.crash_watch = CrashWatch(claim.thread)
         claim.owner = weakref.ref(self)  # a __del__ would swallow the exception of a signal handler
 
     @property

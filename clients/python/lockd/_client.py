@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Generator, NoReturn, cast
 from ._base import ABANDONED, DECORATOR_ADVICE, F, _BaseClient, _BaseLock
 from ._cluster import now
 from ._core import Ticket
+from ._crash import Crash
 from ._options import Request, name
 from ._query import Holder
 from ._session import CLOCK_TICK
@@ -118,7 +119,7 @@ class Client(_BaseClient[Lock]):
         A running `with` block keeps its lock until it is left, for 60 s at most. `close` waits up to 2 s for that.
         """
         self._is_closed = True
-        worker.clean_up(functools.partial(self._core().close, calling_thread()), is_last=True)
+        worker.clean_up(functools.partial(self._core().close, Crash(), calling_thread()), is_last=True)
 
     def __enter__(self) -> Client:
         self._open_core()

@@ -15,6 +15,7 @@ from typing import Any
 
 from ._calls import Call, Caller
 from ._cluster import Cluster, now
+from ._crash import Crash
 from ._errors import Error, Refused, Unavailable
 from ._fork import forgetters, inherited, notice_fork
 from ._http import close_idle
@@ -353,13 +354,13 @@ class Core:
             session.close(why).add_done_callback(forget)
         return session.close()
 
-    async def close(self, blocked: threading.Thread | None = None) -> None:
+    async def close(self, crash: Crash, blocked: threading.Thread | None = None) -> None:
         """`blocked` is the thread that waits for this call, so its blocks cannot finish meanwhile."""
         self.is_closed = True
         if self.life is not worker.life:
             return
         if not self._closing:
-            self._begin_closing()
+            self._begin_closing(crash)
             self._closing = worker.spawn(self._finish_closing())
         await await_blocks([claim for claim in self._claims if claim.thread is not blocked], CLOSE_WAIT)
         if any(claim.has_running_block() for claim in self._claims):
@@ -367,13 +368,15 @@ class Core:
         else:
             await self.await_cleanup(self._closing)
 
-    def _begin_closing(self) -> None:
+    def _begin_closing(self, crash: Crash) -> None:
         """Reports all locks as lost, and releases those without a running block."""
         for limit in self._calls:
             limit.abort(Error(CLOSED))
         for claim in self._claims:
             claim.lose(CLIENT_CLOSED)  # from now on, no block can begin
         running = {claim for claim in self._claims if claim.has_running_block()}
+        for claim in self._claims - running:
+            claim.begin_forced_release(crash)
         for session in self._sessions:
             if not session.claims & running and not has_outcomes_to_report(session):
                 self._close_session(session, CLIENT_CLOSED)
@@ -393,12 +396,12 @@ class Core:
         else:
             await wait_while_working(self._caller, task, self._release_limit())
 
-    def end_at_exit(self, session: Session) -> list[asyncio.Task[None]]:
+    def end_at_exit(self, session: Session, crash: Crash) -> list[asyncio.Task[None]]:
         """The locks of daemon threads that still work must expire instead, so that the next holder is warned."""
         working = {claim for claim in session.claims if claim.tokens and not claim.is_released
                    and claim.thread.daemon and claim.thread.is_alive()}
         for claim in session.claims - working:
-            claim.begin_release(CANCELLED)
+            claim.begin_forced_release(crash)
             if not claim.tokens:
                 claim.limit.abort(Exiting())
         if not working and not has_outcomes_to_report(session):
@@ -458,10 +461,10 @@ def drop_names(claim: Claim) -> None:
 exiting: list[bool] = []
 
 
-async def end_all() -> None:
+async def end_all(crash: Crash) -> None:
     await asyncio.gather(*(
         core.await_cleanup(task)
-        for session, core in list(sessions.items()) for task in core.end_at_exit(session)))
+        for session, core in list(sessions.items()) for task in core.end_at_exit(session, crash)))
 
 
 def release_forgotten() -> None:
@@ -469,7 +472,8 @@ def release_forgotten() -> None:
     exiting.append(True)
     notice_fork()
     if any(session.closing or not session.why_over() for session in list(sessions)):
-        worker.clean_up(end_all)
+        crash = Crash()
+        worker.clean_up(lambda: end_all(crash))
 
 
 def end_sessions() -> None:

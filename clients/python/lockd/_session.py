@@ -13,6 +13,7 @@ from typing import Any, Callable, Collection
 
 from ._calls import Answer, Call, Caller
 from ._cluster import now
+from ._crash import Crash, CrashWatch
 from ._errors import Error, LockLost, Refused
 from ._limits import ATTEMPT, Limit, Retry
 from ._loop import sleep
@@ -43,6 +44,7 @@ class Claim:
     previous: dict[str, str] | None = None
     previous_failure: dict[str, str] | None = None
     outcome: Outcome | None = None
+    crash_watch: CrashWatch | None = None  # set when a lock with keep_on_failure reaches the program
     is_in_doubt = False  # the grant may be out of date when it arrives
     why_lost = ""
     is_entered = False  # by a `with` statement
@@ -65,6 +67,10 @@ class Claim:
     def begin_release(self, outcome: Outcome) -> None:
         """Marks the claim as released. The first outcome counts."""
         self.outcome = self.outcome or outcome
+
+    def begin_forced_release(self, crash: Crash) -> None:
+        """Is `begin_release` for a close or the exit."""
+        self.begin_release(self.crash_watch.outcome(crash) if self.crash_watch else CANCELLED)
 
     def has_outcome_to_report(self) -> bool:
         """Reports whether closing the session, in place of a release, would drop a success or a failure."""
