@@ -202,7 +202,8 @@ class AsyncClient(_BaseClient[PendingLock]):
         A running `async with` block keeps its lock until it is left, for 60 s at most. `close` waits up to 2 s.
         """
         self._is_closed = True
-        await worker.clean_up_async(functools.partial(self._core().close, Crash()), is_last=True)
+        for core in self._all_cores():
+            await worker.clean_up_async(functools.partial(core.close, Crash()), is_last=True)
 
     async def __aenter__(self) -> AsyncClient:
         self._open_core()

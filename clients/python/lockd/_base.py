@@ -15,6 +15,7 @@ from ._fork import notice_fork
 from ._options import Request, check_settings, for_key, for_refs
 from ._outcome import CANCELLED, SUCCESS, UNKNOWN_ERROR, Outcome, outcome_of
 from ._session import Claim
+from ._test_nodes import TestNode, test_nodes
 from ._uwsgi import guard_forks
 from ._worker import out_of_signals_reach, worker
 
@@ -45,6 +46,8 @@ class _BaseClient(Generic[L]):
         self._cluster, self._settings = out_of_signals_reach(lambda: Cluster(addresses, source)), settings
         self._cores: dict[object, Core] = {}
         self._is_closed = False
+        self._uses_environment = not addresses and not credentials
+        self._first_test_node = test_nodes[-1] if test_nodes else None
 
     def lock(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
              reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
@@ -99,16 +102,28 @@ class _BaseClient(Generic[L]):
     @abstractmethod
     def _decorate(self, function: F, request: Request) -> F: ...
 
-    def _core(self) -> Core:
+    def _core(self, node: TestNode | None) -> Core:
         """Returns the core of this process. There is a new one after a fork, or a crash of the worker."""
         notice_fork()
         life = worker.life
-        return self._cores.get(life) or self._cores.setdefault(life, Core(self._cluster, self._settings, life))
+        cluster = node.cluster if node else self._cluster
+        cores = node.cores.setdefault(self._cluster, {}) if node else self._cores
+        return cores.get(life) or cores.setdefault(life, Core(cluster, self._settings, life))
+
+    def _all_cores(self) -> list[Core]:
+        return [self._core(node) for node in test_nodes if self._cluster in node.cores] + [self._core(None)]
+
+    def _test_node(self) -> TestNode | None:
+        """Returns the node that replaces the cluster. A client that was created for a running node stays with it."""
+        running = test_nodes.copy()
+        if not running or not self._uses_environment or self._first_test_node in running:
+            return None
+        return running[-1]
 
     def _open_core(self) -> Core:
         if self._is_closed:
             raise Error(CLOSED)
-        return self._core()
+        return self._core(self._test_node())
 
 
 class _BaseLock:

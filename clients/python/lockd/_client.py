@@ -119,7 +119,8 @@ class Client(_BaseClient[Lock]):
         A running `with` block keeps its lock until it is left, for 60 s at most. `close` waits up to 2 s for that.
         """
         self._is_closed = True
-        worker.clean_up(functools.partial(self._core().close, Crash(), calling_thread()), is_last=True)
+        for core in self._all_cores():
+            worker.clean_up(functools.partial(core.close, Crash(), calling_thread()), is_last=True)
 
     def __enter__(self) -> Client:
         self._open_core()

@@ -9,6 +9,6 @@ from .testing import node
 
 @pytest.fixture
 def lockd_node() -> Iterator[str]:
-    """The URL of an empty node, which lockd.Client() uses during the test."""
+    """The URL of an empty node, which lockd.Client() uses during the test, even if it was created earlier."""
     with node() as url:
         yield url

@@ -14,7 +14,7 @@ from time import sleep
 from typing import Iterator
 from unittest import mock
 
-from ._cluster import now
+from ._cluster import Cluster, now
 from ._errors import Error
 
 __all__ = ["node"]
@@ -24,7 +24,12 @@ START_WAIT = 30.0
 
 @contextmanager
 def node(program: str = "lockd") -> Iterator[str]:
-    """Runs an empty node on a free port, and yields its URL. Meanwhile, new clients and child processes use it."""
+    """Runs an empty node on a free port, and yields its URL.
+
+    Meanwhile, child processes use it, and so do clients without `addresses` and `credentials`, even existing ones.
+    """
+    from ._test_nodes import redirect_clients  # pytest imports this module in every run, and the clients load slowly
+
     if not shutil.which(program):
         raise Error(f"{program} is not in PATH: install lockd, or pass the path of the program")
     with socket.create_server(("127.0.0.1", 0)) as first, socket.create_server(("127.0.0.1", 0)) as second:
@@ -41,7 +46,8 @@ def node(program: str = "lockd") -> Iterator[str]:
                         raise Error("the node has not started:\n" + Path(log.name).read_text())
                     sleep(0.02)
                 with mock.patch.dict(os.environ, LOCKD_ADDR=f"http://{listen}", LOCKD_CREDENTIALS="", LOCKD_CACERT=""):
-                    yield f"http://{listen}"
+                    with redirect_clients(Cluster(None, None)):
+                        yield f"http://{listen}"
             finally:
                 process.kill()
 
