@@ -214,8 +214,8 @@ fuzz: ## run every fuzz test for FUZZTIME (30s)
 bench: build ## measure three nodes: cycles, hand-offs, memory, failover
 	cd bench && $(GO) run . -lockd ../bin/lockd $(BENCHFLAGS)
 
-bench-clients: build bench-clients-deps ## compare the clients of all languages with etcd's; writes docs/bench (7 minutes)
-	cd bench/peers && ../../bin/peers/peers -peers etcd -workloads C1,C2,J1 -clients 1,64,1024 -seconds 2 -java-warm-up 10s \
+bench-clients: build bench-clients-deps ## compare each client with an etcd client, in its language if possible; writes docs/bench (7 minutes)
+	cd bench/peers && ../../bin/peers/peers -peers etcd -workloads C1,C2,J1 -clients 1,64,1024 -seconds 1.5 -java-warm-up 10s \
 		-title 'The speed of the clients' -markdown ../../docs/bench/clients.md $(PEERSFLAGS)
 
 bench-peers: build bench-peers-deps ## compare lockd with etcd, ZooKeeper and Redis; writes docs/bench (22 minutes)
@@ -280,7 +280,8 @@ bench-peers-deps: etcd-deps
 	@scripts/install-tools.sh etcdctl=etcd-client /usr/bin/python3=python3 || echo 'The workloads J1, J2 and J4 need them.'
 
 bench-clients-deps: etcd-deps
-	@scripts/install-tools.sh etcdctl=etcd-client /usr/bin/python3=python3 npm=npm javac=default-jdk-headless
+	@scripts/install-tools.sh etcdctl=etcd-client /usr/bin/python3=python3 npm=npm javac=default-jdk-headless \
+		/usr/lib/python3/dist-packages/etcd3=python3-etcd3
 	bench/peers/callers/build.sh
 	cd bench/peers && $(GO) build -o ../../bin/peers/peers .
 

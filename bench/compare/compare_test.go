@@ -33,7 +33,7 @@ func sample() *report.Report {
 
 func TestTablesShowFiguresAndHowMuchBetterOursAre(t *testing.T) {
 	var out strings.Builder
-	if err := Markdown(&out, sample(), []string{"lockd"}); err != nil {
+	if err := Markdown(&out, sample(), []string{"lockd"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
@@ -45,6 +45,21 @@ func TestTablesShowFiguresAndHowMuchBetterOursAre(t *testing.T) {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
 		}
+	}
+}
+
+func TestASystemWithAPeerIsComparedWithNoOther(t *testing.T) {
+	r := &report.Report{}
+	for system, rate := range map[string]float64{"ours": 600, "peer": 200, "other": 100} {
+		metrics := []report.Metric{report.Of("cycles/s", measure.Median, rate)}
+		r.Add(report.Line{Workload: "C1", System: system, Setting: "1 caller", Metrics: metrics})
+	}
+	var out strings.Builder
+	if err := Markdown(&out, r, []string{"ours"}, map[string]string{"ours": "peer"}); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(out.String(), "| ours : peer | 3 × |") || strings.Contains(out.String(), "ours : other") {
+		t.Error(out.String())
 	}
 }
 

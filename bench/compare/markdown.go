@@ -16,7 +16,8 @@ const (
 )
 
 // Markdown writes the tables of a report, and the ratios of the systems in ours to all others.
-func Markdown(w io.Writer, r *report.Report, ours []string) error {
+// A system that is a key of peers is compared only with the system named there.
+func Markdown(w io.Writer, r *report.Report, ours []string, peers map[string]string) error {
 	var b bytes.Buffer
 	for _, note := range r.Notes {
 		fmt.Fprintf(&b, "- %s\n", note)
@@ -35,7 +36,7 @@ func Markdown(w io.Writer, r *report.Report, ours []string) error {
 		} else {
 			s.flat(&b)
 		}
-		s.ratios(&b, ours)
+		s.ratios(&b, ours, peers)
 	}
 	for _, failure := range r.Failures {
 		fmt.Fprintf(&b, "\n**Failed:** %s\n", failure)
@@ -87,11 +88,14 @@ func (s *section) flat(b *bytes.Buffer) {
 }
 
 // ratios writes how many times better the systems in ours are than the others.
-func (s *section) ratios(b *bytes.Buffer, ours []string) {
+func (s *section) ratios(b *bytes.Buffer, ours []string, peers map[string]string) {
 	var rows bytes.Buffer
 	for _, our := range ours {
 		for _, other := range s.systems {
 			if slices.Contains(ours, other) || !slices.Contains(s.systems, our) {
+				continue
+			}
+			if peer, ok := peers[our]; ok && peer != other {
 				continue
 			}
 			row(&rows, our+" : "+other, s.settings, func(setting string) string {

@@ -120,8 +120,15 @@ func (p program) Check() error {
 	return p.server.Check()
 }
 
-// programSetups returns the setups of workload.Callers that -libraries selects. etcd runs between the
-// two other programs in Go, because a machine's speed drifts.
+// programPeers names the program with which each of lockd's programs is compared.
+var programPeers = map[string]string{
+	"Go": "etcd", "net/http": "etcd", "Java": "etcd",
+	"Python threads": "python3-etcd3", "Python asyncio": "python3-etcd3",
+	"TypeScript": "npm etcd3",
+}
+
+// programSetups returns the setups of workload.Callers that -libraries selects. Each peer runs next
+// to the programs of its language, because a machine's speed drifts.
 func programSetups(w *flagValues) (all []setup) {
 	servers := map[string]checker{
 		"lockd": lockd.Driver{Path: w.lockd},
@@ -138,8 +145,10 @@ func programSetups(w *flagValues) (all []setup) {
 		{"etcd", "etcd", programWarmUp, both, []string{file("callers"), "etcd"}},
 		{"net/http", "lockd", programWarmUp, own, []string{file("callers"), "http"}},
 		{"Python threads", "lockd", programWarmUp, own, []string{w.python, file("callers.py"), "threads"}},
+		{"python3-etcd3", "etcd", programWarmUp, own, []string{w.python, file("etcd_callers.py")}},
 		{"Python asyncio", "lockd", programWarmUp, own, []string{w.python, file("callers.py"), "asyncio"}},
 		{"TypeScript", "lockd", nodeWarmUp, own, []string{"node", file("callers.mjs")}},
+		{"npm etcd3", "etcd", nodeWarmUp, own, []string{"node", file("etcd_callers.mjs")}},
 		{"Java", "lockd", w.javaWarmUp, own, []string{"java", "-cp", file("classes"), "Callers"}},
 	} {
 		if w.libraries != "" && !slices.Contains(strings.Split(w.libraries, ","), row.label) {
@@ -176,6 +185,11 @@ func versions(ctx context.Context, w *flagValues) []string {
 		{"lockd", "java", []string{"--version"}},
 		{"etcd", w.etcd, []string{"--version"}},
 		{"etcd", w.etcdctl, []string{"version"}},
+		{"etcd", w.python, []string{"-c", "import etcd3; print('python3-etcd3', etcd3.__version__)"}},
+		{"etcd", "node", []string{
+			"--print", "'npm etcd3 ' + require(path.resolve(process.argv[1])).version",
+			filepath.Join(w.callers, "node_modules/etcd3/package.json"),
+		}},
 		{"zookeeper", "dpkg-query", []string{"--show", "zookeeper"}},
 		{"redis", "redis-server", []string{"--version"}},
 	} {
