@@ -85,7 +85,7 @@ func asProgram(run func(*programBench) error) func(context.Context, *bench) erro
 		if err != nil {
 			return err
 		}
-		_, _, err = p.call(warmUpCallers, warmUpCallers, service.program.WarmUp)
+		err = p.warmUp(service.program.WarmUp)
 		if err == nil {
 			err = run(p)
 		}
@@ -117,6 +117,16 @@ func (b *bench) startProgram(cmd *exec.Cmd) (*programBench, error) {
 		return nil, err
 	}
 	return &programBench{bench: b, pid: cmd.Process.Pid, input: input, output: bufio.NewReader(output)}, nil
+}
+
+// warmUp runs many callers and then one, because a client uses a stream for many and HTTP for one.
+func (p *programBench) warmUp(duration time.Duration) error {
+	for _, callers := range []int{warmUpCallers, 1} {
+		if _, _, err := p.call(callers, callers, duration/2); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ownLockCallers is C1.

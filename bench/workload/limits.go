@@ -46,8 +46,8 @@ const (
 	// outrunTimeout limits the time for which W11 pauses a follower.
 	outrunTimeout = 5 * time.Minute
 
-	// warmUpCallers is the number of callers during Program.WarmUp. The callers of each setting
-	// first run for connectTime, in which they open their connections.
+	// warmUpCallers is the number of callers in the first half of Program.WarmUp. The callers of
+	// each setting first run for connectTime, in which they open their connections.
 	warmUpCallers = 64
 	connectTime   = 200 * time.Millisecond
 
