@@ -38,6 +38,7 @@ class Stream:
         self.heard = worker.awake()
         self._last_id = 0
         self._unanswered: dict[int, asyncio.Future[Response]] = {}
+        self._numbers: dict[asyncio.Future[Response], int] = {}
         self._on_queued: dict[int, Callable[[Response], None]] = {}
         self._outbox: list[bytes] = []
 
@@ -56,20 +57,22 @@ class Stream:
     def send(self, method: str, path: str, body: dict[str, Any] | None = None,
              on_queued: Callable[[Response], None] | None = None) -> asyncio.Future[Response]:
         """Returns the final response to a request. Ending the future gives up the response."""
-        def forget(future: asyncio.Future[Response]) -> None:
-            self._on_queued.pop(number, None)
-            if self._unanswered.pop(number, None):
-                self._queue({"id": number, "cancel": True})
-            elif not future.cancelled():
-                future.exception()  # its caller may have gone
-
         number = self._last_id = self._last_id + 1
         future = self._unanswered[number] = asyncio.get_running_loop().create_future()
-        future.add_done_callback(forget)
+        self._numbers[future] = number
+        future.add_done_callback(self._forget)
         if on_queued:
             self._on_queued[number] = on_queued
         self._queue({"id": number, "method": method, "path": path, **({"body": body} if body else {})})
         return future
+
+    def _forget(self, future: asyncio.Future[Response]) -> None:
+        number = self._numbers.pop(future)
+        self._on_queued.pop(number, None)
+        if self._unanswered.pop(number, None):
+            self._queue({"id": number, "cancel": True})
+        elif not future.cancelled():
+            future.exception()  # its caller may have gone
 
     async def listen(self) -> None:
         try:
@@ -87,7 +90,10 @@ class Stream:
                 elif entry.get("status", 202) != 202:
                     future = self._unanswered.pop(entry["id"], None)
                     if future and not future.done():
-                        future.set_result(Response(entry["status"], entry["body"]))
+                        response = Response(entry["status"], entry["body"])
+                        future.remove_done_callback(self._forget)  # a direct call is cheaper
+                        future.set_result(response)
+                        self._forget(future)
                 elif entry.get("id") in self._on_queued and not self._is_over(entry["id"]):
                     self._on_queued.pop(entry["id"])(Response(202, entry["body"]))
 

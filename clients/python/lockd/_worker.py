@@ -48,6 +48,7 @@ class Job(Generic[T]):
     """
 
     _value: T
+    task: asyncio.Task[None]  # while it runs
 
     def __init__(self, work: Work[T], is_last: bool = False) -> None:
         self.work = work
@@ -62,6 +63,8 @@ class Job(Generic[T]):
         except Exception as error:
             self.error = error
         self.is_done = True
+        self.task.remove_done_callback(self.finish)  # the caller would wait for one more round of the loop
+        self.finish(self.task)
 
     def result(self) -> T:
         if self.error or not self.is_done:
@@ -69,6 +72,7 @@ class Job(Generic[T]):
         return self._value
 
     def finish(self, task: asyncio.Task[None]) -> None:
+        del self.task  # the caller's thread must not free it; see _garbage.py
         worker.finish(self, task)
 
     def notify(self) -> None:
@@ -429,7 +433,7 @@ class Worker:
     def _start(self, job: Job[Any]) -> None:
         self._jobs.add(job)
         self._posting.append(job)
-        task = asyncio.get_running_loop().create_task(job.run())
+        task = job.task = asyncio.get_running_loop().create_task(job.run())
         self._tasks.add(task)
         task.add_done_callback(job.finish)
 
