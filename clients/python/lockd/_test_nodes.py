@@ -15,7 +15,7 @@ from ._worker import calling_thread, worker
 class TestNode:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
-        self.cores: dict[object, dict[object, Core]] = {}  # by the cluster that it replaces, and then by the worker's life
+        self.cores: dict[object, dict[object, Core]] = {}  # by the replaced cluster, then by the worker's life
 
 
 test_nodes: list[TestNode] = []  # those that run, the newest last
