@@ -9,6 +9,7 @@ import os
 import sys
 import threading
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
@@ -29,25 +30,22 @@ def connect_to_leader() -> etcd3.Etcd3Client:
 def run(client: etcd3.Etcd3Client, callers: int, locks: int, millis: int) -> None:
     start = threading.Event()
 
-    def call(name: str) -> int:
-        cycles = 0
+    def call(name: str) -> Counter[str]:
+        count: Counter[str] = Counter()
         start.wait()
-        end = time.monotonic() + millis / 1000  # thousands of threads take seconds to wake up
-        while time.monotonic() < end:
+        while time.monotonic() < began + millis / 1000:
             lock = client.lock(name)
             lock.acquire()
             was_held = lock.release()  # `with` makes the same two calls, but hides their failure
-            if not was_held:
-                raise RuntimeError(f"{name} was not held")
-            cycles += 1
-        return cycles
+            count["cycles" if was_held else "lost"] += 1
+        return count
 
     with ThreadPoolExecutor(callers) as pool:
         futures = [pool.submit(call, f"w/{i % locks}") for i in range(callers)]
         began = time.monotonic()
         start.set()
-        total = sum(future.result() for future in futures)
-        print(total, time.monotonic() - began, 0, False, flush=True)
+        total: Counter[str] = sum((future.result() for future in futures), Counter())
+        print(total["cycles"], time.monotonic() - began, total["lost"], False, flush=True)
 
 
 with connect_to_leader() as leader:
