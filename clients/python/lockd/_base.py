@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import weakref
 from abc import abstractmethod
@@ -10,10 +9,13 @@ from typing import Any, Callable, Generic, Sequence, TypeVar
 
 from ._cluster import Cluster
 from ._core import CLOSED, Core
+from ._crash import CrashWatch
 from ._errors import Error, LockLost
 from ._fork import notice_fork
-from ._options import Request, check_settings, failure_of, for_key, for_refs
+from ._options import Request, check_settings, for_key, for_refs
+from ._outcome import CANCELLED, SUCCESS, UNKNOWN_ERROR, Outcome, outcome_of
 from ._session import Claim
+from ._test_nodes import TestNode, test_nodes
 from ._uwsgi import guard_forks
 from ._worker import out_of_signals_reach, worker
 
@@ -44,6 +46,8 @@ class _BaseClient(Generic[L]):
         self._cluster, self._settings = out_of_signals_reach(lambda: Cluster(addresses, source)), settings
         self._cores: dict[object, Core] = {}
         self._is_closed = False
+        self._uses_environment = not addresses and not credentials
+        self._first_test_node = test_nodes[-1] if test_nodes else None
 
     def lock(self, *refs: str, shared: bool = False, tree: bool = False, wait: float | None = None,
              reason: str = "", run_id: str = "", latest: bool = False, min_hold: float = 0,
@@ -62,6 +66,7 @@ class _BaseClient(Generic[L]):
         outer_run_id: a run of yours for which this one does a part of the work. The call passes the freezes that
             this run would pass, and goes ahead of the requests that wait for its locks.
         keep_on_failure: keeps the lock for that long if an exception leaves its block, or its session expires.
+            Without a block, an exception counts if it stops the program or the thread, or closes the client.
         until_success: applies min_hold only after a success, so the work must be safe to repeat.
 
         It waits without end, or for `wait`. It raises Refused or Unavailable, and then nothing stays
@@ -97,16 +102,28 @@ class _BaseClient(Generic[L]):
     @abstractmethod
     def _decorate(self, function: F, request: Request) -> F: ...
 
-    def _core(self) -> Core:
+    def _core(self, node: TestNode | None) -> Core:
         """Returns the core of this process. There is a new one after a fork, or a crash of the worker."""
         notice_fork()
         life = worker.life
-        return self._cores.get(life) or self._cores.setdefault(life, Core(self._cluster, self._settings, life))
+        cluster = node.cluster if node else self._cluster
+        cores = node.cores.setdefault(self._cluster, {}) if node else self._cores
+        return cores.get(life) or cores.setdefault(life, Core(cluster, self._settings, life))
+
+    def _all_cores(self) -> list[Core]:
+        return [self._core(node) for node in test_nodes if self._cluster in node.cores] + [self._core(None)]
+
+    def _test_node(self) -> TestNode | None:
+        """Returns the node that replaces the cluster. A client that was created for a running node stays with it."""
+        running = test_nodes.copy()
+        if not running or not self._uses_environment or self._first_test_node in running:
+            return None
+        return running[-1]
 
     def _open_core(self) -> Core:
         if self._is_closed:
             raise Error(CLOSED)
-        return self._core()
+        return self._core(self._test_node())
 
 
 class _BaseLock:
@@ -136,6 +153,8 @@ class _BaseLock:
         self.previous, self.previous_failure = claim.previous, claim.previous_failure
         self._core, self._claim = core, claim
         self._block: dict[None, object] = {}  # the one block that this lock serves
+        if "keep_on_failure" in claim.request.fields:
+            claim.crash_watch = CrashWatch(claim.thread)
         claim.owner = weakref.ref(self)  # a __del__ would swallow the exception of a signal handler
 
     @property
@@ -167,18 +186,20 @@ class _BaseLock:
 
     def _note_outcome(self, error: object, seems_cancelled: bool = False) -> None:
         """Has the release report an exception or a text, or a success for None, unless the release has begun."""
-        claim = self._claim
-        if claim.is_released or error is ABANDONED:
-            return
-        if error is not None:
-            claim.failure = "failed"  # a signal handler may raise in the next line
-            claim.failure = failure_of(error)
-        if claim.failure:
-            claim.is_finished = not isinstance(error, (KeyboardInterrupt, asyncio.CancelledError))
-        elif error is not None or seems_cancelled:  # sys.exit(0) is also how a handler of SIGTERM stops the work
-            claim.is_finished = self._is_plain_retry()
-        else:
-            claim.is_finished = True
+        outcome = CANCELLED if error is None or error is ABANDONED else UNKNOWN_ERROR
+        try:
+            self._claim.why_not_held()  # notices a lease that ended before the release
+            outcome = self._outcome_of(error, seems_cancelled)
+        finally:  # a signal handler may have raised, and a call of `begin_release` would give it another turn
+            self._claim.outcome = self._claim.outcome or outcome
+
+    def _outcome_of(self, error: object, seems_cancelled: bool) -> Outcome:
+        if error is ABANDONED:
+            return CANCELLED
+        if error is None and not seems_cancelled:
+            return SUCCESS
+        outcome = outcome_of(error)
+        return SUCCESS if outcome is CANCELLED and self._is_plain_retry() else outcome
 
     def _is_plain_retry(self) -> bool:
         """Programs written for version 0.3.0 rely on a retry without a failure to lift the kept hold."""
@@ -190,7 +211,7 @@ class _BaseLock:
         if not self._is_own:
             return False
         self._claim.why_not_held()  # notices a lease that ended before the release
-        self._claim.is_released = True
+        self._claim.begin_release(CANCELLED)
         return not (self._claim.ending and self._claim.ending.done())
 
     def _raise_if_lost(self) -> None:

@@ -15,12 +15,14 @@ from typing import Any
 
 from ._calls import Call, Caller
 from ._cluster import Cluster, now
+from ._crash import Crash
 from ._errors import Error, Refused, Unavailable
 from ._fork import forgetters, inherited, notice_fork
 from ._http import close_idle
 from ._limits import ATTEMPT, Limit, Overdue, Retry, Slot, Slots
 from ._loop import sleep
 from ._options import DAY, Request, Settings, duration
+from ._outcome import CANCELLED
 from ._query import Holder, read, read_holders
 from ._refusal import describe, is_too_old_for
 from ._session import Claim, Session
@@ -277,7 +279,7 @@ class Core:
 
     def _end(self, claim: Claim, closes_session: bool = False) -> asyncio.Task[None]:
         if not claim.ending:
-            claim.is_released = True
+            claim.begin_release(CANCELLED)
             claim.notify()
             claim.ending = worker.spawn(self._clean_up(claim, closes_session))
         return claim.ending
@@ -352,13 +354,13 @@ class Core:
             session.close(why).add_done_callback(forget)
         return session.close()
 
-    async def close(self, blocked: threading.Thread | None = None) -> None:
+    async def close(self, crash: Crash, blocked: threading.Thread | None = None) -> None:
         """`blocked` is the thread that waits for this call, so its blocks cannot finish meanwhile."""
         self.is_closed = True
         if self.life is not worker.life:
             return
         if not self._closing:
-            self._begin_closing()
+            self._begin_closing(crash)
             self._closing = worker.spawn(self._finish_closing())
         await await_blocks([claim for claim in self._claims if claim.thread is not blocked], CLOSE_WAIT)
         if any(claim.has_running_block() for claim in self._claims):
@@ -366,15 +368,17 @@ class Core:
         else:
             await self.await_cleanup(self._closing)
 
-    def _begin_closing(self) -> None:
+    def _begin_closing(self, crash: Crash) -> None:
         """Reports all locks as lost, and releases those without a running block."""
         for limit in self._calls:
             limit.abort(Error(CLOSED))
         for claim in self._claims:
             claim.lose(CLIENT_CLOSED)  # from now on, no block can begin
         running = {claim for claim in self._claims if claim.has_running_block()}
+        for claim in self._claims - running:
+            claim.begin_forced_release(crash)
         for session in self._sessions:
-            if not session.claims & running:
+            if not session.claims & running and not has_outcomes_to_report(session):
                 self._close_session(session, CLIENT_CLOSED)
         for claim in self._claims - running:
             self._end(claim)
@@ -392,15 +396,15 @@ class Core:
         else:
             await wait_while_working(self._caller, task, self._release_limit())
 
-    def end_at_exit(self, session: Session) -> list[asyncio.Task[None]]:
+    def end_at_exit(self, session: Session, crash: Crash) -> list[asyncio.Task[None]]:
         """The locks of daemon threads that still work must expire instead, so that the next holder is warned."""
         working = {claim for claim in session.claims if claim.tokens and not claim.is_released
                    and claim.thread.daemon and claim.thread.is_alive()}
         for claim in session.claims - working:
-            claim.is_released = True
+            claim.begin_forced_release(crash)
             if not claim.tokens:
                 claim.limit.abort(Exiting())
-        if not working:
+        if not working and not has_outcomes_to_report(session):
             return [self._close_session(session)]
         return [self._end(claim) for claim in session.claims - working]
 
@@ -418,6 +422,10 @@ async def await_blocks(watched: list[Claim], timeout: float) -> None:
     deadline = now() + timeout
     while any(claim.has_running_block() for claim in watched) and now() < deadline:
         await sleep(TICK / 5)
+
+
+def has_outcomes_to_report(session: Session) -> bool:
+    return any(claim.has_outcome_to_report() for claim in session.claims)
 
 
 def rivals(claim: Claim) -> list[Claim]:
@@ -453,10 +461,10 @@ def drop_names(claim: Claim) -> None:
 exiting: list[bool] = []
 
 
-async def end_all() -> None:
+async def end_all(crash: Crash) -> None:
     await asyncio.gather(*(
         core.await_cleanup(task)
-        for session, core in list(sessions.items()) for task in core.end_at_exit(session)))
+        for session, core in list(sessions.items()) for task in core.end_at_exit(session, crash)))
 
 
 def release_forgotten() -> None:
@@ -464,7 +472,8 @@ def release_forgotten() -> None:
     exiting.append(True)
     notice_fork()
     if any(session.closing or not session.why_over() for session in list(sessions)):
-        worker.clean_up(end_all)
+        crash = Crash()
+        worker.clean_up(lambda: end_all(crash))
 
 
 def end_sessions() -> None:
