@@ -128,13 +128,15 @@ recipes: ## run docs/recipes (Ansible, sshd, databases, adb, HAProxy and Spring 
 	@scripts/install-tools.sh npm=npm
 	cd test/tools/generated && $(TEST) .
 
-clients: http-deps java-deps ## run the same scenarios against the clients for Go, Python, TypeScript and Java
+clients: drivers ## run the same scenarios against the clients for Go, Python, TypeScript and Java
+	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -parallel 4 -timeout 40m
+	$(TEST) -run FromAGitURL ./test/sdk
+
+drivers: http-deps java-deps # install the clients and their test programs in build/clients
 	@scripts/install-tools.sh npm=npm mypy=mypy /usr/bin/pip3=python3-pip tinyproxy=tinyproxy-bin /usr/bin/gunicorn=gunicorn \
 		uwsgi_python3=uwsgi-plugin-python3 $(foreach p,gevent eventlet freezegun pytest,/usr/lib/python3/dist-packages/$p=python3-$p) \
 		/usr/lib/python3/dist-packages/nest_asyncio.py=python3-nest-asyncio
 	test/clients/install.sh "$(CURDIR)/build/clients"
-	cd test/clients && LOCKD_DRIVERS="$(CURDIR)/build/clients" $(TEST) -parallel 4 -timeout 40m
-	$(TEST) -run FromAGitURL ./test/sdk
 
 java: java-deps ## build the Java client with Maven from Debian's packages, and run its JUnit tests
 	@scripts/install-tools.sh /usr/share/java/tomcat10-catalina.jar=libtomcat10-java
@@ -168,6 +170,10 @@ fault: fault-deps ## cut, delay, pause and kill real nodes (root, 25 minutes)
 
 jobs: ssh-deps lockctl-deps ## cancel, pause and kill real jobs, and judge by what they write (Linux, 4 minutes; SEED=N: another order)
 	$(SUITE) $(call by_length,-v) ./test/jobs $(if $(SEED),-seed $(SEED))
+
+crowd: drivers ## run many callers on each client, with cancellations and faults (Linux, about 15 minutes; SEED=N: others)
+	LOCKD_DRIVERS="$(CURDIR)/build/clients" $(SUITE) -v -parallel 4 -timeout 40m -run TestCrowdSurvivesFaults \
+		./test/clients $(if $(SEED),-seed $(SEED))
 
 disk: disk-deps ## run every disk fault, and 40 power cuts of all nodes (root)
 	cd test/tools/forgetful && $(TEST) ./...

@@ -10,4 +10,17 @@
 // With Console, the driver reads steps instead, which combine several clients and locks: see step.
 //
 // Start reading at scenarios.
+//
+// # The crowd test
+//
+// TestCrowdSurvivesFaults runs many callers on one client, while it injects faults. "make clients" runs
+// each fault once, and "make crowd" ten times. The flag -seed decides the calls and the order of the
+// faults, but not the scheduling, so a failure may need several runs to recur.
+//
+// The programs in testdata/crowd only make calls and report them. Each line of their input starts a
+// caller, and lists its calls, separated by semicolons. A call is "ID REF WAIT CANCEL HOLD", with times
+// in milliseconds: see crowdCall. The program prints "EVENT ID MS DETAIL", where MS counts from the
+// start of the call. The events are "held" with the fencing token, "releasing" and "released", or else
+// "cancelled", "unavailable", "failed" or the code of a refusal. After the line "measure", it collects
+// garbage and prints "usage HEAP_BYTES TASKS". Tasks are goroutines or tasks of asyncio.
 package clients

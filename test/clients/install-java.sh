@@ -13,7 +13,8 @@ javac=(javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -encoding UTF-8 -Xlint
 # shellcheck disable=SC2016 # the backticks are Markdown's
 sed -n '/^```java$/,/^```$/{//!p}' "$root/docs/CLIENTS.md" >java/Example.java
 # Without ignore.symbol.file, javac warns of sun.misc.Signal.
-"${javac[@]}" -XDignore.symbol.file -cp $jackson:java/classes -d java/classes "$here"/testdata/java/*.java java/Example.java
+"${javac[@]}" -XDignore.symbol.file -cp $jackson:java/classes -d java/classes \
+	"$here"/testdata/{java,crowd}/*.java java/Example.java
 # A JVM without a free descriptor can load classes from an open jar, but not from a folder.
 jar cf java/all.jar -C java/classes .
 
@@ -27,4 +28,6 @@ LOCKD_CACERT='' PATH=$PWD/java/bin:$PATH java $flags -XX:ArchiveClassesAtExit=ja
 # By default, the JDK sends no password to a proxy for HTTPS.
 flags+=" -XX:SharedArchiveFile=java/classes.jsa -Djdk.http.auth.tunneling.disabledSchemes="
 echo "$flags Driver" >java/driver.args
+# By default, a full collection may leave garbage in place, which would look like a leak.
+echo "$flags -XX:MarkSweepDeadRatio=0 Crowd" >java/crowd.args
 echo "$flags Example" >java/example.args

@@ -4,10 +4,11 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "$1"
 go build -o "$1/driver" "$here/testdata/driver.go"
+go build -o "$1/crowd" "$here/testdata/crowd/crowd.go"
 "$here/install-java.sh" "$1"
 cd "$1"
 rm -rf python typescript site node_modules package-lock.json
-cp -r "$here"/../../clients/{python,typescript} "$here"/testdata/driver.{py,mts} .
+cp -r "$here"/../../clients/{python,typescript} "$here"/testdata/{driver,crowd/crowd}.{py,mts} .
 
 example() { sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{//!p}" "$here/../../docs/CLIENTS.md"; }
 example python >example.py
@@ -16,13 +17,14 @@ mkdir -p testdata # which "go test ./..." passes over
 example go >testdata/example.go
 go build -o example testdata/example.go
 
-mypy --strict --python-version 3.9 python/lockd
+mypy --strict --python-version 3.9 python/lockd crowd.py
 "${TEST_PYTHON:-/usr/bin/python3}" -m pip install --quiet --root-user-action ignore --no-index --no-build-isolation --target site ./python
 
 (cd typescript && rm -rf ./*.tgz node_modules dist && npm pack --silent)
 echo '{}' >package.json
 npm install --silent ./typescript/lockd-*.tgz
-typescript/node_modules/.bin/tsc --strict --target es2022 --module nodenext --lib esnext --typeRoots typescript/node_modules/@types driver.mts example.mts
+typescript/node_modules/.bin/tsc --strict --target es2022 --module nodenext --lib esnext \
+	--typeRoots typescript/node_modules/@types driver.mts crowd.mts example.mts
 
 # Jest and esbuild. The tests in this folder find the package two folders up.
 rm -rf testdata/typescript
