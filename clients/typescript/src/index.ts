@@ -2,8 +2,7 @@
  * Locks in a lockd cluster.
  *
  *     const client = new Client();
- *     await using lock = await client.lock("prod/db");
- *     await write(lock.token, { signal: lock.signal });
+ *     await client.withLock("prod/db", {}, (lock) => write(lock.token, { signal: lock.signal }));
  *
  * docs/CLIENTS.md says what a lock promises.
  * @module

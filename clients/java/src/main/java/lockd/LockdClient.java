@@ -18,9 +18,7 @@ import java.util.function.Consumer;
  * A client of one cluster. Any number of threads may share it, and they exclude each other like machines.
  *
  * <pre>{@code
- * try (var lock = client.lock("prod/db", options)) {
- *     write(lock.token());
- * }
+ * int rows = client.withLock("prod/db", options, lock -> write(lock.token()));
  * }</pre>
  *
  * <p>A call throws {@link RefusedException} if the cluster refuses it, for example as "occupied" after its wait,
