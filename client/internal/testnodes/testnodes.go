@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// running has the URLs as its keys.
-var running sync.Map
+// running has the URLs as its keys. It belongs to the process, like the default client that it guards.
+var running = new(sync.Map)
 
 // Add lists the node with that URL until remove is called.
 func Add(url string) (remove func()) {
