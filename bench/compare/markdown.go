@@ -16,8 +16,12 @@ const (
 )
 
 // Markdown writes the tables of a report, and the ratios of the systems in ours to all others.
-// A system that is a key of peers is compared only with the system named there.
-func Markdown(w io.Writer, r *report.Report, ours []string, peers map[string]string) error {
+func Markdown(w io.Writer, r *report.Report, ours []string) error {
+	return MarkdownByPeer(w, r, ours, nil)
+}
+
+// MarkdownByPeer is Markdown, but compares a system that is a key of peers only with the system named there.
+func MarkdownByPeer(w io.Writer, r *report.Report, ours []string, peers map[string]string) error {
 	var b bytes.Buffer
 	for _, note := range r.Notes {
 		fmt.Fprintf(&b, "- %s\n", note)

@@ -59,7 +59,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 // write prints the tables and writes the files of -markdown and -svg.
 func (o *options) write(found *report.Report, stdout io.Writer) error {
 	var tables, chart strings.Builder
-	if err := compare.Markdown(&tables, found, o.ours, programPeers); err != nil {
+	if err := compare.MarkdownByPeer(&tables, found, o.ours, programPeers); err != nil {
 		return err
 	}
 	if _, err := io.WriteString(stdout, tables.String()); err != nil {
