@@ -135,5 +135,5 @@ func TestARenamedModuleCanBeFetched(t *testing.T) {
 		echo "package main; import \"$3/client\"; func main() { println(client.DefaultTTL.String()) }" >main.go
 		GOPROXY=${GOPROXY%%,*} go mod download "$3@$4"
 		go get "$3@$4"; go run -mod=mod .; go doc "$3/client"`, t.TempDir(), proxy, renamed.Path, renamed.Version)
-	want(t, out, `(?s)15s\n.*guard, err := c.Lock`)
+	want(t, out, `(?s)15s\n.*return c.WithLock`)
 }
