@@ -11,7 +11,7 @@ from pygments.lexers.special import TextLexer
 project = html_title = "lockd"
 extensions = ["myst_parser"]
 root_doc = "docs/README"
-exclude_patterns = [".*", "bin", "build", "clients", "dist", "local-cluster", "**/testdata"]
+exclude_patterns = [".*", "bin", "build", "clients/*/**", "dist", "local-cluster", "**/testdata"]
 myst_heading_anchors = 3
 suppress_warnings = ["misc.highlighting_failure"]
 html_theme = "furo"
