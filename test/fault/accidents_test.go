@@ -67,7 +67,9 @@ const newAddresses = `n1,n2,n3$ move() { ip -4 addr flush dev eth0 && ip addr ad
 	n3$ move 10.0.0.13
 	n2? lockctl check`
 
-const joinBehindAFirewall = `n3$ close 7411
+// n1 can tell a firewall from a stopped node only if it is connected to n3. A successful check on n1 proves that.
+const joinBehindAFirewall = `n1? lockctl check | grep 'OK.*3 of 3'
+	n3$ close 7411
 	n4$ make install
 	n1$ lockctl member invite n4 | grep -o 'lockd join.*' >line
 	n4$ refused 'n3 runs, but takes no new connections' $(<line)`
