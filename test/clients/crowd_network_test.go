@@ -26,8 +26,6 @@ type crowdNetwork struct {
 	// epoch counts the silences. A connection of an earlier epoch carries nothing, not even its closing, as if a
 	// firewall had forgotten it.
 	epoch atomic.Int64
-	// open maps both sides of each connection to its epoch.
-	open sync.Map
 	// delaysAcquires makes acquires arrive late, even if their client has hung up by then.
 	delaysAcquires atomic.Bool
 	delayed        atomic.Uint64
@@ -37,14 +35,6 @@ type crowdNetwork struct {
 
 // silence makes all open connections silent. New ones work.
 func (n *crowdNetwork) silence() { n.epoch.Add(1) }
-
-func (n *crowdNetwork) closeSilent() {
-	for conn, epoch := range n.open.Range {
-		if epoch != n.epoch.Load() {
-			_ = conn.(net.Conn).Close()
-		}
-	}
-}
 
 // listen returns a URL that leads to node.
 func (n *crowdNetwork) listen(x *trial, node *real.Node) string {
@@ -78,10 +68,6 @@ func (n *crowdNetwork) serve(ctx context.Context, near net.Conn, node *real.Node
 		_ = far.Close()
 	})()
 	epoch := n.epoch.Load()
-	for _, conn := range []net.Conn{near, far} {
-		n.open.Store(conn, epoch)
-		defer n.open.Delete(conn)
-	}
 	isSilent := func() bool { return n.epoch.Load() != epoch }
 	toClient, toNode := silenceableConn{near, isSilent}, silenceableConn{far, isSilent}
 	var responses sync.WaitGroup

@@ -163,15 +163,6 @@ func (c *crowdRun) delayAcquires() {
 func (c *crowdRun) silenceBusyConnections() {
 	c.network.silence()
 	c.idle(leaveSilent)
-	c.endSilence()
-}
-
-// endSilence closes the silent connections in the short form. If a probe succeeds on a new connection, the manual lets
-// a command wait for 30 s, and CI must not fail for that. The long form demands the one timeout of clients/DESIGN.md.
-func (c *crowdRun) endSilence() {
-	if !real.Long() {
-		c.network.closeSilent()
-	}
 }
 
 // silenceIdleConnections fills the client's pool. A lone caller must not try those connections one by one.
@@ -184,7 +175,6 @@ func (c *crowdRun) silenceIdleConnections() {
 	c.network.silence()
 	c.judge.setStarved(func() time.Duration { return 0 }) // a lone caller needs hardly any CPU time
 	c.runBatch(1, 3)
-	c.endSilence()
 }
 
 // rotateTwice revokes the API token with which the older calls began.

@@ -109,6 +109,7 @@ class Caller:
         self._health: dict[str, Health] = {}
         self._failures: dict[str, str] = {}  # of each node, since it last served
         self._served = self._knew_leader = self._learn_at = 0.0
+        self._silent_at = -1.0  # when a silent stream was last noticed
         self._has_warned = False
         self.is_in_outage = False  # a call has failed as unavailable, and no node has served since
 
@@ -259,6 +260,8 @@ class Caller:
                 outcome = Refused(outcome.body)
             else:
                 confirm_report(call, body, outcome)
+        if stream and isinstance(outcome, TimeoutError):
+            self.note_silence()
         if stream and isinstance(outcome, Exception) and getattr(outcome, "code", "") != "overloaded":
             stream.close()
         return address, sent, headers, outcome
@@ -378,8 +381,14 @@ class Caller:
                     wake(limit.waker)
             self._start_probes(late, time)
 
+    def note_silence(self) -> None:
+        """Distrusts the connections that are open now. A probe over a new one proves nothing about them."""
+        self._silent_at = worker.awake()
+        close_idle(self.pool)
+
     def _is_silent(self, attempt: Attempt, since: float, time: float) -> bool:
-        if attempt.is_command and (attempt.is_streamed or time - since < COMMAND + POLL):
+        trusts_probes = attempt.is_streamed or since > max(self._silent_at, time - COMMAND - POLL)
+        if attempt.is_command and trusts_probes:
             health = self._health.get(attempt.address) or Health()
             is_cut_off = self._knew_leader > health.knew_leader + ATTEMPT / 2  # others know a leader
             since = max(since, health.knew_leader if is_cut_off else health.heard)

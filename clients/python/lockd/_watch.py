@@ -70,6 +70,7 @@ async def use_stream(caller: Caller, sessions: Callable[[], list[Session]]) -> N
                 response.add_done_callback(partial(on_response, session))
             watched, time = wanted, worker.awake()
             if time - stream.heard > PROBE_EVERY + ATTEMPT:
+                caller.note_silence()
                 return
             if time - max(stream.heard, probed) > PROBE_EVERY:
                 stream.send("GET", PROBE_PATH)
