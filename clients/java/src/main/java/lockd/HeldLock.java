@@ -7,6 +7,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 
 /**
  * A lock that a {@link LockdClient} has acquired. Declare it in a try-with-resources statement. Any thread may use it.
@@ -215,8 +217,32 @@ public final class HeldLock implements AutoCloseable {
             }
             throw e;
         }
-        leaveBlock(null);
+        if (result instanceof Future<?> future) {
+            // A minimal stage supports none of the methods of Future.
+            leaveBlockWith(future instanceof CompletableFuture<?> stage ? stage.toCompletableFuture() : future);
+        } else {
+            leaveBlock(null);
+        }
         return result;
+    }
+
+    /** Releases the lock after a function that returned a future. The lock does not wait for that. */
+    private void leaveBlockWith(Future<?> future) {
+        if (!future.isDone()) {
+            Log.warn("releasing " + hold.names() + ": the function returned an unfinished future, "
+                    + "which now runs without the lock; wait for it inside the function");
+            hold.release(isPlainRetry() ? Outcome.SUCCESS : Outcome.CANCELLED, null);
+            return;
+        }
+        try {
+            future.get();
+        } catch (ExecutionException | CancellationException e) {
+            fail(e.getCause() == null ? e : e.getCause());
+            return;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        leaveBlock(null);
     }
 
     private Json grant(String name) {

@@ -1,5 +1,7 @@
 package lockd;
 
+import java.util.Arrays;
+
 /** What the client knows of the threads that work under a lock. */
 final class Users {
     /** The thread that acquired the lock, or first read it from its future. */
@@ -8,9 +10,6 @@ final class Users {
     private volatile Thread latest;
     /** The thread whose function the client runs under the lock. The client releases the lock when that returns. */
     private volatile Thread scope;
-    /** The thread that checked the lock last. */
-    private volatile Thread checker;
-    private volatile boolean hasOwnerChecked;
     private volatile boolean isPassedOn;
     private volatile boolean isUsed;
 
@@ -33,10 +32,6 @@ final class Users {
 
     /** Records that the current thread works under the lock. */
     void noteCheck() {
-        if (owner == Thread.currentThread()) {
-            hasOwnerChecked = true;
-        }
-        checker = Thread.currentThread();
         latest = Thread.currentThread();
         isUsed = true;
     }
@@ -76,13 +71,15 @@ final class Users {
     /** Reports whether a thread other than the current one may work under the lock. */
     boolean mayWorkElsewhere() {
         boolean isWithStage = isPassedOn && latest != Thread.currentThread();
-        // A thread of a pool stays alive after it has fetched the lock for another thread.
-        boolean isHandedOver = checker == Thread.currentThread() && !hasOwnerChecked;
-        boolean isWithOwner = isOther(owner) && !isHandedOver;
-        return isWithStage || isWithOwner || isOther(latest) || isOther(scope);
+        return isWithStage || isBusyElsewhere(owner) || isBusyElsewhere(latest) || isBusyElsewhere(scope);
     }
 
-    private static boolean isOther(Thread thread) {
-        return thread != null && thread != Thread.currentThread() && thread.isAlive();
+    /** The idle thread of a pool counts as finished: it has none of the program's methods on its stack. */
+    private static boolean isBusyElsewhere(Thread thread) {
+        if (thread == null || thread == Thread.currentThread() || !thread.isAlive()) {
+            return false;
+        }
+        StackTraceElement[] stack = thread.getStackTrace();
+        return stack.length == 0 || Arrays.stream(stack).anyMatch(frame -> !"java.base".equals(frame.getModuleName()));
     }
 }

@@ -88,7 +88,7 @@ class CloseTest extends WithNode {
     void lockThatAPoolFetchedForTheClosingThreadIsReleasedAtOnce() throws Exception {
         var pool = Executors.newSingleThreadExecutor();
         try {
-            pool.submit(() -> client.lock(ref)).get().token();
+            pool.submit(() -> client.lock(ref)).get();
             pool.submit(() -> client.lockAsync(List.of("fetched"), TRY).get()).get().check();
             client.close();
         } finally {
@@ -97,6 +97,11 @@ class CloseTest extends WithNode {
         try (var next = node.client().build(); var lock = next.lock(List.of(ref, "fetched"), TRY)) {
             assertTrue(lock.previousFailure().isEmpty());
         }
+    }
+
+    @Test
+    void checkByTheClosingThreadDoesNotTakeTheLockFromItsHolder() throws Exception {
+        assertCloseWaitsFor(() -> work(client.lock(ref)), () -> working.join().check());
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.Test;
@@ -21,6 +22,15 @@ class SuccessTest extends WithNode {
         view.held().release();
         view.unlock();
         assertFalse(view.tryLock());
+    }
+
+    @Test
+    void returnedFutureIsASuccessOnlyIfItHasSucceeded() throws Exception {
+        client.withLock(ref, JOB, lock -> new CompletableFuture<>());
+        client.withLock(ref, JOB, lock -> CompletableFuture.failedStage(new IllegalStateException("disk full")));
+        assertTrue(client.withLock(ref, JOB, lock -> CompletableFuture.completedFuture(lock.previousFailure()))
+                .get().isPresent());
+        assertThrows(RefusedException.class, () -> client.lock(ref, TRY));
     }
 
     @Test
