@@ -200,6 +200,9 @@ mutants: test-deps compat-deps ## break the product on purpose and check that a 
 	@scripts/install-tools.sh patch=patch
 	test/mutants/run.sh
 
+search: ## try every short sequence of moves on the lock table (5 CPU minutes)
+	$(TEST) -v -run TestSearch ./gate -search.full
+
 fuzz: ## run every fuzz test for FUZZTIME (30s)
 	@$(GO) list -f '{{.Dir}}' ./... | while read -r folder; do \
 		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$$folder"/*_test.go 2>/dev/null); do \
