@@ -91,6 +91,26 @@ func TestTokensCannotJumpPastTheirLimit(t *testing.T) {
 	}
 }
 
+func TestBuildNumbersOutlastARestore(t *testing.T) {
+	deploy := func(l *testLog, build uint64) gate.Code {
+		op := &gate.Acquire{Run: "r", Wants: []gate.Want{{Name: ref("shop")}}, TTL: time.Minute}
+		op.BuildNumber = build
+		return l.do(op).Code
+	}
+	old, l := newLog(Config{}), newLog(Config{})
+	old.do(&gate.RaiseLevel{Level: 5})
+	deploy(old, 42)
+	first, err := old.fsm.SuccessorState(gate.Jump, 1)
+	var file bytes.Buffer
+	if err = cmp.Or(err, first.Write(&file), l.fsm.Restore(io.NopCloser(&file))); err != nil {
+		t.Fatal(err)
+	}
+	l.do(&gate.Thaw{Now: true})
+	if older, same := deploy(l, 41), deploy(l, 42); older != gate.Superseded || same != gate.Acquired {
+		t.Errorf("an older build gets code %d, and the same one %d", older, same)
+	}
+}
+
 func TestFreezesOutlastARestoreAndCanBeSetBeforeTheThaw(t *testing.T) {
 	old, l := newLog(Config{}), newLog(Config{})
 	old.do(&gate.RaiseLevel{Level: 4})

@@ -129,6 +129,8 @@ func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
 	}
 	cmd := &gate.Command{Session: session.ID, Seq: pick(random, 0, i+2, i+3), Acked: i}
 	switch {
+	case view.Counters().Level() >= 5 && random.IntN(6) == 0:
+		cmd.Op = randomOpOfLevel5(random, run, cmd.Seq != 0)
 	case view.Counters().Level() >= 4 && hold != nil && hold.Run != "" && random.IntN(5) == 0:
 		cmd.Op = randomOpOfLevel4(random, run, hold)
 	case view.Counters().Level() >= 3 && hold != nil && hold.Run != "" && random.IntN(4) == 0:
@@ -257,5 +259,17 @@ func randomOpOfLevel4(random *rand.Rand, run string, hold *gate.Hold) gate.Op {
 	default:
 		op.Outer = hold.Run
 	}
+	return op
+}
+
+// randomOpOfLevel5 returns an operation that uses what level 5 adds.
+func randomOpOfLevel5(random *rand.Rand, run string, hasSeq bool) gate.Op {
+	name := ref(pick(random, "a/b", "g"))
+	if random.IntN(10) == 0 {
+		return &gate.ResetBuildNumber{Name: name}
+	}
+	op := &gate.Acquire{Run: run, Wants: []gate.Want{{Name: name}}, Wait: gate.MaxLongWait, Reason: "deploy"}
+	op.BuildNumber, op.Through = random.Uint64N(9), pick(random, "", "", name.Text)
+	op.Latest = pick(random, false, hasSeq)
 	return op
 }

@@ -170,6 +170,7 @@ func operationField(c *coder, x *gate.Op) {
 		integer(c, 1, &x.Bytes)
 		integer(c, 2, &x.Names)
 	})
+	operation(c, 34, x, func(c *coder, x *gate.ResetBuildNumber) { requiredName(c, 1, &x.Name) })
 	c.requireOperation(before, *x != nil)
 }
 
@@ -230,6 +231,7 @@ func attributesFields(c *coder, x *gate.Attributes) {
 	text(c, 7, &x.AlsoThrough)
 	text(c, 8, &x.Outer)
 	boolean(c, 9, &x.UntilSuccess)
+	integer(c, 10, &x.BuildNumber)
 }
 
 func setFreezeFields(c *coder, x *gate.SetFreeze) {
@@ -355,6 +357,7 @@ func resultFields(c *coder, x *gate.Result) {
 	boolean(c, 27, &x.NeedsBreak)
 	text(c, 28, &x.Values)
 	messages(c, 29, &x.Freezes, freezeFields)
+	integer(c, 30, &x.BuildNumber)
 }
 
 func grantFields(c *coder, x *gate.Grant) {
@@ -507,6 +510,12 @@ func trackRecordFields(c *coder, x *gate.TrackRecord) {
 	text(c, 6, &x.LastFailure)
 }
 
+func buildRecordFields(c *coder, x *gate.BuildRecord) {
+	requiredName(c, 1, &x.Name)
+	integer(c, 2, &x.Number)
+	sharedText(c, 3, &x.Account)
+}
+
 func spanChunkFields(c *coder, x *gate.SpanChunk) {
 	text(c, 1, &x.Tree)
 	text(c, 2, &x.Branch)
@@ -572,6 +581,7 @@ func requestFields(c *coder, x *gate.Request) {
 	pointer(c, 21, &x.RemovedBy, breakerFields)
 	text(c, 22, &x.Nesting.Runs)
 	text(c, 23, &x.Nesting.Through)
+	boolean(c, 24, &x.Replaced)
 	c.require(len(x.Wants) > 0, "names")
 }
 

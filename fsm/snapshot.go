@@ -43,6 +43,7 @@ const (
 	freezeRecord   byte = 14
 	trackRecord    byte = 15
 	spansRecord    byte = 16
+	buildRecord    byte = 17
 )
 
 const (
@@ -100,6 +101,7 @@ func (s *snapshot) write(to io.Writer) error {
 	writeRecords(&w, resourceRecord, view.Resources(""), resourceFields)
 	writeRecords(&w, trackRecord, view.AllTrackRecords(), trackRecordFields)
 	writeRecords(&w, freezeRecord, view.AllFreezes(), freezeFields)
+	writeRecords(&w, buildRecord, view.AllBuildRecords(), buildRecordFields)
 	writeRecords(&w, taskRecord, view.AllTasks(), taskFields)
 	writeRecords(&w, acksRecord, view.AllAcks(), acksFields)
 	writeRecords(&w, replyRecord, view.AllReplies(), replyFields)

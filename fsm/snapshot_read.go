@@ -148,6 +148,8 @@ func (r *snapshotReader) decode(kind byte, record []byte) (any, error) {
 		return decodeRecord(r, record, resourceFields)
 	case trackRecord:
 		return decodeRecord(r, record, trackRecordFields)
+	case buildRecord:
+		return decodeRecord(r, record, buildRecordFields)
 	case spansRecord:
 		return decodeRecord(r, record, spanChunkFields)
 	case freezeRecord:
@@ -202,6 +204,8 @@ func (l *snapshotLoader) load(record decodedRecord) {
 		l.table.Resource(x)
 	case *gate.TrackRecord:
 		l.table.TrackRecord(x)
+	case *gate.BuildRecord:
+		l.table.BuildRecord(x)
 	case *gate.SpanChunk:
 		l.table.SpanChunk(x)
 	case *gate.FreezeRecord:

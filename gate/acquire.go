@@ -33,6 +33,9 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 	if result, found := t.tellRemoval(cmd, op, r); found {
 		return result
 	}
+	if refusal, ok := t.checkBuildNumber(cmd, r); !ok {
+		return refusal
+	}
 	if op.Resume != 0 {
 		return t.resume(cmd, op, r)
 	}
@@ -46,7 +49,7 @@ func (t *Table) acquire(cmd *Command, op *Acquire) Result {
 // decide grants, queues or refuses the request of an acquire.
 func (t *Table) decide(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	waiting := t.requestOf(r.Owner())
-	repeats := waiting != nil && r.mayJoin(waiting)
+	repeats := waiting != nil && t.mayJoin(r, waiting)
 	hasSession := !cmd.Session.IsZero() || op.TTL != 0
 	isTry := op.Wait == 0 || !hasSession
 	joins := repeats && !isTry // rule 6
@@ -67,6 +70,10 @@ func (t *Table) decide(cmd *Command, op *Acquire, r *Request, c claim) Result {
 		return t.enqueue(cmd, op, r, c)
 	}
 
+	if later := t.laterBuild(r); later != nil && !joins { // rule 19
+		return supersededBy(r, later)
+	}
+
 	search := t.budget.searchFor(r)
 	wants := t.grantableAtOnce(c, search) // rule 5
 	switch {
@@ -82,7 +89,11 @@ func (t *Table) decide(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	if c.hasChoice() { // rule 21
 		c = t.claimOf(r.narrowed(wants))
 	}
-	return t.take(op, c)
+	result := t.take(op, c)
+	if result.Code == Acquired && t.has(grantSupersedes) {
+		t.supersede(r)
+	}
+	return result
 }
 
 // tooCostly refuses an acquire whose search has run out of budget. With More, its node sends it again.
@@ -138,7 +149,12 @@ func (t *Table) take(op *Acquire, c claim) Result {
 	// A hotfix must wait for a tree lock that has moved to a session.
 	mayHaveMoved := t.counters.Token > lastToken && t.has(queueFollowsTreeLocks)
 	blocksMore := !result.Reentrant || mayHaveMoved
-	if waiting != nil && blocksMore {
+	isNew := func(g Grant) bool { return g.Token > lastToken }
+	switch {
+	case waiting == nil:
+	case slices.ContainsFunc(result.Grants, isNew) && t.wouldReplace(c.Request, waiting):
+		t.replaceRequest(waiting, c.Request)
+	case blocksMore:
 		t.lineUpAgain(waiting)
 	}
 	return result
@@ -146,11 +162,11 @@ func (t *Table) take(op *Acquire, c claim) Result {
 
 // grant gives a run all that it claims.
 func (t *Table) grant(c claim) Result {
-	session, reentrant := c.holdSession(), c.held()
+	reentrant := c.held()
+	t.builds.noteGrant(c.Request)
 	for i, w := range c.joinedWants {
 		own := c.own[i]
-		moves := own != nil && !session.IsZero() && session != own.Session
-		if !c.has(i) || moves {
+		if !c.has(i) || t.moves(c.Request, own) {
 			c.own[i] = t.grantOne(c.Request, w, own)
 		}
 		if c.Extend && own != nil {
@@ -218,7 +234,7 @@ func (t *Table) openWindow(h *Hold, length time.Duration) {
 
 // replace puts h, which a request has moved or strengthened, in the place of own.
 func (t *Table) replace(own, h *Hold, r *Request) {
-	stronger, moves := own.strength() != h.strength(), h.Session != own.Session
+	stronger, moves := own.strength() != h.strength(), t.moves(r, own)
 	beginsJob := moves && t.has(spansAreArchived)
 	if stronger || beginsJob {
 		h.At = t.now
@@ -229,6 +245,9 @@ func (t *Table) replace(own, h *Hold, r *Request) {
 		asked := r.holdAttributes()
 		h.Through, h.AlsoThrough = asked.Through, asked.AlsoThrough
 	}
+	if moves || r.BuildNumber != 0 {
+		h.BuildNumber = r.BuildNumber
+	}
 	if moves {
 		h.KeepOnFailure = r.KeepOnFailure
 		h.Outer = r.Outer
@@ -238,7 +257,7 @@ func (t *Table) replace(own, h *Hold, r *Request) {
 	case moves && own.Session.IsZero(): // a client with a lease must not lose its lock unawares
 		h.Keep = nil
 		h.Unrepaired = t.unrepairedOf(own)
-		t.setEnd(h, 0, 0)
+		t.setEnd(h, r.HoldFor, h.Token)
 		wantsWindow := own.IsKept() || r.UntilSuccess
 		if wantsWindow && h.Window == nil && r.MinHold > 0 && t.has(retryOpensWindow) {
 			t.openWindow(h, r.MinHold)
@@ -301,6 +320,10 @@ func (s *state) grantWithPast(h *Hold) Grant {
 		g.Previous = last
 	default:
 		g.Failed = last
+	}
+	isOwnLoss := last != nil && last.Owner() == h.Owner()
+	if h.Unrepaired != nil && g.Failed == nil && !isOwnLoss && s.has(retryIsAlwaysTold) {
+		g.Failed = &Ending{Hold: h, End: EndReleased, Failure: h.Unrepaired.Failure}
 	}
 	return g
 }
@@ -402,6 +425,9 @@ func (v *View) Refusal(cmd *Command) (answer Result, refused bool) {
 	}
 	r, _ := s.newRequest(cmd, cmd.Op.(*Acquire))
 	if r == nil {
+		return Result{}, false
+	}
+	if _, ok := s.checkBuildNumber(cmd, r); !ok {
 		return Result{}, false
 	}
 	search := newSearchBudget(s)

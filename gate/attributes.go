@@ -30,6 +30,8 @@ type Attributes struct {
 	AlsoThrough List
 	// Outer is the run of the same user in which this one is nested (rule 28).
 	Outer string
+	// BuildNumber keeps the request from a reference that was granted with a higher one (rule 31). Zero means none.
+	BuildNumber uint64
 }
 
 // attributes leaves the hash of a record as it is at the lowest level that has its attributes.
@@ -49,6 +51,9 @@ func (h hasher) attributes(a Attributes) hasher {
 	}
 	if a.UntilSuccess {
 		h = h.word(20)
+	}
+	if a.BuildNumber != 0 {
+		h = h.word(31).word(a.BuildNumber)
 	}
 	return h
 }
@@ -80,5 +85,5 @@ func (op *Acquire) validateAttributes(session SessionID) error {
 	}
 	return cmp.Or(validateDuration("time to hold", op.HoldFor, 0, MaxHoldFor),
 		validateDuration("time to keep", op.KeepOnFailure, 0, MaxHoldFor),
-		validateText("outer run", op.Outer, MaxRunBytes), op.validateThrough())
+		validateText("outer run", op.Outer, MaxRunBytes), op.validateThrough(), op.validateBuildNumber(inSession))
 }

@@ -77,3 +77,22 @@ const (
 	// A look at a resource gets its first candidate, even if finding that has used up the steps.
 	lookAlwaysGetsOn behaviour = 4
 )
+
+// Level 5
+const (
+	// Rule 6: an acquire that overtakes its run's waiting request replaces it (repeats.go). One that differs in
+	// Persistent no longer joins, and one with another limit no longer has to wait.
+	overtakingReplaces behaviour = 5
+	// Rule 19: an acquire that need not wait supersedes, too.
+	grantSupersedes behaviour = 5
+	// Rule 19: only a hotfix supersedes a hotfix.
+	latestProtectsHotfixes behaviour = 5
+	// Rule 24: an acquire without a session is a retry, too.
+	retryNeedsNoSession behaviour = 5
+	// Rule 24: a retry is told of its failure even if another run has held the name without one.
+	retryIsAlwaysTold behaviour = 5
+	// Rule 29: a job with a limit gets a verdict although a failure is kept in another slot.
+	slotsAreNoRepairs behaviour = 5
+	// TrimHistory also forgets names whose last holder ended badly.
+	badEndingsAreTrimmed behaviour = 5
+)

@@ -218,6 +218,7 @@ func (c *checker) indexes() {
 		{"nested requests", sameItems(now.nested.All, anew.nested.All)},
 		{"freezes by token", sameItems(now.freezes.byToken.All, anew.freezes.byToken.All)},
 		{"freezes by account", sameItems(now.freezes.byAccount.All, anew.freezes.byAccount.All)},
+		{"build numbers by account", sameItems(now.builds.byAccount.All, anew.builds.byAccount.All)},
 		{"resources by label", sameItems(now.labelled.tree.All, anew.labelled.tree.All)},
 		{"untaken resources", sameItems(now.untaken.tree.All, anew.untaken.tree.All)},
 		{"privileged selectors", sameItems(now.privileged.All, anew.privileged.All)},

@@ -149,7 +149,7 @@ func (s *state) grantableAs(r *Request, c claim) []Want {
 func (s *state) grantableAtOnce(c claim, search *searchBudget) []Want {
 	own := s.requestOf(c.Owner())
 	isAwaited := func(w Want) bool { return s.awaits(own, w.Name) }
-	if own != nil && own.Limit != c.Limit && slices.ContainsFunc(c.Wants, isAwaited) {
+	if own != nil && own.Limit != c.Limit && !s.has(overtakingReplaces) && slices.ContainsFunc(c.Wants, isAwaited) {
 		return nil // the request would be granted as a hold with another limit
 	}
 	wants, inLine := s.availableWithin(c, search)

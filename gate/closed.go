@@ -85,6 +85,9 @@ func (t *Table) endTimer(kind TimerKind, token uint64) bool {
 		if h.Keep != nil { // no person has dealt with the failure, so the next holder is told
 			how.failure = h.Keep.Failure
 		}
+		if h.Unrepaired != nil { // a retry has run out of time
+			how.failure, how.keep = h.Unrepaired.Failure, t.keepAfter(h, jobEnd{})
+		}
 		t.endHold(h, how)
 		return true
 	}

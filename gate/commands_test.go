@@ -28,6 +28,7 @@ type generator struct {
 	hasLab bool
 	// hasFreezes says that it sets and removes freezes, and often nests runs and retries.
 	hasFreezes bool
+	hasDeploys bool
 }
 
 var (
@@ -49,7 +50,7 @@ func universeNames() []gate.Name {
 
 func newGenerator(s source, m *model) *generator {
 	return &generator{source: s, model: m, queuedAs: map[gate.Op]uint64{}, seqs: map[uint64]uint64{},
-		hasLab: s.n(2) == 1, hasFreezes: s.n(3) > 0}
+		hasLab: s.n(2) == 1, hasFreezes: s.n(3) > 0, hasDeploys: s.n(3) == 0}
 }
 
 func (g *generator) chance(percent int) bool { return g.n(100) < percent }
@@ -104,6 +105,8 @@ func (g *generator) make() *gate.Command {
 		return &gate.Command{Op: op}
 	case g.hasFreezes && g.chance(9):
 		return g.freezing()
+	case g.hasDeploys && g.chance(20):
+		return g.deploy()
 	case c < 42:
 		return g.acquire()
 	case c < 56:
@@ -229,7 +232,7 @@ func (g *generator) acquire() *gate.Command {
 		// As a waiting request, to join or supersede it.
 		if r, waits := g.model.waiting([]string{a.Run, g.run()}[g.n(2)]); waits {
 			a.Wants, a.Limit, a.MinHold, a.Attributes = r.Wants, r.Limit, r.MinHold, r.Attributes
-			a.Extend = r.Extend
+			a.Extend, a.BuildNumber = r.Extend, 0
 		}
 	}
 	if a.Persistent && a.MinHold == 0 && a.Wants[0].Name.Kind == gate.Reference && g.chance(40) {
@@ -249,6 +252,23 @@ func (g *generator) acquire() *gate.Command {
 	if !cmd.Session.IsZero() && g.chance(75) {
 		a.Wait = time.Duration(20+g.n(2)) * time.Second
 		a.Latest = cmd.Seq != 0 && g.chance(50)
+	}
+	return cmd
+}
+
+// deploy asks for one of two references with a build number, or resets that.
+func (g *generator) deploy() *gate.Command {
+	name := reference(universeRefs[1+g.n(2)])
+	if g.chance(10) {
+		return &gate.Command{Op: &gate.ResetBuildNumber{Name: name}}
+	}
+	a := &gate.Acquire{Run: g.run(), Reason: "deploy", Wants: []gate.Want{{Name: name}}}
+	a.BuildNumber = g.model.builds[name] + uint64(g.n(5))
+	a.BuildNumber -= min(a.BuildNumber, 1)
+	g.passing(a)
+	cmd := g.in(a, 0)
+	if g.chance(85) {
+		a.Wait, a.Latest = 20*time.Second, cmd.Seq != 0 && g.chance(60)
 	}
 	return cmd
 }

@@ -369,6 +369,9 @@ func (p *pair) reload() error {
 	for x := range v.Resources("") {
 		l.Resource(x)
 	}
+	for x := range v.AllBuildRecords() {
+		l.BuildRecord(x)
+	}
 	for x := range v.AllTrackRecords() {
 		l.TrackRecord(x)
 	}

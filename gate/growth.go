@@ -26,6 +26,8 @@ func (v *View) Grows(cmd *Command) bool {
 		}
 		waiting := s.request(op.Request)
 		return cmd.Seq > 0 && !valid && (waiting == nil || !waiting.names(op.Name))
+	case *ResetBuildNumber:
+		return cmd.Seq > 0
 	case *SetResource:
 		return cmd.Seq > 0 || !op.Remove
 	case *Downgrade, *Promote, *SetFreeze, *Unfreeze: // a person can stop work even when memory is short
@@ -53,5 +55,8 @@ func (s *state) renews(cmd *Command, op *Acquire) bool {
 		return false
 	}
 	c, waiting := s.claimOf(r), s.requestOf(r.Owner())
-	return c.held() || waiting != nil && r.mayJoin(waiting)
+	if c.held() {
+		return !s.builds.isRaisedBy(r)
+	}
+	return waiting != nil && s.mayJoin(r, waiting)
 }

@@ -128,6 +128,9 @@ func hashRequest(r *Request) uint64 {
 	if r.Extend || r.NextToken != 0 || r.PromotedBy != nil || r.RemovedBy != nil {
 		h = h.flag(r.Extend).word(r.NextToken).breaker(r.PromotedBy).flag(r.RemovedBy != nil).breaker(r.RemovedBy)
 	}
+	if r.Replaced {
+		h = h.word(6)
+	}
 	if r.Nesting != (Nesting{}) {
 		h = h.word(28).text(string(r.Nesting.Runs)).text(string(r.Nesting.Through))
 	}
@@ -185,7 +188,9 @@ func hashTask(x *Task) uint64 {
 	return h.sum()
 }
 
-func (s *state) stateHash() uint64 { return s.hash + s.spans.Hash() + hashCounters(&s.counters) }
+func (s *state) stateHash() uint64 {
+	return s.hash + s.spans.Hash() + s.builds.hash + hashCounters(&s.counters)
+}
 
 func hashCounters(c *Counters) uint64 {
 	h := hashStart.word(7).word(c.Token).word(c.Number).word(c.Ahead).word(c.Ending).word(c.Restart).word(c.Term).
@@ -246,6 +251,8 @@ func digest(op Op) uint64 {
 		h = h.word(8).name(op.Name).text(op.ID).text(op.Reason).word(uint64(op.For)).client(anywhere(op.Client))
 	case *Unfreeze:
 		h = h.word(9).name(op.Name).text(op.ID).flag(op.All)
+	case *ResetBuildNumber:
+		h = h.word(10).name(op.Name)
 	case *Promote:
 		h = h.word(7).name(op.Name).word(op.Request).text(op.Reason).client(anywhere(op.Client))
 	case *SetResource:

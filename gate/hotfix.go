@@ -92,10 +92,10 @@ func (r *Request) holdAttributes() Attributes {
 	return a
 }
 
-// isTreeLock reports whether the hold only keeps others out of a tree. A hotfix and a holder with a limit do not:
-// those are at work.
+// isTreeLock reports whether the hold only keeps others out of a tree. A hotfix, a retry and a holder with a limit do
+// not: those are at work.
 func (h *Hold) isTreeLock() bool {
-	return h.Scope == Tree && h.isPersistent() && h.Through == "" && h.Limit == 0
+	return h.Scope == Tree && h.isPersistent() && h.Through == "" && h.Limit == 0 && h.Unrepaired == nil
 }
 
 // passes reports whether r names the reference of a hold, and may pass the hold to get wanted.
@@ -114,7 +114,7 @@ func (s *state) mayPass(user User, h *Hold) bool {
 	switch {
 	case h.isTreeLock():
 		return h.User == user || s.policy.MayBreak(user, h.Name)
-	case !s.has(hotfixPassesIdleHolds):
+	case !s.has(hotfixPassesIdleHolds), h.Unrepaired != nil:
 		return false
 	case h.User == user && h.HoldFor > 0 && !h.isKeptFailure(): // its own booking
 		return true

@@ -7,7 +7,7 @@ import "slices"
 // CONTRIBUTING.md has the recipe for a new level.
 
 // MaxLevel is the highest level that this build knows.
-const MaxLevel = 4
+const MaxLevel = 5
 
 // RaiseLevel lets the behaviour of a higher level begin with the next command. Every member must know
 // that level. Only admins may send it.
@@ -30,6 +30,8 @@ func (c *Command) Needs() (level uint32, feature string) {
 	switch op := c.Op.(type) {
 	case *NoteTransfer:
 		return uint32(changesGetNotes), "the record of a transfer"
+	case *ResetBuildNumber:
+		return 5, "a build number"
 	case *SetFreeze, *Unfreeze:
 		return 4, "freezes"
 	case *TrimHistory:
@@ -72,6 +74,10 @@ func (c *Command) Needs() (level uint32, feature string) {
 
 func (op *Acquire) needs() (level uint32, feature string) {
 	switch {
+	case op.BuildNumber != 0:
+		return 5, "build_number"
+	case op.Wait > MaxWait:
+		return 5, "wait"
 	case op.UntilSuccess:
 		return 4, "until_success"
 	case op.Outer != "":

@@ -36,6 +36,11 @@ const (
 	// MaxFreezes bounds the freezes of the cluster, of which an account may set one in Share. MaxFreezesOfName
 	// bounds those on one reference.
 	MaxFreezes, MaxFreezesOfName = 200_000, 100
+	// MaxBuildRecords bounds the references with a build number, of which an account may add one in Share. A request
+	// that is already queued is granted all the same.
+	MaxBuildRecords = 100_000
+	// MaxBuildNumber is the highest integer that every JSON reader can represent exactly.
+	MaxBuildNumber = MaxToken - 1
 	// MaxThrough bounds the references that an acquire goes through, and MaxThroughBytes the size of its AlsoThrough.
 	MaxThrough, MaxThroughBytes = 16, 1024
 	// MaxNesting bounds the runs around a request that count for it.
@@ -49,8 +54,10 @@ const (
 	// MinTTL and MaxTTL bound a session's TTL.
 	MinTTL = time.Second
 	MaxTTL = 24 * time.Hour
-	// MaxWait bounds the wait of one request.
+	// MaxWait bounds the wait of one request below level 5.
 	MaxWait = 24 * time.Hour
+	// MaxLongWait bounds it from then on. It outlasts the longest timed freeze.
+	MaxLongWait = MaxHoldFor + MaxWait
 	// MaxWindow bounds the MinHold of an acquire.
 	MaxWindow = 24 * time.Hour
 	// MaxHoldFor bounds the HoldFor and the KeepOnFailure of an acquire.

@@ -150,6 +150,9 @@ func rebuild(v *View) *Table {
 	for x := range v.AllFreezes() {
 		l.Freeze(x)
 	}
+	for x := range v.AllBuildRecords() {
+		l.BuildRecord(x)
+	}
 	for x := range v.AllTasks() {
 		l.Task(x)
 	}

@@ -16,11 +16,14 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 	if result, isRemoved := m.tellRemoval(seq, a, request); isRemoved {
 		return result
 	}
+	own, waits := m.waiting(a.Run)
+	repeats := waits && a.Wait > 0 && isCopy(request, own)
+	if result, isOld := m.outdated(request); isOld && !repeats {
+		return result
+	}
 	if a.Resume != 0 {
 		return m.resume(session, seq, a, m.asked(request))
 	}
-	own, waits := m.waiting(a.Run)
-	repeats := waits && a.Wait > 0 && isCopy(request, own)
 	if len(m.pooled(request).Wants) < needs(request) && !repeats {
 		return m.noMatch(request)
 	}
@@ -31,8 +34,12 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 	if !ok {
 		granted, ok = m.obtainable(request, m.requests[:m.frontOf(min(m.turnOf(request), m.nextTurn(request)))])
 	}
-	if ok && repeats && len(m.lacking(granted)) > 0 {
-		if joined := m.join(own, session, seq, a); joined.Code != gate.Queued || own.Persistent != a.Persistent {
+	isNew := !ok || len(m.lacking(granted)) > 0
+	if result, loses := m.beaten(request); loses && isNew && !repeats {
+		return result
+	}
+	if ok && repeats && isNew {
+		if joined := m.join(own, session, seq, a); joined.Code != gate.Queued {
 			return joined
 		}
 		own, _ = m.waiting(a.Run)
@@ -40,16 +47,19 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 		return m.grantWaiting(own, granted.Wants)
 	}
 	if ok {
+		if isNew {
+			defer m.supersede(request)
+		}
 		return m.grantAtOnce(granted, a)
 	}
 	if a.Wait == 0 {
 		return m.occupied(request, m.requests)
 	}
-	if waits {
-		if !repeats {
-			return gate.Result{Code: gate.AlreadyWaiting, Run: a.Run, Request: own.Number}
-		}
+	if repeats {
 		return m.join(own, session, seq, a)
+	}
+	if waits && (through(request) == nil || !asksDifferently(request, own)) {
+		return gate.Result{Code: gate.AlreadyWaiting, Run: a.Run, Request: own.Number}
 	}
 	if cycle := m.cycle(request); cycle != nil {
 		return gate.Result{Code: gate.Deadlock, Run: a.Run, Cycle: cycle}
@@ -64,7 +74,7 @@ func (m *model) acquire(session gate.SessionID, seq uint64, a *gate.Acquire) gat
 func isCopy(a, b gate.Request) bool {
 	a.Outer = b.Outer
 	return reflect.DeepEqual(a.Wants, b.Wants) && a.Limit == b.Limit && a.Latest == b.Latest &&
-		a.MinHold == b.MinHold && a.Attributes == b.Attributes && a.Extend == b.Extend
+		a.MinHold == b.MinHold && a.Attributes == b.Attributes && a.Extend == b.Extend && a.Persistent == b.Persistent
 }
 
 func (m *model) enqueue(request gate.Request) gate.Result {
@@ -72,6 +82,9 @@ func (m *model) enqueue(request gate.Request) gate.Result {
 	m.counters.Number++
 	request.Number = m.counters.Number
 	request.Place.Turn = m.takeTurn(request)
+	if own, waits := m.waiting(request.Run); waits {
+		m.replace(own)
+	}
 	request.Parked = m.mustPark(request)
 	m.lineUp(request)
 	m.timer(gate.RequestWait, request.Number, request.Wait)
@@ -116,21 +129,13 @@ func (m *model) grantAtOnce(r gate.Request, a *gate.Acquire) gate.Result {
 	m.sayClient(&r)
 	before := m.counters.Token
 	result := m.grant(r)
-	if own, waits := m.waiting(r.Run); waits && m.counters.Token > before {
+	hasNewToken := slices.ContainsFunc(result.Grants, func(g gate.Grant) bool { return g.Token > before })
+	if own, waits := m.waiting(r.Run); waits && hasNewToken && asksDifferently(r, own) {
+		m.replace(own)
+	} else if waits && m.counters.Token > before {
 		m.lineUpAgain(own, own)
 	}
 	return result
-}
-
-// supersede is rule 19.
-func (m *model) supersede(newest gate.Request) {
-	for _, r := range slices.Clone(m.requests) {
-		sameNames := slices.EqualFunc(r.Wants, newest.Wants, func(a, b gate.Want) bool { return a.Name == b.Name })
-		if newest.Latest && r.Latest && r.Number < newest.Number && sameNames && r.Select == newest.Select {
-			m.leave(r)
-			m.answer(r, gate.Result{Code: gate.Superseded, Run: r.Run, SupersededBy: newest.Run}, nil)
-		}
-	}
 }
 
 // sessionFor is where the acquire's holds or request go: the session it names,
@@ -173,6 +178,8 @@ func (m *model) grant(r gate.Request) gate.Result {
 		h, has := m.held(r.Run, w.Name)
 		stronger := !has || strength(h) != full
 		moved := has && !r.Session.IsZero() && r.Session != h.Session && !r.Persistent
+		moved = moved || takesOver(r, h)
+		m.builds[w.Name] = max(m.builds[w.Name], r.BuildNumber)
 		if stronger {
 			result.Reentrant = false
 		}
@@ -195,6 +202,11 @@ func (m *model) grant(r gate.Request) gate.Result {
 
 // grantWaiting takes a request out of the queue, grants it and answers its callers.
 func (m *model) grantWaiting(r gate.Request, wants []gate.Want) gate.Result {
+	if result, isOld := m.outdated(r); isOld {
+		m.leave(r)
+		m.answer(r, result, nil)
+		return result
+	}
 	others := r
 	others.Wants = slices.DeleteFunc(slices.Clone(r.Wants), func(w gate.Want) bool { return slices.Contains(wants, w) })
 	m.dequeue(others)
@@ -234,6 +246,9 @@ func (m *model) granted(h gate.Hold) gate.Grant {
 		g.Previous = &e
 	} else if e.Failure != "" {
 		g.Failed = &e
+	}
+	if h.Unrepaired != nil && g.Failed == nil && (g.Previous == nil || g.Previous.Run != h.Run) {
+		g.Failed = &gate.Ending{Hold: &h, End: gate.EndReleased, Failure: h.Unrepaired.Failure}
 	}
 	return g
 }

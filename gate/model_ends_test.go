@@ -299,6 +299,9 @@ func (m *model) expire(op *gate.Expire) gate.Result {
 		for _, h := range slices.Clone(m.holds) {
 			if h.HoldFor > 0 && h.Window.Token == token {
 				m.failure = cmp.Or(h.Keep, &gate.Keep{}).Failure
+				if h.Unrepaired != nil {
+					m.failure, m.keep = h.Unrepaired.Failure, m.keepOf(h, "", false, false, false)
+				}
 				m.endHold(h, gate.EndReleased, nil)
 				result.Count++
 			}

@@ -121,7 +121,7 @@ func avoids(r gate.Request, own gate.Hold) bool {
 func passes(r gate.Request, h gate.Hold, w gate.Want) bool {
 	isIdle := isTreeLock(h) || isJob(r) && isPersistent(h) && (h.Keep != nil || h.HoldFor > 0)
 	isWithin := strings.HasPrefix(w.Name.Text, h.Name.Text+"/") || w.Name == h.Name && r.Limit+h.Limit == 0
-	return isIdle && isWithin && slices.Contains(through(r), h.Name.Text)
+	return isIdle && h.Unrepaired == nil && isWithin && slices.Contains(through(r), h.Name.Text)
 }
 
 func isHotfix(r gate.Request) bool {

@@ -49,12 +49,6 @@ func (m *model) obtainable(r gate.Request, ahead []gate.Request) (granted gate.R
 		return r, false
 	}
 	lacking := m.lacking(r)
-	own, waits := m.waiting(r.Run)
-	if waits && own.Limit != r.Limit && len(lacking) > 0 && slices.ContainsFunc(r.Wants, func(w gate.Want) bool {
-		return slices.ContainsFunc(m.matching(own), func(x gate.Want) bool { return x.Name == w.Name })
-	}) {
-		return r, false
-	}
 	free := slices.DeleteFunc(lacking, func(w gate.Want) bool {
 		return !m.isOpen(r, w, m.holds) || m.isShut(r, w) ||
 			len(m.requestsInTheWay(r.Run, []gate.Want{w}, r.Limit, ahead)) > 0

@@ -26,7 +26,7 @@ func (m *model) verdictOf(h gate.Hold, op *gate.Release, named gate.SessionID) g
 
 func (m *model) getsVerdict(h gate.Hold) bool {
 	kept := those(m.holds, func(x gate.Hold) bool { return x.Name == h.Name && isKeptFailure(x) })
-	isRepair := h.Through != "" && kept != nil
+	isRepair := h.Through != "" && kept != nil && h.Limit == 0
 	return !h.Session.IsZero() && (h.Mode != gate.Shared || h.Limit != 0) && !isRepair
 }
 
@@ -77,7 +77,7 @@ func spanOfHold(h gate.Hold) gate.Span {
 	}
 	return gate.Span{
 		Want: strength(h), Kind: kind, Run: h.Run, Token: h.Token, Reason: h.Reason, Client: clientOf(h.Client),
-		At: h.At, Waited: h.Waited,
+		At: h.At, Waited: h.Waited, BuildNumber: h.BuildNumber,
 	}
 }
 
@@ -86,6 +86,7 @@ func spansOfRequest(r gate.Request) (spans []gate.Span) {
 		w.Mode = shownMode(w, r.Limit)
 		spans = append(spans, gate.Span{
 			Want: w, Kind: gate.SpanWait, Run: r.Run, Reason: r.Reason, Client: clientOf(r.Client), At: r.At,
+			BuildNumber: r.BuildNumber,
 		})
 	}
 	return spans
@@ -124,8 +125,9 @@ func (m *model) allSpans() []gate.Span {
 func spansText(spans []gate.Span) string {
 	var w lines
 	for _, x := range spans {
-		w.add("%v kind=%d run=%s token=%d %q %s@%s at=%d-%d waited=%v %v verdict=%d %q", x.Want, x.Kind, x.Run, x.Token,
-			x.Reason, x.Client.Name, x.Client.Host, x.At, x.EndedAt, x.Waited, x.End, x.Verdict, x.Failure)
+		w.add("%v kind=%d run=%s token=%d %q %s@%s at=%d-%d waited=%v %v verdict=%d %q build=%d",
+			x.Want, x.Kind, x.Run, x.Token, x.Reason,
+			x.Client.Name, x.Client.Host, x.At, x.EndedAt, x.Waited, x.End, x.Verdict, x.Failure, x.BuildNumber)
 	}
 	return w.sorted()
 }
@@ -133,6 +135,9 @@ func spansText(spans []gate.Span) string {
 // compareSpans compares all track records, and the long history of another name each time.
 func (p *pair) compareSpans(v *gate.View) error {
 	for _, name := range p.names {
+		if got, want := v.BuildNumber(name), p.model.builds[name]; got != want {
+			return differ("build number", fmt.Sprint(got), fmt.Sprint(want))
+		}
 		want := p.model.tracks[name]
 		want.Name = name
 		if got := v.TrackRecord(name); got != want {

@@ -65,7 +65,8 @@ func (m *model) promote(op *gate.Promote) gate.Result {
 }
 
 func isTreeLock(h gate.Hold) bool {
-	return h.Run != "" && h.Session.IsZero() && h.Scope == gate.Tree && h.Through == "" && h.Limit == 0
+	return h.Run != "" && h.Session.IsZero() && h.Scope == gate.Tree && h.Through == "" && h.Limit == 0 &&
+		h.Unrepaired == nil
 }
 
 // unheld lists the names of a request on which its run has no hold.
@@ -94,7 +95,9 @@ func (m *model) carryOver(h *gate.Hold, old gate.Hold, r gate.Request, moved boo
 	if strength(*h) != strength(old) || takesOver(r, old) && through(r) != nil {
 		setThrough(h, r)
 	}
+	h.BuildNumber = cmp.Or(r.BuildNumber, h.BuildNumber)
 	if moved {
+		h.BuildNumber = r.BuildNumber
 		h.KeepOnFailure, h.Outer = r.KeepOnFailure, r.Outer
 		h.UntilSuccess = r.UntilSuccess
 	}
@@ -102,7 +105,7 @@ func (m *model) carryOver(h *gate.Hold, old gate.Hold, r gate.Request, moved boo
 	case !old.Session.IsZero():
 	case moved:
 		h.Keep, h.Unrepaired = nil, unrepaired(old)
-		m.endAfter(h, 0)
+		m.endAfter(h, r.HoldFor)
 		if (old.Keep != nil || r.UntilSuccess) && h.Window == nil && r.MinHold > 0 {
 			h.Window = &gate.Window{Token: h.Token, Run: h.Run, Start: m.now, Length: r.MinHold}
 			m.timer(gate.MinHold, h.Token, r.MinHold)
@@ -192,6 +195,9 @@ func (m *model) remove(r gate.Request, op *gate.Break) {
 }
 
 func (m *model) removal(r gate.Request) gate.Result {
+	if r.Replaced {
+		return gate.Result{Code: gate.Superseded, Run: r.Run, SupersededBy: r.Run, Removed: true}
+	}
 	return gate.Result{
 		Code: gate.Occupied, Run: r.Run, Session: r.Session, Limit: r.Limit, Waited: m.since(r.At),
 		Withdrawn: true, Removed: true, Reason: r.RemovedBy.Reason,

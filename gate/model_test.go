@@ -26,6 +26,7 @@ type model struct {
 	resources map[string]gate.Labels
 	freezes   []gate.FreezeRecord // by reference and id
 	tracks    map[gate.Name]gate.TrackRecord
+	builds    map[gate.Name]uint64
 	spans     []gate.Span
 
 	// Of the command being applied:
@@ -56,7 +57,7 @@ type kept struct {
 func newModel() *model {
 	return &model{
 		replies: map[uint64]*replies{}, endings: map[gate.Name][]gate.Ending{}, resources: map[string]gate.Labels{},
-		tracks: map[gate.Name]gate.TrackRecord{},
+		tracks: map[gate.Name]gate.TrackRecord{}, builds: map[gate.Name]uint64{},
 	}
 }
 
@@ -209,6 +210,9 @@ func (m *model) perform(cmd *gate.Command) gate.Result {
 		return m.setFreeze(op)
 	case *gate.Unfreeze:
 		return m.unfreeze(op)
+	case *gate.ResetBuildNumber:
+		defer delete(m.builds, op.Name)
+		return gate.Result{Code: gate.BuildNumberReset, BuildNumber: m.builds[op.Name]}
 	case *gate.SetResource:
 		return m.setResource(op)
 	case *gate.OpenSession:

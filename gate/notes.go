@@ -21,6 +21,8 @@ type Note struct {
 	Resource *Resource
 	// Expect is that of a resource that was set.
 	Expect time.Duration
+	// Build is what a reset has removed.
+	Build *BuildRecord
 }
 
 // NoteTransfer records that leadership went to a member on request. It changes nothing in the table. Only

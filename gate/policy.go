@@ -209,12 +209,12 @@ func (s *state) checkAcquire(cmd *Command, op *Acquire) (refusal Result, ok bool
 // isRepeat reports whether the run holds all that it asks for, in the session that it asks for.
 func (s *state) isRepeat(cmd *Command, op *Acquire) bool {
 	r, _ := s.newRequest(cmd, op)
-	if r == nil {
+	if r == nil || s.builds.isRaisedBy(r) {
 		return false
 	}
-	c, session := s.claimOf(r), r.holdSession()
+	c := s.claimOf(r)
 	if op.TTL > 0 && !op.Persistent {
 		return c.held() && s.privateOf(r.Owner(), c.Wants) != nil
 	}
-	return c.held() && (session.IsZero() || !slices.ContainsFunc(c.own, func(h *Hold) bool { return h.Session != session }))
+	return c.held() && !slices.ContainsFunc(c.own, func(h *Hold) bool { return s.moves(r, h) })
 }

@@ -11,12 +11,15 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	if cmd.Seq != 0 && t.repliesOf(cmd.Session.Number) >= MaxReplies {
 		return Result{Code: Overloaded, Run: r.Run}
 	}
+	var overtaken *Request
 	switch waiting := t.requestOf(r.Owner()); {
 	case waiting == nil:
-	case r.mayJoin(waiting):
+	case t.mayJoin(r, waiting):
 		return t.rejoin(cmd, op, waiting)
 	case t.isDisowned(waiting.Session):
 		t.expireRequest(waiting)
+	case r.hasThrough() && t.wouldReplace(r, waiting):
+		overtaken = waiting
 	default:
 		return Result{Code: AlreadyWaiting, Run: r.Run, Request: waiting.Number}
 	}
@@ -33,6 +36,9 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	}
 	if ok := t.enterSession(op, r); !ok {
 		return Result{Code: Overloaded, Run: r.Run}
+	}
+	if overtaken != nil {
+		t.replaceRequest(overtaken, r)
 	}
 	r.Number, r.At = t.nextNumber(), t.now
 	if r.canBeParked() && t.has(laterBookingsStayInService) {
@@ -52,12 +58,6 @@ func (t *Table) enqueue(cmd *Command, op *Acquire, r *Request, c claim) Result {
 	t.requestEvent(EventQueued, r)
 	t.timer(RequestWait, r.Number, r.Wait)
 	return t.queuedResult(r)
-}
-
-// mayJoin reports whether the request asks for the same as the one that its run waits with.
-func (r *Request) mayJoin(waiting *Request) bool {
-	return slices.Equal(r.Wants, waiting.Wants) && r.Limit == waiting.Limit && r.Latest == waiting.Latest &&
-		r.MinHold == waiting.MinHold && r.withoutOuter() == waiting.withoutOuter() && r.Extend == waiting.Extend
 }
 
 // shortened cuts the middle out of a cycle of more than MaxListed runs.
@@ -133,7 +133,11 @@ func (t *Table) since(at Wall) time.Duration {
 }
 
 // grantRequest ends a request by the grant of wants, which are all or some of its own, and returns its result.
+// It refuses the request instead if its build has become outdated while it waited.
 func (t *Table) grantRequest(r *Request, wants []Want) Result {
+	if t.builds.isOutdated(r) {
+		return t.refuseOutdated(r)
+	}
 	t.dropRequest(r)
 	t.caller, t.byClient = r.Caller, true
 	for _, w := range r.Wants {

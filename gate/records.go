@@ -39,7 +39,7 @@ type Hold struct {
 	Attributes
 	// Keep is nil unless the hold was kept or, while it has a session, is going to be: see keep.go.
 	Keep *Keep
-	// Unrepaired is nil unless the hold has a session, and has taken over one that was kept after a failure.
+	// Unrepaired is nil unless the hold has taken over one that was kept after a failure.
 	Unrepaired *Unrepaired
 	// sum is the hash of all other fields, once the hold is in a table.
 	sum uint64
@@ -95,6 +95,8 @@ type Request struct {
 	PromotedBy *Breaker
 	// RemovedBy is nil while the request is in the queue: see removal.go.
 	RemovedBy *Breaker
+	// Replaced says that another acquire of its run has removed the request: see repeats.go.
+	Replaced bool
 	// Nesting is zero unless the request has an Outer.
 	Nesting Nesting
 	// opensSession says that the request is still to get a private session. It is false in a table.

@@ -14,25 +14,33 @@ func (t *Table) remove(op *Break) Result {
 	if r.Any > 0 && t.has(poolRemovalNeedsAllNames) && t.unbreakable(t.caller.User, r.Wants) != nil {
 		return Result{Code: Forbidden, Request: r.Number}
 	}
-	t.budget.chargeRequest(r)
 	t.note(Note{Kind: "request_removed", Request: r, Reason: op.Reason})
 	removed := *r
 	removed.RemovedBy = &Breaker{Reason: op.Reason, Caller: t.caller, Client: op.Client}
-	t.dequeue(r, removed.RemovedBy)
-	result, session := t.removedResult(&removed), t.session(r.Session)
+	t.takeOut(r, &removed, removed.RemovedBy)
+	t.endIfIdle(r.Session)
+	return Result{Code: Broken, Run: r.Run, Session: r.Session, Grants: []Grant{{Name: op.Name}}}
+}
+
+// takeOut ends r, and tells its callers what its copy, removed, says about the cause. operator may be nil.
+func (t *Table) takeOut(r, removed *Request, operator *Breaker) {
+	t.budget.chargeRequest(r)
+	t.dequeue(r, operator)
+	result, session := t.removedResult(removed), t.session(r.Session)
 	remembers := len(r.Joins) == 0 && session != nil && t.has(removalsAreRemembered)
 	if remembers {
 		result.Request, removed.Wait = r.Number, session.TTL
 	}
 	t.settle(r, result, result)
 	if remembers {
-		t.rememberRemoval(&removed)
+		t.rememberRemoval(removed)
 	}
-	t.endIfIdle(r.Session)
-	return Result{Code: Broken, Run: r.Run, Session: r.Session, Grants: []Grant{{Name: op.Name}}}
 }
 
 func (t *Table) removedResult(r *Request) Result {
+	if r.Replaced {
+		return Result{Code: Superseded, Run: r.Run, SupersededBy: r.Run, Removed: true}
+	}
 	return Result{
 		Code: Occupied, Run: r.Run, Session: r.Session, Limit: r.Limit, Waited: t.since(r.At),
 		Withdrawn: true, Removed: true, Reason: r.RemovedBy.Reason,
@@ -57,7 +65,7 @@ func (t *Table) tellRemoval(cmd *Command, op *Acquire, asked *Request) (result R
 		return Result{}, false
 	}
 	r, found := t.removalsByRun.Get(asked.Owner())
-	if !found || !asked.mayJoin(r) || op.TTL == 0 && cmd.Session != r.Session || op.Resume != 0 && op.Resume != r.Number {
+	if !found || !t.mayJoin(asked, r) || op.TTL == 0 && cmd.Session != r.Session || op.Resume != 0 && op.Resume != r.Number {
 		return Result{}, false
 	}
 	t.forgetRemoval(r)

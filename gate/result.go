@@ -57,7 +57,8 @@ const (
 	// Done: an admin's command was applied. A Thaw has ended Count sessions, and grants begin within Wait.
 	// A SetResource has changed Count resources.
 	Done Code = 24
-	// Superseded: a newer request of the run SupersededBy has ended this one (rule 19).
+	// Superseded: a newer request of the run SupersededBy has ended this one (rules 6 and 19). Without
+	// SupersededBy, the name was granted with the higher BuildNumber (rule 31).
 	Superseded Code = 25
 	// Promoted: the request of Run now waits at Position.
 	Promoted Code = 26
@@ -75,6 +76,10 @@ const (
 	TooManyFreezes Code = 32
 	// LabelsDoNotFit: a merge would leave more than MaxLabels, or two that are the same variable; nothing changed.
 	LabelsDoNotFit Code = 33
+	// BuildNumberReset: the name has forgotten BuildNumber, which is zero if it had none.
+	BuildNumberReset Code = 34
+	// TooManyBuildNumbers: MaxBuildRecords or its share is reached; nothing changed.
+	TooManyBuildNumbers Code = 35
 )
 
 // Result is the answer to one command. Which fields are set depends on Code.
@@ -116,8 +121,8 @@ type Result struct {
 	// More says that the command is not finished: there was too much to end, or earlier commands have
 	// spent the entry's search budget. Whoever sent it must send it again, until More is false.
 	More bool
-	// Removed says that a Break has taken an Occupied request out of the queue, and Reason why. Request
-	// is then set if the table remembers the removal: see removal.go.
+	// Removed says that a Break has taken an Occupied request out of the queue, and Reason why, or that its own run
+	// has replaced a Superseded one. Request is then set if the table remembers the removal: see removal.go.
 	Removed bool
 	Reason  string
 	// Kept says that a release has left a hold behind (rule 24).
@@ -128,6 +133,8 @@ type Result struct {
 	Values Labels
 	// Freezes are those that a SetFreeze or an Unfreeze has found.
 	Freezes []FreezeRecord
+	// BuildNumber is that of the request or the grant that has superseded this one, or the one that was reset.
+	BuildNumber uint64
 }
 
 // Grant is one name that a command granted, released or broke.

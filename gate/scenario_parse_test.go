@@ -123,6 +123,9 @@ func (s *scenario) parseOp(verb string, p *parsed) error {
 		name, _, err := parseName(p.plain[0])
 		p.cmd.Op = &gate.Unfreeze{Name: name, ID: p.options["id"], All: p.options["all"] != ""}
 		return err
+	case "reset":
+		p.cmd.Op = &gate.ResetBuildNumber{Name: reference(p.plain[0])}
+		return nil
 	case "release-run":
 		p.cmd.Op = &gate.ReleaseRun{Run: p.plain[0]}
 		return nil
@@ -185,6 +188,9 @@ func (s *scenario) parseAcquire(p *parsed) error {
 	}
 	if where, selects := p.options["where"]; selects {
 		op.Select = selectorOf(commaList(where)...)
+	}
+	if op.BuildNumber, err = p.number("build"); err != nil {
+		return err
 	}
 	if op.Resume, err = p.number("resume"); err != nil {
 		return err

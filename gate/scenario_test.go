@@ -24,7 +24,8 @@ import (
 //	acquire RUN NAME... [limit=N] [any=N] [latest=yes] [min_hold=10s | hold_for=1h] [wait=20s]
 //		[session=S | ttl=10s [as=S]] [seq=N] [acked=N] [done=N,N] [resume=N]
 //		[persistent=yes] [first=yes] [through=NAME,NAME] [keep_on_failure=4h] [extend=yes] [where=K=V,K!=V]
-//		[outer=RUN] [until_success=yes]
+//		[outer=RUN] [until_success=yes] [build=N]
+//	reset NAME
 //	freeze NAME [id=ID] [for=1h]           unfreeze NAME [id=ID | all=yes]
 //	resource NAME [labels=K=V,K=V | remove=yes]
 //	release RUN NAME[@TOKEN]... [failure=WORD] [no_keep=yes] [unfinished=yes] [close=yes] [session=S ...]

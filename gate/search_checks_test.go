@@ -26,6 +26,10 @@ func (w *world) askedAgainNote() string {
 	return textIf(w.askedAgain, " (a run has asked again while it waited)")
 }
 
+func (w *world) movedNote() string {
+	return textIf(w.hasChangedThrough, " (a running job was restarted with another through)")
+}
+
 func (j *job) noSessionNote() string { return textIf(j.has(optBare), " (no session)") }
 
 // checkState runs after each move.
@@ -64,19 +68,6 @@ func (w *world) checkStart(j *job, result gate.Result) {
 	isNewGrant := result.Code == gate.Acquired && !result.Reentrant
 	if isNewGrant || result.Code == gate.Queued {
 		w.checkLatest(j, isNewGrant)
-	}
-}
-
-// checkLatest checks rule 19.
-func (w *world) checkLatest(newer *job, isGranted bool) {
-	for _, older := range w.jobs {
-		if !newer.has(optLatest) || !older.has(optLatest) || !older.isWaiting() || older.run == newer.run {
-			continue
-		}
-		wantsTheSame := slices.Equal(older.wants(), newer.wants()) && older.has(optSelect) == newer.has(optSelect)
-		if wantsTheSame && w.users[older.run] == w.users[newer.run] {
-			w.report("latest: the older job still waits" + textIf(isGranted, " (the newer one did not wait)"))
-		}
 	}
 }
 
@@ -174,7 +165,7 @@ func (w *world) failuresInTheWay(j *job, want gate.Want) (list []*gate.Hold) {
 func (w *world) checkPassedFailures(j *job, want gate.Want) {
 	for _, h := range w.failuresInTheWay(j, want) {
 		if !j.through.contains(indexOfName(h.Name)) {
-			w.report("kept: a job gets in without naming it" + w.askedAgainNote())
+			w.report("kept: a job gets in without naming it" + cmp.Or(w.movedNote(), w.askedAgainNote()))
 		} else if w.users[j.run] != userOps {
 			isOwnTree := h.Scope == gate.Tree && h.User == searchUsers[w.users[j.run]]
 			w.report("kept: a job gets in without the rule break" + textIf(isOwnTree, " (its user's tree)"))

@@ -134,6 +134,8 @@ type job struct {
 	session gate.SessionID
 	// request is zero unless the job waits.
 	request uint64
+	// hasJoined says that an earlier job of its run has made that request.
+	hasJoined bool
 	// beliefs stays empty for a person, who does no work under the hold.
 	beliefs beliefs
 }
@@ -175,6 +177,7 @@ func (j *job) command() *gate.Command {
 func (j *job) acquire() *gate.Acquire {
 	op := &gate.Acquire{Run: j.run.id(), Wants: j.wants(), Reason: "r", Nonce: 7}
 	op.Outer = j.outer.id()
+	op.BuildNumber = j.build()
 	op.Latest = j.has(optLatest)
 	op.Extend = j.has(optExtend)
 	op.First = j.has(optFirst)

@@ -66,6 +66,10 @@ func (w *world) keyUnder(rename renaming, holds []*gate.Hold, queue []*gate.Requ
 	}
 	freezes := mixWords(packBools(w.frozen[:]...)) // a scope with freezes is not symmetric
 	key := stateKey{whole: freezes + packBools(w.askedAgain), table: freezes}
+	for n, build := range w.builds {
+		key.whole += mixWords(rename[n], build)
+		key.table += mixWords(rename[n], build)
+	}
 	for _, h := range holds {
 		run, n := indexOfRun(h.Run), indexOfName(h.Name)
 		runs[run].holds += keyOfHold(h, rename)

@@ -34,8 +34,9 @@ const (
 	moveNarrow     moveKind = "downgrade to node"
 
 	// These act on a name.
-	moveFreeze   moveKind = "freeze"
-	moveUnfreeze moveKind = "unfreeze"
+	moveFreeze     moveKind = "freeze"
+	moveUnfreeze   moveKind = "unfreeze"
+	moveResetBuild moveKind = "reset the build number"
 )
 
 type move struct {
@@ -92,7 +93,7 @@ func (p movePath) String() string {
 
 // moves returns everything that can happen next within the scope.
 func (w *world) moves(s *searchScope) []move {
-	return slices.Concat(w.holdMoves(s), w.jobMoves(s), w.freezeMoves(s), w.startMoves(s))
+	return slices.Concat(w.holdMoves(s), w.jobMoves(s), w.freezeMoves(s), w.resetMoves(), w.startMoves(s))
 }
 
 func (w *world) holdMoves(s *searchScope) (list []move) {

@@ -1,6 +1,7 @@
 package gate_test
 
 import (
+	"cmp"
 	"slices"
 
 	"lockd/gate"
@@ -13,7 +14,7 @@ func (w *world) checkWaiters() {
 	holds := w.holds()
 	for _, j := range w.jobs {
 		if j.isWaiting() && w.isGrantable(&j, holds, w.jobs) {
-			w.report("progress: a job waits, and nothing conflicts" + w.askedAgainNote())
+			w.report("progress: a job waits, and nothing conflicts" + cmp.Or(w.movedNote(), w.askedAgainNote()))
 		}
 	}
 }

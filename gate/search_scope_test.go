@@ -36,6 +36,9 @@ const (
 	optFor  // the same with hold_for
 	optExtend
 	optBare // a job without a session
+	optBuild1
+	optBuild2
+	optBuild3
 
 	// These allow more moves.
 	withNested
@@ -54,6 +57,7 @@ const (
 	acquireOptions = withNested - 1
 	allOptions     = onlyTwoNames - 1
 	poolOptions    = optAny | optAnyTwo | optSelect
+	buildOptions   = optBuild1 | optBuild2 | optBuild3
 	nameOptions    = optNode | optPair | optBoth | poolOptions
 )
 
@@ -65,6 +69,7 @@ var optionsByWord = map[string]options{
 	"through": optThrough, "thru-own": optThroughOwn, "first": optFirst, "latest": optLatest,
 	"delay": optDelay, "ttl": optTTL, "try": optTry,
 	"hold": optHold, "for": optFor, "extend": optExtend, "bare": optBare,
+	"build1": optBuild1, "build2": optBuild2, "build3": optBuild3,
 
 	"nested": withNested, "freeze": withFreeze, "downgrade": withDowngrade, "break": withBreak,
 	"promote": withPromote, "same": withSameRun, "ci": withCI,
@@ -78,6 +83,7 @@ var optionsByWord = map[string]options{
 var exclusiveOptions = []options{
 	optShared | optLimit,
 	nameOptions,
+	buildOptions,
 	optMinHold | optUntilSuccess,
 	optHold | optFor | optBare | optTTL | optDelay,
 	optHold | optExtend | optBare | optTTL | optDelay,

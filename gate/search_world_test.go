@@ -26,9 +26,13 @@ type world struct {
 	// fences holds the highest fencing tokens that the storage behind each name has seen.
 	fences  [nameCount]slotTokens
 	records [nameCount]gate.TrackRecord
+	// builds holds the highest build number that a job was granted since the last reset.
+	builds [nameCount]uint64
 
 	// askedAgain is set from when a waiting run starts another job until the queue is empty.
 	askedAgain bool
+	// hasChangedThrough is set once a job has taken a hold from a job of its run that passed other names.
+	hasChangedThrough bool
 	// isPruned is set when two commands share a session. The search cannot follow their beliefs then.
 	isPruned bool
 }
@@ -82,6 +86,9 @@ func (w *world) do(m move) {
 	case moveUnfreeze:
 		w.frozen[m.name] = false
 		w.operate(&gate.Unfreeze{Name: name})
+	case moveResetBuild:
+		w.builds[m.name] = 0
+		w.operate(&gate.ResetBuildNumber{Name: name})
 	default:
 		panic("the search cannot make the move " + m.kind)
 	}
@@ -136,7 +143,10 @@ func (w *world) deliver(j *job, result gate.Result) {
 	case gate.Queued:
 		j.request = result.Request
 		j.session = cmp.Or(j.session, result.Session)
+	case gate.Superseded:
+		w.checkSuperseded(j, result)
 	case gate.Acquired:
+		w.checkBuild(j)
 		if j.has(optTTL) {
 			j.session = result.Session
 		}
@@ -166,6 +176,7 @@ func (w *world) believe(j *job, b belief) {
 		}
 		if j.isLeased() {
 			earlier.beliefs[n] = belief{}
+			w.hasChangedThrough = w.hasChangedThrough || earlier.through != j.through
 		} else {
 			earlier.beliefs[n] = b
 			j.beliefs[n] = belief{}
@@ -238,6 +249,7 @@ func (w *world) join(j *job, request uint64) {
 			continue
 		}
 		earlier.request, earlier.session = 0, gate.SessionID{}
+		j.hasJoined = true
 		j.outer, j.around, j.through = earlier.outer, earlier.around, earlier.through
 		if earlier.isLeased() && !j.isLeased() {
 			w.isPruned = true // the job would run in a person's session

@@ -40,6 +40,8 @@ type Span struct {
 	// At is the beginning of the span. Waited is how long the request of a hold waited before it.
 	At     Wall
 	Waited time.Duration
+	// BuildNumber is that of the hold or request, or zero.
+	BuildNumber uint64
 
 	// All fields below are zero while the span goes on. Order counts the spans that have ended.
 	Order   uint64
@@ -62,7 +64,7 @@ func withoutAddress(c *Client) Client {
 func (h *Hold) span() Span {
 	x := Span{
 		Want: h.strength(), Kind: SpanHold, User: h.User, Run: h.Run, Token: h.Token, Reason: h.Reason,
-		Client: withoutAddress(h.Client), At: h.At, Waited: h.Waited,
+		Client: withoutAddress(h.Client), At: h.At, Waited: h.Waited, BuildNumber: h.BuildNumber,
 	}
 	switch {
 	case h.IsKept():
@@ -76,7 +78,7 @@ func (h *Hold) span() Span {
 func (r *Request) span(w Want) Span {
 	return Span{
 		Want: w, Kind: SpanWait, User: r.Caller.User, Run: r.Run, Reason: r.Reason, Client: withoutAddress(r.Client),
-		At: r.At,
+		At: r.At, BuildNumber: r.BuildNumber,
 	}
 }
 
@@ -145,9 +147,19 @@ func (*TrimHistory) isOp() {}
 
 func (t *Table) trimHistory(op *TrimHistory) {
 	t.spans.Trim(int(min(op.Bytes, MaxSpanBytes)))
-	for t.evictionQueues[endedWell].Len() > int(min(op.Names, MaxHistories)) {
-		t.dropOldestHistory(endedWell)
+	for _, queue := range t.trimmedQueues() {
+		for t.evictionQueues[queue].Len() > int(min(op.Names, MaxHistories)) {
+			t.dropOldestHistory(queue)
+		}
 	}
+}
+
+// trimmedQueues returns the indexes of the eviction queues that TrimHistory shortens.
+func (s *state) trimmedQueues() []int {
+	if s.has(badEndingsAreTrimmed) {
+		return []int{endedWell, endedBadly}
+	}
+	return []int{endedWell}
 }
 
 // beginHistory notes that spans which have ended before now may be missing.
@@ -157,13 +169,22 @@ func (t *Table) beginHistory() {
 	}
 }
 
+// hasBuildNumber is a bit in the first number of an encoded span.
+const hasBuildNumber = 1 << 10
+
 // appendBody encodes all but the name, the order and the time of the end. Snapshots contain these bytes.
 func (x *Span) appendBody(b []byte) []byte {
-	b = archive.AppendNumber(b,
-		uint64(x.Kind)|uint64(x.Mode)<<3|uint64(x.Scope)<<4|uint64(x.End)<<5|uint64(x.Verdict)<<8)
+	small := uint64(x.Kind) | uint64(x.Mode)<<3 | uint64(x.Scope)<<4 | uint64(x.End)<<5 | uint64(x.Verdict)<<8
+	if x.BuildNumber != 0 {
+		small |= hasBuildNumber
+	}
+	b = archive.AppendNumber(b, small)
 	b = archive.AppendNumber(b, uint64(x.EndedAt-x.At))
 	b = archive.AppendNumber(b, uint64(x.Waited.Milliseconds()))
 	b = archive.AppendNumber(b, x.Token)
+	if x.BuildNumber != 0 {
+		b = archive.AppendNumber(b, x.BuildNumber)
+	}
 	b = archive.AppendText(b, x.User)
 	b = archive.AppendText(b, x.Run)
 	b = archive.AppendText(b, x.Reason)
@@ -190,10 +211,14 @@ func readSpanHead(kind Kind, e archive.Entry) (Span, archive.Reader) {
 	small, length := r.Number(), Wall(r.Number())
 	waited := time.Duration(r.Number()) * time.Millisecond
 	token := r.Number()
+	var build uint64
+	if small&hasBuildNumber != 0 {
+		build = r.Number()
+	}
 	return Span{
 		Want: Want{Name: Name{kind, string(e.Name)}, Mode: Mode(small >> 3 & 1), Scope: Scope(small >> 4 & 1)},
 		Kind: SpanKind(small & 7), End: End(small >> 5 & 7), Verdict: Verdict(small >> 8 & 3),
-		Order: e.Order, At: Wall(e.At) - length, EndedAt: Wall(e.At), Waited: waited, Token: token,
+		Order: e.Order, At: Wall(e.At) - length, EndedAt: Wall(e.At), Waited: waited, Token: token, BuildNumber: build,
 	}, r
 }
 

@@ -133,13 +133,14 @@ func (s *state) withArchivedEndings(n Name, endings []*Ending) []*Ending {
 func (x *Span) ending() *Ending {
 	h := &Hold{
 		Name: x.Name, Mode: x.Mode, Scope: x.Scope, User: x.User, Run: x.Run, Token: x.Token, At: x.At,
-		Waited: x.Waited, Reason: x.Reason, Client: &x.Client,
+		Waited: x.Waited, Reason: x.Reason, Client: &x.Client, Attributes: Attributes{BuildNumber: x.BuildNumber},
 	}
 	return &Ending{Hold: h, End: x.End, EndedAt: x.EndedAt, By: x.By, Failure: x.Failure}
 }
 
 // HistorySize returns what TrimHistory can shorten: the memory of the long history, and the names whose last
-// endings are kept although they ended well. Both are zero below its level.
+// endings are kept. Names that ended well and badly are counted apart, and names is the larger count. Both results
+// are zero below its level.
 //
 //go:noinline
 func (v *View) HistorySize() (bytes, names int) {
@@ -147,7 +148,10 @@ func (v *View) HistorySize() (bytes, names int) {
 	if !s.has(spansAreArchived) {
 		return 0, 0
 	}
-	return s.spans.Bytes(), s.evictionQueues[endedWell].Len()
+	for _, queue := range s.trimmedQueues() {
+		names = max(names, s.evictionQueues[queue].Len())
+	}
+	return s.spans.Bytes(), names
 }
 
 // AllSpanChunks yields the long history for Loader.SpanChunk.

@@ -38,6 +38,8 @@ type state struct {
 	// smallPool is maxSmallPool except in tests.
 	smallPool int
 	freezes   freezeIndex
+	// builds has a hash of its own.
+	builds buildIndex
 
 	holdsByRun     index[runKey, runEntry, *Hold]
 	holdsBySession index[sessionKey, sessionEntry, *Hold]
@@ -184,6 +186,7 @@ func newState() state {
 		smallPool:         maxSmallPool,
 		privileged:        cowtree.New(epoch, byNumber),
 		freezes:           newFreezeIndex(epoch),
+		builds:            newBuildIndex(epoch),
 		nested:            cowtree.New(epoch, requestsOfOuterRun),
 		slots:             cowtree.New(epoch, bySlot),
 		windows:           cowtree.New(epoch, byToken),

@@ -77,6 +77,8 @@ func (t *Table) do(cmd *Command) Result {
 		return t.setFreeze(op)
 	case *Unfreeze:
 		return t.unfreeze(op)
+	case *ResetBuildNumber:
+		return t.resetBuildNumber(op)
 	case *SetResource:
 		return t.setResource(op)
 	case *OpenSession:

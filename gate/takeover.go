@@ -17,6 +17,14 @@ func (r *Request) takesOver(own *Hold) bool {
 	return own.isPersistent() && r.isForSession()
 }
 
+// moves reports whether granting r hands own, a hold of its run, to a new job, which needs a new token.
+func (s *state) moves(r *Request, own *Hold) bool {
+	if session := r.holdSession(); !session.IsZero() {
+		return session != own.Session
+	}
+	return r.takesOver(own) && s.has(retryNeedsNoSession)
+}
+
 // isBarred reports whether the request cannot take over own now.
 func (s *state) isBarred(r *Request, own *Hold) bool {
 	if !r.takesOver(own) || !s.has(takeoverWaits) {

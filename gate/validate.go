@@ -87,6 +87,8 @@ func (c *Command) validateOp() error {
 		return op.validate()
 	case *Unfreeze:
 		return op.validate()
+	case *ResetBuildNumber:
+		return op.validate()
 	case *SetResource:
 		return op.validate()
 	case *OpenSession:
@@ -108,7 +110,7 @@ func (c *Command) validateOp() error {
 
 func (op *Acquire) validate() error {
 	err := cmp.Or(CheckRun(op.Run), validateNames(op.Wants, func(w *Want) Name { return w.Name }),
-		validateDuration("wait", op.Wait, 0, MaxWait), validateDuration("min hold", op.MinHold, 0, MaxWindow),
+		validateDuration("wait", op.Wait, 0, MaxLongWait), validateDuration("min hold", op.MinHold, 0, MaxWindow),
 		validateText("reason", op.Reason, MaxReasonBytes), op.Client.validate())
 	if err == nil && op.TTL != 0 {
 		err = validateDuration("TTL", op.TTL, MinTTL, MaxTTL)

@@ -85,7 +85,7 @@ func TestCommandsThatTheTableCannotRelyOnAreInvalid(t *testing.T) {
 		"limit of a reference":  acquire(func(op *gate.Acquire) { op.Limit = 2 }),
 		"limit":                 acquire(func(op *gate.Acquire) { op.Wants, op.Limit = wants(keyName("k")), gate.MaxLimit+1 }),
 		"negative wait":         acquire(func(op *gate.Acquire) { op.Wait = -1 }),
-		"long wait":             acquire(func(op *gate.Acquire) { op.Wait = gate.MaxWait + 1 }),
+		"long wait":             acquire(func(op *gate.Acquire) { op.Wait = gate.MaxLongWait + 1 }),
 		"short TTL":             acquire(func(op *gate.Acquire) { op.TTL = 1 }),
 		"negative TTL":          acquire(func(op *gate.Acquire) { op.TTL = -1 }),
 		"long reason":           acquire(func(op *gate.Acquire) { op.Reason = strings.Repeat("x", gate.MaxReasonBytes+1) }),

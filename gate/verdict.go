@@ -18,6 +18,9 @@ func (h *Hold) isJob() bool { return !h.Session.IsZero() && (h.Mode == Exclusive
 // worksBesideFailure reports whether h has passed a failure that is kept on its own name. That is a person's look or
 // repair, and not the name's work.
 func (s *state) worksBesideFailure(h *Hold) bool {
+	if h.Limit > 0 && s.has(slotsAreNoRepairs) {
+		return false
+	}
 	isKeptHere := func(other *Hold) bool { return other.Name == h.Name && other.isKeptFailure() }
 	return h.Through != "" && slices.ContainsFunc(s.holdsCovering(h.Name), isKeptHere)
 }

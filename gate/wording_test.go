@@ -35,6 +35,8 @@ func commandText(cmd *gate.Command) string {
 		w.add("unfreeze %s", op.Name)
 		w.some("id", op.ID)
 		w.some("all", op.All)
+	case *gate.ResetBuildNumber:
+		w.add("reset %s", op.Name)
 	case *gate.Promote:
 		w.add("promote %s request=%d", nameWord(op.Name), op.Request)
 	case *gate.Downgrade:
@@ -82,6 +84,7 @@ func (w *lines) acquire(op *gate.Acquire) {
 	w.some("hold_for", op.HoldFor)
 	w.some("first", op.First)
 	w.some("through", strings.Join(slices.Collect(op.AllThrough), ","))
+	w.some("build", op.BuildNumber)
 	w.some("outer", op.Outer)
 	w.some("until_success", op.UntilSuccess)
 	w.some("keep_on_failure", op.KeepOnFailure)
@@ -145,6 +148,7 @@ var codeWords = [...]string{
 	gate.SessionClosed: "closed", gate.RunReleased: "released", gate.TermStarted: "started", gate.Expired: "expired",
 	gate.Superseded: "superseded", gate.Promoted: "promoted", gate.Done: "done", gate.NoMatch: "no_match",
 	gate.FreezeSet: "frozen", gate.Unfrozen: "unfrozen", gate.SeveralFreezes: "several_freezes",
+	gate.BuildNumberReset: "reset",
 }
 
 // resultText writes what a scenario says of a result.
@@ -193,7 +197,10 @@ func resultText(r gate.Result) string {
 	case gate.NoMatch:
 		w.add("%d match, values [%s]", r.Count, pairsText(r.Values))
 	case gate.Superseded:
-		w.add("by %s", r.SupersededBy)
+		w.add("%s", strings.TrimSpace("by "+r.SupersededBy))
+		w.some("build", r.BuildNumber)
+	case gate.BuildNumberReset:
+		w.some("build", r.BuildNumber)
 	case gate.Deadlock:
 		w.add("%s", strings.Join(r.Cycle, ">"))
 	case gate.LimitMismatch:

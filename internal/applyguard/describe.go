@@ -68,6 +68,8 @@ func describeCommand(encoded []byte) string {
 		text += names(op.Name, 1)
 	case *gate.Unfreeze:
 		text += names(op.Name, 1)
+	case *gate.ResetBuildNumber:
+		text += names(op.Name, 1)
 	case *gate.SetResource:
 		text += names(op.Name, 1)
 	}

@@ -40,6 +40,7 @@ var workloads = []workload{
 	{"largest-lab", 3, largestLab},
 	{"deep-freeze", 4, deepFreeze},
 	{"long-history", 4, longHistory},
+	{"outdated-builds", 5, outdatedBuilds},
 }
 
 func workloadsOf(level uint32) []workload {
@@ -137,4 +138,19 @@ func largestLab(l *log) {
 		l.holdAll("holder", []gate.Want{w})
 		l.entry(selecting("holder", "os=spare"))
 	}
+}
+
+// outdatedBuilds has more builds refused in their turn than one entry has steps for.
+func outdatedBuilds(l *log) {
+	session, shop := l.openSession(), []gate.Want{{Name: ref("shop")}}
+	l.holdAll("keeper", shop)
+	const builds = 3 * gate.MaxSteps
+	for n := builds; n > 0; n-- {
+		op := &gate.Acquire{Run: fmt.Sprint("build", n), Wants: shop, Wait: gate.MaxLongWait}
+		op.BuildNumber = uint64(n)
+		l.entry(&gate.Command{Session: session, Op: op})
+	}
+	l.do(&gate.ReleaseRun{Run: "keeper"})
+	l.do(&gate.ReleaseRun{Run: fmt.Sprint("build", builds)})
+	l.do(&gate.ResetBuildNumber{Name: shop[0].Name})
 }
