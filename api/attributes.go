@@ -1,8 +1,8 @@
 package api
 
 // Attributes are fields of a LockAcquire that come back, as they were sent, in its waiting request, its
-// grants and its holds. Any and HoldFor need level 2, AlsoThrough, OuterRunID and UntilSuccess level 4, the
-// others level 3.
+// grants and its holds. Any and HoldFor need level 2, AlsoThrough, OuterRunID and UntilSuccess level 4,
+// BuildNumber level 5, and the others level 3.
 type Attributes struct {
 	// Any makes the references a pool. The run gets that many of them, and the answer says which.
 	Any uint32 `json:"any,omitzero"`
@@ -25,6 +25,9 @@ type Attributes struct {
 	OuterRunID string `json:"outer_run_id,omitzero"`
 	// UntilSuccess leaves the window of MinHold only after a success. It needs MinHold, and a hold in a session.
 	UntilSuccess bool `json:"until_success,omitzero"`
+	// BuildNumber has the request refused as superseded if the reference was granted with a higher one. It is for one
+	// exclusive reference, in a session.
+	BuildNumber uint64 `json:"build_number,omitzero"`
 }
 
 // AllThrough returns Through and AlsoThrough as one list.

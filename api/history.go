@@ -29,9 +29,10 @@ type Ending struct {
 	AcquiredAt time.Time `json:"acquired_at"`
 	EndedAt    time.Time `json:"ended_at"`
 	HeldMS     int64     `json:"held_ms"`
-	// Reason and Client come from the acquire.
-	Reason string  `json:"reason,omitzero"`
-	Client *Client `json:"client,omitzero"`
+	// Reason, Client and BuildNumber come from the acquire.
+	Reason      string  `json:"reason,omitzero"`
+	Client      *Client `json:"client,omitzero"`
+	BuildNumber uint64  `json:"build_number,omitzero"`
 	// By says who broke the hold, or with WasReleased who lifted it. It is nil otherwise.
 	By *BrokenBy `json:"by,omitzero"`
 	// Failure is absent unless the work under the hold has failed.

@@ -166,6 +166,8 @@ type LockState struct {
 	WaitingAbove []NamedWait `json:"waiting_above,omitzero"`
 	// Limit is the lowest of the holders' limits. It is absent if none has one.
 	Limit uint32 `json:"limit,omitzero"`
+	// BuildNumber is the highest that was granted since the last reset.
+	BuildNumber uint64 `json:"build_number,omitzero"`
 	// Freezes are the first on the reference and above it. The last of CoveredBy then stands for the first of them.
 	Freezes []Freeze `json:"freezes,omitzero"`
 }

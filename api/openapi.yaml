@@ -360,6 +360,32 @@ paths:
         "429": {$ref: '#/components/responses/Overloaded'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
+  /v1/locks/reset-build-number:
+    post:
+      tags: [locks]
+      operationId: resetBuildNumber
+      summary: Let a reference accept lower build numbers again
+      description: For a counter that has restarted. Requires break permission and level 5.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/BuildNumberReset'}
+      responses:
+        "200":
+          description: The number that was removed.
+          headers: *headers
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BuildNumberRemoved'}
+        "400": {$ref: '#/components/responses/InvalidRequest'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "415": {$ref: '#/components/responses/UnsupportedMediaType'}
+        "429": {$ref: '#/components/responses/Overloaded'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v1/promote:
     post:
       tags: [locks]
@@ -2106,7 +2132,7 @@ components:
             x-go-type: Problem
             allOf:
               - {$ref: '#/components/schemas/Problem'}
-              - {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, stale_request, seq_reused]}}}
+              - {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, too_many_build_numbers, stale_request, seq_reused]}}}
     TooOld:
       description: 'too_old: the events asked for are gone'
       headers: *headers
@@ -2225,7 +2251,7 @@ components:
         end: {type: string, enum: [expired, broken]}
     Attributes:
       type: object
-      description: Fields of an acquire of references that come back in its request, grants and holds. any and hold_for need level 2, also_through, outer_run_id and until_success level 4, the others level 3
+      description: Fields of an acquire of references that come back in its request, grants and holds. any and hold_for need level 2, also_through, outer_run_id and until_success level 4, build_number level 5, the others level 3
       properties:
         any: {type: integer, minimum: 1, maximum: 64, description: 'Makes the references a pool, of which the run gets this many'}
         hold_for: {$ref: '#/components/schemas/Duration', description: 'From 1s to 8760h. A persistent hold ends by itself this long after its grant. Not with min_hold'}
@@ -2235,6 +2261,7 @@ components:
         also_through: {type: array, maxItems: 15, items: {$ref: '#/components/schemas/Reference'}, description: 'Further references like through, which it needs. In a hold, the two also contain what it has inherited. Reads leave out a reference that covers nothing that you may read'}
         outer_run_id: {$ref: '#/components/schemas/OuterRunId'}
         until_success: {$ref: '#/components/schemas/UntilSuccess'}
+        build_number: {$ref: '#/components/schemas/BuildNumber', description: 'The request is refused as `superseded` if the reference was granted with a higher number. Only for one exclusive reference, in a session'}
     OuterRunId: {type: string, maxLength: 128, description: 'Your run for which this one does a part of the work (rule 28). The request passes the freezes that the outer run would pass, and goes ahead of the requests that wait for its holds. Needs level 4'}
     UntilSuccess: {type: boolean, description: 'Only a success (rule 29) leaves the name blocked for the rest of min_hold. Needs min_hold, a hold in a session, and level 4'}
     First: {type: boolean, description: 'The request goes ahead of all ordinary ones. Needs the rule break, a reason and level 3'}
@@ -2348,6 +2375,18 @@ components:
       properties:
         freeze: {$ref: '#/components/schemas/Freeze'}
         replaced: {type: boolean, description: A freeze with this id stood already}
+    BuildNumber: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991}
+    BuildNumberReset:
+      type: object
+      required: [ref]
+      additionalProperties: false
+      properties:
+        ref: {$ref: '#/components/schemas/Reference'}
+    BuildNumberRemoved:
+      type: object
+      additionalProperties: false
+      properties:
+        build_number: {$ref: '#/components/schemas/BuildNumber', description: Absent if the reference had none}
     FreezeRemove:
       type: object
       required: [ref]
@@ -2481,7 +2520,7 @@ components:
       type: object
       description: |
         Send `session`, or `ttl` to open a session for this acquire alone, but not both. `wait` needs one of them. `poll` limits
-        how long the server holds back one answer, 25s if absent. ttl is from 1s to 24h, wait at most 24h, poll at most 1h.
+        how long the server holds back one answer, 25s if absent. ttl is from 1s to 24h, wait at most 8784h (24h below level 5), poll at most 1h.
       required: [run_id]
       allOf: [{$ref: '#/components/schemas/OnceFields'}]
       not: {anyOf: [{required: [ttl, session]}, {required: [ttl, seq]}]}
@@ -2491,7 +2530,7 @@ components:
         wait: {$ref: '#/components/schemas/Duration', description: 'How long the request may stand in the queue. Without it, the answer to a taken lock is `occupied`'}
         persistent: {type: boolean, description: 'The hold belongs to no session and stays until it is released or broken, or its hold_for is over. session or ttl is then for the waiting request alone.'}
         open: {$ref: '#/components/schemas/SessionOpen', description: 'Opens the session first, if it is only reserved. Needs session, seq and level 3'}
-        latest: {type: boolean, description: 'Once queued, the request ends your older waiting one that said latest and has the same names. That is answered `superseded`. Needs wait, session and seq'}
+        latest: {type: boolean, description: 'Once queued or granted, the request ends your older waiting one that said latest and has the same names. That is answered `superseded`. Needs wait, session and seq'}
         min_hold: {$ref: '#/components/schemas/Duration', description: 'At most 24h. If the hold ends sooner after its first grant, what it held exclusively, or its slot, stays closed to every run for the rest'}
         poll: {$ref: '#/components/schemas/Duration', description: 'After this time the answer is 202. Send the same body again, to any node, to keep your place. Stay below the timeouts of proxies'}
         reason: {$ref: '#/components/schemas/Reason'}
@@ -2734,6 +2773,7 @@ components:
         limit: {type: integer, minimum: 2, description: The lowest limit of the holders. Absent if none has one}
         covered_by: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/NamedHold'}}
         waiting_above: {type: array, maxItems: 10, description: 'The first requests for trees above, without their blockers', items: {$ref: '#/components/schemas/Wait'}}
+        build_number: {$ref: '#/components/schemas/BuildNumber', description: The highest that was granted since the last reset}
         freezes: {type: array, maxItems: 10, items: {$ref: '#/components/schemas/Freeze'}, description: 'The first freezes on the reference and above it, the highest first'}
     LockList:
       type: object
@@ -2801,6 +2841,7 @@ components:
         user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         freeze_id: {$ref: '#/components/schemas/FreezeId'}
+        build_number: {$ref: '#/components/schemas/BuildNumber'}
         token: {$ref: '#/components/schemas/Token'}
         mode: {$ref: '#/components/schemas/Mode'}
         scope: {$ref: '#/components/schemas/Scope'}
@@ -2824,6 +2865,7 @@ components:
       properties:
         key: {type: string, description: Only in a list of breaks or losses}
         ref: {type: string, description: Only in a list of breaks or losses}
+        build_number: {$ref: '#/components/schemas/BuildNumber'}
         user: {$ref: '#/components/schemas/Owner'}
         run_id: {$ref: '#/components/schemas/RunId'}
         token: {$ref: '#/components/schemas/Token'}
@@ -3487,7 +3529,7 @@ components:
         - {if: {properties: {status: {const: 403}}}, then: {properties: {code: {enum: [forbidden]}}}}
         - {if: {properties: {status: {const: 404}}}, then: {properties: {code: {enum: [session_not_found, user_not_found, not_found]}}}}
         - {if: {properties: {status: {const: 405}}}, then: {properties: {code: {enum: [method_not_allowed]}}}}
-        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, stale_request, seq_reused, members_refused, users_refused, upgrade_refused]}}}}
+        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, too_many_build_numbers, stale_request, seq_reused, members_refused, users_refused, upgrade_refused]}}}}
         - {if: {properties: {status: {const: 410}}}, then: {properties: {code: {enum: [too_old]}}}}
         - {if: {properties: {status: {const: 413}}}, then: {properties: {code: {enum: [too_large]}}}}
         - {if: {properties: {status: {const: 415}}}, then: {properties: {code: {enum: [unsupported_media_type]}}}}
@@ -3507,7 +3549,7 @@ components:
         title: {type: string, minLength: 1}
         status: {type: integer, enum: [400, 401, 403, 404, 405, 409, 410, 413, 415, 426, 429, 431, 500, 503]}
         detail: {type: string, minLength: 1, description: What is wrong and what to do about it}
-        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
+        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, too_many_build_numbers, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
         retryable: {type: boolean, description: Whether the same request may succeed if sent again}
         applied: {type: string, enum: ["no", unknown]}
         result: {type: string, enum: [occupied, not_held, deadlock]}
@@ -3529,3 +3571,6 @@ components:
         field: {type: string, description: 'The field that needs that level. Absent if the whole operation does'}
         freezes: {type: array, items: {$ref: '#/components/schemas/Freeze'}, description: 'For several_freezes, the freezes on the reference'}
         superseded_by: {$ref: '#/components/schemas/RunId', description: The run of the newer request}
+        build_number: {$ref: '#/components/schemas/BuildNumber', description: That of the superseded request}
+        ref: {type: string, description: The reference that was granted with a higher build number}
+        superseded_by_build: {$ref: '#/components/schemas/BuildNumber', description: 'That of the newer request or, without superseded_by, the highest that was granted'}

@@ -40,7 +40,7 @@ const (
 	// CodeLimitMismatch: The run already holds the name with a higher limit, or shares it without one.
 	// Release it before you ask for a lower one.
 	CodeLimitMismatch Code = "limit_mismatch"
-	// CodeSuperseded: A newer request with latest has taken the place of this one. Skip the work.
+	// CodeSuperseded: A newer request or a higher build number has taken the place of this one. Skip the work.
 	CodeSuperseded Code = "superseded"
 	// CodeNoMatch: Too few resources meet the conditions. The answer lists values that exist.
 	CodeNoMatch Code = "no_match"
@@ -51,6 +51,8 @@ const (
 	CodeSeveralFreezes Code = "several_freezes"
 	// CodeTooManyFreezes: The reference, the user or the cluster has as many freezes as it may. Remove some.
 	CodeTooManyFreezes Code = "too_many_freezes"
+	// CodeTooManyBuildNumbers: The user or the cluster has too many references with a build number. Reset some.
+	CodeTooManyBuildNumbers Code = "too_many_build_numbers"
 	// CodeStaleRequest: The client has acknowledged the answer to this seq, so the cluster has forgotten
 	// that answer. Use a new number.
 	CodeStaleRequest Code = "stale_request"
@@ -131,6 +133,7 @@ var codes = map[Code]codeFacts{
 	CodeTooManyResources:     {409, "There are too many resources", false, AppliedNo},
 	CodeSeveralFreezes:       {409, "Several freezes stand on the reference", false, AppliedNo},
 	CodeTooManyFreezes:       {409, "There are too many freezes", false, AppliedNo},
+	CodeTooManyBuildNumbers:  {409, "Too many references have a build number", false, AppliedNo},
 	CodeStaleRequest:         {409, "The answer to this seq was acknowledged", false, AppliedNo},
 	CodeSeqReused:            {409, "The seq was used with another body", false, AppliedNo},
 	CodeMembersRefused:       {409, "The members cannot change like this", false, AppliedNo},
@@ -210,8 +213,12 @@ type Problem struct {
 	Hidden bool `json:"hidden,omitzero"`
 	// Limit is that of the run's hold, for limit_mismatch.
 	Limit uint32 `json:"limit,omitzero"`
-	// SupersededBy is the run of the newer request.
+	// SupersededBy is the run of the newer request. It is absent if Ref was granted with a higher build number.
 	SupersededBy string `json:"superseded_by,omitzero"`
+	Ref          string `json:"ref,omitzero"`
+	// BuildNumber is that of the superseded request, and SupersededByBuild that of the newer request or of the grant.
+	BuildNumber       uint64 `json:"build_number,omitzero"`
+	SupersededByBuild uint64 `json:"superseded_by_build,omitzero"`
 	// Values are, for no_match, the first values that the resources have for each label in the conditions, or
 	// for all labels if none has those.
 	Values map[string][]string `json:"values,omitzero"`

@@ -59,6 +59,8 @@ type Span struct {
 	Scope  Scope   `json:"scope,omitzero"`
 	Reason string  `json:"reason,omitzero"`
 	Client *Client `json:"client,omitzero"`
+	// BuildNumber is that of the acquire.
+	BuildNumber uint64 `json:"build_number,omitzero"`
 	// StartedAt is the grant of a hold, the arrival of a request, or the beginning of a freeze.
 	StartedAt time.Time `json:"started_at"`
 	// EndedAt and End are absent while the span goes on.

@@ -38,7 +38,18 @@ func limitsOfFreezes() string {
 			{"of one user, or without users of one address", count(gate.MaxFreezes / gate.Share)},
 			{"in the cluster", count(gate.MaxFreezes)},
 		}) +
-		"\nA nested run passes the freezes that the nearest " + count(gate.MaxNesting) + " runs around it pass.\n"
+		"\nA nested run passes the freezes that the nearest " + count(gate.MaxNesting) + " runs around it pass.\n" +
+		limitsOfBuildNumbers()
+}
+
+func limitsOfBuildNumbers() string {
+	return "\n## Build numbers\n\nBeyond these limits, the response is `409 too_many_build_numbers`. " +
+		"A reference counts for the user\nwho first gave it a number, until that is reset.\n" +
+		Table([][]string{
+			{"references with a build number", "limit"},
+			{"of one user, or without users of one address", count(gate.MaxBuildRecords / gate.Share)},
+			{"in the cluster", count(gate.MaxBuildRecords)},
+		})
 }
 
 func TestReferenceOfLimits(t *testing.T) {
@@ -61,7 +72,7 @@ func TestReferenceOfLimits(t *testing.T) {
 			{"length of a label's key", count(gate.MaxKeyBytes) + " of `a-z0-9_-.`, the first a letter"},
 			{"length of a label's value", count(gate.MaxValueBytes) + " bytes"},
 			{"`ttl`", span(gate.MinTTL) + " to " + span(gate.MaxTTL)},
-			{"`wait`", span(gate.MaxWait)},
+			{"`wait`", span(gate.MaxLongWait)},
 			{"`min_hold`", span(gate.MaxWindow)},
 			{"`hold_for`, `keep_on_failure`, a freeze's `for`", fmt.Sprintf("1 s to %d days", gate.MaxHoldFor/(24*time.Hour))},
 			{"`lock_delay`", span(gate.MaxLockDelay)},

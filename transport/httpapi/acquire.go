@@ -29,7 +29,7 @@ func (r *request) acquire(kind gate.Kind, op *gate.Acquire, f acquireFields) ope
 	op.Outer = f.outer
 	op.TTL, op.Wait = time.Duration(f.ttl), time.Duration(f.wait)
 	checkRange(r, "ttl", op.TTL, gate.MinTTL, gate.MaxTTL)
-	checkRange(r, "wait", op.Wait, 0, gate.MaxWait)
+	checkRange(r, "wait", op.Wait, 0, gate.MaxLongWait)
 	op.Latest, op.MinHold = f.latest, time.Duration(f.minHold)
 	checkRange(r, "min_hold", op.MinHold, 0, gate.MaxWindow)
 	checkRange(r, "keep_on_failure", op.KeepOnFailure, time.Second, gate.MaxHoldFor)
@@ -98,6 +98,7 @@ func (r *request) setAttributes(op *gate.Acquire, b *api.LockAcquire) {
 		r.refuseField(field, "is for persistent holds; send persistent, or neither session nor ttl")
 	}
 	r.setThrough(op, b)
+	r.setBuildNumber(op, b)
 }
 
 func (r *request) setThrough(op *gate.Acquire, b *api.LockAcquire) {

@@ -28,6 +28,7 @@ func (s *Server) lockRoutes() []route {
 		{"POST /v1/locks/break", mayBreak, breakLock, nil, nil},
 		{"GET /v1/locks", mayRead, listLocks, nil, locks},
 		{"GET /v1/locks/{ref...}", mayRead, getLock, nil, page},
+		{"POST /v1/locks/reset-build-number", mayBreak, resetBuildNumber, nil, nil},
 		{"POST /v1/promote", mayBreak, promoteRequest, nil, nil},
 		{"POST /v1/freezes/set", mayBreak, setFreeze, nil, nil},
 		{"POST /v1/freezes/remove", mayBreak, removeFreeze, nil, nil},

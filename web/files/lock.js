@@ -60,6 +60,7 @@ export async function lock(name, status, access) {
     isTreeOnly &&
       h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks and freezes."),
     otherKind,
+    state.build_number && h("p", {}, `Highest build: ${state.build_number}. Lower build numbers are refused.`),
     state.freezes?.map((freeze) => freezeNotice(freeze, state, mayBreak)),
     state.holders.map((hold) => holdFacts(hold, holdActions)),
     state.freezes && !isTreeOnly && await stillRunning(state, consistency),
@@ -186,6 +187,7 @@ function holdFacts(hold, actions) {
     h("dl", {},
       fact("Holder", holder(hold)),
       reasonAndFailure(hold),
+      hold.build_number && fact("Build", String(hold.build_number)),
       hold.through && fact("Hotfix", passes(hold)),
       hold.outer_run_id && fact("Nested in", text(hold.outer_run_id)),
       hold.kept && fact("Kept", h("b", { class: "warn" }, hold.failure ? "its job has failed" : "its job has ended")),
@@ -221,6 +223,7 @@ function ending(ended) {
   return h("li", {},
     h("div", {}, program(ended),
       h("div", { class: end === "expired" || end === "broken" || failure ? "sub warn" : "sub" },
+        ended.build_number && `build ${ended.build_number}, `,
         `${how} after ${duration(held_ms)}`, by && brokenBy(by), failure && [", failed: ", text(failure)]),
       sub(details(ended, linked(reason)))),
     h("span", { class: "sub" }, time(ended_at)));

@@ -39,7 +39,7 @@ function wishes(wait) {
   const { mode, scope, limit, hold_for, first, through } = wait;
   return [limit > 1 ? `limit ${limit}` : scope && mode === "shared" && "shared", scope === "tree" && "all below",
     hold_for && `to hold for ${hold_for.replace(/(?<=[hm])(0m)?0s$/, "")}`,
-    first && "goes first", through && passes(wait)];
+    first && "goes first", through && passes(wait), wait.build_number && `build ${wait.build_number}`];
 }
 
 // poolOf returns the references of a waiter's pool that the user may read. The waiter's user may be gone.

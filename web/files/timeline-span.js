@@ -51,6 +51,7 @@ function outcome({ kind, ended_at, end, verdict, failure, by }) {
 
 const facts = (span) => [
   ["Who", joined(program(span).some(Boolean) && program(span), span.user)],
+  ["Build", joined(span.build_number && String(span.build_number))],
   ["Reason", joined(linked(span.reason))],
   ["When", [time(span.started_at), " to ", span.ended_at ? time(span.ended_at) : "now"]],
   ["Took", joined(span.kind !== "freeze" && `waited ${briefDuration(span.waited_ms)}`,

@@ -133,3 +133,13 @@ func TestBelowLevel4ThePageSaysSoAndOffersLocks(t *testing.T) {
 	c.post("/v1/upgrade/finish", "{}")
 	b.sees(".find button", "^Freeze …$")
 }
+
+func TestThePageShowsBuildNumbers(t *testing.T) {
+	c, b := newCluster(t), newBrowser(t)
+	c.acquire("prod/api", "ci-1", "deploy.sh on runner-3", "deploy", `,"build_number":42`)
+	c.acquire("prod/api", "ci-2", "deploy.sh on runner-5", "deploy", `,"build_number":43`)
+	b.signIn(c, "anna", "break prod", "ref=prod/api")
+	b.sees("#lock", "Highest build: 42.* Build 42 .* Waiting: 1 .*build 43")
+	c.release("prod/api", "ci-1")
+	b.sees("#lock", "Highest build: 43.* Before .* build 42, released")
+}

@@ -78,6 +78,9 @@ func noteRecord(n *gate.Note) auditlog.Record {
 	if request := n.Request; request != nil {
 		r.Owner, r.RunID, r.Session = request.Caller.User.Name(), request.Run, request.Session.String()
 	}
+	if b := n.Build; b != nil {
+		r.Ref, r.BuildNumber = b.Name.Text, b.Number
+	}
 	if x := n.Resource; x != nil {
 		r.Ref, r.Labels = x.Name.Text, slices.Collect(x.Labels.Pairs())
 		r.Expect = api.Duration(n.Expect)

@@ -112,6 +112,12 @@ func TestLinesSayWhoWentAheadWhatFailedAndWhatWasKept(t *testing.T) {
 	isDevice := func(r auditlog.Record) bool { return r.Ref == "prod/shop" && strings.Join(r.Labels, " ") == "os=a" }
 	want(&device, "resource_set root", isDevice)
 	want(&gate.SetResource{Resource: gate.Resource{Name: shop}, Remove: true}, "resource_removed root", isDevice)
+
+	deploy := gate.Acquire{Run: "d", Wants: []gate.Want{{Name: gate.Name{Kind: gate.Reference, Text: "blog"}}}}
+	deploy.TTL, deploy.BuildNumber = time.Hour, 42
+	l.apply(byRoot(&deploy))
+	want(&gate.ResetBuildNumber{Name: deploy.Wants[0].Name}, "build_number_reset root",
+		func(r auditlog.Record) bool { return r.Ref == "blog" && r.BuildNumber == 42 })
 }
 
 // Nodes of different releases run side by side, and their lines are compared.

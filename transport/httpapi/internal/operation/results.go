@@ -43,6 +43,8 @@ func (e *Executor) Result(op *Operation, reply *cluster.Reply) Response {
 		a.Body = api.FreezeAnswer{Freeze: readmodel.Freezes(r.Freezes, e.clock())[0], Replaced: r.Reentrant}
 	case gate.Unfrozen:
 		a.Body = api.FreezesRemoved{Removed: readmodel.Freezes(r.Freezes, e.clock())}
+	case gate.BuildNumberReset:
+		a.Body = api.BuildNumberRemoved{BuildNumber: r.BuildNumber}
 	case gate.SessionOpened:
 		a.Status, a.Body = http.StatusCreated, sessionOpened(r.Session, r.TTL, r.LockDelay)
 	case gate.SessionClosed, gate.RunReleased:
@@ -159,10 +161,9 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 	case gate.LimitMismatch:
 		return limitMismatch(op.Kind, r.Limit)
 	case gate.Superseded:
-		p := api.NewProblem(api.CodeSuperseded, fmt.Sprintf(
-			"run %q has asked for the same later; leave the work to it", r.SupersededBy))
-		p.SupersededBy = r.SupersededBy
-		return p
+		return superseded(op.Command.Op.(*gate.Acquire), r)
+	case gate.TooManyBuildNumbers:
+		return tooManyBuildNumbers()
 	case gate.NoMatch:
 		return noMatch(op.Command.Op.(*gate.Acquire), r)
 	case gate.TooManyResources:

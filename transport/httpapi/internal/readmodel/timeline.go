@@ -70,7 +70,7 @@ func (t *tableReader) span(x *gate.Span) api.Span {
 	span := api.Span{
 		Kind: spanKinds[x.Kind], User: x.User.Name(), RunID: x.Run, Token: x.Token, Mode: api.Mode(x.Mode.String()),
 		Scope: scopeOf(x.Name, x.Scope), Reason: x.Reason, Client: clientOrNil(Client(&x.Client)),
-		StartedAt: WallTime(x.At), WaitedMS: x.Waited.Milliseconds(), HeldMS: t.since(x.At),
+		StartedAt: WallTime(x.At), WaitedMS: x.Waited.Milliseconds(), HeldMS: t.since(x.At), BuildNumber: x.BuildNumber,
 		End: api.End(x.End.String()), Verdict: verdicts[x.Verdict], Failure: x.Failure, By: operator(x.By),
 	}
 	span.Key, span.Ref = keyAndRef(x.Name)
