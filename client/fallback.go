@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"lockd/api"
 	"lockd/internal/tooold"
@@ -48,6 +49,24 @@ func (r *lockRequest) dropRefusedOuter(err error) bool {
 		return false
 	}
 	r.outer = ""
+	return true
+}
+
+// acceptedWait shortens wait if the cluster has recently refused a long one.
+func (c *Client) acceptedWait(wait time.Duration) time.Duration {
+	if until := c.oldWaitsUntil.Load(); until != 0 && int64(c.now()) < until {
+		return min(wait, maxOldWait)
+	}
+	return wait
+}
+
+// dropRefusedWait reports whether err says that the cluster is too old for wait. acceptedWait then shortens it.
+func (c *Client) dropRefusedWait(wait time.Duration, err error) bool {
+	refusal, ok := errors.AsType[*Error](err)
+	if !ok || wait <= maxOldWait || !tooold.LacksLongWaits(&refusal.Problem) {
+		return false
+	}
+	c.oldWaitsUntil.Store(int64(c.now() + oldWaitsFor))
 	return true
 }
 

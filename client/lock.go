@@ -97,16 +97,22 @@ func (c *Client) acquireUntilDecided(ctx context.Context, r *lockRequest) (*Guar
 	began := time.Now()
 	for attempts := 1; ; attempts++ {
 		r.reserve = attempts == 1 && !r.latest // a reservation can fail, and then the call must start again
-		guard, err := c.acquireInSession(ctx, r, r.remainingWait(ctx, began))
+		wanted := r.remainingWait(ctx, began)
+		wait := c.acceptedWait(wanted)
+		guard, err := c.acquireInSession(ctx, r, wait)
 		switch {
 		case err == nil:
 			return guard, nil
 		case c.ctx.Err() != nil:
 			err = ErrClosed
-		case r.dropRefusedOuter(err), r.dropRefusedLimit(err):
+		case r.dropRefusedOuter(err), r.dropRefusedLimit(err), c.dropRefusedWait(wait, err):
 			err = nil
 		case errors.Is(err, ErrRemoved): // even if its session has ended meanwhile
-		case r.canRepeat(err):
+		case r.canRepeat(err, wait < wanted):
+			if errors.Is(err, ErrOccupied) {
+				c.warn("lockd: the request has reached the cluster's longest wait, and moves to the end of the queue",
+					"names", r.String(), "wait", wait)
+			}
 			err = sleep(ctx, backoff(attempts))
 		}
 		if err != nil {
@@ -128,8 +134,8 @@ func (r *lockRequest) remainingWait(ctx context.Context, began time.Time) time.D
 }
 
 // canRepeat reports whether an acquire that failed with err can start again: because its
-// session ended, or because maxWait was over before ctx.
-func (r *lockRequest) canRepeat(err error) bool {
+// session ended, or because it has reached a limit that the caller did not set. isCut says that its wait was shortened.
+func (r *lockRequest) canRepeat(err error, isCut bool) bool {
 	if r.latest {
 		return false // it would supersede newer requests
 	}
@@ -140,7 +146,8 @@ func (r *lockRequest) canRepeat(err error) bool {
 		return true // it then takes effect after the other call
 	}
 	e, ok := errors.AsType[*Error](err)
-	return ok && !r.waitLimited && e.Problem.Code == api.CodeOccupied && e.Problem.WaitedMS != nil && !e.Problem.Withdrawn
+	wantsMore := isCut || !r.waitLimited
+	return ok && wantsMore && e.Problem.Code == api.CodeOccupied && e.Problem.WaitedMS != nil && !e.Problem.Withdrawn
 }
 
 // acquireOnce acquires in the current session.

@@ -35,7 +35,7 @@ func Shared() Option { return func(r *lockRequest) { r.mode = api.Shared } }
 // Tree locks the reference and everything below it.
 func Tree() Option { return func(r *lockRequest) { r.scope = api.Tree } }
 
-// Wait limits the waiting to d, from 0 to 24 hours. The call then fails with ErrOccupied, or
+// Wait limits the waiting to d, from 0 to 366 days. The call then fails with ErrOccupied, or
 // 4 s later with ErrUnavailable if no node serves. It lasts longer only while the cluster serves and
 // is still working on the request, as with slow disks. Without this option the call waits until its
 // context is done.
@@ -94,7 +94,8 @@ func KeepOnFailure(d time.Duration) Option {
 
 // Latest lets only the newest call wait. An older one of the same user, with Latest and the same names,
 // fails with ErrSuperseded. A call that loses its place in the queue fails, too, because it
-// would come back as the newest.
+// would come back as the newest. Only a call with Through supersedes another with Through. If both have a
+// BuildNumber, the lower one fails.
 func Latest() Option { return func(r *lockRequest) { r.latest = true } }
 
 // MinHold keeps an exclusive lock, or a slot, closed to every run until d after the grant, even if
@@ -140,8 +141,9 @@ type lockRequest struct {
 	// alsoThrough goes into attributes once all options are known.
 	alsoThrough []string
 	// outer is that of NestedIn, until the cluster refuses it.
-	outer  string
-	isPool bool
+	outer          string
+	isPool         bool
+	hasBuildNumber bool
 	// where is nil unless the call selects.
 	where []string
 	// limitRefused says that the cluster has refused the request with its limit, which is now zero.
@@ -199,7 +201,7 @@ func (r *lockRequest) validate(lockDelay time.Duration) error {
 	case lockDelay > maxLockDelay:
 		return invalid("the lock delay is %v; it must be from 0s to %v", lockDelay, maxLockDelay)
 	}
-	return nil
+	return r.validateBuildNumber()
 }
 
 func (r *lockRequest) setRefs(refs []Ref) {

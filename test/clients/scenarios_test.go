@@ -39,6 +39,7 @@ var scenarios = []struct {
 	{name: "does not queue again after its removal", run: staysRemoved},
 	{name: "goes first, and passes a tree lock", run: goesFirstAndThrough},
 	{name: "reports freezes, and passes them as a hotfix or a nested run", run: passesFreezes},
+	{name: "outwaits any timed freeze, and asks an old cluster for less", run: outwaitsFreezes},
 	{name: "leaves a failure kept if its retry gives up", run: leavesFailureKept},
 	{name: "tells of a failure, and keeps the lock after it", run: tellsAndKeepsFailures},
 	{name: "reports a success only for a success", run: reportsOutcomes},

@@ -21,10 +21,10 @@ from ._fork import forgetters, inherited, notice_fork
 from ._http import close_idle
 from ._limits import ATTEMPT, Limit, Overdue, Retry, Slot, Slots
 from ._loop import sleep
-from ._options import DAY, Request, Settings, duration
+from ._options import DAY, MAX_WAIT, Request, Settings, duration
 from ._outcome import CANCELLED
 from ._query import Holder, read, read_holders
-from ._refusal import describe, is_too_old_for
+from ._refusal import describe, is_too_old_for, lacks_long_waits
 from ._session import Claim, Session
 from ._watch import watch
 from ._worker import CRASHED, LINGER, TICK, calling_thread, settle, worker
@@ -35,6 +35,7 @@ OUTAGE_WAIT = 0.5  # how long a close or the exit waits during an outage, if it 
 CLOSE_WAIT = 2.0  # how long `close` waits for running blocks
 CLOSE_GRACE = 60.0  # how long those keep their locks
 MAX_STARTING = 64  # acquires that are neither queued nor decided
+OLD_WAITS_FOR = 60.0  # how long requests wait for at most a day after the cluster has refused more
 MAX_ACQUIRES = 900  # in one session; the cluster remembers 1024 gaps between the seqs that are done
 MAX_UNUSED_SESSIONS = 8  # of all clients together
 CLOSED = "the client is closed"
@@ -67,6 +68,7 @@ class Core:
     def __init__(self, cluster: Cluster, settings: Settings, life: object) -> None:
         self.cluster, self.settings, self.pid = cluster, settings, os.getpid()
         self.life = life
+        self._old_waits_until = 0.0
         self.is_closed = False
         self._caller = Caller(cluster)
         self._starting = Slots(MAX_STARTING)
@@ -107,7 +109,7 @@ class Core:
                     return claim
                 except Error as error:
                     ending = self._end(claim)
-                    is_changed = ticket.drop_refused_outer_run(error)
+                    is_changed = ticket.drop_refused_outer_run(error) or self._drop_refused_wait(error)
                     if is_changed:
                         continue
                     await self._raise_if_final(claim, error, deadline)
@@ -129,6 +131,13 @@ class Core:
             raise
         finally:
             self._calls.discard(limit)
+
+    def _drop_refused_wait(self, error: Error) -> bool:
+        """Shortens the next waits if the cluster is too old for a long one. Reports whether it did."""
+        if not isinstance(error, Refused) or not lacks_long_waits(error.problem):
+            return False
+        self._old_waits_until = now() + OLD_WAITS_FOR
+        return True
 
     def _note_outage(self, error: Error) -> None:
         if isinstance(error, Unavailable):
@@ -195,7 +204,8 @@ class Core:
             if failure := session.opening.result():
                 raise failure
             left = deadline - now()
-            body = {**request.fields, "run_id": claim.run_id, "wait": duration(min(left, DAY)),
+            longest = DAY if now() < self._old_waits_until else MAX_WAIT
+            body = {**request.fields, "run_id": claim.run_id, "wait": duration(min(left, longest)),
                     "latest": request.latest and left > 0, "open": session.to_open}
             claim.call = Call("POST", request.path + "/acquire", limit, body, on_queued=on_queued)
             return await session.command(claim.call)

@@ -14,9 +14,10 @@ from typing import Any, Collection, NamedTuple, NoReturn, Sequence
 
 from ._errors import Invalid, InvalidType
 
-DAY = 24 * 3600.0  # the longest TTL, min_hold and wait that the cluster accepts
+DAY = 24 * 3600.0  # the longest TTL and min_hold that the cluster accepts, and below level 5 the longest wait
 MAX_LOCK_DELAY = 60.0
 MAX_KEEP = 365 * DAY
+MAX_WAIT = 366 * DAY
 MAX_FAILURE_BYTES = 256
 MAX_LIMIT = 10_000
 MAX_REFS = 64

@@ -49,6 +49,11 @@ def is_too_old_for(field: str, problem: Mapping[str, Any]) -> bool:
     return str(problem.get("detail")).startswith(f'field "{field}" is unknown')
 
 
+def lacks_long_waits(problem: Mapping[str, Any]) -> bool:
+    """Reports whether a wait was refused because the node or the cluster allows only a day."""
+    return is_too_old_for("wait", problem) or str(problem.get("detail")).startswith('field "wait" is ')
+
+
 def describe(problem: Mapping[str, Any], states: Mapping[str, Any] | None = None, is_tree: bool = False) -> str:
     """Describes a problem. `states` contains what was read about its references afterwards, to name trees."""
     if is_too_old_for("until_success", problem):

@@ -6,12 +6,12 @@ import { inForeground, now, waitAtMost } from "./clock.js";
 import { type Cluster, duration } from "./cluster.js";
 import { closeIdleConnections } from "./connections.js";
 import { Deadline } from "./deadline.js";
-import { isRefused, isTooOldFor, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
+import { isRefused, isTooOldFor, lacksLongWaits, LockdError, LockLost, Refused, Unavailable } from "./errors.js";
 import { Hold } from "./hold.js";
 import { type Holder, readHolders, statePath } from "./holders.js";
 import type { Json } from "./json.js";
 import { Lock } from "./lock.js";
-import { checkName, checkOptions, DAY_MS, refFields, warnOnce } from "./options.js";
+import { checkName, checkOptions, DAY_MS, MAX_WAIT_MS, OLD_WAITS_MS, refFields, warnOnce } from "./options.js";
 import type { AcquireOptions, Call, ClientOptions, KeyOptions, LockOptions, QueryOptions } from "./options.js";
 import { clusterChooser } from "./redirect.js";
 import { describeRefusal } from "./refusals.js";
@@ -53,6 +53,7 @@ export class Client {
   readonly #locks = new Set<Hold>();
   /** The calls that are under way, with the means to cancel them. */
   readonly #calls = new Map<Cancellation, Promise<unknown>>();
+  #oldWaitsUntil = -Infinity;
   #closed?: Promise<void>;
 
   /** Throws Refused for a bad option, and LockdError for bad addresses or credentials. */
@@ -209,10 +210,11 @@ export class Client {
       const lock = new Hold(session, run, names, this.#timeoutMs, (ended) => this.#locks.delete(ended));
       this.#locks.add(lock);
       const left = waitEnd - now();
+      const asked = Math.min(left, now() < this.#oldWaitsUntil ? DAY_MS : MAX_WAIT_MS);
       try {
         const fields = {
           reason: reason ?? undefined,
-          wait: duration(Math.min(left, DAY_MS)),
+          wait: duration(asked),
           latest: (latest && left > 0) || undefined,
           min_hold: duration(minHoldMs),
           until_success: Boolean(options.untilSuccess) || undefined,
@@ -233,9 +235,13 @@ export class Client {
           outerRunId = undefined;
           continue;
         }
+        if (asked > DAY_MS && lacksLongWaits(error)) {
+          this.#oldWaitsUntil = now() + OLD_WAITS_MS;
+          continue;
+        }
         const problem = error instanceof Refused ? error.problem : {};
         const hasNoSession = error instanceof LockLost || isRefused(error, "session_not_found");
-        const waitedMost = left > DAY_MS && problem.code === "occupied" && "waited_ms" in problem && !problem.withdrawn;
+        const waitedMost = left > asked && problem.code === "occupied" && "waited_ms" in problem && !problem.withdrawn;
         if (hasNoSession) signal.throwIfAborted();
         if (latest || !(hasNoSession || waitedMost)) throw error; // with latest, it would supersede newer requests
         if (now() >= waitEnd && !session.toOpen) {

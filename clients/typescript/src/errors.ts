@@ -49,3 +49,9 @@ export function isRefused(error: unknown, ...codes: string[]): boolean {
 export function isTooOldFor(field: string, error: unknown): boolean {
   return error instanceof Refused && lacksField(error.problem, field);
 }
+
+/** Reports whether a wait was refused because the node or the cluster allows only a day. */
+export function lacksLongWaits(error: unknown): boolean {
+  if (!(error instanceof Refused)) return false;
+  return lacksField(error.problem, "wait") || String(error.problem.detail).startsWith('field "wait" is ');
+}

@@ -6,6 +6,10 @@ import { canonical } from "./runs.js";
 
 /** The longest wait, TTL and minimum hold that the cluster accepts. */
 export const DAY_MS = 24 * 3600_000;
+/** The longest wait of one request. Below level 5, that is DAY_MS. */
+export const MAX_WAIT_MS = 366 * DAY_MS;
+/** How long a client keeps to DAY_MS after a refusal. */
+export const OLD_WAITS_MS = 60_000;
 const [MAX_REFS, MAX_LIMIT, MAX_WARNINGS] = [64, 10_000, 100];
 
 export interface ClientOptions {

@@ -47,11 +47,12 @@ final class Acquisition {
         for (boolean reserves = mayReserve && !options.latest;; reserves = false) {
             closing.check();
             Hold hold = holds.get();
-            boolean outlastsRequest = waitEnd - Clock.now() > Clock.DAY_MS;
+            long longestMs = hold.cluster().waitLimit().ms();
+            boolean outlastsRequest = waitEnd - Clock.now() > longestMs;
             try {
                 Json settings = newSession.with("reserve", reserves);
                 openings.inTurn(deadline, () -> hold.open(settings, deadline));
-                acquire(hold);
+                acquire(hold, longestMs);
                 return hold;
             } catch (InterruptedException | RuntimeException | Error e) {
                 hold.cancel(); // in an outage, it goes on in the background
@@ -65,6 +66,10 @@ final class Acquisition {
                     continue;
                 }
                 Json problem = e instanceof RefusedException refusal ? refusal.problem() : Json.EMPTY;
+                boolean isLowered = hold.cluster().waitLimit().lowerAfter(problem);
+                if (isLowered) {
+                    continue;
+                }
                 boolean hasNoSession = e instanceof LockLostException || RefusedException.is(e, "session_not_found");
                 boolean hasWaitedMost = outlastsRequest && RefusedException.is(e, "occupied")
                         && problem.has("waited_ms") && !problem.flag("withdrawn");
@@ -82,8 +87,8 @@ final class Acquisition {
         }
     }
 
-    private void acquire(Hold hold) throws InterruptedException {
-        long leftMs = Math.min(waitEnd - Clock.now(), Clock.DAY_MS);
+    private void acquire(Hold hold, long longestMs) throws InterruptedException {
+        long leftMs = Math.min(waitEnd - Clock.now(), longestMs);
         Json body = request.fields().with("run_id", hold.runId(), "session", hold.session().id(), "seq", 1,
                 "open", hold.session().toOpen(), "wait", Json.duration(leftMs), "latest", options.latest && leftMs > 0,
                 "reason", options.reason, "min_hold", Json.duration(options.minHoldMs), "first", options.first,

@@ -35,6 +35,7 @@ final class Cluster {
     private final Nodes nodes;
     private final Transport transport;
     private final Voters voters;
+    private final WaitLimit waitLimit = new WaitLimit();
     private final Watcher watcher = new Watcher(this);
     private final Map<Node, CompletableFuture<Attempt.Health>> probes = new ConcurrentHashMap<>();
     /** The pairs of a node and a generation for which {@link #prepareProbes} is not due. */
@@ -65,6 +66,10 @@ final class Cluster {
 
     Threads threads() {
         return threads;
+    }
+
+    WaitLimit waitLimit() {
+        return waitLimit;
     }
 
     Ticker ticker() {
