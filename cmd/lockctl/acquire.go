@@ -62,6 +62,8 @@ func acquireFlags() []acquireFlag {
 			Usage: "wait at most `DURATION`; needs --session or --ttl"}},
 		{inRun, &cli.BoolFlag{Name: "latest",
 			Usage: "give up waiting when you ask for the same lock with --latest again"}},
+		{inRun | inLock, &cli.StringFlag{Name: "build-number",
+			Usage: "give up if the lock was ever granted with a build number higher than `N`"}},
 		{inRun | inKey | inLock, &cli.DurationFlag{Name: "min-hold",
 			Usage: "let the cluster keep the lock closed until `DURATION` after the grant, " +
 				"even if the hold ends sooner"}},
@@ -146,7 +148,7 @@ func lockRequest(c *cli.Context, refs []string) api.LockAcquire {
 func attributesOf(c *cli.Context) api.Attributes {
 	attributes := api.Attributes{
 		Any: uint32(min(c.Uint("any"), math.MaxUint32)), HoldFor: api.Duration(c.Duration("for")),
-		First: c.Bool("first"),
+		First: c.Bool("first"), BuildNumber: buildNumberOf(c),
 	}
 	attributes.SetThrough(c.StringSlice("through"))
 	return attributes
@@ -165,7 +167,7 @@ func checkAcquireFlags(c *cli.Context, refs []string) error {
 	case c.Bool("first") && reasonOf(c) == "":
 		return exit.Usagef("--first needs --reason TEXT, for those who wait")
 	}
-	return cmp.Or(checkEnds(c), checkThrough(c, refs), checkPool(c, refs))
+	return cmp.Or(checkBuildNumber(c, refs), checkEnds(c), checkThrough(c, refs), checkPool(c, refs))
 }
 
 // checkEnds refuses a time after which the cluster cannot end a hold or a freeze.
@@ -264,6 +266,7 @@ func clientOptions(c *cli.Context) (options []client.Option) {
 		}
 	}
 	addIf(c.Bool("latest"), client.Latest())
+	addIf(c.IsSet("build-number"), client.BuildNumber(buildNumberOf(c)))
 	addIf(c.IsSet("min-hold"), client.MinHold(c.Duration("min-hold")))
 	addIf(c.Bool("until-success"), client.UntilSuccess())
 	addIf(c.IsSet("reason"), client.Reason(reasonOf(c)))

@@ -27,7 +27,7 @@ func (a *app) sections(args []string) []cmdline.Section {
 			cmdline.Group("key", "concurrency keys",
 				a.keyAcquire(), a.keyRelease(), a.getCommand(locks.Key), a.pageCommand(locks.Key)),
 			cmdline.Group("lock", "reference locks",
-				a.lockAcquire(), a.lockRelease(), a.lockDowngrade(),
+				a.lockAcquire(), a.lockRelease(), a.lockDowngrade(), a.lockResetBuildNumber(),
 				a.getCommand(locks.Reference), a.pageCommand(locks.Reference)),
 			cmdline.Group("session", "sessions",
 				a.sessionOpen(), a.sessionKeepalive(), a.sessionClose(), a.sessionList()),

@@ -67,6 +67,13 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if err != nil {
 		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
 	}
+	if ask.Through != "" {
+		var refs []string
+		for _, l := range got.Locks {
+			refs = append(refs, l.Ref)
+		}
+		advice.SaySuccessors(ctx, r.cluster, a.out, refs, r.Bool("tree"))
+	}
 	if !r.Bool("export") {
 		return a.printAcquired(got)
 	}

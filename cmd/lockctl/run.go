@@ -28,7 +28,7 @@ lockctl run -n jobs/backup -- backup   # do not wait: exit with 75 if the lock i
 var runFlagGroups = []cmdline.FlagGroup{
 	{Title: "COMMON OPTIONS", Names: "nonblock wait reason conflict-exit-code"},
 	{Title: "WHAT TO LOCK", Names: "shared exclusive tree limit any where select key flock inside"},
-	{Title: "THE QUEUE", Names: "latest first through"},
+	{Title: "THE QUEUE", Names: "latest build-number first through"},
 	{Title: "HOW LONG THE LOCK LASTS", Names: "ttl min-hold until-success keep-on-failure keep-on run-id wait-all"},
 	{Title: "STOPPING CMD", Names: "max-hold with-parent on-lost signal kill-after kill-mode"},
 	{Title: "OUTPUT", Names: "status-file verbose"},

@@ -156,6 +156,7 @@ func historyTable(got *api.History) *render.Table {
 		t.Add(e.EndedAt.Local().Format(time.DateTime), e.End, render.Run(e.RunID), e.Token, render.Span(e.HeldMS),
 			render.OptionalClient(e.Client, ""), breaker, reason, e.User, e.Failure)
 	}
+	t.AddBuildNumbers(func(i int) uint64 { return got.Endings[i].BuildNumber })
 	return t
 }
 

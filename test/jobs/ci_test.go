@@ -26,6 +26,8 @@ type pipeline struct {
 	*scene
 	runner
 	ref string
+	// build is the number of the last push.
+	build int
 }
 
 func TestCIJobsDeployOnlyWhatTheyReport(t *testing.T) {
@@ -54,7 +56,7 @@ func TestCIJobsDeployOnlyWhatTheyReport(t *testing.T) {
 }
 
 func newPipeline(s *scene, r runner) *pipeline {
-	p := &pipeline{s, r, fmt.Sprintf("jobs/%d/shop", s.number)}
+	p := &pipeline{scene: s, runner: r, ref: fmt.Sprintf("jobs/%d/shop", s.number)}
 	page, err := os.ReadFile(filepath.Join(real.Root(), "docs/lockctl/deploys.md"))
 	s.check(err)
 	step := regexp.MustCompile(r.recipe).FindStringSubmatch(string(page))
@@ -75,9 +77,11 @@ func (p *pipeline) writeScript(name, text string) {
 
 // push starts a job. All have the same user, as --latest requires.
 func (p *pipeline) push(name string) *job {
-	const variables = `LOCKD_CREDENTIALS=%s SECRET="$(cat %[1]s)" RUNNER_TEMP=$(mktemp -d -p .)`
+	const variables = `LOCKD_CREDENTIALS=%s SECRET="$(cat %[1]s)" RUNNER_TEMP=$(mktemp -d -p .) ` +
+		`CI_PIPELINE_IID=%[2]d GITHUB_RUN_NUMBER=%[2]d BUILD_NUMBER=%[2]d`
+	p.build++
 	return p.startLine(name, brief, fmt.Sprintf("cd %s && export %s && exec %s",
-		filepath.Dir(p.journal), fmt.Sprintf(variables, p.users[0]), p.shell))
+		filepath.Dir(p.journal), fmt.Sprintf(variables, p.users[0], p.build), p.shell))
 }
 
 // trap hides the cancellation from the exit code, where lockctl has another way to learn of it.
@@ -124,7 +128,12 @@ func (p *pipeline) cancelWhileRunning(script string) {
 }
 
 func (p *pipeline) finish() {
+	p.build = 41
 	code := p.exitCode(p.push("job"))
+	p.build = 40
+	if code := p.exitCode(p.push("slow")); code != 75 {
+		p.t.Errorf("an older build exited with %d, want 75", code)
+	}
 	if hosts, hasSucceeded := p.result(); code != 0 || hosts != 1 || !hasSucceeded {
 		p.t.Errorf("exit code %d, %d hosts were deployed; recorded as a success: %v", code, hosts, hasSucceeded)
 	}

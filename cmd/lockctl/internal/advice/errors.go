@@ -116,6 +116,9 @@ func RefusalText(err error) string {
 		describe := func(c api.Conflict) string { return render.Conflict(render.Name(c.Ref), c.Holders) }
 		reasons = append(reasons, conflictsText(p.Conflicts, describe))
 	}
+	if p.Code == api.CodeSuperseded && p.Ref != "" {
+		reasons = append(reasons, outdatedBuild(p))
+	}
 	if len(p.Cycle) > 0 {
 		reasons = append(reasons, "waiting would close a cycle: "+strings.Join(p.Cycle, " -> "))
 	}
@@ -128,6 +131,9 @@ func RefusalText(err error) string {
 // refusedFlag returns the flag that an older node does not know, or that a newer one refuses until
 // the upgrade is finished. It returns "" for other problems.
 func refusedFlag(p *api.Problem) string {
+	if tooold.LacksLongWaits(p) {
+		return "a --wait of more than 24h"
+	}
 	if lacksWordConditions(p) {
 		return WordCondition
 	}
@@ -136,7 +142,7 @@ func refusedFlag(p *api.Problem) string {
 		return "a second --through"
 	case "lift":
 		return "--user"
-	case "first", "through", "extend", "keep_on_failure", "until_success":
+	case "first", "through", "extend", "keep_on_failure", "until_success", "build_number":
 		return "--" + strings.ReplaceAll(field, "_", "-")
 	}
 	return ""

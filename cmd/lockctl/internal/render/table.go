@@ -27,6 +27,23 @@ func (t *Table) Add(cells ...any) {
 	t.Rows = append(t.Rows, row)
 }
 
+// AddBuildNumbers appends a column with the build number of each row, if any has one. Scripts that use no build
+// numbers then keep their last field.
+func (t *Table) AddBuildNumbers(numberOf func(row int) uint64) {
+	cells, hasAny := make([]string, len(t.Rows)), false
+	for i := range cells {
+		cells[i] = cmp.Or(Token(numberOf(i)), "-")
+		hasAny = hasAny || numberOf(i) != 0
+	}
+	if !hasAny {
+		return
+	}
+	t.Columns = append(t.Columns, "BUILD")
+	for i, cell := range cells {
+		t.Rows[i] = append(t.Rows[i], cell)
+	}
+}
+
 // readable returns the table for people.
 func (t *Table) readable() *Table {
 	readable := &Table{Rows: make([][]string, len(t.Rows))}

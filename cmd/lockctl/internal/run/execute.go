@@ -130,6 +130,9 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	for _, name := range names {
 		advice.SayIfNearlyExcluded(x.Out, name, x.guard.LabelsOf(name), x.Where)
 	}
+	if x.IsHotfix {
+		advice.SaySuccessors(ctx, x.cluster, x.Out, names, x.Want.Scope == api.Tree)
+	}
 	x.detail("run %s holds %s with token %s", x.RunID, strings.Join(names, ", "), render.Joined(tokens, ", "))
 	return x.runLocked(ctx, process)
 }

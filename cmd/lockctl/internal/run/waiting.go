@@ -39,14 +39,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	switch {
 	case ok && exit.OfRefusal(refused.Problem.Code) == exit.Occupied:
 		text := advice.RefusalText(advice.LocateConflicts(ctx, x.cluster, err, x.Want.Scope == api.Tree))
-		if refused.Problem.Removed && x.ExitCodeIfOccupied == exit.OK { // an operator has stopped this work
-			return nil, exit.With(exit.Occupied, errors.New(text))
-		}
-		if refused.Problem.Code == api.CodeSuperseded && x.ExitCodeIfOccupied == exit.OK {
-			x.Out.Say("warning: %s did not run, but -E 0 makes this job look successful. "+
-				"The newer job may still fail or be cancelled, so do not use -E 0 with --latest", x.Command[0])
-		}
-		return nil, exit.With(x.ExitCodeIfOccupied, errors.New(text))
+		return nil, x.notGranted(&refused.Problem, text)
 	case errors.Is(err, client.ErrInvalidRequest) && ok:
 		return nil, exit.Usagef("%s", advice.RefusalText(err))
 	case ok && exit.Code(ctx, err) == exit.Refused: // 1 could be CMD's exit code
@@ -55,6 +48,30 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 		return nil, context.Cause(ctx) // the end of the session withdraws the request
 	}
 	return guard, err
+}
+
+// notGranted returns the error for a refusal that exits with 75, unless -E applies to it.
+func (x *execution) notGranted(p *api.Problem, text string) error {
+	looksSuccessful := x.ExitCodeIfOccupied == exit.OK
+	switch {
+	case p.Removed && looksSuccessful: // an operator has stopped this work
+		return exit.With(exit.Occupied, errors.New(text))
+	case x.hasReachedClusterLimit(p):
+		return exit.With(exit.Occupied, fmt.Errorf("%s\n%s did not run: it has waited as long as the cluster allows, "+
+			"which is 24 hours below level 5", text, x.Command[0]))
+	case p.Code == api.CodeSuperseded && looksSuccessful:
+		x.Out.Say("warning: %s did not run, but -E 0 makes this job look successful. "+
+			"The newer job may still fail or be cancelled, so do not use -E 0 with --latest or --build-number", x.Command[0])
+	}
+	return exit.With(x.ExitCodeIfOccupied, errors.New(text))
+}
+
+// hasReachedClusterLimit reports whether a request has timed out before the user's --wait.
+func (x *execution) hasReachedClusterLimit(p *api.Problem) bool {
+	const clockSlack = time.Minute // the leader's clock may run faster than this one
+	hasTimedOut := p.Code == api.CodeOccupied && p.WaitedMS != nil && !p.Withdrawn
+	wantsMore := x.WaitForever || time.Until(x.waitUntil) > clockSlack
+	return hasTimedOut && wantsMore
 }
 
 // reachCluster waits for a leader, and returns the run in which this one is nested.

@@ -19,6 +19,9 @@ func (e *Explanation) Text(on render.Screen) string {
 		b.WriteString(", and " + on.Paint(render.Yellow, "frozen"))
 	}
 	b.WriteString("\n")
+	if e.Lock != nil && e.Lock.BuildNumber != 0 {
+		fmt.Fprintf(&b, "The highest build number granted is %d; lower ones are refused.\n", e.Lock.BuildNumber)
+	}
 	section := func(title string, lines []string) {
 		if len(lines) > 0 {
 			b.WriteString("\n" + on.Paint(render.Bold, title) + "\n")
@@ -47,6 +50,7 @@ func (e *Explanation) Text(on render.Screen) string {
 		b.WriteString(moreText(e.WaiterCount))
 	}
 	section("Ahead of the others", e.aheadLines())
+	section("Waiting builds", e.buildLines())
 	section("Waiting for a pool", e.poolWaiterLines())
 	section("In the pool", e.poolMemberLines())
 	section("In the way elsewhere", e.elsewhereLines())
@@ -131,7 +135,7 @@ func (e *Explanation) facts(h api.Hold) [][2]string {
 		{"host", h.Client.Host}, {"pid", pid}, {"program", h.Client.Name},
 		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + render.Span(h.HeldMS) + " ago)"},
 		{"reason", render.Reason(h)}, {"through", strings.Join(h.AllThrough(), ", ")}, {"inside", h.OuterRunID},
-		{"kept", keptText(h)}, {"heard", heard}, {"left", left}, {"waits", waits},
+		{"build", render.Token(h.BuildNumber)}, {"kept", keptText(h)}, {"heard", heard}, {"left", left}, {"waits", waits},
 	}
 }
 
@@ -173,6 +177,21 @@ func (e *Explanation) aheadLines() (lines []string) {
 		if h.First && !h.Kept && h.RunID != "" && len(e.Waiters) > 0 {
 			lines = append(lines, "run "+h.RunID+", which holds it, went first")
 		}
+	}
+	return lines
+}
+
+// buildLines describes the waiting requests that have a build number.
+func (e *Explanation) buildLines() (lines []string) {
+	for _, w := range e.Waiters {
+		if w.BuildNumber == 0 {
+			continue
+		}
+		line := fmt.Sprintf("run %s has build number %d", w.RunID, w.BuildNumber)
+		if w.BuildNumber < e.Lock.BuildNumber {
+			line += ", and will be refused when its turn comes"
+		}
+		lines = append(lines, line)
 	}
 	return lines
 }

@@ -1,0 +1,92 @@
+package advice
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"lockd/api"
+	"lockd/client"
+	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
+)
+
+// successorsTimeout is how long a hotfix may be delayed to find the jobs behind it.
+const successorsTimeout = 2 * time.Second
+
+// outdatedBuild explains a refusal under rule 31.
+func outdatedBuild(p *api.Problem) string {
+	return fmt.Sprintf("build %d is older than build %d, which has already locked %s\n"+
+		"To roll back, run it without --build-number.\n"+
+		"If the counter has restarted: lockctl lock reset-build-number %s",
+		p.BuildNumber, p.SupersededByBuild, render.Name(p.Ref), render.Pasteable(p.Ref))
+}
+
+// SaySuccessors warns of the waiting jobs that will run after a hotfix of refs, or with isTree of their trees.
+func SaySuccessors(ctx context.Context, cluster *client.Client, out *render.Printer, refs []string, isTree bool) {
+	ctx, cancel := context.WithTimeout(ctx, successorsTimeout)
+	defer cancel()
+	states, err := readLocks(ctx, cluster, refs, isTree)
+	if err != nil {
+		out.Say("warning: cannot tell which jobs will run after this hotfix; see lockctl why %s", render.Pasteable(refs[0]))
+		return
+	}
+	lines := successorLines(states)
+	if more := len(lines) - render.MaxShown; more > 0 {
+		lines = append(lines[:render.MaxShown], fmt.Sprintf("... and %d more", more))
+	}
+	if len(lines) > 0 {
+		out.Say("warning: these waiting jobs will run after this hotfix, and may undo it. To remove them:\n  %s",
+			strings.Join(lines, "\n  "))
+	}
+}
+
+func readLocks(ctx context.Context, cluster *client.Client, refs []string, isTree bool) ([]api.LockState, error) {
+	var states []api.LockState
+	for _, ref := range refs {
+		state, err := cluster.LockGet(ctx, ref, client.Most(locks.MaxRead))
+		if err != nil {
+			return nil, err
+		}
+		states = append(states, *state)
+		if isTree {
+			below, err := cluster.LockList(ctx, client.Page{Prefix: state.Ref + "/"})
+			if err != nil {
+				return nil, err
+			}
+			states = append(states, below.Locks...)
+		}
+	}
+	return states, nil
+}
+
+// successorLines returns a command for each waiting request that can still be granted.
+func successorLines(states []api.LockState) (lines []string) {
+	listed := make(map[uint64]bool)
+	add := func(ref string, w api.Wait) {
+		if listed[w.Request] {
+			return
+		}
+		listed[w.Request] = true
+		job := "run " + w.RunID
+		if w.BuildNumber != 0 {
+			job += fmt.Sprint(", build ", w.BuildNumber)
+		}
+		if w.Reason != "" {
+			job += ": " + w.Reason
+		}
+		lines = append(lines, RemoveCommand(&locks.Entry{Kind: locks.Reference, Name: ref}, w, "outdated")+"  # "+job)
+	}
+	for _, state := range states {
+		for _, w := range state.Waiters {
+			if w.BuildNumber == 0 || w.BuildNumber >= state.BuildNumber {
+				add(state.Ref, w)
+			}
+		}
+		for _, w := range state.WaitingAbove {
+			add(w.Ref, w.Wait)
+		}
+	}
+	return lines
+}
