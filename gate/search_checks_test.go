@@ -98,7 +98,8 @@ func (w *world) checkExclusion(j *job, n nameIndex) {
 				continue
 			}
 			if j.has(optBare) {
-				w.report("exclusion: two jobs hold (no session" + textIf(w.failed[j.run][n], ", a retry") + ")")
+				looksIdle := other.has(optBare) && !w.failed[other.run][indexOfName(theirs.Name)]
+				w.report("exclusion: two jobs hold (no session" + textIf(w.failed[j.run][n] && !looksIdle, ", a retry") + ")")
 			} else if !other.has(optBare) { // otherwise the other job's check reports it
 				w.report("exclusion: two jobs hold")
 			}

@@ -63,7 +63,7 @@ func (w *world) holdsBlock(holds []*gate.Hold, j *job, want gate.Want) bool {
 
 // mustPass reports whether the job is a hotfix that certainly passes h to get want (rule 25).
 func (w *world) mustPass(j *job, h *gate.Hold, want gate.Want) bool {
-	isPlainTree := h.Scope == gate.Tree && h.Through == ""
+	isPlainTree := h.Scope == gate.Tree && h.Through == "" && h.Unrepaired == nil // no hotfix passes a retry
 	onlyKeepsOut := h.IsKept() || isPlainTree
 	isIdle := onlyKeepsOut && h.Run != "" && h.Session.IsZero() && h.Limit == 0
 	if !isIdle || !j.isLeased() || !w.mayGoThrough(j, indexOfName(h.Name)) {

@@ -150,7 +150,7 @@ func (k *checker) checkNewWork(x *request, w gate.Want) {
 func (k *checker) takenOver(x *request, n gate.Name) *hold {
 	for i := range k.holds {
 		h := &k.holds[i]
-		if h.run == x.run && h.want.Name == n && h.session == 0 && (x.isJob || h.hasFailed) {
+		if h.run == x.run && h.want.Name == n && h.session == 0 && (x.isJob || h.hasFailed && h.kept) {
 			return h
 		}
 	}

@@ -29,7 +29,7 @@ type hold struct {
 	// kept says that the hold has outlasted its job. keepFor is for how long it is going to.
 	kept    bool
 	keepFor time.Duration
-	// hasFailed says that it is a kept failure, or with a session the retry of one that was to end at failedUntil.
+	// hasFailed says that it is a kept failure, or unless kept the retry of one that was to end at failedUntil.
 	hasFailed   bool
 	failedUntil gate.Wall
 }
@@ -115,7 +115,7 @@ func (k *checker) commandApplied(e *entry, p *proposal, o *gate.Outcome, withTas
 		k.freezesEdited(p, o)
 	}
 	k.checkTokens(o)
-	k.checkLatest(p.cmd, o)
+	k.checkLatest(p.cmd, o, repeated)
 	// All names of one acquire may get the same token.
 	newToken := k.token
 	pools := k.poolAnswers(p, o, !repeated)
@@ -157,33 +157,6 @@ func (k *checker) eventHappened(p *proposal, o *gate.Outcome, ev *gate.Event, ne
 		k.left(p, o, ev)
 	case gate.EventSessionOpened, gate.EventSessionClosed, gate.EventSessionEnded:
 		k.sessionEvent(p, ev)
-	}
-}
-
-// checkLatest checks that a new request with latest supersedes the same user's request with latest for the
-// same names, and that nothing else supersedes a request (rule 19).
-func (k *checker) checkLatest(cmd *gate.Command, o *gate.Outcome) {
-	var want, got []uint64
-	op, _ := cmd.Op.(*gate.Acquire)
-	if op != nil && op.Latest && o.Result.Code == gate.Queued && k.request(o.Result.Request) == nil {
-		for _, x := range k.requests {
-			sameNames := slices.EqualFunc(x.wants, op.Wants, func(a, b gate.Want) bool { return a.Name == b.Name })
-			isLeftOver := x.run == op.Run && k.hasExpired(x.session) // it ends with its session, to make room
-			if x.latest && x.user == cmd.Caller.User && sameNames && !isLeftOver {
-				want = append(want, x.number)
-			}
-		}
-	}
-	for i := range o.EndedRequests {
-		if e := &o.EndedRequests[i]; e.Result.Code == gate.Superseded {
-			got = append(got, e.Request)
-			if e.Result.SupersededBy != o.Result.Run {
-				k.w.fail("latest", "request %d is told that %q has superseded it", e.Request, e.Result.SupersededBy)
-			}
-		}
-	}
-	if k.w.stats.Superseded += len(got); !slices.Equal(got, want) {
-		k.w.fail("latest", "%s supersedes the requests %v instead of %v", commandText(cmd), got, want)
 	}
 }
 

@@ -131,6 +131,8 @@ func (x *request) passes(h *hold, w gate.Want) bool {
 	switch {
 	case h.run == "", h.session != 0, !goesThrough(&x.attributes, h.want.Name):
 		return false
+	case h.hasFailed && !h.kept: // a retry is at work
+		return false
 	case !isItself && !isAbove(h.want.Name, w.Name):
 		return false
 	case h.want.Scope == gate.Tree && h.Through == "" && h.limit == 0:
@@ -166,14 +168,15 @@ func (k *checker) carryOver(h, own *hold, asked request, o *gate.Outcome, at gat
 	if h.want != own.want || passesAgain {
 		h.Through, h.AlsoThrough = asked.attributes.Through, asked.attributes.AlsoThrough
 	}
-	if h.session != own.session {
+	isRetry := own.kept && own.hasFailed
+	if h.session != own.session || isRetry {
 		h.KeepOnFailure, h.kept = asked.attributes.KeepOnFailure, false
 		h.Outer = asked.attributes.Outer
 	}
 	if own.session == 0 && (own.window == 0 || own.HoldFor > 0) {
 		k.setEnd(h, o, h.token, at, asked.attributes.HoldFor)
 	}
-	if !own.kept || h.session == 0 {
+	if !own.kept || h.kept {
 		return
 	}
 	if own.hasFailed {
@@ -219,7 +222,9 @@ func (k *checker) keptAfter(p *proposal, h hold, ev *gate.Event) (_ hold, ok boo
 	case *gate.CloseSession:
 		bySession = true
 	default:
-		if kind != gate.EventExpired {
+		_, isTimeout := op.(*gate.Expire)
+		isRetryOutOfTime := isTimeout && h.hasFailed && !h.kept
+		if kind != gate.EventExpired && !isRetryOutOfTime {
 			return hold{}, false
 		}
 	}
