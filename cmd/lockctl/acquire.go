@@ -157,6 +157,9 @@ func attributesOf(c *cli.Context) api.Attributes {
 // maxHoldFor is the cluster's limit for --for and --keep-on-failure.
 const maxHoldFor = 365 * 24 * time.Hour
 
+// maxWait is the cluster's limit for --wait.
+const maxWait = 366 * 24 * time.Hour
+
 // checkAcquireFlags refuses the flags of an acquire of refs if they contradict each other.
 func checkAcquireFlags(c *cli.Context, refs []string) error {
 	switch {
@@ -164,6 +167,8 @@ func checkAcquireFlags(c *cli.Context, refs []string) error {
 		return exit.Usagef("choose --limit or --shared, not both: --shared lets any number of runs in")
 	case whereOf(c) != nil && (len(refs) > 1 || c.Bool("key") || c.Bool("tree") || c.Bool("extend") || c.Bool("inside")):
 		return exit.Usagef("--where and --select take one reference, and no --key, --tree, --extend or --inside")
+	case c.Duration("wait") > maxWait:
+		return exit.Usagef("--wait %v: choose at most 366d", c.Duration("wait"))
 	case c.Bool("first") && reasonOf(c) == "":
 		return exit.Usagef("--first needs --reason TEXT, for those who wait")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
@@ -62,8 +63,8 @@ To roll back once, run the job without --build-number instead.
 
 func (a *app) resetBuildNumber(ctx context.Context, r *request) error {
 	got, err := r.cluster.ResetBuildNumber(ctx, r.args[0])
-	switch {
-	case errors.Is(err, client.ErrNotFound):
+	switch refused, isRefused := errors.AsType[*client.Error](err); {
+	case isRefused && refused.Problem.Code == api.CodeMethodNotAllowed: // an old node takes the path for a reference
 		return exit.Usagef("the cluster is too old for build numbers; upgrade all nodes, then run `lockctl upgrade finish`")
 	case err != nil:
 		return err
@@ -71,6 +72,7 @@ func (a *app) resetBuildNumber(ctx context.Context, r *request) error {
 		return exit.With(exit.Refused, fmt.Errorf("%s has no build number, so nothing was reset; "+
 			"name the exact reference that the job locks", render.Name(r.args[0])))
 	}
+	advice.SayWaitingBuilds(ctx, r.cluster, a.out, r.args[0])
 	t := &render.Table{Columns: []string{"RESULT", "NAME", "WAS"}}
 	t.Add("reset", r.args[0], got.BuildNumber)
 	return a.out.Print(got, t)

@@ -67,7 +67,7 @@ func (a *app) acquireLocks(ctx context.Context, r *request) error {
 	if err != nil {
 		return advice.MayHoldReferences(err, ask, !r.IsSet("run-id"), "lock", "release")
 	}
-	if ask.Through != "" {
+	if got.Locks[0].Through != "" {
 		var refs []string
 		for _, l := range got.Locks {
 			refs = append(refs, l.Ref)

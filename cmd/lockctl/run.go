@@ -98,7 +98,7 @@ func (a *app) runCommand() *cli.Command {
 			&cli.StringFlag{Name: "flock", Usage: "lock `FILE` with flock(2) first, against programs that do not know lockd; CMD does not inherit this lock"},
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
-			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied, Usage: "exit with `N` if the lock is occupied, or --latest gives up; a job that an operator takes out of the queue never exits with 0"},
+			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied, Usage: "exit with `N` if the lock is occupied, or --latest gives up; an outdated build, or a job that an operator takes out of the queue, never exits with 0"},
 			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs", Usage: "end CMD after `DURATION`, and exit with 124"},
 			&cli.BoolFlag{Name: "with-parent", Usage: "end CMD when the process that started lockctl ends, such as the shell of a CI job, or sshd"},
 			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` happens to CMD when the lock is lost: stop or continue"},

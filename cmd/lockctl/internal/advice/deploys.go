@@ -23,6 +23,28 @@ func outdatedBuild(p *api.Problem) string {
 		p.BuildNumber, p.SupersededByBuild, render.Name(p.Ref), render.Pasteable(p.Ref))
 }
 
+// IsHotfix reports whether the first hold of a run has through. It returns false if the cluster does not tell.
+func IsHotfix(ctx context.Context, cluster *client.Client, run string) bool {
+	ctx, cancel := context.WithTimeout(ctx, successorsTimeout)
+	defer cancel()
+	state, err := cluster.RunGet(ctx, run, client.Most(1))
+	return err == nil && len(state.Holds) > 0 && state.Holds[0].Through != ""
+}
+
+// SayWaitingBuilds warns of the waiting jobs that would undo a reset of the build number of ref.
+func SayWaitingBuilds(ctx context.Context, cluster *client.Client, out *render.Printer, ref string) {
+	entry, err := locks.Reference.Get(ctx, cluster, ref, client.Most(render.MaxShown))
+	if err != nil {
+		return // the reset itself has succeeded
+	}
+	for _, w := range entry.Waiters {
+		if w.BuildNumber != 0 {
+			out.Say("warning: build %d is still waiting, and will set the number again. To remove it: %s",
+				w.BuildNumber, RemoveCommand(entry, w, "reset"))
+		}
+	}
+}
+
 // SaySuccessors warns of the waiting jobs that will run after a hotfix of refs, or with isTree of their trees.
 func SaySuccessors(ctx context.Context, cluster *client.Client, out *render.Printer, refs []string, isTree bool) {
 	ctx, cancel := context.WithTimeout(ctx, successorsTimeout)
@@ -37,7 +59,7 @@ func SaySuccessors(ctx context.Context, cluster *client.Client, out *render.Prin
 		lines = append(lines[:render.MaxShown], fmt.Sprintf("... and %d more", more))
 	}
 	if len(lines) > 0 {
-		out.Say("warning: these waiting jobs will run after this hotfix, and may undo it. To remove them:\n  %s",
+		out.Say("warning: these waiting jobs will run after this hotfix. Remove those that lack the fix:\n  %s",
 			strings.Join(lines, "\n  "))
 	}
 }
@@ -76,7 +98,7 @@ func successorLines(states []api.LockState) (lines []string) {
 		if w.Reason != "" {
 			job += ": " + w.Reason
 		}
-		lines = append(lines, RemoveCommand(&locks.Entry{Kind: locks.Reference, Name: ref}, w, "outdated")+"  # "+job)
+		lines = append(lines, RemoveCommand(&locks.Entry{Kind: locks.Reference, Name: ref}, w, "hotfix")+"  # "+job)
 	}
 	for _, state := range states {
 		for _, w := range state.Waiters {

@@ -19,6 +19,7 @@ import (
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/lockenv"
+	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/cmd/lockctl/internal/supervise"
 )
@@ -45,6 +46,8 @@ type execution struct {
 	// mustExpire says that a failure may not have reached the cluster. Closing the session would then
 	// release a lock that is to be kept, and its expiry keeps it.
 	mustExpire bool
+	// isNested says that the acquire names an outer run.
+	isNested bool
 }
 
 // Execute takes the lock, runs CMD and releases the lock. The error has lockctl's exit code, which is
@@ -130,11 +133,16 @@ func (x *execution) lockAndRun(ctx context.Context) error {
 	for _, name := range names {
 		advice.SayIfNearlyExcluded(x.Out, name, x.guard.LabelsOf(name), x.Where)
 	}
-	if x.IsHotfix {
+	if x.IsHotfix || x.inheritsThrough(ctx) {
 		advice.SaySuccessors(ctx, x.cluster, x.Out, names, x.Want.Scope == api.Tree)
 	}
 	x.detail("run %s holds %s with token %s", x.RunID, strings.Join(names, ", "), render.Joined(tokens, ", "))
 	return x.runLocked(ctx, process)
+}
+
+// inheritsThrough reports whether the granted run is nested in a hotfix (rule 28).
+func (x *execution) inheritsThrough(ctx context.Context) bool {
+	return x.isNested && x.Kind == locks.Reference && advice.IsHotfix(ctx, x.cluster, x.RunID)
 }
 
 // closeSession also withdraws a request that still waits.

@@ -24,6 +24,7 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 	if err != nil {
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
+	x.isNested = outer != ""
 	options := append(slices.Clone(x.ClientOptions), client.OwnSession(), client.NestedIn(outer))
 	if !x.waitUntil.IsZero() {
 		wait := max(time.Until(x.waitUntil), 0)
@@ -53,15 +54,17 @@ func (x *execution) acquire(ctx context.Context) (*client.Guard, error) {
 // notGranted returns the error for a refusal that exits with 75, unless -E applies to it.
 func (x *execution) notGranted(p *api.Problem, text string) error {
 	looksSuccessful := x.ExitCodeIfOccupied == exit.OK
+	// No other job does this work if an operator has removed it, or if the build counter has restarted.
+	isStopped := p.Removed || p.BuildNumber != 0 || p.SupersededBy == x.RunID
 	switch {
-	case p.Removed && looksSuccessful: // an operator has stopped this work
+	case isStopped && looksSuccessful:
 		return exit.With(exit.Occupied, errors.New(text))
 	case x.hasReachedClusterLimit(p):
 		return exit.With(exit.Occupied, fmt.Errorf("%s\n%s did not run: it has waited as long as the cluster allows, "+
 			"which is 24 hours below level 5", text, x.Command[0]))
 	case p.Code == api.CodeSuperseded && looksSuccessful:
 		x.Out.Say("warning: %s did not run, but -E 0 makes this job look successful. "+
-			"The newer job may still fail or be cancelled, so do not use -E 0 with --latest or --build-number", x.Command[0])
+			"The newer job may still fail or be cancelled, so do not use -E 0 with --latest", x.Command[0])
 	}
 	return exit.With(x.ExitCodeIfOccupied, errors.New(text))
 }

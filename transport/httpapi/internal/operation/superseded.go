@@ -15,7 +15,7 @@ func superseded(op *gate.Acquire, r *gate.Result) *api.Problem {
 	case r.SupersededBy == "":
 		p.Ref = op.Wants[0].Name.Text
 		p.Detail = fmt.Sprintf("build %d is older than build %d, which has already locked %s; to roll back, "+
-			"acquire without a build number; if the counter has restarted, use `lockctl lock reset-build-number`",
+			"acquire without a build number; if the counter has restarted, use `lockctl lock reset-build-number REF`",
 			op.BuildNumber, r.BuildNumber, p.Ref)
 	case r.SupersededBy == r.Run:
 		p.Detail = fmt.Sprintf("run %q has asked again with other options, and that request has replaced this one", r.Run)
