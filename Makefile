@@ -164,7 +164,7 @@ fault: fault-deps ## cut, delay, pause and kill real nodes (root, 25 minutes)
 jobs: ssh-deps lockctl-deps ## cancel, pause and kill real jobs, and judge by what they write (Linux, 4 minutes; SEED=N: another order)
 	$(SUITE) $(call by_length,-v) ./test/jobs $(if $(SEED),-seed $(SEED))
 
-crowd: drivers ## run many callers on each client, with cancellations and faults (Linux, about 15 minutes; SEED=N: others)
+crowd: drivers ## run many callers on each client, with cancellations and faults (Linux, about 12 minutes; SEED=N: others)
 	LOCKD_DRIVERS="$(CURDIR)/build/clients" $(SUITE) -v -parallel 4 -timeout 40m -run TestCrowdSurvivesFaults \
 		./test/clients $(if $(SEED),-seed $(SEED))
 

@@ -136,7 +136,7 @@ func (w *world) continuesWork(j *job, want, freeze gate.Want) bool {
 			continue
 		}
 		for n, b := range other.held {
-			asksAgain := other.run == j.run && b.Name == want.Name
+			asksAgain := other.run == j.run && b.Want == want
 			treeCounts := !j.isPool() || asksAgain
 			worksAbove := treeCounts && wantsOverlap(b.Want, freeze)
 			if worksAbove || coveredNames(freeze).contains(n) {

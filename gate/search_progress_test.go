@@ -151,6 +151,9 @@ func (w *world) deadlockFinding(liftedFromWaiter bool) string {
 		note = " (nested" + textIf(liftedFromWaiter, ", after a waiting run's hold was lifted") + ")"
 	}
 	if w.couldFinishWithoutQueue() {
+		if usage := w.runUsage(); note == " (nested)" && usage.taken != usage.active|usage.holding {
+			note = " (nested, after an outer run has finished)"
+		}
 		return "progress: the queue alone makes a deadlock" + note
 	}
 	return "progress: a cycle of holds is not refused" + note

@@ -145,6 +145,11 @@ func (w *world) deliver(j *job, result gate.Result) {
 		j.session = cmp.Or(j.session, result.Session)
 	case gate.Superseded:
 		w.checkSuperseded(j, result)
+		if result.Request != 0 { // the node confirms that it has told the caller (removal.go)
+			receipt := j.acquire()
+			receipt.Resume = result.Request
+			w.send(w.users[j.run], gate.SessionID{}, receipt)
+		}
 	case gate.Acquired:
 		w.checkBuild(j)
 		if j.has(optTTL) {
@@ -338,7 +343,8 @@ func (w *world) removeHold(m move) {
 		}
 		j.beliefs[m.name] = belief{}
 	}
-	w.failed[m.run][m.name] = false
+	isRetryOutOfTime := m.kind == moveExpireHold && !h.IsKept() // its failure is kept again
+	w.failed[m.run][m.name] = w.failed[m.run][m.name] && isRetryOutOfTime
 	if m.kind == moveExpireHold {
 		w.expire(&gate.Expire{Windows: []uint64{h.Window.Token}})
 	} else {
