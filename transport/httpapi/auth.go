@@ -44,12 +44,13 @@ type accessCheck func(*access.Registry) *api.Problem
 type authenticator struct {
 	*Config
 	limits *admission.Limits
+	owners tokenOwners
 }
 
-// admit sets x.who, and returns the problem of a caller who cannot have the right.
+// admit sets the user of x.who, and returns the problem of a caller who cannot have the right.
 func (a *authenticator) admit(x *exchange, need right) *api.Problem {
-	x.who = a.limits.ClientOf(x.r)
 	if need != public {
+		a.owners.learn(a.Node.Users())
 		if p := a.authenticate(x, need); p != nil {
 			return p
 		}
@@ -94,6 +95,7 @@ func (a *authenticator) identify(x *exchange, token string) *api.Problem {
 	return a.check(x, func(users *access.Registry) *api.Problem {
 		caller, found := users.ByToken(hash)
 		if !found {
+			x.formerUser = a.owners.of(hash)
 			return problem.UnknownToken()
 		}
 		x.who.User, x.who.Serial = caller.User, caller.Serial
@@ -153,12 +155,6 @@ func (a *authenticator) onceCaughtUp(serve handler) handler {
 		}
 		return serve(x, r)
 	}
-}
-
-// watchCaller calls revoked when the caller's API token is no longer valid. The caller must call stop.
-func (a *authenticator) watchCaller(caller gate.Caller, revoked func()) (stop func()) {
-	isValid := func(users *access.Registry) *api.Problem { return problem.CheckCaller(users, caller) }
-	return a.watchAccess(isValid, func(*api.Problem) { revoked() })
 }
 
 // watchAccess calls revoke when the registry no longer allows a request that lasts. The caller must

@@ -89,7 +89,8 @@ type Config struct {
 	// Activity returns the answer to GET /v1/activity.
 	Activity func() api.Activity
 	// Logger gets the failures of the server, and a warning for each request that it refuses because
-	// of a limit or an unknown host. It should merge repeated lines. Other requests are not logged.
+	// of a limit, or as unauthenticated or forbidden. It should merge lines that have the same message.
+	// Other requests are not logged.
 	Logger hclog.Logger
 	// Clock is the wall clock, for held_ms and the like. Give NewReader the same.
 	Clock func() time.Time

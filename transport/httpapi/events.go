@@ -151,6 +151,7 @@ func (s *eventStream) run(subscription *cluster.Subscription) {
 		more = s.next(ctx, subscription)
 	}
 	if p, revoked := errors.AsType[*api.Problem](context.Cause(ctx)); revoked {
+		s.x.logDenial(operation.Refusal(p))
 		s.sendDropped(p)
 	}
 }

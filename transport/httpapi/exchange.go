@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/gate"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
 )
@@ -20,13 +22,16 @@ type exchange struct {
 	r     *http.Request
 	begun time.Time
 	who   admission.Client
-	// route is the name of the request's route, for the metrics.
+	// formerUser had the revoked API token of the request, if the node knows that. It is only logged.
+	formerUser gate.User
+	// route is the name of the request's route, for the metrics and the log.
 	route string
 	// status is zero until the answer has begun.
 	status int
 
-	// metrics and index are those of the server.
+	// metrics, denials and index are those of the server.
 	metrics *metrics
+	denials *denialLog
 	index   *operation.HighestIndex
 }
 
@@ -109,6 +114,7 @@ func (x *exchange) send(a operation.Response) *api.Problem {
 		return nil // the request failed because the client is gone
 	}
 	x.metrics.countRefusal(a)
+	x.logDenial(a)
 	header := x.w.Header()
 	contentType := api.ContentJSON
 	if a.Status >= http.StatusBadRequest {
@@ -133,6 +139,16 @@ func (x *exchange) send(a operation.Response) *api.Problem {
 		header.Set(api.HeaderStaleness, strconv.FormatInt(*a.StalenessMS, 10))
 	}
 	return x.write(a.Status, a.Index, contentType, append(operation.Marshal(a.Body), '\n'))
+}
+
+// logDenial logs response if it is a denial.
+func (x *exchange) logDenial(response operation.Response) {
+	if x.route == "" {
+		return // only checkHost denies a request before it is routed, and logs that itself
+	}
+	who := x.who
+	who.User = cmp.Or(who.User, x.formerUser)
+	x.denials.record(who, x.route, response)
 }
 
 // write sends a whole answer.

@@ -48,6 +48,15 @@ const (
 	transferTimeout = 25 * time.Second
 	transferCheck   = 5 * time.Millisecond
 
+	// In each denialWindow, the log gets maxDenials different messages about users, as many about other
+	// callers, and maxClientDenials about one client. Those of three windows must fit into the 1000
+	// messages that package logdedupe can merge.
+	denialWindow     = time.Minute
+	maxDenials       = 128
+	maxClientDenials = 8
+	// maxTokenOwners is how many API tokens a node remembers before it forgets the revoked ones.
+	maxTokenOwners = 1 << 15
+
 	// maxLoggedHostBytes is the length of the longest DNS name.
 	maxLoggedHostBytes = 253
 	// loginCodeLasts is how long the code in a link to the web page works.

@@ -92,9 +92,3 @@ func (m *metrics) countRefusal(a operation.Response) {
 		m.refusals.WithLabelValues(string(p.Code)).Inc()
 	}
 }
-
-// countResponse counts one request of a stream.
-func (m *metrics) countResponse(route string, a operation.Response, took time.Duration) {
-	m.countRefusal(a)
-	m.count(route, a.Status, took)
-}

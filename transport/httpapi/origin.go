@@ -21,7 +21,7 @@ import (
 // without a dot are names of a local network, of a service in Docker or of an upstream in nginx: no
 // web page has one. Over TLS the browser finds out by itself, because the node has no certificate
 // for the page's name.
-func checkHost(r *http.Request, known []string, logger hclog.Logger) *api.Problem {
+func checkHost(r *http.Request, address string, known []string, logger hclog.Logger) *api.Problem {
 	if !strings.HasPrefix(r.URL.Path, "/v1/") {
 		return nil // health checks and metrics tell nothing of locks, and send all kinds of names
 	}
@@ -38,7 +38,7 @@ func checkHost(r *http.Request, known []string, logger hclog.Logger) *api.Proble
 	}
 	logger.Warn(
 		"refused a request for an unknown host; if it is a name of this node, start lockd with --allow-host",
-		"host", host[:min(len(host), maxLoggedHostBytes)])
+		"host", host[:min(len(host), maxLoggedHostBytes)], "address", address)
 	return api.NewProblem(api.CodeForbidden, fmt.Sprintf(
 		"the header Host names %.100q, which this node does not know; "+
 			"use its IP address or the name in its --advertise, or start lockd with --allow-host and this name", host))

@@ -34,6 +34,7 @@ type Server struct {
 
 	streams *stream.Server
 	metrics *metrics
+	denials *denialLog
 	ids     *requestIDs
 	index   operation.HighestIndex
 	// draining is done when Drain is called.
@@ -59,16 +60,17 @@ func New(config Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		config: config, router: newRouter(), auth: &authenticator{&config, limits}, limits: limits,
+		config: config, router: newRouter(), auth: &authenticator{Config: &config, limits: limits}, limits: limits,
 		executor: operation.NewExecutor(config.Node, limits, config.Clock), metrics: metrics, ids: newRequestIDs(),
+		denials: &denialLog{logger: config.Logger},
 	}
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.streams = stream.NewServer(stream.Config{
 		Node: config.Node, NodeName: config.NodeName, Executor: s.executor, Limits: limits, Index: &s.index,
-		Decode: s.decodeStreamRequest, WatchCaller: s.auth.watchCaller,
+		Decode: s.decodeStreamRequest, WatchCaller: s.watchStreamCaller,
 		Leader:         func() *api.Leader { return leaderOf(config.Node) },
 		MessageTimeout: bodyTimeout, Draining: s.draining,
-		Logger: config.Logger, Open: metrics.streams, Waiting: metrics.waiting, Answered: metrics.countResponse,
+		Logger: config.Logger, Open: metrics.streams, Waiting: metrics.waiting, Answered: s.recordStreamResponse,
 	})
 	s.router.add(slices.Concat(s.lockRoutes(), s.userRoutes(), s.clusterRoutes()))
 	return s, nil
@@ -120,7 +122,8 @@ func (s *Server) LocalListener(l net.Listener) net.Listener {
 
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	x := &exchange{w: w, r: r, begun: time.Now(), metrics: s.metrics, index: &s.index}
+	x := &exchange{w: w, r: r, begun: time.Now(), metrics: s.metrics, denials: s.denials, index: &s.index}
+	x.who = s.limits.ClientOf(r)
 	s.setHeaders(x)
 	defer s.finish(x)
 	if p := s.dispatch(x); p != nil {
@@ -131,7 +134,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // dispatch finds the route of a request and serves it.
 func (s *Server) dispatch(x *exchange) *api.Problem {
 	w, r := x.w, x.r
-	if p := cmp.Or(checkHeader(r), checkHost(r, s.config.Hosts, s.config.Logger)); p != nil {
+	if p := cmp.Or(checkHeader(r), checkHost(r, x.who.Address, s.config.Hosts, s.config.Logger)); p != nil {
 		return p
 	}
 	if r.ContentLength != 0 {

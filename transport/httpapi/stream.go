@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"net/http"
 	"strings"
+	"time"
 
 	"lockd/api"
+	"lockd/fsm/access"
 	"lockd/transport/httpapi/internal/admission"
 	"lockd/transport/httpapi/internal/operation"
+	"lockd/transport/httpapi/internal/problem"
 	"lockd/transport/httpapi/internal/stream"
 )
 
@@ -22,6 +25,22 @@ func (s *Server) openStream(x *exchange, _ *request) *api.Problem {
 	}
 	x.setIndex(0)
 	return s.streams.Serve(x.w, x.r, &x.who, func() { x.status = http.StatusSwitchingProtocols })
+}
+
+// watchStreamCaller calls revoked when the API token of a stream is no longer valid. The caller must call stop.
+func (s *Server) watchStreamCaller(who *admission.Client, revoked func()) (stop func()) {
+	isValid := func(users *access.Registry) *api.Problem { return problem.CheckCaller(users, who.Caller) }
+	return s.auth.watchAccess(isValid, func(p *api.Problem) {
+		revoked()
+		s.denials.record(*who, "GET /v1/stream", operation.Refusal(p))
+	})
+}
+
+// recordStreamResponse counts one request of a stream, and logs it if it was denied.
+func (s *Server) recordStreamResponse(who *admission.Client, route string, a operation.Response, took time.Duration) {
+	s.metrics.countRefusal(a)
+	s.metrics.count(route, a.Status, took)
+	s.denials.record(*who, route, a)
 }
 
 // decodeStreamRequest finds the route of a request that came over a stream, and decodes its operation.

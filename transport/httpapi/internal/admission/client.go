@@ -26,6 +26,9 @@ func (c *Client) Account() string {
 	return c.network
 }
 
+// Network returns the client's IPv4 address or IPv6 network. It is empty behind a proxy and for the Unix socket.
+func (c *Client) Network() string { return c.network }
+
 // ClientOf returns the sender of r, without a user. Its Address is "" for the Unix socket. For a
 // request of a proxy it is the last address in X-Forwarded-For, which the proxy has added itself.
 func (l *Limits) ClientOf(r *http.Request) Client {

@@ -40,7 +40,7 @@ type Config struct {
 	// Leader returns the leader that the node knows, or nil.
 	Leader func() *api.Leader
 	// WatchCaller calls revoked when the caller's API token is no longer valid, until stop is called.
-	WatchCaller func(caller gate.Caller, revoked func()) (stop func())
+	WatchCaller func(c *admission.Client, revoked func()) (stop func())
 	// MessageTimeout limits how long one message may take to arrive.
 	MessageTimeout time.Duration
 	// When Draining is done, all streams close and new ones are refused.
@@ -50,7 +50,7 @@ type Config struct {
 	// Open counts the streams, and Waiting their queued requests.
 	Open, Waiting prometheus.Gauge
 	// Answered is called with the final response to each request.
-	Answered func(route string, response operation.Response, took time.Duration)
+	Answered func(c *admission.Client, route string, response operation.Response, took time.Duration)
 }
 
 // A Server serves the streams of one node. It is safe for concurrent use.

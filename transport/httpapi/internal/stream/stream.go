@@ -113,7 +113,7 @@ func (s *stream) run() {
 	defer context.AfterFunc(s.config.Draining, func() {
 		s.close(websocket.StatusGoingAway, "the node is shutting down; go on at another node with the same seqs")
 	})()
-	defer s.config.WatchCaller(s.client.Caller, func() {
+	defer s.config.WatchCaller(s.client, func() {
 		s.close(websocket.StatusPolicyViolation,
 			"the stream has no valid token any more; open another with a new token")
 	})()

@@ -122,7 +122,7 @@ func (s *stream) entry(o *outgoing) entry {
 	if a.StalenessMS != nil {
 		e.StalenessMS = *a.StalenessMS
 	}
-	s.config.Answered(q.route, a, time.Since(q.begun))
+	s.config.Answered(s.client, q.route, a, time.Since(q.begun))
 	return e
 }
 
