@@ -78,6 +78,8 @@ func (g *Gauges) collectTable(to collection) {
 	view, index, _, known := g.Node.Stale()
 	to.gauge("lockd_table_index", float64(index), "The last log entry that this node has applied.")
 	to.gauge("lockd_level", float64(g.Node.Level()), "The level of behaviour that the log has reached.")
+	to.gauge("lockd_max_level", float64(gate.MaxLevel),
+		"The highest level that this build supports. Worry if it stays above lockd_level: finish the upgrade.")
 	to.gauge("lockd_caught_up", oneIf(known), "1 once this node has caught up since it started. Until then it leaves "+
 		"out the figures of the lock table, of backups and lockd_frozen. Worry if it stays 0.")
 	if !known {
@@ -85,7 +87,8 @@ func (g *Gauges) collectTable(to collection) {
 	}
 	size := view.Size()
 	extremes, groups := g.scan(view)
-	collectResources(to, countResources(view, groups, gate.Wall(g.Clock().UnixMilli())))
+	now := gate.Wall(g.Clock().UnixMilli())
+	collectResources(to, countResources(view, groups, now), now)
 	age := func(at gate.Wall) float64 {
 		return oneIf(at != 0) * max(0, g.Clock().Sub(time.UnixMilli(int64(at))).Seconds())
 	}
@@ -101,7 +104,9 @@ func (g *Gauges) collectTable(to collection) {
 		"The age of the oldest freeze. Worry if it is above your longest planned stop: it may be forgotten.")
 	to.gauge("lockd_table_requests", float64(size.Requests), "Waiting requests.")
 	to.gauge("lockd_table_longest_queue", float64(extremes.LongestQueue), "The most requests that wait at one name. Worry if it nears 1000, the limit for one client.")
-	to.gauge("lockd_table_oldest_request_seconds", age(extremes.OldestRequest), "The longest present wait. Worry if it is above an hour: a holder may be stuck.")
+	to.gauge("lockd_table_oldest_request_seconds", age(extremes.OldestRequest),
+		"The longest present wait, or 0 if a wrong clock has dated it in the future. "+
+			"Worry if it is above an hour: a holder may be stuck.")
 	to.gauge("lockd_table_sessions", float64(size.Sessions), "Live sessions. Worry if it grows steadily: a client leaks them.")
 	to.gauge("lockd_table_answers", float64(size.Replies), "Answers kept for repeats. Worry if it grows steadily: a client sends seq without acked.")
 }

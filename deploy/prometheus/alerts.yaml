@@ -20,6 +20,13 @@ groups:
         annotations:
           summary: Prometheus reaches no node, and no other alert can fire.
           runbook_url: docs/ALERTS.md#lockdallnodesdown
+      - alert: LockdNodeRestarts
+        # An upgrade, its rollback and a second attempt are three restarts.
+        expr: changes(process_start_time_seconds{job=~"lockd.*"}[1h]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: A node has restarted more than three times within an hour.
+          runbook_url: docs/ALERTS.md#lockdnoderestarts
       - alert: LockdNewConnectionsFail
         expr: lockd_connection_obstacles > 0
         for: 5m
@@ -81,6 +88,17 @@ groups:
         annotations:
           summary: The nodes differ in version, timing or cluster keys.
           runbook_url: docs/ALERTS.md#lockdmembersdiffer
+      - alert: LockdUpgradeUnfinished
+        # A node before 0.5.0 does not report its highest level, so its current level stands in.
+        # A node that stays down may still have the old build.
+        expr: >-
+          min by (job) (lockd_max_level or lockd_level) > max by (job) (lockd_level)
+          unless on (job) max_over_time(up{job=~"lockd.*"}[10m]) == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: All nodes are upgraded, but the cluster still refuses the new features.
+          runbook_url: docs/ALERTS.md#lockdupgradeunfinished
       - alert: LockdClockWrong
         # A scrape may take 10 s.
         expr: abs(lockd_clock_timestamp_seconds - timestamp(lockd_clock_timestamp_seconds)) > 15
@@ -180,7 +198,10 @@ groups:
           summary: Holders keep losing their locks.
           runbook_url: docs/ALERTS.md#lockdholdsexpire
       - alert: LockdLongWait
-        expr: max by (job) (lockd_table_oldest_request_seconds) > 3600
+        # The age stays 0 while the oldest request is dated in the future, which would hide every wait.
+        expr: >-
+          max by (job) (lockd_table_oldest_request_seconds) > 3600
+          or max by (job) (lockd_table_oldest_request_seconds and lockd_table_requests > 0) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -204,15 +225,24 @@ groups:
           summary: The cluster is restored and not yet thawed, so it grants no locks.
           runbook_url: docs/ALERTS.md#lockdfrozen
       # These two ignore a node without a leader, which misses the successes.
+      # Each resource gets its own alert. Nodes before 0.5.0 report only the count of each group.
       - alert: LockdJobOverdue
-        expr: max by (job, group) (lockd_resources_overdue and on (job, instance) lockd_has_leader == 1) > 0
+        expr: >-
+          max by (job, group, since)
+          (lockd_resource_problems{problem="overdue"} and on (job, instance) lockd_has_leader == 1) > 0
+          or on (job, group)
+          max by (job, group) (lockd_resources_overdue and on (job, instance) lockd_has_leader == 1) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A job has had no success for longer than expected.
           runbook_url: docs/ALERTS.md#lockdjoboverdue
       - alert: LockdResourceFailing
-        expr: max by (job, group) (lockd_resources_failing and on (job, instance) lockd_has_leader == 1) > 0
+        expr: >-
+          max by (job, group, since)
+          (lockd_resource_problems{problem="failing"} and on (job, instance) lockd_has_leader == 1) > 0
+          or on (job, group)
+          max by (job, group) (lockd_resources_failing and on (job, instance) lockd_has_leader == 1) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

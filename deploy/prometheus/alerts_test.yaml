@@ -404,3 +404,136 @@ tests:
         exp_samples:
           - {labels: '{alertname="LockdJobOverdue",group="jobs"}', value: 1}
           - {labels: '{alertname="LockdResourceFailing",group="lab"}', value: 1}
+  - name: A node crashes every minute, and misses some scrapes
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="lockd",instance="n1"}', values: '1x10 2 stale 4 5 stale 7 8x80'}
+      - {series: 'up{job="lockd",instance="n1"}', values: '1x10 1 0 1 1 0 1x80'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="LockdNodeRestarts"}', value: 1}
+  - name: A node crashes every quarter of an hour
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="lockd",instance="n1"}', values: '1x14 2x14 3x14 4x14 5x14 6x14'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdNodeRestarts"}', value: 1}
+  - name: Three rolling restarts in a row
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="lockd",instance="n1"}', values: '1x1 stale 2x3 3x3 4x85'}
+      - {series: 'process_start_time_seconds{job="lockd",instance="n2"}', values: '1x2 stale 2x3 3x3 4x85'}
+      - {series: 'process_start_time_seconds{job="lockd",instance="n3"}', values: '1x3 stale 2x3 3x3 4x85'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: []
+  - name: An upgrade is never finished, and a node restarts meanwhile
+    interval: 1m
+    input_series:
+      - {series: 'lockd_level{job="lockd",instance="n1"}', values: '4x95'}
+      - {series: 'lockd_max_level{job="lockd",instance="n1"}', values: '5x95'}
+      - {series: 'lockd_level{job="lockd",instance="n2"}', values: '4x40 stale 1 4x50'}
+      - {series: 'lockd_max_level{job="lockd",instance="n2"}', values: '5x40 stale 5x51'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdUpgradeUnfinished"}', value: 1}
+  - name: An upgrade from 0.4.0 takes 40 minutes, and is finished 40 minutes later
+    interval: 1m
+    input_series:
+      - {series: 'lockd_level{job="lockd",instance="n1"}', values: '4x80 5x15'}
+      - {series: 'lockd_max_level{job="lockd",instance="n1"}', values: '5x95'}
+      - {series: 'lockd_level{job="lockd",instance="n2"}', values: '4x80 5x15'}
+      - {series: 'lockd_max_level{job="lockd",instance="n2"}', values: '_x40 5x55'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: []
+  - name: An upgrade waits for a node that is down
+    interval: 1m
+    input_series:
+      - {series: 'lockd_level{job="lockd",instance="n1"}', values: '4x95'}
+      - {series: 'lockd_max_level{job="lockd",instance="n1"}', values: '5x95'}
+      - {series: 'up{job="lockd",instance="n1"}', values: '1x95'}
+      - {series: 'up{job="lockd",instance="n2"}', values: '0x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="LockdNodeDown"}', value: 1}]
+  - name: The upgrade is finished, but one node has not applied that
+    interval: 1m
+    input_series:
+      - {series: 'lockd_level{job="lockd",instance="n1"}', values: '5x95'}
+      - {series: 'lockd_max_level{job="lockd",instance="n1"}', values: '5x95'}
+      - {series: 'lockd_level{job="lockd",instance="n2"}', values: '4x95'}
+      - {series: 'lockd_max_level{job="lockd",instance="n2"}', values: '5x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: []
+  - name: The oldest request is dated in the future
+    interval: 1m
+    input_series:
+      - {series: 'lockd_table_oldest_request_seconds{job="lockd",instance="n1"}', values: '0x95'}
+      - {series: 'lockd_table_requests{job="lockd",instance="n1"}', values: '2x95'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdLongWait"}', value: 1}
+  - name: Short waits look future-dated to one node, and then the queue is empty
+    interval: 1m
+    input_series:
+      - {series: 'lockd_table_oldest_request_seconds{job="lockd",instance="n1"}', values: '0x95'}
+      - {series: 'lockd_table_requests{job="lockd",instance="n1"}', values: '2x40 0x55'}
+      - {series: 'lockd_table_oldest_request_seconds{job="lockd",instance="n2"}', values: '3x40 0x55'}
+      - {series: 'lockd_table_requests{job="lockd",instance="n2"}', values: '2x40 0x55'}
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 90m
+        exp_samples: []
+  - name: One resource stays overdue, and a second recovers just as a third follows
+    interval: 1m
+    input_series:
+      - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x95'}
+      - {series: 'lockd_resources_overdue{job="lockd",instance="n1",group="g"}', values: '2x95'}
+      - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="overdue",since=""}'
+        values: '0x95'
+      - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="overdue",since="a"}'
+        values: '1x95'
+      - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="overdue",since="b"}'
+        values: '1x39 stale'
+      - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="overdue",since="c"}'
+        values: '_x40 1x55'
+    promql_expr_test:
+      - expr: group by (alertname, since) (ALERTS{alertstate="firing"})
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdJobOverdue",since="a"}', value: 1}
+          - {labels: '{alertname="LockdJobOverdue",since="c"}', value: 1}
+  - name: One resource stays failing, and a second recovers just as a third follows
+    interval: 1m
+    input_series:
+      - {series: 'lockd_has_leader{job="lockd",instance="n1"}', values: '1x95'}
+      - {series: 'lockd_resources_failing{job="lockd",instance="n1",group="g"}', values: '2x95'}
+      - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="failing",since=""}'
+        values: '0x95'
+      - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="failing",since="a"}'
+        values: '1x95'
+      - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="failing",since="b"}'
+        values: '1x39 stale'
+      - series: 'lockd_resource_problems{job="lockd",instance="n1",group="g",problem="failing",since="c"}'
+        values: '_x40 1x55'
+    promql_expr_test:
+      - expr: group by (alertname, since) (ALERTS{alertstate="firing"})
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="LockdResourceFailing",since="a"}', value: 1}
+          - {labels: '{alertname="LockdResourceFailing",since="c"}', value: 1}

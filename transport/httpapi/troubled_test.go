@@ -80,3 +80,30 @@ func TestManyOverdueResourcesAreCountedInABoundedResponse(t *testing.T) {
 		}
 	})
 }
+
+func TestEachTroubledResourceHasItsOwnSeriesWithoutItsName(t *testing.T) {
+	withGauges(t, func(t *testing.T, h *harness) {
+		ops := h.user("ops", "admin")
+		expect := func(job int, within time.Duration) (series string) {
+			ops.post("/v1/resources/set", fmt.Sprintf(`{"ref":"jobs/secret%d","expect":"%s"}`, job, within)).is(200)
+			return fmt.Sprintf(`problem="overdue",since=%q} 1`, time.Now().Add(within).UTC().Format(time.RFC3339))
+		}
+		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
+		first, second, last := expect(0, time.Second), expect(1, 5*time.Second), expect(2, 20*time.Second)
+		ops.finishJobs("jobs/secret1", "x", "x", "x")
+		ops.finishJobs("jobs/secret2", "x", "x", "x")
+		time.Sleep(6 * time.Second)
+		ops.get("/metrics").shows(first, second, `"failing",since="never"} 1`, `"failing",since="never #2"} 1`)
+
+		ops.finishJobs("jobs/secret0", "")
+		if body := string(ops.get("/metrics").body); strings.Contains(body, first) || !strings.Contains(body, second) {
+			t.Errorf("a success must remove only its own series: %s", body)
+		}
+
+		for job := 3; job < 60; job++ {
+			expect(job, time.Second)
+		}
+		time.Sleep(20 * time.Second)
+		ops.get("/metrics").shows(last, `{group="jobs",problem="overdue",since=""} 10`)
+	})
+}
