@@ -85,3 +85,17 @@ func TestEachChangeIsToldOnceAndAlikeByAllNodes(t *testing.T) {
 		t.Errorf("the forged file is not named: %s", out)
 	}
 }
+
+func TestAForbiddenFreezeIsLoggedAndAllowedJobsAreNot(t *testing.T) {
+	t.Parallel()
+	c := real.Start(t, binaries, 1)
+	n, lockctl := c.Leader(), newTool(t, c)
+	ci, cron := c.AddUser("ci", "lock shop"), c.AddUser("cron", "lock key:backup")
+	lockctl.run(0, "run", "--credentials", ci, "shop/api", "--", "true")
+	lockctl.run(0, "run", "--credentials", cron, "--key", "backup", "--", "true")
+	lockctl.run(77, "freeze", "--credentials", ci, "shop", "--reason", "incident")
+	c.Await(time.Minute, "the freeze is logged", func() bool { return n.Said("denied POST /v1/freezes/set to ci at") })
+	if n.Said("denied GET") {
+		t.Error("an allowed job has left a denial in the log")
+	}
+}

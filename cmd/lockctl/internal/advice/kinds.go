@@ -19,7 +19,7 @@ import (
 const (
 	// hintTime bounds the reads for the hints of one command.
 	hintTime = time.Second
-	// maxHinted bounds the names of one command that get a hint. Each costs a read.
+	// maxHinted bounds the names of one command that get a hint. Each costs up to three reads.
 	maxHinted = 4
 )
 
@@ -36,7 +36,6 @@ type Subject struct {
 // StartKindHints looks for uses of the other kind of name while the command goes on, and passes them to
 // say. A read that fails or is forbidden gives no hint. The caller must call wait.
 func StartKindHints(ctx context.Context, cluster *client.Client, s Subject, say func(string, ...any)) (wait func()) {
-	options := append(slices.Clip(s.Options), client.Most(1))
 	ctx, cancel := context.WithTimeout(ctx, min(hintTime, s.Timeout))
 	var reading sync.WaitGroup
 	reading.Go(func() {
@@ -44,9 +43,9 @@ func StartKindHints(ctx context.Context, cluster *client.Client, s Subject, say 
 		for _, name := range s.Names[:min(len(s.Names), maxHinted)] {
 			hint := ""
 			if s.Kind == locks.Key {
-				hint = keyHint(ctx, cluster, name, options)
+				hint = keyHint(ctx, cluster, name, s)
 			} else {
-				hint = referenceHint(ctx, cluster, locks.Clean(name), s.Tree, options)
+				hint = referenceHint(ctx, cluster, locks.Clean(name), s)
 			}
 			if hint != "" {
 				say("note: %s", hint)
@@ -56,9 +55,25 @@ func StartKindHints(ctx context.Context, cluster *client.Client, s Subject, say 
 	return reading.Wait
 }
 
+func (s Subject) hintOptions() []client.ReadOption {
+	return append(slices.Clip(s.Options), client.Most(1))
+}
+
+// mayRead asks before a hint reads name, because the node would log a forbidden read as the user's fault.
+func (s Subject) mayRead(ctx context.Context, cluster *client.Client, name api.Name) bool {
+	if len(s.Options) > 0 {
+		return true // the question needs a leader, and a stale read must not wait for one
+	}
+	permission, err := cluster.Can(ctx, "", "read", name)
+	return err == nil && permission.Allowed
+}
+
 // keyHint says if a tree lock covers the name of a key, or if the reference of that name is in use.
-func keyHint(ctx context.Context, cluster *client.Client, name string, options []client.ReadOption) string {
-	state, err := cluster.LockGet(ctx, name, options...)
+func keyHint(ctx context.Context, cluster *client.Client, name string, s Subject) string {
+	if !s.mayRead(ctx, cluster, api.Name{Ref: name}) {
+		return ""
+	}
+	state, err := cluster.LockGet(ctx, name, s.hintOptions()...)
 	if err != nil {
 		return "" // not every key is a valid reference, and a rule is for one kind
 	}
@@ -80,14 +95,16 @@ func keyHint(ctx context.Context, cluster *client.Client, name string, options [
 }
 
 // referenceHint says if the key with the name of a reference is in use or, for a tree, a key below it.
-func referenceHint(
-	ctx context.Context, cluster *client.Client, name string, tree bool, options []client.ReadOption,
-) string {
-	if state, err := cluster.KeyGet(ctx, name, options...); err == nil && !locks.OfKey(state).Free() {
-		return fmt.Sprintf("the key %s is in use, and is another lock than this reference. See: lockctl why --key %s",
-			render.Name(name), render.Pasteable(name))
+func referenceHint(ctx context.Context, cluster *client.Client, name string, s Subject) string {
+	options := s.hintOptions()
+	if s.mayRead(ctx, cluster, api.Name{Key: name}) {
+		if state, err := cluster.KeyGet(ctx, name, options...); err == nil && !locks.OfKey(state).Free() {
+			return fmt.Sprintf(
+				"the key %s is in use, and is another lock than this reference. See: lockctl why --key %s",
+				render.Name(name), render.Pasteable(name))
+		}
 	}
-	if !tree {
+	if !s.Tree {
 		return ""
 	}
 	below, err := cluster.KeyList(ctx, client.Page{Prefix: name + "/", Limit: 1}, options...)
