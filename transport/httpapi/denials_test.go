@@ -56,8 +56,12 @@ func TestADenialIsLoggedOnceOnEveryPath(t *testing.T) {
 		"read [token]":                   func(_, ci *harness) { ci.get("/v1/locks/" + ci.token).is(403) },
 		"GET /v1/users to ci":            func(_, ci *harness) { ci.get("/v1/users").is(403) },
 		"read other*":                    func(_, ci *harness) { ci.get("/v1/events?prefix=other").is(403) },
-		"pre-reboot to ci":               func(_, ci *harness) { ci.fleetLock("x/limit/1", "pre-reboot", "g", "m").is(403) },
-		"terraform/lock to ci":           func(_, ci *harness) { ci.post("/v1/terraform/lock?ref=x", `{"ID":"r"}`).is(403) },
+		"pre-reboot to ci": func(_, ci *harness) {
+			ci.fleetLock("x/limit/1", "pre-reboot", "g", "m").is(403)
+		},
+		"terraform/lock to ci": func(_, ci *harness) {
+			ci.post("/v1/terraform/lock?ref=x", `{"ID":"r"}`).is(403)
+		},
 		"POST /v1/login to nobody": func(h, ci *harness) {
 			h.post("/v1/login", `{"token":"`+ci.token[:50]+`"}`).is(401)
 		},
