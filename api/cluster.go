@@ -182,4 +182,6 @@ type Status struct {
 // Thaw is the body of POST /v1/thaw. Now lets grants begin without a wait.
 type Thaw struct {
 	Now bool `json:"now,omitzero"`
+	// Force thaws even if members of another cluster have called. Nodes up to 0.4.0 do not know the field.
+	Force bool `json:"force,omitzero"`
 }

@@ -1492,6 +1492,7 @@ paths:
         "400": {$ref: '#/components/responses/InvalidRequest'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "409": {$ref: '#/components/responses/ThawRefused'}
         "413": {$ref: '#/components/responses/TooLarge'}
         "415": {$ref: '#/components/responses/UnsupportedMediaType'}
         "429": {$ref: '#/components/responses/Overloaded'}
@@ -2093,6 +2094,16 @@ components:
             allOf:
               - {$ref: '#/components/schemas/Problem'}
               - {properties: {code: {enum: [upgrade_refused]}}}
+    ThawRefused:
+      description: 'thaw_refused: members of another cluster have called since the restore'
+      headers: *headers
+      content:
+        application/problem+json:
+          schema:
+            x-go-type: Problem
+            allOf:
+              - {$ref: '#/components/schemas/Problem'}
+              - {properties: {code: {enum: [thaw_refused]}}}
     NotLocal:
       description: 'forbidden: the request did not come through the Unix socket of the node'
       headers: *headers
@@ -3216,6 +3227,7 @@ components:
       additionalProperties: false
       properties:
         now: {type: boolean, description: 'Grants begin at once, and not after the longest TTL'}
+        force: {type: boolean, description: Thaw even if members of another cluster have called}
     Permission:
       type: object
       required: [allowed, allow]
@@ -3529,7 +3541,7 @@ components:
         - {if: {properties: {status: {const: 403}}}, then: {properties: {code: {enum: [forbidden]}}}}
         - {if: {properties: {status: {const: 404}}}, then: {properties: {code: {enum: [session_not_found, user_not_found, not_found]}}}}
         - {if: {properties: {status: {const: 405}}}, then: {properties: {code: {enum: [method_not_allowed]}}}}
-        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, too_many_build_numbers, stale_request, seq_reused, members_refused, users_refused, upgrade_refused]}}}}
+        - {if: {properties: {status: {const: 409}}}, then: {properties: {code: {enum: [occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, too_many_build_numbers, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, thaw_refused]}}}}
         - {if: {properties: {status: {const: 410}}}, then: {properties: {code: {enum: [too_old]}}}}
         - {if: {properties: {status: {const: 413}}}, then: {properties: {code: {enum: [too_large]}}}}
         - {if: {properties: {status: {const: 415}}}, then: {properties: {code: {enum: [unsupported_media_type]}}}}
@@ -3549,7 +3561,7 @@ components:
         title: {type: string, minLength: 1}
         status: {type: integer, enum: [400, 401, 403, 404, 405, 409, 410, 413, 415, 426, 429, 431, 500, 503]}
         detail: {type: string, minLength: 1, description: What is wrong and what to do about it}
-        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, too_many_build_numbers, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
+        code: {type: string, enum: [invalid_request, unauthenticated, forbidden, session_not_found, user_not_found, not_found, method_not_allowed, occupied, not_held, deadlock, already_waiting, limit_mismatch, superseded, no_match, too_many_resources, several_freezes, too_many_freezes, too_many_build_numbers, stale_request, seq_reused, members_refused, users_refused, upgrade_refused, thaw_refused, too_old, too_large, unsupported_media_type, upgrade_required, overloaded, header_too_large, internal, no_leader, outcome_unknown, shutting_down, frozen]}
         retryable: {type: boolean, description: Whether the same request may succeed if sent again}
         applied: {type: string, enum: ["no", unknown]}
         result: {type: string, enum: [occupied, not_held, deadlock]}

@@ -67,6 +67,9 @@ const (
 	// CodeUpgradeRefused: The upgrade cannot be finished yet, or the node cannot restart itself. The
 	// detail says why.
 	CodeUpgradeRefused Code = "upgrade_refused"
+	// CodeThawRefused: Members of another cluster have called since the restore, so both clusters might grant
+	// the same locks. Stop them for good, then send force.
+	CodeThawRefused Code = "thaw_refused"
 	// CodeUserNotFound: No user has this name.
 	CodeUserNotFound Code = "user_not_found"
 	// CodeTooOld: The node no longer has the events after Last-Event-ID. Read the current state and watch
@@ -85,8 +88,8 @@ const (
 	CodeOverloaded Code = "overloaded"
 	// CodeInternal: The node failed to handle the request, or it hangs. See the detail and the node's log.
 	CodeInternal Code = "internal"
-	// CodeNoLeader: No leader answered, the leader cannot commit because disks stand still, or the node
-	// has not caught up since it started. Try again, at another node.
+	// CodeNoLeader: No leader answered, the leader cannot commit because disks stand still, the node has not
+	// caught up since it started, or it was restored while its old cluster may be running. Try again, at another node.
 	CodeNoLeader Code = "no_leader"
 	// CodeOutcomeUnknown: The command may have been applied, or may still be. With session and seq, send
 	// it again. Otherwise read the state of the lock.
@@ -139,6 +142,7 @@ var codes = map[Code]codeFacts{
 	CodeMembersRefused:       {409, "The members cannot change like this", false, AppliedNo},
 	CodeUsersRefused:         {409, "The users cannot change like this", false, AppliedNo},
 	CodeUpgradeRefused:       {409, "The upgrade cannot go on", false, AppliedNo},
+	CodeThawRefused:          {409, "The old cluster may still be running", false, AppliedNo},
 	CodeTooOld:               {410, "The events asked for are gone", false, AppliedNo},
 	CodeTooLarge:             {413, "The body is too large", false, AppliedNo},
 	CodeUnsupportedMediaType: {415, "The body is not JSON", false, AppliedNo},

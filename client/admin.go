@@ -73,7 +73,8 @@ func (c *Client) SnapshotSaved(ctx context.Context) (*api.Done, error) {
 	return post[api.Done](ctx, c, "/v1/snapshot/saved", struct{}{}, true, 0)
 }
 
-// Thaw ends the sessions of a restored cluster and lets it grant locks again (rule 17).
+// Thaw ends the sessions of a restored cluster and lets it grant locks again (rule 17). Without r.Force, it
+// fails with ErrThawRefused if members of another cluster have called.
 func (c *Client) Thaw(ctx context.Context, r api.Thaw) (*api.Done, error) {
 	return post[api.Done](ctx, c, "/v1/thaw", r, true, 0)
 }

@@ -130,6 +130,7 @@ const (
 	ErrNoLeader            = codeError(api.CodeNoLeader)
 	ErrOutcomeUnknown      = codeError(api.CodeOutcomeUnknown)
 	ErrFrozen              = codeError(api.CodeFrozen)
+	ErrThawRefused         = codeError(api.CodeThawRefused)
 	ErrUpgradeRefused      = codeError(api.CodeUpgradeRefused)
 	ErrShuttingDown        = codeError(api.CodeShuttingDown)
 )

@@ -23,6 +23,7 @@ const (
 	KeyFile         = "cluster.key"    // clusterkey
 	AddressesFile   = "addresses.json" // addressbook
 	MeetingsFile    = "meetings.json"  // clonecheck
+	CallersFile     = "callers.json"   // othercluster
 	AuditFile       = "audit.json"     // auditlog
 	SocketFile      = "lockd.sock"     // unixsocket
 )

@@ -15,6 +15,7 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/chans"
@@ -65,6 +66,7 @@ func (a *app) freeze(ctx context.Context, r *request) error {
 	if err := a.out.Print(got, render.FreezeTable(f)); err != nil {
 		return err
 	}
+	a.warnOfOtherCluster(ctx, r.cluster)
 	advice.SayIfNoResource(ctx, r.cluster, a.out, f.Ref)
 	advice.SayIfKeysBelow(ctx, r.cluster, a.out, f.Ref)
 	if r.IsSet("wait") {
@@ -76,6 +78,17 @@ func (a *app) freeze(ctx context.Context, r *request) error {
 		a.out.Say("%s", advice.StillRunning(work)+advice.StillHeld(work))
 	}
 	return nil
+}
+
+// warnOfOtherCluster is for the Unix socket, where a node accepts freezes even if its restore may be a mistake.
+func (a *app) warnOfOtherCluster(ctx context.Context, cluster *client.Client) {
+	if !usesSocket(cluster) {
+		return
+	}
+	if s, err := cluster.Status(ctx); err == nil && health.ThawObstacle(s) != nil {
+		a.out.Say("warning: %s was restored, and its old cluster may still be running. "+
+			"This freeze stops no job there: set it on a member of that cluster, too", s.Node)
+	}
 }
 
 // checkFreezeID refuses the --id of an unset variable, which would mean a new freeze, or any.

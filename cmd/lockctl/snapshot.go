@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,10 +17,12 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/exit"
+	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 	"lockd/internal/atomicfile"
 	"lockd/internal/backup"
+	"lockd/internal/tooold"
 )
 
 func (a *app) snapshotSave() *cli.Command {
@@ -122,29 +125,16 @@ the sessions from before. Grants begin when the longest of their TTLs is over. F
   sudo lockctl thaw`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "now", Usage: "grant at once, because you know that no client still counts on a lease"},
-			&cli.BoolFlag{Name: "force", Usage: "thaw although members of another cluster call this one"},
+			&cli.BoolFlag{Name: "force", Usage: "thaw even if members of another cluster have called"},
 		},
 		Action: a.request(0, 1, func(ctx context.Context, r *request) error {
 			if len(r.args) > 0 {
 				return exit.Usagef("%s is for a whole cluster after a restore. To end a freeze: lockctl unfreeze %s",
 					r.Command.HelpName, render.Pasteable(r.args[0]))
 			}
-			var held []*locks.Entry
-			for _, k := range []locks.Kind{locks.Reference, locks.Key} { // first, because this waits for a leader
-				names, next, _, err := k.List(ctx, r.cluster, client.Page{Limit: api.DefaultListed})
-				if err != nil {
-					return err
-				}
-				if held = append(held, names...); next != "" {
-					a.out.Say(`these are the first %ss; "lockctl list" shows all`, k)
-				}
-			}
-			advice.SayFreezes(ctx, r.cluster, a.out, `"thaw" is for a restored cluster, and ends no freeze. "unfreeze" does`, "")
-			if s, err := r.cluster.Status(ctx); err != nil || !s.Frozen {
+			needsThaw, err := a.showBeforeThaw(ctx, r.cluster)
+			if err != nil || !needsThaw {
 				return a.printChange(&api.Done{Detail: "the cluster needs no thaw"}, err)
-			}
-			if err := a.out.SayTable(render.HoldsTable(held...)); err != nil {
-				return err
 			}
 			a.out.Say("%s", advice.BeforeThaw)
 			if a.line.CanAsk() {
@@ -154,26 +144,69 @@ the sessions from before. Grants begin when the longest of their TTLs is over. F
 			}
 			ctx, cancel := withTimeout(r.Context.Context, r.Context, 0) // the time to confirm does not count
 			defer cancel()
-			if err := checkNoOtherCluster(ctx, r); err != nil {
-				return err
-			}
-			return a.printChange(r.cluster.Thaw(ctx, api.Thaw{Now: r.Bool("now")}))
+			return a.printChange(thaw(ctx, r.cluster, api.Thaw{Now: r.Bool("now"), Force: r.Bool("force")}))
 		}),
 	}
 }
 
-// checkNoOtherCluster returns an error while members of the old cluster run, because a thaw stops them for good.
-func checkNoOtherCluster(ctx context.Context, r *request) error {
-	s, err := r.cluster.Status(ctx)
-	if err != nil || r.Bool("force") {
+// showBeforeThaw prints the freezes, and the holds of a cluster that needs a thaw.
+func (a *app) showBeforeThaw(ctx context.Context, cluster *client.Client) (needsThaw bool, err error) {
+	s, err := cluster.Status(ctx)
+	if err != nil {
+		return false, err
+	}
+	if health.ThawObstacle(s) != nil && !usesSocket(cluster) {
+		a.out.Say(`to see what is held, run "sudo lockctl list" on %s`, s.Node)
+		return true, nil
+	}
+	var held []*locks.Entry
+	for _, k := range []locks.Kind{locks.Reference, locks.Key} {
+		names, next, _, err := k.List(ctx, cluster, client.Page{Limit: api.DefaultListed})
+		if err != nil {
+			return false, err
+		}
+		if held = append(held, names...); next != "" {
+			a.out.Say(`these are the first %ss; "lockctl list" shows all`, k)
+		}
+	}
+	advice.SayFreezes(ctx, cluster, a.out, `"thaw" is for a restored cluster, and ends no freeze. "unfreeze" does`, "")
+	// The lists have waited for a leader, so only this status is sure to be current.
+	if s, err = cluster.Status(ctx); err != nil || !s.Frozen {
+		return false, err
+	}
+	return true, a.out.SayTable(render.HoldsTable(held...))
+}
+
+func usesSocket(cluster *client.Client) bool {
+	return slices.ContainsFunc(cluster.Addrs(), func(addr string) bool { return strings.HasPrefix(addr, "unix:") })
+}
+
+// thaw leaves the decision to the node. Nodes up to 0.4.0 never refuse a thaw, and do not know force.
+func thaw(ctx context.Context, cluster *client.Client, request api.Thaw) (*api.Done, error) {
+	if !request.Force {
+		if err := checkThawForOldNodes(ctx, cluster); err != nil {
+			return nil, err
+		}
+	}
+	done, err := cluster.Thaw(ctx, request)
+	if refused, ok := errors.AsType[*client.Error](err); ok && tooold.Lacks(&refused.Problem, "force") {
+		request.Force = false
+		return cluster.Thaw(ctx, request)
+	}
+	return done, err
+}
+
+// checkThawForOldNodes refuses in place of a member that reports another cluster and would thaw anyway.
+func checkThawForOldNodes(ctx context.Context, cluster *client.Client) error {
+	const firstLevelThatRefuses = 5
+	s, err := cluster.Status(ctx)
+	if err != nil {
 		return err
 	}
-	for _, o := range s.Obstacles {
-		if o.Kind == api.ObstacleOtherCluster {
-			return exit.With(exit.Refused, fmt.Errorf("not thawed. %s reports: %s; %s. Only to give up the older "+
-				"cluster and its locks, stop its nodes, set their data aside, and thaw again after 10 s",
-				o.Member, o.Text, o.Remedy))
-		}
+	mayBeOld := func(m api.Member) bool { return m.MaxLevel < firstLevelThatRefuses }
+	if o := health.ThawObstacle(s); o != nil && slices.ContainsFunc(s.Members, mayBeOld) {
+		return exit.With(exit.Refused, fmt.Errorf("not thawed. %s reports: %s; %s. "+
+			"Add --force only once the older cluster's nodes are stopped for good", o.Member, o.Text, o.Remedy))
 	}
 	return nil
 }

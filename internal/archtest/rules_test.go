@@ -94,9 +94,12 @@ var layers = map[string]layer{
 	"cluster/quiesce":    {inside: []string{coalesce}, outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/readindex":  {outside: []string{raft}, never: []string{"net", "os", "log", "log/slog"}},
 	"cluster/timekeeper": {inside: []string{"gate"}, never: []string{"sync", "net", "os", "log", "log/slog"}},
+	"internal/othercluster": {
+		inside: []string{atomicfile, clusterid}, never: []string{"net", "log", "log/slog"},
+	},
 	"transport/peer": {
 		inside: []string{"cluster", "internal/limiter", atomicfile, clusterid, clusterkey, coalesce, memberid, turns,
-			lasterror, patience, waitgroup},
+			lasterror, patience, waitgroup, "internal/othercluster"},
 		outside: []string{raft, hclog, xsys},
 		never:   []string{"net/http", "log", "log/slog"},
 	},
@@ -218,6 +221,7 @@ var layers = map[string]layer{
 			"api", "cluster", "cluster/datadir", "fsm", "fsm/access", "fsm/membership", "gate", "internal/auditlog",
 			"internal/logdedupe", "internal/sdnotify", "metrics", "transport/httpapi", "transport/peer",
 			"transport/peer/addressbook", "transport/peer/bootstrap", "transport/peer/clonecheck",
+			"internal/othercluster",
 			"cmd/lockd/internal/host", applyguard, attributes, clusterkey, lasterror, memberid, socket, textfile},
 		outside: []string{hclog, prom, xsys},
 		never:   []string{"os/exec", "log/slog"},

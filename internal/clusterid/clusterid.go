@@ -31,6 +31,12 @@ func JoinScope(id string) string {
 	return id
 }
 
+// IsRestored reports whether the cluster id comes from a restore or a recovery.
+func IsRestored(id string) bool {
+	_, generation := split(id)
+	return generation > 0
+}
+
 // Supersedes reports whether the cluster id has taken the place of other.
 func Supersedes(id, other string) bool {
 	origin, generation := split(id)

@@ -22,7 +22,7 @@ var wrongSteps = map[string]struct{ twice, interrupted, wrongNode, healthy cell 
 	"lockd init --from": {
 		twice:       cell{long(restoreTwice)},
 		interrupted: cell{long(restoreKilled)},
-		wrongNode:   cell{short(foundOnListedNode), short(restoreWhileDown)},
+		wrongNode:   cell{short(foundOnListedNode), short(restoreWhileDown), short(restoreWithSpares)},
 		healthy:     cell{short(allOnAMember)},
 	},
 	"lockd with initial-cluster": {
@@ -40,7 +40,7 @@ var wrongSteps = map[string]struct{ twice, interrupted, wrongNode, healthy cell 
 	"lockd recover": {
 		twice:       cell{long(recoverTwice)},
 		interrupted: cell{long(recoverKilled)},
-		wrongNode:   cell{short(foundOnListedNode), long(recoverWhileDown)},
+		wrongNode:   cell{short(foundOnListedNode), long(recoverWhileDown), short(clientsAfterWrongRecovery)},
 		healthy:     cell{short(allOnAMember), long(recoverWhilePaused), short(restartAfterWrongRecovery)},
 	},
 	"lockd set-aside": {

@@ -79,11 +79,15 @@ func (h *adminHandler) noteBackup(x *exchange, r *request) *api.Problem {
 func (h *adminHandler) thaw(x *exchange, r *request) *api.Problem {
 	var b api.Thaw
 	r.readOptional(&b)
+	if r.problem == nil && !b.Force {
+		r.problem = h.checkThaw(x.r.Context())
+	}
 	result, p := h.administer(x, r, &gate.Thaw{Now: b.Now})
 	if p != nil {
 		return p
 	}
-	h.config.Logger.Info("thawed", "by", problem.UserName(x.who.User), "sessions", result.Count, "wait", result.Wait)
+	h.config.Logger.Info("thawed", "by", problem.UserName(x.who.User), "sessions", result.Count, "wait", result.Wait,
+		"force", b.Force)
 	if result.Wait > 0 {
 		return x.done("the sessions from before have ended; grants begin within %v, the longest TTL", result.Wait)
 	}

@@ -86,6 +86,9 @@ type Config struct {
 	ClusterID, Version string
 	// Restart has the process stop gracefully and start again. It must not block, and may be nil.
 	Restart func()
+	// IsContested reports whether the cluster is not yet thawed, and another one has called it. The server then
+	// sends clients to other nodes, except on the Unix socket. It must not block, and may be nil.
+	IsContested func() bool
 	// Activity returns the answer to GET /v1/activity.
 	Activity func() api.Activity
 	// Logger gets the failures of the server, and a warning for each request that it refuses because

@@ -171,7 +171,7 @@ func (s *eventStream) next(ctx context.Context, subscription *cluster.Subscripti
 			chans.Sleep(ctx, eventPause)
 		}
 		return true
-	case ctx.Err() != nil:
+	case ctx.Err() != nil, s.handler.checkContested(s.x) != nil:
 		return false
 	case errors.Is(err, context.DeadlineExceeded):
 		return s.sendHeartbeat()

@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -44,6 +45,32 @@ func TestAFreezeCanBeSetBeforeTheThawAndOutlastsIt(t *testing.T) {
 		h.post("/v1/thaw", `{"now":true}`).is(200)
 		h.until("grant", func() bool { return h.acquire(`"ref":"test","run_id":"r"`).status == 200 })
 		h.acquire(`"ref":"prod/db","run_id":"r"`).is(409).shows("prod is frozen")
+	})
+}
+
+func TestAContestedNodeSendsClientsAwayEvenOnOpenStreams(t *testing.T) {
+	var isContested atomic.Bool
+	withConfig(t, func(c *httpapi.Config) { c.IsContested = isContested.Load }, func(t *testing.T, h *harness) {
+		const freeze = `{"ref":"prod","reason":"why"}`
+		s := h.serve()
+		requests, events := s.openStream(), s.stream("", "")
+		isContested.Store(true)
+		requests.send(`[{"id":1,"path":"/v1/freezes/set","body":` + freeze + `}]`)
+		requests.problem(1, api.CodeNoLeader)
+		h.post("/v1/freezes/set", freeze).problem(api.CodeNoLeader)
+		for _, path := range []string{"/v1/freezes", "/v1/keys?consistency=stale", "/v1/voters", "/leader"} {
+			h.get(path).problem(api.CodeNoLeader)
+		}
+		h.get("/readyz").problem(api.CodeFrozen)
+		for _, path := range []string{"/v1/status", "/livez", "/metrics"} {
+			h.get(path).is(200)
+		}
+		events.next() // at most the opening comment
+		if m, isOpen := events.next(); isOpen {
+			t.Errorf("the event stream continues with %+v", m)
+		}
+		isContested.Store(false)
+		h.get("/v1/freezes").is(200).shows(`"freezes":[]`)
 	})
 }
 

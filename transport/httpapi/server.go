@@ -147,6 +147,9 @@ func (s *Server) dispatch(x *exchange) *api.Problem {
 	switch {
 	case route != nil:
 		x.route = route.pattern
+		if p := s.checkContested(x); p != nil {
+			return p
+		}
 		return s.serve(x, route, arg)
 	case len(allowed) > 0:
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
@@ -293,7 +296,7 @@ func (s *Server) setHeaders(x *exchange) {
 		id = s.ids.next()
 	}
 	header.Set(api.HeaderRequestID, id)
-	if _, url, _, known := s.config.Node.Leader(); known && url != "" {
+	if _, url, _, known := s.config.Node.Leader(); known && url != "" && !s.config.isContested() {
 		header.Set(api.HeaderLeader, url)
 	}
 }

@@ -60,6 +60,9 @@ func (s *Server) decodeStreamRequest(
 	case len(r.Body) > api.MaxBodyBytes:
 		return "", op, bodyTooLarge()
 	}
+	if p := s.config.checkContested(route.pattern, who.IsLocal); p != nil {
+		return route.pattern, op, p
+	}
 	decoding := &request{arg: arg, body: r.Body, agent: agent, who: who, need: route.need, executor: s.executor}
 	decoding.readParams(params, route.params)
 	op = route.decode(decoding)

@@ -9,6 +9,7 @@ import (
 
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
+	"lockd/internal/othercluster"
 	"lockd/transport/peer/addressbook"
 	"lockd/transport/peer/clonecheck"
 )
@@ -64,8 +65,10 @@ type Config struct {
 	OnRefused func(error)
 	// Spares reports whether a member of the cluster that this one was restored from may go on for now. It
 	// is then refused with ErrOtherCluster in place of ErrSuperseded. isRunning is false for a member that
-	// is just starting. Spares must not block. It is optional.
+	// is just starting. Spares must not block. It is optional, and unused if there is a Guard.
 	Spares func(isRunning bool) bool
+	// Guard judges the calls of other clusters. It is optional.
+	Guard *othercluster.Guard
 	// AdoptAddress is called with an address of this port at which a newcomer has reached it, after the
 	// announced one has failed. It reports whether this node announces that address from now on. It may
 	// wait for the disk. It is optional.

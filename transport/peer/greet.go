@@ -31,11 +31,12 @@ type Greeting struct {
 // Greet asks the node at address who it is. Members of a cluster also tell each other which
 // addresses they know.
 func (p *Peer) Greet(ctx context.Context, address string) (*Greeting, error) {
-	conn, w, err := p.greet(ctx, address, "", hello{Book: p.announcements()})
+	conn, w, err := p.greet(ctx, address, "", hello{Book: p.announcements(), Callers: p.rememberedCallers()})
 	if err != nil {
 		return nil, err
 	}
 	p.learn(w.Cluster, w.Book)
+	p.learnCallers(w.Cluster, w.Callers)
 	return &Greeting{ID: conn.caller.ID, ClusterID: w.Cluster, Founding: w.Founding, HasBegun: w.HasBegun, Book: w.Book}, nil
 }
 

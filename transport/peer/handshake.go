@@ -18,6 +18,7 @@ import (
 	"lockd/internal/clusterid"
 	"lockd/internal/clusterkey"
 	"lockd/internal/memberid"
+	"lockd/internal/othercluster"
 	"lockd/transport/peer/addressbook"
 	"lockd/transport/peer/clonecheck"
 )
@@ -46,6 +47,10 @@ type hello struct {
 	MaxLevel uint32 `json:"max_level,omitempty"`
 	// Running says that the node has finished its start. Versions up to 0.3.0 do not tell.
 	Running bool `json:"running,omitempty"`
+	// Empty is set if the node has no log yet. Versions up to 0.4.0 do not tell.
+	Empty bool `json:"empty,omitempty"`
+	// Callers are those that the node's Config.Guard remembers. Versions up to 0.4.0 ignore them.
+	Callers []string `json:"callers,omitempty"`
 	// Ticket shows that this process is the one that the other node has met.
 	Ticket string              `json:"ticket,omitempty"`
 	Book   []addressbook.Entry `json:"book,omitempty"`
@@ -74,6 +79,8 @@ type welcome struct {
 	Founding []string            `json:"founding,omitempty"`
 	HasBegun bool                `json:"has_begun,omitempty"`
 	Book     []addressbook.Entry `json:"book,omitempty"`
+	// Callers is as in hello.
+	Callers []string `json:"callers,omitempty"`
 	// Keys is the text of the key file, for a newcomer.
 	Keys    string `json:"keys,omitempty"`
 	Refusal string `json:"refusal,omitempty"`
@@ -288,7 +295,12 @@ func (p *Peer) dialAddress(ctx context.Context, address, id string, h hello) (*m
 	}
 	h.Version, h.Cluster, h.MaxLevel = protocolVersion, cmp.Or(h.Cluster, p.config.ClusterID), p.config.MaxLevel
 	h.Running = p.handler.Load() != nil
-	secure, w, err := exchange(ctx, raw, clusterkey.ClientConfig(p.config.Keys, p.config.ID, id), h)
+	h.Empty = !p.config.HasBegun()
+	config := clusterkey.ClientConfig(p.config.Keys, p.config.ID, id)
+	if id != "" || h.Empty || p.config.ClusterID == "" {
+		config.NextProtos = []string{notAMembersGreeting}
+	}
+	secure, w, err := exchange(ctx, raw, config, h)
 	if errors.Is(err, ErrRefused) && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrSuperseded) || errors.Is(err, ErrBelowLevel)) {
 		p.config.OnRefused(err)
 	}
@@ -313,7 +325,7 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 	seemsMember := false
 	// The answer to a ClientHello takes a key exchange and a signature, and any stranger can ask for it.
 	config.GetConfigForClient = func(offer *tls.ClientHelloInfo) (*tls.Config, error) {
-		seemsMember = isOfferOfMember(offer)
+		seemsMember = p.isOfferOfMember(offer)
 		p.turns.Yield(from)
 		return nil, nil
 	}
@@ -322,7 +334,7 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 	err := within(ctx, raw, func() (err error) {
 		if err := secure.HandshakeContext(ctx); err != nil {
 			if seemsMember && isBadCertificate(err) {
-				p.outsiders.note(Outsider{IP: from})
+				p.judge(Outsider{IP: from}, othercluster.Call{HasOtherKey: true})
 			}
 			return err
 		}
@@ -337,11 +349,9 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 		}
 		timeout.Stop() // Membership.CheckJoin may wait for a slow disk
 		w := welcome{Version: protocolVersion, Cluster: p.config.ClusterID}
-		if w.Refusal, w.Reason = p.refuse(conn, h, expired); w.Refusal == "" {
+		verdict := p.judgeHello(Outsider{IP: from, ID: conn.caller.ID}, h)
+		if w.Refusal, w.Reason = p.refuse(conn, h, expired, verdict); w.Refusal == "" {
 			p.answer(conn, h, &w)
-		}
-		if h.Cluster != "" && h.Cluster != p.config.ClusterID {
-			p.outsiders.noteRefused(Outsider{IP: from, ID: conn.caller.ID}, w.Refusal)
 		}
 		timeout.Reset(acceptTimeout)
 		if err := writeMessage(conn, w); err != nil {
@@ -360,8 +370,8 @@ func (p *Peer) acceptHandshake(raw net.Conn, from string) (*memberConn, *hello, 
 
 // refuse says why this node does not take a connection: one of the refusals, and the reason in
 // words. Both are empty if it takes the connection. expired is the error of a join token that has
-// expired.
-func (p *Peer) refuse(conn *memberConn, h *hello, expired error) (refusal, reason string) {
+// expired, and v the result of judgeHello.
+func (p *Peer) refuse(conn *memberConn, h *hello, expired error, v othercluster.Verdict) (refusal, reason string) {
 	self, caller := p.config.ID, &conn.caller
 	needsMeeting := h.Purpose == purposeRaft || h.Purpose == purposeLink
 	// To meet, greet or join, one of the two nodes may belong to no cluster yet.
@@ -373,7 +383,7 @@ func (p *Peer) refuse(conn *memberConn, h *hello, expired error) (refusal, reaso
 		return refusedVersion, fmt.Sprintf("%s speaks peer protocol %d, %s speaks %d; run the same release on all nodes",
 			caller.ID, h.Version, self, protocolVersion)
 	case clusterid.Supersedes(p.config.ClusterID, h.Cluster):
-		return p.refusePredecessor(caller.ID, h)
+		return p.refusePredecessor(caller.ID, v)
 	case !isSameCluster:
 		return refusedCluster, fmt.Sprintf("%s belongs to cluster %q, %s to %q", caller.ID, h.Cluster, self, p.config.ClusterID)
 	case p.isRemoved(caller.ID):
@@ -392,9 +402,9 @@ func (p *Peer) refuse(conn *memberConn, h *hello, expired error) (refusal, reaso
 }
 
 // refusePredecessor is refuse for a member of the cluster that this one was restored from.
-func (p *Peer) refusePredecessor(id string, h *hello) (refusal, reason string) {
+func (p *Peer) refusePredecessor(id string, v othercluster.Verdict) (refusal, reason string) {
 	self := memberid.Name(p.config.ID)
-	if p.config.Spares(h.Running) {
+	if v != othercluster.Stop {
 		return refusedCluster, fmt.Sprintf("%s was restored as cluster %s, which is not thawed. If that was a mistake, "+
 			"stop %[1]s, set its data aside, and run `lockctl member replace %[1]s` here", self, p.config.ClusterID)
 	}
@@ -423,6 +433,8 @@ func (p *Peer) answer(conn *memberConn, h *hello, w *welcome) {
 	switch h.Purpose {
 	case purposeGreet:
 		p.learn(h.Cluster, h.Book)
+		p.learnCallers(h.Cluster, h.Callers)
+		w.Callers = p.rememberedCallers()
 		p.meetCaller(conn.caller.ID, h)
 		p.noteGreeting(conn.caller.ID, h)
 		if h.Dial != nil {

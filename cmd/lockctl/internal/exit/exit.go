@@ -100,6 +100,7 @@ var refusalExitCodes = map[api.Code]int{
 	api.CodeMembersRefused:      Refused,
 	api.CodeUsersRefused:        Refused,
 	api.CodeUpgradeRefused:      Refused,
+	api.CodeThawRefused:         Refused,
 	api.CodeUserNotFound:        Refused,
 	api.CodeSessionNotFound:     Refused,
 	api.CodeNoLeader:            NoQuorum,

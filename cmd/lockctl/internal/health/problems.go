@@ -20,6 +20,16 @@ func CatchingUp(s *api.Status) Problem {
 	}
 }
 
+// ThawObstacle returns a member's report of another cluster, if this one grants nothing yet. Otherwise it returns nil.
+func ThawObstacle(s *api.Status) *api.Obstacle {
+	for _, o := range s.Obstacles {
+		if s.Frozen && o.Kind == api.ObstacleOtherCluster {
+			return &o
+		}
+	}
+	return nil
+}
+
 // unansweredText says why a member has not answered.
 func unansweredText(m api.Member) string {
 	if m.Trouble == "" {
@@ -164,6 +174,8 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 	}
 	if s.Thawing {
 		add(levelCritical, "grants begin when the longest TTL is over", "the cluster is still thawing")
+	} else if ThawObstacle(s) != nil {
+		add(levelCritical, "first decide which cluster to keep", "the cluster is restored and not yet thawed")
 	} else if s.Frozen {
 		add(levelCritical, "run: lockctl thaw", "the cluster is restored and not yet thawed")
 	}

@@ -26,6 +26,7 @@ import (
 	"lockd/internal/auditlog"
 	"lockd/internal/chans"
 	"lockd/internal/logdedupe"
+	"lockd/internal/othercluster"
 	"lockd/internal/sdnotify"
 	"lockd/metrics"
 	"lockd/transport/httpapi"
@@ -83,8 +84,10 @@ type daemon struct {
 	isReexecuting atomic.Bool
 	trials        trials
 	outcomes      outcomes
-	// oldClusterRan is set once a running member of the cluster from before a recovery has called.
-	oldClusterRan atomic.Bool
+	// begun is set once hasBegun has found a log.
+	begun atomic.Bool
+	// rejoining restarts an empty node whose cluster was superseded.
+	rejoining sync.Once
 	// reloadingKeys is held during a reload of the cluster key. keysPending has a token after a failed one.
 	reloadingKeys sync.Mutex
 	keysPending   chan struct{}
@@ -93,6 +96,7 @@ type daemon struct {
 	registry *prometheus.Registry
 	recorder *metrics.Recorder
 	checker  *clonecheck.Checker
+	guard    *othercluster.Guard
 	peers    *peer.Peer
 	node     *cluster.Node
 	late     *lateNode
@@ -209,8 +213,8 @@ func (d *daemon) serve(ctx context.Context) (err error) {
 		"version", d.process.Version)
 	m := &maintenance{
 		Process: &d.process, logger: d.logger, reload: []func() error{d.reloadKeys}, alive: d.node.Alive,
-		loops: []func(context.Context){d.sampleTable, d.runTrials, d.retryKeys}, processGoesOn: d.isReexecuting.Load,
-		told: &d.outcomes.manager,
+		loops:         []func(context.Context){d.sampleTable, d.runTrials, d.retryKeys, d.runGuard},
+		processGoesOn: d.isReexecuting.Load, told: &d.outcomes.manager,
 	}
 	if d.audit != nil {
 		m.reload = append(m.reload, func() error { d.audit.Reopen(); return nil })

@@ -23,6 +23,7 @@ import (
 func (d *daemon) startNode(ctx context.Context, dirLock io.Closer) (err error) {
 	late := &lateNode{ctx: ctx}
 	d.late = late
+	d.guard = d.openGuard()
 	meetings := watchedStore{clonecheck.File(filepath.Join(d.config.DataDir, datadir.MeetingsFile)), late}
 	d.checker, err = clonecheck.New(clonecheck.Config{ID: d.member.Identity.ID, Store: meetings, OnFatal: d.giveUp})
 	if err != nil {
@@ -55,16 +56,28 @@ func (d *daemon) peerConfig(members peer.Membership) peer.Config {
 	m := d.member
 	port := enroll.PeerConfig(d.config, m.Identity.ID, m.Keys.Current, d.logger)
 	port.ClusterID, port.Book = m.Identity.Cluster, m.Book
-	port.Checker, port.Membership, port.OnRefused = d.checker, members, d.giveUp
-	port.Spares = d.spares
+	port.Checker, port.Membership, port.OnRefused = d.checker, members, d.onRefused
+	port.Guard = d.guard
 	if d.process.Reexec != nil {
 		port.AdoptAddress = d.adoptAddress
 	}
-	port.HasBegun = func() bool {
-		identity, err := datadir.ReadIdentity(d.config.DataDir)
-		return err != nil || identity == nil || identity.HasBegun()
-	}
+	port.HasBegun = d.hasBegun
 	return port
+}
+
+// hasBegun reports whether the node has a log. Each dial asks, so only a newcomer reads the disk for it.
+func (d *daemon) hasBegun() bool {
+	if d.member.Identity.HasBegun() || d.begun.Load() {
+		return true
+	}
+	identity, err := datadir.ReadIdentity(d.config.DataDir)
+	if err != nil || identity == nil {
+		return true
+	}
+	if identity.HasBegun() {
+		d.begun.Store(true)
+	}
+	return identity.HasBegun()
 }
 
 func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {

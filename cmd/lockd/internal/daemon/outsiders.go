@@ -1,58 +1,100 @@
 package daemon
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
+	"time"
 
 	"lockd/api"
 	"lockd/cluster"
+	"lockd/cluster/datadir"
+	"lockd/internal/othercluster"
+	"lockd/transport/peer"
 )
 
-// spares is the peer.Config.Spares of the node. A restored cluster grants nothing until its thaw, so until then
-// the old cluster can do no harm, and the restore may be the mistake.
-//
-// A backup is older than the data of any member. A recovery has the newest data that the operator could find, so
-// it spares members that start only after a running one has called. The old cluster is then not dead, and its
-// majority may need them.
-func (d *daemon) spares(isRunning bool) bool {
+// rejoinPause keeps an empty node from restarting in a tight loop while it reaches both clusters.
+const rejoinPause = time.Second
+
+// A node cannot tell which cluster is the right one, so each remedy begins with how to find out.
+const (
+	keepOlderCluster = "run `lockctl status` on a member of the older cluster. If it shows a leader, or most of its " +
+		"members still have their data, keep that cluster: stop all nodes of the newer one, run `lockd set-aside` " +
+		"on them, and `lockctl member replace NAME` in the older one for each member that it has lost"
+	giveUpOlderCluster = ". Otherwise stop the nodes of the older cluster, and set their data aside"
+	thenForceThaw      = ". Only in that case, run `sudo lockctl thaw --force` in the newer one"
+)
+
+func (d *daemon) openGuard() *othercluster.Guard {
 	identity := d.member.Identity
-	if isRunning {
-		d.oldClusterRan.Store(true)
-	}
-	if !identity.FromBackup && !d.oldClusterRan.Load() {
-		return false
-	}
-	if node := d.late.started.Load(); node != nil {
-		_, _, _, hasLeader := node.Leader()
-		if view, _, _, hasCaughtUp := node.Stale(); hasLeader && hasCaughtUp {
-			counters := view.Counters()
-			return counters.IsFrozen() && !counters.Freeze.Thawing
-		}
-	}
-	// The thaw may be in the log. An only member and a newcomer know in a moment, and the caller calls again.
-	return len(d.member.Others()) == 0 || !identity.HasLog
+	return othercluster.Open(othercluster.Config{
+		File:      filepath.Join(d.config.DataDir, datadir.CallersFile),
+		ClusterID: identity.Cluster, IsFromBackup: identity.FromBackup,
+		HasAppliedThaw: d.hasAppliedThaw, IsAlone: func() bool { return len(d.member.Others()) == 0 },
+	})
 }
 
-// outsiders describes the members of another cluster that call this node. Those without the cluster key count
-// only in a cluster of one, which a reinstalled machine may have founded by mistake. Elsewhere they may be members
-// that look for this node's predecessor.
+func (d *daemon) runGuard(ctx context.Context) {
+	d.guard.Run(ctx, func(err error) {
+		d.logger.Error("cannot store whether another cluster has called", "error", err)
+	})
+}
+
+// hasAppliedThaw may use a table of any age, because a thaw is never undone.
+func (d *daemon) hasAppliedThaw() bool {
+	node := d.late.started.Load()
+	if node == nil {
+		return false
+	}
+	view, _, _, _ := node.Stale()
+	counters := view.Counters()
+	if counters.Token == 0 { // a newcomer that has not received the restored table yet
+		return false
+	}
+	return !counters.IsFrozen() || counters.Freeze.Thawing
+}
+
+// onRefused is the peer.Config.OnRefused of the node. An empty node with --initial-cluster chooses its cluster at
+// each start, so a restart makes it join the restored one.
+func (d *daemon) onRefused(err error) {
+	canRejoin := len(d.config.Peer.Founders) > 1 && d.process.Reexec != nil && !d.hasBegun()
+	if !canRejoin || !errors.Is(err, peer.ErrSuperseded) {
+		d.giveUp(err)
+		return
+	}
+	d.rejoining.Do(func() {
+		d.logger.Info("the cluster was restored while this node waited to join; restarting to join the new one")
+		time.AfterFunc(rejoinPause, d.reexec)
+	})
+}
+
+// outsiders describes the members of another cluster that this node remembers, or else those that call it now.
 func (d *daemon) outsiders() (callers []string) {
+	if remembered := d.guard.Callers(); len(remembered) > 0 {
+		return remembered
+	}
 	for _, o := range d.peers.Outsiders() {
-		if o.ID != "" || len(d.member.Others()) == 0 {
-			callers = append(callers, o.String())
-		}
+		callers = append(callers, o.String())
 	}
 	return callers
 }
+
+// isContested is the httpapi.Config.IsContested of the node.
+func (d *daemon) isContested() bool { return len(d.guard.Callers()) > 0 }
 
 func (d *daemon) outsiderObstacles() []cluster.Obstacle {
 	callers := d.outsiders()
 	if len(callers) == 0 {
 		return nil
 	}
-	cause := fmt.Errorf("another cluster counts it as a member, and may grant the same locks: it is called by %s",
-		strings.Join(callers, ", "))
-	return []cluster.Obstacle{newObstacle(api.ObstacleOtherCluster, cause, "if the older cluster has a majority, keep "+
-		"it: stop the node that was founded or restored, run `lockd set-aside` there, and `lockctl member replace NAME` "+
-		"in the older cluster")}
+	called, remedy := "it is called by", keepOlderCluster+giveUpOlderCluster
+	if d.isContested() {
+		called = "since the restore, this cluster was called by"
+		remedy += thenForceThaw
+	}
+	cause := fmt.Errorf("another cluster counts it as a member, and may grant the same locks: %s %s",
+		called, strings.Join(callers, ", "))
+	return []cluster.Obstacle{newObstacle(api.ObstacleOtherCluster, cause, remedy)}
 }

@@ -19,7 +19,8 @@ import (
 // comes last: while it is there, no version of lockd takes the directory for an empty one.
 var nodeFiles = []string{
 	datadir.KeyFile, datadir.StateFile, datadir.LogFolder, datadir.SnapshotsFolder, datadir.AddressesFile,
-	datadir.MeetingsFile, datadir.AuditFile, datadir.SocketFile, datadir.SocketFile + ".lock", datadir.IdentityFile,
+	datadir.MeetingsFile, datadir.CallersFile, datadir.AuditFile, datadir.SocketFile, datadir.SocketFile + ".lock",
+	datadir.IdentityFile,
 }
 
 // SetAside moves the files of a stopped node into a new folder inside the directory, which then counts

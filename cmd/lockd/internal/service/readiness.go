@@ -103,5 +103,8 @@ func (n *Newcomer) ask(ctx context.Context, client *http.Client) string {
 	if json.NewDecoder(io.LimitReader(response.Body, maxBodyBytes)).Decode(&problem) != nil || problem.Detail == "" {
 		return "the node answers " + response.Status
 	}
+	if problem.Code == api.CodeFrozen { // the node has joined, and sends clients away until the thaw
+		return ""
+	}
 	return problem.Detail
 }

@@ -36,6 +36,17 @@ func TestAwaitGivesUpOnANodeThatTheLeaderDoesNotContact(t *testing.T) {
 	}
 }
 
+func TestAwaitDoesNotWaitForAThaw(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"code":"frozen","detail":"not thawed"}`, http.StatusServiceUnavailable)
+	}))
+	defer server.Close()
+	node := &Newcomer{Port: &config.ClientPort{Listen: server.Listener.Addr().String()}}
+	if reason := node.ask(t.Context(), server.Client()); reason != "" {
+		t.Errorf("join waits, because: %s", reason)
+	}
+}
+
 func TestAwaitReportsProgressWhileAMemberCatchesUp(t *testing.T) {
 	var stdout bytes.Buffer
 	err := waitingNode(t, 13, true).Await(t.Context(), &stdout)

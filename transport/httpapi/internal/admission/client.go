@@ -13,6 +13,8 @@ import (
 // A Client is who sends a request. Authentication sets User and Serial.
 type Client struct {
 	gate.Caller
+	// IsLocal is set for a client of the Unix socket.
+	IsLocal bool
 	// network is the address under which the client counts without an API token; see proxies.network.
 	network string
 }
@@ -34,9 +36,9 @@ func (c *Client) Network() string { return c.network }
 func (l *Limits) ClientOf(r *http.Request) Client {
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {
-		return Client{}
+		return Client{IsLocal: IsLocal(r)}
 	}
-	c := Client{Caller: gate.Caller{Address: host}, network: l.proxies.network(r.RemoteAddr)}
+	c := Client{Caller: gate.Caller{Address: host}, IsLocal: IsLocal(r), network: l.proxies.network(r.RemoteAddr)}
 	if lines := r.Header["X-Forwarded-For"]; len(lines) > 0 && c.network == "" {
 		last := lines[len(lines)-1]
 		if address, err := netip.ParseAddr(strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:])); err == nil {
