@@ -49,7 +49,7 @@ func anyOperation() *rapid.Generator[gate.Op] {
 		generated[gate.OpenSession](), generated[gate.CloseSession](), generated[gate.ReleaseRun](),
 		generated[gate.StartTerm](), generated[gate.Expire](), generated[gate.Thaw](), generated[gate.NoteBackup](), generated[gate.RaiseLevel](),
 		generated[gate.NoteTransfer](), generated[gate.Promote](), generated[gate.SetResource](),
-		generated[gate.TrimHistory](), generated[gate.ResetBuildNumber](),
+		generated[gate.TrimHistory](), generated[gate.ResetBuildNumber](), generated[gate.StepClock](),
 		generated[gate.SetFreeze](), generated[gate.Unfreeze](),
 	)
 }
@@ -185,10 +185,12 @@ func TestEncodingsOfLevel5EqualTheGoldenFiles(t *testing.T) {
 	wants := []gate.Want{{Name: ref("prod/db")}}
 	for name, op := range map[string]gate.Op{
 		"acquire": &gate.Acquire{Run: "run-1", Wants: wants, Attributes: gate.Attributes{BuildNumber: 42}},
+		"step":    &gate.StepClock{By: -7_920_000, Inherited: 78},
 		"reset":   &gate.ResetBuildNumber{Name: ref("prod/db")},
 	} {
 		checkGolden(t, "level5_command_"+name, AppendCommand(nil, &gate.Command{Op: op}))
 	}
+	checkGolden(t, "level5_counters", encode(nil, &gate.Counters{ClockSteps: -7_920_000}, countersFields))
 	checkGolden(t, "level5_result", AppendResult(nil, &gate.Result{Code: gate.Superseded, BuildNumber: 42}))
 	checkGolden(t, "level5_request", encode(nil, &gate.Request{Wants: wants, Replaced: true}, requestFields))
 	build := &gate.BuildRecord{Name: ref("prod/db"), Number: 42, Account: "ci#2"}

@@ -52,6 +52,8 @@ type Applied struct {
 	LastChange uint64
 	// Level is the one that the log has reached with this entry.
 	Level uint32
+	// ClockSteps is that of the table's counters after this entry.
+	ClockSteps gate.Wall
 }
 
 // lockTable is a *gate.Table. With that type in a field of FSM, each package that imports fsm would
@@ -146,6 +148,7 @@ func (f *FSM) Apply(entry *raft.Log) any {
 		f.changes += uint64(len(done.Outcomes[i].Notes) + len(done.Outcomes[i].Events))
 	}
 	done.LastChange, done.Level = f.changes, f.table.Counters().Level()
+	done.ClockSteps = f.table.Counters().ClockSteps
 	f.view = nil
 	f.advance(entry.Index)
 	f.mu.Unlock()

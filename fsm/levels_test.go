@@ -129,6 +129,9 @@ func randomCommand(random *rand.Rand, view *gate.View, i uint64) *gate.Command {
 	}
 	cmd := &gate.Command{Session: session.ID, Seq: pick(random, 0, i+2, i+3), Acked: i}
 	switch {
+	case view.Counters().Level() >= 5 && random.IntN(100) == 0:
+		by := pick[gate.Wall](random, 3000, -7_920_000)
+		return &gate.Command{Op: &gate.StepClock{By: by, Inherited: pick(random, 0, view.Counters().Token-3)}}
 	case view.Counters().Level() >= 5 && random.IntN(6) == 0:
 		cmd.Op = randomOpOfLevel5(random, run, cmd.Seq != 0)
 	case view.Counters().Level() >= 4 && hold != nil && hold.Run != "" && random.IntN(5) == 0:

@@ -171,6 +171,10 @@ func operationField(c *coder, x *gate.Op) {
 		integer(c, 2, &x.Names)
 	})
 	operation(c, 34, x, func(c *coder, x *gate.ResetBuildNumber) { requiredName(c, 1, &x.Name) })
+	operation(c, 35, x, func(c *coder, x *gate.StepClock) {
+		integer(c, 1, &x.By)
+		integer(c, 2, &x.Inherited)
+	})
 	c.requireOperation(before, *x != nil)
 }
 
@@ -499,6 +503,7 @@ func countersFields(c *coder, x *gate.Counters) {
 	boolean(c, 12, &x.Freeze.Thawing)
 	integer(c, 13, &x.Fence)
 	integer(c, 14, &x.HistorySince)
+	integer(c, 15, &x.ClockSteps)
 }
 
 func trackRecordFields(c *coder, x *gate.TrackRecord) {

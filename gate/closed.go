@@ -16,7 +16,7 @@ type Window struct {
 	Length time.Duration
 }
 
-// End returns when the window is over, by the clock of the leader that granted it.
+// End returns when the window is over, by the cluster's clock.
 func (w *Window) End() Wall { return w.Start + Wall(w.Length.Milliseconds()) }
 
 // EndsAt returns when the hold ends by itself, or zero.

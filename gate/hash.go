@@ -199,6 +199,9 @@ func hashCounters(c *Counters) uint64 {
 	if c.HistorySince != 0 {
 		h = h.word(30).word(uint64(c.HistorySince))
 	}
+	if c.ClockSteps != 0 {
+		h = h.word(11).word(uint64(c.ClockSteps))
+	}
 	return h.sum()
 }
 

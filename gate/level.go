@@ -32,6 +32,8 @@ func (c *Command) Needs() (level uint32, feature string) {
 		return uint32(changesGetNotes), "the record of a transfer"
 	case *ResetBuildNumber:
 		return 5, "a build number"
+	case *StepClock:
+		return StepClockLevel, "a step of the clock"
 	case *SetFreeze, *Unfreeze:
 		return 4, "freezes"
 	case *TrimHistory:

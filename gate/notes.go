@@ -41,7 +41,7 @@ func (t *Table) note(n Note) {
 // isFromClient reports whether a client may send op. The leader sends the others.
 func isFromClient(op Op) bool {
 	switch op.(type) {
-	case *StartTerm, *Expire:
+	case *StartTerm, *Expire, *StepClock:
 		return false
 	}
 	return true

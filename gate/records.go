@@ -264,8 +264,10 @@ type Counters struct {
 	// BackupAt is the time of the last NoteBackup, or zero.
 	BackupAt Wall
 	Freeze   Freeze
-	// HistorySince is when the long history began, or began again after a restore.
+	// HistorySince is when the long history began, or began again after a restore or a large step of the clock.
 	HistorySince Wall
+	// ClockSteps is the sum of each StepClock so far.
+	ClockSteps Wall
 }
 
 // Task is work that would have taken one command too long. Later commands go on with it.

@@ -91,6 +91,8 @@ func (t *Table) do(cmd *Command) Result {
 		return t.administer(op)
 	case *StartTerm:
 		return t.startTerm(op)
+	case *StepClock:
+		return t.stepClock(op)
 	case *Expire:
 		return t.expire(op)
 	}

@@ -34,8 +34,14 @@ func (x TrackRecord) DueAt() Wall {
 	return cmp.Or(x.SucceededAt, x.ExpectedSince) + Wall(x.Expect.Milliseconds())
 }
 
-// IsOverdue reports whether a success was expected before now. Only readers may ask that (rule 11).
-func (x TrackRecord) IsOverdue(now Wall) bool { return x.Expect > 0 && now > x.DueAt() }
+// IsOverdue reports whether a success was expected before now. A record that is dated in the future proves no
+// recent success, so it is overdue, too. Only readers may ask that (rule 11).
+func (x TrackRecord) IsOverdue(now Wall) bool {
+	if x.Expect == 0 {
+		return false
+	}
+	return now > x.DueAt() || cmp.Or(x.SucceededAt, x.ExpectedSince).IsImpossibleAt(now)
+}
 
 // IsFailing reports whether so many jobs have failed in a row that a person should look.
 func (x TrackRecord) IsFailing() bool { return x.Failures >= FailingAfter }

@@ -19,7 +19,7 @@ var ErrInvalid = errors.New("invalid command")
 
 // Validate returns an error unless a client may send the command and it is in the form
 // that Apply relies on. Apply does not check it again: a command in the log that breaks
-// a rule here can make every replica panic, at each start. StartTerm and Expire are the
+// a rule here can make every replica panic, at each start. StartTerm, Expire and StepClock are the
 // leader's own and never valid.
 func (c *Command) Validate() error {
 	err := cmp.Or(c.Caller.Validate(), c.validateOnce())

@@ -397,7 +397,7 @@ func (v *View) Valid(n Name, token uint64) (valid bool, current []uint64) {
 }
 
 // Timers yields every timer that a new leader must run, with its full time
-// (rule 8). A window gets only its remaining time, computed from the leader's wall time now (rule 20).
+// (rule 8). A window gets only its remaining time, computed from the cluster's time now (rule 20).
 //
 //go:noinline
 func (v *View) Timers(now Wall) iter.Seq[Timer] {
@@ -422,13 +422,8 @@ func (v *View) Timers(now Wall) iter.Seq[Timer] {
 				return
 			}
 		}
-		for h := range stateIn(v).windows.All {
-			if !yield(h.Window.timer(now)) {
-				return
-			}
-		}
-		for f := range v.AllFreezes() {
-			if f.Window.Length > 0 && !yield(f.Window.timer(now)) {
+		for w := range stateIn(v).allWindows {
+			if !yield(w.timer(now)) {
 				return
 			}
 		}
