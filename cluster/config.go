@@ -77,6 +77,8 @@ type Config struct {
 	Logger hclog.Logger
 	// Clock returns the time, with a monotonic reading.
 	Clock func() time.Time
+	// wallClock, unless it is nil, replaces the wall reading of Clock. A test cannot step that reading alone.
+	wallClock func() time.Time
 	// Memory says whether this node may soon run out of memory.
 	Memory func() Memory
 	// HistoryBytes, unless it is zero, is the memory that this node has for each of three things: recent events, the

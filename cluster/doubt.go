@@ -86,12 +86,15 @@ func (n *Node) troubleOf(leader raft.ServerID) trouble {
 	}
 }
 
+// reportedTrouble asks the leader for its report, which also keeps this node's copy of the cluster's clock right.
 func (n *Node) reportedTrouble(leader raft.ServerID) trouble {
 	ctx, cancel := context.WithTimeout(n.env.Running, n.env.Timing.Heartbeat)
 	defer cancel()
+	asked := n.env.Clock()
 	text, err := n.peers.Call(ctx, leader, rpc.KindStatus, nil)
 	var report memberReport
 	_ = json.Unmarshal(text, &report) // a leader that is too busy for a report can be reached
+	n.env.ClusterClock.Follow(report.ClusterClock, asked)
 	switch own := report.trouble(); {
 	case err != nil:
 		return otherTrouble("this node cannot reach it: " + err.Error())

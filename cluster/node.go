@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"lockd/cluster/internal/batcher"
 	"lockd/cluster/internal/compare"
@@ -98,6 +99,9 @@ func Start(config Config) (*Node, error) {
 // newNode connects the parts of a node, and starts none.
 func newNode(config Config) *Node {
 	e := env.New(config.ID, env.Timing(config.Timing), config.Clock, config.Logger.Named("cluster"), config.OnFatal)
+	if config.wallClock != nil {
+		e.ClusterClock.Machine = config.wallClock
+	}
 	r := replica.New(e)
 	n := &Node{config: config, env: e, replica: r, server: rpc.NewServer(e), tracker: batcher.NewTracker()}
 	n.peers = rpc.NewClient(e, config.Link, r)
@@ -121,6 +125,10 @@ func (n *Node) Serve(ctx context.Context, kind byte, payload []byte, reply func(
 		n.server.Serve(ctx, kind, payload, reply)
 	}
 }
+
+// Now returns the cluster's time, with which the times in the lock table must be compared (rule 11). Until the node
+// has heard from a leader, that is the time of its machine.
+func (n *Node) Now() time.Time { return n.env.ClusterClock.Now() }
 
 // Events returns the log of the changes that this node applies.
 func (n *Node) Events() *EventLog { return &n.events }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"lockd/cluster/internal/leader"
 	"lockd/cluster/internal/replica"
 	"lockd/cluster/internal/rpc"
 	"lockd/gate"
@@ -38,9 +39,8 @@ type memberReport struct {
 	Trying    bool       `json:"trying,omitempty"`
 
 	memberSetup
-	// Time is the member's wall clock.
-	Time time.Time `json:"time,omitzero"`
-	// ClockOffset is how far that clock is ahead of this node's at least, or behind if it is negative.
+	leader.ClockReport
+	// ClockOffset is how far its Time is ahead of this node's at least, or behind if it is negative.
 	// collectReports sets it.
 	ClockOffset time.Duration `json:"-"`
 }
@@ -69,7 +69,7 @@ func (n *Node) collectReports(ctx context.Context, servers []raft.Server) map[ra
 	own := n.ownReport(true)
 	reports := map[raft.ServerID]memberReport{n.env.ID: own}
 	responses := n.peers.AskAll(ctx, servers, rpc.KindStatus, []byte{1})
-	ended := n.env.Clock()
+	ended := n.env.ClusterClock.Machine()
 	for id, text := range responses {
 		var report memberReport
 		if json.Unmarshal(text, &report) != nil {
@@ -91,7 +91,8 @@ func (n *Node) ownReport(withObstacles bool) memberReport {
 		Applied: local.Applied(), Commit: local.CommitIndex(),
 		Role: local.Role(), Term: local.RaftTerm(),
 		Disk: local.Space(), NotReady: notReady.text, Fault: notReady.fault,
-		memberSetup: n.setup(), Time: n.env.Clock(),
+		memberSetup: n.setup(),
+		ClockReport: leader.ClockReport{Time: n.env.ClusterClock.Machine(), ClusterClock: n.env.ClusterClock.Read()},
 	}
 	if heard := local.Contact().Heard; report.Role != "leader" && !heard.IsZero() {
 		// The detector reads the real clock, not Env.Clock.

@@ -97,15 +97,20 @@ func (k *Keeper) Remaining(now time.Time) (all []Remaining, seen uint64) {
 }
 
 // Resume lets timers go on from where the keeper of the last leader stopped: all and seen
-// are its Remaining. Timers that were started since keep their full time.
+// are its Remaining. Timers that were started since keep their full time. A window takes the
+// remaining time even if that is longer, because New had only its date to go by.
 func (k *Keeper) Resume(all []Remaining, seen uint64, now time.Time) {
 	k.advance(now)
 	for _, r := range all {
 		t := k.timers[timerKey{r.Kind, r.ID}]
-		if t == nil || t.isExpiring() || t.restart > seen {
+		if t == nil || t.isExpiring() {
 			continue
 		}
-		t.deadline = min(t.deadline, k.elapsed+r.Left)
+		if r.Kind == gate.MinHold {
+			t.deadline = k.elapsed + r.Left
+		} else if t.restart <= seen {
+			t.deadline = min(t.deadline, k.elapsed+r.Left)
+		}
 		heap.Fix(&k.running, t.position)
 	}
 }

@@ -97,6 +97,8 @@ type Config struct {
 	Logger hclog.Logger
 	// Clock is the wall clock, for held_ms and the like. Give NewReader the same.
 	Clock func() time.Time
+	// MachineClock gives the time in the status, if Clock is the cluster's (cluster.Node.Now). It may be nil.
+	MachineClock func() time.Time
 	// Registry gets the server's metrics and is served at /metrics.
 	Registry *prometheus.Registry
 	// Heartbeat is how often an event stream without events sends a comment.

@@ -115,13 +115,17 @@ func (h *statusHandler) serveStatus(x *exchange, _ *request) *api.Problem {
 	ctx, cancel := context.WithTimeout(x.r.Context(), statusTimeout)
 	defer cancel()
 	known := h.Node.Status(ctx)
+	clock := h.Clock
+	if h.MachineClock != nil {
+		clock = h.MachineClock
+	}
 	status := api.Status{
 		Node: memberid.Display(known.Node), Role: known.Role, Term: known.Term,
 		AppliedIndex: known.AppliedIndex, CommitIndex: known.CommitIndex,
 		StateHash: api.StateHash{Index: known.HashIndex, Hash: fmt.Sprintf("%016x", known.Hash)},
 		Version:   known.Version, Level: known.Counters.Level(),
 		Frozen: known.Counters.IsFrozen(), Thawing: known.Counters.Freeze.Thawing, CatchingUp: known.CatchingUp,
-		Time: h.Clock().UTC().Truncate(time.Millisecond), Trying: known.Trying,
+		Time: clock().UTC().Truncate(time.Millisecond), Trying: known.Trying,
 	}
 	for _, o := range known.Obstacles {
 		status.Obstacles = append(status.Obstacles, api.Obstacle(o))

@@ -19,8 +19,10 @@ const MaxIDBytes = 64
 type Env struct {
 	ID     raft.ServerID
 	Timing Timing
-	Clock  func() time.Time
-	Logger hclog.Logger
+	// Clock measures durations, and ClusterClock gives dates.
+	Clock        func() time.Time
+	ClusterClock *ClusterClock
+	Logger       hclog.Logger
 	// Fatal has the process exit, because the node cannot go on safely. It may return.
 	Fatal func(error)
 	// Running is done once Stop was called.
@@ -35,6 +37,7 @@ type Env struct {
 func New(id string, timing Timing, clock func() time.Time, logger hclog.Logger, onFatal func(error)) *Env {
 	var once sync.Once
 	e := &Env{ID: raft.ServerID(id), Timing: timing, Clock: clock, Logger: logger}
+	e.ClusterClock = &ClusterClock{Machine: clock, monotonic: clock}
 	e.Fatal = func(err error) { once.Do(func() { onFatal(err) }) }
 	e.Running, e.stop = context.WithCancel(context.Background())
 	return e

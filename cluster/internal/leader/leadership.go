@@ -124,6 +124,8 @@ func (l *Leadership) lead(t *Term) {
 	}
 	t.Go(func() {
 		l.resumeTimers(t.timers)
+		t.timers.resumed.Store(true)
+		t.Go(t.watchClocks)
 		if chans.Sleep(t.leading, minTermTime) {
 			close(t.mayTransfer)
 		}
@@ -144,6 +146,10 @@ func (l *Leadership) prepare(t *Term) bool {
 	}
 	if err := t.recordFounders(); err != nil {
 		e.Logger.Warn("first members not recorded", "term", t.number, "error", err)
+		return false
+	}
+	if started := t.startClock(); !started {
+		e.Logger.Warn("term not started: too few voters have reported their clocks", "term", t.number)
 		return false
 	}
 	t.timers.start()

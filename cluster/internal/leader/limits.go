@@ -23,6 +23,14 @@ const (
 	// restingCheck is the time between two looks at members that all vote and follow.
 	restingCheck = time.Second
 
+	// The leader compares the voters' clocks every clockCheck, or every restingClockCheck while its own clock and
+	// the median are within clockTolerance of the cluster's.
+	clockCheck        = time.Second
+	restingClockCheck = 10 * time.Second
+	clockTolerance    = 2 * time.Second
+	// Until the voters have agreed with a newly started clock for timeSyncWait, a step counts as its correction.
+	timeSyncWait = 15 * time.Minute
+
 	// MaxExpired bounds the timers that one log entry expires, so that it takes 1 ms, and 20 ms if every
 	// session has gate.MaxAnswers answers.
 	MaxExpired = 128

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"lockd/cluster/internal/env"
@@ -19,6 +20,8 @@ type remainingTimers struct {
 	timers []timekeeper.Remaining
 	// seen is the highest restart of a session that the timers include.
 	seen uint64
+	// stopped is when the node stopped leading. It is not sent.
+	stopped time.Time
 }
 
 // timersPage asks for up to MaxTimersAsked of the timers of term, from first on.
@@ -49,10 +52,16 @@ var askTimers = rpc.Method[timersPage, remainingTimers]{
 	},
 }
 
-// from returns up to MaxTimersAsked of the timers, beginning with first.
-func (r remainingTimers) from(first uint64) remainingTimers {
+// from returns up to MaxTimersAsked of the timers, beginning with first. Windows have kept running
+// until now, even without a leader.
+func (r remainingTimers) from(first uint64, now time.Time) remainingTimers {
 	r.timers = r.timers[min(first, uint64(len(r.timers))):]
-	r.timers = r.timers[:min(len(r.timers), MaxTimersAsked)]
+	r.timers = slices.Clone(r.timers[:min(len(r.timers), MaxTimersAsked)])
+	for i, timer := range r.timers {
+		if timer.Kind == gate.MinHold {
+			r.timers[i].Left = max(0, timer.Left-now.Sub(r.stopped))
+		}
+	}
 	return r
 }
 
@@ -64,8 +73,8 @@ func (t *timers) stop() *remainingTimers {
 	if t.keeper == nil {
 		return nil
 	}
-	r := &remainingTimers{term: t.term}
-	r.timers, r.seen = t.keeper.Remaining(t.env.Clock())
+	r := &remainingTimers{term: t.term, stopped: t.env.Clock()}
+	r.timers, r.seen = t.keeper.Remaining(r.stopped)
 	return r
 }
 
@@ -113,7 +122,7 @@ func (l *Leadership) remaining(ctx context.Context, p timersPage) (remainingTime
 		changed := l.replica.LeaderChanged()
 		current, former := l.Current(), l.former.Load()
 		if former != nil && former.term == p.term {
-			return former.from(p.first), nil
+			return former.from(p.first, l.env.Clock()), nil
 		}
 		if current == nil || current.number != p.term {
 			return remainingTimers{}, env.ErrNotApplied

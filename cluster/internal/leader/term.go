@@ -108,7 +108,7 @@ func (t *Term) Append(b *batcher.Batch) (_ Entry, appended bool) {
 		t.config.Tracker.Track(b, t.number)
 	}
 	batch := b.Proposals
-	entry := fsm.Batch{Time: gate.Wall(clock().UnixMilli()), Commands: make([][]byte, len(batch))}
+	entry := fsm.Batch{Time: t.env.ClusterClock.Wall(), Commands: make([][]byte, len(batch))}
 	commands, size := make([]*gate.Command, len(batch)), 2*(binary.MaxVarintLen64+2)
 	// A follower may have applied the entry that raises the level a moment before this node.
 	isTagged := slices.ContainsFunc(batch, func(p *batcher.Proposal) bool { return p.Term != 0 })

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"iter"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +29,8 @@ type timers struct {
 	changed chan struct{}
 	// expired is notified after each expiry that was applied.
 	expired env.Notifier
+	// resumed is set once the last leader has said what was left of its timers, or has failed to.
+	resumed atomic.Bool
 
 	// mu guards keeper, which is nil until start.
 	mu     sync.Mutex
@@ -41,7 +44,7 @@ func (t *timers) start() {
 	defer t.mu.Unlock()
 	view, _ := t.replica.View()
 	now := t.env.Clock()
-	t.keeper = timekeeper.New(now, t.env.Timing.Stall, view.Timers(gate.Wall(now.UnixMilli())))
+	t.keeper = timekeeper.New(now, t.env.Timing.Stall, view.Timers(t.env.ClusterClock.Wall()))
 }
 
 // set starts and stops the timers that an entry asks for.
@@ -56,6 +59,17 @@ func (t *timers) set(a *fsm.Applied) {
 		for _, timer := range a.Outcomes[i].Timers {
 			t.keeper.Set(timer, now)
 		}
+	}
+	chans.TrySend(t.changed, struct{}{})
+}
+
+// reset gives timers another remaining time.
+func (t *timers) reset(changed iter.Seq[gate.Timer]) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := t.env.Clock()
+	for timer := range changed {
+		t.keeper.Set(timer, now)
 	}
 	chans.TrySend(t.changed, struct{}{})
 }
@@ -93,7 +107,7 @@ func (t *timers) run(tables *compare.Checker, continuations *atomic.Uint64) {
 		}
 		t.mu.Lock()
 		if expiry.Empty() {
-			expiry = t.keeper.Due(t.env.Clock(), MaxExpired)
+			expiry = t.due()
 		}
 		next, any := t.keeper.Next(t.env.Clock())
 		t.mu.Unlock()
@@ -112,6 +126,20 @@ func (t *timers) run(tables *compare.Checker, continuations *atomic.Uint64) {
 		}
 		timer.Reset(next)
 	}
+}
+
+// due returns the timers that are over. It postpones windows while the last leader may still report that they
+// last longer than their dates say. The caller holds mu.
+func (t *timers) due() timekeeper.Expiry {
+	now := t.env.Clock()
+	expiry := t.keeper.Due(now, MaxExpired)
+	if !t.resumed.Load() {
+		for _, token := range expiry.Windows {
+			t.keeper.Set(gate.Timer{Kind: gate.MinHold, ID: token, After: t.env.Timing.Tick}, now)
+		}
+		expiry.Windows = nil
+	}
+	return expiry
 }
 
 // expire commits the expiry, and pauses if that failed. It also pauses after work that the table had

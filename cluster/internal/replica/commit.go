@@ -38,7 +38,7 @@ func (r *Replica) Append(entry []byte) raft.ApplyFuture {
 // AppendEmpty appends an entry that does nothing. A member that accepts it has a working disk. The caller holds
 // LockLog.
 func (r *Replica) AppendEmpty() {
-	r.Append(fsm.AppendBatch(nil, &fsm.Batch{Time: gate.Wall(r.env.Clock().UnixMilli())}))
+	r.Append(fsm.AppendBatch(nil, &fsm.Batch{Time: r.env.ClusterClock.Wall()}))
 }
 
 // Await waits until an entry is applied and returns what it did. The error wraps ErrNotApplied if the
@@ -63,8 +63,8 @@ func classify(err error) error {
 
 // Commit appends an entry of the leader's own and waits until it is applied.
 func (r *Replica) Commit(entry *fsm.Batch) (*fsm.Applied, error) {
-	entry.Time = gate.Wall(r.env.Clock().UnixMilli())
 	r.LockLog()
+	entry.Time = r.env.ClusterClock.Wall()
 	future := r.Append(fsm.AppendBatch(nil, entry))
 	r.UnlockLog()
 	return Await(future)
@@ -73,4 +73,15 @@ func (r *Replica) Commit(entry *fsm.Batch) (*fsm.Applied, error) {
 // CommitCommand is Commit for one command to the lock table.
 func (r *Replica) CommitCommand(cmd *gate.Command) (*fsm.Applied, error) {
 	return r.Commit(&fsm.Batch{Commands: [][]byte{fsm.AppendCommand(nil, cmd)}})
+}
+
+// CommitStep commits a step of the cluster's clock. Later entries wait until it is applied, because they would
+// otherwise get the old time.
+func (r *Replica) CommitStep(step *gate.StepClock) error {
+	entry := &fsm.Batch{Commands: [][]byte{fsm.AppendCommand(nil, &gate.Command{Op: step})}}
+	r.LockLog()
+	defer r.UnlockLog()
+	entry.Time = r.env.ClusterClock.Wall()
+	_, err := Await(r.Append(fsm.AppendBatch(nil, entry)))
+	return err
 }

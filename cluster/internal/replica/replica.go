@@ -102,6 +102,7 @@ func (r *Replica) applied(a *fsm.Applied) {
 	if a.AccessChange != nil {
 		r.snapshots.usersIndex.Store(a.Index)
 	}
+	r.env.ClusterClock.SetSteps(a.ClockSteps)
 	r.noteLevel(a.Level)
 	r.noteUsers(a.Index, a.Term, a.AccessChange != nil)
 	r.config.Applied(a, a.Index <= r.replayed)
@@ -118,6 +119,7 @@ func (r *Replica) applied(a *fsm.Applied) {
 func (r *Replica) restored(index uint64) {
 	r.snapshots.bytes.Store(0)
 	c := r.fsm.Counters()
+	r.env.ClusterClock.SetSteps(c.ClockSteps)
 	r.noteLevel(c.Level())
 	r.noteUsers(index, c.Term, true)
 	r.config.Restored(index, c.Term)

@@ -57,6 +57,7 @@ func (d *daemon) newAPI(socketPath string) (*httpapi.Server, error) {
 	server.IsContested = d.isContested
 	server.RequireToken = d.requiresAuthentication()
 	server.OwnAuthority = port.SpeaksTLS() && process.Certificate == nil
+	server.Clock, server.MachineClock = d.node.Now, time.Now
 	server.MaxConnections = connections
 	server.Logger, server.Registry = d.logger.Named("http"), d.registry
 	server.Activity = func() api.Activity { return d.recorder.Activity(d.tableSize()) }

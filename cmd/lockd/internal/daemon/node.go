@@ -6,6 +6,7 @@ import (
 	"io"
 	"path/filepath"
 	"sync/atomic"
+	"time"
 
 	"lockd/cluster"
 	"lockd/cluster/datadir"
@@ -94,7 +95,7 @@ func (d *daemon) nodeConfig(dirLock io.Closer) cluster.Config {
 	node.KeyIDs, node.CertificateValidity = func() []string { return d.member.Keys.Current().IDs() }, d.validity
 	node.Obstacles = d.obstacles
 	node.Transport, node.Link = d.peers.RaftTransport(), d.peers
-	node.Reader = cluster.Reader(httpapi.NewReader(node.Clock))
+	node.Reader = cluster.Reader(httpapi.NewReader(d.late.now))
 	node.Timing = node.Timing.Scale(c.TimingMultiplier)
 	node.Timing.SnapshotCheck, node.TrailingLogs = c.Snapshots.Interval, c.Snapshots.TrailingLogs
 	node.SnapshotEntries, node.SnapshotBytes = c.Snapshots.Entries, c.Snapshots.Bytes
@@ -120,6 +121,13 @@ func (l *lateNode) RemovalAdvice(id string) string {
 		return node.RemovalAdvice(id)
 	}
 	return ""
+}
+
+func (l *lateNode) now() time.Time {
+	if node := l.started.Load(); node != nil {
+		return node.Now()
+	}
+	return time.Now()
 }
 
 func (l *lateNode) Level() uint32 {
