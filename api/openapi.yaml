@@ -2341,7 +2341,7 @@ components:
         failing: {type: boolean, description: Three or more jobs have failed in a row}
         expect: {$ref: '#/components/schemas/Duration', description: The longest time that may pass without a success}
         due_at: {$ref: '#/components/schemas/Time', description: When that time is over}
-        overdue: {type: boolean, description: due_at has passed}
+        overdue: {type: boolean, description: 'due_at has passed, or the record is dated in the future'}
     ResourceList:
       type: object
       description: Only the first page has the counts and the queue, and only if they are not zero

@@ -87,11 +87,9 @@ func (g *Gauges) collectTable(to collection) {
 	}
 	size := view.Size()
 	extremes, groups := g.scan(view)
-	now := gate.Wall(g.Clock().UnixMilli())
+	now := gate.Wall(g.Node.Now().UnixMilli())
 	collectResources(to, countResources(view, groups, now), now)
-	age := func(at gate.Wall) float64 {
-		return oneIf(at != 0) * max(0, g.Clock().Sub(time.UnixMilli(int64(at))).Seconds())
-	}
+	age := func(at gate.Wall) float64 { return ageSeconds(at, now) }
 	to.gauge("lockd_table_highest_token", float64(view.Counters().Token), "The highest token granted.")
 	to.gauge("lockd_backup_timestamp_seconds", float64(view.Counters().BackupAt/1000), "When the last backup was saved, or 0. Worry if it is older than you can afford to lose.")
 	to.gauge("lockd_frozen", oneIf(view.Counters().IsFrozen()), "1 while the cluster is restored and not yet thawed, "+
@@ -109,6 +107,15 @@ func (g *Gauges) collectTable(to collection) {
 			"Worry if it is above an hour: a holder may be stuck.")
 	to.gauge("lockd_table_sessions", float64(size.Sessions), "Live sessions. Worry if it grows steadily: a client leaks them.")
 	to.gauge("lockd_table_answers", float64(size.Replies), "Answers kept for repeats. Worry if it grows steadily: a client sends seq without acked.")
+}
+
+// ageSeconds returns the age of a stored time, or 0 if there is none. The age of a time in the future is unknown,
+// and must not pass for a small one.
+func ageSeconds(at, now gate.Wall) float64 {
+	if at.IsImpossibleAt(now) {
+		return math.Inf(1)
+	}
+	return oneIf(at != 0) * float64(max(0, now-at)) / 1000
 }
 
 // scan returns the extremes and the resources of the table. Those of a million holds may be some seconds old.

@@ -28,6 +28,12 @@ export function time(at, shown) {
   return h("time", { datetime: date.toISOString(), title: exactTimes.format(date) }, shown ?? format.format(date));
 }
 
+// ago shows how long ago something happened. A time from a wrong clock must not read as "0 s ago".
+export function ago(at) {
+  const ms = Date.now() - Date.parse(at);
+  return time(at, ms < -60000 ? `dated ${duration(-ms)} ahead` : `${duration(Math.max(0, ms))} ago`);
+}
+
 // visible escapes characters that cannot be seen or that turn text around.
 export const visible = (s) => s.replace(/\p{C}/gu, (c) => `\\u{${c.codePointAt(0).toString(16)}}`);
 

@@ -1,9 +1,7 @@
 // The track record of a resource in words. The node judges whether it is overdue or failing.
 
 import { h } from "./dom.js";
-import { count, duration, joined, text, time } from "./format.js";
-
-const ago = (at) => time(at, `${duration(Math.max(0, Date.now() - Date.parse(at)))} ago`);
+import { ago, count, joined, text } from "./format.js";
 
 // withoutZeros makes "26h" of "26h0m0s".
 const withoutZeros = (length) => length.replace("m0s", "m").replace(/h0m$/, "h");

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"lockd/api"
 	"lockd/client"
@@ -46,10 +47,9 @@ func (h *OverdueReport) Check(ctx context.Context, cluster *client.Client, refs 
 			if x.Expect != 0 {
 				h.Expected++
 			}
-			if x.Overdue {
+			if why := whyOverdue(x.TrackRecord, time.Now()); why != "" {
 				overdue = append(overdue, Problem{level: levelCritical, what: fmt.Sprintf(
-					"%s is overdue since %s (last success: %s)",
-					x.Ref, render.Time(x.DueAt), cmp.Or(render.Time(x.SucceededAt), "never"))})
+					"%s %s (last success: %s)", x.Ref, why, cmp.Or(render.Time(x.SucceededAt), "never"))})
 			}
 			if x.Failing {
 				failing = append(failing, Problem{level: levelWarning, what: fmt.Sprintf(
@@ -60,6 +60,21 @@ func (h *OverdueReport) Check(ctx context.Context, cluster *client.Client, refs 
 	h.Overdue, h.Failing = len(overdue), len(failing)
 	h.add(slices.Concat(overdue, failing)...)
 	return nil
+}
+
+// whyOverdue returns "" if a resource is on time both by the cluster's clock and by now, the clock of this machine.
+func whyOverdue(x api.TrackRecord, now time.Time) string {
+	switch due := x.DueAt.Sub(now); {
+	case x.Expect == 0:
+		return ""
+	case due > time.Duration(x.Expect)+ownClockSlack, x.Overdue && due > ownClockSlack:
+		return "may be overdue: a clock is or was wrong"
+	case x.Overdue:
+		return "is overdue since " + render.Time(x.DueAt)
+	case due < -ownClockSlack:
+		return "is overdue by the clock of this machine since " + render.Time(x.DueAt)
+	}
+	return ""
 }
 
 // read returns the resources at and below ref. It adds a problem if none of them can become overdue.
