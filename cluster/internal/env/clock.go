@@ -35,15 +35,22 @@ type ClockReading struct {
 
 // Read returns the present reading.
 func (c *ClusterClock) Read() ClockReading {
+	r, _ := c.read()
+	return r
+}
+
+// read also returns the monotonic time of the reading.
+func (c *ClusterClock) read() (ClockReading, time.Time) {
 	c.mu.Lock()
 	r, at := c.last, c.lastAt
 	c.mu.Unlock()
 	if r.Term == 0 {
 		r.Steady = c.Machine().Round(0).Add(-c.Steps())
-	} else {
-		r.Steady = r.Steady.Add(c.monotonic().Sub(at))
+		return r, c.monotonic()
 	}
-	return r
+	now := c.monotonic()
+	r.Steady = r.Steady.Add(now.Sub(at))
+	return r, now
 }
 
 // Now returns the cluster's time, without a monotonic reading.
@@ -61,8 +68,7 @@ func (c *ClusterClock) SetSteps(sum gate.Wall) { c.steps.Store(int64(sum)) }
 // Follow adopts a reading that was taken after the monotonic time asked, unless it is from an earlier term than the
 // last. If the reading does not contradict this clock, the time stays, so that slow responses do not set it back.
 func (c *ClusterClock) Follow(r ClockReading, asked time.Time) {
-	own := c.Read()
-	now := c.monotonic()
+	own, now := c.read()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if r.Term == 0 || r.Term < c.last.Term {
@@ -74,10 +80,9 @@ func (c *ClusterClock) Follow(r ClockReading, asked time.Time) {
 
 // Change lets the leader modify the present reading.
 func (c *ClusterClock) Change(change func(*ClockReading)) {
-	asked := c.monotonic()
-	r := c.Read()
+	r, at := c.read()
 	change(&r)
-	c.Follow(r, asked)
+	c.Follow(r, at)
 }
 
 // Offset returns how far another clock, which was read up to age ago, is ahead of own. It is zero if the two may
