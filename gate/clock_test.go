@@ -44,3 +44,16 @@ func TestARecordFromTheFutureIsOverdue(t *testing.T) {
 		}
 	}
 }
+
+// requiresTokens refuses the zero Caller, which the leader's own commands have.
+type requiresTokens struct{ allowAll }
+
+func (requiresTokens) Accepts(c Caller) bool { return c != Caller{} }
+
+func TestTheClockStepsInAClusterThatRequiresAuthentication(t *testing.T) {
+	l := atLevel(t, MaxLevel)
+	l.SetPolicy(requiresTokens{}, 1)
+	if result := l.Apply(&Command{Op: &StepClock{By: 5000}}, 1).Result; l.Counters().ClockSteps != 5000 {
+		t.Errorf("the step has ended with code %d", result.Code)
+	}
+}

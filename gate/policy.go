@@ -169,8 +169,7 @@ func (s *state) unbreakable(user User, wants []Want) []Name {
 
 // checkCaller refuses a command whose token has ended, or whose session is not the caller's.
 func (s *state) checkCaller(cmd *Command) (refusal Result, ok bool) {
-	switch cmd.Op.(type) {
-	case *StartTerm, *Expire:
+	if !isFromClient(cmd.Op) {
 		return Result{}, true
 	}
 	if !s.policy.Accepts(cmd.Caller) {

@@ -103,7 +103,7 @@ func (g *Gauges) collectTable(to collection) {
 	to.gauge("lockd_table_requests", float64(size.Requests), "Waiting requests.")
 	to.gauge("lockd_table_longest_queue", float64(extremes.LongestQueue), "The most requests that wait at one name. Worry if it nears 1000, the limit for one client.")
 	to.gauge("lockd_table_oldest_request_seconds", age(extremes.OldestRequest),
-		"The longest present wait, or 0 if a wrong clock has dated it in the future. "+
+		"The longest present wait, or +Inf if a wrong clock has dated it in the future. "+
 			"Worry if it is above an hour: a holder may be stuck.")
 	to.gauge("lockd_table_sessions", float64(size.Sessions), "Live sessions. Worry if it grows steadily: a client leaks them.")
 	to.gauge("lockd_table_answers", float64(size.Replies), "Answers kept for repeats. Worry if it grows steadily: a client sends seq without acked.")

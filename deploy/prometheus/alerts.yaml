@@ -198,7 +198,7 @@ groups:
           summary: Holders keep losing their locks.
           runbook_url: docs/ALERTS.md#lockdholdsexpire
       - alert: LockdLongWait
-        # The age stays 0 while the oldest request is dated in the future, which would hide every wait.
+        # Before 0.5.0, the age stays 0 while the oldest request is dated in the future, which would hide every wait.
         expr: >-
           max by (job) (lockd_table_oldest_request_seconds) > 3600
           or max by (job) (lockd_table_oldest_request_seconds and lockd_table_requests > 0) == 0
