@@ -169,7 +169,11 @@ func (a *app) showBeforeThaw(ctx context.Context, cluster *client.Client) (needs
 			a.out.Say(`these are the first %ss; "lockctl list" shows all`, k)
 		}
 	}
-	advice.SayFreezes(ctx, cluster, a.out, `"thaw" is for a restored cluster, and ends no freeze. "unfreeze" does`, "")
+	heading := `"thaw" is for a restored cluster, and ends no freeze. "unfreeze" does`
+	if s.Frozen {
+		heading = "these freezes stay in effect after the thaw, unless you remove them"
+	}
+	advice.SayFreezes(ctx, cluster, a.out, heading, "")
 	// The lists have waited for a leader, so only this status is sure to be current.
 	if s, err = cluster.Status(ctx); err != nil || !s.Frozen {
 		return false, err

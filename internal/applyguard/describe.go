@@ -44,7 +44,7 @@ func describeCommand(encoded []byte) string {
 	}
 	text := typeName(cmd.Op)
 	switch op := cmd.Op.(type) {
-	case *gate.StartTerm, *gate.Expire:
+	case *gate.StartTerm, *gate.Expire, *gate.StepClock:
 		return text + " by the leader"
 	case *gate.Acquire:
 		if len(op.Wants) > 0 {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -98,5 +99,17 @@ func TestLevel3RefusesWhatIsNewUntilTheUpgradeIsFinished(t *testing.T) {
 		h.get("/v1/work?ref=a").is(200).shows(`"persistent_count":1`)
 		h.post("/v1/upgrade/finish", "").is(200)
 		h.freeze("a", "a")
+	})
+}
+
+// The node that restores is the only voter at first, so no majority corrects its clock.
+func TestNoProtectionExpiresBeforeTheThaw(t *testing.T) {
+	withRestored(t, 5, func(t *testing.T, h *harness) {
+		h.post("/v1/freezes/set", `{"ref":"timed","reason":"why","for":"1s"}`).is(200)
+		time.Sleep(time.Minute)
+		h.get("/v1/freezes?ref=timed").is(200).shows(`"ref":"timed"`)
+		h.post("/v1/thaw", `{"now":true}`).is(200)
+		time.Sleep(2 * time.Second)
+		h.get("/v1/freezes?ref=timed").is(200).shows(`"freezes":[]`)
 	})
 }

@@ -95,7 +95,8 @@ func (t *Term) watchClocks() {
 	for chans.Await(t.leading, coalesce.Next(clockCheck)) {
 		now := t.env.Clock()
 		ownAgrees := clock.Machine().Sub(clock.Now()).Abs() <= clockTolerance
-		if ownAgrees && now.Sub(agreedAt) < restingClockCheck {
+		isRestoring := t.replica.Counters().IsFrozen() // more voters are about to join
+		if ownAgrees && !isRestoring && now.Sub(agreedAt) < restingClockCheck {
 			continue
 		}
 		s, ok := t.surveyClocks()
@@ -107,7 +108,7 @@ func (t *Term) watchClocks() {
 		case s.high < -clockTolerance:
 			t.stepClock(s.high)
 		}
-		if max(s.high, -s.low) > clockTolerance {
+		if isRestoring || max(s.high, -s.low) > clockTolerance {
 			doubtedAt = now
 			continue
 		}

@@ -129,16 +129,24 @@ func (t *timers) run(tables *compare.Checker, continuations *atomic.Uint64) {
 }
 
 // due returns the timers that are over. It postpones windows while the last leader may still report that they
-// last longer than their dates say. The caller holds mu.
+// last longer than their dates say. It also does until a thaw, because a restore begins with one node's clock.
+// The caller holds mu.
 func (t *timers) due() timekeeper.Expiry {
 	now := t.env.Clock()
 	expiry := t.keeper.Due(now, MaxExpired)
-	if !t.resumed.Load() {
-		for _, token := range expiry.Windows {
-			t.keeper.Set(gate.Timer{Kind: gate.MinHold, ID: token, After: t.env.Timing.Tick}, now)
-		}
-		expiry.Windows = nil
+	var delay time.Duration
+	switch {
+	case !t.resumed.Load():
+		delay = t.env.Timing.Tick
+	case len(expiry.Windows) > 0 && t.replica.Counters().IsFrozen():
+		delay = clockCheck
+	default:
+		return expiry
 	}
+	for _, token := range expiry.Windows {
+		t.keeper.Set(gate.Timer{Kind: gate.MinHold, ID: token, After: delay}, now)
+	}
+	expiry.Windows = nil
 	return expiry
 }
 

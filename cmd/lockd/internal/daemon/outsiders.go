@@ -20,8 +20,9 @@ const rejoinPause = time.Second
 
 // A node cannot tell which cluster is the right one, so each remedy begins with how to find out.
 const (
-	keepOlderCluster = "run `lockctl status` on a member of the older cluster. If it shows a leader, or most of its " +
-		"members still have their data, keep that cluster: stop all nodes of the newer one, run `lockd set-aside` " +
+	keepOlderCluster = "run `lockctl status` on a member of the older cluster whose data you have not set aside. " +
+		"If it shows a leader, or most of its members still have their data, keep that cluster: " +
+		"stop all nodes of the newer one, run `lockd set-aside` " +
 		"on them, and `lockctl member replace NAME` in the older one for each member that it has lost"
 	giveUpOlderCluster = ". Otherwise stop the nodes of the older cluster, and set their data aside"
 	thenForceThaw      = ". Only in that case, run `sudo lockctl thaw --force` in the newer one"
