@@ -55,6 +55,7 @@ func (a *app) freeze(ctx context.Context, r *request) error {
 	if err := errors.Join(checkEnds(r.Context), checkFreezeID(r)); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}
+	old := advice.FindFreeze(ctx, r.cluster, r.args[0], r.String("id"))
 	got, err := r.cluster.Freeze(ctx, api.FreezeSet{
 		Ref: r.args[0], ID: r.String("id"), Reason: reasonOf(r.Context), For: api.Duration(r.Duration("for")),
 		Client: thisClient(),
@@ -67,15 +68,16 @@ func (a *app) freeze(ctx context.Context, r *request) error {
 		return err
 	}
 	a.warnOfOtherCluster(ctx, r.cluster)
-	advice.SayIfNoResource(ctx, r.cluster, a.out, f.Ref)
+	advice.SayReplacedFreeze(a.out, old, got)
+	sayWork := a.checkFrozenName(ctx, r, f)
 	advice.SayIfKeysBelow(ctx, r.cluster, a.out, f.Ref)
 	if r.IsSet("wait") {
-		return a.drain(ctx, r, f, deadline)
+		return a.drain(ctx, r, f, deadline, sayWork)
 	}
 	if work, err := r.cluster.Work(ctx, f.Ref); err != nil {
 		a.out.Say("the freeze stands, but lockctl could not read what still runs: %v", err)
 	} else {
-		a.out.Say("%s", advice.StillRunning(work)+advice.StillHeld(work))
+		sayWork(work)
 	}
 	return nil
 }
@@ -103,7 +105,7 @@ func checkFreezeID(r *request) error {
 const drainPause = 250 * time.Millisecond
 
 // drain waits until no job runs below f, and says when one has ended.
-func (a *app) drain(ctx context.Context, r *request, f api.Freeze, deadline time.Time) error {
+func (a *app) drain(ctx context.Context, r *request, f api.Freeze, deadline time.Time, sayWork func(*api.Work)) error {
 	stays := "The freeze stays. This removes it: " + advice.UnfreezeCommand(f)
 	for last := ""; ; chans.Sleep(ctx, min(drainPause, time.Until(deadline))) {
 		work, isFrozen, err := a.othersWork(ctx, r.cluster, f.Ref)
@@ -117,7 +119,7 @@ func (a *app) drain(ctx context.Context, r *request, f api.Freeze, deadline time
 			return exit.With(exit.Refused, fmt.Errorf("%s is not frozen any more: the freeze was removed, or its time is over",
 				render.Name(f.Ref)))
 		case work.RunningCount == 0 && !work.Partial:
-			a.out.Say("%s", advice.StillRunning(work)+advice.StillHeld(work))
+			sayWork(work)
 			return nil
 		case !time.Now().Before(deadline):
 			return exit.With(exit.Occupied, fmt.Errorf("--wait is over, and %s\n%s", advice.StillRunning(work), stays))
@@ -192,7 +194,13 @@ func (a *app) unfreeze(ctx context.Context, r *request) error {
 		a.out.Say("lockctl could not read what still blocks %s: %v", render.Name(ref), err)
 		return nil
 	}
-	a.out.Say("%s", blocks)
+	isDoubted := false
+	if len(got.Removed) == 0 && !isFrozen {
+		isDoubted = a.checkName(ctx, r, locks.Reference)
+	}
+	if !isDoubted {
+		a.out.Say("%s", blocks)
+	}
 	if len(got.Removed) == 0 && isFrozen {
 		return exit.Silent(exit.Refused)
 	}
@@ -230,6 +238,9 @@ func (a *app) freezesCommand() *cli.Command {
 			}
 			if err != nil {
 				return err
+			}
+			if len(list.Freezes) == 0 {
+				a.checkName(ctx, r, locks.Reference)
 			}
 			return a.out.Print(list, render.FreezeTable(list.Freezes...))
 		}),

@@ -64,7 +64,11 @@ func (a *app) history(ctx context.Context, r *request) error {
 			r.Command.HelpName, longHistoryFlags[long])
 	case r.Bool("breaks"):
 		page := client.Page{Prefix: strings.Join(r.args, ""), Limit: maxLines}
-		return show(a, breaksTable)(r.cluster.Breaks(ctx, page, readOptions(r.Context)...))
+		got, err := r.cluster.Breaks(ctx, page, readOptions(r.Context)...)
+		if err == nil && len(got.Breaks) == 0 {
+			a.checkPrefix(ctx, r)
+		}
+		return show(a, breaksTable)(got, err)
 	case long >= 0:
 		return a.longHistory(ctx, r)
 	}
@@ -88,6 +92,7 @@ func (a *app) shortHistory(ctx context.Context, r *request) error {
 		a.out.Say("the cluster remembers no hold of %s", render.Name(r.args[0]))
 	}
 	err = a.out.Print(got, historyTable(got))
+	a.sayShortHistoryOmits(ctx, r, got)
 	switch {
 	case a.out.Format != render.FormatTable:
 	case strings.HasSuffix(name.Ref, "/"):
@@ -117,9 +122,7 @@ func (a *app) longHistory(ctx context.Context, r *request) error {
 	if err := a.out.Print(got, a.spansTable(slices.Concat(got.Ongoing, got.Spans))); err != nil {
 		return err
 	}
-	if len(got.Spans) == 0 && q.Ref != "" && !q.Tree {
-		a.out.Say("this is %s alone; for the names below it, add --tree", render.Name(q.Ref))
-	}
+	a.sayLongHistoryOmits(ctx, r, q, got)
 	if got.MoreOngoing {
 		a.out.Say("not all that goes on now is shown; \"lockctl list\" has the rest")
 	}

@@ -56,8 +56,9 @@ func (a *app) hold(ctx context.Context, r *request) error {
 	defer a.hintKinds(ctx, r, locks.Reference)()
 	ask, isNewRun := lockRequest(r.Context, r.args), r.String("run-id") == "" && !r.Bool("extend")
 	var err error
+	var extended map[string]api.Hold
 	if ask.Extend {
-		err = a.findExtended(ctx, r, &ask)
+		extended, err = a.findExtended(ctx, r, &ask)
 	} else {
 		if isNewRun {
 			ask.RunID = a.newRememberedRun()
@@ -85,8 +86,12 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		}
 	}
 	if !ask.Extend && ask.Where == nil {
-		advice.SayIfNoResource(ctx, r.cluster, a.out, r.args...)
+		check := advice.NameCheck{Kind: locks.Reference, Purpose: advice.ToHold, OwnRun: ask.RunID}
+		a.warnOfNames(ctx, r, check, r.args...)
 		advice.SayIfMoreBelow(ctx, r.cluster, a.out, got.Locks)
+	}
+	for _, l := range got.Locks {
+		advice.SayReplacedHold(a.out, extended[l.Ref], l, ask.Reason)
 	}
 	return a.printAcquired(got)
 }
@@ -109,24 +114,25 @@ func (a *app) acquirePersistent(ctx context.Context, r *request, ask api.LockAcq
 	return got, advice.MayHoldReferences(err, ask, isNewRun, "release")
 }
 
-// findExtended finds the run whose holds --extend is about. They keep their modes.
-func (a *app) findExtended(ctx context.Context, r *request, ask *api.LockAcquire) (err error) {
+// findExtended finds the run whose holds --extend is about, and returns its holds. They keep their modes.
+func (a *app) findExtended(ctx context.Context, r *request, ask *api.LockAcquire,
+) (holds map[string]api.Hold, err error) {
 	if ask.RunID == "" {
 		if ask.RunID, err = holderAmong(ctx, r.cluster, a.rememberedRuns(), r.args[0]); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	holds, err := holdsOfRun(ctx, r.cluster, ask.RunID)
+	holds, err = holdsOfRun(ctx, r.cluster, ask.RunID)
 	for i, want := range ask.Refs {
 		h, isHeld := holds[locks.Clean(want.Ref)]
 		if err == nil && !isHeld && ask.Any == 0 {
-			return exit.With(exit.Refused, errors.New(advice.NotExtended(ctx, r.cluster, ask.RunID, want.Ref)))
+			return nil, exit.With(exit.Refused, errors.New(advice.NotExtended(ctx, r.cluster, ask.RunID, want.Ref)))
 		}
 		if isHeld && ask.Limit == 0 {
 			ask.Refs[i].Mode = h.Mode
 		}
 	}
-	return err
+	return holds, err
 }
 
 // holdsOfRun returns the holds of a run on references, by name.

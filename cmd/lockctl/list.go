@@ -74,6 +74,9 @@ func (a *app) list(ctx context.Context, r *request) error {
 	if a.out.Format == render.FormatTable {
 		advice.SayFreezes(ctx, r.cluster, a.out, "these freezes stand", locks.Clean(page.Prefix), readOptions(r.Context)...)
 	}
+	if len(names) == 0 {
+		a.checkPrefix(ctx, r)
+	}
 	if l.More {
 		a.out.Say("there are more than --max %d: choose a longer PREFIX or a larger --max", r.Int("max"))
 	}

@@ -48,6 +48,9 @@ func (a *app) losses(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
+	if len(got.Losses) == 0 {
+		a.checkPrefix(ctx, r)
+	}
 	a.sayMore(got.Next)
 	return a.out.Print(got, lossesTable(got))
 }

@@ -87,6 +87,9 @@ func (a *app) getCommand(k locks.Kind) *cli.Command {
 			if err != nil {
 				return err
 			}
+			if got.Free() && a.out.Format == render.FormatTable { // scripts poll new names, and need no further reads
+				a.checkName(ctx, r, k)
+			}
 			return a.out.Print(got.Answer, render.NameTable(got))
 		}),
 	}
@@ -118,6 +121,9 @@ func (a *app) pageCommand(k locks.Kind) *cli.Command {
 			names, next, answer, err := k.List(ctx, r.cluster, page, readOptions(r.Context)...)
 			if err != nil {
 				return err
+			}
+			if len(names) == 0 {
+				a.checkPrefix(ctx, r)
 			}
 			a.sayMore(next)
 			if err := a.readRest(ctx, r, names); err != nil {

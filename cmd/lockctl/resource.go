@@ -62,6 +62,9 @@ func (a *app) listResources(ctx context.Context, r *request) error {
 	for _, x := range list.Resources {
 		advice.SayIfNearlyExcluded(a.out, x.Ref, x.Labels, whereOf(r.Context))
 	}
+	if len(list.Resources) == 0 {
+		a.checkName(ctx, r, locks.Reference)
+	}
 	var text string
 	switch a.out.Format {
 	case render.FormatCSV:

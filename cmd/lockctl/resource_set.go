@@ -62,6 +62,9 @@ func (a *app) setResource(ctx context.Context, r *request) error {
 	if err := mergeLabels(r, change, given); err != nil {
 		return a.printChanges(r, nil, err)
 	}
+	if old := stored[ref].Expect; change.Expect != nil && old != 0 {
+		a.out.Say("this replaced --expect %s of %s", render.Expect(old), render.Name(ref))
+	}
 	return a.printChanges(r, []resourceChange{change}, nil)
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/locks"
+	"lockd/cmd/lockctl/internal/render"
 )
 
 func (a *app) runsShow() *cli.Command {
@@ -29,6 +31,9 @@ func (a *app) runsShow() *cli.Command {
 			}
 			if got.Hidden {
 				a.out.Say("the run also holds or wants names that you may not read")
+			} else if len(got.Holds) == 0 && got.Request == nil && a.out.Format == render.FormatTable {
+				a.out.Say("the user %s has no run %s that holds or waits; for another user's run, add --user",
+					cmp.Or(got.User, api.UserNobody), render.Name(r.args[0]))
 			}
 			return a.out.Print(got, runTable(got))
 		}),

@@ -55,6 +55,7 @@ func (a *app) watch(c *cli.Context, args []string) (err error) {
 			return advice.Refusal(a.out, err)
 		}
 		health.NoteOldCredentials(ctx, a.out, cluster, a.config, nil)
+		a.checkPrefix(ctx, &request{c, args, cluster})
 		a.out.Say("watching")
 	}
 	err = a.showEvents(ctx, c, cluster, filter)

@@ -29,6 +29,9 @@ run that waits for a pool, it shows who holds each reference of that pool.
 			if err != nil {
 				return err
 			}
+			if e.HolderCount+e.WaiterCount == 0 {
+				defer a.checkName(ctx, r, e.Kind)
+			}
 			if a.out.Format == render.FormatTable {
 				_, err := io.WriteString(a.out.Stdout, e.Text(a.out.Screen))
 				return err

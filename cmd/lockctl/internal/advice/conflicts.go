@@ -57,6 +57,9 @@ func locateConflict(ctx context.Context, cluster *client.Client, c api.Conflict,
 			return fmt.Sprintf("%s is below the tree %s, for which run %s waits before you",
 				name, render.Name(w.Ref), w.RunID)
 		}
+		if slots := BlockedSlots(locks.OfLock(state), 0); slots != "" {
+			return render.Conflict(name, nil) + ": " + slots
+		}
 		return render.Conflict(name, nil)
 	}
 	first := c.Holders[0]

@@ -16,27 +16,8 @@ import (
 
 // Every name can be held or frozen, so a wrong one is no error. But the person then believes that work has stopped.
 
-// SayIfNoResource warns of each reference that is no resource and has none below it, but seems to be meant as one.
-func SayIfNoResource(ctx context.Context, cluster *client.Client, out *render.Printer, refs ...string) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTime)
-	defer cancel()
-	list, err := cluster.ResourceList(ctx, "", nil)
-	if err != nil {
-		return
-	}
-	for _, ref := range refs[:min(len(refs), maxHinted)] {
-		if meant := meantResource(locks.Clean(ref), list.Resources); meant != "" {
-			out.Say("warning: %s is no resource, so this takes none out of service. Did you mean %s?",
-				render.Name(ref), render.Name(meant))
-		}
-	}
-}
-
 // meantResource returns the resource, or the group of resources, for which ref may be a mistake, or "".
 func meantResource(ref string, resources []api.Resource) (meant string) {
-	if slices.ContainsFunc(resources, func(x api.Resource) bool { return locks.Covers(ref, x.Ref) }) {
-		return ""
-	}
 	least := 0
 	consider := func(name string, isRelated bool) {
 		edits := smetrics.WagnerFischer(strings.ToLower(ref), strings.ToLower(name), 1, 1, 1)

@@ -3,10 +3,12 @@ package why
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"lockd/api"
 	"lockd/client"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -35,16 +37,39 @@ func Blockers(ctx context.Context, cluster *client.Client, r *api.RunRequest) (t
 		text += "\n  " + render.Parked(r.Any)
 	}
 	text += frozenText(ctx, cluster, r)
+	hasSlots := r.Limit > 1
 	for _, blocker := range blockingRuns(r.Blockers)[:min(len(r.BlockedBy), maxBlockers)] {
 		run, err := cluster.RunGet(ctx, blocker.id, client.OfUser(blocker.user), client.Most(locks.MaxRead))
 		if err == nil {
 			text += "\n  " + blockerText(run, locks.Requested(r))
+			hasSlots = hasSlots || slices.ContainsFunc(run.Holds, func(h api.NamedHold) bool { return h.Limit > 1 })
 		}
 	}
 	if more := len(r.BlockedBy) - maxBlockers; r.MoreBlockers {
 		text += "\n  and others"
 	} else if more > 0 {
 		text += fmt.Sprintf("\n  and %d more", more)
+	}
+	if hasSlots && r.Where == nil {
+		text += slotsText(ctx, cluster, r)
+	}
+	return text
+}
+
+// slotsText has a line for each of the first names of r whose slots stay empty because the limits differ.
+func slotsText(ctx context.Context, cluster *client.Client, r *api.RunRequest) (text string) {
+	kind, names := locks.Reference, locks.Requested(r)
+	if r.Key != "" {
+		kind = locks.Key
+	}
+	for _, name := range names[:min(len(names), maxBlockers)] {
+		n, err := kind.Get(ctx, cluster, name, client.Most(render.MaxShown))
+		if err != nil {
+			continue
+		}
+		if slots := advice.BlockedSlots(n, r.Limit); slots != "" {
+			text += "\n  " + slots
+		}
 	}
 	return text
 }

@@ -44,6 +44,9 @@ type Explanation struct {
 	Circle []string `json:"circle,omitempty"`
 	// Next lists what you can do.
 	Next []Step `json:"next"`
+
+	// nested are the waiting runs of a Circle that passes through nested runs.
+	nested []*api.RunState
 }
 
 // TreeRequest is a waiting request for the whole tree at Ref.
@@ -113,6 +116,9 @@ func Explain(
 		return nil, err
 	}
 	e.Circle = findCircle(e.Runs)
+	if e.Circle == nil {
+		e.findNestedCircle(ctx, r)
+	}
 	e.Next = e.Steps()
 	if e.State == "free" {
 		return e, e.hintOtherKind(ctx, r)
@@ -175,13 +181,22 @@ func findRun(runs []*api.RunState, id runKey) *api.RunState {
 // findCircle finds runs that wait for each other. The cluster refuses a request that
 // would deadlock, except when it is about a slot of a name with a limit, or about a pool.
 func findCircle(runs []*api.RunState) (ids []string) {
+	blockers := func(run *api.RunState) []runKey { return awaited(run, nil) }
+	for _, run := range findPath(runs, blockers) {
+		ids = append(ids, run.id)
+	}
+	return ids
+}
+
+// findPath returns a path along waitsFor from one of runs back to itself, or nil.
+func findPath(runs []*api.RunState, waitsFor func(*api.RunState) []runKey) []runKey {
 	var visit func(path []runKey, visited map[runKey]bool) []runKey
 	visit = func(path []runKey, visited map[runKey]bool) []runKey {
 		run := findRun(runs, path[len(path)-1])
-		if run == nil || run.Request == nil {
+		if run == nil {
 			return nil
 		}
-		for _, next := range blockingRuns(run.Request.Blockers) {
+		for _, next := range waitsFor(run) {
 			if next == path[0] {
 				return append(path, next)
 			}
@@ -196,10 +211,7 @@ func findCircle(runs []*api.RunState) (ids []string) {
 	}
 	for _, r := range runs {
 		if found := visit([]runKey{{r.User, r.RunID}}, make(map[runKey]bool)); found != nil {
-			for _, run := range found {
-				ids = append(ids, run.id)
-			}
-			return ids
+			return found
 		}
 	}
 	return nil

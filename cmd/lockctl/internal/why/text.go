@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/advice"
 	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
@@ -49,13 +50,18 @@ func (e *Explanation) Text(on render.Screen) string {
 		b.WriteString("\n" + strings.Join(on.Lines(queueTable(render.Shown(e.Waiters))), ""))
 		b.WriteString(moreText(e.WaiterCount))
 	}
+	if slots := advice.BlockedSlots(e.Entry, 0); slots != "" {
+		section("Different limits", []string{slots})
+	}
 	section("Ahead of the others", e.aheadLines())
 	section("Waiting builds", e.buildLines())
 	section("Waiting for a pool", e.poolWaiterLines())
 	section("In the pool", e.poolMemberLines())
 	section("In the way elsewhere", e.elsewhereLines())
 	if len(e.Circle) > 0 {
-		section("Circle", []string{strings.Join(e.Circle, " -> ") + " wait for each other: none goes on until somebody else releases a lock"})
+		circle := strings.Join(e.Circle, " -> ") +
+			" wait for each other: none goes on until somebody else releases a lock"
+		section("Circle", append([]string{circle}, e.nestedLines()...))
 	}
 	longest := 0
 	for _, s := range e.Next {
