@@ -45,7 +45,8 @@ func (a *app) checkPrefix(ctx context.Context, r *request) {
 // checkFrozenName warns if f seems to have the wrong name. The function that it returns lists the work below f, but
 // gives no all-clear after that warning.
 func (a *app) checkFrozenName(ctx context.Context, r *request, f api.Freeze) (sayWork func(*api.Work)) {
-	isDoubted := a.warnOfNames(ctx, r, advice.NameCheck{Kind: locks.Reference, Purpose: advice.ToFreeze}, f.Ref)
+	check := advice.NameCheck{Kind: locks.Reference, Purpose: advice.ToStop, MustBeKnown: true}
+	isDoubted := a.warnOfNames(ctx, r, check, f.Ref)
 	return func(work *api.Work) {
 		if isDoubted && work.RunningCount+work.PersistentCount == 0 {
 			a.out.Say("jobs on other names keep running and starting. If the name is wrong, remove this freeze: %s",
@@ -72,7 +73,8 @@ func (a *app) sayShortHistoryOmits(ctx context.Context, r *request, got *api.His
 
 // sayLongHistoryOmits says what got, the result of q, leaves out.
 func (a *app) sayLongHistoryOmits(ctx context.Context, r *request, q client.TimelineQuery, got *api.Timeline) {
-	a.checkName(ctx, r, kindOf(r.Context)) // even a wrong name has the entries of the freezes above it
+	check := advice.NameCheck{Kind: kindOf(r.Context), MustBeKnown: len(got.Spans)+len(got.Ongoing) == 0}
+	a.warnOfNames(ctx, r, check, r.args...) // even a wrong name has the entries of the freezes above it
 	if q.Ref == "" || q.Tree {
 		return
 	}

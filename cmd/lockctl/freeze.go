@@ -55,7 +55,7 @@ func (a *app) freeze(ctx context.Context, r *request) error {
 	if err := errors.Join(checkEnds(r.Context), checkFreezeID(r)); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}
-	old := advice.FindFreeze(ctx, r.cluster, r.args[0], r.String("id"))
+	old := readFreeze(ctx, r)
 	got, err := r.cluster.Freeze(ctx, api.FreezeSet{
 		Ref: r.args[0], ID: r.String("id"), Reason: reasonOf(r.Context), For: api.Duration(r.Duration("for")),
 		Client: thisClient(),

@@ -86,7 +86,7 @@ func (a *app) hold(ctx context.Context, r *request) error {
 		}
 	}
 	if !ask.Extend && ask.Where == nil {
-		check := advice.NameCheck{Kind: locks.Reference, Purpose: advice.ToHold, OwnRun: ask.RunID}
+		check := advice.NameCheck{Kind: locks.Reference, Purpose: advice.ToStop, OwnRun: ask.RunID}
 		a.warnOfNames(ctx, r, check, r.args...)
 		advice.SayIfMoreBelow(ctx, r.cluster, a.out, got.Locks)
 	}

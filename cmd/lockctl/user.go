@@ -91,11 +91,7 @@ cluster key is being rotated.
 						return nil, err
 					}
 				}
-				old := readUser(ctx, r)
 				issued, err := r.cluster.UserRotate(ctx, r.args[0], r.Bool("now"))
-				if err == nil && old != nil && old.FormerToken && !r.Bool("now") {
-					a.out.Say("this revoked the token that %s had before the previous rotation", old.Name)
-				}
 				mayHaveRotated = err == nil || errors.Is(err, client.ErrOutcomeUnknown)
 				return issued, err
 			})
@@ -217,20 +213,6 @@ can release it.
 			return a.printChange(got, err)
 		}),
 	}
-}
-
-// readUser returns the user whom r is about to change, or nil. The change itself reports any failure.
-func readUser(ctx context.Context, r *request) *api.User {
-	ctx, cancel := context.WithTimeout(ctx, advice.MaxOutcomeCheck)
-	defer cancel()
-	if own, err := r.cluster.Access(ctx); err != nil || !slices.Contains(own.Allow, "admin") {
-		return nil // the node would log a forbidden read
-	}
-	user, err := r.cluster.UserGet(ctx, r.args[0])
-	if err != nil {
-		return nil
-	}
-	return user
 }
 
 func (a *app) userRemove() *cli.Command {

@@ -59,8 +59,8 @@ func (s Subject) hintOptions() []client.ReadOption {
 	return append(slices.Clip(s.Options), client.Most(1))
 }
 
-// mayRead asks before a hint reads name, because the node would log a forbidden read as the user's fault.
-func (s Subject) mayRead(ctx context.Context, cluster *client.Client, name api.Name) bool {
+// MayRead asks before a hint reads name, because the node would log a forbidden read as the user's fault.
+func (s Subject) MayRead(ctx context.Context, cluster *client.Client, name api.Name) bool {
 	if len(s.Options) > 0 {
 		return true // the question needs a leader, and a stale read must not wait for one
 	}
@@ -70,7 +70,7 @@ func (s Subject) mayRead(ctx context.Context, cluster *client.Client, name api.N
 
 // keyHint says if a tree lock covers the name of a key, or if the reference of that name is in use.
 func keyHint(ctx context.Context, cluster *client.Client, name string, s Subject) string {
-	if !s.mayRead(ctx, cluster, api.Name{Ref: name}) {
+	if !s.MayRead(ctx, cluster, api.Name{Ref: name}) {
 		return ""
 	}
 	state, err := cluster.LockGet(ctx, name, s.hintOptions()...)
@@ -97,7 +97,7 @@ func keyHint(ctx context.Context, cluster *client.Client, name string, s Subject
 // referenceHint says if the key with the name of a reference is in use or, for a tree, a key below it.
 func referenceHint(ctx context.Context, cluster *client.Client, name string, s Subject) string {
 	options := s.hintOptions()
-	if s.mayRead(ctx, cluster, api.Name{Key: name}) {
+	if s.MayRead(ctx, cluster, api.Name{Key: name}) {
 		if state, err := cluster.KeyGet(ctx, name, options...); err == nil && !locks.OfKey(state).Free() {
 			return fmt.Sprintf(
 				"the key %s is in use, and is another lock than this reference. See: lockctl why --key %s",

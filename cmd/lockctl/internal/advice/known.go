@@ -2,7 +2,6 @@ package advice
 
 import (
 	"context"
-	"path"
 	"slices"
 	"strings"
 
@@ -25,8 +24,8 @@ const (
 	ToRead Purpose = iota
 	// ToList is for a prefix of keys and references.
 	ToList
-	ToHold
-	ToFreeze
+	// ToStop is for a reference that a person holds or freezes.
+	ToStop
 )
 
 // A NameCheck finds out whether a name is a mistake. A name is known if it, or a name below it, is a resource, is in
@@ -37,12 +36,14 @@ type NameCheck struct {
 	Options []client.ReadOption
 	Kind    locks.Kind
 	Purpose Purpose
+	// MustBeKnown says that the command makes little sense for a new name.
+	MustBeKnown bool
 	// OwnRun has just acquired the name, which does not make it known.
 	OwnRun string
 }
 
 // Doubt returns the text of a warning about name. It returns "" if name seems right, or if the cluster cannot tell.
-// Every name is new once, so an unknown one is doubted only if it resembles a known one, or is to be frozen.
+// Every name is new once, so an unknown one is doubted only if it resembles a known one, or with MustBeKnown.
 func (c NameCheck) Doubt(ctx context.Context, name string) string {
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
@@ -86,7 +87,7 @@ func (c NameCheck) doubtUnused(ctx context.Context, name string, resources []api
 	}
 	meant := likelyName(name, known)
 	switch {
-	case meant == "" && c.Purpose != ToFreeze, c.hasEndings(ctx, name):
+	case meant == "" && !c.MustBeKnown, c.hasEndings(ctx, name):
 		return ""
 	case c.stopsWork():
 		return render.Name(name) + " covers no known name." + didYouMean(meant)
@@ -94,7 +95,7 @@ func (c NameCheck) doubtUnused(ctx context.Context, name string, resources []api
 	return render.Name(name) + " matches no known name." + didYouMean(meant)
 }
 
-func (c NameCheck) stopsWork() bool { return c.Purpose == ToHold || c.Purpose == ToFreeze }
+func (c NameCheck) stopsWork() bool { return c.Purpose == ToStop }
 
 func (c NameCheck) matches(name, known string) bool {
 	if c.Purpose == ToList {
@@ -174,7 +175,7 @@ func (c NameCheck) sample(ctx context.Context, name string) (known []string) {
 		return known
 	}
 	// A busy service can fill the page of all names, so the likely trees get a page each.
-	for _, tree := range locks.Distinct([]string{"", path.Dir(name), strings.ToLower(name)}) {
+	for _, tree := range likelyTrees(name) {
 		q := client.TimelineQuery{Name: api.Name{Ref: tree}, Tree: true, Limit: api.MaxListed}
 		page, err := c.Cluster.Timeline(ctx, q, c.Options...)
 		if err != nil {
@@ -202,7 +203,7 @@ func (c NameCheck) hasEndings(ctx context.Context, name string) bool {
 		names = append(names, api.Name{Key: name})
 	}
 	return slices.ContainsFunc(names, func(n api.Name) bool {
-		if !(Subject{}).mayRead(ctx, c.Cluster, n) {
+		if !(Subject{}).MayRead(ctx, c.Cluster, n) {
 			return false
 		}
 		history, err := c.Cluster.History(ctx, n)

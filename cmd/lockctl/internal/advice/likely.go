@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -33,6 +34,13 @@ func starDoubt(ref string) string {
 		return text + didYouMean(root) + " That includes everything below it."
 	}
 	return text + " No reference covers all others: name each top-level one."
+}
+
+// likelyTrees returns where to look for the reference that was meant. The empty tree stands for all.
+func likelyTrees(ref string) []string {
+	lower := strings.ToLower(ref)
+	abbreviated := fmt.Sprintf("%.*s", minMistypedWord, lower)
+	return locks.Distinct([]string{"", path.Dir(ref), lower, abbreviated})
 }
 
 // likelyName returns the known name, or the tree above one, for which name is probably a mistake, or "".

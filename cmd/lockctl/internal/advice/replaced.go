@@ -1,40 +1,16 @@
 package advice
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"lockd/api"
-	"lockd/client"
-	"lockd/cmd/lockctl/internal/locks"
 	"lockd/cmd/lockctl/internal/render"
 )
 
-// The cluster does not return what a command has replaced, so lockctl reads it just before.
-
-// FindFreeze returns the freeze with id on ref. It returns nil if there is none, or if the read fails.
-func FindFreeze(ctx context.Context, cluster *client.Client, ref, id string) *api.Freeze {
-	if id == "" {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTime)
-	defer cancel()
-	list, err := cluster.FreezeList(ctx, ref)
-	if err != nil {
-		return nil
-	}
-	for _, f := range list.Freezes {
-		if f.Ref == locks.Clean(ref) && f.ID == id {
-			return &f
-		}
-	}
-	return nil
-}
-
-// SayReplacedFreeze says what got has taken from old, the result of FindFreeze. A repeat or an extension takes nothing.
+// SayReplacedFreeze says what got has taken from old, which may be nil. A repeat or an extension takes nothing.
 func SayReplacedFreeze(out *render.Printer, old *api.Freeze, got *api.FreezeAnswer) {
 	if !got.Replaced {
 		return

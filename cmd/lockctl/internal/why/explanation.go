@@ -284,9 +284,12 @@ func (e *Explanation) runStep() Step {
 
 // hintOtherKind helps somebody who confuses keys and references.
 func (e *Explanation) hintOtherKind(ctx context.Context, r reader) error {
-	other := locks.Key
+	other, name := locks.Key, api.Name{Key: e.Name}
 	if e.Kind == locks.Key {
-		other = locks.Reference
+		other, name = locks.Reference, api.Name{Ref: e.Name}
+	}
+	if !(advice.Subject{Options: r.options}).MayRead(ctx, r.cluster, name) {
+		return nil
 	}
 	n, err := other.Get(ctx, r.cluster, e.Name, r.options...)
 	if errors.Is(err, client.ErrInvalidRequest) || errors.Is(err, client.ErrForbidden) {
