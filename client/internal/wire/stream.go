@@ -43,7 +43,7 @@ const votersPath = "/v1/voters"
 
 // fitsStream reports whether nodes take requests with that path over a stream.
 func fitsStream(path string) bool {
-	prefixes := []string{"/v1/keys", "/v1/locks", "/v1/sessions", "/v1/runs", "/v1/check", votersPath}
+	prefixes := []string{"/v1/keys", "/v1/locks", "/v1/sessions", "/v1/runs", "/v1/check", "/v1/can", votersPath}
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
 }
 

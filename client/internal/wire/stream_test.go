@@ -150,6 +150,17 @@ func TestAnOlderNodeIsAskedForTheVotersOverHTTP(t *testing.T) {
 	}
 }
 
+// Each "lockctl run" asks this, and a second TLS handshake would delay its job.
+func TestAQuestionForAPermissionTakesTheStream(t *testing.T) {
+	transport, node := stalledNode(t, nil)
+	const echo = `"only the stream returns this"`
+	r := &Request{Method: http.MethodGet, Path: "/v1/can?verb=read&key=a", Body: []byte(echo)}
+	response, err := transport.Do(t.Context(), node, r)
+	if err != nil || string(response.Body) != echo {
+		t.Errorf("%+v, %v", response, err)
+	}
+}
+
 func TestAProbeOfAnOpenStreamNeedsAnAnswer(t *testing.T) {
 	posts := make(chan string) // the node stands still at the first POST
 	transport, node := stalledNode(t, posts)
