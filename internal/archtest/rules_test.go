@@ -154,14 +154,17 @@ var layers = map[string]layer{
 		never:   []string{"log"},
 	},
 	ctl + "cmdline": {
-		inside:  []string{ctl + "advice", ctl + "render", ctl + "exit", textfile},
+		inside:  []string{ctl + "advice", ctl + "render", ctl + "exit", ctl + "lazyregexp", textfile},
 		outside: []string{cli, "golang.org/x/term", xsys},
 		never:   []string{"log"},
 	},
 	ctl + "credentials": {inside: []string{"api", atomicfile, textfile}, never: []string{"log"}},
 	ctl + "inventory": {
-		inside: []string{"api", "gate", textfile}, outside: []string{"go.yaml.in/yaml/v4"}, never: []string{"log"},
+		inside:  []string{"api", "gate", ctl + "lazyregexp", textfile},
+		outside: []string{"go.yaml.in/yaml/v4"},
+		never:   []string{"log"},
 	},
+	ctl + "lazyregexp": {never: []string{"log", "net"}},
 	ctl + "run": {
 		inside: []string{"api", "client", ctl + "why", ctl + "advice", ctl + "lockenv", ctl + "supervise",
 			ctl + "render", ctl + "locks", ctl + "exit", patience},

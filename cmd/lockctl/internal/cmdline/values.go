@@ -2,24 +2,25 @@ package cmdline
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"lockd/cmd/lockctl/internal/lazyregexp"
 )
 
 // maxDuration stands for every longer one, so that the sum of two durations cannot overflow.
 const maxDuration = 100 * 365 * 24 * time.Hour
 
 var (
-	number = regexp.MustCompile(`^[-+]?[0-9.]+$`)
+	number = lazyregexp.New(`^[-+]?[0-9.]+$`)
 	// longUnits matches the parts of a duration that time.ParseDuration does not know.
-	longUnits = regexp.MustCompile(`[0-9.]+[dw]`)
+	longUnits = lazyregexp.New(`[0-9.]+[dw]`)
 )
 
-func isNumber(text string) bool { return number.MatchString(text) }
+func isNumber(text string) bool { return number().MatchString(text) }
 
 func isDurationFlag(f cli.Flag) bool {
 	if wrapped, ok := f.(interface{ unwrap() cli.Flag }); ok {
@@ -33,7 +34,7 @@ func isDurationFlag(f cli.Flag) bool {
 // with flock(1), timeout(1) and sleep(1). A day has 24 hours. What is no duration stays as it is, for
 // the error message.
 func usualDuration(value string) string {
-	text := longUnits.ReplaceAllStringFunc(value, func(part string) string {
+	text := longUnits().ReplaceAllStringFunc(value, func(part string) string {
 		hours, err := strconv.ParseFloat(part[:len(part)-1], 64)
 		if err != nil {
 			return part
@@ -56,12 +57,12 @@ func usualDuration(value string) string {
 }
 
 // invalidValue matches the error of package flag about a number or a duration.
-var invalidValue = regexp.MustCompile(`^invalid value (".*") for flag -(\S+): (parse error|value out of range)$`)
+var invalidValue = lazyregexp.New(`^invalid value (".*") for flag -(\S+): (parse error|value out of range)$`)
 
 // explainValue says what to write instead of a value that cannot be parsed. It returns other errors
 // as they are.
 func explainValue(flags []cli.Flag, text string) string {
-	match := invalidValue.FindStringSubmatch(text)
+	match := invalidValue().FindStringSubmatch(text)
 	if match == nil {
 		return text
 	}

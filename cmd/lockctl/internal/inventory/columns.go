@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockd/cmd/lockctl/internal/lazyregexp"
 	"lockd/gate"
 )
 
@@ -23,8 +24,8 @@ type column struct {
 var nameKeys = []string{"ref", "reference", "resource", "name"}
 
 var (
-	validKey    = regexp.MustCompile(`^[a-z][a-z0-9._-]*$`)
-	punctuation = regexp.MustCompile(`[^\pL\pM\pN.-]+`)
+	validKey    = lazyregexp.New(`^[a-z][a-z0-9._-]*$`)
+	punctuation = lazyregexp.New(`[^\pL\pM\pN.-]+`)
 )
 
 // keyOf returns the label for a heading such as "Serial Number" or "Position (U)". It may be no valid label.
@@ -33,10 +34,10 @@ func keyOf(heading string) string {
 	if key == "#" {
 		return "number"
 	}
-	if validKey.MatchString(key) {
+	if validKey().MatchString(key) {
 		return key
 	}
-	return cmp.Or(strings.Trim(punctuation.ReplaceAllString(key, "_"), "_.-"), key)
+	return cmp.Or(strings.Trim(punctuation().ReplaceAllString(key, "_"), "_.-"), key)
 }
 
 // ParseColumns reads lists such as "name=Hostname,os". Each item is LABEL=HEADING or HEADING.
@@ -53,7 +54,7 @@ func ParseColumns(lists ...string) (columns Columns, err error) {
 		switch {
 		case c.label == "" || c.heading == "":
 			return nil, errors.New("write a list of HEADING or LABEL=HEADING, such as name=Hostname,os")
-		case !validKey.MatchString(c.label):
+		case !validKey().MatchString(c.label):
 			return nil, fmt.Errorf("a label begins with a letter and has only a-z0-9._-; write LABEL=%s", c.heading)
 		case slices.Contains(labels, c.label):
 			return nil, fmt.Errorf("%s is there twice", c.label)
@@ -189,15 +190,15 @@ func suggestColumns(name string, headings []string) string {
 	var items []string
 	for i, heading := range headings {
 		switch key := keyOf(heading); {
-		case heading == name, !hasText(key), secretKey.MatchString(key), slices.Contains(items, key):
-		case validKey.MatchString(key) && len(key) <= gate.MaxKeyBytes && !slices.Contains(nameKeys, key):
+		case heading == name, !hasText(key), secretKey().MatchString(key), slices.Contains(items, key):
+		case validKey().MatchString(key) && len(key) <= gate.MaxKeyBytes && !slices.Contains(nameKeys, key):
 			items = append(items, key)
 		default:
 			items = append(items, fmt.Sprintf("label%d=%s", i+1, key))
 		}
 	}
 	items = items[:min(len(items), gate.MaxLabels)]
-	if punctuation.MatchString(name) { // a shell would need quotes
+	if punctuation().MatchString(name) { // a shell would need quotes
 		name = keyOf(name)
 	}
 	if name != "" {

@@ -4,10 +4,11 @@ import (
 	"encoding/csv"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+
+	"lockd/cmd/lockctl/internal/lazyregexp"
 )
 
 // A row is a record of a CSV file.
@@ -115,9 +116,9 @@ func (p *parser) warnOfOtherNames(h header) {
 
 var (
 	// hashValue matches a cell whose # is a part of its value: a number, a colour, or the error of a spreadsheet.
-	hashValue = regexp.MustCompile(`^#(\d\S*|[[:xdigit:]]{6}|N/A|[A-Z/0]+[!?])$`)
+	hashValue = lazyregexp.New(`^#(\d\S*|[[:xdigit:]]{6}|N/A|[A-Z/0]+[!?])$`)
 	// ruler matches the line below the headings of a table in Markdown or from a database.
-	ruler = regexp.MustCompile(`^[-=+:_*.,;|\s]+$`)
+	ruler = lazyregexp.New(`^[-=+:_*.,;|\s]+$`)
 )
 
 // skipRow reports whether r is no resource. It warns unless r is blank, or plainly a comment.
@@ -126,11 +127,11 @@ func (p *parser) skipRow(h header, r row) bool {
 	case r.filled() == 0:
 	case h.isRepeatedBy(r):
 		p.warn(r.line, "skipped a repetition of the headings")
-	case ruler.MatchString(r.text):
+	case ruler().MatchString(r.text):
 		p.warn(r.line, "skipped the ruler %v", r)
 	case !r.isCommented():
 		return false
-	case h.nameAt > 0 && r.cell(h.nameAt) != "" && len(r.cells) <= len(h.cells) && hashValue.MatchString(r.cell(0)):
+	case h.nameAt > 0 && r.cell(h.nameAt) != "" && len(r.cells) <= len(h.cells) && hashValue().MatchString(r.cell(0)):
 		p.warn(r.line, "read %v as a resource; if it is a comment, put a space after the #", r)
 		return false
 	case r.filled() > 1, hasText(strings.Fields(r.text)[0]):

@@ -2,12 +2,12 @@ package inventory
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/lazyregexp"
 )
 
 // textMark keeps a spreadsheet from interpreting a cell. Some save it with the cell, and others drop it.
@@ -15,20 +15,20 @@ const textMark = "'"
 
 var (
 	// interpreted matches formulas, errors, truth values, and a value that would lose a character at its edge.
-	interpreted = regexp.MustCompile(`(?i)^[-=+@＝＋－＠#'\pZ]|[^'\pZ]\pZ+$|^(true|false|wahr|falsch|vrai|faux)$`)
+	interpreted = lazyregexp.New(`(?i)^[-=+@＝＋－＠#'\pZ]|[^'\pZ]\pZ+$|^(true|false|wahr|falsch|vrai|faux)$`)
 	// numeric matches what may be a number, an amount, a date or a time, if it contains a digit.
-	numeric = regexp.MustCompile(`(?i)^([^\pL']|\d[etz]|\d ?[ap]m?|` +
+	numeric = lazyregexp.New(`(?i)^([^\pL']|\d[etz]|\d ?[ap]m?|` +
 		`(jan|feb|m[aä]r|apr|ma[yi]|jun|jul|aug|sep|o[ck]t|nov|de[cz])\pL*)+$`)
 	// shortInteger matches the numbers that a spreadsheet saves as it has read them.
-	shortInteger = regexp.MustCompile(`^(0|[1-9]\d{0,8})$`)
+	shortInteger = lazyregexp.New(`^(0|[1-9]\d{0,8})$`)
 )
 
 // needsMark reports whether a spreadsheet might compute value, or save it in another form.
 func needsMark(value string) bool {
-	if interpreted.MatchString(value) {
+	if interpreted().MatchString(value) {
 		return true
 	}
-	return strings.ContainsAny(value, "0123456789") && numeric.MatchString(value) && !shortInteger.MatchString(value)
+	return strings.ContainsAny(value, "0123456789") && numeric().MatchString(value) && !shortInteger().MatchString(value)
 }
 
 // valueOfCell drops the spaces around a cell, or a textMark that CSV would have written. Other apostrophes stay.

@@ -4,15 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
+	"lockd/cmd/lockctl/internal/lazyregexp"
 	"lockd/internal/textfile"
 )
 
 // yamlStart matches a text whose first line, after comments, looks like YAML or JSON.
-var yamlStart = regexp.MustCompile(`^(\s*#.*\n)*\s*(---|- |\{|\[\s*[{"]|[^\s,;|#]+:\s)`)
+var yamlStart = lazyregexp.New(`^(\s*#.*\n)*\s*(---|- |\{|\[\s*[{"]|[^\s,;|#]+:\s)`)
 
 // entries reads text in the format of the file's extension. The content decides only if the extension is unknown,
 // or cannot be right.
@@ -26,17 +26,17 @@ func (p *parser) entries(text string) ([]entry, error) {
 	isYAML := yamlErr == nil && hasStructure(documents)
 	switch strings.ToLower(filepath.Ext(p.File)) {
 	case ".csv", ".tsv":
-		isYAML = isYAML && tableErr != nil && yamlStart.MatchString(text)
+		isYAML = isYAML && tableErr != nil && yamlStart().MatchString(text)
 		if isYAML {
 			p.warn(1, "read as YAML, because it is no table; rename the file to *.yaml")
 		}
 	case ".yaml", ".yml", ".json":
-		isYAML = isYAML || tableErr != nil || yamlStart.MatchString(text)
+		isYAML = isYAML || tableErr != nil || yamlStart().MatchString(text)
 		if !isYAML {
 			p.warn(1, "read as CSV, because it is no YAML list or mapping; rename the file to *.csv")
 		}
 	default:
-		if tableErr != nil && yamlStart.MatchString(text) {
+		if tableErr != nil && yamlStart().MatchString(text) {
 			isYAML = true
 		}
 	}

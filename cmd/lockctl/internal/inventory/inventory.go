@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"lockd/api"
+	"lockd/cmd/lockctl/internal/lazyregexp"
 	"lockd/gate"
 )
 
@@ -150,11 +150,11 @@ func (p *parser) noName(e entry) error {
 }
 
 // sumRow matches the name in the last row of a report.
-var sumRow = regexp.MustCompile(`(?i)^((grand|sub)[ _]*)?(totals?|sum)(:.*| \(.*)?$`)
+var sumRow = lazyregexp.New(`(?i)^((grand|sub)[ _]*)?(totals?|sum)(:.*| \(.*)?$`)
 
 // reference returns the canonical reference for a name. A slash before the name says that it needs no group.
 func (p *parser) reference(name string) (string, error) {
-	if sumRow.MatchString(name) {
+	if sumRow().MatchString(name) {
 		return "", fmt.Errorf("%q looks like a sum; delete the row, or write the whole reference", name)
 	}
 	text := name

@@ -2,20 +2,21 @@ package inventory
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+
+	"lockd/cmd/lockctl/internal/lazyregexp"
 )
 
 var (
 	// settingsName matches the names under which files keep what is no resource.
-	settingsName = regexp.MustCompile(
+	settingsName = lazyregexp.New(
 		`(?i)^(defaults?|common|templates?|vars|all|globals?|meta(data)?|settings|config|n/a|none|null|tbd|[-?]+)$`)
 	// secretKey matches the columns of an export that should not become labels.
-	secretKey = regexp.MustCompile(`(^|[-_.])(password|passwd|secret|token)$`)
+	secretKey = lazyregexp.New(`(^|[-_.])(password|passwd|secret|token)$`)
 	// damagedCell matches what a spreadsheet makes of a long number, or of a formula that fails.
-	damagedCell = regexp.MustCompile(`^(\d([.,]\d+)?E\+\d+|#N/A|#[A-Z/0]+[!?]|=".*")$`)
+	damagedCell = lazyregexp.New(`^(\d([.,]\d+)?E\+\d+|#N/A|#[A-Z/0]+[!?]|=".*")$`)
 )
 
 // isWholeReference reports whether a name has its group. No title or template is written so.
@@ -43,7 +44,7 @@ func (p *parser) warnOfOutliers(resources []resource) {
 		isHeading := func(key string) bool { return isShared(key) && slices.Equal(echoes[key], []int{x.line}) }
 		oddity := ""
 		switch {
-		case settingsName.MatchString(x.name), damagedCell.MatchString(x.name):
+		case settingsName().MatchString(x.name), damagedCell().MatchString(x.name):
 			oddity = "does not look like a name"
 		case strings.ContainsAny(x.name, "=,;|[]{}*"):
 			oddity = "looks like a pattern or several values"
@@ -73,7 +74,7 @@ func (p *parser) warnOfSecrets(resources []resource) {
 	seen := make(map[string]bool)
 	for _, x := range resources {
 		for _, key := range slices.Sorted(maps.Keys(x.labels)) {
-			if !seen[key] && secretKey.MatchString(key) {
+			if !seen[key] && secretKey().MatchString(key) {
 				p.warn(x.line, "all who may read %s see its label %s; leave secrets out with --columns", x.ref, key)
 			}
 			seen[key] = true
@@ -101,7 +102,7 @@ func (p *parser) warnOfSpellings(resources []resource) {
 		for _, key := range slices.Sorted(maps.Keys(x.labels)) {
 			pair := key + "=" + x.labels[key]
 			compare(pair, x.line)
-			if damagedCell.MatchString(x.labels[key]) {
+			if damagedCell().MatchString(x.labels[key]) {
 				p.warn(x.line, "%q looks as if a spreadsheet has changed it", pair)
 			} else if strings.ContainsFunc(pair, isInvisible) {
 				p.warn(x.line, "%q contains an invisible character", pair)

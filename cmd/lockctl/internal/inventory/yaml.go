@@ -2,22 +2,23 @@ package inventory
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"lockd/cmd/lockctl/internal/lazyregexp"
 )
 
 const shapeAdvice = "write a line such as `pixel: {os: android}` for each resource"
 
 var (
 	// templateName matches the names under which people keep anchors, as in GitLab CI and Compose.
-	templateName = regexp.MustCompile(`(?i)^([._]|x-\pL)|(^|[-_ ])(defaults?|common|templates?|anchors)$`)
+	templateName = lazyregexp.New(`(?i)^([._]|x-\pL)|(^|[-_ ])(defaults?|common|templates?|anchors)$`)
 	// membersKey matches the keys under which a group lists its resources.
-	membersKey = regexp.MustCompile(`(?i)^(hosts|children|members|devices|nodes|machines|servers|resources)$`)
+	membersKey = lazyregexp.New(`(?i)^(hosts|children|members|devices|nodes|machines|servers|resources)$`)
 	// wordsKey matches the keys under which a resource usually lists its properties.
-	wordsKey = regexp.MustCompile(`(?i)^(labels|tags|features|capabilities|caps|roles|ports)$`)
+	wordsKey = lazyregexp.New(`(?i)^(labels|tags|features|capabilities|caps|roles|ports)$`)
 )
 
 // A yamlReader collects the entries of all documents in a file.
@@ -104,7 +105,7 @@ func onlyList(pairs []pair) int {
 }
 
 func (x pair) isTemplate() bool {
-	return hasAnchor(x.value) && templateName.MatchString(x.key) && !isWholeReference(x.key)
+	return hasAnchor(x.value) && templateName().MatchString(x.key) && !isWholeReference(x.key)
 }
 
 // addAll takes a list of resources, or a mapping from their names.
@@ -189,7 +190,7 @@ func (y *yamlReader) checkNoGroup(e yamlEntry, hasValue map[string]bool, uses ma
 		return nil
 	}
 	for _, x := range e.pairs {
-		if isList(x.value) && membersKey.MatchString(x.key) {
+		if isList(x.value) && membersKey().MatchString(x.key) {
 			return fmt.Errorf("line %d: %q looks like the members of a group; %s, or choose the labels with --columns",
 				x.line, x.key, shapeAdvice)
 		}
@@ -197,7 +198,7 @@ func (y *yamlReader) checkNoGroup(e yamlEntry, hasValue map[string]bool, uses ma
 			y.warn(x.line, "skipped %q, which has no value anywhere in the file", x.key)
 		}
 	}
-	if mayBeGroup && all(func(x pair) bool { return isList(x.value) && !wordsKey.MatchString(x.key) }) {
+	if mayBeGroup && all(func(x pair) bool { return isList(x.value) && !wordsKey().MatchString(x.key) }) {
 		y.warn(e.line, "%q is read as one resource, and its lists as labels", e.name)
 	}
 	return nil
