@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // installCrontab gives the crontab to an ordinary account, which cannot use the node's Unix socket.
 // Jobs write to ~app/ran, and cron's mail goes to ~app/mail.
@@ -65,11 +68,16 @@ func testInvoicesCrontab(m *machine, crontab string) {
 }
 
 func testFreezeCrontab(m *machine, crontab string) {
-	m.installCrontab(crontab, "break prod", "/etc/freeze.lockd")
+	// Only cron's clock is faked. On a real Monday, the freeze could expire during the test.
+	end := "Mon 08:00"
+	if m.run("date +%u") == "1" {
+		end = "Wed 08:00"
+	}
+	m.installCrontab(strings.Replace(crontab, "Mon 08:00", end, 1), "break prod", "/etc/freeze.lockd")
 	for range 2 {
 		m.cronAt("16:00")
 		m.prints("cat ~app/mail", "")
-		m.prints("lockctl freezes -o json | jq '.freezes[] | "+hoursBetween(".frozen_at", ".ends_at")+"'", "64")
+		m.prints("lockctl freezes -o json | jq -r '.freezes[].ends_at' | date -f - '+%a %R'", end)
 	}
 	m.prints("lockctl run -n prod/shop -- true || echo $?", ".*prod is frozen.*\n75")
 

@@ -14,6 +14,7 @@ import (
 	"lockd/api"
 	"lockd/client"
 	"lockd/cmd/lockctl/internal/advice"
+	"lockd/cmd/lockctl/internal/cmdline"
 	"lockd/cmd/lockctl/internal/exit"
 	"lockd/cmd/lockctl/internal/health"
 	"lockd/cmd/lockctl/internal/locks"
@@ -31,13 +32,18 @@ order. Pools skip a frozen device. The freeze stays when lockctl ends, also if -
 Each call adds a freeze, unless one with its --id stands: that gets the new reason and end.
 You need the rule break, and everybody who has it can remove your freeze.
 
+TIME is 18:00 or "Mon 08:00" (the next one), "tomorrow 06:00" or "2027-01-04 08:00". It is local
+time, unless a zone such as UTC or Europe/Berlin follows.
+
   lockctl freeze prod --reason "moving disks" --wait 1h
-  lockctl freeze prod --reason weekend --id weekend --for 64h
+  lockctl freeze prod --reason weekend --id weekend --until "Mon 08:00"
   lockctl freeze lab/pixel --reason "swollen battery"`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that waiting jobs show (required)"},
 			&cli.DurationFlag{Name: "for", DefaultText: "until it is removed",
 				Usage: "let the cluster remove it after `DURATION`, such as 2h or 3d"},
+			&cli.StringFlag{Name: "until",
+				Usage: "let the cluster remove it at `TIME`; a day without a time includes that day"},
 			&cli.DurationFlag{Name: "wait", Aliases: []string{"w"},
 				Usage: "wait at most `DURATION` for the jobs that still run"},
 			&cli.StringFlag{Name: "id", DefaultText: "a new one", Usage: "name the freeze `ID`"},
@@ -52,12 +58,13 @@ func (a *app) freeze(ctx context.Context, r *request) error {
 	if reasonOf(r.Context) == "" {
 		return exit.Usagef("%s: add --reason TEXT, which waiting jobs show", r.Command.HelpName)
 	}
-	if err := errors.Join(checkEnds(r.Context), checkFreezeID(r)); err != nil {
+	length, lengthErr := freezeLength(r.Context, time.Now())
+	if err := errors.Join(lengthErr, checkFreezeID(r)); err != nil {
 		return fmt.Errorf("%s: %w", r.Command.HelpName, err)
 	}
 	old := readFreeze(ctx, r)
 	got, err := r.cluster.Freeze(ctx, api.FreezeSet{
-		Ref: r.args[0], ID: r.String("id"), Reason: reasonOf(r.Context), For: api.Duration(r.Duration("for")),
+		Ref: r.args[0], ID: r.String("id"), Reason: reasonOf(r.Context), For: api.Duration(length),
 		Client: thisClient(),
 	})
 	if err != nil {
@@ -99,6 +106,26 @@ func checkFreezeID(r *request) error {
 		return exit.Usagef("--id is empty")
 	}
 	return nil
+}
+
+// freezeLength returns how long after now the freeze ends according to --for or --until, or 0 without them.
+func freezeLength(c *cli.Context, now time.Time) (time.Duration, error) {
+	if !c.IsSet("until") {
+		return c.Duration("for"), checkEnds(c)
+	}
+	if c.IsSet("for") {
+		return 0, exit.Usagef("choose --for or --until, not both")
+	}
+	now = now.Truncate(time.Millisecond) // the cluster would round the length down
+	end, err := cmdline.ParseEnd(c.String("until"), now)
+	if err != nil {
+		return 0, exit.Usagef("--until %v", err)
+	}
+	length := end.Sub(now)
+	if length > maxHoldFor {
+		return 0, exit.Usagef("--until %q: choose a time within 365 days", c.String("until"))
+	}
+	return max(length, time.Second), nil // the cluster's minimum
 }
 
 // drainPause is how often "freeze --wait" asks what still runs.

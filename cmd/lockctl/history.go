@@ -34,7 +34,8 @@ its session), expired, broken (by whom and why) or replaced (by a new token of t
 
 With --since, --until, --tree or --max, it shows the long history, with waits and freezes, and
 says from when on that is complete. A NAME that ends with a slash then covers all below it.
-TIME is a duration before now, such as 7d, or a local time, such as 2026-03-01 or "2026-03-01 14:00".
+TIME is written as for journalctl: 7d, 30min, "2 hours ago", yesterday, 02:13, "Mon 08:00",
+2026-03-01 or "2026-03-01 14:00". It is local time, unless a zone such as UTC follows.
 
 The cluster also remembers the last 4096 breaks of all names. "lockctl losses" adds the expiries.
 
@@ -44,7 +45,7 @@ The cluster also remembers the last 4096 breaks of all names. "lockctl losses" a
   lockctl history --breaks prod/`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "leave out what ended before `TIME`"},
-			&cli.StringFlag{Name: "until", Usage: "leave out what began after `TIME`; a date includes that day"},
+			&cli.StringFlag{Name: "until", Usage: "leave out what began after `TIME`; a day without a time includes that day"},
 			&cli.BoolFlag{Name: "tree", Usage: "add the references below NAME"},
 			&cli.IntFlag{Name: "max", Value: api.DefaultListed, Usage: "show at most `N` entries that have ended"},
 			&cli.StringFlag{Name: "after", Usage: "go on at `POSITION`, which lockctl prints if there are more"},
@@ -107,6 +108,10 @@ func (a *app) longHistory(ctx context.Context, r *request) error {
 	q, err := timelineQuery(r, time.Now())
 	if err != nil {
 		return err
+	}
+	if q.Since.After(time.Now()) { // such as "--since 23:00" on the next morning
+		a.out.Say("warning: --since means %s, which is in the future. Name the day, as in \"yesterday 23:00\"",
+			render.Time(q.Since))
 	}
 	if q.Name != (api.Name{}) {
 		defer a.hintKinds(ctx, r, kindOf(r.Context))()

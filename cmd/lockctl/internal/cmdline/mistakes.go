@@ -99,6 +99,9 @@ func findMistake(command *cli.Command, args []string) *mistake {
 		if m := unquotedText(args, operands, i, takesNames); m != nil {
 			return m
 		}
+		if m := unquotedTime(args, operands[i]); m != nil {
+			return m
+		}
 		if m := detachedValue(args, operands[i]); m != nil && (len(operands) > 1 || !takesNames) {
 			return m
 		}
@@ -137,6 +140,26 @@ func unquotedText(args []string, operands []operand, i int, takesNames bool) *mi
 		meant:     slices.Concat(args[1:first.at-1], []string{text}, args[end:]),
 		otherwise: "put all names before " + flag,
 	}
+}
+
+// timeFlags take a point in time.
+var timeFlags = []string{"since", "until"}
+
+// unquotedTime recognises o as the second word of a time, as in "--since 2 hours ago".
+func unquotedTime(args []string, o operand) *mistake {
+	if o.flag == nil || !slices.Contains(timeFlags, o.flag.Names()[0]) {
+		return nil
+	}
+	for end := len(args); end > o.at; end-- {
+		rest := " " + strings.Join(args[o.at:end], " ")
+		if _, _, err := ParseTime(o.value+rest, time.Now()); err == nil {
+			return &mistake{
+				why:   fmt.Sprintf("without quotes, --%s is only %s", o.flag.Names()[0], render.Pasteable(o.value)),
+				meant: slices.Concat(args[1:o.at-1], []string{args[o.at-1] + rest}, args[end:]),
+			}
+		}
+	}
+	return nil
 }
 
 // detachedValue recognises o as a part of the flag before it, as in "--shared false" or "--wait 5 m".
@@ -230,7 +253,7 @@ func (l *Line) confirmNames(c *cli.Context) error {
 }
 
 // lockingCommands lock any number of references.
-var lockingCommands = []string{"lockctl run", "lockctl hold", "lockctl freeze", "lockctl lock acquire"}
+var lockingCommands = []string{"lockctl run", "lockctl hold", "lockctl lock acquire"}
 
 // isAttended reports whether a question would be seen, and could be answered. A job in the background
 // would stop if it read from the terminal. Input that is already waiting, or its end, is meant for CMD.

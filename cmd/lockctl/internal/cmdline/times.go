@@ -2,27 +2,132 @@ package cmdline
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
+
+	"lockd/cmd/lockctl/internal/lazyregexp"
 )
 
-var timeLayouts = []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04:05", "2006-01-02T15:04"}
+// A direction says on which side of now a text such as "2h" or "Mon 08:00" lies.
+type direction int
 
-// ParseTime reads a duration before now, a time, or a date, in the zone of now. It returns the first and the last
-// millisecond of what the text names. They differ only for a date.
+const (
+	past   direction = -1
+	future direction = 1
+)
+
+const oneDay = 24 * time.Hour
+
+// A period is the first and the last millisecond that a text can mean. They differ for a whole day, and for a time
+// that occurs twice because the clocks go back.
+type period struct{ first, last time.Time }
+
+// ParseTime reads a time as journalctl does (systemd.time(7)), by default in the zone of now. A duration counts back
+// from now, and a weekday is the most recent one. It returns the first and the last millisecond that text can mean.
 func ParseTime(text string, now time.Time) (first, last time.Time, err error) {
-	// A bare number could be seconds, days, a year or a Unix time.
-	if d, err := time.ParseDuration(usualDuration(text)); err == nil && !isNumber(text) {
-		at := now.Add(-d.Abs())
-		return at, at, nil
+	p, ok := parsePeriod(text, now, past)
+	if !ok {
+		return first, last, fmt.Errorf("%q: write a duration such as 2h or 7d, or a time such as yesterday, %s or %q",
+			text, now.Format("15:04"), now.Format("2006-01-02 15:04"))
 	}
-	if day, err := time.ParseInLocation(time.DateOnly, text, now.Location()); err == nil {
-		return day, day.AddDate(0, 0, 1).Add(-time.Millisecond), nil
+	return p.first, p.last, nil
+}
+
+// ParseEnd is ParseTime for a time that must be after now. A duration counts forward, and a weekday or a time of day
+// is the next one. It returns the last millisecond that text can mean.
+func ParseEnd(text string, now time.Time) (time.Time, error) {
+	p, ok := parsePeriod(text, now, future)
+	if !ok {
+		return time.Time{}, fmt.Errorf(`%q: write a time such as 18:00, "Mon 08:00" or %q`,
+			text, now.Add(oneDay).Format("2006-01-02 15:04"))
 	}
-	for _, layout := range timeLayouts {
-		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
-			return at, at, nil
+	if !p.last.After(now) {
+		return time.Time{}, fmt.Errorf("%q is in the past: it is now %s", text, now.Format(time.DateTime+" MST"))
+	}
+	return p.last, nil
+}
+
+func parsePeriod(text string, now time.Time, toward direction) (period, bool) {
+	text = strings.Join(strings.Fields(text), " ")
+	if digits, isUnix := strings.CutPrefix(text, "@"); isUnix {
+		sinceEpoch, err := time.ParseDuration(digits + "s")
+		at := time.Unix(0, 0).Add(sinceEpoch)
+		return period{at, at}, err == nil && isNumber(digits)
+	}
+	if offset, ok := parseRelative(text, toward); ok {
+		at := now.Add(offset)
+		return period{at, at}, true
+	}
+	return parseCalendar(text, now, toward)
+}
+
+// parseRelative returns how long after now a text such as "30min" or "2 hours ago" is.
+func parseRelative(text string, toward direction) (time.Duration, bool) {
+	if strings.EqualFold(text, "now") {
+		return 0, true
+	}
+	switch {
+	case strings.HasSuffix(text, " ago"):
+		text, toward = strings.TrimSuffix(text, " ago"), past
+	case strings.HasPrefix(text, "-"):
+		text, toward = text[1:], past
+	case strings.HasPrefix(text, "+"): // unlike journalctl, lockctl 0.4.0 reads "--since +2h" as two hours ago
+		text = text[1:]
+	}
+	span, ok := parseSpan(text)
+	return span * time.Duration(toward), ok
+}
+
+// spanPart needs a unit, because a bare number could be seconds, days, a year or a Unix time.
+var spanPart = lazyregexp.New(`^ ?([0-9.]+) ?([a-zA-Zµμ]+)`)
+
+// parseSpan reads a sum such as "1h30m" or "1 day 2 hours".
+func parseSpan(text string) (time.Duration, bool) {
+	var sum float64
+	for rest := text; rest != ""; {
+		part := spanPart().FindStringSubmatch(rest)
+		if part == nil {
+			return 0, false
 		}
+		count, err := strconv.ParseFloat(part[1], 64)
+		unit := spanUnit(part[2])
+		if err != nil || unit == 0 {
+			return 0, false
+		}
+		sum += count * float64(unit)
+		rest = rest[len(part[0]):]
 	}
-	return first, last, fmt.Errorf("%q: write a duration such as 2h or 7d, or a time such as %s or %q",
-		text, now.Format(time.DateOnly), now.Format("2006-01-02 15:04"))
+	return time.Duration(min(sum, float64(maxDuration))), text != ""
+}
+
+// spanUnit returns 0 for an unknown name. Months and years have their average length, as in systemd.
+func spanUnit(name string) time.Duration {
+	const year = 365*oneDay + 6*time.Hour
+	if name == "M" {
+		return 0 // systemd reads months, but many people mean minutes
+	}
+	switch strings.ToLower(name) {
+	case "ns":
+		return time.Nanosecond
+	case "us", "µs", "μs", "usec":
+		return time.Microsecond
+	case "ms", "msec":
+		return time.Millisecond
+	case "s", "sec", "secs", "second", "seconds":
+		return time.Second
+	case "m", "min", "mins", "minute", "minutes":
+		return time.Minute
+	case "h", "hr", "hrs", "hour", "hours":
+		return time.Hour
+	case "d", "day", "days":
+		return oneDay
+	case "w", "week", "weeks":
+		return 7 * oneDay
+	case "month", "months":
+		return year / 12
+	case "y", "year", "years":
+		return year
+	}
+	return 0
 }
