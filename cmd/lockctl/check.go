@@ -56,8 +56,10 @@ answer. WARNING: one has failed three times in a row. UNKNOWN: none has an --exp
 				Usage: "a node's certificate expires within `DURATION`",
 			},
 		}, thresholdFlags()...),
-		OnUsageError: func(_ *cli.Context, err error, _ bool) error { return exit.With(health.ExitUnknown, err) },
-		Action:       a.check,
+		OnUsageError: func(_ *cli.Context, err error, _ bool) error {
+			return exit.With(health.ExitUnknown, fmt.Errorf("%w\nTry: lockctl check --help", err))
+		},
+		Action: a.check,
 	}
 }
 

@@ -78,7 +78,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 		defer stop()
 	}
 	err := a.line.Run(ctx, a.root(args...), args)
-	if text := advice.Explain(err); text != "" {
+	if text := advice.ExplainIn(a.line.Command(), err); text != "" {
 		a.out.Say("%s", text)
 	}
 	code := exit.Code(ctx, err)
@@ -102,7 +102,7 @@ func (a *app) root(args ...string) *cli.App {
 	root := &cli.App{
 		Name:        "lockctl",
 		Usage:       "take locks of a lockd cluster, and see who holds them",
-		UsageText:   "lockctl COMMAND [flags] [arguments]",
+		UsageText:   usage,
 		Description: description + "\n\nExit codes:\n\n" + exit.List(),
 		Version:     buildinfo.Describe(version),
 		Writer:      a.out.Stdout, ErrWriter: a.out.Stderr,
@@ -115,14 +115,6 @@ func (a *app) root(args ...string) *cli.App {
 	a.line.Prepare(root, a.sections(args), a.commonFlags)
 	return root
 }
-
-const description = `LOCKD_CREDENTIALS names the file that "lockctl user add" has written, or has its content.
-LOCKD_ADDR names the client URLs of the nodes, separated by commas. Without both, lockctl
-uses the Unix socket of a node on this machine, or else a local cluster on ports 7410, 7420
-and 7430.
-
-Flags may stand anywhere before "--". A DURATION is 90s, 10m, 2h30m, 1d or 1w; a number
-alone is in seconds.`
 
 // commonFlags are those of every command.
 func (a *app) commonFlags() []cli.Flag {

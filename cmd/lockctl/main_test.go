@@ -251,6 +251,23 @@ func TestTheHelpListsEachCommandOnceBelowAHeading(t *testing.T) {
 	}
 }
 
+func TestTheHelpBeginsWithEverydayTasksAndEndsWithExitCodes(t *testing.T) {
+	var help strings.Builder
+	testApp(&help).run(t.Context(), []string{"lockctl", "--help"})
+	wantInOrder(t, help.String(),
+		"lockctl run prod/shop", "\nCOMMANDS:\n", "\nGLOBAL OPTIONS:\n", "LOCKD_ADDR names", "Exit codes:")
+}
+
+func TestAWrongFlagPointsToTheHelpOfItsCommand(t *testing.T) {
+	for _, c := range cmdline.DocumentedCommands(testApp(io.Discard).root()) {
+		var out strings.Builder
+		testApp(&out).run(t.Context(), strings.Fields(c.HelpName+" --wrong"))
+		if want := "Try: " + c.HelpName + " --help\n"; !strings.HasSuffix(out.String(), want) {
+			t.Errorf("%q does not end with %q", &out, want)
+		}
+	}
+}
+
 func TestTheHelpOfRunBeginsWithTheCommonUseAndGroupsItsFlags(t *testing.T) {
 	var help strings.Builder
 	testApp(&help).run(t.Context(), []string{"lockctl", "run", "--help"})

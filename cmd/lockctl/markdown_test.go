@@ -14,6 +14,9 @@ import (
 func markdown(c *cli.Command, heading string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "    %s\n\n", strings.TrimSpace(c.HelpName+" [flags] "+c.ArgsUsage))
+	if examples := cmdline.CommonUse(c); examples != "" {
+		fmt.Fprintf(&b, "    %s\n\n", strings.ReplaceAll(examples, "\n", "\n    "))
+	}
 	b.WriteString(markdownDescription(c) + "\n\n")
 	if len(c.VisibleFlags()) > 0 {
 		b.WriteString(heading + "\n\n")

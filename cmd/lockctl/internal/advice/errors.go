@@ -18,7 +18,10 @@ import (
 )
 
 // Explain says what went wrong and what to do. It returns "" if there is nothing to say.
-func Explain(err error) string {
+func Explain(err error) string { return ExplainIn("lockctl", err) }
+
+// ExplainIn is Explain for an error of command, such as "lockctl key get". A usage error points to its help.
+func ExplainIn(command string, err error) string {
 	own, isOwn := errors.AsType[*exit.Error](err)
 	if err == nil || isOwn && own.Err == nil {
 		return ""
@@ -27,7 +30,7 @@ func Explain(err error) string {
 	text := strings.TrimLeft(strings.TrimPrefix(err.Error(), "lockctl"), ": ")
 	switch {
 	case isOwn && own.Code == exit.Usage:
-		return text + "\nTry: lockctl --help"
+		return text + "\nTry: " + command + " --help"
 	case errors.Is(err, client.ErrNoLeader): // a node has answered, so the addresses are right
 		return text + "\nThe cluster has no leader. \"lockctl status\" shows which nodes are missing."
 	case errors.Is(err, syscall.ECONNREFUSED):

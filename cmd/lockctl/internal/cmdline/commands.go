@@ -48,9 +48,26 @@ func addSections(root *cli.App, sections []Section) {
 		}
 		lists, root.Commands = append(lists, list), append(root.Commands, s.Commands...)
 	}
-	root.CustomAppHelpTemplate = strings.Replace(cli.AppHelpTemplate,
-		`{{template "visibleCommandCategoryTemplate" .}}`, strings.Join(lists, "\n"), 1)
+	root.CustomAppHelpTemplate = fmt.Sprintf(rootHelp, strings.Join(lists, "\n"))
 }
+
+// rootHelp puts the examples of the usage first, and the variables and exit codes of the description last.
+const rootHelp = `NAME:
+   {{template "helpNameTemplate" .}}
+
+USAGE:
+   {{wrap .UsageText 3}}
+
+COMMANDS:%s
+
+GLOBAL OPTIONS:{{template "visibleFlagTemplate" .}}
+
+VERSION:
+   {{.Version}}
+
+DESCRIPTION:
+   {{template "descriptionTemplate" .}}
+`
 
 // A FlagGroup is a part of a long list of flags. Names are their names, separated by spaces.
 type FlagGroup struct{ Title, Names string }

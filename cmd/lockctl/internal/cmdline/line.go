@@ -1,6 +1,7 @@
 package cmdline
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -100,6 +101,9 @@ func (l *Line) Arguments(c *cli.Context, least, most int) ([]string, error) {
 	}
 	return args, nil
 }
+
+// Command returns the command that the line names, such as "lockctl key get", or else "lockctl".
+func (l *Line) Command() string { return cmp.Or(l.name, "lockctl") }
 
 // String returns the line for a shell.
 func (l *Line) String() string {

@@ -29,7 +29,8 @@ func WriteManual(root *cli.App, groups map[string][]FlagGroup, version, dir stri
 // DocumentedCommands lists lockctl itself and the visible commands that do something.
 func DocumentedCommands(root *cli.App) []*cli.Command {
 	return commandsBelow(&cli.Command{
-		HelpName: root.Name, Usage: root.Usage, Description: root.Description, Flags: root.Flags, Subcommands: root.Commands,
+		HelpName: root.Name, Usage: root.Usage, UsageText: root.UsageText, Description: root.Description,
+		Flags: root.Flags, Subcommands: root.Commands,
 	})
 }
 
