@@ -45,7 +45,8 @@ The cluster also remembers the last 4096 breaks of all names. "lockctl losses" a
   lockctl history --breaks prod/`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "leave out what ended before `TIME`"},
-			&cli.StringFlag{Name: "until", Usage: "leave out what began after `TIME`; a day without a time includes that day"},
+			&cli.StringFlag{Name: "until",
+				Usage: "leave out what began after `TIME`; a day without a time includes that day"},
 			&cli.BoolFlag{Name: "tree", Usage: "add the references below NAME"},
 			&cli.IntFlag{Name: "max", Value: api.DefaultListed, Usage: "show at most `N` entries that have ended"},
 			&cli.StringFlag{Name: "after", Usage: "go on at `POSITION`, which lockctl prints if there are more"},
