@@ -1,7 +1,6 @@
 package web
 
 import (
-	"bytes"
 	"embed"
 	"path"
 )
@@ -24,22 +23,5 @@ var contentTypes = map[string]string{
 // File returns a file of the page. The caller owns content.
 func File(name string) (content []byte, contentType string, found bool) {
 	content, err := files.ReadFile("files/" + name)
-	if path.Ext(name) == ".js" {
-		content = withoutComments(content)
-	}
 	return content, contentTypes[path.Ext(name)], err == nil
-}
-
-// withoutComments empties the lines of a script that are comments, and removes indentation. That saves an eighth
-// of the page, and keeps the line numbers in a browser's errors right. No string in a script may span lines.
-func withoutComments(script []byte) []byte {
-	code := make([]byte, 0, len(script))
-	for line := range bytes.Lines(script) {
-		line = bytes.TrimLeft(line, " ")
-		if bytes.HasPrefix(line, []byte("//")) {
-			line = []byte("\n")
-		}
-		code = append(code, line...)
-	}
-	return code
 }
