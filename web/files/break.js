@@ -12,7 +12,7 @@ export async function askToBreak(name, hold, state, below, reason) {
   // Only users who may read all names see the sessions of others.
   const session = hold.session ? await get(`sessions/${hold.session}`).catch(() => null) : { lock_delay_ms: 0 };
   ask({
-    title: ["Take ", path(nameText(name)), " away?"],
+    title: ["Break this hold of ", path(nameText(name)), "?"],
     facts: h("dl", {}, holdInBrief(hold),
       hold.last_heard_ms !== undefined && fact("Last heard", `${duration(hold.last_heard_ms)} ago`),
       fact("Its owner", hold.session
@@ -21,10 +21,10 @@ export async function askToBreak(name, hold, state, below, reason) {
       fact("Next", next(hold, state, below), (hold.mode === "exclusive" || hold.limit) && delay(session)),
       fact("Token", `${hold.token}. A later holder has another one and is not touched.`)),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
-    confirm: "Take it away", isDangerous: true, gone: "This hold has ended meanwhile.",
+    confirm: "Break", isDangerous: true, gone: "This hold has ended meanwhile.",
     async act({ reason }) {
       await send("POST", `${pathOf(name)}/break`, { ...name, token: hold.token, reason });
-      return `The lock was taken away from ${hold.run_id}.`;
+      return `The hold of ${hold.run_id} was broken.`;
     },
   });
 }
@@ -40,7 +40,7 @@ export function askToLift(name, hold, reason) {
       fact("Then", hold.failure ? "The failure counts as repaired." : "Its owner is not told.",
         " The history names you.")),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
-    confirm: "Release it", gone: "This hold has ended meanwhile.",
+    confirm: "Release", gone: "This hold has ended meanwhile.",
     async act({ reason }) {
       await send("POST", `${pathOf(name)}/break`, { ...name, token: hold.token, reason, lift: true });
       return `${nameText(name)} was released.`;
@@ -64,11 +64,11 @@ export function askToRemove(name, wait) {
 
 export function askToPromote(name, wait) {
   ask({
-    title: ["Let this request go first at ", path(nameText(name)), "?"],
+    title: ["Promote this request for ", path(nameText(name)), "?"],
     facts: h("dl", {}, waitInBrief(wait),
       fact("It passes", "all ordinary requests, and none that went first before it. No hold ends.")),
     fields: reasonField("Your reason, for the other waiters"),
-    confirm: "Let it go first", gone: "This request was granted or has left the queue meanwhile.",
+    confirm: "Promote", gone: "This request was granted or has left the queue meanwhile.",
     async act({ reason }) {
       await send("POST", "promote", { ...name, request: wait.request, reason });
       return `The request of ${wait.run_id} goes first.`;

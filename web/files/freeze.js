@@ -23,14 +23,14 @@ export const freezeFacts = (freeze) => [
 export const withoutStandIn = (state) => ({ ...state, covered_by: state.covered_by?.filter((hold) => !hold.freeze) });
 
 export const askToFreeze = (ref) => askToSet({ ref }, {
-  title: "Freeze a tree", confirm: "Freeze it", nameField: refField(ref),
+  title: "Freeze a tree", confirm: "Freeze", nameField: refField(ref),
   facts: h("p", {}, "From now on, no new work gets this reference or one below it. Running work can finish. ",
     "Keys are not covered."),
 });
 
 export const askToFreezeDevice = ({ ref }) => askToSet({ ref, reason: "out of service" }, {
-  title: ["Take ", path(ref), " out of service"], confirm: "Take it out", end: "",
-  facts: h("p", {}, "This freezes it at once. A running job can finish, and pools skip it until it is brought back."),
+  title: ["Freeze ", path(ref)], confirm: "Freeze", end: "",
+  facts: h("p", {}, "It is out of service at once. A running job can finish, and pools skip it until it is unfrozen."),
 });
 
 export const askToMoveEnd = (freeze) => askToSet(freeze, {
@@ -59,9 +59,9 @@ export async function askToUnfreeze(freeze) {
   const { ref, id } = freeze;
   const state = await get("locks", { ref }).then(withoutStandIn, () => null);
   ask({
-    title: ["Remove this freeze of ", path(ref), "?"],
+    title: ["Unfreeze ", path(ref), "?"],
     facts: h("dl", {}, freezeFacts(freeze), state && fact("Then", afterwards(freeze, state))),
-    confirm: "Unfreeze it", gone: "This freeze has ended meanwhile.",
+    confirm: "Unfreeze", gone: "This freeze has ended meanwhile.",
     async act() {
       const { removed } = await send("POST", "freezes/remove", { ref, id });
       if (removed.length === 0) throw Object.assign(new Error(), { code: "not_held" });

@@ -52,7 +52,7 @@ export const askToHold = (name, status, access) => askForHold(status, access, {
 
 export const askToRepair = (names, status, access) => askForHold(status, access, {
   title: ["Take ", path(names.ref), " out of service"], confirm: "Take it out", names, end: "", isUrgent: true,
-  facts: "No job gets it until it is brought back.", reason: "out of service",
+  facts: "No job gets it until you release it.", reason: "out of service",
 });
 
 // askToBorrow needs an end: a hold without one would count as out of service.
@@ -95,7 +95,7 @@ export function askToRelease(name, hold) {
   ask({
     title: ["Release ", path(nameText(name)), "?"],
     facts: h("dl", {}, holdInBrief(hold)),
-    confirm: "Release it", gone: "This hold has ended meanwhile.",
+    confirm: "Release", gone: "This hold has ended meanwhile.",
     async act() {
       await send("POST", `${pathOf(name)}/release`, { ...name, run_id: hold.run_id, token: hold.token });
       return `${nameText(name)} was released.`;

@@ -42,15 +42,15 @@ export async function lock(name, status, access) {
     mayLock && hasLevel3(status) && mayRelease(hold, access) &&
       button("plain", "Move its end …", () => askToExtend(name, hold)),
     mayBreak && hasLevel4(status) && !mayRelease(hold, access) && isLiftable(hold) &&
-      button("primary", "Release for its owner …", () => askToLift(name, hold)),
-    mayBreak && button("danger", "Take it away …", () => askToBreak(name, hold, state, references)),
+      button("primary", "Release …", () => askToLift(name, hold)),
+    mayBreak && button("danger", "Break …", () => askToBreak(name, hold, state, references)),
   ];
   const leaveAction = (wait) => (!consistency && name.ref && mayWithdraw(wait, access)
     ? button("plain", "Stop waiting …", () => askToWithdraw(name, wait, status))
     : mayBreak && hasLevel2(status) && button("plain", "Take it out of the queue …", () => askToRemove(name, wait)));
   const waitAction = (wait) => [leaveAction(wait), " ",
     mayBreak && hasLevel3(status) && !wait.first && !wait.promoted_by && !wait.through &&
-      button("plain", "Let it go first …", () => askToPromote(name, wait))];
+      button("plain", "Promote …", () => askToPromote(name, wait))];
   return h("div", { "data-key": JSON.stringify(name) },
     title(state), h("div", { class: "title" }, sub(summary(state, references.length + frozenBelow.length)),
       hasLevel4(status) && h("a", { href: linkToTimeline(state) }, "Timeline")),
@@ -72,7 +72,7 @@ export async function lock(name, status, access) {
       after && h("a", { href: link({ after: "" }) }, "Back to the first"), state.next && h("a", { href: link({ after: state.next }) }, "Show the next"))),
     mayLock && h("p", { class: "actions" },
       mayBreak && hasLevel4(status) &&
-        button(false, state.freezes ? "Add a freeze …" : "Freeze it …", () => askToFreeze(state.ref)),
+        button(false, state.freezes ? "Add a freeze …" : "Freeze …", () => askToFreeze(state.ref)),
       !isTree && !state.freezes && button(false, "Take a tree lock …", () => askToHold(state.ref, status, access))),
     h("p", { class: "sub rights" }, missingRights(state, status, mayLock, mayBreak)),
     !after && await graph(state, consistency),
@@ -157,7 +157,7 @@ function missingRights({ key, ref, holder_count, waiter_count }, status, mayLock
     ref && !mayBreak && hasLevel4(status) && ["To freeze or unfreeze it, you need ", rule("break"), ". "],
     ref && mayBreak && !hasLevel4(status) && needsLevel4(status),
     !mayBreak && holder_count + waiter_count > 0 &&
-      ["To take it from a holder, or a waiter out of the queue, you need a rule such as ", rule("break"), "."],
+      ["To break a hold, or take a waiter out of the queue, you need a rule such as ", rule("break"), "."],
     mayBreak && waiter_count > 0 && !hasLevel2(status) &&
       ["Taking a waiter out of the queue needs ", h("code", {}, "lockctl upgrade finish"), "."],
   ];

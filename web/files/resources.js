@@ -86,16 +86,17 @@ function actions({ ref, state, freezes = [] }, hold, status, access) {
   const release = isHere && mayRelease(hold, access) && (() => askToRelease(name, hold));
   const mayLift = isHere && hasLevel4(status) && mayBreakSome(access) && isLiftable(hold);
   const lift = mayLift && (() => askToLift(name, hold, "back in service"));
-  const takeOut = mayHoldSomeTree(access) && button("Take out of service", () => askToTakeOut(name, status, access));
+  const takeOutLabel = hasLevel4(status) && mayBreakSome(access) ? "Freeze" : "Take out of service";
+  const takeOut = mayHoldSomeTree(access) && button(takeOutLabel, () => askToTakeOut(name, status, access));
   if (state !== "out_of_service") {
-    return takeOut && [button("Give back", release) || button("Borrow", () => askToBorrow(name, status, access)),
-      " ", !release && button("Take back", lift), " ", takeOut];
+    return takeOut && [button("Release", release) || button("Borrow", () => askToBorrow(name, status, access)),
+      " ", !release && button("Release", lift), " ", takeOut];
   }
   const freeze = freezes.find((other) => other.ref === ref);
-  if (freeze) return mayBreakSome(access) && button("Bring back", () => askToUnfreeze(freeze));
+  if (freeze) return mayBreakSome(access) && button("Unfreeze", () => askToUnfreeze(freeze));
   if (!isHere) return freezes.length > 0 && takeOut; // a device can break while its whole lab is frozen
   const takeAway = async () => askToBreak(name, hold, await get("locks", name), [], "back in service");
-  return button("Bring back", release || lift || (mayBreakSome(access) && takeAway));
+  return button("Release", release || lift) || button("Break", mayBreakSome(access) && takeAway);
 }
 
 // askToTakeOut falls back to a hold if the cluster or the user cannot freeze the resource.

@@ -80,18 +80,19 @@ func TestLiftingTheHoldsOfAnotherUserIsNoLoss(t *testing.T) {
 	c.post("/v1/locks/release", `{"ref":"lab/pixel","run_id":"ci-9","failure":"it is offline"}`)
 	b.signIn(c, "anna", "break lab", "view=resources&ref=lab/pixel")
 	b.sees("#list", "test · https://ci.example.com/9 · failed: it is offline")
-	b.sees("#lock", "Reason https://ci.example.com/9 Failure it is offline .* Release for its owner")
+	b.sees("#lock", "Reason https://ci.example.com/9 Failure it is offline .* Release …")
 	b.look("lift")
-	b.confirm("Bring back", "The failure counts as repaired")
+	b.confirm("Release", "The failure counts as repaired")
 	b.sees("#lock", "Before ui-tests on runner-9 released after [^:]* by anna")
 
 	c.post("/v1/locks/acquire", `{"ref":"lab/pixel","run_id":"booking","hold_for":"1h"}`)
-	b.confirm("Take back", "Its owner is not told")
+	b.sees("#list tbody button", "^Borrow Release Freeze$")
+	b.confirm("Release", "Its owner is not told")
 	b.sees("#lock", "(released after [^:]* by anna.*){2}")
 
 	b.signIn(c, "dev", "lock lab", "view=resources")
 	b.confirm("Take out of service", "no freeze.* needs the rule break")
-	b.sees("#list tbody", "out of service lockd-page .* dev .* Bring back$")
+	b.sees("#list tbody", "out of service lockd-page .* dev .* Release$")
 }
 
 // restoredAtLevel3 starts an open cluster from the backup that release 0.3.0 wrote.
@@ -120,7 +121,7 @@ func TestBelowLevel4ThePageSaysSoAndOffersLocks(t *testing.T) {
 	b.sees(".rights", tooOld)
 	b.sees("#banner, .find button", "^Take a tree lock …$")
 	b.confirm("Take out of service", tooOld)
-	b.confirm("Bring back", "Release shelf/tablet")
+	b.confirm("Release", "Release shelf/tablet")
 	b.clickOn("Take a tree lock")
 	b.sees("dialog", tooOld)
 	b.look("level-3")

@@ -76,19 +76,19 @@ func TestADeviceIsTakenOutOfServiceBorrowedAndBroughtBack(t *testing.T) {
 
 	c.post("/v1/resources/set", `{"ref":"lab/tablet","labels":{"note":"<b>http://x.example</b>"}}`)
 	b.show("view=resources&search=os!=ios+tab")
-	b.sees("#list tbody", "^lab/tablet free note=<b>http://x.example</b> Borrow Take out of service$")
+	b.sees("#list tbody", "^lab/tablet free note=<b>http://x.example</b> Borrow Freeze$")
 	for _, step := range [][2]string{
-		{"Take out of service", "out of service frozen · out of service · anna · no end note"}, {"Bring back", "free"},
-		{"Borrow", "in use .* anna · borrowed · .* left"}, {"Give back", "free"},
+		{"Freeze", "out of service frozen · out of service · anna · no end note"}, {"Unfreeze", "free"},
+		{"Borrow", "in use .* anna · borrowed · .* left"}, {"Release", "free"},
 	} {
-		b.clickOn(step[0])
+		b.click(fmt.Sprintf("#list button[data-key=%q]", step[0]))
 		b.sees("dialog", "lab/tablet")
 		b.click("#action-confirm")
 		b.sees("#list tbody", "^lab/tablet "+step[1])
 	}
 	b.show("view=resources&state=out_of_service&search=os=android")
-	b.sees("#list tbody", "^lab/phone-03 out of service .* Bring back$")
-	b.clickOn("Bring back")
+	b.sees("#list tbody", "^lab/phone-03 out of service .* Unfreeze$")
+	b.clickOn("Unfreeze")
 	b.sees("dialog", "the screen is dead")
 	b.click("#action-confirm")
 	b.sees(".tiles", "^0 free 6 in use 0 out of service 2 waiting$")

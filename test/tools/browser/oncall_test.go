@@ -27,7 +27,7 @@ func TestThePageTellsWhatHasDiedAndWhatIsSilent(t *testing.T) {
 	b.sees("#locks", "No lock in use matches.*Expired or broken.*billing/close")
 
 	b.show("ref=prod/db")
-	b.clickOn("Take it away")
+	b.clickOn("Break")
 	b.sees("dialog", "Holder move-disks")
 	b.press("disks are moved" + kb.Enter)
 	b.show("view=losses")
@@ -83,7 +83,7 @@ func TestHoldATreeTakeAWaiterOutAndRelease(t *testing.T) {
 	b.clickOn("Stop waiting …")
 	b.sees("dialog", "Stop waiting for prod")
 	b.click("#action-confirm")
-	b.sees("#lock", "^prod Close reference · not held itself Timeline Freeze it")
+	b.sees("#lock", "^prod Close reference · not held itself Timeline Freeze …")
 
 	b.clickOn("Take a tree lock")
 	b.sees("dialog", "Take a tree lock")
@@ -106,7 +106,7 @@ func TestHoldATreeTakeAWaiterOutAndRelease(t *testing.T) {
 	b.sees("dialog", "Release prod")
 	b.click("#action-confirm")
 	b.sees("#lock", "Holder deploy.sh on runner-6.*Before lockd-page on .* released")
-	b.sees("#lock .hold .actions", "^Take it away …$")
+	b.sees("#lock .hold .actions", "^Break …$")
 }
 
 func TestLockATreeFirstPromoteExtendAndReleaseAKeptHold(t *testing.T) {
@@ -130,7 +130,7 @@ func TestLockATreeFirstPromoteExtendAndReleaseAKeptHold(t *testing.T) {
 
 	b.show("ref=prod/api")
 	b.sees("#lock", "Waiting: 2 1 deploy.sh on runner-5")
-	b.click(`[data-key$="ci-3"] [data-key^="Let it go first"]`)
+	b.click(`[data-key$="ci-3"] [data-key^="Promote"]`)
 	b.sees("dialog", "Waiter deploy.sh on runner-6")
 	b.press("it has the fix" + kb.Enter)
 	b.sees("#lock", "Waiting: 2 1 deploy.sh on runner-6 .* promoted by test: “it has the fix”")

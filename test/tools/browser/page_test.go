@@ -48,7 +48,7 @@ func TestFindOpenAndBreakByKeyboardWhileTheLeaderIsKilled(t *testing.T) {
 	b.press(kb.Escape)
 	b.sees(":focus", "^prod/api$")
 	b.show("ref=prod/api")
-	b.sees("main", "devices.*Take it away")
+	b.sees("main", "devices.*Break …")
 	b.look("three")
 
 	b.press(kb.Tab + kb.Tab + kb.Tab + kb.Enter)
@@ -215,7 +215,7 @@ func TestARestoredClusterSaysSo(t *testing.T) {
 	survivor.Command, survivor.Args = "recover", []string{"--apply"}
 	survivor.Start()
 	b.open(c.link(survivor, real.Credentials()) + "&ref=prod/api")
-	b.sees("body", "The cluster is restored and not yet thawed.*lockctl thaw.*devices.*runner-3.*Take it away")
+	b.sees("body", "The cluster is restored and not yet thawed.*lockctl thaw.*devices.*runner-3.*Break …")
 	b.look("restored")
 	c.post("/v1/thaw", `{"now":true}`)
 	b.sees("#banner, #list .name", "^devices$")
