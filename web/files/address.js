@@ -2,7 +2,8 @@
 //
 //   view=cluster           the cluster in place of the locks
 //   view=losses, older     the expiries and breaks in place of the list, and a page of them
-//   view=resources         the resources in place of the list; group, state and older narrow them
+//   view=resources         the resources in place of the list; group, state and skip narrow them
+//   view=jobs              the jobs, likewise
 //   view=timeline          the timeline in place of the list
 //   of or ofkey            its tree or key; range and until choose its time
 //   search, order, skip    the list
@@ -27,7 +28,8 @@ export const linkToView = (view) =>
 export const linkToTimeline = ({ key, ref }, search) =>
   link({ view: "timeline", of: ref, ofkey: key, search, skip: "", key: "", ref: "" });
 
-export const linkToGroup = (group) => link({ view: "resources", group, state: "", older: "", key: "", ref: "" });
+export const linkToGroup = (group, view = "resources") =>
+  link({ view, group, state: "", skip: "", key: "", ref: "" });
 
 export const linkToLock = ({ key, ref }) => link({ key, ref, after: "" });
 
@@ -35,4 +37,10 @@ export const linkToLock = ({ key, ref }) => link({ key, ref, after: "" });
 export function chosenName() {
   const { key, ref } = Object.fromEntries(address());
   return key ? { key } : ref ? { ref } : null;
+}
+
+// parseFilter divides a search into conditions on labels and other words.
+export function parseFilter(search) {
+  const all = search.split(/\s+/).filter(Boolean), isCondition = (word) => /^[a-z][a-z0-9_.-]*[!~]?=./.test(word);
+  return { where: all.filter(isCondition), words: all.filter((word) => !isCondition(word)) };
 }

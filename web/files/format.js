@@ -113,3 +113,10 @@ export function table(label, columns, numeric, rows, kind) {
   const head = columns.map((name) => h("th", { scope: "col", class: numeric.includes(name) && "num" }, name));
   return h("table", { "aria-label": label, class: kind }, h("thead", {}, h("tr", {}, head)), h("tbody", {}, rows));
 }
+
+// briefDuration is more exact than duration, which makes "0 s" of a service's wait and "2 h" of almost three.
+export function briefDuration(ms) {
+  const hours = ms / 3600000;
+  if (hours >= 2) return hours < 48 ? `${number(hours)} h` : `${number(hours / 24)} days`;
+  return ms > 0 && ms < 1000 ? `${ms} ms` : duration(ms);
+}

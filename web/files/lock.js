@@ -14,9 +14,11 @@ import {
   askToExtend, askToHold, askToRelease, askToWithdraw, hasLevel2, hasLevel3, hasLevel4, mayRelease, mayWithdraw,
   needsLevel4,
 } from "./hold.js";
+import { readInventory } from "./inventory.js";
+import { jobsInBrief } from "./jobs.js";
 import { queue } from "./queue.js";
 import { trackRecord } from "./record.js";
-import { useCounts } from "./resources.js";
+import { countUses, useCounts } from "./resources.js";
 
 const pageSize = 20;
 
@@ -32,11 +34,12 @@ export async function lock(name, status, access) {
     read(name, after, consistency), name.ref && may("lock"), may("break"),
     name.ref && get("overview", { prefix: `${name.ref}/`, limit: pageSize }).catch(() => null),
     otherKindNotice(name, consistency),
-    name.ref && get("resources", { ref: name.ref, limit: 1, consistency: "stale" }).catch(() => null),
+    name.ref && readInventory("lock", access, name.ref).catch(() => null),
   ]);
   const references = below?.names.filter((other) => other.ref) ?? [];
   const frozenBelow = below?.freezes?.filter((freeze) => freeze.ref.startsWith(`${state.ref}/`)) ?? [];
   const isTree = state.holders.some((hold) => hold.scope === "tree");
+  const idle = group?.jobs[0]?.ref === nameText(state) ? "not running" : "free";
   const holdActions = (hold) => [
     !consistency && mayRelease(hold, access) && button("primary", "Release …", () => askToRelease(name, hold)),
     mayLock && hasLevel3(status) && mayRelease(hold, access) &&
@@ -52,11 +55,9 @@ export async function lock(name, status, access) {
     mayBreak && hasLevel3(status) && !wait.first && !wait.promoted_by && !wait.through &&
       button("plain", "Promote …", () => askToPromote(name, wait))];
   return h("div", { "data-key": JSON.stringify(name) },
-    title(state), h("div", { class: "title" }, sub(summary(state, references.length + frozenBelow.length)),
+    title(state), h("div", { class: "title" }, sub(summary(state, references.length + frozenBelow.length, idle)),
       hasLevel4(status) && h("a", { href: linkToTimeline(state) }, "Timeline")),
-    group?.counts && h("p", {}, h("a", { href: linkToGroup(name.ref) }, group.resources[0].ref === name.ref ? "A resource" : "Its resources"),
-      ": ", joined(useCounts(group.counts), group.waiter_count && `${number(group.waiter_count)} waiting`)),
-    group?.counts && group.resources[0].ref === name.ref && trackRecord(group.resources[0]),
+    group && resourceLines(group, state.ref),
     isTreeOnly &&
       h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks and freezes."),
     otherKind,
@@ -84,6 +85,18 @@ export async function lock(name, status, access) {
       `List all ${number(below.total)}`)),
     lines("Before", endings.map(ending)),
     !isTreeOnly && [h("h3", {}, "In a terminal"), terminal(state)]);
+}
+
+// resourceLines describes the jobs and devices at and below ref.
+function resourceLines({ jobs, devices, queueLength }, ref) {
+  const own = [...jobs, ...devices].find((resource) => resource.ref === ref);
+  return [
+    jobs.length > 0 && jobsInBrief(jobs, ref),
+    devices.length > 0 && h("p", {},
+      h("a", { href: linkToGroup(ref) }, devices[0] === own ? "A resource" : "Its resources"), ": ",
+      joined(useCounts(countUses(devices)), queueLength && `${number(queueLength)} waiting`)),
+    own && trackRecord(own),
+  ];
 }
 
 // freezeNotice offers no action for a freeze above, because that also stops other names.
@@ -163,8 +176,9 @@ function missingRights({ key, ref, holder_count, waiter_count }, status, mayLock
   ];
 }
 
-function summary({ key, limit, holder_count, waiter_count, covered_by, waiting_above, freezes }, inUseBelow) {
-  const unheld = waiter_count || inUseBelow || covered_by?.length || waiting_above?.length ? "not held itself" : "free";
+// summary calls a name idle if nothing holds it or waits at, above or below it.
+function summary({ key, limit, holder_count, waiter_count, covered_by, waiting_above, freezes }, inUseBelow, idle) {
+  const unheld = waiter_count || inUseBelow || covered_by?.length || waiting_above?.length ? "not held itself" : idle;
   return joined(key ? "key" : "reference", freezes ? "frozen" : !holder_count && unheld,
     limit > 1 ? `${holder_count} of ${limit} slots taken` : holder_count > 1 && `${number(holder_count)} holders`);
 }

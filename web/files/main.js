@@ -8,10 +8,12 @@ import { byID, h, update } from "./dom.js";
 import { joined, nameText, path, plainPath, time } from "./format.js";
 import { askToFreeze } from "./freeze.js";
 import { askToHold, hasLevel4, mayBreakSome, mayHoldSomeTree } from "./hold.js";
+import { jobs } from "./jobs.js";
 import { list, orders, readList } from "./list.js";
 import { follow } from "./live.js";
 import { lock, title } from "./lock.js";
 import { losses, readRecent, recentLosses } from "./losses.js";
+import { forgetAll } from "./readers.js";
 import { resources } from "./resources.js";
 
 // The page reads again after busyMS if there were events, and after idleMS without: a failed node,
@@ -19,7 +21,8 @@ import { resources } from "./resources.js";
 const busyMS = 1000, idleMS = 3000, typingMS = 150;
 
 const views = new Map([
-  ["", "Locks"], ["resources", "Resources"], ["timeline", "Timeline"], ["losses", "Lost"], ["cluster", "Cluster"],
+  ["", "Locks"], ["jobs", "Jobs"], ["resources", "Resources"], ["timeline", "Timeline"], ["losses", "Lost"],
+  ["cluster", "Cluster"],
 ]);
 
 const state = {
@@ -78,6 +81,7 @@ function readViews(show) {
   };
   const other = new Map([
     ["losses", losses], ["resources", () => whenKnown().then(() => resources(state.status, state.access))],
+    ["jobs", () => whenKnown().then(() => jobs(state.status, state.access))],
     ["timeline", () => whenKnown().then(() => timeline((view) => show("list", view)))],
   ]).get(address().get("view"));
   if (other) {
@@ -161,7 +165,7 @@ async function navigate() {
   update("views", [...views].map(([id, label]) =>
     h("a", { href: linkToView(id), "aria-current": id === view && "page" }, label)));
   update("orders", view === "" && orders());
-  const find = ["resources", "timeline"].includes(view)
+  const find = ["jobs", "resources", "timeline"].includes(view)
     ? "Filter by name or label, such as os=android" : "Find a name, program, host or reason";
   Object.assign(byID("search"), { placeholder: find, ariaLabel: find });
   const search = address().get("search") ?? "";
@@ -199,6 +203,7 @@ async function signIn(login) {
   } catch (error) {
     return askToSignIn(error.message);
   }
+  forgetAll();
   state.mustSignIn = false;
   byID("login").reset();
   await navigate();

@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { ago, count, joined, text } from "./format.js";
 
 // withoutZeros makes "26h" of "26h0m0s".
-const withoutZeros = (length) => length.replace("m0s", "m").replace(/h0m$/, "h");
+export const withoutZeros = (length) => length.replace("m0s", "m").replace(/h0m$/, "h");
 
 export const successInBrief = ({ succeeded_at, expect }) =>
   joined(succeeded_at ? ["last success ", ago(succeeded_at)] : "no success yet",

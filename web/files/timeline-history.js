@@ -2,14 +2,13 @@
 // and later reads take only the spans that have ended since.
 
 import { get } from "./api.js";
+import { paced } from "./readers.js";
 
 const pageSize = 1000;
 // One read stops at either limit, so that a tree of any size takes a bounded time.
 const maxSpans = 20000, maxPages = 100;
 // A later read begins this long before the newest known end, because a new leader's clock may be behind.
 const overlapMS = 5000;
-// A read stays in use for pauses times as long as it took, up to maxPauseMS.
-const pauses = 5, maxPauseMS = 15000;
 
 // parse adds the times in milliseconds. A span waits from arrival to start, and holds from start to stop.
 function parse(span, now) {
@@ -22,20 +21,6 @@ function parse(span, now) {
 }
 
 const timestamp = (ms) => ms && new Date(ms).toISOString();
-
-// paced returns a function that calls read, or returns the promise of a call that is running or recent.
-function paced(read) {
-  let result, nextAt = 0;
-  return () => {
-    const began = performance.now();
-    if (began < nextAt) return result;
-    nextAt = Infinity;
-    result = read();
-    result.then(() => (nextAt = performance.now() + Math.min(maxPauseMS, pauses * (performance.now() - began))),
-      () => (nextAt = 0));
-    return result;
-  };
-}
 
 async function readSpans(query, since, signal) {
   const read = (after) => get("timeline", { ...query, since: timestamp(since), after, limit: pageSize });
@@ -73,17 +58,3 @@ export function spanReader(name, lengthMS, until, signal) {
     return last;
   });
 }
-
-// resourceReader returns a function that reads the resources at and below a name that meet the conditions.
-export const resourceReader = ({ key, ref }, where, signal) => paced(async () => {
-  const resources = [];
-  if (key) return resources;
-  let after;
-  do {
-    signal.throwIfAborted();
-    const page = await get("resources", { ref, where, after, limit: pageSize, consistency: "stale" });
-    resources.push(...page.resources);
-    after = page.next;
-  } while (after);
-  return resources;
-});

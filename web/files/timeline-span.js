@@ -2,7 +2,7 @@
 
 import { link, linkToLock } from "./address.js";
 import { h } from "./dom.js";
-import { brokenBy, duration, fact, joined, linked, number, path, program, text, time } from "./format.js";
+import { briefDuration, brokenBy, fact, joined, linked, path, program, text, time } from "./format.js";
 import { hasFailed, isHold } from "./timeline-lanes.js";
 
 // A tap this near to a cross means that failure, although other jobs may be nearer.
@@ -11,13 +11,6 @@ const crossPixels = 8;
 const afterMS = 600000;
 
 const kinds = { job: "Job", hold: "Persistent hold", kept: "Kept hold", wait: "Wait", freeze: "Freeze" };
-
-// briefDuration is more exact than duration, which makes "0 s" of a service's wait and "2 h" of almost three.
-export function briefDuration(ms) {
-  const hours = ms / 3600000;
-  if (hours >= 2) return hours < 48 ? `${number(hours)} h` : `${number(hours / 24)} days`;
-  return ms > 0 && ms < 1000 ? `${ms} ms` : duration(ms);
-}
 
 // nearest returns the span that is nearest to a time, and of several the shortest.
 export function nearest(spans, at) {

@@ -1,15 +1,15 @@
 // The timeline of a name or a tree: one lane for each name, with its figures. main.js loads this file, and with
 // it the other timeline files, when the view is first opened.
 
-import { address, link, linkToLock, linkToTimeline } from "./address.js";
+import { address, link, linkToLock, linkToTimeline, parseFilter } from "./address.js";
 import { byID, h, update } from "./dom.js";
-import { count, joined, number, path, plainPath, separated, sub, time } from "./format.js";
+import { briefDuration, count, joined, number, path, plainPath, separated, sub, time } from "./format.js";
 import { hasLevel4 } from "./hold.js";
-import { parseFilter } from "./resources.js";
+import { readWith, resourceReader } from "./readers.js";
 import { columns, drawAxis, drawLane, drawQueue, legend, ticksOf } from "./timeline-drawing.js";
-import { resourceReader, spanReader } from "./timeline-history.js";
+import { spanReader } from "./timeline-history.js";
 import { figures, lanesOf, queueLengths, withFreezesAbove } from "./timeline-lanes.js";
-import { briefDuration, nearest, spanDetails, spoken, stepped, tapped } from "./timeline-span.js";
+import { nearest, spanDetails, spoken, stepped, tapped } from "./timeline-span.js";
 
 const lanesPerPage = 120;
 const lengths = new Map([["hour", 3600000], ["day", 86400000], ["week", 604800000]]);
@@ -19,7 +19,7 @@ await new Promise((onload, onerror) => document.head.append(
   Object.assign(h("link", { rel: "stylesheet", href: "web/timeline.css" }), { onload, onerror })));
 
 // shown is what the page draws, and chosen has the name of a lane and the id of a span in it.
-const state = { readers: {}, shown: null, chosen: {}, round: 0, returnsFocus: false };
+const state = { shown: null, chosen: {}, round: 0, returnsFocus: false };
 
 function wanted() {
   const { of, ofkey, range, until, search = "", skip } = Object.fromEntries(address());
@@ -28,17 +28,6 @@ function wanted() {
     unit: lengths.has(range) ? range : "day",
     until: Math.max(0, Date.parse(until) || 0), skip: Math.max(0, parseInt(skip) || 0), ...parseFilter(search),
   };
-}
-
-// readWith keeps a reader, and what it has read, for as long as the user and its parameters stay the same.
-function readWith(newReader, user, ...parameters) {
-  const key = JSON.stringify([user, parameters]), old = state.readers[newReader.name];
-  if (old?.key !== key) {
-    old?.controller.abort();
-    const controller = new AbortController();
-    state.readers[newReader.name] = { key, controller, read: newReader(...parameters, controller.signal) };
-  }
-  return state.readers[newReader.name].read();
 }
 
 // timeline calls show with a placeholder if it has to read a new range.
@@ -56,9 +45,10 @@ export async function timeline(status, access, show) {
     show(message("Reading the history …"));
   }
   try {
-    const [history, resources] = await Promise.all([
-      readWith(spanReader, access, view.name, lengths.get(view.unit), view.until),
-      readWith(resourceReader, access, view.name, view.where),
+    const [history, { resources }] = await Promise.all([
+      readWith("spans", spanReader, access, view.name, lengths.get(view.unit), view.until),
+      view.name.key ? { resources: [] }
+        : readWith("list", resourceReader, access, { ref: view.name.ref, where: view.where }),
     ]);
     if (round !== state.round) return null;
     state.shown = arrange(view, history, resources);

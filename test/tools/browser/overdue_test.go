@@ -25,10 +25,73 @@ func TestOverdueJobsAndFailingDevicesAppearWithoutAnEvent(t *testing.T) {
 	b.isOnFirstScreen("#attention")
 
 	b.show("view=resources")
-	b.sees("#list tbody", "^jobs/backup free ▲ overdue · "+success+" .* lab/pixel free ▲ failing · "+failures)
+	b.sees("#list p, #list tbody", "^1 job: 1 overdue lab/pixel free ▲ failing · "+failures)
+	b.sees(".tiles", "^1 free 0 in use")
 	b.look("overdue-resources")
 	b.show("view=resources&group=jobs&ref=jobs/backup")
 	b.sees("#attention, #lock", "^Overdue jobs/backup "+success+" jobs/backup Close .* ▲ overdue")
 	n.start("jobs/backup", "cron", "").finish("")
-	b.sees("#attention, #list tbody", `^jobs/backup free last success \d+ s ago`)
+	b.sees("#attention, #list", "^1 job: 1 ok No device matches")
+}
+
+// withJobs leaves a job in each state. The clock must be 30 hours behind.
+func (n *pastNode) withJobs() {
+	for _, name := range []string{"backup", "certs", "cleanup", "invoices", "reindex", "report"} {
+		n.post("/v1/resources/set", `{"ref":"jobs/%s","expect":"26h"}`, name)
+	}
+	succeed := func(name string, ago, took time.Duration, fields string) {
+		n.moveTo(ago + took + time.Second)
+		j := n.start("jobs/"+name, name, fields)
+		n.moveTo(ago)
+		j.finish("")
+	}
+	succeed("report", 29*time.Hour, 4*time.Minute, "")
+	succeed("invoices", 20*time.Hour, 17*time.Minute, "")
+	for range 12 { // more than the short history keeps
+		n.start("jobs/invoices", "invoices", "").finish("exit status 1")
+	}
+	succeed("certs", 12*time.Hour, 2*time.Minute, "")
+	n.start("jobs/certs", "certs", "").finish("rate limited")
+	succeed("cleanup", 10*time.Hour, 3*time.Minute, "")
+	n.post("/v1/freezes/set", `{"ref":"jobs/cleanup","reason":"audit"}`)
+	succeed("reindex", 8*time.Hour, 25*time.Minute, "")
+	succeed("backup", 5*time.Hour, 42*time.Minute, `,"min_hold":"12h"`)
+	n.moveTo(10 * time.Minute)
+	n.start("jobs/reindex", "reindex", "")
+	n.post("/v1/resources/set", `{"ref":"jobs/vacuum","expect":"168h"}`)
+	n.moveTo(0)
+}
+
+func TestJobsHaveTheirOwnTable(t *testing.T) {
+	n, b := newPastNode(t, 30*time.Hour), newBrowser(t)
+	n.post("/v1/resources/set", `{"ref":"lab/pixel"}`)
+	b.open(n.url + "/#view=jobs")
+	b.sees("#list", "^No job that you may read is monitored .* --expect")
+	n.withJobs()
+	b.sees("#list tbody", "^jobs/report ▲ overdue 29 h ago .* 4 min 3 h late expected every 26h "+
+		"jobs/invoices ▲ failing 12 failures in a row · exit status 1 20 h ago .* 17 min in 5 h .* "+
+		`jobs/reindex ► running started \d+ min ago · ci on runner-3 8 h ago .* 25 min in 17 h .* `+
+		"jobs/certs ▲ failed 1 failure .* jobs/cleanup ■ blocked frozen · audit .* jobs/vacuum ○ new never – .* "+
+		`jobs/backup ● ok 5 h ago .* 42 min in 20 h \d+ min expected every 26h$`)
+	b.sees("#list tbody .good, #list button", "^● ok$")
+	b.look("jobs")
+	b.click(".tiles .running")
+	b.sees("#list .name", "^jobs/reindex$")
+	b.show("ref=jobs/report")
+	b.sees("#lock", "^jobs/report Close reference · not running Timeline 1 job: 1 overdue")
+	b.sees("#list .name, #list .free", "^jobs/backup jobs/reindex$") // and no pool
+}
+
+func TestAnOverdueJobIsFoundBehindAThousandDevices(t *testing.T) {
+	n, b := newPastNode(t, day), newBrowser(t)
+	for i := range 1001 {
+		n.post("/v1/resources/set", `{"ref":"lab/%d"}`, i)
+	}
+	n.post("/v1/resources/set", `{"ref":"nightly","expect":"1h"}`)
+	n.moveTo(0)
+	b.open(n.url + "/#view=resources")
+	b.follow(".pages", "Next")
+	b.sees(".tiles, .pages", "^1,001 free .* 101 to 200 of 1,001")
+	b.follow("#list", "1 job")
+	b.sees("#list tbody", "^nightly ▲ overdue never")
 }

@@ -1,0 +1,113 @@
+// The jobs that must succeed regularly, the worst first. The node judges whether one is overdue or failing.
+
+import { address, linkToGroup } from "./address.js";
+import { get } from "./api.js";
+import { h } from "./dom.js";
+import {
+  ago, briefDuration, commands, count, duration, joined, number, ownReason, path, program, sub, table, time, timeLeft,
+} from "./format.js";
+import { hasLevel4 } from "./hold.js";
+import { countBy, freezeLines, groupLine, pageOf, readInventory, resourceRow, stateTile } from "./inventory.js";
+import { remembered } from "./readers.js";
+import { failuresInBrief, withoutZeros } from "./record.js";
+
+// Each duration costs a request, so the page reads a few at a time and remembers them.
+const parallelReads = 5, maxPages = 5, rememberMS = 3600000;
+
+// A job is in the first state that applies. The rare ones keep a job that is not known to be well from being "ok".
+const states = [
+  { name: "overdue", sign: "▲", colour: "bad", applies: (job) => job.overdue },
+  { name: "failing", sign: "▲", colour: "bad", applies: (job) => job.failing },
+  { name: "running", sign: "►", colour: "running", applies: (job) => job.holders.some((hold) => isRun(hold, job)) },
+  { name: "failed", sign: "▲", colour: "warn", isRare: true, applies: (job) => job.failures > 0 },
+  { name: "blocked", sign: "■", colour: "warn", isRare: true, applies: (job) => job.state === "out_of_service" },
+  { name: "new", sign: "○", colour: "muted", isRare: true, applies: (job) => !job.succeeded_at },
+  { name: "ok", sign: "●", colour: "good", applies: () => true },
+];
+
+// isRun reports whether a hold can become a success of the job (rule 29).
+function isRun(hold, { ref }) {
+  const isWriter = hold.mode === "exclusive" || hold.limit > 0;
+  return hold.ref === ref && hold.run_id && hold.session && isWriter;
+}
+
+const stateOf = (job) => states.find((state) => state.applies(job));
+const countStates = (list) => countBy(list, (job) => stateOf(job).name);
+
+// jobsInBrief counts the jobs of a group in one line, and links to their table.
+export function jobsInBrief(list, group) {
+  const counts = countStates(list);
+  const parts = states.map(({ name, colour }) =>
+    counts[name] && h("span", { class: colour }, `${number(counts[name])} ${name}`));
+  return h("p", {}, h("a", { href: linkToGroup(group, "jobs") }, count(list.length, "job")), ": ", joined(...parts));
+}
+
+export async function jobs(status, access) {
+  const { group, state, search } = Object.fromEntries(address());
+  const { jobs: all } = await readInventory("list", access, group, search);
+  if (all.length === 0) return [groupLine(group, search), empty(search || group, status)];
+  const counts = countStates(all), chosen = states.filter(({ name }) => name === state);
+  const { shown, links } = pageOf((chosen.length > 0 ? chosen : states)
+    .flatMap((wanted) => all.filter((job) => stateOf(job) === wanted)));
+  const durations = await readDurations(shown);
+  const tiles = states.filter(({ name, isRare }) => !isRare || counts[name] || name === state)
+    .map(({ name, colour }) => stateTile(name, name, colour, counts[name]));
+  const rows = shown.map((job, i) => row(job, durations[i]));
+  return [groupLine(group, search), h("div", { class: "tiles states" }, tiles),
+    table("Jobs", ["Name", "State", "Last success", "Took", "Next due"], [], rows, "jobs"), links];
+}
+
+const empty = (filter, status) => h("div", { class: "empty" },
+  h("h2", {}, filter ? ["No monitored job matches “", path(filter), "”"] : "No job that you may read is monitored"),
+  h("p", {}, "lockd notices a missed run only if you tell it how often the job must succeed",
+    !hasLevel4(status) && ". That needs level 4, so upgrade all nodes first", ":"),
+  commands(!hasLevel4(status) && "lockctl upgrade finish", "lockctl resource set jobs/backup --expect 26h"));
+
+async function readDurations(list) {
+  const read = (job) => job.succeeded_at &&
+    remembered(`took ${job.succeeded_at} ${job.ref}`, () => rememberMS, () => readDuration(job)).catch(() => undefined);
+  const durations = [];
+  for (let i = 0; i < list.length; i += parallelReads) {
+    durations.push(...await Promise.all(list.slice(i, i + parallelReads).map(read)));
+  }
+  return durations;
+}
+
+// readDuration returns how long the last success took, or undefined if the long history no longer contains it.
+async function readDuration({ ref, succeeded_at }) {
+  const [since, until] = [-1, 1].map((ms) => new Date(Date.parse(succeeded_at) + ms).toISOString());
+  const isIt = (span) => span.ref === ref && span.verdict === "success" && span.ended_at === succeeded_at;
+  for (let pages = 0, after; pages < maxPages; pages++) {
+    const { spans, next } = await get("timeline", { ref, since, until, after, consistency: "stale" });
+    if (spans.some(isIt) || !next) return spans.find(isIt)?.held_ms;
+    after = next;
+  }
+}
+
+const note = (...parts) => h("div", { class: "sub whole" }, joined(...parts));
+
+// A phone has no column headings, so each cell names itself there.
+const cell = (heading, ...children) => h("td", {}, h("span", { class: "phone sub" }, `${heading} `), children);
+
+function row(job, tookMS) {
+  const { name, sign, colour } = stateOf(job), { succeeded_at, expect } = job;
+  return resourceRow(job.ref,
+    h("td", {}, h("b", { class: colour }, h("span", { "aria-hidden": "true" }, `${sign} `), name),
+      job.failures && note(failuresInBrief(job)), holdNote(job), freezeLines(job)),
+    cell("Last success", succeeded_at ? [ago(succeeded_at), sub(time(succeeded_at))] : "never"),
+    cell("Took", tookMS === undefined ? "–" : briefDuration(tookMS)),
+    cell("Next due", due(job), sub(`expected every ${withoutZeros(expect)}`)));
+}
+
+function holdNote(job) {
+  const run = job.holders.find((hold) => isRun(hold, job));
+  if (run) return note(`started ${duration(run.held_ms)} ago`, program(run));
+  const hold = job.holders.find((other) => other.run_id);
+  return hold && note([hold.kept ? "kept by " : "held by ", program(hold)], ownReason(hold));
+}
+
+function due({ due_at, overdue }) {
+  if (!overdue) return time(due_at, `in ${timeLeft(due_at)}`);
+  const lateMS = Date.now() - Date.parse(due_at);
+  return h("span", { class: "bad" }, lateMS > 0 ? time(due_at, `${duration(lateMS)} late`) : "now");
+}
