@@ -7,6 +7,7 @@ import { briefDuration, count, joined, number, path, plainPath, separated, sub, 
 import { hasLevel4 } from "./hold.js";
 import { readWith, resourceReader } from "./readers.js";
 import { columns, drawAxis, drawLane, drawQueue, legend, ticksOf } from "./timeline-drawing.js";
+import { folded, membersOf } from "./timeline-folding.js";
 import { spanReader } from "./timeline-history.js";
 import { figures, lanesOf, queueLengths, withFreezesAbove } from "./timeline-lanes.js";
 import { nearest, spanDetails, spoken, stepped, tapped } from "./timeline-span.js";
@@ -76,11 +77,13 @@ function arrange(view, history, resources) {
   const matching = [...all.values()].filter(meetsConditions).filter(hasWords)
     .sort((a, b) => byName.compare(a.name, b.name));
   const own = matching.filter((lane) => !view.name.ref?.startsWith(`${lane.name}/`));
-  const skip = view.skip < matching.length ? view.skip : 0;
-  const lanes = matching.slice(skip, skip + lanesPerPage)
-    .map((lane) => ({ ...lane, ...figures([lane], range), spans: withFreezesAbove(lane, all) }));
+  const isFiltered = view.where.length + view.words.length > 0;
+  const rows = isFiltered ? matching : folded(matching, view.name.ref);
+  const skip = view.skip < rows.length ? view.skip : 0;
+  const lanes = rows.slice(skip, skip + lanesPerPage)
+    .map((lane) => ({ ...lane, ...figures(membersOf(lane), range), spans: withFreezesAbove(lane, all) }));
   const queue = queueLengths(own, range, columns);
-  return { view, history, range, lanes, skip, total: matching.length, sums: figures(own, range), queue };
+  return { view, history, range, lanes, skip, total: rows.length, sums: figures(own, range), queue };
 }
 
 const chosenIn = ({ name, spans }) =>
@@ -101,7 +104,7 @@ function draw() {
     h("ol", { class: "lanes", "aria-label": "Lanes" }, lanes.map((lane) => row(lane, view, range))),
     open && spanDetails(chosenIn(open), open.spans, (span) => choose(open, span)),
     total > lanes.length && h("p", { class: "pages sub", "data-key": "pages" },
-      `${number(skip + 1)} to ${number(skip + lanes.length)} of ${count(total, "name")}.`,
+      `${number(skip + 1)} to ${number(skip + lanes.length)} of ${count(total, "lane")}.`,
       skip > 0 && h("a", { href: link({ skip: Math.max(0, skip - lanesPerPage) }) }, "Previous"),
       skip + lanes.length < total && h("a", { "data-key": "next", href: link({ skip: skip + lanesPerPage }) }, "Next")),
     h("p", { id: "timeline-help", class: "sub" },
@@ -165,20 +168,34 @@ function tiles({ share, names, typicalWait, longWait, grants, unserved, failures
     tile(number(failures), "failed"));
 }
 
-function row(lane, { name: { key, ref } }, range) {
-  const { name, resource, spans } = lane, chosen = chosenIn(lane);
-  const isBelow = ref && name.startsWith(`${ref}/`);
-  const label = name === (key ?? ref) ? h("a", { href: linkToLock({ key, ref }) }, path(name))
-    : segments(name, isBelow ? ref.split("/").length : 0);
+const linkToMembers = ({ opens }) => linkToTimeline(opens, opens.search);
+
+function unfold(lane) {
+  location.hash = linkToMembers(lane);
+}
+
+function laneLabel(lane, { key, ref }) {
+  const { name, members } = lane, isBelow = ref && name.startsWith(`${ref}/`);
+  if (members) {
+    return h("a", { href: linkToMembers(lane) }, h("span", { "aria-hidden": "true" }, "▸ "),
+      path(isBelow ? name.slice(ref.length + 1) : name), sub(count(members.length, "name")));
+  }
+  if (name === (key ?? ref)) return h("a", { href: linkToLock({ key, ref }) }, path(name));
+  return segments(name, isBelow ? ref.split("/").length : 0);
+}
+
+function row(lane, view, range) {
+  const { name, spans } = lane, chosen = chosenIn(lane);
+  const problems = ["overdue", "failing"].filter((word) => membersOf(lane).some(({ resource }) => resource?.[word]));
   const figure = (value, meaning) => h("div", {}, value, h("span", { class: "spoken" }, ` ${meaning}`));
   return h("li", { class: chosen ? "lane open" : "lane", "data-key": name },
-    h("div", {}, label, " ", h("span", { class: "sub bad" },
-      joined(resource?.overdue && "overdue", resource?.failing && "failing"))),
+    h("div", {}, laneLabel(lane, view.name), " ", h("span", { class: "sub bad" },
+      joined(...problems))),
     h("div", {
       class: "track", tabindex: 0, role: "slider", "aria-label": plainPath(name), "aria-describedby": "timeline-help",
       "aria-valuemax": spans.length, "aria-valuenow": spans.indexOf(chosen) + 1,
       "aria-valuetext": chosen ? spoken(chosen) : `${count(spans.length, "span")}, ${count(lane.failures, "failure")}`,
-      onclick: (event) => choose(lane, tapped(spans, range, event)),
+      onclick: (event) => (lane.opens ? unfold(lane) : choose(lane, tapped(spans, range, event))),
     }, drawLane(spans, range, chosen)),
     figure(shareText(lane.share), "in use"), figure(waitText(lane.typicalWait), "typical wait"));
 }
@@ -200,6 +217,7 @@ byID("list").addEventListener("keydown", (event) => {
   const lane = lanes[at], chosen = lane && chosenIn(lane);
   const neighbour = lane && lanes[at + { ArrowUp: -1, ArrowDown: 1 }[event.key]];
   if (event.key === "Escape" && open) choose(open);
+  else if (event.key === "Enter" && lane?.opens) unfold(lane);
   else if (neighbour) choose(neighbour, chosen && nearest(neighbour.spans, (chosen.start + chosen.stop) / 2));
   else if (lane && ["ArrowLeft", "ArrowRight", "Home", "End"].includes(event.key)) {
     choose(lane, stepped(lane.spans, chosen, event));

@@ -224,10 +224,34 @@ func TestALargeTreeIsReadOnceAndAHugeOneInPart(t *testing.T) {
 
 	b.show("view=timeline&of=orders")
 	b.sees("#timeline .notice", "^Incomplete before .* too much to show at once")
-	b.sees("#timeline .pages", "^1 to 120 of 20,000 names")
+	b.sees("#timeline .pages", "^1 to 120 of 20,000 lanes")
 	b.follow("#timeline .pages", "Next")
-	b.sees("#timeline .pages", "^121 to 240 of 20,000 names")
+	b.sees("#timeline .pages", "^121 to 240 of 20,000 lanes")
 	b.show("view=timeline&search=ci")
 	b.follow("#timeline .notice", "Open the tree ci")
 	b.sees("#timeline h2, #timeline .notice, .lanes li:first-child a", "^All › ci 0$")
+}
+
+func TestALargeTreeIsOneLaneThatOpensOnAClick(t *testing.T) {
+	n, b := newPastNode(t, day), newBrowser(t)
+	n.cycle("orders", 0, 20*time.Hour)
+	n.cycle("orders", 50, 15*time.Hour)
+	n.cycle("prod/carts", 0, 10*time.Hour)
+	for i := range 30 {
+		n.start(fmt.Sprint("invoice-", i), "billing", "").finish("")
+	}
+	n.post("/v1/resources/set", `{"ref":"orders/export","expect":"1h"}`)
+	n.start("prod/api", "deploy", "")
+	n.moveTo(0)
+	const names = ".lanes .lane > :first-child"
+	const all = "^▸ invoice-… 30 names ▸ orders 101 names overdue prod/api ▸ prod/carts 50 names$"
+	b.open(n.url + "/#view=timeline")
+	b.sees(names, all)
+	b.look("timeline-folded")
+	b.click(lane("orders") + " .track")
+	b.sees(names, "^0 1 2 .* 99 export overdue$")
+	b.follow("#timeline h2", "All")
+	b.sees(names, all)
+	b.click(lane("invoice-…") + " a")
+	b.sees(names, "^invoice-0 .* invoice-29$")
 }
