@@ -2,6 +2,7 @@
 // the last hour. It stands above the list, and is short enough for the first screen of a phone.
 
 import { linkToLock, linkToView } from "./address.js";
+import { unknownName } from "./coverage.js";
 import { h } from "./dom.js";
 import { joined, nameText, number, ownReason, path, separated, sub, text, timeLeft } from "./format.js";
 import { freezeInBrief } from "./freeze.js";
@@ -9,6 +10,8 @@ import { failuresInBrief, successInBrief } from "./record.js";
 
 // Beyond maxDescribed of a kind, only the names are shown.
 const maxDescribed = 2;
+// The names of the newest maxChecked freezes, and of as many tree locks, are checked for typos.
+const maxChecked = 5;
 
 const lockLink = (record) => h("a", { href: linkToLock(record) }, path(nameText(record)));
 
@@ -33,7 +36,17 @@ export const troubledResources = ({ overdue = [], overdue_count, failing = [], f
   records("failed", "Keeps failing", failing, failuresInBrief, failing_count),
 ];
 
-export const attention = ({ attention: holds = [], freezes = [], freeze_count, ...rest } = {}, losses = []) => [
+// mistyped lists the freezes and tree locks that cover no known name.
+async function mistyped(freezes, holds) {
+  const treeLocks = holds.filter((hold) => hold.scope === "tree");
+  const refs = new Set([...freezes.slice(0, maxChecked), ...treeLocks.slice(0, maxChecked)].map(({ ref }) => ref));
+  const warnings = await Promise.all([...refs].map((ref) => unknownName(ref, lockLink({ ref }))));
+  return warnings.some(Boolean) &&
+    item("failed", "Covers no known name", warnings.map((warning) => warning && h("div", {}, warning)));
+}
+
+export const attention = async ({ attention: holds = [], freezes = [], freeze_count, ...rest } = {}, losses = []) => [
+  await mistyped(freezes, holds),
   troubledResources(rest),
   records("frozen", "Frozen", widestFirst(freezes), freezeInBrief, freeze_count),
   records("locked", "Tree locks", holds.filter((hold) => !hold.failure), holdInLine),

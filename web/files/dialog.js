@@ -3,9 +3,14 @@
 import { byID, h, update } from "./dom.js";
 import { path } from "./format.js";
 
+const typingMS = 200;
+
+const valuesOf = (form) => Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, value.trim()]));
+
 // ask opens the dialog. act gets the trimmed values of the fields by name, and returns what to tell a screen
-// reader. If it fails, the dialog stays open with the error. gone replaces the error not_held.
-export function ask({ title, facts, fields, confirm, isDangerous, gone, act }) {
+// reader. If it fails, the dialog stays open with the error. gone replaces the error not_held. preview gets
+// the same values whenever they change, and returns what act would do.
+export function ask({ title, facts, fields, confirm, isDangerous, gone, preview, act }) {
   const dialog = byID("action"), form = dialog.querySelector("form"), button = byID("action-confirm");
   update("action-title", title);
   update("action-facts", facts);
@@ -17,7 +22,7 @@ export function ask({ title, facts, fields, confirm, isDangerous, gone, act }) {
   const submit = async (event) => {
     event.preventDefault();
     button.disabled = true;
-    const values = Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, value.trim()]));
+    const values = valuesOf(form);
     const isStillShown = () => form.onsubmit === submit;
     try {
       update("said", await act(values));
@@ -29,8 +34,40 @@ export function ask({ title, facts, fields, confirm, isDangerous, gone, act }) {
     }
   };
   form.onsubmit = submit;
+  followInput(form, preview);
   dialog.showModal();
   if (document.activeElement.name === "reason") document.activeElement.select();
+}
+
+// followInput keeps the preview up to date, and drops an answer for earlier input or an earlier dialog.
+function followInput(form, preview = async () => false) {
+  let timer, round = 0;
+  const show = async () => {
+    const own = round;
+    const view = await preview(valuesOf(form))
+      .catch((error) => h("p", { class: "sub" }, "There is no preview. ", path(error.message)));
+    if (own === round && form.oninput === oninput) update("action-preview", view);
+  };
+  const oninput = ({ target }) => {
+    if (target.name === "ref") { // neither a verdict nor a consent carries over to another name
+      update("action-preview");
+      update("action-error");
+    }
+    round++;
+    clearTimeout(timer);
+    timer = setTimeout(show, typingMS);
+  };
+  form.oninput = oninput;
+  update("action-preview");
+  show();
+}
+
+// setField changes a field as if the user had typed the value.
+export function setField(name, value) {
+  const field = byID(`action-${name}`);
+  field.value = value;
+  field.focus();
+  field.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
 function textField(name, label, attributes) {

@@ -2,10 +2,11 @@
 
 import { linkToLock } from "./address.js";
 import { get, send } from "./api.js";
+import { coveragePreview, requireKnown } from "./coverage.js";
 import { ask, choiceField, reasonField, refField } from "./dialog.js";
 import { h } from "./dom.js";
 import { count, duration, endOf, fact, joined, linked, path, program, text, time, timeLeft } from "./format.js";
-import { endChoices, newID } from "./hold.js";
+import { endChoices, newID, timeLost } from "./hold.js";
 
 const author = (freeze) => freeze.user ?? program(freeze);
 
@@ -23,7 +24,7 @@ export const freezeFacts = (freeze) => [
 export const withoutStandIn = (state) => ({ ...state, covered_by: state.covered_by?.filter((hold) => !hold.freeze) });
 
 export const askToFreeze = (ref) => askToSet({ ref }, {
-  title: "Freeze a tree", confirm: "Freeze", nameField: refField(ref),
+  title: "Freeze a tree", confirm: "Freeze", nameField: refField(ref), preview: coveragePreview,
   facts: h("p", {}, "From now on, no new work gets this reference or one below it. Running work can finish. ",
     "Keys are not covered."),
 });
@@ -38,21 +39,35 @@ export const askToMoveEnd = (freeze) => askToSet(freeze, {
   facts: [h("dl", {}, freezeFacts(freeze)),
     h("p", {},
       "It gets your name, and the new end even if that is earlier. To leave it as it is, add a freeze instead.")],
+  preview: async ({ reason, end }) => [timeLost(freeze, end),
+    reason !== freeze.reason && h("p", { class: "warn" }, "This replaces the reason “", text(freeze.reason), "”.")],
 });
 
-function askToSet(freeze, { title, confirm, facts, nameField, end = "2h" }) {
+function askToSet(freeze, { title, confirm, facts, nameField, preview, end = "2h" }) {
   // The id stays while the dialog is open, so that a second try after a lost response adds no second freeze.
   const id = freeze.id ?? newID();
   ask({
-    title, confirm, facts,
+    title, confirm, facts, preview,
     fields: [nameField, reasonField("Your reason, for the waiting jobs", Boolean(freeze.ref), freeze.reason),
       choiceField("end", "From now, it ends by itself after", endChoices("removed"), end)],
-    async act({ ref = freeze.ref, reason, end }) {
+    async act({ ref = freeze.ref, reason, end, anyway }) {
+      if (nameField) await requireKnown(ref, anyway);
+      if (freeze.id) await requireUnchanged(freeze);
       const answer = await send("POST", "freezes/set", { ref, id, reason, for: end || undefined });
       if (nameField) location.hash = linkToLock(answer.freeze);
       return `${ref} is frozen.`;
     },
   });
+}
+
+// requireUnchanged keeps a dialog from replacing a freeze other than the one that it shows.
+async function requireUnchanged({ ref, id, reason, ends_at }) {
+  const { freezes } = await get("freezes", { ref, limit: 1000 });
+  const present = freezes.find((other) => other.ref === ref && other.id === id);
+  if (!present) throw new Error("This freeze has ended meanwhile. Nothing was changed.");
+  if (present.reason !== reason || present.ends_at !== ends_at) {
+    throw new Error("This freeze was changed meanwhile. Cancel, and look at it again.");
+  }
 }
 
 export async function askToUnfreeze(freeze) {

@@ -3,9 +3,10 @@
 import { linkToLock } from "./address.js";
 import { pathOf, send } from "./api.js";
 import { holdInBrief } from "./break.js";
+import { coveragePreview, requireKnown } from "./coverage.js";
 import { ask, checkField, choiceField, reasonField, refField } from "./dialog.js";
 import { h } from "./dom.js";
-import { endOf, fact, nameText, path } from "./format.js";
+import { briefDuration, endOf, fact, nameText, path, time } from "./format.js";
 
 const runPrefix = "page-";
 // The request has a private session that no client renews, so that it keeps its place when the tab closes.
@@ -18,6 +19,16 @@ export const endChoices = (ended) => [
   ["24h", "1 day"], ["72h", "3 days"], ["168h", "7 days"], ["", `Never: until it is ${ended}`],
 ];
 const ends = endChoices("released");
+
+// timeLost warns if end, a value of endChoices, would cut a freeze or a hold short.
+export function timeLost({ ends_at }, end) {
+  if (!end) return false;
+  const warning = (...words) => h("p", {}, h("b", { class: "warn" }, "▲ ", words));
+  if (!ends_at) return warning("It has no end now. After this change it ends by itself.");
+  const lostMS = Date.parse(ends_at) - Date.now() - parseInt(end) * (end.endsWith("h") ? 3600000 : 60000);
+  return lostMS > 60000 &&
+    warning(`This shortens it by ${briefDuration(lostMS)}. It would have lasted until `, time(ends_at), ".");
+}
 
 // hasLevel2 reports whether the cluster takes hold_for, withdraw and the break of a request.
 export const hasLevel2 = (status) => status.level >= 2;
@@ -73,14 +84,16 @@ function askForHold(status, access, { title, confirm, facts, names, nameField, i
       ? ["A freeze stands at once, and needs the rule ", h("code", {}, "break"), "."] : needsLevel4(status))],
     fields: [
       nameField, reasonField("Your reason, for those who want the lock", isNamed, reason),
-      hasLevel2(status) ? choiceField("end", "It ends by itself after", ends.filter(([time]) => time || isUrgent), end)
+      hasLevel2(status) ? choiceField("end", "It ends by itself after", ends.filter(([span]) => span || isUrgent), end)
         : h("p", {}, "It stays until it is released. An end needs ", h("code", {}, "lockctl upgrade finish"), "."),
       isUrgent && (hasLevel3(status) && mayBreakSome(access)
         ? checkField("first", "Go first, so that the requests that already wait do not run before it", true)
         : h("p", { class: "warn" }, "Requests that already wait still run before it. Going first needs ",
           hasLevel3(status) ? ["the rule ", h("code", {}, "break")] : h("code", {}, "lockctl upgrade finish"), ".")),
     ],
-    async act({ ref = names.ref, reason, end, first }) {
+    preview: async (values) => hasLevel4(status) && coveragePreview(values),
+    async act({ ref = names.ref, reason, end, first, anyway }) {
+      if (nameField) await requireKnown(ref, anyway);
       const { result } = await send("POST", "locks/acquire", {
         ...names, ref, run_id, reason, persistent: true, hold_for: end || undefined, wait, ttl, poll: "0s",
         first: Boolean(first) || undefined,
@@ -109,6 +122,7 @@ export function askToExtend({ ref }, hold) {
     facts: h("dl", {}, holdInBrief(hold), fact("Ends", hold.ends_at ? endOf(hold) : "when it is released")),
     fields: choiceField("end", "From now, it ends by itself after", ends, "2h"),
     confirm: "Move it", gone: "This hold has ended meanwhile.",
+    preview: async ({ end }) => timeLost(hold, end),
     async act({ end }) {
       const { run_id, mode, scope } = hold;
       await send("POST", "locks/acquire", { ref, mode, scope, run_id, extend: true, hold_for: end || undefined });

@@ -2,6 +2,7 @@
 
 import { address, chosenName, link, linkToGroup, linkToLock } from "./address.js";
 import { get } from "./api.js";
+import { wildcardNote } from "./coverage.js";
 import { h } from "./dom.js";
 import {
   closedBecause, commands, count, details, duration, endOf, joined, linked, nameText, number, ownReason, path, program,
@@ -63,8 +64,8 @@ function treeAbove({ ref, holder, longest }) {
 function empty(search, isBelowTree) {
   if (search) {
     const [before, after] = isBelowTree ? ["“", "” has no lock of its own"] : ["No lock in use matches “", "”"];
-    return h("div", { class: "unmatched" }, h("h2", {}, before, path(search), after),
-      h("p", {}, "It may have a history. Look it up as a ",
+    return h("div", { class: "unmatched" }, h("h2", {}, before, path(search), after), wildcardNote(search),
+      h("p", {}, "It may be misspelled, or have a history. Look it up as a ",
         h("a", { href: linkToLock({ ref: search }) }, "reference"),
         " or as a ", h("a", { href: linkToLock({ key: search }) }, "key"), "."));
   }

@@ -3,6 +3,7 @@
 import { address, link, linkToGroup, linkToLock, linkToTimeline } from "./address.js";
 import { get, pathOf } from "./api.js";
 import { askToBreak, askToLift, askToPromote, askToRemove, isLiftable, reasonAndFailure } from "./break.js";
+import { alarm, keysInUse, unknownName } from "./coverage.js";
 import { h } from "./dom.js";
 import {
   brokenBy, closedBecause, commands, details, duration, endOf, fact, holder, joined, linked, nameText, number, passes,
@@ -16,6 +17,7 @@ import {
 } from "./hold.js";
 import { readInventory } from "./inventory.js";
 import { jobsInBrief } from "./jobs.js";
+import { isKnown } from "./names.js";
 import { queue } from "./queue.js";
 import { trackRecord } from "./record.js";
 import { countUses, useCounts } from "./resources.js";
@@ -39,7 +41,8 @@ export async function lock(name, status, access) {
   const references = below?.names.filter((other) => other.ref) ?? [];
   const frozenBelow = below?.freezes?.filter((freeze) => freeze.ref.startsWith(`${state.ref}/`)) ?? [];
   const isTree = state.holders.some((hold) => hold.scope === "tree");
-  const idle = group?.jobs[0]?.ref === nameText(state) ? "not running" : "free";
+  const unknown = await unknownWarning(state, endings, references);
+  const idle = unknown ? "unknown" : group?.jobs[0]?.ref === nameText(state) ? "not running" : "free";
   const holdActions = (hold) => [
     !consistency && mayRelease(hold, access) && button("primary", "Release …", () => askToRelease(name, hold)),
     mayLock && hasLevel3(status) && mayRelease(hold, access) &&
@@ -60,7 +63,7 @@ export async function lock(name, status, access) {
     group && resourceLines(group, state.ref),
     isTreeOnly &&
       h("p", { class: "sub" }, "You may read only names below it, so this shows only its tree locks and freezes."),
-    otherKind,
+    alarm(unknown), otherKind,
     state.build_number && h("p", {}, `Highest build: ${state.build_number}. Lower build numbers are refused.`),
     state.freezes?.map((freeze) => freezeNotice(freeze, state, mayBreak)),
     state.holders.map((hold) => holdFacts(hold, holdActions)),
@@ -85,6 +88,15 @@ export async function lock(name, status, access) {
       `List all ${number(below.total)}`)),
     lines("Before", endings.map(ending)),
     !isTreeOnly && [h("h3", {}, "In a terminal"), terminal(state)]);
+}
+
+// unknownWarning keeps a mistyped name from looking free, or safely stopped.
+function unknownWarning({ key, ref, holders, waiter_count, freezes, build_number }, endings, inUseBelow) {
+  const isInUse = holders.some((hold) => hold.session || hold.scope !== "tree") || waiter_count + inUseBelow.length > 0;
+  if (isInUse || build_number) return false;
+  if (key) return endings.length === 0 && "No use of this key is known. Check its spelling.";
+  if (freezes?.some((freeze) => freeze.ref === ref)) return unknownName(ref, "This freeze covers no known name.");
+  return unknownName(ref, holders.length > 0 ? "This tree lock covers no known name." : "This name is not known.");
 }
 
 // resourceLines describes the jobs and devices at and below ref.
@@ -114,9 +126,13 @@ function freezeNotice(freeze, { ref }, mayBreak) {
 async function stillRunning({ ref }, consistency) {
   const { running, running_count, persistent_count, partial } = await get("work", { ref, consistency });
   if (running_count === 0 && !partial) {
-    return h("p", {}, h("b", { class: "good" }, "No job runs here."),
+    const [known, keys] = await Promise.all([isKnown(ref), keysInUse(ref)]);
+    if (!known) return keys;
+    const isAllClear = !consistency && !keys && persistent_count === 0;
+    return [h("p", {}, h("b", { class: isAllClear && "good" }, "No job runs here."),
+      consistency && " Without a leader, this may be out of date.",
       persistent_count > 0 &&
-        ` Holds without a session: ${number(persistent_count)}. Their owners may still be at work.`);
+        ` Holds without a session: ${number(persistent_count)}. Their owners may still be at work.`), keys];
   }
   return lines(`Still running: ${partial ? "at least " : ""}${number(running_count)}`,
     running.map((hold) => elsewhere(hold,

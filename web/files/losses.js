@@ -3,6 +3,7 @@
 
 import { address, link, linkToLock, linkToView } from "./address.js";
 import { get } from "./api.js";
+import { wildcardNote } from "./coverage.js";
 import { h } from "./dom.js";
 import { brokenBy, details, duration, joined, linked, nameText, path, program, sub, table, time } from "./format.js";
 
@@ -21,9 +22,11 @@ export async function losses() {
   const { search, older } = Object.fromEntries(address());
   const page = await read(pageSize, older);
   if (!page) return h("div", { class: "empty" }, h("h2", {}, "This node does not know the locks yet"));
-  const none = search ? ["No expiry or break matches “", path(search), "”"] : "No lock has expired or was broken";
+  const none = search ? ["No expiry or break matches “", path(search), "”"] : "No expiry or break is on record";
   return [
-    page.losses.length > 0 ? lossTable(page.losses) : h("div", { class: "empty" }, h("h2", {}, none)),
+    page.losses.length > 0 ? lossTable(page.losses) : h("div", { class: "empty" }, h("h2", {}, none), wildcardNote(search),
+      h("p", {}, "This list has only the recent ones, of names that you may read. Jobs that failed are in the ",
+        h("a", { href: linkToView("timeline") }, "timeline"), ".")),
     h("p", { class: "pages sub" },
       older && h("a", { "data-key": "newest", href: link({ older: "" }) }, "Back to the newest"),
       page.next && h("a", { "data-key": "next", href: link({ older: page.next }) }, "Older")),

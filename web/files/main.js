@@ -92,8 +92,8 @@ function readViews(show) {
   const page = readList(), recent = readRecent();
   return [status, access, name && showLock(), page.then(list).then((view) => show("list", view)),
     recent.then((shown) => show("recent", recentLosses(shown))),
-    Promise.all([page, recent]).then(([names, shown]) =>
-      show("attention", !address().has("search") && attention(names, shown)))];
+    Promise.all([page, recent]).then(async ([names, shown]) =>
+      show("attention", !address().has("search") && await attention(names, shown)))];
 }
 
 // aboveResources names the overdue and failing resources, which may be on any page of their list.

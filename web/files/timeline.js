@@ -2,6 +2,7 @@
 // it the other timeline files, when the view is first opened.
 
 import { address, link, linkToLock, linkToTimeline, parseFilter } from "./address.js";
+import { alarm, unknownName } from "./coverage.js";
 import { byID, h, update } from "./dom.js";
 import { briefDuration, count, joined, number, path, plainPath, separated, sub, time } from "./format.js";
 import { hasLevel4 } from "./hold.js";
@@ -46,13 +47,14 @@ export async function timeline(status, access, show) {
     show(message("Reading the history …"));
   }
   try {
-    const [history, { resources }] = await Promise.all([
+    const [history, { resources }, unknown] = await Promise.all([
       readWith("spans", spanReader, access, view.name, lengths.get(view.unit), view.until),
       view.name.key ? { resources: [] }
         : readWith("list", resourceReader, access, { ref: view.name.ref, where: view.where }),
+      unknownName(view.name.ref, "This name is not known.", linkToTimeline),
     ]);
     if (round !== state.round) return null;
-    state.shown = arrange(view, history, resources);
+    state.shown = { ...arrange(view, history, resources), unknown };
     if (state.returnsFocus) { // the placeholder has removed the link that led here
       state.returnsFocus = false;
       show(draw());
@@ -90,13 +92,14 @@ const chosenIn = ({ name, spans }) =>
   (name === state.chosen.lane ? spans.find((span) => span.id === state.chosen.span) : undefined);
 
 function draw() {
-  const { view, history, range, lanes, skip, total, sums, queue } = state.shown;
+  const { view, history, range, lanes, skip, total, sums, queue, unknown } = state.shown;
+  const notices = [alarm(unknown), gaps(history, view)];
   if (total === 0) {
-    return frame(view, history, gaps(history, view), h("p", {}, view.where.length + view.words.length > 0
+    return frame(view, history, notices, h("p", {}, view.where.length + view.words.length > 0
       ? "No name matches the filter." : `No hold, wait or freeze is known in this ${view.unit}.`));
   }
   const open = lanes.find(chosenIn), longest = Math.max(...queue);
-  return frame(view, history, gaps(history, view), range.knownFrom < range.to && tiles(sums), legend(),
+  return frame(view, history, notices, !unknown && range.knownFrom < range.to && tiles(sums), legend(),
     h("div", { class: "lane head sub", "aria-hidden": "true" },
       h("div", {}, "Name"), h("div", {}, drawAxis(range)), h("div", {}, "In use"), h("div", {}, "Typical wait")),
     longest > 0 && h("div", { class: "lane queue", "data-key": "queue" },
