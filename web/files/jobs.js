@@ -34,13 +34,15 @@ function isRun(hold, { ref }) {
 const stateOf = (job) => states.find((state) => state.applies(job));
 const countStates = (list) => countBy(list, (job) => stateOf(job).name);
 
-// jobsInBrief counts the jobs of a group in one line, and links to their table.
-export function jobsInBrief(list, group) {
+export function jobCounts(list) {
   const counts = countStates(list);
-  const parts = states.map(({ name, colour }) =>
-    counts[name] && h("span", { class: colour }, `${number(counts[name])} ${name}`));
-  return h("p", {}, h("a", { href: linkToGroup(group, "jobs") }, count(list.length, "job")), ": ", joined(...parts));
+  return joined(...states.map(({ name, colour }) =>
+    counts[name] && h("span", { class: colour }, `${number(counts[name])} ${name}`)));
 }
+
+// jobsInBrief counts the jobs of a group in one line, and links to their table.
+export const jobsInBrief = (list, group) =>
+  h("p", {}, h("a", { href: linkToGroup(group, "jobs") }, count(list.length, "job")), ": ", jobCounts(list));
 
 export async function jobs(status, access) {
   const { group, state, search } = Object.fromEntries(address());

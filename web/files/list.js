@@ -9,6 +9,8 @@ import {
   sub, table, text, time, timeLeft,
 } from "./format.js";
 import { freezeInBrief } from "./freeze.js";
+import { readInventory } from "./inventory.js";
+import { jobCounts } from "./jobs.js";
 import { useCounts } from "./resources.js";
 
 const pageSize = 100;
@@ -30,15 +32,33 @@ export function readList() {
   });
 }
 
-export async function list(page) {
+export async function list(page, access) {
   const { search, order, skip } = Object.fromEntries(address());
   if (!page) return h("div", { class: "empty" }, h("h2", {}, "This node does not know the locks yet"));
   const above = [search && page.freezes && frozen(page), page.above?.map(treeAbove)];
   if (page.total === 0 && !page.partial) return [above, empty(search, above.some(Boolean))];
-  const rows = order === "tree" ? await branch(page.names, "", search) : page.names.map((name) => row(name, nameText(name)));
+  const names = await withJobsApart(page.names, access);
+  const rows = order === "tree" ? await branch(names, "", search) : names.map((name) => row(name, nameText(name)));
   return [above, table("Locks", ["Name", "Held by", "Reason", "For", "Waiting"], ["For", "Waiting"], rows, "locks"),
     pages(page, Number(skip ?? 0))];
 }
+
+// withJobsApart takes the jobs out of each pool, in which the node counts an overdue job as free.
+async function withJobsApart(names, access) {
+  if (!names.some((name) => name.has_resources)) return names;
+  const { jobs: all } = await readInventory("list", access);
+  const byGroup = new Map(names.filter((name) => name.has_resources).map(({ ref }) => [ref, []]));
+  for (const job of all) byGroup.get(job.ref.split("/").slice(0, -1).join("/"))?.push(job);
+  return names.map((name) => {
+    const jobs = byGroup.get(name.ref);
+    if (!jobs?.length) return name;
+    const pool = { ...name.pool };
+    for (const { state } of jobs) pool[state] = Math.max(0, pool[state] - 1);
+    return { ...name, jobs, pool: sizeOf(name.pool) > jobs.length && pool };
+  });
+}
+
+const sizeOf = (pool) => pool.free + pool.in_use + pool.out_of_service;
 
 // frozen tells of the freezes that match the search, or cover the searched name.
 const frozen = ({ freezes, freeze_count }) => h("div", { class: "notice" },
@@ -104,9 +124,16 @@ function branch(names, prefix, search) {
   }));
 }
 
+function linkOf(name) {
+  const { ref, holder, pool, jobs, has_resources } = name;
+  if (holder) return linkToLock(name);
+  if (pool) return has_resources ? linkToGroup(ref) : link({ search: `${ref}/`, skip: "" });
+  return jobs ? linkToGroup(ref, "jobs") : linkToLock(name);
+}
+
 function row(name, label, before) {
-  const { key, ref, holder, longest, pool, frozen_by } = name;
-  const href = !pool || holder ? linkToLock(name) : name.has_resources ? linkToGroup(ref) : link({ search: `${ref}/`, skip: "" });
+  const { key, ref, holder, longest, pool, jobs, frozen_by } = name;
+  const href = linkOf(name);
   const chosen = chosenName();
   const isChosen = chosen?.key === key && chosen?.ref === ref;
   const isStopped = frozen_by || isTreeLock(holder);
@@ -118,12 +145,12 @@ function row(name, label, before) {
     { "data-key": key ? `key ${key}` : `ref ${ref}`, class: isChosen ? "chosen" : isStopped && "stopped", onclick },
     h("th", { scope: "row" }, h("div", { class: "branch" }, before, h("div", {},
       h("a", { class: "name", href, "aria-current": isChosen && "true" }, path(label)),
-      sub(joined(key && "key", pool && `a pool of ${number(pool.free + pool.in_use + pool.out_of_service)}`,
+      sub(joined(key && "key", pool && `a pool of ${number(sizeOf(pool))}`, jobs && count(jobs.length, "job"),
         name.limit > 1 && `${name.holder_count} of ${name.limit} slots`,
         holder?.scope === "tree" ? "and all below" : name.below && `${number(name.below)} below`)),
       frozen_by && h("div", { class: "sub warn" }, "frozen", frozen_by !== ref && [" with ", path(frozen_by)]),
       otherKind(name)))),
-    h("td", {}, heldBy(name), pool && h("div", {}, useCounts(pool))),
+    h("td", {}, heldBy(name), pool && h("div", {}, useCounts(pool)), jobs && h("div", {}, jobCounts(jobs))),
     h("td", { title: holder?.reason }, holder && ownReason(holder),
       holder?.failure && h("div", { class: "sub bad" }, "failed: ", text(holder.failure))),
     h("td", { class: "num" }, holder?.run_id && time(holder.acquired_at, duration(holder.held_ms)),

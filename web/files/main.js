@@ -90,7 +90,8 @@ function readViews(show) {
       aboveResources().then((view) => show("attention", view))];
   }
   const page = readList(), recent = readRecent();
-  return [status, access, name && showLock(), page.then(list).then((view) => show("list", view)),
+  return [status, access, name && showLock(),
+    page.then((names) => list(names, state.access)).then((view) => show("list", view)),
     recent.then((shown) => show("recent", recentLosses(shown))),
     Promise.all([page, recent]).then(async ([names, shown]) =>
       show("attention", !address().has("search") && await attention(names, shown)))];

@@ -79,7 +79,7 @@ func TestJobsHaveTheirOwnTable(t *testing.T) {
 	b.sees("#list .name", "^jobs/reindex$")
 	b.show("ref=jobs/report")
 	b.sees("#lock", "^jobs/report Close reference · not running Timeline 1 job: 1 overdue")
-	b.sees("#list .name, #list .free", "^jobs/backup jobs/reindex$") // and no pool
+	b.sees(`[data-key="ref jobs"]`, "^jobs 7 jobs 1 overdue · 1 failing .* 1 ok 0$")
 }
 
 func TestAnOverdueJobIsFoundBehindAThousandDevices(t *testing.T) {

@@ -142,6 +142,8 @@ func TestTheTreeOpensAndTheGraphLeadsToTheCause(t *testing.T) {
 		"deploy.sh on runner-5 waits for deploy.sh on runner-3. pg_dump on ops-1 waits for deploy.sh on runner-5. "+
 		"report.py on bi-2 waits for deploy.sh on runner-5.$")
 	b.look("tree")
+	run(b, chromedp.EmulateViewport(1280, 1100))
+	b.screenshot("tree-tall") // for docs/page.png
 }
 
 func TestTenTabsShareOneStream(t *testing.T) {
