@@ -35,7 +35,9 @@ const firstOf = (shown, total) =>
 // coveragePreview is the preview of a dialog with a refField.
 export async function coveragePreview({ ref: typed }) {
   if (!typed) return false;
-  const [{ ref, names, isPartial }, work] = await Promise.all([readCoverage(typed), get("work", { ref: typed })]);
+  const [{ ref, names, isPartial }, work] = await Promise.all([
+    readCoverage(typed), get("work", { ref: typed, consistency: "stale" }),
+  ]);
   const keys = await keysInUse(ref);
   if (names.length === 0) {
     const offer = (name) => h("button", { type: "button", onclick: () => setField("ref", name) }, path(name));

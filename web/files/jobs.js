@@ -32,10 +32,15 @@ function isRun(hold, { ref }) {
 }
 
 const stateOf = (job) => states.find((state) => state.applies(job));
-const countStates = (list) => countBy(list, (job) => stateOf(job).name);
+
+// countedAs counts an overdue job as failing or running, too, or "0 failing" could be false.
+function countedAs(state, list) {
+  const overlaps = ["failing", "running"].includes(state.name);
+  return list.filter((job) => (overlaps ? state.applies(job) : stateOf(job) === state));
+}
 
 export function jobCounts(list) {
-  const counts = countStates(list);
+  const counts = countBy(list, (job) => stateOf(job).name);
   return joined(...states.map(({ name, colour }) =>
     counts[name] && h("span", { class: colour }, `${number(counts[name])} ${name}`)));
 }
@@ -48,12 +53,14 @@ export async function jobs(status, access) {
   const { group, state, search } = Object.fromEntries(address());
   const { jobs: all } = await readInventory("list", access, group, search);
   if (all.length === 0) return [groupLine(group, search), empty(search || group, status)];
-  const counts = countStates(all), chosen = states.filter(({ name }) => name === state);
-  const { shown, links } = pageOf((chosen.length > 0 ? chosen : states)
-    .flatMap((wanted) => all.filter((job) => stateOf(job) === wanted)));
+  const worstFirst = states.flatMap((wanted) => all.filter((job) => stateOf(job) === wanted));
+  const chosen = states.find(({ name }) => name === state);
+  const { shown, links } = pageOf(chosen ? countedAs(chosen, worstFirst) : worstFirst);
   const durations = await readDurations(shown);
-  const tiles = states.filter(({ name, isRare }) => !isRare || counts[name] || name === state)
-    .map(({ name, colour }) => stateTile(name, name, colour, counts[name]));
+  const tiles = states.map((each) => {
+    const total = countedAs(each, all).length;
+    return (total > 0 || !each.isRare || each === chosen) && stateTile(each.name, each.name, each.colour, total);
+  });
   const rows = shown.map((job, i) => row(job, durations[i]));
   return [groupLine(group, search), h("div", { class: "tiles states" }, tiles),
     table("Jobs", ["Name", "State", "Last success", "Took", "Next due"], [], rows, "jobs"), links];

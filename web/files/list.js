@@ -2,7 +2,7 @@
 
 import { address, chosenName, link, linkToGroup, linkToLock } from "./address.js";
 import { get } from "./api.js";
-import { wildcardNote } from "./coverage.js";
+import { unknownName, wildcardNote } from "./coverage.js";
 import { h } from "./dom.js";
 import {
   closedBecause, commands, count, details, duration, endOf, joined, linked, nameText, number, ownReason, path, program,
@@ -35,7 +35,7 @@ export function readList() {
 export async function list(page, access) {
   const { search, order, skip } = Object.fromEntries(address());
   if (!page) return h("div", { class: "empty" }, h("h2", {}, "This node does not know the locks yet"));
-  const above = [search && page.freezes && frozen(page), page.above?.map(treeAbove)];
+  const above = [search && page.freezes && await frozen(page), page.above?.map(treeAbove)];
   if (page.total === 0 && !page.partial) return [above, empty(search, above.some(Boolean))];
   const names = await withJobsApart(page.names, access);
   const rows = order === "tree" ? await branch(names, "", search) : names.map((name) => row(name, nameText(name)));
@@ -46,7 +46,7 @@ export async function list(page, access) {
 // withJobsApart takes the jobs out of each pool, in which the node counts an overdue job as free.
 async function withJobsApart(names, access) {
   if (!names.some((name) => name.has_resources)) return names;
-  const { jobs: all } = await readInventory("list", access);
+  const { jobs: all } = await readInventory("pools", access);
   const byGroup = new Map(names.filter((name) => name.has_resources).map(({ ref }) => [ref, []]));
   for (const job of all) byGroup.get(job.ref.split("/").slice(0, -1).join("/"))?.push(job);
   return names.map((name) => {
@@ -61,9 +61,10 @@ async function withJobsApart(names, access) {
 const sizeOf = (pool) => pool.free + pool.in_use + pool.out_of_service;
 
 // frozen tells of the freezes that match the search, or cover the searched name.
-const frozen = ({ freezes, freeze_count }) => h("div", { class: "notice" },
-  freezes.slice(0, maxFreezes).map((freeze) => h("p", {},
-    h("b", {}, h("a", { href: linkToLock(freeze) }, path(freeze.ref)), " is frozen: "), freezeInBrief(freeze))),
+const frozen = async ({ freezes, freeze_count }) => h("div", { class: "notice" },
+  await Promise.all(freezes.slice(0, maxFreezes).map(async (freeze) => h("p", {},
+    h("b", {}, h("a", { href: linkToLock(freeze) }, path(freeze.ref)), " is frozen: "), freezeInBrief(freeze),
+    " ", await unknownName(freeze.ref, "It covers no known name.")))),
   freeze_count > maxFreezes && h("p", {}, `And ${number(freeze_count - maxFreezes)} more.`));
 
 // treeAbove tells of a tree lock that covers the searched name, or waits to.

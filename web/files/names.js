@@ -15,22 +15,25 @@ const distinct = (list) => [...new Set(list)];
 const refsOf = (records) => records.map((record) => record.ref).filter(Boolean);
 const withAncestors = (ref) => ref.split("/").map((_, i, segments) => segments.slice(0, i + 1).join("/"));
 
-// Freezes and the tree locks of people prove nothing, because they may have the same typo.
+// Freezes and the tree locks of people prove nothing, because they may have the same typo. Nor does a lock on
+// a name such as prod/*.
+const isPattern = (ref) => ref.endsWith("*");
 const isUse = ({ kind, scope }) => scope !== "tree" || kind === "job" || kind === "kept";
-const usedIn = ({ spans, ongoing = [] }) => refsOf([...ongoing, ...spans].filter(isUse));
+const usedIn = ({ spans, ongoing = [] }) => refsOf([...ongoing, ...spans].filter(isUse))
+  .filter((ref) => !isPattern(ref));
 
 const readSpans = (ref, limit, after) => get("timeline", { ref, scope: "tree", limit, after, consistency });
 
 // readCoverage returns the canonical form of a reference and the known names at and below it. isPartial means that
 // there may be more. It fails below level 4, and if the user may not read the whole tree.
 export async function readCoverage(typed) {
-  const [{ ref, endings }, stored, newest] = await Promise.all([
-    get("history", { ref: typed, consistency }), get("resources", { ref: typed, limit: pageSize, consistency }),
-    readSpans(typed, pageSize),
+  const { ref, endings } = await get("history", { ref: typed, consistency });
+  const [stored, newest] = await Promise.all([
+    get("resources", { ref, limit: pageSize, consistency }), readSpans(ref, pageSize),
   ]);
   const within = (page) => usedIn(page).filter((name) => isWithin(name, ref));
   const names = [...within(newest), ...refsOf(stored.resources)];
-  if (endings.some(isUse)) names.push(ref);
+  if (endings.some(isUse) && !isPattern(ref)) names.push(ref);
   let page = newest;
   for (let pages = 1; names.length === 0 && page.next && pages < maxPages; pages++) {
     page = await readSpans(ref, pageSize, page.next);
@@ -39,9 +42,13 @@ export async function readCoverage(typed) {
   return { ref, names: distinct(names).sort(), isPartial: Boolean(page.next || stored.next || newest.more_ongoing) };
 }
 
-// isKnown returns undefined if the page cannot tell.
-export const isKnown = (ref) => remembered(`known ${ref}`, (known) => (known ? knownMS : unknownMS),
-  () => readCoverage(ref).then(({ names }) => names.length > 0, () => undefined));
+// isKnown returns undefined if the page cannot tell. It remembers a denial, so as not to provoke one each second.
+export function isKnown(ref) {
+  const read = () => readCoverage(ref).then(({ names }) => names.length > 0, (error) => {
+    if (error.code !== "forbidden") throw error;
+  });
+  return remembered(`known ${ref}`, (known) => (known === false ? unknownMS : knownMS), read).catch(() => undefined);
+}
 
 export const hasWildcard = (ref) => /[*?]/.test(ref);
 

@@ -40,7 +40,8 @@ function withSeriesFolded(lanes, ref, prefix) {
   const series = groupsOf(lanes, (name) => name.slice(prefix.length).match(/^\p{L}*[-_:.]?/u)[0]);
   if (series.length === 1) return lanes;
   return series.flatMap(([word, members]) => {
-    const isLarge = word && members.length > maxLanes && !members.some((lane) => lane.resource);
+    const isWord = word.length > 2; // and not the first digits of a hexadecimal id
+    const isLarge = isWord && members.length > maxLanes && !members.some((lane) => lane.resource);
     return isLarge ? merged(`${prefix}${word}…`, members, { ref, search: prefix + word }) : members;
   });
 }

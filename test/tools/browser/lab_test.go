@@ -61,6 +61,7 @@ func TestADeviceIsTakenOutOfServiceBorrowedAndBroughtBack(t *testing.T) {
 	c.withLab()
 	b.open(c.link(c.Nodes[0], c.user("anna", "break lab")))
 	b.sees("#list .name", "^lab$")
+	b.sees("#attention", "^Frozen") // or it could move the list during the click
 	b.click("#list .name")
 	b.sees(".tiles", "^0 free 10 in use 2 out of service 5 waiting$")
 	b.sees("aside",
@@ -84,6 +85,7 @@ func TestADeviceIsTakenOutOfServiceBorrowedAndBroughtBack(t *testing.T) {
 		b.click(fmt.Sprintf("#list button[data-key=%q]", step[0]))
 		b.sees("dialog", "lab/tablet")
 		b.click("#action-confirm")
+		b.sees("dialog", "^$")
 		b.sees("#list tbody", "^lab/tablet "+step[1])
 	}
 	b.show("view=resources&state=out_of_service&search=os=android")

@@ -13,6 +13,7 @@ import (
 func TestAFreezeOfAnUnknownNameIsNeverGreen(t *testing.T) {
 	n, b := newPastNode(t, 0), newBrowser(t)
 	n.start("prod/api", "deploy", "")
+	n.start("prod/*", "same-mistake", "").finish("")
 	n.start("staging/db", "migrate", "").finish("")
 	b.open(n.url)
 	for _, names := range [][2]string{
@@ -37,6 +38,7 @@ func TestAFreezeOfAnUnknownNameIsNeverGreen(t *testing.T) {
 
 	for fragment, want := range map[string]string{
 		"ref=prod/apo":              "reference · unknown .* Did you mean prod/api",
+		"search=production":         "production is frozen.* It covers no known name",
 		"key=deploy":                "key · unknown .* Check its spelling",
 		"view=timeline&of=Staging":  "This name is not known. Did you mean staging",
 		"view=losses&search=prod/*": "The search has no wildcards",

@@ -58,6 +58,7 @@ func TestASearchBelowATreeLockDoesNotLookFree(t *testing.T) {
 	b.show("ref=payments/refunds")
 	b.sees("main", "payments and all below lockctl on ann-laptop .* 2 h 59 min left.*"+
 		"not held itself Timeline Covered by payments")
+	b.sees("#attention", "^Tree locks") // or it could move the list during the click
 	b.click("#list .name")
 	b.sees("#lock", "only its tree locks.*Reason audit.*Ends in 2 h.*a rule such as break payments")
 	b.sees("#lock button", "^$")

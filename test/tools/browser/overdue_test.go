@@ -88,10 +88,13 @@ func TestAnOverdueJobIsFoundBehindAThousandDevices(t *testing.T) {
 		n.post("/v1/resources/set", `{"ref":"lab/%d"}`, i)
 	}
 	n.post("/v1/resources/set", `{"ref":"nightly","expect":"1h"}`)
+	for range 3 {
+		n.start("nightly", "cron", "").finish("exit status 1")
+	}
 	n.moveTo(0)
 	b.open(n.url + "/#view=resources")
 	b.follow(".pages", "Next")
 	b.sees(".tiles, .pages", "^1,001 free .* 101 to 200 of 1,001")
 	b.follow("#list", "1 job")
-	b.sees("#list tbody", "^nightly ▲ overdue never")
+	b.sees(".tiles, #list tbody", "^1 overdue 1 failing 0 running 0 ok nightly ▲ overdue 3 failures .* never")
 }

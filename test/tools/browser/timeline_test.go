@@ -252,6 +252,7 @@ func TestALargeTreeIsOneLaneThatOpensOnAClick(t *testing.T) {
 	b.sees(names, "^0 1 2 .* 99 export overdue$")
 	b.follow("#timeline h2", "All")
 	b.sees(names, all)
-	b.click(lane("invoice-…") + " a")
+	b.focusLane("invoice-…")
+	b.press(kb.Enter)
 	b.sees(names, "^invoice-0 .* invoice-29$")
 }
