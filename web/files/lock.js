@@ -17,7 +17,7 @@ import {
 } from "./hold.js";
 import { readInventory } from "./inventory.js";
 import { jobsInBrief } from "./jobs.js";
-import { isKnown } from "./names.js";
+import { isKnown, mayRead } from "./names.js";
 import { queue } from "./queue.js";
 import { trackRecord } from "./record.js";
 import { countUses, useCounts } from "./resources.js";
@@ -91,11 +91,12 @@ export async function lock(name, status, access) {
 }
 
 // unknownWarning keeps a mistyped name from looking free, or safely stopped.
-function unknownWarning({ key, ref, holders, waiter_count, freezes, build_number }, endings, inUseBelow) {
+function unknownWarning({ key, ref, holders, waiter_count, freezes, covered_by, build_number }, endings, inUseBelow) {
   const isInUse = holders.some((hold) => hold.session || hold.scope !== "tree") || waiter_count + inUseBelow.length > 0;
   if (isInUse || build_number) return false;
   if (key) return endings.length === 0 && "No use of this key is known. Check its spelling.";
   if (freezes?.some((freeze) => freeze.ref === ref)) return unknownName(ref, "This freeze covers no known name.");
+  if (freezes || covered_by?.length > 0) return false; // it is blocked from above, however it is spelled
   return unknownName(ref, holders.length > 0 ? "This tree lock covers no known name." : "This name is not known.");
 }
 
@@ -166,6 +167,7 @@ async function read(name, after, consistency) {
 // other kind, and not every key is a valid reference.
 async function otherKindNotice(name, consistency) {
   const other = name.key ? { ref: name.key } : { key: name.ref };
+  if (!consistency && !await mayRead(other)) return false;
   const state = await get(pathOf(other), { ...other, consistency, limit: 1 }).catch(() => null);
   const tree = state?.freezes?.at(0) ?? state?.covered_by?.at(0) ?? state?.waiting_above?.at(0);
   const isInUse = state?.holder_count > 0 || state?.waiter_count > 0;

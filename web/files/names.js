@@ -42,12 +42,15 @@ export async function readCoverage(typed) {
   return { ref, names: distinct(names).sort(), isPartial: Boolean(page.next || stored.next || newest.more_ongoing) };
 }
 
-// isKnown returns undefined if the page cannot tell. It remembers a denial, so as not to provoke one each second.
-export function isKnown(ref) {
-  const read = () => readCoverage(ref).then(({ names }) => names.length > 0, (error) => {
-    if (error.code !== "forbidden") throw error;
-  });
-  return remembered(`known ${ref}`, (known) => (known === false ? unknownMS : knownMS), read).catch(() => undefined);
+// mayRead precedes a read that the user has not asked for, because the node logs each denial.
+export const mayRead = (name) => remembered(`can ${JSON.stringify(name)}`, () => knownMS,
+  () => get("can", { ...name, verb: "read" }).then(({ allowed }) => allowed, () => true));
+
+// isKnown returns undefined if the page cannot tell.
+export async function isKnown(ref) {
+  if (!await mayRead({ ref })) return undefined;
+  return remembered(`known ${ref}`, (known) => (known ? knownMS : unknownMS),
+    () => readCoverage(ref).then(({ names }) => names.length > 0, () => undefined));
 }
 
 export const hasWildcard = (ref) => /[*?]/.test(ref);

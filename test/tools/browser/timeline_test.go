@@ -103,8 +103,8 @@ func TestTheTimelineCountsOnlyKnownTimeAndStaysUpToDate(t *testing.T) {
 	n, b := newIncident(t), newBrowser(t)
 	b.open(n.url + "/#ref=prod")
 	b.sees("#lock", "Timeline")
-	if b.requests("timeline") > 0 {
-		t.Error("the timeline was loaded before it was opened")
+	if b.requests("web/timeline") > 0 {
+		t.Error("the timeline's code was loaded before it was opened")
 	}
 	b.follow("#lock", "Timeline")
 	b.sees(figures, "api 20 % in use 60 min typical wait db 30 % in use 0 s typical wait spare 0 % in use")
