@@ -26,7 +26,12 @@ type sample struct {
 	nextToken uint64
 }
 
-var samples = []sample{{"0.1.0", 1, 4}, {"0.2.0", 2, 18}, {"0.3.0", 3, 36}, {"0.4.0", 4, 52}}
+var samples = []sample{
+	{"0.1.0", 1, 4},
+	{"0.2.0", 2, 18},
+	{"0.3.0", 3, 36},
+	{"0.4.0", 4, 52},
+}
 
 // forEachSample runs test with a cluster of one that is not started, and the folder of an unpacked sample.
 func forEachSample(t *testing.T, test func(t *testing.T, s sample, c *real.Cluster, dir string)) {
@@ -82,6 +87,24 @@ func (s sample) checkState(t *testing.T, k *caller) {
 	if s.level >= 4 {
 		checkLevel4(t, k, "snapshot4")
 		checkLevel4(t, k, "log4")
+	}
+	if s.level >= 5 {
+		checkLevel5(t, k, "snapshot5")
+		checkLevel5(t, k, "log5")
+	}
+}
+
+// checkLevel5 checks what the function fill5 of make-sample.sh has stored below base.
+func checkLevel5(t *testing.T, k *caller, base string) {
+	t.Helper()
+	if got := k.lock(base + "/done").BuildNumber; got != 41 {
+		t.Errorf("the build number of a free name is now %d, want 41", got)
+	}
+	if got := k.lock(base + "/reset").BuildNumber; got != 0 {
+		t.Errorf("the build number that was reset is now %d", got)
+	}
+	if got := k.lock(base + "/busy").Holders; len(got) != 1 || got[0].BuildNumber != 41 {
+		t.Errorf("the running deploy is now %+v", got)
 	}
 }
 

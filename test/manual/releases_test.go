@@ -1,28 +1,62 @@
 package manual
 
 import (
-	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"lockd/test/real"
 )
 
-func TestTheManualNamesTheCommitOfEachRelease(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(real.Root(), "docs", "OPERATIONS.md"))
+func firstMatch(t *testing.T, file, pattern string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(real.Root(), file))
 	if err != nil {
 		t.Fatal(err)
 	}
-	newest := real.Releases[len(real.Releases)-1]
-	lines := []string{fmt.Sprintf("git checkout %.12s", newest.Commit)}
-	for _, release := range real.Releases {
-		lines = append(lines, fmt.Sprintf("| %s | `%.12s` |", release.Version, release.Commit))
+	match := regexp.MustCompile(pattern).FindSubmatch(text)
+	if match == nil {
+		t.Fatalf("%s does not match %s", file, pattern)
 	}
-	for _, line := range lines {
-		if !strings.Contains(string(page), line+"\n") {
-			t.Errorf("docs/OPERATIONS.md lacks the line %q", line)
+	return string(match[1])
+}
+
+// inClone runs a script in a new clone without tags, whose origin/main is the current commit.
+func inClone(t *testing.T, script string) (string, error) {
+	t.Helper()
+	oldest := real.Releases[0].Commit
+	if exec.Command("git", "-C", real.Root(), "merge-base", "--is-ancestor", oldest, "HEAD").Run() != nil {
+		t.Skip("this clone lacks the history (try 'git fetch --unshallow')")
+	}
+	const clone = `git clone -q --shared --no-tags "$0" . && git update-ref refs/remotes/origin/main HEAD && `
+	command := exec.Command("sh", "-c", clone+script, real.Root())
+	command.Dir = t.TempDir()
+	out, err := command.CombinedOutput()
+	return string(out), err
+}
+
+func TestTheManualChecksOutTheCurrentRelease(t *testing.T) {
+	want := firstMatch(t, "README.md", `The current release is (\d+\.\d+\.\d+)`)
+	checkout := firstMatch(t, "docs/OPERATIONS.md", `\n(git checkout .*)`)
+	out, err := inClone(t, checkout+" && make -s --no-print-directory version")
+	if err != nil || !strings.HasSuffix(out, "\n"+want+"\n") {
+		t.Errorf("%s does not give %s: %v\n%s", checkout, want, err, out)
+	}
+}
+
+func TestAReleaseIsRefusedBeforeAnythingChanges(t *testing.T) {
+	// Without the Makefile, a missing refusal cannot start the tests again.
+	out, err := inClone(t, `rm Makefile && git update-index --assume-unchanged Makefile scripts/release &&
+		cp "$0/scripts/release" scripts &&
+		! scripts/release v99.0 && ! scripts/release 0.4.0 &&
+		git tag v99.0.0 && ! scripts/release 99.0.0 &&
+		touch draft && ! scripts/release 99.1.0 && git diff --exit-code origin/main -- CHANGELOG.md`)
+	for _, want := range []string{"write the version like", "is not newer", "v99.0.0 exists", "your changes"} {
+		if err != nil || !strings.Contains(out, want) {
+			t.Errorf("want a refusal with %q: %v\n%s", want, err, out)
 		}
 	}
 }

@@ -84,6 +84,16 @@ fill4() {
 	post locks/acquire '{"ref":"'"$1"'/db","run_id":"'"$1"'-inner","outer_run_id":"'"$1"'-fix","ttl":"24h"}'
 }
 
+# fill5 stores what level 5 adds, below the reference $1.
+fill5() {
+	local name
+	for name in 'done' reset busy; do
+		post locks/acquire '{"ref":"'"$1/$name"'","run_id":"'"$1-$name"'","ttl":"24h","build_number":41}'
+		[[ $name == busy ]] || post locks/release '{"ref":"'"$1/$name"'","run_id":"'"$1-$name"'"}'
+	done
+	post locks/reset-build-number '{"ref":"'"$1"'/reset"}'
+}
+
 cat >lockd.yaml <<EOF
 name: n1
 data-dir: data
@@ -109,6 +119,7 @@ stop "$n2"
 fill snapshot
 fill3 snapshot
 fill4 snapshot4
+fill5 snapshot5
 sleep 2 # for the snapshot
 stop "$n1"
 
@@ -116,7 +127,9 @@ start
 fill log
 fill3 log
 fill4 log4
-post locks/acquire '{"ref":"late","run_id":"fourth"}'
+fill5 log5
+token=$(post locks/acquire '{"ref":"late","run_id":"fourth"}' | sed -nE 's/.*"token":([0-9]+).*/\1/p')
+echo "next token: $((token + 1))"
 admin snapshot save backup
 eventually grep -q backup_saved audit.jsonl
 stop "$n1"
