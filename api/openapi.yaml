@@ -1531,7 +1531,7 @@ paths:
       operationId: restart
       summary: Have this node stop and execute its program again
       description: >-
-        The node does not ask whether the others can go on without it. `lockd restart` does.
+        The node does not ask whether the others can continue without it. `lockd restart` does.
       requestBody:
         content:
           application/json:
@@ -1933,7 +1933,7 @@ paths:
       summary: Report whether the node can serve and acknowledge the next log entry
       description: >-
         The node makes a linearizable read. The answer is 503 if that fails, if the node is still catching
-        up, or if its disk stands still; `detail` says which. Wait for 200 before you stop another node.
+        up, or if its disk has stalled; `detail` says which. Wait for 200 before you stop another node.
 
 
         While all disks stand still, all nodes answer 503, although keepalives and reads still work. A load

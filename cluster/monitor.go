@@ -32,7 +32,7 @@ func (n *Node) monitor() {
 	for name := memberid.Display(string(n.env.ID)); chans.Await(n.env.Running, coalesce.Next(aliveCheck)); {
 		n.checkAlive()
 		if sync, stalled := n.replica.DiskTimes(); stalled > 0 {
-			log.Warn("the disk of "+name+" stands still: commands that need it wait",
+			log.Warn("the disk of "+name+" has stalled: commands that need it wait",
 				"for", stalled.Round(time.Millisecond))
 		} else if sync >= slowSync {
 			log.Warn("the disk of "+name+" is slow", "fsync", sync.Round(time.Millisecond))

@@ -97,7 +97,7 @@ func (g *Gauges) collectTable(to collection) {
 	to.gauge("lockd_table_holds", float64(size.Holds), "Holds, lock delays included. Worry if it grows steadily: a client does not release.")
 	to.gauge("lockd_table_persistent_holds", float64(extremes.Persistent), "Holds without a session. Worry if you expect none: they stay when their owner dies.")
 	to.gauge("lockd_table_oldest_hold_seconds", age(extremes.OldestHold), "The age of the oldest hold. Worry if it is above that of your longest job.")
-	to.gauge("lockd_table_freezes", float64(extremes.Freezes), "Freezes that stand. lockctl freezes lists them.")
+	to.gauge("lockd_table_freezes", float64(extremes.Freezes), "Freezes in effect. lockctl freezes lists them.")
 	to.gauge("lockd_table_oldest_freeze_seconds", age(extremes.OldestFreeze),
 		"The age of the oldest freeze. Worry if it is above your longest planned stop: it may be forgotten.")
 	to.gauge("lockd_table_requests", float64(size.Requests), "Waiting requests.")

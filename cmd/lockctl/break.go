@@ -23,8 +23,8 @@ func (a *app) breakCommand() *cli.Command {
 	return &cli.Command{
 		Name: "break", Usage: "take a hold away from its holder, or a waiter out of the queue", ArgsUsage: "NAME",
 		Description: `It shows who holds NAME and then breaks this hold, never a later one: either --token names
-it, or you confirm by typing NAME on the terminal. "lockctl run" notices and ends its command, but
-other holders may go on. So make sure that the holder is dead, or that the resource checks
+it, or you confirm by typing NAME on the terminal. "lockctl run" notices and stops its command, but
+other holders may continue. So make sure that the holder is dead, or that the resource checks
 tokens. The reason is kept in "lockctl history". It also opens what --min-hold keeps closed.
 
 With --request it takes a waiting request out of the queue instead. "lockctl why" shows the

@@ -16,14 +16,14 @@ import (
 
 func (a *app) checkCommand() *cli.Command {
 	return &cli.Command{
-		Name: "check", Usage: "say in one line whether the cluster is well, for monitoring",
+		Name: "check", Usage: "say in one line whether the cluster is healthy, for monitoring",
 		Description: `The exit codes are those of Nagios plugins: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
 
 CRITICAL: no node answers, there is no leader, no majority can acknowledge the next log
 entry, a read that needs a quorum fails, no certificate is valid, or the cluster is restored
 and not yet thawed.
 WARNING: a node does not answer or cannot acknowledge the next log entry, for example because
-its disk stands still; a member has no vote, is joining or leaving, or is to be replaced; the
+its disk has stalled; a member has no vote, is joining or leaving, or is to be replaced; the
 nodes differ in version, timing, cluster keys or clock; clients cannot use a node; your
 addresses are out of date; an upgrade is not finished; the last backup is too old; or the node
 that was asked has not caught up since it started. Also a node that would not start again, has

@@ -40,7 +40,7 @@ func (a *app) statusCommand() *cli.Command {
 		Description: `One line for each node: its role, its term, how many log entries it has yet to apply, how
 long ago it heard from its leader, how full its disk is, how long an fsync and a round trip
 take, and whether it can acknowledge the next log entry. Timing, cluster keys and clocks have
-columns if the nodes differ in them. On stderr lockctl says whether the cluster is well and
+columns if the nodes differ in them. On stderr lockctl says whether the cluster is healthy and
 what to do next. For monitoring there is "lockctl check".
 
   lockctl status

@@ -25,12 +25,12 @@ import (
 func (a *app) freezeCommand() *cli.Command {
 	return &cli.Command{
 		Name: "freeze", Usage: "stop new work on a reference and all below it, at once", ArgsUsage: "REF",
-		Description: `Jobs that hold a lock there go on, and lockctl lists them. All others wait, and keep their
-order. Pools skip a frozen device. The freeze stays when lockctl ends, also if --wait runs out
+		Description: `Jobs that hold a lock there keep running, and lockctl lists them. All others wait, and keep their
+order. Pools skip a frozen device. The freeze stays when lockctl exits, even if --wait runs out
 (exit code 75) or is interrupted. "lockctl run --through" lets a hotfix pass.
 
-Each call adds a freeze, unless one with its --id stands: that gets the new reason and end.
-You need the rule break, and everybody who has it can remove your freeze.
+Each call adds a freeze, unless one with its --id exists: that one gets the new reason and end.
+You need break permission, and everybody who has it can remove your freeze.
 
 TIME is 18:00 or "Mon 08:00" (the next one), "tomorrow 06:00" or "2027-01-04 08:00". It is local
 time, unless a zone such as UTC or Europe/Berlin follows.
@@ -82,7 +82,7 @@ func (a *app) freeze(ctx context.Context, r *request) error {
 		return a.drain(ctx, r, f, deadline, sayWork)
 	}
 	if work, err := r.cluster.Work(ctx, f.Ref); err != nil {
-		a.out.Say("the freeze stands, but lockctl could not read what still runs: %v", err)
+		a.out.Say("the freeze is in effect, but lockctl could not read what still runs: %v", err)
 	} else {
 		sayWork(work)
 	}
@@ -143,13 +143,13 @@ func (a *app) drain(ctx context.Context, r *request, f api.Freeze, deadline time
 		case err != nil:
 			return exit.With(exit.Code(ctx, err), fmt.Errorf("%w\n%s", err, stays))
 		case !isFrozen:
-			return exit.With(exit.Refused, fmt.Errorf("%s is not frozen any more: the freeze was removed, or its time is over",
+			return exit.With(exit.Refused, fmt.Errorf("%s is not frozen any more: the freeze was removed, or has expired",
 				render.Name(f.Ref)))
 		case work.RunningCount == 0 && !work.Partial:
 			sayWork(work)
 			return nil
 		case !time.Now().Before(deadline):
-			return exit.With(exit.Occupied, fmt.Errorf("--wait is over, and %s\n%s", advice.StillRunning(work), stays))
+			return exit.With(exit.Occupied, fmt.Errorf("--wait timed out, and %s\n%s", advice.StillRunning(work), stays))
 		}
 		tokens := render.JoinFunc(work.Running, " ", func(h api.NamedHold) string { return render.Token(h.Token) })
 		if situation := fmt.Sprint(work.RunningCount, ": ", tokens); situation != last {
@@ -180,10 +180,10 @@ func (a *app) othersWork(ctx context.Context, cluster *client.Client, ref string
 
 func (a *app) unfreezeCommand() *cli.Command {
 	return &cli.Command{
-		Name: "unfreeze", Usage: "remove a freeze, also another user's", ArgsUsage: "REF",
-		Description: `If several freezes stand on REF, lockctl lists them, and wants --id or --all. It then says
+		Name: "unfreeze", Usage: "remove a freeze, even another user's", ArgsUsage: "REF",
+		Description: `If REF has several freezes, lockctl lists them, and requires --id or --all. It then says
 what still blocks the name. If it has removed nothing, and REF or a name below it stays frozen,
-the exit code is 1. You need the rule break.
+the exit code is 1. You need break permission.
 
   lockctl unfreeze prod
   lockctl unfreeze prod --id weekend`,

@@ -25,11 +25,11 @@ lockctl history prod/ --since yesterday                    # see what ran on pro
 lockctl status                                             # see whether the cluster is healthy
 lockctl run --help                                         # see a command's flags and examples`
 
-const description = `Flags may stand anywhere before "--". A DURATION is 90s, 10m, 2h30m, 1d or 1w; a number
+const description = `Flags may appear anywhere before "--". A DURATION is 90s, 10m, 2h30m, 1d or 1w; a number
 alone is in seconds.
 
-LOCKD_CREDENTIALS names the file that "lockctl user add" has written, or has its content.
-LOCKD_ADDR names the client URLs of the nodes, separated by commas. Without both, lockctl
+LOCKD_CREDENTIALS names the file that "lockctl user add" wrote, or holds its contents.
+LOCKD_ADDR names the client URLs of the nodes, separated by commas. With neither, lockctl
 uses the Unix socket of a node on this machine, or else a local cluster on ports 7410, 7420
 and 7430.`
 

@@ -33,7 +33,7 @@ func (a *app) historyCommand() *cli.Command {
 its session), expired, broken (by whom and why) or replaced (by a new token of the same run).
 
 With --since, --until, --tree or --max, it shows the long history, with waits and freezes, and
-says from when on that is complete. A NAME that ends with a slash then covers all below it.
+says how far back that is complete. A NAME that ends with a slash then covers all below it.
 TIME is written as for journalctl: 7d, 30min, "2 hours ago", yesterday, 02:13, "Mon 08:00",
 2026-03-01 or "2026-03-01 14:00". It is local time, unless a zone such as UTC follows.
 
@@ -49,7 +49,7 @@ The cluster also remembers the last 4096 breaks of all names. "lockctl losses" a
 				Usage: "leave out what began after `TIME`; a day without a time includes that day"},
 			&cli.BoolFlag{Name: "tree", Usage: "add the references below NAME"},
 			&cli.IntFlag{Name: "max", Value: api.DefaultListed, Usage: "show at most `N` entries that have ended"},
-			&cli.StringFlag{Name: "after", Usage: "go on at `POSITION`, which lockctl prints if there are more"},
+			&cli.StringFlag{Name: "after", Usage: "continue from `POSITION`, which lockctl prints if there are more"},
 			keyFlag(), staleFlag(),
 			&cli.BoolFlag{Name: "breaks", Usage: "show the breaks of all keys and references that begin with PREFIX"},
 		},
@@ -130,7 +130,7 @@ func (a *app) longHistory(ctx context.Context, r *request) error {
 	}
 	a.sayLongHistoryOmits(ctx, r, q, got)
 	if got.MoreOngoing {
-		a.out.Say("not all that goes on now is shown; \"lockctl list\" has the rest")
+		a.out.Say("some current activity is not shown; \"lockctl list\" has the rest")
 	}
 	if q.Since.After(got.CompleteSince) {
 		a.out.Say("the history is complete since %s", render.Time(got.CompleteSince))

@@ -24,9 +24,9 @@ func (a *app) holdCommand() *cli.Command {
 		Description: `The hold has no session. It outlives this command, this shell and this machine, and ends
 with "lockctl release", or when somebody else uses "lockctl break". Everybody can see
 who holds and why. "lockctl release" finds it on this machine; on another one, add the
---run-id that "hold" prints. If the lock is occupied, also by an earlier "hold" of your
-own, the exit code is 75. With --wait lockctl stands last in the queue, so all that wait
-already still run. With --first the hold waits for the holders alone. To stop new work at once,
+--run-id that "hold" prints. If the lock is occupied, even by an earlier "hold" of your
+own, the exit code is 75. With --wait lockctl joins the end of the queue, so waiting
+jobs run first. With --first the hold waits for the holders alone. To stop new work at once,
 use "lockctl freeze" instead.
 
 With --for the hold also ends by itself, and --extend moves or removes that end without a
@@ -187,6 +187,6 @@ func (a *app) outlastJob(ctx context.Context, r *request, ask api.LockAcquire) (
 	case err != nil:
 		return nil, err
 	}
-	a.out.Say("run %s goes on with this lock, and it stays held when the job ends", ask.RunID)
+	a.out.Say("run %s continues with this lock, and it stays held when the job ends", ask.RunID)
 	return got, nil
 }

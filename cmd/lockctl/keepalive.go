@@ -29,7 +29,7 @@ a process runs: your shell, or the one that --pid names. Then it closes the sess
 releases all locks that the script still holds, however the script ended. With --background it
 returns as soon as the first renewal has succeeded, with exit code 1 if the session has ended.
 
-If the session is lost, lockctl says so on stderr, but the script goes on. "lockctl run" ends
+If the session is lost, lockctl says so on stderr, but the script continues. "lockctl run" stops
 the command instead.
 
   eval "$(lockctl lock acquire prod/db --ttl 1m --export)" || exit

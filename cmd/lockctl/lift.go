@@ -20,7 +20,7 @@ import (
 func liftFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{
-			Name: "user", Usage: "release the kept or other persistent hold of user `NAME`; needs the rule break",
+			Name: "user", Usage: "release the kept or other persistent hold of user `NAME`; requires break permission",
 		},
 		&cli.StringFlag{Name: "reason", Usage: "with --user, `TEXT` for the history"},
 	}

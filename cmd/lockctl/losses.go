@@ -27,7 +27,7 @@ hold, and why. The cluster remembers the last 4096 expiries and the last 4096 br
 			&cli.StringFlag{Name: "search",
 				Usage: "show only those with `TEXT` in the name, run, user, program, host or a reason, in any case"},
 			&cli.IntFlag{Name: "max", Value: api.DefaultListed, Usage: "show at most `N`"},
-			&cli.StringFlag{Name: "after", Usage: "go on at `POSITION`, which lockctl prints if there are more"},
+			&cli.StringFlag{Name: "after", Usage: "continue from `POSITION`, which lockctl prints if there are more"},
 			staleFlag(),
 		},
 		BashComplete: a.complete(completeNames(locks.Reference)),

@@ -101,7 +101,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 func (a *app) root(args ...string) *cli.App {
 	root := &cli.App{
 		Name:        "lockctl",
-		Usage:       "take locks of a lockd cluster, and see who holds them",
+		Usage:       "take locks in a lockd cluster, and see who holds them",
 		UsageText:   usage,
 		Description: description + "\n\nExit codes:\n\n" + exit.List(),
 		Version:     buildinfo.Describe(version),
@@ -119,10 +119,10 @@ func (a *app) root(args ...string) *cli.App {
 // commonFlags are those of every command.
 func (a *app) commonFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "credentials", Usage: "`FILE` with the addresses of the nodes, their authority and your token (LOCKD_CREDENTIALS)"},
+		&cli.StringFlag{Name: "credentials", Usage: "`FILE` with the addresses of the nodes, their CA and your token (LOCKD_CREDENTIALS)"},
 		&cli.StringFlag{Name: "addr", Usage: "client `URLS` of the nodes, separated by commas, or unix:PATH for the Unix socket of one (LOCKD_ADDR)"},
 		&cli.StringFlag{Name: "token-file", Usage: "`FILE` with the bearer token (LOCKD_TOKEN_FILE)"},
-		&cli.StringFlag{Name: "cacert", Usage: "`FILE` with the authorities that sign the nodes' certificates (LOCKD_CACERT)"},
+		&cli.StringFlag{Name: "cacert", Usage: "`FILE` with the CAs that sign the nodes' certificates (LOCKD_CACERT)"},
 		&cli.StringFlag{Name: "client-cert", Usage: "`FILE` with your certificate, for a proxy that asks for one (LOCKD_CLIENT_CERT)"},
 		&cli.StringFlag{Name: "client-key", Usage: "`FILE` with the key of your certificate (LOCKD_CLIENT_KEY)"},
 		&cli.DurationFlag{

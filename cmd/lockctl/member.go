@@ -40,7 +40,7 @@ const removalCheck = 100 * time.Millisecond
 func (a *app) memberList() *cli.Command {
 	command := a.localCommand(&cli.Command{
 		Name: "list", Usage: "show who belongs to the cluster",
-		Description: `A voter has a part in every decision. A follower has the log and no vote: it gets one when
+		Description: `A voter takes part in every decision. A follower has the log and no vote: it gets one when
 the cluster has a use for it. A member that is joining or leaving is on its way. lockctl asks
 the node on this machine or, if there is none, a node that LOCKD_ADDR or your credentials name.
 
@@ -96,7 +96,7 @@ join. The machine first follows the others, and votes when there are 3 or 5 of t
 func (a *app) memberReplace() *cli.Command {
 	return a.localCommand(&cli.Command{
 		Name: "replace", Usage: "print the command with which a new machine joins in place of a member", ArgsUsage: "NAME",
-		Description: `Use it for a machine that is lost or is to go, and for one whose data directory is empty or
+		Description: `Use it for a machine that is lost or being retired, and for one whose data directory is empty or
 damaged. The member stays until the new machine has joined.
 
   sudo lockctl member replace n3`,
@@ -126,7 +126,7 @@ func (a *app) printInvitation(got *api.Invitation) error {
 func (a *app) memberRemove() *cli.Command {
 	return a.localCommand(&cli.Command{
 		Name: "remove", Usage: "remove members for good", ArgsUsage: "NAME...",
-		Description: `The cluster rests with 1, 3 or 5 voters. So remove two at a time, or put a new machine in
+		Description: `A cluster must have 1, 3 or 5 voters. So remove two at a time, or put a new machine in
 the place of one: "lockctl member replace". lockctl waits until the members have left.
 
   sudo lockctl member remove n4 n5`,

@@ -16,18 +16,18 @@ import (
 // These flags say when the job of a command is over, and how it is stopped.
 
 func waitAllFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "wait-all", Usage: "keep the next job waiting until all that CMD has started has exited"}
+	return &cli.BoolFlag{Name: "wait-all", Usage: "keep the next job waiting until every process that CMD started has exited"}
 }
 
 func signalFlag() cli.Flag {
 	return &cli.StringFlag{
-		Name: "signal", Aliases: []string{"s"}, Value: "TERM", Usage: "end CMD with `SIGNAL` before KILL",
+		Name: "signal", Aliases: []string{"s"}, Value: "TERM", Usage: "stop CMD with `SIGNAL` before KILL",
 	}
 }
 
 func killAfterFlag(defaultText string) cli.Flag {
 	return &cli.DurationFlag{Name: "kill-after", Aliases: []string{"k"}, DefaultText: defaultText,
-		Usage: "when lockctl ends CMD, send KILL `DURATION` after the first signal"}
+		Usage: "when lockctl stops CMD, send KILL `DURATION` after the first signal"}
 }
 
 func killModeFlag() cli.Flag {

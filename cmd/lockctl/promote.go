@@ -19,7 +19,7 @@ func (a *app) promoteCommand() *cli.Command {
 	return &cli.Command{
 		Name: "promote", Usage: "put a waiter ahead of the others in the queue", ArgsUsage: "NAME",
 		Description: `The request goes ahead of all ordinary ones, behind those that went first before it. No hold
-ends. "lockctl why" shows the numbers, and afterwards your reason. You need the rule break
+ends. "lockctl why" shows the numbers, and afterwards your reason. You need break permission
 for all names that the request waits for.
 
   lockctl promote prod/db --request 56 --reason "this fixes the outage"`,

@@ -20,8 +20,8 @@ user has kept, or what the run --run-id holds. If a reference cannot be released
 code is 1, and lockctl says what has happened to each. To release what a script has acquired,
 use "lockctl lock release".
 
-With --user it releases what another user has kept or held. The history names you. That is no
-loss, and the next holder hears of no failure.
+With --user it releases what another user has kept or held. The history names you. This does not
+count as a loss, and the next holder is not told of a failure.
 
   lockctl release prod
   lockctl release lab/pixel --user ci --reason "new cable"`,

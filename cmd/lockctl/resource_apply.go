@@ -15,7 +15,7 @@ import (
 
 func (a *app) resourceApply() *cli.Command {
 	return &cli.Command{
-		Name: "apply", Usage: "make the resources what a YAML or CSV file says", ArgsUsage: "FILE",
+		Name: "apply", Usage: "make the resources match a YAML or CSV file", ArgsUsage: "FILE",
 		Description: `A CSV file has a column ref or name, and one for each label. A YAML file lists such entries, or
 maps each reference to its labels. The extension tells the format. Each resource gets exactly
 the labels of the file, and keeps its --expect, its last success and its failures.

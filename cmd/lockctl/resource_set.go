@@ -21,8 +21,8 @@ import (
 func (a *app) resourceSet() *cli.Command {
 	return &cli.Command{
 		Name: "set", Usage: "add a resource, or change its labels", ArgsUsage: "REF [LABEL=VALUE...]",
-		Description: `Other labels stay, and LABEL= removes one. You need the rule break. All who may read REF see
-the labels, so they are no place for secrets.
+		Description: `Other labels stay, and LABEL= removes one. You need break permission. Anyone who may read REF sees
+the labels, so do not put secrets in them.
 
   lockctl resource set lab/pixel os=android serial=ZX1 ports=usb,hdmi
   lockctl resource set jobs/backup --expect 26h`,
@@ -110,7 +110,7 @@ func (a *app) removeResources(ctx context.Context, r *request) error {
 	wanted := make(map[string]api.Labels)
 	for _, ref := range locks.Distinct(r.args) {
 		if _, found := stored[ref]; !found {
-			return exit.With(exit.Refused, fmt.Errorf("%s is no resource; nothing was removed", render.Name(ref)))
+			return exit.With(exit.Refused, fmt.Errorf("%s is not a resource; nothing was removed", render.Name(ref)))
 		}
 		wanted[ref] = nil
 	}

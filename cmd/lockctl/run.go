@@ -50,12 +50,12 @@ out of service.
 
 If CMD fails, "lockctl history" and the next holder are told: its CMD finds the text in
 LOCKD_PREVIOUS_FAILURE. With --keep-on-failure the lock stays held instead, until a retry
-with the same --run-id succeeds, a person releases it, or the time is over.
+with the same --run-id succeeds, a person releases it, or it expires.
 
 CMD succeeds if it exits with 0 and was not cancelled. With --until-success, only a success
 blocks the name for --min-hold, so CMD must be safe to repeat.
 
-If the lock is lost, CMD and all that it has started, on Linux even daemons, get TERM and then
+If the lock is lost, CMD and everything it started, on Linux even daemons, get TERM and then
 KILL, and lockctl exits with 79. If the lease cannot be renewed, they have ended before another
 run can get the lock, even if lockctl itself is stopped or killed. If somebody breaks the
 lock, the next run gets it at once, while CMD is still ending: only the token protects you
@@ -74,7 +74,7 @@ If a REF looks like a program, or like the rest of a --reason without quotes, lo
 stderr what it locks. At a terminal it asks first.
 
 Ctrl-Z stops CMD and lockctl, which then does not renew its lease: if you continue it after
---ttl, CMD is ended. Give an interactive program a --ttl as long as you may be away.
+--ttl, CMD is stopped. Give an interactive program a --ttl as long as you may be away.
 
   lockctl run prod/db -- ./migrate.sh
   lockctl run -n --reason nightly jobs/backup -- backup --full || exit
@@ -99,8 +99,8 @@ func (a *app) runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "inside", Usage: "run CMD under the lock of an outer \"lockctl run\", if that has what CMD needs"},
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait if the lock is occupied"},
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: exit.Occupied, Usage: "exit with `N` if the lock is occupied, or --latest gives up; an outdated build, or a job that an operator takes out of the queue, never exits with 0"},
-			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs", Usage: "end CMD after `DURATION`, and exit with 124"},
-			&cli.BoolFlag{Name: "with-parent", Usage: "end CMD when the process that started lockctl ends, such as the shell of a CI job, or sshd"},
+			&cli.DurationFlag{Name: "max-hold", DefaultText: "as long as CMD runs", Usage: "stop CMD after `DURATION`, and exit with 124"},
+			&cli.BoolFlag{Name: "with-parent", Usage: "stop CMD when the process that started lockctl exits, such as the shell of a CI job, or sshd"},
 			&cli.StringFlag{Name: "on-lost", Value: "stop", Usage: "`WHAT` happens to CMD when the lock is lost: stop or continue"},
 			waitAllFlag(), signalFlag(), killAfterFlag("3.75s, a quarter of --ttl; at most 5s"), killModeFlag(),
 			&cli.StringFlag{Name: "status-file", Usage: "write what happens to `FILE`, as JSON"},

@@ -18,7 +18,7 @@ func (a *app) runsShow() *cli.Command {
 	return &cli.Command{
 		Name: "show", Usage: "show what a run holds and waits for", ArgsUsage: "RUN",
 		Description:  `  lockctl runs show "$BUILD_ID"`,
-		Flags:        []cli.Flag{staleFlag(), &cli.StringFlag{Name: "user", DefaultText: "yours", Usage: "the run is one of the user `NAME`"}},
+		Flags:        []cli.Flag{staleFlag(), &cli.StringFlag{Name: "user", DefaultText: "yours", Usage: "the run belongs to user `NAME`"}},
 		BashComplete: a.complete(completeRuns),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			options := readOptions(r.Context)
@@ -42,7 +42,7 @@ func (a *app) runsShow() *cli.Command {
 
 func (a *app) runsRelease() *cli.Command {
 	return &cli.Command{
-		Name: "release", Usage: "release all that a run of yours holds, and end its waiting", ArgsUsage: "RUN",
+		Name: "release", Usage: "release everything that one of your runs holds, and cancel its requests", ArgsUsage: "RUN",
 		Description: `It records neither a success nor a failure.
 
   lockctl runs release "$BUILD_ID"`,

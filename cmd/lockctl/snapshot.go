@@ -28,7 +28,7 @@ import (
 func (a *app) snapshotSave() *cli.Command {
 	return &cli.Command{
 		Name: "save", Usage: "write a backup of all locks and users", ArgsUsage: "FILE",
-		Description: `The backup has all that was acknowledged before. It replaces FILE only when it is whole and on
+		Description: `The backup contains every acknowledged change. It replaces FILE only when it is complete and on
 disk. "lockd init --from FILE" restores it.
 
   sudo lockctl snapshot save /var/backups/lockd.backup`,
@@ -119,7 +119,7 @@ func (a *app) thawCommand() *cli.Command {
 	return &cli.Command{
 		Name: "thaw", Usage: "let a restored cluster grant locks again",
 		Description: `It shows what is held and what to make sure of, and asks if there is a terminal. Then it ends
-the sessions from before. Grants begin when the longest of their TTLs is over. Freezes stay:
+the sessions from before. Grants begin when the longest of their TTLs has expired. Freezes stay:
 "lockctl unfreeze" removes those.
 
   sudo lockctl thaw`,

@@ -36,7 +36,7 @@ const (
 func (a *app) topCommand() *cli.Command {
 	return &cli.Command{
 		Name: "top", Usage: "show the contended locks, the longest wait, rates and nodes, live", ArgsUsage: "[TEXT]",
-		Description: `Choose a lock with the arrow keys, or j and k. Enter shows "why" for it, and q ends. With TEXT it
+		Description: `Choose a lock with the arrow keys, or j and k. Enter shows "why" for it, and q quits. With TEXT it
 shows only locks that have it in their name, run, user, host or reason. Without a terminal it
 prints once.
 

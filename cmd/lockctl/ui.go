@@ -26,7 +26,7 @@ browser, and could use it first: on a shared machine, use --print.
 				return err
 			}
 			if !strings.HasPrefix(link.URL, "http://") && !strings.HasPrefix(link.URL, "https://") {
-				return fmt.Errorf("the node's link %q is no web address; correct its --advertise", link.URL)
+				return fmt.Errorf("the node's link %q is not a web address; correct its --advertise", link.URL)
 			}
 			if browser := a.browser(); browser != "" && !r.Bool("print") {
 				if err := exec.Command(browser, link.URL).Start(); err != nil {

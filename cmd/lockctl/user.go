@@ -46,7 +46,7 @@ func (a *app) userAdd() *cli.Command {
 	return &cli.Command{
 		Name: "add", Usage: "add a user and write the credentials file", ArgsUsage: "NAME",
 		Description: `A rule is admin, or one of read, lock and break with a pattern: prod (it and all below it),
-prod/* (all below it), key:deploy, key:deploy* or * (everything). The file has all that a
+prod/* (all below it), key:deploy, key:deploy* or * (everything). The file contains everything a
 client needs: put its name or its content into LOCKD_CREDENTIALS. A repeat with the same
 rules and the same file changes nothing, and succeeds.
 
@@ -80,7 +80,7 @@ cluster key is being rotated.
 
   sudo lockctl user rotate ci --file new.lockd`,
 		Flags: []cli.Flag{
-			fileFlag(), &cli.BoolFlag{Name: "now", Usage: "end all earlier tokens at once, also the one in use"},
+			fileFlag(), &cli.BoolFlag{Name: "now", Usage: "revoke all earlier tokens at once, including the one in use"},
 			&cli.BoolFlag{Name: "force", Usage: "revoke the former token although clients may still use it"},
 		},
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
@@ -139,7 +139,7 @@ func (a *app) printCredentials(ctx context.Context, r *request, issue func() (*a
 		return err
 	}
 	if err := (client.Config{Addrs: credentials.Addresses, Credentials: "these"}).Validate(); err != nil {
-		a.out.Say("%v. Clients will need LOCKD_ADDR beside these credentials, unless the nodes get an --advertise with https", err)
+		a.out.Say("%v. Clients will need LOCKD_ADDR as well as these credentials, unless the nodes get an --advertise with https", err)
 	}
 	if credentials.CA == "" { // the nodes have certificates of another authority, which this call may know
 		credentials.CA = certificatesIn(cmp.Or(r.String("cacert"), a.env.Get("LOCKD_CACERT")))
@@ -218,7 +218,7 @@ can release it.
 func (a *app) userRemove() *cli.Command {
 	return &cli.Command{
 		Name: "remove", Usage: "remove a user", ArgsUsage: "NAME",
-		Description: `The user's tokens end at once, so that the sessions expire. Holds without a session stay until
+		Description: `The user's tokens are revoked at once, so the sessions expire. Holds without a session stay until
 you break them. A user who is added again under this name is a new one.
 
   sudo lockctl user remove ci`,
@@ -337,7 +337,7 @@ func (a *app) showWhatCloses(ctx context.Context, r *request) error {
 	}
 	show(render.HoldsTable(names...), "holds or requests belong to nobody", ". Requests will end. Holds will end with their sessions, or stay until you break them")
 	show(sessionsTable(sessions), "sessions belong to nobody", " and will expire")
-	show(usersTable(users.Users...), "users will have access, beside root on the Unix socket of a node", "")
+	show(usersTable(users.Users...), "users will have access, besides root on the Unix socket of a node", "")
 	if more != "" {
 		a.out.Say("there may be more: lockctl has looked at the first %d of each", maxLines)
 	}

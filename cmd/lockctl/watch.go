@@ -29,7 +29,7 @@ With -o json each event is one line; its id can be given to --after.
 
   lockctl watch prod/
   lockctl watch --kind expired,broken -o json | jq -r .run_id
-  lockctl watch jobs/backup --kind released --count 1 && echo "it is over"`,
+  lockctl watch jobs/backup --kind released --count 1 && echo "it has finished"`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "kind", Usage: "show only these `KINDS`, separated by commas: " + render.Joined(api.EventKinds, ", ")},
 			&cli.StringFlag{Name: "after", Usage: "start after the event `ID`"},

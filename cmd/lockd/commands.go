@@ -88,7 +88,7 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *enroll.Dir) error) *cli.Command {
 	loader := &config.Loader{Installation: p.installation, Setup: true}
 	command.Flags = config.WithBooleanWords(append(command.Flags, &cli.BoolFlag{
-		Name: "force", Usage: "go on although a node calls this machine, or answers with another cluster key",
+		Name: "force", Usage: "continue even if a node calls this machine, or answers with another cluster key",
 	}))
 	command.Flags, command.OnUsageError = append(loader.Flags(), command.Flags...), onUsageError
 	command.Action = func(c *cli.Context) error {
@@ -107,7 +107,7 @@ func (p *program) setupCommand(command *cli.Command, write func(*cli.Context, *e
 
 func (p *program) initCommand() *cli.Command {
 	return p.setupCommand(&cli.Command{
-		Name: "init", Usage: "found a cluster with this node and print how others join it",
+		Name: "init", Usage: "create a cluster with this node and print how others join it",
 		Flags: withTokenFlags(&cli.StringFlag{Name: "from", Usage: "begin with the backup in `FILE`"}),
 	}, func(c *cli.Context, dir *enroll.Dir) error {
 		if c.IsSet("from") {
@@ -120,7 +120,7 @@ func (p *program) initCommand() *cli.Command {
 func (p *program) recoverCommand() *cli.Command {
 	return p.setupCommand(&cli.Command{
 		Name:  "recover",
-		Usage: "go on with this stopped node alone, after most members have lost their data or hit a bug",
+		Usage: "continue with this stopped node alone, after most members have lost their data or hit a bug",
 		Flags: withTokenFlags(
 			&cli.BoolFlag{Name: "apply", Usage: "carry the plan out"},
 			&cli.Uint64Flag{
@@ -164,7 +164,7 @@ func (p *program) restartCommand() *cli.Command {
 	loader := &config.Loader{Installation: p.installation}
 	return &cli.Command{
 		Name: "restart",
-		Usage: "restart the running node once the others can go on without it; " +
+		Usage: "restart the running node once the others can continue without it; " +
 			"exit code 75 if they cannot within a minute, or up to four on slow disks",
 		Flags: loader.Flags(), OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {

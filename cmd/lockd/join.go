@@ -115,7 +115,7 @@ func (p *program) joinAsService(ctx context.Context, n *node, newcomer *enroll.N
 		}
 		return fmt.Errorf("%w. For the node's log, run 'journalctl -u lockd'", explainNotAdded(ctx, newcomer, err))
 	case errors.Is(err, context.Canceled):
-		return errors.New("interrupted, and the service goes on trying to join: run the same line again to see " +
+		return errors.New("interrupted, and the service keeps trying to join: run the same line again to see " +
 			"whether it has, or stop it with 'systemctl disable --now lockd'")
 	}
 	return err

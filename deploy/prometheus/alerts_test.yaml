@@ -99,7 +99,7 @@ tests:
       - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 90m
         exp_samples: [{labels: '{alertname="LockdTaskFails"}', value: 1}]
-  - name: A reinstalled machine has founded a second cluster
+  - name: A reinstalled machine has created a second cluster
     interval: 1m
     input_series:
       - {series: 'lockd_other_cluster_callers{job="lockd",instance="n1"}', values: '0x5 1x90'}

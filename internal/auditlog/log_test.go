@@ -140,7 +140,7 @@ func TestVerifyFindsEachKindOfEdit(t *testing.T) {
 		"1 2 3 | 1 2x 3 | 1 2 3": "b:2: a line was changed: this one differs from a:2",
 		"1 3":                    "a:2: lines are missing before this one: changes 2 to 2",
 		"1 2 2x 3 | 1 2 3":       "a:3: a line was added or moved: change 2 follows change 2",
-		"1 ? 2 | 1 2":            "a:2: this line was added or changed: it is no record",
+		"1 ? 2 | 1 2":            "a:2: this line was added or changed: it is not a record",
 		"1 2 3 | 1 2":            "b: changes 3 to 3 are missing at its end, or were added to another file",
 		"1 2 3 |":                "b: changes 1 to 3 are missing at its end, or were added to another file",
 		"2 3 | 1 2 3":            "a: changes 1 to 1 are missing at its beginning",

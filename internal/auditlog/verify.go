@@ -64,7 +64,7 @@ func (c *cursor) next(report *Report) {
 			note(&report.Ends, "%s:%d: the file stops in the middle of this line", c.name, c.line)
 			continue
 		case from == 0:
-			note(&report.Faults, "%s:%d: this line was added or changed: it is no record", c.name, c.line)
+			note(&report.Faults, "%s:%d: this line was added or changed: it is not a record", c.name, c.line)
 			continue
 		case from <= c.last:
 			note(&report.Faults, "%s:%d: a line was added or moved: change %d follows change %d", c.name, c.line, from, c.last)

@@ -32,7 +32,7 @@ func ReadFile(path string) (*Keys, error) {
 		return nil, err
 	}
 	if len(text) > maxFileBytes {
-		return nil, fmt.Errorf("%s has more than %d bytes, so it is no key file", path, maxFileBytes)
+		return nil, fmt.Errorf("%s has more than %d bytes, so it is not a key file", path, maxFileBytes)
 	}
 	keys, err := parseSaved(text)
 	if err != nil {

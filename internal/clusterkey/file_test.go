@@ -73,7 +73,7 @@ func TestABrokenFileIsNamed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cluster.key")
 	for text, part := range map[string]string{
 		"nonsense":                           path + ": line 1: not a cluster key",
-		string(make([]byte, maxFileBytes+1)): "no key file",
+		string(make([]byte, maxFileBytes+1)): "not a key file",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

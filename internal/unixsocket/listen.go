@@ -68,7 +68,7 @@ func removeStale(path string) error {
 	case err != nil:
 		return err
 	case file.Mode()&fs.ModeSocket == 0:
-		return fmt.Errorf("%s is no socket: remove it, or choose another path", path)
+		return fmt.Errorf("%s is not a socket: remove it, or choose another path", path)
 	}
 	return os.Remove(path)
 }

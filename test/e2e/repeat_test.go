@@ -70,7 +70,7 @@ func TestInitAndJoinCanBeRepeated(t *testing.T) {
 	ctl := newTool(t, o.c)
 	ctl.run(0, "member", "remove", "n2", "n3", "--socket", n1.Socket())
 	o.await("n2 and n3 have ended", func() bool { return !n2.Running() && !n3.Running() })
-	beside(t, n2, 1, "no member any more", o.commands[n2]...)
+	beside(t, n2, 1, "no longer a member", o.commands[n2]...)
 	beside(t, n2, 0, "Moved", "set-aside")
 	line, _ := ctl.run(0, "member", "invite", "n2", "--socket", n1.Socket())
 	o.commands[n2] = strings.Fields(line)[2:]

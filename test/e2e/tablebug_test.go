@@ -67,7 +67,7 @@ func sendPoison(k *caller) {
 func plannedFlags(t *testing.T, n *real.Node, words string) []string {
 	t.Helper()
 	endsWith(t, n, 0, words, "recover")
-	return printed(t, n, `To go on, add (.*)\.\n`)
+	return printed(t, n, `To continue, add (.*)\.\n`)
 }
 
 func wantHolder(t *testing.T, k *caller, key string, token uint64) {

@@ -192,7 +192,7 @@ func thawInterrupted(s *scene) {
 	s.lockctl(s.n1, 2, "restored and not yet thawed", "check")
 	s.interrupt(s.n1, "POST /v1/thaw", binaries.Lockctl(), "thaw")
 	s.lockctl(s.n1, 0, "", "thaw")
-	s.lockctl(s.n1, 0, "grants begin when the longest TTL is over", "status")
+	s.lockctl(s.n1, 0, "grants begin when the longest TTL has expired", "status")
 	s.lockctl(s.n1, 0, "", "thaw", "--now")
 }
 

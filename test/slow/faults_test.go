@@ -187,7 +187,7 @@ func stallLeader(r *trial) {
 	r.note("/readyz fails %s later", seconds(r.await(patience, "/readyz fails",
 		func() bool { return !leader.Ready() })))
 	r.wait(length())
-	r.expect(!leader.Ready(), "%s is ready while its disk stands still", leader.Name)
+	r.expect(!leader.Ready(), "%s is ready while its disk has stalled", leader.Name)
 	r.expectAllRun()
 	thaw()
 	r.await(patience, "the old leader is ready again", r.allReady)

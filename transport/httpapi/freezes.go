@@ -51,7 +51,7 @@ func (r *request) freezeID(id string) string {
 func listFreezes(r *request) operation.Operation {
 	q := readmodel.Query{Op: readmodel.OpFreezes, After: asInJSON(r.params.Get("after")), Limit: r.pageSize()}
 	if _, _, ok := readmodel.ParseFreezeCursor(q.After); !ok {
-		r.refuseField("after", "is not a place in this list; send next of the page before")
+		r.refuseField("after", "is not a valid cursor; use next from the previous page")
 	}
 	if r.params.Has("ref") {
 		q.Text = r.ref("ref", r.params.Get("ref")).Text

@@ -152,7 +152,7 @@ func (r *request) afterNumber() uint64 {
 	after := r.params.Get("after")
 	number, err := strconv.ParseUint(after, 10, 64)
 	if after != "" && err != nil {
-		r.refuseField("after", "is not a place in this list; send next of the page before")
+		r.refuseField("after", "is not a valid cursor; use next from the previous page")
 	}
 	return number
 }

@@ -63,7 +63,7 @@ func (r *request) newMember() string {
 	r.read(&b)
 	id, err := memberid.New(memberid.Display(b.Name), rand.Reader)
 	if err != nil {
-		r.refuseField("name", "is no name: "+err.Error())
+		r.refuseField("name", "is not a valid name: "+err.Error())
 	}
 	return id
 }

@@ -33,7 +33,7 @@ func newMetrics(registry *prometheus.Registry) (*metrics, error) {
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "lockd_http_requests_total",
 			Help: "Requests answered, by route and status. The status is none if the client left first. " +
-				"Worry if 429 or 5xx go on.",
+				"Worry if 429 or 5xx persist.",
 		}, []string{"route", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "lockd_http_request_seconds",

@@ -58,7 +58,7 @@ func Waiting(name string, reason func() string, next http.Handler) http.Handler 
 			w.Header().Set("Content-Type", api.ContentProblem)
 			w.Header().Set("Retry-After", strconv.Itoa(int(operation.RetryAfter.Seconds())))
 			w.WriteHeader(http.StatusServiceUnavailable)
-			body = api.NewProblem(api.CodeNoLeader, "this node is no member of a cluster yet: "+waits)
+			body = api.NewProblem(api.CodeNoLeader, "this node is not a member of a cluster yet: "+waits)
 		}
 		_, _ = w.Write(append(operation.Marshal(body), '\n'))
 	})

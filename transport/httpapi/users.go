@@ -95,7 +95,7 @@ func (r *request) rules(texts []string) (rules access.Rules) {
 	for i, text := range texts {
 		rule, err := access.ParseRule(text)
 		if err != nil {
-			r.refuseField(fmt.Sprintf("allow[%d]", i), "is no rule; "+err.Error())
+			r.refuseField(fmt.Sprintf("allow[%d]", i), "is not a valid rule; "+err.Error())
 		}
 		if !slices.Contains(rules, rule) {
 			rules = append(rules, rule)

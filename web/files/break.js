@@ -16,8 +16,8 @@ export async function askToBreak(name, hold, state, below, reason) {
     facts: h("dl", {}, holdInBrief(hold),
       hold.last_heard_ms !== undefined && fact("Last heard", `${duration(hold.last_heard_ms)} ago`),
       fact("Its owner", hold.session
-        ? "is told within a keepalive. lockctl run then stops its command. Until then the work goes on."
-        : "is not told, because the hold has no session. If it still works, it goes on."),
+        ? "is told within a keepalive. lockctl run then stops its command. Until then the work continues."
+        : "is not told, because the hold has no session. If it is still running, it continues."),
       fact("Next", next(hold, state, below), (hold.mode === "exclusive" || hold.limit) && delay(session)),
       fact("Token", `${hold.token}. A later holder has another one and is not touched.`)),
     fields: reasonField("Your reason, for the history of the lock", true, reason),
@@ -94,7 +94,7 @@ export const holdInBrief = (hold) => [
 function next(hold, state, below) {
   const first = state.waiters.find((wait) => wait.position === 1) ?? state.waiting_above?.[0];
   const waiting = state.waiter_count + (hold.scope === "tree" ? below.reduce((sum, other) => sum + other.waiter_count, 0) : 0);
-  if (!first) return waiting ? `At least ${count(waiting, "request")} may go on.` : "No request waits for it.";
+  if (!first) return waiting ? `At least ${count(waiting, "request")} may continue.` : "No request waits for it.";
   const hasOthers = !state.key && first.blocked_by.some((run) => run !== hold.run_id);
   return [holder(first), hasOthers ? ", which also waits for others." : "."];
 }

@@ -19,7 +19,7 @@ export async function graph(state, consistency) {
   const isLine = !isCycle && levels.every((level) => level.length === 1) && runs.every((run) => run.isHere);
   if (isLine || runs.every((run) => run.blockers.length === 0)) return false;
   return [h("h3", {}, "Who waits for whom"), draw(levels.map((level) => narrowed(level, runs))),
-    isCycle && h("p", { class: "bad" }, "These runs wait for each other until the first wait is over."),
+    isCycle && h("p", { class: "bad" }, "These runs wait for each other until the first wait times out."),
     isCut && sub("Only the first runs are drawn.")];
 }
 

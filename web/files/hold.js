@@ -78,10 +78,10 @@ function askForHold(status, access, { title, confirm, facts, names, nameField, i
   ask({
     title, confirm,
     facts: [h("p", {}, facts,
-      " Present holders finish first: the request waits for them for up to an hour, also if you ",
+      " Present holders finish first: the request waits for them for up to an hour, even if you ",
       "close this page."),
     isUrgent && h("p", { class: "warn" }, "This is a lock, and no freeze. ", hasLevel4(status)
-      ? ["A freeze stands at once, and needs the rule ", h("code", {}, "break"), "."] : needsLevel4(status))],
+      ? ["A freeze takes effect at once, and needs the rule ", h("code", {}, "break"), "."] : needsLevel4(status))],
     fields: [
       nameField, reasonField("Your reason, for those who want the lock", isNamed, reason),
       hasLevel2(status) ? choiceField("end", "It ends by itself after", ends.filter(([span]) => span || isUrgent), end)
@@ -134,7 +134,7 @@ export function askToExtend({ ref }, hold) {
 export function askToWithdraw({ ref }, { run_id }, status) {
   ask({
     title: ["Stop waiting for ", path(ref), "?"],
-    facts: h("p", {}, "The requests that wait behind yours go on."),
+    facts: h("p", {}, "The requests that wait behind yours move up."),
     confirm: "Stop waiting", gone: "This request was granted or has left the queue meanwhile.",
     async act() {
       // Without withdraw, the release also ends a hold that was granted meanwhile.

@@ -146,7 +146,7 @@ function notices(isUnreachable) {
     status.leader && !quorum(status).canCommit && [h("b", {}, "Commands wait."),
       " Too few nodes can acknowledge them. ", h("code", {}, "lockctl status"), " says why."],
     status.frozen && [h("b", {}, "The cluster is restored and not yet thawed."), " It grants no locks. ",
-      status.thawing ? "Grants begin when the longest TTL is over." : [h("code", {}, "lockctl thaw"), " says what to do."]],
+      status.thawing ? "Grants begin when the longest TTL has expired." : [h("code", {}, "lockctl thaw"), " says what to do."]],
     status.members.some((member) => member.table === "differs") &&
       [h("b", {}, "The lock tables of the nodes differ. "), h("code", {}, "lockctl status"), " says what to do."],
   ];

@@ -39,7 +39,7 @@ function outcome({ kind, ended_at, end, verdict, failure, by }) {
   const ending = kind === "wait" ? "left the queue without a grant" : (how[end] ?? end);
   return joined(verdict === "success" && "succeeded",
     (failure || verdict === "failure") && h("b", { class: "bad" }, "failed", failure && [": ", text(failure)]),
-    ended_at ? ending && [ending, by && brokenBy(by)] : "goes on");
+    ended_at ? ending && [ending, by && brokenBy(by)] : "ongoing");
 }
 
 const facts = (span) => [

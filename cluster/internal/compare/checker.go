@@ -162,7 +162,7 @@ func (c *Checker) serveHash(_ context.Context, payload []byte) []byte {
 // exitDiverged has the process exit, and keeps the node from starting again.
 func (c *Checker) exitDiverged(index uint64, majority []raft.ServerID) {
 	reason := fmt.Sprintf("after log entry %d it differs from the tables of %s, which are equal. "+
-		"The others go on without this node. Run `lockctl member replace %s` on one of them. "+
+		"The others continue without this node. Run `lockctl member replace %s` on one of them. "+
 		"On this machine, run `lockd set-aside` for %s, and then the line that the first command prints",
 		index, namesOf(majority), memberid.Display(string(c.env.ID)), c.dataDir)
 	if err := c.replica.Store(wrongKey, []byte(reason)); err != nil {

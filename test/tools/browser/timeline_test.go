@@ -143,7 +143,7 @@ func TestASpanIsChosenByKeyboardAndByTouch(t *testing.T) {
 	const failed = "^Job on prod/api .* ci on runner-3 Reason <b>v2</b> .* waited 60 min · held 2 h .* migration broke"
 	for _, step := range [][2]string{
 		{kb.Home, "Reason v1 .* succeeded"}, {kb.ArrowDown, "^Job on prod/db .* shared .* read-2"},
-		{kb.ArrowUp + kb.Home + kb.ArrowRight, failed}, {kb.End, "^Freeze on prod and all below .* INC-7 .* goes on"},
+		{kb.ArrowUp + kb.Home + kb.ArrowRight, failed}, {kb.End, "^Freeze on prod and all below .* INC-7 .* ongoing"},
 		{kb.ArrowLeft, "^Wait .* v4 .* waited 4 h Result left the queue"}, {kb.Escape, "^$"},
 	} {
 		b.press(step[0])

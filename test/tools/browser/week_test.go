@@ -115,5 +115,5 @@ func TestABusyWeekShowsWhichDevicesAreShort(t *testing.T) {
 	n.start("lab", "second", `,"where":["os=watchos"]`)
 	b.focusLane("lab")
 	b.press(kb.End)
-	b.sees("#span", "^Wait on lab .* goes on Run second")
+	b.sees("#span", "^Wait on lab .* ongoing Run second")
 }

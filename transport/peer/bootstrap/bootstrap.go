@@ -87,5 +87,5 @@ func round(ctx context.Context, greeter Greeter, list []Member, self string) (de
 	case list[0].Name == self:
 		return &Decision{ClusterID: clusterid.New(), Founds: true}, ""
 	}
-	return nil, list[0].Name + ", which founds the cluster"
+	return nil, list[0].Name + ", which creates the cluster"
 }

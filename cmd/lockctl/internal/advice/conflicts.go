@@ -137,7 +137,7 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 	}
 	switch {
 	case !slices.Contains(p.Refs, state.Ref):
-		return "a run releases all that you name or nothing, so " + run + " still has it"
+		return "a run releases everything that you name or nothing, so " + run + " still has it"
 	case err != nil:
 		return "run " + run + " does not hold it"
 	case slices.ContainsFunc(state.Holders, func(h api.Hold) bool { return h.RunID == run }) && give.Token != 0:
@@ -146,10 +146,10 @@ func whyKept(ctx context.Context, cluster *client.Client, run string, give api.L
 		return render.Conflict("it", state.Holders)
 	case len(state.Holders) > 0 && state.Holders[0].Session == "" && isOfAnotherUser(ctx, cluster, state.Holders[0]):
 		h := state.Holders[0]
-		return fmt.Sprintf("run %s is that of the user %s. With the rule break, this releases it: %s",
+		return fmt.Sprintf("run %s belongs to user %s. With break permission, this releases it: %s",
 			h.RunID, cmp.Or(h.User, api.UserNobody), LiftCommand(locks.Reference, state.Ref, h))
 	case len(state.Holders) > 0 && state.Holders[0].RunID == run:
-		return fmt.Sprintf("run %s is that of the user %s, and only that user can release it; see \"lockctl break --help\"",
+		return fmt.Sprintf("run %s belongs to user %s, and only that user can release it; see \"lockctl break --help\"",
 			run, cmp.Or(state.Holders[0].User, api.UserNobody))
 	case len(state.Holders) > 0:
 		return fmt.Sprintf("it is held by run %s, not by %s: add --run-id, or see \"lockctl break --help\"",

@@ -61,7 +61,7 @@ func (a Access) SayRemedies(out *render.Printer, commandLine string, err error, 
 	switch {
 	case errors.As(err, new(x509.HostnameError)):
 		out.Say("the node's certificate does not name this address. Use one that it names, in LOCKD_ADDR; " +
-			"\"sudo lockctl check\" on a node says how to mend that for all clients")
+			"\"sudo lockctl check\" on a node says how to fix that for all clients")
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		out.Say("the node's certificate is from an authority that this client does not know. With tls-cert, give " +
 			"its authority in LOCKD_CACERT; after a new cluster key or a restore, get new credentials " +

@@ -69,7 +69,7 @@ func NotFrozen(err error, ref string) error {
 		return exit.Usagef("nothing is frozen: %s. Until then, this stops new work once it is granted:\n"+
 			"  lockctl hold %s --tree --first --wait 1h --reason WHY", tooOldForFreezes, render.Pasteable(ref))
 	case errors.Is(err, client.ErrOutcomeUnknown):
-		return fmt.Errorf("%w\nThe freeze may stand. This shows it: lockctl freezes %s", err, render.Pasteable(ref))
+		return fmt.Errorf("%w\nThe freeze may be in effect. This shows it: lockctl freezes %s", err, render.Pasteable(ref))
 	}
 	return err
 }
@@ -83,7 +83,7 @@ func NotUnfrozen(err error) error {
 	case ok && refused.Problem.Code == api.CodeSeveralFreezes:
 		freezes := refused.Problem.Freezes
 		return &explainedError{err,
-			fmt.Sprintf("%d freezes stand there, and none was removed. Choose one with --id, or add --all:%s",
+			fmt.Sprintf("%d freezes are in effect there, and none was removed. Choose one with --id, or add --all:%s",
 				len(freezes), freezeLines(freezes))}
 	}
 	return err
@@ -99,7 +99,7 @@ func freezeLines(freezes []api.Freeze) (text string) {
 
 // ButFrozen is for a person who has taken freezes for holds.
 func ButFrozen(freezes []api.Freeze) string {
-	return "It is frozen, which is no hold:" + freezeLines(freezes)
+	return "It is frozen, which is not a hold:" + freezeLines(freezes)
 }
 
 // holdLines is freezeLines for the first of count holds.

@@ -65,7 +65,7 @@ func (c NameCheck) Doubt(ctx context.Context, name string) string {
 		return starDoubt(name)
 	}
 	if meant := meantResource(name, resources); meant != "" && c.stopsWork() {
-		return render.Name(name) + " is no resource, so this takes none out of service." + didYouMean(meant)
+		return render.Name(name) + " is not a resource, so this takes none out of service." + didYouMean(meant)
 	}
 	if mayBeKnown {
 		return ""

@@ -135,7 +135,7 @@ func unquotedText(args []string, operands []operand, i int, takesNames bool) *mi
 	flag, end := "--"+first.flag.Names()[0], first.at+words
 	text := strings.Join(args[first.at-1:end], " ")
 	return &mistake{
-		why: fmt.Sprintf("without quotes, %s is only %s, and %s is no part of it",
+		why: fmt.Sprintf("without quotes, %s is only %s, and %s is not part of it",
 			flag, render.Pasteable(first.value), render.Pasteable(strings.Join(args[first.at:end], " "))),
 		meant:     slices.Concat(args[1:first.at-1], []string{text}, args[end:]),
 		otherwise: "put all names before " + flag,

@@ -39,10 +39,10 @@ func List() string {
   1      refused: not held, a deadlock, a lower limit; for "check" a warning
   64     wrong flags or arguments
   69     no node answers, or the cluster has no quorum, or is restored and not yet thawed
-  75     occupied or frozen, also after --wait; superseded; or taken out of the queue
+  75     occupied or frozen, even after --wait; superseded; or taken out of the queue
   77     access denied
   79     the lock was lost while CMD ran, or a fence has seen a higher token
-  124    --max-hold was over
+  124    --max-hold expired
   125    lockctl failed; for "run" also a refusal, since 1 may be CMD's
   126    CMD cannot be executed
   127    CMD was not found

@@ -44,7 +44,7 @@ func unansweredRemedy(m api.Member) string {
 }
 
 func stalledText(m api.Member) string {
-	return fmt.Sprintf("the disk of %s has stood still for %s", m.ID, render.Span(m.StalledMS))
+	return fmt.Sprintf("the disk of %s has been stalled for %s", m.ID, render.Span(m.StalledMS))
 }
 
 // freePercent rounds down. It is unknown for a node that does not report its disk.
@@ -157,7 +157,7 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 	}
 	if ready, voters := countVoters(s, api.Member.IsReady); 2*ready <= voters {
 		add(levelCritical, "stop no other node",
-			"commands wait: %d of %d voters can acknowledge them, which is no majority", ready, voters)
+			"commands wait: %d of %d voters can acknowledge them, which is not a majority", ready, voters)
 	}
 	if len(differ) > 0 {
 		add(levelCritical, "see the nodes' logs, then name the wrong one with `lockctl member replace NAME`",
@@ -173,7 +173,7 @@ func findProblems(s *api.Status, limits Thresholds) []Problem {
 		add(levelWarning, "until then you can go back to the old build", "the cluster is still at level %d: when all nodes are upgraded, run `lockctl upgrade finish`", s.Level)
 	}
 	if s.Thawing {
-		add(levelCritical, "grants begin when the longest TTL is over", "the cluster is still thawing")
+		add(levelCritical, "grants begin when the longest TTL has expired", "the cluster is still thawing")
 	} else if ThawObstacle(s) != nil {
 		add(levelCritical, "first decide which cluster to keep", "the cluster is restored and not yet thawed")
 	} else if s.Frozen {

@@ -53,7 +53,7 @@ func TestWeighFindsWhatIsWrongWithTheMembers(t *testing.T) {
 		{"slow disk", func(m *api.Member) { m.FsyncMS = 100.1 }, levelWarning,
 			"the disk of n2 is slow: an fsync takes 100ms"},
 		{"one very slow disk", func(m *api.Member) { m.FsyncMS = 4000 }, levelWarning, "an fsync takes 4s"},
-		{"stall", stall, levelWarning, "the disk of n2 has stood still for 12s"},
+		{"stall", stall, levelWarning, "the disk of n2 has been stalled for 12s"},
 		{"not ready", func(m *api.Member) { m.NotReady = "it has no leader" }, levelWarning,
 			"n2 cannot acknowledge the next log entry: it has no leader"},
 		{"long link", func(m *api.Member) { m.RoundTripMS = 180 }, levelWarning,
@@ -118,7 +118,7 @@ func TestAStalledNodeReportsTheLeaderOfTheOthers(t *testing.T) {
 		t.Errorf("the leader is %q in term %d", name, term)
 	}
 	s.Members[2].NotReady = "it has no leader"
-	if got := noLeader(s).Error(); hasQuorum(s) || !strings.Contains(got, "the disk of n1 has stood still for 12s") {
+	if got := noLeader(s).Error(); hasQuorum(s) || !strings.Contains(got, "the disk of n1 has been stalled for 12s") {
 		t.Errorf("a leader without a follower: quorum %v, %s", hasQuorum(s), got)
 	}
 }

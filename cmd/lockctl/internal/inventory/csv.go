@@ -76,7 +76,7 @@ func (p *parser) readTable(text string, h header) (entries []entry, err error) {
 	lines := strings.SplitAfterN(text, "\n", h.line)
 	for i, line := range lines[:h.line-1] {
 		if r := (row{text: line}); hasText(line) && !r.isCommented() && !strings.HasPrefix(line, "sep=") {
-			p.warn(i+1, "skipped %v, which stands above the headings", r)
+			p.warn(i+1, "skipped %v, which is above the headings", r)
 		}
 	}
 	if h.isCommented() && h.cell(0) != "#" {

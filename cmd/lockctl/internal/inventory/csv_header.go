@@ -76,7 +76,7 @@ func (p *parser) findHeader(text string) (header, error) {
 			return header{}, err
 		}
 	}
-	return header{}, fmt.Errorf("it is no CSV with a column ref or name; if line %d has the headings, add %s, "+
+	return header{}, fmt.Errorf("it is not a CSV with a column ref or name; if line %d has the headings, add %s, "+
 		"or else begin the file with a row such as name,os",
 		max(widest.line, 1), suggestColumns(likelyName(widest.cells), widest.cells))
 }

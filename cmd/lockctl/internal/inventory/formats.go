@@ -28,12 +28,12 @@ func (p *parser) entries(text string) ([]entry, error) {
 	case ".csv", ".tsv":
 		isYAML = isYAML && tableErr != nil && yamlStart().MatchString(text)
 		if isYAML {
-			p.warn(1, "read as YAML, because it is no table; rename the file to *.yaml")
+			p.warn(1, "read as YAML, because it is not a table; rename the file to *.yaml")
 		}
 	case ".yaml", ".yml", ".json":
 		isYAML = isYAML || tableErr != nil || yamlStart().MatchString(text)
 		if !isYAML {
-			p.warn(1, "read as CSV, because it is no YAML list or mapping; rename the file to *.csv")
+			p.warn(1, "read as CSV, because it is not a YAML list or mapping; rename the file to *.csv")
 		}
 	default:
 		if tableErr != nil && yamlStart().MatchString(text) {

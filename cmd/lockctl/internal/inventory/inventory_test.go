@@ -27,7 +27,7 @@ func TestAWrongFileIsRefusedWithItsLine(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                 "no resource",
 		"ref,n\nlab/a,1\nTotal,1\n":        `line 3: "Total" looks like a sum`,
-		"device,os\nlab/a,x\n":             "no CSV with a column ref or name",
+		"device,os\nlab/a,x\n":             "not a CSV with a column ref or name",
 		"ref,os\nlab/a,x\nb,1\n":           "line 3: no job could select",
 		"ref,os\nlab/a,x\nlab/a,y\n":       "line 3: lab/a has other labels in line 2",
 		"title\nref,os\nlab/a,x,y\n":       `line 3: "y" is in a column without a heading`,

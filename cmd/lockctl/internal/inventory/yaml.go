@@ -114,7 +114,7 @@ func (y *yamlReader) addAll(top *yaml.Node) error {
 		return y.addList(top.Content)
 	}
 	if !isMapping(top) && !isNull(top) {
-		return fmt.Errorf("line %d: it is no YAML list or mapping; %s, or name a table *.csv", top.Line, shapeAdvice)
+		return fmt.Errorf("line %d: it is not a YAML list or mapping; %s, or name a table *.csv", top.Line, shapeAdvice)
 	}
 	pairs, err := y.pairsOf(top)
 	for _, x := range pairs {

@@ -19,7 +19,7 @@ func decodeYAML(text string) (documents []*yaml.Node, err error) {
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
 			return documents, nil
 		} else if err != nil {
-			return nil, fmt.Errorf("it is no valid YAML: %w; %s", err, shapeAdvice)
+			return nil, fmt.Errorf("it is not valid YAML: %w; %s", err, shapeAdvice)
 		}
 		if top := document.Content[0]; !isNull(top) {
 			documents = append(documents, top)
@@ -81,7 +81,7 @@ func (m mappings) pairsOf(node *yaml.Node) ([]pair, error) {
 		x := pair{both[0].Line, strings.TrimSpace(resolved(both[0]).Value), both[1]}
 		switch {
 		case isCollection(both[0]):
-			return nil, fmt.Errorf("line %d: a key is no text; put quotes around brackets and braces", x.line)
+			return nil, fmt.Errorf("line %d: a key is not a string; put quotes around brackets and braces", x.line)
 		case lines[x.key] != 0:
 			return nil, fmt.Errorf("line %d: %q is already in line %d; write it once", x.line, x.key, lines[x.key])
 		case x.key != "<<":

@@ -160,7 +160,7 @@ func Reason(h api.Hold) string {
 // Conflict says who holds a name that was refused.
 func Conflict(name string, holders []api.Hold) string {
 	if len(holders) == 0 {
-		return name + " has a queue, and others stand in it before you"
+		return name + " has a queue, and others are ahead of you"
 	}
 	text := name + " is held by " + Hold(holders[0])
 	if holders[0].RunID == "" {

@@ -202,7 +202,7 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 	}
 	if survivors != "" {
 		x.status.lost(x.guard.Err())
-		x.Out.Say("the lock was lost: %v. lockctl cannot end these, and they go on without the lock: %s", x.guard.Err(), survivors)
+		x.Out.Say("the lock was lost: %v. lockctl cannot stop these, and they keep running without the lock: %s", x.guard.Err(), survivors)
 		return exit.Silent(exit.Lost)
 	}
 	outcome := process.Outcome()
@@ -213,7 +213,7 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 	case lockLost:
 		return x.lost(outcome.Killed)
 	case commandOverdue:
-		x.release(ctx, x.failure(exit.Lost, "was killed, because lockctl stood still"))
+		x.release(ctx, x.failure(exit.Lost, "was killed, because lockctl stalled"))
 		x.status.lost(errOverdue)
 		x.Out.Say("%s was ended by SIGKILL: %v", x.Command[0], errOverdue)
 		return exit.Silent(exit.Lost)

@@ -34,7 +34,7 @@ func (x *execution) enterOuterLock(ctx context.Context) error {
 	case covering != nil:
 		return covering[0].Refusal("To run " + x.Command[0] + " under that lock, add --inside")
 	}
-	return found[0].Refusal("Let the outer lockctl take all that the inner one needs")
+	return found[0].Refusal("Let the outer lockctl take everything that the inner one needs")
 }
 
 // runInside replaces lockctl with CMD, which gets the variables of the locks.

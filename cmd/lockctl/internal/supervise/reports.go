@@ -69,7 +69,7 @@ func (p *Process) Rest() string {
 // SayRestOfFailure names the Rest of a command that has failed. It is for a caller that does not stop them.
 func (p *Process) SayRestOfFailure() {
 	if code := p.Outcome().ExitCode(); code != 0 && p.rest != "" {
-		p.config.Say("%s exited with %d, and these still run: %s. The next job may start beside them. "+
+		p.config.Say("%s exited with %d, and these still run: %s. The next job may start while they run. "+
 			"To wait for them, add --wait-all", p.config.Args[0], code, p.rest)
 	}
 }

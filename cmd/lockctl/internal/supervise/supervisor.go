@@ -313,7 +313,7 @@ func (s *supervisor) killAgain() {
 	switch {
 	case s.killer.survivors == known:
 	case s.orders == nil:
-		say("lockctl: lockctl has exited, but these go on without the lock: %s\n", s.killer.survivors)
+		say("lockctl: lockctl has exited, but these keep running without the lock: %s\n", s.killer.survivors)
 	default:
 		s.report(reportSurvivors, s.killer.survivors)
 	}

@@ -239,7 +239,7 @@ func (e *Explanation) Steps() []Step {
 			all = append(all, Step{advice.ReleaseCommand(e.Kind, h.RunID, e.Name), "release it, as its user"})
 		}
 		if h.Kept && h.User != "" {
-			all = append(all, Step{advice.LiftCommand(e.Kind, e.Name, h), "release it, with the rule break"})
+			all = append(all, Step{advice.LiftCommand(e.Kind, e.Name, h), "release it, with break permission"})
 		}
 		if h.RunID != "" {
 			all = append(all, Step{advice.BreakCommand(e.Entry, h, "WHY"), "take it away from " + h.RunID + ", if that is dead"})

@@ -60,7 +60,7 @@ func (e *Explanation) Text(on render.Screen) string {
 	section("In the way elsewhere", e.elsewhereLines())
 	if len(e.Circle) > 0 {
 		circle := strings.Join(e.Circle, " -> ") +
-			" wait for each other: none goes on until somebody else releases a lock"
+			" wait for each other: none can continue until somebody else releases a lock"
 		section("Circle", append([]string{circle}, e.nestedLines()...))
 	}
 	longest := 0

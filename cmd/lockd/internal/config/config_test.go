@@ -90,7 +90,7 @@ func TestAWrongStartSaysWhatToDo(t *testing.T) {
 		{"key given twice", "name: a\nname: b\n", nil, nil, `"name" already defined`},
 		{"no mapping", "- name\n", nil, nil, "cannot"},
 		{"nested value", "name: {a: b}\n", nil, nil, "expected one value"},
-		{"bad value in the file", "timing-multiplier: fast\n", nil, nil, `"fast" is no value for --timing-multiplier`},
+		{"bad value in the file", "timing-multiplier: fast\n", nil, nil, `"fast" is not a valid value for --timing-multiplier`},
 		{"bad value in a variable", "", []string{"LOCKD_SNAPSHOT_INTERVAL=soon"}, nil, `LOCKD_SNAPSHOT_INTERVAL: "soon"`},
 		{"missing file", "", nil, []string{"--config", "/nonexistent/lockd.yaml"}, "no such file"},
 		{"half a TLS pair", "", nil, []string{"--tls-cert", "a.crt"}, "go together"},

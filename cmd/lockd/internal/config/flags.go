@@ -51,12 +51,12 @@ func (l *Loader) nodeFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "peer", Destination: &l.peers,
 			Usage: "where another member is now, as `NAME=HOST:PORT`, if all have moved at once; repeatable"},
 		&cli.StringFlag{Name: "initial-cluster", Destination: &l.initialCluster,
-			Usage: "found a cluster with the 1, 3 or 5 members of `LIST`, the same on each: " +
+			Usage: "create a cluster with the 1, 3 or 5 members of `LIST`, the same on each: " +
 				"n1=host:port,n2=host:port,n3=host:port (default: this node alone)"},
 		&cli.StringFlag{Name: "cluster-key", Destination: &c.ClusterKey,
 			Usage: "the `FILE` with the secret that all members share (default: cluster.key in --data-dir)"},
 		&cli.BoolFlag{Name: "insecure", Destination: &c.Client.Insecure, DisableDefaultText: true,
-			Usage: "speak plain HTTP beyond loopback, too, for a proxy that ends TLS"},
+			Usage: "speak plain HTTP beyond loopback, too, for a proxy that terminates TLS"},
 		&cli.StringFlag{Name: "tls-cert", Destination: &c.Client.TLSCert,
 			Usage: "certificate `FILE` (PEM) of the client port (default: none on loopback; " +
 				"beyond it, one of the cluster's own authority, which 'lockctl ca' prints)"},

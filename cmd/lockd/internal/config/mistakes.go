@@ -132,7 +132,7 @@ func (f *configFile) mistakeIn(line string) string {
 
 func quotingCause(value string) string {
 	if strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'") {
-		return "the quotes do not match, or a backslash stands between double quotes"
+		return "the quotes do not match, or there is a backslash between double quotes"
 	}
 	return "YAML misreads " + value + " without quotes"
 }

@@ -81,5 +81,5 @@ func (l *Loader) set(c *cli.Context, name, value string, from origin) error {
 			err = errors.New("write a whole number such as 10000")
 		}
 	}
-	return refuse(name, "%q is no value for --%s: %w", value, name, err)
+	return refuse(name, "%q is not a valid value for --%s: %w", value, name, err)
 }

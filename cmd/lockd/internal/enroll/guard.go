@@ -174,7 +174,7 @@ func (c census) needsMember() bool { return c.isMajority() && 2*len(c.running) <
 func (c census) advice() string {
 	if c.isMajority() {
 		return fmt.Sprintf("Keep these data: this node and %s are a majority of their cluster. If another machine has "+
-			"lost its data or has founded a second cluster, bring it back with 'lockctl member replace NAME' here",
+			"lost its data or has created a second cluster, bring it back with 'lockctl member replace NAME' here",
 			strings.Join(c.running, " and "))
 	}
 	return "See with 'lockctl status' and 'lockctl list' whether its cluster is in use. " +

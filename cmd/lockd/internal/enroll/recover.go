@@ -24,8 +24,8 @@ import (
 // ErrOnlyPlan says that Recover has found no obstacle and has changed nothing.
 var ErrOnlyPlan = errors.New("nothing was changed")
 
-const preferMajority = "If another member still has its data, start both instead: a majority loses nothing. " +
-	"Among fewer, recover the\none with the highest term, and then index.\n\n"
+const preferMajority = "If a majority of the members still have their data, start them instead: nothing is lost.\n" +
+	"Otherwise, recover the node with the highest term. On a tie, take the highest index.\n\n"
 
 // Recover makes this stopped member the first of a new cluster, which is restored from the member's own
 // data and not yet thawed. It prints the plan, and refuses if another member responds. Without
@@ -68,7 +68,7 @@ func (d *Dir) Recover(ctx context.Context, tokens TokenOptions, consent Consent)
 		}
 	}
 	if !consent.Apply {
-		fmt.Fprintf(d.stdout, "No other member answers. Nothing was changed. To go on, add %s.\n", consentFlags(tail))
+		fmt.Fprintf(d.stdout, "No other member answers. Nothing was changed. To continue, add %s.\n", consentFlags(tail))
 		return ErrOnlyPlan
 	}
 	if dropsTail && consent.DropFrom != tail.Index {

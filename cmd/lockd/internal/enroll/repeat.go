@@ -27,7 +27,7 @@ func (d *Dir) repeatInit(ctx context.Context, identity *datadir.Identity) error 
 	}
 	address, _ := netip.ParseAddrPort(m.Book.Address(identity.ID))
 	if identity.Founder && !identity.Closed && len(m.Others()) == 0 && address.Addr().IsLoopback() {
-		return fmt.Errorf("%s has the data of a local cluster that 'lockd init' has not founded, and that may need "+
+		return fmt.Errorf("%s has the data of a local cluster that 'lockd init' did not create, and that may need "+
 			"no tokens: start it with lockd alone, give another --data-dir, or run 'lockd set-aside' to begin anew",
 			d.config.DataDir)
 	}
@@ -142,7 +142,7 @@ func (d *Dir) askOthers(ctx context.Context, m *Member, contact string) (answers
 	for _, r := range replies {
 		switch {
 		case errors.Is(r.err, peer.ErrRemoved):
-			return 0, fmt.Errorf("this machine is no member any more: %w", r.err)
+			return 0, fmt.Errorf("this machine is no longer a member: %w", r.err)
 		case r.ClusterID == "" || r.ClusterID == self.Cluster || r.ID == self.ID:
 		case clusterid.Supersedes(r.ClusterID, self.Cluster):
 			cause := fmt.Sprintf("%s has gone on without this node, as cluster %s", memberid.Name(r.ID), r.ClusterID)

@@ -79,7 +79,7 @@ func (d *Dir) SetAside(ctx context.Context) error {
 		fmt.Fprintf(d.stdout, "WARNING: after the interruption, lockd cannot tell whether the other members need "+
 			"these data. If 'lockctl status' there shows no leader and you want to keep that cluster, %s\n", undo)
 	}
-	fmt.Fprintln(d.stdout, "This machine can now join or found a cluster. Delete that folder when you are sure.")
+	fmt.Fprintln(d.stdout, "This machine can now join or create a cluster. Delete that folder when you are sure.")
 	return nil
 }
 

@@ -189,7 +189,7 @@ func checkDispensable(s *api.Status) error {
 		case isWell(s, &m):
 			others++
 		case m.StalledMS > 0:
-			unwell = append(unwell, m.ID+" (its disk stands still)")
+			unwell = append(unwell, m.ID+" (its disk has stalled)")
 		default:
 			unwell = append(unwell, m.ID)
 		}

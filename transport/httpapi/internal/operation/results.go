@@ -170,7 +170,7 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 		return api.NewProblem(api.CodeTooManyResources, fmt.Sprintf(
 			"the cluster stores at most %d resources; nothing was changed, so remove some first", gate.MaxResources))
 	case gate.LabelsDoNotFit:
-		return problem.BadField("labels", fmt.Sprintf("do not fit beside the stored ones: they would be more than %d, "+
+		return problem.BadField("labels", fmt.Sprintf("do not fit with the stored ones: they would be more than %d, "+
 			"or two would be the same variable; nothing was changed, so remove some first", gate.MaxLabels))
 	case gate.SeveralFreezes:
 		return e.severalFreezes(r)
@@ -205,7 +205,7 @@ func (e *Executor) refused(op *Operation, r *gate.Result) *api.Problem {
 }
 
 func (e *Executor) severalFreezes(r *gate.Result) *api.Problem {
-	p := api.NewProblem(api.CodeSeveralFreezes, fmt.Sprintf("%d freezes stand on %s; nothing was changed, "+
+	p := api.NewProblem(api.CodeSeveralFreezes, fmt.Sprintf("%d freezes are in effect on %s; nothing was changed, "+
 		"so send the id of one, or all", len(r.Freezes), r.Freezes[0].Name.Text))
 	p.Freezes = readmodel.Freezes(r.Freezes, e.clock())
 	return p
@@ -287,7 +287,7 @@ func (e *Executor) occupied(op *Operation, r *gate.Result) *api.Problem {
 		p.Detail = fmt.Sprintf("%s is frozen: %s; try again later, or for a hotfix name it in through or also_through",
 			freeze.Name.Text, freeze.Reason)
 	case wasQueued:
-		p.Detail = "the wait is over and the request has left the queue; try again, with a longer wait"
+		p.Detail = "the wait timed out and the request has left the queue; try again, with a longer wait"
 	case r.Repeated:
 		p.Detail = "it was taken when this command was first sent; try again with a new seq"
 	default:
@@ -336,7 +336,7 @@ func notHeldFor(op *Operation, r *gate.Result) *api.Problem {
 
 func notHeld(kind gate.Kind, r *gate.Result) *api.Problem {
 	p := api.NewProblem(api.CodeNotHeld, "the run does not hold this, or not with this token; nothing was changed, "+
-		"so look who holds it before you go on")
+		"so check who holds it before you continue")
 	if r.Run == "" { // a break
 		p.Detail = "no hold has this token any more, or only its lock delay is left, which ends by itself; " +
 			"nothing was changed, so look who holds it now before you break that"

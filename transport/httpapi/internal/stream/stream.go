@@ -111,7 +111,7 @@ func (s *stream) run() {
 	defer s.backlog.Close()
 	defer context.AfterFunc(s.cutOff, func() { s.conn.CloseNow() })()
 	defer context.AfterFunc(s.config.Draining, func() {
-		s.close(websocket.StatusGoingAway, "the node is shutting down; go on at another node with the same seqs")
+		s.close(websocket.StatusGoingAway, "the node is shutting down; continue on another node with the same seqs")
 	})()
 	defer s.config.WatchCaller(s.client, func() {
 		s.close(websocket.StatusPolicyViolation,
