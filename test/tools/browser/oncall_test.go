@@ -76,7 +76,7 @@ func TestHoldATreeTakeAWaiterOutAndRelease(t *testing.T) {
 		b.press(ref + kb.Tab + "incident 7" + kb.Enter)
 	}
 	hold("staging")
-	b.sees("dialog", "anna has no rule")
+	b.sees("#action-error", "anna has no rule")
 	b.look("hold")
 	b.press(kb.Escape)
 	hold("prod")
