@@ -24,7 +24,8 @@ export async function losses() {
   if (!page) return h("div", { class: "empty" }, h("h2", {}, "This node does not know the locks yet"));
   const none = search ? ["No expiry or break matches “", path(search), "”"] : "No expiry or break is on record";
   return [
-    page.losses.length > 0 ? lossTable(page.losses) : h("div", { class: "empty" }, h("h2", {}, none), wildcardNote(search),
+    page.losses.length > 0 ? lossTable(page.losses) : h("div", { class: "empty" },
+      h("h2", {}, none), wildcardNote(search),
       h("p", {}, "This list has only the recent ones, of names that you may read. Jobs that failed are in the ",
         h("a", { href: linkToView("timeline") }, "timeline"), ".")),
     h("p", { class: "pages sub" },

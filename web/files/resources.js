@@ -45,7 +45,8 @@ export async function resources(status, access) {
   ];
 }
 
-const empty = (filter) => (filter ? h("div", { class: "unmatched" }, h("h2", {}, "No device matches “", path(filter), "”"))
+const empty = (filter) => (filter
+  ? h("div", { class: "unmatched" }, h("h2", {}, "No device matches “", path(filter), "”"))
   : h("div", { class: "empty" }, h("h2", {}, "No devices are listed"),
     h("p", {}, "Add your devices and machines, and jobs can select them by their labels:"),
     commands("lockctl resource set lab/pixel os=android")));
