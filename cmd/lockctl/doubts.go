@@ -40,12 +40,33 @@ func (a *app) checkName(ctx context.Context, r *request, k locks.Kind) (hasWarne
 // checkPrefix is checkName for a prefix.
 func (a *app) checkPrefix(ctx context.Context, r *request) {
 	a.warnOfNames(ctx, r, advice.NameCheck{Kind: locks.Reference, Purpose: advice.ToList}, r.args...)
+	a.sayIfPartlyHidden(ctx, r)
+}
+
+// sayIfPartlyHidden is for a command that reads the names below its argument.
+func (a *app) sayIfPartlyHidden(ctx context.Context, r *request) {
+	ref := locks.Clean(strings.Join(r.args, ""))
+	if ref == "" || a.out.Format != render.FormatTable {
+		return
+	}
+	check := advice.NameCheck{Cluster: r.cluster, Options: readOptions(r.Context), Kind: locks.Reference}
+	if some, all := check.Readable(ctx, ref); some && !all {
+		a.out.Say("you may read only part of %s, so the rest is not shown", render.Name(ref))
+	}
+}
+
+// sayIfKeyHasHistory is for the empty history of a reference.
+func (a *app) sayIfKeyHasHistory(ctx context.Context, r *request, ref string) {
+	check := advice.NameCheck{Cluster: r.cluster, Options: readOptions(r.Context), Kind: locks.Key}
+	if ref != "" && check.HasEndings(ctx, ref) {
+		a.out.Say("the key %s has a history of its own; to see it, add --key", render.Name(ref))
+	}
 }
 
 // checkFrozenName warns if f seems to have the wrong name. The function that it returns lists the work below f, but
 // gives no all-clear after that warning.
 func (a *app) checkFrozenName(ctx context.Context, r *request, f api.Freeze) (sayWork func(*api.Work)) {
-	check := advice.NameCheck{Kind: locks.Reference, Purpose: advice.ToStop, MustBeKnown: true}
+	check := advice.NameCheck{Cluster: r.cluster, Kind: locks.Reference, Purpose: advice.ToStop, MustBeKnown: true}
 	isDoubted := a.warnOfNames(ctx, r, check, f.Ref)
 	return func(work *api.Work) {
 		if isDoubted && work.RunningCount+work.PersistentCount == 0 {
@@ -54,6 +75,12 @@ func (a *app) checkFrozenName(ctx context.Context, r *request, f api.Freeze) (sa
 			return
 		}
 		a.out.Say("%s", advice.StillRunning(work)+advice.StillHeld(work))
+		if work.RunningCount > 0 {
+			return
+		}
+		if other := check.LookAlike(ctx, f.Ref); other != "" {
+			a.out.Say("this freeze does not stop the jobs in %s, which is a different name", render.Name(other))
+		}
 	}
 }
 
@@ -61,6 +88,7 @@ func (a *app) checkFrozenName(ctx context.Context, r *request, f api.Freeze) (sa
 func (a *app) sayShortHistoryOmits(ctx context.Context, r *request, got *api.History) {
 	if len(got.Endings) == 0 {
 		a.checkName(ctx, r, kindOf(r.Context))
+		a.sayIfKeyHasHistory(ctx, r, got.Ref)
 	}
 	if got.Ref == "" || a.out.Format != render.FormatTable || strings.HasSuffix(r.args[0], "/") {
 		return
@@ -73,8 +101,17 @@ func (a *app) sayShortHistoryOmits(ctx context.Context, r *request, got *api.His
 
 // sayLongHistoryOmits says what got, the result of q, leaves out.
 func (a *app) sayLongHistoryOmits(ctx context.Context, r *request, q client.TimelineQuery, got *api.Timeline) {
-	check := advice.NameCheck{Kind: kindOf(r.Context), MustBeKnown: len(got.Spans)+len(got.Ongoing) == 0}
+	check := advice.NameCheck{Kind: kindOf(r.Context), MustBeKnown: true}
 	a.warnOfNames(ctx, r, check, r.args...) // even a wrong name has the entries of the freezes above it
+	if len(got.Spans) == 0 {
+		a.sayIfKeyHasHistory(ctx, r, q.Ref)
+	}
+	if q.Name == (api.Name{}) && a.out.Format == render.FormatTable {
+		a.out.Say("these are the references that you may read; for a key, add --key and its name")
+	}
+	if q.Tree {
+		a.sayIfPartlyHidden(ctx, r)
+	}
 	if q.Ref == "" || q.Tree {
 		return
 	}

@@ -143,8 +143,8 @@ func (a *app) drain(ctx context.Context, r *request, f api.Freeze, deadline time
 		case err != nil:
 			return exit.With(exit.Code(ctx, err), fmt.Errorf("%w\n%s", err, stays))
 		case !isFrozen:
-			return exit.With(exit.Refused, fmt.Errorf("%s is not frozen any more: the freeze was removed, or has expired",
-				render.Name(f.Ref)))
+			return exit.With(exit.Refused,
+				fmt.Errorf("%s is not frozen any more: the freeze was removed, or has expired", render.Name(f.Ref)))
 		case work.RunningCount == 0 && !work.Partial:
 			sayWork(work)
 			return nil
@@ -224,6 +224,7 @@ func (a *app) unfreeze(ctx context.Context, r *request) error {
 	isDoubted := false
 	if len(got.Removed) == 0 && !isFrozen {
 		isDoubted = a.checkName(ctx, r, locks.Reference)
+		defer advice.SayFreezes(ctx, r.cluster, a.out, "these other freezes are still in effect", "")
 	}
 	if !isDoubted {
 		a.out.Say("%s", blocks)

@@ -114,6 +114,9 @@ func (a *app) longHistory(ctx context.Context, r *request) error {
 		a.out.Say("warning: --since means %s, which is in the future. Name the day, as in \"yesterday 23:00\"",
 			render.Time(q.Since))
 	}
+	if strings.HasPrefix(r.String("until"), "+") {
+		a.out.Say("warning: --until counts back even with a plus sign, so it means %s", render.Time(q.Until))
+	}
 	if q.Name != (api.Name{}) {
 		defer a.hintKinds(ctx, r, kindOf(r.Context))()
 	}

@@ -72,7 +72,8 @@ func (a *app) list(ctx context.Context, r *request) error {
 		}
 	}
 	if a.out.Format == render.FormatTable {
-		advice.SayFreezes(ctx, r.cluster, a.out, "these freezes are in effect", locks.Clean(page.Prefix), readOptions(r.Context)...)
+		advice.SayFreezes(ctx, r.cluster, a.out, "these freezes are in effect", locks.Clean(page.Prefix),
+			readOptions(r.Context)...)
 	}
 	if len(names) == 0 {
 		a.checkPrefix(ctx, r)

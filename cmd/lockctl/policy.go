@@ -16,7 +16,9 @@ import (
 // These flags say when the job of a command is over, and how it is stopped.
 
 func waitAllFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "wait-all", Usage: "keep the next job waiting until every process that CMD started has exited"}
+	return &cli.BoolFlag{
+		Name: "wait-all", Usage: "keep the next job waiting until every process that CMD started has exited",
+	}
 }
 
 func signalFlag() cli.Flag {

@@ -64,6 +64,9 @@ func (a *app) listResources(ctx context.Context, r *request) error {
 	}
 	if len(list.Resources) == 0 {
 		a.checkName(ctx, r, locks.Reference)
+		if r.IsSet("where") && a.out.Format == render.FormatTable {
+			a.out.Say("no resource matches --where, which is case-sensitive; omit it to see the labels")
+		}
 	}
 	var text string
 	switch a.out.Format {

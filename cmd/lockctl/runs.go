@@ -42,7 +42,8 @@ func (a *app) runsShow() *cli.Command {
 
 func (a *app) runsRelease() *cli.Command {
 	return &cli.Command{
-		Name: "release", Usage: "release everything that one of your runs holds, and cancel its requests", ArgsUsage: "RUN",
+		Name: "release", Usage: "release everything that one of your runs holds, and cancel its requests",
+		ArgsUsage: "RUN",
 		Description: `It records neither a success nor a failure.
 
   lockctl runs release "$BUILD_ID"`,

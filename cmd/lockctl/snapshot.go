@@ -77,8 +77,14 @@ func (a *app) keepOtherBackup(path string, next backup.Info) error {
 	}
 	defer file.Close()
 	old, _, err := backup.Read(file)
+	if err != nil {
+		if info, err := file.Stat(); err == nil && info.Size() > 0 {
+			a.out.Say("warning: this replaces %s, whose %d bytes were not a valid backup", path, info.Size())
+		}
+		return nil
+	}
 	origin, _, _ := strings.Cut(old.Cluster, ".") // a restore keeps this part of the id
-	if err != nil || strings.HasPrefix(next.Cluster, origin) {
+	if strings.HasPrefix(next.Cluster, origin) {
 		return nil
 	}
 	kept := path + "." + filepath.Base(origin)

@@ -69,7 +69,8 @@ func NotFrozen(err error, ref string) error {
 		return exit.Usagef("nothing is frozen: %s. Until then, this stops new work once it is granted:\n"+
 			"  lockctl hold %s --tree --first --wait 1h --reason WHY", tooOldForFreezes, render.Pasteable(ref))
 	case errors.Is(err, client.ErrOutcomeUnknown):
-		return fmt.Errorf("%w\nThe freeze may be in effect. This shows it: lockctl freezes %s", err, render.Pasteable(ref))
+		return fmt.Errorf("%w\nThe freeze may be in effect. This shows it: lockctl freezes %s",
+			err, render.Pasteable(ref))
 	}
 	return err
 }

@@ -53,6 +53,9 @@ func (c NameCheck) Doubt(ctx context.Context, name string) string {
 	if name == "" {
 		return ""
 	}
+	if c.stopsWork() && strings.HasSuffix(name, "*") { // an earlier job may have made the same mistake
+		return starDoubt(name)
+	}
 	hasJob, mayBeKnown := c.findUse(ctx, name)
 	if hasJob {
 		return ""
@@ -75,10 +78,10 @@ func (c NameCheck) Doubt(ctx context.Context, name string) string {
 
 // doubtUnused is Doubt for a name that is not in the long history.
 func (c NameCheck) doubtUnused(ctx context.Context, name string, resources []api.Resource) string {
-	if c.isHidden(ctx, name) {
+	if some, _ := c.Readable(ctx, name); !some {
 		return "you have no read permission for " + render.Name(name) + ", so its locks are not shown"
 	}
-	known := c.sample(ctx, name)
+	known := c.sample(ctx, name, c.counts)
 	for _, x := range resources {
 		known = append(known, x.Ref)
 	}
@@ -87,12 +90,24 @@ func (c NameCheck) doubtUnused(ctx context.Context, name string, resources []api
 	}
 	meant := likelyName(name, known)
 	switch {
-	case meant == "" && !c.MustBeKnown, c.hasEndings(ctx, name):
+	case meant == "" && !c.MustBeKnown, c.HasEndings(ctx, name):
 		return ""
 	case c.stopsWork():
 		return render.Name(name) + " covers no known name." + didYouMean(meant)
 	}
 	return render.Name(name) + " matches no known name." + didYouMean(meant)
+}
+
+// LookAlike returns a name with jobs for which the known name ref may be a mistake, or "". One earlier typo is enough
+// to make a name known. If ref has had jobs of its own, only running jobs count.
+func (c NameCheck) LookAlike(ctx context.Context, ref string) string {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	hasJob, _ := c.findUse(ctx, ref)
+	return likelyName(ref, c.sample(ctx, ref, func(s api.Span) bool {
+		isRecent := s.EndedAt.IsZero() || !hasJob
+		return s.Kind == api.SpanJob && isRecent && !locks.Covers(ref, s.Ref)
+	}))
 }
 
 func (c NameCheck) stopsWork() bool { return c.Purpose == ToStop }
@@ -164,7 +179,7 @@ func (c NameCheck) resources(ctx context.Context) []api.Resource {
 }
 
 // sample returns names that are in use, or were recently.
-func (c NameCheck) sample(ctx context.Context, name string) (known []string) {
+func (c NameCheck) sample(ctx context.Context, name string, counts func(api.Span) bool) (known []string) {
 	if c.Kind == locks.Key || c.Purpose == ToList {
 		keys, _, _, _ := locks.Key.List(ctx, c.Cluster, client.Page{}, c.Options...) // a failure only costs a hint
 		for _, k := range keys {
@@ -182,7 +197,7 @@ func (c NameCheck) sample(ctx context.Context, name string) (known []string) {
 			continue
 		}
 		for _, s := range slices.Concat(page.Ongoing, page.Spans) {
-			if c.counts(s) {
+			if counts(s) {
 				known = append(known, s.Ref)
 			}
 		}
@@ -190,8 +205,8 @@ func (c NameCheck) sample(ctx context.Context, name string) (known []string) {
 	return known
 }
 
-// hasEndings reads the short history, which may be older than the long one, and is the only way to find an idle key.
-func (c NameCheck) hasEndings(ctx context.Context, name string) bool {
+// HasEndings reads the short history, which may be older than the long one, and is the only way to find an idle key.
+func (c NameCheck) HasEndings(ctx context.Context, name string) bool {
 	if len(c.Options) > 0 { // asking for permission needs a leader, and a stale read must not wait for one
 		return false
 	}
@@ -211,21 +226,25 @@ func (c NameCheck) hasEndings(ctx context.Context, name string) bool {
 	})
 }
 
-// isHidden reports whether none of the user's rules reaches a name that matches.
-func (c NameCheck) isHidden(ctx context.Context, name string) bool {
+// Readable reports whether the user's rules reach some, and all, of the names that match. In doubt, both are true.
+func (c NameCheck) Readable(ctx context.Context, name string) (some, all bool) {
 	if c.stopsWork() || len(c.Options) > 0 {
-		return false
+		return true, true
 	}
 	own, err := c.Cluster.Access(ctx)
 	if err != nil {
-		return false
+		return true, true
 	}
-	return !slices.ContainsFunc(own.Allow, func(text string) bool {
+	for _, text := range own.Allow {
 		rule, err := access.ParseRule(text)
 		top := rule.Name.Text
-		isAbove := locks.Covers(top, name) || rule.Prefix && strings.HasPrefix(name, top)
-		return err != nil || top == "" || isAbove || c.matches(name, strings.TrimPrefix(top, "/"))
-	})
+		isAbove := locks.Covers(top, name) || rule.Prefix && strings.HasPrefix(name+"/", top)
+		if err != nil || top == "" || isAbove {
+			return true, true
+		}
+		some = some || c.matches(name, strings.TrimPrefix(top, "/"))
+	}
+	return some, false
 }
 
 // EntryBelow returns a name below q.Ref that has an entry in the time of q, or "". isSure is false if there may be
