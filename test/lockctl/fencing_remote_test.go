@@ -72,7 +72,7 @@ var cancelledPlaybook = shellCheck(`
 var fenceTopics = map[string]func(t *testing.T, recipe []step) []step{
 	"Several holders":              func(_ *testing.T, recipe []step) []step { return recipe },
 	"Several accounts":             checkAccounts,
-	"After founding a new cluster": checkReset,
+	"After creating a new cluster": checkReset,
 }
 
 func checkAccounts(t *testing.T, recipe []step) []step {
