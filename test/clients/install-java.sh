@@ -11,7 +11,7 @@ jackson=/usr/share/java/jackson-core.jar
 javac=(javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -encoding UTF-8 -Xlint:all -Werror -XDstringConcat=inline)
 "${javac[@]}" -Xdoclint:all/protected -cp $jackson -d java/classes "$root"/clients/java/src/main/java/lockd/*.java
 # shellcheck disable=SC2016 # the backticks are Markdown's
-sed -n '/^```java$/,/^```$/{//!p}' "$root/docs/CLIENTS.md" >java/Example.java
+sed -n '/^```java$/,/^```$/{//!p}' "$root/docs/clients/java.md" >java/Example.java
 # Without ignore.symbol.file, javac warns of sun.misc.Signal.
 "${javac[@]}" -XDignore.symbol.file -cp $jackson:java/classes -d java/classes \
 	"$here"/testdata/{java,crowd}/*.java java/Example.java

@@ -10,11 +10,11 @@ cd "$1"
 rm -rf python typescript site node_modules package-lock.json
 cp -r "$here"/../../clients/{python,typescript} "$here"/testdata/{driver,crowd/crowd}.{py,mts} .
 
-example() { sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{//!p}" "$here/../../docs/CLIENTS.md"; }
-example python >example.py
-example ts >example.mts
+example() { sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{//!p}" "$here/../../docs/clients/$2"; }
+example python python.md >example.py
+example ts typescript.md >example.mts
 mkdir -p testdata # which "go test ./..." passes over
-example go >testdata/example.go
+example go go.md >testdata/example.go
 go build -o example testdata/example.go
 
 mypy --strict --python-version 3.9 python/lockd crowd.py

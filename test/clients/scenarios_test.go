@@ -28,7 +28,7 @@ var scenarios = []struct {
 	closed bool
 }{
 	{name: "waits for slow disks, and keeps the lock meanwhile", run: waitsForSlowDisks},
-	{name: "runs the example in docs/CLIENTS.md", run: runsExample},
+	{name: "runs the example in docs/clients", run: runsExample},
 	{name: "waits in line and hands out the token", run: waitsInLine},
 	{name: "waits for one log entry, and takes three", run: takesFewEntries},
 	{name: "modes, trees, slots, latest and min_hold", run: passesOptions},

@@ -77,11 +77,11 @@ func TestNodeWarnsOfADroppedLock(t *testing.T) {
 func TestPipAndNpmInstallFromAGitURL(t *testing.T) {
 	x := nodeTrial(t, "")
 	out := x.shell(t.TempDir(), `python=$2; mkdir lockd.git app
-		git -C "$1" ls-files -co --exclude-standard package.json .gitignore clients docs/CLIENTS.md go.mod |
+		git -C "$1" ls-files -co --exclude-standard package.json .gitignore clients docs/clients go.mod |
 			tar -C "$1" -cT - | tar -C lockd.git -x
 		git -C lockd.git init -q; git -C lockd.git add .; git -C lockd.git -c user.name=a -c user.email=a@b commit -qm all
 		manual() { sed -n "s|https://git.example.com/team|file://$PWD/..|; s|COMMIT|$(git -C ../lockd.git rev-parse HEAD)|
-			/^$1 install .*git+/p" ../lockd.git/docs/CLIENTS.md; }
+			/^$1 install .*git+/p" ../lockd.git/docs/clients/*.md; }
 		pip() { "$python" -m pip "$@" -q --root-user-action ignore --no-index --no-build-isolation --target .; }
 		cd app; echo {} >package.json; eval "$(manual npm; manual pip)"
 		node -e 'new (require("lockd").Client)().lock("a").then((lock) => console.log("token", lock.token))'

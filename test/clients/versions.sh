@@ -24,8 +24,8 @@ choose_oldest() {
 	[[ $go == *.*.* ]] || go+=.0
 	python=$(claimed clients/python/pyproject.toml 'requires-python = ">=')
 	node=$(claimed clients/typescript/package.json '"node": ">=')
-	typescript=$(claimed docs/CLIENTS.md 'and TypeScript ')
-	java=$(claimed docs/CLIENTS.md 'needs Java ')
+	typescript=$(claimed docs/clients/typescript.md 'and TypeScript ')
+	java=$(claimed docs/clients/java.md 'needs Java ')
 }
 
 choose_newest() {

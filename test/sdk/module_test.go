@@ -14,10 +14,10 @@ import (
 // maxModules bounds the modules that the client adds to a user's go.sum.
 const maxModules = 5
 
-// codeBlocks returns the blocks in a language that follow a heading of docs/CLIENTS.md.
+// codeBlocks returns the blocks in a language that follow a heading of docs/clients/go.md.
 func codeBlocks(t *testing.T, heading, language string) (blocks []string) {
 	t.Helper()
-	_, text, _ := strings.Cut(string(must[[]byte](t)(os.ReadFile("../../docs/CLIENTS.md"))), heading+"\n")
+	_, text, _ := strings.Cut(string(must[[]byte](t)(os.ReadFile("../../docs/clients/go.md"))), heading+"\n")
 	for _, block := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		blocks = append(blocks, block[1])
 	}
@@ -47,7 +47,7 @@ func newUserModule(t *testing.T) string {
 	if err := os.Mkdir(folder, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	source := codeBlocks(t, "## Go", "go")[0] + "\nfunc init() { main() }\n"
+	source := codeBlocks(t, "# Go", "go")[0] + "\nfunc init() { main() }\n"
 	if err := os.WriteFile(filepath.Join(folder, "main.go"), []byte(source), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestAModuleBesideACloneGetsFewDependencies(t *testing.T) {
 	if err := os.Symlink(must[string](t)(filepath.Abs("../..")), filepath.Join(folder, "../lockd")); err != nil {
 		t.Fatal(err)
 	}
-	shell(t, folder, codeBlocks(t, "## Go", "sh")[0])
+	shell(t, folder, codeBlocks(t, "# Go", "sh")[0])
 	checkUserModule(t, folder)
 }
 
@@ -114,7 +114,7 @@ func TestTheClientAndBothProgramsInstallFromAGitURL(t *testing.T) {
 			done`, "HOST="+host)
 	})
 	commit, env := publish(t, host)
-	blocks := codeBlocks(t, "### From a git URL", "sh")
+	blocks := codeBlocks(t, "## From a git URL", "sh")
 	setup := strings.NewReplacer("git.example.com", host, "COMMIT", commit).Replace(blocks[0])
 
 	folder := newUserModule(t)
