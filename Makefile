@@ -196,9 +196,8 @@ versions: http-deps java-deps ## test each client on its oldest and the newest l
 members: disk-deps ## kill nodes at each write of init, join and recover, and empty directories in every order (root)
 	$(SUITE) -v -parallel 4 -timeout 30m -run 'EachWrite|EmptiedDirectories' ./test/e2e
 
-mutants: test-deps compat-deps ## break the product on purpose and check that a test notices (JOBS=2: two at a time)
-	@scripts/install-tools.sh patch=patch
-	test/mutants/run.sh
+mutants: test-deps compat-deps ## check that tests catch deliberate faults in the files changed since main (SINCE=COMMIT, MUTANTS=all or names, JOBS=2)
+	$(GO) run ./test/mutants $(if $(SINCE),-since '$(SINCE)') $(if $(JOBS),-jobs $(JOBS)) $(MUTANTS)
 
 search: ## try every short sequence of moves on the lock table (5 CPU minutes)
 	$(TEST) -v -run TestSearch ./gate -search.full
