@@ -25,8 +25,8 @@ const (
 	CodeNotFound Code = "not_found"
 	// CodeMethodNotAllowed: The path takes another method. The header Allow lists them.
 	CodeMethodNotAllowed Code = "method_not_allowed"
-	// CodeOccupied: Another run holds the lock or waits ahead, or the name is blocked by a lock delay or
-	// min_hold. Try later, or send wait to join the queue.
+	// CodeOccupied: Another run holds the lock or waits ahead, or the name is blocked by a freeze, a lock delay
+	// or min_hold. Try later, or send wait to join the queue.
 	CodeOccupied Code = "occupied"
 	// CodeNotHeld: The run does not hold the name, or holds it with another fencing token. If it did
 	// before, it has lost the lock.

@@ -143,7 +143,7 @@ groups:
         expr: lockd_disk_stalled_seconds > 30
         labels: {severity: warning}
         annotations:
-          summary: The disk of a node stands still.
+          summary: The disk of a node has stalled.
           description: A write on {{ $labels.instance }} has waited for {{ $value | humanizeDuration }}.
           runbook_url: docs/ALERTS.md#lockddiskstalled
       - alert: LockdLongRoundTrip

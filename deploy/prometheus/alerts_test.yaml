@@ -268,7 +268,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockd, instance: n1}
             exp_annotations:
-              summary: The disk of a node stands still.
+              summary: The disk of a node has stalled.
               description: A write on n1 has waited for 1m 20s.
               runbook_url: docs/ALERTS.md#lockddiskstalled
   - name: All disks stand still under a leader

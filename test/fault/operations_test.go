@@ -60,8 +60,8 @@ var around = map[string]struct{ before, after string }{
 			n2$ sed -i 's/^#tls-/tls-/' /etc/lockd/lockd.yaml && lockd restart`,
 		after: `n4? curl -f --noproxy '*' --cacert node.crt https://10.0.0.2:7410/readyz`,
 	},
-	"Lose the quorum": {before: `n2,n3$ systemctl stop lockd`, after: tokenRises},
-	"After going back to images": {
+	"Recover from a loss of quorum": {before: `n2,n3$ systemctl stop lockd`, after: tokenRises},
+	"After reverting VM snapshots": {
 		before: `n1,n2,n3$ systemctl stop lockd; d=$(lockd check-config | sed -n 's/^data directory: //p'); rm -rf /run/image; cp -a $d /run/image
 			n1,n2,n3$ systemctl start lockd
 			n1? lockctl thaw --now
