@@ -176,8 +176,10 @@ func TestNothingStartsAfterSetAsideWasCutShort(t *testing.T) {
 	dir := memberDir(t)
 	must(t, os.Mkdir(filepath.Join(dir, "set-aside-unfinished"), 0o700))
 	for _, command := range [][]string{nil, {"init"}, {"recover"}, {"check-config"}} {
-		lockd(t, exitFailed, "'lockd set-aside' was cut short",
-			slices.Concat(command, []string{"--data-dir", dir}, freePorts(t))...)
+		t.Run(strings.Join(command, ""), func(t *testing.T) {
+			lockd(t, exitFailed, "'lockd set-aside' was cut short",
+				slices.Concat(command, []string{"--data-dir", dir}, freePorts(t))...)
+		})
 	}
 	lockd(t, exitOK, "Moved", "set-aside", "--data-dir", dir)
 }
