@@ -44,7 +44,8 @@ type acquireFlag struct {
 func acquireFlags() []acquireFlag {
 	w := []string{"w"}
 	return []acquireFlag{
-		{inRun, &cli.StringFlag{Name: "run-id", DefaultText: "a new one", Usage: "hold the lock as run `ID`, and take over any hold that it has there"}},
+		{inRun, &cli.StringFlag{Name: "run-id", DefaultText: "a new one",
+			Usage: "hold the lock as run `ID`, and take over any hold that it has there"}},
 		{inHold, &cli.StringFlag{Name: "run-id", DefaultText: "a new one",
 			Usage: "hold it as run `ID`, again if that holds it already"}},
 		{inKey | inLock, &cli.StringFlag{Name: "run-id",

@@ -65,7 +65,8 @@ func (a *app) resetBuildNumber(ctx context.Context, r *request) error {
 	got, err := r.cluster.ResetBuildNumber(ctx, r.args[0])
 	switch refused, isRefused := errors.AsType[*client.Error](err); {
 	case isRefused && refused.Problem.Code == api.CodeMethodNotAllowed: // an old node takes the path for a reference
-		return exit.Usagef("the cluster is too old for build numbers; upgrade all nodes, then run `lockctl upgrade finish`")
+		return exit.Usagef("the cluster is too old for build numbers; " +
+			"upgrade all nodes, then run `lockctl upgrade finish`")
 	case err != nil:
 		return err
 	case got.BuildNumber == 0:

@@ -119,7 +119,8 @@ func (a *app) root(args ...string) *cli.App {
 // commonFlags are those of every command.
 func (a *app) commonFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "credentials", Usage: "`FILE` with the addresses of the nodes, their CA and your token (LOCKD_CREDENTIALS)"},
+		&cli.StringFlag{Name: "credentials",
+			Usage: "`FILE` with the addresses of the nodes, their CA and your token (LOCKD_CREDENTIALS)"},
 		&cli.StringFlag{Name: "addr", Usage: "client `URLS` of the nodes, separated by commas, or unix:PATH for the Unix socket of one (LOCKD_ADDR)"},
 		&cli.StringFlag{Name: "token-file", Usage: "`FILE` with the bearer token (LOCKD_TOKEN_FILE)"},
 		&cli.StringFlag{Name: "cacert", Usage: "`FILE` with the CAs that sign the nodes' certificates (LOCKD_CACERT)"},

@@ -17,8 +17,9 @@ import (
 func (a *app) runsShow() *cli.Command {
 	return &cli.Command{
 		Name: "show", Usage: "show what a run holds and waits for", ArgsUsage: "RUN",
-		Description:  `  lockctl runs show "$BUILD_ID"`,
-		Flags:        []cli.Flag{staleFlag(), &cli.StringFlag{Name: "user", DefaultText: "yours", Usage: "the run belongs to user `NAME`"}},
+		Description: `  lockctl runs show "$BUILD_ID"`,
+		Flags: []cli.Flag{staleFlag(),
+			&cli.StringFlag{Name: "user", DefaultText: "yours", Usage: "the run belongs to user `NAME`"}},
 		BashComplete: a.complete(completeRuns),
 		Action: a.request(1, 1, func(ctx context.Context, r *request) error {
 			options := readOptions(r.Context)

@@ -139,7 +139,8 @@ func (a *app) printCredentials(ctx context.Context, r *request, issue func() (*a
 		return err
 	}
 	if err := (client.Config{Addrs: credentials.Addresses, Credentials: "these"}).Validate(); err != nil {
-		a.out.Say("%v. Clients will need LOCKD_ADDR as well as these credentials, unless the nodes get an --advertise with https", err)
+		a.out.Say("%v. Clients will need LOCKD_ADDR as well as these credentials, "+
+			"unless the nodes get an --advertise with https", err)
 	}
 	if credentials.CA == "" { // the nodes have certificates of another authority, which this call may know
 		credentials.CA = certificatesIn(cmp.Or(r.String("cacert"), a.env.Get("LOCKD_CACERT")))

@@ -147,7 +147,8 @@ func withTokenFlags(first ...cli.Flag) []cli.Flag {
 		},
 		&cli.Uint64Flag{
 			Name: "jumps", DefaultText: "none",
-			Usage: "raise tokens that are ahead of the clock by `N` times 2^40; also needed if a newer cluster shut this node down",
+			Usage: "raise tokens that are ahead of the clock by `N` times 2^40; " +
+				"also needed if a newer cluster shut this node down",
 		},
 	)
 }

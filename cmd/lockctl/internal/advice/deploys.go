@@ -51,7 +51,8 @@ func SaySuccessors(ctx context.Context, cluster *client.Client, out *render.Prin
 	defer cancel()
 	states, err := readLocks(ctx, cluster, refs, isTree)
 	if err != nil {
-		out.Say("warning: cannot tell which jobs will run after this hotfix; see lockctl why %s", render.Pasteable(refs[0]))
+		out.Say("warning: cannot tell which jobs will run after this hotfix; see lockctl why %s",
+			render.Pasteable(refs[0]))
 		return
 	}
 	lines := successorLines(states)

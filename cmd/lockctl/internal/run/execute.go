@@ -202,7 +202,8 @@ func (x *execution) runLocked(ctx context.Context, process *supervise.Process) e
 	}
 	if survivors != "" {
 		x.status.lost(x.guard.Err())
-		x.Out.Say("the lock was lost: %v. lockctl cannot stop these, and they keep running without the lock: %s", x.guard.Err(), survivors)
+		x.Out.Say("the lock was lost: %v. lockctl cannot stop these, and they keep running without the lock: %s",
+			x.guard.Err(), survivors)
 		return exit.Silent(exit.Lost)
 	}
 	outcome := process.Outcome()

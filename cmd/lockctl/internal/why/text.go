@@ -60,7 +60,7 @@ func (e *Explanation) Text(on render.Screen) string {
 	section("In the way elsewhere", e.elsewhereLines())
 	if len(e.Circle) > 0 {
 		circle := strings.Join(e.Circle, " -> ") +
-			" wait for each other: none can continue until somebody else releases a lock"
+			" wait for each other: none can continue until another run releases a lock"
 		section("Circle", append([]string{circle}, e.nestedLines()...))
 	}
 	longest := 0
@@ -141,7 +141,8 @@ func (e *Explanation) facts(h api.Hold) [][2]string {
 		{"host", h.Client.Host}, {"pid", pid}, {"program", h.Client.Name},
 		{"since", h.AcquiredAt.Local().Format(time.DateTime) + " (" + render.Span(h.HeldMS) + " ago)"},
 		{"reason", render.Reason(h)}, {"through", strings.Join(h.AllThrough(), ", ")}, {"inside", h.OuterRunID},
-		{"build", render.Token(h.BuildNumber)}, {"kept", keptText(h)}, {"heard", heard}, {"left", left}, {"waits", waits},
+		{"build", render.Token(h.BuildNumber)}, {"kept", keptText(h)},
+		{"heard", heard}, {"left", left}, {"waits", waits},
 	}
 }
 
