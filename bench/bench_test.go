@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,16 +28,16 @@ func build(t *testing.T) (binary string) {
 	return binary
 }
 
-// TestEveryWorkloadRunsOnRealNodes is for the code of the load generator, not for
-// figures.
-func TestEveryWorkloadRunsOnRealNodes(t *testing.T) {
-	binary := build(t)
+// runSmall runs workloads on real nodes, with few clients and locks.
+func runSmall(t *testing.T, binary, workloads, duration string) []report.Line {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	dir := t.TempDir()
 	var out, progress strings.Builder
 	code := run(ctx, []string{
-		"-workloads=all", "-repeat=1", "-duration=300ms", "-warm-up=100ms", "-clients=3", "-in-flight=8", "-waiters=3", "-held=200",
+		"-workloads=" + workloads, "-duration=" + duration,
+		"-repeat=1", "-warm-up=100ms", "-clients=3", "-in-flight=8", "-waiters=3", "-held=200",
 		"-large=2000", "-node-args=--snapshot-entries=200 --trailing-logs=50 --snapshot-interval=1s",
 		"-expiries=2", "-ttl=1s", "-kills=1", "-kill-clients=3", "-sessions=30", "-session-ttl=3s", "-renew=1s",
 		"-lockd=" + binary, "-dir=" + dir, "-o=json",
@@ -48,23 +49,32 @@ func TestEveryWorkloadRunsOnRealNodes(t *testing.T) {
 	if err := json.Unmarshal([]byte(out.String()), &found); err != nil {
 		t.Fatal(err)
 	}
-	seen := make(map[string]bool)
-	for _, line := range found.Lines {
-		seen[line.Workload] = true
-		for _, m := range line.Metrics {
-			// In so short a run, a rare query of W10 may get no turn, and a slow one may stall the cycles.
-			if strings.HasSuffix(m.Name, "/s") && m.Value <= 0 && line.Workload != "W10" {
-				t.Errorf("%s, %s: %s is %v", line.Workload, line.Setting, m.Name, m.Value)
-			}
-		}
-	}
-	for _, w := range workload.All() {
-		if !seen[w.ID] {
-			t.Errorf("%s reported nothing", w.ID)
-		}
-	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
+	}
+	return found.Lines
+}
+
+func hasZeroRate(line report.Line) bool {
+	// In a short run, a rare query of W10 may get no turn, and a slow one may stall the cycles.
+	return line.Workload != "W10" && slices.ContainsFunc(line.Metrics, func(m report.Metric) bool {
+		return strings.HasSuffix(m.Name, "/s") && m.Value <= 0
+	})
+}
+
+// TestEveryWorkloadRunsOnRealNodes is for the code of the load generator, not for
+// figures.
+func TestEveryWorkloadRunsOnRealNodes(t *testing.T) {
+	binary := build(t)
+	all := runSmall(t, binary, "all", "300ms")
+	for _, w := range workload.All() {
+		lines := slices.DeleteFunc(slices.Clone(all), func(line report.Line) bool { return line.Workload != w.ID })
+		if slices.ContainsFunc(lines, hasZeroRate) { // one slow fsync can outlast the short measurement
+			lines = runSmall(t, binary, w.ID, "5s")
+		}
+		if len(lines) == 0 || slices.ContainsFunc(lines, hasZeroRate) {
+			t.Errorf("%s reported nothing, or a rate of 0: %+v", w.ID, lines)
+		}
 	}
 }
 

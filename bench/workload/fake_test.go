@@ -207,7 +207,14 @@ type fakeSessions struct {
 	begun time.Time
 }
 
-func (c *fakeSessions) Renewals() int { return int(time.Since(c.begun)/c.every) * c.n }
+// Renewals lets each renewal but the first take a millisecond.
+func (c *fakeSessions) Renewals() int {
+	passed := time.Since(c.begun)
+	if passed >= 2*c.every {
+		passed -= time.Millisecond
+	}
+	return int(passed/c.every) * c.n
+}
 
 func (c *fakeSessions) Lost() (int, error) {
 	if c.dropsSessions {

@@ -34,8 +34,9 @@ func sessions(ctx context.Context, b *bench) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, all.Close(ctx)) }()
-	// In the first period not all sessions are renewed yet.
-	if err := sleep(ctx, b.Renew); err != nil {
+	// In the first period not all sessions are renewed yet. A few sessions are all renewed as a period
+	// begins, so the measurement starts in the middle of one.
+	if err := sleep(ctx, b.Renew*3/2); err != nil {
 		return err
 	}
 	b.Progress("%s: renewing %d sessions every %v", b.workload.ID, b.Sessions, b.Renew)
