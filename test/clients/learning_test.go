@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"lockd/api"
+	"lockd/client"
 	"lockd/test/badnode"
 	"lockd/test/real"
 )
@@ -25,19 +26,21 @@ func askedForVoters(n *real.Node) (times int) {
 }
 
 // holdAt starts a holder that has the credentials and only these addresses.
-func (x *trial) holdAt(name string, addresses ...string) *driver {
+func (x *trial) holdAt(name string, ttl float64, addresses ...string) *driver {
 	x.env = append(x.env, "LOCKD_CREDENTIALS="+real.Credentials(), "LOCKD_ADDR="+strings.Join(addresses, ","))
-	return x.hold(job{Names: []string{name}, TTL: 6})
+	return x.hold(job{Names: []string{name}, TTL: ttl})
 }
 
 func learnsVoters(x *trial) {
 	given := x.Followers()[0]
 	gone := "https://127.0.0.1:" + strconv.Itoa(real.Ports(x.T, 1))
-	holder := x.holdAt(name, gone, given.URL)
+	// A keepalive gets a quarter of the TTL, which must cover a young JVM's handshake with the learned node.
+	ttl := client.DefaultTTL.Seconds()
+	holder := x.holdAt(name, ttl, gone, given.URL)
 	x.Await(patience, "the client has used a first list", func() bool { return askedForVoters(given) >= 2 })
 	given.Kill()
 	x.env = append(x.env, "LOCKD_ADDR="+x.URLs())
-	x.start(job{Wait: new(7.0)}).want("refused occupied")
+	x.start(job{Wait: new(ttl + 1)}).want("refused occupied")
 	holder.tell("check").want("valid 1")
 	holder.tell("release").want("released")
 }
@@ -77,7 +80,7 @@ func (x *trial) wantLoss(given *real.Node, holders ...*driver) {
 func keepsToProxy(x *trial) {
 	given := x.Followers()[0]
 	proxy := x.balancer(given)
-	x.wantLoss(given, x.holdAt(name, proxy), x.holdAt("beside", given.URL, proxy))
+	x.wantLoss(given, x.holdAt(name, 6, proxy), x.holdAt("beside", 6, given.URL, proxy))
 }
 
 func keepsToAddressesWithOtherCA(x *trial) {
@@ -87,7 +90,7 @@ func keepsToAddressesWithOtherCA(x *trial) {
 	x.must(os.WriteFile(file, append([]byte(own.CA), badnode.Authority()...), 0o600))
 	x.env = append(x.env, "LOCKD_CACERT="+file)
 	given := x.Followers()[0]
-	x.wantLoss(given, x.holdAt(name, given.URL))
+	x.wantLoss(given, x.holdAt(name, 6, given.URL))
 }
 
 func keepsToAddressesWithoutTLS(x *trial) {
